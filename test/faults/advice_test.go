@@ -21,7 +21,7 @@ func TestAdviceRepairsANode(t *testing.T) {
 		return harness.StartDev(t, folder, "DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=20")
 	}
 	c := start(t.TempDir())
-	l := harness.NewLoad(c)
+	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
 	for _, test := range []struct {
 		node, said string
 		damage     func(folder string)
@@ -38,28 +38,26 @@ func TestAdviceRepairsANode(t *testing.T) {
 			harness.Damage(t, filepath.Join(c.DataDir, harness.Snapshots(c.DataDir, "n3")[0], "state.bin"), harness.FlipMiddle)
 		}},
 	} {
-		l.Start(t)
-		l.WaitFor(t, 200)
+		tr.Start()
+		tr.WaitFor(1000)
 		harness.Eventually(t, 30*time.Second, "a snapshot on "+test.node, func() error {
 			if len(harness.Snapshots(c.DataDir, test.node)) == 0 {
 				return errors.New("none")
 			}
 			return nil
 		})
-		if err := errors.Join(l.Finish(), c.Stop(syscall.SIGTERM)); err != nil {
-			t.Fatal(err)
-		}
+		tr.Finish()
+		harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
 		test.damage(filepath.Join(c.DataDir, test.node))
 		c = start(c.DataDir)
 		c.ExpectErrors(test.node+" does not start: ", test.said)
-		l.Use(c)
-		l.Start(t)
-		l.WaitFor(t, 200)
+		tr.Use(c.REST())
+		tr.Start()
+		tr.WaitFor(1000)
 		c.Follow(c.Advice())
-		if err := l.Finish(); err != nil {
-			t.Errorf("while %s was mended: %v", test.node, err)
-		}
+		tr.Finish()
 		c.WaitEqual(10 * time.Second)
 	}
-	l.Verify(t)
+	tr.Verify()
+	tr.ExpectClean()
 }

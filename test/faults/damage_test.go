@@ -18,17 +18,15 @@ import (
 func TestDamage(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDev(t, t.TempDir(), "DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=50")
-	l := harness.NewLoad(c)
-	l.Start(t)
+	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
+	tr.Start()
 	harness.Eventually(t, 30*time.Second, "a snapshot on n1", func() error {
 		if len(harness.Snapshots(c.DataDir, "n1")) == 0 {
-			return fmt.Errorf("none after %d requests", l.Done.Load())
+			return fmt.Errorf("none after %d requests", tr.Done.Load())
 		}
 		return nil
 	})
-	if err := l.Finish(); err != nil {
-		t.Fatal(err)
-	}
+	tr.Finish()
 	if err := c.Stop(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
@@ -66,6 +64,7 @@ func TestDamage(t *testing.T) {
 		})
 	}
 	again := harness.StartDev(t, c.DataDir) // with every file as it was
-	l.Use(again)
-	l.Verify(t)
+	tr.Use(again.REST())
+	tr.Verify()
+	tr.ExpectClean()
 }

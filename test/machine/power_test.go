@@ -19,7 +19,6 @@ import (
 	"dems/internal/testscale"
 	"dems/node/repair"
 	"dems/node/storage"
-	"dems/test/conformance"
 	"dems/test/internal/harness"
 )
 
@@ -38,7 +37,7 @@ func TestPowerLossUnderLoad(t *testing.T) {
 		leader := b.LeaderNow()
 		b.cutAll()
 		harness.MustSucceed(t, b.powerOn(b.nodesBut(leader)...))
-		harness.MustSucceed(t, b.checkAcknowledged())
+		harness.MustSucceed(t, b.load.CheckAcknowledged(1))
 		b.expectRecovery()
 	}
 	b.ExpectNoAccusations()
@@ -55,7 +54,7 @@ func TestPowerLossDuringSnapshots(t *testing.T) {
 		lagging := b.Follower()
 		b.work()
 		b.CutPower(lagging)
-		b.load.WaitFor(t, 300)
+		b.load.WaitFor(1500)
 		b.waitSnapshot(b.nodesBut(lagging)[0], completeSnapshot)
 
 		b.Start(lagging)
@@ -115,7 +114,7 @@ func TestPowerLossDuringReplacement(t *testing.T) {
 // blackout is a cluster whose nodes have a disk each, and a load that remembers every answer.
 type blackout struct {
 	*harness.ProcessCluster
-	load *harness.Load
+	load *harness.Traffic
 }
 
 func newBlackout(t *testing.T, environment ...string) *blackout {
@@ -139,20 +138,20 @@ func (b *blackout) nodesBut(other string) []string {
 func (b *blackout) found() {
 	b.T.Helper()
 	harness.MustSucceed(b.T, b.powerOn(b.Nodes...))
-	b.load = harness.NewLoad(b)
+	b.load = harness.NewKeptTraffic(b.T, harness.TrafficWriters, b.REST())
 }
 
 // work starts the load, which runs until cutAll.
 func (b *blackout) work() {
 	b.T.Helper()
-	b.load.Start(b.T)
-	b.load.WaitFor(b.T, 200)
+	b.load.Start()
+	b.load.WaitFor(1000)
 }
 
 func (b *blackout) cutAll() {
 	b.T.Helper()
 	b.CutPower(b.Processes()...)
-	_ = b.load.Finish() // the requests in flight fail; expectRecovery repeats them
+	b.load.FinishInOutage() // the requests in flight fail; expectRecovery repeats them
 }
 
 // Patterns for the names of snapshots. The name ends in .tmp while a snapshot is written.
@@ -212,40 +211,13 @@ func (b *blackout) powerOn(nodes ...string) (refusal error) {
 	return refusal
 }
 
-// checkAcknowledged repeats each client's last acknowledged request, which a cut log loses first.
-// The cluster must remember it at the same index.
-func (b *blackout) checkAcknowledged() error {
-	b.T.Helper()
-	for _, w := range b.load.Workers {
-		for _, r := range slices.Backward(w.Requests) {
-			if !r.Done {
-				continue
-			}
-
-			var again conformance.Answer
-			harness.Eventually(b.T, harness.ReadyDeadline, "a definite answer", func() (err error) {
-				again, err = b.REST().Do(b.T.Context(), r.As, r.Operation)
-				if again.Status >= 500 {
-					return fmt.Errorf("%+v", again)
-				}
-				return err
-			})
-			if !again.Replayed || again.Sequence != r.Answer.Sequence {
-				return fmt.Errorf("an acknowledged request is lost: %v got %+v, and now %+v", r.Operation, r.Answer, again)
-			}
-			break
-		}
-	}
-	return nil
-}
-
 // checkRecovery starts all nodes and returns an error if anything is lost.
 func (b *blackout) checkRecovery() error {
 	b.T.Helper()
 	if err := b.powerOn(b.Nodes...); err != nil {
 		return err
 	}
-	if err := b.checkAcknowledged(); err != nil {
+	if err := b.load.CheckAcknowledged(1); err != nil {
 		return err
 	}
 	return b.checkCityLog()
@@ -287,8 +259,8 @@ func (b *blackout) checkCityLog() error {
 func (b *blackout) expectRecovery() {
 	b.T.Helper()
 	harness.MustSucceed(b.T, b.checkRecovery())
-	b.load.Settle(b.T)
-	b.load.Verify(b.T)
+	b.load.Verify()
+	b.load.Wrong.ExpectNone(b.T, "wrong answers")
 	b.WaitEqual(30 * time.Second)
 
 	mounted := harness.Cluster{T: b.T, DataDir: b.T.TempDir(), Nodes: b.Nodes}

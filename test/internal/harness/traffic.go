@@ -5,6 +5,7 @@ package harness
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	random "math/rand/v2"
 	"net/http"
@@ -27,6 +28,9 @@ const (
 	FirstWritersCustomer = 9000
 	// maxRequests bounds traffic that is never stopped.
 	maxRequests = 2_000_000
+	// AttemptDeadline is how long a client waits for one answer: longer than a front end waits for
+	// a majority.
+	AttemptDeadline = 20 * time.Second
 	// answerTimeout bounds how long a writer repeats one request before it gives up.
 	answerTimeout = 60 * time.Second
 	// retryPause is the time before a writer repeats a request.
@@ -50,6 +54,7 @@ type Traffic struct {
 	Wrong      problems // answers that differ from the model's
 	Failed     problems // answers that report a failure of the system
 	broken     problems // requests without an answer
+	inOutage   atomic.Bool
 	stop       context.CancelFunc
 	running    sync.WaitGroup
 }
@@ -98,15 +103,16 @@ type writer struct {
 	events    []conformance.Operation // eventID and eventType
 	customers []string
 	sent      int
-	gaveUp    error // the last request has no answer, so later ones cannot be checked
+	open      *exchange // with the model's answer, until the cluster has given one
+	gaveUp    error     // the last request has no answer, so later ones cannot be checked
 
 	mu      sync.Mutex
 	samples []sample
-	writes  []written // in order
+	writes  []exchange // in order
 }
 
-// written is one write that was answered.
-type written struct {
+// exchange is a request with its answer.
+type exchange struct {
 	as        string
 	operation conformance.Operation
 	answer    conformance.Answer
@@ -129,6 +135,12 @@ func NewTraffic(t *testing.T, writers int, targets ...conformance.REST) *Traffic
 func NewTrafficFrom(t *testing.T, first, writers int, targets ...conformance.REST) *Traffic {
 	t.Helper()
 	return (&Traffic{Every: Pace, T: t, Targets: targets, Run: rand.Text()}).Prepare(first, writers)
+}
+
+// NewKeptTraffic is NewTraffic whose writers remember their writes.
+func NewKeptTraffic(t *testing.T, writers int, targets ...conformance.REST) *Traffic {
+	t.Helper()
+	return (&Traffic{Every: Pace, T: t, Targets: targets, Run: rand.Text(), KeepWrites: true}).Prepare(0, writers)
 }
 
 // Prepare makes the writers and their events.
@@ -260,6 +272,9 @@ func (w *writer) run(ctx context.Context) {
 	}
 	for ctx.Err() == nil && w.gaveUp == nil && w.traffic.begun.Add(1) <= maxRequests {
 		w.ask(w.choose())
+		if w.open != nil {
+			return
+		}
 		if due != nil {
 			select {
 			case <-due:
@@ -301,6 +316,11 @@ func (w *writer) readEvent(event conformance.Operation) (as string, operation co
 	return managerOf(event), With(event, conformance.Operation{"op": "getEvent"})
 }
 
+// ScheduleOf returns the operation that reads a customer's bookings.
+func ScheduleOf(customer string) conformance.Operation {
+	return conformance.Operation{"op": "getBookingSchedule", "customerID": customer}
+}
+
 func managerOf(event conformance.Operation) string { return event.Text("eventID")[:3] + "M0001" }
 
 // With returns an operation with an event's parameters added.
@@ -313,27 +333,41 @@ func With(event, operation conformance.Operation) conformance.Operation {
 
 // ask sends a request, repeatedly if necessary, and compares the answer with the model's.
 func (w *writer) ask(as string, operation conformance.Operation) {
+	if w.open != nil && !w.settle() {
+		return
+	}
+
 	expected, err := w.model.Do(context.Background(), as, operation)
 	if err != nil {
 		w.gaveUp = fmt.Errorf("the model: %w", err)
 		return
 	}
-	op := operation["op"]
-	write := op != "getBookingSchedule" && op != "getEvent"
-	if write {
+	if op := operation["op"]; op != "getBookingSchedule" && op != "getEvent" {
 		operation["key"] = fmt.Sprintf("%s-%d-%d", w.traffic.Run, w.number, w.sent)
 	}
 	w.sent++
+	w.open = &exchange{as, operation, expected}
+	w.settle()
+}
+
+// settle sends the open request, and reports whether it is answered.
+func (w *writer) settle() bool {
+	as, operation, expected := w.open.as, w.open.operation, w.open.answer
+	_, write := operation["key"]
 	begin := time.Now()
 	answer, err := w.answer(as, operation)
 	if err != nil {
-		w.gaveUp = fmt.Errorf("%v by %s: %w", operation, as, err)
-		return
+		if !errors.Is(err, errLeftOpen) {
+			w.gaveUp = fmt.Errorf("%v by %s: %w", operation, as, err)
+		}
+		return false
 	}
+	w.open = nil
+
 	w.mu.Lock()
 	w.samples = append(w.samples, sample{begin, time.Now(), write})
 	if write && w.traffic.KeepWrites {
-		w.writes = append(w.writes, written{as, operation, answer})
+		w.writes = append(w.writes, exchange{as, operation, answer})
 	}
 	w.mu.Unlock()
 	w.traffic.Done.Add(1)
@@ -341,6 +375,7 @@ func (w *writer) ask(as string, operation conformance.Operation) {
 	if problem := compare(expected, answer); problem != "" {
 		w.traffic.Wrong.add("%v by %s: %s", operation, as, problem)
 	}
+	return true
 }
 
 // answer repeats a request until an answer shows its outcome.
@@ -359,6 +394,9 @@ func (w *writer) answer(as string, operation conformance.Operation) (conformance
 			w.traffic.Failed.add("%v by %s: %d %v", operation, as, answer.Status, answer.Body)
 		default:
 			return answer, nil
+		}
+		if w.traffic.inOutage.Load() {
+			return answer, errLeftOpen
 		}
 		timer := time.NewTimer(retryPause)
 		select {
