@@ -194,24 +194,6 @@ func hallTill(t testing.TB) till {
 	return s
 }
 
-func TestConfirmingAPartKeepsPlacesOfTheHold(t *testing.T) {
-	for seconds, want := range map[uint32]dems.PlaceList{0: "/B/1,/B/2", 60: "/A/1,/A/2"} {
-		s := newHallTill(t)
-		s.ok(s.plan("TOR:main", dems.PlanRow{Row: "A", Places: "1-2"}, dems.PlanRow{Row: "B", Places: "1-3"}))
-		s.ok(s.event("hamlet", 5, dems.Details{Plan: "TOR:main"}), s.order("ann/a", 60, "hamlet*3"))
-
-		if got := s.ok(s.order("ann/a", seconds, "hamlet*2")).Order.Items[0].Places; got != want {
-			t.Errorf("with holdSeconds %d: %s, want %s", seconds, got, want)
-		}
-	}
-}
-
-func TestMovingOverServesTheList(t *testing.T) {
-	s := hallTill(t)
-	s.ok(picking(s.order("bob/b", 60, "hamlet*1"), "//1"))
-	s.wantFact("b held hamlet*1, eve booked hamlet*2#3 waitlist")
-}
-
 func TestRestoreRefusesAnyChangedByteAtLevel4InBulk(t *testing.T) {
 	refusesAnyChangedByte(t, hallTill(t).machine)
 }

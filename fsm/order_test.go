@@ -10,38 +10,6 @@ import (
 	"dems"
 )
 
-func TestOrderHoldsChangesConfirmsAndExchanges(t *testing.T) {
-	s := newTill(t)
-	s.ok(s.event("a", 9, dems.Details{Categories: "box=2,stalls=9"}), s.event("MTL:b", 3, dems.Details{}))
-	s.query(dems.OrderNotFound, s.about(dems.GetOrder, "ann/o"))
-
-	for i, step := range []struct {
-		seconds     uint32
-		items, want string
-		dropped     string
-	}{
-		{60, "a*2/box MTL:b*1", "o held a*2/box b*1", ""},
-		{90, "MTL:b*3 a*1/box", "o held b*3 a*1/box", ", dropped a*1/box"},
-		{0, "MTL:b*3 a*2/box", "o booked b*3#1#2#3 a*2/box#4#5", ""},
-		{0, "MTL:b*3 a*2/box", "o booked b*3#1#2#3 a*2/box#4#5", ""},
-		{0, "a*2/stalls MTL:b*1", "o booked a*2/stalls#6#7 b*1#1", ", dropped b*2, dropped a*2/box"},
-	} {
-		result := s.ok(s.order("ann/o", step.seconds, step.items))
-		s.wantOrder(result, step.want)
-		s.wantFact(step.want + step.dropped)
-
-		read, _ := s.query(dems.OK, s.by("ann", s.about(dems.GetOrder, "ann/o")))
-		s.wantText(*read.Order, fmt.Sprint(*result.Order))
-		if result.New != (i == 0) || result.Outcome != result.Order.State || result.Order.Expires.IsZero() != (step.seconds == 0) {
-			t.Errorf("step %d gives %+v with %+v", i, result, *result.Order)
-		}
-	}
-
-	s.refuseItem(dems.AlreadyBooked, noItem, s.order("ann/o", 60, "MTL:b*1"))
-	s.query(dems.OrderNotFound, s.about(dems.GetOrder, "bob/o"))
-	s.query(dems.ForbiddenCustomer, s.by("bob", s.about(dems.GetOrder, "ann/o")))
-}
-
 func TestOrderIsAllOrNothing(t *testing.T) {
 	s := newTill(t)
 	s.ok(s.event("a", 4, dems.Details{Categories: "box=2,stalls=3", SeatsPerCustomer: 5}), s.event("b", 1, dems.Details{}),
@@ -73,15 +41,6 @@ func TestOrderIsAllOrNothing(t *testing.T) {
 	unknown := s.order("ann/o", 0, "b*1")
 	(*unknown.Items)[0].Event = key("play", "TOR:b")
 	s.step(dems.InvalidEventType, unknown)
-}
-
-func TestOrderIsJudgedOnTheStateThatItWouldLeave(t *testing.T) {
-	s := newTill(t)
-	s.ok(s.event("a", 2, dems.Details{Categories: "box=2,stalls=2", SeatsPerCustomer: 2}), s.order("ann/o", 0, "a*2/box"),
-		s.seats(dems.JoinWaitlist, "bob", "a*1/box"))
-
-	s.ok(s.order("ann/o", 0, "a*1/stalls a*1/box"))
-	s.wantFact("o booked a*1/stalls#3 a*1/box#1, dropped a*1/box")
 }
 
 func TestSeatsThatAnOrderHasCannotBeRefused(t *testing.T) {
@@ -139,29 +98,6 @@ func TestHeldOrderExpiresAsAWhole(t *testing.T) {
 	s.wantText(s.ok(s.order("ann/o", 0, "b*1")).New, "true")
 }
 
-func TestCustomerHoldsAnOrderForAnHour(t *testing.T) {
-	s := newTill(t)
-	began := s.now
-	s.ok(s.event("a", 2, dems.Details{}), s.order("ann/o", 3000, "a*1"))
-	s.tick(40 * time.Minute)
-
-	for _, step := range []struct {
-		by      string
-		seconds uint32
-		want    time.Duration
-	}{
-		{"ann", 900, 55 * time.Minute},
-		{"ann", 3600, time.Hour},
-		{tillShop, 1800, 70 * time.Minute},
-		{"ann", 3600, 70 * time.Minute},
-		{tillManager, 3600, 100 * time.Minute},
-		{"ann", 60, 41 * time.Minute},
-	} {
-		result := s.ok(s.by(step.by, s.order("ann/o", step.seconds, "a*1")))
-		s.wantText(result.Order.Expires.Sub(began), step.want.String())
-	}
-}
-
 func TestHeldOrderIsOneOfTenHolds(t *testing.T) {
 	s := newTill(t)
 	for _, name := range []string{"a", "b", "c", "d"} {
@@ -175,28 +111,6 @@ func TestHeldOrderIsOneOfTenHolds(t *testing.T) {
 	s.step(dems.TooManyHolds, s.seats(dems.HoldSeat, "ann", "d"))
 	s.refuseItem(dems.TooManyHolds, noItem, s.order("ann/new", 60, "d*1"))
 	s.ok(s.order("ann/o0", 60, "a*1 d*1"), s.order("ann/booked", 0, "d*1"), s.order("ann/new", 60, "d*1 c*1"))
-}
-
-func TestItemTakesOverHoldsOffersAndWaits(t *testing.T) {
-	s := newTill(t)
-	s.ok(s.event("a", 2, dems.Details{}), s.event("b", 1, dems.Details{OfferSeconds: 60}), s.event("c", 1, dems.Details{}))
-	s.ok(s.seats(dems.HoldSeat, "ann", "a*2"), s.seats(dems.JoinWaitlist, "bob", "a"),
-		s.seats(dems.JoinWaitlist, "ann", "b*2"), s.event("b", 2, dems.Details{}), s.seats(dems.JoinWaitlist, "ann", "c*2"))
-	s.close("b")
-
-	s.refuseItem(dems.EventFull, 1, s.order("ann/o", 60, "b*2 a*3"))
-	s.ok(s.order("ann/o", 60, "c*1 a*1 b*2"))
-	s.wantFact("o held c*1 a*1 b*2, ann left c*2 order, ann released a*2 order, ann released b*2 order, " +
-		"bob booked a*1#1 waitlist")
-}
-
-func TestBookedOrderBooksTheHoldThatItTakesOver(t *testing.T) {
-	s := newTill(t)
-	s.ok(s.event("a", 2, dems.Details{}), s.event("b", 3, dems.Details{}), s.order("ann/o", 0, "a*1"),
-		s.seats(dems.HoldSeat, "ann", "b*2"))
-
-	s.ok(s.order("ann/o", 0, "a*1 b*3"))
-	s.wantFact("o booked a*1#1 b*3#2#3#4, ann released b*2 order")
 }
 
 func TestRemovalMovesACustomersSeatsTogether(t *testing.T) {

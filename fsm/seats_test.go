@@ -111,23 +111,6 @@ func TestOneBookingHoldOrWaitForEachCustomerAndEvent(t *testing.T) {
 	s.step(dems.NotBooked, s.seats(dems.CancelEvent, "cat", "a"))
 }
 
-func TestBookingOnAHold(t *testing.T) {
-	s := newTill(t)
-	s.ok(s.event("a", 6, dems.Details{Categories: "box=4,stalls=4"}))
-	s.ok(s.seats(dems.HoldSeat, "ann", "a*3/box"), s.seats(dems.HoldSeat, "bob", "a*3/stalls"),
-		s.seats(dems.JoinWaitlist, "cat", "a*1/box"))
-
-	s.step(dems.EventFull, s.seats(dems.BookEvent, "ann", "a*4"))
-	s.step(dems.EventFull, s.seats(dems.BookEvent, "ann", "a/stalls"))
-	s.ok(s.seats(dems.BookEvent, "ann", "a*2"))
-	s.wantFact("cat booked a*1/box#3 waitlist")
-
-	s.close("a")
-	s.step(dems.SalesClosed, s.seats(dems.BookEvent, "bob", "a*2"))
-	booked := s.ok(s.seats(dems.BookEvent, "bob", "a"))
-	s.wantText(s.partyText(booked.Booking, booked.Party), "a*3/stalls#4")
-}
-
 func TestSwapMovesSeatsTogether(t *testing.T) {
 	s := newTill(t)
 	s.ok(s.event("a", 4, dems.Details{}), s.event("b", 9, dems.Details{Categories: "box=2,stalls=3"}),
@@ -144,18 +127,6 @@ func TestSwapMovesSeatsTogether(t *testing.T) {
 	s.wantText(s.partyText(swapped.Booking, swapped.Party), "b*3/stalls#5")
 	s.wantFact("cat booked a*2#8 waitlist")
 	s.step(dems.UnknownTicket, s.scan("b", old))
-}
-
-func TestCancelEventCancelsAllBookedSeats(t *testing.T) {
-	s := newTill(t)
-	s.ok(s.event("a", 9, dems.Details{}), s.event("b", 9, dems.Details{}), s.seats(dems.BookEvent, "ann", "a*2"),
-		s.order("ann/o1", 0, "a*2 b*1"), s.order("ann/o2", 0, "a*1"), s.order("ann/o3", 60, "a*1"))
-
-	cancelled := s.ok(s.seats(dems.CancelEvent, "ann", "a"))
-	s.wantText(s.partyText(cancelled.Booking, cancelled.Party), "a*5")
-	s.wantFact("o1 booked b*1#5, o2 cancelled, dropped a*2, dropped a*1")
-	s.wantExport("ann hold a*1@o3, ann booking b*1@o1#5")
-	s.query(dems.OrderNotFound, s.about(dems.GetOrder, "ann/o2"))
 }
 
 func TestFreedSeatsGoToTheFirstInLineThatFits(t *testing.T) {

@@ -88,18 +88,6 @@ func TestGuestListHasALineASeat(t *testing.T) {
 	}
 }
 
-func TestChangedOrderKeepsCheckedInAndOldestTickets(t *testing.T) {
-	s := newTill(t)
-	s.ok(s.event("a", 9, dems.Details{}), s.event("b", 9, dems.Details{}), s.order("ann/o", 0, "a*5"))
-	s.ok(s.scan("a", s.code("ann", 5)), s.scan("a", s.code("ann", 3)))
-
-	s.wantOrder(s.ok(s.order("ann/o", 0, "a*3")), "o booked a*3#1#3!#5!")
-	s.refuseItem(dems.AlreadyCheckedIn, 1, s.order("ann/o", 0, "b*1 a*1"))
-	s.refuseItem(dems.AlreadyCheckedIn, noItem, s.order("ann/o", 0, "b*1"))
-	s.wantOrder(s.ok(s.by(tillManager, s.order("ann/o", 0, "a*1"))), "o booked a*1#3!")
-	s.wantText(s.view("a").CheckedIn, "1")
-}
-
 func TestOnlyAManagerCancelsATicketThatIsCheckedIn(t *testing.T) {
 	for name, end := range map[string]func(till) dems.Command{
 		"ticket": func(s till) dems.Command { return s.ticket(dems.CancelTicket, "ann", 1) },

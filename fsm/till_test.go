@@ -113,9 +113,19 @@ func (s till) by(name string, command dems.Command) dems.Command {
 	return command
 }
 
-// step applies a command and checks its code. It also checks that a refusal changes nothing, and that a
-// snapshot and a picture from before stay as they were. Every second time it first restarts the machine.
+// step tries a command and checks its code.
 func (s till) step(code dems.Code, command dems.Command) dems.Result {
+	s.t.Helper()
+	result := s.try(command)
+	if result.Code != code {
+		s.t.Fatalf("%s by %s: %s, want %s", command.Op, command.By, result.Code, code)
+	}
+	return result
+}
+
+// try applies a command. It checks that a refusal changes nothing, that an order is read as it was answered, and that a
+// snapshot and a picture from before stay as they were. Every second time it first restarts the machine.
+func (s till) try(command dems.Command) dems.Result {
 	s.t.Helper()
 	if s.index%2 == 0 {
 		s.restart()
@@ -123,14 +133,18 @@ func (s till) step(code dems.Code, command dems.Command) dems.Result {
 
 	snapshot, picture := s.machine.Snapshot(), s.machine.Picture()
 	stored, exported := snapshotBytes(s.t, snapshot), slices.Collect(picture.Export(dems.City{}))
-	result := s.want(code, command)
+	result := s.do(command)[0]
 
 	isSame := func(p *Picture) bool { return reflect.DeepEqual(slices.Collect(p.Export(dems.City{})), exported) }
 	if !bytes.Equal(snapshotBytes(s.t, snapshot), stored) || !isSame(picture) {
 		s.t.Fatalf("%s has changed a snapshot or a picture", command.Op)
 	}
-	if code != dems.OK && !isSame(s.machine.Picture()) {
+	if result.Code != dems.OK && !isSame(s.machine.Picture()) {
 		s.t.Fatalf("%s is refused, and has changed the seats", command.Op)
+	}
+	if o := result.Order; o != nil && o.Items != nil && !result.Replayed {
+		read, _ := s.query(dems.OK, orderQuery(o.Customer, o.ID))
+		s.wantText(*read.Order, fmt.Sprint(*o))
 	}
 	return result
 }
@@ -157,7 +171,7 @@ func (s till) refuseItem(code dems.Code, at int, command dems.Command) {
 	}
 }
 
-// partyText writes seats as in "hamlet*2/stalls@o1#7": with their order and their first ticket.
+// partyText writes seats as in "hamlet*2/stalls@o1#7": with their order and their first ticket, and then their places.
 func (till) partyText(event dems.EventKey, p dems.Party) string {
 	text := fmt.Sprint(event.ID.Name, "*", p.Seats)
 	for _, part := range []string{"/" + p.Category, "@" + p.OrderID, fmt.Sprint("#", p.Ticket)} {
@@ -165,7 +179,14 @@ func (till) partyText(event dems.EventKey, p dems.Party) string {
 			text += part
 		}
 	}
-	return text
+	return text + placesText(p.Places)
+}
+
+func placesText(places dems.PlaceList) string {
+	if places == "" {
+		return ""
+	}
+	return " at " + string(places)
 }
 
 // ticketsText has a ! after each that is checked in.
@@ -186,7 +207,7 @@ func (s till) itemText(i dems.Item) string {
 func (s till) orderText(o *dems.Order) string {
 	text := fmt.Sprint(o.ID, " ", o.State)
 	for _, i := range o.Items {
-		text += " " + s.itemText(i.Item) + s.ticketsText(i.Tickets)
+		text += " " + s.itemText(i.Item) + s.ticketsText(i.Tickets) + placesText(i.Places)
 	}
 	return text
 }
@@ -196,10 +217,13 @@ func (s till) wantOrder(result dems.Result, want string) {
 	s.wantText(s.orderText(result.Order), want)
 }
 
-// wantFact checks what the last entry has added to the history: orders, dropped seats, affected, effects.
 func (s till) wantFact(want string) {
 	s.t.Helper()
+	s.wantText(s.factText(), want)
+}
 
+// factText has what the last entry has added to the history: orders, dropped seats, affected, effects.
+func (s till) factText() string {
 	var parts []string
 	for _, fact := range factsOf(s.t, s.last.Facts) {
 		for _, o := range fact.Orders {
@@ -215,13 +239,16 @@ func (s till) wantFact(want string) {
 			parts = append(parts, fmt.Sprint(e.Customer.Name, " ", e.Outcome, " ", s.partyText(e.Event, e.Party), " ", e.Reason))
 		}
 	}
-	s.wantText(strings.Join(parts, ", "), want)
+	return strings.Join(parts, ", ")
 }
 
-// wantExport checks the bookings, holds and waits of the export.
 func (s till) wantExport(want string) {
 	s.t.Helper()
+	s.wantText(s.exportText(), want)
+}
 
+// exportText has the bookings, holds and waits of the export.
+func (s till) exportText() string {
 	var parts []string
 	for line := range s.machine.Picture().Export(dems.City{}) {
 		if line.Kind == dems.ExportEvent {
@@ -234,7 +261,7 @@ func (s till) wantExport(want string) {
 		}
 		parts = append(parts, text)
 	}
-	s.wantText(strings.Join(parts, ", "), want)
+	return strings.Join(parts, ", ")
 }
 
 func (s till) view(event string) dems.EventView {

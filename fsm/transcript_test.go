@@ -35,6 +35,7 @@ var update = flag.Bool("update", false, "write the outcome of the transcripts in
 //	incidents 7                                     all from index 7 on
 //	snapshot                                        goes on with a machine restored from a snapshot
 //	wait 2h                                         lets time pass
+//	level 4                                         raises the cluster; stepOfTill has the steps from then on
 //	# comment
 //
 // The indented lines under a step are its outcome. go test ./fsm -run Transcripts -update rewrites
@@ -79,13 +80,14 @@ func firstDifference(got, want string) string {
 
 // transcript is a transcript in progress.
 type transcript struct {
-	*harness
-	logs map[dems.City][]string // records not yet shown
-	out  bytes.Buffer
+	till
+	codes map[string]string      // by ticket
+	logs  map[dems.City][]string // records not yet shown
+	out   bytes.Buffer
 }
 
 func runTranscript(t *testing.T, text string) []byte {
-	s := &transcript{harness: newHarness(t), logs: map[dems.City][]string{}}
+	s := &transcript{till: till{newHarness(t)}, codes: map[string]string{}, logs: map[dems.City][]string{}}
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
 		if strings.HasPrefix(line, "  ") {
@@ -104,7 +106,16 @@ func (s *transcript) print(format string, arguments ...any) {
 }
 
 func (s *transcript) step(words []string) {
+	if s.stamped && words[0] != "level" {
+		s.stepOfTill(words)
+		return
+	}
+
 	switch words[0] {
+	case "level":
+		raise := raiseOf("")
+		raise.Level, s.stamped = cluster.Level(words[1][0]-'0'), true
+		s.wantText(s.change(raise), "")
 	case "query":
 		s.ask(words[1:])
 	case "log":
@@ -123,16 +134,20 @@ func (s *transcript) step(words []string) {
 	case "snapshot":
 		s.restore()
 	case "wait":
-		duration, err := time.ParseDuration(words[1])
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		s.now = s.now.Add(duration)
+		s.now = s.now.Add(s.duration(words[1]))
 	default:
 		if !s.stepOfCluster(words) {
 			s.operate(words)
 		}
 	}
+}
+
+func (s *transcript) duration(text string) time.Duration {
+	duration, err := time.ParseDuration(text)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return duration
 }
 
 // operate parses a step as an operation, applies it as a batch and prints its result.
