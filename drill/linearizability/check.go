@@ -127,13 +127,19 @@ type finding struct {
 
 // split returns the groups of a history by number.
 func split(operations []history.Operation) []group {
+	sizes := map[int]int{} // operations are large, so no list shall grow
+	for i := range operations {
+		sizes[operations[i].Group]++
+	}
+
 	of := map[int][]history.Operation{}
 	var settings []history.Operation
 	for i := range operations {
 		if o := &operations[i]; o.Settings != nil {
 			settings = append(settings, *o)
 		} else {
-			of[o.Group] = append(of[o.Group], *o)
+			list := of[o.Group]
+			of[o.Group] = append(slices.Grow(list, sizes[o.Group]-len(list)), *o)
 		}
 	}
 
