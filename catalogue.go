@@ -88,7 +88,7 @@ func (c *Catalogue) has(name string) bool {
 // addType accepts a new one.
 func (c *Catalogue) unknownTypes(command *Command) (unknown ParameterSet) {
 	for p := range (command.Op.Parameters() & typeParameters).All() {
-		if !c.resolve(command.event(p)) && command.Op != AddType {
+		if !c.resolve(command.Field(p).(*EventKey)) && command.Op != AddType {
 			unknown = unknown.With(p)
 		}
 	}

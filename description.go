@@ -421,7 +421,7 @@ func (o Op) Refusals() []Code {
 	codes := append([]Code{InvalidUserID, UpgradeRequired}, d.rules...) // any user may have an own ID
 
 	for p := range d.Parameters.All() {
-		codes = append(codes, p.description().refusal)
+		codes = append(codes, p.refusal())
 	}
 
 	codes = append(codes, ForbiddenRole)

@@ -9,7 +9,7 @@ import (
 
 // explain returns the error for a parameter whose text is not valid. Its detail names the cause.
 func (c Cities) explain(p Parameter, text string) *Error {
-	code := p.description().refusal
+	code := p.refusal()
 	switch {
 	case code == MalformedRequest:
 		return newError(code, p.description().advice)

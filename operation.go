@@ -173,18 +173,18 @@ func (c *Command) Extensions() ParameterSet {
 func (c *Command) Level() uint8 {
 	level := max(1, c.Op.description().Level)
 	extensions := c.Extensions()
-	if extensions != 0 {
-		level = max(level, feature.BoxOffice.Level(), c.Patch.level())
+	for p := range (extensions &^ allDetails).All() {
+		level = max(level, p.description().extends.Level())
 	}
-	if extensions&orderExtensions != 0 {
-		level = max(level, feature.Orders.Level())
+	if extensions&allDetails != 0 {
+		level = max(level, c.Patch.level())
 	}
-	if c.hasOwnNames() || c.hasTarget() {
+	if c.hasOwnNames() {
 		level = max(level, feature.Catalogue.Level())
 	}
 
 	isConditionalOrder := extensions&PreconditionParameters != 0 && c.Op.Parameters().Has(ParamOrderID)
-	if isConditionalOrder || extensions.Has(ParamTicket) || c.Seconds > MaxHoldSeconds {
+	if isConditionalOrder || c.Seconds > MaxHoldSeconds {
 		level = max(level, feature.Tickets.Level())
 	}
 	if c.asksForPlaces() {
@@ -334,8 +334,9 @@ func (c *Catalogue) Parse(r Request) (Command, error) {
 	command := Command{Op: op, By: by, Key: r.Key}
 	var wrong ParameterSet
 	for p := range op.Parameters().All() {
-		text := *r.Field(p)
-		if !command.parseValue(p, text, text != "" || r.gives(p)) {
+		text := cmp.Or(*r.Field(p), parameters[p].fallback)
+		isGiven := text != "" || r.gives(p)
+		if isGiven && !command.parseValue(p, text) {
 			wrong = wrong.With(p)
 		}
 	}
@@ -437,7 +438,7 @@ func (c Cities) checkValues(command *Command, set ParameterSet) Code {
 	if wrong == 0 {
 		return OK
 	}
-	return cmp.Or(firstChecked(wrong).description().refusal, MalformedRequest)
+	return firstChecked(wrong).refusal()
 }
 
 // refused returns the parameters of a set whose values are not valid.

@@ -1,11 +1,12 @@
 package dems
 
 import (
+	"cmp"
 	"iter"
 	"math/bits"
 	"strconv"
-	"strings"
 
+	"dems/internal/feature"
 	"dems/internal/field"
 )
 
@@ -82,64 +83,83 @@ const (
 	placeParameters ParameterSet = 1<<ParamPlaces | 1<<ParamApart
 	// planParameters are the fields of a Plan.
 	planParameters ParameterSet = 1<<ParamPlanID | 1<<ParamName | 1<<ParamRows
-	// orderExtensions are the optional parameters that orders add to older operations.
-	orderExtensions ParameterSet = 1<<ParamSeats | 1<<ParamCategory | 1<<ParamState
 )
 
+// parameterDescription is a row of the table. Together with the type of the parameter's field in Command, it decides
+// how a value is parsed, checked and written.
 type parameterDescription struct {
-	name    string // in paths, queries, bodies and logs
-	number  bool   // JSON has it as a number, not as a string
-	value   bool   // JSON has it as a list, an object, or true or false
-	refusal Code   // of a wrong value
-	advice  string // where the refusal is MalformedRequest, whose own advice names no parameter
+	name     string // in paths, queries, bodies and logs
+	json     notation
+	fallback string // stands for empty text
+
+	max      int               // the largest uint32, or the most characters of a string that is written asText
+	valid    func(string) bool // judges a string that is written asWord
+	folded   bool              // a string is stored in lower case
+	nonEmpty bool              // a request may leave a string out, but not give an empty one
+
+	extends feature.Feature // that a cluster needs if Command.Extensions reports the parameter
+	code    Code            // refuses a wrong value; without it, MalformedRequest does
+	advice  string          // for MalformedRequest, whose own advice names no parameter
 }
+
+// notation says how JSON has a parameter.
+type notation uint8
+
+const (
+	asWord   notation = iota // a string that needs no escaping, so a URL can have it, too
+	asText                   // any string
+	asNumber                 // a whole number
+	asValue                  // a list, an object, or true or false
+)
 
 type parameterTable [field.LaterParameter + field.Later]parameterDescription
 
-// parameters is the table of parameters. Their values are handled by the switches below: a function
-// in the table would move every command to the heap.
+// parameters is the table of parameters. docs/internals/adding-an-operation.md shows how to extend it.
 var parameters = withDetails(parameterTable{
 	0:                 {name: "unknown"},
-	ParamCustomerID:   {name: "customerID", refusal: InvalidUserID},
-	ParamEventID:      {name: "eventID", refusal: InvalidEventID},
-	ParamEventType:    {name: "eventType", refusal: InvalidEventType},
-	ParamNewEventID:   {name: "newEventID", refusal: InvalidEventID},
-	ParamNewEventType: {name: "newEventType", refusal: InvalidEventType},
-	ParamOldEventID:   {name: "oldEventID", refusal: InvalidEventID},
-	ParamOldEventType: {name: "oldEventType", refusal: InvalidEventType},
-	ParamCapacity:     {name: "capacity", number: true, refusal: InvalidCapacity},
-	ParamBookings:     {name: "bookings", refusal: MalformedRequest, advice: "bookings is rebook, cancel or refuse."},
-	ParamLimit:        {name: "limit", number: true, refusal: MalformedRequest, advice: wrongLimit},
-	ParamAfter:        {name: "after", refusal: MalformedRequest, advice: wrongAfter},
-	ParamIfMatch:      {name: "ifMatch", refusal: MalformedRequest, advice: wrongIfMatch},
-	ParamIfNoneMatch:  {name: "ifNoneMatch", refusal: MalformedRequest, advice: wrongIfNoneMatch},
-	ParamSeconds:      {name: "seconds", number: true, refusal: MalformedRequest, advice: wrongSeconds},
-	ParamLabel:        {name: "label", refusal: MalformedRequest, advice: wrongLabel},
-	ParamTo:           {name: "to", refusal: MalformedRequest, advice: wrongTo},
-	ParamOrderID:      {name: "orderID", refusal: MalformedRequest, advice: wrongOrderID},
-	ParamItems:        {name: "items", value: true, refusal: MalformedRequest, advice: wrongItems},
-	ParamHoldSeconds:  {name: "holdSeconds", number: true, refusal: MalformedRequest, advice: wrongHoldSeconds},
-	ParamSeats:        {name: "seats", number: true, refusal: MalformedRequest, advice: wrongSeats},
-	ParamCategory:     {name: "category", refusal: MalformedRequest, advice: wrongCategory},
-	ParamState:        {name: "state", refusal: MalformedRequest, advice: wrongState},
-	ParamTicket:       {name: "ticket", number: true, refusal: MalformedRequest, advice: wrongTicket},
-	ParamCode:         {name: "code", refusal: MalformedRequest, advice: wrongCode},
-	ParamAll:          {name: "all", value: true, refusal: MalformedRequest, advice: "all is true or false."},
-	ParamPlaces:       {name: "places", value: true, refusal: MalformedRequest, advice: wrongPlaces},
-	ParamApart:        {name: "apart", value: true, refusal: MalformedRequest, advice: wrongApart},
-	ParamPlanID:       {name: "planID", refusal: MalformedRequest, advice: wrongPlanID},
-	ParamName:         {name: "name", refusal: MalformedRequest, advice: wrongName},
-	ParamRows:         {name: "rows", value: true, refusal: MalformedRequest, advice: wrongRows},
+	ParamCustomerID:   {name: "customerID", code: InvalidUserID},
+	ParamEventID:      {name: "eventID", code: InvalidEventID},
+	ParamEventType:    {name: "eventType", code: InvalidEventType},
+	ParamNewEventID:   {name: "newEventID", code: InvalidEventID},
+	ParamNewEventType: {name: "newEventType", code: InvalidEventType},
+	ParamOldEventID:   {name: "oldEventID", code: InvalidEventID},
+	ParamOldEventType: {name: "oldEventType", code: InvalidEventType},
+	ParamCapacity:     {name: "capacity", json: asNumber, max: MaxCapacity, code: InvalidCapacity},
+	ParamBookings:     {name: "bookings", advice: "bookings is rebook, cancel or refuse."},
+	ParamLimit:        {name: "limit", json: asNumber, fallback: strconv.Itoa(DefaultPage), advice: wrongLimit},
+	ParamAfter:        {name: "after", advice: wrongAfter},
+	ParamIfMatch:      {name: "ifMatch", extends: feature.BoxOffice, advice: wrongIfMatch},
+	ParamIfNoneMatch:  {name: "ifNoneMatch", extends: feature.BoxOffice, advice: wrongIfNoneMatch},
+	ParamSeconds:      {name: "seconds", json: asNumber, fallback: strconv.Itoa(DefaultHoldSeconds), advice: wrongSeconds},
+	ParamLabel:        {name: "label", json: asText, max: MaxTitleCharacters, advice: wrongLabel},
+	ParamTo:           {name: "to", extends: feature.Catalogue, advice: wrongTo},
+	ParamOrderID:      {name: "orderID", valid: ValidOrderID, nonEmpty: true, advice: wrongOrderID},
+	ParamItems:        {name: "items", json: asValue, advice: wrongItems},
+	ParamHoldSeconds:  {name: "holdSeconds", json: asNumber, advice: wrongHoldSeconds},
+	ParamSeats:        {name: "seats", json: asNumber, max: MaxSeats, extends: feature.Orders, advice: wrongSeats},
+	ParamCategory:     {name: "category", valid: ValidCategory, folded: true, extends: feature.Orders, advice: wrongCategory},
+	ParamState:        {name: "state", extends: feature.Orders, advice: wrongState},
+	ParamTicket:       {name: "ticket", json: asNumber, extends: feature.Tickets, advice: wrongTicket},
+	ParamCode:         {name: "code", advice: wrongCode},
+	ParamAll:          {name: "all", json: asValue, advice: "all is true or false."},
+	ParamPlaces:       {name: "places", json: asValue, extends: feature.Seating, advice: wrongPlaces},
+	ParamApart:        {name: "apart", json: asValue, extends: feature.Seating, advice: wrongApart},
+	ParamPlanID:       {name: "planID", advice: wrongPlanID},
+	ParamName:         {name: "name", json: asText, max: MaxTitleCharacters, advice: wrongName},
+	ParamRows:         {name: "rows", json: asValue, advice: wrongRows},
 })
 
 // withDetails adds a row for each field of events.
 func withDetails(table parameterTable) parameterTable {
 	for _, row := range field.Table {
-		table[row.Parameter] = parameterDescription{
-			name: row.Name, number: row.Kind == field.Number,
-			value:   row.Kind == field.Quotas || row.Kind == field.Switch || row.Kind == field.Places,
-			refusal: MalformedRequest, advice: row.Advice(),
+		detail := parameterDescription{name: row.Name, json: asText, advice: row.Advice()}
+		switch row.Kind {
+		case field.Number:
+			detail.json = asNumber
+		case field.Quotas, field.Switch, field.Places:
+			detail.json = asValue
 		}
+		table[row.Parameter] = detail
 	}
 	return table
 }
@@ -181,11 +201,14 @@ func (p Parameter) description() *parameterDescription {
 func (p Parameter) String() string { return p.description().name }
 
 // IsNumber reports whether JSON has the parameter as a number.
-func (p Parameter) IsNumber() bool { return p.description().number }
+func (p Parameter) IsNumber() bool { return p.description().json == asNumber }
 
 // IsValue reports whether JSON has the parameter as a list, an object, or true or false. A Request has its
 // JSON text. Parameters that are neither that nor numbers are strings.
-func (p Parameter) IsValue() bool { return p.description().value }
+func (p Parameter) IsValue() bool { return p.description().json == asValue }
+
+// refusal returns the code that refuses a wrong value.
+func (p Parameter) refusal() Code { return cmp.Or(p.description().code, MalformedRequest) }
 
 // isDetail reports whether the parameter is a field of Details.
 func (p Parameter) isDetail() bool { return allDetails.Has(p) && int(p) < len(parameters) }
@@ -227,91 +250,114 @@ func (s ParameterSet) All() iter.Seq[Parameter] {
 	}
 }
 
-// Field returns the field that holds a parameter. It panics if there is no such parameter.
-func (r *Request) Field(p Parameter) *string {
+// fields returns where a request and a command hold a parameter. This is all that the table cannot say: a function
+// in it would move every command to the heap.
+func (p Parameter) fields(r *Request, c *Command) (text *string, value any) {
 	switch p {
 	case ParamCustomerID:
-		return &r.CustomerID
+		return &r.CustomerID, &c.Customer
 	case ParamEventID:
-		return &r.EventID
+		return &r.EventID, &c.Event.ID
 	case ParamEventType:
-		return &r.EventType
+		return &r.EventType, &c.Event
 	case ParamNewEventID:
-		return &r.NewEventID
+		return &r.NewEventID, &c.Event.ID
 	case ParamNewEventType:
-		return &r.NewEventType
+		return &r.NewEventType, &c.Event
 	case ParamOldEventID:
-		return &r.OldEventID
+		return &r.OldEventID, &c.OldEvent.ID
 	case ParamOldEventType:
-		return &r.OldEventType
+		return &r.OldEventType, &c.OldEvent
 	case ParamCapacity:
-		return &r.Capacity
+		return &r.Capacity, &c.Capacity
 	case ParamBookings:
-		return &r.Bookings
+		return &r.Bookings, &c.Bookings
 	case ParamLimit:
-		return &r.Limit
+		return &r.Limit, &c.Limit
 	case ParamAfter:
-		return &r.After
+		return &r.After, &c.After
 	case ParamTitle:
-		return &r.Title
+		return &r.Title, nil
 	case ParamVenue:
-		return &r.Venue
+		return &r.Venue, nil
 	case ParamDescription:
-		return &r.Description
+		return &r.Description, nil
 	case ParamStartTime:
-		return &r.StartTime
+		return &r.StartTime, nil
 	case ParamEndTime:
-		return &r.EndTime
+		return &r.EndTime, nil
 	case ParamOpens:
-		return &r.Opens
+		return &r.Opens, nil
 	case ParamCloses:
-		return &r.Closes
+		return &r.Closes, nil
 	case ParamOfferSeconds:
-		return &r.OfferSeconds
+		return &r.OfferSeconds, nil
 	case ParamIfMatch:
-		return &r.IfMatch
+		return &r.IfMatch, &c.If
 	case ParamIfNoneMatch:
-		return &r.IfNoneMatch
+		return &r.IfNoneMatch, &c.If
 	case ParamSeconds:
-		return &r.Seconds
+		return &r.Seconds, &c.Seconds
 	case ParamLabel:
-		return &r.Label
+		return &r.Label, &c.Label
 	case ParamTo:
-		return &r.To
+		return &r.To, &c.To
 	case ParamOrderID:
-		return &r.OrderID
+		return &r.OrderID, &c.OrderID
 	case ParamItems:
-		return &r.Items
+		return &r.Items, &c.Items
 	case ParamHoldSeconds:
-		return &r.HoldSeconds
+		return &r.HoldSeconds, &c.Seconds
 	case ParamSeats:
-		return &r.Seats
+		return &r.Seats, &c.Seats
 	case ParamCategory:
-		return &r.Category
+		return &r.Category, &c.Category
 	case ParamState:
-		return &r.State
+		return &r.State, &c.OnlyHeld
 	case ParamTicket:
-		return &r.Ticket
+		return &r.Ticket, &c.Ticket
 	case ParamCode:
-		return &r.Code
+		return &r.Code, &c.Code
 	case ParamAll:
-		return &r.All
+		return &r.All, &c.All
 	case ParamPlaces:
-		return &r.Places
+		return &r.Places, &c.Places
 	case ParamApart:
-		return &r.Apart
+		return &r.Apart, &c.Apart
 	case ParamPlanID:
-		return &r.PlanID
+		return &r.PlanID, &c.Plan
 	case ParamName:
-		return &r.Name
+		return &r.Name, &c.Plan
 	case ParamRows:
-		return &r.Rows
+		return &r.Rows, &c.Plan
 	}
 
 	if !p.isDetail() {
-		panic("dems: Request.Field lacks the parameter " + p.String())
+		return nil, nil
 	}
-	return &r.later[p-field.LaterParameter].text
+	return &r.later[p-field.LaterParameter].text, nil
+}
+
+// These stand in for the argument of fields that a caller does not have. Nothing reads or writes them.
+var (
+	noRequest Request
+	noCommand Command
+)
+
+// Field returns a pointer to the field that holds a parameter. Some parameters share one, as those of a plan do. It
+// returns nil if there is no such parameter, and for a detail, which Details.Field has.
+func (c *Command) Field(p Parameter) any {
+	_, value := p.fields(&noRequest, c)
+	return value
+}
+
+// Field returns the field that holds a parameter. It panics if there is no such parameter.
+func (r *Request) Field(p Parameter) *string {
+	text, _ := p.fields(r, &noCommand)
+	if text == nil {
+		panic("dems: Parameter.fields lacks the parameter " + p.String())
+	}
+	return text
 }
 
 // Give sets a parameter as one that the client sent, even if its text is empty. It panics if there is
@@ -333,218 +379,5 @@ func (r *Request) gives(p Parameter) bool {
 	return r.later[p-field.LaterParameter].given
 }
 
-// event returns the event of which a parameter is the ID or the type.
-func (c *Command) event(p Parameter) *EventKey {
-	switch p {
-	case ParamOldEventID, ParamOldEventType:
-		return &c.OldEvent
-	case ParamTo:
-		return &c.To
-	}
-	return &c.Event
-}
-
-// parseValue sets a parameter and reports whether the text could be read. Empty text gives the
-// default, if there is one; given says whether the client sent it. Cities.accepts judges the value.
-func (c *Command) parseValue(p Parameter, text string, given bool) (ok bool) {
-	if p.isDetail() {
-		return !given || c.parseDetail(p, text)
-	}
-
-	switch p {
-	case ParamCustomerID:
-		c.Customer, ok = ParseUserID(text)
-		ok = ok || !given // accepts refuses one that is missing
-	case ParamEventID, ParamNewEventID, ParamOldEventID:
-		c.event(p).ID, ok = ParseEventID(text)
-	case ParamEventType, ParamNewEventType, ParamOldEventType:
-		key, valid := parseAnyType(text)
-		*c.event(p), ok = key.WithID(c.event(p).ID), valid || text == ""
-	case ParamCapacity:
-		c.Capacity, ok = parseCount(text)
-		ok = ok && c.Capacity != 0 || !given
-	case ParamBookings:
-		c.Bookings, ok = ParseBookingPolicy(text)
-	case ParamLimit:
-		c.Limit = parseLimit(text)
-		ok = c.Limit != 0
-	case ParamAfter:
-		after, err := strconv.ParseUint(text, 10, 64)
-		c.After, ok = after, err == nil || text == ""
-	case ParamIfMatch:
-		ok = c.If.parseMatch(text)
-	case ParamIfNoneMatch:
-		ok = c.If.parseNoneMatch(text)
-	case ParamSeconds:
-		c.Seconds, ok = DefaultHoldSeconds, true
-		if text != "" {
-			c.Seconds, ok = parseCount(text)
-		}
-	case ParamLabel:
-		c.Label, ok = strings.TrimFunc(text, isBlank), true
-	case ParamTo:
-		ok = !given
-		if given {
-			ok = c.To.UnmarshalText([]byte(text)) == nil && c.To.Valid()
-		}
-	default:
-		ok = c.parseOrderValue(p, text, given)
-	}
-	return ok
-}
-
-// parseDetail adds a field to the patch of a command that is being parsed.
-func (c *Command) parseDetail(p Parameter, text string) bool {
-	if c.Patch == nil {
-		c.Patch = new(Patch)
-	}
-
-	c.Patch.add(p)
-	return c.Patch.Details.parse(p, text)
-}
-
-func parseCount(text string) (uint32, bool) {
-	count, err := strconv.ParseUint(strings.TrimFunc(text, isBlank), 10, 32)
-	return uint32(count), err == nil
-}
-
-// accepts reports whether a parameter has a valid value. The state machine decides by it, so the
-// answer for a value must never change. Without cities it accepts every city.
-func (c Cities) accepts(command *Command, p Parameter) bool {
-	if p.isDetail() {
-		return command.Patch == nil || command.Patch.Details.acceptsFor(command.Event.ID, p)
-	}
-
-	switch p {
-	case ParamCustomerID:
-		customer := command.Customer
-		if customer == (UserID{}) {
-			return command.mayOmit(p)
-		}
-		return customer.Valid() && customer.IsCustomer() && (c == nil || c.Has(customer.City))
-	case ParamEventID, ParamNewEventID, ParamOldEventID:
-		id := command.event(p).ID
-		return id.Valid() && (c == nil || c.Has(id.City))
-	case ParamEventType, ParamNewEventType, ParamOldEventType:
-		key := command.event(p)
-		return key.ValidType() || key.SameType(EventKey{}) && command.mayOmit(p)
-	case ParamCapacity:
-		return command.Capacity >= 1 && command.Capacity <= MaxCapacity || command.keepsCapacity()
-	case ParamBookings:
-		return command.Bookings.Valid()
-	case ParamLimit:
-		return command.Limit >= 1 && command.Limit <= MaxPage
-	case ParamAfter, ParamIfMatch, ParamIfNoneMatch:
-		return true
-	case ParamSeconds:
-		return command.Seconds >= 1 && command.Seconds <= command.longestHold()
-	case ParamLabel:
-		return validText(command.Label, MaxTitleCharacters, "")
-	case ParamTo:
-		return !command.hasTarget() || command.canMoveTo()
-	}
-	return c.acceptsOrderValue(command, p)
-}
-
-func (c *Command) mayOmit(p Parameter) bool { return c.Op.description().Optional.Has(p) }
-
-// canMoveTo reports whether a removal can name its target.
-func (c *Command) canMoveTo() bool {
-	isCursor := c.To.place != Place{}
-	return c.To.Valid() && !isCursor && c.To.ID.City == c.Event.ID.City && c.Bookings == Rebook
-}
-
-// keepsCapacity reports whether an addEvent changes details only.
-func (c *Command) keepsCapacity() bool {
-	return c.Capacity == 0 && c.Patch != nil && c.Patch.parameters() != 0
-}
-
-// appendValue appends the canonical text of a parameter, or nothing for one that is absent or a
-// malformed identifier. It handles neither details nor labels, so the text needs no escaping.
-func (c *Command) appendValue(dst []byte, p Parameter) []byte {
-	switch p {
-	case ParamCustomerID:
-		if c.Customer.Valid() {
-			return c.Customer.AppendText(dst)
-		}
-	case ParamEventID, ParamNewEventID, ParamOldEventID:
-		if c.event(p).ID.Valid() {
-			return c.event(p).ID.AppendText(dst)
-		}
-	case ParamEventType, ParamNewEventType, ParamOldEventType:
-		if c.event(p).ValidType() {
-			return append(dst, c.event(p).TypeString()...)
-		}
-	case ParamTo:
-		if c.To.Valid() {
-			return c.To.AppendText(dst)
-		}
-	case ParamCapacity:
-		if !c.keepsCapacity() {
-			return strconv.AppendUint(dst, uint64(c.Capacity), 10)
-		}
-	case ParamBookings:
-		return append(dst, c.Bookings.String()...)
-	case ParamLimit:
-		return strconv.AppendInt(dst, int64(c.Limit), 10)
-	case ParamAfter:
-		return strconv.AppendUint(dst, c.After, 10)
-	case ParamIfMatch:
-		return c.If.appendMatch(dst)
-	case ParamIfNoneMatch:
-		if c.If.Absent {
-			return append(dst, '*')
-		}
-	case ParamSeconds:
-		if c.Seconds != 0 {
-			return strconv.AppendUint(dst, uint64(c.Seconds), 10)
-		}
-	default:
-		return c.appendOrderValue(dst, p)
-	}
-	return dst
-}
-
-// AppendMembers appends parameters as members of a JSON object, each after a comma. It leaves out
-// what is absent, and malformed identifiers. A detail that is cleared is null. The city logs of level 1
-// have these bytes, so they must never change.
-func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
-	if !c.asksForPlaces() { // writing a member only to take it back takes long
-		set &^= placeParameters
-	}
-
-	for p := range set.All() {
-		if p.isDetail() {
-			dst = c.Patch.appendMember(dst, p)
-			continue
-		}
-		if p == ParamLabel {
-			dst = appendTextMember(dst, p.String(), c.Label)
-			continue
-		}
-		if p == ParamName {
-			dst = appendTextMember(dst, p.String(), c.plan().Name)
-			continue
-		}
-
-		member := len(dst)
-		dst = append(dst, `,"`...)
-		dst = append(dst, p.String()...)
-		dst = append(dst, `":`...)
-		quoted := !p.IsNumber() && !p.IsValue()
-		if quoted {
-			dst = append(dst, '"')
-		}
-
-		value := len(dst)
-		dst = c.appendValue(dst, p)
-
-		switch {
-		case len(dst) == value:
-			dst = dst[:member]
-		case quoted:
-			dst = append(dst, '"')
-		}
-	}
-	return dst
-}
+// LoggedParameters returns those that logs show: all but the code of a ticket and the rows of a plan.
+func (o Op) LoggedParameters() ParameterSet { return o.Parameters() &^ (1<<ParamCode | 1<<ParamRows) }

@@ -16,35 +16,33 @@ import (
 	"dems/internal/field"
 )
 
-// changeBody is a change in JSON, without the details of addEvent and removeEvent.
+// changeBody is a change in JSON, without the details of addEvent and removeEvent. A parameter needs a member here
+// only if it is frequent, or if its JSON is not that of its field: takeParameters reads the others.
 type changeBody struct {
-	ID          dems.Position      `json:"id"`
-	Time        time.Time          `json:"time"`
-	Op          string             `json:"op"`
-	By          dems.UserID        `json:"by"`
-	Key         string             `json:"key"`
-	Customer    dems.UserID        `json:"customerID"`
-	EventID     dems.EventID       `json:"eventID"`
-	EventType   typeName           `json:"eventType"`
-	NewID       dems.EventID       `json:"newEventID"`
-	NewType     typeName           `json:"newEventType"`
-	OldID       dems.EventID       `json:"oldEventID"`
-	OldType     typeName           `json:"oldEventType"`
-	Capacity    uint32             `json:"capacity"`
-	Bookings    dems.BookingPolicy `json:"bookings"`
-	Seconds     uint32             `json:"seconds"`
-	IfMatch     string             `json:"ifMatch"`
-	IfNoneMatch string             `json:"ifNoneMatch"`
-	Outcome     dems.Outcome       `json:"outcome"`
-	Revision    uint64             `json:"revision"`
-	Position    uint32             `json:"position"`
-	Expires     time.Time          `json:"expires"`
-	Label       string             `json:"label"`
-	To          dems.EventKey      `json:"to"`
-	Before      *formerBody        `json:"before"`
-	Holders     []dems.UserID      `json:"holders"`
-	Affected    []affectedBody     `json:"affected"`
-	Effects     []effectBody       `json:"effects"`
+	ID          dems.Position  `json:"id"`
+	Time        time.Time      `json:"time"`
+	Op          string         `json:"op"`
+	By          dems.UserID    `json:"by"`
+	Key         string         `json:"key"`
+	Customer    dems.UserID    `json:"customerID"`
+	EventID     dems.EventID   `json:"eventID"`
+	EventType   typeName       `json:"eventType"`
+	NewID       dems.EventID   `json:"newEventID"`
+	NewType     typeName       `json:"newEventType"`
+	OldID       dems.EventID   `json:"oldEventID"`
+	OldType     typeName       `json:"oldEventType"`
+	Seconds     uint32         `json:"seconds"`
+	IfMatch     string         `json:"ifMatch"`
+	IfNoneMatch string         `json:"ifNoneMatch"`
+	Outcome     dems.Outcome   `json:"outcome"`
+	Revision    uint64         `json:"revision"`
+	Position    uint32         `json:"position"`
+	Expires     time.Time      `json:"expires"`
+	To          dems.EventKey  `json:"to"`
+	Before      *formerBody    `json:"before"`
+	Holders     []dems.UserID  `json:"holders"`
+	Affected    []affectedBody `json:"affected"`
+	Effects     []effectBody   `json:"effects"`
 
 	dems.Party
 	Items       []itemBody  `json:"items"`
@@ -57,7 +55,6 @@ type changeBody struct {
 
 	Place    string      `json:"place"`
 	Again    bool        `json:"again"`
-	All      bool        `json:"all"`
 	Inside   uint32      `json:"count"`
 	Replaced *ticketBody `json:"replaced"`
 
@@ -132,6 +129,9 @@ func ReadChange(data []byte) (dems.Change, Unknown, error) {
 		unknown.add("/op", name)
 	}
 
+	if len(body.Other) > 0 {
+		change.Command = takeParameters(body.Other, change.Command)
+	}
 	switch change.Op {
 	case dems.AddEvent:
 		change.Patch = takePatch(body.Other)
@@ -177,10 +177,10 @@ func (b *changeBody) change() dems.Change {
 	c := dems.Change{
 		ID: b.ID, Outcome: b.Outcome, Revision: b.Revision, Position: b.Position, Expires: b.Expires,
 		Command: dems.Command{
-			Time: b.Time, By: b.By, Key: b.Key, Customer: b.Customer, Capacity: b.Capacity, Bookings: b.Bookings,
+			Time: b.Time, By: b.By, Key: b.Key, Customer: b.Customer,
 			Seconds: cmp.Or(b.Seconds, b.HoldSeconds),
 			Event:   b.EventType.key(b.EventID), OldEvent: b.OldType.key(b.OldID),
-			Label: b.Label, To: b.To, Party: b.Party, OnlyHeld: bool(b.State), All: b.All,
+			To: b.To, Party: b.Party, OnlyHeld: bool(b.State),
 		},
 		CheckedIn: b.CheckedIn, Again: b.Again, Inside: b.Inside,
 		Orders: convert(b.Orders, (*orderBody).order), Dropped: convert(b.Dropped, (*itemBody).item),
@@ -233,6 +233,21 @@ func takeMember(members otherMembers, name string, target any) {
 	if value, found := members[name]; found && json.Unmarshal(value, target) == nil {
 		delete(members, name)
 	}
+}
+
+// takeParameters moves the parameters of writes from the members of a change to its command, but for details and plans.
+func takeParameters(members otherMembers, command dems.Command) dems.Command {
+	var shown dems.ParameterSet
+	for _, op := range dems.Ops() {
+		if op.Mutates() {
+			shown |= op.LoggedParameters()
+		}
+	}
+
+	for p := range (shown &^ field.Parameters &^ dems.PutPlan.Parameters()).All() {
+		takeMember(members, p.String(), command.Field(p))
+	}
+	return command
 }
 
 // takePatch removes the details that it can read from the members of addEvent, null ones included. It returns nil

@@ -1,10 +1,6 @@
 package cluster
 
-import (
-	"math"
-
-	"dems"
-)
+import "dems"
 
 // withParty is set in the byte of a hold, an effect or an affected booking that a party follows. Without
 // it they have the bytes of level 2.
@@ -192,26 +188,4 @@ func detailedSeatFields(c *Codec, s *dems.Seat) {
 	orderIDFields(c, &s.OrderID)
 	optionalTimeFields(c, &s.CheckedIn)
 	optionalTimeFields(c, &s.Expires)
-}
-
-// orderResultFields are the fields of a result that orders and tickets bring.
-func orderResultFields(c *Codec, r *dems.Result, flags uint64) {
-	if flags&hasParty != 0 {
-		partyFields(c, &r.Party)
-	}
-	if flags&hasOrder != 0 {
-		if c.reading {
-			r.Order = new(dems.Order)
-		}
-		OrderFields(c, r.Order)
-	}
-	if flags&hasTickets != 0 {
-		List(c, &r.Tickets, math.MaxInt32, minTicketBytes, ticketFields)
-	}
-	if flags&hasItem != 0 {
-		if c.reading {
-			r.Item = new(int)
-		}
-		Integer(c, r.Item, dems.MaxOrderItems-1)
-	}
 }

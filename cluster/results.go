@@ -126,6 +126,15 @@ func ResultFields(c *Codec, r *dems.Result) {
 	c.Type(&r.Type, &r.TypeName)
 	c.Check(r.Type == 0 || dems.EventKey{Type: r.Type, TypeName: r.TypeName}.ValidType(), "unknown event type")
 
+	flaggedFields(c, r, flags)
+	if c.reading {
+		r.Replayed, r.New, r.Again = flags&hasReplayed != 0, flags&hasNew != 0, flags&hasAgain != 0
+		c.Check(flags == flagsOf(r), "an empty field or an empty list")
+	}
+}
+
+// flaggedFields are the fields of a result that its flags name, in their stored order: append, never reorder.
+func flaggedFields(c *Codec, r *dems.Result, flags uint64) {
 	if flags&hasEvent != 0 {
 		viewFields(c, &r.Event, flags)
 	}
@@ -152,25 +161,6 @@ func ResultFields(c *Codec, r *dems.Result) {
 	} else if flags&hasSeats != 0 {
 		List(c, &r.Seats, dems.MaxPage, 7, seatFields)
 	}
-	if flags >= hasHolds {
-		boxOfficeFields(c, r, flags)
-	}
-	if flags&(hasSeats|hasWaits) != 0 {
-		c.Uint(&r.Next)
-	}
-	if flags&hasLabel != 0 {
-		labelFields(c, &r.Label)
-	}
-	orderResultFields(c, r, flags)
-	seatingResultFields(c, r, flags)
-
-	if c.reading {
-		r.Replayed, r.New, r.Again = flags&hasReplayed != 0, flags&hasNew != 0, flags&hasAgain != 0
-		c.Check(flags == flagsOf(r), "an empty field or an empty list")
-	}
-}
-
-func boxOfficeFields(c *Codec, r *dems.Result, flags uint64) {
 	if flags&hasHolds != 0 {
 		List(c, &r.Holds, math.MaxInt32, 16, HoldFields)
 	}
@@ -183,15 +173,66 @@ func boxOfficeFields(c *Codec, r *dems.Result, flags uint64) {
 	if flags&hasCaptions != 0 {
 		List(c, &r.Captions, math.MaxInt32, 12, captionFields)
 	}
+	if flags&(hasSeats|hasWaits) != 0 {
+		c.Uint(&r.Next)
+	}
+	if flags&hasLabel != 0 {
+		labelFields(c, &r.Label)
+	}
+	if flags&hasParty != 0 {
+		partyFields(c, &r.Party)
+	}
+	if flags&hasOrder != 0 {
+		OrderFields(c, pointee(c, &r.Order))
+	}
+	if flags&hasTickets != 0 {
+		List(c, &r.Tickets, math.MaxInt32, minTicketBytes, ticketFields)
+	}
+	if flags&hasItem != 0 {
+		Integer(c, pointee(c, &r.Item), dems.MaxOrderItems-1)
+	}
+	if flags&hasPlacedSeats != 0 {
+		for i := range r.Seats {
+			placeFields(c, &r.Seats[i].Place)
+			c.Flag(&r.Seats[i].Outside)
+		}
+	}
+	if flags&hasNumbered != 0 {
+		for i := range r.Affected {
+			numberedFields(c, &r.Affected[i])
+		}
+	}
+	if flags&hasCount != 0 {
+		Integer(c, &r.Count, dems.MaxCapacity)
+	}
+	if flags&hasPlans != 0 {
+		List(c, &r.Plans, dems.MaxPlans, minPlanBytes, PlanFields)
+	}
+	if flags&hasMap != 0 {
+		planIDFields(c, &pointee(c, &r.Map).Plan)
+		Text(c, &r.Map.State, dems.MaxPlaces)
+	}
+}
+
+// pointee returns the value that a field points to. A reader makes it first.
+func pointee[T any](c *Codec, field **T) *T {
+	if c.reading {
+		*field = new(T)
+	}
+	return *field
 }
 
 func viewFields(c *Codec, e *dems.EventView, flags uint64) {
-	if flags&hasExtendedViews != 0 {
-		extendedViewFields(c, e)
-	} else {
-		eventViewFields(c, e)
-	}
+	c.Event(&e.Key)
+	Integer(c, &e.Capacity, dems.MaxCapacity)
+	Integer(c, &e.Booked, int(e.Capacity))
 
+	if flags&hasExtendedViews != 0 {
+		c.Uint(&e.Revision)
+		Integer(c, &e.Held, int(e.Capacity-e.Booked))
+		Integer(c, &e.Waiting, dems.MaxWaiting)
+		SharedDetailsFields(c, &e.Details)
+	}
 	if flags&hasTicketingViews != 0 {
 		ticketingFields(c, e)
 	}
@@ -213,10 +254,4 @@ func affectedFields(c *Codec, a *dems.Affected) {
 func seatFields(c *Codec, s *dems.Seat) {
 	c.Uint(&s.Number)
 	c.User(&s.Customer)
-}
-
-func eventViewFields(c *Codec, e *dems.EventView) {
-	c.Event(&e.Key)
-	Integer(c, &e.Capacity, dems.MaxCapacity)
-	Integer(c, &e.Booked, int(e.Capacity))
 }

@@ -148,31 +148,3 @@ func causeFields(c *Codec, cause *dems.Cause) {
 		*cause = dems.Cause(code.String())
 	}
 }
-
-// seatingResultFields are the fields of a result that level 4 brings. They come last.
-func seatingResultFields(c *Codec, r *dems.Result, flags uint64) {
-	if flags&hasPlacedSeats != 0 {
-		for i := range r.Seats {
-			placeFields(c, &r.Seats[i].Place)
-			c.Flag(&r.Seats[i].Outside)
-		}
-	}
-	if flags&hasNumbered != 0 {
-		for i := range r.Affected {
-			numberedFields(c, &r.Affected[i])
-		}
-	}
-	if flags&hasCount != 0 {
-		Integer(c, &r.Count, dems.MaxCapacity)
-	}
-	if flags&hasPlans != 0 {
-		List(c, &r.Plans, dems.MaxPlans, minPlanBytes, PlanFields)
-	}
-	if flags&hasMap != 0 {
-		if c.reading {
-			r.Map = new(dems.PlaceMap)
-		}
-		planIDFields(c, &r.Map.Plan)
-		Text(c, &r.Map.State, dems.MaxPlaces)
-	}
-}

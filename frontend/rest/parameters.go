@@ -61,7 +61,7 @@ func fieldType(p dems.Parameter) reflect.Type {
 		return reflect.TypeFor[detail[string]]()
 	case p.IsNumber():
 		return reflect.TypeFor[number]()
-	case p == dems.ParamApart, p == dems.ParamAll:
+	case api.IsFlag(p):
 		return reflect.TypeFor[bool]()
 	case p == dems.ParamCustomerID, p == dems.ParamOrderID: // an empty receiver of a ticket is not the same as none
 		return reflect.TypeFor[*string]()

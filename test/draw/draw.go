@@ -4,6 +4,7 @@ package draw
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"time"
 
@@ -105,9 +106,34 @@ func Command(t *rapid.T) dems.Command {
 			if own(t) {
 				c.All, c.Code, c.Ticket = true, dems.TicketCode{}, 0
 			}
-		default:
-			if field.Of(p) == nil && !orderParameter(t, &c, p) && !seatingParameter(t, &c, p) {
-				t.Fatalf("draw.Command lacks the parameter %s", p)
+		case dems.ParamOrderID:
+			c.OrderID = OrderID(t)
+		case dems.ParamItems:
+			c.Items = new(Items(t))
+		case dems.ParamHoldSeconds:
+			c.Seconds = rapid.Uint32Range(0, dems.MaxHoldSeconds).Draw(t, "seconds")
+		case dems.ParamSeats:
+			c.Seats = Maybe(t, "seats", Party).Seats
+		case dems.ParamCategory:
+			c.Category = Maybe(t, "category", Category)
+		case dems.ParamState:
+			c.OnlyHeld = rapid.Bool().Draw(t, "only held")
+		case dems.ParamTicket:
+			c.Ticket = rapid.Uint64Min(1).Draw(t, "ticket")
+		case dems.ParamPlaces:
+			c.Places = maybePlaces(t, c.Seats)
+		case dems.ParamApart:
+			c.Apart = own(t)
+		case dems.ParamPlanID:
+			c.Plan = &dems.Plan{ID: PlanID(t)}
+		case dems.ParamName:
+			c.Plan.Name = Plan(t).Name
+		case dems.ParamRows:
+			c.Plan.Rows = Plan(t).Rows
+		default: // it has the value of the example
+			if field.Of(p) == nil {
+				example, _ := Cities.Parse(ExtendedRequest(op))
+				reflect.ValueOf(c.Field(p)).Elem().Set(reflect.ValueOf(example.Field(p)).Elem())
 			}
 		}
 	}

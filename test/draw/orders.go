@@ -84,29 +84,6 @@ func Order(t *rapid.T) dems.Order {
 	return order
 }
 
-// orderParameter draws a parameter of several seats, orders or tickets, and reports whether it is one.
-func orderParameter(t *rapid.T, c *dems.Command, p dems.Parameter) bool {
-	switch p {
-	case dems.ParamOrderID:
-		c.OrderID = OrderID(t)
-	case dems.ParamItems:
-		c.Items = new(Items(t))
-	case dems.ParamHoldSeconds:
-		c.Seconds = rapid.Uint32Range(0, dems.MaxHoldSeconds).Draw(t, "seconds")
-	case dems.ParamSeats:
-		c.Seats = Maybe(t, "seats", Party).Seats
-	case dems.ParamCategory:
-		c.Category = Maybe(t, "category", Category)
-	case dems.ParamState:
-		c.OnlyHeld = rapid.Bool().Draw(t, "only held")
-	case dems.ParamTicket:
-		c.Ticket = rapid.Uint64Min(1).Draw(t, "ticket")
-	default:
-		return false
-	}
-	return true
-}
-
 // addTicketing gives a view the fields of level 3.
 func addTicketing(t *rapid.T, view *dems.EventView) {
 	view.CheckedIn = rapid.Uint32Range(0, view.Booked).Draw(t, "checked in")

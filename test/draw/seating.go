@@ -48,22 +48,3 @@ func Plan(t *rapid.T) dems.Plan {
 func placeMap(t *rapid.T) *dems.PlaceMap {
 	return &dems.PlaceMap{Plan: PlanID(t), State: rapid.StringMatching("[.x#]{1,9}").Draw(t, "state")}
 }
-
-// seatingParameter draws a parameter of plans and places, and reports whether it is one.
-func seatingParameter(t *rapid.T, c *dems.Command, p dems.Parameter) bool {
-	switch p {
-	case dems.ParamPlaces:
-		c.Places = maybePlaces(t, c.Seats)
-	case dems.ParamApart:
-		c.Apart = own(t)
-	case dems.ParamPlanID:
-		c.Plan = &dems.Plan{ID: PlanID(t)}
-	case dems.ParamName:
-		c.Plan.Name = Plan(t).Name
-	case dems.ParamRows:
-		c.Plan.Rows = Plan(t).Rows
-	default:
-		return false
-	}
-	return true
-}

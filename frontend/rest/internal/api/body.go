@@ -27,6 +27,12 @@ func ValueText(kind jsontext.Kind, raw string) string {
 	return "?"
 }
 
+// IsFlag reports whether a parameter is true or false in JSON, and is no detail.
+func IsFlag(p dems.Parameter) bool {
+	_, isBool := new(dems.Command).Field(p).(*bool)
+	return isBool && p.IsValue()
+}
+
 // ResultBody returns a value with the JSON of dems.Result.Body.
 func ResultBody(op dems.Op, result *dems.Result) any {
 	switch op {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/field"
 )
 
@@ -163,7 +164,7 @@ func typeOf(p dems.Parameter) string {
 		return "integer"
 	case f != nil && f.Kind == field.Quotas:
 		return "object"
-	case f != nil && f.Kind == field.Switch, p == dems.ParamApart, p == dems.ParamAll:
+	case f != nil && f.Kind == field.Switch, api.IsFlag(p):
 		return "boolean"
 	case p.IsValue():
 		return "array"

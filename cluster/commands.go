@@ -1,0 +1,169 @@
+package cluster
+
+import (
+	"math"
+
+	"dems"
+	"dems/internal/field"
+)
+
+// CommandFields are the common fields of all commands, then the parameters of the operation. The
+// command is not checked; Cities.Check does that.
+func CommandFields(c *Codec, command *dems.Command) {
+	first := uint8(command.Op)
+	if !c.reading && command.Extensions() != 0 {
+		first |= extendedOp
+	}
+	Byte(c, &first)
+	if c.reading {
+		command.Op = dems.Op(first &^ extendedOp)
+	}
+
+	c.Check(command.Op.Valid(), "unknown operation")
+	c.Time(&command.Time)
+	c.User(&command.By)
+	Text(c, &command.Key, dems.MaxKeyBytes)
+
+	for p := range (command.Op.Parameters() &^ extensionParameters).All() {
+		parameterFields(c, command, p)
+	}
+	if first&extendedOp != 0 {
+		extensionFields(c, command)
+	}
+}
+
+// parameterFields encode a parameter by the type of its field.
+func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
+	switch value := command.Field(p).(type) {
+	case *dems.UserID:
+		userFields(c, value, command.By.Name) // most users ask for themselves
+	case *dems.EventID:
+		// An ID is encoded with its type. A type without an ID takes the same eight bytes.
+	case *dems.EventKey:
+		c.Event(value)
+	case *dems.BookingPolicy:
+		Byte(c, value)
+		c.Check(value.Valid(), "unknown booking policy")
+	case *int:
+		Integer(c, value, largest(p))
+	case *uint32:
+		Integer(c, value, largest(p))
+	case *uint64:
+		if isExtension := p == dems.ParamTicket && command.Op == dems.CheckIn; !isExtension {
+			c.Uint(value)
+		}
+	case *string:
+		if p == dems.ParamOrderID {
+			orderIDFields(c, value)
+		} else {
+			labelFields(c, value)
+		}
+	case *bool:
+		c.Flag(value)
+	case *dems.TicketCode:
+		c.Fixed(value[:])
+	case **[]dems.Item:
+		commandItemFields(c, command)
+	case **dems.Plan:
+		commandPlanFields(c, command, p)
+	default:
+		c.Check(false, "no encoding for the parameter "+p.String())
+	}
+}
+
+// largest returns the limit of a number in the stored format. Cities.Check may have a lower one.
+func largest(p dems.Parameter) int {
+	switch p {
+	case dems.ParamCapacity:
+		return dems.MaxCapacity
+	case dems.ParamLimit:
+		return dems.MaxPage
+	case dems.ParamSeconds, dems.ParamHoldSeconds:
+		return dems.MaxShopHoldSeconds
+	}
+	return math.MaxInt32
+}
+
+// extendedOp is set in the first byte of a command that has extensionParameters. Without it a
+// command has the bytes of level 1, so the fingerprints of stored keys stay valid.
+const extendedOp = 0x80
+
+// extensionParameters are those that only an extended command has.
+const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
+	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart
+
+// The flags in the first byte of an extension. Level 2 has only the first.
+const (
+	mustExist byte = 1 << iota
+	hasTarget
+	hasSeatCount
+	onlyHeld
+	hasTicket
+	hasPlaces
+	extensionFlagsEnd
+)
+
+// CommandBytes returns an upper bound for the encoded size of a command.
+func CommandBytes(command *dems.Command) int {
+	const fixed = 128 // all that is no text, and the lengths of the texts
+
+	size := fixed + len(command.Key) + len(command.Label) + len(command.Places) + nameBytes(command)
+	if command.Patch != nil {
+		size += patchBytes(command.Patch)
+	}
+	if command.Plan != nil {
+		size += planBytes(command.Plan)
+	}
+	return size
+}
+
+// extensionFields follow the parameters of an extended command.
+func extensionFields(c *Codec, command *dems.Command) {
+	var flags byte
+	if command.If.Exists {
+		flags |= mustExist
+	}
+	if command.Extensions().Has(dems.ParamTo) {
+		flags |= hasTarget
+	}
+	if command.Seats != 0 || command.Category != "" {
+		flags |= hasSeatCount
+	}
+	if command.OnlyHeld {
+		flags |= onlyHeld
+	}
+	if command.Extensions().Has(dems.ParamTicket) {
+		flags |= hasTicket
+	}
+	if command.Places != "" || command.Apart {
+		flags |= hasPlaces
+	}
+	Byte(c, &flags)
+	c.Check(flags < extensionFlagsEnd, "an unknown extension")
+	if c.reading {
+		command.If.Exists, command.OnlyHeld = flags&mustExist != 0, flags&onlyHeld != 0
+	}
+
+	c.Uint(&command.If.Revision)
+	c.Flag(&command.If.Absent)
+	patchFields(c, &command.Patch)
+	if flags&hasTarget != 0 {
+		c.Event(&command.To)
+		c.Check(command.Extensions().Has(dems.ParamTo), "an empty target")
+	}
+	if flags&hasSeatCount != 0 {
+		Integer(c, &command.Seats, dems.MaxSeats)
+		categoryFields(c, &command.Category)
+		c.Check(command.Seats != 0 || command.Category != "", "neither seats nor a category")
+	}
+	if flags&hasTicket != 0 {
+		c.Uint(&command.Ticket)
+		c.Check(command.Extensions().Has(dems.ParamTicket), "a ticket that is no extension")
+	}
+	if flags&hasPlaces != 0 {
+		placesFields(c, &command.Places, &command.Apart)
+	}
+
+	c.Check(command.Extensions() != 0, "an empty extension")
+	c.Check(command.Extensions()&^command.Op.Parameters() == 0, "an extension that the operation does not take")
+}

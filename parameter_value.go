@@ -1,0 +1,328 @@
+package dems
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+)
+
+// A user, an event, a number, a string or a flag is parsed, checked and written by its row and its type. Only a
+// parameter with a syntax or a rule of its own is named in this file.
+
+// parseValue sets a parameter that is given, and reports whether the text could be read. Cities.accepts judges the
+// value, and refuses one that is missing.
+func (c *Command) parseValue(p Parameter, text string) (ok bool) {
+	if p.isDetail() {
+		return c.parseDetail(p, text)
+	}
+	if planParameters.Has(p) && c.Plan == nil {
+		c.Plan = new(Plan)
+	}
+
+	switch p {
+	case ParamBookings:
+		c.Bookings, ok = ParseBookingPolicy(text)
+	case ParamLimit:
+		c.Limit = parseLimit(text)
+		ok = c.Limit != 0
+	case ParamAfter:
+		after, err := strconv.ParseUint(text, 10, 64)
+		c.After, ok = after, err == nil || text == ""
+	case ParamIfMatch:
+		ok = c.If.parseMatch(text)
+	case ParamIfNoneMatch:
+		ok = c.If.parseNoneMatch(text)
+	case ParamTo:
+		ok = c.To.UnmarshalText([]byte(text)) == nil && c.To.Valid()
+	case ParamItems, ParamRows: // Catalogue.Parse reads them last, and names the element that is wrong
+		ok = true
+	case ParamState:
+		c.OnlyHeld = text == Held.String()
+		isDefault := c.Op == ListBookings && text == Booked.String()
+		ok = c.OnlyHeld || isDefault
+	case ParamCode:
+		c.Code, ok = ScannedCode(text), text != ""
+	case ParamPlaces:
+		c.Places, ok = ParsePlaceList(text)
+		c.Seats = cmp.Or(c.Seats, uint32(c.Places.Len()))
+		isEmptyChoice := c.Seats == 0 && text != ""
+		ok = ok && !isEmptyChoice
+	case ParamPlanID:
+		c.Plan.ID, ok = ParsePlanID(text)
+	case ParamName:
+		ok = parameters[p].parse(&c.Plan.Name, text)
+	default:
+		ok = parameters[p].parse(c.Field(p), text)
+	}
+	return ok
+}
+
+// parse sets a field by its type. A number is not 0, because that stands for none.
+func (row *parameterDescription) parse(field any, text string) (ok bool) {
+	switch value := field.(type) {
+	case *UserID:
+		*value, ok = ParseUserID(text)
+	case *EventID:
+		*value, ok = ParseEventID(text)
+	case *EventKey:
+		key, valid := parseAnyType(text)
+		*value, ok = key.WithID(value.ID), valid || text == ""
+	case *uint32:
+		*value, ok = parseCount(text)
+		ok = ok && *value != 0
+	case *uint64:
+		number, err := strconv.ParseUint(strings.TrimFunc(text, isBlank), 10, 64)
+		*value, ok = number, err == nil && number != 0
+	case *string:
+		*value = strings.TrimFunc(text, isBlank)
+		if row.folded {
+			*value = strings.Map(lowerASCII, *value)
+		}
+		ok = *value != "" || !row.nonEmpty
+	case *bool:
+		*value, ok = parseFlag(cmp.Or(text, "false"))
+	}
+	return ok
+}
+
+// parseDetail adds a field to the patch of a command that is being parsed.
+func (c *Command) parseDetail(p Parameter, text string) bool {
+	if c.Patch == nil {
+		c.Patch = new(Patch)
+	}
+
+	c.Patch.add(p)
+	return c.Patch.Details.parse(p, text)
+}
+
+func parseCount(text string) (uint32, bool) {
+	count, err := strconv.ParseUint(strings.TrimFunc(text, isBlank), 10, 32)
+	return uint32(count), err == nil
+}
+
+// accepts reports whether a parameter has a valid value. The state machine decides by it, so the
+// answer for a value must never change. Without cities it accepts every city.
+func (c Cities) accepts(command *Command, p Parameter) bool {
+	if p.isDetail() {
+		return command.Patch == nil || command.Patch.Details.acceptsFor(command.Event.ID, p)
+	}
+
+	switch p {
+	case ParamCapacity:
+		if command.Capacity == 0 {
+			return command.keepsCapacity()
+		}
+	case ParamBookings:
+		return command.Bookings.Valid()
+	case ParamLimit:
+		return command.Limit >= 1 && command.Limit <= MaxPage
+	case ParamSeconds:
+		return command.Seconds >= 1 && command.Seconds <= command.longestHold()
+	case ParamHoldSeconds:
+		return command.Seconds <= command.longestHold()
+	case ParamTo:
+		return !command.hasTarget() || command.canMoveTo()
+	case ParamItems:
+		return c.acceptsItems(command.OrderItems())
+	case ParamCode:
+		return command.namesGuestsOnce()
+	case ParamPlaces:
+		return command.Places.CanPick(command.Seats)
+	case ParamPlanID:
+		id := command.plan().ID
+		return id.Valid() && c.allow(id.City())
+	case ParamName:
+		return parameters[p].allows(command.plan().Name)
+	case ParamRows:
+		return checkRows(command.plan().Rows) == nil
+	}
+
+	var isValid, isAbsent bool
+	switch value := command.Field(p).(type) {
+	case *UserID:
+		isValid, isAbsent = value.Valid() && value.IsCustomer() && c.allow(value.City), *value == UserID{}
+	case *EventID:
+		isValid, isAbsent = value.Valid() && c.allow(value.City), *value == EventID{}
+	case *EventKey:
+		isValid, isAbsent = value.ValidType(), value.Type == 0 && value.TypeName == ""
+	case *uint32:
+		isValid, isAbsent = *value <= uint32(parameters[p].max), *value == 0
+	case *uint64:
+		isValid, isAbsent = true, *value == 0
+	case *string:
+		isValid, isAbsent = parameters[p].allows(*value), *value == ""
+	case *bool, *Precondition:
+		isValid = true
+	}
+
+	if isAbsent {
+		return command.mayOmit(p)
+	}
+	return isValid
+}
+
+// allows reports whether a string is valid.
+func (row *parameterDescription) allows(text string) bool {
+	if row.json == asText {
+		return validText(text, row.max, "")
+	}
+	return row.valid(text)
+}
+
+func (c *Command) mayOmit(p Parameter) bool { return c.Op.description().Optional.Has(p) }
+
+// canMoveTo reports whether a removal can name its target.
+func (c *Command) canMoveTo() bool {
+	isCursor := c.To.place != Place{}
+	return c.To.Valid() && !isCursor && c.To.ID.City == c.Event.ID.City && c.Bookings == Rebook
+}
+
+// keepsCapacity reports whether an addEvent changes details only.
+func (c *Command) keepsCapacity() bool {
+	return c.Capacity == 0 && c.Patch != nil && c.Patch.parameters() != 0
+}
+
+// namesGuestsOnce reports whether a command at the door has exactly one of code, ticket and all.
+func (c *Command) namesGuestsOnce() bool {
+	if c.Code != (TicketCode{}) {
+		return c.Ticket == 0 && !c.All
+	}
+	return (c.Ticket != 0) != c.All
+}
+
+// longestHold returns for how many seconds the user of the command may hold seats.
+func (c *Command) longestHold() uint32 {
+	if c.By.IsCustomer() {
+		return MaxHoldSeconds
+	}
+	return MaxShopHoldSeconds
+}
+
+// plan returns the plan of the command, or the zero one.
+func (c *Command) plan() Plan {
+	if c.Plan == nil {
+		return Plan{}
+	}
+	return *c.Plan
+}
+
+// appendValue appends the canonical text of a parameter that is no detail, or nothing for one that is absent or
+// malformed. That is its JSON, but a word has no quotes.
+func (c *Command) appendValue(dst []byte, p Parameter) []byte {
+	switch p {
+	case ParamCapacity:
+		if !c.keepsCapacity() {
+			return strconv.AppendUint(dst, uint64(c.Capacity), 10)
+		}
+	case ParamBookings:
+		return append(dst, c.Bookings.String()...)
+	case ParamLimit:
+		return strconv.AppendInt(dst, int64(c.Limit), 10)
+	case ParamAfter:
+		return strconv.AppendUint(dst, c.After, 10)
+	case ParamIfMatch:
+		return c.If.appendMatch(dst)
+	case ParamIfNoneMatch:
+		return appendIf(dst, c.If.Absent, "*")
+	case ParamTo:
+		if c.To.Valid() {
+			return c.To.AppendText(dst)
+		}
+	case ParamItems:
+		if Cities(nil).acceptsItems(c.OrderItems()) {
+			return appendList(dst, c.OrderItems(), (*Item).appendJSON, nil)
+		}
+	case ParamState:
+		return appendIf(dst, c.OnlyHeld, Held.String())
+	case ParamCode:
+		return append(dst, c.Code.String()...)
+	case ParamPlaces:
+		if c.Places != "" {
+			return c.Places.appendJSON(dst)
+		}
+	case ParamPlanID:
+		return appendIf(dst, c.plan().ID.Valid(), string(c.plan().ID))
+	case ParamName:
+		return parameters[p].append(dst, new(c.plan().Name))
+	case ParamRows:
+		if len(c.plan().Rows) > 0 {
+			return appendList(dst, c.Plan.Rows, (*PlanRow).appendJSON, nil)
+		}
+	default:
+		return p.description().append(dst, c.Field(p))
+	}
+	return dst
+}
+
+// append appends a field by its type.
+func (row *parameterDescription) append(dst []byte, field any) []byte {
+	switch value := field.(type) {
+	case *UserID:
+		if value.Valid() {
+			return value.AppendText(dst)
+		}
+	case *EventID:
+		if value.Valid() {
+			return value.AppendText(dst)
+		}
+	case *EventKey:
+		return appendIf(dst, value.ValidType(), value.TypeString())
+	case *uint32:
+		if *value != 0 {
+			return strconv.AppendUint(dst, uint64(*value), 10)
+		}
+	case *uint64:
+		if *value != 0 {
+			return strconv.AppendUint(dst, *value, 10)
+		}
+	case *string:
+		if row.json == asText && *value != "" {
+			return appendQuoted(dst, *value)
+		}
+		return appendIf(dst, row.allows(*value), *value)
+	case *bool:
+		return appendIf(dst, *value, "true")
+	}
+	return dst
+}
+
+func appendIf(dst []byte, condition bool, text string) []byte {
+	if !condition {
+		return dst
+	}
+	return append(dst, text...)
+}
+
+// AppendMembers appends parameters as members of a JSON object, each after a comma. It leaves out
+// what is absent, and malformed identifiers. A detail that is cleared is null. The city logs of level 1
+// have these bytes, so they must never change.
+func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
+	if !c.asksForPlaces() { // writing a member only to take it back takes long
+		set &^= placeParameters
+	}
+
+	for p := range set.All() {
+		if p.isDetail() {
+			dst = c.Patch.appendMember(dst, p)
+			continue
+		}
+
+		row, member := p.description(), len(dst)
+		dst = appendMemberName(dst, row.name)
+		quoted := row.json == asWord
+		if quoted {
+			dst = append(dst, '"')
+		}
+
+		value := len(dst)
+		dst = c.appendValue(dst, p)
+
+		switch {
+		case len(dst) == value:
+			dst = dst[:member]
+		case quoted:
+			dst = append(dst, '"')
+		}
+	}
+	return dst
+}
