@@ -1,5 +1,5 @@
 // Package openapi generates the OpenAPI document from the tables of routes, operations and event
-// fields, and from a source with what no table knows: texts, examples and the schemas of answers.
+// fields, from the Go types of answers, and from a source with what those do not know, such as texts and examples.
 //
 // It never runs in a server. A test of package rest calls it and writes openapi.json, which servers
 // embed. It reads no files and starts no goroutines.
@@ -59,7 +59,7 @@ type source struct {
 	Problems map[string]string `json:"problems"`
 
 	// Components is as in OpenAPI, but each response is a responseTexts, and schemas can have the
-	// member "$derive".
+	// members "$derive", "$all" and "$some".
 	Components object `json:"components"`
 }
 

@@ -32,7 +32,8 @@ const testSource = `{
     "places": {"request": {}}, "apart": {"request": {}}, "seats": {"request": {}}, "category": {"request": {}}},
   "problems": {"409": "Refused."},
   "components": {
-    "schemas": {"Things": {"properties": {"$derive": "changeParameters"}}},
+    "schemas": {"Things": {"properties": {"$derive": "changeParameters"}},
+      "Held": {"$some": "Result", "properties": {"count": {"maximum": 9}}, "required": ["hold"]}},
     "parameters": {"Customer": {"name": "customerID", "in": "path", "required": true}},
     "responses": {"Internal": {"description": "Broken.", "codes": ["internal"]}}
   }
@@ -131,6 +132,8 @@ func TestGenerateNamesWhatIsWrong(t *testing.T) {
 		{`{"201"`, `{"409": {"shared": "Internal"}, "201"`, `holdSeat: no shared response Internal`},
 		{`"codes": ["internal"]`, `"codes": []`, `Internal: the shared response has no codes`},
 		{`"changeParameters"`, `"changes"`, `nothing is derived under the name changes`},
+		{`"Result"`, `"Answer"`, `no answer has the type Answer`},
+		{`"count"`, `"amount"`, `texts for amount, but the type has no such member`},
 	} {
 		_, err := generate(strings.Replace(testSource, test.from, test.to, 1))
 		if err == nil || !strings.Contains(err.Error(), test.want) {

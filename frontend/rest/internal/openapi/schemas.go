@@ -53,7 +53,7 @@ func (g *generator) expand(written object) object {
 		}
 		expanded = expanded.with(m.name, m.value)
 	}
-	return expanded
+	return g.completeAnswer(expanded)
 }
 
 func (g *generator) derive(name any) object {

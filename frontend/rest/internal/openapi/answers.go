@@ -1,0 +1,100 @@
+package openapi
+
+import (
+	"encoding"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"dems"
+)
+
+// The schema of an answer in the source begins with one of these members, whose value is a key of answers. Its
+// properties then say only what Go does not know, such as descriptions.
+const (
+	allOfType  = "$all"  // it has every member of the type; those that JSON never omits are required by default
+	someOfType = "$some" // it has the members that it requires or describes
+)
+
+// answers has the Go types of answers, under the name of the schema to which a member of that type refers.
+var answers = map[string]any{
+	"Result": dems.ResultBody{}, "Problem": dems.Problem{}, "Event": dems.EventBody{}, "Booking": dems.BookingBody{},
+	"Affected": dems.AffectedBody{}, "Hold": dems.HoldBody{}, "Wait": dems.WaitBody{}, "Effect": dems.EffectBody{},
+	"Order": dems.OrderBody{}, "Item": dems.ItemBody{}, "Ticket": dems.TicketBody{}, "Type": dems.NamedType{},
+	"Plan": dems.Plan{}, "PlanRow": dems.PlanRow{}, "PlaceMap": dems.PlaceMap{}, "ByCategory": dems.ByCategory{},
+
+	"City": dems.City{}, "UserID": dems.UserID{}, "EventID": dems.EventID{}, "EventType": dems.EventType(0),
+}
+
+// completeAnswer adds to a schema what follows from the Go type that it names. It leaves other schemas as they are.
+func (g *generator) completeAnswer(written object) object {
+	if len(written) == 0 || !slices.Contains([]string{allOfType, someOfType}, written[0].name) {
+		return written
+	}
+	typeName, _ := written[0].value.(string)
+	if answers[typeName] == nil {
+		g.fail(written[0].name, "no answer has the type %v", written[0].value)
+		return written
+	}
+
+	described := written.child("properties")
+	required, listsRequired := written.get("required").([]any)
+	var properties object
+	for _, f := range reflect.VisibleFields(reflect.TypeOf(answers[typeName])) {
+		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
+		isWanted := written[0].name == allOfType || described.get(name) != nil || slices.Contains(required, any(name))
+		if !isWanted || name == "" || name == "typeName" { // the API has an own type in eventType
+			continue
+		}
+
+		schema := described.child(name)
+		if schema.get("$ref") == nil {
+			schema = schemaOf(f.Type, name, options).merge(schema)
+		}
+		properties = properties.with(name, schema)
+		if options == "" && !listsRequired {
+			required = append(required, name)
+		}
+	}
+
+	for _, m := range described {
+		if properties.get(m.name) == nil {
+			g.fail(typeName, "there are texts for %s, but the type has no such member", m.name)
+		}
+	}
+	return object{{"type", "object"}}.merge(written[1:]).with("properties", properties).with("required", required)
+}
+
+// schemaOf returns the schema of a member, given its type and the two parts of its tag.
+func schemaOf(t reflect.Type, name, options string) object {
+	if name == dems.ParamCustomerID.String() {
+		return reference("schemas", "CustomerID")
+	}
+	for schema, value := range answers {
+		if t == reflect.TypeOf(value) {
+			return reference("schemas", schema)
+		}
+	}
+
+	isText := t.Kind() == reflect.String || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+	switch {
+	case t.Kind() == reflect.Pointer:
+		return schemaOf(t.Elem(), name, "")
+	case t == reflect.TypeFor[time.Time]():
+		return object{{"type", "string"}, {"format", "date-time"}}
+	case t == reflect.TypeFor[dems.PlaceList]():
+		return object{{"type", "array"}}.merge(placeItems)
+	case isText, strings.HasSuffix(options, "string"):
+		return object{{"type", "string"}}
+	case t.Kind() == reflect.Slice:
+		return object{{"type", "array"}, {"items", schemaOf(t.Elem(), name, "")}}
+	case t.Kind() == reflect.Bool:
+		return object{{"type", "boolean"}}
+	case !t.ConvertibleTo(reflect.TypeFor[int]()):
+		panic("openapi: answers lacks the type " + t.String())
+	case options == "omitzero":
+		return object{{"type", "integer"}, {"minimum", 1}}
+	}
+	return object{{"type", "integer"}, {"minimum", 0}}
+}
