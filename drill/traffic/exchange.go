@@ -208,18 +208,20 @@ func fits(c *dems.Command, r *dems.Result) bool {
 	return isBooking
 }
 
-// refusals are the codes by which the rules refuse what the traffic asks for.
-var refusals = []dems.Code{
-	dems.ForbiddenRole, dems.ForbiddenCity, dems.ForbiddenCustomer, dems.EventNotFound, dems.NotBooked,
-	dems.AlreadyBooked, dems.EventFull, dems.MonthlyLimit, dems.CapacityBelowBooked, dems.HasBookings,
-	dems.AmbiguousEventType, dems.SameEvent,
-}
+// refusals has the codes by which the rules refuse what the traffic asks for.
+var refusals = func() map[dems.Code]bool {
+	// Requests are well-formed, have fresh keys, fit the cluster's level, and add few types and plans.
+	impossible := []dems.Code{dems.IdempotencyKeyReused, dems.UpgradeRequired, dems.TooManyTypes, dems.TooManyPlans}
 
-// isRefusal reports whether the rules of any level refuse with a code.
-func isRefusal(code dems.Code) bool {
-	return slices.Contains(refusals, code) || slices.Contains(officeRefusals, code) ||
-		slices.Contains(orderRefusals, code) || slices.Contains(hallRefusals, code)
-}
+	codes := make(map[dems.Code]bool)
+	for _, op := range dems.Ops() {
+		for _, code := range op.Refusals() {
+			isSyntax := code <= dems.InvalidIdempotencyKey
+			codes[code] = !isSyntax && !slices.Contains(impossible, code)
+		}
+	}
+	return codes
+}()
 
 // attemptOf returns the outcome that an error of the client means.
 func attemptOf(c *dems.Command, err error) attempt {
@@ -230,7 +232,7 @@ func attemptOf(c *dems.Command, err error) attempt {
 
 	failure, ok := errors.AsType[*client.Error](err)
 	switch {
-	case ok && isRefusal(failure.Code):
+	case ok && refusals[failure.Code]:
 		return refusalOf(c, failure)
 	case ok && (failure.Code == dems.Unavailable || failure.Code == dems.RateLimited):
 		got.outcome = history.Failed

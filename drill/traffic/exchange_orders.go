@@ -9,12 +9,6 @@ import (
 	"dems/drill/history"
 )
 
-// orderRefusals are the codes by which the rules of orders and tickets refuse.
-var orderRefusals = []dems.Code{
-	dems.TooManySeats, dems.UnknownCategory, dems.InOrder, dems.OrderNotFound, dems.UnknownTicket, dems.WrongEvent,
-	dems.AlreadyCheckedIn, dems.NotCheckedIn,
-}
-
 // codes are the codes of tickets, by their numbers. They stay out of histories and findings.
 type codes map[uint64]dems.TicketCode
 

@@ -60,27 +60,6 @@ func TestErrorsOfTheClient(t *testing.T) {
 	}
 }
 
-// TestRefusalsAreComplete shows that refusals has every code of the rules, and no other.
-func TestRefusalsAreComplete(t *testing.T) {
-	known := make(map[dems.Code]bool)
-	for _, code := range refusals {
-		known[code] = true
-	}
-	for code := dems.ForbiddenRole; code <= dems.SameEvent; code++ {
-		switch code {
-		case dems.NotFound, dems.MethodNotAllowed, dems.PayloadTooLarge, dems.UnsupportedMediaType: // of the REST layer
-		default:
-			if !known[code] {
-				t.Errorf("%s is missing", code)
-			}
-		}
-		delete(known, code)
-	}
-	if len(known) > 0 {
-		t.Errorf("%v are no refusals of the rules", known)
-	}
-}
-
 // TestAnswers checks the result of each body, and whether it counts as impossible.
 func TestAnswers(t *testing.T) {
 	customer := userOf(t, "MTLC4000")

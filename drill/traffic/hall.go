@@ -9,12 +9,6 @@ import (
 
 // At level 4 a shop's events with categories have a plan, and its tickets are replaced and checked out.
 
-// hallRefusals are the codes by which the rules of level 4 refuse.
-var hallRefusals = []dems.Code{
-	dems.NotInside, dems.UnknownPlan, dems.PlanNotFound, dems.PlanInUse, dems.PlaceInUse, dems.UnknownPlace,
-	dems.PlaceTaken, dems.NotTogether,
-}
-
 // halls are the plans of a shop. Each row has the name of its category.
 var halls = [][]dems.PlanRow{
 	{{Row: "stalls", Category: "stalls", Places: "1-4 | 5,6"}, {Row: "student", Category: "student", Places: "1-3"}},
@@ -55,8 +49,8 @@ func anyPlaces(category string, seats uint32, random *rand.Rand) dems.PlaceList 
 	return dems.NewPlaceList(names...)
 }
 
-// varyAtLevel4Locked adds places and conditions to a command, or puts an operation of level 4 in its place.
-func (s *shop) varyAtLevel4Locked(c *dems.Command, customer dems.UserID, random *rand.Rand) {
+// varyInHallLocked adds places and conditions to a command, or puts an operation of level 4 in its place.
+func (s *shop) varyInHallLocked(c *dems.Command, customer dems.UserID, random *rand.Rand) {
 	switch choice := random.IntN(8); {
 	case c.Op == dems.BookEvent, c.Op == dems.HoldSeat:
 		c.Places, c.Apart = anyPlaces(c.Category, c.Seats, random), choice < 2

@@ -22,12 +22,6 @@ var officeMix = slices.Concat(
 	slices.Repeat([]dems.Op{dems.ListWaitlist}, 3),
 )
 
-// officeRefusals are the codes by which the rules of the box office refuse.
-var officeRefusals = []dems.Code{
-	dems.PreconditionFailed, dems.SalesClosed, dems.AlreadyHeld, dems.NotHeld, dems.TooManyHolds, dems.AlreadyWaiting,
-	dems.NotWaiting, dems.SeatsAvailable, dems.WaitlistFull,
-}
-
 // holdSeconds are the lengths of holds. Most end while their group is at work.
 var holdSeconds = []uint32{1, 1, 2, 30}
 

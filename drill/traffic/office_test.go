@@ -15,7 +15,7 @@ func TestBoxOffice(t *testing.T) {
 	for outcome := dems.Held; outcome <= dems.Left; outcome++ {
 		cases = append(cases, outcome.String())
 	}
-	for _, code := range officeRefusals {
+	for code := dems.PreconditionFailed; code <= dems.NotWaiting; code++ {
 		if code != dems.TooManyHolds && code != dems.WaitlistFull && shortening == 1 {
 			cases = append(cases, code.String())
 		}

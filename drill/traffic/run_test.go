@@ -65,8 +65,9 @@ func TestGroupsAreIndependent(t *testing.T) {
 			}
 		})
 	}
-	for _, code := range append([]dems.Code{dems.OK}, refusals...) {
-		if answered[code] == 0 && isThorough {
+	for code := dems.OK; code <= dems.SameEvent; code++ { // those of level 1
+		isPossible := code == dems.OK || refusals[code]
+		if isPossible && answered[code] == 0 && isThorough {
 			t.Errorf("%s was never answered", code)
 		}
 	}

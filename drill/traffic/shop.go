@@ -135,7 +135,7 @@ func (s *shop) vary(c *dems.Command, customer dems.UserID, random *rand.Rand) {
 	}
 
 	if s.plans != nil {
-		s.varyAtLevel4Locked(c, customer, random)
+		s.varyInHallLocked(c, customer, random)
 	}
 
 	switch choice := random.IntN(32); {
