@@ -411,11 +411,15 @@ func (c Cities) Check(command *Command) Code {
 		return InvalidUserID
 	}
 
-	code := c.checkValues(command, command.Op.Parameters())
+	extensions := command.Extensions()
+	const usuallyAbsent = 1<<ParamSeats | 1<<ParamCategory | placeParameters // and then quicker to skip than to check
+	absent := usuallyAbsent & command.Op.description().Optional &^ extensions
+
+	code := c.checkValues(command, command.Op.Parameters()&^absent)
 	switch {
 	case code != OK:
 		return code
-	case !command.Bookings.Valid(), command.Extensions()&^command.Op.Parameters() != 0:
+	case !command.Bookings.Valid(), extensions&^command.Op.Parameters() != 0:
 		return MalformedRequest
 	case command.Key != "" && !ValidKey(command.Key):
 		return InvalidIdempotencyKey

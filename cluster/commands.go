@@ -24,7 +24,9 @@ func CommandFields(c *Codec, command *dems.Command) {
 	c.User(&command.By)
 	Text(c, &command.Key, dems.MaxKeyBytes)
 
-	for p := range (command.Op.Parameters() &^ extensionParameters).All() {
+	// An ID is encoded with its type. A type without an ID takes the same eight bytes.
+	const ids = 1<<dems.ParamEventID | 1<<dems.ParamNewEventID | 1<<dems.ParamOldEventID
+	for p := range (command.Op.Parameters() &^ extensionParameters &^ ids).All() {
 		parameterFields(c, command, p)
 	}
 	if first&extendedOp != 0 {
@@ -37,8 +39,6 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	switch value := command.Field(p).(type) {
 	case *dems.UserID:
 		userFields(c, value, command.By.Name) // most users ask for themselves
-	case *dems.EventID:
-		// An ID is encoded with its type. A type without an ID takes the same eight bytes.
 	case *dems.EventKey:
 		c.Event(value)
 	case *dems.BookingPolicy:
