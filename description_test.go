@@ -11,7 +11,10 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"dems"
+	"dems/client"
 	"dems/cluster"
 	"dems/internal/field"
 	"dems/test/draw"
@@ -193,6 +196,46 @@ func TestEveryFieldOfACommandIsAParameter(t *testing.T) {
 	for name, isSet := range set {
 		if !isSet {
 			t.Errorf("no parameter of any operation sets Command.%s", name)
+		}
+	}
+}
+
+func TestEveryParameterOfAChangeIsReadBack(t *testing.T) {
+	for _, request := range extendedRequests() {
+		change := dems.Change{Command: mustParse(t, request)}
+		text := change.AppendJSON(nil, nil)
+
+		read, err := client.ParseChange(text)
+		if again := read.AppendJSON(nil, nil); change.Op.Mutates() && string(again) != string(text) {
+			t.Errorf("the client reads %s as %s (%v)", text, again, err)
+		}
+	}
+}
+
+// TestEveryFieldOfAResultIsCarried follows each field through the encoding, and into the body of some operation.
+func TestEveryFieldOfAResultIsCarried(t *testing.T) {
+	outsideBodies := []string{"Code", "Replayed", "Sequence", "New", "Item", "Map", "Captions"}
+	plain := map[string]any{"bool": true, "uint32": uint32(1), "uint64": uint64(1), "string": "play"}
+
+	for f := range reflect.TypeFor[dems.Result]().Fields() {
+		of := func(r *dems.Result) reflect.Value { return reflect.ValueOf(r).Elem().FieldByIndex(f.Index) }
+		stored, shown := false, slices.Contains(outsideBodies, f.Name)
+
+		for seed := 0; seed < 200 && (!stored || !shown); seed++ {
+			with := rapid.Custom(draw.Result).Example(seed)
+			without := with
+			of(&without).SetZero()
+			if value := plain[f.Type.Name()]; value != nil {
+				of(&with).Set(reflect.ValueOf(value))
+			}
+
+			decoded, _ := cluster.DecodeResult(cluster.AppendResult(nil, &with))
+			differs := func(op dems.Op) bool { return !reflect.DeepEqual(with.Body(op), without.Body(op)) }
+			stored = stored || !of(&decoded).IsZero()
+			shown = shown || slices.ContainsFunc(dems.Ops(), differs)
+		}
+		if !stored || !shown {
+			t.Errorf("Result.%s: cluster.ResultFields keeps it: %t; Result.Body shows it: %t", f.Name, stored, shown)
 		}
 	}
 }

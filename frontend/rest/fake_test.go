@@ -15,6 +15,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
+	"dems/test/draw"
 )
 
 // restFake is a cluster whose answers the test decides. With the zero restFake, every operation
@@ -349,19 +350,15 @@ func send(t *testing.T, h *Handler, c call) (*http.Response, string) {
 }
 
 // validCalls has a successful request for each route, by the name of the operation in openapi.json.
-var validCalls = map[string]call{
+var validCalls = withExamples(map[string]call{
 	"addEvent":              {method: "PUT", target: "/v1/events/seminar/TORM100519", user: "TORM2345", body: `{"capacity":3}`},
-	"removeEvent":           {method: "DELETE", target: "/v1/events/seminar/TORM100519?bookings=cancel", user: "TORM2345"},
 	"getEvent":              {method: "GET", target: "/v1/events/seminar/TORM100519", user: "TORM2345"},
 	"listEventAvailability": {method: "GET", target: "/v1/events/seminar", user: "TORM2345"},
-	"listBookings":          {method: "GET", target: "/v1/events/seminar/TORM100519/bookings?limit=2&after=16", user: "TORM2345"},
-	"previewRemoval":        {method: "GET", target: "/v1/events/seminar/TORM100519/removal?bookings=cancel", user: "TORM2345"},
-	"getBooking":            {method: "GET", target: "/v1/customers/MTLC0001/bookings/TORM100519?eventType=seminar", user: "MTLC0001"},
 	"browseEvents":          {method: "GET", target: "/v1/events?city=TOR&eventType=seminar&from=2019-05-01&until=2019-05-31&available=true&limit=1"},
 	"bookEvent": {method: "POST", target: "/v1/customers/MTLC0001/bookings", user: "MTLC0001",
 		body: `{"eventType":"seminar","eventID":"TORM100519"}`},
 	"getBookingSchedule": {method: "GET", target: "/v1/customers/MTLC0001/bookings", user: "MTLC0001"},
-	"cancelEvent":        {method: "DELETE", target: "/v1/customers/MTLC0001/bookings/TORM100519?eventType=seminar", user: "MTLC0001"},
+	"listBookings":       {method: "GET", target: "/v1/events/seminar/TORM100519/bookings?limit=2&after=16", user: "TORM2345"},
 	"swapEvent": {method: "POST", target: "/v1/customers/MTLC0001/swaps", user: "MTLC0001",
 		body: `{"newEventID":"MTLA110519","newEventType":"conference","oldEventID":"TORM100519","oldEventType":"seminar"}`},
 	"getRegistry":        {method: "GET", target: "/v1/registry"},
@@ -386,23 +383,11 @@ var validCalls = map[string]call{
 	"ready":              {method: "GET", target: "/readyz?verbose"},
 	"metrics":            {method: "GET", target: "/metrics"},
 
-	"getTicket":     {method: "GET", target: "/v1/tickets/812", user: "MTLC0001"},
 	"replaceTicket": {method: "POST", target: "/v1/tickets/812/replacements", user: "MTLC0001", body: `{"orderID":"a"}`},
-	"checkOut": {method: "POST", target: "/v1/events/seminar/TORM100519/check-outs", user: "TORD:gate-1",
-		body: `{"code":"MFRGGZDFMZTWQ2LKNNWG23TPOA"}`},
-	"putPlan":    {method: "PUT", target: "/v1/plans/TOR:main", user: "TORM2345", body: `{"rows":[{"places":"1-3"}]}`},
-	"removePlan": {method: "DELETE", target: "/v1/plans/TOR:main", user: "TORM2345"},
-	"getPlan":    {method: "GET", target: "/v1/plans/TOR:main"},
-	"listPlans":  {method: "GET", target: "/v1/plans?city=TOR"},
-	"getPlaces":  {method: "GET", target: "/v1/events/seminar/TORM100519/places"},
+	"getPlan":       {method: "GET", target: "/v1/plans/TOR:main"},
+	"listPlans":     {method: "GET", target: "/v1/plans?city=TOR"},
+	"getPlaces":     {method: "GET", target: "/v1/events/seminar/TORM100519/places"},
 
-	"holdSeat": {method: "POST", target: "/v1/customers/MTLC0001/holds", user: "MTLC0001",
-		body: `{"eventType":"seminar","eventID":"TORM100519","seconds":90}`},
-	"releaseHold": {method: "DELETE", target: "/v1/customers/MTLC0001/holds/seminar/TORM100519", user: "MTLC0001"},
-	"joinWaitlist": {method: "POST", target: "/v1/customers/MTLC0001/waits", user: "MTLC0001",
-		body: `{"eventType":"seminar","eventID":"TORM100519"}`},
-	"leaveWaitlist": {method: "DELETE", target: "/v1/customers/MTLC0001/waits/seminar/TORM100519", user: "MTLC0001"},
-	"listWaitlist":  {method: "GET", target: "/v1/events/seminar/TORM100519/waits?limit=2&after=16", user: "TORM2345"},
 	"batch": {method: "POST", target: "/v1/batch", user: "MTLC0001", contentType: api.LinesType,
 		body: `{"op":"getBookingSchedule","customerID":"MTLC0001"}`},
 	"previewImport": {method: "POST", target: "/v1/import/preview", user: "TORM2345", contentType: "text/csv",
@@ -415,19 +400,35 @@ var validCalls = map[string]call{
 	"export":     {method: "GET", target: "/v1/export"},
 	"putOrder": {method: "PUT", target: "/v1/customers/MTLC0001/orders/order-1041", user: "MTLC0001",
 		body: `{"holdSeconds":600,"items":[{"eventType":"seminar","eventID":"TORM100519"}]}`},
-	"getOrder":     {method: "GET", target: "/v1/customers/MTLC0001/orders/order-1041", user: "MTLC0001"},
-	"cancelOrder":  {method: "DELETE", target: "/v1/customers/MTLC0001/orders/order-1041?state=held", user: "MTLC0001"},
-	"cancelTicket": {method: "DELETE", target: "/v1/tickets/812", user: "MTLC0001"},
-	"checkIn": {method: "POST", target: "/v1/events/seminar/TORM100519/check-ins", user: "TORD:gate-1",
-		body: `{"code":"MFRGGZDFMZTWQ2LKNNWG23TPOA"}`},
-	"undoCheckIn": {method: "DELETE", target: "/v1/events/seminar/TORM100519/check-ins/812", user: "TORD:gate-1"},
-	"addType":     {method: "PUT", target: "/v1/types/seminar", user: "TORM2345", body: `{"label":"Theatre"}`},
+	"cancelOrder": {method: "DELETE", target: "/v1/customers/MTLC0001/orders/order-1041?state=held", user: "MTLC0001"},
 	"getTypes":    {method: "GET", target: "/v1/types"},
 	"drawQRCodes": {method: "POST", target: "/v1/qr-codes", body: `{"codes":["K7QF2M4XWJ5TZB3HNC6RDYVPGA"]}`},
 	"scanQRCode":  {method: "POST", target: "/v1/qr-scans", body: `{"frame":"` + whitePixel + `"}`},
 	"getSettings": {method: "GET", target: "/v1/settings"},
 	"putSettings": {method: "PUT", target: "/v1/settings", body: `{"monthlyLimit":5}`},
 	"trimHistory": {method: "POST", target: "/v1/history/trim", body: `{"before":"2019-01-01T00:00:00Z"}`},
+})
+
+// withExamples adds draw.ExampleRequest for each operation that has no call.
+func withExamples(calls map[string]call) map[string]call {
+	for _, op := range dems.Ops() {
+		request := draw.ExampleRequest(op)
+		request.By, request.CustomerID, request.OrderID = "TORM2345", "MTLC0001", "order-1041"
+		if op.ForCustomer() {
+			request.By = request.CustomerID
+		}
+		command, err := draw.Cities.Parse(request)
+		if _, found := calls[request.Op]; found || err != nil { // TestOpenAPIDescribesTheRoutes finds a missing one
+			continue
+		}
+
+		c := call{method: op.Describe().Method, target: command.Target(), user: request.By}
+		if members := command.AppendMembers(nil, op.Places().Body); len(members) > 0 {
+			c.body = "{" + string(members[1:]) + "}"
+		}
+		calls[request.Op] = c
+	}
+	return calls
 }
 
 // routes returns the table of routes, for tests that do not serve them.

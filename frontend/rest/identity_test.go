@@ -56,23 +56,16 @@ func (c call) bearing(token string) call {
 var roleTable = map[string]string{
 	"live": "✓✓✓✓✓✓✓", "ready": "✓✓✓✓✓✓✓", "getOpenAPI": "✓✓✓✓✓✓✓", "getIdentity": "✓✓✓✓✓✓✓",
 	"getRegistry": "-✓✓✓✓✓✓", "browseEvents": "-✓✓✓✓✓✓",
-	"addEvent": "-✓✓--✓✓", "removeEvent": "-✓✓--✓✓", "getEvent": "-✓✓--✓✓", "listEventAvailability": "-✓✓--✓✓", // fsm restricts them further
-	"bookEvent": "-✓✓--✓✓", "getBookingSchedule": "-✓✓--✓✓", "cancelEvent": "-✓✓--✓✓", "swapEvent": "-✓✓--✓✓",
-	"listBookings": "-✓✓--✓✓", "previewRemoval": "-✓✓--✓✓", "getBooking": "-✓✓--✓✓",
-	"holdSeat": "-✓✓--✓✓", "releaseHold": "-✓✓--✓✓", "joinWaitlist": "-✓✓--✓✓", "leaveWaitlist": "-✓✓--✓✓",
-	"listWaitlist": "-✓✓--✓✓", "batch": "-✓✓--✓✓",
+	"batch":      "-✓✓--✓✓",
 	"getChanges": "-✓✓✓✓✓-", "export": "--✓✓✓✓-", "trimHistory": "----✓--",
-	"addType": "-✓✓--✓✓", "getTypes": "-✓✓✓✓✓✓", "getSettings": "-✓✓✓✓✓✓", "putSettings": "----✓--",
+	"getTypes": "-✓✓✓✓✓✓", "getSettings": "-✓✓✓✓✓✓", "putSettings": "----✓--",
 	"getCityLog": "--✓✓✓--", "previewImport": "--✓----", "import": "--✓----", "drawQRCodes": "-✓✓--✓-",
 	"scanQRCode": "--✓---✓", "previewPlan": "--✓----",
 	"getCluster": "---✓✓--", "watchVotes": "---✓✓--", "getIncidents": "---✓✓--", "metrics": "---✓✓--", "saveSnapshot": "---✓✓--",
 	"upgradeCluster": "----✓--", "putNode": "----✓--", "removeNode": "----✓--", "putCity": "----✓--",
 	"getRevocations": "----✓--", "revoke": "----✓--",
 	"transferLeadership": "----✓--", "replaceNode": "----✓--", "injectFault": "----✓--", "endFaults": "----✓--",
-	"putOrder": "-✓✓--✓✓", "getOrder": "-✓✓--✓✓", "cancelOrder": "-✓✓--✓✓",
-	"cancelTicket": "-✓✓--✓✓", "checkIn": "-✓✓--✓✓", "undoCheckIn": "-✓✓--✓✓",
-	"getTicket": "-✓✓--✓✓", "replaceTicket": "-✓✓--✓✓", "checkOut": "-✓✓--✓✓",
-	"putPlan": "--✓----", "removePlan": "-✓✓--✓✓", "getPlan": "-✓✓✓✓✓✓", "listPlans": "-✓✓✓✓✓✓", "getPlaces": "-✓✓✓✓✓✓",
+	"putPlan": "--✓----", "getPlan": "-✓✓✓✓✓✓", "listPlans": "-✓✓✓✓✓✓", "getPlaces": "-✓✓✓✓✓✓",
 }
 
 // TestRoles sends every request without a token and with one of every role. Forbidden requests
@@ -80,8 +73,11 @@ var roleTable = map[string]string{
 func TestRoles(t *testing.T) {
 	fake := new(restFake)
 	h := newRESTTest(fake, withTokens)
-	walk(t, func(name string, _ *route, _ object) {
+	walk(t, func(name string, r *route, _ object) {
 		row := []rune(roleTable[name])
+		if len(row) == 0 && r.op != 0 {
+			row = []rune("-✓✓--✓✓") // every user; TestRolesOfOperations shows how the state machine tells them apart
+		}
 		if len(row) != 7 {
 			t.Fatalf("%s is not in the table", name)
 		}

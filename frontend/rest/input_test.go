@@ -255,9 +255,9 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			}
 			continue
 		}
-		if field.name == "label" {
+		if field.name == "label" || r.op == dems.PutPlan { // the name of a plan is such a text, too
 			for _, value := range []string{`A\nB`, `\u0000`, `\u001b[2J`, strings.Repeat("é", 201)} {
-				add("label "+value, put(`"label":"`+value+`"`), dems.MalformedRequest)
+				add(field.name+" "+value, put(`"`+field.name+`":"`+value+`"`), dems.MalformedRequest)
 			}
 			continue
 		}
