@@ -334,9 +334,12 @@ func (c *Catalogue) Parse(r Request) (Command, error) {
 	command := Command{Op: op, By: by, Key: r.Key}
 	var wrong ParameterSet
 	for p := range op.Parameters().All() {
-		text := cmp.Or(*r.Field(p), parameters[p].fallback)
-		isGiven := text != "" || r.gives(p)
-		if isGiven && !command.parseValue(p, text) {
+		text, value := p.fields(&r, &command)
+		if *text == "" {
+			text = &parameters[p].fallback
+		}
+		isGiven := *text != "" || r.gives(p)
+		if isGiven && !command.parseValue(p, value, *text) {
 			wrong = wrong.With(p)
 		}
 	}
@@ -411,15 +414,11 @@ func (c Cities) Check(command *Command) Code {
 		return InvalidUserID
 	}
 
-	extensions := command.Extensions()
-	const usuallyAbsent = 1<<ParamSeats | 1<<ParamCategory | placeParameters // and then quicker to skip than to check
-	absent := usuallyAbsent & command.Op.description().Optional &^ extensions
-
-	code := c.checkValues(command, command.Op.Parameters()&^absent)
+	code := c.checkValues(command, command.Op.Parameters())
 	switch {
 	case code != OK:
 		return code
-	case !command.Bookings.Valid(), extensions&^command.Op.Parameters() != 0:
+	case !command.Bookings.Valid(), command.Extensions()&^command.Op.Parameters() != 0:
 		return MalformedRequest
 	case command.Key != "" && !ValidKey(command.Key):
 		return InvalidIdempotencyKey
@@ -447,6 +446,8 @@ func (c Cities) checkValues(command *Command, set ParameterSet) Code {
 
 // refused returns the parameters of a set whose values are not valid.
 func (c Cities) refused(command *Command, set ParameterSet) ParameterSet {
+	set &^= command.unused() & command.Op.description().Optional
+
 	var wrong ParameterSet
 	for p := range set.All() {
 		if !c.accepts(command, p) {

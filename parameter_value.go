@@ -11,7 +11,7 @@ import (
 
 // parseValue sets a parameter that is given, and reports whether the text could be read. Cities.accepts judges the
 // value, and refuses one that is missing.
-func (c *Command) parseValue(p Parameter, text string) (ok bool) {
+func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 	if p.isDetail() {
 		return c.parseDetail(p, text)
 	}
@@ -52,7 +52,7 @@ func (c *Command) parseValue(p Parameter, text string) (ok bool) {
 	case ParamName:
 		ok = parameters[p].parse(&c.Plan.Name, text)
 	default:
-		ok = parameters[p].parse(c.Field(p), text)
+		ok = parameters[p].parse(field, text)
 	}
 	return ok
 }
@@ -167,6 +167,18 @@ func (row *parameterDescription) allows(text string) bool {
 		return validText(text, row.max, "")
 	}
 	return row.valid(text)
+}
+
+// unused returns those parameters that most bookings lack, and this command does, too. Skipping them is quicker than
+// checking them, or than writing their members only to take them back.
+func (c *Command) unused() (set ParameterSet) {
+	if c.Places == "" && !c.Apart {
+		set = placeParameters
+	}
+	if c.Seats == 0 && c.Category == "" {
+		set |= 1<<ParamSeats | 1<<ParamCategory
+	}
+	return set
 }
 
 func (c *Command) mayOmit(p Parameter) bool { return c.Op.description().Optional.Has(p) }
@@ -297,11 +309,7 @@ func appendIf(dst []byte, condition bool, text string) []byte {
 // what is absent, and malformed identifiers. A detail that is cleared is null. The city logs of level 1
 // have these bytes, so they must never change.
 func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
-	if !c.asksForPlaces() { // writing a member only to take it back takes long
-		set &^= placeParameters
-	}
-
-	for p := range set.All() {
+	for p := range (set &^ c.unused()).All() {
 		if p.isDetail() {
 			dst = c.Patch.appendMember(dst, p)
 			continue
