@@ -42,6 +42,7 @@ func TestPlacesAgainstModel(t *testing.T) {
 			c.steps(200)
 			c.restore()
 			c.steps(200)
+			c.propose(c.removalToHeldTarget())
 
 			c.follower.compare(c.first.Picture())
 			reached.add(c)

@@ -136,6 +136,15 @@ func (c *comparison) allPlans() (commands []dems.Command) {
 	return c.timed(commands)
 }
 
+// removalToHeldTarget returns commands that remove an event whose guest holds a seat of the target. That is seldom drawn.
+func (c *comparison) removalToHeldTarget() []dems.Command {
+	const removed, target = "seminar/TORM030821", "seminar/TORA030821"
+	return c.timed([]dems.Command{
+		put(removed, 1, dems.Details{}), put(target, 2, dems.Details{}), own(dems.BookEvent, "TORC:both", removed),
+		holdSeat("TORC:both", target, 60), remove("TORM0001", "seminar", "TORM030821", dems.Rebook),
+	})
+}
+
 func (c *comparison) planOperation() dems.Command {
 	event := c.event()
 	command := dems.Command{Op: dems.PutPlan, By: c.managerOf(event), Plan: c.anyPlan(event.ID.City)}
