@@ -153,6 +153,10 @@ func sameTicket(rules, answer dems.Ticket) bool {
 }
 
 func sameView(a, b dems.EventView, withDescription bool) bool {
+	if a.Details == nil && a == b {
+		return true
+	}
+
 	first, second := *cmp.Or(a.Details, &dems.Details{}), *cmp.Or(b.Details, &dems.Details{})
 	second.Opens, second.Closes = second.Opens.UTC(), second.Closes.UTC()
 	first.Opens, first.Closes = first.Opens.UTC(), first.Closes.UTC()

@@ -112,6 +112,10 @@ func foreign(customer dems.UserID, key dems.EventKey) bool { return customer.Cit
 // ExceedsLimit reports whether a customer would have seats of more events in a month than the monthly limit
 // allows, if it had one of an event.
 func (s State) ExceedsLimit(customer dems.UserID, key dems.EventKey) bool {
+	if !foreign(customer, key) {
+		return false
+	}
+
 	others, date := 0, s.find(key).date()
 	for _, e := range s.events {
 		of := e.date()
@@ -120,5 +124,5 @@ func (s State) ExceedsLimit(customer dems.UserID, key dems.EventKey) bool {
 			others++
 		}
 	}
-	return foreign(customer, key) && others >= s.settings.limit()
+	return others >= s.settings.limit()
 }

@@ -1,6 +1,8 @@
 package model
 
 import (
+	"slices"
+
 	"dems"
 )
 
@@ -47,10 +49,10 @@ func (s State) guestList(c *dems.Command) (State, dems.Result) {
 
 func (s State) list(c *dems.Command) (State, dems.Result) {
 	result := dems.Result{Type: c.Event.Type, TypeName: c.Event.TypeName}
-	for _, e := range s.events {
-		if sameType(e.key, c.Event) {
-			result.Events = append(result.Events, e.view())
-		}
+	events := without(s.events, func(e *event) bool { return !sameType(e.key, c.Event) })
+	result.Events = slices.Grow(result.Events, len(events))
+	for _, e := range events {
+		result.Events = append(result.Events, e.view())
 	}
 	return s, result
 }
