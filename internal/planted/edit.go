@@ -47,7 +47,7 @@ func Overlay(folder string, edits []Edit) (string, error) {
 	copies := map[string]string{} // by the path of the original
 	for _, edit := range edits {
 		original := filepath.Join(root, edit.File)
-		edited := filepath.Join(folder, strings.ReplaceAll(edit.File, "/", "-"))
+		edited := filepath.Join(folder, strings.ReplaceAll(edit.File, "/", "-")+".edited") // gofmt shall not find it
 		if err := edit.apply(cmp.Or(copies[original], original), edited); err != nil {
 			misfits = errors.Join(misfits, fmt.Errorf("a planted bug no longer fits %s: %w", edit.File, err))
 			continue
