@@ -99,3 +99,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The log of {{ $labels.instance }} is too slow, and audit lines are lost."
+
+      - alert: DemsLogLinesDropped
+        expr: increase(dems_log_lines_dropped_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} drops log lines; check what reads its standard error."

@@ -136,6 +136,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'dems_log_lines_dropped_total{instance="a"}', values: 0x9 4x30}
+    alert_rule_test:
+      - {alertname: DemsLogLinesDropped, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsLogLinesDropped
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "a drops log lines; check what reads its standard error."}
+
+  - interval: 1m
+    input_series:
       - {series: 'dems_frontend_node_problem{instance="a",node="n1",code="history_lost"}', values: 0x9 1x30}
       - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="history_lost"}', values: 0x9 1x30}
       - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="history_missing"}', values: 1x40}

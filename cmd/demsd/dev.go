@@ -27,6 +27,7 @@ import (
 	"dems/internal/commandline"
 	"dems/internal/durable"
 	"dems/internal/input"
+	"dems/internal/logqueue"
 	"dems/internal/quote"
 	"dems/internal/wait"
 	"dems/node/storage"
@@ -67,7 +68,11 @@ another process uses that folder. It never starts a removed node.`,
 		RunE: func(command *cobra.Command, _ []string) error {
 			d.level = command.Flag("log-level").Value.String()
 			d.citiesGiven = command.Flags().Changed("cities")
-			d.stdout, d.stderr = command.OutOrStdout(), command.ErrOrStderr()
+
+			outliveReaders()
+			stdout := logqueue.New(afterLog{command.OutOrStdout()}, droppedLines.Inc)
+			defer stdout.Flush()
+			d.stdout, d.stderr = stdout, command.ErrOrStderr()
 
 			ctx, stop := commandline.UntilHangup(command.Context())
 			defer stop()

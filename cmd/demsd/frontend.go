@@ -159,6 +159,7 @@ func isLoopback(listen string) (bool, error) {
 
 func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	exitWithSupervisor()
+	outliveReaders()
 	if err := flags.check(); err != nil {
 		return usageError{err}
 	}

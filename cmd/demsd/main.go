@@ -2,7 +2,7 @@
 // development.
 //
 // It wires packages together and owns flags, signals and processes; it decides nothing about
-// bookings. Its goroutines end before run returns.
+// bookings. Its goroutines end before run returns, unless its output blocks.
 package main
 
 import (
@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"os/signal"
 	"runtime"
@@ -21,6 +20,7 @@ import (
 	"dems/internal/commandline"
 	"dems/internal/crash"
 	"dems/internal/input"
+	"dems/internal/logqueue"
 	"dems/node"
 	"dems/node/storage"
 )
@@ -64,12 +64,16 @@ type usageError struct{ error }
 // run is the whole program: it returns the exit status when the command is done or the context has
 // ended.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	queue := logqueue.New(stderr, droppedLines.Inc)
+	defer queue.Flush()
+	stderr = queue
+
 	parsed := false // the arguments and the environment were right
 	root := newRootCommand()
 	root.PersistentPreRunE = func(command *cobra.Command, _ []string) error {
 		err := commandline.FromEnvironment(command, "DEMSD_", nil, os.Getenv)
 		if err == nil {
-			err = setLogger(command)
+			err = setLogger(command, queue)
 		}
 		parsed = err == nil
 		return err
@@ -133,18 +137,6 @@ func required(names ...string) func(*cobra.Command, []string) error {
 		}
 		return nil
 	}
-}
-
-// setLogger has everything logged to the command's standard error, at the level of --log-level.
-func setLogger(command *cobra.Command) error {
-	text := command.Flag("log-level").Value.String()
-	var level slog.Level
-	if err := level.UnmarshalText([]byte(text)); err != nil {
-		return fmt.Errorf("--log-level %q: use debug, info, warn or error", text)
-	}
-	slog.SetDefault(slog.New(slog.NewTextHandler(command.ErrOrStderr(), &slog.HandlerOptions{Level: level})))
-	slog.SetLogLoggerLevel(slog.LevelWarn)
-	return nil
 }
 
 func programVersion() string { return commandline.Version(version) }

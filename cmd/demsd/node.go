@@ -186,6 +186,7 @@ func runOrIdle(ctx context.Context, flags nodeFlags) error {
 
 func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	exitWithSupervisor()
+	outliveReaders()
 	if err := flags.parse(); err != nil {
 		return usageError{err}
 	}
@@ -286,7 +287,7 @@ func wasRemoved(dir string, id cluster.NodeID) bool {
 
 func newRegistry() *prometheus.Registry {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(),
+	registry.MustRegister(droppedLines, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	promauto.With(registry).NewGauge(prometheus.GaugeOpts{
 		Name: "dems_build_info", Help: "Always 1; the labels name what runs.",

@@ -88,8 +88,19 @@ func (t *auditTrail) write() {
 			return
 		}
 		for _, line := range lines {
-			t.logger.Info("audit", line...)
+			t.log(line)
 		}
+	}
+}
+
+// log calls the handler itself, because a logger does not say that a line was dropped.
+func (t *auditTrail) log(line []any) {
+	ctx, handler := context.Background(), t.logger.Handler()
+	record := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)
+	record.Add(line...)
+
+	if handler.Enabled(ctx, record.Level) && handler.Handle(ctx, record) != nil {
+		t.lost.Inc()
 	}
 }
 

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/spf13/cobra"
+
+	"dems/internal/logqueue"
+)
+
+// These belong to the process, as the default logger does.
+var (
+	logQueue     atomic.Pointer[logqueue.Queue] // of that logger
+	droppedLines = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "dems_log_lines_dropped_total",
+		Help: "Lines that are missing in the log, because standard error was too slow or has failed.",
+	})
+)
+
+// setLogger has everything logged to standard error, at the level of --log-level.
+func setLogger(command *cobra.Command, stderr *logqueue.Queue) error {
+	text := command.Flag("log-level").Value.String()
+	var level slog.Level
+	if err := level.UnmarshalText([]byte(text)); err != nil {
+		return fmt.Errorf("--log-level %q: use debug, info, warn or error", text)
+	}
+
+	logQueue.Store(stderr)
+	slog.SetDefault(slog.New(slog.NewTextHandler(stderr.Lossy(), &slog.HandlerOptions{Level: level})))
+	slog.SetLogLoggerLevel(slog.LevelWarn)
+	return nil
+}
+
+// flushLog waits for the lines on standard error, as long as they are read. It needs setLogger.
+func flushLog() { logQueue.Load().Flush() }
+
+// outliveReaders keeps a server running when the reader of its output ends.
+func outliveReaders() { signal.Ignore(syscall.SIGPIPE) }
+
+// afterLog writes behind the lines on standard error, which is often the same terminal.
+type afterLog struct{ io.Writer }
+
+func (w afterLog) Write(line []byte) (int, error) {
+	flushLog()
+	return w.Writer.Write(line)
+}
