@@ -34,14 +34,15 @@ const (
 	SnapshotsFailing ProblemCode = "snapshots_failing" // its last snapshot failed
 	LowDisk          ProblemCode = "low_disk"
 	LowMemory        ProblemCode = "low_memory"
-	SlowDisk         ProblemCode = "slow_disk" // most of its writes to the Raft log take long
+	SlowDisk         ProblemCode = "slow_disk"   // most of its writes to the Raft log take long
+	WrongClock       ProblemCode = "wrong_clock" // its clock differs from the other voters'
 )
 
 // ProblemCodes returns the codes that this version knows.
 func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
-		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack, SlowDisk,
+		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack, SlowDisk, WrongClock,
 	}
 }
 

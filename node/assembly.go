@@ -149,6 +149,7 @@ func (n *Node) assembleHealth() *health.Reporter {
 		State: n.state, Archive: n.archive, Heard: n.manager.Heard, KnowsNothing: reporter.KnowsNothing,
 		IsAwaitedFounder: n.founders.AwaitsSelf, CertificateExpiry: config.Endpoint.CertificateExpiry,
 		SnapshotFailure: n.applier.SnapshotFailure, Contradiction: n.guard.Note, RolledBack: n.former.Kept,
+		WrongClock: n.clock.Problem,
 	}
 	return reporter
 }

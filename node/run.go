@@ -118,6 +118,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.contact.WatchCallers(n.phase.Work) })
 	background.Go(func() { n.founders.Finish(n.phase.Work, n.changer.Order) })
 	background.Go(func() { n.followers.Relieve(n.phase.Work, n.config.Logger) })
+	background.Go(func() { n.clock.Survey(n.phase.Work, n.state.Voters) })
 	background.Go(func() { n.timekeeper.Run(n.phase.Work) })
 	background.Go(func() { n.joiner.CatchUp(n.phase.Work, goal) })
 	background.Go(func() {

@@ -2,6 +2,7 @@ package boxoffice
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/node"
+	"dems/test/faultnet"
 	"dems/test/internal/story"
 )
 
@@ -135,6 +137,27 @@ func TestWindowsGoByTheMajority(t *testing.T) {
 				o.want(dems.SalesClosed, as(2, dems.JoinWaitlist))
 			})
 		})
+	}
+}
+
+func TestFarNodeOutvotesAWrongClock(t *testing.T) {
+	for _, roundTrip := range []time.Duration{140 * time.Millisecond, 450 * time.Millisecond} {
+		for _, clocks := range []errorsOf{{"n2": time.Hour}, {"n2": -time.Hour}, {"n1": -time.Hour}} {
+			t.Run(fmt.Sprint(roundTrip, clocks), func(t *testing.T) {
+				run(t, cluster.Level2, clocks, func(o *office) {
+					o.Network.SetLink(o.Address("n1"), o.Address("n3"), faultnet.Link{Delay: roundTrip / 2})
+					o.Network.SetLink(o.Address("n3"), o.Address("n1"), faultnet.Link{Delay: roundTrip / 2})
+					o.set(dems.Details{Opens: time.Now().Add(3 * time.Second)})
+					o.want(dems.SalesClosed, as(1, dems.HoldSeat))
+					time.Sleep(6 * time.Second) // until the leader has no readings any more
+
+					began := time.Now()
+					o.want(dems.OK, as(1, dems.HoldSeat))
+					o.wantSeats(began.Add(10*time.Second), 1, 0)
+					o.wantSeats(began.Add(12*time.Second), 0, 0)
+				})
+			})
+		}
 	}
 }
 

@@ -6,6 +6,8 @@
 //   - Now corrects the node's own clock by whole minutes, for entries and tokens. It never waits or fails, and keeps
 //     the last correction while too few voters answer.
 //
+// Survey finds out whether the node's own clock is wrong.
+//
 // The package owns the readings and the correction. It never sets a clock, and never decides what is due. Its
 // goroutines have ended when a call returns.
 package clock
@@ -18,6 +20,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/wait"
 	"dems/quorum"
 )
 
@@ -25,22 +28,26 @@ import (
 type Config struct {
 	Self   cluster.NodeID
 	Own    func() time.Time                                         // this node's wall clock
-	Read   func(context.Context, cluster.NodeID) (time.Time, error) // a peer's; only Confirm and KeepFresh call it
+	Read   func(context.Context, cluster.NodeID) (time.Time, error) // a peer's; Compare does not call it
 	Logger *slog.Logger
 }
 
 // Clock is the voters' time as one node knows it. Its methods are safe for concurrent use.
 type Clock struct {
-	config Config
-	behind atomic.Int64  // how far this node's clock is behind, a time.Duration
-	doubt  atomic.Int64  // how much further it may be behind while no majority agrees
-	turn   chan struct{} // full while the voters are asked
+	config  Config
+	behind  atomic.Int64  // how far this node's clock is behind, a time.Duration
+	doubt   atomic.Int64  // how much further it may be behind while no majority agrees
+	agreed  atomic.Bool   // the last Compare has found the correction; else Survey tries
+	turn    chan struct{} // full while the voters are asked
+	unclear wait.Signal   // for Survey
+	problem atomic.Pointer[cluster.Problem]
 
 	mu       sync.Mutex
 	readings map[cluster.NodeID]clockReading
-	voters   []cluster.NodeID // of the last round; it stops at a majority of these
-	asked    time.Time        // when the last round ended
-	needed   time.Time        // when Confirm was last called
+	absent   map[cluster.NodeID]bool // peers that have let farTimeout pass, and not answered since
+	voters   []cluster.NodeID        // of the last round; it stops at a majority of these
+	asked    time.Time               // when the last round ended
+	needed   time.Time               // when Confirm was last called
 }
 
 // clockReading is what a peer's clock showed at some moment between two readings of the monotonic clock.
@@ -50,7 +57,11 @@ type clockReading struct {
 }
 
 // New returns a clock that goes by this node's own until it learns better.
-func New(config Config) *Clock { return &Clock{config: config, turn: make(chan struct{}, 1)} }
+func New(config Config) *Clock {
+	return &Clock{
+		config: config, turn: make(chan struct{}, 1), unclear: wait.NewSignal(), absent: map[cluster.NodeID]bool{},
+	}
+}
 
 // estimate returns the bounds of the present time that a majority of a number of voters confirms. It counts the
 // clocks of some nodes: this node's own, and of the others what they have shown.

@@ -3,6 +3,7 @@ package clock
 import (
 	"context"
 	"errors"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -23,6 +24,9 @@ const (
 	// stragglerTimeout is how long the other voters are waited for if a majority has answered and
 	// disagrees.
 	stragglerTimeout = 100 * time.Millisecond
+	// farTimeout takes its place if a clock is wrong, because only the others can outvote it. A voter that
+	// lets it pass is absent, and delays no further round that long.
+	farTimeout = 700 * time.Millisecond
 	// readTimeout bounds one round of questions.
 	readTimeout = 10 * time.Second
 )
@@ -93,7 +97,9 @@ func (c *Clock) readAll(ctx context.Context, voters []cluster.NodeID, recent tim
 
 	began := time.Now()
 	readings := c.gather(ctx, voters)
-	if time.Since(began) > maxDoubt { // answers that took long say little, and the next may be quick
+	now, ok := c.estimate(readings, voters, len(voters))
+	isExact := ok && width(now) <= maxDoubt
+	if !isExact && time.Since(began) > maxDoubt { // answers that took long say little, and the next may be quick
 		maps.Copy(readings, c.gather(ctx, voters))
 	}
 
@@ -109,30 +115,61 @@ func (c *Clock) gather(ctx context.Context, voters []cluster.NodeID) map[cluster
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 
-	readOne := func(ctx context.Context, id cluster.NodeID) *clockReading {
-		sent := time.Now()
-		shown, err := c.config.Read(ctx, id)
-		if err != nil {
-			return nil
-		}
-		return &clockReading{shown: shown, sent: sent, received: time.Now()}
+	began, readings := time.Now(), map[cluster.NodeID]clockReading{}
+	mayAnswer := func(id cluster.NodeID) bool {
+		_, hasAnswered := readings[id]
+		return id != c.config.Self && !hasAnswered && !c.isAbsent(id)
 	}
 
-	others := slices.DeleteFunc(slices.Clone(voters), func(id cluster.NodeID) bool { return id == c.config.Self })
-	readings := map[cluster.NodeID]clockReading{}
-	for id, reading := range ask.All(ctx, others, readOne) {
-		if reading == nil {
-			continue
-		}
-
-		readings[id] = *reading
+	for id, reading := range c.readOthers(ctx, voters) {
+		readings[id] = reading
 		now, ok := c.estimate(readings, voters, len(voters))
-		if ok && width(now) <= clocksAgree {
-			break
-		}
-		if ok {
+		hasWrongClock := width(now) > time.Since(began)+maxDoubt // slow answers do not explain the doubt
+
+		switch {
+		case !ok:
+		case width(now) <= clocksAgree:
+			return readings
+		case hasWrongClock && slices.ContainsFunc(voters, mayAnswer):
+			time.AfterFunc(farTimeout, cancel)
+		default:
 			time.AfterFunc(stragglerTimeout, cancel)
 		}
 	}
 	return readings
+}
+
+// readOthers yields the readings of the other voters as they arrive, and notes which voters are absent.
+func (c *Clock) readOthers(ctx context.Context, voters []cluster.NodeID) iter.Seq2[cluster.NodeID, clockReading] {
+	began := time.Now()
+	readOne := func(ctx context.Context, id cluster.NodeID) *clockReading {
+		sent := time.Now()
+		shown, err := c.config.Read(ctx, id)
+
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if err == nil {
+			delete(c.absent, id)
+			return &clockReading{shown: shown, sent: sent, received: time.Now()}
+		}
+		if time.Since(began) >= farTimeout {
+			c.absent[id] = true
+		}
+		return nil
+	}
+
+	others := slices.DeleteFunc(slices.Clone(voters), func(id cluster.NodeID) bool { return id == c.config.Self })
+	return func(yield func(cluster.NodeID, clockReading) bool) {
+		for id, reading := range ask.All(ctx, others, readOne) {
+			if reading != nil && !yield(id, *reading) {
+				return
+			}
+		}
+	}
+}
+
+func (c *Clock) isAbsent(id cluster.NodeID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.absent[id]
 }

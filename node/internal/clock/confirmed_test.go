@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/wait"
+	"dems/quorum"
 )
 
 // TestClocksAreReadAgainForANewVoter has a leader with a wrong clock that has read two right peers.
@@ -71,4 +73,36 @@ func TestDoubtEndsWithItsCause(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestAbsentVoterIsAwaitedOnce has a wrong clock beside a far voter that is silent for a while.
+func TestAbsentVoterIsAwaitedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const far = 200 * time.Millisecond
+		distance := time.Hour
+		read := func(ctx context.Context, id cluster.NodeID) (time.Time, error) {
+			if id == "n2" {
+				return time.Now().Add(-time.Hour), nil
+			}
+			wait.For(ctx, distance)
+			return time.Now(), ctx.Err()
+		}
+
+		clocks := New(Config{Self: "n1", Own: time.Now, Read: read})
+		want := func(takes, doubt time.Duration) {
+			t.Helper()
+			time.Sleep(2 * readingLife)
+			began := time.Now()
+			got, err := clocks.Confirm(t.Context(), []cluster.NodeID{"n1", "n2", "n3"})
+			if took := time.Since(began); err != nil || took != takes || width(got) != doubt {
+				t.Errorf("a doubt of %v after %v: %v", width(got), took, err)
+			}
+		}
+		want(farTimeout+stragglerTimeout, time.Hour)
+		want(stragglerTimeout, time.Hour)
+
+		distance = far
+		clocks.survey(t.Context(), quorum.Voters{{Node: "n1"}, {Node: "n2"}, {Node: "n3"}})
+		want(far, 0)
+	})
 }

@@ -23,19 +23,30 @@ func (c *Clock) Compare(statuses map[cluster.NodeID]cluster.NodeStatus, voters q
 	}
 
 	var doubt time.Duration
+	var isAgreed bool
 	if bounds, isRead := c.estimate(readings, counted, len(voters)); isRead {
 		behind := ahead(bounds.AtMost)
-		isAgreed := behind == ahead(bounds.AtLeast)
+		isAgreed = behind == ahead(bounds.AtLeast)
 		if !isAgreed {
 			doubt = max(0, behind-time.Duration(c.behind.Load()))
-		} else if time.Duration(c.behind.Swap(int64(behind))) != behind {
-			c.config.Logger.Warn("this node's clock differs from the majority's: set it", "behind", behind)
+		} else {
+			c.correct(behind)
 		}
 	}
 
 	if time.Duration(c.doubt.Swap(int64(doubt))) != doubt && doubt > 0 {
 		c.config.Logger.Warn("another node's clock is ahead of this one's, and too few nodes answer to say which is "+
 			"right: set the clocks", "by", doubt)
+	}
+
+	c.agreed.Store(isAgreed)
+	c.noteStatuses(statuses, voters)
+}
+
+// correct takes the whole minutes by which a majority finds this node's clock behind.
+func (c *Clock) correct(behind time.Duration) {
+	if time.Duration(c.behind.Swap(int64(behind))) != behind {
+		c.config.Logger.Warn("this node's clock differs from the majority's: set it", "behind", behind)
 	}
 }
 

@@ -46,8 +46,9 @@ type Watch struct {
 	IsAwaitedFounder  func() bool
 	CertificateExpiry func() time.Time
 	SnapshotFailure   func() error
-	Contradiction     func() *rollback.Note // of entries that this node has committed; nil if there is none
-	RolledBack        func() []string       // the folders of former data with entries that the cluster has lost
+	WrongClock        func() *cluster.Problem // nil if it is right
+	Contradiction     func() *rollback.Note   // of entries that this node has committed; nil if there is none
+	RolledBack        func() []string         // the folders of former data with entries that the cluster has lost
 
 	observed atomic.Pointer[[]cluster.Problem] // what Run has found last
 }
@@ -84,6 +85,9 @@ func (w *Watch) localProblems() []cluster.Problem {
 			"election that needs this node; check the disk of its data folder.", write.Round(time.Millisecond))
 	}
 
+	if wrong := w.WrongClock(); wrong != nil {
+		problems = append(problems, *wrong)
+	}
 	problems = append(problems, w.rollbackProblems()...)
 	problems = append(problems, w.Archive.Problems()...)
 
