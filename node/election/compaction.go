@@ -43,6 +43,7 @@ type compaction struct {
 	applied   atomic.Uint64             // bytes of the entries that no snapshot covers
 	state     atomic.Uint64             // bytes of the newest snapshot
 	covered   atomic.Uint64             // index of the newest snapshot
+	damaged   atomic.Pointer[string]    // the last snapshot that could not be read
 
 	mu        sync.Mutex
 	followers map[raft.ServerID]restoring
@@ -100,7 +101,7 @@ func (c *compaction) hasManyEntries() bool {
 func (c *compaction) run() {
 	var rested time.Time
 	for c.awaitDue(rested) && c.awaitTurn() {
-		if !c.isDue() && !c.hasManyEntries() { // the leader has sent a snapshot meanwhile
+		if !c.isDue() && !c.hasManyEntries() && !c.isDamaged() { // the leader has sent a snapshot meanwhile
 			continue
 		}
 
@@ -119,6 +120,10 @@ func (c *compaction) run() {
 func (c *compaction) awaitDue(rested time.Time) bool {
 	look := time.Now().Add(c.config.SnapshotInterval)
 	for c.config.Work.Err() == nil {
+		if c.isDamaged() {
+			return true
+		}
+
 		rest := time.Until(rested)
 		if c.isDue() && (rest <= 0 || c.isOverdue()) {
 			return true

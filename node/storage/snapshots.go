@@ -1,12 +1,18 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"dems/internal/durable"
@@ -21,16 +27,22 @@ const (
 )
 
 // Snapshots keeps the snapshots in DIR/snapshots. It implements raft.SnapshotStore.
+//
+// Raft's store trusts each meta.json, which has no checksum. A damaged one would hide its snapshot, or make it the
+// newest for ever. So descriptions are listed from memory, and old snapshots are deleted by their names.
 type Snapshots struct {
 	store   *raft.FileSnapshotStore
 	dir     string // of the node
 	fail    func(error)
 	marking *marking
 	turn    chan struct{} // full while a snapshot gets its name
+
+	mu    sync.Mutex
+	known []*raft.SnapshotMeta // as they were when they were written or the folder was opened; newest first
 }
 
 func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshots, error) {
-	store, err := raft.NewFileSnapshotStoreWithLogger(dir, retainSnapshots, election.NewLogger(logger))
+	store, err := raft.NewFileSnapshotStoreWithLogger(dir, math.MaxInt, election.NewLogger(logger))
 	if err != nil {
 		return nil, fmt.Errorf("data folder %s: %w", dir, err)
 	}
@@ -53,7 +65,69 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	return &snapshotSink{SnapshotSink: sink, snapshots: s}, nil
 }
 
-func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) { return s.store.List() }
+func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.known), nil
+}
+
+// learn reads the description of a snapshot that was just written.
+func (s *Snapshots) learn(id string) error {
+	listed, err := s.store.List()
+	if err != nil {
+		return err
+	}
+
+	for _, meta := range listed {
+		if meta.ID == id {
+			s.describe(id, meta)
+			return nil
+		}
+	}
+	return fmt.Errorf("snapshot %s cannot be listed", id)
+}
+
+// describe replaces what is known of a snapshot. Nil forgets it.
+func (s *Snapshots) describe(id string, meta *raft.SnapshotMeta) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.known = slices.DeleteFunc(s.known, func(known *raft.SnapshotMeta) bool { return known.ID == id })
+	if meta != nil {
+		s.known = append(s.known, meta)
+	}
+	slices.SortFunc(s.known, newestFirst)
+	s.known = s.known[:min(len(s.known), retainSnapshots)]
+}
+
+// keep lists a snapshot that was just written, and deletes the oldest ones.
+func (s *Snapshots) keep(id string) error {
+	if err := s.learn(id); err != nil {
+		return err
+	}
+
+	folders, err := os.ReadDir(filepath.Join(s.dir, snapshotFolder))
+	known, _ := s.List() // never fails
+	if err != nil || len(known) < retainSnapshots {
+		return err
+	}
+
+	for _, folder := range folders {
+		named := &raft.SnapshotMeta{ID: folder.Name()}
+		_, err := fmt.Sscanf(named.ID, "%d-%d-", &named.Term, &named.Index)
+		isComplete := err == nil && !strings.HasSuffix(named.ID, ".tmp")
+		if isComplete && newestFirst(named, known[retainSnapshots-1]) > 0 {
+			if err := s.Remove(named.ID); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func newestFirst(a, b *raft.SnapshotMeta) int {
+	return -cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index), cmp.Compare(a.ID, b.ID))
+}
 
 // Open implements raft.SnapshotStore. Received knows the reader.
 func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
@@ -61,11 +135,18 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
+	known, _ := s.List() // never fails
+	differs := func(known *raft.SnapshotMeta) bool { return known.ID == id && !reflect.DeepEqual(known, meta) }
+	if slices.ContainsFunc(known, differs) {
+		return nil, nil, errors.Join(errors.New("its meta.json has changed"), reader.Close())
+	}
 	return meta, &snapshotReader{reader, meta}, nil
 }
 
-// Remove deletes a snapshot that cannot be used. Otherwise the next start would fail on it.
+// Remove deletes a snapshot. One that cannot be used has to go, or the next start would fail on it.
 func (s *Snapshots) Remove(id string) error {
+	s.describe(id, nil)
 	folder := filepath.Join(s.dir, snapshotFolder)
 	if err := os.RemoveAll(filepath.Join(folder, id)); err != nil {
 		return err
@@ -78,7 +159,8 @@ type snapshotSink struct {
 	raft.SnapshotSink
 	snapshots *Snapshots
 	head      snapshotHead
-	unsynced  int // bytes
+	unsynced  int  // bytes
+	isClosed  bool // Raft closes a sink again after the state machine has
 }
 
 // syncedBytes is how much of a snapshot goes to the disk at a time. The log's writes would wait behind
@@ -103,10 +185,18 @@ func (s *snapshotSink) stateFile() string {
 
 // Close marks the folder with the snapshot's level before the snapshot gets its name.
 func (s *snapshotSink) Close() error {
+	if s.isClosed {
+		return nil
+	}
+	s.isClosed = true
+
 	if err := s.snapshots.marking.raise(s.head.level()); err != nil {
 		return errors.Join(s.report(err), s.Cancel())
 	}
-	return s.report(s.SnapshotSink.Close())
+	if err := s.SnapshotSink.Close(); err != nil {
+		return s.report(err)
+	}
+	return s.report(s.snapshots.keep(s.ID()))
 }
 
 func (s *snapshotSink) report(err error) error {
@@ -138,9 +228,17 @@ func (s *Snapshots) newest(all []election.SnapshotName, logger *slog.Logger) (*r
 			newest = meta
 		}
 	}
-	if listed, err := s.store.List(); err != nil {
+
+	listed, err := s.store.List()
+	if err != nil {
 		return nil, fmt.Errorf("data folder %s: %w", s.dir, err)
-	} else if newest != nil && (len(listed) == 0 || listed[0].ID != newest.ID) {
+	}
+	for _, meta := range listed {
+		if slices.Contains(all, election.SnapshotName{ID: meta.ID, Term: meta.Term, Index: meta.Index}) {
+			s.describe(meta.ID, meta)
+		}
+	}
+	if known, _ := s.List(); newest != nil && (len(known) == 0 || known[0].ID != newest.ID) {
 		return nil, fmt.Errorf("snapshot %s cannot be listed: %w", newest.ID, ErrReplace)
 	}
 	return newest, nil
@@ -154,10 +252,13 @@ func (s *Snapshots) configure(id string, configuration raft.Configuration) error
 	if err == nil {
 		data, err = election.WithConfiguration(data, configuration)
 	}
+	if err == nil {
+		err = replaceFile(dir, election.SnapshotMetaFile, data)
+	}
 	if err != nil {
 		return err
 	}
-	return replaceFile(dir, election.SnapshotMetaFile, data)
+	return s.learn(id)
 }
 
 // snapshotReader reads a snapshot, and says which one it is.
