@@ -3,6 +3,7 @@ package frontend
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"dems"
 	"dems/cluster"
@@ -15,7 +16,13 @@ type guard struct {
 	members *members.Tracker
 	reads   guardReads
 	writes  guardWrites
+
+	streamed atomic.Uint64 // commands
 }
+
+// pollAfter is after how many streamed commands the nodes are polled. Within the usual interval, a stream could use up
+// the reserve of a small machine.
+const pollAfter = 4096
 
 type guardReads interface {
 	Read(ctx context.Context, command dems.Command) (members.Reply, error)
@@ -128,6 +135,10 @@ func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, e
 	count := writes.Batchable(commands, view.Level())
 	if count == 0 || view.Short != "" {
 		return g.doAlone(ctx, commands[0])
+	}
+
+	if g.streamed.Add(uint64(count))%pollAfter < uint64(count) {
+		g.members.Refresh()
 	}
 
 	replies, err := g.writes.DoSome(ctx, commands[:count])

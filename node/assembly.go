@@ -94,7 +94,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 	n.archive, err = archive.Open(archive.Config{
 		Dir: dir, CityLogBytes: cmp.Or(config.CityLogBytes, DefaultConfig().CityLogBytes), Logger: config.Logger,
 		Folder: n.folder, Phase: phase, State: n.state, Peers: n.peers, Confirm: n.applier.ConfirmOwn,
-		IsConfirmed: seen.IsConfirmed, NoCityLogs: config.NoCityLogs,
+		IsConfirmed: seen.IsConfirmed, NoCityLogs: config.NoCityLogs, IsDiskLow: n.disk.IsLow,
 	})
 	n.applier.Archive = n.archive
 	return err

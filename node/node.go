@@ -42,6 +42,7 @@ type Node struct {
 
 	// The node's stores, in the order in which openState opens them.
 	folder  *storage.Folder
+	disk    *resources.Disk
 	peers   *directory.Directory
 	clock   *clock.Clock
 	state   *state.State
@@ -94,9 +95,6 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
 	config.Peers = maps.Clone(config.Peers)
-	if config.ShortOf == nil {
-		config.ShortOf = func() string { return resources.ShortOf(config.DataDir) }
-	}
 	if config.Now == nil {
 		config.Now = time.Now
 	}
@@ -115,6 +113,14 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	if err := n.adoptFolder(); err != nil {
 		phase.Stop()
 		return nil, errors.Join(err, n.folder.Close())
+	}
+
+	n.disk = &resources.Disk{
+		Dir: config.DataDir, Snapshots: n.folder.Snapshots.Bytes,
+		NextSnapshot: func() uint64 { return n.raft.Member().NextSnapshotBytes() },
+	}
+	if config.ShortOf == nil {
+		config.ShortOf = func() string { return resources.ShortOf(n.disk) }
 	}
 
 	n.peers = directory.New(config.flags(), config.Endpoint, n.folder)

@@ -38,6 +38,7 @@ func (n *Node) Run(ctx context.Context) error {
 		case <-n.phase.Work.Done():
 		}
 	})
+	background.Go(func() { n.watch.Shortage.Run(n.phase.Work, n.disk.NextSnapshot) })
 	background.Go(func() { n.watch.Run(n.phase.Work) })
 	background.Go(func() { n.watchTwin(guard) })
 	n.config.Endpoint.Serve(n.gate.Open(n.phase.Work))
@@ -143,7 +144,7 @@ func (n *Node) startRaft() error {
 			roster := n.state.Roster()
 			return roster.IsConvicted(id)
 		},
-		Leads: n.manager.NoteLeader, Replaces: n.manager.NoteSilentLeader,
+		Leads: n.manager.NoteLeader, Replaces: n.manager.NoteSilentLeader, IsDiskLow: n.disk.IsLow,
 	}, n.applier, n.folder.Log, n.folder.Snapshots, streams)
 	n.raft.Started(member)
 	return err

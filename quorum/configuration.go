@@ -151,13 +151,18 @@ func (c *Configuration) Condition(peers []Peer, id cluster.NodeID) cluster.Condi
 }
 
 // Short returns what a majority of the voters has nearly used up, or "". It is cluster.LogDisk only
-// if a majority says that.
+// if a majority says that. It is "disk" also if the majority needs a voter that is about to stop for want of disk.
 func (c *Configuration) Short(peers []Peer) string {
 	electorate := c.electorate(peers)
-	reporting, noLogs, short := 0, 0, ""
+	answering, reporting, noLogs, short := 0, 0, 0, ""
 	for _, p := range electorate {
+		if !p.Answers || !c.Current(p) {
+			continue
+		}
+
+		answering++
 		switch {
-		case !p.Answers || !c.Current(p) || p.Status.Short == "":
+		case p.Status.Short == "":
 			continue
 		case p.Status.Short == cluster.LogDisk:
 			noLogs++
@@ -167,12 +172,14 @@ func (c *Configuration) Short(peers []Peer) string {
 		reporting++
 	}
 	switch majority := Majority(len(electorate)); {
-	case reporting < majority:
-		return ""
 	case noLogs >= majority:
 		return cluster.LogDisk
+	case reporting >= majority:
+		return short
+	case answering >= majority && answering-noLogs < majority:
+		return "disk"
 	}
-	return short
+	return ""
 }
 
 // claim is the evidence that a peer leads.

@@ -120,6 +120,24 @@ func TestShortOfResource(t *testing.T) {
 	}
 }
 
+// TestShortOfDiskOneAfterAnother has disks of different sizes, of which the smallest has stopped its node.
+func TestShortOfDiskOneAfterAnother(t *testing.T) {
+	c := Configuration{Index: 5, Members: voters(3)}
+	peers := reporting("53", "53", "53")
+	peers[0].Status.Short = cluster.LogDisk
+	if got := c.Short(peers); got != "" {
+		t.Errorf("while two have room: %q", got)
+	}
+
+	peers[0].Answers = false
+	for short, want := range map[string]string{"": "", "disk": "", cluster.LogDisk: "disk"} {
+		peers[1].Status.Short = short
+		if got := c.Short(peers); got != want {
+			t.Errorf("the next is short of %q: %q, want %q", short, got, want)
+		}
+	}
+}
+
 // TestCondition has nodes report the condition of n3.
 func TestCondition(t *testing.T) {
 	c := Configuration{Index: 5, Members: voters(3)}

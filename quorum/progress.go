@@ -152,7 +152,7 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 
 	switch status.Short {
 	case "disk", cluster.LogDisk:
-		add(cluster.LowDisk, "It has nearly no %s left.", status.Short)
+		add(cluster.LowDisk, "It has nearly no %s left, besides the room that its snapshots need.", status.Short)
 	case "memory":
 		add(cluster.LowMemory, "It has nearly no memory left.")
 	}

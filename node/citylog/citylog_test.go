@@ -252,6 +252,20 @@ func TestLogWorksWithoutReads(t *testing.T) {
 	logs.expect(state.lines)
 }
 
+func TestReadsLeaveALowDiskAlone(t *testing.T) {
+	dir := t.TempDir()
+	logs := run(t, dir, newState(0))
+	logs.config.IsDiskLow = func() bool { return true }
+	if err := logs.AppendReads(t.Context(), read(1)); err != nil {
+		t.Fatal(err)
+	}
+
+	logs.end(nil)
+	if _, err := os.Stat(filepath.Join(dir, "MTL.reads.log")); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the read is recorded: %v", err)
+	}
+}
+
 func TestPage(t *testing.T) {
 	state := newState(10)
 	logs := run(t, t.TempDir(), state.at(0))

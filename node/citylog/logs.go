@@ -48,6 +48,8 @@ type Config struct {
 	Archived bool
 	// Postponed reports whether missing records are not to be fetched yet. Nil: never.
 	Postponed func() bool
+	// IsDiskLow reports whether the records of reads have to be dropped. Nil: never.
+	IsDiskLow func() bool
 }
 
 // State is the replicated state, which knows what the city logs have to hold.

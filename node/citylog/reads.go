@@ -14,6 +14,8 @@ import (
 // readsBytes bounds one file of reads. A city has two of them, so reading fills no disk.
 const readsBytes = 64 << 20
 
+var errDiskLow = errors.New("the disk is nearly full")
+
 // Read is the record of a read.
 type Read struct {
 	City dems.City
@@ -85,7 +87,10 @@ func (l *Logs) writeReads(ctx context.Context) {
 					paused = time.After(readsPause)
 				}
 
-				err := log.write()
+				err := errDiskLow
+				if l.config.IsDiskLow == nil || !l.config.IsDiskLow() {
+					err = log.write()
+				}
 				if err != nil && !failed {
 					l.config.Logger.Warn("reads are not recorded", "error", err)
 				}

@@ -27,6 +27,11 @@ const (
 	// For a follower that was sent a snapshot, the log keeps heldShare times the bytes of the state, or
 	// of TrailingBytes if that is more. Restoring takes longer the larger the state is.
 	heldShare = 16
+	// usualGrowth is how many bytes a byte of entries adds to a snapshot if they are orders of a few seats. It holds
+	// until the node has measured that over growthSample bytes of entries. The result counts up to maxGrowth.
+	usualGrowth  = 5
+	growthSample = 1 << 20
+	maxGrowth    = 16
 	// heldTimeout is how long the log is kept for such a follower after the last message to it.
 	heldTimeout = 10 * time.Second
 )
@@ -41,8 +46,11 @@ type compaction struct {
 	raft      atomic.Pointer[raft.Raft] // nil until Raft has started
 	grown     wait.Signal               // is set while a snapshot is due
 	applied   atomic.Uint64             // bytes of the entries that no snapshot covers
+	pending   atomic.Uint64             // bytes of the entries that only an unfinished snapshot covers
+	attempted atomic.Uint64             // the most bytes that a snapshot has reached since the newest
 	state     atomic.Uint64             // bytes of the newest snapshot
 	covered   atomic.Uint64             // index of the newest snapshot
+	growth    atomic.Uint64             // see usualGrowth
 	damaged   atomic.Pointer[string]    // the last snapshot that could not be read
 
 	mu        sync.Mutex
@@ -60,6 +68,7 @@ func newCompaction(config *Config, log raft.LogStore, snapshots raft.SnapshotSto
 		config: config, log: log, snapshots: snapshots, grown: wait.NewSignal(),
 		followers: make(map[raft.ServerID]restoring),
 	}
+	c.growth.Store(usualGrowth)
 	c.noteState()
 	return c
 }
@@ -69,6 +78,18 @@ func (c *compaction) noteState() {
 	if all, err := c.snapshots.List(); err == nil && len(all) > 0 {
 		c.state.Store(uint64(all[0].Size))
 		c.covered.Store(all[0].Index)
+		c.attempted.Store(0)
+	}
+}
+
+// noteTaken notes a snapshot that this node has taken, and how much its entries have added.
+func (c *compaction) noteTaken() {
+	before, entries := c.state.Load(), c.pending.Swap(0)
+	c.noteState()
+
+	if entries >= growthSample {
+		added := max(before, c.state.Load()) - before
+		c.growth.Store(min(1+added/entries, maxGrowth))
 	}
 }
 
@@ -97,11 +118,18 @@ func (c *compaction) hasManyEntries() bool {
 	return last > covered && last-covered >= c.config.SnapshotThreshold
 }
 
+// mayFreeSpace reports whether a snapshot could end a shortage of disk: the state may be smaller than estimated, or have
+// shrunk. Too few entries arrive during a shortage to make one due.
+func (c *compaction) mayFreeSpace() bool {
+	return c.applied.Load() > 0 && c.config.IsDiskLow != nil && c.config.IsDiskLow()
+}
+
 // run takes the snapshots, until the node stops.
 func (c *compaction) run() {
 	var rested time.Time
 	for c.awaitDue(rested) && c.awaitTurn() {
-		if !c.isDue() && !c.hasManyEntries() && !c.isDamaged() { // the leader has sent a snapshot meanwhile
+		isNeeded := c.isDue() || c.hasManyEntries() || c.isDamaged() || c.mayFreeSpace()
+		if !isNeeded { // the leader has sent a snapshot meanwhile
 			continue
 		}
 
@@ -131,6 +159,9 @@ func (c *compaction) awaitDue(rested time.Time) bool {
 
 		if time.Until(look) <= 0 {
 			if c.hasManyEntries() {
+				return true
+			}
+			if rest <= 0 && c.mayFreeSpace() {
 				return true
 			}
 			look = time.Now().Add(c.config.SnapshotInterval)
@@ -287,7 +318,8 @@ func (m meteredMachine) Snapshot() (raft.FSMSnapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &meteredSnapshot{FSMSnapshot: taken, of: m.of, covers: m.of.applied.Swap(0)}, nil
+	m.of.pending.Store(m.of.applied.Swap(0))
+	return &meteredSnapshot{FSMSnapshot: taken, of: m.of}, nil
 }
 
 func (m meteredMachine) Restore(snapshot io.ReadCloser) error {
@@ -302,22 +334,44 @@ func (m meteredMachine) Restore(snapshot io.ReadCloser) error {
 
 type meteredSnapshot struct {
 	raft.FSMSnapshot
-	of     *compaction
-	covers uint64 // bytes of entries; 0 once the snapshot is kept
+	of *compaction
 }
 
 // Persist is the last call before Raft compacts the log.
 func (s *meteredSnapshot) Persist(sink raft.SnapshotSink) error {
-	if err := s.FSMSnapshot.Persist(sink); err != nil {
+	if err := s.FSMSnapshot.Persist(&meteredSink{SnapshotSink: sink, of: s.of}); err != nil {
 		return err
 	}
 
-	s.covers = 0
-	s.of.noteState()
+	s.of.noteTaken()
 	return s.of.limitLog()
 }
 
 func (s *meteredSnapshot) Release() {
-	s.of.applied.Add(s.covers)
+	s.of.applied.Add(s.of.pending.Swap(0))
 	s.FSMSnapshot.Release()
+}
+
+// meteredSink notes how far a snapshot gets. One that finds no room shows how large the state is at least.
+type meteredSink struct {
+	raft.SnapshotSink
+	of    *compaction
+	bytes uint64
+}
+
+func (s *meteredSink) Write(data []byte) (int, error) {
+	s.bytes += uint64(len(data))
+	s.of.attempted.Store(max(s.bytes, s.of.attempted.Load()))
+	return s.SnapshotSink.Write(data)
+}
+
+// NextSnapshotBytes estimates the size of a snapshot of the present state, from the newest one and the entries since.
+func (m *Member) NextSnapshotBytes() uint64 {
+	if m == nil {
+		return 0
+	}
+
+	c := m.compaction
+	entries := c.pending.Load() + c.applied.Load()
+	return max(c.state.Load()+c.growth.Load()*entries, c.attempted.Load())
 }

@@ -17,6 +17,7 @@ import (
 
 	"dems/internal/durable"
 	"dems/node/election"
+	"dems/node/internal/resources"
 
 	"github.com/hashicorp/raft"
 )
@@ -69,6 +70,18 @@ func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.known), nil
+}
+
+// Bytes returns how much of the disk the snapshots take, unfinished ones too.
+func (s *Snapshots) Bytes() (total uint64) {
+	dir := filepath.Join(s.dir, snapshotFolder)
+	folders, _ := os.ReadDir(dir) // what cannot be seen does not count
+	for _, folder := range folders {
+		if info, err := os.Stat(filepath.Join(dir, folder.Name(), election.SnapshotStateFile)); err == nil {
+			total += uint64(info.Size())
+		}
+	}
+	return total
 }
 
 // learn reads the description of a snapshot that was just written.
@@ -167,7 +180,12 @@ type snapshotSink struct {
 // one sync of a large snapshot.
 const syncedBytes = 4 << 20
 
+// Write gives a snapshot up before it fills the disk. The node can serve without it, but not without its log.
 func (s *snapshotSink) Write(data []byte) (int, error) {
+	if !resources.Fits(s.snapshots.dir, len(data)) {
+		return 0, fmt.Errorf("the disk of %s has no room for a snapshot: free space", s.snapshots.dir)
+	}
+
 	_, _ = s.head.Write(data) // never fails
 	n, err := s.SnapshotSink.Write(data)
 	s.unsynced += n

@@ -25,9 +25,10 @@ const cursorFile = "city-logs.cursor"
 
 // Config says whose entries an archive keeps.
 type Config struct {
-	Dir          string // the data folder
-	CityLogBytes int64  // bounds the rendered files of each city
-	NoCityLogs   bool   // nothing is rendered, and no reads are recorded
+	Dir          string      // the data folder
+	CityLogBytes int64       // bounds the rendered files of each city
+	NoCityLogs   bool        // nothing is rendered, and no reads are recorded
+	IsDiskLow    func() bool // the same, for as long as it lasts
 	Logger       *slog.Logger
 
 	Folder *storage.Folder
@@ -97,7 +98,7 @@ func Open(config Config) (_ *Archive, err error) {
 	a.logs, err = citylog.Open(citylog.Config{
 		Dir: filepath.Join(dir, storage.CityLogFolder), Cities: cities, State: presentRecords{config.State},
 		Directory: peers, Logger: config.Logger, Archive: filepath.Join(dir, storage.Level1Folder),
-		Archived: wasRaised, Postponed: a.awaitsDrop,
+		Archived: wasRaised, Postponed: a.awaitsDrop, IsDiskLow: config.IsDiskLow,
 	})
 	if err != nil {
 		return nil, err
@@ -107,6 +108,7 @@ func Open(config Config) (_ *Archive, err error) {
 		Dir: filepath.Join(dir, storage.CityLogFolder), Cursor: cursor, MaxBytes: config.CityLogBytes,
 		Logged: max(config.Folder.Extent.Last, config.State.Begin()), History: a.segments, Level1: a.logs,
 		Cities: config.State.Cities, Ready: isReady, Confirmed: config.IsConfirmed, Logger: config.Logger,
+		IsDiskLow: config.IsDiskLow,
 	})
 	return a, nil
 }

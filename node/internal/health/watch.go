@@ -115,9 +115,7 @@ func (w *Watch) Run(ctx context.Context) {
 	var before cluster.Problems
 
 	started := time.Now()
-	w.Shortage.Note()
 	for wait.For(ctx, resources.Interval) {
-		w.Shortage.Note()
 		observed := w.observe(&progress)
 		if time.Since(started) >= startGrace {
 			w.observed.Store(&observed)

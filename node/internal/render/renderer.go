@@ -54,6 +54,8 @@ type Config struct {
 	// Confirmed reports whether a majority has had the node's present state. A restart repairs a wrong
 	// state, but not the lines that it gave. Nil: every state counts as confirmed.
 	Confirmed func(context.Context) bool
+	// IsDiskLow reports whether the logs have to wait, and leave the disk to what the node cannot do without. Nil: never.
+	IsDiskLow func() bool
 	Logger    *slog.Logger
 }
 
@@ -123,7 +125,7 @@ func (r *Renderer) round(ctx context.Context) (isComplete bool) {
 	if !view.HasBegun() {
 		return true
 	}
-	if !r.config.Ready() || !r.config.Level1.Moved() {
+	if !r.config.Ready() || !r.config.Level1.Moved() || r.isDiskLow() {
 		return false
 	}
 	if view.Version != r.confirmed && r.config.Confirmed != nil && !r.config.Confirmed(ctx) {
@@ -142,7 +144,10 @@ func (r *Renderer) round(ctx context.Context) (isComplete bool) {
 			wait.For(ctx, retryPause) // the node reports the segment as a problem
 			return false
 		}
-		if ctx.Err() != nil || len(segments)-i > backlogSegments && !rest(ctx, start) {
+		if len(segments)-i > backlogSegments {
+			rest(ctx, start)
+		}
+		if ctx.Err() != nil || r.isDiskLow() {
 			return false
 		}
 	}
@@ -156,6 +161,8 @@ func (r *Renderer) round(ctx context.Context) (isComplete bool) {
 	r.rendered.Store(view.Version)
 	return true
 }
+
+func (r *Renderer) isDiskLow() bool { return r.config.IsDiskLow != nil && r.config.IsDiskLow() }
 
 // rest pauses after a piece of a long work. It reports whether ctx is still alive.
 func rest(ctx context.Context, start time.Time) bool {

@@ -347,3 +347,24 @@ func FuzzParseEnding(f *testing.F) {
 		}
 	})
 }
+
+func TestLogsWaitWhileTheDiskIsLow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPast(0)
+		for range 3 {
+			p.entry(2)
+			p.seal()
+		}
+
+		n := newNode(t, p, 1<<20)
+		n.config.IsDiskLow = func() bool { return len(read(n.path)) > 0 }
+		for range 2 {
+			n.round(t.Context())
+			n.want(p.lines[:2]...)
+		}
+
+		n.config.IsDiskLow = nil
+		n.catchUp()
+		n.want(p.lines...)
+	})
+}

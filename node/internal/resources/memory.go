@@ -10,6 +10,10 @@ import (
 	"sync"
 )
 
+// memoryFloor is the least reserve of memory that is not tiny. Page cache counts as free, but a node needs some of it
+// for its code and its Raft log, or it thrashes. The rest is for garbage, and for the copies during a snapshot.
+const memoryFloor = 128 << 20
+
 // memory says how much memory is left for a process on Linux. Elsewhere the files are missing, and
 // memory is never scarce.
 type memory struct {
@@ -92,7 +96,7 @@ func groupFolders(group, top, mountPoint string) (folders []string) {
 func (m *memory) isScarce() bool {
 	machine := m.read("proc/meminfo")
 	total := figure(machine, "MemTotal:") << 10
-	if isScarce(figure(machine, "MemAvailable:")<<10, total, 1) {
+	if figure(machine, "MemAvailable:")<<10 < reserve(total, memoryFloor) {
 		return true
 	}
 
@@ -109,7 +113,7 @@ func (m *memory) isScarce() bool {
 		for _, name := range m.files.reclaimable {
 			used -= min(used, figure(stat, name))
 		}
-		if isScarce(limit-min(used, limit), limit, 1) {
+		if used+reserve(limit, memoryFloor) > limit {
 			return true
 		}
 	}

@@ -42,6 +42,8 @@ func TestMemoryIsScarce(t *testing.T) {
 		{"container", v2, files{
 			"proc/self/cgroup": "0::/\n", top + "memory.max": limit, top + "memory.current": nearly,
 		}, true},
+		{"no room for the code", v2, files{unit + "memory.max": "200000000", unit + "memory.current": "140000000"}, true},
+		{"small", v2, files{unit + "memory.max": "200000000", unit + "memory.current": "100000000"}, false},
 		{"page cache", v2, files{
 			unit + "memory.max": limit, unit + "memory.stat": "inactive_file 0\nactive_file 500000000\n",
 		}, false},

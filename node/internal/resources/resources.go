@@ -1,21 +1,25 @@
 package resources
 
 import (
+	"context"
 	"log/slog"
 	"sync/atomic"
-	"syscall"
 	"time"
 
-	"dems/cluster"
+	"dems/internal/wait"
 )
 
 const (
 	// Interval is how often a node looks at its disk, its memory and its progress.
 	Interval = time.Second
-	// A resource is nearly used up when less than maxReserve and less than one part in reserveShare
-	// is left. That is enough for what does not make the state grow, and for a snapshot.
+	// It also looks after hurriedInterval if the state may have grown by hurriedBytes.
+	hurriedInterval = 100 * time.Millisecond
+	hurriedBytes    = 128 << 10
+	// The reserve of a resource is one part in reserveShare, at most maxReserve. It is raised to the resource's
+	// floor, but not beyond one part in floorShare.
 	maxReserve   = 512 << 20
 	reserveShare = 20
+	floorShare   = 3
 )
 
 // Shortage remembers what is nearly used up. The status says it, so front ends refuse what makes the state grow.
@@ -44,14 +48,25 @@ func (s *Shortage) Last() string {
 	return ""
 }
 
-// ShortOf returns what is nearly used up where a data folder is, "" if nothing is.
-func ShortOf(dir string) string {
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(dir, &disk); err == nil && isScarce(disk.Bavail, disk.Blocks, uint64(disk.Bsize)) {
-		if isScarce(2*disk.Bavail, disk.Blocks, uint64(disk.Bsize)) { // half of the reserve is used up
-			return cluster.LogDisk
+// Run keeps looking until ctx ends. Size estimates the bytes of the state.
+func (s *Shortage) Run(ctx context.Context, size func() uint64) {
+	s.Note()
+	looked, sizeThen := time.Now(), size()
+
+	for wait.For(ctx, hurriedInterval) {
+		sizeNow := size()
+		sizeThen = min(sizeThen, sizeNow)
+		if time.Since(looked) >= Interval || sizeNow >= sizeThen+hurriedBytes {
+			s.Note()
+			looked, sizeThen = time.Now(), sizeNow
 		}
-		return "disk"
+	}
+}
+
+// ShortOf returns what is nearly used up on the machine of a disk, "" if nothing is.
+func ShortOf(disk *Disk) string {
+	if short := disk.Short(); short != "" {
+		return short
 	}
 	if ownMemory().isScarce() {
 		return "memory"
@@ -59,5 +74,7 @@ func ShortOf(dir string) string {
 	return ""
 }
 
-// isScarce reports whether little is left of all there is, both counted in units of some bytes.
-func isScarce(left, all, unit uint64) bool { return left*unit < min(all*unit/reserveShare, maxReserve) }
+// reserve returns how many of all bytes are kept for what does not make the state grow.
+func reserve(all, floor uint64) uint64 {
+	return max(min(all/reserveShare, maxReserve), min(all/floorShare, floor))
+}

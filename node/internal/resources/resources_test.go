@@ -1,22 +1,32 @@
 package resources
 
-import "testing"
+import (
+	"testing"
 
-func TestIsScarce(t *testing.T) {
+	"dems/cluster"
+)
+
+func TestDiskIsShort(t *testing.T) {
 	for _, c := range []struct {
-		left, all, unit uint64
-		want            bool
+		left, all, next, stored uint64 // MiB
+		want                    string
 	}{
-		{0, 0, 1, false}, // not known
-		{0, 100 << 30, 1, true},
-		{511 << 20, 100 << 30, 1, true},
-		{512 << 20, 100 << 30, 1, false},
-		{511 << 10, 100 << 20, 1 << 10, true},
-		{3 << 20, 64 << 20, 1, true}, // a small disk
-		{4 << 20, 64 << 20, 1, false},
+		{0, 0, 1, 0, ""}, // not known
+		{255, 100 << 10, 0, 0, cluster.LogDisk},
+		{511, 100 << 10, 0, 0, "disk"},
+		{512, 100 << 10, 0, 0, ""},
+		{1511, 100 << 10, 1000, 2000, "disk"}, // a large state
+		{1512, 100 << 10, 1000, 2000, ""},
+		{612, 100 << 10, 1000, 2900, ""},  // while it is written
+		{511, 100 << 10, 1, 2000, "disk"}, // it has shrunk
+		{63, 200, 0, 0, "disk"},
+		{22, 64, 0, 0, ""},
+		{33, 64, 4, 0, "disk"}, // before the first snapshot
+		{10, 64, 4, 8, cluster.LogDisk},
 	} {
-		if got := isScarce(c.left, c.all, c.unit); got != c.want {
-			t.Errorf("%d of %d units of %d: %v", c.left, c.all, c.unit, got)
+		disk := Disk{NextSnapshot: func() uint64 { return c.next << 20 }, Snapshots: func() uint64 { return c.stored << 20 }}
+		if got := disk.shortWith(c.left<<20, c.all<<20); got != c.want {
+			t.Errorf("%+v: %q", c, got)
 		}
 	}
 }
