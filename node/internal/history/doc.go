@@ -8,6 +8,6 @@
 // The node's own state may be wrong. So a file's name has its digest, and other bytes never overwrite
 // it. Files are deleted only by a state that a majority has confirmed.
 //
-// The package never decodes a fact. Run starts one goroutine that fetches, two that check files and one
+// The package never decodes a fact. Run starts one goroutine that fetches, one that checks files and one
 // that deletes them, and waits for them.
 package history

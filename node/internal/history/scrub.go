@@ -2,7 +2,9 @@ package history
 
 import (
 	"context"
+	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"dems/cluster"
@@ -27,21 +29,37 @@ type stamp struct{ size, modified int64 }
 type scrubber struct {
 	*Store
 	stamps map[uint64]stamp
-	next   uint64    // the number of the segment that is read next
 	began  time.Time // of the present or the next reading of all files
+}
+
+// Recheck has the scrub read all files in a hurry, once while the same nodes are leaving. It reports whether some are
+// still unread. At its own pace the scrub may take days, and those nodes may have the only other copies. What is
+// found shows in Lacking.
+func (s *Store) Recheck(leaving []cluster.NodeID) (goesOn bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if !slices.Equal(leaving, s.leaving) {
+		s.leaving, s.hurries = leaving, len(leaving) > 0 && len(s.view.Sealed) > 0
+		if s.hurries {
+			s.unread = s.view.Sealed
+			s.doubted.Set()
+		}
+	}
+	return s.hurries
 }
 
 // scrub finds damaged files that nobody reads, until ctx ends. It reads those at once that look
 // changed, and slowly all of them.
 func (s *Store) scrub(ctx context.Context) {
-	progress := scrubber{Store: s}
-	for pause := lookInterval; wait.For(ctx, pause); {
+	progress := scrubber{Store: s, began: time.Now()}
+	for pause := lookInterval; s.doubted.Wait(ctx, pause); {
 		view, start := s.View(), time.Now()
 		progress.look(ctx, view.Sealed)
 		interval := max(lookInterval, scrubShare*time.Since(start))
 
 		start = time.Now()
-		progress.read(&view.History, interval/scrubShare)
+		progress.read(ctx, interval/scrubShare)
 		pause = min(max(interval, scrubShare*time.Since(start)), 2*pause) // a busy moment delays nothing for long
 	}
 }
@@ -66,22 +84,46 @@ func (s *scrubber) look(ctx context.Context, segments []cluster.Segment) {
 	s.size.Store(size)
 }
 
-// read verifies the next files, for about a duration.
-func (s *scrubber) read(state *cluster.History, atMost time.Duration) {
-	start := time.Now()
-	if start.Before(s.began) {
-		return
-	}
-	if s.next == 0 {
-		s.began = start
-	}
-
-	for s.next = max(s.next, state.FirstKept()); time.Since(start) < atMost; s.next++ {
-		kept, found := state.Segment(s.next)
-		if !found {
-			s.next, s.began = 0, time.Now().Add(max(scrubInterval, scrubRest*time.Since(s.began)))
+// read verifies the next files for about a duration, or all of them for Recheck.
+func (s *scrubber) read(ctx context.Context, atMost time.Duration) {
+	for start := time.Now(); ctx.Err() == nil; {
+		unread, hurries := s.remaining()
+		isTimeUp := !hurries && time.Since(start) >= atMost
+		if len(unread) == 0 || isTimeUp {
 			return
 		}
-		_, _, _ = s.own(kept) // notes what it finds
+
+		opened := time.Now()
+		if _, _, err := s.own(unread[0]); err != nil && !errors.Is(err, errLacks) {
+			return // it could not be opened just now
+		}
+		s.noteRead(unread[0])
+		if hurries {
+			wait.For(ctx, min(time.Since(opened), fetchPauseMin)) // bookings keep at least half of the disk's time
+		}
+	}
+}
+
+// remaining returns the rest of the present reading of all files. It begins the next one if that is due.
+func (s *scrubber) remaining() (unread []cluster.Segment, hurries bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if len(s.unread) == 0 && !time.Now().Before(s.began) {
+		s.unread, s.began = s.view.Sealed, time.Now()
+	}
+	return s.unread, s.hurries
+}
+
+// noteRead moves behind a segment, unless Recheck has begun anew meanwhile.
+func (s *scrubber) noteRead(read cluster.Segment) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if s.unread[0].Number == read.Number {
+		s.unread = s.unread[1:]
+	}
+	if len(s.unread) == 0 {
+		s.hurries, s.began = false, time.Now().Add(max(scrubInterval, scrubRest*time.Since(s.began)))
 	}
 }

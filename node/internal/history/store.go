@@ -62,7 +62,7 @@ type Store struct {
 	sealed  wait.Signal   // for write
 	lacking wait.Signal   // for fetchMissing
 	dropped wait.Signal   // for sweep
-	doubted wait.Signal   // for readUnread
+	doubted wait.Signal   // for scrub
 	changed wait.Signal   // for the reader of Changed
 
 	packer segment.Packer // used while writing is full
@@ -78,7 +78,8 @@ type Store struct {
 	written   chan struct{}           // closed and replaced whenever unwritten gets shorter
 	missing   map[uint64]bool         // kept segments without an intact file; true if no peer has one either
 	leaving   []cluster.NodeID        // of the last call of Recheck
-	unread    []cluster.Segment       // since they began to leave; shared with a view
+	unread    []cluster.Segment       // in the scrub's present reading of all files; shared with a view
+	hurries   bool                    // Recheck waits for that reading
 }
 
 // Open returns the store of a data folder whose state has a history. It reads no segment.
@@ -257,7 +258,6 @@ func (s *Store) Run(ctx context.Context) error {
 	defer stop()
 	background.Go(func() { s.fetchMissing(ctx) })
 	background.Go(func() { s.scrub(ctx) })
-	background.Go(func() { s.readUnread(ctx) })
 	background.Go(func() { s.sweep(ctx) })
 
 	for {
