@@ -1,7 +1,6 @@
 package quorum
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -122,21 +121,11 @@ func (v *View) cannotLose(id cluster.NodeID) string {
 	if begun := v.inOrder(cluster.Expelled, cluster.Rejoining); len(begun) > 0 {
 		return fmt.Sprintf("%s is being replaced", begun[0].Node)
 	}
-	return cmp.Or(v.cannotCarry(v.votersBesides(id)), v.awaitsRecheck(id))
-}
 
-// awaitsRecheck returns why it is not known yet that a majority of the other voters has all history, or "". They read
-// their segments once a node is leaving, so that it can still repair them. It may be silent for a moment only, so
-// they are awaited whether or not it answers.
-func (v *View) awaitsRecheck(id cluster.NodeID) string {
-	others := v.votersBesides(id)
-	checked := slices.DeleteFunc(v.healthyOf(others), func(other cluster.NodeID) bool {
-		return v.lacksHistory(other) || v.statusOf(other).Rechecking
-	})
-	if needed := Majority(len(others)); len(checked) < needed {
-		return fmt.Sprintf("of the voters %v only %v have checked their history, and %d are needed", others, checked, needed)
-	}
-	return ""
+	// The others read their segments once a node is leaving, so that it can still repair them. It may be silent for a
+	// moment only, so they are awaited whether or not it answers.
+	isRechecking := func(other cluster.NodeID) bool { return v.statusOf(other).Rechecking }
+	return v.cannotCarry(v.votersBesides(id), demand{"have checked their history", isRechecking})
 }
 
 func (v *View) votersBesides(id cluster.NodeID) []cluster.NodeID {
@@ -149,24 +138,28 @@ func (v *View) votersBesides(id cluster.NodeID) []cluster.NodeID {
 	return ids
 }
 
-// cannotCarry returns why some nodes could not be the voters, or "". A majority of them has to be
-// healthy, with all history.
-func (v *View) cannotCarry(voters []cluster.NodeID) string {
-	needed := Majority(len(voters))
-	healthy := v.healthyOf(voters)
-	if len(healthy) < needed {
-		return fmt.Sprintf("of the voters %v only %v would be healthy, and %d are needed", voters, healthy, needed)
-	}
-
-	whole := slices.DeleteFunc(healthy, v.lacksHistory)
-	if len(whole) < needed {
-		return fmt.Sprintf("of the voters %v only %v would have all history, and %d are needed", voters, whole, needed)
-	}
-	return ""
+// demand is something that a majority of the voters has to meet.
+type demand struct {
+	met   string // what is said of those that do
+	fails func(cluster.NodeID) bool
 }
 
-func (v *View) healthyOf(ids []cluster.NodeID) []cluster.NodeID {
-	return slices.DeleteFunc(slices.Clone(ids), func(id cluster.NodeID) bool { return !v.isHealthy(id) })
+// cannotCarry returns why some nodes could not be the voters, or "". A majority of them has to be
+// healthy, have all history, and meet any further demands.
+func (v *View) cannotCarry(voters []cluster.NodeID, further ...demand) string {
+	always := []demand{
+		{"would be healthy", func(id cluster.NodeID) bool { return !v.isHealthy(id) }},
+		{"would have all history", v.lacksHistory},
+	}
+
+	fit, needed := slices.Clone(voters), Majority(len(voters))
+	for _, next := range append(always, further...) {
+		fit = slices.DeleteFunc(fit, next.fails)
+		if len(fit) < needed {
+			return fmt.Sprintf("of the voters %v only %v %s, and %d are needed", voters, fit, next.met, needed)
+		}
+	}
+	return ""
 }
 
 // isHealthy reports whether a node is a correct member that follows this leader and has applied the
