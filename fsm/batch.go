@@ -44,6 +44,7 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 
 	fact := new(cluster.Fact)
 	for i := range commands {
+		m.begin(commands[i].Op)
 		if i%prefetchedCommands == 0 {
 			m.prefetch(commands[i:])
 		}
@@ -72,6 +73,7 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 		}
 	}
 
+	m.begin(0)
 	m.expireKeys()
 	results.Fixed(entry[:])
 	applied.Results = results.Data()

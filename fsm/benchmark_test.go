@@ -257,6 +257,13 @@ func BenchmarkSnapshot(b *testing.B) {
 			m.Snapshot()
 		}
 	})
+	b.Run("check", func(b *testing.B) {
+		for b.Loop() {
+			if err := m.Snapshot().CheckInvariants(func() {}); err != nil {
+				b.Fatal(err)
+			}
+		}
+	})
 	b.Run("write", func(b *testing.B) {
 		var size int64
 		for b.Loop() {

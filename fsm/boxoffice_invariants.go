@@ -10,6 +10,7 @@ import (
 // checkBoxOffice checks revisions, holds, waiting lists and their timers.
 func (m *Machine) checkBoxOffice() error {
 	for _, e := range m.events.All() {
+		m.pace.count()
 		if err := m.checkClaims(e); err != nil {
 			return err
 		}
@@ -17,6 +18,7 @@ func (m *Machine) checkBoxOffice() error {
 
 	holds, waits := m.Claims()
 	for _, c := range m.customers.All() {
+		m.pace.count()
 		holds -= c.holds().Len()
 		waits -= c.waits().Len()
 		if m.ownHolds(c) > dems.MaxHolds {
@@ -36,7 +38,7 @@ func (m *Machine) checkBoxOffice() error {
 	if !sameEnds || !slices.Equal(m.timers.edges.Items(), want.edges.Items()) || m.timers.lists != want.lists {
 		return broken("the timers are not those of the events")
 	}
-	if counts := seatCountsOf(&m.customers); !counts.equal(&m.customers.counts) {
+	if counts := seatCountsOf(&m.customers, m.pace); !counts.equal(&m.customers.counts) {
 		return broken("the counts of seats are not those of the customers")
 	}
 	return nil
@@ -64,6 +66,7 @@ func (m *Machine) checkClaims(e *event) error {
 		}
 	}
 	for number, w := range e.waits.All() {
+		m.pace.count()
 		c := m.customers.at(w.customer.Value())
 		indexed, _ := c.wait(e)
 		if indexed != number || number > m.lastClaim || c.seated(e) != dems.OK {

@@ -128,11 +128,12 @@ func (e *event) quotasFor(categories dems.Categories) (quotas []quota, ok bool) 
 		quotas = append(quotas, q)
 	}
 
+	ok = true
 	for _, former := range e.quotas {
 		at := slices.IndexFunc(quotas, func(q quota) bool { return q.number == former.number })
 		hasRoom := at >= 0 && quotas[at].seats >= former.taken()
 		if former.taken() > 0 && !hasRoom {
-			return nil, false
+			ok = false
 		}
 	}
 
@@ -141,7 +142,7 @@ func (e *event) quotasFor(categories dems.Categories) (quotas []quota, ok bool) 
 			quotas[i].number = unusedCategory(quotas)
 		}
 	}
-	return quotas, true
+	return quotas, ok
 }
 
 func unusedCategory(quotas []quota) category {

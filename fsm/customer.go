@@ -89,10 +89,11 @@ func (t *customerTable) add(user dems.UserID, generation uint64) *customer {
 }
 
 // reseed builds the index anew.
-func (t *customerTable) reseed(seed uint64) {
+func (t *customerTable) reseed(seed uint64, p *pace) {
 	t.byID, t.seed = packed.Index{}, seed
 	for number, c := range t.All() {
 		t.byID.Add(t.hashOf(c.id), number)
+		p.count()
 	}
 }
 

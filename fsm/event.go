@@ -191,7 +191,7 @@ func (m *Machine) closeEvent(state *cityState, e *event) {
 	state.sum.add(e.hash())
 	m.timers.addList(e)
 
-	if e.booked()+e.held() > e.capacity {
+	if e.booked()+e.held() > e.capacity && !m.isSalvaged {
 		m.fail("%s has %d bookings, %d holds and a capacity of %d", e.key, e.booked(), e.held(), e.capacity)
 	}
 }

@@ -16,6 +16,7 @@ func (m *Machine) checkEvents() (bookings int, err error) {
 
 	listings := 0
 	for number, e := range m.events.All() {
+		m.pace.count()
 		if err := m.checkEvent(number, e); err != nil {
 			return 0, err
 		}
@@ -116,6 +117,7 @@ func (m *Machine) checkShelves(listings int) error {
 func (m *Machine) checkCustomers() (bookings int, err error) {
 	t, hasCatalogue := &m.customers, feature.Has(m.Level(), feature.Catalogue)
 	for number, c := range t.All() {
+		m.pace.count()
 		switch {
 		case c.number != number || c.tag != userTag(c.id) || m.customer(c.id) != c:
 			return 0, broken("%s is not found, or has another number or tag", c.id)

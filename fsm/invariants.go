@@ -1,13 +1,9 @@
 package fsm
 
-import (
-	"fmt"
-
-	"dems/cluster"
-)
+import "dems/cluster"
 
 // CheckInvariants looks for contradictions in the state, for example more bookings than seats, or a
-// booking that the customer does not have. It takes about 0.3 µs a booking.
+// booking that the customer does not have. The error is a Breach. It takes about 0.3 µs a booking.
 func (m *Machine) CheckInvariants() error {
 	if err := m.checkCatalogue(); err != nil {
 		return err
@@ -53,10 +49,6 @@ func (m *Machine) CheckInvariants() error {
 		return err
 	}
 	return m.checkCluster()
-}
-
-func broken(format string, arguments ...any) error {
-	return fmt.Errorf("%w: %s", errInvariant, fmt.Sprintf(format, arguments...))
 }
 
 func (m *Machine) checkSessions() error {
@@ -114,6 +106,7 @@ func (m *Machine) checkKeyList(q *keyList) error {
 	var err error
 	count, size, last := 0, 0, q.since
 	q.each(func(record keyRecord) bool {
+		m.pace.count()
 		count++
 		size += len(record.whole)
 

@@ -149,6 +149,9 @@ func TestRestoreChecksInvariants(t *testing.T) {
 			m := smallMachine(t)
 			damage(m)
 			m.resum()
+			if err := m.Snapshot().CheckInvariants(func() {}); !errors.Is(err, errInvariant) {
+				t.Errorf("the snapshot would be kept: %v", err)
+			}
 			var out bytes.Buffer
 			if _, err := m.Snapshot().WriteTo(&out); err != nil {
 				t.Fatal(err)
@@ -229,5 +232,33 @@ func TestRestoreRefusesAnotherOrder(t *testing.T) {
 	}
 	if _, err := Restore(bytes.NewReader(data), h.machine.Cities()); !errors.Is(err, ErrSnapshot) {
 		t.Errorf("%v", err)
+	}
+}
+
+func TestOversoldCapacityIsSalvaged(t *testing.T) {
+	m := smallMachine(t)
+	_, e := m.find(key("seminar", "TORM100519"))
+	e.capacity = e.booked() - 1
+	m.resum()
+	var out bytes.Buffer
+	if _, err := m.Snapshot().WriteTo(&out); err != nil {
+		t.Fatal(err)
+	}
+
+	salvaged, breach, err := Salvage(&out, m.Cities())
+	if err != nil || breach == nil || breach.Event != e.key {
+		t.Fatalf("%v, %v", breach, err)
+	}
+	changes := salvaged.RaiseOversold()
+	if _, err := salvaged.Snapshot().WriteTo(&out); err != nil || len(changes) != 1 {
+		t.Fatalf("%q, %v", changes, err)
+	}
+
+	restored, err := Restore(&out, m.Cities())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, raised := restored.find(e.key); raised.booked() != e.booked() || raised.capacity != e.booked() {
+		t.Errorf("%d bookings and a capacity of %d, after %d bookings", raised.booked(), raised.capacity, e.booked())
 	}
 }

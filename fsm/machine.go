@@ -23,6 +23,9 @@ type Machine struct {
 	failure    error  // the first broken invariant; the machine accepts nothing after it
 	timers     timers
 	tickets    ticketIndex
+	trace      func(dems.Op) // see Trace; may be nil
+	pace       *pace         // of the check of a snapshot; else nil
+	isSalvaged bool          // it was read with a breach, so an oversold event is not the fault of an entry
 
 	planChanges uint64 // how often a plan, or which plan an event has, has changed; only pictures compare it
 
@@ -95,6 +98,22 @@ func (m *Machine) beginWith(cities dems.Cities) {
 	for i := range m.states {
 		m.states[i] = m.newCity(cities[i].City)
 	}
+}
+
+// Trace has Apply call a function before each command with its operation, and with 0 after the last one. So the caller
+// knows where Apply has failed or hangs. No other method may run meanwhile.
+func (m *Machine) Trace(command func(dems.Op)) { m.trace = command }
+
+// begin reports that a command begins, unless an earlier one has failed.
+func (m *Machine) begin(op dems.Op) {
+	if m.trace != nil && m.failure == nil {
+		m.trace(op)
+	}
+}
+
+// Records returns about how many records one command can visit.
+func (m *Machine) Records() int {
+	return m.events.Len() + m.timers.ends.Len() + max(m.tickets.events.Len(), m.customers.Len())
 }
 
 // errOutOfOrder means that Apply was given an index that is not above the last one.

@@ -114,10 +114,11 @@ func (t *orderTable) add(o *order, seed uint64) {
 }
 
 // reseed builds the index anew.
-func (t *orderTable) reseed(seed uint64) {
+func (t *orderTable) reseed(seed uint64, p *pace) {
 	t.byID, t.seed = packed.Index{}, seed
 	for number, o := range t.All() {
 		t.byID.Add(t.hashOf(o.customer, o.id), number)
+		p.count()
 	}
 }
 

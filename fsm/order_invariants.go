@@ -19,6 +19,7 @@ func (m *Machine) checkOrders(bookings int) error {
 	}
 
 	for number, o := range m.orders.All() {
+		m.pace.count()
 		if err := m.checkOrder(number, o); err != nil {
 			return err
 		}
@@ -30,6 +31,7 @@ func (m *Machine) checkOrders(bookings int) error {
 		}
 		outside := uint32(0)
 		for number, scan := range e.checkIns.All() {
+			m.pace.count()
 			if _, isTicket := e.bookings.Get(number); !isTicket || !isUser(scan.by, m.cities) {
 				return broken("%s has an impossible check-in of %d", e.key, number)
 			}
@@ -102,6 +104,7 @@ func (m *Machine) checkOrder(number uint32, o *order) error {
 
 // checkSeat checks the owner of a ticket or a hold, and returns its customer.
 func (m *Machine) checkSeat(e *event, of seat, held bool) (*customer, error) {
+	m.pace.count()
 	c := m.customers.at(m.customerOf(of))
 	if o := m.orderOf(of); o != nil {
 		if o.isHeld() != held || !slices.Contains(o.items, item{e.number, of.category}) {
@@ -121,6 +124,12 @@ func (m *Machine) checkSeat(e *event, of seat, held bool) (*customer, error) {
 
 // checkQuotas counts the seats of an event's categories anew.
 func (m *Machine) checkQuotas(e *event) error {
+	for _, q := range e.quotas {
+		if q.taken() > q.seats {
+			return broken("%s has %d seats taken in its category %s of %d", e.key, q.taken(), q.name, q.seats)
+		}
+	}
+
 	want, ok := e.quotasFor(e.categories())
 	if !ok || !slices.Equal(want, e.quotas) {
 		return broken("the categories of %s are not those of its details, or are overbooked", e.key)
@@ -133,6 +142,7 @@ func (m *Machine) checkQuotas(e *event) error {
 
 	isKnown := true
 	count := func(c category, booked, held int) {
+		m.pace.count()
 		counted.count(c, booked, held)
 		isKnown = isKnown && e.quota(c).number == c
 	}

@@ -25,15 +25,28 @@ var ErrSnapshot = errors.New("bad snapshot")
 // read. The error wraps ErrSnapshot, or is the reader's. From level 2 on, a snapshot brings its
 // own cities.
 func Restore(r io.Reader, cities dems.Cities) (*Machine, error) {
+	m, breach, err := Salvage(r, cities)
+	if breach != nil {
+		return nil, fmt.Errorf("restore: %w: %w", ErrSnapshot, breach)
+	}
+	return m, err
+}
+
+// Salvage is Restore that also returns a state which breaks an invariant, if it fits its digest. Such a state is
+// not damaged: a bug has made it. It must not serve before CheckInvariants accepts it.
+func Salvage(r io.Reader, cities dems.Cities) (m *Machine, breach *Breach, err error) {
 	in := newSnapshotReader(r, cities)
 	digest, err := in.readAll()
 	if err == nil {
-		err = in.checkWhole(digest)
+		err = in.checkDigest(digest)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("restore: %w", err)
+		return nil, nil, fmt.Errorf("restore: %w", err)
 	}
-	return in.machine, nil
+
+	m = in.machine
+	breach, m.isSalvaged = errors.AsType[*Breach](m.CheckInvariants())
+	return m, breach, nil
 }
 
 // snapshotReader reads a snapshot block by block into a machine.
@@ -59,8 +72,7 @@ type snapshotReader struct {
 	lastOrder    *order
 	indexed      bool
 
-	resultReader cluster.Codec // for checkResult
-	result       dems.Result
+	results resultChecker
 }
 
 func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
@@ -131,7 +143,7 @@ func (in *snapshotReader) readAll() (cluster.Digest, error) {
 			if err != nil {
 				return cluster.Digest{}, err
 			}
-			in.machine.customers.counts = seatCountsOf(&in.machine.customers)
+			in.machine.customers.counts = seatCountsOf(&in.machine.customers, nil)
 			return digest, in.index()
 		}
 		if err := in.takeBlock(kind); err != nil {
@@ -253,10 +265,7 @@ func (in *snapshotReader) readTrailer() (digest cluster.Digest, err error) {
 	return digest, nil
 }
 
-func (in *snapshotReader) checkWhole(digest cluster.Digest) error {
-	if err := in.machine.CheckInvariants(); err != nil {
-		return fmt.Errorf("%w: %w", ErrSnapshot, err)
-	}
+func (in *snapshotReader) checkDigest(digest cluster.Digest) error {
 	in.machine.resum()
 	if computed := in.machine.Digest(); computed != digest {
 		return bad("its records have digest %s, but it was taken of a state with digest %s", computed, digest)

@@ -21,9 +21,6 @@ func (in *snapshotReader) takeEventOrBooking(c *cluster.Codec) error {
 	if !e.key.Valid() || !m.cities.Has(e.key.ID.City) {
 		return bad("an event with an invalid key")
 	}
-	if bookings > uint64(e.capacity) {
-		return bad("%s has %d bookings and a capacity of %d", e.key, bookings, e.capacity)
-	}
 
 	e.tag, e.place = eventTag(e.key), e.placeByAttributes()
 	if in.event != nil && !precedesInSnapshot(in.event, e) {
@@ -134,8 +131,8 @@ func (in *snapshotReader) index() error {
 
 	m := in.machine
 	m.events.seed = in.hasher.Sum64()
-	m.customers.reseed(m.events.seed)
-	m.orders.reseed(m.events.seed)
+	m.customers.reseed(m.events.seed, nil)
+	m.orders.reseed(m.events.seed, nil)
 
 	for number, e := range m.events.All() {
 		if e.check(e.key.ID) != dems.OK {
@@ -146,7 +143,7 @@ func (in *snapshotReader) index() error {
 		e.quotas, _ = e.quotasFor(e.categories())
 		for _, q := range named {
 			if e.quota(q.number).name != q.name {
-				return bad("%s lacks the category %q, or has too many seats of it", e.key, q.name)
+				return bad("%s lacks the category %q", e.key, q.name)
 			}
 		}
 

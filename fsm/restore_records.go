@@ -65,7 +65,7 @@ func (in *snapshotReader) takeKeyOf(owner dems.UserID, c *cluster.Codec) error {
 	if c.Err() != nil {
 		return nil
 	}
-	if err := in.checkResult(result); err != nil {
+	if err := in.results.check(result); err != nil {
 		return bad("an idempotency key: %v", err)
 	}
 	_, found := m.keys.find(owner, name)
@@ -80,12 +80,18 @@ func (in *snapshotReader) takeKeyOf(owner dems.UserID, c *cluster.Codec) error {
 	return nil
 }
 
-// checkResult returns the error of cluster.DecodeResult, without its garbage.
-func (in *snapshotReader) checkResult(encoded []byte) error {
-	in.resultReader, in.result = *cluster.NewReader(encoded), dems.Result{}
-	cluster.ResultFields(&in.resultReader, &in.result)
+// resultChecker has the memory for checking results.
+type resultChecker struct {
+	reader cluster.Codec
+	result dems.Result
+}
 
-	if err := in.resultReader.Finish(); err != nil {
+// check returns the error of cluster.DecodeResult, without its garbage.
+func (r *resultChecker) check(encoded []byte) error {
+	r.reader, r.result = *cluster.NewReader(encoded), dems.Result{}
+	cluster.ResultFields(&r.reader, &r.result)
+
+	if err := r.reader.Finish(); err != nil {
 		return fmt.Errorf("result: %w", err)
 	}
 	return nil

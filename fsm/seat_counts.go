@@ -26,8 +26,9 @@ func monthKey(c *customer, month int) uint64 { return uint64(c.number)<<16 | uin
 func ownKey(c *customer) uint64 { return uint64(c.number) << seatBits }
 
 // seatCountsOf returns the counts that follow from some customers.
-func seatCountsOf(t *customerTable) (counts seatCounts) {
+func seatCountsOf(t *customerTable, p *pace) (counts seatCounts) {
 	for _, c := range t.All() {
+		p.count()
 		for _, h := range c.holds().All() {
 			counts.addHold(c, h)
 		}

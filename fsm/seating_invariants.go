@@ -42,6 +42,7 @@ func (m *Machine) checkHouse(e *event) error {
 
 	layout, records := e.plan().layout, 0
 	for i := range lots {
+		m.pace.count()
 		l := &lots[i]
 		if !e.isNumbered(l.category) {
 			continue

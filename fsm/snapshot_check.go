@@ -1,0 +1,59 @@
+package fsm
+
+// CheckInvariants returns the Breach for which Restore would refuse the snapshot, or nil. It calls pause after every
+// few thousand records.
+//
+// A snapshot has no indexes. The check builds them as Restore does, but shares the records with the machine.
+func (s *Snapshot) CheckInvariants(pause func()) error {
+	m := &Machine{state: s.state, limits: defaultLimits(), pace: &pace{pause: pause}}
+	if err := m.checkStoredKeys(); err != nil {
+		return err
+	}
+	m.keys = keyTable{}
+
+	seed := secret(m.sessions.open)
+	m.customers.reseed(seed, m.pace)
+	m.orders.reseed(seed, m.pace)
+	m.customers.counts, m.timers = seatCountsOf(&m.customers, m.pace), timersOf(&m.state)
+	for _, e := range m.events.All() {
+		for number := range e.bookings.All() {
+			m.tickets.add(number, e)
+			m.pace.count()
+		}
+	}
+	return m.CheckInvariants()
+}
+
+// checkStoredKeys is checkKeys for a table without indexes. It indexes one list at a time, which saves memory.
+func (m *Machine) checkStoredKeys() error {
+	seed, results := secret(m.sessions.open), new(resultChecker)
+	if m.keys.count > m.limits.keys {
+		return broken("%d idempotency keys", m.keys.count)
+	}
+
+	for _, q := range m.keys.queues.All() {
+		var before *keyList
+		for _, shared := range q.lists() {
+			list := new(*shared)
+			list.index = &keyIndex{seed: seed}
+
+			place := list.chunks[0].place
+			areSound := list.each(func(record keyRecord) bool {
+				list.index.places.Add(list.index.hash(record.name), place)
+				place += uint32(len(record.whole))
+				m.pace.count()
+
+				_, isInBoth := before.find(record.name)
+				return !isInBoth && results.check(record.result) == nil
+			})
+			if !areSound {
+				return broken("an idempotency key of %s is stored twice, or its result cannot be read", q.owner)
+			}
+			if err := m.checkKeyList(list); err != nil {
+				return err
+			}
+			before = list
+		}
+	}
+	return nil
+}
