@@ -24,6 +24,7 @@ const (
 	CutOff             ProblemCode = "cut_off"             // without the leader it would reach no majority
 	CertificateExpired ProblemCode = "certificate_expired" // it can make no new connection
 	Survivor           ProblemCode = "survivor"            // it holds data, and too many voters are empty
+	Stuck              ProblemCode = "stuck"               // it cannot get past an entry of the log
 )
 
 // Problems with which a node stays healthy.
@@ -32,6 +33,8 @@ const (
 	HistoryLost      ProblemCode = "history_lost"      // no node has that part any more
 	RolledBack       ProblemCode = "rolled_back"       // it keeps committed entries that the other nodes have lost
 	SnapshotsFailing ProblemCode = "snapshots_failing" // its last snapshot failed
+	BrokenState      ProblemCode = "broken_state"      // its state breaks an invariant, so it keeps no snapshot
+	WorkFailed       ProblemCode = "work_failed"       // a read hangs, or work in the background has met a bug
 	LowDisk          ProblemCode = "low_disk"
 	LowMemory        ProblemCode = "low_memory"
 	SlowDisk         ProblemCode = "slow_disk"   // most of its writes to the Raft log take long
@@ -43,6 +46,7 @@ func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
 		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack, SlowDisk, WrongClock,
+		Stuck, BrokenState, WorkFailed,
 	}
 }
 

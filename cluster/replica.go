@@ -153,7 +153,8 @@ type QueryBatch struct {
 	Queries  []Query
 }
 
-// Answer is a node's answer to one query. Correct nodes with equal versions give equal results.
+// Answer is a node's answer to one query. Correct nodes with equal versions give equal results. The zero
+// Answer says that the read has met a bug.
 type Answer struct {
 	Version uint64 // index of the last entry that touched what the answer depends on
 	Result  []byte // one result, a registry, a catalogue, incidents or revocations, encoded

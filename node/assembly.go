@@ -5,6 +5,7 @@ import (
 
 	"dems/cluster"
 	"dems/node/internal/archive"
+	"dems/node/internal/bugs"
 	"dems/node/internal/changes"
 	"dems/node/internal/clock"
 	"dems/node/internal/faults"
@@ -63,7 +64,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 	dir, node := config.DataDir, cluster.Incarnation{Node: marker.ID, Number: marker.Incarnation}
 
 	n.clock = clock.New(clock.Config{Self: config.ID, Own: config.Now, Read: n.peers.TimeOf, Logger: config.Logger})
-	n.state = state.New(node, config.Cities, marker.Backup, phase)
+	n.state = state.New(node, config.Cities, marker.Backup, phase, bugs.NewWatch(config.Logger))
 	n.manager = repair.New(repair.Config{
 		ID: config.ID, Incarnation: node.Number, Node: self, Directory: n.peers, Logger: config.Logger,
 		Work: phase.Work, Clock: n.clock, Failpoint: config.Failpoint,
@@ -76,13 +77,20 @@ func (n *Node) openState(self repair.Node) (err error) {
 		Work: phase.Work, Fail: func(err error) { phase.Fail(storage.WriteError(rollback.NoteFile, dir, err)) },
 	})
 
+	record := bugs.OpenRecord(dir, node.Number)
+	if config.RecordCrashes {
+		if n.crashes, err = bugs.WatchCrashes(record, n.folder.Extent.Last); err != nil {
+			config.Logger.Warn("a crash of this process will not be recorded", "error", err)
+		}
+	}
+
 	n.applier = &state.Applier{
 		Dir: dir, Cities: config.Cities, AuditInterval: config.AuditInterval, Logger: config.Logger,
 		Metrics: n.metrics.applying, State: n.state, Phase: phase, Folder: n.folder, Committed: committed,
 		Recent: votes.NewRecent(), Past: votes.NewPastStates(votes.MaxPastStates),
 		Faults:         faults.New(config.EnableFaults, n.state.Corrupt, config.Endpoint),
 		MembersChanged: n.manager.MembersChanged, KeepTopology: n.peers.Keep, Revoked: config.revoke,
-		Confirm: n.manager.Confirm,
+		Confirm: n.manager.Confirm, Record: record, Crashes: n.crashes, Before: config.Applying,
 	}
 	if observe := config.Applied; observe != nil {
 		n.applier.Observe = func(entry state.AppliedEntry) { observe(AppliedEntry(entry)) }
@@ -95,6 +103,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 		Dir: dir, CityLogBytes: cmp.Or(config.CityLogBytes, DefaultConfig().CityLogBytes), Logger: config.Logger,
 		Folder: n.folder, Phase: phase, State: n.state, Peers: n.peers, Confirm: n.applier.ConfirmOwn,
 		IsConfirmed: seen.IsConfirmed, NoCityLogs: config.NoCityLogs, IsDiskLow: n.disk.IsLow,
+		Watch: n.state.Watch,
 	})
 	n.applier.Archive = n.archive
 	return err
@@ -116,7 +125,7 @@ func (n *Node) assembleReads() *reads.Server {
 	n.queries = slots.New(n.config.MaxQueries)
 	return &reads.Server{
 		State: n.state, Phase: n.phase, Raft: n.raft, Recent: n.applier.Recent, Past: n.applier.Past,
-		Queries: n.queries, AppendReads: n.archive.AppendReads,
+		Queries: n.queries, AppendReads: n.archive.AppendReads, Record: n.applier.Record, Logger: n.config.Logger,
 	}
 }
 
@@ -149,7 +158,7 @@ func (n *Node) assembleHealth() *health.Reporter {
 		State: n.state, Archive: n.archive, Heard: n.manager.Heard, KnowsNothing: reporter.KnowsNothing,
 		IsAwaitedFounder: n.founders.AwaitsSelf, CertificateExpiry: config.Endpoint.CertificateExpiry,
 		SnapshotFailure: n.applier.SnapshotFailure, Contradiction: n.guard.Note, RolledBack: n.former.Kept,
-		WrongClock: n.clock.Problem,
+		WrongClock: n.clock.Problem, Bugs: n.applier.Problems,
 	}
 	return reporter
 }

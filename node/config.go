@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -48,6 +49,9 @@ type Config struct {
 	Verifier *access.Verifier
 	// EnableFaults lets drills make the node misbehave (Inject). Danger: never where data matters.
 	EnableFaults bool
+	// RecordCrashes has Go's report of a fatal error written into the data folder, so that an entry which crashes the
+	// process makes the node stuck. Danger: it is for one node of a process only.
+	RecordCrashes bool
 
 	// The rest has good defaults; only tests change it.
 
@@ -74,6 +78,9 @@ type Hooks struct {
 	// Failpoint is called at each step of a replacement with the step's name. It may block. Nil:
 	// nothing.
 	Failpoint func(step string)
+	// Applying is called before every entry. It may block until ctx ends, as a state machine that hangs does. Nil:
+	// nothing.
+	Applying func(ctx context.Context, index uint64)
 	// Applied is called with every entry that the node applies, before anybody can learn of it. The
 	// node applies nothing else until Applied returns. Nil: nothing.
 	Applied func(AppliedEntry)

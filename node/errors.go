@@ -5,6 +5,7 @@ import (
 
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/membership"
+	"dems/node/internal/state"
 )
 
 var (
@@ -18,6 +19,15 @@ var (
 
 	// ErrLostData means that this node has been a member before and lost what it knew.
 	ErrLostData = membership.ErrLostData
+
+	// ErrBug is the error of Run when an entry has failed, or when work hangs that blocks the state. The node may have
+	// left goroutines and open files behind, so the process has to end. It is the error of Open for a snapshot that is
+	// whole and breaks an invariant. Every node may have the same, so the data folder must be kept.
+	ErrBug = state.ErrBug
+
+	// ErrStuck comes with ErrBug when the node has stopped in order, and will not try the entry again. The caller opens
+	// the node again, which then reports the problem.
+	ErrStuck = state.ErrStuck
 
 	// ErrKilled is the error of Run after Kill.
 	ErrKilled = errors.New("killed")

@@ -23,3 +23,16 @@ func (g guarded) Leader() cluster.NodeID               { return g.raft.Member().
 func (g guarded) Term() uint64                         { return g.raft.Member().Term() }
 func (g guarded) Peer(id cluster.NodeID) lineage.Peer  { return g.peers.Server(id) }
 func (g guarded) IsConfirmed(ctx context.Context) bool { return g.state.IsConfirmed(ctx, g.peers) }
+
+// executor is a node as the watchdog of its elections sees it. It implements election.Executor.
+type executor struct {
+	applier *state.Applier
+	peers   *directory.Directory
+}
+
+func (e executor) Applying() uint64 { return e.applier.Applying() }
+func (e executor) Stuck() error     { return e.applier.Stuck() }
+
+func (e executor) IsOutrun(ctx context.Context, index uint64) bool {
+	return e.applier.State.IsOutrun(ctx, e.peers, index)
+}

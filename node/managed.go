@@ -67,3 +67,5 @@ func (m *managed) HandOver(ctx context.Context, to cluster.NodeID) error { retur
 func (m *managed) CheckBackup(statuses map[cluster.NodeID]cluster.NodeStatus) error {
 	return m.checkBackup(statuses)
 }
+
+func (m *managed) Compact() error { return m.raft.Member().Compact() }

@@ -13,6 +13,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/node/internal/archive"
+	"dems/node/internal/bugs"
 	"dems/node/internal/changes"
 	"dems/node/internal/clock"
 	"dems/node/internal/directory"
@@ -48,6 +49,7 @@ type Node struct {
 	state   *state.State
 	manager *repair.Manager
 	guard   *rollback.Guard
+	crashes *bugs.CrashWatch
 	applier *state.Applier
 	archive *archive.Archive
 
@@ -126,6 +128,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	n.peers = directory.New(config.flags(), config.Endpoint, n.folder)
 	if err := n.assemble(); err != nil {
 		phase.Stop()
+		n.crashes.Close()
 		return nil, errors.Join(err, n.peers.Close(), n.folder.Close())
 	}
 	if err := n.registerMetrics(); err != nil {
@@ -160,6 +163,7 @@ func (n *Node) Close() error {
 		if !n.ran.Load() {
 			n.closeErr = n.archive.Close()
 		}
+		n.crashes.Close()
 		n.closeErr = errors.Join(n.closeErr, n.peers.Close(), n.folder.Close())
 	})
 	return n.closeErr

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"io"
 	"time"
 
@@ -24,13 +25,33 @@ type Recovered struct {
 // that continue it. No majority has confirmed this state. Later operations may be missing, and the last
 // ones may never have been acknowledged.
 //
-// The backup is without city logs and segments that are missing or damaged, and a note names each file.
+// The backup is without city logs and segments that are missing or damaged, and a note names each file. A capacity
+// or a category that a bug has oversold is raised, with a note. Other bugs are an Obstacle.
 //
-// Recover changes nothing in the folder and starts no goroutine. It checks the state before it writes
+// Recover changes nothing in the folder, and leaves a goroutine behind only if an entry hangs.
+// It checks the state before it writes
 // anything, and takes as much memory as the state. The error wraps storage.ErrInUse if the node runs,
 // and storage.ErrNoData if the folder is empty.
 func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
-	recovered, err := offline.Recover(ctx, dir, to)
+	return RecoverBefore(ctx, dir, 0, to)
+}
+
+// Obstacle is the error of Recover when a bug keeps it from using the whole log.
+type Obstacle struct {
+	Before   uint64   // the index for RecoverBefore; 0 if none helps
+	Cause    string   // for the operator
+	IsBreach bool     // the entry was executed, and has broken the state; otherwise it fails
+	LeftOut  []string // describes the writes from that index on
+}
+
+func (o *Obstacle) Error() string { return o.Cause }
+
+// RecoverBefore is Recover that leaves out the entries from an index on, unless that is 0. Notes describe them.
+func RecoverBefore(ctx context.Context, dir string, before uint64, to io.Writer) (Recovered, error) {
+	recovered, err := offline.Recover(ctx, dir, before, to)
+	if obstacle, found := errors.AsType[*offline.Obstacle](err); found {
+		err = (*Obstacle)(obstacle)
+	}
 	return Recovered(recovered), err
 }
 

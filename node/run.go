@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"time"
 
 	"dems/cluster"
 	"dems/node/citylog"
@@ -18,9 +19,33 @@ import (
 // and closes the data folder.
 //
 // It returns nil or why the node failed, for example a failed write, an entry that could not be
-// applied, or a registration that was refused. The process should exit then, except after Replaced
-// and ErrAdmitted. Run may be called once.
+// applied, or a registration that was refused. The process should exit then, except after Replaced,
+// ErrAdmitted and ErrStuck. Run may be called once.
 func (n *Node) Run(ctx context.Context) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	running, stop := context.WithCancel(context.Background()) // a hang may also block the stop
+	defer stop()
+	watching.Go(func() { n.state.Watch.Run(running) })
+
+	ended := make(chan error, 1)
+	go func() { ended <- n.run(ctx) }()
+	select {
+	case err := <-ended:
+		return err
+	case err := <-n.state.Blocked():
+		select {
+		case <-ended:
+		case <-time.After(blockedTimeout):
+		}
+		return err
+	}
+}
+
+// blockedTimeout is how long a node whose state is blocked tries to stop in order.
+const blockedTimeout = 200 * time.Millisecond
+
+func (n *Node) run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, n.phase.Stop)()
 	guard := n.newTwinGuard()
 	if err := n.awaitTwinGuard(guard); err != nil {
@@ -113,6 +138,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(n.guard.Run)
 	background.Go(func() { n.applier.Committed.Run(n.phase.Ended, n.config.Logger) })
 	background.Go(func() { n.applier.AuditAgain(n.phase.Work) })
+	background.Go(func() { n.applier.CheckAgain(n.phase.Work) })
 	background.Go(func() { n.applier.VoteAgain(n.phase.Work) })
 	background.Go(func() { n.former.Expire(n.phase.Work) })
 	background.Go(func() { n.contact.Keep(n.phase.Work) })
@@ -145,6 +171,7 @@ func (n *Node) startRaft() error {
 			return roster.IsConvicted(id)
 		},
 		Leads: n.manager.NoteLeader, Replaces: n.manager.NoteSilentLeader, IsDiskLow: n.disk.IsLow,
+		Executor: executor{n.applier, n.peers},
 	}, n.applier, n.folder.Log, n.folder.Snapshots, streams)
 	n.raft.Started(member)
 	return err

@@ -23,7 +23,7 @@ func Assess(
 	disables := func(problem cluster.Problem) bool {
 		switch problem.Code {
 		case cluster.Waiting, cluster.CatchingUp, cluster.NoProgress, cluster.NoVote, cluster.CutOff,
-			cluster.CertificateExpired, cluster.Survivor:
+			cluster.CertificateExpired, cluster.Survivor, cluster.Stuck:
 			return true
 		case cluster.NoLeader:
 			return canElect // otherwise the fault lies with the nodes that are missing
@@ -40,6 +40,9 @@ func Assess(
 
 		problems := slices.Concat(progress.Problems(c, peers, peer, now), c.cutOff(peers, peer, reports),
 			reports[peer.ID].Problems)
+		if cluster.NewProblems(problems...).Has(cluster.Stuck) { // nothing may tell people to wait
+			problems = slices.DeleteFunc(problems, func(p cluster.Problem) bool { return p.Code == cluster.CatchingUp })
+		}
 		all[i] = Assessment{Problems: problems, Carries: !slices.ContainsFunc(problems, disables)}
 	}
 	return all

@@ -56,6 +56,8 @@ const (
 	statusRemoved = 5
 	// statusTwin ends a node that runs already, with another copy of its data folder.
 	statusTwin = 6
+	// statusBug ends a node that has met a bug. Its data folder must be kept.
+	statusBug = 7
 )
 
 // usageError marks errors in the command line.
@@ -96,6 +98,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return statusRemoved
 	case errors.Is(err, node.ErrTwin):
 		return statusTwin
+	case errors.Is(err, node.ErrBug):
+		return statusBug
 	case errors.Is(err, node.ErrLostData):
 		return statusLostData
 	case errors.Is(err, storage.ErrReplace):

@@ -53,7 +53,8 @@ and votes. It needs a certificate of the cluster; see demsd pki. Start all found
 --peers. A later node has itself and the members there, and waits for demsctl cluster add.
 
 After demsctl cluster remove, the node ends with status 0 and keeps its folder. Another start ends
-with status 5. A copy of a data folder ends with status 6 if its original answers.`,
+with status 5. A copy of a data folder ends with status 6 if its original answers. A node that
+meets a bug ends with status 7: start it again, and see docs/operating/bugs.md.`,
 		Example: `  demsd pki all --nodes n1,n2,n3 --frontends fe1
   demsd node --id n1 --data-dir data/n1 --listen 127.0.0.1:7001 \
     --peers n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003`,
@@ -221,7 +222,8 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, flags.Endpoint.Close()) }()
+	defer func() { err = errors.Join(err, closeEndpoint(flags.Endpoint)) }()
+	flags.RecordCrashes = true
 	if flags.EnableFaults {
 		flags.Failpoint = failpoint(os.Getenv(failpointsVariable), string(flags.ID))
 	}
@@ -251,6 +253,22 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	return group.Wait()
 }
 
+// closeTimeout is how long the process waits for the calls of other servers, when their connections are closed.
+const closeTimeout = 200 * time.Millisecond
+
+// closeEndpoint closes an endpoint. It does not wait for a call that hangs.
+func closeEndpoint(endpoint *transport.Endpoint) error {
+	closed := make(chan error, 1)
+	go func() { closed <- endpoint.Close() }()
+
+	select {
+	case err := <-closed:
+		return err
+	case <-time.After(closeTimeout):
+		return nil
+	}
+}
+
 // runIncarnations runs a node. When the cluster has removed it, it is emptied and goes on as its
 // next incarnation.
 func runIncarnations(ctx context.Context, n *node.Node, config node.Config) error {
@@ -260,7 +278,7 @@ func runIncarnations(ctx context.Context, n *node.Node, config node.Config) erro
 		switch {
 		case ok:
 			err = node.Empty(ctx, config, replaced)
-		case errors.Is(err, node.ErrAdmitted):
+		case errors.Is(err, node.ErrAdmitted), errors.Is(err, node.ErrStuck):
 			err = nil
 		case errors.Is(err, node.ErrRemoved) && wasRemoved(config.DataDir, config.ID):
 			return errLeft // an empty folder under a removed ID has no such record, and is refused

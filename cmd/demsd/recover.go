@@ -25,6 +25,7 @@ import (
 
 func newRecoverCommand() *cobra.Command {
 	var dataDir, to string
+	var before uint64
 	command := &cobra.Command{
 		Use:   "recover",
 		Short: "Make a backup from the data folder of one stopped node",
@@ -38,6 +39,10 @@ have been acknowledged. While a majority runs, use demsctl snapshot save.
 If a city log or a segment of the history is missing or damaged, recover names the file and writes
 the backup without it.
 
+It is also for the problems stuck and broken_state. It raises a capacity or a category that a bug
+has oversold. If an entry panics, hangs or breaks the state in another way, it names the entry and
+prints a command with --before. Without that flag it leaves out nothing.
+
 A node that was replaced keeps its former data for a day in replaced/ within its data folder. recover
 reads that folder too, even while the node runs. With the problem rolled_back, the folder stays until
 you move it away.
@@ -47,17 +52,21 @@ The file appears when the backup is whole, verified and on the disk. It never re
   demsd recover --data-dir data/n1/replaced --to former.backup`,
 		PreRunE: required("data-dir", "to"),
 		RunE: func(command *cobra.Command, _ []string) error {
-			return runRecover(command.Context(), dataDir, to, command.OutOrStdout())
+			if command.Flag("before").Changed && before == 0 {
+				return usageError{errors.New("--before 0 would leave out everything: name the index that recover prints")}
+			}
+			return runRecover(command.Context(), dataDir, to, before, command.OutOrStdout())
 		},
 	}
 
 	set := command.Flags()
 	set.StringVar(&dataDir, "data-dir", "", "the data folder of one stopped node (required)")
 	set.StringVar(&to, "to", "", "the backup to write: a new file outside the data folder (required)")
+	set.Uint64Var(&before, "before", 0, "leave out the log entry with this `INDEX`, and all later ones")
 	return command
 }
 
-func runRecover(ctx context.Context, dataDir, to string, stdout io.Writer) error {
+func runRecover(ctx context.Context, dataDir, to string, before uint64, stdout io.Writer) error {
 	if err := checkNameFree(to); err != nil {
 		return err
 	}
@@ -65,7 +74,7 @@ func runRecover(ctx context.Context, dataDir, to string, stdout io.Writer) error
 		return usageError{fmt.Errorf("--to %s lies in the data folder, which must not change: name a file outside", to)}
 	}
 
-	recovered, err := recoverToFile(ctx, dataDir, to)
+	recovered, err := recoverToFile(ctx, dataDir, to, before)
 	if err != nil && ctx.Err() != nil {
 		return errors.New("recover was interrupted, and no backup was written")
 	}
@@ -112,7 +121,7 @@ func liesWithin(inner, outer string) bool {
 }
 
 // recoverToFile writes a backup under a temporary name, reads it back, and then gives it its name.
-func recoverToFile(ctx context.Context, dataDir, to string) (node.Recovered, error) {
+func recoverToFile(ctx context.Context, dataDir, to string, before uint64) (node.Recovered, error) {
 	file, err := os.CreateTemp(filepath.Dir(to), filepath.Base(to)+".*.tmp")
 	if err != nil {
 		return node.Recovered{}, fmt.Errorf("%s cannot be written: %w", to, errors.Unwrap(err))
@@ -120,7 +129,10 @@ func recoverToFile(ctx context.Context, dataDir, to string) (node.Recovered, err
 	defer os.Remove(file.Name())
 	defer file.Close() // Sync reports failed writes
 
-	recovered, err := node.Recover(ctx, dataDir, file)
+	recovered, err := node.RecoverBefore(ctx, dataDir, before, file)
+	if obstacle, found := errors.AsType[*node.Obstacle](err); found {
+		return node.Recovered{}, adviseOnBug(obstacle, dataDir, to)
+	}
 	if err != nil {
 		return node.Recovered{}, adviseOnDamage(err, dataDir, file.Name())
 	}
@@ -143,6 +155,32 @@ func recoverToFile(ctx context.Context, dataDir, to string) (node.Recovered, err
 			`to keep that history, see "A damaged folder" in docs/operating/backup-and-recovery.md`)
 	}
 	return recovered, publishBackup(file.Name(), to)
+}
+
+// adviseOnBug says what a backup without an entry would lack, and how to make it.
+func adviseOnBug(obstacle *node.Obstacle, dataDir, to string) error {
+	if obstacle.Before == 0 {
+		return fmt.Errorf("%w\nNext: keep the data folder, and try those of the other nodes, or restore the last backup", obstacle)
+	}
+
+	leftOut := "no write"
+	if len(obstacle.LeftOut) > 0 {
+		leftOut = strings.Join(obstacle.LeftOut, "\n  ")
+	}
+
+	warning := `if this began with an upgrade, these entries were acknowledged. Then leave nothing out:
+  start the nodes with the former program`
+	if obstacle.IsBreach {
+		warning = "these entries were acknowledged. Their tickets will not be valid, so tell their customers"
+	}
+
+	return fmt.Errorf(`%w
+No backup was written. One that ends before entry %[2]d would leave out:
+  %[3]s
+warning: %[4]s
+Next: keep the data folder, and see docs/operating/bugs.md. To leave these entries out:
+  demsd recover --data-dir %[5]s --to %[6]s --before %[2]d`,
+		obstacle, obstacle.Before, leftOut, warning, quote.Shell(dataDir), quote.Shell(to))
 }
 
 // adviseOnDamage adds the next step to an error of node.Recover, unless its cause is no damage.
@@ -192,7 +230,7 @@ func describeRecovered(recovered *node.Recovered, path string) string {
 	}
 	fmt.Fprintf(&text, `warning: no majority has confirmed this state: later operations may be missing,
   and the last ones may never have been acknowledged
-Next: keep the data folder, and restore the backup for every node of a new cluster, each into an empty folder:
+Next: keep the data folder, and restore the backup for every node of a new cluster, each into a new folder:
   demsd restore --from %s --data-dir DIR`, quote.Shell(path))
 	return text.String()
 }

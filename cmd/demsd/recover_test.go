@@ -80,10 +80,10 @@ func TestRecoverRefuses(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := runRecover(ctx, "n1", "new", io.Discard); err == nil || !strings.Contains(err.Error(), "interrupted") {
+	if err := runRecover(ctx, "n1", "new", 0, io.Discard); err == nil || !strings.Contains(err.Error(), "interrupted") {
 		t.Errorf("after a signal: %v", err)
 	}
-	if _, err := recoverToFile(t.Context(), "n1", "taken"); err == nil {
+	if _, err := recoverToFile(t.Context(), "n1", "taken", 0); err == nil {
 		t.Error("a name that was taken meanwhile is used")
 	}
 

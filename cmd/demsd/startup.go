@@ -78,7 +78,7 @@ func (s *startup) nodeFailed(f failure) error {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if f.times < chances {
+	if f.times < chances || f.status == statusBug && f.times == chances { // after two, such a node stays up
 		delete(s.fails, f.process)
 		delete(s.advised, f.process)
 		return nil
@@ -129,6 +129,9 @@ func (s *startup) noMajorityLocked(what string) error {
 	for _, name := range slices.Sorted(maps.Keys(s.fails)) {
 		fmt.Fprintf(text, "\n  %s: %s", name, s.fails[name].said)
 	}
+	if slices.ContainsFunc(slices.Collect(maps.Values(s.fails)), func(f failure) bool { return f.status == statusBug }) {
+		return errors.New(text.String()) // the nodes have said what to do
+	}
 	fmt.Fprintf(text, "\nWithout a majority no node can be replaced. Mend the cause (the logs are in %s),\n"+
 		"restore a backup (demsd restore), or begin anew with another --data-dir",
 		filepath.Join(s.dev.dataDir, "*", "log"))
@@ -155,6 +158,8 @@ func (s *startup) announce(ctx context.Context) error {
 			majority = time.Now()
 		}
 		switch {
+		case majority.IsZero() && s.reportStuck(ctx, api): // the servers stay up, so that the status can be read
+			return nil
 		case majority.IsZero() && time.Since(began) > readyTimeout:
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -168,6 +173,29 @@ func (s *startup) announce(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// reportStuck prints the problem of a cluster of which a majority is stuck, and reports whether it has that problem.
+func (s *startup) reportStuck(ctx context.Context, api *client.Client) bool {
+	view, err := api.ClusterStatus(ctx)
+	if err != nil {
+		return false
+	}
+
+	var lines []string
+	for _, n := range view.Nodes {
+		for _, problem := range n.Problems.All() {
+			if problem.Code == cluster.Stuck {
+				lines = append(lines, fmt.Sprintf("%s is stuck. %s", n.ID, problem.Detail))
+			}
+		}
+	}
+	if len(lines) < quorum.Majority(len(view.Nodes)) {
+		return false
+	}
+
+	fmt.Fprintln(s.dev.stderr, strings.Join(lines, "\n"))
+	return true
 }
 
 // status returns the status of the cluster. It is empty until every front end is ready, the level is
@@ -266,6 +294,11 @@ func (s *startup) begin(status cluster.Status, late bool) (ready bool, err error
 // adviseLocked says on standard error why a node does not start and how to mend it. It does not
 // repeat the last advice.
 func (s *startup) adviseLocked(f failure) error {
+	if f.status == statusBug { // the other nodes may have it, too
+		_, err := fmt.Fprintf(s.dev.stderr, "%s has failed: %s\n", f.process, f.said)
+		return err
+	}
+
 	remedy := s.remedy(f)
 	if s.advised[f.process] == remedy {
 		return nil
@@ -282,6 +315,9 @@ func (s *startup) remedy(f failure) string {
 	folder := filepath.Join(s.dev.dataDir, f.process)
 	replace := fmt.Sprintf("  demsctl --endpoint %s cluster replace %s\n", s.urls[0], f.process)
 	switch f.status {
+	case -1:
+		return fmt.Sprintf("It is started again; its log is %s\nIf it crashes, see docs/operating/bugs.md.\n",
+			filepath.Join(folder, "log"))
 	case statusLostData:
 		return "To have it replaced, in another terminal:\n" + replace
 	case statusDamaged:

@@ -1,4 +1,4 @@
-// Package crash decides how a program ends when it crashes. It starts no goroutine.
+// Package crash decides how a program ends when it crashes, and keeps a panic from ending it. It starts no goroutine.
 package crash
 
 import (

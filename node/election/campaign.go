@@ -45,6 +45,7 @@ func (e *election) start(group *sync.WaitGroup) {
 	group.Go(e.detector.run)
 	group.Go(e.settleSuspicions)
 	group.Go(e.watchWrites)
+	group.Go(e.watchExecutor)
 }
 
 // Suspect answers a server that suspects the leader of a term. A node that is the leader itself

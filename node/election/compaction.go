@@ -52,6 +52,7 @@ type compaction struct {
 	covered   atomic.Uint64             // index of the newest snapshot
 	growth    atomic.Uint64             // see usualGrowth
 	damaged   atomic.Pointer[string]    // the last snapshot that could not be read
+	cuts      atomic.Bool               // the log keeps no entry behind the present snapshot
 
 	mu        sync.Mutex
 	followers map[raft.ServerID]restoring
@@ -194,6 +195,13 @@ func (c *compaction) awaitTurn() bool {
 	return true
 }
 
+// Compact takes a snapshot, and keeps no entry behind it. So a node that begins empty gets the snapshot.
+func (m *Member) Compact() error {
+	m.compaction.cuts.Store(true)
+	defer m.compaction.cuts.Store(false)
+	return m.raft.Snapshot().Error()
+}
+
 // limitLog sets how many entries Raft keeps when it compacts the log after a snapshot.
 func (c *compaction) limitLog() error {
 	running := c.raft.Load()
@@ -207,6 +215,9 @@ func (c *compaction) limitLog() error {
 	}
 
 	trailing := c.fitting(last, c.config.TrailingLogs, c.config.TrailingBytes)
+	if c.cuts.Load() {
+		trailing = 0
+	}
 	if needed, found := c.needed(); found && needed <= last {
 		// Raft counts from the end of the log, which may have grown by then.
 		wanted := last - needed + 1 + maxAppendEntries

@@ -13,7 +13,7 @@
 //   - stores.go: stale entries below a snapshot, overtaken snapshots, half-written votes
 //   - compaction.go: snapshots and trailing entries count no bytes, and a slow follower loses its entries
 //   - turns.go: all members would take their snapshots at once
-//   - watchdog.go: failed writes, and a leader that cannot write
+//   - watchdog.go: failed writes, and a leader that cannot write or apply
 //   - pace.go: how fast the disks are, and a write that changes nothing
 //   - patience.go: an election timeout that is too short for slow disks, and how a running one is changed
 //   - handover.go: a transfer of leadership that cannot be stopped
@@ -27,7 +27,7 @@
 // The package never decides which node is wrong or replaced.
 //
 // Start starts Raft's goroutines, one that relays messages to Raft, one that watches who leads, one
-// for the failure detector, one that acts on suspicions, one that watches the writes, one that tries a
+// for the failure detector, one that acts on suspicions, two for the watchdog, one that tries a
 // slow disk, one that takes snapshots, one that hands over, and one for each peer that announces commits to
 // it. One more reads each snapshot that is not needed, and one sends each message of a handover. Stop waits
 // for all of them.

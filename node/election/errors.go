@@ -12,12 +12,14 @@ import (
 var (
 	errStalled  = errors.New("a write to this node's disk hangs")
 	errRefusing = errors.New("this node leads and has refused every write for seconds")
+	errOutrun   = errors.New("this node stands still at an entry that a majority has applied")
+	errStuck    = errors.New("this node is stuck, and takes no more entries")
 )
 
 // notApplied are the errors after which an entry is certainly not in the log.
 var notApplied = []error{
 	raft.ErrEnqueueTimeout, raft.ErrLeadershipTransferInProgress, errHandingOver, errStalled, errRefusing,
-	cluster.ErrStopping, cluster.ErrBusy,
+	errOutrun, errStuck, cluster.ErrStopping, cluster.ErrBusy,
 }
 
 // outcomeOf says what is known of an entry after an error. After every error that is neither in

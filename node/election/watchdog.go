@@ -24,8 +24,19 @@ const (
 	longestWrite = 3 * time.Second
 )
 
+// Executor is the state machine as the watchdog sees it. Its methods do not wait for the state.
+type Executor interface {
+	// Applying returns the index of the entry that it is applying or is stuck at, or 0.
+	Applying() uint64
+	// IsOutrun reports whether a majority of the voters, without this node, has applied an entry.
+	IsOutrun(ctx context.Context, index uint64) bool
+	// Stuck returns an error if it takes no more entries.
+	Stuck() error
+}
+
 // watchdog knows whether this node can write: how long the current write to the Raft log has taken,
-// how long the last ones took, and how long it has refused calls. It is safe for concurrent use.
+// how long the last ones took, how long it has refused calls, and whether its state machine stands still.
+// It is safe for concurrent use.
 type watchdog struct {
 	limit   time.Duration // of a write, on a fast disk
 	written func()        // is called after each write; may be nil
@@ -35,6 +46,7 @@ type watchdog struct {
 	since    time.Time // when the first of them began, or the one before it ended
 	pace     pace
 	refusals refusals
+	isOutrun bool
 }
 
 // write runs a write and notes how long it takes, also if do ends its goroutine.
@@ -106,6 +118,13 @@ func (w *watchdog) succeeded() {
 	w.refusals = refusals{}
 }
 
+// outrun notes whether the state machine stands still while those of a majority go on.
+func (w *watchdog) outrun(is bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.isOutrun = is
+}
+
 // fault returns why this node cannot write, or nil.
 func (w *watchdog) fault() error {
 	w.mu.Lock()
@@ -117,6 +136,8 @@ func (w *watchdog) fault() error {
 		return errStalled
 	case w.refusals.areLasting(now, refusalFactor*limit):
 		return errRefusing
+	case w.isOutrun:
+		return errOutrun
 	}
 	return nil
 }
@@ -202,5 +223,21 @@ func (e *election) watchWrites() {
 			// Peers that agree act on their own.
 		}
 		cancel()
+	}
+}
+
+// watchExecutor tells the watchdog when this node leads and has been at one entry for StallTimeout, although a majority
+// is past it. If the entry takes long on every node, another leader would do no better.
+func (e *election) watchExecutor() {
+	executor, ctx := e.config.Executor, e.config.Work
+	var index uint64
+	var since time.Time
+	for executor != nil && wait.For(ctx, e.config.StallTimeout/2) {
+		if present := executor.Applying(); present != index {
+			index, since = present, time.Now()
+		}
+
+		standsStill := index != 0 && time.Since(since) >= e.config.StallTimeout
+		e.watchdog.outrun(standsStill && e.raft.State() == raft.Leader && executor.IsOutrun(ctx, index))
 	}
 }

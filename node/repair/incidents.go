@@ -109,7 +109,7 @@ func (m *Manager) recordIncidents(ctx context.Context) {
 }
 
 // watchHealth compares the members' clocks. While this node leads, it notes which members stop
-// answering and which answer again.
+// answering and which answer again, and has those replaced that are stuck.
 func (m *Manager) watchHealth(ctx context.Context) {
 	missed := make(map[cluster.Incarnation]int) // answers in a row, of those that missed any
 	for wait.For(ctx, healthInterval) {
@@ -121,6 +121,8 @@ func (m *Manager) watchHealth(ctx context.Context) {
 			clear(missed)
 			continue
 		}
+		m.replaceStuck(ctx, statuses)
+
 		before := missed
 		missed = make(map[cluster.Incarnation]int)
 		for _, member := range members {

@@ -31,7 +31,8 @@ type Stopped struct {
 
 	dir    string
 	lock   *os.File
-	newest election.SnapshotName // zero if there is no snapshot
+	all    []election.SnapshotName // the newest first
+	newest election.SnapshotName   // to begin with; zero if there is no snapshot
 	extent Extent
 }
 
@@ -64,7 +65,7 @@ func (s *Stopped) check(ctx context.Context) error {
 	}
 	var newest *raft.SnapshotMeta
 	if len(snapshots) > 0 {
-		s.newest = snapshots[0]
+		s.all, s.newest = snapshots, snapshots[0]
 		newest = &raft.SnapshotMeta{ID: s.newest.ID, Index: s.newest.Index, Term: s.newest.Term}
 	}
 
@@ -159,6 +160,31 @@ func exists(path string) bool {
 	return err == nil
 }
 
+// BeginBefore has ReadSnapshot and ReadEntries begin with the newest state before an index: a snapshot, or the empty
+// state if the log is whole. It returns the index of that state, or false if there is none.
+func (s *Stopped) BeginBefore(index uint64) (begin uint64, exists bool) {
+	for _, snapshot := range s.all {
+		if snapshot.Index < index {
+			s.newest = snapshot
+			return snapshot.Index, true
+		}
+	}
+
+	if s.extent.First != 1 || index == 0 {
+		return 0, false
+	}
+	s.newest = election.SnapshotName{}
+	return 0, true
+}
+
+// Continues reports whether the log has all that follows the state that reading begins with.
+func (s *Stopped) Continues() bool {
+	if len(s.all) == 0 || s.newest == s.all[0] {
+		return true
+	}
+	return !s.extent.stale && s.extent.First <= s.newest.Index+1 && s.extent.Last >= s.all[0].Index
+}
+
 // ReadSnapshot calls restore with the state of the newest snapshot, if there is one. Restore reads the
 // state to its end, verifies it, and returns its index.
 func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)) error {
@@ -201,7 +227,7 @@ func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)
 // store the commit index, so the last ones may be uncommitted. Entries that the snapshot proves to be
 // uncommitted are left out.
 func (s *Stopped) ReadEntries(ctx context.Context, apply func(*raft.Log) error) error {
-	if s.extent.Last <= s.newest.Index {
+	if s.extent.Last <= s.newest.Index || !s.Continues() {
 		return nil
 	}
 	if s.extent.stale {

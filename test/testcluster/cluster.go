@@ -249,7 +249,8 @@ func (p *process) run(ctx context.Context, config node.Config, removed func(*nod
 	for {
 		err := p.current.Load().Run(ctx)
 		replaced, ok := errors.AsType[*node.Replaced](err)
-		if !ok && !errors.Is(err, node.ErrAdmitted) || p.killed.Load() {
+		reopens := ok || errors.Is(err, node.ErrAdmitted) || errors.Is(err, node.ErrStuck)
+		if !reopens || p.killed.Load() {
 			return err
 		}
 		if ok && removed != nil {

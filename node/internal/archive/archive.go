@@ -13,6 +13,7 @@ import (
 	"dems/fsm"
 	"dems/internal/feature"
 	"dems/node/citylog"
+	"dems/node/internal/bugs"
 	"dems/node/internal/history"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/render"
@@ -35,6 +36,7 @@ type Config struct {
 	Phase  *lifecycle.Phase
 	State  State
 	Peers  Directory
+	Watch  *bugs.Watch
 	// Confirm returns an error unless a majority of the voters has had a state of this node.
 	Confirm func(context.Context, *fsm.Snapshot) error
 	// IsConfirmed reports whether a majority has had the present one. It also works while the node stops.
@@ -127,7 +129,8 @@ func (a *Archive) Start(ctx context.Context, writing *sync.WaitGroup, fail func(
 		}
 	})
 	if !a.config.NoCityLogs {
-		writing.Go(func() { a.renderer.Run(ctx) })
+		render := func(task *bugs.Task) { a.renderer.Run(ctx, task) }
+		writing.Go(func() { a.config.Watch.Keep("the rendering of the city logs", render) })
 	}
 }
 

@@ -24,6 +24,8 @@ func (a *Archive) Check(ctx context.Context, taken *fsm.Snapshot, pause func()) 
 	if err := a.syncHistory(ctx, taken); err != nil {
 		return err
 	}
+
+	pause()
 	if again := taken.RecomputePaced(pause); again != taken.Digest() {
 		return fmt.Errorf("the state at index %d has digest %s, but its records give %s",
 			taken.Index(), taken.Digest(), again)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/fsm"
 	"dems/internal/wait"
 	"dems/node/citylog"
 	"dems/node/internal/lifecycle"
@@ -45,6 +46,7 @@ type Watch struct {
 	KnowsNothing      func() bool // of a cluster
 	IsAwaitedFounder  func() bool
 	CertificateExpiry func() time.Time
+	Bugs              func() []cluster.Problem
 	SnapshotFailure   func() error
 	WrongClock        func() *cluster.Problem // nil if it is right
 	Contradiction     func() *rollback.Note   // of entries that this node has committed; nil if there is none
@@ -88,13 +90,15 @@ func (w *Watch) localProblems() []cluster.Problem {
 	if wrong := w.WrongClock(); wrong != nil {
 		problems = append(problems, *wrong)
 	}
+	problems = append(problems, w.Bugs()...)
 	problems = append(problems, w.rollbackProblems()...)
 	problems = append(problems, w.Archive.Problems()...)
 
 	// Raft tries again only after a while, but a gap hinders no snapshot once it is closed or the level raised.
 	failure := w.SnapshotFailure()
 	isHindered := w.Archive.HindersSnapshots()
-	if failure != nil && (isHindered || !errors.Is(failure, citylog.ErrGap)) {
+	_, isBreach := errors.AsType[*fsm.Breach](failure) // which is a problem of its own
+	if failure != nil && !isBreach && (isHindered || !errors.Is(failure, citylog.ErrGap)) {
 		add(cluster.SnapshotsFailing, "Its last snapshot failed, so its Raft log grows; the node's log says why.")
 	}
 	return problems

@@ -2,8 +2,12 @@ package offline
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"io"
+	"math"
 	"slices"
 	"time"
 
@@ -26,8 +30,11 @@ type Recovered struct {
 	Level            cluster.Level
 }
 
-// Recover writes a backup of the data folder of a stopped node. The comment of node.Recover is its contract.
-func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
+// Recover writes a backup of the data folder of a stopped node. The comment of node.RecoverBefore is its contract.
+func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Recovered, error) {
+	if storage.IsLegacy(dir) && before != 0 {
+		return Recovered{}, fmt.Errorf("data folder %s has a format of which no entries can be left out", dir)
+	}
 	if storage.IsLegacy(dir) {
 		return recoverLegacy(ctx, dir, to)
 	}
@@ -38,19 +45,59 @@ func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
 	}
 	defer folder.Close() // only read
 
-	r := recovery{dir: dir, machine: fsm.New(folder.Cities), segments: segmentFiles{dir: dir}}
-	defer r.close()
-	if err := folder.ReadSnapshot(r.restore); err != nil {
-		return Recovered{}, err
+	r, err := rebuild(ctx, dir, folder, cmp.Or(before, math.MaxUint64))
+	if err == nil && r.breach != nil {
+		r.close()
+		err = findSound(ctx, dir, folder, r.machine.Index(), r.breach)
 	}
-	if err := r.openLogs(ctx); err != nil {
-		return Recovered{}, err
+	if obstacle, found := errors.AsType[*Obstacle](err); found && obstacle.Before != 0 {
+		if obstacle.LeftOut, err = describeLeftOut(ctx, folder, obstacle.Before); err == nil {
+			err = obstacle
+		}
 	}
-	err = folder.ReadEntries(ctx, r.apply)
 	if err != nil {
 		return Recovered{}, err
 	}
-	return r.finish(ctx, r.machine.Snapshot(), folder.Notes, to)
+	defer r.close()
+
+	notes := slices.Concat(folder.Notes, r.raised)
+	if before != 0 {
+		if r.machine.Index() == 0 {
+			return Recovered{}, fmt.Errorf("data folder %s %w before entry %d", dir, storage.ErrNoData, before)
+		}
+		lines, err := describeLeftOut(ctx, folder, r.machine.Index()+1)
+		if err != nil {
+			return Recovered{}, err
+		}
+		for _, line := range lines {
+			notes = append(notes, "left out: "+line)
+		}
+	}
+	return r.finish(ctx, r.machine.Snapshot(), notes, to)
+}
+
+// rebuild builds the state before an index, raises what is oversold, and checks the invariants. The caller closes it.
+func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before uint64) (*recovery, error) {
+	if _, exists := folder.BeginBefore(before); !exists {
+		return nil, fmt.Errorf("data folder %s %w before entry %d any more", dir, storage.ErrNoData, before)
+	}
+
+	r := &recovery{dir: dir, machine: fsm.New(folder.Cities), segments: segmentFiles{dir: dir}}
+	err := folder.ReadSnapshot(r.restore)
+	if err == nil {
+		err = r.openLogs(ctx)
+	}
+	if err == nil {
+		err = r.replay(ctx, folder, before)
+	}
+	if err != nil {
+		r.close()
+		return nil, err
+	}
+
+	r.raised = r.machine.RaiseOversold()
+	r.breach = r.machine.CheckInvariants()
+	return r, nil
 }
 
 // finish writes the backup of a state and describes it.
@@ -86,6 +133,8 @@ type recovery struct {
 	machine  *fsm.Machine
 	logs     []*recordFile // of level 1, in the order of the cities
 	segments segmentFiles
+	raised   []string // capacities and categories
+	breach   error    // that remains after that
 }
 
 // openLogs opens the level-1 records that the state counts.
@@ -116,7 +165,7 @@ func (r *recovery) close() {
 }
 
 func (r *recovery) restore(snapshot io.Reader) (index uint64, err error) {
-	machine, err := fsm.Restore(bufio.NewReader(snapshot), r.machine.Cities())
+	machine, _, err := fsm.Salvage(bufio.NewReader(snapshot), r.machine.Cities()) // later entries may end a breach
 	if err != nil {
 		return 0, err
 	}

@@ -93,6 +93,9 @@ func (o *Orderer) ReadIndex(ctx context.Context) (uint64, error) {
 	if err := member.Barrier(ctx); err != nil {
 		return 0, err
 	}
+	if _, err := o.Raft.Running(); err != nil { // a node that has failed passes over entries
+		return 0, cluster.NewReplicaError(cluster.NotApplied, err)
+	}
 	return o.State.Applied(), nil
 }
 

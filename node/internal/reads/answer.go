@@ -8,6 +8,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/node/internal/bugs"
 	"dems/node/internal/state"
 )
 
@@ -16,20 +17,21 @@ const lockedSteps = 1024
 
 // answering is the making of the answers to one request.
 type answering struct {
+	guard
 	queries []cluster.Query
 	reply   *cluster.QueryReply
 
-	cities   dems.Cities
-	deferred []int // the queries that did not fit into lockedSteps
+	cities   dems.Cities // of the state that has answered
+	deferred []int       // the queries that did not fit into lockedSteps
 	frozen   fsm.Frozen
 }
 
-// answer answers queries, and returns the cities of the state that has answered. Only short answers are made under
-// the state's lock. The others come from a frozen state of the same index, or from a picture of the events.
-func (s *Server) answer(ctx context.Context, queries []cluster.Query, reply *cluster.QueryReply) (dems.Cities, error) {
-	a := &answering{queries: queries, reply: reply}
+// answer answers queries. Only short answers are made under the state's lock. The others come from a
+// frozen state of the same index, or from a picture of the events.
+func (s *Server) answer(ctx context.Context, a *answering) error {
+	queries := a.queries
 	if err := s.look(ctx, a); err != nil {
-		return nil, err
+		return err
 	}
 
 	for _, i := range a.deferred {
@@ -39,7 +41,7 @@ func (s *Server) answer(ctx context.Context, queries []cluster.Query, reply *clu
 			return a.frozen.Query(&q)
 		}
 		if err := s.answerApart(ctx, a, i, attempt); err != nil {
-			return nil, err
+			return err
 		}
 	}
 
@@ -57,10 +59,10 @@ func (s *Server) answer(ctx context.Context, queries []cluster.Query, reply *clu
 			return picture.Browse(&q.Browse)
 		}
 		if err := s.answerApart(ctx, a, i, attempt); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return a.cities, nil
+	return nil
 }
 
 // look makes the short answers, and freezes the state if there are others.
@@ -88,28 +90,41 @@ func (a *answering) answerShort(machine *fsm.Machine) {
 			continue
 		}
 
-		if steps := machine.Steps(q); steps > max(left, 1) {
-			a.deferred = append(a.deferred, i)
-		} else {
-			a.reply.Answers[i] = machine.Query(q)
-			left -= steps
-		}
+		a.reply.Answers[i] = cluster.Answer{}
+		a.try(q, true, func() {
+			if steps := machine.Steps(q); steps > max(left, 1) {
+				a.deferred = append(a.deferred, i)
+			} else {
+				a.reply.Answers[i] = machine.Query(q)
+				left -= steps
+			}
+		})
 	}
 }
 
 func (a *answering) answerOrFreeze(machine *fsm.Machine) {
 	a.answerShort(machine)
-	if len(a.deferred) > 0 {
-		a.frozen = machine.Freeze(a.queries)
+	freeze := func() { a.frozen = machine.Freeze(a.queries) }
+	if len(a.deferred) > 0 && !a.try(&a.queries[a.deferred[0]], true, freeze) {
+		a.deferred = nil
 	}
 }
 
 // answerApart answers a query without the state's lock. A long answer waits until no other is being made.
 func (s *Server) answerApart(ctx context.Context, a *answering, i int, attempt func(brief bool) cluster.Answer) error {
-	a.reply.Answers[i] = attempt(true)
+	a.try(&a.queries[i], false, func() { a.reply.Answers[i] = attempt(true) })
 	if a.reply.Answers[i].Declined == 0 || a.queries[i].Brief {
 		return nil
 	}
 
-	return s.State.WorkLong(ctx, func() { a.reply.Answers[i] = attempt(false) })
+	var long cluster.Answer
+	switch err := s.State.WorkLong(ctx, nameOf(&a.queries[i]), func() { long = attempt(false) }); {
+	case err == nil:
+		a.reply.Answers[i] = long
+	case bugs.IsFailure(err):
+		a.reply.Answers[i] = cluster.Answer{}
+	default:
+		return err
+	}
+	return nil
 }

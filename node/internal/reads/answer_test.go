@@ -9,6 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/node/internal/bugs"
 )
 
 // machineWith returns a state with so many seminars.
@@ -41,6 +42,7 @@ func TestWorkUnderTheLockIsBounded(t *testing.T) {
 		machine := machineWith(t, manager, test.events)
 		queries := append(slices.Repeat([]cluster.Query{list}, test.lists), cluster.Query{Kind: cluster.RegistryQuery})
 		a := &answering{queries: queries, reply: &cluster.QueryReply{Answers: make([]cluster.Answer, len(queries))}}
+		a.server, a.task = new(Server), new(bugs.Task)
 
 		a.answerOrFreeze(machine)
 		if len(a.deferred) != test.deferred {

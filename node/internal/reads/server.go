@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
-	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/crash"
 	"dems/node/citylog"
 	"dems/node/internal/archive"
+	"dems/node/internal/bugs"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/slots"
 	"dems/node/internal/state"
@@ -29,6 +31,8 @@ type Server struct {
 	Raft    *lifecycle.Raft
 	Recent  *votes.Recent
 	Past    *votes.PastStates
+	Record  *bugs.Record
+	Logger  *slog.Logger
 	Queries slots.Slots // for the calls that may wait for the state
 	// AppendReads writes into the cities' logs of reads.
 	AppendReads func(context.Context, []citylog.Read) error
@@ -59,14 +63,16 @@ func (s *Server) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.Q
 		Node: s.State.Node().Node, Incarnation: s.State.Node().Number,
 		Answers: make([]cluster.Answer, len(batch.Queries)),
 	}
-	cities, err := s.answer(ctx, batch.Queries, &reply)
-	if err != nil {
+	a := &answering{queries: batch.Queries, reply: &reply}
+	a.begin(s)
+	defer a.end()
+	if err := s.answer(ctx, a); err != nil {
 		return cluster.QueryReply{}, cluster.NewReplicaError(cluster.NotReady, err)
 	}
 	if err := s.Phase.Gone(); err != nil { // perhaps while it was being answered
 		return cluster.QueryReply{}, err
 	}
-	return reply, s.record(ctx, cities, batch.Queries, &reply)
+	return reply, s.record(ctx, a)
 }
 
 // MayAnswer returns an error unless front ends may see the node's state.
@@ -105,24 +111,28 @@ func isKnown(kind cluster.QueryKind) bool {
 
 // record writes reads into the cities' logs of reads. Each record has the index at which its answer
 // holds.
-func (s *Server) record(
-	ctx context.Context, cities dems.Cities, queries []cluster.Query, reply *cluster.QueryReply,
-) error {
+func (s *Server) record(ctx context.Context, a *answering) error {
 	var reads []citylog.Read
-	for i := range queries {
-		q := &queries[i]
+	for i := range a.queries {
+		q, answer := &a.queries[i], &a.reply.Answers[i]
 		isOperation := q.Kind == cluster.OperationQuery || q.Kind == cluster.ListQuery
-		if !q.Log || !isOperation || reply.Answers[i].Declined != 0 {
+		if !q.Log || !isOperation || len(answer.Result) == 0 {
 			continue
 		}
-		results, err := cluster.DecodeResults(reply.Answers[i].Result)
-		if err != nil || len(results) != 1 {
-			return cluster.NewReplicaError(cluster.NotReady, fmt.Errorf("answer of query %d: %w", i, err))
-		}
-		results[0].Sequence = reply.Applied
 
 		first := len(reads)
-		reads = archive.AppendRead(reads, cities, &q.Command, &results[0])
+		err := crash.Catch(s.Logger, "the record of a read", func() error {
+			results, err := cluster.DecodeResults(answer.Result)
+			if err != nil || len(results) != 1 {
+				return cluster.ErrMalformed
+			}
+			results[0].Sequence = a.reply.Applied
+			reads = archive.AppendRead(reads, a.cities, &q.Command, &results[0])
+			return nil
+		})
+		if err != nil {
+			*answer = cluster.Answer{}
+		}
 		reads = append(reads, slices.Repeat(reads[first:], q.Sharers)...)
 	}
 	if len(reads) == 0 {

@@ -14,6 +14,7 @@ import (
 	"dems/cluster"
 	"dems/internal/wait"
 	"dems/node/citylog"
+	"dems/node/internal/bugs"
 	"dems/node/internal/history"
 )
 
@@ -66,6 +67,7 @@ type Renderer struct {
 
 	confirmed uint64 // the version of the history that a majority is known to have had
 
+	task   *bugs.Task // has a step for each fact
 	cursor *cursor
 	logs   map[dems.City]*log
 	// The active logs have passed the first offset bytes of the segment with this number.
@@ -76,7 +78,9 @@ type Renderer struct {
 
 // New returns a renderer, which touches no file before the level is 2.
 func New(config Config) *Renderer {
-	return &Renderer{config: config, cursor: readCursor(config.Cursor), logs: make(map[dems.City]*log)}
+	return &Renderer{
+		config: config, task: new(bugs.Task), cursor: readCursor(config.Cursor), logs: make(map[dems.City]*log),
+	}
 }
 
 // Path returns the present file of a city's log.
@@ -90,7 +94,8 @@ func (r *Renderer) Rendered() uint64 { return r.rendered.Load() }
 
 // Run follows the history until ctx ends. Logs that were up to date then get the last records, unless
 // the cause is citylog.ErrAbandoned.
-func (r *Renderer) Run(ctx context.Context) {
+func (r *Renderer) Run(ctx context.Context, task *bugs.Task) {
+	r.task = task
 	isComplete := false
 	for ctx.Err() == nil {
 		wasComplete := isComplete
@@ -303,6 +308,7 @@ func (r *Renderer) render(segment cluster.Segment, facts []byte) {
 		r.number, r.offset = segment.Number, 0
 	}
 
+	r.task.Step()
 	var cities [3]dems.City
 	for fact, err := range cluster.Facts(facts[r.offset:]) {
 		if err != nil { // only the state of a wrong node has such bytes
@@ -315,6 +321,7 @@ func (r *Renderer) render(segment cluster.Segment, facts []byte) {
 			r.add(r.logs[city], fact)
 		}
 	}
+	r.task.Rest()
 	r.offset = len(facts)
 
 	if segment.Records > 0 {
@@ -331,7 +338,10 @@ func (r *Renderer) add(l *log, fact *cluster.Fact) {
 	if len(r.line) == 0 {
 		r.line = cluster.AppendCityRecord(r.line, fact)
 	}
+
+	r.task.Rest()
 	r.check(l, l.add(r.line, after(fact.ID)))
+	r.task.Step()
 }
 
 // finish writes the buffers of the active logs, which have all records before a mark, and then the cursor.

@@ -2,8 +2,6 @@ package state
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/node/election"
+	"dems/node/internal/bugs"
 	"dems/node/internal/faults"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/rollback"
@@ -38,9 +37,13 @@ type Applier struct {
 	Recent  *votes.Recent
 	Past    *votes.PastStates
 	Faults  *faults.Faults
+	Record  *bugs.Record
+	Crashes *bugs.CrashWatch // may be nil
 	// Committed is the terms of the entries that were applied, also before the start.
 	Committed *rollback.Committed
 
+	// Before is called before every entry, as a part of its execution. Nil: nothing.
+	Before func(ctx context.Context, index uint64)
 	// Observe is called with every entry, before anybody can learn of it. Nil: nothing.
 	Observe func(AppliedEntry)
 	// MembersChanged is called after entries that may concern the cluster's members.
@@ -56,6 +59,9 @@ type Applier struct {
 
 	// snapshotFailure is why the last snapshot was not kept; nil if it was.
 	snapshotFailure atomic.Pointer[error]
+	breach          atomic.Pointer[fsm.Breach] // that the last check has found
+	execution       *bugs.Execution
+	applying        atomic.Uint64 // the index of the present entry, or 0
 }
 
 // Archive keeps what the entries leave beside the state. Package archive explains the methods.
@@ -101,11 +107,13 @@ func (a *Applier) Apply(entry *raft.Log) any { return a.ApplyBatch([]*raft.Log{e
 // ApplyBatch implements raft.BatchingFSM. The lock is held for one entry at a time, so that reads
 // wait for one only.
 func (a *Applier) ApplyBatch(entries []*raft.Log) []any {
+	defer a.applying.Store(0)
+
 	responses := make([]any, len(entries))
 	ballots := make([]votes.Ballot, 0, len(entries))
 	var records []fsm.Record
 	for i, entry := range entries {
-		if a.Phase.HasFailed() {
+		if a.stopsBefore(entry.Index) {
 			responses[i] = cluster.ErrFailed
 			continue
 		}
@@ -120,6 +128,8 @@ func (a *Applier) ApplyBatch(entries []*raft.Log) []any {
 		records = append(records, applied.Records...)
 		a.recordReads(entry, applied.Reads)
 		a.notify(entry, &applied)
+		a.execution.End()
+		a.passed(entry.Index)
 		if len(applied.Sealed) > 0 {
 			a.Archive.AwaitRoom()
 		}
@@ -178,19 +188,26 @@ func (a *Applier) isReplayed(entry *raft.Log) bool {
 
 // applyOne applies an entry. After an error the state is undefined, so the node has failed before
 // the lock is released.
-func (a *Applier) applyOne(entry *raft.Log) (fsm.Applied, error) {
+func (a *Applier) applyOne(entry *raft.Log) (applied fsm.Applied, err error) {
 	start := time.Now()
+	a.applying.Store(entry.Index)
+	a.execution.Begin(entry.Index)
+	if a.Before != nil {
+		a.Before(a.Phase.Failed, entry.Index)
+	}
+
 	a.State.mu.Lock()
 	defer a.State.mu.Unlock()
 
-	applied, observed, err := a.State.applyLocked(entry, a.Archive)
+	var observed AppliedEntry
+	err = a.execution.Run(a.State.machine, func() (err error) {
+		applied, observed, err = a.State.applyLocked(entry, a.Archive)
+		return err
+	})
 	a.Metrics.Apply.Observe(time.Since(start).Seconds())
 	switch {
-	case errors.Is(err, cluster.ErrNewer):
-		a.Phase.Fail(fmt.Errorf("apply log entry: %w", err))
 	case err != nil:
-		a.Phase.Fail(fmt.Errorf("apply log entry: %w: this node is damaged, or runs another version than its peers",
-			err))
+		a.failEntry(err)
 	case a.Observe != nil:
 		observed.State = applied.StateDigest
 		a.Observe(observed)

@@ -19,6 +19,7 @@ import (
 	"dems/internal/replica"
 	"dems/node/citylog"
 	"dems/node/internal/archive"
+	"dems/node/internal/bugs"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/rollback"
 	"dems/node/internal/votes"
@@ -50,7 +51,7 @@ func newFixture(t *testing.T) *fixture {
 	}
 	f := &fixture{&Applier{
 		Dir: dir, Cities: cities, Logger: quiet, Phase: phase, Folder: folder,
-		State:  New(cluster.Incarnation{Node: "n1", Number: 1}, cities, cluster.BackupID{}, phase),
+		State: New(cluster.Incarnation{Node: "n1", Number: 1}, cities, cluster.BackupID{}, phase, bugs.NewWatch(quiet)), Record: bugs.OpenRecord(dir, 1),
 		Recent: votes.NewRecent(), Past: votes.NewPastStates(votes.MaxPastStates), Committed: rollback.OpenCommitted(dir, 1, folder.Log, nil),
 		MembersChanged: func() {}, Revoked: func(map[string]time.Time) {},
 		Metrics: Metrics{
@@ -58,8 +59,11 @@ func newFixture(t *testing.T) *fixture {
 		},
 	}}
 	f.answering(nil)
+	if err := f.Load(); err != nil {
+		t.Fatal(err)
+	}
 	kept, err := archive.Open(archive.Config{
-		Dir: dir, CityLogBytes: 1 << 20, Logger: quiet, Folder: folder, Phase: phase, State: f.State, Peers: noPeers{},
+		Dir: dir, CityLogBytes: 1 << 20, Logger: quiet, Folder: folder, Phase: phase, State: f.State, Peers: noPeers{}, Watch: f.State.Watch,
 		Confirm: f.ConfirmOwn, IsConfirmed: func(context.Context) bool { return true },
 	})
 	if err != nil {

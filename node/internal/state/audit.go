@@ -8,6 +8,7 @@ import (
 	"dems/fsm"
 	"dems/internal/pace"
 	"dems/internal/wait"
+	"dems/node/internal/bugs"
 	"dems/node/internal/resources"
 	"dems/node/internal/votes"
 	"dems/quorum"
@@ -23,17 +24,43 @@ const (
 
 // AuditAgain audits the state again and again until ctx ends: memory may change without a command.
 func (a *Applier) AuditAgain(ctx context.Context) {
-	interval := a.AuditInterval
-	for pause := interval; wait.For(ctx, pause); {
-		start, pacer := time.Now(), pace.New(a.State.Applied)
-		if changed, err := a.audit(ctx, pacer.Pause); err != nil {
-			return // the node stops
-		} else if changed {
+	a.repeat(ctx, "the audit", func(task *bugs.Task, pause func()) {
+		if changed, err := a.audit(ctx, task, pause); changed && err == nil {
 			a.Logger.Error("the state in memory changed without a command: this node is wrong, and says so to " +
 				"its peers")
 		}
-		pause = auditPause(interval, pause, time.Since(start)-pacer.Rested())
-	}
+	})
+}
+
+// CheckAgain checks the invariants again and again until ctx ends. A quiet cluster may take no snapshot for weeks.
+func (a *Applier) CheckAgain(ctx context.Context) {
+	checked := a.State.Begin()
+	a.repeat(ctx, "the check of the invariants", func(task *bugs.Task, pause func()) {
+		if a.State.Applied() == checked {
+			return
+		}
+		taken, err := a.State.Take(ctx)
+		if err != nil {
+			return // the node stops
+		}
+
+		defer resources.TakeSpareThread()()
+		task.Step()
+		_ = a.checkInvariants(taken, task.After(pause)) // a breach is a problem of the node
+		checked = taken.Index()
+	})
+}
+
+// repeat does work that visits the whole state, with pauses, until ctx ends or the work meets a bug.
+func (a *Applier) repeat(ctx context.Context, name string, work func(task *bugs.Task, pause func())) {
+	a.State.Watch.Keep(name, func(task *bugs.Task) {
+		for pause := a.AuditInterval; wait.For(ctx, pause); {
+			start, pacer := time.Now(), pace.New(a.State.Applied)
+			work(task, pacer.Pause)
+			task.Rest()
+			pause = auditPause(a.AuditInterval, pause, time.Since(start)-pacer.Rested())
+		}
+	})
 }
 
 // auditPause returns the pause after an audit, from the pause before it and the time that it took.
@@ -47,7 +74,7 @@ func auditPause(interval, last, took time.Duration) time.Duration {
 // So peers compare the state even if no entry has come for long. If memory has changed, the digest
 // becomes that of the records, and every later vote shows it. Audit returns an error, without a
 // vote, if ctx has ended or the node has failed.
-func (a *Applier) audit(ctx context.Context, pause func()) (changed bool, err error) {
+func (a *Applier) audit(ctx context.Context, task *bugs.Task, pause func()) (changed bool, err error) {
 	if a.Phase.HasFailed() {
 		return false, cluster.ErrFailed
 	}
@@ -55,8 +82,10 @@ func (a *Applier) audit(ctx context.Context, pause func()) (changed bool, err er
 
 	taken := a.State.snapshot()
 	index, digest := taken.Index(), taken.Digest()
-	if taken.RecomputePaced(pause) != digest {
-		changed = true
+	task.Step()
+	changed = taken.RecomputePaced(task.After(pause)) != digest
+	task.Rest()
+	if changed {
 		index, digest = a.State.resum(a.Past)
 	}
 	// The vote for the entry itself has to come first: of two votes of a node at one index, the

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/node/internal/bugs"
 
 	"github.com/hashicorp/raft"
 )
 
 func TestAuditFindsDamage(t *testing.T) {
 	f := newFixture(t)
-	if changed, err := f.audit(t.Context(), noPause); changed || err != nil {
+	if changed, err := f.audit(t.Context(), new(bugs.Task), noPause); changed || err != nil {
 		t.Fatal(changed, err)
 	}
 	if _, found := f.Recent.Find(0, 0); found {
@@ -29,12 +30,12 @@ func TestAuditFindsDamage(t *testing.T) {
 			t.Errorf("%+v, want %+v; StateAt %v %v", b, want, known, ok)
 		}
 	}
-	if changed, err := f.audit(t.Context(), noPause); changed || err != nil {
+	if changed, err := f.audit(t.Context(), new(bugs.Task), noPause); changed || err != nil {
 		t.Fatal(changed, err)
 	}
 	expect(5, before)
 	f.damage()
-	if changed, err := f.audit(t.Context(), noPause); !changed || err != nil {
+	if changed, err := f.audit(t.Context(), new(bugs.Task), noPause); !changed || err != nil {
 		t.Fatal(changed, err)
 	}
 	after := f.State.machine.Digest()
@@ -42,7 +43,7 @@ func TestAuditFindsDamage(t *testing.T) {
 		t.Errorf("digest %s, before %s, of the records %s", after, before, f.State.machine.Recompute())
 	}
 	expect(5, after)
-	if changed, err := f.audit(t.Context(), noPause); changed || err != nil { // the audit before has found it
+	if changed, err := f.audit(t.Context(), new(bugs.Task), noPause); changed || err != nil { // the audit before has found it
 		t.Fatal(changed, err)
 	}
 	right := newFixture(t)
@@ -61,7 +62,7 @@ func TestAuditComesAfterTheEntrysOwnVote(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := f.audit(ctx, noPause); !errors.Is(err, context.Canceled) {
+	if _, err := f.audit(ctx, new(bugs.Task), noPause); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
 	if b, found := f.Recent.Find(0, 0); found {
@@ -69,7 +70,7 @@ func TestAuditComesAfterTheEntrysOwnVote(t *testing.T) {
 	}
 	f.Phase.Fail(errors.New("broken"))
 	f.State.applied.advance(5)
-	if _, err := f.audit(t.Context(), noPause); !errors.Is(err, cluster.ErrFailed) {
+	if _, err := f.audit(t.Context(), new(bugs.Task), noPause); !errors.Is(err, cluster.ErrFailed) {
 		t.Error(err)
 	}
 	if b, found := f.Recent.Find(0, 0); found {

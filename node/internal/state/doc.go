@@ -3,5 +3,5 @@
 //
 // The package owns the state machine and its lock, the applied index, and the pictures and exports of the events.
 // It never decides what a command does (package fsm), never proposes an entry, and writes no history itself. The
-// caller runs AuditAgain and VoteAgain; other goroutines have ended when a call returns.
+// caller runs AuditAgain, CheckAgain and VoteAgain; other goroutines have ended when a call returns, unless they hang.
 package state

@@ -14,6 +14,7 @@ import (
 	"dems/fsm"
 	"dems/internal/feature"
 	"dems/internal/pace"
+	"dems/node/internal/bugs"
 	"dems/node/internal/resources"
 )
 
@@ -25,6 +26,9 @@ const (
 	// exportWait is how long it waits for its index at most.
 	exportWait = time.Second
 )
+
+// exportWork names the making of a part in logs and problems.
+const exportWork = "the export"
 
 var errNoExport = errors.New("the export is not kept here")
 
@@ -231,14 +235,17 @@ func (s *State) describeExport(
 	defer resources.TakeSpareThread()() // so that not each part changes the number of threads
 
 	next, stop := iter.Pull(exportParts(kept.picture.Export(kept.request.City)))
-	defer stop()
+	defer func() { stop() }()
 
 	for pacer := pace.New(s.Applied); ; pacer.Pause() {
 		var part cluster.ExportPart
-		err := s.WorkLong(ctx, func() {
+		err := s.WorkLong(ctx, exportWork, func() {
 			lines, _ := next()
 			part = cluster.ExportPart{Bytes: uint64(len(lines)), Digest: cluster.DigestOf(lines)}
 		})
+		if errors.Is(err, bugs.ErrHang) {
+			stop = func() {} // an iterator that runs must not be stopped
+		}
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return cluster.NewReplicaError(cluster.NotReady, err)
 		}
@@ -271,8 +278,11 @@ func (s *State) ExportPart(ctx context.Context, ticket, number uint64) ([]byte, 
 
 	var lines []byte
 	var failure error
-	err := s.WorkLong(ctx, func() { lines, failure = kept.part(ctx, number) })
-	if err = cmp.Or(err, failure); err != nil {
+	err := s.WorkLong(ctx, exportWork, func() { lines, failure = kept.part(ctx, number) })
+	if err == nil {
+		err = failure
+	}
+	if err != nil {
 		return nil, cluster.NewReplicaError(cluster.NotReady, err)
 	}
 	return lines, nil

@@ -6,6 +6,8 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/quote"
+	"dems/node/internal/bugs"
 	"dems/node/storage"
 
 	"github.com/hashicorp/raft"
@@ -14,11 +16,18 @@ import (
 // Load begins with the newest snapshot of the data folder, before anybody else uses the state. It does not need
 // the archive.
 func (a *Applier) Load() error {
+	a.execution = a.State.Watch.Execute(func(failure bugs.Failure) { a.State.Block(a.record(failure)) })
+	a.execution.Crashes = a.Crashes
+
 	marker := a.Folder.Marker
 	if meta := a.Folder.Newest; meta != nil {
 		machine, err := a.restore(meta)
 		if errors.Is(err, cluster.ErrNewer) {
 			return fmt.Errorf("snapshot %s in %s: %w", meta.ID, a.Dir, err)
+		}
+		if breach, isBroken := errors.AsType[*fsm.Breach](err); isBroken {
+			return fmt.Errorf("%w: snapshot %s in %s is whole, but: %w; keep the data folder, see %s, and run "+
+				"demsd recover --data-dir %s --to FILE", ErrBug, meta.ID, a.Dir, breach, bugsPage, quote.Shell(a.Dir))
 		}
 		if err != nil {
 			return fmt.Errorf("snapshot %s in %s cannot be restored: %w: %w", meta.ID,
@@ -31,6 +40,7 @@ func (a *Applier) Load() error {
 		a.State.begin = machine.Index()
 		a.State.install(machine, meta)
 		a.Past.Restored(machine.Index(), machine.Digest())
+		a.passed(machine.Index())
 		a.State.applied.advance(machine.Index())
 	}
 	a.revoke()

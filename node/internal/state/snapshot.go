@@ -10,6 +10,7 @@ import (
 	"dems/fsm"
 	"dems/internal/pace"
 	"dems/node/election"
+	"dems/node/internal/bugs"
 	"dems/node/internal/resources"
 	"dems/node/internal/votes"
 	"dems/node/storage"
@@ -22,6 +23,10 @@ var errStaleLog = errors.New("the end of this node's log was never committed and
 
 // Snapshot implements raft.FSM.
 func (a *Applier) Snapshot() (raft.FSMSnapshot, error) {
+	if err := a.Stuck(); err != nil { // Raft takes the entries after the stuck one for applied, and would cut them off
+		return nil, err
+	}
+
 	taken, err := a.State.Take(context.Background())
 	if err != nil {
 		return nil, err
@@ -67,6 +72,8 @@ func (a *Applier) Restore(reader io.ReadCloser) error {
 	a.followTopology()
 	a.Archive.Installed(machine)
 	a.snapshotFailure.Store(nil)
+	a.breach.Store(nil)
+	a.passed(machine.Index())
 	a.revoke()
 	a.State.applied.advance(machine.Index())
 	a.Logger.Info("installed a snapshot from the leader", "index", machine.Index(), "digest", machine.Digest())
@@ -96,9 +103,14 @@ const (
 // Raft does not replay them after the snapshot.
 //
 // It refuses a snapshot whose state does not fit its digest or is not what a majority of the voters
-// had. So a wrong state does not spread. The node goes on until its peers have judged it.
+// had. So a wrong state does not spread. The node goes on until its peers have judged it. It also refuses one
+// that breaks an invariant: no node could read it, and the log would be gone.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	if err := s.persist(sink); err != nil {
+	err := s.of.State.Watch.Do("the snapshot", func(task *bugs.Task) error {
+		task.Rest()
+		return s.persist(sink, task)
+	})
+	if err != nil {
 		s.of.snapshotFailure.Store(&err)
 		return err
 	}
@@ -107,7 +119,7 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	return nil
 }
 
-func (s *snapshot) persist(sink raft.SnapshotSink) error {
+func (s *snapshot) persist(sink raft.SnapshotSink, task *bugs.Task) error {
 	defer resources.TakeSpareThread()()
 
 	ctx, pacer := context.Background(), pace.New(s.of.State.Applied)
@@ -117,15 +129,23 @@ func (s *snapshot) persist(sink raft.SnapshotSink) error {
 		}
 	}
 
-	if err := s.of.Archive.Check(ctx, s.Snapshot, pauseCheck); err != nil {
+	if err := s.of.Archive.Check(ctx, s.Snapshot, task.After(pauseCheck)); err != nil {
 		return err
 	}
+	task.Rest()
 	if err := s.of.ConfirmOwn(ctx, s.Snapshot); err != nil {
 		return err
 	}
-	if _, err := s.WriteTo(pacer.Writer(sink)); err != nil {
+
+	task.Step()
+	if err := s.of.checkInvariants(s.Snapshot, task.After(pacer.Pause)); err != nil {
 		return err
 	}
+	if _, err := s.WriteTo(task.Writer(pacer.Writer(sink))); err != nil {
+		return err
+	}
+
+	task.Rest()
 	return sink.Close()
 }
 

@@ -12,6 +12,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/wait"
+	"dems/node/internal/bugs"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/resources"
 	"dems/quorum"
@@ -31,6 +32,8 @@ var (
 
 // State is the replicated state as this node has applied it. Its methods are safe for concurrent use.
 type State struct {
+	Watch *bugs.Watch // of all work on the state
+
 	node   cluster.Incarnation
 	phase  *lifecycle.Phase
 	backup uint64 // the index of the backup that the cluster was restored from, or 0
@@ -47,13 +50,17 @@ type State struct {
 
 	exports exports
 	long    chan struct{} // full during WorkLong
+	blocked chan error
 }
 
 // New returns the empty state of a node. Applier.Load fills it.
-func New(node cluster.Incarnation, cities dems.Cities, backup cluster.BackupID, phase *lifecycle.Phase) *State {
+func New(
+	node cluster.Incarnation, cities dems.Cities, backup cluster.BackupID, phase *lifecycle.Phase, watch *bugs.Watch,
+) *State {
 	return &State{
 		node: node, phase: phase, backup: backup.Index, machine: fsm.New(cities),
 		applied: appliedIndex{advanced: wait.NewSignal()}, long: make(chan struct{}, 1),
+		Watch: watch, blocked: make(chan error, 1),
 	}
 }
 
@@ -113,8 +120,9 @@ func (s *State) ViewForAnswer(look func(*fsm.Machine)) error {
 }
 
 // WorkLong does work for a reader that takes long, and needs no lock. Callers take turns, so together they use one
-// processor at most. It returns an error, and does nothing, if ctx ends first.
-func (s *State) WorkLong(ctx context.Context, work func()) error {
+// processor at most. It returns an error, and does nothing, if ctx ends first. Its other errors are those of
+// bugs.Watch.Do; after one, the caller must not use what the work writes.
+func (s *State) WorkLong(ctx context.Context, name string, work func()) error {
 	select {
 	case s.long <- struct{}{}:
 		defer func() { <-s.long }()
@@ -122,9 +130,11 @@ func (s *State) WorkLong(ctx context.Context, work func()) error {
 		return ctx.Err()
 	}
 
-	defer resources.TakeSpareThread()()
-	work()
-	return nil
+	return s.Watch.Do(name, func(*bugs.Task) error {
+		defer resources.TakeSpareThread()()
+		work()
+		return nil
+	})
 }
 
 // Roster returns the members and their statuses, as this node has applied them.
@@ -216,5 +226,6 @@ func (s *State) install(machine *fsm.Machine, meta *raft.SnapshotMeta) {
 	defer s.mu.Unlock()
 
 	s.machine, s.pictures = machine, pictures{}
+	s.Watch.Scale(machine.Records())
 	s.configurations.applied.set(meta.ConfigurationIndex, meta.Configuration)
 }

@@ -1,0 +1,188 @@
+package bugs
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems/internal/durable"
+
+	"github.com/go-json-experiment/json"
+	"github.com/zeebo/xxh3"
+)
+
+// RecordFile is the file of a Record in the data folder.
+const RecordFile = "failures.json"
+
+const (
+	// chances is how often one program tries an entry.
+	chances = 2
+	// A read that has ended the node is held back for firstHold, because the machine may have been at fault. If it
+	// does so again, it is held back for laterHold.
+	firstHold = 10 * time.Minute
+	laterHold = 24 * time.Hour
+	// maxReads is how many such reads are remembered.
+	maxReads = 64
+)
+
+// Cause is the way in which an entry fails. It continues the name of the entry in a sentence.
+type Cause string
+
+// The causes.
+const (
+	Panics  Cause = "panics"
+	Hangs   Cause = "hangs"
+	Crashes Cause = "crashes the process"
+	Breaks  Cause = "breaks an invariant or cannot be decoded"
+)
+
+// Failure is an entry that the program has not got past.
+type Failure struct {
+	Index     uint64 `json:"index"`
+	Operation string `json:"operation"`
+	Cause     Cause  `json:"cause"`
+	Times     int    `json:"times"`
+}
+
+func (f Failure) String() string {
+	return fmt.Sprintf("entry %d (%s) %s", f.Index, f.Operation, f.Cause)
+}
+
+// IsFinal reports whether the program does not try the entry again.
+func (f Failure) IsFinal() bool { return f.Times >= chances }
+
+// heldRead is a read that has blocked the state.
+type heldRead struct {
+	Name  string    `json:"name"`
+	Until time.Time `json:"until"`
+}
+
+// recorded is the content of RecordFile.
+type recorded struct {
+	Program     string     `json:"program"`
+	Incarnation uint64     `json:"incarnation"`
+	Entry       Failure    `json:"entry,omitzero"`
+	Reads       []heldRead `json:"reads,omitempty"`
+}
+
+// Record is the failures of this program in one incarnation of a node. Its methods are safe for concurrent use.
+type Record struct {
+	dir     string
+	present atomic.Pointer[recorded] // never changed in place
+
+	mu sync.Mutex // is held during a change
+}
+
+// OpenRecord reads the record of a data folder. It ignores one that is damaged, or of another program or incarnation,
+// so the node tries again.
+func OpenRecord(dir string, incarnation uint64) *Record {
+	stored := readRecord(dir)
+	if stored.Incarnation != incarnation {
+		stored = recorded{Incarnation: incarnation}
+	}
+
+	r := &Record{dir: dir}
+	r.present.Store(&stored)
+	return r
+}
+
+// FailureIn returns the last failure of this program in the folder of a stopped node, or the zero Failure.
+func FailureIn(dir string) Failure { return readRecord(dir).Entry }
+
+func readRecord(dir string) (stored recorded) {
+	data, err := os.ReadFile(filepath.Join(dir, RecordFile))
+	if err != nil || json.Unmarshal(data, &stored) != nil || stored.Program != program() {
+		return recorded{}
+	}
+	return stored
+}
+
+// Entry returns the last failure of an entry, or the zero Failure.
+func (r *Record) Entry() Failure { return r.present.Load().Entry }
+
+// AddEntry counts a failure of an entry.
+func (r *Record) AddEntry(failure Failure) error {
+	return r.change(func(next *recorded) {
+		failure.Times = 1
+		if next.Entry.Index == failure.Index {
+			failure.Times += next.Entry.Times
+		}
+		next.Entry = failure
+	})
+}
+
+// Passed forgets the failure of an entry up to an index that the state has reached.
+func (r *Record) Passed(index uint64) error {
+	if failed := r.Entry().Index; failed == 0 || failed > index {
+		return nil
+	}
+	return r.change(func(next *recorded) { next.Entry = Failure{} })
+}
+
+// AddRead holds a read back.
+func (r *Record) AddRead(name string) error {
+	return r.change(func(next *recorded) {
+		others := slices.DeleteFunc(slices.Clone(next.Reads), func(held heldRead) bool { return held.Name == name })
+		hold := firstHold
+		if len(others) < len(next.Reads) {
+			hold = laterHold
+		}
+
+		others = others[max(0, len(others)-maxReads+1):]
+		next.Reads = append(others, heldRead{Name: name, Until: time.Now().Add(hold)})
+	})
+}
+
+// HeldReads returns the names of the reads that are held back now.
+func (r *Record) HeldReads() (names []string) {
+	for _, held := range r.present.Load().Reads {
+		if time.Now().Before(held.Until) {
+			names = append(names, held.Name)
+		}
+	}
+	return names
+}
+
+// change changes the record, unless it cannot be made durable.
+func (r *Record) change(edit func(next *recorded)) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	next := *r.present.Load()
+	next.Program = program()
+	edit(&next)
+
+	data, err := json.Marshal(&next)
+	if err == nil {
+		err = durable.Write(filepath.Join(r.dir, RecordFile), 0o600, append(data, '\n'))
+	}
+	if err != nil {
+		return fmt.Errorf("write %s: %w", RecordFile, err)
+	}
+	r.present.Store(&next)
+	return nil
+}
+
+// program returns the hash of the running program. A repaired program often has the version of the broken one.
+var program = sync.OnceValue(func() string {
+	path, _ := os.Executable()
+	for _, path := range []string{"/proc/self/exe", path} { // an upgrade may have replaced the file at the path
+		file, err := os.Open(path)
+		if err != nil {
+			continue
+		}
+
+		hash := xxh3.New()
+		_, err = io.Copy(hash, file)
+		_ = file.Close() // only read
+		if err == nil {
+			return fmt.Sprintf("%016x", hash.Sum64())
+		}
+	}
+	return "unknown"
+})

@@ -1,0 +1,192 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"dems/cluster"
+	"dems/node/internal/bugs"
+	"dems/node/storage"
+
+	"github.com/hashicorp/raft"
+)
+
+// maxListed is how many of the commands that are left out are named one by one.
+const maxListed = 50
+
+// Obstacle is node.Obstacle, which explains the fields.
+type Obstacle struct {
+	Before   uint64
+	Cause    string
+	IsBreach bool
+	LeftOut  []string
+}
+
+func (o *Obstacle) Error() string { return o.Cause }
+
+// errEnough ends the reading of a log.
+var errEnough = errors.New("enough entries")
+
+// replay applies the entries before an index. The error of one that panics, hangs or fails is an Obstacle. After a
+// hang, a goroutine stays behind.
+func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before uint64) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+
+	obstacle := func(failure bugs.Failure) *Obstacle { return &Obstacle{Before: failure.Index, Cause: failure.String()} }
+	watch := bugs.NewWatch(slog.Default())
+	execution := watch.Execute(func(failure bugs.Failure) { end(obstacle(failure)) })
+	watching.Go(func() { watch.Run(ctx) })
+
+	known := bugs.FailureIn(r.dir)
+	apply := func(entry *raft.Log) error {
+		switch {
+		case entry.Index >= before:
+			return errEnough
+		case entry.Index == known.Index && known.Cause == bugs.Crashes && known.IsFinal(): // it would end this process
+			return obstacle(known)
+		}
+
+		execution.Begin(entry.Index)
+		err := execution.Run(r.machine, func() error { return r.apply(entry) })
+		if err == nil || errors.Is(err, cluster.ErrNewer) {
+			return err
+		}
+
+		failed := obstacle(execution.Failure(err))
+		if !bugs.IsFailure(err) {
+			failed.Cause += ": " + err.Error()
+		}
+		return failed
+	}
+
+	done := make(chan error, 1)
+	go func() { done <- folder.ReadEntries(ctx, apply) }()
+	select {
+	case err := <-done:
+		if errors.Is(err, errEnough) {
+			return nil
+		}
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// findSound returns the Obstacle of a breach that the state has at an index. It bisects the log, because a check visits
+// the whole state.
+func findSound(ctx context.Context, dir string, folder *storage.Stopped, broken uint64, breach error) error {
+	isSound := func(index uint64) (bool, error) {
+		r, err := rebuild(ctx, dir, folder, index+1)
+		if err != nil {
+			return false, err
+		}
+		r.close()
+		return r.breach == nil, nil
+	}
+
+	sound := uint64(0)
+	for found := false; !found; {
+		var exists bool
+		if sound, exists = folder.BeginBefore(broken); !exists {
+			return &Obstacle{Cause: fmt.Sprintf("%v; the folder has no sound state before that", breach), IsBreach: true}
+		}
+
+		var err error
+		if found, err = isSound(sound); err != nil {
+			return err
+		}
+		if !found {
+			broken = sound
+		}
+	}
+
+	for broken-sound > 1 {
+		middle := sound + (broken-sound)/2
+		switch found, err := isSound(middle); {
+		case err != nil:
+			return err
+		case found:
+			sound = middle
+		default:
+			broken = middle
+		}
+	}
+
+	// Without the entries that follow an older snapshot, nothing later than that can be built.
+	if begin, _ := folder.BeginBefore(broken); !folder.Continues() {
+		sound = begin
+	}
+	cause := fmt.Sprintf("%v; the last sound index is %d", breach, sound)
+	return &Obstacle{Before: sound + 1, Cause: cause, IsBreach: true}
+}
+
+// describeLeftOut returns lines on the writes from an index on.
+func describeLeftOut(ctx context.Context, folder *storage.Stopped, first uint64) (lines []string, err error) {
+	if !folder.Continues() {
+		return []string{fmt.Sprintf("all from entry %d on; the city logs have the operations with such a seq", first)}, nil
+	}
+
+	unlisted := map[string]int{}
+	list := func(entry *raft.Log, kind, details string) {
+		if len(lines) < maxListed {
+			lines = append(lines, fmt.Sprintf("entry %d: %s%s", entry.Index, kind, details))
+		} else {
+			unlisted[kind]++
+		}
+	}
+
+	err = folder.ReadEntries(ctx, func(entry *raft.Log) error {
+		if entry.Index >= first && entry.Type == raft.LogCommand {
+			describeEntry(entry, list)
+		}
+		return nil
+	})
+
+	for _, kind := range slices.Sorted(maps.Keys(unlisted)) {
+		lines = append(lines, fmt.Sprintf("%d more: %s", unlisted[kind], kind))
+	}
+	return lines, err
+}
+
+// describeEntry lists what users and operators have asked for in an entry.
+func describeEntry(entry *raft.Log, list func(entry *raft.Log, kind, details string)) {
+	decoded, err := cluster.DecodeEntry(entry.Data)
+	switch {
+	case err != nil:
+		list(entry, "an entry that cannot be decoded", "")
+	case decoded.Kind == cluster.RevocationEntry:
+		list(entry, "a revocation", fmt.Sprintf(" of %q", decoded.Revocation.Subject))
+	case decoded.Kind == cluster.ChangeEntry:
+		list(entry, "a change of the cluster", "")
+	}
+
+	for i := range decoded.Batch.Commands {
+		command := &decoded.Batch.Commands[i]
+		if !command.Op.Mutates() {
+			continue
+		}
+
+		var details strings.Builder
+		fmt.Fprintf(&details, " by %s at %s", command.By, command.Time.UTC().Format(time.RFC3339))
+		if command.Customer.IsCustomer() {
+			fmt.Fprintf(&details, ", customer %s", command.Customer)
+		}
+		if command.OrderID != "" {
+			fmt.Fprintf(&details, ", order %q", command.OrderID)
+		}
+		if command.Event.Valid() {
+			fmt.Fprintf(&details, ", event %s", command.Event)
+		}
+		list(entry, command.Op.String(), details.String())
+	}
+}

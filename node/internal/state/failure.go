@@ -1,0 +1,164 @@
+package state
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm"
+	"dems/internal/ask"
+	"dems/node/internal/bugs"
+)
+
+var (
+	// ErrBug is node.ErrBug.
+	ErrBug = errors.New("the program has met a bug")
+	// ErrStuck is node.ErrStuck.
+	ErrStuck = errors.New("the node is stuck, and takes no more entries")
+)
+
+const (
+	// recoverCommand is in details of problems, which name no path.
+	recoverCommand = "demsd recover --data-dir DATA-DIR --to FILE"
+	bugsPage       = "docs/operating/bugs.md"
+
+	// outrunTimeout bounds asking the peers how far they are.
+	outrunTimeout = 500 * time.Millisecond
+)
+
+// failEntry records that an entry has failed, and makes the node fail.
+func (a *Applier) failEntry(cause error) {
+	if errors.Is(cause, cluster.ErrNewer) {
+		a.Phase.Fail(fmt.Errorf("apply log entry: %w", cause))
+		return
+	}
+
+	failure := a.execution.Failure(cause)
+	err := a.record(failure)
+	if failure.Cause == bugs.Breaks {
+		err = fmt.Errorf("apply log entry: %w: %w", cause, err)
+	}
+	if a.Record.Entry().IsFinal() {
+		err = fmt.Errorf("%w: %w", ErrStuck, err)
+	}
+	a.Phase.Fail(err)
+}
+
+// record counts a failure, and returns the error that ends the node.
+func (a *Applier) record(failure bugs.Failure) error {
+	if err := a.Record.AddEntry(failure); err != nil {
+		a.Logger.Error("a failure is not recorded", "error", err)
+	}
+	return fmt.Errorf("%w: %s; keep the data folder, and see %s", ErrBug, failure, bugsPage)
+}
+
+// passed forgets a failure that the state has got past.
+func (a *Applier) passed(index uint64) {
+	if a.Phase.HasFailed() { // the entry has taken too long
+		return
+	}
+	if err := a.Record.Passed(index); err != nil {
+		a.Logger.Warn("a past failure stays recorded", "error", err)
+	}
+}
+
+// Stuck returns ErrStuck if there is an entry that this program does not try again. Such a node stays in Raft, so that
+// its peers learn what is committed. But it applies nothing from that entry on, never becomes ready, orders nothing, and
+// takes no snapshot.
+func (a *Applier) Stuck() error {
+	if a.Record.Entry().IsFinal() {
+		return ErrStuck
+	}
+	return nil
+}
+
+// stopsBefore reports whether an entry must not be applied.
+func (a *Applier) stopsBefore(index uint64) bool {
+	failure := a.Record.Entry()
+	return a.Phase.HasFailed() || failure.IsFinal() && index >= failure.Index
+}
+
+// Applying returns the index of the entry that the node is applying or is stuck at, or 0.
+func (a *Applier) Applying() uint64 {
+	if failure := a.Record.Entry(); failure.IsFinal() {
+		return failure.Index
+	}
+	return a.applying.Load()
+}
+
+// Block makes the node fail because work hangs that has the lock of the state. The node cannot stop in order then.
+func (s *State) Block(reason error) {
+	s.phase.Fail(reason)
+	select {
+	case s.blocked <- reason:
+	default:
+	}
+}
+
+// Blocked returns a channel with the first reason of Block.
+func (s *State) Blocked() <-chan error { return s.blocked }
+
+// IsOutrun reports whether a majority of the voters, without this node, has applied an entry. It needs no lock.
+func (s *State) IsOutrun(ctx context.Context, peers cluster.Directory, index uint64) bool {
+	ctx, cancel := context.WithTimeout(ctx, outrunTimeout)
+	defer cancel()
+
+	hasApplied := func(ctx context.Context, voter cluster.Incarnation) bool {
+		peer := peers.Peer(voter.Node)
+		if voter.Node == s.node.Node || peer == nil {
+			return false
+		}
+		status, err := peer.Status(ctx)
+		return err == nil && status.Applied >= index
+	}
+
+	voters, ahead := s.Voters(), 0
+	for _, isAhead := range ask.All(ctx, voters, hasApplied) {
+		if isAhead {
+			ahead++
+		}
+		if ahead == voters.Majority() {
+			return true
+		}
+	}
+	return false
+}
+
+// checkInvariants checks a state of this node, and keeps the finding for Problems.
+func (a *Applier) checkInvariants(taken *fsm.Snapshot, pause func()) error {
+	err := taken.CheckInvariants(pause)
+	breach, isBroken := errors.AsType[*fsm.Breach](err)
+	if before := a.breach.Swap(breach); isBroken && before == nil {
+		a.Logger.Error("the state breaks an invariant", "index", taken.Index(), "error", err)
+	}
+	return err
+}
+
+// Problems returns the problems that bugs have caused. It needs no lock.
+func (a *Applier) Problems() (problems []cluster.Problem) {
+	if failure := a.Record.Entry(); failure.IsFinal() {
+		problems = append(problems, cluster.Problemf(cluster.Stuck, "It takes no more entries, because %s. "+
+			"Keep its data folder. After an upgrade, start the former program. Otherwise, if a majority is stuck, "+
+			"see %s, stop all nodes, and run %s", failure, bugsPage, recoverCommand))
+	}
+
+	if breach := a.breach.Load(); breach != nil {
+		// The text of a breach can name customers, so only the log has it.
+		what := "its state"
+		if breach.Event != (dems.EventKey{}) {
+			what = "the event " + breach.Event.String()
+		}
+		problems = append(problems, cluster.Problemf(cluster.BrokenState, "A bug has broken %s; its log says how. "+
+			"It keeps no snapshot, so its Raft log grows. Sales go on while the disk lasts. Before you change the "+
+			"program, see %s, stop all nodes, and run %s", what, bugsPage, recoverCommand))
+	}
+
+	if failed := a.State.Watch.Failed(); failed != "" {
+		problems = append(problems, cluster.Problemf(cluster.WorkFailed, "A bug has stopped some of its work: %s. "+
+			"Sales go on, and its log has the stack. A restart tries again; see %s.", failed, bugsPage))
+	}
+	return problems
+}
