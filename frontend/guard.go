@@ -27,6 +27,7 @@ const pollAfter = 4096
 type guardReads interface {
 	Read(ctx context.Context, command dems.Command) (members.Reply, error)
 	RequireLevel(ctx context.Context, level cluster.Level) error
+	Rehearse(ctx context.Context, commands []dems.Command) int
 }
 
 type guardWrites interface {
@@ -133,6 +134,9 @@ func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, e
 	// The gate and the low-space guard read the state that the earlier commands have left.
 	view := g.members.View()
 	count := writes.Batchable(commands, view.Level())
+	if view.Short == "" {
+		count = g.reads.Rehearse(ctx, commands[:count])
+	}
 	if count == 0 || view.Short != "" {
 		return g.doAlone(ctx, commands[0])
 	}

@@ -16,6 +16,8 @@ func (r *fixedReads) Read(context.Context, dems.Command) (members.Reply, error) 
 	return members.Reply{Result: dems.Result(*r)}, nil
 }
 
+func (*fixedReads) Rehearse(_ context.Context, all []dems.Command) int { return len(all) }
+
 func (*fixedReads) RequireLevel(context.Context, cluster.Level) error { return nil }
 
 func TestWhichOrdersNeedSpace(t *testing.T) {

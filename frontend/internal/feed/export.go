@@ -47,7 +47,11 @@ func (f *Follower) Export(ctx context.Context, city dems.City, begin func(Export
 
 	deadline := time.Now().Add(refreshTimeout)
 	for attempt, lead := range exportLeads {
-		if _, err := f.fresh(ctx); err != nil { // it raises the least index
+		// An export has no deadline. Unless the follower hangs, it ends the running refresh and the next one sooner.
+		waiting, stop := context.WithTimeout(ctx, 3*refreshTimeout)
+		_, err := f.fresh(waiting) // it raises the least index
+		stop()
+		if err != nil {
 			return err
 		}
 

@@ -12,6 +12,7 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
+	"dems/internal/crash"
 	"dems/internal/feature"
 	"dems/internal/wait"
 	"dems/quorum"
@@ -116,7 +117,7 @@ func (f *Follower) Run(ctx context.Context) {
 		f.next = nil
 		f.mu.Unlock()
 
-		r.err = f.refresh(ctx)
+		r.err = crash.Catch(f.logger, "the feed", func() error { return f.refresh(ctx) })
 		close(r.done)
 	}
 }

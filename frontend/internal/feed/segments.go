@@ -17,6 +17,7 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
 	"dems/internal/ask"
+	"dems/internal/crash"
 	"dems/internal/segment"
 	"dems/internal/wait"
 )
@@ -170,7 +171,7 @@ func (c *segmentCache) find(described *cluster.Segment) *cachedSegment {
 	c.spare = nil
 	c.held[described.Number] = cached
 	c.workers.Start(func(ctx context.Context) {
-		cached.err = c.load(ctx, described, cached)
+		cached.err = crash.Catch(c.logger, "a segment of the history", func() error { return c.load(ctx, described, cached) })
 		c.keep(described.Number, cached)
 		close(cached.ready)
 	})

@@ -10,6 +10,7 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/cost"
 	"dems/frontend/internal/members"
+	"dems/internal/crash"
 	"dems/internal/wait"
 )
 
@@ -94,7 +95,10 @@ func (r *Reader) fly(ctx context.Context, own *flight, sharers int) {
 		Command: own.key.command, Browse: dems.Browse{After: own.key.after, Limit: own.key.limit},
 	}
 	query.Command.Time = own.received
-	own.reply, own.err = r.operate(ctx, query)
+	own.err = crash.Catch(r.logger, "a read", func() (err error) {
+		own.reply, err = r.operate(ctx, query)
+		return err
+	})
 }
 
 // join returns the flight of a caller, and the latest flight before the call. Without one, the caller flies alone

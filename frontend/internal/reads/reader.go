@@ -91,7 +91,7 @@ func NewReader(
 
 var (
 	errUndecided = errors.New("no majority gave the same answer for the same version")
-	// errUndecidedShort is errUndecided for a read whose answer is known to be short.
+	// errUndecidedShort is errUndecided for a read that a majority has answered, and whose answer is short.
 	errUndecidedShort = fmt.Errorf("%w, which is short", errUndecided)
 )
 
@@ -132,10 +132,8 @@ func (r *Reader) readUnder(
 
 	began, timeout := time.Now(), time.NewTimer(ReadTimeout)
 	defer timeout.Stop()
-	isTimed := isAlwaysShort(&query)
-	if !isTimed { // asking again would only add to the load, so its time starts with the answers
-		timeout.Stop()
-	}
+	isTimed := false
+	timeout.Stop() // asking again would only add to the load, so its time starts with the answers
 
 	var retrying context.Context // ends with the read
 	for rounds, latest := 0, view; ; {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 
@@ -21,6 +22,11 @@ const keptBytes = 1 << 10
 
 // shortBytes is the longest result of a read that may be ordered through the log.
 const shortBytes = 16 << 10
+
+// declinedFailed stands for the zero answer: the read has panicked or hangs on that node.
+const declinedFailed cluster.Decline = math.MaxUint8
+
+var errFailed = dems.Errorf(dems.Internal, "This read has met a bug in the nodes; their logs say where.")
 
 // errOlderNodes ends a read that too many nodes decline as new.
 var errOlderNodes = dems.Errorf(dems.UpgradeRequired,
@@ -68,6 +74,10 @@ func (q *reading) add(got quorum.ReadAnswer) (right *cluster.Answer) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
+	if got.Declined == 0 && got.Version == 0 && len(got.Result) == 0 {
+		got.Declined = declinedFailed
+	}
+
 	switch {
 	case q.decided && got.Declined != 0:
 		return nil
@@ -112,14 +122,21 @@ func (q *reading) failure() error {
 
 	reasons := slices.Collect(maps.Values(q.declined))
 	isLong := func(a quorum.ReadAnswer) bool { return len(a.Result) > shortBytes }
+
+	// In the log, a read that fails would stop the nodes.
+	hasFailed := slices.Contains(reasons, declinedFailed)
+	mayBeOrdered := len(q.answers) >= q.enough && !hasFailed
+
 	switch {
-	case isAlwaysShort(&q.query):
+	case hasFailed && len(q.answers) < q.enough && !slices.Contains(reasons, cluster.DeclinedLong):
+		return errFailed
+	case mayBeOrdered && isAlwaysShort(&q.query):
 		return errUndecidedShort
 	case q.query.Brief && slices.Contains(reasons, cluster.DeclinedLong):
 		return cost.ErrLong
 	case len(q.answers) < q.enough && slices.Contains(reasons, cluster.DeclinedNew):
 		return errOlderNodes
-	case len(q.answers) >= q.enough && !slices.ContainsFunc(q.answers, isLong):
+	case mayBeOrdered && !slices.ContainsFunc(q.answers, isLong):
 		return errUndecidedShort
 	}
 	return errUndecided

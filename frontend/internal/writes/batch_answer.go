@@ -8,6 +8,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
+	"dems/internal/crash"
 	"dems/quorum"
 )
 
@@ -15,7 +16,12 @@ import (
 // not know the session, so the batch was not executed.
 func (r *batchRun) answerWhole(v *members.View, count *quorum.Count) {
 	r.noteProven()
-	results, entry, err := cluster.DecodeExecuted(count.Winner.Bytes)
+	var results []dems.Result
+	var entry cluster.Digest
+	err := crash.Catch(r.proposer.logger, "the results of a batch", func() (err error) { // a key replays them
+		results, entry, err = cluster.DecodeExecuted(count.Winner.Bytes)
+		return err
+	})
 	requests := r.requestsOf(entry, len(results))
 	r.judge(r.batch.decide(v, count, requests))
 	switch {
