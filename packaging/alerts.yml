@@ -53,6 +53,18 @@ groups:
         annotations:
           summary: "The cluster has lost acknowledged operations, and {{ $labels.node }} keeps them; see demsctl cluster status."
 
+      - alert: DemsNodeStuck
+        expr: max without (instance, code) (dems_frontend_node_problem{code="stuck"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} cannot get past an entry. Keep its data folder; see demsctl cluster status."
+
+      - alert: DemsBrokenState
+        expr: max without (instance, code) (dems_frontend_node_problem{code="broken_state"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "A bug has broken the state of {{ $labels.node }}. Sales go on while the disk lasts; see demsctl cluster status."
+
       - alert: DemsKeysForgottenEarly
         expr: >-
           min without (instance)

@@ -183,3 +183,23 @@ tests:
           - exp_labels: {severity: critical, node: n3}
             exp_annotations:
               summary: "The cluster has lost acknowledged operations, and n3 keeps them; see demsctl cluster status."
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_node_problem{instance="a",node="n1",code="stuck"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="broken_state"}', values: 0x9 1x30}
+    alert_rule_test:
+      - {alertname: DemsNodeStuck, eval_time: 9m, exp_alerts: []}
+      - {alertname: DemsBrokenState, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsNodeStuck
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, node: n1}
+            exp_annotations:
+              summary: "n1 cannot get past an entry. Keep its data folder; see demsctl cluster status."
+      - alertname: DemsBrokenState
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, node: n2}
+            exp_annotations:
+              summary: "A bug has broken the state of n2. Sales go on while the disk lasts; see demsctl cluster status."

@@ -18,20 +18,28 @@ import (
 // followRecoveryPage runs the commands of the manual that name the calling test, in a folder.
 func followRecoveryPage(t *testing.T, dir string) harness.Outcome {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/operating/backup-and-recovery.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	return runScript(t, dir, harness.Programs, strings.Join(manualBlocks(t, "backup-and-recovery.md", t.Name()), ""))
+}
 
-	script := ""
-	blocks := regexp.MustCompile("(?s)```sh tested-by=" + t.Name() + "\n(.*?)```")
-	for _, block := range blocks.FindAllSubmatch(page, -1) {
-		script += string(block[1])
+// manualBlocks returns the commands of an operators' page that name a test.
+func manualBlocks(t *testing.T, name, test string) (blocks []string) {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/operating/" + name)
+	harness.MustSucceed(t, err)
+
+	for _, block := range regexp.MustCompile("(?s)```sh tested-by="+test+"\n(.*?)```").FindAllSubmatch(page, -1) {
+		blocks = append(blocks, string(block[1]))
 	}
+	return blocks
+}
+
+// runScript runs commands in a folder, with the programs of another.
+func runScript(t *testing.T, dir, programs, script string) harness.Outcome {
+	t.Helper()
 	return harness.RunCommand(t, func(ctx context.Context) *exec.Cmd {
 		command := exec.CommandContext(ctx, "sh", "-ec", script)
 		command.Dir = dir
-		command.Env = append(os.Environ(), "PATH="+harness.Programs+":"+os.Getenv("PATH"))
+		command.Env = append(os.Environ(), "PATH="+programs+":"+os.Getenv("PATH"))
 		return command
 	})
 }

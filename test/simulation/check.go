@@ -75,7 +75,7 @@ func (r *replay) run() error {
 	if r.broken == nil {
 		r.broken = r.checkFeed()
 	}
-	return r.machine.CheckInvariants()
+	return errors.Join(r.machine.CheckInvariants(), r.machine.Snapshot().CheckInvariants(func() {}))
 }
 
 // apply applies an entry and checks its effects.

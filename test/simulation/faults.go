@@ -40,6 +40,7 @@ func (s *simulation) injectFaults(ctx context.Context, o *office) {
 		random := rand.New(rand.NewPCG(s.options.Seed, uint64(1000+step)))
 		time.Sleep(time.Duration(random.Int64N(int64(2 * faultInterval))))
 		s.supervise()
+		s.stall(step)
 		s.changeSomething(ctx, s.stream(changeStreams+uint64(step)))
 		o.disturb(ctx, s.stream(disturbanceStreams+uint64(step)))
 		id := s.IDs()[random.IntN(len(s.IDs()))]
@@ -270,6 +271,7 @@ func (s *simulation) heal() {
 func (s *simulation) endFaults(ctx context.Context) {
 	s.distance = faultnet.Link{}
 	s.disks.set(0)
+	s.hangs.clear()
 	s.heal()
 	for id := range s.lying {
 		s.stop(id, false)

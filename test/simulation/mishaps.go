@@ -47,9 +47,11 @@ const (
 	burdenStream
 	slowDiskStream
 	lastTradeStream
+	hangStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same
+	stallStreams       = 5000 // the same
 )
 
 func (s *simulation) stream(number uint64) *rand.Rand {

@@ -39,6 +39,7 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/wait"
 	"dems/node"
 	"dems/quorum"
 	"dems/test/faultnet"
@@ -100,6 +101,7 @@ type simulation struct {
 	probes    int                     // sent so far
 
 	disks      disks
+	hangs      hangs
 	wrongClock atomic.Pointer[wrongClock] // nil: all nodes' clocks are right
 }
 
@@ -161,6 +163,11 @@ func (s *simulation) configure(config *node.Config) {
 	id := config.ID
 	config.Now = func() time.Time { return s.now(id) }
 	config.Writing = s.disks.writer(id)
+	config.Applying = func(ctx context.Context, index uint64) {
+		if length := s.hangs.take(id, index); length > 0 {
+			wait.For(ctx, length)
+		}
+	}
 	config.Applied = func(entry node.AppliedEntry) { s.history.applied(id, entry) }
 }
 
@@ -219,6 +226,9 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	if err := s.playSlowDisks(ctx); err != nil {
+		return 0, err
+	}
+	if err := s.playHang(ctx); err != nil {
 		return 0, err
 	}
 	return recovery, s.playMishap(ctx)

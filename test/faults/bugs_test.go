@@ -1,0 +1,206 @@
+//go:build linux
+
+package faults
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems/cluster"
+	"dems/test/internal/harness"
+)
+
+// withOneAndThree runs a test on clusters of both sizes.
+func withOneAndThree(t *testing.T, test func(t *testing.T, size int)) {
+	t.Parallel()
+	for _, size := range []int{1, 3} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			t.Parallel()
+			test(t, size)
+		})
+	}
+}
+
+func TestBugByTheManual(t *testing.T) {
+	t.Parallel()
+	for bug, cause := range map[string]string{"panic": "panics", "hang": "hangs", "overflow": "crashes the process"} {
+		t.Run(bug, func(t *testing.T) {
+			withOneAndThree(t, func(t *testing.T, size int) {
+				h := openHouse(t, size)
+				if status, _ := h.send(http.MethodPut, orderPath("write-"+bug), items("stalls", 1)); status < 500 {
+					t.Fatalf("the order got %d", status)
+				}
+				h.awaitProblem(cluster.Stuck, "(putOrder) "+cause, "demsd recover")
+				if advice := h.Errors() + h.Try("cluster", "status").String(); strings.Contains(advice, "replace") {
+					t.Errorf("the advice would cost the data:\n%s", advice)
+				}
+
+				h.recoverByTheManual("(putOrder) "+cause, `order "write-`+bug, "the former program")
+				h.expectSales()
+			})
+		})
+	}
+}
+
+func TestOversoldCategory(t *testing.T) {
+	withOneAndThree(t, func(t *testing.T, size int) {
+		h := openHouse(t, size, eagerSnapshots...)
+		h.expect(http.StatusCreated, http.MethodPut, orderPath("oversell"), items("box", 5))
+		h.sold = append(h.sold, "oversell")
+		h.sell(20)
+		h.awaitProblem(cluster.BrokenState, "TORM100531", "Sales go on")
+
+		h.restart(h.program)
+		h.expectSales()
+		h.recoverByTheManual("category box is raised from 2 to 5")
+		h.expectSales()
+	})
+}
+
+func TestResultThatDependsOnTheProcess(t *testing.T) {
+	t.Parallel()
+	h := openHouse(t, 3)
+	if _, body := h.send(http.MethodPut, orderPath("pid"), items("stalls", 1)); !strings.Contains(body, "no_majority") {
+		t.Fatal(body)
+	}
+	h.recoverByTheManual()
+	h.expectSales()
+}
+
+func TestBadUpgrade(t *testing.T) {
+	t.Parallel()
+	h := openHouse(t, 3)
+	h.restart(harness.Demsd())
+	h.mustOrder("write-panic")
+	harness.MustSucceed(t, h.Stop(syscall.SIGTERM))
+
+	logs := t.TempDir()
+	upgraded := harness.StartChild(t, logs, nil, h.program, "dev", "--data-dir", h.DataDir, "--listen", "127.0.0.1:0")
+	harness.Eventually(t, bugDeadline, "dev says that the nodes are stuck", func() error {
+		return lacking(harness.Tail(filepath.Join(logs, "log")), "is stuck", "start the former program")
+	})
+	harness.MustSucceed(t, upgraded.End(syscall.SIGTERM))
+
+	h.start(harness.Demsd())
+	h.expectSales()
+}
+
+func TestBugOfOneNode(t *testing.T) {
+	t.Parallel()
+	for _, bug := range []string{"panic", "hang"} {
+		t.Run(bug, func(t *testing.T) {
+			t.Parallel()
+			h := openHouse(t, 3)
+			leader, before, began := h.Leader(), h.Sequence(), time.Now()
+			h.mustOrder(leader + "-" + bug)
+			h.sell(1)
+			harness.ExpectWithin(t, "the pause", time.Since(began), 5*time.Second)
+
+			h.WaitIncident("readdition", leader, before, bugDeadline)
+			h.WaitEqual(harness.ReadyDeadline)
+			h.WaitSaid(leader, "fsm.(*Machine).operatePutOrder")
+			h.expectSales()
+		})
+	}
+}
+
+func TestReadThatPanics(t *testing.T) {
+	withOneAndThree(t, func(t *testing.T, size int) {
+		h := openHouse(t, size)
+		defer h.expectNobodyEnds()()
+
+		const read = `{"op":"getOrder","customerID":"TORC:read-panic","orderID":"read-panic"}` + "\n"
+		write := `{"op":"putOrder","customerID":"TORC:read-panic","orderID":"read-panic",` + items("stalls", 1)[1:] + "\n"
+		for _, lines := range []string{write + read, read} {
+			_, answers := h.send(http.MethodPost, "/v1/batch", lines)
+			harness.MustSucceed(t, lacking(answers, `"internal"`))
+		}
+		h.expect(http.StatusInternalServerError, http.MethodGet, orderPath("read-panic"), "")
+		h.expectSales()
+	})
+}
+
+func TestReadThatHangs(t *testing.T) {
+	withOneAndThree(t, func(t *testing.T, size int) {
+		h := openHouse(t, size)
+		h.mustOrder("read-hang")
+		h.sold = h.sold[:len(h.sold)-1]
+		harness.Eventually(t, bugDeadline, "every node holds the read back", func() error {
+			_, body := h.send(http.MethodGet, orderPath("read-hang"), "")
+			if ended := h.Logged(h.Nodes, "demsd: the program has met a bug"); ended != size {
+				return fmt.Errorf("%d nodes have ended", ended)
+			}
+			return lacking(body, `"internal"`)
+		})
+		h.WaitHealthy(harness.ReadyDeadline)
+
+		defer h.expectNobodyEnds()()
+		h.expect(http.StatusInternalServerError, http.MethodGet, orderPath("read-hang"), "")
+		h.expectSales()
+	})
+}
+
+func TestBugsInOtherWork(t *testing.T) {
+	t.Parallel()
+	for _, bug := range []string{"panic", "hang"} {
+		t.Run(bug, func(t *testing.T) {
+			t.Parallel()
+			h := openHouse(t, 1)
+			defer h.expectNobodyEnds()()
+
+			h.mustOrder("other-" + bug)
+			for _, path := range []string{"/v1/export", "/v1/events?q=other-" + bug} {
+				if status, body := h.send(http.MethodGet, path, ""); status < 500 {
+					t.Errorf("%s has not met the bug: %d %s", path, status, body)
+				}
+			}
+			h.awaitProblem(cluster.WorkFailed, "the audit", "the rendering of the city logs")
+
+			h.mustOrder("feed-panic")
+			h.expect(http.StatusInternalServerError, http.MethodGet, "/v1/changes", "")
+			h.expectSales()
+		})
+	}
+}
+
+// A breach that no higher limit ends costs the entries from there on, and only if the operator says so.
+func TestBreachThatCannotBeRaised(t *testing.T) {
+	t.Parallel()
+	h := openHouse(t, 1, eagerSnapshots...)
+	sound := h.sold
+	h.mustOrder("breach")
+	h.sell(20)
+	h.awaitProblem(cluster.BrokenState, "TORM100531")
+
+	h.recoverByTheManual("the last sound index is", `order "breach"`, "were acknowledged")
+	h.expect(http.StatusNotFound, http.MethodGet, orderPath("breach"), "")
+	h.sold = sound
+	h.expectSales()
+}
+
+// Version 0.4.0 has kept snapshots without checking them.
+func TestBrokenSnapshot(t *testing.T) {
+	t.Parallel()
+	h := openHouse(t, 1, append([]string{"UNCHECKED_SNAPSHOTS=1"}, eagerSnapshots...)...)
+	h.expect(http.StatusCreated, http.MethodPut, orderPath("oversell"), items("box", 5))
+	h.sold = append(h.sold, "oversell")
+	for oversold := h.Sequence(); ; h.sell(1) {
+		if all := harness.Snapshots(h.DataDir, "n1"); len(all) > 1 && harness.SnapshotIndex(all[1]) > oversold {
+			break
+		}
+	}
+	harness.MustSucceed(t, h.Stop(syscall.SIGTERM))
+
+	h.program = harness.Demsd()
+	got := harness.RunProgram(t, h.program, "dev", "--data-dir", h.DataDir, "--listen", "127.0.0.1:0", "--nodes", "1")
+	if err := lacking(got.Stderr, "category box", "demsd recover"); err != nil || strings.Contains(got.Stderr, "empty") {
+		t.Fatal(got)
+	}
+	h.recoverByTheManual("category box is raised from 2 to 5")
+	h.expectSales()
+}
