@@ -411,7 +411,7 @@ func (o Op) ForCustomer() bool {
 }
 
 // Refusals returns the codes with which the operation can be refused for its user, its parameters,
-// its idempotency key, its level or the booking rules, in the order of their numbers.
+// its idempotency key, its level, the booking rules or a bug, in the order of their numbers.
 func (o Op) Refusals() []Code {
 	if !o.Valid() {
 		return nil
@@ -433,7 +433,7 @@ func (o Op) Refusals() []Code {
 	}
 
 	if o.Mutates() {
-		codes = append(codes, InvalidIdempotencyKey, IdempotencyKeyReused)
+		codes = append(codes, InvalidIdempotencyKey, IdempotencyKeyReused, CommandFailed)
 	}
 
 	slices.Sort(codes)

@@ -73,6 +73,7 @@ const (
 	UnknownPlace
 	PlaceTaken
 	NotTogether
+	CommandFailed
 	codeCount
 )
 
@@ -205,6 +206,8 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"A place is taken or blocked; pick another one."},
 	NotTogether: {"not_together", "No places together",
 		"Enough places are free, but not side by side; accept places apart, ask for fewer, or join the waiting list."},
+	CommandFailed: {"command_failed", "Command failed",
+		"The request has met a bug in DEMS and has changed nothing; do not repeat it, and tell the cluster's operator."},
 }
 
 // Valid reports whether the code exists.

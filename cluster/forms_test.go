@@ -207,7 +207,7 @@ func TestEntryRefusesWhatEncodersNeverWrite(t *testing.T) {
 		"verdict, longer":       {batch("\x04\x02n2\x01\x02n1\x01\x00\x00\x00\x00\x01\x00"), "trailing"},
 		"valid incident":        {batch("\x05\x01\x00\x00\x00\x00\x00\x00\x00\x00"), ""},
 		"incident of no kind":   {batch("\x05\x00\x00\x00\x00\x00\x00\x00\x00\x00"), "kind of incident"},
-		"incident of kind 12":   {batch("\x05\x0c\x00\x00\x00\x00\x00\x00\x00\x00"), "kind of incident"},
+		"incident of kind 13":   {batch("\x05\x0d\x00\x00\x00\x00\x00\x00\x00\x00"), "kind of incident"},
 		"incident of a path":    {batch("\x05\x01\x00\x02..\x00\x00\x00\x00\x00\x00"), "node ID"},
 		"incident, long detail": {batch("\x05\x01\x00\x00\x00\x00\x00\x00\x00\x81\x02" + strings.Repeat("x", 257)), "too large"},
 		"valid replacement":     {batch("\x06\x02n2\x01\x03fe1\x00\x01\x01"), ""},

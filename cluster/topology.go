@@ -17,9 +17,10 @@ const (
 	Level2 Level = 2 // the cluster has an ID, and its nodes and cities can change; version 0.2.0
 	Level3 Level = 3 // events can have any number of details
 	Level4 Level = 4 // numbered seats, and tickets that can be moved and replaced
+	Level5 Level = 5 // parties stay together, tickets change places, and a command that meets a bug is refused
 
 	// MaxLevel is the highest level that this program knows.
-	MaxLevel = Level4
+	MaxLevel = Level5
 )
 
 // ID tells clusters apart that have the same names and certificates. It is random. The zero ID is

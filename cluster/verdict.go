@@ -59,12 +59,13 @@ const (
 	LeaderChangeIncident                         // it has become the leader
 	NoMajorityIncident                           // no answer had a majority
 	ChangeIncident                               // the level, a node or a city was changed; level 2
+	BugIncident                                  // a command has failed on a majority, and was refused; level 5
 	incidentKindCount
 )
 
 var incidentNames = [incidentKindCount]string{
 	"unknown", "accusation", "verdict", "conviction", "removal", "readdition", "quarantine", "suspicion", "recovery",
-	"leader-change", "no-majority", "change",
+	"leader-change", "no-majority", "change", "bug",
 }
 
 // String returns the kind as clients see it.

@@ -66,7 +66,7 @@ func TestIncidentsRefuseWhatEncodersNeverWrite(t *testing.T) {
 		"1025":         {"\x81\x08" + strings.Repeat(one, 1025), "too large"},
 		"trailing":     {"\x01" + one + "\x00", "trailing"},
 		"count 0":      {"\x01\x07\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00", "has not happened"},
-		"unknown kind": {"\x01\x07\x01\x0c\x00\x00\x00\x00\x00\x00\x00\x00", "kind of incident"},
+		"unknown kind": {"\x01\x07\x01\x0d\x00\x00\x00\x00\x00\x00\x00\x00", "kind of incident"},
 		"no node's ID": {"\x01\x07\x01\x01\x00\x01N\x00\x00\x00\x00\x00\x00", "node ID"},
 	} {
 		_, err := cluster.DecodeIncidents([]byte(test.data))
@@ -118,9 +118,9 @@ func TestIncidentAndConditionNames(t *testing.T) {
 		got  []string
 		want string
 	}{
-		{kinds, "accusation verdict conviction removal readdition quarantine suspicion recovery leader-change no-majority change"},
+		{kinds, "accusation verdict conviction removal readdition quarantine suspicion recovery leader-change no-majority change bug"},
 		{conditions, "correct convicted expelled rejoining quarantined"},
-		{[]string{cluster.IncidentKind(0).String(), cluster.IncidentKind(12).String(), (cluster.Quarantined + 1).String()}, "unknown unknown unknown"},
+		{[]string{cluster.IncidentKind(0).String(), cluster.IncidentKind(13).String(), (cluster.Quarantined + 1).String()}, "unknown unknown unknown"},
 	} {
 		if got := strings.Join(test.got, " "); got != test.want {
 			t.Errorf("%s; want %s", got, test.want)

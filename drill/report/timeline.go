@@ -220,7 +220,7 @@ func decade(exponent int) string {
 // severities say what to think of a kind of incident.
 var severities = map[string]string{
 	"accusation": "wary", "verdict": "wary", "suspicion": "wary", "conviction": "bad", "quarantine": "bad",
-	"no-majority": "bad", "recovery": "good", "readdition": "good",
+	"no-majority": "bad", "bug": "bad", "recovery": "good", "readdition": "good",
 }
 
 // forms are the marks of incidents by severity, for people who do not see the colours.

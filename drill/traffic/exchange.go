@@ -210,8 +210,10 @@ func fits(c *dems.Command, r *dems.Result) bool {
 
 // refusals has the codes by which the rules refuse what the traffic asks for.
 var refusals = func() map[dems.Code]bool {
-	// Requests are well-formed, have fresh keys, fit the cluster's level, and add few types and plans.
-	impossible := []dems.Code{dems.IdempotencyKeyReused, dems.UpgradeRequired, dems.TooManyTypes, dems.TooManyPlans}
+	// Requests are well-formed, have fresh keys, fit the cluster's level, add few types and plans, and meet no bug.
+	impossible := []dems.Code{
+		dems.IdempotencyKeyReused, dems.UpgradeRequired, dems.TooManyTypes, dems.TooManyPlans, dems.CommandFailed,
+	}
 
 	codes := make(map[dems.Code]bool)
 	for _, op := range dems.Ops() {

@@ -34,6 +34,11 @@ const (
 	Tickets
 	// Seating means plans and numbered seats.
 	Seating
+	// Ushering means that a plan keeps an event's limits, that parties are seated close together and say when they are
+	// split, that a ticket can get another place, and that an order can take over a held one.
+	Ushering
+	// FailedCommands means that a command which meets a bug on a majority is refused, and has no effect.
+	FailedCommands
 )
 
 // levels has the first level of each feature.
@@ -41,6 +46,7 @@ var levels = [...]uint8{
 	Topology: 2, History: 2, BoxOffice: 2, OwnedKeys: 2, LargeBatches: 2,
 	MoreDetails: 3, Catalogue: 3, Orders: 3,
 	Tickets: 4, Seating: 4,
+	Ushering: 5, FailedCommands: 5,
 }
 
 // Level returns the first level that has the feature.

@@ -121,13 +121,19 @@ var laterRefusals = map[string]string{
 
 // isOfLevel2 reports whether the state machine of level 2 can answer an operation with one of its refusals.
 func isOfLevel2(op dems.Op, code dems.Code) bool {
-	if isOfLevel4(op, code) {
+	if isOfLevel4(op, code) || isOfLevel5(op, code) {
 		return false
 	}
 
 	// No entry can hold a malformed policy, so only front ends refuse it.
 	isOfFrontEnds := code == dems.MalformedRequest && op.Parameters().Has(dems.ParamBookings)
 	return !isOfFrontEnds && !slices.Contains(strings.Fields(laterRefusals[op.String()]), code.String())
+}
+
+// isOfLevel5 reports whether level 5 has added a refusal to an older operation.
+func isOfLevel5(op dems.Op, code dems.Code) bool {
+	isOfCart := op.String() == "putOrder" && code.String() == "order_not_found"
+	return isOfCart || code.String() == "command_failed"
 }
 
 // isOfLevel4 reports whether level 4 has added a refusal to an older operation.

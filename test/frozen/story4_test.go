@@ -51,7 +51,7 @@ func level4Contents(expect func(format string, arguments ...any)) {
 
 		expect("result %s ok\n", op)
 		for _, code := range op.Refusals() {
-			if code != impossibleRefusals[op] {
+			if code != impossibleRefusals[op] && !isOfLevel5(op, code) {
 				expect("result %s %s\n", op, code)
 			}
 		}

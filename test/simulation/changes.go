@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 const (
@@ -35,7 +36,12 @@ func (s *simulation) course() course {
 
 // firstStop returns the level to which the founding or the first raise leads. A later raise goes on from there.
 func (s *simulation) firstStop() cluster.Level {
-	return []cluster.Level{cluster.Level2, cluster.Level3, cluster.MaxLevel}[s.stream(stopStream).IntN(3)]
+	random := s.stream(stopStream)
+	level := []cluster.Level{cluster.Level2, cluster.Level3, cluster.MaxLevel}[random.IntN(3)]
+	if level == cluster.MaxLevel && random.IntN(3) == 0 {
+		return cluster.Level4
+	}
+	return level
 }
 
 // foundingLevel returns the level that the founders ask for.
@@ -58,7 +64,7 @@ func (s *simulation) changeSomething(ctx context.Context, random *rand.Rand) {
 		s.raise(ctx)
 		return
 	}
-	awaitsOrders := topology.Level == cluster.Level3 && !s.history.hasOrders.Load() // they are to live through the raise
+	awaitsOrders := feature.Has(topology.Level, feature.Orders) && !s.history.hasOrders.Load() // they are to outlive it
 	if topology.Level < cluster.MaxLevel && !awaitsOrders {
 		s.raise(ctx) // the change follows it at once
 	}

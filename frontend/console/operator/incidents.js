@@ -44,6 +44,7 @@ function sentence({node, incarnation, times, end, incidents: [{kind, detail}]}) 
       'leader-change': `${node} ${detail}.`,
       'suspicion': `${node} does not answer.`,
       'no-majority': 'The nodes did not agree, so there was no answer.',
+      'bug': 'A request met a bug in DEMS. It was refused, and changed nothing.',
     }[kind] ?? [node, detail].filter(Boolean).join(': ');
   }
 

@@ -87,7 +87,7 @@ var colours = map[string]*regexp.Regexp{
 	"32": regexp.MustCompile(`(?m)(^|  )(healthy|readdition|recovery|Passed|ADMIT)(  |$)`),
 	"33": regexp.MustCompile(`(?m)(^|  )(suspected|replacing|accusation|suspicion|RESCAN|UNKNOWN)(  |$)`),
 	"31": regexp.MustCompile(
-		`(?m)(^|  )(down|incorrect|verdict|conviction|removal|quarantine|no-majority|Not passed|REFUSE)(  |:|$)`),
+		`(?m)(^|  )(down|incorrect|verdict|conviction|removal|quarantine|no-majority|bug|Not passed|REFUSE)(  |:|$)`),
 }
 
 // coloured returns a text with its colours, where there are colours.

@@ -62,6 +62,7 @@ var statuses = map[dems.Code]int{
 	dems.UnknownPlace:          http.StatusConflict,
 	dems.PlaceTaken:            http.StatusConflict,
 	dems.NotTogether:           http.StatusConflict,
+	dems.CommandFailed:         http.StatusConflict,
 	dems.HistoryGone:           http.StatusGone,
 	dems.PreconditionFailed:    http.StatusPreconditionFailed,
 	dems.IdempotencyKeyReused:  http.StatusUnprocessableEntity,
