@@ -15,6 +15,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
 )
 
 const snapshotHead = "GET /v1/snapshot HTTP/1.1\r\nHost: localhost\r\n\r\n"
@@ -159,8 +160,8 @@ func TestSnapshotPanic(t *testing.T) {
 		if cause := recover(); cause != http.ErrAbortHandler {
 			t.Errorf("%v", cause)
 		}
-		if h.admission.places.Count() != 0 || h.admission.snapshots.Taken() != 0 {
-			t.Errorf("%v in progress", h.admission.places.Count())
+		if h.gate.Gauge(admission.Requests)() != 0 || h.gate.Gauge(admission.Backups)() != 0 {
+			t.Errorf("%v in progress", h.gate.Gauge(admission.Requests)())
 		}
 	}()
 	send(t, h, validCalls["saveSnapshot"])

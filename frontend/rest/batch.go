@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"dems"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
-	"dems/internal/wait"
 )
 
 const batchPath = "/v1/batch"
@@ -29,8 +29,6 @@ func (b *batchRoute) routes() []route {
 // serve serves a stream of operations. An error before the first line is the response, as for any
 // other request.
 func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
-	x.slot.Leave() // a stream must not keep its user's single requests from being served
-
 	if x.request.ProtoMajor == 1 { // if the stream ends early, the rest of its body must not pass for a request
 		x.header.Set("Connection", "close")
 	}
@@ -43,20 +41,18 @@ func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
 
 	timely, cancel := context.WithTimeout(ctx, b.deadline)
 	defer cancel()
-	user, known, err := b.catalogue.userOf(timely, x)
+	_, known, err := b.catalogue.userOf(timely, x)
 	if err != nil {
 		return err
 	}
 
-	if err := b.streams.Enter(user); err != nil {
-		wait.For(ctx, refusalPause)
+	if err := x.pass.Enter(ctx, admission.Streams); err != nil {
 		return err
 	}
-	defer b.streams.Leave(user)
 
 	x.begun = true
 	outcome, err := b.streams.Serve(ctx, batch.Request{
-		HTTP: x.request, Writer: x.writer, By: x.by, Token: x.token, Tenant: x.slot.Tenant(), Known: known,
+		HTTP: x.request, Writer: x.writer, By: x.by, Token: x.token, Pass: &x.pass, Known: known,
 	})
 	x.sent, x.code, x.failure = outcome.Sent, outcome.Code, outcome.Failure
 	return err

@@ -17,6 +17,7 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
 )
@@ -164,8 +165,8 @@ func TestStreamsAreLimited(t *testing.T) {
 		}
 
 		var last *wire
-		for user := range batch.MaxStreams / batch.MaxStreamsOfOne {
-			for range batch.MaxStreamsOfOne {
+		for user := range admission.Limits[admission.Streams].All / admission.Limits[admission.Streams].One {
+			for range admission.Limits[admission.Streams].One {
 				last = open(user, http.StatusOK)
 			}
 			open(user, http.StatusTooManyRequests)
@@ -207,7 +208,7 @@ func TestStreamOfAClientThatDoesNotRead(t *testing.T) {
 		}
 
 		time.Sleep(batch.IdleTimeout)
-		if open := s.handler.batches.streams.Count(); open != 0 {
+		if open := s.handler.gate.Gauge(admission.Streams)(); open != 0 {
 			s.t.Errorf("%v streams are open", open)
 		}
 		if _, err := io.Copy(io.Discard, d.answers); err == nil {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"dems"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/pages"
 )
@@ -38,7 +39,7 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 func (b *browser) servePage(ctx context.Context, x *exchange, browse dems.Browse) error {
 	key := x.pageKey()
 	get := func(ctx context.Context) (*pages.Page, error) { return b.pages.Get(ctx, key, browse) }
-	page, err := api.ReadByCost(ctx, get, x.beginLongWork)
+	page, err := admission.Read(ctx, &x.pass, get)
 	if err != nil {
 		return err
 	}

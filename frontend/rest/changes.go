@@ -13,40 +13,32 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
-	"dems/frontend/rest/internal/places"
 	"dems/internal/bookmark"
-	"dems/internal/wait"
 )
 
 const (
-	// maxExports is how many exports may be under way. Each makes the nodes keep an old state in memory.
-	maxExports = 8
 	// usualChangeBytes is more than most changes take as JSON.
 	usualChangeBytes = 512
 	// recheckInterval is how often the token of a consumer that waits is checked again.
 	recheckInterval = time.Second
 )
 
-// feeds serves changes and exports. These requests last long, so they have places of their own, as many as
-// all other requests.
+// feeds serves changes and exports. These requests last long, so they have limits of their own.
 type feeds struct {
 	feed          frontend.Feed
 	catalogue     *knownCatalogue
 	authenticator *authenticator
-	admission     *admission
 	deadline      time.Duration
 	running       context.Context // ends when the server begins to shut down
-
-	places  *places.Places
-	exports *places.Slots
 }
 
 // register registers the metric of the consumers.
-func (f *feeds) register(registry *prometheus.Registry) {
+func (f *feeds) register(registry *prometheus.Registry, gate *admission.Gate) {
 	promauto.With(registry).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dems_frontend_feed_consumers", Help: "Requests for changes and exports in progress.",
-	}, f.places.Count)
+	}, gate.Gauge(admission.Consumers))
 }
 
 // routes returns the routes of the change feed and the export.
@@ -59,25 +51,15 @@ func (f *feeds) routes() []route {
 	}
 }
 
-// enterFeed exchanges the place of a request for one among the consumers, which the caller has to leave.
-func (f *feeds) enterFeed(ctx context.Context, x *exchange) (*places.Tenant, error) {
-	f.admission.release(x)
-	x.slot, x.takeSlot = nil, nil
-
-	free := reservedPlaces
-	if readers.has(x.who.Role) {
-		free = 0
-	}
-	tenant := x.takePlace(f.places, free)
-	if tenant == nil {
-		wait.For(ctx, refusalPause)
-		return nil, dems.Errorf(dems.RateLimited, "A front end serves %d consumers of changes, and %d of one "+
-			"user; close one, or ask another front end.", places.MaxInProgress, places.MaxOfOne)
+// enterFeed counts a request towards the limits of the feed.
+func (x *exchange) enterFeed(ctx context.Context, limits ...admission.Limit) error {
+	if err := x.pass.Enter(ctx, limits...); err != nil {
+		return err
 	}
 
 	// The server's deadline for the response would end a request that waits.
 	_ = http.NewResponseController(x.writer).SetWriteDeadline(time.Time{})
-	return tenant, nil
+	return nil
 }
 
 // consumer is one request for changes.
@@ -97,18 +79,13 @@ func (f *feeds) changes(ctx context.Context, x *exchange) error {
 		return err
 	}
 
-	tenant, err := f.enterFeed(ctx, x)
-	if err != nil {
+	if err := x.enterFeed(ctx, admission.Consumers); err != nil {
 		return err
 	}
-	defer f.places.Leave(tenant)
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(f.running, cancel)()
-
-	// An export or a search must not hold back the changes of the same caller, so the feed has an account of its own.
-	x.work = f.admission.pacer.For(x.tenantName() + " changes")
 
 	c := &consumer{x: x, authenticator: f.authenticator, running: f.running, feed: f.feed, query: query}
 	if acceptsEvents(x.request.Header) {
@@ -198,16 +175,11 @@ func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.C
 }
 
 // fetch asks for the next page. Catching up is long work. Following the newest changes is not.
-func (c *consumer) fetch(ctx context.Context) (frontend.ChangePage, error) {
-	c.x.work.End()
-	if err := c.x.work.Begin(ctx); err != nil {
-		return frontend.ChangePage{}, err
-	}
-
-	page, err := c.feed.Changes(ctx, c.query)
-	if !page.More {
-		c.x.work.Waive()
-	}
+func (c *consumer) fetch(ctx context.Context) (page frontend.ChangePage, err error) {
+	err = c.x.pass.Step(ctx, func(ctx context.Context) (wasLong bool, err error) {
+		page, err = c.feed.Changes(ctx, c.query)
+		return page.More, err
+	})
 	return page, err
 }
 
@@ -223,7 +195,7 @@ func (c *consumer) write(ctx context.Context, change *dems.Change, after string)
 		if c.broken == nil {
 			c.broken = c.x.flushUntil(ctx)
 		}
-		_ = c.x.work.Begin(ctx) // more follows; if ctx has ended, the next page or flush fails
+		_ = c.x.pass.Resume(ctx) // more follows; if ctx has ended, the next page or flush fails
 		return output[:0]
 	}
 	c.x.output = spill(append(c.seen(change).AppendJSON(c.x.output, spill), after...))

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"dems/access"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
 	"dems/internal/connlimit"
@@ -38,13 +39,13 @@ const (
 	// net/http queues a stream's window updates behind its response, so a client that does not read can
 	// send no more than that.
 	streamWindowBytes = 3 << 20
-	// connectionWindowBytes is how much it buffers for a connection. Other requests pass a user's
-	// stalled batches.
-	connectionWindowBytes = (batch.MaxStreamsOfOne + 1) * streamWindowBytes
 	// retryAfterSeconds is what Retry-After says: about one election, after which a second try is
 	// worth its while.
 	retryAfterSeconds = "1"
 )
+
+// connectionWindowBytes is how much HTTP/2 buffers for a connection. Other requests pass a user's stalled batches.
+var connectionWindowBytes = (admission.Limits[admission.Streams].One + 1) * streamWindowBytes
 
 // Config configures the REST layer. A field that is zero has its default.
 type Config struct {

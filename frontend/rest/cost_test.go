@@ -14,7 +14,7 @@ import (
 	"dems"
 	"dems/frontend"
 	"dems/frontend/internal/cost"
-	"dems/frontend/rest/internal/places"
+	"dems/frontend/rest/internal/admission"
 	"dems/internal/wait"
 )
 
@@ -59,7 +59,7 @@ func TestReadsGiveWayToWrites(t *testing.T) {
 				refused.Add(1)
 			}
 		}
-		for range places.MaxInProgress {
+		for range inProgress.All {
 			polling.Go(poll)
 		}
 		synctest.Wait()
@@ -74,14 +74,14 @@ func TestReadsGiveWayToWrites(t *testing.T) {
 		}
 
 		// Those that have waited too long are refused, and a later one gets its turn.
-		time.Sleep(readPatience / 2)
+		time.Sleep(admission.Limits[admission.Reads].Patience / 2)
 		polling.Go(poll)
-		time.Sleep(readPatience/2 + refusalPause)
+		time.Sleep(admission.Limits[admission.Reads].Patience/2 + admission.RefusalPause)
 		close(answered)
 		polling.Wait()
 
-		if refused.Load() != places.MaxInProgress-maxReads || len(h.admission.reads) != 0 {
-			t.Errorf("%d polls were refused, and %d are still counted", refused.Load(), len(h.admission.reads))
+		if int(refused.Load()) != inProgress.All-admission.Limits[admission.Reads].All || h.gate.Gauge(admission.Reads)() != 0 {
+			t.Errorf("%d polls were refused, and %v are still counted", refused.Load(), h.gate.Gauge(admission.Reads)())
 		}
 	})
 }
@@ -89,9 +89,7 @@ func TestReadsGiveWayToWrites(t *testing.T) {
 // Without a leader, a shop's orders take all places that it may have. Others still read.
 func TestWritesThatWaitStopNoRead(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	for range places.MaxOfMany {
-		h.admission.places.TakeForMany("TORS:shop", reservedPlaces)
-	}
+	takeShare(h, admission.Requests, webShop)
 	expectStatus(t, h, validCalls["getBookingSchedule"], 200)
 }
 
@@ -169,11 +167,35 @@ func testLargeGivesWay(t *testing.T, op, body string) {
 			return time.Since(began)
 		}
 
-		alone, small, beside := timeOfTen(bulkSeats), timeOfTen(bulkSeats-1), timeOfTen(bulkSeats)
+		alone, small, beside := timeOfTen(admission.BulkSeats), timeOfTen(admission.BulkSeats-1), timeOfTen(admission.BulkSeats)
 		if alone != 100*time.Millisecond || small != alone || beside < 2*alone {
 			t.Errorf("%s: large ones take %v alone, small ones %v, and large ones after those %v", op, alone, small, beside)
 		}
 	})
+}
+
+func TestLargeOrdersGiveWayInAStream(t *testing.T) {
+	for seats, want := range map[int]time.Duration{admission.BulkSeats - 1: 2 * longWork, admission.BulkSeats: 4 * longWork} {
+		synctest.Test(t, func(t *testing.T) {
+			h, began := NewHandler(&slowStreamer{countingFake{restFake: new(restFake)}}, Config{}), time.Now()
+			line := fmt.Sprintf(`{"op":"putOrder","customerID":"MTLC0001","orderID":"a",`+
+				`"items":[{"eventType":"seminar","eventID":"TORM100519","seats":%d}]}`+"\n", seats)
+			for range 2 {
+				expectStatus(t, h, validCalls["bookEvent"], 201)
+				expectStatus(t, h, call{method: "POST", target: "/v1/batch", user: "TORS:web", contentType: "application/x-ndjson", body: line}, 200)
+			}
+			if took := time.Since(began); took != want {
+				t.Errorf("two lines of %d seats take %v, want %v", seats, took, want)
+			}
+		})
+	}
+}
+
+func TestLongListOfBlockedPlacesIsToldItsLimit(t *testing.T) {
+	long := validCalls["addEvent"].with(func(c *call) { c.body = `{"blocked":["` + strings.Repeat("A", 256<<10) + `"]}` })
+	if response, body := send(t, newRESTTest(new(restFake)), long); response.StatusCode != 413 || !strings.Contains(body, "262144") {
+		t.Errorf("%d %s", response.StatusCode, body)
+	}
 }
 
 // countingFake executes all commands of a call, and counts those whose event it has had in that call.
@@ -198,7 +220,7 @@ func TestSharedPageNeedsNoPlace(t *testing.T) {
 		page := validCalls["browseEvents"]
 		expectStatus(t, h, page.bearing("customer-token"), 200)
 
-		takePlaces(h, places.MaxInProgress)
+		takeAll(h, admission.Requests, inProgress.All)
 		expectStatus(t, h, page.bearing("customer-token"), 200)
 		expectStatus(t, h, page.bearing("expired"), 401)
 

@@ -38,8 +38,6 @@ type exchange struct {
 	query     url.Values   // of the parameters that the route has
 	failure   error        // why the request failed, for the audit trail; may be nil
 	asked     []any        // what a change asks for beyond its path, as keys and values for the audit trail
-
-	isAmongReads bool // it counts towards maxReads
 }
 
 // read reads and checks the conditions, the body and the query.
@@ -82,9 +80,9 @@ func (x *exchange) readBody() error {
 	if !tooLarge {
 		data, err = io.ReadAll(io.LimitReader(x.request.Body, largest+1))
 	}
-	if limit := api.BodyLimit(x.route.op, data); tooLarge || len(data) > limit {
+	if tooLarge || len(data) > api.BodyLimit(x.route.op, data) {
 		x.header.Set("Connection", "close") // the rest of the body is not worth reading
-		return dems.Errorf(dems.PayloadTooLarge, "A body has at most %d bytes; send a smaller one.", limit)
+		return api.TooLarge(x.route.op)
 	}
 	if err != nil {
 		x.header.Set("Connection", "close")

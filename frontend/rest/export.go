@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 )
 
@@ -21,24 +22,11 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 		x.asked = []any{"city", city}
 	}
 
-	tenant, err := f.enterFeed(ctx, x)
-	if err != nil {
-		return err
-	}
-	defer f.places.Leave(tenant)
-
-	held := f.exports.For(tenant)
-	defer held.Leave()
-	defer x.work.End()
 	timely, cancel := context.WithTimeout(ctx, f.deadline)
 	defer cancel()
-	if err := held.BeginLong(timely, &x.work); err != nil {
+	if err := x.enterFeed(timely, admission.Consumers, admission.Exports); err != nil {
 		return err
 	}
-
-	// With the slot, a reader that stalls is cut off when others wait. The handler must not give it back again.
-	x.slot = held
-	defer func() { x.slot = nil }()
 
 	lines, err := f.readableExport(ctx, x, filter.City)
 	if err != nil {

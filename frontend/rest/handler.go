@@ -16,11 +16,11 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
 	"dems/frontend/rest/internal/imports"
 	"dems/frontend/rest/internal/pages"
-	"dems/frontend/rest/internal/places"
 )
 
 // Every request is handled in the same order, and the first thing that is wrong is the answer:
@@ -42,7 +42,7 @@ type Handler struct {
 	origins       *originPolicy
 	authenticator *authenticator
 	public        *publicAccess
-	admission     *admission
+	gate          *admission.Gate
 	adviser       *adviser
 
 	// These serve routes.
@@ -66,7 +66,7 @@ type Handler struct {
 func assemble(c *fullCluster, config Config) *Handler {
 	running, stop := context.WithCancel(context.Background())
 	protection, _ := newOrigins(config.Origins) // Validate has returned the error
-	cities, admitted, advice := newKnownCities(c), newAdmission(c.LogIndex), &adviser{cluster: c}
+	cities, gate, advice := newKnownCities(c), admission.New(c.LogIndex), &adviser{cluster: c}
 	names := newKnownCatalogue(c, cities)
 	callers := &authenticator{
 		check: config.Verify, signIns: config.SignIns, faults: config.EnableFaults, cities: cities,
@@ -74,34 +74,32 @@ func assemble(c *fullCluster, config Config) *Handler {
 	}
 
 	streams := batch.NewServer(batch.Config{
-		Cluster: c, Adviser: advice, Names: names, Verify: config.Verify, Large: admitted.large, Pacer: admitted.pacer, Bulk: admitted.bulk,
-
+		Cluster: c, Adviser: advice, Names: names, Verify: config.Verify, Open: gate.Gauge(admission.Streams),
 		Deadline: config.Deadline, Running: running, Now: config.Now, Logger: config.Logger,
 	}, config.Registry)
 
 	uploads := imports.NewServer(imports.Config{
 		Cluster: c, Adviser: advice, Names: names, Describe: describeCluster(c, names),
 		Deadline: config.Deadline, Running: running, Now: config.Now,
-		Requests: admitted.arrivals.Load, InProgress: admitted.places.Count,
+		Requests: gate.Arrivals, InProgress: gate.Gauge(admission.Requests),
 	})
 
 	consumers := &feeds{
-		feed: c.Feed, catalogue: names, authenticator: callers, admission: admitted, deadline: config.Deadline,
-		running: running, places: places.New(), exports: places.NewSlots(maxExports),
+		feed: c.Feed, catalogue: names, authenticator: callers, deadline: config.Deadline, running: running,
 	}
-	consumers.register(config.Registry)
+	consumers.register(config.Registry, gate)
 
 	admin := &administration{cluster: c, catalogue: names, now: config.Now}
 	return &Handler{
 		config: config, router: mux.NewRouter().UseEncodedPath(), routes: make(map[*mux.Route]*route),
-		metrics: newRESTMetrics(config.Registry, admitted.places.Count), audit: newAuditTrail(config), stop: stop,
+		metrics: newRESTMetrics(config.Registry, gate.Gauge(admission.Requests)), audit: newAuditTrail(config), stop: stop,
 
 		origins: &originPolicy{
 			named: config.Origins, protection: protection, authenticates: config.Verify != nil,
 		},
-		authenticator: callers, public: newPublicAccess(&config), admission: admitted, adviser: advice,
+		authenticator: callers, public: newPublicAccess(&config, gate), gate: gate, adviser: advice,
 
-		operations: &operations{cluster: c.Cluster, schedules: c, catalogue: names, adviser: advice, admission: admitted},
+		operations: &operations{cluster: c.Cluster, schedules: c, catalogue: names, adviser: advice},
 		browser:    &browser{pages: pages.NewCache(c, config.Deadline), catalogue: names, authenticator: callers},
 		batches:    &batchRoute{streams: streams, catalogue: names, deadline: config.Deadline},
 		imports:    &importRoutes{server: uploads, catalogue: names, authenticator: callers, deadline: config.Deadline},
@@ -110,13 +108,11 @@ func assemble(c *fullCluster, config Config) *Handler {
 		admin:      admin,
 		catalogue:  &catalogueRoutes{catalogue: names, authenticator: callers, admin: admin},
 		qrCodes:    &qrCodes{authenticator: callers},
-		qrScans:    newQRScans(callers),
+		qrScans:    &qrScans{authenticator: callers, gate: gate},
 		backups:    &backups{cluster: c},
 		monitoring: &monitoring{cluster: c, registry: config.Registry, deadline: config.Deadline},
 		console:    &consoleFiles{signIns: config.SignIns},
-		watchers: &watchers{
-			cluster: c, verify: config.Verify, running: running, seats: make(chan struct{}, maxWatchers),
-		},
+		watchers:   &watchers{cluster: c, verify: config.Verify, running: running},
 	}
 }
 
@@ -209,7 +205,7 @@ func (h *Handler) dispatch(x *exchange) error {
 	}
 	timely, cancel := context.WithTimeout(ctx, h.config.Deadline)
 	defer cancel()
-	if err := h.admission.admit(timely, x); err != nil {
+	if err := h.admit(timely, x); err != nil {
 		return err
 	}
 	if !x.route.stream {
@@ -320,7 +316,7 @@ func (h *Handler) fail(x *exchange, err error) {
 // then, so that responses which nobody reads are bounded, too.
 func (h *Handler) finish(x *exchange) {
 	defer h.audit.note(x)
-	defer h.admission.release(x)
+	defer x.pass.Close()
 	if cause := recover(); cause != nil {
 		if cause == http.ErrAbortHandler {
 			panic(cause)

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"dems"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/imports"
 	"dems/internal/feature"
-	"dems/internal/wait"
 )
 
 // importRoutes check the head of an upload, and hand the file to package imports.
@@ -43,23 +43,19 @@ func (i *importRoutes) previewHall(ctx context.Context, x *exchange) error {
 	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.PreviewHall(ctx, request) })
 }
 
-// serve reads the file of a request, and answers what work makes of it. The file has its place until the answer is
+// serve reads the file of a request, and answers what work makes of it. The file counts until the answer is
 // written, so answers that nobody reads are bounded, too.
 func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports.Request) (any, error)) error {
-	x.slot.Leave() // an import must not keep its user's single requests from being served
-	x.takeSlot = nil
-
 	// Each stage has its own time, and together they may take longer than other requests.
 	connection := http.NewResponseController(x.writer)
 	_ = connection.SetWriteDeadline(time.Time{})
 	limitWriting := func() { _ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) }
 	defer limitWriting()
 
-	place, err := i.enter(ctx, x)
+	user, err := i.enter(ctx, x)
 	if err != nil {
 		return x.closeAfter(err)
 	}
-	defer place.Leave()
 
 	file, err := imports.ReadFile(x.request, connection)
 	if err != nil {
@@ -68,7 +64,7 @@ func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports
 	x.isRead = true
 
 	verify := func(ctx context.Context) error { return i.authenticator.verifyAgain(ctx, x) }
-	answer, err := work(imports.Request{Place: place, File: file, Query: x.query, Verify: verify})
+	answer, err := work(imports.Request{User: user, Pass: &x.pass, File: file, Query: x.query, Verify: verify})
 	if dems.CodeOf(err) != dems.Unauthenticated { // a token that ends halfway leaves the outcome unknown
 		x.header.Del("Www-Authenticate")
 	}
@@ -85,10 +81,10 @@ func (x *exchange) closeAfter(err error) error {
 	return err
 }
 
-// enter checks who asks and what the head says of the file, and takes a place for it.
-func (i *importRoutes) enter(ctx context.Context, x *exchange) (*imports.Place, error) {
+// enter checks who asks and what the head says of the file, and counts it among the uploads.
+func (i *importRoutes) enter(ctx context.Context, x *exchange) (dems.UserID, error) {
 	if err := x.requireUser(); err != nil {
-		return nil, err
+		return dems.UserID{}, err
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, i.deadline)
@@ -96,20 +92,16 @@ func (i *importRoutes) enter(ctx context.Context, x *exchange) (*imports.Place, 
 
 	user, _, err := i.catalogue.userOf(ctx, x)
 	if err != nil {
-		return nil, err
+		return dems.UserID{}, err
 	}
 	if !user.IsManager() { // while authentication is off, nothing has checked that
-		return nil, dems.Errorf(dems.ForbiddenRole, "Only managers import files.")
+		return dems.UserID{}, dems.Errorf(dems.ForbiddenRole, "Only managers import files.")
 	}
 	if err := imports.CheckHead(x.request); err != nil {
-		return nil, err
+		return dems.UserID{}, err
 	}
 
-	place, err := i.server.Enter(user)
-	if err != nil {
-		wait.For(ctx, refusalPause)
-	}
-	return place, err
+	return user, x.pass.Enter(ctx, admission.Uploads)
 }
 
 // describeCluster returns a function for imports.Config.Describe.

@@ -18,6 +18,7 @@ import (
 	"dems"
 	"dems/frontend"
 	"dems/frontend/rest"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/imports"
 	"dems/test/fakecluster"
 )
@@ -228,21 +229,21 @@ func TestManyImportsAtOnce(t *testing.T) {
 		for _, manager := range []int{1, 1, 1} {
 			u.start(manager, strings.NewReader(oneEventFile))
 		}
-		u.expect(1, time.Second, "429", "2 of one manager")
+		u.expect(1, time.Second, "429", "uploaded files is 2 for one caller")
 
 		for manager := 2; manager <= 8; manager++ {
 			u.start(manager, strings.NewReader(oneEventFile))
 		}
-		u.expect(1, time.Second, "429", "takes 8 files at once")
-		u.expect(6, 5*time.Second, "429", "works on 2 files at once")
+		u.expect(1, time.Second, "429", "uploaded files is 8 for this front end")
+		u.expect(6, 5*time.Second, "429", "limit on files being read")
 		u.expect(2, 30*time.Second, "413", "takes too long to read and compare: the limit is 30s")
 
 		// All places are free again, and those who wait get their turns.
-		for manager := range imports.MaxUploads {
+		for manager := range admission.Limits[admission.Uploads].All {
 			u.start(manager, strings.NewReader(oneEventFile))
 		}
 		close(u.released)
-		u.expect(imports.MaxUploads, 0, "200", `"created":1`)
+		u.expect(admission.Limits[admission.Uploads].All, 0, "200", `"created":1`)
 
 		u.start(1, io.LimitReader(rand.NewChaCha8([32]byte{}), imports.MaxFileBytes+1)) // its length is not stated
 		u.expect(1, 0, "413", "the limit is 8 MiB")

@@ -26,7 +26,6 @@ type operations struct {
 	schedules scheduleReader
 	catalogue *knownCatalogue
 	adviser   *adviser
-	admission *admission
 
 	polled atomic.Pointer[polledEvent] // the last answer to getEvent
 }
@@ -51,45 +50,27 @@ func (o *operations) operate(ctx context.Context, x *exchange) error {
 	}
 	command.Time = x.start.UTC().Truncate(time.Millisecond)
 	var reply frontend.Reply
-	if command.Op.Mutates() {
-		reply, err = o.change(ctx, x, command)
-	} else {
-		reply, err = o.read(ctx, x, command)
-	}
+	err = x.pass.Do(ctx, []dems.Command{command}, func(ctx context.Context) (wasLong bool, err error) {
+		reply, err = o.execute(ctx, x, command)
+		return api.WasLongChange(&command, &reply.Result), err
+	})
 	if err != nil {
 		return err
 	}
 	return o.reply(x, &command, &reply)
 }
 
-// change does a command that changes something. One that has visited many seats counts as long work.
-func (o *operations) change(ctx context.Context, x *exchange, command dems.Command) (frontend.Reply, error) {
-	bulk := o.admission.bulkOf(x, &command)
-	if err := bulk.Begin(ctx); err != nil {
-		return frontend.Reply{}, err
-	}
-	defer bulk.End()
-
-	if api.CanBeLongChange(&command) {
-		if err := x.work.Begin(ctx); err != nil {
-			return frontend.Reply{}, err
-		}
+// execute has the cluster do a command.
+func (o *operations) execute(ctx context.Context, x *exchange, command dems.Command) (frontend.Reply, error) {
+	if command.Op.Mutates() {
+		return o.doChange(ctx, x, command)
 	}
 
-	reply, err := o.doChange(ctx, x, command)
-	if !api.WasLongChange(&command, &reply.Result) {
-		x.work.Waive()
-	}
-	return reply, err
-}
-
-// read does a command that changes nothing.
-func (o *operations) read(ctx context.Context, x *exchange, command dems.Command) (frontend.Reply, error) {
 	read, err := o.readerFor(x, command)
 	if err != nil {
 		return frontend.Reply{}, err
 	}
-	return api.ReadByCost(ctx, read, x.beginLongWork)
+	return read(ctx)
 }
 
 // parse checks the syntax of an operation.
@@ -97,12 +78,6 @@ func (o *operations) parse(ctx context.Context, x *exchange) (dems.Command, erro
 	known, err := o.catalogue.get(ctx)
 	if err != nil {
 		return dems.Command{}, err
-	}
-
-	if x.route.op == dems.PutPlan { // checking it lays out all its places
-		if err := x.beginLongWork(ctx); err != nil {
-			return dems.Command{}, err
-		}
 	}
 
 	request := x.operation()

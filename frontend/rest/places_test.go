@@ -13,7 +13,7 @@ import (
 
 	"dems"
 	"dems/frontend"
-	"dems/frontend/rest/internal/places"
+	"dems/frontend/rest/internal/admission"
 	"dems/internal/testscale"
 )
 
@@ -35,13 +35,13 @@ func TestPlacesOfOneIdentity(t *testing.T) {
 		}}
 		h := newRESTTest(fake)
 		connect := serveHandler(t, h, Config{})
-		many := make([]*wire, places.MaxOfOne)
+		many := make([]*wire, inProgress.One)
 		for i := range many {
 			many[i] = connect()
 			many[i].write(bookText())
 		}
 		synctest.Wait()
-		if served.Load() != places.MaxServedOfOne {
+		if int(served.Load()) != admission.Limits[admission.Served].One {
 			t.Errorf("%d requests of one identity are served at once", served.Load())
 		}
 		w := connect()
@@ -60,25 +60,39 @@ func TestPlacesOfOneIdentity(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		if h.admission.places.Count() != 0 || h.admission.places.Tenants() != 0 {
-			t.Errorf("%v places are still taken by %d", h.admission.places.Count(), h.admission.places.Tenants())
+		if taken := h.gate.Gauge(admission.Requests)(); taken != 0 {
+			t.Errorf("%v places are still taken", taken)
 		}
 	})
 }
 
-// takePlaces takes some places for requests that never end.
-func takePlaces(h *Handler, count int) {
+var (
+	inProgress = admission.Limits[admission.Requests]
+	webShop    = admission.Caller{Name: "TORS:web", IsShop: true}
+)
+
+// takeAll takes some of a limit for requests of different callers that never end.
+func takeAll(h *Handler, limit admission.Limit, count int) {
 	for i := range count {
-		h.admission.places.Take(strconv.Itoa(i), 0)
+		pass := h.gate.Pass(admission.Caller{Name: strconv.Itoa(i), RunsCluster: true})
+		_ = pass.Enter(context.Background(), limit)
 	}
+}
+
+// takeShare takes all that a caller may have of a limit, and returns how much that is.
+func takeShare(h *Handler, limit admission.Limit, who admission.Caller) (count int) {
+	for new(h.gate.Pass(who)).Enter(context.Background(), limit) == nil {
+		count++
+	}
+	return count
 }
 
 // TestAllPlaces shows that requests are refused when all places are taken. Operators have some
 // places of their own, and monitoring needs none.
 func TestAllPlaces(t *testing.T) {
-	for taken, operators := range map[int]int{places.MaxInProgress - reservedPlaces: 200, places.MaxInProgress: 429} {
+	for taken, operators := range map[int]int{inProgress.All - inProgress.Reserved: 200, inProgress.All: 429} {
 		h := newRESTTest(new(restFake))
-		takePlaces(h, taken)
+		takeAll(h, admission.Requests, taken)
 		for name, want := range map[string]int{"bookEvent": 429, "getCluster": operators, "live": 200, "ready": 200, "metrics": 200} {
 			if response, body := send(t, h, validCalls[name]); response.StatusCode != want {
 				t.Errorf("%s: %d %.200s", name, response.StatusCode, body)
@@ -112,7 +126,7 @@ func TestRefusalDoesNotWaitForTheBody(t *testing.T) {
 func TestMissingBodiesTakeNoPlaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		connect := serve(t, new(restFake), Config{})
-		for range places.MaxInProgress + 1 {
+		for range inProgress.All + 1 {
 			connect().write(bookHead(fmt.Sprintf("Content-Length: %d\r\n", len(bookBody))))
 		}
 		synctest.Wait()
@@ -142,6 +156,7 @@ func listHead(user string) string {
 // TestUnreadListsLoseTheirSlots shows that clients that ask for long lists and read nothing do not
 // keep another one from getting a list.
 func TestUnreadListsLoseTheirSlots(t *testing.T) {
+	maxLarge := admission.Limits[admission.Large].All
 	for _, test := range []struct {
 		stuck, names int
 		within       time.Duration
@@ -172,14 +187,14 @@ func TestUnreadListsLoseTheirSlots(t *testing.T) {
 func TestUnreadSnapshotsLoseTheirSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		connect := serve(t, fakeBackup(nil, strings.Repeat("x", 1<<20)), Config{})
-		for range maxSnapshots {
+		for range admission.Limits[admission.Backups].All {
 			connect().write(snapshotHead)
 		}
 		synctest.Wait()
 		started, w := time.Now(), connect()
 		w.write(snapshotHead)
 		status, _, body := w.read("GET")
-		if took := time.Since(started); status != 200 || len(body) != 1<<20 || took > 2*places.StallTimeout {
+		if took := time.Since(started); status != 200 || len(body) != 1<<20 || took > 2*admission.StallTimeout {
 			t.Errorf("%d, %d bytes after %v", status, len(body), took)
 		}
 	})

@@ -8,16 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"dems"
-	"dems/internal/wait"
+	"dems/frontend/rest/internal/admission"
 )
 
-const (
-	// publicRate is how many requests of strangers one address may send in a second.
-	publicRate = 50
-	// proxyWarningPeriod is the least time between two warnings that a proxy may hide its visitors.
-	proxyWarningPeriod = time.Minute
-)
+// proxyWarningPeriod is the least time between two warnings that a proxy may hide its visitors.
+const proxyWarningPeriod = time.Minute
 
 // publicAccess lets strangers, who do not say who they are, use the routes that are marked public.
 type publicAccess struct {
@@ -25,16 +20,16 @@ type publicAccess struct {
 	authenticates bool
 	behindProxy   bool // Config.SharedAddress
 	logger        *slog.Logger
-	sent          rate[netip.Prefix]
+	gate          *admission.Gate
 
 	mu     sync.Mutex
 	warned time.Time // when the log last said that a proxy hides its visitors
 }
 
-func newPublicAccess(config *Config) *publicAccess {
+func newPublicAccess(config *Config, gate *admission.Gate) *publicAccess {
 	return &publicAccess{
 		isOpen: config.PublicEvents, authenticates: config.Verify != nil, behindProxy: config.SharedAddress,
-		logger: config.Logger,
+		logger: config.Logger, gate: gate,
 	}
 }
 
@@ -53,16 +48,11 @@ func (p *publicAccess) covers(x *exchange) bool {
 func (p *publicAccess) enter(x *exchange) error {
 	var isForwarded bool
 	x.stranger, isForwarded = p.networkOf(x.request)
-	if p.count(x.stranger, time.Now()) {
-		return nil
-	}
-
-	if !isForwarded {
+	err := p.gate.Count(x.request.Context(), admission.PublicRate, x.stranger.String(), time.Now())
+	if err != nil && !isForwarded {
 		p.warnOfProxy(x.stranger)
 	}
-	wait.For(x.request.Context(), refusalPause)
-	return dems.Errorf(dems.RateLimited,
-		"Without a token, an address may send %d requests a second; ask again in a moment.", publicRate)
+	return err
 }
 
 // warnOfProxy logs what to set if the address that has sent too much is a proxy's, unless it has just been logged.
@@ -77,13 +67,9 @@ func (p *publicAccess) warnOfProxy(network netip.Prefix) {
 	if isDue {
 		p.logger.Warn("visitors without a token are refused, because one address sends too many requests; "+
 			"if it is a proxy, have it set X-Forwarded-For, and start the front end with --plain-http "+
-			"unless the proxy is on this machine", "address", network.Addr(), "perSecond", publicRate)
+			"unless the proxy is on this machine", "address", network.Addr(),
+			"perSecond", admission.Limits[admission.PublicRate].One)
 	}
-}
-
-// count reports whether a network may send one more request.
-func (p *publicAccess) count(network netip.Prefix, now time.Time) bool {
-	return p.sent.allows(network, publicRate, now)
 }
 
 // networkOf returns the address of a client, and whether a proxy has named it. For IPv6 it is the first 64 bits, because

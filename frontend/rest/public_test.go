@@ -1,15 +1,15 @@
 package rest
 
 import (
-	"fmt"
 	"log/slog"
 	"net/http/httptest"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dems/frontend/rest/internal/admission"
 )
 
 func withPublicEvents(c *Config) { c.PublicEvents = true }
@@ -70,7 +70,7 @@ func TestRateOfStrangers(t *testing.T) {
 				}
 			}
 
-			for range publicRate {
+			for range admission.Limits[admission.PublicRate].One {
 				expect(200, test.first)
 			}
 			expect(429, test.same)
@@ -90,7 +90,7 @@ func TestLogSaysWhatAProxyHasToSet(t *testing.T) {
 			c.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		})
 
-		for range publicRate + 2 {
+		for range admission.Limits[admission.PublicRate].One + 2 {
 			browseFrom(h, "127.0.0.1:1", "192.0.2.7")
 		}
 		if log.Len() > 0 {
@@ -98,7 +98,7 @@ func TestLogSaysWhatAProxyHasToSet(t *testing.T) {
 		}
 
 		time.Sleep(time.Second)
-		for range publicRate + 2 {
+		for range admission.Limits[admission.PublicRate].One + 2 {
 			browseFrom(h, "127.0.0.1:1", "")
 		}
 		if text := log.String(); strings.Count(text, "X-Forwarded-For") != 1 || !strings.Contains(text, "--plain-http") {
@@ -129,17 +129,5 @@ func TestPublicPagesCanBeCached(t *testing.T) {
 		if known, _ := send(t, h, validCalls[name].bearing("customer-token")); known.Header.Get("Cache-Control") != "no-store" {
 			t.Errorf("%s with a token: %v", name, known.Header)
 		}
-	}
-}
-
-func TestCountsOfStrangersAreBounded(t *testing.T) {
-	public, served := new(publicAccess), 0
-	for i := range maxCounted + 10 {
-		if public.count(netip.MustParsePrefix(fmt.Sprintf("2001:db8:%x:%x::/64", i>>16, i&0xffff)), restTime) {
-			served++
-		}
-	}
-	if served != maxCounted || len(public.sent.counts) != served {
-		t.Errorf("%d addresses were served, and %d are kept", served, len(public.sent.counts))
 	}
 }

@@ -4,33 +4,19 @@ import (
 	"context"
 	"encoding/base64"
 	"net/http"
-	"runtime"
-	"time"
 
 	"dems"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/frames"
-	"dems/internal/wait"
 )
 
-const (
-	qrScansPath = "/v1/qr-scans"
-	// frameRate is how many frames one caller may send in a second. The console sends up to four.
-	frameRate = 20
-	// framePatience is how long a frame waits for its turn. By then the camera has a better one.
-	framePatience = time.Second
-)
+const qrScansPath = "/v1/qr-scans"
 
 // qrScans reads QR codes for cameras whose browser cannot. It asks no node, and neither keeps nor logs a frame.
 type qrScans struct {
 	authenticator *authenticator
-	sent          rate[string]
-	reading       chan struct{} // holds one for each frame that is being read
-}
-
-// newQRScans returns a reader that leaves most processors to bookings.
-func newQRScans(callers *authenticator) *qrScans {
-	return &qrScans{authenticator: callers, reading: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/4))}
+	gate          *admission.Gate
 }
 
 // scanRequest is the body of POST /v1/qr-scans.
@@ -52,10 +38,8 @@ func (q *qrScans) scan(ctx context.Context, x *exchange) error {
 	if user, isNamed := dems.ParseUserID(x.by); isNamed && !user.IsDoor() && !user.IsManager() {
 		return dems.Errorf(dems.ForbiddenRole, "Only doors and managers may have frames read.")
 	}
-	if !q.sent.allows(x.tenantName(), frameRate, x.start) {
-		wait.For(ctx, refusalPause)
-		return dems.Errorf(dems.RateLimited,
-			"One caller may send %d frames a second; send fewer, or give each door its own ID.", frameRate)
+	if err := q.gate.Count(ctx, admission.FrameRate, x.tenantName(), x.start); err != nil {
+		return err
 	}
 
 	file, err := base64.StdEncoding.DecodeString(x.body.(*scanRequest).Frame)
@@ -63,21 +47,11 @@ func (q *qrScans) scan(ctx context.Context, x *exchange) error {
 		return api.Malformed("The body needs frame: a JPEG or PNG file in base64.")
 	}
 
-	text, err := q.read(ctx, file)
+	var text string
+	err = x.pass.During(ctx, admission.Frames, func() (err error) {
+		text, err = frames.Read(file)
+		return err
+	})
 	x.header.Set("Cache-Control", "no-store")
 	return x.answer(map[string]string{"text": text}, err)
-}
-
-// read reads a frame when its turn has come.
-func (q *qrScans) read(ctx context.Context, file []byte) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, framePatience)
-	defer cancel()
-
-	select {
-	case q.reading <- struct{}{}:
-		defer func() { <-q.reading }()
-		return frames.Read(file)
-	case <-ctx.Done():
-		return "", dems.Errorf(dems.RateLimited, "This front end is busy with other frames; send the next one.")
-	}
 }

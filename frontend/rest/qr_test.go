@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/frontend/rest/internal/admission"
 	"dems/internal/qrpicture"
 )
 
@@ -121,7 +122,7 @@ func TestFramesAreBounded(t *testing.T) {
 		expectStatus(t, h, askForScan("TORM0001", whitePixel[:60]), 400)
 		expectStatus(t, h, askForScan("TORM0001", strings.Repeat("A", 1<<16)), 413)
 
-		for range frameRate {
+		for range admission.Limits[admission.FrameRate].One {
 			expectStatus(t, h, askForScan("TORD:a", whitePixel), 200)
 		}
 		expectStatus(t, h, askForScan("TORD:a", whitePixel), 429)
@@ -129,9 +130,7 @@ func TestFramesAreBounded(t *testing.T) {
 		time.Sleep(time.Second)
 		expectStatus(t, h, askForScan("TORD:a", whitePixel), 200)
 
-		for range cap(h.qrScans.reading) {
-			h.qrScans.reading <- struct{}{}
-		}
+		takeAll(h, admission.Frames, admission.Limits[admission.Frames].All)
 		expectStatus(t, h, askForScan("TORD:b", whitePixel), 429)
 	})
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
-	"dems/frontend/rest/internal/places"
 )
 
 // response is an http.ResponseWriter that keeps what is written up to api.PieceBytes. So an error until
@@ -27,9 +27,8 @@ type response struct {
 	output   []byte // not sent yet
 	begun    bool   // the header is sent
 	sent     int64  // bytes
-	slot     *places.Slot
+	pass     admission.Pass
 	takeSlot func() error // takes the slot; nil: none is needed
-	work     places.Work  // making a large answer is long work, and waiting for the client is not
 }
 
 // encode makes a value the response, as JSON.
@@ -76,16 +75,12 @@ func (r *response) sendAndRest() error {
 	if err := r.send(); err != nil {
 		return err
 	}
-	return r.work.Begin(r.alive)
+	return r.pass.Resume(r.alive)
 }
 
 // send sends what has been written.
 func (r *response) send() error {
-	r.work.End()
-	if r.slot != nil {
-		r.slot.EndTurn()
-	}
-
+	r.pass.Pause()
 	if !r.begun {
 		r.begun = true
 		r.writer.WriteHeader(r.status)
@@ -101,10 +96,10 @@ func (r *response) send() error {
 
 // sendPiece sends a piece. Those of a large answer each have their own time to be read.
 func (r *response) sendPiece(piece []byte) error {
-	if r.slot != nil && r.slot.IsTaken() {
+	if r.pass.HasSlot() {
 		connection := http.NewResponseController(r.writer)
 		_ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) // where it fails, nothing cuts the answer off
-		stop := r.slot.Watch(connection)
+		stop := r.pass.Watch(connection)
 		defer stop()
 	}
 	count, err := r.writer.Write(piece)
@@ -116,7 +111,7 @@ func (r *response) sendPiece(piece []byte) error {
 func (r *response) flush() error { return r.flushUntil(context.Background()) }
 
 // flushUntil is flush for a stream that ends with a context. From then on, a client that does not read has
-// only places.StallTimeout left.
+// only admission.StallTimeout left.
 func (r *response) flushUntil(ctx context.Context) error {
 	// Where deadlines fail, nothing cuts the answer off. None may stay: HTTP/2 would end a quiet stream.
 	connection := http.NewResponseController(r.writer)
@@ -125,7 +120,7 @@ func (r *response) flushUntil(ctx context.Context) error {
 	hurried := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(hurried)
-		_ = connection.SetWriteDeadline(time.Now().Add(places.StallTimeout))
+		_ = connection.SetWriteDeadline(time.Now().Add(admission.StallTimeout))
 	})
 
 	err := r.send()

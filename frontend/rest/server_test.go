@@ -20,7 +20,7 @@ import (
 
 	"dems"
 	"dems/frontend"
-	"dems/frontend/rest/internal/places"
+	"dems/frontend/rest/internal/admission"
 )
 
 // pipeListener is a listener whose connections are pipes in memory, so that servers work under
@@ -304,7 +304,7 @@ func TestPanic(t *testing.T) {
 			return agreed(command), nil
 		}}
 		h := newRESTTest(fake, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
-		takePlaces(h, places.MaxInProgress-reservedPlaces-1)
+		takeAll(h, admission.Requests, inProgress.All-inProgress.Reserved-1)
 		w := serveHandler(t, h, Config{})()
 		for range 2 {
 			w.write(bookText())

@@ -10,12 +10,11 @@ import (
 
 	"dems"
 	"dems/frontend"
-	"dems/frontend/rest/internal/batch"
-	"dems/frontend/rest/internal/places"
+	"dems/frontend/rest/internal/admission"
 )
 
 func TestShopIsServedLikeAllItsCustomers(t *testing.T) {
-	for user, want := range map[string]int32{"TORS:web": 2 * places.MaxOfOne, "TORM:web": places.MaxServedOfOne} {
+	for user, want := range map[string]int{"TORS:web": 2 * inProgress.One, "TORM:web": admission.Limits[admission.Served].One} {
 		synctest.Test(t, func(t *testing.T) {
 			var arrived atomic.Int32
 			release := make(chan struct{})
@@ -27,12 +26,12 @@ func TestShopIsServedLikeAllItsCustomers(t *testing.T) {
 
 			var requests sync.WaitGroup
 			order := validCalls["putOrder"].with(func(c *call) { c.user = user })
-			for range 2 * places.MaxOfOne {
+			for range 2 * inProgress.One {
 				requests.Go(func() { h.ServeHTTP(httptest.NewRecorder(), order.request()) })
 			}
 			synctest.Wait()
 
-			if got := arrived.Load(); got != want {
+			if got := int(arrived.Load()); got != want {
 				t.Errorf("%d requests of %s are served at once, want %d", got, user, want)
 			}
 			close(release)
@@ -43,15 +42,11 @@ func TestShopIsServedLikeAllItsCustomers(t *testing.T) {
 
 func TestShopLeavesRoomForOthers(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	shop, streams := userIdentity("TORS:web").User, 0
-	for h.batches.streams.Enter(shop) == nil {
-		streams++
-	}
-	if err := h.batches.streams.Enter(montrealer); err != nil || streams != batch.MaxStreamsOfShop {
-		t.Errorf("after %d streams of a shop, another user gets %v", streams, err)
+	ofShop := takeShare(h, admission.Streams, webShop)
+	if left := takeShare(h, admission.Streams, admission.Caller{Name: "MTLC0001"}); ofShop != 56 || left != 8 {
+		t.Errorf("after %d streams of a shop, another user gets %d", ofShop, left)
 	}
 
-	for h.admission.places.TakeForMany(shop.String(), reservedPlaces) != nil {
-	}
+	takeShare(h, admission.Requests, webShop)
 	expectStatus(t, h, validCalls["bookEvent"], 201)
 }

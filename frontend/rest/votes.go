@@ -6,18 +6,10 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"dems"
 	"dems/access"
 	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
-)
-
-const (
-	// maxWatchers is how many people may watch the nodes' answers at once.
-	maxWatchers = 32
-	// maxWatchersOfOne is how many of them may be of one identity. It is less than places.MaxServedOfOne,
-	// so that nobody who watches is kept from everything else.
-	maxWatchersOfOne = 4
 )
 
 // watchers serves the people who watch the nodes' answers.
@@ -25,7 +17,6 @@ type watchers struct {
 	cluster sampler
 	verify  func(token string) (access.Identity, error) // nil: authentication is off
 	running context.Context                             // ends when the server begins to shut down
-	seats   chan struct{}                               // holds one for each request, up to maxWatchers
 }
 
 type sampler interface {
@@ -34,15 +25,8 @@ type sampler interface {
 
 // votes streams a sample of the nodes' answers, a line each.
 func (w *watchers) votes(ctx context.Context, x *exchange) error {
-	defer x.slot.Tenant().Watchers.Add(-1)
-	if x.slot.Tenant().Watchers.Add(1) > maxWatchersOfOne {
-		return &dems.Error{Code: dems.RateLimited}
-	}
-	select {
-	case w.seats <- struct{}{}:
-		defer func() { <-w.seats }()
-	default:
-		return &dems.Error{Code: dems.RateLimited}
+	if err := x.pass.Enter(ctx, admission.Watchers); err != nil {
+		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

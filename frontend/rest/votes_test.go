@@ -14,6 +14,7 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
 )
 
 // TestVotes reads a stream of votes that ends when the server shuts down.
@@ -110,15 +111,12 @@ func TestChecksAreShared(t *testing.T) {
 
 func TestWatchersAreLimited(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	for range maxWatchers {
-		h.watchers.seats <- struct{}{}
-	}
+	takeAll(h, admission.Watchers, admission.Limits[admission.Watchers].All)
 	if response, body := send(t, h, validCalls["watchVotes"]); response.StatusCode != http.StatusTooManyRequests {
 		t.Errorf("%d %s", response.StatusCode, body)
 	}
 	h = newRESTTest(new(restFake))
-	one := h.admission.places.Take("192.0.2.1", 0)
-	one.Watchers.Store(maxWatchersOfOne)
+	takeShare(h, admission.Watchers, admission.Caller{Name: "192.0.2.1"})
 	if response, body := send(t, h, validCalls["watchVotes"]); response.StatusCode != http.StatusTooManyRequests {
 		t.Errorf("one more of the same: %d %s", response.StatusCode, body)
 	}

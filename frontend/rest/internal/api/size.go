@@ -30,6 +30,15 @@ func BodyLimit(op dems.Op, content []byte) int {
 	return LargestBody(op)
 }
 
+// TooLarge refuses a body of an operation that is beyond its BodyLimit. Its content may be unread.
+func TooLarge(op dems.Op) error {
+	if op == dems.AddEvent {
+		return dems.Errorf(dems.PayloadTooLarge, "A body has at most %d bytes, or %d with blocked places; send a smaller one.",
+			MaxBodyBytes, maxBlockingBytes)
+	}
+	return dems.Errorf(dems.PayloadTooLarge, "A body has at most %d bytes; send a smaller one.", LargestBody(op))
+}
+
 // CheckPlanner refuses a plan from a user who is no manager. The nodes would do so too, but only after the plan has
 // been read, compiled and stored in the log. It leaves a malformed user to Parse.
 func CheckPlanner(by string) error {

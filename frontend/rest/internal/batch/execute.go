@@ -10,17 +10,13 @@ import (
 
 	"dems"
 	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
-	"dems/frontend/rest/internal/places"
 	"dems/internal/wait"
 )
 
 // browsePause is how long a line waits for a newer page of events. Nodes make four a second.
 const browsePause = 50 * time.Millisecond
-
-// bulkCommands is the number of waiting commands from which a stream gives way to single writes. Those would wait
-// for its log entries, which take many times as long as their own.
-const bulkCommands = 64
 
 // lineExecutor has the lines in the inbox executed in their order, and puts the answers into the outbox.
 type lineExecutor struct {
@@ -29,17 +25,12 @@ type lineExecutor struct {
 	answered int    // number of the last line
 	sequence uint64 // a log index at which all answered lines have been executed
 
-	// These are held until the answers are encoded.
-	slot *places.Slot
-	work places.Work
-	bulk places.Work
+	pass admission.Pass // it is closed whenever answers are encoded
 }
 
 func newLineExecutor(s *stream) *lineExecutor {
 	return &lineExecutor{
-		stream: s, answers: answerEncoder{advise: s.config.Adviser.AdviceFor},
-		slot: s.config.Large.For(s.request.Tenant), work: s.config.Pacer.For(s.request.By),
-		bulk: s.config.Bulk.For(s.request.By),
+		stream: s, answers: answerEncoder{advise: s.config.Adviser.AdviceFor}, pass: s.request.Pass.ForLines(),
 	}
 }
 
@@ -165,9 +156,6 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 	}
 
 	if commands[0].Op.Describe().Large {
-		if err := e.slot.Take(ctx); err != nil {
-			return frontend.Replies{}, err
-		}
 		commands = commands[:1]
 	}
 	if at := slices.IndexFunc(commands, func(c dems.Command) bool { return c.Op.Describe().Large }); at > 0 {
@@ -180,7 +168,14 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 		commands[i].Time = now
 	}
 
-	replies, err := e.doByCost(ctx, commands)
+	var replies frontend.Replies
+	err = e.pass.Do(ctx, commands, func(ctx context.Context) (wasLong bool, err error) {
+		replies, err = e.stream.config.Cluster.DoSome(ctx, commands)
+		for i := range replies.Results {
+			wasLong = wasLong || api.WasLongChange(&commands[i], &replies.Results[i])
+		}
+		return wasLong, err
+	})
 	e.sequence = max(e.sequence, replies.Sequence)
 	return replies, err
 }
@@ -203,47 +198,6 @@ func beforeRepeatedChange(commands []dems.Command) int {
 	return len(commands)
 }
 
-// doByCost executes the first commands. Long work among them counts as that of single requests does.
-func (e *lineExecutor) doByCost(ctx context.Context, commands []dems.Command) (replies frontend.Replies, err error) {
-	do := func(ctx context.Context) (frontend.Replies, error) {
-		return e.stream.config.Cluster.DoSome(ctx, commands)
-	}
-
-	if len(commands) >= bulkCommands {
-		if err := e.bulk.Begin(ctx); err != nil {
-			return frontend.Replies{}, err
-		}
-	}
-
-	isLongChange := func(command dems.Command) bool { return api.CanBeLongChange(&command) }
-	if slices.ContainsFunc(commands, isLongChange) {
-		if err := e.work.Begin(ctx); err != nil {
-			return frontend.Replies{}, err
-		}
-	}
-
-	// Only a read that is executed alone can turn out to be long, so nothing is done twice.
-	if commands[0].Op.Mutates() {
-		replies, err = do(ctx)
-	} else {
-		replies, err = api.ReadByCost(ctx, do, e.beginLongWork)
-	}
-
-	wasLong := e.slot.IsTaken()
-	for i := range replies.Results {
-		wasLong = wasLong || api.WasLongChange(&commands[i], &replies.Results[i])
-	}
-	if !wasLong {
-		e.work.Waive()
-	}
-	return replies, err
-}
-
-// beginLongWork waits until a line may do work that takes long: it needs a slot, and its caller must have rested.
-func (e *lineExecutor) beginLongWork(ctx context.Context) error {
-	return e.slot.BeginLong(ctx, &e.work)
-}
-
 // browse answers a line with a page of events that shows the lines before it.
 func (e *lineExecutor) browse(l line) error {
 	ctx, cancel, err := e.begin()
@@ -257,7 +211,7 @@ func (e *lineExecutor) browse(l line) error {
 		return e.stream.config.Cluster.Browse(ctx, *l.browse)
 	}
 	for {
-		reply, err := api.ReadByCost(ctx, browse, e.beginLongWork)
+		reply, err := admission.Read(ctx, &e.pass, browse)
 		if err != nil {
 			return err
 		}
@@ -293,9 +247,7 @@ func (e *lineExecutor) refuse(number int, err error) {
 
 // send moves the answers to the outbox.
 func (e *lineExecutor) send() {
-	e.work.End()
-	e.bulk.End()
-	e.slot.Leave() // after the charge, so that the caller's next long work rests first
+	e.pass.Close()
 	e.stream.lines.Add(float64(e.answers.count))
 	e.stream.outbox.put(e.stream.alive, e.answers.output)
 	e.answers.reset()

@@ -17,8 +17,8 @@ import (
 	"dems"
 	"dems/frontend"
 	"dems/frontend/internal/cost"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
-	"dems/frontend/rest/internal/places"
 	"dems/test/draw"
 )
 
@@ -62,7 +62,8 @@ func TestLineBrowsesInItsTurn(t *testing.T) {
 		server := NewServer(Config{
 			Cluster: fake, Adviser: plainAdviser{}, Deadline: time.Minute, Now: time.Now,
 		}, prometheus.NewRegistry())
-		e := newLineExecutor(newStream(t.Context(), &server.config, server.lines, Request{}))
+		pass := admission.New(func() uint64 { return 0 }).Pass(admission.Caller{})
+		e := newLineExecutor(newStream(t.Context(), &server.config, server.lines, Request{Pass: &pass}))
 		defer e.stream.abort(nil)
 
 		e.execute(lines{
@@ -122,9 +123,10 @@ func TestStreamsOfOneCallerRestBetweenLongLines(t *testing.T) {
 		fake := &slowAnswers{began: make(chan time.Time, 2)}
 		server := NewServer(Config{
 			Cluster: fake, Adviser: fake, Deadline: time.Minute, Now: time.Now,
-			Large: places.NewSlots(2), Pacer: places.NewPacer(func() bool { return true }),
 		}, prometheus.NewRegistry())
-		request := Request{By: "MTLC0001", Tenant: places.New().Take("MTLC0001", 0)}
+		began := time.Now()
+		gate := admission.New(func() uint64 { return uint64(time.Since(began).Milliseconds()) })
+		request := Request{By: "MTLC0001", Pass: new(gate.Pass(admission.Caller{Name: "MTLC0001"}))}
 		schedule := draw.Example(t, dems.GetBookingSchedule)
 
 		var streams sync.WaitGroup

@@ -118,11 +118,11 @@ func (r *lineReader) parsePlan(request *dems.Request) (dems.Command, error) {
 		return dems.Command{}, err
 	}
 
-	work := r.stream.config.Pacer.For(request.By)
-	if err := work.Begin(r.stream.open); err != nil {
+	pass := r.stream.request.Pass.ForLines()
+	if err := pass.Resume(r.stream.open); err != nil {
 		return dems.Command{}, err
 	}
-	defer work.End()
+	defer pass.Close()
 
 	return api.Parse(r.stream.open, &r.names.known, &r.names, request)
 }

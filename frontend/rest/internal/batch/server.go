@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,17 +12,11 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
-	"dems/frontend/rest/internal/places"
 )
 
 const (
-	// MaxStreams is how many batch streams may be open. Each may hold MaxAnswerBytes.
-	MaxStreams = 64
-	// MaxStreamsOfOne is how many of them may be of one identity.
-	MaxStreamsOfOne = 8
-	// MaxStreamsOfShop replaces it for a shop, which stands for all its customers.
-	MaxStreamsOfShop = MaxStreams - MaxStreamsOfOne
 	// MaxLineBytes is the longest line of a batch, in bytes, without its end.
 	MaxLineBytes = api.MaxBodyBytes
 	// lineHeadBytes is what a plan or blocked places may take beyond their api.BodyLimit: the line also has the
@@ -61,9 +54,7 @@ type Config struct {
 	Names   api.Names
 	// Verify returns an error once a token is no longer valid. Nil: authentication is off.
 	Verify   func(token string) (access.Identity, error)
-	Large    *places.Slots    // for answers that can be large
-	Pacer    *places.Pacer    // of long work
-	Bulk     *places.Pacer    // of streams that have more lines than they get answered
+	Open     func() float64   // counts the streams
 	Deadline time.Duration    // of each call to the cluster
 	Running  context.Context  // ends when the server begins to shut down
 	Now      func() time.Time // stamps commands
@@ -76,7 +67,7 @@ type Request struct {
 	Writer http.ResponseWriter
 	By     string // the user
 	Token  string
-	Tenant *places.Tenant
+	Pass   *admission.Pass
 	Known  dems.Catalogue // the cities and the types, as far as they are known
 }
 
@@ -87,62 +78,20 @@ type Outcome struct {
 	Failure error     // the cause of that answer
 }
 
-// Server serves batch streams, and counts them and their lines.
+// Server serves batch streams, and counts their lines.
 type Server struct {
 	config Config
 	lines  prometheus.Counter
-
-	mu   sync.Mutex
-	open int
-	of   map[dems.UserID]int
 }
 
 // NewServer registers the metrics of streams, and returns their server.
 func NewServer(config Config, registry *prometheus.Registry) *Server {
-	b, with := &Server{config: config, of: map[dems.UserID]int{}}, promauto.With(registry)
+	b, with := &Server{config: config}, promauto.With(registry)
 	b.lines = with.NewCounter(prometheus.CounterOpts{
 		Name: "dems_frontend_stream_lines_total", Help: "Lines of batch streams that were answered.",
 	})
-	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "dems_frontend_streams", Help: "Batch streams in progress."}, b.Count)
+	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "dems_frontend_streams", Help: "Batch streams in progress."}, config.Open)
 	return b
-}
-
-// Enter counts a new stream of a user, unless there are too many.
-func (b *Server) Enter(user dems.UserID) error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	most := MaxStreamsOfOne
-	if user.IsShop() {
-		most = MaxStreamsOfShop
-	}
-	if b.open == MaxStreams || b.of[user] == most {
-		return dems.Errorf(dems.RateLimited,
-			"A front end serves %d batch streams at once, %d of one user; end one, or send this one again later.",
-			MaxStreams, most)
-	}
-	b.open++
-	b.of[user]++
-	return nil
-}
-
-// Leave counts the end of a stream that has entered.
-func (b *Server) Leave(user dems.UserID) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	b.open--
-	b.of[user]--
-	if b.of[user] == 0 {
-		delete(b.of, user)
-	}
-}
-
-// Count returns how many streams are open, for a gauge.
-func (b *Server) Count() float64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return float64(b.open)
 }
 
 // Serve answers the lines of a request, and writes the whole response. It returns an error if that is not

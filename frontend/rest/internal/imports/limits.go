@@ -10,13 +10,6 @@ const (
 	// MaxFileBytes is the size of the largest file.
 	MaxFileBytes = 8 << 20
 
-	// MaxUploads is how many files a front end holds at once, and MaxUploadsOfOne how many of one manager. A page
-	// asks again before its abandoned request has ended.
-	MaxUploads, MaxUploadsOfOne = 8, 2
-	// maxRunning is how many of them are read at once, each of another manager. An upload waits for turnTimeout.
-	maxRunning  = 2
-	turnTimeout = 5 * time.Second
-
 	// UploadTimeout is how long a file may take to arrive, and StallTimeout how long nothing of it may.
 	UploadTimeout, StallTimeout = 30 * time.Second, 5 * time.Second
 	// planTimeout is how long a file may take to be read and compared, and sendTimeout how long its changes may take.
@@ -42,7 +35,7 @@ const (
 	maxSentence   = 1000
 )
 
-// fileLimits keep maxRunning imports within 512 MiB.
+// fileLimits keep the imports that run at once within 512 MiB.
 var fileLimits = sheet.Limits{
 	InMemory:  true,
 	FileBytes: MaxFileBytes, Rows: 50_000, RowBytes: 64 << 10, Columns: 256, Cells: 2_000_000, TextBytes: 16 << 20,

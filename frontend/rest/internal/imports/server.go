@@ -11,6 +11,7 @@ import (
 
 	"dems"
 	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
 	"dems/internal/importer"
@@ -43,7 +44,8 @@ type Config struct {
 
 // Request is a file with its options.
 type Request struct {
-	Place *Place
+	User  dems.UserID
+	Pass  *admission.Pass
 	File  []byte
 	Query url.Values
 	// Verify returns an error once the manager's token is no longer valid.
@@ -53,17 +55,13 @@ type Request struct {
 // Server previews and imports files. It is safe for concurrent use.
 type Server struct {
 	config  Config
-	gate    *gate
 	garbage collector
 }
 
 // NewServer returns a server without uploads.
 func NewServer(config Config) *Server {
-	return &Server{config: config, gate: newGate(), garbage: collector{inProgress: config.InProgress}}
+	return &Server{config: config, garbage: collector{inProgress: config.InProgress}}
 }
-
-// Enter gives a manager a place for one file, unless there are too many.
-func (s *Server) Enter(user dems.UserID) (*Place, error) { return s.gate.enter(user) }
 
 // Preview reads a file and compares it with the cluster. It changes nothing.
 func (s *Server) Preview(ctx context.Context, request Request) (preview *Preview, err error) {
@@ -80,7 +78,7 @@ func (s *Server) Import(ctx context.Context, request Request) (summary *Summary,
 	if err != nil {
 		return nil, err
 	}
-	if shown.input != inputDigest(request.Place.user, request.Query, request.File) {
+	if shown.input != inputDigest(request.User, request.Query, request.File) {
 		return nil, dems.Errorf(dems.PreconditionFailed,
 			"The file, the options or the user are not those of the preview; ask for a new preview.")
 	}
@@ -113,7 +111,7 @@ func (s *Server) withPlan(ctx context.Context, request *Request, use func(contex
 	}
 
 	return s.inTurn(ctx, request, func(ctx context.Context, limits sheet.Limits) (err error) {
-		j := &job{request: request, session: &session{config: &s.config, user: request.Place.user, verify: request.Verify}}
+		j := &job{request: request, session: &session{config: &s.config, user: request.User, verify: request.Verify}}
 		j.file, err = limits.OpenBytes(ctx, request.File, request.Query.Get(nameParameter),
 			request.Query.Get(sheetParameter), options.Columns...)
 		if err != nil {
@@ -130,20 +128,17 @@ func (s *Server) withPlan(ctx context.Context, request *Request, use func(contex
 
 // inTurn waits for the file's turn, and has work done within the limits and the time of an upload.
 func (s *Server) inTurn(ctx context.Context, request *Request, work func(context.Context, sheet.Limits) error) error {
-	done, err := request.Place.takeTurn(ctx)
-	if err != nil {
-		return err
-	}
-	defer done()
-	defer s.garbage.watch()()
+	return request.Pass.During(ctx, admission.Imports, func() error {
+		defer s.garbage.watch()()
 
-	ctx, cancel := context.WithTimeoutCause(ctx, planTimeout, errPlanTime)
-	defer cancel()
-	defer context.AfterFunc(s.config.Running, cancel)()
+		ctx, cancel := context.WithTimeoutCause(ctx, planTimeout, errPlanTime)
+		defer cancel()
+		defer context.AfterFunc(s.config.Running, cancel)()
 
-	limits := fileLimits
-	limits.Pause = pace.New(s.config.Requests).Pause
-	return explain(ctx, work(ctx, limits))
+		limits := fileLimits
+		limits.Pause = pace.New(s.config.Requests).Pause
+		return explain(ctx, work(ctx, limits))
+	})
 }
 
 // prepare makes the plan.

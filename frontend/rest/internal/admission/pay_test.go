@@ -1,4 +1,4 @@
-package places
+package admission
 
 import (
 	"sync"
@@ -20,11 +20,11 @@ func TestPaymentsThatComeTogetherEachCount(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				pacer, began := NewPacer(func() bool { return c.isBusy }), time.Now()
+				pacer, began := newPacer(func() bool { return c.isBusy }), time.Now()
 				var requests sync.WaitGroup
 				for range c.requests {
 					requests.Go(func() {
-						if err := pacer.Pay(t.Context(), "caller", cost); err != nil {
+						if err := pacer.pay(t.Context(), "caller", cost); err != nil {
 							t.Error(err)
 						}
 					})

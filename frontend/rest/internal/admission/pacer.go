@@ -1,4 +1,4 @@
-package places
+package admission
 
 import (
 	"context"
@@ -22,11 +22,12 @@ const (
 
 // errCostly refuses a request whose time is over before its caller has rested.
 var errCostly = dems.Errorf(dems.RateLimited,
-	"This caller's earlier requests were costly, and others are booking; ask for less at once, or again later.")
+	"While others book, the limit on costly requests is 1/%d of the time for one caller; ask for less at once, or again later.",
+	1+restRatio)
 
-// Pacer limits each identity by what its long work costs, while others write. Otherwise nobody
+// pacer limits each identity by what its long work costs, while others write. Otherwise nobody
 // rests. Its methods are safe for concurrent use.
-type Pacer struct {
+type pacer struct {
 	isBusy func() bool
 
 	mu       sync.Mutex
@@ -39,16 +40,13 @@ type account struct {
 	rested  time.Time // it may go on then
 }
 
-// NewPacer returns a pacer. It calls isBusy when work begins and ends, which reports whether others write.
-func NewPacer(isBusy func() bool) *Pacer {
-	return &Pacer{isBusy: isBusy, accounts: map[string]*account{}}
+// newPacer returns a pacer. It calls isBusy when work begins and ends, which reports whether others write.
+func newPacer(isBusy func() bool) *pacer {
+	return &pacer{isBusy: isBusy, accounts: map[string]*account{}}
 }
 
-// For returns the work of one request of an identity. It has not begun.
-func (p *Pacer) For(name string) Work { return Work{pacer: p, name: name} }
-
 // charge counts the work of an identity from some time until now.
-func (p *Pacer) charge(name string, began time.Time) {
+func (p *pacer) charge(name string, began time.Time) {
 	if !p.isBusy() {
 		return
 	}
@@ -64,9 +62,9 @@ func (p *Pacer) charge(name string, began time.Time) {
 	a.charged, a.rested = now, a.rested.Add((1+restRatio)*worked)
 }
 
-// Pay charges an identity for work whose cost is known, and waits until it has rested, or returns the error of ctx.
+// pay charges an identity for work whose cost is known, and waits until it has rested, or returns the error of ctx.
 // Each payment counts, so requests that come together go on one after the other, until the wait is the longest rest.
-func (p *Pacer) Pay(ctx context.Context, name string, cost time.Duration) error {
+func (p *pacer) pay(ctx context.Context, name string, cost time.Duration) error {
 	if !p.isBusy() {
 		return nil
 	}
@@ -82,7 +80,7 @@ func (p *Pacer) Pay(ctx context.Context, name string, cost time.Duration) error 
 }
 
 // accountLocked returns the account of an identity, which it opens if there is none.
-func (p *Pacer) accountLocked(name string) *account {
+func (p *pacer) accountLocked(name string) *account {
 	if p.accounts[name] == nil {
 		p.accounts[name] = new(account)
 		time.AfterFunc(forgetPeriod, func() { p.forget(name) })
@@ -91,7 +89,7 @@ func (p *Pacer) accountLocked(name string) *account {
 }
 
 // forget drops an account once it has rested.
-func (p *Pacer) forget(name string) {
+func (p *pacer) forget(name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -103,7 +101,7 @@ func (p *Pacer) forget(name string) {
 }
 
 // restOf returns how long an identity still has to rest.
-func (p *Pacer) restOf(name string) time.Duration {
+func (p *pacer) restOf(name string) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -113,15 +111,15 @@ func (p *Pacer) restOf(name string) time.Duration {
 	return 0
 }
 
-// Work is the long work of one request, in steps. The zero Work is never paced.
-type Work struct {
-	pacer *Pacer
+// work is the long work of one request, in steps. The zero work is never paced.
+type work struct {
+	pacer *pacer
 	name  string
 	began time.Time // zero between steps
 }
 
-// Begin begins a step once the identity has rested, unless one has begun. It returns errCostly if ctx ends first.
-func (w *Work) Begin(ctx context.Context) error {
+// begin begins a step once the identity has rested, unless one has begun. It returns errCostly if ctx ends first.
+func (w *work) begin(ctx context.Context) error {
 	if w.pacer == nil || !w.began.IsZero() {
 		return nil
 	}
@@ -135,7 +133,7 @@ func (w *Work) Begin(ctx context.Context) error {
 }
 
 // rest waits until the identity has rested.
-func (w *Work) rest(ctx context.Context) error {
+func (w *work) rest(ctx context.Context) error {
 	if w.pacer == nil {
 		return nil
 	}
@@ -145,13 +143,13 @@ func (w *Work) rest(ctx context.Context) error {
 	return nil
 }
 
-// End ends the step, if one has begun, and charges it.
-func (w *Work) End() {
+// end ends the step, if one has begun, and charges it.
+func (w *work) end() {
 	if !w.began.IsZero() {
 		w.pacer.charge(w.name, w.began)
 	}
 	w.began = time.Time{}
 }
 
-// Waive ends the step without a charge: it has turned out to be short work.
-func (w *Work) Waive() { w.began = time.Time{} }
+// waive ends the step without a charge: it has turned out to be short work.
+func (w *work) waive() { w.began = time.Time{} }

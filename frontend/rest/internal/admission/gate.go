@@ -1,0 +1,63 @@
+package admission
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"dems/internal/wait"
+)
+
+// Caller is who sends a request.
+type Caller struct {
+	Name        string // of the identity or, if that is unknown, the address
+	IsShop      bool
+	RunsCluster bool // it may have what is Reserved
+}
+
+// Gate admits the requests of one front end. It is safe for concurrent use.
+type Gate struct {
+	quotas   [limitCount]quota
+	arrivals atomic.Uint64
+	writes   writeWatch
+	long     *pacer // of long work, while the log grows
+	bulk     *pacer // of full batch streams and large orders, while small writes come
+}
+
+// New returns the gate to a cluster. logIndex returns about how far its log has come.
+func New(logIndex func() uint64) *Gate {
+	g := &Gate{long: newPacer((&logWatch{logIndex: logIndex}).isBusy)}
+	g.bulk = newPacer(g.writes.isBusy)
+	for limit := range Limits {
+		g.quotas[limit] = quota{row: &Limits[limit], all: newRoom(Limits[limit].All), shares: map[string]*share{}}
+	}
+	return g
+}
+
+// Pass returns the pass of a new request, which holds nothing yet.
+func (g *Gate) Pass(who Caller) Pass {
+	g.arrivals.Add(1)
+	return Pass{gate: g, who: who, slot: Large, long: work{pacer: g.long, name: who.Name}, bulk: work{pacer: g.bulk, name: who.Name}}
+}
+
+// Count counts a request towards a rate, or refuses it.
+func (g *Gate) Count(ctx context.Context, rate Limit, name string, now time.Time) error {
+	err := g.quotas[rate].count(name, now)
+	if err != nil {
+		wait.For(ctx, RefusalPause)
+	}
+	return err
+}
+
+// Pay charges a caller for work whose cost is known, and waits until it has rested, or returns the error of ctx.
+func (g *Gate) Pay(ctx context.Context, name string, cost time.Duration) error {
+	return g.long.pay(ctx, name, cost)
+}
+
+// Arrivals returns how many passes there have been.
+func (g *Gate) Arrivals() uint64 { return g.arrivals.Load() }
+
+// Gauge returns a function that says how much of a limit is taken.
+func (g *Gate) Gauge(limit Limit) func() float64 {
+	return func() float64 { return float64(len(g.quotas[limit].all)) }
+}

@@ -1,0 +1,110 @@
+package admission
+
+import (
+	"cmp"
+	"runtime"
+	"time"
+
+	"dems"
+)
+
+// Limit names a row of Limits.
+type Limit uint8
+
+// The limits of a front end.
+const (
+	none Limit = iota
+	Requests
+	Served
+	Reads
+	Large
+	Queued
+	Backups
+	Consumers
+	Exports
+	Streams
+	Uploads
+	Imports
+	Watchers
+	Frames
+	FrameRate
+	PublicRate
+	limitCount
+)
+
+const (
+	// UntilDeadline is the patience of a request that waits as long as its context lasts.
+	UntilDeadline time.Duration = -1
+	// RefusalPause is how long a refusal takes that has not waited, so that clients that ask again at once cost little.
+	RefusalPause = 250 * time.Millisecond
+	// StallTimeout is how long a reader may take for a piece of a large answer while others wait.
+	StallTimeout = time.Second
+)
+
+// Row describes a limit. A number that is zero does not apply.
+type Row struct {
+	What     string
+	All, One int           // at a front end, and of one caller
+	Shop     int           // replaces One for a shop, which stands for all its customers
+	Reserved int           // of All, for those who run the cluster: without a majority, users take all the rest
+	Patience time.Duration // how long one more waits
+
+	advice   string
+	isSlot   bool    // it is for long work and large answers
+	replaces []Limit // the request lasts long, so it gives these back, and its answer needs no slot
+}
+
+// Limits is the table of limits. Nothing changes it. A shop always leaves some room to others, except for exports.
+var Limits = [limitCount]Row{
+	// Each may hold a body and an answer of 64 KiB.
+	Requests: {What: "requests in progress", All: 4096, One: 512, Shop: 3584, Reserved: 64},
+	// More wait, so that the requests of others are not behind them.
+	Served: {What: "requests being served", One: 8, Shop: 3584, Patience: UntilDeadline},
+	// The other half is for writes, so that no crowd of readers keeps anybody from booking or scanning.
+	Reads: {What: "reads of users in progress", All: 2048, Patience: 2 * time.Second},
+
+	// A list of 320,000 events takes 10 MB until it is read.
+	Large: {What: "long requests", All: 16, One: 4, Shop: 8, Patience: UntilDeadline, isSlot: true},
+	// Otherwise those of a shop could take all Reads.
+	Queued: {What: "long requests that wait", One: 512},
+	// Each backup or export makes nodes keep an old state in memory.
+	Backups: {What: "backups", All: 2, One: 2, Patience: UntilDeadline, isSlot: true},
+	Exports: {What: "exports", All: 8, One: 4, Shop: 8, Patience: UntilDeadline, isSlot: true},
+
+	Consumers: {
+		What: "consumers of changes", All: 4096, One: 512, Shop: 3584, Reserved: 64,
+		advice: "close one, or ask another front end", replaces: []Limit{Requests, Served, Reads},
+	},
+	// Each may hold 16 MiB of answers.
+	Streams: {
+		What: "batch streams", All: 64, One: 8, Shop: 56,
+		advice: "end one, or send this one again later", replaces: []Limit{Served},
+	},
+	// One is below that of Served, so that nobody who watches is kept from everything else.
+	Watchers: {What: "watchers of votes", All: 32, One: 4, advice: "close one, or ask another front end"},
+
+	// A page asks again before its abandoned upload has ended.
+	Uploads: {What: "uploaded files", All: 8, One: 2, advice: importAdvice, replaces: []Limit{Served}},
+	// A manager's files take turns, so a repeated import sees all that the first attempt has done.
+	Imports: {What: "files being read", All: 2, One: 1, Patience: 5 * time.Second, advice: importAdvice},
+
+	// Most processors are left to bookings. After a second, the camera has a better frame.
+	Frames: {
+		What: "camera frames being read", All: max(1, runtime.GOMAXPROCS(0)/4), Patience: time.Second,
+		advice: "send the next one",
+	},
+	// The console sends up to four.
+	FrameRate:  {What: "camera frames a second", One: 20, advice: "send fewer, or give each door its own ID"},
+	PublicRate: {What: "requests a second without a token", One: 50},
+}
+
+const importAdvice = "send this one again later, or use demsctl import"
+
+// Whose limit a refusal names.
+const ofAll, ofCaller = "this front end", "one caller"
+
+// refusal returns the error for a request beyond one of the row's numbers.
+func (r *Row) refusal(whose string, most int) error {
+	return dems.Errorf(dems.RateLimited, "The limit on %s is %d for %s; %s.",
+		r.What, most, whose, cmp.Or(r.advice, "ask again in a moment"))
+}

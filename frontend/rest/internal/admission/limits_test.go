@@ -1,0 +1,114 @@
+package admission
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+)
+
+func newIdleGate() *Gate { return New(func() uint64 { return 0 }) }
+
+// fill takes a limit until it is refused. The refusal has to name how many got in, and nothing may be left afterwards.
+func fill(t *testing.T, limit Limit, want int, caller func(number int) Caller) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+
+		g, what := newIdleGate(), Limits[limit].What
+		var passes []*Pass
+		var err error
+		for err == nil && len(passes) <= want {
+			pass := g.Pass(caller(len(passes)))
+			if err = pass.Enter(ctx, limit); err == nil {
+				pass.Pause()
+				passes = append(passes, &pass)
+			}
+		}
+
+		isNamed := dems.CodeOf(err) == dems.RateLimited && strings.Contains(err.Error(), fmt.Sprintf("%s is %d ", what, want))
+		if len(passes) != want || !isNamed {
+			t.Errorf("%s: %d got in, want %d; then %v", what, len(passes), want, err)
+		}
+
+		for _, pass := range passes {
+			pass.Close()
+		}
+		for other := range limitCount {
+			if q := &g.quotas[other]; len(q.all)+len(q.shares) > 0 {
+				t.Errorf("%s: %d %s of %d callers are left", what, len(q.all), q.row.What, len(q.shares))
+			}
+		}
+	})
+}
+
+func TestRefusalsNameTheirTrueLimit(t *testing.T) {
+	for limit := Requests; limit < FrameRate; limit++ {
+		row := Limits[limit]
+		if row.One > 0 {
+			fill(t, limit, row.One, func(int) Caller { return Caller{} })
+			fill(t, limit, max(row.One, row.Shop), func(int) Caller { return Caller{IsShop: true} })
+		}
+		if row.All > 0 {
+			fill(t, limit, row.All-row.Reserved, func(n int) Caller { return Caller{Name: strconv.Itoa(n)} })
+			fill(t, limit, row.All, func(n int) Caller { return Caller{Name: strconv.Itoa(n), RunsCluster: true} })
+		}
+	}
+}
+
+func TestCountsOfStrangersAreBounded(t *testing.T) {
+	rate, now, served := &newIdleGate().quotas[PublicRate], time.Now(), 0
+	for i := range maxCounted + 10 {
+		if rate.count(strconv.Itoa(i), now) == nil {
+			served++
+		}
+	}
+	if served != maxCounted || len(rate.sent) != served {
+		t.Errorf("%d addresses were served, and %d are kept", served, len(rate.sent))
+	}
+}
+
+func TestManualHasTheTable(t *testing.T) {
+	cell := func(number int) string {
+		switch {
+		case number == 0:
+			return ""
+		case number < 1000:
+			return strconv.Itoa(number)
+		}
+		return fmt.Sprintf("%d,%03d", number/1000, number%1000)
+	}
+
+	var table strings.Builder
+	for limit := Requests; limit < limitCount; limit++ {
+		row := Limits[limit]
+		all, more := cell(row.All), "is refused"
+		switch {
+		case limit == Frames:
+			all = "1 for every 4 processors"
+		case row.Reserved > 0:
+			all += "; " + cell(row.All-row.Reserved) + " of users"
+		}
+		switch {
+		case row.Patience == UntilDeadline:
+			more = "waits until its deadline"
+		case row.Patience > 0:
+			more = fmt.Sprintf("waits up to %.0f s", row.Patience.Seconds())
+		}
+		fmt.Fprintf(&table, "| %s | %s | %s | %s | %s |\n", row.What, all, cell(row.One), cell(max(row.One, row.Shop)), more)
+	}
+
+	page, err := os.ReadFile("../../../../docs/concepts/guarantees.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(page), "---|\n"+table.String()+"\n") {
+		t.Errorf("guarantees.md needs these rows:\n%s", &table)
+	}
+}

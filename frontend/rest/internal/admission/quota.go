@@ -1,0 +1,169 @@
+package admission
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// maxCounted is how many callers a rate serves in a second. It bounds the memory for counting.
+const maxCounted = 1 << 16
+
+// room holds one for each request that is in it. A nil room has no bound.
+type room chan struct{}
+
+func newRoom(size int) room {
+	if size == 0 {
+		return nil
+	}
+	return make(room, size)
+}
+
+// enter reports whether there was space in time. Requests enter in the order of their arrival.
+func (r room) enter(ctx context.Context, patience time.Duration) bool {
+	select {
+	case r <- struct{}{}: // the usual case needs no timer
+		return true
+	default:
+	}
+	if r == nil || patience == 0 {
+		return r == nil
+	}
+
+	var timeout <-chan time.Time
+	if patience != UntilDeadline {
+		timeout = time.After(patience)
+	}
+	select {
+	case r <- struct{}{}:
+		return true
+	case <-timeout:
+	case <-ctx.Done():
+	}
+	return false
+}
+
+func (r room) leave() {
+	if r != nil {
+		<-r
+	}
+}
+
+// quota enforces one Row.
+type quota struct {
+	row     *Row
+	all     room
+	waiting atomic.Int32 // for all
+
+	mu     sync.Mutex
+	shares map[string]*share // by the caller's name
+	second time.Time         // of a rate: when sent was emptied
+	sent   map[string]int
+}
+
+// share is what one caller has of a quota.
+type share struct {
+	own      room
+	turn     room         // of slots: for the one request whose long answer has not begun
+	waiting  atomic.Int32 // for anything in take
+	requests int          // that hold or wait; quota.mu guards it
+}
+
+// take waits for room in the caller's share, then for ready, which may be nil, and then for room among all.
+func (q *quota) take(ctx context.Context, who Caller, ready func(*share) error) (*share, error) {
+	s := q.join(who)
+	s.waiting.Add(1)
+	defer s.waiting.Add(-1)
+
+	if !s.own.enter(ctx, q.row.Patience) {
+		q.part(who, s)
+		return nil, q.row.refusal(ofCaller, cap(s.own))
+	}
+
+	var err error
+	if ready != nil {
+		err = ready(s)
+	}
+	if err == nil {
+		err = q.enterAll(ctx, who)
+	}
+	if err != nil {
+		s.own.leave()
+		q.part(who, s)
+		return nil, err
+	}
+	return s, nil
+}
+
+func (q *quota) enterAll(ctx context.Context, who Caller) error {
+	q.waiting.Add(1)
+	defer q.waiting.Add(-1)
+
+	most := q.row.All
+	if !who.RunsCluster {
+		most -= q.row.Reserved
+	}
+	if q.all.enter(ctx, q.row.Patience) {
+		if len(q.all) <= most {
+			return nil
+		}
+		q.all.leave()
+	}
+	return q.row.refusal(ofAll, most)
+}
+
+// give gives back what take has returned.
+func (q *quota) give(who Caller, s *share) {
+	q.all.leave()
+	s.own.leave()
+	q.part(who, s)
+}
+
+// join returns the share of a caller, which is kept until each request has parted.
+func (q *quota) join(who Caller) *share {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	s := q.shares[who.Name]
+	if s == nil {
+		size := q.row.One
+		if who.IsShop {
+			size = max(size, q.row.Shop)
+		}
+		s = &share{own: newRoom(size)}
+		if q.row.isSlot {
+			s.turn = newRoom(1)
+		}
+		q.shares[who.Name] = s
+	}
+	s.requests++
+	return s
+}
+
+func (q *quota) part(who Caller, s *share) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	if s.requests--; s.requests == 0 {
+		delete(q.shares, who.Name)
+	}
+}
+
+// count counts a request in the current second, or refuses it.
+func (q *quota) count(name string, now time.Time) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	if now.Sub(q.second) >= time.Second {
+		q.second, q.sent = now, map[string]int{}
+	}
+	switch sent := q.sent[name]; {
+	case sent == q.row.One:
+		return q.row.refusal(ofCaller, q.row.One)
+	case sent == 0 && len(q.sent) == maxCounted:
+		return (&Row{What: "callers who send " + q.row.What}).refusal(ofAll, maxCounted)
+	}
+	q.sent[name]++
+	return nil
+}
