@@ -37,6 +37,9 @@ type ResultBody struct {
 	Again bool    `json:"again,omitzero"` // checkIn: the ticket had been checked out
 	Count *uint32 `json:"count,omitzero"` // checkOut of all
 	Plan  *Plan   `json:"plan,omitzero"`  // putPlan, removePlan: without its rows
+
+	FormerPlaces PlaceList   `json:"formerPlaces,omitzero"` // reseatTicket: the one that has been left, if any
+	Exchanged    *TicketBody `json:"exchanged,omitzero"`    // reseatTicket: the ticket that has that place now
 }
 
 // PageBody is a page of events in JSON.
@@ -165,6 +168,8 @@ type AffectedBody struct {
 	Tickets  *[]uint64 `json:"tickets,omitzero"`
 	Cause    Cause     `json:"cause,omitzero"`
 	Revision uint64    `json:"revision,omitzero"`
+
+	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
 }
 
 // affectedBodies returns the bookings of a removed event, each with the title of its new event.
@@ -175,7 +180,7 @@ func (r *Result) affectedBodies() []AffectedBody {
 		caption := captions[a.Event]
 		body := AffectedBody{
 			Customer: a.Customer, Outcome: a.Outcome, ID: a.Event.ID, Title: caption.Title, Date: caption.Date,
-			Party: a.Party, Tickets: a.Tickets, Cause: a.Cause, Revision: a.Revision,
+			Party: a.Party, Tickets: a.Tickets, Cause: a.Cause, Revision: a.Revision, FormerPlaces: a.FormerPlaces,
 		}
 		if !a.Event.SameType(r.Event.Key) {
 			body.Type, body.TypeName = a.Event.Type, a.Event.TypeName
@@ -242,6 +247,8 @@ func (r *Result) Body(op Op) ResultBody {
 		} else if op == CheckOut {
 			body.Count = new(r.Count)
 		}
+	case ReseatTicket:
+		r.fillReseated(&body)
 	case PutPlan, RemovePlan:
 		if len(r.Plans) > 0 {
 			body.Plan = &r.Plans[0]
@@ -250,6 +257,19 @@ func (r *Result) Body(op Op) ResultBody {
 		body.NamedType = NamedType{Name: r.typeString(), Label: r.Label}
 	}
 	return body
+}
+
+// fillReseated adds the tickets of reseatTicket to a body, each with the place that it has left.
+func (r *Result) fillReseated(body *ResultBody) {
+	body.FormerPlaces = r.FormerPlaces
+	if len(r.Tickets) > 0 {
+		body.Ticket = new(r.Tickets[0].Body())
+		body.Ticket.FormerPlaces = r.FormerPlaces
+	}
+	if len(r.Tickets) > 1 {
+		body.Exchanged = new(r.Tickets[1].Body())
+		body.Exchanged.FormerPlaces = PlaceList(body.Ticket.Place)
+	}
 }
 
 // fillSchedule adds a customer's bookings, holds and waits to a body, each with its caption.

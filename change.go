@@ -32,6 +32,7 @@ type Change struct {
 
 	// Orders are those that the operation or the expiry has changed, as they are afterwards and without codes.
 	// Dropped are the seats that they have lost. A removal has neither: Affected and Effects name the orders.
+	// An order that putOrder takes over follows its own, and its seats are in Effects.
 	Orders    []Order
 	Dropped   []Item
 	CheckedIn time.Time // checkIn and checkOut: the first time
@@ -41,6 +42,10 @@ type Change struct {
 	// Replaced has the number, the customer and the order of the ticket that replaceTicket has ended. The Command
 	// has those of the new one.
 	Replaced *Ticket
+
+	FormerPlaces PlaceList // reseatTicket: the one that the ticket has left, if any
+	// Exchanged has the number, the customer, the order, the check-in and the new place of the ticket that has made way.
+	Exchanged *Ticket
 }
 
 // Timed names a change that no request has caused.
@@ -75,6 +80,13 @@ func (c *Change) SeenBy(customer UserID) Change {
 	if c.Replaced != nil && c.Replaced.Customer != c.Customer {
 		c.showTransfer(&seen, customer)
 	}
+	if c.Exchanged != nil && c.Exchanged.Customer != c.Customer {
+		c.showExchange(&seen, customer)
+	}
+	if c.FromOrder != nil && c.FromOrder.Customer != c.Customer {
+		seen.FromOrder = nil
+	}
+	seen.Orders = kept(c.Orders, func(o Order) bool { return o.Customer == customer })
 	seen.Affected = kept(c.Affected, func(a Affected) bool { return a.Customer == customer })
 	seen.Effects = kept(c.Effects, func(e SeatEffect) bool { return e.Customer == customer })
 	seen.Holders = kept(c.Holders, func(holder UserID) bool { return holder == customer })
@@ -83,10 +95,19 @@ func (c *Change) SeenBy(customer UserID) Change {
 
 // showTransfer gives a customer its own side of a transfer, and nothing of the other.
 func (c *Change) showTransfer(seen *Change, customer UserID) {
-	seen.Orders = kept(c.Orders, func(o Order) bool { return o.Customer == customer })
 	seen.Replaced, seen.Dropped = nil, nil
 	if c.Replaced.Customer == customer {
 		seen.Event, seen.Replaced, seen.Dropped = c.Event, c.Replaced, c.Dropped
+	}
+}
+
+// showExchange gives each customer of an exchange of places the reseating of its own ticket.
+func (c *Change) showExchange(seen *Change, customer UserID) {
+	seen.Exchanged = nil
+	if t := c.Exchanged; t.Customer == customer {
+		seen.By, seen.Customer, seen.Event, seen.CheckedIn = c.By, customer, c.Event, t.CheckedIn
+		seen.Party = Party{Seats: 1, Category: c.Category, OrderID: t.OrderID, Ticket: t.Number, Places: c.FormerPlaces}
+		seen.Place, seen.Exchange, seen.FormerPlaces = t.Place, true, c.Places
 	}
 }
 
@@ -123,6 +144,9 @@ func (f *ChangeFilter) Matches(c *Change) bool {
 		return f.selects(UserID{}, EventKey{ID: EventID{City: c.Plan.ID.City()}})
 	}
 	if c.Replaced != nil && f.selects(c.Replaced.Customer, c.Event) {
+		return true
+	}
+	if c.Exchanged != nil && f.selects(c.Exchanged.Customer, c.Event) {
 		return true
 	}
 	if f.selects(c.Customer, c.Event) || c.Op == SwapEvent && f.selects(c.Customer, c.OldEvent) {

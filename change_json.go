@@ -2,6 +2,7 @@ package dems
 
 import (
 	"bytes"
+	"cmp"
 	"strconv"
 	"time"
 )
@@ -22,7 +23,7 @@ func (c *Change) AppendJSON(dst []byte, spill func([]byte) []byte) []byte {
 		dst = appendKey(append(dst, `,"key":`...), c.Key)
 	}
 
-	dst = c.AppendMembers(dst, c.parameters())
+	dst = appendSplit(c.AppendMembers(dst, c.parameters()), c.Split)
 	if c.Outcome != NoOutcome {
 		dst = appendWordMember(dst, "outcome", c.Outcome.String())
 	}
@@ -60,7 +61,7 @@ func (c *Change) parameters() ParameterSet {
 	case c.Event == EventKey{} && c.OrderID == "": // they are another customer's
 		return 0
 	case c.isOnTicket():
-		return seatParameters.With(ParamAll) &^ placeParameters
+		return seatParameters.With(ParamAll).With(ParamExchange) &^ placeParameters
 	case c.Timed != "":
 		return seatParameters
 	case c.Revision != 0: // the capacity that it leaves, whether or not that is a parameter
@@ -82,7 +83,8 @@ func (c *Change) isOnTicket() bool { return c.Op.Parameters().Has(ParamTicket) }
 
 // appendTicketMembers appends what only operations on tickets show.
 func (c *Change) appendTicketMembers(dst []byte) []byte {
-	dst = appendTextMember(dst, "place", string(c.Places))
+	dst = appendTextMember(dst, "place", cmp.Or(string(c.Places), c.Place))
+	dst = appendFormerPlaces(dst, c.FormerPlaces)
 	if c.Again {
 		dst = append(dst, `,"again":true`...)
 	}
@@ -92,12 +94,18 @@ func (c *Change) appendTicketMembers(dst []byte) []byte {
 	if c.Replaced != nil {
 		dst = c.Replaced.appendJSON(appendMemberName(dst, "replaced"))
 	}
+	if c.Exchanged != nil {
+		dst = c.Exchanged.appendMembers(appendMemberName(dst, "exchanged"))
+		dst = append(appendFormerPlaces(dst, c.Places), '}')
+	}
 	return dst
 }
 
-// appendOrders appends the member order, or orders if the operation has changed several.
+// appendOrders appends the member order, or orders if the operation has changed several. A putOrder has its own
+// as order in any case.
 func (c *Change) appendOrders(dst []byte) []byte {
-	if len(c.Orders) == 1 {
+	isTakeover := c.Op == PutOrder && len(c.Orders) > 1
+	if len(c.Orders) == 1 || isTakeover {
 		dst = c.Orders[0].appendJSON(appendMemberName(dst, "order"))
 	}
 	if len(c.Orders) > 1 {
@@ -133,7 +141,7 @@ func (c *Change) appendAffected(a *Affected, dst []byte) []byte {
 	if a.Outcome == Rebooked && !a.Event.SameType(c.Event) {
 		dst = appendWordMember(dst, "eventType", a.Event.TypeString())
 	}
-	dst = a.Party.appendMembers(dst)
+	dst = appendFormerPlaces(a.Party.appendMembers(dst), a.FormerPlaces)
 	if a.Tickets != nil {
 		dst = appendList(appendMemberName(dst, "tickets"), *a.Tickets, appendNumber, nil)
 	}

@@ -241,15 +241,15 @@ var descriptions = [opCount]Description{
 		Permission: CustomerOrManager,
 		Effect:     AddsOrChanges,
 		Level:      3,
-		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamItems, ParamHoldSeconds) | PreconditionParameters,
-		Optional:   setOf(ParamHoldSeconds) | PreconditionParameters,
+		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamItems, ParamHoldSeconds, ParamFromOrder) | PreconditionParameters,
+		Optional:   setOf(ParamHoldSeconds, ParamFromOrder) | PreconditionParameters,
 		Method:     "PUT",
 		Path:       "/v1/customers/{customerID}/orders/{orderID}",
 		Lookup:     GetOrder,
 		rules: []Code{
 			InvalidEventID, InvalidEventType, AlreadyBooked, EventNotFound, UnknownCategory, AlreadyCheckedIn,
 			SalesClosed, TooManySeats, EventFull, UnknownPlace, PlaceTaken, NotTogether, MonthlyLimit, TooManyHolds,
-			PreconditionFailed,
+			PreconditionFailed, OrderNotFound,
 		},
 	},
 	GetOrder: {
@@ -357,6 +357,17 @@ var descriptions = [opCount]Description{
 		Method:     "DELETE",
 		Path:       "/v1/plans/{planID}",
 		rules:      []Code{PlanNotFound, PlanInUse},
+	},
+	ReseatTicket: {
+		Name:       "reseatTicket",
+		Permission: TicketHolder,
+		Effect:     Changes,
+		Level:      5,
+		Parameters: setOf(ParamTicket, ParamPlace, ParamExchange),
+		Optional:   setOf(ParamExchange),
+		Method:     "PUT",
+		Path:       "/v1/tickets/{ticket}/place",
+		rules:      []Code{UnknownTicket, ForbiddenCity, UnknownPlace, PlaceTaken},
 	},
 }
 

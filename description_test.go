@@ -215,7 +215,9 @@ func TestEveryParameterOfAChangeIsReadBack(t *testing.T) {
 // TestEveryFieldOfAResultIsCarried follows each field through the encoding, and into the body of some operation.
 func TestEveryFieldOfAResultIsCarried(t *testing.T) {
 	outsideBodies := []string{"Code", "Replayed", "Sequence", "New", "Item", "Map", "Captions"}
-	plain := map[string]any{"bool": true, "uint32": uint32(1), "uint64": uint64(1), "string": "play"}
+	plain := map[string]any{
+		"bool": true, "uint32": uint32(1), "uint64": uint64(1), "string": "play", "PlaceList": dems.PlaceList("/A/1"),
+	}
 
 	for f := range reflect.TypeFor[dems.Result]().Fields() {
 		of := func(r *dems.Result) reflect.Value { return reflect.ValueOf(r).Elem().FieldByIndex(f.Index) }

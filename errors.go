@@ -163,7 +163,8 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	NotHeld: {"not_held", "Not held",
 		"The customer holds no seat of this event; the hold may have expired."},
 	AlreadyWaiting: {"already_waiting", "Already waiting",
-		"The customer is on the waiting list of this event already; nothing needs to be done."},
+		"The customer is on the waiting list of this event already, and can wait only once; " +
+			"to wait for other seats, leave the list and join it again."},
 	SeatsAvailable: {"seats_available", "Seats available",
 		"The event has a free seat; book it instead of waiting."},
 	WaitlistFull: {"waitlist_full", "Waiting list full",
@@ -205,7 +206,7 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	PlaceTaken: {"place_taken", "Place taken",
 		"A place is taken or blocked; pick another one."},
 	NotTogether: {"not_together", "No places together",
-		"Enough places are free, but not side by side; accept places apart, ask for fewer, or join the waiting list."},
+		"Enough places are free, but not side by side; accept places apart, pick places, or ask for fewer."},
 	CommandFailed: {"command_failed", "Command failed",
 		"The request has met a bug in DEMS and has changed nothing; do not repeat it, and tell the cluster's operator."},
 }

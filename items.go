@@ -35,6 +35,10 @@ type itemRequest struct {
 	Category  string         `json:"category"`
 	Places    *PlaceList     `json:"places"`
 	Apart     bool           `json:"apart"`
+
+	// Answers have these, and a shop may send an item back as it came. They are ignored.
+	Split        jsontext.Value `json:"split"`
+	FormerPlaces jsontext.Value `json:"formerPlaces"`
 }
 
 // parseItems parses the JSON list of an order's items. An error about one item names it.

@@ -42,6 +42,7 @@ const (
 	CheckOut
 	PutPlan
 	RemovePlan
+	ReseatTicket // gives a ticket another place
 	opCount
 )
 
@@ -130,6 +131,10 @@ type Command struct {
 	Code     TicketCode `json:"code,omitzero"`     // checkIn and checkOut
 	All      bool       `json:"all,omitzero"`      // checkOut: everybody who is inside
 	Plan     *Plan      `json:"plan,omitzero"`     // putPlan; removePlan has only its ID. It is never changed
+
+	Place     string    `json:"place,omitzero"`     // reseatTicket
+	Exchange  bool      `json:"exchange,omitzero"`  // reseatTicket: the ticket that has the place gets the former one
+	FromOrder *OrderKey `json:"fromOrder,omitzero"` // putOrder: the held order that it takes over. It is never changed
 }
 
 // Extensions returns the details, the preconditions and the other parameters that the command uses and
@@ -165,6 +170,9 @@ func (c *Command) Extensions() ParameterSet {
 	}
 	if c.Apart {
 		set = set.With(ParamApart)
+	}
+	if c.FromOrder != nil {
+		set = set.With(ParamFromOrder)
 	}
 	return set
 }
@@ -224,15 +232,14 @@ func (c *Command) Advice(code Code) string {
 		return "The event's plan lacks a place that is blocked, or the ranges overlap too much; correct blocked."
 	case code == PreconditionFailed && c.OrderID != "":
 		return "The order is not as the request expects, and nothing was changed; read it again."
-	case code == TooManySeats && c.Op == JoinWaitlist:
-		return "The party is larger than seatsPerCustomer allows, or than the event could ever seat; ask for fewer, " +
-			"or accept places apart."
 	case code == ForbiddenCity && c.Plan != nil:
 		return "Managers put and remove the plans of their own city only."
 	case code == ForbiddenRole && c.isScanWithoutCode():
 		return "Only a manager checks guests in or out without their codes."
-	case c.Op == ReplaceTicket && replacementAdvice[code] != "":
-		return replacementAdvice[code]
+	case code == ForbiddenRole && c.FromOrder != nil:
+		return "Only shops and managers take over an order with fromOrder."
+	case ownAdvice[c.Op][code] != "":
+		return ownAdvice[c.Op][code]
 	case code == InvalidCapacity && c.Patch != nil && c.Capacity == 0:
 		return "The event does not exist yet, so it needs a capacity from 1 to 1000000."
 	case code == MalformedRequest && c.Op == AddEvent && c.Event.ID.IsOwn():
@@ -259,12 +266,28 @@ func (c *Command) Advice(code Code) string {
 	return code.Advice()
 }
 
-// replacementAdvice has the refusals that mean something else for replaceTicket.
-var replacementAdvice = map[Code]string{
-	ForbiddenRole:    "A customer can get a new code. Only shops and managers pass a ticket on.",
-	AlreadyCheckedIn: "The ticket has been used, so it cannot be replaced. If that was a mistake, undo its check-in.",
-	AlreadyHeld:      "The receiver holds a seat of this event, or the named order is only held; book or release that first.",
-	TooManySeats:     "The receiver would have more seats than seatsPerCustomer allows, or the named order is full.",
+// ownAdvice has the refusals that mean something else for one operation.
+var ownAdvice = map[Op]map[Code]string{
+	JoinWaitlist: {
+		TooManySeats: "The party is larger than seatsPerCustomer allows, or than the event could ever seat; ask for fewer, " +
+			"or accept places apart.",
+		AlreadyBooked: "A customer who has seats of an event cannot wait for more; add them to an order once they are free.",
+	},
+	PutOrder: {
+		OrderNotFound: "fromOrder names no held order; it may have expired, or have been booked or taken over.",
+	},
+	ReseatTicket: {
+		ForbiddenRole: "Only managers exchange places. At a paid event, only shops and managers reseat a ticket.",
+		ForbiddenCity: "Only a manager of the event's city exchanges places.",
+		UnknownPlace:  "The ticket's category has no such place; name one of that category as its plan does, as in Stalls/A/7.",
+		PlaceTaken:    "The place is booked, held or blocked; pick another one. A manager can exchange two booked places.",
+	},
+	ReplaceTicket: {
+		ForbiddenRole:    "A customer can get a new code. Only shops and managers pass a ticket on.",
+		AlreadyCheckedIn: "The ticket has been used, so it cannot be replaced. If that was a mistake, undo its check-in.",
+		AlreadyHeld:      "The receiver holds a seat of this event, or the named order is only held; book or release that first.",
+		TooManySeats:     "The receiver would have more seats than seatsPerCustomer allows, or the named order is full.",
+	},
 }
 
 // Request is an operation as a client wrote it. Nothing is checked. It has many fields because each
@@ -298,6 +321,10 @@ type Request struct {
 	PlanID, Name string
 	Rows, Places string // as JSON lists
 	Apart, All   string // true or false
+
+	Place     string
+	Exchange  string // true or false
+	FromOrder string // as a JSON object
 
 	// later has the details after the first eight. Field and Give reach them.
 	later [field.Later]struct {

@@ -10,6 +10,7 @@ import (
 type Party struct {
 	Seats    uint32 `json:"seats,omitzero"`
 	Apart    bool   `json:"apart,omitzero"` // the party accepts places that are not side by side; in Affected, it gets such
+	Split    bool   `json:"split,omitzero"` // its places are not all neighbours; never in requests, Affected and exports
 	Category string `json:"category,omitzero"`
 	OrderID  string `json:"orderID,omitzero"`
 	// Ticket is the number of one ticket. Where seats have just been booked it is that of the first, and
@@ -49,6 +50,26 @@ type Order struct {
 type OrderItem struct {
 	Item
 	Tickets []Ticket `json:"tickets,omitzero"` // oldest first; they leave out what the order says
+
+	Split bool `json:"split,omitzero"` // its places are not all neighbours
+	// FormerPlaces is set by the putOrder that gives a ticket of the item another place. It has the places that the first
+	// tickets had, moved or not. Further tickets are new.
+	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
+}
+
+// OrderKey identifies an order.
+type OrderKey struct {
+	Customer UserID `json:"customerID"`
+	ID       string `json:"orderID"`
+}
+
+func (k *OrderKey) valid() bool {
+	return k != nil && k.Customer.Valid() && k.Customer.IsCustomer() && ValidOrderID(k.ID)
+}
+
+func (k *OrderKey) appendJSON(dst []byte) []byte {
+	dst = append(k.Customer.AppendText(append(dst, `{"customerID":"`...)), '"')
+	return append(appendWordMember(dst, "orderID", k.ID), '}')
 }
 
 // ValidOrderID reports whether an order can have an ID: 1 to 64 of the characters of an own user ID, and
@@ -74,6 +95,10 @@ type ItemBody struct {
 	Tickets  []TicketBody `json:"tickets,omitzero"`
 	TypeName string       `json:"typeName,omitzero"` // if Type is OwnType
 	Places   PlaceList    `json:"places,omitzero"`
+
+	// See OrderItem.
+	Split        bool      `json:"split,omitzero"`
+	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
 }
 
 // Item returns the item without its tickets.
@@ -93,7 +118,7 @@ func (o *Order) Body() OrderBody {
 func (i *OrderItem) body() ItemBody {
 	body := ItemBody{
 		Type: i.Event.Type, TypeName: i.Event.TypeName, ID: i.Event.ID, Seats: i.Seats, Category: i.Category,
-		Places: i.Places,
+		Places: i.Places, Split: i.Split, FormerPlaces: i.FormerPlaces,
 	}
 	if len(i.Tickets) > 0 {
 		body.Tickets = bodies(i.Tickets, (*Ticket).Body)
@@ -113,7 +138,17 @@ func (o *Order) appendJSON(dst []byte) []byte {
 }
 
 func (i *OrderItem) appendJSON(dst []byte) []byte {
-	return append(appendTickets(i.appendMembers(dst), i.Tickets), '}')
+	dst = appendFormerPlaces(appendSplit(i.appendMembers(dst), i.Split), i.FormerPlaces)
+	return append(appendTickets(dst, i.Tickets), '}')
+}
+
+func appendSplit(dst []byte, isSplit bool) []byte { return appendIf(dst, isSplit, `,"split":true`) }
+
+func appendFormerPlaces(dst []byte, places PlaceList) []byte {
+	if places == "" {
+		return dst
+	}
+	return places.appendJSON(appendMemberName(dst, "formerPlaces"))
 }
 
 func (i *Item) appendJSON(dst []byte) []byte { return append(i.appendMembers(dst), '}') }
@@ -145,5 +180,5 @@ func (p Party) appendMembers(dst []byte) []byte {
 	if p.Apart {
 		dst = append(dst, `,"apart":true`...)
 	}
-	return dst
+	return appendSplit(dst, p.Split)
 }

@@ -54,6 +54,9 @@ const (
 	ParamPlanID
 	ParamName
 	ParamRows
+	ParamPlace
+	ParamExchange
+	ParamFromOrder
 )
 
 // The details after the first eight.
@@ -147,6 +150,9 @@ var parameters = withDetails(parameterTable{
 	ParamPlanID:       {name: "planID", advice: wrongPlanID},
 	ParamName:         {name: "name", json: asText, max: MaxTitleCharacters, advice: wrongName},
 	ParamRows:         {name: "rows", json: asValue, advice: wrongRows},
+	ParamPlace:        {name: "place", json: asText, advice: "place is one place, as in Stalls/A/7."},
+	ParamExchange:     {name: "exchange", json: asValue, advice: "exchange is true or false."},
+	ParamFromOrder:    {name: "fromOrder", json: asValue, extends: feature.Ushering, advice: wrongFromOrder},
 })
 
 // withDetails adds a row for each field of events.
@@ -188,6 +194,8 @@ const (
 	wrongRank   = "rank is a whole number from 1 to 100000."
 	wrongRows   = `rows is a list of lines of at most 1 MiB, as in ` +
 		`[{"section":"Stalls","row":"A","category":"stalls","places":"1-16","rank":1}].`
+
+	wrongFromOrder = `fromOrder names another order, as in {"customerID":"TORC:guest-7","orderID":"cart"}.`
 )
 
 func (p Parameter) description() *parameterDescription {
@@ -330,6 +338,12 @@ func (p Parameter) fields(r *Request, c *Command) (text *string, value any) {
 		return &r.Name, &c.Plan
 	case ParamRows:
 		return &r.Rows, &c.Plan
+	case ParamPlace:
+		return &r.Place, &c.Place
+	case ParamExchange:
+		return &r.Exchange, &c.Exchange
+	case ParamFromOrder:
+		return &r.FromOrder, &c.FromOrder
 	}
 
 	if !p.isDetail() {

@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
+
+	"dems/internal/seating"
+
+	"github.com/go-json-experiment/json"
 )
 
 // A user, an event, a number, a string or a flag is parsed, checked and written by its row and its type. Only a
@@ -47,6 +51,13 @@ func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 		c.Seats = cmp.Or(c.Seats, uint32(c.Places.Len()))
 		isEmptyChoice := c.Seats == 0 && text != ""
 		ok = ok && !isEmptyChoice
+	case ParamPlace:
+		place, valid := canonicalPlaces([]string{text})
+		c.Place, ok = string(place), valid
+	case ParamFromOrder:
+		var from *OrderKey
+		ok = json.Unmarshal([]byte(cmp.Or(text, "null")), &from, json.RejectUnknownMembers(true)) == nil
+		c.FromOrder = from
 	case ParamPlanID:
 		c.Plan.ID, ok = ParsePlanID(text)
 	case ParamName:
@@ -128,6 +139,10 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 		return command.namesGuestsOnce()
 	case ParamPlaces:
 		return command.Places.CanPick(command.Seats)
+	case ParamPlace:
+		return seating.ValidName(command.Place)
+	case ParamFromOrder:
+		return command.FromOrder == nil || c.acceptsSource(command)
 	case ParamPlanID:
 		id := command.plan().ID
 		return id.Valid() && c.allow(id.City())
@@ -187,6 +202,12 @@ func (c *Command) mayOmit(p Parameter) bool { return c.Op.description().Optional
 func (c *Command) canMoveTo() bool {
 	isCursor := c.To.place != Place{}
 	return c.To.Valid() && !isCursor && c.To.ID.City == c.Event.ID.City && c.Bookings == Rebook
+}
+
+// acceptsSource reports whether a putOrder can take over the order that it names.
+func (c Cities) acceptsSource(command *Command) bool {
+	from := command.FromOrder
+	return from.valid() && c.allow(from.Customer.City) && *from != OrderKey{command.Customer, command.OrderID}
 }
 
 // keepsCapacity reports whether an addEvent changes details only.
@@ -251,6 +272,10 @@ func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 	case ParamPlaces:
 		if c.Places != "" {
 			return c.Places.appendJSON(dst)
+		}
+	case ParamFromOrder:
+		if c.FromOrder.valid() {
+			return c.FromOrder.appendJSON(dst)
 		}
 	case ParamPlanID:
 		return appendIf(dst, c.plan().ID.Valid(), string(c.plan().ID))

@@ -26,6 +26,12 @@ func (p Permission) String() string { return NameOf(permissionNames, p) }
 func (c *Command) Permit() Code {
 	by := c.By
 	forAll := by.IsManager() || by.IsShop()
+	if c.FromOrder != nil && !forAll {
+		return ForbiddenRole
+	}
+	if c.Exchange && !by.IsManager() {
+		return ForbiddenRole
+	}
 
 	switch c.Op.description().Permission {
 	case CustomerOrManager:

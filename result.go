@@ -27,11 +27,13 @@ const (
 	Undone // a check-in
 	Replaced
 	CheckedOut
+	Reseated
 	outcomeCount
 )
 
 var outcomeNames = [outcomeCount]string{"", "created", "updated", "removed", "booked", "cancelled",
-	"swapped", "rebooked", "held", "released", "waiting", "left", "checkedIn", "undone", "replaced", "checkedOut"}
+	"swapped", "rebooked", "held", "released", "waiting", "left", "checkedIn", "undone", "replaced", "checkedOut",
+	"reseated"}
 
 // Valid reports whether the outcome exists.
 func (o Outcome) Valid() bool { return o < outcomeCount }
@@ -84,6 +86,9 @@ type Affected struct {
 	Tickets  *[]uint64 `json:"tickets,omitzero"`  // oldest first
 	Cause    Cause     `json:"cause,omitzero"`    // of a cancellation
 	Revision uint64    `json:"revision,omitzero"` // that it gives the order, unless that ends; previews have none
+
+	// FormerPlaces has the place that each ticket had, if one that is rebooked gets another or none. It needs level 5.
+	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
 }
 
 // Cause says why a removal cancels a booking: NoTarget, or the name of the Code with which the last target refused.
@@ -149,13 +154,16 @@ type Result struct {
 	Item  *int   `json:"item,omitzero"`  // putOrder: the one that was refused, counted from 0
 	// Tickets has those of a schedule or of getBooking, with events and codes, each event's together. Or it
 	// has the one of an operation on a ticket, also if checkIn finds it checked in already. For replaceTicket it
-	// has the new one, and then the number, the customer and the order of the old one.
+	// has the new one, and then the number, the customer and the order of the old one. After an exchange of places
+	// it has the named ticket, and then the other.
 	Tickets []Ticket `json:"tickets,omitzero"`
 
 	Again bool      `json:"again,omitzero"` // checkIn: the ticket had been checked out
 	Count uint32    `json:"count,omitzero"` // checkOut of all: how many were inside
 	Plans []Plan    `json:"plans,omitzero"` // those that were browsed, or that of putPlan and removePlan without its rows
 	Map   *PlaceMap `json:"map,omitzero"`   // BrowsePlaces
+
+	FormerPlaces PlaceList `json:"formerPlaces,omitzero"` // reseatTicket: the one that the ticket has left, if any
 }
 
 // Text returns a sentence for people: what happened, or what to do about a refusal. It depends only
@@ -220,6 +228,8 @@ func (r *Result) AppendText(dst []byte, command *Command) []byte {
 	case ReplaceTicket:
 		dst = strconv.AppendUint(append(dst, "Replaced ticket "...), command.Ticket, 10)
 		return r.appendTicket(append(dst, " with ticket "...))
+	case ReseatTicket:
+		return r.appendTicket(append(dst, "Reseated ticket "...))
 	case CheckOut:
 		if command.All {
 			return append(strconv.AppendUint(append(dst, "Checked out "...), uint64(r.Count), 10), " tickets."...)

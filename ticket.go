@@ -100,6 +100,8 @@ type TicketBody struct {
 	TypeName  string     `json:"typeName,omitzero"` // if Type is OwnType
 	Outside   bool       `json:"outside,omitzero"`
 	Place     string     `json:"place,omitzero"`
+
+	FormerPlaces PlaceList `json:"formerPlaces,omitzero"` // reseatTicket: the one that it has left
 }
 
 // Body returns the ticket as clients see it.
@@ -119,7 +121,10 @@ func appendTickets(dst []byte, tickets []Ticket) []byte {
 	return appendList(appendMemberName(dst, "tickets"), tickets, (*Ticket).appendJSON, nil)
 }
 
-func (t *Ticket) appendJSON(dst []byte) []byte {
+func (t *Ticket) appendJSON(dst []byte) []byte { return append(t.appendMembers(dst), '}') }
+
+// appendMembers appends the ticket as a JSON object that is still open.
+func (t *Ticket) appendMembers(dst []byte) []byte {
 	dst = strconv.AppendUint(append(dst, `{"ticket":`...), t.Number, 10)
 	if t.Customer.Valid() {
 		dst = append(t.Customer.AppendText(append(dst, `,"customerID":"`...)), '"')
@@ -134,5 +139,5 @@ func (t *Ticket) appendJSON(dst []byte) []byte {
 	if t.Place != "" {
 		dst = appendPlace(appendMemberName(dst, "place"), t.Place)
 	}
-	return append(dst, '}')
+	return dst
 }

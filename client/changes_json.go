@@ -58,6 +58,9 @@ type changeBody struct {
 	Inside   uint32      `json:"count"`
 	Replaced *ticketBody `json:"replaced"`
 
+	FormerPlaces dems.PlaceList `json:"formerPlaces"`
+	Exchanged    *ticketBody    `json:"exchanged"`
+
 	Other otherMembers `json:",embed"`
 }
 
@@ -73,10 +76,11 @@ type affectedBody struct {
 	ID       dems.EventID `json:"eventID"`
 	Type     typeName     `json:"eventType"` // if the removed event had another
 	dems.Party
-	Tickets  *[]uint64    `json:"tickets"`
-	Cause    dems.Cause   `json:"cause"`
-	Revision uint64       `json:"revision"`
-	Other    otherMembers `json:",embed"`
+	Tickets  *[]uint64      `json:"tickets"`
+	Cause    dems.Cause     `json:"cause"`
+	Revision uint64         `json:"revision"`
+	Former   dems.PlaceList `json:"formerPlaces"`
+	Other    otherMembers   `json:",embed"`
 }
 
 type effectBody struct {
@@ -137,6 +141,8 @@ func ReadChange(data []byte) (dems.Change, Unknown, error) {
 		change.Patch = takePatch(body.Other)
 	case dems.PutPlan, dems.RemovePlan:
 		change.Plan = takePlan(body.Other, &unknown)
+	case dems.ReseatTicket:
+		change.Place = body.Place
 	case dems.RemoveEvent:
 		takeMember(body.Other, "title", &change.Title)
 		takeMember(body.Other, "date", &change.Date)
@@ -167,6 +173,9 @@ func (b *changeBody) addOtherMembers(unknown *Unknown) {
 	if b.Replaced != nil {
 		b.Replaced.addOtherMembers(unknown, "/replaced")
 	}
+	if b.Exchanged != nil {
+		b.Exchanged.addOtherMembers(unknown, "/exchanged")
+	}
 	addOtherMembersOfAll(unknown, "/orders", b.Orders)
 	addOtherMembersOfAll(unknown, "/items", b.Items)
 	addOtherMembersOfAll(unknown, "/dropped", b.Dropped)
@@ -182,7 +191,7 @@ func (b *changeBody) change() dems.Change {
 			Event:   b.EventType.key(b.EventID), OldEvent: b.OldType.key(b.OldID),
 			To: b.To, Party: b.Party, OnlyHeld: bool(b.State),
 		},
-		CheckedIn: b.CheckedIn, Again: b.Again, Inside: b.Inside,
+		CheckedIn: b.CheckedIn, Again: b.Again, Inside: b.Inside, FormerPlaces: b.FormerPlaces,
 		Orders: convert(b.Orders, (*orderBody).order), Dropped: convert(b.Dropped, (*itemBody).item),
 	}
 	if b.NewType != "" || b.NewID != (dems.EventID{}) {
@@ -195,10 +204,13 @@ func (b *changeBody) change() dems.Change {
 	if b.Replaced != nil {
 		c.Replaced = new(b.Replaced.ticket())
 	}
+	if b.Exchanged != nil {
+		c.Exchanged = new(b.Exchanged.ticket())
+	}
 	if len(b.Items) > 0 {
 		c.Items = new(convert(b.Items, (*itemBody).item))
 	}
-	if b.Order != nil {
+	if b.Order != nil && len(c.Orders) == 0 {
 		c.Orders = append(c.Orders, b.Order.order())
 	}
 
@@ -212,7 +224,7 @@ func (b *changeBody) change() dems.Change {
 	for _, a := range b.Affected {
 		affected := dems.Affected{
 			Customer: a.Customer, Outcome: a.Outcome, Party: a.Party,
-			Tickets: a.Tickets, Cause: a.Cause, Revision: a.Revision,
+			Tickets: a.Tickets, Cause: a.Cause, Revision: a.Revision, FormerPlaces: a.Former,
 		}
 		if a.Outcome == dems.Rebooked {
 			affected.Event = cmp.Or(a.Type, b.EventType).key(a.ID)

@@ -57,6 +57,8 @@ func TestEveryOperationIsSentAndLoggedAsDescribed(t *testing.T) {
 				want = "<nil>"
 			case dems.ParamItems:
 				want = "[map[category:stalls eventID:TORM100519 eventType:seminar seats:2]]"
+			case dems.ParamFromOrder:
+				want = "map[customerID:MTLC0003 orderID:guest-cart]"
 			case dems.ParamCategories:
 				want = "map[stalls:3 student:1]"
 			}

@@ -23,14 +23,30 @@ func (c *Client) PutOrderIf(
 	ctx context.Context, customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32,
 	condition dems.Precondition,
 ) (*Result, error) {
+	command := putOrderCommand(customer, orderID, items, holdSeconds)
+	command.If = condition
+	return c.Do(ctx, command)
+}
+
+// PutOrderFrom is PutOrder that takes over a held order, as when a buyer signs in after picking places. That order
+// ends, and its seats count as this one's own. Without it the error is OrderNotFound. Only shops and managers may.
+func (c *Client) PutOrderFrom(
+	ctx context.Context, customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32, from dems.OrderKey,
+) (*Result, error) {
+	command := putOrderCommand(customer, orderID, items, holdSeconds)
+	command.FromOrder = &from
+	return c.Do(ctx, command)
+}
+
+func putOrderCommand(customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32) dems.Command {
 	items = slices.Clone(items)
 	for i := range items {
 		items[i].Seats = seatsOf(items[i])
 	}
 
 	command := orderCommand(dems.PutOrder, customer, orderID)
-	command.Items, command.Seconds, command.If = &items, holdSeconds, condition
-	return c.Do(ctx, command)
+	command.Items, command.Seconds = &items, holdSeconds
+	return command
 }
 
 // GetOrder returns an order of a customer. A booked one has its tickets, with their codes.

@@ -42,6 +42,8 @@ type itemBody struct {
 	Tickets  []ticketBody   `json:"tickets"`
 	Places   dems.PlaceList `json:"places"`
 	Apart    bool           `json:"apart"`
+	Split    bool           `json:"split"`
+	Former   dems.PlaceList `json:"formerPlaces"`
 	Other    otherMembers   `json:",embed"`
 }
 
@@ -50,7 +52,9 @@ func (b *itemBody) item() dems.Item {
 }
 
 func (b *itemBody) orderItem() dems.OrderItem {
-	return dems.OrderItem{Item: b.item(), Tickets: convert(b.Tickets, (*ticketBody).ticket)}
+	return dems.OrderItem{
+		Item: b.item(), Tickets: convert(b.Tickets, (*ticketBody).ticket), Split: b.Split, FormerPlaces: b.Former,
+	}
 }
 
 func (b itemBody) addOtherMembers(unknown *Unknown, at jsontext.Pointer) {
@@ -60,13 +64,14 @@ func (b itemBody) addOtherMembers(unknown *Unknown, at jsontext.Pointer) {
 
 // ticketBody is a ticket in a change or in a line of an export.
 type ticketBody struct {
-	Number    uint64       `json:"ticket"`
-	CheckedIn time.Time    `json:"checkedIn"`
-	Outside   bool         `json:"outside"`
-	Place     string       `json:"place"`
-	Customer  dems.UserID  `json:"customerID"`
-	OrderID   string       `json:"orderID"`
-	Other     otherMembers `json:",embed"`
+	Number    uint64         `json:"ticket"`
+	CheckedIn time.Time      `json:"checkedIn"`
+	Outside   bool           `json:"outside"`
+	Place     string         `json:"place"`
+	Customer  dems.UserID    `json:"customerID"`
+	OrderID   string         `json:"orderID"`
+	Former    dems.PlaceList `json:"formerPlaces"` // follows from the change
+	Other     otherMembers   `json:",embed"`
 }
 
 func (b *ticketBody) ticket() dems.Ticket {

@@ -27,6 +27,17 @@ func (c *Client) TransferTicket(ctx context.Context, ticket uint64, to dems.User
 	return c.Do(ctx, dems.Command{Op: dems.ReplaceTicket, Customer: to, Party: party})
 }
 
+// ReseatTicket gives a ticket a free place of its category, such as Stalls/B/4. Number, code and check-in stay.
+func (c *Client) ReseatTicket(ctx context.Context, ticket uint64, place string) (*Result, error) {
+	return c.Do(ctx, dems.Command{Op: dems.ReseatTicket, Party: dems.Party{Ticket: ticket}, Place: place})
+}
+
+// ExchangePlaces is ReseatTicket for a place that may be booked. Its ticket gets the former place, and is the result's
+// Exchanged. Only managers of the event's city may.
+func (c *Client) ExchangePlaces(ctx context.Context, ticket uint64, place string) (*Result, error) {
+	return c.Do(ctx, dems.Command{Op: dems.ReseatTicket, Party: dems.Party{Ticket: ticket}, Place: place, Exchange: true})
+}
+
 // CheckOut lets the holder of a code step out. The ticket still counts as used, and its next CheckIn succeeds
 // with Again.
 func (c *Client) CheckOut(ctx context.Context, event dems.EventKey, code string) (*Result, error) {

@@ -90,7 +90,8 @@ const extendedOp = 0x80
 
 // extensionParameters are those that only an extended command has.
 const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
-	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart
+	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart |
+	1<<dems.ParamFromOrder
 
 // The flags in the first byte of an extension. Level 2 has only the first.
 const (
@@ -100,6 +101,7 @@ const (
 	onlyHeld
 	hasTicket
 	hasPlaces
+	hasFromOrder
 	extensionFlagsEnd
 )
 
@@ -107,7 +109,10 @@ const (
 func CommandBytes(command *dems.Command) int {
 	const fixed = 128 // all that is no text, and the lengths of the texts
 
-	size := fixed + len(command.Key) + len(command.Label) + len(command.Places) + nameBytes(command)
+	size := fixed + len(command.Key) + len(command.Label) + len(command.Places) + len(command.Place) + nameBytes(command)
+	if from := command.FromOrder; from != nil {
+		size += len(from.Customer.Name) + len(from.ID)
+	}
 	if command.Patch != nil {
 		size += patchBytes(command.Patch)
 	}
@@ -138,6 +143,9 @@ func extensionFields(c *Codec, command *dems.Command) {
 	if command.Places != "" || command.Apart {
 		flags |= hasPlaces
 	}
+	if command.FromOrder != nil {
+		flags |= hasFromOrder
+	}
 	Byte(c, &flags)
 	c.Check(flags < extensionFlagsEnd, "an unknown extension")
 	if c.reading {
@@ -162,6 +170,11 @@ func extensionFields(c *Codec, command *dems.Command) {
 	}
 	if flags&hasPlaces != 0 {
 		placesFields(c, &command.Places, &command.Apart)
+	}
+	if flags&hasFromOrder != 0 {
+		from := pointee(c, &command.FromOrder)
+		c.User(&from.Customer)
+		orderIDFields(c, &from.ID)
 	}
 
 	c.Check(command.Extensions() != 0, "an empty extension")

@@ -195,7 +195,11 @@ func (f *Fact) Change() (dems.Change, bool) {
 	case len(result.Tickets) > 0:
 		ticket := &result.Tickets[0]
 		change.Event, change.Customer, change.CheckedIn = ticket.Event, ticket.Customer, ticket.CheckedIn
-		change.Again = result.Again
+		change.Again, change.FormerPlaces = result.Again, result.FormerPlaces
+		if op == dems.ReseatTicket && len(result.Tickets) > 1 {
+			change.Exchanged = new(result.Tickets[1])
+			change.Exchanged.Event, change.Exchanged.Category = dems.EventKey{}, ""
+		}
 		if op == dems.ReplaceTicket {
 			change.Replaced = &result.Tickets[len(result.Tickets)-1]
 		}

@@ -22,8 +22,15 @@ func byteAndPartyFields[T ~uint8](c *Codec, value *T, party *dems.Party) {
 	}
 }
 
+// splitMark announces what level 5 adds to a party or an item. It stands where a number would, and is a longer form of
+// 0 than any encoder writes.
+var splitMark = []byte{0x80, 0x00}
+
 // partyFields are those of a party that is not zero.
 func partyFields(c *Codec, p *dems.Party) {
+	if markFields(c, splitMark, p.Split) && c.reading {
+		p.Split = true
+	}
 	seatsAndPlacesFields(c, &p.Seats, dems.MaxCapacity, &p.Places, &p.Apart)
 	categoryFields(c, &p.Category)
 	orderIDFields(c, &p.OrderID)
@@ -87,6 +94,9 @@ func OrderFields(c *Codec, o *dems.Order) {
 
 	List(c, &o.Items, dems.MaxOrderItems, minItemBytes, func(c *Codec, item *dems.OrderItem) {
 		itemFields(c, &item.Item)
+		if markFields(c, splitMark, item.Split || item.FormerPlaces != "") {
+			placesFields(c, &item.FormerPlaces, &item.Split)
+		}
 		List(c, &item.Tickets, dems.MaxSeats, minTicketBytes, ticketFields)
 	})
 }

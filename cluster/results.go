@@ -76,6 +76,7 @@ const (
 	hasCount
 	hasPlans
 	hasMap
+	hasFormerPlaces // the result and every affected booking have them
 )
 
 func flagsOf(r *dems.Result) (flags uint64) {
@@ -86,7 +87,7 @@ func flagsOf(r *dems.Result) (flags uint64) {
 		len(r.Captions) > 0, r.Label != "", r.Party != dems.Party{}, r.Order != nil, r.New, len(r.Tickets) > 0,
 		r.Item != nil, anyView(r, hasTicketing), slices.ContainsFunc(r.Seats, isDetailedSeat),
 		anyView(r, hasSeating), slices.ContainsFunc(r.Seats, isPlacedSeat), slices.ContainsFunc(r.Affected, isNumbered),
-		r.Again, r.Count != 0, len(r.Plans) > 0, r.Map != nil,
+		r.Again, r.Count != 0, len(r.Plans) > 0, r.Map != nil, hasMovedTickets(r),
 	} {
 		if there {
 			flags |= 1 << i
@@ -211,6 +212,12 @@ func flaggedFields(c *Codec, r *dems.Result, flags uint64) {
 	if flags&hasMap != 0 {
 		planIDFields(c, &pointee(c, &r.Map).Plan)
 		Text(c, &r.Map.State, dems.MaxPlaces)
+	}
+	if flags&hasFormerPlaces != 0 {
+		placeListFields(c, &r.FormerPlaces)
+		for i := range r.Affected {
+			placeListFields(c, &r.Affected[i].FormerPlaces)
+		}
 	}
 }
 

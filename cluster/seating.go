@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"dems"
 	"dems/internal/seating"
 )
@@ -77,7 +79,7 @@ func planBytes(plan *dems.Plan) int {
 
 // placesFields say where a party sits, or wants to. At least one of the two is set.
 func placesFields(c *Codec, places *dems.PlaceList, apart *bool) {
-	Text(c, places, dems.MaxSeats*(seating.MaxNameBytes+1))
+	placeListFields(c, places)
 	c.Flag(apart)
 	c.Check(*places != "" || *apart, "neither places nor apart")
 }
@@ -102,6 +104,15 @@ func seatsAndPlacesFields(c *Codec, seats *uint32, limit uint32, places *dems.Pl
 }
 
 func placeFields(c *Codec, place *string) { Text(c, place, seating.MaxNameBytes) }
+
+func placeListFields(c *Codec, places *dems.PlaceList) {
+	Text(c, places, dems.MaxSeats*(seating.MaxNameBytes+1))
+}
+
+// hasMovedTickets reports whether a result has former places outside its order.
+func hasMovedTickets(r *dems.Result) bool {
+	return r.FormerPlaces != "" || slices.ContainsFunc(r.Affected, func(a dems.Affected) bool { return a.FormerPlaces != "" })
+}
 
 // isPlacedSeat reports whether a line of a guest list has anything that level 3 lacks.
 func isPlacedSeat(s dems.Seat) bool { return s.Place != "" || s.Outside }

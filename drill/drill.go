@@ -119,7 +119,7 @@ func newDrill(config Config, front *client.Client) *drill {
 		clients := traffic.Config{
 			API: front, Recorder: d.recorder, Clients: config.Clients, Rate: config.Rate, Seed: config.Seed,
 			BoxOffice: feature.Has(d.level(), feature.BoxOffice), Settings: d.settings,
-			Places: feature.Has(d.level(), feature.Seating),
+			Places: feature.Has(d.level(), feature.Seating), Reseating: feature.Has(d.level(), feature.Ushering),
 		}
 		if config.Scenario == OnSale {
 			return d.prepareSale(ctx, clients)

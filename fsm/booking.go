@@ -74,7 +74,8 @@ func (m *Machine) bookParty(e *event, booking seat, seats uint32, places []seati
 	first := m.book(e, booking, seats, places)
 	party := m.party(e, booking, seats)
 	if party.Seats > 0 {
-		party.Ticket, party.Places = first, e.plan().names(places)
+		party.Ticket = first
+		party.Places, party.Split = m.shownPlaces(e, places)
 	}
 	return party
 }

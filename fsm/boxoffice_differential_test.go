@@ -117,15 +117,20 @@ func (c *comparison) expectFact(place int, command *dems.Command, result dems.Re
 		fact := cluster.Fact{ID: dems.Position{Index: c.index, Place: uint32(place)}, Result: result}
 		fact.Command, _ = cluster.Decode(sent, "command", cluster.CommandFields)
 		fact.Command.Code, fact.Result.Order = dems.TicketCode{}, nil // Orders has it without codes
-		if result.Outcome == dems.Replaced {
-			fact.Result.Tickets = slices.Clone(result.Tickets)
-			fact.Result.Tickets[0].Code = dems.TicketCode{}
+		fact.Result.Tickets = slices.Clone(result.Tickets)
+		for i := range fact.Result.Tickets {
+			fact.Result.Tickets[i].Code = dems.TicketCode{}
 		}
 		if command.Plan != nil && result.Code != dems.OK {
 			fact.Command.Plan.Rows = nil
 		}
 		fact.Captioned = c.model.has(feature.Catalogue) && command.Op == dems.RemoveEvent && result.Code == dems.OK
 		c.expect(fact)
+		if result.Order != nil {
+			for i, item := range result.Order.Items {
+				c.facts[len(c.facts)-1].Orders[0].Items[i].FormerPlaces = item.FormerPlaces
+			}
+		}
 	}
 	c.model.endStep()
 }

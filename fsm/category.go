@@ -61,15 +61,22 @@ func (e *event) sells(c category) bool {
 }
 
 // freeIn returns how many seats a category has left, whatever the capacity.
-func (e *event) freeIn(c category) uint32 {
+func (e *event) freeIn(c category) uint32 { return e.freeWith(c, 0) }
+
+// freeWith is freeIn for guests who get some blocked places. Those count against the category's seats, too.
+func (e *event) freeWith(c category, blocked uint32) uint32 {
+	q := e.quota(c)
 	if e.isNumbered(c) {
-		return uint32(e.house.hall.Free(e.quota(c).name))
+		return min(q.left(c), uint32(e.house.hall.Free(q.name))+blocked)
 	}
+	return q.left(c)
+}
+
+// left returns how many seats the quota of a category has left.
+func (q quota) left(c category) uint32 {
 	if c == noCategory {
 		return dems.MaxCapacity
 	}
-
-	q := e.quota(c)
 	return q.seats - q.taken()
 }
 
@@ -96,14 +103,14 @@ func (e *event) fits(d demand) bool {
 // couldFit reports whether a party would fit if no seat were taken or blocked.
 func (e *event) couldFit(d demand) bool {
 	q, most := e.quota(d.category), e.capacity
-	switch {
-	case e.isNumbered(d.category):
+	if e.isNumbered(d.category) {
 		numbered, _ := e.plan().layout.Category(q.name)
 		most = min(most, uint32(numbered.Places))
 		if !d.apart {
 			most = min(most, uint32(numbered.Longest))
 		}
-	case d.category != noCategory:
+	}
+	if d.category != noCategory {
 		most = min(most, q.seats)
 	}
 	return uint32(d.seats) <= most

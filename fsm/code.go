@@ -67,13 +67,17 @@ func (m *Machine) useSalt(mark uint64) {
 // show tickets get a new version.
 func (m *Machine) beginTickets(raise *cluster.Change) {
 	m.lastOrderRevision = 1
-
-	m.common.remove(m.codes.hash())
-	m.codes.version = m.index
-	m.common.add(m.codes.hash())
+	m.touchCodes()
 
 	derived := sha256.Sum256(raise.Secret[:])
 	m.useSalt(binary.BigEndian.Uint64(derived[:]))
+}
+
+// touchCodes gives a new version to every read that shows tickets or parties.
+func (m *Machine) touchCodes() {
+	m.common.remove(m.codes.hash())
+	m.codes.version = m.index
+	m.common.add(m.codes.hash())
 }
 
 // codeKey is the key of the tickets from a number on, up to the next key's. The last key is pending until

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"dems"
+	"dems/cluster"
 	"dems/test/draw"
 )
 
@@ -33,7 +34,21 @@ func exampleStates(t *testing.T) []*harness {
 		}
 		states = append(states, h)
 	}
-	return append(states, exampleOrderStates(t)...)
+	return append(append(states, exampleOrderStates(t)...), exampleSeatedState(t))
+}
+
+// exampleSeatedState returns a machine of the highest level, in which the ticket of draw.Example has a place.
+func exampleSeatedState(t *testing.T) *harness {
+	s, raise := newHallTill(t), raiseOf("")
+	raise.Level = cluster.MaxLevel
+	s.wantText(s.change(raise), "")
+
+	plan := &dems.Plan{ID: "TOR:south", Rows: []dems.PlanRow{{Section: `"Süd"`, Row: "A", Places: "1-7"}}}
+	s.machine.lastBooking = draw.Example(t, dems.ReseatTicket).Ticket - 1
+	s.want(dems.OK, dems.Command{Op: dems.PutPlan, By: user(tillManager), Plan: plan})
+	s.want(dems.OK, put(show, 2, dems.Details{Plan: plan.ID}))
+	s.want(dems.OK, book("MTLC0002", "seminar", "TORM100519"))
+	return s.harness
 }
 
 // exampleOrderStates returns machines in which the order of draw.Example is missing, is booked, and has its

@@ -3,6 +3,7 @@ package fsm
 import (
 	"dems"
 	"dems/fsm/internal/packed"
+	"dems/internal/feature"
 	"dems/internal/seating"
 )
 
@@ -107,6 +108,14 @@ func (l *lot) placesIn(memory []seating.Place) []seating.Place {
 func (l *lot) placeNames() dems.PlaceList {
 	var memory [usualTickets]seating.Place
 	return l.event.plan().names(l.placesIn(memory[:]))
+}
+
+// ushers reports whether places follow the rules of level 5.
+func (s *state) ushers() bool { return feature.Has(s.Level(), feature.Ushering) }
+
+// shownPlaces returns some places of an event as results show them, and whether they are split.
+func (s *state) shownPlaces(e *event, places []seating.Place) (names dems.PlaceList, split bool) {
+	return e.plan().names(places), len(places) > 1 && s.ushers() && !e.plan().layout.SideBySide(places)
 }
 
 func ticketPlaceHash(e *event, number uint64, place seating.Place) hash {

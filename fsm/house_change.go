@@ -27,7 +27,7 @@ func (s *state) planFor(command *dems.Command, former *event, next *attributes) 
 		replaced = nil // they are the request's, so none is left over from a plan
 	}
 	var fit bool
-	values.Categories, fit = withCategoriesOf(p, replaced, values.Categories)
+	values.Categories, fit = s.withCategoriesOf(p, replaced, values.Categories)
 	if !fit {
 		return nil, dems.UnknownCategory
 	}
@@ -36,18 +36,25 @@ func (s *state) planFor(command *dems.Command, former *event, next *attributes) 
 	}
 	next.details = newDetails(values)
 
-	// A capacity that was set apart from the sum stays until a request names the plan again.
-	if p != nil && command.Capacity == 0 {
-		if patch.Changes(dems.ParamPlan) || former.capacity == p.layout.SeatsWith(former.categories().All()) {
-			next.capacity = p.layout.SeatsWith(values.Categories.All())
-		}
+	if p != nil && command.Capacity == 0 && s.followsPlan(former, patch) {
+		next.capacity = p.layout.SeatsWithin(values.Categories.All())
 	}
 	return p, dems.OK
 }
 
+// followsPlan reports whether the capacity of an event becomes the sum of its seats. One that was set apart from the sum
+// stays until a request names a plan. From level 5 on, one below the sum is a limit, and stays even then.
+func (s *state) followsPlan(former *event, patch *dems.Patch) bool {
+	layout, categories := former.plan().layoutOrNil(), former.categories().All()
+	if !patch.Changes(dems.ParamPlan) {
+		return former.capacity == layout.SeatsWithin(categories)
+	}
+	return !s.ushers() || former.capacity >= layout.SeatsWith(categories)
+}
+
 // withCategoriesOf returns some categories with those of a plan, and without those of the plan that it replaces. Both
-// may be nil. It reports false if they are too many.
-func withCategoriesOf(p, replaced *plan, categories dems.Categories) (dems.Categories, bool) {
+// may be nil. It reports false if they are too many. From level 5 on, a category keeps fewer seats than it has places.
+func (s *state) withCategoriesOf(p, replaced *plan, categories dems.Categories) (dems.Categories, bool) {
 	var text []byte
 	add := func(name string, seats int) { text = append(text, name+"="+strconv.Itoa(seats)+","...) }
 
@@ -58,6 +65,9 @@ func withCategoriesOf(p, replaced *plan, categories dems.Categories) (dems.Categ
 	}
 	if p != nil && !p.has("") {
 		for _, c := range p.layout.Categories() {
+			if s.ushers() {
+				c.Places = c.Limited(categories.All(), replaced.layoutOrNil())
+			}
 			add(c.Name, c.Places)
 		}
 	}

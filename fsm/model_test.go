@@ -177,7 +177,7 @@ func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
 func codedTickets(result *dems.Result) (tickets []*dems.Ticket) {
 	isRead := result.Outcome == dems.NoOutcome && result.Code == dems.OK
 	for i := range result.Tickets {
-		if isNew := result.Outcome == dems.Replaced && i == 0; isNew || isRead {
+		if isNew := result.Outcome == dems.Replaced && i == 0; isNew || isRead || result.Outcome == dems.Reseated {
 			tickets = append(tickets, &result.Tickets[i])
 		}
 	}
@@ -271,6 +271,11 @@ func (m *modelMachine) complete(fact *cluster.Fact) {
 		}
 	case c.Op != dems.RemoveEvent: // its result has them
 		fact.Orders, fact.Dropped = m.changedOrders()
+	}
+
+	if from := fact.Command.FromOrder; from != nil && fact.Result.Code == dems.OK { // the effects have the cart's seats
+		cart := orderIn(m.former, from.Customer, from.ID)
+		fact.Dropped = append([]dems.Item(nil), fact.Dropped[:len(fact.Dropped)-len(cart.Items)]...)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"dems"
 	"dems/fsm/internal/packed"
 	"dems/internal/feature"
+	"dems/internal/seating"
 
 	"github.com/zeebo/xxh3"
 )
@@ -247,11 +248,12 @@ func (s *state) overwriteView(view *dems.Order, o *order) {
 	}
 
 	var numbers [usualTickets]uint64
+	var places [usualTickets]seating.Place
 	for at, i := range o.items {
 		l := s.lotIn(numbers[:], o, i)
 		shown := &items[at]
-		shown.Item = l.item(l.size())
-		shown.Places = l.placeNames()
+		shown.Item, shown.FormerPlaces = l.item(l.size()), ""
+		shown.Places, shown.Split = s.shownPlaces(l.event, l.placesIn(places[:]))
 		shown.Tickets = l.appendTicketViews(shown.Tickets[:0], shown.Places)
 	}
 }

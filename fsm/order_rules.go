@@ -6,6 +6,7 @@ import (
 	"dems"
 	"dems/fsm/internal/packed"
 	"dems/internal/feature"
+	"dems/internal/seating"
 )
 
 // noItem is the place of a refusal that concerns an order as a whole, or an item that it leaves out.
@@ -21,6 +22,12 @@ func (m *Machine) operatePutOrder(command *dems.Command, result *dems.Result) de
 	}
 
 	r := m.newRequest(command, c)
+	if from := command.FromOrder; from != nil {
+		r.cart = m.orders.find(m.customer(from.Customer), from.ID)
+		if r.cart == nil || !r.cart.isHeld() {
+			return dems.OrderNotFound
+		}
+	}
 
 	code, at := m.requestItems(r, former)
 	if code == dems.OK {
@@ -34,18 +41,28 @@ func (m *Machine) operatePutOrder(command *dems.Command, result *dems.Result) de
 	}
 
 	result.Order, result.New = m.showOrder(&m.answer, m.carryOut(r, former)), former == nil
-	m.changedOrders = append(m.changedOrders, *result.Order)
+	for i := range r.wanted {
+		result.Order.Items[i].FormerPlaces = r.wanted[i].formerPlaces
+	}
+	m.changedOrders = slices.Insert(m.changedOrders, 0, *result.Order)
 	m.settleFreed(r)
 
 	result.Outcome = result.Order.State
 	return dems.OK
 }
 
-// requestItems fills in the request of an order. It frees what the order has, and the holds and offers that
-// its items take over. Of these it keeps what the items want again.
+// requestItems fills in the request of an order. It frees what the order and the cart have, and the holds and offers
+// that its items take over. Of these it keeps what the items want again.
 func (m *Machine) requestItems(r *seatRequest, former *order) (dems.Code, int) {
 	for _, l := range m.lotsOf(former) {
 		r.free(l)
+	}
+	for _, l := range m.lotsOf(r.cart) {
+		if r.changesOwner() {
+			r.receive(l)
+		} else {
+			r.free(l)
+		}
 	}
 
 	for at, wanted := range r.command.OrderItems() {
@@ -54,18 +71,42 @@ func (m *Machine) requestItems(r *seatRequest, former *order) (dems.Code, int) {
 			return dems.EventNotFound, at
 		}
 
-		isFreed := slices.ContainsFunc(r.freed, func(l lot) bool { return l.event == e })
+		isFreed := slices.ContainsFunc(r.freed, func(l lot) bool { return l.event == e && !r.isOfCart(&l) })
 		if h, held := r.customer.plainHold(e); held && !isFreed {
 			r.free(h.lot(e))
 		}
 
 		c := e.categoryNamed(wanted.Category)
-		r.want(want{
+		w := want{
 			event: e, category: c, seats: wanted.Seats, kept: min(wanted.Seats, r.freedIn(e, c)),
 			picked: wanted.Places, apart: wanted.Apart,
-		})
+		}
+		if r.changesOwner() {
+			passed := m.lotOf(r.cart, item{e.number, c})
+			w.received = w.kept - min(w.kept, r.freedIn(e, c)-passed.size())
+		}
+		r.want(w)
 	}
 	return dems.OK, noItem
+}
+
+// changesOwner reports whether the request takes over the cart of another customer.
+func (r *seatRequest) changesOwner() bool {
+	return r.cart != nil && r.command.FromOrder.Customer != r.command.Customer
+}
+
+func (r *seatRequest) isOfCart(l *lot) bool {
+	return r.cart != nil && l.seat == r.cart.seat(l.category)
+}
+
+// endCart ends a held order that another one takes over, and notes that for the next fact.
+func (m *Machine) endCart(cart *order) {
+	for _, l := range m.lotsOf(cart) {
+		m.effects = append(m.effects, m.release(&l, dems.ReasonOrder))
+		m.vacate(&l)
+	}
+	m.changedOrders = append(m.changedOrders, m.endedOrder(cart))
+	m.removeOrder(cart)
 }
 
 // judgeOrder checks in this order: paid, category, whether a booked order would be held, the seatChecks,
@@ -121,9 +162,12 @@ func (r *seatRequest) barredPayer() (at int, barred bool) {
 // freedHolds returns how many of the customer's own holds a new order takes over.
 func (r *seatRequest) freedHolds() (count int) {
 	for i := range r.freed {
-		if !r.freed[i].hold.offer {
+		if l := &r.freed[i]; !l.hold.offer && !l.inOrder {
 			count++
 		}
+	}
+	if r.cart != nil && !r.changesOwner() {
+		count++
 	}
 	return count
 }
@@ -150,7 +194,7 @@ func (r *seatRequest) givenUp(l *lot) lot {
 	}
 
 	lost := *l
-	lost.tickets = slices.Concat(picked, checkedIn, others)[w.kept:]
+	lost.tickets = slices.Concat(picked, checkedIn, others)[min(w.kept, l.size()):]
 	slices.Sort(lost.tickets)
 	return lost
 }
@@ -162,6 +206,9 @@ func (m *Machine) carryOut(r *seatRequest, former *order) *order {
 	next := m.nextOrder(r, former, m.customers.at(customer))
 	m.setOrder(former, next)
 	m.touchCustomer(customer)
+	if r.cart != nil {
+		m.endCart(r.cart)
+	}
 
 	for _, w := range r.wanted {
 		if h, held := m.customers.at(customer).plainHold(w.event); held {
@@ -173,7 +220,7 @@ func (m *Machine) carryOut(r *seatRequest, former *order) *order {
 	}
 
 	for i := range r.freed {
-		if l := &r.freed[i]; l.inOrder {
+		if l := &r.freed[i]; l.inOrder && !r.isOfCart(l) {
 			m.shrink(r, l)
 		}
 	}
@@ -191,15 +238,16 @@ func (m *Machine) fillItem(r *seatRequest, o *order, w *want) {
 		return
 	}
 
-	lacking, places := w.seats, w.places
-	if len(r.former(w).tickets) > 0 {
-		lacking -= w.kept
-		if len(places) > 0 {
-			places = m.reseat(m.lotOf(o, item{w.event.number, w.category}), places)
+	kept, places := uint32(len(r.former(w).tickets)), w.places
+	if kept > 0 && len(places) > 0 {
+		var former []seating.Place
+		places, former = m.reseat(m.lotOf(o, item{w.event.number, w.category}), places)
+		if r.ushers {
+			w.formerPlaces = w.event.plan().names(former)
 		}
 	}
-	if lacking > 0 {
-		m.book(w.event, o.seat(w.category), lacking, places)
+	if kept < w.seats {
+		m.book(w.event, o.seat(w.category), w.seats-kept, places)
 	}
 }
 
@@ -245,11 +293,13 @@ func (s *state) offeredUntil(r *seatRequest, former *order) (end uint64) {
 		return 0
 	}
 
-	isGivenUp := func(t tally) bool {
-		return !slices.ContainsFunc(r.wanted, func(w want) bool { return w.event == t.event })
+	isGivenUp := func(i item) bool {
+		return !slices.ContainsFunc(r.wanted, func(w want) bool { return w.event.number == i.event })
 	}
-	if former != nil && !slices.ContainsFunc(r.tallies, isGivenUp) {
-		end = former.offered.Value()
+	for _, o := range [...]*order{former, r.cart} {
+		if o != nil && !slices.ContainsFunc(o.items, isGivenUp) {
+			end = max(end, o.offered.Value())
+		}
 	}
 	for i := range r.freed {
 		if h := r.freed[i].hold; h.offer {

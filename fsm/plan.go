@@ -31,6 +31,14 @@ func (p *plan) hash() hash { return hashFields(planSeed, &p.Plan, cluster.PlanFi
 // summary returns the plan without its rows.
 func (p *plan) summary() dems.Plan { return dems.Plan{ID: p.ID, Name: p.Name, Places: p.Places} }
 
+// layoutOrNil is for a receiver that may be nil.
+func (p *plan) layoutOrNil() *seating.Plan {
+	if p == nil {
+		return nil
+	}
+	return p.layout
+}
+
 // has reports whether the plan has places of a category. The receiver may be nil.
 func (p *plan) has(category string) bool {
 	if p == nil {

@@ -27,7 +27,7 @@ const usualAnswerBytes = 64
 //   - a read of level 2: at least the raise
 //   - a read of level 3: at least the last change of the catalogue, which begins with the raise
 //   - a read that shows tickets or parties: at least the last change of the keys of codes, which begin with
-//     the raise to level 3 and are touched by that to level 4
+//     the raise to level 3 and are touched by those to levels 4 and 5
 //
 // Answers with equal versions are equal, because whatever changes an answer raises its version.
 //

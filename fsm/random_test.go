@@ -67,6 +67,9 @@ func (c *comparison) command() dems.Command {
 	if c.drawsPlaces {
 		command = c.atLevel4(command)
 	}
+	if c.drawsPlaces && c.model.has(feature.Ushering) {
+		command = c.atLevel5(command)
+	}
 	command.Time = c.now
 	if c.random.IntN(4) == 0 {
 		command.Key = "key " + strconv.Itoa(c.random.IntN(40))

@@ -13,7 +13,7 @@ import (
 type removal struct {
 	booked []lot  // in the order of their oldest tickets
 	moves  []move // of each of these
-	held   []lot  // the holds of the event, with the other items of their orders
+	held   []lot  // the holds of the event, then those of its guests in their targets, each with its whole order
 }
 
 // move says where a booking of a removed event goes.
@@ -21,6 +21,7 @@ type move struct {
 	target *target // nil if it is cancelled
 	cause  dems.Cause
 	places []seating.Place // in the target
+	apart  bool            // its party does not sit side by side there
 }
 
 func (m *Machine) operateRemoveEvent(command *dems.Command, result *dems.Result) dems.Code {
@@ -131,9 +132,10 @@ func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *
 		return removal{}, dems.HasBookings
 	}
 	plan.moves = m.chooseTargets(plan.booked, later)
-	plan.choosePlaces()
+	plan.held = append(plan.held, later.carts...)
+	plan.choosePlaces(m.ushers())
 	affected, released := m.affected(&plan), m.released(&plan, removed)
-	if lots+placesAsLots(affected, released) > m.limits.removedLots {
+	if lots+len(later.carts)+placesAsLots(affected, released) > m.limits.removedLots {
 		return removal{}, dems.HasBookings
 	}
 
@@ -150,7 +152,7 @@ func placesAsLots(affected []dems.Affected, released []dems.SeatEffect) int {
 
 	size := 0
 	for i := range affected {
-		size += len(affected[i].Places)
+		size += len(affected[i].Places) + len(affected[i].FormerPlaces)
 	}
 	for i := range released {
 		size += len(released[i].Places)
@@ -193,34 +195,6 @@ func (s *state) chooseTargets(lots []lot, later *targets) []move {
 	return chosen
 }
 
-// choosePlaces seats the bookings in their targets. Those whose former places are all free there get them first.
-// The targets have counted the seats, so the others find places, if not always together.
-func (r *removal) choosePlaces() {
-	var others []int
-	for i := range r.booked {
-		l, to := &r.booked[i], &r.moves[i]
-		if to.target == nil || !to.target.event.plan().has(l.event.quota(l.category).name) {
-			continue
-		}
-
-		house := to.target.event.house
-		same, lacking := house.plan.sameAs(l.event.plan(), l.places())
-		isForSale := len(same) > 0 && len(lacking) == 0 && !slices.ContainsFunc(same, house.hall.IsBlocked)
-		if isForSale && house.openHall().Take(same...) {
-			to.places = same
-		} else {
-			others = append(others, i)
-		}
-	}
-
-	for _, i := range others {
-		l, to := &r.booked[i], &r.moves[i]
-		hall := to.target.event.house.openHall()
-		to.places = hall.Best(l.event.quota(l.category).name, int(l.size()), true)
-		hall.Take(to.places...)
-	}
-}
-
 func (s *state) affected(plan *removal) []dems.Affected {
 	affected := make([]dems.Affected, len(plan.booked))
 	for i := range plan.booked {
@@ -228,10 +202,13 @@ func (s *state) affected(plan *removal) []dems.Affected {
 		a.Customer, a.Outcome, a.Party = s.userOf(l.seat), dems.Cancelled, s.partyOf(l)
 
 		to := &plan.moves[i]
+		a.Apart, a.Split = to.apart, false
 		if to.target != nil {
-			e := to.target.event
+			e, former := to.target.event, a.Places
 			a.Outcome, a.Event, a.Places = dems.Rebooked, e.key, e.plan().names(to.places)
-			a.Apart = len(to.places) > 0 && !e.plan().layout.Together(to.places)
+			if a.Places != former && s.ushers() {
+				a.FormerPlaces = former
+			}
 		}
 		if feature.Has(s.Level(), feature.Tickets) {
 			a.Tickets, a.Cause = &l.tickets, to.cause

@@ -17,6 +17,8 @@ type seatRequest struct {
 	wanted   []want
 	tallies  []tally        // one for each of their events
 	atFault  dems.PlaceList // the places for which judge has refused it
+	cart     *order         // the held order that a putOrder takes over, or nil
+	ushers   bool           // as state.ushers
 }
 
 // want is seats of one event and category.
@@ -25,7 +27,7 @@ type want struct {
 	category category
 	seats    uint32
 	kept     uint32 // those that the customer has already; they cannot be refused
-	passedOn bool   // the seat is another customer's, so it needs neither the window nor room
+	received uint32 // of those, the ones that were another customer's; only the receiver's limits can refuse them
 
 	picked dems.PlaceList
 	apart  bool
@@ -33,18 +35,22 @@ type want struct {
 	// judge fills in the rest.
 	places  []seating.Place // of all its seats
 	atFault dems.PlaceList  // the picked places for which it is refused
+
+	formerPlaces dems.PlaceList // of the tickets that an order keeps, once it has moved one
 }
 
 // tally counts the customer's seats of one event, before and after the request.
 type tally struct {
 	event         *event
 	before, after int
+	more          int // seats that the event has taken afterwards, by any customer
 }
 
 // newRequest returns an empty request for the customer of a command, until the next call.
 func (m *Machine) newRequest(command *dems.Command, c *customer) *seatRequest {
 	r := &m.request
 	*r = seatRequest{command: command, customer: c, freed: r.freed[:0], wanted: r.wanted[:0], tallies: r.tallies[:0]}
+	r.ushers = m.ushers()
 	return r
 }
 
@@ -62,8 +68,15 @@ func (r *seatRequest) tally(e *event) *tally {
 
 // free adds seats that the customer gives up, or keeps in another form.
 func (r *seatRequest) free(l lot) {
+	r.receive(l).after -= int(l.size())
+}
+
+// receive adds seats that any customer gives up, and returns their tally.
+func (r *seatRequest) receive(l lot) *tally {
 	r.freed = append(r.freed, l)
-	r.tally(l.event).after -= int(l.size())
+	t := r.tally(l.event)
+	t.more -= int(l.size())
+	return t
 }
 
 // freedIn returns how many seats of an event and a category are freed.
@@ -79,7 +92,9 @@ func (r *seatRequest) freedIn(e *event, c category) (seats uint32) {
 // want adds seats that the customer wants.
 func (r *seatRequest) want(w want) {
 	r.wanted = append(r.wanted, w)
-	r.tally(w.event).after += int(w.kept)
+	t := r.tally(w.event)
+	t.after += int(w.kept - w.received)
+	t.more += int(w.kept)
 }
 
 // successor returns the place of the want with the event and the category of a lot, or -1.
@@ -87,7 +102,7 @@ func (r *seatRequest) successor(l *lot) int {
 	return slices.IndexFunc(r.wanted, func(w want) bool { return w.event == l.event && w.category == l.category })
 }
 
-// kept returns how many seats of a freed lot the customer keeps.
+// kept returns how many seats the customer keeps of the event and the category of a freed lot.
 func (r *seatRequest) kept(l *lot) uint32 {
 	if at := r.successor(l); at >= 0 {
 		return r.wanted[at].kept
@@ -124,14 +139,16 @@ func (s *state) judge(r *seatRequest) (refusal dems.Code, at int) {
 
 // addWant counts the new seats of a want, and checks them. The window does not bind managers.
 func (s *state) addWant(r *seatRequest, w *want) dems.Code {
-	if w.seats == w.kept {
+	added := int(w.seats - w.kept)
+	if added == 0 && w.received == 0 {
 		return r.findPlaces(w)
 	}
 
 	e, t := w.event, r.tally(w.event)
-	t.after += int(w.seats - w.kept)
+	t.after += added + int(w.received)
+	t.more += added
 
-	isBoundByWindow := !r.command.By.IsManager() && !w.passedOn
+	isBoundByWindow := !r.command.By.IsManager() && added > 0
 	switch {
 	case isBoundByWindow && !e.onSale(s.now.atLeast):
 		return dems.SalesClosed
@@ -149,13 +166,13 @@ func (s *state) addWant(r *seatRequest, w *want) dems.Code {
 
 // findRoom checks the capacity, the category and the places for a want that its tally includes.
 func (r *seatRequest) findRoom(w *want, t *tally) dems.Code {
-	if w.passedOn {
-		return dems.OK
+	if w.seats == w.kept {
+		return r.findPlaces(w)
 	}
 
 	e := w.event
-	fitsEvent := t.after-t.before <= int(e.free())
-	fitsCategory := w.seats <= e.freeIn(w.category)+r.freedIn(e, w.category)+r.pickedBlocked(w)
+	fitsEvent := t.more <= int(e.free())
+	fitsCategory := w.seats <= e.freeWith(w.category, r.pickedBlocked(w))+r.freedIn(e, w.category)
 	if !fitsEvent || !fitsCategory {
 		return dems.EventFull
 	}
@@ -179,7 +196,7 @@ func (m *Machine) settleFreed(r *seatRequest) {
 	for i := range r.freed {
 		l := &r.freed[i]
 		mayLeaveGap := l.event.house != nil
-		if r.kept(l) < l.size() || mayLeaveGap {
+		if r.kept(l) < r.freedIn(l.event, l.category) || mayLeaveGap {
 			m.settle(l.event)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 // This file has the check of places, which judge makes after that of the capacity. A request has one want for each
 // event and category, and a gap has one category, so the wants do not compete for places.
 
-// former returns the lot that the request frees of a want's event and category, or an empty one.
+// former returns the first lot that the request frees of a want's event and category, or an empty one.
 func (r *seatRequest) former(w *want) lot {
 	for i := range r.freed {
 		if l := &r.freed[i]; l.event == w.event && l.category == w.category {
@@ -18,6 +18,21 @@ func (r *seatRequest) former(w *want) lot {
 		}
 	}
 	return lot{event: w.event}
+}
+
+// ownPlaces returns the places that the request frees of a want's event and category. Those of tickets come first.
+// The caller must not change them.
+func (r *seatRequest) ownPlaces(w *want) (own []seating.Place) {
+	for i := range r.freed {
+		switch l := &r.freed[i]; {
+		case l.event != w.event || l.category != w.category:
+		case own == nil:
+			own = l.places()
+		default:
+			own = slices.Concat(own, l.places())
+		}
+	}
+	return own
 }
 
 // findPlaces gives a want its places, or returns why it cannot have any.
@@ -40,8 +55,7 @@ func (r *seatRequest) findPlaces(w *want) dems.Code {
 }
 
 func (r *seatRequest) pickPlaces(w *want) dems.Code {
-	e, former := w.event, r.former(w)
-	own := former.places()
+	e, own := w.event, r.ownPlaces(w)
 
 	var unknown, taken []string
 	for name := range w.picked.All() {
@@ -69,7 +83,9 @@ func (r *seatRequest) pickPlaces(w *want) dems.Code {
 
 // mayPick reports whether the request can pick a place that its customer does not have yet.
 func (r *seatRequest) mayPick(e *event, place seating.Place) bool {
-	isKeptBack := e.house.hall.IsBlocked(place) && !r.command.By.IsManager()
+	isLocal := r.command.By.City == e.key.ID.City || !r.ushers
+	isInCharge := r.command.By.IsManager() && isLocal
+	isKeptBack := e.house.hall.IsBlocked(place) && !isInCharge
 	return !e.house.hall.IsTaken(place) && !isKeptBack
 }
 
@@ -91,24 +107,24 @@ func (r *seatRequest) pickedBlocked(w *want) (count uint32) {
 
 // choosePlaces returns the places of a want that has picked none, or nil.
 func (r *seatRequest) choosePlaces(w *want) []seating.Place {
-	hall, category, former := w.event.house.hall, w.event.quota(w.category).name, r.former(w)
-	own, size := former.places(), int(w.seats)
+	chooser, category := w.event.house.hall.Chooser(r.ushers), w.event.quota(w.category).name
+	own, size := r.ownPlaces(w), int(w.seats)
+	if len(own) == 0 {
+		return chooser.Best(category, size, w.apart)
+	}
 
-	switch {
-	case len(own) == 0:
-		return hall.Best(category, size, w.apart)
+	switch booked := len(r.former(w).tickets); {
 	case len(own) == size:
 		return own
-	case former.isHeld():
-		return hall.BestInstead(own, category, size, w.apart, r.command.Seconds == 0)
-	case len(own) > size:
+	case booked == 0:
+		return chooser.BestInstead(own, category, size, w.apart, r.command.Seconds == 0)
+	case booked >= size:
 		return own // each ticket that stays keeps its place
+	case len(own) > size: // it takes a part of a cart
+		return slices.Concat(own[:booked], w.event.plan().layout.Joining(own[:booked], own[booked:], size-booked))
 	}
 
-	more := hall.Beside(own, size-len(own))
-	if more == nil {
-		more = hall.Best(category, size-len(own), w.apart)
-	}
+	more := chooser.Added(own, category, size-len(own), w.apart)
 	if more == nil {
 		return nil
 	}
@@ -124,25 +140,30 @@ func (w *want) movesTickets(l *lot) bool {
 }
 
 // reseat moves those tickets of a lot that are not in some places to the first of these that no ticket has. It
-// returns the places that are left.
-func (m *Machine) reseat(l lot, places []seating.Place) (left []seating.Place) {
+// returns the places that are left, and the former places of all tickets if one has moved.
+func (m *Machine) reseat(l lot, places []seating.Place) (left, former []seating.Place) {
 	own := l.places()
 	left = slices.DeleteFunc(slices.Clone(places), func(p seating.Place) bool { return slices.Contains(own, p) })
 
-	var moved lot
+	moved := lot{event: l.event}
 	for i, place := range own {
 		if !slices.Contains(places, place) {
 			moved.tickets = append(moved.tickets, l.tickets[i])
 		}
 	}
 	if len(moved.tickets) == 0 {
-		return left
+		return left, nil
 	}
 
+	m.moveTickets(moved, left[:len(moved.tickets)])
+	return left[len(moved.tickets):], own
+}
+
+// moveTickets gives each ticket of a lot a place that is free, or that one of them leaves.
+func (m *Machine) moveTickets(l lot, places []seating.Place) {
 	state := m.city(l.event.key.ID.City)
-	moved.event = m.openEvent(state, l.event)
-	moved.leavePlaces(state)
-	m.occupy(state, &moved, left[:len(moved.tickets)])
-	m.closeEvent(state, moved.event)
-	return left[len(moved.tickets):]
+	l.event = m.openEvent(state, l.event)
+	l.leavePlaces(state)
+	m.occupy(state, &l, places)
+	m.closeEvent(state, l.event)
 }

@@ -6,6 +6,7 @@ import (
 	"dems"
 	"dems/fsm/internal/packed"
 	"dems/internal/feature"
+	"dems/internal/seating"
 )
 
 // seat says whose a booked or held seat is, and of which category. It takes six bytes.
@@ -56,8 +57,9 @@ func (s *state) party(e *event, of seat, seats uint32) dems.Party {
 
 // partyOf is party for a lot, with its places.
 func (s *state) partyOf(l *lot) dems.Party {
+	var memory [usualTickets]seating.Place
 	party := s.party(l.event, l.seat, l.size())
-	party.Places = l.placeNames()
+	party.Places, party.Split = s.shownPlaces(l.event, l.placesIn(memory[:]))
 	return party
 }
 

@@ -44,8 +44,9 @@ func BenchmarkSellOut(b *testing.B) {
 	}{
 		{"level3", cluster.Level3, 40_000, ""},
 		{"counted", cluster.Level4, 40_000, ""},
-		{"places=40000", cluster.Level4, 40_000, "TOR:arena"},
-		{"places=4000", cluster.Level4, 4000, "TOR:arena"},
+		{"level4", cluster.Level4, 40_000, "TOR:arena"},
+		{"places=40000", cluster.Level5, 40_000, "TOR:arena"},
+		{"places=4000", cluster.Level5, 4000, "TOR:arena"},
 	} {
 		b.Run(hall.name, func(b *testing.B) {
 			m, w := arena(b, hall.level, hall.seats)

@@ -18,7 +18,7 @@ func (m *Machine) checkSeating() error {
 		if p == nil || p != e.plan() || p.ID.City() != e.key.ID.City {
 			return broken("%s lacks its plan %q", e.key, values.Plan)
 		}
-		if merged, _ := withCategoriesOf(p, nil, values.Categories); merged != values.Categories {
+		if merged, _ := m.withCategoriesOf(p, nil, values.Categories); merged != values.Categories {
 			return broken("%s lacks the categories of its plan", e.key)
 		}
 		if err := m.checkHouse(e); err != nil {

@@ -11,13 +11,13 @@ import (
 )
 
 // targets are the events to which the bookings of a removed event can move, with the seats that are left.
-// Seats are only taken during a removal, so an event that has no room for a shape is never tried for it
-// again. Beyond that, a customer passes over no more events and months than it has seats.
+// An event that has no room for a shape is not tried for it again, unless a cart is released. Beyond that, a customer
+// without holds and blocked places passes over no more events and months than it has seats.
 type targets struct {
 	state    *state
 	removed  *event
 	released releasedHolds
-	found    []*target // in order, without the full ones
+	found    []*target // in order, without those that stay full
 	last     *target   // the latest so far, full or not
 	shapes   btree.Map[string, *candidates]
 
@@ -25,6 +25,11 @@ type targets struct {
 	lastList  *candidates
 
 	taken []*event // those that got a booking
+
+	// From level 5 on, a target may have more room for one customer than for others: the seats that this customer
+	// holds, and the blocked places that it keeps.
+	reserved []*target // those of found that have holds or blocked places
+	carts    []lot     // the holds that give way to their customers' bookings
 
 	// The series is the list from which more targets come.
 
@@ -34,12 +39,17 @@ type targets struct {
 
 type target struct {
 	event *event // from releasedHolds
+	turn  int    // in found
 	left  uint32
 	most  uint32 // of one customer
 
 	// leftIn has the seats that are left in the categories of the removed event, by their numbers there. It is 0
 	// for those that this event does not sell.
 	leftIn [dems.MaxCategories + 1]uint32
+
+	// These count the seats that have arrived, and those among them that keep blocked places.
+	arrived           uint32
+	arrivedIn, keptIn [dems.MaxCategories + 1]uint32
 }
 
 // shape is how many seats a customer has in each category of the removed event.
@@ -92,22 +102,31 @@ func (t *targets) keepsTickets() bool { return feature.Has(t.state.Level(), feat
 // add adds an event that is later than the others.
 func (t *targets) add(e *event) {
 	e = t.released.from(e)
-	added := &target{event: e, left: e.free(), most: e.seatsPerCustomer()}
+	added := &target{event: e, turn: len(t.found), most: e.seatsPerCustomer()}
 	if t.keepsTickets() {
 		added.most = dems.MaxSeats
 	}
 	t.last = added
-	if e.full() {
+
+	if isReserved := e.held() > 0 || e.values().Blocked != ""; isReserved && t.state.ushers() {
+		t.reserved = append(t.reserved, added)
+	} else if e.full() {
 		return
 	}
+	t.count(added)
+	t.found = append(t.found, added)
+}
 
+// count works out the seats that a target has left.
+func (t *targets) count(one *target) {
+	e := one.event
+	one.left = e.free() - one.arrived
 	if e.sells(noCategory) {
-		added.leftIn[noCategory] = e.freeIn(noCategory)
+		one.leftIn[noCategory] = e.freeWith(noCategory, one.keptIn[noCategory]) - one.arrivedIn[noCategory]
 	}
 	for _, q := range t.removed.quotas {
-		added.leftIn[q.number] = e.freeIn(e.categoryNamed(q.name))
+		one.leftIn[q.number] = e.freeWith(e.categoryNamed(q.name), one.keptIn[q.number]) - one.arrivedIn[q.number]
 	}
-	t.found = append(t.found, added)
 }
 
 // extend looks at more events of the series, and reports whether there were any.
@@ -144,7 +163,11 @@ func (t *targets) take(c *customer, lots []lot) move {
 		seats += lots[i].size()
 	}
 
-	if chosen := t.first(c, &wanted, seats); chosen != nil {
+	chosen := t.first(c, &wanted, seats)
+	if len(t.reserved) > 0 && mayHaveReserved(c, lots) {
+		chosen = t.claimReserved(chosen, c, lots, &wanted, seats)
+	}
+	if chosen != nil {
 		t.takeOf(chosen, &wanted, seats)
 		return move{target: chosen}
 	}
@@ -157,25 +180,29 @@ func (t *targets) take(c *customer, lots []lot) move {
 	if t.last == nil {
 		return move{cause: dems.NoTarget}
 	}
-	return move{cause: dems.Cause(t.refusalOfLast(c, &wanted, seats).String())}
+	last, carts := t.seenBy(t.last, c, lots)
+	return move{cause: dems.Cause(t.refusal(&last, c, carts, &wanted, seats).String())}
 }
 
-// refusalOfLast returns why the last target does not take a customer whom no target takes. It checks in the order of
+// refusal returns why a target does not take a customer who gives up some carts, or OK. It checks in the order of
 // a booking: category, duplicate, capacity, monthly limit.
-func (t *targets) refusalOfLast(c *customer, wanted *shape, seats uint32) dems.Code {
-	e := t.last.event
+func (t *targets) refusal(one *target, c *customer, carts endedHolds, wanted *shape, seats uint32) dems.Code {
+	e, ended := one.event, slices.Concat(t.released.of(c.number), carts)
 	for number, count := range wanted {
 		if count > 0 && !e.sells(e.categoryNamed(t.removed.quota(category(number)).name)) {
 			return dems.UnknownCategory
 		}
 	}
-	if code := t.released.seated(c, e); code != dems.OK {
+	if code := ended.seated(c, e); code != dems.OK {
 		return code
 	}
-	if !t.last.hasRoom(wanted, seats) {
+	if !one.hasRoom(wanted, seats) {
 		return dems.EventFull
 	}
-	return dems.MonthlyLimit
+	if !t.withinLimit(c, e, ended) {
+		return dems.MonthlyLimit
+	}
+	return dems.OK
 }
 
 // first returns the first target where a customer can book some seats, or nil.
@@ -184,16 +211,16 @@ func (t *targets) first(c *customer, wanted *shape, seats uint32) *target {
 		return nil // in every month
 	}
 
-	list := t.candidatesFor(wanted)
+	list, ended := t.candidatesFor(wanted), t.released.of(c.number)
 	for at := 0; at < len(list.targets) || t.addCandidate(list); {
 		next := list.targets[at]
 		switch {
 		case !next.hasRoom(wanted, seats):
 			copy(list.targets[1:], list.targets[:at]) // those before it are few, and those after it may be many
 			list.targets = list.targets[1:]
-		case !t.withinLimit(c, next.event):
+		case !t.withinLimit(c, next.event, ended):
 			at = list.afterMonthOf(next.event)
-		case t.released.seated(c, next.event) != dems.OK:
+		case ended.seated(c, next.event) != dems.OK:
 			at++
 		default:
 			return next
@@ -240,8 +267,8 @@ func (l *candidates) afterMonthOf(e *event) int {
 }
 
 // withinLimit reports whether the monthly limit allows a customer an event instead of the removed one.
-func (t *targets) withinLimit(c *customer, e *event) bool {
-	more := 1 - t.released.fewerEventsLike(c, e)
+func (t *targets) withinLimit(c *customer, e *event, ended endedHolds) bool {
+	more := 1 - ended.fewerEventsLike(c, e)
 	if t.removed.countsWith(e, c.id) {
 		more--
 	}
@@ -258,12 +285,14 @@ func (t *target) hasRoom(wanted *shape, seats uint32) bool {
 }
 
 func (t *targets) takeOf(chosen *target, wanted *shape, seats uint32) {
-	if chosen.left == chosen.event.free() {
+	if chosen.arrived == 0 {
 		t.taken = append(t.taken, chosen.event)
 	}
 
 	chosen.left -= seats
+	chosen.arrived += seats
 	for c, count := range wanted {
 		chosen.leftIn[c] -= uint32(count)
+		chosen.arrivedIn[c] += uint32(count)
 	}
 }

@@ -71,7 +71,8 @@ func (m *Machine) judgeReceiver(command *dems.Command, l *lot, c *customer, orde
 	}
 
 	r := m.newRequest(command, c)
-	r.want(want{event: l.event, category: l.category, seats: 1, passedOn: true})
+	r.receive(*l)
+	r.want(want{event: l.event, category: l.category, seats: 1, kept: 1, received: 1})
 	code, _ := m.judge(r)
 	return code
 }

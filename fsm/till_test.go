@@ -144,6 +144,9 @@ func (s till) try(command dems.Command) dems.Result {
 	}
 	if o := result.Order; o != nil && o.Items != nil && !result.Replayed {
 		read, _ := s.query(dems.OK, orderQuery(o.Customer, o.ID))
+		for i := range read.Order.Items {
+			read.Order.Items[i].FormerPlaces = o.Items[i].FormerPlaces // they are no state
+		}
 		s.wantText(*read.Order, fmt.Sprint(*o))
 	}
 	return result
@@ -179,7 +182,17 @@ func (till) partyText(event dems.EventKey, p dems.Party) string {
 			text += part
 		}
 	}
-	return text + placesText(p.Places)
+	return text + placesText(p.Places) + remarksText(p.Split, "")
+}
+
+func remarksText(isSplit bool, former dems.PlaceList) (text string) {
+	if isSplit {
+		text = " split"
+	}
+	if former != "" {
+		text += " from " + string(former)
+	}
+	return text
 }
 
 func placesText(places dems.PlaceList) string {
@@ -207,7 +220,7 @@ func (s till) itemText(i dems.Item) string {
 func (s till) orderText(o *dems.Order) string {
 	text := fmt.Sprint(o.ID, " ", o.State)
 	for _, i := range o.Items {
-		text += " " + s.itemText(i.Item) + s.ticketsText(i.Tickets) + placesText(i.Places)
+		text += " " + s.itemText(i.Item) + s.ticketsText(i.Tickets) + placesText(i.Places) + remarksText(i.Split, i.FormerPlaces)
 	}
 	return text
 }
@@ -233,7 +246,8 @@ func (s till) factText() string {
 			parts = append(parts, "dropped "+s.itemText(i))
 		}
 		for _, a := range fact.Result.Affected {
-			parts = append(parts, fmt.Sprint(a.Customer.Name, " ", a.Outcome, " ", s.partyText(a.Event, a.Party)))
+			parts = append(parts, fmt.Sprint(a.Customer.Name, " ", a.Outcome, " ", s.partyText(a.Event, a.Party))+
+				strings.Replace(remarksText(a.Apart, a.FormerPlaces), "split", "apart", 1))
 		}
 		for _, e := range fact.Effects {
 			parts = append(parts, fmt.Sprint(e.Customer.Name, " ", e.Outcome, " ", s.partyText(e.Event, e.Party), " ", e.Reason))

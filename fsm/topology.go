@@ -160,6 +160,9 @@ func (m *Machine) beginFeatures(from, to cluster.Level, raise *cluster.Change) {
 	if feature.Begins(from, to, feature.Tickets) {
 		m.beginTickets(raise)
 	}
+	if feature.Begins(from, to, feature.Ushering) {
+		m.touchCodes()
+	}
 }
 
 // dropLacking drops the history that the backup of a restored cluster has lacked.

@@ -14,11 +14,13 @@ import (
 //	manager addEvent hamlet capacity=9              USER OPERATION, seats, and parameters as REST names them
 //	ann bookEvent hamlet*2/box                      two seats of a category
 //	shop putOrder for=ann orderID=o hamlet*1@/A/5   an item that picks a place
+//	shop putOrder for=ann orderID=o from=bob/cart   takes over a held order
 //	door checkIn hamlet code=7                      scans the code that ticket 7 has, or had last
 //	wait 1m                                         also ends what is due
 //	export
 //
-// The users are manager, shop, door, and customers by name. A new event has a date and allows ten seats a customer.
+// The users are manager, shop, door, stranger (a manager of another city), and customers by name.
+// A new event has a date and allows ten seats a customer.
 // An outcome has the answer, and below it what the history notes. #7 is a ticket, and #7! one that is checked in.
 func (s *transcript) stepOfTill(words []string) {
 	switch words[0] {
@@ -43,7 +45,7 @@ func (s *transcript) stepOfTill(words []string) {
 }
 
 func (s *transcript) tillCommand(words []string) dems.Command {
-	staff := map[string]string{"manager": tillManager, "shop": tillShop, "door": tillDoor}
+	staff := map[string]string{"manager": tillManager, "shop": tillShop, "door": tillDoor, "stranger": "MTLM0001"}
 	r := dems.Request{By: s.user(cmp.Or(staff[words[0]], words[0])).String(), Op: words[1]}
 	if staff[words[0]] == "" {
 		r.CustomerID = r.By
@@ -55,6 +57,9 @@ func (s *transcript) tillCommand(words []string) dems.Command {
 		switch name, value, isNamed := strings.Cut(word, "="); {
 		case name == "for":
 			r.CustomerID = s.user(value).String()
+		case name == "from":
+			customer, id, _ := strings.Cut(value, "/")
+			r.FromOrder = fmt.Sprintf(`{"customerID":%q,"orderID":%q}`, s.user(customer), id)
 		case name == "code":
 			r.Code = s.codes[value]
 		case isNamed:
@@ -115,6 +120,10 @@ func (s *transcript) answerText(r dems.Result) string {
 	say(r.New, "new")
 	say(r.Again, "again")
 	say(r.Event.CheckedIn > 0, r.Event.CheckedIn, " checked in")
+	if event := r.Event.Body(); event.Plan != "" && r.Outcome == dems.Updated {
+		say(true, strings.TrimSpace(fmt.Sprint(event.Available, " of ", event.Capacity, " available ", event.Categories)))
+	}
+	say(r.FormerPlaces != "", "from ", r.FormerPlaces)
 	say(r.Party.Seats > 0, s.partyText(r.Booking, r.Party))
 	say(r.Party.Seats == 0 && r.Party.Places != "", r.Party.Places)
 	if r.Item != nil {
@@ -125,7 +134,8 @@ func (s *transcript) answerText(r dems.Result) string {
 		say(!o.Expires.IsZero(), "for ", o.Expires.Sub(s.now))
 	}
 	for _, t := range r.Tickets {
-		say(true, s.ticketsText([]dems.Ticket{t}), " of ", t.Customer.Name, " in order ", t.OrderID)
+		say(true, s.ticketsText([]dems.Ticket{t}), " of ", t.Customer.Name, strings.TrimSuffix(" in order "+t.OrderID, " in order "),
+			placesText(dems.PlaceList(t.Place)))
 	}
 	return strings.Join(words, ", ")
 }

@@ -189,7 +189,7 @@ func (m *Machine) seatParty(e *event, w wait) dems.SeatEffect {
 
 	var places []seating.Place
 	if e.isNumbered(w.category) {
-		places = e.house.hall.Best(e.quota(w.category).name, int(seats), w.apart)
+		places = e.house.hall.Chooser(m.ushers()).Best(e.quota(w.category).name, int(seats), w.apart)
 	}
 
 	effect := m.waitEffect(e, w, dems.Booked, dems.ReasonWaitlist)
@@ -201,7 +201,8 @@ func (m *Machine) seatParty(e *event, w wait) dems.SeatEffect {
 	offer := m.newHold(w.seat(), seats, m.inSeconds(e.offerSeconds()))
 	offer.offer = true
 	m.hold(e, offer, places)
-	effect.Outcome, effect.Expires, effect.Places = dems.Held, instant(offer.expires), e.plan().names(places)
+	effect.Outcome, effect.Expires = dems.Held, instant(offer.expires)
+	effect.Places, effect.Split = m.shownPlaces(e, places)
 	return effect
 }
 

@@ -43,8 +43,8 @@ everybody keeps the seat. An event with a short ID has the date of that ID.
 
 --categories replaces all categories, so name those that stay, too. --paid=false ends --paid.
 
-With --plan the event has numbered seats, and its capacity follows from the plan. --blocked replaces all
-blocked places.
+With --plan the event has numbered seats, and its capacity follows from the plan. A capacity below the
+sum of the categories or places is a limit, and stays. --blocked replaces all blocked places.
 
 event show prints the revision. With --if-revision, a colleague's change since then is not overwritten.`
 

@@ -204,6 +204,9 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 				return err
 			}
 		}
+		if err := keepLimit(command.Context(), api, &asked); err != nil {
+			return err
+		}
 		return perform(p, command.Context(), api, asked)
 	}
 	return command
@@ -227,6 +230,7 @@ func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems
 
 		p.NoteUnknown(result.Unknown)
 		noteVoidTickets(p, result.Affected)
+		noteCountedCategories(ctx, p, api, &asked, &result.Event)
 		if result.Next == 0 {
 			spellDate(p, asked.Event.ID)
 			return nil

@@ -47,6 +47,14 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 	if slices.Contains(arguments, "plan") {
 		setup = append(setup, setUpHalls(t)...)
 	}
+	if slices.Contains(arguments, "reseat") {
+		if err := os.WriteFile("stalls.csv", []byte("section,row,place\nStalls,A,1-4\nStalls,B,1-4\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		setup = append(setup, "--user TORM2345 plan put TOR:stalls stalls.csv",
+			"--user TORM2345 event add seminar/TORE100531 --plan TOR:stalls --seats-per-customer 4",
+			"--user TORC0001 book seminar/TORE100531 --seats 4")
+	}
 	if slices.Contains(arguments, "upgrade") {
 		setup = nil // a raise needs a cluster at a lower level
 	}

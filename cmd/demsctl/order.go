@@ -67,7 +67,10 @@ item, as for a subscription.
 
 With --hold-seconds the seats are held, or the hold is extended. Without it they are booked: that
 confirms a held order, and exchanges the seats of a booked one. With --if-revision, a late confirmation
-cannot undo a refund.`
+cannot undo a refund.
+
+With --from-order a shop or a manager takes over a held order, as when a buyer signs in after picking
+places. That order ends, and its seats count as this one's own.`
 
 	flags := command.Flags()
 	flags.String("hold-seconds", "", "hold the seats for so many `seconds` instead of booking them, "+holdRange)
@@ -75,6 +78,7 @@ cannot undo a refund.`
 	flags.String("category", "", "the `category` of each item that has no /CATEGORY")
 	flags.Var(new(joinedFlag), "places", "the `places` of each item that has no @PLACES, as in Stalls/A/7,Stalls/A/5")
 	addApart(flags)
+	flags.String("from-order", "", "take over this held `order`, as in TORC:guest-7/cart")
 	flags.Bool("if-absent", false, "only begin an order: refuse if it exists")
 	addIfRevision(flags, "order")
 	return command
@@ -107,6 +111,15 @@ func readOrder(c *dems.Command, words []string, flags *pflag.FlagSet) error {
 	c.If, err = readCondition(flags, "order")
 	if err != nil {
 		return err
+	}
+
+	if text, isGiven := given(flags, "from-order"); isGiven {
+		customer, id, _ := strings.Cut(text, "/")
+		user, valid := dems.ParseUserID(customer)
+		if !valid || !user.IsCustomer() || !dems.ValidOrderID(id) {
+			return fmt.Errorf("--from-order %.160q: write a customer, a slash and the order, as in TORC:guest-7/cart", text)
+		}
+		c.FromOrder = &dems.OrderKey{Customer: user, ID: id}
 	}
 
 	items, err := parseItems(words, defaults)
@@ -224,6 +237,9 @@ func writeOrder(page io.Writer, asked *dems.Command, result *client.Result) {
 		for _, ticket := range item.Tickets {
 			ticket.Category = item.Category
 			fmt.Fprintf(page, "  %s\t%s\n", event, ticketCells(&ticket))
+		}
+		if item.Split {
+			fmt.Fprintf(page, "  %s\tthese places are not side by side\n", event)
 		}
 	}
 	if asked.Op == dems.GetOrder && order.Revision != 0 {

@@ -82,8 +82,15 @@ func writeResult(p *cli.Program, page io.Writer, asked *dems.Command, result *cl
 		}
 	case dems.PutOrder, dems.GetOrder, dems.CancelOrder:
 		writeOrder(page, asked, result)
-	case dems.GetTicket, dems.ReplaceTicket, dems.CancelTicket, dems.CheckIn, dems.CheckOut, dems.UndoCheckIn:
+	case dems.GetTicket, dems.ReplaceTicket, dems.CancelTicket, dems.CheckIn, dems.CheckOut, dems.UndoCheckIn,
+		dems.ReseatTicket:
 		writeTicket(page, asked, result)
+	}
+
+	if asked.Op.Mutates() {
+		writeReprints(page, result, "needs")
+	} else {
+		writeReprints(page, result, "would need")
 	}
 }
 
@@ -109,8 +116,8 @@ func writeRemoval(page io.Writer, asked *dems.Command, result *client.Result) {
 		}
 
 		at := cli.Element("released", i)
-		other := "" // an order's hold on another event ends, too
-		if ended.OrderID != "" && ended.Key() != result.Event.Key() {
+		other := "" // holds on other events may end, too
+		if ended.Key() != result.Event.Key() {
 			other = cli.EventText(result.Unknown, at, ended.Key())
 		}
 		fmt.Fprintf(page, "%s\t%s\t%s\t%s\n", text(at+"/customerID", ended.Customer),

@@ -152,5 +152,5 @@ func (s *scanner) report(number int, result *client.Result, err error) (stop err
 }
 
 func (s *scanner) printScan(number int, body []byte, verdict, text string) error {
-	return s.Emit(body, func(page io.Writer) { fmt.Fprintf(page, "%4d  %-7s  %s\n", number, verdict, text) })
+	return s.EmitText(body, func(page io.Writer) { fmt.Fprintf(page, "%4d  %-7s  %s\n", number, verdict, text) })
 }

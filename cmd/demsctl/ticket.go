@@ -31,10 +31,59 @@ The customer's other seats stay. Only a manager of the event's city cancels a ti
 The seat stays with its customer and order. A ticket that has been used cannot be replaced.`
 
 	command := &cobra.Command{
-		Use: "ticket", Short: "Show, replace, transfer and cancel single tickets", Example: show.Example,
+		Use: "ticket", Short: "Show, reseat, replace, transfer and cancel single tickets", Example: show.Example,
 	}
-	command.AddCommand(show, replace, ticketTransferCommand(p), cancel, ticketQRCommand(p))
+	command.AddCommand(show, ticketReseatCommand(p), replace, ticketTransferCommand(p), cancel, ticketQRCommand(p))
 	return command
+}
+
+func ticketReseatCommand(p *cli.Program) *cobra.Command {
+	var exchange bool
+	var place string
+	command := operation(p, dems.ReseatTicket, "reseat TICKET [PLACE]", "Give a ticket another place", `
+  demsctl --user TORM2345 ticket reseat 4 Stalls/B/4
+  demsctl --user TORM2345 ticket reseat 4 Stalls/A/1 --exchange`,
+		func(c *dems.Command, arguments []string) error {
+			places, _ := dems.ParsePlaceList(strings.Join(append(slices.Clip(arguments[1:]), place), ","))
+			if places.Len() != 1 {
+				return errors.New("name one place by section, row and label, as in ticket reseat 812 Stalls/B/4")
+			}
+			c.Place, c.Exchange = string(places), exchange
+			return readTicket(c, arguments)
+		})
+	command.Long = `Give a ticket another place of its category. Its number, its code and its check-in stay, but
+its paper shows the former place. Shops and managers may, and its customer unless the event is paid.`
+
+	command.Flags().StringVar(&place, "place", "", "the `place`, in place of PLACE")
+	command.Flags().BoolVar(&exchange, "exchange", false, "the ticket that has the place gets this one's; for managers")
+	return command
+}
+
+// writeReprints says which tickets show a place on paper that they no longer have.
+func writeReprints(page io.Writer, result *client.Result, needs string) {
+	write := func(customer dems.UserID, numbers []uint64, former, now dems.PlaceList) {
+		for _, move := range cli.DescribeMoves(numbers, former, now) {
+			fmt.Fprintf(page, "%s %s a new ticket: %s\n", customer, needs, move)
+		}
+	}
+
+	for _, t := range []*dems.TicketBody{result.Ticket, result.Exchanged} {
+		if t != nil {
+			write(t.Customer, []uint64{t.Number}, t.FormerPlaces, dems.PlaceList(t.Place))
+		}
+	}
+	for _, a := range result.Affected {
+		if a.Tickets != nil {
+			write(a.Customer, *a.Tickets, a.FormerPlaces, a.Places)
+		}
+	}
+	for _, item := range cmp.Or(result.Order, new(dems.OrderBody)).Items {
+		var numbers []uint64
+		for _, t := range item.Tickets {
+			numbers = append(numbers, t.Number)
+		}
+		write(result.Order.Customer, numbers, item.FormerPlaces, item.Places)
+	}
 }
 
 func ticketTransferCommand(p *cli.Program) *cobra.Command {
@@ -87,7 +136,7 @@ func writeTicket(page io.Writer, asked *dems.Command, result *client.Result) {
 	}
 
 	heads := map[dems.Op]string{
-		dems.GetTicket: "Booked:", dems.CancelTicket: "Cancelled:",
+		dems.GetTicket: "Booked:", dems.CancelTicket: "Cancelled:", dems.ReseatTicket: "Reseated:",
 		dems.ReplaceTicket: fmt.Sprintf("Replaced: ticket %d by", asked.Ticket),
 		dems.CheckIn:       "Checked in:", dems.CheckOut: "Checked out:", dems.UndoCheckIn: "No longer checked in:",
 	}

@@ -97,3 +97,43 @@ func TestOnlyLevel3VoidsMovedTickets(t *testing.T) {
 		}
 	}
 }
+
+func TestReseatingNamesWhoNeedsANewTicket(t *testing.T) {
+	h, _ := newSeatedTheatre(t)
+	const bob = "order put b --customer TORC:bob seminar/TORE100531"
+
+	h.do(cli.ExitDone, "order put cart seminar/TORE100531=2 --apart --customer TORC:guest --hold-seconds 60")
+	h.says(cli.ExitUsage, bob+" --from-order cart", "TORC:guest-7/cart")
+	h.says(cli.ExitDone, bob+"=2 --from-order TORC:guest/cart", "not side by side")
+	h.says(cli.ExitDone, bob+"@東/A/4,東/A/5", "TORC:bob needs a new ticket: ticket 3 moves from 東/A/3 to 東/A/5")
+
+	h.says(cli.ExitUsage, "ticket reseat 1", "name one place")
+	h.says(cli.ExitRefused, "ticket reseat 1 --place 東/A/5", "place_taken")
+	h.want(cli.ExitDone, "ticket reseat 1 東/A/5 --exchange", `
+Reseated: ticket 1 of seminar/TORE100531 for TORC:ann, place 東/A/5, order a
+  code CODE
+TORC:ann needs a new ticket: ticket 1 moves from 東/A/1 to 東/A/5
+TORC:bob needs a new ticket: ticket 3 moves from 東/A/5 to 東/A/1
+`)
+	h.says(cli.ExitDone, "changes", "order cart is released", "TORC:bob: ticket 3 moves from 東/A/5 to 東/A/1")
+	h.says(cli.ExitDone, "event remove seminar/TORE100531 --to seminar/TORM100531 --dry-run",
+		"TORC:ann would need a new ticket: ticket 2 moves from 東/A/2 to a seat without a number")
+}
+
+// TestPlanKeepsALimitAtBothLevels also shows the door a section with a no-break space.
+func TestPlanKeepsALimitAtBothLevels(t *testing.T) {
+	for _, level := range []string{"4", "5"} {
+		h := &theatre{t: t, getenv: environment(t, newFrontEnd(t), "DEMS_USER", "TORM0001")}
+		h.do(cli.ExitDone, "cluster upgrade --yes --to "+level)
+		wantRun(t, h.getenv, "{\"rows\":[{\"section\":\"Loge\u00a012\",\"category\":\"stalls\",\"places\":\"1-10\"}]}",
+			cli.ExitDone, "plan", "put", "TOR:main", "-")
+
+		h.do(cli.ExitDone, "event add seminar/TORE100531 --capacity 10 --categories stalls=10,student=4")
+		h.says(cli.ExitDone, "event add seminar/TORE100531 --plan TOR:main", "capacity 10,", "no places for student")
+
+		code := codePattern.FindString(h.do(cli.ExitDone, "--user TORC:ann order put a seminar/TORE100531/stalls"))
+		if scan := wantRun(t, h.getenv, code, cli.ExitDone, "check-in", "seminar/TORE100531"); !strings.Contains(scan, "Loge\u00a012") {
+			t.Errorf("the door sees %q", scan)
+		}
+	}
+}

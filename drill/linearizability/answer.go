@@ -67,7 +67,8 @@ func sameAnswer(rules, answer *dems.Result) bool {
 		a.Old == b.Old && a.Customer == b.Customer && a.Type == b.Type && a.TypeName == b.TypeName &&
 		slices.EqualFunc(a.Events, b.Events, sameListed) && slices.Equal(a.Bookings, b.Bookings) && sameCaptions &&
 		(a.New || !b.New) && sameItem && sameOrder(a.Order, b.Order) && sameTickets(a, b) && sameSeats(a, b) &&
-		a.Again == b.Again && a.Count == b.Count && slices.EqualFunc(a.Plans, b.Plans, sameSummary)
+		a.Again == b.Again && a.Count == b.Count && a.FormerPlaces == b.FormerPlaces &&
+		slices.EqualFunc(a.Plans, b.Plans, sameSummary)
 }
 
 func sameSummary(a, b dems.Plan) bool {
@@ -127,7 +128,8 @@ func sameOrder(a, b *dems.Order) bool {
 	}
 
 	sameItem := func(a, b dems.OrderItem) bool {
-		return a.Item == b.Item && slices.EqualFunc(a.Tickets, b.Tickets, sameTicket)
+		return a.Item == b.Item && a.Split == b.Split && a.FormerPlaces == b.FormerPlaces &&
+			slices.EqualFunc(a.Tickets, b.Tickets, sameTicket)
 	}
 	return a.ID == b.ID && a.Customer == b.Customer && a.State == b.State &&
 		slices.EqualFunc(a.Items, b.Items, sameItem) && (b.State == dems.Held) != b.Expires.IsZero()

@@ -68,7 +68,7 @@ func (s *shop) atLevel4(c dems.Command) dems.Command {
 	return c
 }
 
-// playHall is playShop for a cluster that goes on to level 4.
+// playHall is playShop for a cluster that goes on to levels 4 and 5.
 func playHall(t *testing.T, seed uint64) []history.Operation {
 	s := newShop(t, seed)
 	for i := range 2000 {
@@ -78,6 +78,8 @@ func playHall(t *testing.T, seed uint64) []history.Operation {
 			s.ask(s.command())
 		case i == 200:
 			s.raise(cluster.Level4)
+		case i == 1200:
+			s.raise(cluster.Level5)
 		default:
 			s.ask(s.atLevel4(s.command()))
 		}
@@ -85,7 +87,7 @@ func playHall(t *testing.T, seed uint64) []history.Operation {
 	return s.operations
 }
 
-// TestPlacesAgainstStateMachine shows that the model explains the real state machine at level 4, and across the raise.
+// TestPlacesAgainstStateMachine shows that the model explains the real state machine with places, and across raises.
 func TestPlacesAgainstStateMachine(t *testing.T) {
 	happened := map[string]int{}
 	for seed := range testscale.Of[uint64](3, 60) {

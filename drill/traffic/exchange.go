@@ -114,7 +114,7 @@ func addAffected(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 		}
 		r.Affected = append(r.Affected, dems.Affected{
 			Customer: one.Customer, Outcome: one.Outcome, Event: target, Party: one.Party,
-			Tickets: one.Tickets, Cause: one.Cause, Revision: one.Revision,
+			Tickets: one.Tickets, Cause: one.Cause, Revision: one.Revision, FormerPlaces: one.FormerPlaces,
 		})
 
 		caption := dems.EventCaption{Event: target, Caption: dems.Caption{Title: one.Title, Date: one.Date}}
@@ -178,6 +178,8 @@ func fits(c *dems.Command, r *dems.Result) bool {
 		return fitsOrder(c, r)
 	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn, dems.CheckOut, dems.GetTicket, dems.ReplaceTicket:
 		return fitsTicket(c, r)
+	case dems.ReseatTicket:
+		return r.Outcome == dems.Reseated && len(r.Tickets) > 0 && r.Tickets[0].Number == c.Ticket
 	case dems.PutPlan, dems.RemovePlan:
 		return len(r.Plans) == 1 && r.Plans[0].ID == c.Plan.ID
 	case dems.HoldSeat:

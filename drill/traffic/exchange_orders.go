@@ -49,6 +49,10 @@ func addTickets(r *dems.Result, body *dems.ResultBody) {
 	if body.Ticket != nil {
 		r.Tickets = append(r.Tickets, ticketOf(*body.Ticket))
 	}
+	if body.Exchanged != nil {
+		r.Tickets = append(r.Tickets, ticketOf(*body.Exchanged))
+	}
+	r.FormerPlaces = body.FormerPlaces
 
 	for _, booking := range append([]dems.BookingBody{body.Booking, body.New}, body.Bookings...) {
 		if booking.Tickets == nil {
@@ -73,7 +77,7 @@ func orderOf(body *dems.OrderBody) *dems.Order {
 	order := &dems.Order{ID: body.ID, Customer: body.Customer, State: body.State, Expires: body.Expires}
 	order.Revision = body.Revision
 	for _, one := range body.Items {
-		item := dems.OrderItem{Item: one.Item()}
+		item := dems.OrderItem{Item: one.Item(), Split: one.Split, FormerPlaces: one.FormerPlaces}
 		for _, ticket := range one.Tickets {
 			item.Tickets = append(item.Tickets, ticketOf(ticket))
 		}

@@ -28,12 +28,12 @@ func putPlan(plan *dems.Plan) dems.Command {
 	return dems.Command{Op: dems.PutPlan, By: manager(plan.ID.City(), 1), Plan: plan}
 }
 
-// addHalls lets the shop of a group use level 4.
-func (g *group) addHalls() {
+// addHalls lets the shop of a group use level 4, and perhaps level 5.
+func (g *group) addHalls(reseats bool) {
 	for _, rows := range halls {
 		g.addPlan(g.shop.events[0].ID.City, rows)
 	}
-	g.shop.plans = g.plans
+	g.shop.plans, g.shop.reseats = g.plans, reseats
 }
 
 // anyPlaces returns some places of a category, or mostly none.
@@ -82,6 +82,26 @@ func (s *shop) varyInHallLocked(c *dems.Command, customer dems.UserID, random *r
 		*c = putPlan(s.plans[random.IntN(len(s.plans))])
 		if choice == 0 {
 			c.Op, c.Plan = dems.RemovePlan, &dems.Plan{ID: c.Plan.ID}
+		}
+	}
+}
+
+// reseatLocked lets some orders take over a held one, and puts reseatTicket in the place of some reads.
+func (s *shop) reseatLocked(c *dems.Command, random *rand.Rand) {
+	if c.Op == dems.PutOrder && len(s.orders) > 0 && random.IntN(2) == 0 {
+		cart := s.orders[random.IntN(len(s.orders))]
+		if isOther := cart.Customer != c.Customer || cart.ID != c.OrderID; isOther && cart.State == dems.Held {
+			c.By, c.FromOrder = anyManager(c.Customer.City, random), &dems.OrderKey{Customer: cart.Customer, ID: cart.ID}
+		}
+	}
+
+	isRead := c.Op == dems.GetOrder || c.Op == dems.GetBookingSchedule
+	if isRead && len(s.tickets) > 0 && random.IntN(2) == 0 {
+		t := s.tickets[random.IntN(len(s.tickets))]
+		place := fmt.Sprintf("/%s/%d", t.Category, 1+random.IntN(pickedPlaces))
+		*c = dems.Command{Op: dems.ReseatTicket, By: t.Customer, Party: dems.Party{Ticket: t.Number}, Place: place}
+		if random.IntN(2) == 0 {
+			c.By, c.Exchange = anyManager(t.Event.ID.City, random), true
 		}
 	}
 }

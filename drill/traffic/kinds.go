@@ -50,7 +50,7 @@ func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() 
 			g.shop = newShop(g)
 		}
 		if g.shop != nil && t.Places {
-			g.addHalls()
+			g.addHalls(t.Reseating)
 		}
 		before++
 		return g, true

@@ -19,9 +19,10 @@ var categoryLists = []dems.Categories{"stalls=5,student=2", "stalls=4,student=3"
 
 // shop is what the clients of a group have seen of its orders and tickets. It is safe for concurrent use.
 type shop struct {
-	name   string          // begins the IDs of its orders, so that no other group has them
-	events []dems.EventKey // most requests go to these. Every second one mostly has categories
-	plans  []*dems.Plan    // of those; nil below level 4
+	name    string          // begins the IDs of its orders, so that no other group has them
+	events  []dems.EventKey // most requests go to these. Every second one mostly has categories
+	plans   []*dems.Plan    // of those; nil below level 4
+	reseats bool            // the cluster has level 5
 
 	mu      sync.Mutex
 	orders  []dems.Order  // the last ones, as are the tickets; they may be gone
@@ -136,6 +137,9 @@ func (s *shop) vary(c *dems.Command, customer dems.UserID, random *rand.Rand) {
 
 	if s.plans != nil {
 		s.varyInHallLocked(c, customer, random)
+	}
+	if s.reseats {
+		s.reseatLocked(c, random)
 	}
 
 	switch choice := random.IntN(32); {

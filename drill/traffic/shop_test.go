@@ -17,6 +17,7 @@ import (
 func TestShop(t *testing.T) {
 	t.Run("level 3", func(t *testing.T) { testShop(t, cluster.Level3, shopCases) })
 	t.Run("level 4", func(t *testing.T) { testShop(t, cluster.Level4, hallCases) })
+	t.Run("level 5", func(t *testing.T) { testShop(t, cluster.Level5, reseatingCases) })
 }
 
 func testShop(t *testing.T, level cluster.Level, cases []string) {
@@ -34,7 +35,7 @@ func testShop(t *testing.T, level cluster.Level, cases []string) {
 		settings := dems.DefaultSettings()
 		traffic, recorder := newTraffic(t, w, func(c *Config) {
 			c.Clients, c.BoxOffice, c.Settings, c.Seed = 14, true, &settings, uint64(1+round)
-			c.Places = level == cluster.Level4
+			c.Places, c.Reseating = level >= cluster.Level4, level >= cluster.Level5
 		})
 		recorder.BeginSettings(settings).Settle(history.Answered, dems.Result{}, nil)
 		runAndSettle(t, w, traffic, 12_000/shortening)
@@ -63,6 +64,8 @@ var shopCases = []string{
 	"checkIn already_checked_in", "checkIn unknown_ticket", "checkIn wrong_event", "undoCheckIn undone",
 	"booked by S", "checkedIn by D", "a party waits", "an order is cancelled",
 }
+
+var reseatingCases = []string{"putOrder booked", "reseatTicket reseated", "putOrder order_not_found", "reseatTicket place_taken"}
 
 var hallCases = []string{
 	"putOrder booked", "replaceTicket replaced", "checkOut checkedOut", "checkOut not_inside", "putOrder place_taken",

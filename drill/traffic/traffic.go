@@ -62,6 +62,8 @@ type Config struct {
 	// Places needs level 4. With it the groups with orders also have plans, places, conditions on orders, replacements
 	// and check-outs, and a sale of orders sells numbered seats.
 	Places bool
+	// Reseating needs level 5, and Places. With it tickets also get other places, and orders take over held ones.
+	Reseating bool
 }
 
 func (c Config) withDefaults() (Config, error) {

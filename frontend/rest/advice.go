@@ -68,6 +68,9 @@ func isForParty(command *dems.Command, code dems.Code) bool {
 	if command.Op == dems.PutOrder {
 		return code == dems.EventFull // its already_booked is about the order
 	}
+	if command.Op == dems.JoinWaitlist && code == dems.AlreadyBooked {
+		return false // no seats are free for the order that it advises
+	}
 	return command.Seats != 0 || command.Category != ""
 }
 

@@ -39,7 +39,7 @@ func fieldsOf(r *route) (fields []bodyField) {
 		isNumber := kind == reflect.Uint32 || field.Type == reflect.TypeFor[number]() ||
 			field.Type == reflect.TypeFor[detail[number]]()
 		isList := kind == reflect.Slice || field.Type == reflect.TypeFor[value]() || name == "blocked"
-		fields = append(fields, bodyField{name, isNumber, isList, nullable})
+		fields = append(fields, bodyField{name, isNumber, isList && name != "fromOrder", nullable})
 	}
 	return fields
 }

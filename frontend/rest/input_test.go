@@ -261,9 +261,9 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			}
 			continue
 		}
-		if field.name == "name" { // nearly any text is one
+		if field.name == "name" || field.name == "place" { // nearly any text is one
 			for _, value := range []string{"", " ", "A,B", `A\nB`, `\u0000`, `\u001b[2J`, strings.Repeat("é", 33)} {
-				add("name "+value, put(`"name":"`+value+`"`), dems.MalformedRequest)
+				add(field.name+" "+value, put(`"`+field.name+`":"`+value+`"`), dems.MalformedRequest)
 			}
 			continue
 		}

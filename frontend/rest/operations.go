@@ -110,7 +110,7 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 	if revision := revisionOf(result); isTagged && revision != 0 {
 		x.header["Etag"] = []string{dems.ETag(revision)}
 	}
-	if result.Order != nil || command.Op == dems.ReplaceTicket {
+	if result.Order != nil || command.Op == dems.ReplaceTicket || command.Op == dems.ReseatTicket {
 		x.header.Set("Cache-Control", "no-store") // it has codes; the other answers with codes are those to GET
 	}
 	if api.IsFrequent(command.Op, result) {

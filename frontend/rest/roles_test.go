@@ -34,10 +34,11 @@ func TestRolesOfOperations(t *testing.T) {
 		dems.PreviewRemoval: ofCity, dems.ListEventAvailability: "--✓✓---", dems.AddType: "--✓✓---",
 		dems.GetEvent: "--✓✓✓--", dems.CancelTicket: "✓✓✓✓✓--", dems.CheckIn: atTheDoor, dems.UndoCheckIn: atTheDoor,
 		dems.GetTicket: "✓✓✓✓✓--", dems.ReplaceTicket: "✓✓✓✓✓--", dems.CheckOut: atTheDoor,
-		dems.PutPlan: ofCity, dems.RemovePlan: ofCity,
+		dems.ReseatTicket: "✓✓✓✓✓--",
+		dems.PutPlan:      ofCity, dems.RemovePlan: ofCity,
 	}
 
-	s := newSite(t, 4).withTokens()
+	s := newSite(t, 5).withTokens()
 	for _, op := range dems.Ops() {
 		row := rows[op]
 		if op.ForCustomer() {

@@ -12,8 +12,9 @@ const (
 )
 
 // newHall returns a site with the event show, which has six places.
-func newHall(t *testing.T) site {
-	s := newSite(t, 4)
+func newHall(t *testing.T) site { return withHall(newSite(t, 4)) }
+
+func withHall(s site) site {
 	s.expect(201, "PUT "+mainPlan, "{"+mainRows+"}", `"plan":{"planID":"TOR:main","places":6}`)
 	s.expect(201, "PUT "+show, `{"plan":"TOR:main","seatsPerCustomer":6}`, `"capacity":6`)
 	return s

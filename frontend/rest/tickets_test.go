@@ -84,3 +84,77 @@ func TestSteppingOut(t *testing.T) {
 		t.Errorf("%s does not name the right event", answer)
 	}
 }
+
+// picking returns the member items with some places of the event show.
+func picking(labels ...string) string {
+	event, _, _ := strings.Cut(showItem, `,"seats"`)
+	return `"items":[` + event + `,"category":"stalls","split":true,"places":["Süd/A/` + strings.Join(labels, `","Süd/A/`) + `"]}]`
+}
+
+func TestLevel4RefusesLevel5(t *testing.T) {
+	s := newHall(t)
+	s.expect(409, "PUT /v1/tickets/1/place", `{"place":"Süd/A/3"}`, "upgrade_required")
+	s.expect(409, "PUT "+annOrder, "{"+picking("1")+`,"fromOrder":{"customerID":"TORC:b","orderID":"c"}}`, "upgrade_required")
+}
+
+func TestReseating(t *testing.T) {
+	s := withHall(newSite(t, 5))
+	s.expect(201, "PUT "+annOrder, "{"+picking("1", "2")+"}", "!split", "!formerPlaces")
+	s.expect(200, "PUT "+annOrder, "{"+picking("1", "3")+"}", `"split":true,"formerPlaces":["Süd/A/1","Süd/A/2"]`)
+	s.expect(201, "PUT /v1/customers/TORC:bob/orders/b", "{"+picking("5")+"}")
+
+	ann := s.as("TORC:ann")
+	ann.expect(409, "PUT /v1/tickets/1/place", `{"place":"Süd/A/5"}`, "place_taken", `"places":["Süd/A/5"]`)
+	ann.expect(200, "PUT /v1/tickets/1/place", `{"place":" Süd / A / 4"}`, `"reseated"`, `"formerPlaces":["Süd/A/1"]`, `"code"`)
+	ann.expect(200, "GET "+annOrder, "", "!split", "!formerPlaces")
+	exchanged := s.expectBatch("200", `{"op":"reseatTicket","ticket":1,"place":"Süd/A/5","exchange":true}`)
+	if !strings.Contains(exchanged, `"exchanged":{"ticket":3`) {
+		t.Errorf("an exchange is answered with %s", exchanged)
+	}
+
+	const bobsMove = `"place":"Süd/A/4","formerPlaces":["Süd/A/5"]`
+	s = s.withTokens()
+	s.bearing("TORM0001").expect(200, "GET /v1/changes", "", `"exchanged":{"ticket":3,"customerID":"TORC:bob","orderID":"b",`+bobsMove, `!"code"`)
+	s.bearing("TORC:bob").expect(200, "GET /v1/changes", "", bobsMove, "!ann", "!A|1")
+	s.bearing("TORC:ann").expect(200, "GET /v1/changes", "", `"place":"Süd/A/5","formerPlaces":["Süd/A/4"]`, "!bob")
+}
+
+func TestCartChangesItsOwner(t *testing.T) {
+	taking := picking("1") + `,"fromOrder":{"customerID":"torc:guest","orderID":"cart"}}`
+	s := withHall(newSite(t, 5))
+	s.expect(201, "PUT /v1/customers/TORC:guest/orders/cart", `{"holdSeconds":60,`+picking("1", "2")+"}")
+	for _, wrong := range []string{
+		`{}`, `"cart"`, `[]`, `{"orderID":"cart"}`, `{"customerID":"TORM0001","orderID":"cart"}`,
+		`{"customerID":"TORC:ann","orderID":"A|1"}`, `{"customerID":"TORC:guest","orderID":"cart","all":true}`,
+	} {
+		s.expect(400, "PUT "+annOrder, "{"+picking("1")+`,"fromOrder":`+wrong+"}", "fromOrder")
+	}
+
+	s.as("TORC:ann").expect(403, "PUT "+annOrder, "{"+taking, "forbidden_role")
+	s.expectBatch("201", `{"op":"putOrder","customerID":"TORC:ann","orderID":"A|1",`+taking)
+	s.expect(404, "PUT "+annOrder, "{"+taking, "order_not_found", "fromOrder")
+
+	const ended = `{"orderID":"cart","customerID":"TORC:guest","state":"released","items":[]}`
+	s = s.withTokens()
+	s.bearing("TORM0001").expect(200, "GET /v1/changes", "", `"order":{"orderID":"A|1"`, ended+"]", `"fromOrder":{`)
+	s.bearing("TORC:guest").expect(200, "GET /v1/changes", "", ended, "!ann", "!A|1")
+	s.bearing("TORC:ann").expect(200, "GET /v1/changes", "", "A|1", "!guest")
+}
+
+func TestAdviceAboutWaitingCanBeFollowed(t *testing.T) {
+	s := withHall(newSite(t, 5))
+	event, _, _ := strings.Cut(showItem[1:], `,"seats"`)
+	line := func(op, customer, seats string) string {
+		return fmt.Sprintf(`{"op":%q,"customerID":%q,%s,"category":"stalls","seats":%s}`, op, customer, event, seats)
+	}
+
+	answers := s.expectBatch("409 201 409 201 409", line("bookEvent", "TORC:ann", "5"), line("bookEvent", "TORC:ann", "4"),
+		line("joinWaitlist", "TORC:ann", "3"), line("joinWaitlist", "TORC:bob", "3"), line("joinWaitlist", "TORC:bob", "4"))
+	for advice, isRight := range map[string]bool{
+		"join the waiting list": false, "nothing needs": false, "cannot wait for more": true, "leave the list": true,
+	} {
+		if strings.Contains(answers, advice) != isRight {
+			t.Errorf("whether the answers say %q is not %t:\n%s", advice, isRight, answers)
+		}
+	}
+}

@@ -132,7 +132,7 @@ func (l *layout) complete(item *dems.Item) (unknown string) {
 
 // addCategories returns some categories with those of the layout, and without those of the one that it replaces. It
 // reports false if they are too many.
-func (l *layout) addCategories(categories dems.Categories, replaced *layout) (dems.Categories, bool) {
+func (l *layout) addCategories(categories dems.Categories, replaced *layout, keepsLimits bool) (dems.Categories, bool) {
 	var text strings.Builder
 	for name, seats := range categories.All() {
 		if !l.has(name) && !replaced.has(name) {
@@ -141,10 +141,21 @@ func (l *layout) addCategories(categories dems.Categories, replaced *layout) (de
 	}
 	if l != nil && !l.has("") {
 		for _, c := range l.Categories() {
+			if keepsLimits {
+				c.Places = c.Limited(categories.All(), replaced.plan())
+			}
 			fmt.Fprintf(&text, "%s=%d,", c.Name, c.Places)
 		}
 	}
 	return dems.ParseCategories(text.String())
+}
+
+// plan is for a receiver that may be nil.
+func (l *layout) plan() *seating.Plan {
+	if l == nil {
+		return nil
+	}
+	return l.Plan
 }
 
 func joinPlaces(a, b dems.PlaceList) dems.PlaceList {

@@ -148,7 +148,7 @@ func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 		}
 	}
 
-	next, code, places := s.withLayout(p.halls.layouts[after.Plan], command, &after)
+	next, code, places := s.withLayout(p.halls.layouts[after.Plan], command, &after, p.ushers())
 	if code != dems.OK {
 		return code, places
 	}

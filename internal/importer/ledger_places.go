@@ -4,14 +4,20 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/seating"
 )
 
 // This file has what the ledger does about numbered seats.
 
+// ushers reports whether places follow the rules of level 5.
+func (p *Plan) ushers() bool { return feature.Has(p.options.Level, feature.Ushering) }
+
 // withLayout returns the stock with the layout, the categories, the capacity and the blocked places that an event has
 // after a step, or the refusal of these with the places at fault. The stock itself stays as it is.
-func (s *stock) withLayout(l *layout, command *dems.Command, after *dems.Details) (stock, dems.Code, dems.PlaceList) {
+func (s *stock) withLayout(
+	l *layout, command *dems.Command, after *dems.Details, ushers bool,
+) (stock, dems.Code, dems.PlaceList) {
 	next := *s
 	next.rules, next.layout = rulesOf(command.Event.ID, after), l
 	if after.Plan != "" && (l == nil || after.Plan.City() != command.Event.ID.City) {
@@ -19,7 +25,7 @@ func (s *stock) withLayout(l *layout, command *dems.Command, after *dems.Details
 	}
 
 	if l != nil {
-		if code := s.countPlaces(&next, command); code != dems.OK {
+		if code := s.countPlaces(&next, command, ushers); code != dems.OK {
 			return next, code, ""
 		}
 
@@ -40,18 +46,23 @@ func (s *stock) withLayout(l *layout, command *dems.Command, after *dems.Details
 }
 
 // countPlaces gives the next stock the categories and the capacity that follow from its layout.
-func (s *stock) countPlaces(next *stock, command *dems.Command) dems.Code {
+func (s *stock) countPlaces(next *stock, command *dems.Command, ushers bool) dems.Code {
 	l, replaced := next.layout, s.layout
 	if command.Patch.Changes(dems.ParamCategories) {
 		replaced = nil
 	}
 
 	var fit bool
-	if next.rules.categories, fit = l.addCategories(next.rules.categories, replaced); !fit {
+	if next.rules.categories, fit = l.addCategories(next.rules.categories, replaced, ushers); !fit {
 		return dems.UnknownCategory
 	}
-	if command.Patch.Changes(dems.ParamPlan) || s.capacity == int(l.SeatsWith(s.rules.categories.All())) {
-		next.capacity = int(l.SeatsWith(next.rules.categories.All()))
+
+	followsPlan := s.capacity == int(l.SeatsWithin(s.rules.categories.All()))
+	if command.Patch.Changes(dems.ParamPlan) {
+		followsPlan = !ushers || s.capacity >= int(s.layout.plan().SeatsWith(s.rules.categories.All()))
+	}
+	if followsPlan {
+		next.capacity = int(l.SeatsWithin(next.rules.categories.All()))
 	}
 	if command.Capacity == 0 && next.capacity > dems.MaxCapacity {
 		return dems.InvalidCapacity
@@ -116,16 +127,18 @@ func (p *Plan) placingOf(command *dems.Command, item dems.Item) placing {
 		return placing{}
 	}
 
+	isLocal := p.options.User.City == item.Event.ID.City || !p.ushers()
+	byManager := p.options.User.IsManager() && isLocal
 	for _, hold := range p.ledger.holds[guest{item.Event, command.Customer}] {
 		if hold.OrderID == "" {
-			return s.findPlaces(insteadOf(hold, item, command), &hold, p.options.User.IsManager())
+			return s.findPlaces(insteadOf(hold, item, command), &hold, byManager, p.ushers())
 		}
 	}
-	return s.findPlaces(item, nil, p.options.User.IsManager())
+	return s.findPlaces(item, nil, byManager, p.ushers())
 }
 
 // findPlaces judges the places of an item, and changes nothing. The hold is the one that the item takes over, or nil.
-func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager bool) placing {
+func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager, ushers bool) placing {
 	c := placing{hall: s.hall}
 	var own []seating.Place
 	if hold != nil {
@@ -138,7 +151,7 @@ func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager bool) pla
 	if item.Places != "" {
 		room += s.pick(&c, item, own, byManager)
 	} else if s.layout.has(item.Category) {
-		if c.taken = s.choose(item, own); c.taken == nil {
+		if c.taken = choose(s.hall.Chooser(ushers), item, own); c.taken == nil {
 			c.code = dems.NotTogether
 		}
 	}
@@ -175,13 +188,13 @@ func (s *stock) pick(c *placing, item dems.Item, own []seating.Place, byManager 
 }
 
 // choose returns the best places for an item, or nil. The item confirms the hold that has the own places.
-func (s *stock) choose(item dems.Item, own []seating.Place) []seating.Place {
+func choose(chooser seating.Chooser, item dems.Item, own []seating.Place) []seating.Place {
 	size := int(item.Seats)
 	switch len(own) {
 	case size:
 		return own
 	case 0:
-		return s.hall.Best(item.Category, size, false)
+		return chooser.Best(item.Category, size, false)
 	}
-	return s.hall.BestInstead(own, item.Category, size, false, true)
+	return chooser.BestInstead(own, item.Category, size, false, true)
 }

@@ -231,7 +231,7 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 		details.Plan = ""
 	}
 	if l := p.layoutAfter(command.Event); l != nil && details.Categories != "" {
-		if all, fit := l.addCategories(details.Categories, nil); fit {
+		if all, fit := l.addCategories(details.Categories, nil, p.ushers()); fit {
 			details.Categories = all
 		}
 	}

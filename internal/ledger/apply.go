@@ -21,6 +21,7 @@ import (
 //   - No ticket gets a former number, is checked in twice, or once it is, is cancelled by others than managers.
 //   - A replacement ends an unused ticket of the same seat. From level 4 on, a moved ticket keeps its number.
 //   - Each numbered seat has a place of its category, no place is taken twice, and only managers take blocked ones.
+//   - Former places are those that the tickets had. An order that is taken over ends as a whole.
 //   - A revision is higher than all former ones of its event or order.
 //   - A change of dates, times or venue has the former values, and names everybody who has a seat.
 //   - A removal moves bookings only to the events that it may move them to.
@@ -87,6 +88,8 @@ func (l *Ledger) operate(c *dems.Change) {
 		l.useTicket(l.event(c.Event), c)
 	case dems.ReplaceTicket:
 		l.replace(l.event(c.Event), c)
+	case dems.ReseatTicket:
+		l.reseat(l.event(c.Event), c)
 	case dems.PutPlan, dems.RemovePlan:
 		l.changePlan(c)
 	default:

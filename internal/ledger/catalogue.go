@@ -144,6 +144,9 @@ func (l *Ledger) displace(e *event, c *dems.Change) {
 		} else if !isSame(b.party(), one.Party) {
 			l.objectf("%s has %+v at %s, and is told of %+v", one.Customer, b.party(), e.key, one.Party)
 		}
+		if one.FormerPlaces != "" && one.FormerPlaces != b.party().Places {
+			l.objectf("%s had other places at %s than %q", one.Customer, e.key, one.FormerPlaces)
+		}
 		if !b.hasNumbers(one.Tickets) {
 			l.objectf("%s has other tickets at %s than %v", one.Customer, e.key, *one.Tickets)
 		}

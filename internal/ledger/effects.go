@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"dems"
@@ -78,8 +79,14 @@ func (l *Ledger) unjustified(e *event, c *dems.Change, effect *dems.SeatEffect) 
 		return unless(!e.details.Closes.IsZero() && !c.Time.Before(e.details.Closes), "sales have not closed")
 	case dems.ReasonEventRemoved:
 		had := l.formerSeats(orderKey{effect.Customer, effect.OrderID})
-		return unless(c.Op == dems.RemoveEvent && (c.Event == e.key || hasEvent(had, c.Event)), "the event stays")
+		concerns := func(key dems.EventKey) bool { return key == e.key || hasEvent(had, key) }
+		givesWay := func(a dems.Affected) bool { return a.Customer == effect.Customer && concerns(a.Event) }
+		isJustified := concerns(c.Event) || slices.ContainsFunc(c.Affected, givesWay)
+		return unless(c.Op == dems.RemoveEvent && isJustified, "the event stays")
 	case dems.ReasonOrder:
+		if takesOver(c, orderKey{effect.Customer, effect.OrderID}) {
+			return ""
+		}
 		had, changed := l.touched[e].seats[effect.Customer]
 		return unless(changed && e.of(effect.Customer).seats > 0 && (had == 0 || c.Op == dems.PutOrder),
 			"the customer has got no seat")

@@ -117,15 +117,18 @@ func (e *event) offers(category string) bool {
 
 // room returns how many new seats of a category fit.
 func (e *event) room(category string) int {
-	switch {
-	case !e.offers(category):
+	if !e.offers(category) {
 		return 0
-	case e.isNumbered(category):
-		return min(e.free(), e.hall.free[category])
-	case category == "":
-		return e.free()
 	}
-	return min(e.free(), e.categories[category]-e.taken[category].all())
+
+	room := e.free()
+	if e.isNumbered(category) {
+		room = min(room, e.hall.free[category])
+	}
+	if category != "" {
+		room = min(room, e.categories[category]-e.taken[category].all())
+	}
+	return room
 }
 
 func (e *event) fits(party dems.Party) bool {

@@ -47,7 +47,7 @@ func (l *Ledger) formerSeats(order orderKey) map[stock]int {
 
 // putOrder makes an order what the change of putOrder or cancelOrder says that it is.
 func (l *Ledger) putOrder(c *dems.Change) {
-	if len(c.Orders) != 1 || c.Orders[0].ID != c.OrderID || c.Orders[0].Customer != c.Customer {
+	if len(c.Orders) == 0 || c.Orders[0].ID != c.OrderID || c.Orders[0].Customer != c.Customer {
 		l.objectf("it does not have its order")
 		return
 	}
@@ -146,9 +146,10 @@ func (l *Ledger) fillItem(e *event, order *dems.Order, item *dems.OrderItem) {
 			continue
 		}
 
-		l.occupy(e, t.party(), -1)
-		t.place = string(seat.Places)
-		l.occupy(e, t.party(), 1)
+		if former := seatOf(dems.Party{Places: item.FormerPlaces}, i).Places; item.FormerPlaces != "" && former != t.party().Places {
+			l.objectf("ticket %d had another place than %q", t.number, former)
+		}
+		l.moveTicket(e, t, seat.Places)
 	}
 }
 
@@ -180,14 +181,19 @@ func (l *Ledger) inspectOrders(c *dems.Change) {
 		return
 	}
 
-	if c.Timed == dems.ExpireHold {
+	if from := c.FromOrder; from != nil && l.ordered[orderKey{from.Customer, from.ID}] == nil {
+		l.objectf("the order %s of %s is not taken over", from.ID, from.Customer)
+	}
+	if c.Timed == dems.ExpireHold || c.FromOrder != nil {
 		l.inspectReleased(c.Effects)
 	}
 
 	lost := make(map[stock]int)
 	for key, had := range l.ordered {
 		for of, seats := range had {
-			lost[of] += max(0, seats-l.orders[key][of])
+			if !takesOver(c, key) { // the effects have those seats
+				lost[of] += max(0, seats-l.orders[key][of])
+			}
 		}
 
 		isNamed := func(order dems.Order) bool { return orderKey{order.Customer, order.ID} == key }
@@ -208,7 +214,11 @@ func (l *Ledger) inspectOrders(c *dems.Change) {
 	}
 }
 
-// inspectReleased checks that a removal or an expiry releases held orders as a whole.
+func takesOver(c *dems.Change, order orderKey) bool {
+	return c.FromOrder != nil && *c.FromOrder == dems.OrderKey{Customer: order.customer, ID: order.id}
+}
+
+// inspectReleased checks that a removal, a takeover or an expiry releases held orders as a whole.
 func (l *Ledger) inspectReleased(effects []dems.SeatEffect) {
 	for _, effect := range effects {
 		if l.orders[orderKey{effect.Customer, effect.OrderID}] != nil {

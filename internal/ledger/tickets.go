@@ -84,6 +84,33 @@ func (l *Ledger) replace(e *event, c *dems.Change) {
 	l.issue(e, c.Customer, c.Party, c.Ticket)
 }
 
+// reseat gives a ticket another place, and in an exchange the other ticket its former one.
+func (l *Ledger) reseat(e *event, c *dems.Change) {
+	move := func(customer dems.UserID, seat dems.Party, from, to dems.PlaceList) {
+		seat.Places = from
+		if t := l.namedTicket(e, customer, seat); t != nil {
+			l.moveTicket(e, t, to)
+		}
+
+		isNamed := func(o dems.Order) bool { return o.Customer == customer && o.ID == seat.OrderID }
+		if seat.OrderID != "" && !slices.ContainsFunc(c.Orders, isNamed) {
+			l.objectf("the order %s of %s changes, and is not named", seat.OrderID, customer)
+		}
+	}
+
+	move(c.Customer, c.Party, cmp.Or(c.FormerPlaces, c.Places), c.Places)
+	if other := c.Exchanged; other != nil {
+		seat := dems.Party{Category: c.Category, OrderID: other.OrderID, Ticket: other.Number}
+		move(other.Customer, seat, c.Places, dems.PlaceList(other.Place))
+	}
+}
+
+func (l *Ledger) moveTicket(e *event, t *ticket, to dems.PlaceList) {
+	l.occupy(e, t.party(), -1)
+	t.place = string(to)
+	l.occupy(e, t.party(), 1)
+}
+
 // hasNumbers reports whether a removal lists the tickets of the booking. Below level 4 it lists none.
 func (b booking) hasNumbers(listed *[]uint64) bool {
 	if listed == nil {

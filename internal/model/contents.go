@@ -28,7 +28,7 @@ func (s State) Contents() Contents {
 			all.Tickets = append(all.Tickets, t.answer(e.key, dems.NoOutcome).Tickets...)
 		}
 		for _, h := range e.holds {
-			holds[h.number] = h.view(e.key)
+			holds[h.number] = s.shownHold(h, e.key)
 		}
 		for _, p := range e.waits {
 			all.Waits = append(all.Waits, e.waitOf(p.customer))

@@ -29,9 +29,11 @@ func (h hold) String() string {
 	return fmt.Sprintf("%s until %s", h.party, h.due.time().Format("15:04:05.000"))
 }
 
-// view returns the hold with the earliest end that it can have.
-func (h hold) view(key dems.EventKey) dems.Hold {
-	return dems.Hold{Customer: h.customer, Event: key, Expires: h.due.time(), Offer: h.offer, Party: h.party.shown()}
+// shownHold returns a hold with the earliest end that it can have.
+func (s State) shownHold(h hold, key dems.EventKey) dems.Hold {
+	shown := dems.Hold{Customer: h.customer, Event: key, Expires: h.due.time(), Offer: h.offer, Party: h.party.shown()}
+	shown.Split = s.isSplit(key, h.places)
+	return shown
 }
 
 func (s State) hold(c *dems.Command) (State, dems.Result) {
@@ -47,7 +49,7 @@ func (s State) hold(c *dems.Command) (State, dems.Result) {
 	}
 
 	h := hold{party: wanted.party, due: s.after(cmp.Or(c.Seconds, 600))}
-	return s.withHold(c.Event, h), dems.Result{Outcome: dems.Held, Holds: []dems.Hold{h.view(c.Event)}}
+	return s.withHold(c.Event, h), dems.Result{Outcome: dems.Held, Holds: []dems.Hold{s.shownHold(h, c.Event)}}
 }
 
 // ownHolds counts the holds of a customer that are no offers. A held order is one.
@@ -76,7 +78,7 @@ func (s State) release(c *dems.Command) (State, dems.Result) {
 	if !isHeld {
 		return s, refused(dems.NotHeld)
 	}
-	return s.unhold(e.key, h.seat).settle(e.key), dems.Result{Outcome: dems.Released, Holds: []dems.Hold{h.view(e.key)}}
+	return s.unhold(e.key, h.seat).settle(e.key), dems.Result{Outcome: dems.Released, Holds: []dems.Hold{s.shownHold(h, e.key)}}
 }
 
 // Due returns the holds that may be the next to expire, by a time in milliseconds since 1970. None ends before an
@@ -89,7 +91,7 @@ func (s State) Due(now int64) (due []dems.Hold) {
 				limit = min(limit, h.due)
 			}
 			if h.due <= limit {
-				due = append(due, h.view(e.key))
+				due = append(due, s.shownHold(h, e.key))
 			}
 		}
 	}
@@ -126,7 +128,9 @@ func (s State) heldWith(key dems.EventKey, of seat) []item {
 func (s State) releases(key dems.EventKey, of seat, reason dems.Reason) (effects []dems.SeatEffect) {
 	for _, i := range s.heldWith(key, of) {
 		of.category = i.category
-		effects = append(effects, s.find(i.event).holdOf(of).effect(i.event, dems.Released, reason))
+		effect := s.find(i.event).holdOf(of).effect(i.event, dems.Released, reason)
+		effect.Split = s.isSplit(i.event, effect.Places)
+		effects = append(effects, effect)
 	}
 	return effects
 }

@@ -143,6 +143,10 @@ func (s State) learnTickets(c *dems.Command, answer *dems.Result) (next State, f
 			shown := without(answer.Tickets, func(t dems.Ticket) bool { return t.Event != key })
 			learn(key, ofCustomer(answer.Customer), shown)
 		}
+	case dems.ReseatTicket:
+		for i, shown := range answer.Tickets {
+			learn(shown.Event, func(t ticket) bool { return t.place == shown.Place }, answer.Tickets[i:i+1])
+		}
 	case dems.ReplaceTicket:
 		if answer.Code == dems.OK {
 			return s.learnReplacement(answer.Tickets[0], c.Ticket)

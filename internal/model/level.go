@@ -38,10 +38,12 @@ func (s State) IsPlain(op dems.Op) bool {
 	hasMore := func(e *event) bool { return e.details != nil || slices.ContainsFunc(e.bookings, ticket.isCheckedIn) }
 
 	switch op {
-	case dems.GetEvent, dems.GetBookingSchedule, dems.ListEventAvailability, dems.ListWaitlist:
+	case dems.GetEvent, dems.ListEventAvailability, dems.ListWaitlist:
 		return true
+	case dems.GetBookingSchedule:
+		return len(s.plans) == 0
 	case dems.AddEvent:
-		return s.Waiting() == 0
+		return s.Waiting() == 0 && len(s.plans) == 0
 	case dems.BookEvent, dems.CancelEvent, dems.SwapEvent:
 		return len(s.orders) == 0 && !slices.ContainsFunc(s.events, hasMore)
 	}

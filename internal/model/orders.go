@@ -85,6 +85,7 @@ func (s State) shownOrder(o *order) *dems.Order {
 	for _, i := range o.items {
 		one := dems.OrderItem{Item: dems.Item{Event: i.event, Category: i.category, Seats: uint32(s.seatsIn(o, i))}}
 		one.Places = dems.NewPlaceList(s.find(i.event).placesIn(o.seat(i))...)
+		one.Split = s.isSplit(i.event, one.Places)
 		for _, t := range s.ticketsIn(o, i) {
 			one.Tickets = append(one.Tickets, t.brief())
 		}
@@ -171,20 +172,28 @@ func (s State) cancelOrder(c *dems.Command) (State, dems.Result) {
 type draft struct {
 	command *dems.Command
 	former  *order // without items if the order is new
+	cart    *order // likewise if it takes over none
 	next    *order
 	claims  []claim // one for each item of next
-	brought []claim // the former items, then the holds that items take over
+	brought []claim // the former items, then those of the cart, then the holds that items take over
 	left    State   // without these seats, and without the waits that items end
 }
 
 // putOrder makes an order what the command says, or changes nothing.
 func (s State) putOrder(c *dems.Command) (State, dems.Result) {
+	cart := new(order)
+	if c.FromOrder != nil {
+		if cart = s.order(c.FromOrder.Customer, c.FromOrder.ID); cart == nil || !cart.isHeld {
+			return s, refused(dems.OrderNotFound)
+		}
+	}
+
 	isMissing := func(i dems.Item) bool { return s.find(i.Event) == nil }
 	if at := slices.IndexFunc(c.OrderItems(), isMissing); at >= 0 {
 		return s, refusedItem(dems.EventNotFound, at)
 	}
 
-	r := s.revise(c)
+	r := s.revise(c, cart)
 	if code, at := s.judgeOrder(r); code != dems.OK {
 		result := refusedItem(code, at)
 		if at >= 0 {
@@ -195,13 +204,33 @@ func (s State) putOrder(c *dems.Command) (State, dems.Result) {
 
 	next := s.carryOut(r)
 	shown := next.shownOrder(r.next)
+	for at, one := range r.claims {
+		shown.Items[at].FormerPlaces = s.formerPlaces(one, shown.Items[at].Places)
+	}
+
 	s.noteOrder(r.next)
+	if cart.isHeld {
+		s.noteOrder(cart)
+	}
 	for _, had := range r.brought {
 		if s.find(had.event).mayHaveFreed(had.seats, r.claim(item{had.event, had.category}).seats) {
 			next = next.settle(had.event)
 		}
 	}
 	return next, dems.Result{Outcome: shown.State, Order: shown, New: r.former.items == nil}
+}
+
+// formerPlaces returns those of the tickets that a claim keeps, if its item begins with others.
+func (s State) formerPlaces(one claim, now dems.PlaceList) dems.PlaceList {
+	if one.booked == 0 || !s.has(feature.Ushering) {
+		return ""
+	}
+
+	s, _ = s.shrink(one.event, one.seat, one)
+	if former := s.find(one.event).placesIn(one.seat); !slices.Equal(former, naive.Names(now)[:len(former)]) {
+		return dems.NewPlaceList(former...)
+	}
+	return ""
 }
 
 // refusedItem returns a refusal that names an item, unless at is negative.
@@ -212,9 +241,9 @@ func refusedItem(code dems.Code, at int) dems.Result {
 	return dems.Result{Code: code, Item: &at}
 }
 
-func (s State) revise(c *dems.Command) *draft {
+func (s State) revise(c *dems.Command, cart *order) *draft {
 	r := &draft{
-		command: c, former: s.order(c.Customer, c.OrderID),
+		command: c, former: s.order(c.Customer, c.OrderID), cart: cart,
 		next: &order{customer: c.Customer, id: c.OrderID, isHeld: c.Seconds != 0},
 	}
 	if r.former == nil {
@@ -227,21 +256,34 @@ func (s State) revise(c *dems.Command) *draft {
 	for _, i := range r.former.items {
 		r.bring(s.find(i.event), r.former.seat(i))
 	}
+	for _, i := range cart.items {
+		r.bring(s.find(i.event), cart.seat(i))
+	}
+	if cart.isHeld {
+		s.note(s.releases(cart.items[0].event, cart.seat(cart.items[0]), dems.ReasonOrder)...)
+		r.left = r.left.vacate(cart)
+	}
 
 	for _, wanted := range c.OrderItems() {
 		i := item{wanted.Event, wanted.Category}
 		if h, isHeld := r.left.find(i.event).plainHold(c.Customer); isHeld {
-			s.note(h.effect(i.event, dems.Released, dems.ReasonOrder))
+			s.note(s.releases(i.event, h.seat, dems.ReasonOrder)...)
 			r.bring(s.find(i.event), h.seat)
 			r.left = r.left.unhold(i.event, h.seat)
 		}
 		r.left = r.left.dismiss(i.event, c.Customer, dems.ReasonOrder)
 
 		had, seats := claimOf(r.brought, i), int(wanted.Seats)
+		mine := had.seats
+		if cart.customer != c.Customer {
+			mine -= s.seatsIn(cart, i)
+		}
+
 		r.next.items = append(r.next.items, i)
 		r.claims = append(r.claims, claim{
 			event: i.event, party: party{seat: r.next.seat(i), seats: seats, apart: wanted.Apart},
-			kept: min(had.seats, seats), picked: wanted.Places, own: had.own, isBooked: len(s.ticketsIn(r.former, i)) > 0,
+			kept: min(had.seats, seats), received: min(had.seats, seats) - min(mine, seats),
+			picked: wanted.Places, own: had.own, booked: len(s.ticketsIn(r.former, i)),
 		})
 	}
 	return r
@@ -250,16 +292,25 @@ func (s State) revise(c *dems.Command) *draft {
 // bring lets some seats of an event count as the order's own.
 func (r *draft) bring(e *event, of seat) {
 	seats := e.taken(func(other seat) bool { return other == of })
+	for i, had := range r.brought {
+		if had.event == e.key && had.category == of.category {
+			r.brought[i].seats, r.brought[i].own = had.seats+seats, slices.Concat(had.own, e.placesIn(of))
+			return
+		}
+	}
 	r.brought = append(r.brought, claim{event: e.key, party: party{seat: of, seats: seats}, own: e.placesIn(of)})
 }
 
 // offeredUntil returns the end of the offers that a held order takes over, from level 4 on. Earlier ones count while
 // it keeps its events.
-func (s State) offeredUntil(r *draft) instant {
-	end, items := r.former.offered, r.command.OrderItems()
-	for _, key := range r.former.events() {
-		if !slices.ContainsFunc(items, func(i dems.Item) bool { return i.Event == key }) {
-			end = 0
+func (s State) offeredUntil(r *draft) (end instant) {
+	items := r.command.OrderItems()
+	isGivenUp := func(key dems.EventKey) bool {
+		return !slices.ContainsFunc(items, func(i dems.Item) bool { return i.Event == key })
+	}
+	for _, o := range []*order{r.former, r.cart} {
+		if !slices.ContainsFunc(o.events(), isGivenUp) {
+			end = max(end, o.offered)
 		}
 	}
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/naive"
 )
 
@@ -73,7 +74,7 @@ func (s State) furnish(e, former *event, c *dems.Command) bool {
 		e.plan = naive.Parse(s.plan(id).Rows)
 	}
 
-	details, capacity := e.planned().Completed(former.planned(), c)
+	details, capacity := e.planned().Completed(former.planned(), c, s.has(feature.Ushering))
 	e.details, e.capacity = nil, capacity
 	if details != (dems.Details{}) {
 		e.details = &details
@@ -137,6 +138,18 @@ func (e *event) hall() (hall naive.Hall) {
 	return hall
 }
 
+// hallOf is hall with the rules of the state's level.
+func (s State) hallOf(e *event) naive.Hall {
+	hall := e.hall()
+	hall.Ushers = s.has(feature.Ushering)
+	return hall
+}
+
+// isSplit reports whether answers say that some places of an event are not all neighbours.
+func (s State) isSplit(key dems.EventKey, places dems.PlaceList) bool {
+	return places != "" && s.has(feature.Ushering) && s.find(key).plan.AreApart(naive.Names(places))
+}
+
 // available is room without the blocked places, and 0 for what the event does not sell.
 func (e *event) available(category string) int {
 	switch {
@@ -162,8 +175,8 @@ func (e *event) withheld() uint32 {
 }
 
 // seated returns a waiting party with the best places, if there are any.
-func (e *event) seated(p party) party {
-	p.places, p.apart = dems.NewPlaceList(e.hall().Best(p.category, p.seats, p.apart)...), false
+func seated(hall naive.Hall, p party) party {
+	p.places, p.apart = dems.NewPlaceList(hall.Best(p.category, p.seats, p.apart)...), false
 	return p
 }
 
@@ -174,9 +187,14 @@ func (e *event) couldFit(p party) bool {
 }
 
 // choose gives a claim its places, or returns its refusal and gives it the places at fault.
-func (e *event) choose(wanted *claim, c *dems.Command) dems.Code {
-	code, places := e.hall().Seat(naive.Want{
-		By: c.By, Own: wanted.own, IsBooked: wanted.isBooked, Holds: c.Seconds > 0,
+func (s State) choose(wanted *claim, c *dems.Command) dems.Code {
+	by := c.By
+	if s.has(feature.Ushering) && by.City != wanted.event.ID.City {
+		by = dems.UserID{} // who picks no blocked place
+	}
+
+	code, places := s.hallOf(s.find(wanted.event)).Seat(naive.Want{
+		By: by, Own: wanted.own, Booked: wanted.booked, Holds: c.Seconds > 0,
 		Item: dems.Item{Seats: uint32(wanted.seats), Category: wanted.category, Places: wanted.picked, Apart: wanted.apart},
 	})
 	wanted.places, wanted.apart = dems.NewPlaceList(places...), false
@@ -210,18 +228,54 @@ func (s State) reseat(one claim) State {
 }
 
 // rehouse gives the bookings that a removal moves their places in the targets.
-func (s State) rehouse(all []dems.Affected) {
+func (s State) rehouse(removed *event, all []dems.Affected) {
+	former := slices.Clone(all)
 	for _, target := range s.events {
 		var arriving []*dems.Affected
-		var parties []dems.Party
 		for i := range all {
 			if all[i].Event == target.key {
-				arriving, parties = append(arriving, &all[i]), append(parties, all[i].Party)
+				arriving = append(arriving, &all[i])
 			}
 		}
+		s.hallOf(target).Rehouse(removed.hall(), arriving)
+	}
 
-		for i, places := range target.hall().Rehouse(parties) {
-			arriving[i].Places, arriving[i].Apart = dems.NewPlaceList(places...), target.plan.AreApart(places)
+	for i := range all {
+		if all[i].Places != former[i].Places && s.has(feature.Ushering) {
+			all[i].FormerPlaces = former[i].Places
 		}
 	}
+}
+
+// reseatTicket gives a ticket another place, and in an exchange the ticket that has it the former one.
+func (s State) reseatTicket(c *dems.Command) (State, dems.Result) {
+	e, t := s.namedTicket(c)
+	switch {
+	case e == nil:
+		return s, refused(dems.UnknownTicket)
+	case c.Exchange && c.By.City != e.key.ID.City:
+		return s, refused(dems.ForbiddenCity)
+	case e.needsPayment(c.By):
+		return s, refused(dems.ForbiddenRole)
+	}
+
+	moved := append([]ticket{t}, e.tickets(func(other ticket) bool { return c.Exchange && other != t && other.place == c.Place })...)
+	wanted := claim{event: e.key, party: party{seat: t.seat, seats: 1}, picked: dems.PlaceList(c.Place), own: placesOf(moved)}
+	if code := s.choose(&wanted, c); code != dems.OK {
+		return s, wanted.refusal(code)
+	}
+
+	result, changed := dems.Result{Outcome: dems.Reseated}, *e
+	if t.place != c.Place {
+		result.FormerPlaces = dems.PlaceList(t.place)
+	}
+
+	changed.bookings = slices.Clone(e.bookings)
+	for i, one := range moved {
+		at := slices.Index(e.bookings, one)
+		changed.bookings[at].place = []string{c.Place, t.place}[i]
+		result.Tickets = append(result.Tickets, changed.bookings[at].answer(e.key, dems.NoOutcome).Tickets...)
+		result.Tickets[i].By = dems.UserID{}
+	}
+	return s.with(changed).tidy(moved...).settle(e.key), result
 }

@@ -70,7 +70,7 @@ func (s State) schedule(c *dems.Command) (State, dems.Result) {
 		}
 		for _, h := range e.holds {
 			if h.customer == customer {
-				result.Holds = append(result.Holds, h.view(e.key))
+				result.Holds = append(result.Holds, s.shownHold(h, e.key))
 			}
 		}
 		if e.awaitedBy(customer) {

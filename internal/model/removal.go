@@ -24,7 +24,6 @@ func (s State) remove(c *dems.Command) (State, dems.Result) {
 
 	ended := without(s.orders, func(o *order) bool { return !o.isHeld || !slices.Contains(o.events(), removed.key) })
 	result := dems.Result{Outcome: dems.Removed, Event: removed.view(), Released: s.released(removed)}
-	s.note(result.Released...)
 	s = s.without(removed.key)
 
 	judged := s
@@ -37,7 +36,17 @@ func (s State) remove(c *dems.Command) (State, dems.Result) {
 	}
 
 	result.Affected = judged.moves(removed, c)
-	s.rehouse(result.Affected)
+	for _, a := range result.Affected {
+		var carts []dems.SeatEffect
+		s, carts = s.withoutCarts(a.Customer, a.Event)
+		result.Released = slices.Insert(result.Released, len(result.Released)-len(removed.waits), carts...)
+		for _, one := range carts {
+			freed = append(freed, one.Event)
+		}
+	}
+	s.note(result.Released...)
+
+	s.rehouse(removed, result.Affected)
 	for i := range result.Affected {
 		if a := &result.Affected[i]; a.Outcome == dems.Rebooked {
 			s = s.move(removed, a)
@@ -56,6 +65,25 @@ func (s State) remove(c *dems.Command) (State, dems.Result) {
 		}
 	}
 	return s.settle(freed...), result
+}
+
+// withoutCarts ends the holds that a customer has of an event, with their orders, from level 5 on. The event need not
+// exist. Nobody is served yet.
+func (s State) withoutCarts(customer dems.UserID, key dems.EventKey) (_ State, effects []dems.SeatEffect) {
+	for s.find(key) != nil && s.has(feature.Ushering) {
+		holds := without(s.find(key).holds, func(h hold) bool { return h.customer != customer })
+		if len(holds) == 0 {
+			break
+		}
+
+		effects = append(effects, s.releases(key, holds[0].seat, dems.ReasonEventRemoved)...)
+		if o := s.order(customer, holds[0].order); o != nil {
+			s = s.vacate(o)
+		} else {
+			s = s.unhold(key, holds[0].seat)
+		}
+	}
+	return s, effects
 }
 
 func (s State) preview(c *dems.Command) (State, dems.Result) {
@@ -152,7 +180,7 @@ func (s State) target(removed *event, parties []party, c *dems.Command) (State, 
 			continue
 		}
 
-		next, code := s.admit(e, parties)
+		next, code := s.admit(e.key, removed, parties)
 		if code == dems.OK {
 			return next, dems.Affected{Outcome: dems.Rebooked, Event: e.key}
 		}
@@ -161,9 +189,12 @@ func (s State) target(removed *event, parties []party, c *dems.Command) (State, 
 	return s, dems.Affected{Outcome: dems.Cancelled, Cause: cause}
 }
 
-// admit books the parties of one customer without places, or returns why the event does not take them all.
-func (s State) admit(e *event, parties []party) (State, dems.Code) {
+// admit books the parties of one customer into a target, or returns why it does not take them all. Only those that keep
+// their places have any yet.
+func (s State) admit(key dems.EventKey, removed *event, parties []party) (State, dems.Code) {
 	customer := parties[0].customer
+	s, _ = s.withoutCarts(customer, key)
+	e := s.find(key)
 	switch {
 	case slices.ContainsFunc(parties, func(p party) bool { return !e.sells(p.category) }):
 		return s, dems.UnknownCategory
@@ -172,10 +203,12 @@ func (s State) admit(e *event, parties []party) (State, dems.Code) {
 	}
 
 	for _, p := range parties {
-		if p.seats > s.find(e.key).available(p.category) {
+		if !s.hallOf(e).Keeps(removed.hall(), p.shown()) {
+			p.places = ""
+		}
+		if s = s.book(key, p); s.find(key).available(p.category) < 0 {
 			return s, dems.EventFull
 		}
-		s = s.book(e.key, party{seat: p.seat, seats: p.seats})
 	}
 
 	switch {

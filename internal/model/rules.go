@@ -57,6 +57,7 @@ var rules = map[dems.Op]rule{
 	dems.GetTicket:     {do: State.getTicket, roles: buyers, level: 4},
 	dems.CancelTicket:  {do: State.cancelTicket, roles: buyers},
 	dems.ReplaceTicket: {do: State.replaceTicket, roles: buyers, level: 4},
+	dems.ReseatTicket:  {do: State.reseatTicket, roles: buyers, level: 5},
 	dems.CheckIn:       {do: State.checkIn, roles: doors, isLocal: true},
 	dems.UndoCheckIn:   {do: State.undoCheckIn, roles: doors, isLocal: true},
 	dems.CheckOut:      {do: State.checkOut, roles: doors, isLocal: true, level: 4},
@@ -72,7 +73,7 @@ func (s State) Do(c *dems.Command) (State, dems.Result) {
 	switch {
 	case !isKnown:
 		return s, refused(dems.MalformedRequest)
-	case s.level < r.level, isConditionalOrder && !s.has(feature.Tickets):
+	case s.level < r.level, isConditionalOrder && !s.has(feature.Tickets), c.FromOrder != nil && !s.has(feature.Ushering):
 		return s, refused(dems.UpgradeRequired)
 	}
 
@@ -94,8 +95,11 @@ func (s State) permitted(r rule, c *dems.Command) dems.Code {
 
 	isScan := c.Op == dems.CheckIn || c.Op == dems.CheckOut
 	lacksCode := isScan && s.observer != nil && c.Code == dems.TicketCode{} // a drill's history never has one
-	if c.All || lacksCode {
+	if c.All || lacksCode || c.Exchange {
 		r.roles = managers
+	}
+	if c.FromOrder != nil {
+		r.roles = sellers
 	}
 
 	switch {

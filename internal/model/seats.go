@@ -155,7 +155,7 @@ func (e *event) fits(p party) bool {
 	if p.seats > e.room(p.category) {
 		return false
 	}
-	return !e.plan.Numbers(p.category) || e.seated(p).places != ""
+	return !e.plan.Numbers(p.category) || seated(e.hall(), p).places != ""
 }
 
 // mayHaveFreed reports whether a customer who keeps some of its seats may have left seats or a gap to others.
@@ -185,11 +185,12 @@ func (e *event) byCategory() *dems.ByCategory {
 type claim struct {
 	event dems.EventKey
 	party
-	kept int // of them, those that the customer had before. No rule refuses these
+	kept     int // of them, those that the customer had before. No rule refuses these
+	received int // of those, the ones that another customer had. Only the limits of this one refuse them
 
-	picked   dems.PlaceList
-	own      []string // the places that the customer had before
-	isBooked bool     // they have tickets
+	picked dems.PlaceList
+	own    []string // the places that the customer had before
+	booked int      // how many of them have tickets
 }
 
 func (c claim) isNew() bool { return c.seats > c.kept }
@@ -221,22 +222,26 @@ var seatChecks = []dems.Code{
 func (s State) judge(c *dems.Command, claims []claim) (code dems.Code, at int) {
 	s.observer = nil
 	for _, one := range claims {
-		s = s.book(one.event, party{seat: one.seat, seats: one.kept})
+		s = s.book(one.event, party{seat: one.seat, seats: one.kept - one.received})
+		s = s.book(one.event, party{seat: seat{category: one.category}, seats: one.received})
 	}
 
 	refusals := make([]dems.Code, len(claims))
 	for i, one := range claims {
-		s = s.book(one.event, party{seat: one.seat, seats: one.seats - one.kept})
+		if one.received > 0 {
+			s = s.unbook(one.event, ofSeat(seat{category: one.category}))
+		}
+		s = s.book(one.event, party{seat: one.seat, seats: one.seats - one.kept + one.received})
 
 		e := s.find(one.event)
-		refusals[i] = e.choose(&claims[i], c)
+		refusals[i] = s.choose(&claims[i], c)
 		switch {
-		case !one.isNew():
-		case c.By.Role != dems.Manager && !e.isOnSale(s.now):
+		case !one.isNew() && one.received == 0:
+		case one.isNew() && c.By.Role != dems.Manager && !e.isOnSale(s.now):
 			refusals[i] = dems.SalesClosed
 		case e.seatsOf(one.customer) > e.seatsPerCustomer():
 			refusals[i] = dems.TooManySeats
-		case e.room(one.category) < 0:
+		case one.isNew() && e.room(one.category) < 0:
 			refusals[i] = dems.EventFull
 		case s.ExceedsLimit(one.customer, e.key):
 			refusals[i] = cmp.Or(refusals[i], dems.MonthlyLimit)

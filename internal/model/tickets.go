@@ -116,7 +116,7 @@ func (s State) book(key dems.EventKey, p party) State {
 func (s State) issue(key dems.EventKey, p party) (State, dems.Party) {
 	s = s.book(key, p)
 	shown, tickets := p.shown(), s.find(key).bookings
-	shown.Ticket = tickets[len(tickets)-p.seats].number
+	shown.Ticket, shown.Split = tickets[len(tickets)-p.seats].number, s.isSplit(key, p.places)
 	return s, shown
 }
 

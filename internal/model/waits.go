@@ -107,7 +107,7 @@ func (s State) Serve(key dems.EventKey, now time.Time) State {
 			return s
 		}
 
-		next := e.seated(e.waits[at])
+		next := seated(s.hallOf(e), e.waits[at])
 		if s.ExceedsLimit(next.customer, key) {
 			s = s.dismiss(key, next.customer, dems.ReasonMonthlyLimit)
 			continue
@@ -121,6 +121,7 @@ func (s State) Serve(key dems.EventKey, now time.Time) State {
 			served.Outcome, served.Expires = dems.Held, s.after(seconds).time()
 			s = s.withHold(key, hold{party: next, due: s.after(seconds), offer: true})
 		}
+		served.Split = s.isSplit(key, next.places)
 		s.note(served)
 	}
 }

@@ -11,6 +11,7 @@ import (
 type Hall struct {
 	Plan
 	Taken, Blocked []string
+	Ushers         bool // it follows the rules of level 5
 }
 
 func (h Hall) isFree(name string) bool {
@@ -69,12 +70,27 @@ func namesOf(places []Place) (names []string) {
 	return names
 }
 
-// innerEnd returns some places from that end of a gap which is nearer the middle.
-func innerEnd(gap []Place, count int) []string {
-	if nearer(gap[len(gap)-1], gap[0]) < 0 {
-		return namesOf(gap[len(gap)-count:])
+// part returns some places of a gap: those around an offset if enough remain on both sides, or else the nearer end.
+func part(gap []Place, count, offset, enough int) []Place {
+	for first := enough; first+count+enough <= len(gap); first++ {
+		if middle := middleOf(gap[first : first+count]); middle == offset || middle == offset-1 {
+			return gap[first : first+count]
+		}
 	}
-	return namesOf(gap[:count])
+	if offset > middleOf(gap) {
+		return gap[len(gap)-count:]
+	}
+	return gap[:count]
+}
+
+func middleOf(run []Place) int { return (run[0].offset + run[len(run)-1].offset) / 2 }
+
+// inner returns those places of a gap that a party gets.
+func (h Hall) inner(gap []Place, count int) []string {
+	if h.Ushers {
+		return namesOf(part(gap, count, 0, 6))
+	}
+	return namesOf(part(gap, count, 0, len(gap)))
 }
 
 // Best returns the best places for a party, or nil.
@@ -83,17 +99,20 @@ func (h Hall) Best(category string, size int, apart bool) (names []string) {
 	for _, mayStrand := range []bool{false, true} {
 		for _, gap := range gaps {
 			if len(gap) >= size && mayStrand == (len(gap) == size+1) {
-				return innerEnd(gap, size)
+				return h.inner(gap, size)
 			}
 		}
 	}
 
 	slices.SortStableFunc(gaps, func(a, b []Place) int { return len(b) - len(a) })
 	for _, gap := range gaps {
-		names = append(names, innerEnd(gap, min(len(gap), size-len(names)))...)
+		names = append(names, h.inner(gap, min(len(gap), size-len(names)))...)
 	}
 	if !apart || len(names) < size {
 		return nil
+	}
+	if h.Ushers {
+		return h.divided(category, size)
 	}
 	return names
 }
@@ -104,7 +123,7 @@ func (h Hall) beside(own []string, more int) []string {
 	for range more {
 		neighbours := slices.DeleteFunc(slices.Clone(h.Plan), func(p Place) bool {
 			touches := slices.ContainsFunc(party, func(other Place) bool { return p.isLeftOf(other) || other.isLeftOf(p) })
-			return !touches || !h.isFree(p.Name) || slices.Contains(party, p)
+			return !touches || p.Category != party[0].Category || !h.isFree(p.Name) || slices.Contains(party, p)
 		})
 		if len(neighbours) == 0 {
 			return nil
@@ -117,10 +136,10 @@ func (h Hall) beside(own []string, more int) []string {
 // Want is a request for seats of one category.
 type Want struct {
 	dems.Item
-	By       dems.UserID
-	Own      []string // the places that the item has so far
-	IsBooked bool     // those have tickets
-	Holds    bool     // the request only holds
+	By     dems.UserID
+	Own    []string // the places that the item has so far
+	Booked int      // how many of those, from the first, have tickets
+	Holds  bool     // the request only holds
 }
 
 // except returns the names that are not among some others.
@@ -172,11 +191,13 @@ func (h Hall) pick(w Want, picked []string) (dems.Code, []string) {
 func (h Hall) choose(w Want) []string {
 	more := int(w.Seats) - len(w.Own)
 	switch {
-	case more == 0, w.IsBooked && more < 0:
+	case more == 0, w.Booked >= int(w.Seats):
 		return w.Own
+	case h.Ushers && more < 0:
+		return h.fewer(w)
 
-	case w.IsBooked:
-		for _, added := range [][]string{h.beside(w.Own, more), h.Best(w.Category, more, w.Apart)} {
+	case w.Booked > 0:
+		for _, added := range [][]string{h.beside(w.Own, more), h.nearOwn(w), h.Best(w.Category, more, w.Apart)} {
 			if added != nil {
 				return slices.Concat(w.Own, added)
 			}
@@ -202,23 +223,4 @@ func Assign(kept, places []string) (assigned []string) {
 		assigned = append(assigned, place)
 	}
 	return append(assigned, left...)
-}
-
-// Rehouse returns the places of the bookings that a removal moves into the hall. They come oldest first, with their
-// former places.
-func (h Hall) Rehouse(bookings []dems.Party) [][]string {
-	places := make([][]string, len(bookings))
-	for i, b := range bookings {
-		if code, same := h.pick(Want{Item: dems.Item{Category: b.Category}}, Names(b.Places)); code == dems.OK {
-			places[i], h.Taken = same, slices.Concat(h.Taken, same)
-		}
-	}
-
-	for i, b := range bookings {
-		if places[i] == nil {
-			places[i] = h.Best(b.Category, int(b.Seats), true)
-			h = Hall{Plan: h.Plan, Taken: slices.Concat(h.Taken, places[i]), Blocked: h.Blocked}
-		}
-	}
-	return places
 }

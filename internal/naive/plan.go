@@ -99,10 +99,9 @@ func (p Plan) Numbers(category string) bool {
 	return slices.ContainsFunc(p, func(place Place) bool { return place.Category == category })
 }
 
-// isLeftOf reports whether another place is the right neighbour of this one, in one category and rank.
+// isLeftOf reports whether another place is the right neighbour of this one.
 func (p Place) isLeftOf(other Place) bool {
-	isAlike := p.Category == other.Category && p.rank == other.rank
-	return isAlike && p.row == other.row && p.aisles == other.aisles && p.offset+2 == other.offset
+	return p.row == other.row && p.aisles == other.aisles && p.offset+2 == other.offset
 }
 
 func (p Place) fromMiddle() int { return max(p.offset, -p.offset) }
@@ -125,7 +124,14 @@ func (p Plan) runs(isWanted func(Place) bool) (runs [][]Place) {
 
 // AreApart reports whether some places are not all side by side.
 func (p Plan) AreApart(names []string) bool {
-	return len(p.runs(func(place Place) bool { return slices.Contains(names, place.Name) })) > 1
+	return len(p.runsOf(names)) > 1
+}
+
+// runsOf returns the runs of some places, from front to back.
+func (p Plan) runsOf(names []string) [][]Place {
+	runs := p.runs(func(place Place) bool { return slices.Contains(names, place.Name) })
+	slices.SortStableFunc(runs, func(a, b []Place) int { return a[0].row - b[0].row })
+	return runs
 }
 
 // Event is what a plan decides of an event.
@@ -153,8 +159,8 @@ func sum(seats map[string]uint32) (total uint32) {
 }
 
 // Completed returns the details and the capacity of an event that an addEvent has made of a former one, with what
-// follows from their plans.
-func (e Event) Completed(former Event, c *dems.Command) (dems.Details, uint32) {
+// follows from their plans. From level 5 on, they keep limits.
+func (e Event) Completed(former Event, c *dems.Command, keepsLimits bool) (dems.Details, uint32) {
 	if e.Plan == nil && former.Plan == nil {
 		return e.Details, e.Capacity
 	}
@@ -163,6 +169,14 @@ func (e Event) Completed(former Event, c *dems.Command) (dems.Details, uint32) {
 	maps.DeleteFunc(seats, func(category string, _ uint32) bool {
 		return former.Plan.Numbers(category) && !e.Plan.Numbers(category) && !c.Patch.Changes(dems.ParamCategories)
 	})
+
+	for category, given := range e.Details.Categories.All() {
+		isOfFormerPlan := former.Plan.Numbers(category) && given == former.seats()[category]
+		isLimit := c.Patch.Changes(dems.ParamCategories) || !isOfFormerPlan
+		if keepsLimits && isLimit && given < seats[category] {
+			seats[category] = given
+		}
+	}
 
 	var parts []string
 	for _, category := range slices.Sorted(maps.Keys(seats)) {
@@ -175,7 +189,13 @@ func (e Event) Completed(former Event, c *dems.Command) (dems.Details, uint32) {
 	if e.Plan == nil && !c.Patch.Changes(dems.ParamBlocked) {
 		e.Details.Blocked = ""
 	}
-	followsSum := c.Patch.Changes(dems.ParamPlan) || former.Capacity == sum(former.seats())
+
+	limited := former.seats()
+	maps.Insert(limited, former.Details.Categories.All())
+	followsSum := former.Capacity == sum(limited)
+	if c.Patch.Changes(dems.ParamPlan) {
+		followsSum = !keepsLimits || former.Capacity >= sum(former.seats())
+	}
 	if e.Plan != nil && c.Capacity == 0 && followsSum {
 		e.Capacity = sum(seats)
 	}

@@ -2,6 +2,7 @@ package seating
 
 import (
 	"cmp"
+	"iter"
 	"math"
 	"slices"
 )
@@ -37,12 +38,28 @@ func (h *Hall) Best(category string, size int, apart bool) []Place {
 	}
 
 	party := make([]Place, 0, size)
-	party = h.fill(party, size, z, exactly(size).or(atLeast(size+2)))
-	// No gap is larger than size+1 now, unless the party is seated.
-	for largest := size + 1; largest > 0 && len(party) < size; largest-- {
-		party = h.fill(party, size, z, exactly(largest))
+	for g := range h.gapsFor(z, size) {
+		party = z.seat(party, g, min(g.size, size-len(party)))
+		if len(party) == size {
+			break
+		}
 	}
 	return party
+}
+
+// gapsFor returns the gaps in the order in which they suit a party.
+func (h *Hall) gapsFor(z *zone, size int) iter.Seq[gap] {
+	return h.gapsBy(z, exactly(size).or(atLeast(size+2)), size+1)
+}
+
+// gapsBy returns the gaps of the preferred sizes, and then those of each size from one downwards, each best first.
+func (h *Hall) gapsBy(z *zone, preferred sizes, then int) iter.Seq[gap] {
+	return func(yield func(gap) bool) {
+		goesOn := h.visit(z, preferred, yield)
+		for size := then; goesOn && size > 0; size-- {
+			goesOn = h.visit(z, exactly(size), yield)
+		}
+	}
 }
 
 // BestInstead is Best for a party whose hold changes its size. The held places count as free. A party that shrinks
@@ -61,12 +78,20 @@ func (h *Hall) BestInstead(held []Place, category string, size int, apart, confi
 	return best
 }
 
-// fill adds places to a party until it has its size. It uses the gaps of the wanted sizes, best first.
-func (h *Hall) fill(party []Place, size int, z *zone, wanted sizes) []Place {
+// Added returns more places for a booked party, or nil: beside its own, or else the best.
+func (h *Hall) Added(own []Place, category string, more int, apart bool) []Place {
+	if added := h.Beside(own, more); added != nil {
+		return added
+	}
+	return h.Best(category, more, apart)
+}
+
+// visit yields the gaps of the wanted sizes, best first. It reports whether more are wanted.
+func (h *Hall) visit(z *zone, wanted sizes, yield func(gap) bool) bool {
 	for from := 0; ; {
 		leftmost := h.firstGap(z, from, len(z.slots), wanted)
 		if !leftmost.exists() {
-			return party
+			return true
 		}
 
 		// This is the best row that is left. Go outwards from its middle.
@@ -77,11 +102,10 @@ func (h *Hall) fill(party []Place, size int, z *zone, wanted sizes) []Place {
 			if z.distance(right) < z.distance(left) {
 				nearer = right
 			}
-			party = z.seat(party, nearer, min(nearer.size, size-len(party)))
 
 			switch {
-			case len(party) == size:
-				return party
+			case !yield(nearer):
+				return false
 			case nearer == left:
 				left = h.lastGap(z, leftmost.first, left.first, wanted)
 			default:

@@ -45,13 +45,14 @@ func TestPartiesFillTheHouse(t *testing.T) {
 	for name, lines := range map[string][]Line{
 		"studio":  rowsOf(60, "1-8"),
 		"theatre": rowsOf(24, "1-5 | 6-19 | 20-24"),
+		"wide":    rowsOf(30, "1-30"),
 		"arena":   rowsOf(200, "1-17 | 18-40"),
 	} {
 		plan := compiled(t, lines...)
 		hall, random := NewHall(plan), rand.New(rand.NewPCG(1, 0))
 		for demand := 0; demand < plan.Len(); {
 			size := min(partySize(random), plan.Len()-demand)
-			hall.Take(hall.Best("", size, false)...)
+			hall.Take(Usher{hall}.Best("", size, false)...)
 			demand += size
 		}
 
@@ -75,7 +76,7 @@ func BenchmarkSellOut(b *testing.B) {
 
 				hall := start.Clone()
 				for b.Loop() {
-					places := hall.Best("", partySize(random), false)
+					places := Usher{hall}.Best("", partySize(random), false)
 					if places == nil {
 						hall = start.Clone()
 					}
@@ -83,6 +84,44 @@ func BenchmarkSellOut(b *testing.B) {
 				}
 			})
 		}
+	}
+}
+
+// BenchmarkDivide chooses places for a party that fits no gap. Its cost depends on where the gaps are, so it goes
+// through many halls.
+func BenchmarkDivide(b *testing.B) {
+	for _, party := range []struct{ size, picked int }{{45, 0}, {12, 80}, {25, 80}, {7, 97}} {
+		for _, rows := range []int{100, 1_000} {
+			b.Run(fmt.Sprintf("party=%d/picked=%d%%/%dx40", party.size, party.picked, rows), func(b *testing.B) {
+				plan, random := compiled(b, rowsOf(rows, "1-40")...), rand.New(rand.NewPCG(1, 0))
+				var halls [16]*Hall
+				for i := range halls {
+					halls[i] = NewHall(plan)
+					for _, place := range random.Perm(plan.Len())[:plan.Len()*party.picked/100] {
+						halls[i].Take(Place(place))
+					}
+				}
+
+				for i := 0; b.Loop(); i++ {
+					Usher{halls[i%len(halls)]}.Best("", party.size, true)
+				}
+			})
+		}
+	}
+}
+
+// BenchmarkGrow finds two more places for a guest in the first row of a section that is sold up to its last rows.
+func BenchmarkGrow(b *testing.B) {
+	for _, rows := range []int{100, 1_000} {
+		b.Run(fmt.Sprint(rows, "x40"), func(b *testing.B) {
+			hall := NewHall(compiled(b, rowsOf(rows, "1-40")...))
+			for place := range Place(rows * 32) {
+				hall.Take(place)
+			}
+			for b.Loop() {
+				Usher{hall}.Added([]Place{7}, "", 2, false)
+			}
+		})
 	}
 }
 

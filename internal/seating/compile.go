@@ -66,6 +66,9 @@ func Compile[L ~Line](lines []L) (*Plan, error) {
 		return nil, err
 	}
 	plan.layOutZones()
+	plan.sortSections()
+	plan.findSeams()
+	plan.findBlocks()
 	plan.empty = emptyHall(plan)
 	return plan, nil
 }

@@ -54,6 +54,7 @@ type Row struct {
 	Places        []Place // from left to right
 
 	byLabel []Place
+	turn    int // in Plan.bySection
 }
 
 // A Plan is the layout of a hall. It never changes, so goroutines may share it. Callers must not change
@@ -64,6 +65,7 @@ type Plan struct {
 	lines      []lineInfo
 	rows       []Row // from front to back
 	rowsByName []int
+	bySection  []int      // the rows, section after section, and in each from front to back
 	categories []Category // by name
 	zones      []zone     // one for each category
 	empty      *Hall
@@ -220,8 +222,12 @@ func (p *Plan) CategoryOf(place Place) string { return p.categories[p.lineOf(pla
 // Categories returns the categories by name. A plan without categories has one named "".
 func (p *Plan) Categories() []Category { return p.categories }
 
-// Category returns the category that has a name.
+// Category returns the category that has a name. The receiver may be nil.
 func (p *Plan) Category(name string) (Category, bool) {
+	if p == nil {
+		return Category{}, false
+	}
+
 	at, found := p.findCategory(name)
 	if !found {
 		return Category{}, false
@@ -229,44 +235,45 @@ func (p *Plan) Category(name string) (Category, bool) {
 	return p.categories[at], true
 }
 
-// SeatsWith returns the number of places, plus the seats of those categories that the plan lacks.
-func (p *Plan) SeatsWith(categories iter.Seq2[string, uint32]) uint32 {
-	total := uint32(p.Len())
+// SeatsWith returns the number of places, plus the seats of those categories that the plan lacks. The receiver may be nil.
+func (p *Plan) SeatsWith(categories iter.Seq2[string, uint32]) (total uint32) {
+	if p != nil {
+		total = uint32(p.Len())
+	}
 	for name, seats := range categories {
-		if _, isNumbered := p.findCategory(name); !isNumbered {
+		if _, isNumbered := p.Category(name); !isNumbered {
 			total += seats
 		}
 	}
 	return total
 }
 
+// SeatsWithin is SeatsWith where a category of the plan may have fewer seats than places.
+func (p *Plan) SeatsWithin(categories iter.Seq2[string, uint32]) uint32 {
+	total := p.SeatsWith(categories)
+	for name, seats := range categories {
+		if c, _ := p.Category(name); int(seats) < c.Places {
+			total -= uint32(c.Places) - seats
+		}
+	}
+	return total
+}
+
+// Limited returns the seats of the category in an event: its places, or fewer if the event's categories say so. A
+// number that is only the places of a former plan is no limit. That plan may be nil.
+func (c Category) Limited(categories iter.Seq2[string, uint32], former *Plan) int {
+	before, wasNumbered := former.Category(c.Name)
+	for name, seats := range categories {
+		isLimit := !wasNumbered || int(seats) < before.Places
+		if name == c.Name && isLimit {
+			return min(int(seats), c.Places)
+		}
+	}
+	return c.Places
+}
+
 func (p *Plan) findCategory(name string) (int, bool) {
 	return slices.BinarySearchFunc(p.categories, name, func(category Category, name string) int {
 		return strings.Compare(category.Name, name)
 	})
-}
-
-// Together reports whether places, in any order, are an unbroken run of neighbours of one category.
-func (p *Plan) Together(places []Place) bool {
-	if len(places) < 2 {
-		return true
-	}
-
-	z, _ := p.locate(places[0])
-	slots := make([]int, 0, MaxParty)
-	for _, place := range places {
-		other, slot := p.locate(place)
-		if other != z {
-			return false
-		}
-		slots = append(slots, slot)
-	}
-
-	slices.Sort(slots)
-	for i, slot := range slots[1:] {
-		if slot != slots[i]+1 || !z.joins(slot) {
-			return false
-		}
-	}
-	return true
 }

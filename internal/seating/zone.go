@@ -9,6 +9,8 @@ type zone struct {
 	slots    []slotInfo
 	strips   []strip
 	joined   []uint64 // a bit for each slot: its place is the right neighbour of the slot before
+	seams    []Place  // the best of its places that have a neighbour of another category
+	blocks   []block  // by section
 
 	firstWord int     // of the zone's bits in Hall.words
 	levels    []level // of the zone's tree in Hall.tree, from the leaves to the root

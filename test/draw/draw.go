@@ -124,6 +124,10 @@ func Command(t *rapid.T) dems.Command {
 			c.Places = maybePlaces(t, c.Seats)
 		case dems.ParamApart:
 			c.Apart = own(t)
+		case dems.ParamFromOrder:
+			if own(t) {
+				c.FromOrder = &dems.OrderKey{Customer: User(t, dems.Customer), ID: "guest-cart"}
+			}
 		case dems.ParamPlanID:
 			c.Plan = &dems.Plan{ID: PlanID(t)}
 		case dems.ParamName:
@@ -158,6 +162,7 @@ func Affected(t *rapid.T) dems.Affected {
 	}
 	if rapid.Bool().Draw(t, "rebooked") {
 		affected.Outcome, affected.Event, affected.Cause = dems.Rebooked, Event(t), ""
+		affected.FormerPlaces = maybePlaces(t, affected.Seats)
 	}
 	return affected
 }

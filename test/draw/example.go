@@ -19,7 +19,7 @@ func ExampleRequest(op dems.Op) dems.Request {
 		Capacity: "3", Bookings: "cancel", Limit: "7", After: "16", Seconds: "90", Label: "Talks & <more>",
 		OrderID: "Cart:7|a", Items: `[{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}]`,
 		HoldSeconds: "120", Ticket: "812", Code: "AEBAGBAFAYDQQCIKBMGA2DQPCA",
-		PlanID: "TOR:main", Name: `Main "hall"`,
+		PlanID: "TOR:main", Name: `Main "hall"`, Place: `"Süd"/A/7`, Exchange: "true",
 		Rows: `[{"section":"Stalls","row":"A","category":"stalls","places":"1-3","rank":2}]`,
 	}
 	if op.Parameters().Has(dems.ParamCode) {
@@ -50,6 +50,7 @@ func ExtendedRequest(op dems.Op) dems.Request {
 	r.Seats, r.Category, r.State = "2", "stalls", "held"
 	r.Bookings, r.To = "rebook", "conference/TORA110519"
 	r.Places, r.Apart = `["Stalls/A/1","Stalls/A/2"]`, "true"
+	r.FromOrder = `{"customerID":"MTLC0003","orderID":"guest-cart"}`
 
 	for n, row := range field.Table[field.First:] {
 		*r.Field(dems.Parameter(row.Parameter)) = map[field.Kind]string{

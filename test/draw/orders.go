@@ -27,7 +27,7 @@ func Party(t *rapid.T) dems.Party {
 		Seats: rapid.Uint32Range(1, dems.MaxSeats).Draw(t, "seats"), Category: Maybe(t, "category", Category),
 		OrderID: Maybe(t, "order", OrderID), Ticket: rapid.Uint64().Draw(t, "ticket"),
 	}
-	party.Places, party.Apart = maybePlaces(t, party.Seats), own(t)
+	party.Places, party.Apart, party.Split = maybePlaces(t, party.Seats), own(t), own(t)
 	return party
 }
 
@@ -76,7 +76,7 @@ func Order(t *rapid.T) dems.Order {
 
 	for _, item := range Items(t) {
 		item.Apart = false
-		order.Items = append(order.Items, dems.OrderItem{Item: item})
+		order.Items = append(order.Items, dems.OrderItem{Item: item, Split: own(t), FormerPlaces: maybePlaces(t, item.Seats)})
 	}
 	if order.State == dems.Booked {
 		order.Items[0].Tickets = []dems.Ticket{{Number: rapid.Uint64Min(1).Draw(t, "ticket"), Code: TicketCode(t)}}

@@ -23,8 +23,9 @@ type contest struct {
 	try     func(api *client.Client, rival dems.UserID) (*client.Result, error)
 }
 
-// TestOneRivalWinsWhileTheLeaderDies has rivals at two front ends transfer one ticket, scan one guest who returns, and
-// pick one place, in several rounds. The leader is killed at the first answer of the middle round.
+// TestOneRivalWinsWhileTheLeaderDies has rivals at two front ends transfer one ticket, scan one guest who returns,
+// pick one place, reseat to one place, and take over one cart, in several rounds.
+// The leader is killed at the first answer of the middle round.
 func TestOneRivalWinsWhileTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	const rounds = 5
@@ -36,7 +37,7 @@ func TestOneRivalWinsWhileTheLeaderDies(t *testing.T) {
 	api, event := frontEnds[0], addSeatedEvent(t, frontEnds[0])
 
 	for round := range rounds {
-		contests, leader := prepareContests(t, api, event, round), ""
+		contests, leader := append(prepareContests(t, api, event, round), prepareMoves(t, api, event, round)...), ""
 		if round == rounds/2 {
 			leader = c.LeaderNow()
 		}
@@ -55,7 +56,7 @@ func TestOneRivalWinsWhileTheLeaderDies(t *testing.T) {
 
 	found, err := frontEnds[1].GetEvent(t.Context(), event)
 	harness.MustSucceed(t, err)
-	if found.Event.Booked != 3*rounds || found.Event.Inside != rounds {
+	if found.Event.Booked != (4+rivals)*rounds || found.Event.Inside != rounds {
 		t.Errorf("after %d rounds the event is %s", rounds, found.Body)
 	}
 }
@@ -70,7 +71,7 @@ func connectManager(t *testing.T, c *harness.Cluster) *client.Client {
 
 // addSeatedEvent adds an event whose best places are in row A.
 func addSeatedEvent(t *testing.T, api *client.Client) dems.EventKey {
-	plan := dems.Plan{ID: "TOR:main", Rows: []dems.PlanRow{{Row: "A", Places: "1-50"}, {Row: "B", Places: "0-49"}}}
+	plan := dems.Plan{ID: "TOR:main", Rows: []dems.PlanRow{{Row: "A", Places: "1-99"}, {Row: "B", Places: "0-49"}}}
 	_, err := api.PutPlan(t.Context(), plan)
 	harness.MustSucceed(t, err)
 
@@ -105,6 +106,32 @@ func prepareContests(t *testing.T, api *client.Client, event dems.EventKey, roun
 		}},
 		{"picks of " + order, dems.PlaceTaken, func(api *client.Client, rival dems.UserID) (*client.Result, error) {
 			return api.As(rival).PutOrder(ctx, rival, order, pick, 0)
+		}},
+	}
+}
+
+// prepareMoves books a ticket for each rival, and holds a cart.
+func prepareMoves(t *testing.T, api *client.Client, event dems.EventKey, round int) []contest {
+	ctx, order := t.Context(), fmt.Sprint("moves-", round)
+	owner, _ := dems.ParseUserID("TORC:owner")
+	booked, err := api.PutOrder(ctx, owner, order, []dems.Item{{Event: event, Seats: rivals}}, 0)
+	harness.MustSucceed(t, err)
+
+	tickets := make(chan uint64, rivals)
+	for _, ticket := range booked.Order.Items[0].Tickets {
+		tickets <- ticket.Number
+	}
+
+	cart, seat := dems.OrderKey{Customer: owner, ID: "cart"}, []dems.Item{{Event: event, Seats: 1}}
+	_, err = api.PutOrder(ctx, owner, cart.ID, seat, dems.MaxHoldSeconds)
+	harness.MustSucceed(t, err)
+
+	return []contest{
+		{"reseatings of " + order, dems.PlaceTaken, func(api *client.Client, _ dems.UserID) (*client.Result, error) {
+			return api.ReseatTicket(ctx, <-tickets, fmt.Sprint("/B/", 49-round))
+		}},
+		{"takeovers of " + order, dems.OrderNotFound, func(api *client.Client, rival dems.UserID) (*client.Result, error) {
+			return api.PutOrderFrom(ctx, rival, order, seat, 0, cart)
 		}},
 	}
 }

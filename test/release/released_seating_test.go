@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,12 +16,13 @@ import (
 	"dems/test/internal/release"
 )
 
-// TestReleasedDemsctlBesideNumberedSeats runs the demsctl of version 0.3.0, and so its Go client and its relay, against
-// a cluster that has done every operation of level 4.
+// TestReleasedDemsctlBesideNumberedSeats runs the demsctl of versions 0.3.0 and 0.4.0, and so their Go clients and
+// relays, against a cluster that has done every operation of levels 4 and 5.
 func TestReleasedDemsctlBesideNumberedSeats(t *testing.T) {
-	harness.EachOf(t, []release.Release{release.Introducing(3)}, func(t *testing.T, r release.Release) {
+	harness.EachOf(t, []release.Release{release.Introducing(3), release.Introducing(4)}, func(t *testing.T, r release.Release) {
 		old, c := filepath.Join(harness.ReleasedPrograms(t, r), "demsctl"), harness.StartDev(t, t.TempDir())
 		useLevel4(&c.Cluster)
+		useLevel5(&c.Cluster)
 		file := filepath.Join(t.TempDir(), "plain.ndjson")
 		run := func(arguments ...string) harness.Outcome {
 			return harness.RunProgram(t, old, append(arguments, "--endpoint", c.URL, "--user", "TORM0001", "--log-dir", "none")...)
@@ -47,6 +49,8 @@ func TestReleasedDemsctlBesideNumberedSeats(t *testing.T) {
 			{"export events --format csv", 0, "TORM100531"},
 			{"event remove seminar/TORM100531", 0, "rebooked"},
 			{"changes", 0, "openSales"},
+			{"order show c --customer TORC:eve", 0, "Booked: order c"},
+			{"changes", 0, "reseatTicket"},
 		} {
 			got := run(strings.Fields(step.line)...)
 			if got.Status != step.status || !strings.Contains(got.Stdout+got.Stderr, step.want) {
@@ -91,6 +95,16 @@ func useLevel4(c *harness.Cluster) {
 		}
 		return nil
 	})
+}
+
+func useLevel5(c *harness.Cluster) {
+	booked := c.Script(harness.Demsctl(),
+		"event add tradeshow/TORE100531 --plan TOR:main --seats-per-customer 4",
+		"order put cart tradeshow/TORE100531@1,3 --customer TORC:guest --hold-seconds 3600",
+		"order put c tradeshow/TORE100531=2 --customer TORC:eve --from-order TORC:guest/cart")
+	c.Script(harness.Demsctl(),
+		"ticket reseat "+regexp.MustCompile(`ticket (\d+)`).FindStringSubmatch(booked)[1]+" 3 --exchange",
+		"order put c tradeshow/TORE100531@1,4 --customer TORC:eve")
 }
 
 // expectAllRelayed checks that the relay of a demsctl posts every change as it is.

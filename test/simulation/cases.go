@@ -34,6 +34,12 @@ const (
 	codesAfterReturn = "codes are issued after history went back"
 )
 
+// The cases of level 5.
+const (
+	exchangedPlaces = "two tickets exchange their places"
+	passedCart      = "a cart changes its owner"
+)
+
 var orderCases = []string{
 	fullCategory, laterItem, wholeExpiry, exchange, takeover, removedOrder, unfitParty, passedParty, secondScan,
 	checkInUndone,
@@ -73,6 +79,8 @@ func (r *replay) traceChange(c *dems.Change) {
 	r.traceIf(slices.ContainsFunc(c.Affected, isOfOrder), removedOrder)
 	r.traceIf(c.Op == dems.UndoCheckIn, checkInUndone)
 	r.traceIf(c.Replaced != nil && c.Replaced.Customer != c.Customer, passedOn)
+	r.traceIf(c.Exchanged != nil, exchangedPlaces)
+	r.traceIf(c.FromOrder != nil, passedCart)
 	r.traceIf(c.Again, guestReturns)
 	r.traceIf(c.Timed == dems.OpenSales, openedList)
 	for _, affected := range c.Affected {

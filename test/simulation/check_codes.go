@@ -53,7 +53,7 @@ func (h *history) codesLocked() (map[string]uint64, error) {
 func ownTickets(a *answer) (tickets []dems.Ticket) {
 	result := &a.reply.Result
 	switch {
-	case a.command.Op == dems.GetBookingSchedule, a.command.Op == dems.GetTicket:
+	case a.command.Op == dems.GetBookingSchedule, a.command.Op == dems.GetTicket, a.command.Op == dems.ReseatTicket:
 		return result.Tickets
 	case result.Outcome == dems.Replaced:
 		return result.Tickets[:1]

@@ -118,3 +118,37 @@ func lateOpening() []dems.Command {
 		{Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 2, Patch: later},
 	}
 }
+
+// reseating returns commands of level 5 that give some tickets other places.
+func (s *stall) reseating(random *rand.Rand) (commands []dems.Command) {
+	for _, t := range s.tickets {
+		if t.Event == shopEvent(0) || t.Event == shopEvent(1) {
+			commands = append(commands, dems.Command{
+				Op: dems.ReseatTicket, By: managerOf(t.Event), Party: dems.Party{Ticket: t.Number},
+				Place: string(stalls(random.IntN(stallsPlaces))), Exchange: random.IntN(3) > 0,
+			})
+		}
+	}
+	return commands[:min(len(commands), 4)]
+}
+
+// signingIn returns commands of level 5 by which two customers take over a part of one cart, while a third waits.
+func signingIn() []dems.Command {
+	event := shopEvent(shopEvents + 3)
+	order := func(number int, seats, seconds uint32, from *dems.OrderKey) dems.Command {
+		return dems.Command{
+			Op: dems.PutOrder, By: webshop, Customer: shopCustomer(number), Party: dems.Party{OrderID: "guest"},
+			Items: &[]dems.Item{{Event: event, Seats: seats, Category: "stalls", Apart: true}}, Seconds: seconds, FromOrder: from,
+		}
+	}
+	patch := dems.NewPatch(dems.Details{SeatsPerCustomer: stallsPlaces, Plan: shopPlan.ID})
+	cart := &dems.OrderKey{Customer: shopCustomer(0), ID: "guest"}
+
+	return []dems.Command{
+		{Op: dems.AddEvent, By: managerOf(event), Event: event, Patch: patch},
+		order(0, stallsPlaces, 2, nil),
+		{Op: dems.JoinWaitlist, By: webshop, Customer: shopCustomer(2), Event: event, Party: dems.Party{Category: "stalls"}},
+		order(1, 3, 0, cart), order(3, 3, 0, cart),
+		{Op: dems.RemoveEvent, By: managerOf(event), Event: event, Bookings: dems.CancelBookings},
+	}
+}

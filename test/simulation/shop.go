@@ -98,6 +98,9 @@ func (o *office) trade(ctx context.Context, random *rand.Rand) {
 	if s.hasPlaces {
 		lines = slices.Concat(movingOver(), s.interval(random), lateOpening())
 	}
+	if o.history.has(feature.Ushering) {
+		lines = slices.Concat(lines, s.reseating(random), signingIn())
+	}
 	for number := range shopEvents {
 		put := s.atLevel4(shopPut(shopEvent(number), random), random)
 		put.If.Absent = true

@@ -65,7 +65,7 @@ var events = []string{
 	"an event with seats is rescheduled", "moves to a named target", "moves to the same title",
 	"an own customer is at the monthly limit", `monthlyLimit\":0}" error=<nil>`, `monthlyLimit\":null}" error=<nil>`,
 	shopIsOpen, "reason=order outcome=left", "reason=too_many_seats", "reason=unknown_category",
-	takenPlace, seatedParty, passedOn, guestReturns, movedPlaces, openedList, codesAfterReturn,
+	takenPlace, seatedParty, passedOn, guestReturns, movedPlaces, openedList, codesAfterReturn, exchangedPlaces, passedCart,
 }
 
 // TestSeeds plays many seeds, or the one that is given.

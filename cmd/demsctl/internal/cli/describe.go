@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,7 +53,7 @@ func DescribeParty(party dems.Party) string {
 	switch {
 	case party.Apart && party.Places == "":
 		apart = "apart if need be"
-	case party.Apart:
+	case party.Apart, party.Split:
 		apart = "not side by side"
 	}
 	return JoinParts(DescribeSeats(party.Count(), party.Category), DescribePlaces(party.Places), apart,
@@ -65,6 +66,21 @@ func DescribePlaces(places dems.PlaceList) string {
 		return "places " + string(places)
 	}
 	return Prefixed("place ", string(places))
+}
+
+// DescribeMoves returns a text for each of some tickets whose place is not its former one.
+func DescribeMoves(numbers []uint64, former, now dems.PlaceList) (moves []string) {
+	before, after := slices.Collect(former.All()), slices.Collect(now.All())
+	for i, number := range numbers[:min(len(numbers), len(before))] {
+		place := "a seat without a number"
+		if i < len(after) {
+			place = after[i]
+		}
+		if place != before[i] {
+			moves = append(moves, fmt.Sprintf("ticket %d moves from %s to %s", number, before[i], place))
+		}
+	}
+	return moves
 }
 
 // DescribeTickets returns the numbers of some tickets, as in tickets 3 4. It returns "" for nil.

@@ -35,6 +35,7 @@ func appendBooking(dst []byte, result *dems.Result) []byte {
 	party := &result.Party
 	dst = appendNumber(dst, `,"seats":`, uint64(party.Seats))
 	dst = appendFlag(dst, `,"apart":true`, party.Apart)
+	dst = appendFlag(dst, `,"split":true`, party.Split)
 	dst = appendWord(dst, `,"category":"`, party.Category)
 	dst = appendWord(dst, `,"orderID":"`, party.OrderID)
 	dst = appendNumber(dst, `,"ticket":`, party.Ticket)
@@ -62,18 +63,17 @@ func appendItem(dst []byte, item *dems.OrderItem) []byte {
 	dst = append(item.Event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
 	dst = strconv.AppendUint(append(dst, `,"seats":`...), uint64(item.Seats), 10)
 	dst = appendWord(dst, `,"category":"`, item.Category)
-	if len(item.Tickets) == 0 {
-		return append(appendPlaces(dst, item.Places), '}')
+
+	before := `,"tickets":[`
+	for i := range item.Tickets {
+		dst, before = appendTicket(append(dst, before...), &item.Tickets[i], "", ""), ","
+	}
+	if len(item.Tickets) > 0 {
+		dst = append(dst, ']')
 	}
 
-	dst = append(dst, `,"tickets":[`...)
-	for i := range item.Tickets {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = appendTicket(dst, &item.Tickets[i], "", "")
-	}
-	return append(appendPlaces(append(dst, ']'), item.Places), '}')
+	dst = appendFlag(appendPlaces(dst, item.Places), `,"split":true`, item.Split)
+	return append(appendPlaceList(dst, `,"formerPlaces":[`, item.FormerPlaces), '}')
 }
 
 // appendTicket appends a ticket, with a category and an order unless they are empty.
@@ -90,11 +90,14 @@ func appendTicket(dst []byte, ticket *dems.Ticket, category, order string) []byt
 
 // appendPlaces appends the member places, unless there are none.
 func appendPlaces(dst []byte, places dems.PlaceList) []byte {
+	return appendPlaceList(dst, `,"places":[`, places)
+}
+
+func appendPlaceList(dst []byte, before string, places dems.PlaceList) []byte {
 	if places == "" {
 		return dst
 	}
 
-	before := `,"places":[`
 	for place := range places.All() {
 		dst, before = appendText(dst, before, place), ","
 	}

@@ -23,6 +23,7 @@ var answers = map[string]any{
 	"Affected": dems.AffectedBody{}, "Hold": dems.HoldBody{}, "Wait": dems.WaitBody{}, "Effect": dems.EffectBody{},
 	"Order": dems.OrderBody{}, "Item": dems.ItemBody{}, "Ticket": dems.TicketBody{}, "Type": dems.NamedType{},
 	"Plan": dems.Plan{}, "PlanRow": dems.PlanRow{}, "PlaceMap": dems.PlaceMap{}, "ByCategory": dems.ByCategory{},
+	"OrderKey": dems.OrderKey{},
 
 	"City": dems.City{}, "UserID": dems.UserID{}, "EventID": dems.EventID{}, "EventType": dems.EventType(0),
 }

@@ -140,7 +140,7 @@ func (g *generator) partyFields() object {
 	} {
 		properties = properties.with(p.String(), typed(p, g.Values[p.String()].Answer))
 	}
-	return properties
+	return properties.with("split", object{{"type", "boolean"}, {"description", "The places are not all neighbours."}})
 }
 
 // typed adds the type of a parameter to its schema, unless that is a reference.

@@ -1,0 +1,87 @@
+package fsm
+
+import (
+	"slices"
+
+	"dems"
+)
+
+// This file has the room that a target has for one customer alone: its own carts, and the blocked places that it keeps.
+
+// mayHaveReserved reports whether a customer holds seats anywhere, or has a blocked place in some lots.
+func mayHaveReserved(c *customer, lots []lot) bool {
+	return c.holds().Len() > 0 || slices.ContainsFunc(lots, func(l lot) bool {
+		return l.event.house != nil && slices.ContainsFunc(l.places(), l.event.house.hall.IsBlocked)
+	})
+}
+
+// claimReserved returns the first target that takes a customer, and makes the customer's reserved room there free.
+// usual is the first that takes it without such room. Both may be nil.
+func (t *targets) claimReserved(usual *target, c *customer, lots []lot, wanted *shape, seats uint32) *target {
+	for _, one := range t.reserved {
+		if usual != nil && one.turn > usual.turn {
+			break
+		}
+		if one.left+uint32(c.seatsOf(one.event)) < seats {
+			continue
+		}
+
+		if seen, carts := t.seenBy(one, c, lots); t.refusal(&seen, c, carts, wanted, seats) == dems.OK {
+			*one = seen
+			t.release(carts, c, one)
+			return one
+		}
+	}
+	return usual
+}
+
+// seenBy returns a target with the room that it has for the lots of a customer, and the holds that end for that.
+func (t *targets) seenBy(one *target, c *customer, lots []lot) (seen target, carts endedHolds) {
+	seen = *one
+	if !t.state.ushers() {
+		return seen, nil
+	}
+
+	e := t.state.events.at(one.event.number)
+	for _, h := range c.holdsOf(e) {
+		isIt := func(l *lot) bool { return l.hold == h }
+		if slices.ContainsFunc(t.released.of(c.number), isIt) || slices.ContainsFunc(carts, isIt) {
+			continue
+		}
+		for _, l := range t.state.endingWith(e, h) {
+			carts = append(carts, &l)
+		}
+	}
+	if len(carts) > 0 {
+		seen.event = carts.from(seen.event)
+	}
+
+	for i := range lots {
+		_, blocked := seen.event.house.samePlaces(&lots[i], true)
+		seen.keptIn[lots[i].category] += blocked
+	}
+	t.count(&seen)
+	return seen, carts
+}
+
+// release ends the carts of a customer, so that later customers get their seats. One target has counted them already.
+func (t *targets) release(carts endedHolds, c *customer, counted *target) {
+	if len(carts) == 0 {
+		return
+	}
+
+	for _, l := range carts {
+		t.released.add(l, c.number)
+		t.carts = append(t.carts, *l)
+	}
+	for _, one := range t.reserved {
+		isHere := func(l *lot) bool { return l.event.number == one.event.number }
+		if one != counted && slices.ContainsFunc(carts, isHere) {
+			one.event = carts.from(one.event)
+			t.count(one)
+		}
+	}
+
+	t.shapes.Clear()
+	t.lastList = nil
+}

@@ -1,0 +1,124 @@
+package seating
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// These bound the search for a party that no gap holds, so its cost does not grow with the hall.
+const (
+	triedGroups   = 128 // in all the divisions that are compared
+	reachedPlaces = 32  // to either side of a division's first gap
+	skippedRows   = 2   // in front of a division, and behind it
+)
+
+// A division is the runs that a party shares. Each gets one group.
+type division struct {
+	runs     [][]Place
+	places   int // of all runs
+	skips    int // 0 if the rows are neighbours in one section
+	sideways int // from the first run to each of the others
+}
+
+func (d *division) add(run []Place) { d.runs, d.places = append(d.runs, run), d.places+len(run) }
+
+// alone returns how many of a party have no neighbour.
+func (d *division) alone(size int) (singles int) {
+	for _, run := range d.runs {
+		if len(run) == 1 {
+			singles++
+		}
+	}
+	return max(singles, 2*len(d.runs)-size)
+}
+
+// compare puts the better division of a party first: in neighbouring rows, with fewer alone, in fewer groups, closer.
+func (d *division) compare(other *division, size int) int {
+	return cmp.Or(
+		min(d.skips, 1)-min(other.skips, 1), d.alone(size)-other.alone(size), len(d.runs)-len(other.runs),
+		d.skips-other.skips, d.sideways-other.sideways,
+	)
+}
+
+// seat returns the places of a party. Its groups are as equal as the runs allow, and sit towards each other.
+func (d *division) seat(p *Plan, size int) []Place {
+	shares := make([]int, len(d.runs))
+	for at, left := 0, size; left > 0; at = (at + 1) % len(shares) {
+		if shares[at] < len(d.runs[at]) {
+			shares[at]++
+			left--
+		}
+	}
+
+	last := p.extentOf(d.runs[len(d.runs)-1])
+	first := p.partOf(d.runs[0], shares[0], min(max(0, last.left), last.right), margin)
+	party := append(make([]Place, 0, size), first...)
+	for at := 1; at < len(shares); at++ {
+		party = append(party, p.partOf(d.runs[at], shares[at], p.extentOf(first).middle(), margin)...)
+	}
+	return party
+}
+
+// divide returns the places of a party that is larger than any gap. The zone has enough.
+func (u Usher) divide(z *zone, size int) []Place {
+	h, p := u.Hall, u.Hall.plan
+
+	// The largest gaps make the fewest groups and leave the fewest alone, but they may be anywhere.
+	var ideal division
+	for g := range h.gapsBy(z, sizes{}, size-1) {
+		if ideal.add(p.runOf(z, g)); ideal.places >= size {
+			break
+		}
+	}
+	best := ideal
+	best.skips = math.MaxInt32
+
+	// A division into as few groups has a gap that holds its share of the party, so those are tried first.
+	share, tried := (size+len(ideal.runs)-1)/len(ideal.runs), 0
+	around := vicinity{hall: h, zone: z, wanted: atLeast(1), reach: reachedPlaces}
+	for g := range h.gapsBy(z, atLeast(share), share-1) {
+		next := gather(&around, p.runOf(z, g), size)
+		if next.places >= size && next.compare(&best, size) < 0 {
+			best = next
+		}
+
+		tried += len(next.runs)
+		if tried >= triedGroups || best.compare(&ideal, size) == 0 {
+			break
+		}
+	}
+	return best.seat(p, size)
+}
+
+// gather returns the division that begins with a gap. It may have too few places. It grows by the largest gap in its rows
+// or next to them, and among those that are large enough by the nearest.
+func gather(around *vicinity, first []Place, size int) (d division) {
+	around.begin(first)
+	taken := around.take(slices.IndexFunc(around.gaps, func(n nearby) bool { return n.run[0] == first[0] }))
+	d.add(first)
+
+	for front, back := 0, 0; d.places < size; {
+		if taken.behind == front {
+			front--
+			around.look(front)
+		}
+		if taken.behind == back {
+			back++
+			around.look(back)
+		}
+		for ; len(around.gaps) == 0; d.skips++ {
+			if d.skips == skippedRows {
+				return d
+			}
+			front, back = front-1, back+1
+			around.look(front)
+			around.look(back)
+		}
+
+		taken = around.take(around.largest(max(size-d.places, 2)))
+		d.add(taken.run)
+		d.sideways += taken.sideways
+	}
+	return d
+}

@@ -1,0 +1,198 @@
+package seating
+
+import "slices"
+
+// A Chooser finds free places, and does not take them. A Hall is the one of level 4, and an Usher that of later levels.
+type Chooser interface {
+	Best(category string, size int, apart bool) []Place
+	BestInstead(held []Place, category string, size int, apart, confirms bool) []Place
+	Added(own []Place, category string, more int, apart bool) []Place
+}
+
+// An Usher chooses places in a hall so that parties sit in the middle, and close to each other.
+type Usher struct{ Hall *Hall }
+
+// Chooser returns the hall's usher, or the hall itself.
+func (h *Hall) Chooser(ushers bool) Chooser {
+	if ushers {
+		return Usher{h}
+	}
+	return h
+}
+
+// margin is how many places a party leaves on each side unless it sits at the end of a gap. Most parties fit into them.
+const margin = 6
+
+// Best returns the best free places for a party of 1 to MaxParty, or nil. The party gets the gap of Hall.Best, and sits
+// in the middle of the row if that leaves the margin. Without such a gap, and with apart, it is divided.
+func (u Usher) Best(category string, size int, apart bool) []Place {
+	h, z := u.Hall, u.Hall.zoneFor(category, size)
+	switch {
+	case z == nil:
+	case h.root(z).meets(atLeast(size)):
+		for g := range h.gapsFor(z, size) {
+			return slices.Clone(h.plan.partOf(h.plan.runOf(z, g), size, 0, margin))
+		}
+	case apart:
+		return u.divide(z, size)
+	}
+	return nil
+}
+
+// partOf returns count places of a run: those around an offset if that leaves enough on each side, or else those at
+// the nearer end. Ties go to the left.
+func (p *Plan) partOf(run []Place, count, offset, enough int) []Place {
+	whole := p.extentOf(run)
+	before := (offset - whole.left - (count - 1)) >> 1
+	switch after := len(run) - count - before; {
+	case min(before, after) >= enough:
+		return run[before : before+count]
+	case offset > whole.middle():
+		return run[len(run)-count:]
+	}
+	return run[:count]
+}
+
+// BestInstead is Best for a party whose hold changes its size. One that grows is seated anew, and its places count as
+// free. One that shrinks keeps neighbours among them.
+func (u Usher) BestInstead(held []Place, category string, size int, apart, _ bool) []Place {
+	if size > len(held) {
+		without := u.Hall.Clone()
+		without.Release(held...)
+		return Usher{without}.Best(category, size, apart)
+	}
+
+	return u.Hall.plan.among(held, size)
+}
+
+// among returns some of a party's places, in as few groups as possible.
+func (p *Plan) among(places []Place, size int) []Place {
+	runs := p.Runs(places)
+	slices.SortStableFunc(runs, func(a, b []Place) int { return min(len(b), size) - min(len(a), size) })
+
+	var kept division
+	for kept.places < size {
+		kept.add(runs[len(kept.runs)])
+	}
+	return kept.seat(p, size)
+}
+
+// Joining returns more places for a booked party from some held ones: beside its own, or else beside each other.
+func (p *Plan) Joining(own, held []Place, more int) []Place {
+	isOwn := func(place Place) bool { return slices.Contains(own, place) }
+	for _, run := range p.Runs(slices.Concat(own, held)) {
+		for ; len(run) >= len(own)+more; run = run[1:] {
+			if added := slices.DeleteFunc(slices.Clone(run[:len(own)+more]), isOwn); len(added) == more {
+				return added
+			}
+		}
+	}
+	return p.among(held, more)
+}
+
+// Added returns more places for a booked party, or nil: beside its own, or else near them, or else the best.
+func (u Usher) Added(own []Place, category string, more int, apart bool) []Place {
+	added := u.Hall.Beside(own, more)
+	if added == nil {
+		added = u.Near(own, category, more, more)
+	}
+	if added == nil && apart {
+		added = u.Near(own, category, more, 1)
+	}
+	if added == nil {
+		added = u.Best(category, more, apart)
+	}
+	return added
+}
+
+// Near returns the free places that are nearest to the largest group of a party, or nil. They are in the section of
+// that group, and in gaps of a least size.
+func (u Usher) Near(party []Place, category string, size, least int) (places []Place) {
+	p, z := u.Hall.plan, u.Hall.zoneFor(category, size)
+	if z == nil || !u.Hall.root(z).meets(atLeast(least)) {
+		return nil
+	}
+
+	group := slices.MaxFunc(p.Runs(party), func(a, b []Place) int { return len(a) - len(b) })
+	around := vicinity{hall: u.Hall, zone: z, wanted: atLeast(least), reach: MaxPlaces}
+	around.begin(group)
+	for rows := 1; len(places) < size; {
+		slices.SortFunc(around.gaps, nearby.compare)
+		around.gaps = around.gaps[:min(len(around.gaps), size)]
+		if len(around.gaps) == 0 {
+			rows = around.skipFullRows(rows)
+		}
+
+		// A gap is the nearest once the rows that are left are farther.
+		if len(around.gaps) == 0 || around.gaps[0].distance() > rows*rowDistance {
+			if inFront, behind := around.look(-rows), around.look(rows); inFront || behind {
+				rows++
+				continue
+			}
+		}
+		if len(around.gaps) == 0 {
+			return nil
+		}
+
+		run := around.take(0).run
+		places = append(places, p.partOf(run, min(len(run), size-len(places)), around.middle(), 0)...)
+	}
+	return places
+}
+
+// Mixed returns neighbours for a party of several categories, or nil. categories has that of each seat. The places are
+// free, except for those that the party keeps, which are all among them.
+func (u Usher) Mixed(categories []string, kept []Place) []Place {
+	h, p := u.Hall, u.Hall.plan
+	var wanted [MaxCategories]int
+	var rarest *zone
+	for _, name := range categories {
+		at, found := p.findCategory(name)
+		if !found {
+			return nil
+		}
+
+		wanted[at]++
+		if z := &p.zones[at]; rarest == nil || len(z.slots) < len(rarest.slots) {
+			rarest = z
+		}
+	}
+
+	pivots := rarest.seams
+	if len(kept) > 0 {
+		pivots = kept[:1]
+	}
+
+	isOpen := func(place Place) bool {
+		isFree := !h.IsTaken(place) && !h.IsBlocked(place)
+		return isFree || slices.Contains(kept, place)
+	}
+	for _, pivot := range pivots {
+		if !isOpen(pivot) {
+			continue
+		}
+		if found := p.partWith(p.runAround(pivot, len(categories)-1, isOpen), len(categories), &wanted, kept); found != nil {
+			return slices.Clone(found)
+		}
+	}
+	return nil
+}
+
+// partWith returns the first part of a run that has a size, the wanted count of each category, and some places.
+func (p *Plan) partWith(run []Place, size int, wanted *[MaxCategories]int, places []Place) []Place {
+	var counts [MaxCategories]int
+	for last, place := range run {
+		counts[p.lineOf(place).category]++
+		if last+1 < size {
+			continue
+		}
+
+		part := run[last+1-size : last+1]
+		isMissing := func(place Place) bool { return !slices.Contains(part, place) }
+		if counts == *wanted && !slices.ContainsFunc(places, isMissing) {
+			return part
+		}
+		counts[p.lineOf(part[0]).category]--
+	}
+	return nil
+}
