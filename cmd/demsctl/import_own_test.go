@@ -17,7 +17,7 @@ import (
 
 // festival has what organisers' files have: unknown headings and types, no year, no seats, events that share a slot,
 // a cancelled row, and one that nobody can read.
-const festival = `Who plays;Stage;Date;Time;Type;Cancelled
+const festival = `Who performs;Stage;Date;Time;Type;Cancelled
 Zoë's band;Tent;Tue 4 March;7 - 9pm;Live music;
 '+1 night;Hall;Tue 4 March;7:30 PM;Live music;
 Book fair;Yard;4-6 March;All day;Trade show;
@@ -38,7 +38,7 @@ func TestProgrammeGoesInWithTheCommandThatImportNames(t *testing.T) {
 	_, command, _ := strings.Cut(stderr, "all but 1 of its rows:\n  demsctl ")
 	command, _, _ = strings.Cut(command, "\n")
 	want := "import " + path + " --rejects " + rejects +
-		" --column 'Who plays=title' --year 2031 --add-types --capacity 100 --skip-invalid"
+		" --column 'Who performs=title' --year 2031 --add-types --capacity 100 --skip-invalid"
 	if command != want {
 		t.Fatalf("got\n%s\nwant the command\n%s", stderr, want)
 	}
@@ -59,7 +59,7 @@ func TestProgrammeGoesInWithTheCommandThatImportNames(t *testing.T) {
 	wantText(t, string(rejected), `Parade;Street;Tue 4 March;ask us;Live music;;"Time: write a time of day`)
 
 	mended := strings.Replace(string(rejected), "ask us", "noon", 1)
-	b.expect(cli.ExitDone, "import - --column 'Who plays=title' --year 2031 --capacity 9", mended, "Imported: 1 created.\n")
+	b.expect(cli.ExitDone, "import - --column 'Who performs=title' --year 2031 --capacity 9", mended, "Imported: 1 created.\n")
 
 	_, stderr = b.run(cli.ExitUsage, "import "+rejects+" --rejects "+rejects, "")
 	wantText(t, stderr, "that is the file to import")

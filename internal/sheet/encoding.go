@@ -92,6 +92,8 @@ var (
 	macQuotes = regexp.MustCompile(`Ò.*[\p{Ll}\d.,!?]Ó|\p{Ll}Õ|Õs\b`)
 )
 
+var errTooLong = errors.New("too long")
+
 // narrowEncoding tells UTF-8 from Windows-1252 and Mac Roman. It reads the whole file, since the first accent may
 // be on the last line. A file that has both is refused: one part would be misread.
 func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
@@ -127,7 +129,7 @@ func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 
 	switch {
 	case errors.Is(lines.Err(), bufio.ErrTooLong):
-		return nil, fmt.Errorf("line %d is too long: the limit is %d MiB", number, maxRowBytes>>20)
+		return nil, fmt.Errorf("line %d is %w: the limit is %d MiB", number, errTooLong, maxRowBytes>>20)
 	case lines.Err() != nil:
 		return nil, lines.Err()
 	case firstOther == 0 && (firstUTF8 != 0 || !accidents):

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
 
 	"dems/internal/input"
@@ -189,6 +190,10 @@ func (f *File) read(contents *io.SectionReader, name, sheet string) error {
 	}
 
 	decoded, err := decode(contents, start)
+	isDocument := f.isHeading != nil && jsonObject.Match(bytes.TrimPrefix(start, []byte(byteOrderMark)))
+	if isDocument && errors.Is(err, errTooLong) { // programs write JSON on one line, in UTF-8
+		decoded.encoding, err = encoding.Nop, nil
+	}
 	if err != nil {
 		return err
 	}
@@ -207,7 +212,7 @@ func (f *File) readText(decoded text, name string) error {
 	}
 
 	if isJSON := jsonObject.Match(sample) || jsonArray.Match(sample); isJSON && f.isHeading != nil {
-		return f.readDocument(decoded.open())
+		return f.readDocument(decoded)
 	}
 
 	f.Format, err = textFormat(name, sample)

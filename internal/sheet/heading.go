@@ -202,8 +202,8 @@ var headings = func() map[string]heading {
 }()
 
 // formatHint matches the end of a heading such as "Date (dd/mm/yyyy)", "Duration (min)" or "start_utc".
-var formatHint = regexp.MustCompile(`(?i)(?:[(\[](?:[dmyh/.: -]+|(?:in )?(?:min|hour|hr|day)\pL*\.?|utc|gmt|local)[)\]]|` +
-	`[ _.](?:utc|gmt|local|mins?|minutes|hours))\s*$`)
+var formatHint = regexp.MustCompile(`(?i)(?:[(\[](?:[dmyh/.: -]+|(?:in )?(?:min|hour|hr|day)\pL*\.?|(?:utc|gmt)(?:[+-][0:]+)?|local)[)\]]|` +
+	`[ _.](?:(?:utc|gmt)(?:[+-][0:]+)?|local|mins?|minutes|hours))\s*$`)
 
 // foldName removes what names are compared without: letter case, accents, spaces, underscores, hyphens,
 // and the marks that forms put after a heading.

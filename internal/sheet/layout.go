@@ -26,6 +26,7 @@ type layout struct {
 	// insteadOfNames is the advice for a column of customers that has names or mail addresses, or nil.
 	insteadOfNames *Flag
 	opIndex        int // of the column op, or -1
+	weekdayIndex   int // see findWeekdays
 	// The header is that of an export, so every value means what it says.
 	exported bool
 	problems []*Problem // of the header
@@ -69,6 +70,7 @@ func newLayout(t *table, options *Options) *layout {
 		}
 	}
 
+	l.weekdayIndex = l.findWeekdays()
 	l.adviseAgainstNames()
 
 	// Where orders stand for their customers, they are still orders.
@@ -276,7 +278,7 @@ func (l *layout) readHint(c column) {
 	hint := strings.ToLower(formatHint.FindString(l.cells[l.index[c]].text))
 	word := strings.TrimPrefix(strings.Trim(hint, "()[]_. "), "in ")
 
-	l.inUTC[c] = word == "utc" || word == "gmt"
+	l.inUTC[c] = namesUTC(word)
 	if c == colDuration {
 		l.unit = when.Unit(word)
 	}

@@ -40,7 +40,7 @@ const (
 	maxTextColumns   = 256
 	maxTextCells     = 10_000_000
 	maxTextBytes     = 128 << 20
-	maxDocumentBytes = 8 << 20
+	maxDocumentBytes = 64 << 20 // pretix takes up to 600 bytes for a seat
 )
 
 // The limits of every file.

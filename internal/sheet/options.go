@@ -23,7 +23,7 @@ type Options struct {
 	Level     uint8
 	// CityNamed finds a city by its name.
 	CityNamed func(name string) (dems.City, error)
-	// Today is near the year that is advised for dates without one.
+	// Today is the present moment.
 	Today time.Time
 
 	// The rest is what Set sets.

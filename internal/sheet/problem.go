@@ -50,6 +50,11 @@ func (p *Problem) Error() string {
 	return text + ": " + p.Cause
 }
 
+const kindTotals = "totals"
+
+// IsTotals reports whether there is a problem, and it is that its row has totals.
+func (p *Problem) IsTotals() bool { return p != nil && p.Kind == kindTotals }
+
 // Excerpt quotes the beginning of a value.
 func Excerpt(value string) string {
 	const length = 60

@@ -201,7 +201,10 @@ type dateSurvey struct {
 	// The earliest and the latest of the dates that depend on the order, with the day first and with the month first.
 	first, last [2]dems.Date
 
-	yearFlag *Flag // once it was asked for
+	onWeekdays [2]int // counts the dates that fit their column of weekdays only in one order
+
+	yearFlag    *Flag // nil if no year fits
+	hasYearFlag bool  // it was asked for
 }
 
 var orders = [2]when.Order{when.DayFirst, when.MonthFirst}
@@ -217,7 +220,7 @@ func (p *rowParser) surveyDates() {
 		isStart := c == colDate || c == colStartTime
 		if p.reading.lacksYear(text, c) {
 			if len(s.yearless) < maxSamples && !slices.ContainsFunc(s.yearless, func(y yearless) bool { return y.text == text }) {
-				s.yearless = append(s.yearless, yearless{text, c, p.record.Number})
+				s.yearless = append(s.yearless, p.yearless(text, c))
 			}
 			for o, month := range p.reading.monthsOf(text, c) {
 				if isStart {
@@ -233,6 +236,9 @@ func (p *rowParser) surveyDates() {
 		s.timed[c] = s.timed[c] || span.Start.Clock.Time != 0
 		s.observe(span.Start, p.row.Place)
 		s.observe(span.End, p.row.Place)
+		if o := slices.Index(orders[:], span.Start.On(p.weekdays()).Shows()); isStart && o >= 0 {
+			s.onWeekdays[o]++
+		}
 
 		clocks := &p.reading.clocks
 		if isStart || c == colEndTime {
@@ -269,10 +275,16 @@ func (s *dateSurvey) observe(m when.Moment, at Place) {
 	}
 }
 
-// orderFlag returns the advice for dates that have two readings: the order of the heading, or else the one in
-// which the dates lie closer together.
+// orderFlag returns the advice for dates that have two readings: the order of the weekdays or of the heading, or else the
+// one in which the dates lie closer together.
 func (s *dateSurvey) orderFlag(hinted when.Order, text string, m when.Moment) *Flag {
 	length := func(i int) time.Duration { return when.Midnight(s.last[i]).Sub(when.Midnight(s.first[i])) }
+
+	if lead := s.onWeekdays[0] - s.onWeekdays[1]; lead > 0 {
+		hinted = when.DayFirst
+	} else if lead < 0 {
+		hinted = when.MonthFirst
+	}
 
 	order, other := when.DayFirst, when.MonthFirst
 	if hinted == when.MonthFirst || hinted == "" && length(1) < length(0) {

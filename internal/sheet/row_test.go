@@ -81,6 +81,9 @@ func TestSuggestions(t *testing.T) {
 		"Link,Artists,date,time\nhttps://example.org,Jazz,2031-03-04,9:00":      "[Artists=title]",
 		"title,date,Klockan,Slut,Max\nJazz,2031-03-04,9:00,10:00,30":            "[Slut=endTime Klockan=startTime Max=capacity]",
 		"title,date,time,library,location\nJazz,2031-03-04,9:00,Annex,None":     "[library=venue]",
+		"Date,Time,Venue,State\n2031-03-04,9:00,Arena,NC":                       "[]",
+		"Date,Time,Sport,State name\n2031-03-04,9:00,Golf,Ohio":                 "[]",
+		"Date,Time,Room,Hall name\n2031-03-04,9:00,Attic,Old Mill":              "[]",
 		"event,seats,remark\nTORM040331,3,ask Zoë":                              "[]",
 		"title,date,time,LastUpdated,Price\nJazz,2031-03-04,9:00,2030-01-01,£5": "[]",
 	} {
@@ -246,17 +249,12 @@ func TestRejectedRowsCanBeImported(t *testing.T) {
 	}
 }
 
-func TestHintForAnUnknownHeadingOffersOnlyFreeMeanings(t *testing.T) {
-	const ignore = `give --column HEADING=MEANING; if it is not needed, --column 'Wo=ignore' ends this note`
+func TestHintForAnUnknownHeadingGuessesNoMeaning(t *testing.T) {
+	const hint = `Wo has "Hall"; to read such a column, say what it holds: ` +
+		`give --column HEADING=MEANING; if it is not needed, --column 'Wo=ignore' ends this note`
 
-	for table, example := range map[string]string{
-		"eventID,Wo\nTORM040331,Hall":                               `for example, --column 'Wo=title' reads it as the title`,
-		"eventID,title,Wo\nTORM040331,a,Hall":                       `for example, --column 'Wo=venue' reads it as the venue`,
-		"eventID,title,venue,description,Wo\nTORM040331,a,b,c,Hall": ignore,
-		"eventID,customerID,Wo\nTORM040331,TORC0001,Hall":           ignore,
-	} {
+	for _, table := range []string{"eventID,Wo\nTORM040331,Hall", "eventID,customerID,Wo\nTORM040331,TORC0001,Hall"} {
 		_, notes, err := commandsOf([]byte(table), "file", "", ownOptions())
-		hint := `Wo has "Hall"; to read such a column, say what it holds: ` + example
 		if err != nil || !slices.Contains(notes, hint) {
 			t.Errorf("%q: got %q, %v", table, notes, err)
 		}

@@ -51,7 +51,9 @@ func (p *rowParser) readSchedule(id dems.EventID) {
 	}
 	p.addDuration(start, &end)
 	p.readZones(&start, &end)
+	written := start.date
 	p.toVenue(&start, &end)
+	p.checkWeekday(written, start)
 
 	row := p.row
 	row.Slot, row.SlotNamed = cmp.Or(id.Slot, slot, start.clock.Slot()), id.Slot != 0 || slot != 0
@@ -350,8 +352,6 @@ func (p *rowParser) addDuration(start point, end *point) {
 
 // setEnd enters the end into the row. An end date is a detail only where the times do not imply it.
 func (p *rowParser) setEnd(start, end point) {
-	const endOfNight = 6 * time.Hour
-
 	details := &p.row.Details
 	details.EndTime = end.clock.TimeOfDay()
 	first, last := details.Date, end.date

@@ -16,11 +16,11 @@ var (
 		`^show|^play$|production|concert|konzert|stuck|voorstelling|topic|^talk|^class$|course|^what$|program|` +
 		`name$|^nom|^event`)
 	likeVenue = regexp.MustCompile(`venue|locat|room|place|hall|stage|scene|buhne|library|bibliot|branch|cinema|kino|` +
-		`theat|^space$|screen$|auditor|salle|lieu|ort$|sala|lugar`)
+		`theat|^space$|screen$|auditor|salle|lieu|(?:^|[^p])ort$|sala|lugar`)
 	likeDescription = regexp.MustCompile(`desc|beschr|abstract|synops|blurb`)
 	likeCapacity    = regexp.MustCompile(`capac|^max|seats$|limit$`)
 	likeEnd         = regexp.MustCompile(`^end|end$|ende|fin|slut|konec|koniec|^till?$`)
-	likePeriod      = regexp.MustCompile(`^(?:week(?:day)?|dayofweek|matchday|semaine|wochen?(?:tag)?|semana|settimana)$`)
+	likePeriod      = regexp.MustCompile(`^(?:week(?:day)?|dayof(?:the)?week|matchday|semaine|wochen?(?:tag)?|semana|settimana)$`)
 	likeID          = regexp.MustCompile(`^(?:id|key|uid|uuid|guid|code|slug|identifiant)$`)
 	// likeKey matches more headings, which count only where nothing else tells rows apart.
 	likeKey    = regexp.MustCompile(`(?:id|key|code|kod|nr|no|ref|num\pL*|identifi\pL*|kennung|codi[cg]\pL*)$|^(?:id|n°|cod|num)`)
@@ -29,7 +29,8 @@ var (
 	// likeRecord matches the headings of columns about the row itself, or about something else than the event.
 	likeRecord = regexp.MustCompile(`updat|creat|modif|stamp|stempel|horodat|temporal|scrap|publi|remind|regist|deadline|cancel|door|` +
 		`(?:first|last|user|file|speaker|contact|owner)name|(?:event|venue|room|space|speaker)id$|` +
-		`order|purchas|bestell|joined|rsvp|birth|submit|checkin|paid|url|link|image|type|categor|price|town|^city|ville|addres`)
+		`order|purchas|bestell|joined|rsvp|birth|submit|checkin|paid|url|link|image|type|categor|price|town|^city|ville|addres|` +
+		`state(?:name|code)?$|status|countr|county|provinc|region|cityname$|organi[sz]|sponsor|(?:day|month|host)name`)
 )
 
 // unread returns the indexes of the columns with values that nothing is known about.
@@ -48,7 +49,8 @@ func (l *layout) find(like *regexp.Regexp, test func(string) bool, taken ...int)
 	for _, i := range l.unread() {
 		name := l.folded[i]
 		matches := (like == nil || like.MatchString(name)) && !likeRecord.MatchString(name)
-		if matches && l.profiles[i].mostly(test) && !slices.Contains(taken, i) {
+		isOfVenue := like == likeTitle && likeVenue.MatchString(name) && strings.HasSuffix(name, "name")
+		if matches && !isOfVenue && l.profiles[i].mostly(test) && !slices.Contains(taken, i) {
 			return i
 		}
 	}
@@ -207,8 +209,8 @@ func (l *layout) suggestions() (flags []Flag) {
 		try(colVenue, likeVenue, isPhrase)
 	}
 
-	if !l.has(colTitle) && !try(colTitle, likeTitle, isPhrase) && !l.has(colEventID) {
-		try(colTitle, nil, isPhrase)
+	if !l.has(colTitle) {
+		try(colTitle, likeTitle, isPhrase)
 	}
 	return flags
 }
@@ -264,19 +266,9 @@ func (r *Reading) noteIgnored(l *layout) {
 			Excerpt(l.heading(at)), l.profiles[at].examples(), l.suggest(at, colEventID))
 	case len(suggestions) == 0 && len(unread) > 0:
 		// The console hides this note, and knows it by the words "to read such a column".
-		r.note("%s; to read such a column, say what it holds: %s", l.listValues(unread), l.exampleFor(unread[0]))
+		r.note("%s; to read such a column, say what it holds: give --column HEADING=MEANING; if it is not needed, %s ends this note",
+			l.listValues(unread), l.flag(unread[0], colIgnored, ""))
 	}
-}
-
-// exampleFor shows how an unread column is given a meaning. It never names one that another column has, because
-// following it would then overwrite that column's values.
-func (l *layout) exampleFor(index int) string {
-	for _, c := range []column{colTitle, colVenue, colDescription} {
-		if !l.has(c) && !l.hasBookings() {
-			return fmt.Sprintf("for example, %s reads it as the %s", l.flag(index, c, ""), c)
-		}
-	}
-	return fmt.Sprintf("give --column HEADING=MEANING; if it is not needed, %s ends this note", l.flag(index, colIgnored, ""))
 }
 
 // listValues shows the first value of the first few columns.

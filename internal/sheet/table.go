@@ -149,7 +149,7 @@ func checkTotals(row line) *Problem {
 	if slices.ContainsFunc(row.cells[first+1:], isNoAmount) {
 		return nil
 	}
-	return &Problem{Column: columnLetters(first), Value: label, Cause: "this is a row of totals: remove it, or give --skip-invalid"}
+	return &Problem{Column: columnLetters(first), Value: label, Kind: kindTotals, Cause: "this is a row of totals: remove it, or give --skip-invalid"}
 }
 
 // fillMerged gives merged cells the text of the cells above them.

@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -137,12 +138,15 @@ func (f *File) textRow(r *record) TextRow {
 	return row
 }
 
-func (f *File) readDocument(source io.Reader) (err error) {
-	f.Format = JSON
-	f.document, err = head(source, maxDocumentBytes+1)
-	if len(f.document) > maxDocumentBytes {
+func (f *File) readDocument(source text) error {
+	size := source.file.Size()
+	if size > maxDocumentBytes {
 		return Beyond("the JSON is too large: the limit is %s", spellBytes(maxDocumentBytes))
 	}
+
+	document := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
+	_, err := document.ReadFrom(source.open())
+	f.Format, f.document = JSON, document.Bytes()
 	return err
 }
 
@@ -182,7 +186,8 @@ func (f *File) textsHeaderAmong(rows []line, foreign bool) (int, error) {
 	case len(rows) == 0:
 		return 0, errNoRows
 	case weight == 0, known < 2 && !foreign:
-		return 0, fmt.Errorf("%w: row %d has %s, and a row must name the columns", errNoHeader, rows[0].number, listCells(rows[0].cells))
+		return 0, fmt.Errorf("%w: row %d has %s, and a row must name the columns, such as section, row and place, "+
+			"above a line for each place, range or row", errNoHeader, rows[0].number, listCells(rows[0].cells))
 	}
 
 	if at > 0 {

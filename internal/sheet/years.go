@@ -124,6 +124,25 @@ type yearless struct {
 	text   string
 	column column
 	row    int
+	days   when.Weekdays // that another column names
+}
+
+func (p *rowParser) yearless(text string, c column) yearless {
+	date := yearless{text: text, column: c, row: p.record.Number}
+	if c == colDate || c == colStartTime {
+		date.days = p.weekdays()
+	}
+	return date
+}
+
+// fitsYear reports whether a date exists in a year, on the day of the week that its row names.
+func (r *Reading) fitsYear(date yearless, year int) bool {
+	span, err := r.parseSpan(date.text, date.column, year)
+	start, order := span.Start.On(date.days), cmp.Or(r.options.DateOrder, r.dates.order)
+	if err == nil && order != "" && date.days != 0 {
+		_, err = start.Date(order)
+	}
+	return err == nil && start.HasDate()
 }
 
 // findYear returns the year of the row's dates that have none, or 0.
@@ -135,11 +154,11 @@ func (p *rowParser) findYear() int {
 
 	for _, c := range []column{colDate, colStartTime} {
 		text := p.momentText(c)
-		if !r.lacksYear(text, c) || !r.isInSecondYear(yearless{text, c, p.record.Number}) {
+		if !r.lacksYear(text, c) || !r.isInSecondYear(p.yearless(text, c)) {
 			continue
 		}
 
-		if _, err := r.parseSpan(text, c, year+1); err != nil && !p.options.TwoYears { // its day of the week says so
+		if !r.fitsYear(p.yearless(text, c), year+1) && !p.options.TwoYears { // its day of the week says so
 			return year
 		}
 		if !p.options.TwoYears {
@@ -209,10 +228,11 @@ func (r *Reading) lacksYear(text string, c column) bool {
 var fullYear = regexp.MustCompile(`20\d\d`)
 
 // yearFlag returns the advice for dates without a year: the likeliest year that fits their days of the week.
+// It returns nil if none fits half of them.
 func (r *Reading) yearFlag() *Flag {
 	const yearsAround = 6 // each day of the week comes up among them
 
-	if r.dates.yearFlag != nil {
+	if r.dates.hasYearFlag {
 		return r.dates.yearFlag
 	}
 
@@ -229,13 +249,16 @@ func (r *Reading) yearFlag() *Flag {
 			if r.isInSecondYear(date) {
 				in++
 			}
-			if _, err := r.parseSpan(date.text, date.column, in); err == nil {
+			if r.fitsYear(date, in) {
 				count++
 			}
 		}
 		return count
 	}
 	best := slices.MaxFunc(years, func(a, b int) int { return fitting(a) - fitting(b) })
+	if r.dates.hasYearFlag = true; 2*fitting(best) < len(r.dates.yearless) {
+		return nil
+	}
 
 	r.dates.yearFlag = &Flag{Name: FlagYear, Value: strconv.Itoa(best), Why: "a guess: the year of the dates that have none; check it"}
 	return r.dates.yearFlag

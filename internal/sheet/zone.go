@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -21,11 +22,18 @@ func (p *rowParser) isUTC(source sourced) bool {
 		return source.IsUTC()
 	}
 
-	switch strings.ToLower(p.text(colZone)) {
-	case "utc", "etc/utc", "gmt", "z", "+00:00", "+0000":
-		return true
-	}
-	return p.inUTC[source.column]
+	return namesUTC(p.text(colZone)) || p.inUTC[source.column]
+}
+
+var (
+	// utcName matches UTC without spaces. "(UTC+00:00) London" is not UTC in summer.
+	utcName = regexp.MustCompile(`(?i)^\(?(?:(?:etc/)?(?:utc|gmt)(?:[+±−-]?[0:]+)?|[+±-][0:]+|0|00:00|z|zulu)?\)?` +
+		`(?:\(?(?:coordinateduniversaltime|greenwichmeantime|utc)\)?){0,2}$`)
+	offsetName = regexp.MustCompile(`(?i)^\(?(?:utc|gmt)`)
+)
+
+func namesUTC(zone string) bool {
+	return zone != "" && utcName.MatchString(strings.ReplaceAll(zone, " ", ""))
 }
 
 // zone returns the time zone of the row's city.
@@ -46,13 +54,16 @@ func (p *rowParser) zone() (*time.Location, error) {
 	return zone, nil
 }
 
-// zoneNamed returns a zone of the tz database, or nil.
+// zoneNamed returns a zone of the tz database or one such as UTC+02:00, or nil.
 func (r *Reading) zoneNamed(name string) *time.Location {
 	const mostZones = 1000
 
 	zone, seen := r.zones[name]
 	if !seen && len(r.zones) < mostZones {
 		zone, _ = time.LoadLocation(name)
+		if offset, valid := when.ParseZone(name); valid {
+			zone = time.FixedZone(name, int(offset/time.Second))
+		}
 		r.zones[name] = zone
 	}
 	return zone
@@ -78,6 +89,7 @@ func (p *rowParser) readZones(start, end *point) {
 
 	offsets := p.reading.dates.offsets
 	isMixed := len(offsets) > 0 && offsets[1]-offsets[0] > time.Hour && !p.has(colCity)
+	isForeign := err == nil && offsetName.MatchString(name) && !isOffsetOf(city, name, *start)
 	switch isTyped := written.Zone != "" || end.written.Zone != "" || written.MayBeRange; {
 	case p.options.Zones == convertZones && known:
 		*start, *end = from, until
@@ -86,13 +98,24 @@ func (p *rowParser) readZones(start, end *point) {
 	case written.MayBeRange && err == nil:
 		const cause = "this may be a range or an offset from UTC: write a range with spaces, as in 22:00 - 04:00"
 		p.fail(start.clockColumn, cause).Without = nil
-	case (isTyped || isMixed) && err == nil:
+	case (isTyped || isMixed || isForeign) && err == nil:
 		p.fail(start.clockColumn, "this is not the time zone of %s: give --zones keep or --zones convert", p.row.City).
 			advise(&Flag{Name: FlagZones, Value: keepZones,
 				Why: "a guess: takes the times as they are written; write convert if they are not those at the venue"})
 	case err == nil:
 		p.reading.note("times are taken as they are written, whatever zone the file names; --zones convert converts them")
 	}
+}
+
+// isOffsetOf reports whether a name such as "(UTC-05:00) Eastern Time" has an offset that a zone has in the year of a point.
+// Programs write that of the winter throughout.
+func isOffsetOf(zone *time.Location, name string, at point) bool {
+	name, _, _ = strings.Cut(name, ")")
+	offset, valid := when.ParseZone(name)
+	return valid && slices.ContainsFunc([]uint8{1, 7}, func(month uint8) bool {
+		at.date.Month = month
+		return at.offsetIn(zone) == offset
+	})
 }
 
 // offsetIn returns the offset from UTC that a zone has when its clocks show the point.

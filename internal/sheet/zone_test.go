@@ -39,3 +39,19 @@ func TestSalesWindowWithoutAYearFitsItsEvent(t *testing.T) {
 		}
 	}
 }
+
+func TestZonesThatAreWrittenAsOffsets(t *testing.T) {
+	const row = "Title,Date,Time,Time zone\nA,2031-07-04,19:00,"
+
+	for _, zone := range []string{"UTC", "UTC+00:00", "GMT +0", "utc±00", "Etc/GMT", "+00", "(UTC) Coordinated Universal Time"} {
+		expectMeanings(t, []example{{row + zone, "", "2031-07-04 15:00 A"}})
+	}
+	expectMeanings(t, []example{
+		{"Title,Date,Time (UTC+0)\nA,2031-07-04,19:00", "", "2031-07-04 15:00 A"},
+		{row + "UTC+02:00", "", "?--zones keep"},
+		{row + "UTC+02:00", "zones=convert", "2031-07-04 13:00 A"},
+		{row + "(UTC+00:00) London", "", "?--zones keep"},
+		{row + "(GMT-05:00) Eastern Time", "", "2031-07-04 19:00 A"},
+		{row + "UTC-4", "", "2031-07-04 19:00 A"},
+	})
+}

@@ -99,6 +99,8 @@ var (
 	ErrNoSuchDay  = errors.New("there is no such day between 2000 and 2099")
 	ErrOtherOrder = errors.New("day and month are in the other order")
 	ErrNoOrder    = errors.New("day and month may be in either order")
+
+	errOtherWeekdays = errors.New("these dates are on other days of the week")
 )
 
 var (
@@ -112,7 +114,7 @@ var (
 	unixTime = regexp.MustCompile(`^[1-3]\d{9}$`)
 	// twoDays matches "10-12 March", "10/12 March", "March 10-12" and "10-12/3", whose last number is no year.
 	twoDays = regexp.MustCompile(`(?:^| )\d\d?\pL*\.? ?[-/, ] ?\d\d?\pL*\.? \pL+\.?$|\pL\.? \d+\pL* ?[-/] ?\d\d?\pL*$|` +
-		`^\d\d? ?- ?\d\d?[/.]\d\d?\.?$|^\d\d?/\d\d? ?- ?\d\d?$`)
+		`\d\pL*\.? ?- ?\pL+\.?,? \d\d?\pL*\.? \pL+\.?$|^\d\d? ?- ?\d\d?[/.]\d\d?\.?$|^\d\d?/\d\d? ?- ?\d\d?$`)
 )
 
 // Parse parses a date, a time of day, or a date with a time and perhaps an offset. The year completes a date
@@ -145,6 +147,18 @@ func Parse(text string, year int) (m Moment, err error) {
 
 	m.dayFirst, m.monthFirst, err = parseDate(text, year)
 	return m, err
+}
+
+var zoneOffset = regexp.MustCompile(`^\(?(?:utc|gmt|(?:utc|gmt)?([+-]\d{1,2}(?::?\d\d)?))\)?$`)
+
+// ParseZone reads a zone that is written as its offset, such as UTC+02:00.
+func ParseZone(text string) (time.Duration, bool) {
+	match := zoneOffset.FindStringSubmatch(strings.ReplaceAll(simplify(text), " ", ""))
+	if match == nil {
+		return 0, false
+	}
+	offset, err := parseOffset(match[1])
+	return offset, err == nil
 }
 
 func parseOffset(text string) (time.Duration, error) {

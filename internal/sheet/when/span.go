@@ -97,10 +97,15 @@ func ParseSpan(text string, year int) (Span, error) {
 		whole.MayBeRange = true
 	case errors.Is(err, ErrNoSuchDay) && !isRangeInSomeYear(text):
 		return Span{Start: whole}, err // the "02-30" of 2031-02-30 is not the end of a range
-	case err != nil && errors.Is(rangeErr, ErrNoYear):
+	case err != nil && isAboutRange(rangeErr):
 		return Span{}, rangeErr
 	}
 	return Span{Start: whole}, err
+}
+
+// isAboutRange reports whether an error is that of a text which has the form of a range.
+func isAboutRange(err error) bool {
+	return errors.Is(err, ErrNoYear) || errors.Is(err, errOtherWeekdays)
 }
 
 // isRangeInSomeYear reports whether a text is a range once its dates have a year.
@@ -108,7 +113,7 @@ func isRangeInSomeYear(text string) bool {
 	const leapYear = 2032
 
 	_, err := parseRange(text, leapYear)
-	return err == nil
+	return err == nil || errors.Is(err, errOtherWeekdays)
 }
 
 // parseAfterDoors reads the start of an event whose doors open earlier. In "7pm for 7:30" it is in the evening.
@@ -135,6 +140,11 @@ func parseRange(text string, year int) (Span, error) {
 		left, middle, right := text[:at[0]], text[at[0]:at[1]], text[at[1]:]
 
 		span, err := parseEnds(left, right, year)
+		if err != nil {
+			if named, namedErr := parseNamedEnds(left, right, year); !errors.Is(namedErr, ErrDate) {
+				span, err = named, namedErr
+			}
+		}
 		bothDated := span.Start.HasDate() && span.End.HasDate()
 		if middle == "/" && !(bothDated && len(left) >= len(time.DateOnly)) {
 			continue // only ISO 8601 writes a range so; 14:00/19:00 are two shows
@@ -143,7 +153,7 @@ func parseRange(text string, year int) (Span, error) {
 		if err == nil {
 			return span, nil
 		}
-		if errors.Is(err, ErrNoYear) && middle != "/" {
+		if isAboutRange(err) && middle != "/" {
 			failure = err
 		}
 	}
