@@ -206,7 +206,7 @@ func TestDryRunForeseesRefusals(t *testing.T) {
 
 	stdout, _ = b.as("TORC0001").run(cli.ExitRefused, line, "customer,event\nTORC0001,TORA040331\nTORC0002,TORA040331\n")
 	wantText(t, stdout, "row 3: refused seminar/TORA040331 for TORC0002: forbidden_customer: ")
-	wantText(t, stdout, "It would be: 1 booked, 1 refused.\n")
+	wantText(t, stdout, "unknown; it may be: 1 booked, 1 refused.\n")
 
 	b = b.raised().as("MTLM0001")
 	b.run(cli.ExitDone, line, "event,title\nMTLM040331,Jazz\n")

@@ -32,7 +32,7 @@ func TestDryRunSaysWhatTheRunDoesInBulk(t *testing.T) {
 						b.attempt("hold "+tables.anyEvent()+" --customer "+tables.anyCustomer()+
 							tables.draw("", " --seats 2", " --seats 2 --category a"), "")
 					}
-					b.compareDryRun(tables.bookings())
+					b.as(tables.draw("TORM0001", "TORM0001", "MTLM0001", "TORS:shop")).compareDryRun(tables.bookings())
 				}
 			}
 		})
@@ -104,15 +104,16 @@ func (r randomTables) anyCustomer() string {
 }
 
 func (r randomTables) events(city string) string {
-	table := "event,date,capacity,seatsPerCustomer,categories,plan,blocked\n"
+	table := "event,date,capacity,seatsPerCustomer,categories,plan,blocked,paid,opens,closes\n"
 	for _, id := range trialEvents {
 		plan, capacity := r.seated("TOR:plain", "TOR:plain", "TOR:priced", "TOR:priced", "", "TOR:small"), r.draw("9", "4", "2")
 		if plan != "" {
 			capacity = r.draw("", capacity)
 		}
 		if strings.HasPrefix(id, city) {
-			table += fmt.Sprintf("seminar/%s%d,2031-03-04,%s,%s,%s,%s,%s\n", id, r.round, capacity, r.draw("4", "4", "2", "1"),
-				r.draw("", "", "", `"a=3,b=2"`, "a=1"), plan, r.seated("", "", "/A/2", "/B/1-2"))
+			table += fmt.Sprintf("seminar/%s%d,2031-03-04,%s,%s,%s,%s,%s,%s,%s\n", id, r.round, capacity, r.draw("4", "4", "2", "1"),
+				r.draw("", "", "", `"a=3,b=2"`, "a=1"), plan, r.seated("", "", "/A/2", "/B/1-2"), r.draw("yes", "no"),
+				r.draw(",", ",", "2098-01-01 9:00,2099-01-01 9:00", "2001-01-01 9:00,2002-01-01 9:00", "2001-01-01 9:00,2099-01-01 9:00"))
 		}
 	}
 	return table
@@ -189,4 +190,51 @@ func TestExportNamesWhatWillNotComeBack(t *testing.T) {
 		wantText(t, stderr, "first that of TORC0001 for seminar/TORA040331. They have more seats")
 		wantText(t, stderr, "first that of MTLC0001 for seminar/TORA040331. They are beyond the monthly limit")
 	}
+}
+
+func TestDryRunPromisesNoSeatThatItCannotSee(t *testing.T) {
+	t.Parallel()
+
+	const unknown = "The outcome is unknown"
+	b := newRealBoxOffice(t)
+	b.run(cli.ExitDone, "import - --type seminar", "event,seats,seatsPerCustomer,paid,opens\n"+
+		"TORM040331,2,2,,\nTORA040331,2,,yes,\nTORE040331,2,,,2099-01-01 9:00\n")
+	dryRun := func(status int, user, rows, want string) {
+		t.Helper()
+		stdout, _ := b.as(user).run(status, "import - --type seminar --dry-run", "customer,event,seats\n"+rows)
+		wantText(t, stdout, want)
+	}
+
+	dryRun(cli.ExitRefused, "TORS:shop", "TORC0001,TORE040331,1", "sales_closed")
+	dryRun(cli.ExitDone, "TORM0001", "TORC0001,TORE040331,1", "It would be: 1 booked")
+	dryRun(cli.ExitDone, "TORC0001", "TORC0001,TORA040331,1", unknown)
+
+	// The first row frees a held seat, which goes to the waiting list and not to the second row.
+	b.run(cli.ExitDone, "hold seminar/TORM040331 --customer TORC0001 --seats 2", "")
+	b.run(cli.ExitDone, "waitlist join seminar/TORM040331 --customer TORC0002", "")
+	for _, user := range []string{"TORM0001", "MTLM0001"} {
+		dryRun(cli.ExitDone, user, "TORC0001,TORM040331,1\nTORC0003,TORM040331,1", unknown)
+	}
+}
+
+func TestBookingBelowAnOrderComesBack(t *testing.T) {
+	t.Parallel()
+
+	b := newSale(t)
+	b.run(cli.ExitDone, "book seminar/TORA040331 --customer TORC0001", "")
+	b.run(cli.ExitDone, "order put x --customer TORC0001 seminar/TORA040331", "")
+	b.run(cli.ExitDone, "ticket replace 1", "")
+
+	for _, format := range []string{"csv", "ndjson"} {
+		exported, warnings := b.run(cli.ExitDone, "export bookings --format "+format, "")
+		if warnings != "" {
+			t.Errorf("the export warns: %s", warnings)
+		}
+		newSale(t).expect(cli.ExitDone, "import -", exported, "Imported: 2 booked.\n")
+	}
+
+	// The two orders wait for each other, and the booking waits for both.
+	const crossed = "customer,event,orderID,category\nann,TORM040331,x,stalls\nbob,TORM040331,x,stalls\n" +
+		"bob,TORA040331,x,\nann,TORA040331,x,\nann,TORA040331,,\n"
+	newSale(t).expect(cli.ExitDone, "import - --type seminar", crossed, "Imported: 5 booked.\n")
 }

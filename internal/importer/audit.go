@@ -13,11 +13,16 @@ type Audit struct {
 
 	rules  map[dems.EventKey]rules // of the events that have bookings
 	event  dems.EventKey           // of the last booking
-	seats  map[uint64]uint16       // that customers have there, by their hashes to save memory
+	seats  map[uint64]holding      // that customers have there, by their hashes to save memory
 	seed   maphash.Seed
 	abroad map[customerMonth]int
 
 	losses [lossCount]loss
+}
+
+type holding struct {
+	seats      uint16
+	hasBooking bool // without an order
 }
 
 // The causes for which import refuses an exported booking.
@@ -34,7 +39,7 @@ var lossAdvice = [lossCount]string{
 		"categories first",
 	"have more seats than their events' seatsPerCustomer: import the events with --set seatsPerCustomer=100 first",
 	"are beyond the monthly limit: have an operator raise it for the import",
-	"were passed on to customers who have other seats of the event: give each of these rows an orderID",
+	"were passed on to customers who have other seats of the event without an order: give each of these rows an orderID",
 }
 
 type loss struct {
@@ -62,25 +67,25 @@ func (a *Audit) Add(line *dems.ExportLine) {
 		return
 	}
 	if key != a.event {
-		a.event, a.seats = key, make(map[uint64]uint16)
+		a.event, a.seats = key, make(map[uint64]holding)
 	}
 
 	customer := maphash.Comparable(a.seed, line.Customer)
 	month, had := customerMonth{line.Customer, r.month}, a.seats[customer]
-	isCounted := a.monthlyLimit != nil && key.IsForeign(line.Customer) && had == 0
+	isCounted := a.monthlyLimit != nil && key.IsForeign(line.Customer) && had.seats == 0
 
 	var lost *loss
 	switch _, sold := r.quota(line.Category); {
 	case !sold && line.Places == "":
 		lost = &a.losses[lacksCategory]
-	case int(had)+int(line.Count()) > r.perCustomer:
+	case int(had.seats)+int(line.Count()) > r.perCustomer:
 		lost = &a.losses[hasTooManySeats]
-	case had > 0 && line.OrderID == "":
+	case had.hasBooking && line.OrderID == "":
 		lost = &a.losses[isSecondBooking]
 	case isCounted && a.abroad[month] >= *a.monthlyLimit:
 		lost = &a.losses[isOverLimit]
 	default:
-		a.seats[customer] += uint16(line.Count())
+		a.seats[customer] = holding{had.seats + uint16(line.Count()), had.hasBooking || line.OrderID == ""}
 		if isCounted {
 			a.abroad[month]++
 		}

@@ -3,6 +3,7 @@ package importer
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"dems"
 	"dems/internal/feature"
@@ -10,7 +11,7 @@ import (
 )
 
 // ledger follows the seats through a dry run, so that it refuses what the cluster would. Its checks are those of the
-// state machine, in their order; a property test compares the two.
+// state machine, in their order. Tests compare the two, and Plan.Doubt names what the ledger does not follow.
 type ledger struct {
 	stocks map[dems.EventKey]*stock // of the events that rows book or give other seats, if they are known
 	// more has what steps have given guests, beside what Plan.seatsOf says.
@@ -18,6 +19,8 @@ type ledger struct {
 	holds map[guest][]dems.Party
 	// abroad counts the events that the monthly limit bounds.
 	abroad map[customerMonth]int
+	// awaited names the first of the stocks that people wait for. The ledger does not follow waiting lists.
+	awaited string
 }
 
 // stock is the seats of an event.
@@ -32,9 +35,10 @@ type stock struct {
 
 // rules are the details of an event that decide who gets a seat.
 type rules struct {
-	perCustomer int
-	categories  dems.Categories
-	month       int
+	perCustomer   int
+	categories    dems.Categories
+	month         int
+	opens, closes time.Time
 }
 
 type customerMonth struct {
@@ -43,7 +47,14 @@ type customerMonth struct {
 }
 
 func rulesOf(id dems.EventID, details *dems.Details) rules {
-	return rules{int(max(details.SeatsPerCustomer, 1)), details.Categories, cmp.Or(id.Date, details.Date).MonthNumber()}
+	return rules{
+		perCustomer: int(max(details.SeatsPerCustomer, 1)), categories: details.Categories,
+		month: cmp.Or(id.Date, details.Date).MonthNumber(), opens: details.Opens, closes: details.Closes,
+	}
+}
+
+func (r rules) isOnSale(now time.Time) bool {
+	return !now.Before(r.opens) && (r.closes.IsZero() || now.Before(r.closes))
 }
 
 // quota returns the seats of a category, and whether the event sells it. One with categories sells no seat without.
@@ -98,7 +109,7 @@ func (p *Plan) openLedger() (questions []dems.Command) {
 		if view.Details.Categories != "" && view.Booked+view.Held > 0 {
 			questions = append(questions, dems.Command{Op: dems.GetEvent, Event: key})
 		}
-		p.ledger.stocks[key] = newStock(view)
+		p.ledger.open(view)
 		return view.Held > 0
 	}
 
@@ -172,8 +183,8 @@ func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 
 // seatChecks are the refusals of seats. Of those that the items of an order meet, the earliest counts.
 var seatChecks = []dems.Code{
-	dems.EventNotFound, dems.UnknownCategory, dems.AlreadyBooked, dems.AlreadyHeld, dems.TooManySeats, dems.EventFull,
-	dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether, dems.MonthlyLimit,
+	dems.EventNotFound, dems.UnknownCategory, dems.AlreadyBooked, dems.AlreadyHeld,
+	dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether, dems.MonthlyLimit,
 }
 
 // expect leaves the new seats of a step to be judged in its turn. Until then, the guest does not have those that
@@ -290,6 +301,8 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 		return dems.AlreadyHeld
 	case isKept:
 		return dems.OK
+	case !p.options.User.IsManager() && !s.rules.isOnSale(p.options.Today):
+		return dems.SalesClosed
 	case booked+held+seats > s.rules.perCustomer:
 		return dems.TooManySeats
 	case s.taken > s.capacity || s.takenIn[item.Category] > quota:

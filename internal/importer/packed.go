@@ -11,9 +11,9 @@ import (
 // packedEvent is what a plan keeps of an event of the cluster. There may be one for each row, so only the details
 // that are set take room.
 type packedEvent struct {
-	key                    dems.EventKey
-	capacity, booked, held uint32
-	details                string // for each that is set: its parameter, the length of its value, and the value
+	key                             dems.EventKey
+	capacity, booked, held, waiting uint32
+	details                         string // for each that is set: its parameter, the length of its value, and the value
 }
 
 // pack keeps any value. The encoding of package cluster would refuse those that only a newer cluster allows.
@@ -28,7 +28,7 @@ func pack(view dems.EventView) *packedEvent {
 			packed = append(packed, value...)
 		}
 	}
-	return &packedEvent{view.Key, view.Capacity, view.Booked, view.Held, string(packed)}
+	return &packedEvent{view.Key, view.Capacity, view.Booked, view.Held, view.Waiting, string(packed)}
 }
 
 func (e *packedEvent) eventKey() dems.EventKey { return e.key }
@@ -45,7 +45,7 @@ func (e *packedEvent) view() dems.EventView {
 		unpackValue(target, rest[:length])
 		rest = rest[length:]
 	}
-	return dems.EventView{Key: e.key, Capacity: e.capacity, Booked: e.booked, Held: e.held, Details: details}
+	return dems.EventView{Key: e.key, Capacity: e.capacity, Booked: e.booked, Held: e.held, Waiting: e.waiting, Details: details}
 }
 
 // event unpacks the event to compare rows with it.

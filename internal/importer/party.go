@@ -22,11 +22,12 @@ type Part struct {
 
 // party is the rows that make one command: those of an order, or those of a guest list for one booking.
 type party struct {
-	customer dems.UserID
-	orderID  string
-	parts    []Part
-	seconds  uint32 // that a held order has left
-	turn     *turn
+	customer  dems.UserID
+	orderID   string
+	parts     []Part
+	seconds   uint32 // that a held order has left
+	turn      *turn
+	scheduled int // of its parts
 
 	present  []dems.Item // the order as the cluster has it
 	isHeld   bool        // there

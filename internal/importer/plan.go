@@ -77,6 +77,7 @@ type Plan struct {
 	seats   map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
 	parties map[partyKey]*party
 	orders  bool // some rows are items of orders
+	early   earlyRows
 
 	halls  halls
 	ledger *ledger // nil unless it is a dry run of a table
@@ -95,7 +96,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		file: file, reading: reading, options: options, invalid: make([]bool, file.Rows), wishes: make([]*wish, file.Rows),
 		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(keyIndex[*packedEvent]),
 		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
-		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party),
+		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party), early: newEarlyRows(),
 		halls: halls{
 			named: make(map[int]dems.PlanID), layouts: make(map[dems.PlanID]*layout), current: make(map[dems.EventKey]dems.PlanID),
 		},
@@ -138,7 +139,13 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 }
 
 // Notes name what is left out or assumed, beside the notes of the file.
-func (p *Plan) Notes() []string { return slices.Concat(p.reading.Notes, p.notes) }
+func (p *Plan) Notes() []string {
+	notes := slices.Concat(p.reading.Notes, p.notes)
+	if doubt := p.Doubt(); doubt != "" {
+		return slices.Insert(notes, 0, doubt)
+	}
+	return notes
+}
 
 // Tables describes the headers, and what their columns were taken for.
 func (p *Plan) Tables() []sheet.Table { return p.reading.Tables() }
@@ -169,6 +176,7 @@ func (p *Plan) collect() error {
 		command := &row.Command
 		if !row.Cancelled {
 			p.join(row)
+			p.early.see(row)
 		}
 		if row.Details.Plan != "" {
 			p.halls.named[row.Index] = row.Details.Plan
@@ -203,6 +211,7 @@ func (p *Plan) collect() error {
 			}
 		}
 	}
+	p.early.orders = nil
 	return p.rejectRetracted(retracted)
 }
 

@@ -42,6 +42,7 @@ type Answer struct {
 		Capacity   uint32           `json:"capacity"`
 		Booked     uint32           `json:"booked"`
 		Held       uint32           `json:"held"`
+		Waiting    uint32           `json:"waiting"`
 		ByCategory *dems.ByCategory `json:"byCategory"`
 		dems.Details
 	} `json:"event"`
@@ -128,8 +129,9 @@ func (p *Plan) noteAnswer(question *dems.Command, answer *Answer) {
 	case dems.GetBookingSchedule:
 		p.ledger.noteSchedule(question.Customer, answer)
 	case dems.GetEvent:
-		p.ledger.stocks[question.Event] = newStock(dems.EventView{
-			Key: question.Event, Capacity: e.Capacity, Booked: e.Booked, Held: e.Held, Details: &e.Details, ByCategory: e.ByCategory,
+		p.ledger.open(dems.EventView{
+			Key: question.Event, Capacity: e.Capacity, Booked: e.Booked, Held: e.Held, Waiting: e.Waiting,
+			Details: &e.Details, ByCategory: e.ByCategory,
 		})
 		if e.Plan != "" {
 			p.halls.current[question.Event] = e.Plan

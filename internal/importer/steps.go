@@ -141,8 +141,10 @@ func (p *Plan) makeSteps() iter.Seq2[Step, error] {
 					return
 				}
 
-				inTurn := op == 0 || op == row.Command.Op
-				if inTurn && !row.Cancelled && !p.invalid[row.Index] && !p.schedule(row, turns) {
+				if inTurn := op == 0 || op == row.Command.Op; !inTurn || p.early.moved[row.Index] {
+					continue
+				}
+				if !p.schedule(p.early.before[row.Index], turns) || !p.schedule(row, turns) {
 					return
 				}
 			}
@@ -151,8 +153,12 @@ func (p *Plan) makeSteps() iter.Seq2[Step, error] {
 	}
 }
 
-// schedule gives a row its turn, and reports whether more steps are wanted.
+// schedule gives a row its turn, unless it is nil or left out. It reports whether more steps are wanted.
 func (p *Plan) schedule(row *sheet.Row, turns *turns) bool {
+	if row == nil || row.Cancelled || p.invalid[row.Index] {
+		return true
+	}
+
 	party := p.partyOf(row)
 	if party == nil {
 		return turns.single(p.step(row))
@@ -164,7 +170,7 @@ func (p *Plan) schedule(row *sheet.Row, turns *turns) bool {
 	}
 
 	party.turn = turns.reserve(party.turn, event)
-	if row.Index != party.parts[len(party.parts)-1].Index {
+	if party.scheduled++; party.scheduled < len(party.parts) {
 		return true
 	}
 	return turns.fill(party.turn, p.partyStep(party))

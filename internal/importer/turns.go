@@ -97,10 +97,24 @@ func (t *turns) advance(event dems.EventKey) *turn {
 }
 
 // finish passes on the orders that wait for each other, because two events list them in opposite orders. The one
-// with the earliest row goes first.
+// with the earliest row goes first, after its customer's bookings without an order.
 func (t *turns) finish() {
+	bookings := make(map[guest]*turn)
+	for _, waiting := range slices.Backward(t.waiting) {
+		if waiting.step != nil && waiting.step.Command.Op == dems.BookEvent {
+			bookings[guest{waiting.step.Command.Event, waiting.step.Command.Customer}] = waiting
+		}
+	}
+
 	for len(t.waiting) > 0 {
-		if !t.pass(t.waiting[0]) {
+		first := t.waiting[0]
+		next := first
+		for _, event := range first.events {
+			if booking := bookings[guest{event, first.step.Command.Customer}]; booking != nil && booking.step != nil {
+				next = booking
+			}
+		}
+		if !t.pass(next) {
 			return
 		}
 	}

@@ -20,10 +20,11 @@ import (
 // importReport prints rows as they come, and the counts at the end. With -o json all of it is one
 // object. The buffer keeps the first error of the output.
 type importReport struct {
-	tally  *importer.Tally
-	dryRun bool
-	asJSON bool
-	notes  []string
+	tally     *importer.Tally
+	dryRun    bool
+	asJSON    bool
+	notes     []string
+	isInDoubt bool // see importer.Plan.Doubt
 
 	problems *importer.Problems
 	causes   map[int]string // for --rejects, or nil
@@ -55,7 +56,7 @@ type reportedRow struct {
 
 func newImportReport(p *cli.Program, j *importJob) *importReport {
 	r := &importReport{
-		dryRun: j.dryRun, asJSON: p.Output == "json", problems: &j.plan.Problems,
+		dryRun: j.dryRun, asJSON: p.Output == "json", problems: &j.plan.Problems, isInDoubt: j.plan.Doubt() != "",
 		notes: append(append([]string{}, j.file.Notes...), j.plan.Notes()...), output: bufio.NewWriter(p.Stdout), meter: j.meter,
 	}
 	r.tally = j.plan.NewTally(r)
@@ -188,11 +189,12 @@ func (r *importReport) writeJSON(complete bool) {
 	rest, _ := json.Marshal(struct { // numbers and strings always have a JSON form
 		importer.Counts
 		DryRun   bool              `json:"dryRun"`
+		Unknown  bool              `json:"unknown,omitzero"`
 		Complete bool              `json:"complete"`
 		Notes    []string          `json:"notes"`
 		Types    []dems.NamedType  `json:"addedTypes,omitzero"`
 		Problems []*importer.Group `json:"problems,omitzero"`
-	}{r.tally.Counts, r.dryRun, complete, r.notes, r.tally.Types, r.problems.Groups})
+	}{r.tally.Counts, r.dryRun, r.isInDoubt, complete, r.notes, r.tally.Types, r.problems.Groups})
 	fmt.Fprintf(r.output, "],%s\n", rest[1:])
 }
 
@@ -235,6 +237,8 @@ func (r *importReport) summary(complete bool) string {
 	switch counts := describeCounts(r.tally.Counts); {
 	case !complete:
 		return "Not finished: " + counts + " so far."
+	case r.isInDoubt:
+		return "Dry run, nothing was sent. The outcome is unknown; it may be: " + counts + "."
 	case r.dryRun:
 		return "Dry run, nothing was sent. It would be: " + counts + "."
 	default:
