@@ -2,102 +2,185 @@ package planfile
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
+
+	"dems/internal/sheet"
 )
 
-// arrange puts rows and places in order, as far as the order of the lines does not.
+// arrange puts rows and places in order, as far as the order of the lines does not, and finds the aisles.
 func (b *builder) arrange() {
-	b.sortInterleaved()
-	if !b.has(position) {
-		b.suggestPositions()
-		return
-	}
+	b.sortSections(func(rows []*hallRow) {
+		if b.interleaved[rows[0].section] { // the file goes column by column, so its first line may be of any row
+			sortByName(rows)
+		}
+	})
 
+	switch {
+	case b.isAlso(position):
+		for _, r := range b.rows {
+			sortFromLeft(r.seats)
+		}
+		b.partAtJumps()
+	case b.has(position):
+		measure(b.rows)
+	default:
+		b.followLines()
+	}
+}
+
+// sortSections has the rows of each section sorted among themselves.
+func (b *builder) sortSections(sort func([]*hallRow)) {
+	sections := make(map[string][]*hallRow)
 	for _, r := range b.rows {
-		sortByPosition(r.seats, !b.isAlso(position))
+		sections[r.section] = append(sections[r.section], r)
+	}
+	for _, rows := range sections {
+		sort(rows)
+	}
+
+	before := slices.Clone(b.rows)
+	for i, r := range before {
+		b.rows[i], sections[r.section] = sections[r.section][0], sections[r.section][1:]
+	}
+	if !slices.Equal(before, b.rows) {
+		b.note("the file does not list the rows from front to back, so they are sorted")
 	}
 }
 
-// sortInterleaved sorts numbered rows that a file lists column by column. Its first line need not be of the first row.
-func (b *builder) sortInterleaved() {
-	indexes := make(map[string][]int)
-	for i, r := range b.rows {
-		if b.interleaved[r.section] {
-			indexes[r.section] = append(indexes[r.section], i)
-		}
+// number returns the number of a row or the code of its letter, or else -1.
+func (r *hallRow) number() int {
+	if len(r.row) == 1 && r.row >= "A" {
+		return int(r.row[0])
 	}
-
-	number := func(r *hallRow) int {
-		if len(r.row) == 1 && r.row >= "A" {
-			return int(r.row[0])
-		}
-		if number, err := strconv.Atoi(r.row); err == nil {
-			return number
-		}
-		return -1
+	if number, err := strconv.Atoi(r.row); err == nil {
+		return number
 	}
-	byNumber := func(a, b *hallRow) int { return cmp.Compare(number(a), number(b)) }
-
-	for _, ofSection := range indexes {
-		var sorted []*hallRow
-		for _, i := range ofSection {
-			sorted = append(sorted, b.rows[i])
-		}
-		if slices.IsSortedFunc(sorted, byNumber) || number(slices.MinFunc(sorted, byNumber)) < 0 {
-			continue
-		}
-
-		b.note("the file does not list the places row by row, so the rows stand in the order of their names")
-		slices.SortStableFunc(sorted, byNumber)
-		for at, i := range ofSection {
-			b.rows[i] = sorted[at]
-		}
-	}
+	return -1
 }
 
-// sortByPosition sorts the seats of a row. If the positions are measures, a step of more than one and a half times the
-// usual one is an aisle.
-func sortByPosition(seats []seat, areMeasures bool) {
-	slices.SortStableFunc(seats, func(a, b seat) int { return cmp.Compare(a.position, b.position) })
-	if !areMeasures || len(seats) < 2 {
+// sortByName sorts rows if each has a number or a letter, and reports whether that is so.
+func sortByName(rows []*hallRow) bool {
+	if slices.ContainsFunc(rows, func(r *hallRow) bool { return r.number() < 0 }) {
+		return false
+	}
+	slices.SortStableFunc(rows, func(a, b *hallRow) int { return cmp.Compare(a.number(), b.number()) })
+	return true
+}
+
+// followLines leaves places in the order of the file. It asks if an unread column of positions gives other neighbours.
+func (b *builder) followLines() {
+	measured, index := b.measureUnread()
+	differs := func(r *hallRow) bool {
+		return measured[r] != nil && !maps.Equal(r.neighbours(), measured[r].neighbours())
+	}
+	isConfirmed := len(measured) == len(b.rows) && !slices.ContainsFunc(b.rows, differs)
+	if isConfirmed && b.isMeasure(index) {
 		return
 	}
 
-	steps := make([]float64, len(seats)-1)
-	for i := range steps {
-		steps[i] = seats[i+1].position - seats[i].position
-	}
-	if usual := slices.Sorted(slices.Values(steps))[(len(steps)-1)/2]; usual > 0 {
-		for i, step := range steps {
-			seats[i+1].aisle = step > 1.5*usual
-		}
+	b.partAtJumps()
+	if at := slices.IndexFunc(b.rows, differs); at >= 0 && !isConfirmed {
+		r := b.rows[at]
+		b.refuse(index, b.flag(index, position, "takes the order of places and the aisles from it; write ignore to keep those of the lines"),
+			fmt.Sprintf("makes %.40q of the row %s, and the lines make %.40q", listPlaces(measured[r].seats), r, listPlaces(r.seats)))
+	} else if at := slices.IndexFunc(b.rows, (*hallRow).isShuffled); at >= 0 && len(b.columns[place]) > 0 {
+		b.note("places stand in the order of the file, as in %.40s; %s sorts them by number",
+			listPlaces(b.rows[at].seats), b.flag(b.columns[place][0], position, ""))
 	}
 }
 
-// suggestPositions names the flag that would give places other neighbours, if the file has a sign that it needs one.
-func (b *builder) suggestPositions() {
-	const stand = "places stand in the order of the file"
+// isMeasure reports whether a column of positions would show an aisle. One called Position or Column may only count.
+func (b *builder) isMeasure(index int) bool {
+	return b.known[index].meaning == position && sheet.Fold(b.texts.Headings[index]) != position.String()
+}
 
-	if likely := b.likeliest(position); len(likely) > 0 {
-		index := likely[0]
-		isMoved := func(r *hallRow) bool {
-			moved := slices.Clone(r.seats)
-			for i := range moved {
-				moved[i].position, _ = parseNumber(moved[i].line.Cell(index))
+var likeGridColumn = regexp.MustCompile(`col`)
+
+// measureUnread returns the rows as an unread column of positions has them, and its index. It leaves out the rows in which
+// a place has no position of its own.
+func (b *builder) measureUnread() (measured map[*hallRow]*hallRow, index int) {
+	likely := b.likeliest(position)
+	if grid := b.headedLike(likeGridColumn, place); likely == nil && grid >= 0 && b.meaningOf(grid) == ignored {
+		likely = []int{grid}
+	}
+	if likely == nil {
+		return nil, -1
+	}
+
+	measured, index = make(map[*hallRow]*hallRow), likely[0]
+	down := b.columnDown(index)
+	for _, r := range b.rows {
+		moved, seen := &hallRow{rowName: r.rowName, seats: slices.Clone(r.seats)}, make(map[point]bool)
+		for i, s := range r.seats {
+			if at, valid := pointIn(s.line, s.line.Cell(index), down); valid {
+				moved.seats[i].position, seen[at] = at, true
 			}
-			sortByPosition(moved, true)
-			return listPlaces(moved) != listPlaces(r.seats)
 		}
-		if slices.ContainsFunc(b.rows, isMoved) {
-			b.note("%s; %s takes their order and the aisles from that column", stand, b.flag(index, position, ""))
+		if len(seen) == len(r.seats) {
+			measured[r] = moved
 		}
-		return
+	}
+	measure(slices.Collect(maps.Values(measured)))
+	return measured, index
+}
+
+// neighbours returns the labels of each two, in no direction.
+func (r *hallRow) neighbours() map[[2]string]bool {
+	pairs := make(map[[2]string]bool)
+	for at, s := range r.seats {
+		if r.isJoined(at) {
+			left := r.seats[at-1].label
+			pairs[[2]string{min(left, s.label), max(left, s.label)}] = true
+		}
+	}
+	return pairs
+}
+
+// partAtJumps puts an aisle where the numbers jump from one line to the next. The places of one cell stay as they are
+// written, and so do those of a row that states its aisles.
+func (b *builder) partAtJumps() {
+	const shown = 3
+
+	leads := make(map[string]int)
+	for _, r := range b.rows {
+		leads[r.section] += leadOfTwos(stepsOf(r.labels()))
 	}
 
-	if at := slices.IndexFunc(b.rows, (*hallRow).isShuffled); at >= 0 && len(b.columns[place]) > 0 {
-		b.note("%s, as in %.40s; %s sorts them by number", stand, listPlaces(b.rows[at].seats), b.flag(b.columns[place][0], position, ""))
+	var parted []string
+	for _, r := range b.rows {
+		for _, at := range r.breaks(leads[r.section] < 0) {
+			if left, s := &r.seats[at-1], &r.seats[at]; !s.aisle && left.line != s.line && !r.statesAisles {
+				s.aisle = true
+				parted = append(parted, fmt.Sprintf("%s/%s | %s", r, left.label, s.label))
+			}
+		}
 	}
+	if parted != nil {
+		b.note("a jump in the numbers is an aisle: %s; to make neighbours of such places, list them in one cell",
+			strings.Join(firstOf(parted, shown), ", "))
+	}
+}
+
+// breaks returns the jumps of a row, with those that only its section shows, and where B1 follows A12 without a row.
+func (r *hallRow) breaks(sectionGoesByOne bool) []int {
+	labels := r.labels()
+	if len(labels) == 2 && sectionGoesByOne && stepBetween(labels[0], labels[1]) == 2 {
+		return []int{1}
+	}
+
+	indexes := jumps(labels)
+	for at := 1; at < len(labels) && r.row == ""; at++ {
+		left, _ := numbered(labels[at-1])
+		if right, _ := numbered(labels[at]); left != right && left != "" && right != "" {
+			indexes = append(indexes, at)
+		}
+	}
+	return indexes
 }
 
 // isShuffled reports whether the numbers of a row go up by one, and then a line goes back.

@@ -28,6 +28,8 @@ type builder struct {
 	last   *hallRow
 	places map[placeName]*sheet.TextRow
 
+	hasRepeated bool // the last place had occurred before
+
 	interleaved map[string]bool     // sections in which lines return to an earlier row
 	categories  map[string]string   // their names in the plan, by those in the file in lower case
 	taken       map[string]bool     // the values of categories
@@ -35,6 +37,8 @@ type builder struct {
 }
 
 type rowName struct{ section, row string }
+
+func (n rowName) String() string { return n.section + "/" + n.row }
 
 type placeName struct {
 	row   *hallRow
@@ -45,12 +49,26 @@ type hallRow struct {
 	rowName
 	seats []seat
 	aisle bool // before the next seat
+
+	statesAisles bool // a line has a |
+}
+
+// isJoined reports whether there is a seat at an index, with a neighbour on its left.
+func (r *hallRow) isJoined(at int) bool { return at > 0 && at < len(r.seats) && !r.seats[at].aisle }
+
+func (r *hallRow) labels() []string {
+	labels := make([]string, len(r.seats))
+	for i, s := range r.seats {
+		labels[i] = s.label
+	}
+	return labels
 }
 
 type seat struct {
 	label, category string
+	stem            string // of a label that may be part of a range such as A1-A9
 	rank            uint32
-	position        float64
+	position        point
 	aisle           bool // on its left
 	line            *sheet.TextRow
 }
@@ -70,12 +88,26 @@ func (b *builder) build() error {
 			return err
 		}
 	}
-	if b.Problems.Rows > 0 && !b.options.shared.SkipInvalid {
+	b.noteEmptyNames()
+	if b.isSpoiled() {
 		return nil
 	}
 
 	b.arrange()
-	b.noteEmptyNames()
+	if len(b.Problems.Headers) > 0 {
+		return nil
+	}
+	if problem := b.findContradiction(); problem != nil {
+		b.Problems.Headers = append(b.Problems.Headers, problem)
+		return nil
+	}
+	b.writeRows()
+	return b.texts.Proceed()
+}
+
+func (b *builder) isSpoiled() bool { return b.Problems.Rows > 0 && !b.options.shared.SkipInvalid }
+
+func (b *builder) writeRows() {
 	for _, r := range b.rows {
 		if problem := b.checkRanks(r); problem != nil {
 			b.Problems.Headers, b.Plan.Rows = append(b.Problems.Headers, problem), nil
@@ -83,7 +115,6 @@ func (b *builder) build() error {
 		}
 		b.Plan.Rows = r.appendLines(b.Plan.Rows)
 	}
-	return nil
 }
 
 func (b *builder) addLine(line *sheet.TextRow) error {
@@ -103,6 +134,7 @@ func (b *builder) addLine(line *sheet.TextRow) error {
 		return errTooManyPlaces
 	case problem != nil:
 		b.Problems.Add(problem)
+		b.losesPlaces = b.losesPlaces || !b.isTotal(line)
 		b.leaveSpace(line)
 		return nil
 	}
@@ -149,12 +181,14 @@ func (b *builder) addPlaces(r *hallRow, e *entry, line *sheet.TextRow) (problem 
 		first := b.places[placeName{r, label}]
 		switch {
 		case label == seating.Aisle:
-			r.aisle = true
+			r.aisle, r.statesAisles = true, true
 		case first == nil:
 			b.places[placeName{r, label}] = line
-			r.seats = append(r.seats, seat{label, e.category, e.rank, e.position, r.aisle, line})
-			r.aisle = false
+			r.seats = append(r.seats, seat{label, e.category, e.stem, e.rank, e.position, r.aisle, line})
+			r.aisle, b.hasRepeated = false, false
 		default:
+			// One place that comes again is a slip. Several are another row, under the same name.
+			b.losesPlaces, b.hasRepeated = b.losesPlaces || b.hasRepeated, true
 			r.aisle = r.aisle || r.seats[len(r.seats)-1].label != label // it may be a seat with a wrong label
 			if problem == nil {
 				problem = &sheet.Problem{Place: line.Place, Kind: "twice",
@@ -207,12 +241,12 @@ func (b *builder) categoryName(text string) string {
 	return name
 }
 
-// noteEmptyNames warns those who write a section or a row only in its first line.
+// noteEmptyNames warns of the empty cells that fillDown has left.
 func (b *builder) noteEmptyNames() {
 	for _, m := range []meaning{section, row} {
 		at := slices.IndexFunc(b.rows, func(r *hallRow) bool { return b.cell(r.seats[0].line, m) == "" })
 		if at > 0 {
-			b.note("%s has no %s; an empty cell does not repeat the one above it", b.rows[at].seats[0].line.Place, m)
+			b.note("%s has no %s; an empty cell repeats the one above it only if no line does so itself", b.rows[at].seats[0].line.Place, m)
 		}
 	}
 }
@@ -267,13 +301,14 @@ func listPlaces(seats []seat) string {
 	return strings.TrimPrefix(text.String(), " ")
 }
 
-// runLength counts the first seats whose labels are plain numbers that go on by a step.
+// runLength counts the first seats whose labels are numbers that go on by a step, after their stem.
 func runLength(seats []seat, step int) (length int) {
-	first, err := strconv.ParseUint(seats[0].label, 10, 30)
+	stem := seats[0].stem
+	first, err := strconv.ParseUint(seats[0].label[len(stem):], 10, 30)
 	for ; err == nil && length < len(seats); length++ {
 		number := int(first) + step*length
 		isParted := length > 0 && seats[length].aisle
-		if number < 0 || isParted || seats[length].label != strconv.Itoa(number) {
+		if number < 0 || isParted || seats[length].label != stem+strconv.Itoa(number) {
 			break
 		}
 	}

@@ -27,9 +27,19 @@ func isNumber(text string) bool {
 	return valid && !strings.Contains(text, ",")
 }
 
+// withoutExponent returns 12 for 1.2E+01, as programs write it.
+func withoutExponent(text string) string {
+	if strings.Contains(text, "E+") || strings.Contains(text, "e+") {
+		if number, valid := parseNumber(text); valid {
+			return strconv.FormatFloat(number, 'f', -1, 64)
+		}
+	}
+	return text
+}
+
 // parseCount reads a whole number from 1 to the places of the largest plan.
 func parseCount(text string) (int, bool) {
-	number, err := strconv.Atoi(width.Fold.String(text))
+	number, err := strconv.Atoi(withoutExponent(width.Fold.String(text)))
 	return number, err == nil && number >= 1 && number <= dems.MaxPlaces
 }
 
@@ -56,26 +66,25 @@ var (
 	typedComma  = regexp.MustCompile(`(?i)(\d) ?(?:[;&、]|and) ?`)
 	spacedList  = regexp.MustCompile(`^\d+(?:-\d+)?(?: (?:\d+(?:-\d+)?|\|))+$`)
 	everyOther  = regexp.MustCompile(`(?i)\b(\d{1,3}) ?[-–] ?(\d{1,3}) ?\(?(odd|even)s?(?: only)?\)?`)
-	mangled     = regexp.MustCompile(`(?i)^(?:\d\d?[-. ]+` + months + `|` + months + `[- ]\d\d?$|\d{4}-\d\d-\d\d|\d\d?[-/.]\d\d[-/.]\d\d(?:\d\d)?$)`)
+	mangled     = regexp.MustCompile(`(?i)^(?:\d\d?[-. ]+` + months + `|` + months + `[- ]\d\d?$|\d{4}-\d\d-\d\d|\d\d?\.\d\d?\.$|\d\d?[-/.]\d\d[-/.]\d\d(?:\d\d)?$)`)
 	errorValue  = regexp.MustCompile(`^#(?:N/A|[A-Z/0]+[!?])$`)
 	partlyRange = regexp.MustCompile(`(?:^| )\d+ ?[-–] ?\d+(?:$|[ (])`)
 )
 
 const months = `(?:jan|feb|m[aä]r|apr|ma[yi]|jun|jul|aug|sep|o[ck]t|nov|de[cz])`
 
+var errMadeDate = errors.New("a spreadsheet seems to have made a date of a range; format the column as text and type it again")
+
 // plainPlaces rewrites a list of places as people type it, such as "1 to 8; 10" or "1-9 odd", for a plan.
 func plainPlaces(text string) (string, error) {
 	if _, err := strconv.Atoi(text); err == nil {
 		return text, nil
 	}
-	if number, valid := parseNumber(text); valid && strings.Contains(strings.ToLower(text), "e+") { // as programs write 12
-		return strconv.FormatFloat(number, 'f', -1, 64), nil
-	}
 	if narrow := width.Fold.String(text); !strings.ContainsFunc(narrow, unicode.IsLetter) {
 		text = narrow
 	}
 	if mangled.MatchString(text) {
-		return "", errors.New("a spreadsheet seems to have made a date of a range; format the column as text and type it again")
+		return "", errMadeDate
 	}
 
 	text = typedComma.ReplaceAllString(typedRange.ReplaceAllString(text, "$1-$2"), "$1,")
@@ -102,8 +111,10 @@ func listEveryOther(text string) string {
 func fitPart(text string) string {
 	const half = seating.MaxPartCharacters / 2
 
-	isBreak := func(r rune) bool { return strings.ContainsRune("/|, ", r) || unicode.IsControl(r) }
-	runes := []rune(strings.Join(strings.FieldsFunc(text, isBreak), " "))
+	isBreak := func(r rune) bool {
+		return strings.ContainsRune("/|, ", r) || unicode.IsControl(r) || unicode.In(r, unicode.Zl, unicode.Zp)
+	}
+	runes := []rune(strings.TrimSpace(strings.Join(strings.FieldsFunc(text, isBreak), " ")))
 	if len(runes) > seating.MaxPartCharacters {
 		return string(runes[:half]) + "…" + string(runes[len(runes)-half+1:])
 	}

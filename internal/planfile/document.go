@@ -10,18 +10,28 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
+	"dems/internal/seating"
 )
 
 const documentExample = `write {"name":"Main hall","rows":[{"section":"Stalls","row":"A","places":"1-16"}]}, ` +
 	"or save the places as a table"
 
+// maxOwnBytes bounds the JSON of a plan, with any indentation.
+const maxOwnBytes = 8 * dems.MaxPlanBytes
+
 // readDocument reads the JSON of a plan: as it is put, as an answer or an export has it, or only its rows.
 func (r *Reading) readDocument() error {
+	if isPretix(r.texts.Document) {
+		return r.readPretix()
+	}
 	if r.options.anyGiven {
 		return fmt.Errorf("--%s are for tables, and this is JSON: leave them out", strings.Join(Flags, ", --"))
 	}
 
 	text := r.texts.Document
+	if len(text) > maxOwnBytes {
+		return fmt.Errorf("the JSON is too large: the limit is %d MiB", maxOwnBytes>>20)
+	}
 	if bytes.Count(text, []byte("{")) > 2*dems.MaxPlaces { // each object would take a row's memory
 		return errTooManyPlaces
 	}
@@ -38,7 +48,7 @@ func (r *Reading) readDocument() error {
 		target = &document.Rows
 	}
 	if err := json.Unmarshal(text, target, json.RejectUnknownMembers(true)); err != nil {
-		return explainJSON(text, err)
+		return explainJSON(text, err, documentExample)
 	}
 	if len(document.Rows) == 0 {
 		return errors.New("the JSON has no rows; " + documentExample)
@@ -48,10 +58,31 @@ func (r *Reading) readDocument() error {
 	for i, line := range r.Plan.Rows {
 		r.Plan.Rows[i].Category = strings.ToLower(strings.TrimSpace(line.Category))
 	}
+	return checkDocument(r.Plan.Rows, int(document.Places))
+}
+
+// checkDocument compares rows with the count of places that their JSON states. Without one, it asks about labels that
+// look like ranges.
+func checkDocument(lines []dems.PlanRow, stated int) error {
+	layout, err := seating.Compile(lines)
+	switch {
+	case err != nil:
+		return err
+	case stated == layout.Len():
+		return nil
+	case stated != 0:
+		return fmt.Errorf(`the JSON says "places":%d, but its rows have %d; correct the rows or that number`, stated, layout.Len())
+	}
+
+	for _, r := range layout.Rows() {
+		if at, cause := findFalseLabel(labelsIn(layout, r.Places)); at >= 0 {
+			return fmt.Errorf(`%s: %s; if it is one place, write "places":%d beside "rows"`, layout.Name(r.Places[at]), cause, layout.Len())
+		}
+	}
 	return nil
 }
 
-func explainJSON(text []byte, err error) error {
+func explainJSON(text []byte, err error, advice string) error {
 	lineAt := func(offset int64) int { return 1 + bytes.Count(text[:min(int(offset), len(text))], []byte("\n")) }
 
 	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
@@ -66,5 +97,5 @@ func explainJSON(text []byte, err error) error {
 	if errors.Is(err, json.ErrUnknownName) {
 		fault = "is no field of a plan"
 	}
-	return fmt.Errorf("line %d: %.60q %s; %s", lineAt(wrong.ByteOffset), wrong.JSONPointer.LastToken(), fault, documentExample)
+	return fmt.Errorf("line %d: %.60q %s; %s", lineAt(wrong.ByteOffset), wrong.JSONPointer.LastToken(), fault, advice)
 }

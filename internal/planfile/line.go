@@ -3,6 +3,7 @@ package planfile
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,14 +19,19 @@ type entry struct {
 	rows     []string
 	labels   []string // with seating.Aisle between some
 	category string   // as the file spells it
+	stem     string   // see seat
 	rank     uint32
-	position float64
+	position point
 }
 
 // readLine returns the entry of a line, or its first problem.
 func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) {
 	if problem := cmp.Or(line.Problem, t.checkCells(line)); problem != nil {
 		return e, problem
+	}
+
+	if t.isTotal(line) {
+		return e, &sheet.Problem{Place: line.Place, Cause: "this is a row of totals: remove it, or give --skip-invalid"}
 	}
 
 	places := t.cell(line, place)
@@ -48,9 +54,19 @@ func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) 
 	e.category = cmp.Or(t.cell(line, category), t.options.category)
 	if e.category == "" && t.has(category) {
 		problem = t.blame(line, category, "either all lines have a category or none: write one, or give --category")
-		problem.Fix = &sheet.Flag{Name: FlagCategory, Value: "standard", Why: "the category of lines without one; choose the name"}
+		if t.mayGuessCategory {
+			problem.Fix = &categoryFlag
+		}
 	}
 	return e, cmp.Or(problem, t.readRows(line, &e))
+}
+
+var categoryFlag = sheet.Flag{Name: FlagCategory, Value: "standard", Why: "the category of lines without one; choose the name"}
+
+var totalName = regexp.MustCompile(`(?i)(?:^| |sub-?)totals?:?$`)
+
+func (t *table) isTotal(line *sheet.TextRow) bool {
+	return line.Problem.IsTotals() || totalName.MatchString(t.cell(line, section)) || totalName.MatchString(t.cell(line, row))
 }
 
 // checkCells refuses a line with a cell that is read and that its spreadsheet could not compute.
@@ -97,14 +113,22 @@ func (t *table) readNumbers(line *sheet.TextRow, e *entry) *sheet.Problem {
 
 	valid := true
 	if t.isAlso(position) {
-		e.position, valid = numberIn(t.cell(line, position))
+		e.position.X, valid = numberIn(t.cell(line, position))
 	} else if t.has(position) {
-		e.position, valid = parseNumber(t.cell(line, position))
+		e.position, valid = pointIn(line, t.cell(line, position), t.down)
 	}
 	if !valid {
 		return t.blame(line, position, "write a number that grows from left to right")
 	}
 	return nil
+}
+
+// pointIn reads a position, given its x and the column of its y. That is -1 if there is none.
+func pointIn(line *sheet.TextRow, x string, down int) (at point, valid bool) {
+	if at.X, valid = parseNumber(x); valid && down >= 0 {
+		at.Y, _ = parseNumber(line.Cell(down)) // it may be the letter of the row
+	}
+	return at, valid
 }
 
 // readRows gives an entry several rows. A number counts them, unless the column has ranges, too.
@@ -141,6 +165,8 @@ func (t *table) labelsOf(list string) ([]string, error) {
 	return labels, err
 }
 
+func isSpaceLabel(label string) bool { return !hasDigit(label) && isSpace(label) }
+
 // readLabels returns the labels of a line, given its cell of places.
 func (t *table) readLabels(line *sheet.TextRow, text string) ([]string, *sheet.Problem) {
 	last := t.cell(line, lastPlace)
@@ -154,10 +180,14 @@ func (t *table) readLabels(line *sheet.TextRow, text string) ([]string, *sheet.P
 		if err != nil {
 			return nil, t.blame(line, place, "beside a count, write the number of the first place")
 		}
-		last = strconv.Itoa(first + number - 1)
+		if stated, err := strconv.Atoi(last); err != nil {
+			last = strconv.Itoa(first + number - 1)
+		} else if length := max(stated-first, first-stated) + 1; length != number {
+			return nil, t.blame(line, count, fmt.Sprintf("%d to %d are %s: %s", first, stated, counted(length, "place"), everyOtherAdvice))
+		}
 	}
 	if strings.Trim(text, "-–—?") == "" {
-		return nil, t.blame(line, place, "the line has no place: write one, or remove the line")
+		return nil, t.blame(line, place, "the line has no place: write one, or remove the line; a section stands in a column, beside its places")
 	}
 
 	isRange := last != "" && last != text
@@ -175,6 +205,8 @@ func (t *table) readLabels(line *sheet.TextRow, text string) ([]string, *sheet.P
 		problem := t.blame(line, place, err.Error())
 		problem.Kind = "places"
 		return nil, problem
+	case slices.ContainsFunc(labels, isSpaceLabel):
+		return nil, t.blame(line, place, "this would be sold as a place: write | before the next one instead")
 	case isRange && len(labels) == 1:
 		return nil, t.blame(line, lastPlace, "the first and the last place make no range, as 1 and 16 or W1 and W4 do")
 	case strings.ContainsAny(text, " (") && slices.ContainsFunc(labels, partlyRange.MatchString):

@@ -13,7 +13,8 @@ import (
 // ask refuses a table whose columns leave a question open. It asks only the first, since the others depend on it.
 func (t *table) ask() {
 	for _, question := range []func(){
-		t.askForPlaces, t.askAboutCounts, t.askAboutRows, t.askAboutSpaces, t.askAboutRepeats, t.askAboutLabels, t.askAboutCategories,
+		t.askAboutShape, t.askForPlaces, t.askAboutCounts, t.askAboutRows, t.askAboutSpaces,
+		t.askAboutRepeats, t.askAboutLabels, t.askAboutCategories,
 	} {
 		if len(t.Problems.Headers) == 0 && t.texts.Proceed() == nil {
 			question()
@@ -78,6 +79,49 @@ func (t *table) candidates() []int {
 	return indexes[:min(len(indexes), most)]
 }
 
+const expectedShape = "write a line for each place, range or row, with the columns section, row and place, as in Stalls,A,1-4 | 5-12"
+
+var likeSide = regexp.MustCompile(`left|right|cent(?:re|er)|middle|odd|even$|links|mitte|rechts|gauche|droit`)
+
+// askAboutShape refuses a table that has the places of a row side by side, in several columns.
+func (t *table) askAboutShape() {
+	stemOf := func(index int) string { return strings.TrimRight(sheet.Fold(t.texts.Headings[index]), "0123456789") }
+	read := slices.Concat(t.columns[place], t.columns[count])
+	numbered := slices.DeleteFunc(t.candidates(), func(i int) bool { return !t.mostly(i, hasDigit) })
+	sides := slices.DeleteFunc(slices.Concat(numbered, read), func(i int) bool { return !likeSide.MatchString(stemOf(i)) })
+	if hasOnlySides := len(sides) > 1 && !t.has(place); !hasOnlySides && t.hasLinesOfPlaces() {
+		return
+	}
+
+	isOpen := !t.has(place) && !t.has(count) && t.likeliest(count) == nil && len(numbered) > 1
+	for _, i := range numbered {
+		isSide := len(sides) > 1 && slices.Contains(sides, i)
+		isNameless := t.texts.Describe(i, "").Heading == ""
+		goesOn := func(first int) bool { return stemOf(first) == stemOf(i) || isNameless && i == first+1 }
+		if isOpen || isSide || slices.ContainsFunc(read, goesOn) {
+			t.refuse(i, nil, "is one of several that may have places: "+expectedShape+
+				"; if only one has them, give --column 'HEADING=place', and ignore for the others")
+			return
+		}
+	}
+}
+
+// hasLinesOfPlaces reports whether rows have several lines each. Without a column of rows, two others must tell
+// the lines apart as a row and a place would.
+func (t *table) hasLinesOfPlaces() bool {
+	if len(t.columns[row]) > 0 {
+		return 2*t.distinct(slices.Concat(t.columns[section], t.columns[row])...) <= len(t.lines)
+	}
+
+	var hasRuns, hasCycles bool
+	for _, i := range slices.Concat(t.candidates(), t.columns[place], t.columns[section]) {
+		changes := t.changes(i)
+		hasRuns = hasRuns || changes > 0 && 2*changes < len(t.lines)
+		hasCycles = hasCycles || 2*changes > len(t.lines) && t.mostly(i, hasDigit) && t.distinct(i) < len(t.lines)
+	}
+	return hasRuns && hasCycles
+}
+
 // askForPlaces looks for the places under an unknown heading. They change from line to line, and unlike keys they repeat.
 func (t *table) askForPlaces() {
 	if t.has(place) || t.has(count) || t.likeliest(count) != nil {
@@ -98,7 +142,7 @@ func (t *table) askForPlaces() {
 	switch {
 	case best < 0:
 		t.Problems.Headers = append(t.Problems.Headers, &sheet.Problem{Place: t.texts.Header,
-			Cause: "no column has the places: name the columns section, row, place and category, or give --column 'HEADING=place'"})
+			Cause: "no column has the places: " + expectedShape + "; or give --column 'HEADING=place'"})
 	case t.seemsToCount(best):
 		t.adviseCount(best)
 	default:
@@ -206,7 +250,9 @@ func (t *table) askAboutSpaces() {
 	for i := range t.known {
 		samples := t.texts.Samples(i)
 		hasSeats := slices.ContainsFunc(samples, func(text string) bool { return strings.EqualFold(text, "seat") })
-		if hasSeats && !t.mapped[i] && slices.ContainsFunc(t.lines, func(line *sheet.TextRow) bool { return isSpace(line.Cell(i)) }) {
+		hasGaps := slices.ContainsFunc(samples, func(text string) bool { return slices.Contains([]string{"gap", "noseat"}, sheet.Fold(text)) })
+		isOfKinds := t.meaningOf(i) == category && hasGaps
+		if (hasSeats || isOfKinds) && !t.mapped[i] && slices.ContainsFunc(t.lines, func(line *sheet.TextRow) bool { return isSpace(line.Cell(i)) }) {
 			seats := slices.DeleteFunc(slices.Clone(samples), isSpace)
 			t.refuse(i, t.texts.ChoiceFlag(i, seats, "makes aisles of the other lines"), "says that some lines are no seats")
 			return

@@ -1,8 +1,8 @@
 // Package planfile makes the plan of a hall from a file, and draws plans as text.
 //
-// A file is a plan's JSON, or a table with a line for each place, range or row. Places stand as the file lists them:
-// neighbours are never derived from numbers unless a flag says so. A line that cannot be read is a problem, and Advise
-// finds the flags that a table needs. The package asks no cluster and starts no goroutine.
+// A file is a plan's JSON, that of pretix's seating editor, or a table with a line for each place, range or row. Places
+// stand as a table lists them, and the result is compared with the columns that were not read. A line that cannot be read
+// is a problem, and Advise finds the flags that a table needs. The package asks no cluster and starts no goroutine.
 package planfile
 
 import (
@@ -30,6 +30,8 @@ type Reading struct {
 
 	texts   *sheet.Texts
 	options Options
+
+	losesPlaces bool // without the lines that have problems, the hall would be another
 }
 
 // Read makes a plan of a file. The error is about the options, or the file as a whole.
@@ -99,6 +101,7 @@ func (r *Reading) Advise() (*Advice, error) {
 			return nil, fmt.Errorf("with %s, %w", flag, err)
 		}
 		if flag.Name == importer.FlagSkipInvalid && trial.Blocked() {
+			advice.Trial = trial // it has the cause
 			break
 		}
 		advice.Flags, advice.Trial = append(advice.Flags, *flag), trial
@@ -116,9 +119,9 @@ func (r *Reading) nextFlag(tried []sheet.Flag) *sheet.Flag {
 		candidates = append(candidates, group.Fix())
 	}
 	isMostlyRight := len(r.Problems.Headers) == 0 && 2*r.Problems.Rows <= len(r.texts.Rows)
-	if isMostlyRight && !r.options.shared.SkipInvalid {
+	if isMostlyRight && !r.losesPlaces && !r.options.shared.SkipInvalid {
 		candidates = append(candidates, &sheet.Flag{Name: importer.FlagSkipInvalid,
-			Why: "leaves out the lines that cannot be read, and the second of two places with one name"})
+			Why: "leaves out lines of totals, and the second of two places with one name"})
 	}
 
 	for _, flag := range candidates {

@@ -99,6 +99,7 @@ func TestAdviceSettlesATableInOneMoreRun(t *testing.T) {
 	for _, e := range [][2]string{
 		{"Row,Seats\nA,8\nB,10", "--column 'Seats=count'; /A/1-8; /B/1-10"},
 		{"Row,Seats\nA,8\nB,10\nTotal,18", "--column 'Seats=count'; --skip-invalid; /A/1-8; /B/1-10"},
+		{"Section,Row,Seats\nPit,1E+00,1-8\nPit total,,8", "--skip-invalid; Pit/1/1-8"},
 		{"Row,Seat count,First seat\nA,4,101", "--column 'Seat count=count'; /A/101-104"},
 		{"Area,Rows,Seats per row\nPit,2,5", "--column 'Seats per row=count'; --column 'Rows=rows'; Pit/1/1-5; Pit/2/1-5"},
 		{"No,Row,Seats,Total\n1,A,4,4\n2,B,5,9", "--column 'Seats=count'; /A/1-4; /B/1-5"},
@@ -124,11 +125,12 @@ func TestAdviceSettlesATableInOneMoreRun(t *testing.T) {
 func TestNeighboursAreThoseOfTheFile(t *testing.T) {
 	const measured, byPrice = "row,seat,x\nA,1,20\nA,2,50\nA,3,10\nA,4,60", "row,seats\nA,4-6\nA,1-3"
 
-	expectHall(t, measured, "/A/1-4")
-	expectWords(t, measured, "--column 'x=position'")
+	expectHall(t, measured, "--column 'x=position'; /A/3,1 | 2,4")
+	expectHall(t, measured, "/A/1-4", "column=x=ignore")
+	expectHall(t, "row,seat,x\nA,11,4\nA,12,3\nA,14,2", "/A/11,12,14")
 	expectHall(t, measured, "/A/3,1 | 2,4", "column=x=position")
 
-	expectHall(t, byPrice, "/A/4-6,1-3")
+	expectHall(t, byPrice, "/A/4-6 | 1-3")
 	expectWords(t, byPrice, "--column 'seats=position'")
 	expectHall(t, byPrice, "/A/1-6", "column=seats=position")
 }
@@ -143,12 +145,12 @@ func TestMistakesAreNamed(t *testing.T) {
 		{table + "Balcony\nC,1-2", "row 3, column seats: the line has no place"},
 		{table + "B,1,2,3", "the row has more cells than the header"},
 		{table + "B,\x1b[2J", "the label has a control character"},
-		{table + ",5-8", "row 3 has no row"},
+		{table + "A,5\n,6-8", "row 4 has no row"},
 		{"rows,seats\n1-999,1-999", "a plan has at most 100000"},
 		{table + strings.Repeat("B,1-4;5/6\n", maxBrokenRanges), "too much of the table cannot be read"},
 		{"A,1\nA,2", "no header was found"},
 		{"row,seat", "there are no places"},
-		{"{\"name\":\"a\",\n\"zones\":[]}", `line 2: "zones" is no field of a plan`},
+		{"{\"name\":\"a\",\n\"areas\":[]}", `line 2: "areas" is no field of a plan`},
 		{`{"rows":[{"places":"1"},{"places":"1"}]}`, "the place //1 occurs twice"},
 	} {
 		expectWords(t, e[0], e[1])
@@ -174,7 +176,7 @@ func TestWorkbookWithASheetForEachSection(t *testing.T) {
 	if err != nil || book.Write(&file) != nil {
 		t.Fatal("the workbook cannot be made: ", err)
 	}
-	expectHall(t, file.String(), "--column 'sheet=section'; --skip-invalid; Sheet1/A/1,2; Circle/A/1,2")
+	expectHall(t, file.String(), "--column 'sheet=section'; Sheet1/A/1,2; Circle/A/1,2", "skip-invalid")
 }
 
 func TestRandomHallsComeBackAsWritten(t *testing.T) {
@@ -218,6 +220,8 @@ func FuzzRead(f *testing.F) {
 	f.Add("section,row,seats,category,rank,x\nS,A,1-9 odd|2,a,1,3\nS,A,4,b,2,1\nnote", "x=position")
 	f.Add("rows;count;first\n2;3;4\nA-C;3;4\n", "B=count")
 	f.Add("seat\nA1\nA2\nB1\nB1\n", "*=ignore")
+	f.Add("section,row,from,to,seats,step,x,y\nS,A,1,3,3,1,0,0\n,,7,7,1,2,1,1\nTotal,,4", "*=ignore")
+	f.Add(pretixOf(`"1"`, "1-1 0 0 A", "1-2 20 5 B", "3 90 40 B"), "*=ignore")
 	f.Fuzz(func(t *testing.T, file, column string) {
 		advice, err := advised(file, "column="+column)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"dems/internal/sheet"
 )
@@ -13,6 +14,10 @@ import (
 // table says which columns and lines of a file describe the hall.
 type table struct {
 	*Reading
+	texts            *sheet.Texts // those of the reading, or a copy that is filled down
+	down             int          // the column that has the y beside the position's x, or -1
+	mayGuessCategory bool         // its empty cells do not look like merged ones
+
 	columns [meaningCount][]int // the cells of several are joined
 	mapped  map[int]bool        // columns that a flag has explained
 	known   []heading           // what each heading means by itself
@@ -23,7 +28,7 @@ type table struct {
 }
 
 func (r *Reading) readTable() (err error) {
-	t := &table{Reading: r, mapped: make(map[int]bool)}
+	t := &table{Reading: r, texts: r.texts, down: -1, mapped: make(map[int]bool)}
 	if t.unmet, err = r.texts.Chooser(r.options.shared.Choices); err != nil {
 		return fmt.Errorf("--only: %w", err)
 	}
@@ -34,6 +39,7 @@ func (r *Reading) readTable() (err error) {
 		return err
 	}
 
+	t.mayGuessCategory = len(t.columns[category]) == 0 || !t.looksMerged(t.columns[category][0], nil)
 	t.describe()
 	if t.ask(); len(r.Problems.Headers) > 0 {
 		return r.texts.Proceed()
@@ -84,7 +90,24 @@ func (t *table) findColumns() error {
 			t.columns[place] = []int{index}
 		}
 	}
+
+	if across := t.columns[position]; len(across) == 2 {
+		t.columns[position], t.down = across[:1], across[1]
+	} else if len(across) == 1 {
+		t.down = t.columnDown(across[0])
+	}
 	return nil
+}
+
+// columnDown returns the unexplained column that has the y for a column of x, or -1.
+func (t *table) columnDown(across int) int {
+	wanted := strings.Replace(sheet.Fold(t.texts.Headings[across]), "x", "y", 1)
+	for i, text := range t.texts.Headings {
+		if i != across && !t.mapped[i] && sheet.Fold(text) == wanted {
+			return i
+		}
+	}
+	return -1
 }
 
 // likeliest returns the unexplained column whose heading is likeliest to have a meaning, or none.
@@ -131,6 +154,9 @@ func (t *table) meaningOf(index int) meaning {
 	if slices.Contains(t.columns[place], index) {
 		return place
 	}
+	if index == t.down {
+		return position
+	}
 	for m, columns := range t.columns {
 		if slices.Contains(columns, index) {
 			return meaning(m)
@@ -158,15 +184,17 @@ func (t *table) cell(line *sheet.TextRow, m meaning) (text string) {
 		if text != "" && line.Cell(index) != "" {
 			text += " "
 		}
-		text += line.Cell(index)
+		text += withoutExponent(line.Cell(index))
 	}
 	return text
 }
 
 // chooseLines leaves out the text below the table, and the lines that --only does not choose.
 func (t *table) chooseLines() error {
-	all := t.texts.Rows
 	t.end = t.findEnd()
+	t.fillDown()
+
+	all := t.texts.Rows
 	if t.end < len(all) {
 		t.note("ignoring the text below the table, from %s on: %s", all[t.end].Place, sheet.Excerpt(strings.Join(all[t.end].Cells, "")))
 	}
@@ -196,7 +224,10 @@ func (t *table) findEnd() int {
 	for i := len(all) - 1; i > 0 && len(t.known) > 1; i-- {
 		filled := len(slices.DeleteFunc(slices.Clone(all[i].Cells), func(text string) bool { return text == "" }))
 		isRagged := t.texts.Format == sheet.CSV && len(all[i].Cells) != len(all[0].Cells)
-		hasPlace := hasDigit(t.cell(&all[i], place)) && !strings.Contains(t.cell(&all[i], place), " ")
+		places := t.cell(&all[i], place)
+		mayBeProse := strings.Contains(places, " ") && strings.ContainsFunc(places, unicode.IsLetter)
+		isBelowMerged := all[i].Cell(0) == "" && strings.IndexFunc(places, unicode.IsDigit) == 0
+		hasPlace := hasDigit(places) && (!mayBeProse || isBelowMerged)
 
 		switch {
 		case hasPlace:

@@ -282,6 +282,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"outdated import", testPageImportOutdated},
 		{"import in doubt", testPageImportInDoubt},
 		{"plans", testPageReadsPlans},
+		{"upload of plans", testPageUploadsPlans},
 		{"stadium", testPageStadium},
 		{"visitor's places", testPageVisitorsPlaces},
 		{"manager's places", testPageManagersPlaces},

@@ -5,7 +5,7 @@ import {columns} from './importcolumns.js';
 import {ImportFile, contentOf} from './importfile.js';
 import {questions} from './importquestions.js';
 import {notes, problems} from './importreport.js';
-import {plain} from './importwords.js';
+import {placeOf, plain} from './importwords.js';
 import {catchFocus} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -13,6 +13,8 @@ import {blockedIf, loaded, note} from '../common/parts.js';
 import {count} from '../common/words.js';
 
 /** @typedef {import('./importfile.js').Answer} Answer */
+
+const expected = 'Excel or CSV, with the columns section, row, place and category, or JSON from pretix’s editor.';
 
 export class PlanUpload {
   /** @type {ImportFile | undefined} */
@@ -38,6 +40,7 @@ export class PlanUpload {
     chooseFile: () => document.getElementById('planFile')?.click(),
     file: (input) => this.#take(input),
     meaning: (select) => this.file?.meanings.set(select.name, select.value),
+    disregard: (button) => this.file?.meanings.set(button.value, 'ignore'),
     answer: (control) => this.file?.set(control.name, control.value.trim()),
     tick: (box) => this.file?.set(box.name, box.checked ? box.value : ''),
     allColumns: () => Object.assign(this.file ?? {}, {showsAllColumns: true}),
@@ -108,7 +111,7 @@ export class PlanUpload {
       <p class="row" data-key="chooser">
         <button data-do="chooseFile" autofocus>${file ? 'Choose another file' : 'Upload a plan'}</button>
         <input type="file" id="planFile" data-change="file" accept=".csv,.tsv,.txt,.xlsx,.json" hidden>
-        <span class="soft">${file?.name ?? 'Excel or CSV, with the columns section, row, place and category.'}</span>
+        <span class="soft">${file?.name ?? expected}</span>
       </p>
       ${this.#rejection && note({key: 'file', title: 'The file was not read.', text: this.#rejection, refused: true})}
       ${file && html`
@@ -125,8 +128,9 @@ export class PlanUpload {
   #preview({preview, refusal = ''}) {
     const hall = this.panel.map.hall();
     if (!preview || !hall) {
-      const text = (preview?.headerProblems.map(({cause}) => cause) ?? [refusal]).map(plain).join(' ');
-      return [note({key: 'obstacle', title: 'The plan cannot be saved yet.', text}), preview && problems(preview)];
+      const text = (preview?.headerProblems.map(withCell) ?? [refusal]).map(plain).join(' ');
+      const obstacle = note({key: 'obstacle', title: 'The plan cannot be saved yet.', text});
+      return [obstacle, preview && disregarding(preview), preview && problems(preview)];
     }
 
     const {plans, view} = this.panel;
@@ -152,4 +156,26 @@ export class PlanUpload {
         </p>
       </form>`;
   }
+}
+
+/**
+ * withCell returns the cause of a problem, after the cell that has it.
+ * @param {import('./importfile.js').Problem} problem
+ */
+function withCell(problem) {
+  const {column, value, cause} = problem;
+  return column ? `${placeOf(problem)} has “${value}” under ${column}, but ${cause}` : cause;
+}
+
+/**
+ * disregarding offers to leave out a column that is not read and contradicts the hall.
+ * @param {import('./importfile.js').Preview} preview
+ */
+function disregarding({tables, headerProblems}) {
+  const named = headerProblems[0]?.column;
+  const column = tables[0]?.columns.find(({heading, letters}) => (heading || letters) === named);
+  return column?.meaning === 'ignore' && html`
+    <p class="more" data-key="disregard">
+      <button data-do="disregard" value="${column.key}">“${named}” means something else</button>
+    </p>`;
 }

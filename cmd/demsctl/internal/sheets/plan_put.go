@@ -37,7 +37,9 @@ ID's city. FILE - is standard input.
 
 A table has a line for each place, range or row, and the columns section, row, place and category.
 Only place is needed. It has labels and ranges from left to right, and | for an aisle, as in
-"9,7,5 | 1-4". Rows stand from front to back. Neighbours are as the file lists them.
+"9,7,5 | 1-4". Rows stand from front to back. Neighbours are as the file lists them, but a jump
+in the numbers from one line to the next is an aisle. JSON is that of plan show, or that of
+pretix's seating editor.
 
 If the file cannot be read, nothing is sent, and the command with all flags that it needs is shown:
 status 2.`,
@@ -79,22 +81,27 @@ func (j *planJob) run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	for _, note := range reading.Notes {
-		p.Note(note)
-	}
 	if reading.Blocked() {
+		for _, note := range reading.Notes {
+			p.Note(note)
+		}
 		return j.explain(reading)
 	}
+
+	notes := slices.Concat(planfile.Review(reading.Layout), reading.Notes)
 	for _, line := range reading.Problems.Lines(nil) {
-		p.Note("left out: " + strings.TrimSpace(line))
+		notes = append(notes, "left out: "+strings.TrimSpace(line))
 	}
 
 	reading.Plan.ID, reading.Plan.Name = j.id, cmp.Or(j.name, reading.Plan.Name)
 	if j.dryRun {
 		err = drawPlan(p, shownPlan{Plan: reading.Plan}, reading.Layout)
-		p.Note("dry run, nothing was sent")
+		notes = append(notes, "dry run, nothing was sent")
 	} else {
 		err = j.put(ctx, p, reading)
+	}
+	for _, note := range notes { // below the drawing, which may be long
+		p.Note(note)
 	}
 
 	if left := reading.Problems.Rows; err == nil && left > 0 { // they are listed already

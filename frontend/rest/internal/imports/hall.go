@@ -59,7 +59,12 @@ func describeHall(texts *sheet.Texts, options planfile.Options) (*HallPreview, e
 		return nil, err
 	}
 
-	preview := &HallPreview{FileReport: reportOn(texts.Sheets, reading.Notes, &reading.Problems), Trial: advice.Outcome()}
+	notes := reading.Notes
+	if !reading.Blocked() {
+		notes = append(planfile.Review(reading.Layout), notes...)
+	}
+
+	preview := &HallPreview{FileReport: reportOn(texts.Sheets, notes, &reading.Problems), Trial: advice.Outcome()}
 	preview.Format, preview.Rows, preview.Tables, preview.Advice = texts.Format, len(texts.Rows), reading.Tables, advice.Flags
 	if reading.Blocked() {
 		return preview, nil

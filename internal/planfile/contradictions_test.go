@@ -1,0 +1,100 @@
+package planfile
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestJumpBetweenLinesIsAnAisle(t *testing.T) {
+	for _, want := range []string{
+		"1-3 | 11-13", "1-3 | 5,6", "5,3,1,2,4,6", "3,1,2", "1,3,5 | 9,11", "1,3,5 | 2,4,6", "3,1 | 101-103 | 2,4", "A1,A2 | A7",
+		"10,20,30,40", "1,2,W7",
+	} {
+		labels, _ := new(table).labelsOf(strings.ReplaceAll(want, "|", ","))
+		expectHall(t, "row,seat\nA,"+strings.Join(labels, "\nA,"), "/A/"+want)
+	}
+	expectHall(t, "seats\nA1-A2\nB1-B2", "//A1,A2 | B1,B2")
+	expectHall(t, "row,seats\nA,1-4\nB,1\nB,3", "/A/1-4; /B/1 | 3")
+	expectHall(t, "row,seat,col\nA,1,1\nA,2,2\nA,3,4", "--column 'col=position'; /A/1,2 | 3")
+	expectHall(t, "row,from,to\nA,1,3\nA,11,13", "/A/1-3 | 11-13")
+	expectHall(t, "row,seats\nA,1 | 2-12\nA,14-16", "/A/1 | 2-12,14-16")
+}
+
+func TestMergedCellsAreFilledDown(t *testing.T) {
+	const merged = "section,row,seats\nPit,A,1-3\n,B,1-3\n,,4-5\nCircle,A,1-3\n,B,1-4\nBox,,1-3"
+
+	expectHall(t, merged, "Pit/A/1-3; Pit/B/1-5; Circle/A/1-3; Circle/B/1-4; Box//1-3")
+	expectHall(t, merged, "Circle/A/1-3; Circle/B/1-4", "only=section=Circle")
+	expectHall(t, "level,section,row,seats\nUp,L,A,1-3\n,,B,1-3\nDown,L,A,1-3\n,,B,1-3",
+		"--column 'section=section'; --column 'level=section'; L Up/A/1-3; L Up/B/1-3; L Down/A/1-3; L Down/B/1-3")
+	expectHall(t, "section,row,seats\n,A,1-3\nBox,A,1-3\n,B,1-3", "/A/1-3; Box/A/1-3; /B/1-3")
+	expectHall(t, "row,seats\nA,1-3\n,5 to 7", "/A/1-3 | 5-7")
+	expectHall(t, "row,seats\nA,1-3\n,W1", "/A/1-3; //W1")
+}
+
+func TestContradictedHallIsRefusedWhateverTheAdvice(t *testing.T) {
+	const ranges = "row,seats\nA,1-4\nB,1-4\n"
+	for _, e := range [][2]string{
+		{"Row,First seat,Last seat,Seats\nA,1,9,5", `row 2, column Seats, value "5": the line has 9 places`},
+		{"Row,From,To,Antal\nA,1,9,5\nB,2,12,6", "the line has 9 places"},
+		{"Row,Seat,Seats in row\nA,1,2\nA,2,2\nB,1,3\nB,2,3", "its row has 2 places"},
+		{"Row,From,To,Step\nA,1,9,2", "the line has every number"},
+		{"Row,Seats,Numbering\nA,1-9,odd", "the line has the place 2"},
+		{"Row,Seats,Aisle after\nA,1-9,4", "the place 4 would be at no aisle"},
+		{"Row,Seats,Missing\nA,1-19,13", "the place 13 would be sold"},
+		{"Row,Side,Seats\nA,L,1-4\nA,R,5-8", "from another block"},
+		{"Row,Seats,Extra\nA,1-4,5-6", "these places would be missing"},
+		{"Row,Seats\nA,8\nB,10\nTotal,20", "the total is 20, but the lines above it have 18 places"},
+		{"Row,Left,Centre,Right\nA,1-4,5-16,17-20\nB,1-4,5-16,17-20", expectedShape},
+		{"Row,Left,Right,Total\nA,4,4,8\nB,5,5,10", expectedShape},
+		{"Row,Seats,,\nA,1,2,3\nB,1,2,3", expectedShape},
+		{"A1,A2,,A3\nB1,B2,,B3\nC1,C2,,C3", expectedShape},
+		{",,Stage\nA,1,2,3\nB,1,2,3", "a line for each place, range or row"},
+		{"Row,1,2,3\nA,x,x,x\nB,x,,x", expectedShape},
+		{ranges + "C,C1-12", "both ends alike"},
+		{ranges + "C,C1 to C12", "both ends alike"},
+		{ranges + "C,janv-16", "made a date"},
+		{ranges + "C,42370", "made a date"},
+		{ranges + "C,16.01.", "made a date"},
+		{ranges + "B,aisle", "would be sold as a place"},
+		{"Row,Seat,Is seat\nA,1,true\nA,2,false", "the place 2 would be sold"},
+		{ranges + "C,12-ene", "made a date"},
+		{ranges + "C,1-4\nA,1-6", "occurs twice"},
+		{"row,seats,tier\nA,1-4,a\nB,1-4,\nC,1-4,b\nD,1-4,", "either all lines have a category"},
+		{`[{"places":"A1-12"}]`, "both ends alike"},
+		{`[{"places":"janv-16"}]`, "made a date"},
+		{`{"places":5,"rows":[{"places":"1-9"}]}`, "its rows have 9"},
+	} {
+		expectWords(t, e[0], e[1])
+		if advice, err := advised(e[0]); err == nil && !advice.Trial.Blocked() {
+			t.Errorf("%q goes in with %v", e[0], advice.Flags)
+		}
+	}
+	expectWords(t, "Row,From,To,Seats\nA,1,9,5", "1 to 9 are 9 places", "column=Seats=count")
+}
+
+func TestColumnsThatAgreeAreNoQuestion(t *testing.T) {
+	for _, e := range [][2]string{
+		{"Row,From,To,Seats,Numbering,Step\nA,1,5 odd,3,odd,2", "/A/1,3,5"},
+		{"Row,Seats,Aisle after,Capacity,Price\nA,1-3|4,3,7,4\nB,1-3,,7,5", "/A/1-3 | 4; /B/1-3"},
+		{"Row,Seat\nA,B2-1\nA,B2-2\nB,Box-1", "/A/B2-1,B2-2; /B/Box-1"},
+		{`{"places":1,"rows":[{"places":"A1-12"}]}`, "//A1-12"},
+	} {
+		expectHall(t, e[0], e[1])
+	}
+	expectHall(t, "Row,From,To,Seats\nA,1,9,5", "/A/1-9", "column=Seats=ignore")
+}
+
+func TestReviewNamesSectionsAndOddRows(t *testing.T) {
+	advice, err := advised("section,row,seats\nPit,A,1-8\nPit,B,18\nPit,C,1-88\nPit,D,1-4;11-14\nBox,,1|2")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	want := []string{"Places by section: Pit (105), Box (2).",
+		"Check these rows: Pit/B has only the place 18; Pit/C has 88 places, and others 8; Pit/D has 4 beside 11; Box/ has no neighbours."}
+	if got := Review(advice.Trial.Layout); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,154 @@
+package planfile
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// point is a position in a drawing. y grows downwards.
+type point struct {
+	X float64 `json:"x"`
+	Y float64 `json:"y"`
+}
+
+func (p point) plus(q point) point { return point{p.X + q.X, p.Y + q.Y} }
+
+func (p point) distanceTo(q point) float64 { return math.Hypot(p.X-q.X, p.Y-q.Y) }
+
+// isAboveOrBelow reports whether the way to another point is rather vertical.
+func (p point) isAboveOrBelow(q point) bool { return math.Abs(p.Y-q.Y) > math.Abs(p.X-q.X) }
+
+func leftFirst(p, q point) int { return cmp.Or(cmp.Compare(p.X, q.X), cmp.Compare(p.Y, q.Y)) }
+
+func topFirst(p, q point) int { return cmp.Or(cmp.Compare(p.Y, q.Y), cmp.Compare(p.X, q.X)) }
+
+// median returns the lower median, or zero without values.
+func median[T cmp.Ordered](values []T) (middle T) {
+	if len(values) == 0 {
+		return middle
+	}
+	return slices.Sorted(slices.Values(values))[(len(values)-1)/2]
+}
+
+// measure takes the order of each row's seats, and its aisles, from their positions.
+func measure(rows []*hallRow) {
+	const (
+		aisleWidth  = 1.5 // times the usual step
+		widestSeats = 3   // times the usual step of their section
+		fewSteps    = 3   // of which most may be aisles
+	)
+
+	steps, ofSection := make([][]float64, len(rows)), make(map[string][]float64)
+	for i, r := range rows {
+		r.seats = lineUp(r.seats)
+		for at, s := range r.seats[1:] {
+			steps[i] = append(steps[i], s.position.distanceTo(r.seats[at].position))
+		}
+		ofSection[r.section] = append(ofSection[r.section], steps[i]...)
+	}
+	usualIn := make(map[string]float64)
+	for name, all := range ofSection {
+		usualIn[name] = median(all)
+	}
+
+	for i, r := range rows {
+		usual, around := median(steps[i]), usualIn[r.section]
+		if usual == 0 { // the places of a range have one position
+			continue
+		}
+		if len(steps[i]) <= fewSteps {
+			usual = cmp.Or(slices.Min(steps[i]), usual)
+		}
+		if hasNoMeasure := len(steps[i]) == 1 || usual > widestSeats*around; hasNoMeasure && around > 0 {
+			usual = around
+		}
+		for at, step := range steps[i] {
+			r.seats[at+1].aisle = step > aisleWidth*usual
+		}
+	}
+}
+
+func sortFromLeft(seats []seat) {
+	slices.SortStableFunc(seats, func(a, b seat) int { return cmp.Compare(a.position.X, b.position.X) })
+}
+
+// lineUp returns seats in their order along a row of any shape, from its left or upper end.
+func lineUp(seats []seat) []seat {
+	if !slices.ContainsFunc(seats, func(s seat) bool { return s.position.Y != seats[0].position.Y }) {
+		sortFromLeft(seats)
+		return seats
+	}
+
+	// Each seat begins as a chain. The shortest links join the ends of different chains.
+	beside, otherEnd := make([][]int, len(seats)), make([]int, len(seats))
+	for i := range otherEnd {
+		otherEnd[i] = i
+	}
+	for _, l := range shortLinks(seats) {
+		a, b := int(l.a), int(l.b)
+		if farA, farB := otherEnd[a], otherEnd[b]; len(beside[a]) < 2 && len(beside[b]) < 2 && farA != b {
+			beside[a], beside[b] = append(beside[a], b), append(beside[b], a)
+			otherEnd[farA], otherEnd[farB] = farB, farA
+		}
+	}
+
+	lined, isLined := make([]seat, 0, len(seats)), make([]bool, len(seats))
+	for _, at := range indexesBy(seats, leftFirst) {
+		if len(beside[at]) == 2 {
+			continue
+		}
+		if near, far := seats[at].position, seats[otherEnd[at]].position; near.isAboveOrBelow(far) && far.Y < near.Y {
+			at = otherEnd[at]
+		}
+		for !isLined[at] {
+			lined, isLined[at] = append(lined, seats[at]), true
+			for _, next := range beside[at] {
+				if !isLined[next] {
+					at = next
+				}
+			}
+		}
+	}
+	return lined
+}
+
+// link is a pair of seats, by their indexes.
+type link struct {
+	a, b   int32
+	length float64
+}
+
+// shortLinks returns the pairs that may be neighbours, the nearest first. Neighbours follow each other closely from the
+// left or from the top, so a few pairs for each seat are enough.
+func shortLinks(seats []seat) []link {
+	const (
+		reach  = 6
+		listed = 0.95 // favours the order of the file, so that a round table opens after its last seat
+	)
+
+	links := make([]link, 0, 2*reach*len(seats))
+	for _, sorted := range [][]int{indexesBy(seats, leftFirst), indexesBy(seats, topFirst)} {
+		for i, a := range sorted {
+			for _, b := range sorted[max(i-reach, 0):i] {
+				length := seats[a].position.distanceTo(seats[b].position)
+				if a == b+1 || b == a+1 {
+					length *= listed
+				}
+				links = append(links, link{int32(a), int32(b), length})
+			}
+		}
+	}
+
+	slices.SortFunc(links, func(l, m link) int { return cmp.Or(cmp.Compare(l.length, m.length), int(l.a-m.a), int(l.b-m.b)) })
+	return links
+}
+
+func indexesBy(seats []seat, order func(p, q point) int) []int {
+	indexes := make([]int, len(seats))
+	for i := range indexes {
+		indexes[i] = i
+	}
+	slices.SortFunc(indexes, func(a, b int) int { return cmp.Or(order(seats[a].position, seats[b].position), a-b) })
+	return indexes
+}

@@ -1,0 +1,35 @@
+//go:build linux
+
+package browser
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// testPageUploadsPlans uploads a table that contradicts itself, and a drawing from pretix.
+func testPageUploadsPlans(t *testing.T, p *consoleProxy) {
+	p.must("", http.MethodPost, "/v1/cluster/upgrade?to=4", "")
+	w := p.open("TORM0001", 1400)
+	upload := func(name, content string) {
+		path := filepath.Join(t.TempDir(), name)
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		w.uploadFile(path)
+	}
+
+	w.click("Halls")
+	upload("club.csv", "Section,From,To,Seats\nPit,1,9,5\nBox,1,2,2\n")
+	w.shows("Row 2 has “5” under Seats, but the line has 9 places")
+	w.click("“Seats” means something else")
+	w.shows("Places by section: Pit (9), Box (2).")
+
+	upload("club.json", `{"name":"Club","zones":[{"name":"Pit","rows":[{"row_number":"1","seats":[
+		{"seat_number":"1-1","position":{"x":0,"y":0}},{"seat_number":"1-2","position":{"x":25,"y":0}}]}]}]}`)
+	w.shows(`The place "1-2" is called 1.2.`)
+	w.click("Save 2 places")
+	w.shows("The plan TOR:club is saved.")
+}
