@@ -282,7 +282,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"outdated import", testPageImportOutdated},
 		{"import in doubt", testPageImportInDoubt},
 		{"plans", testPageReadsPlans},
-		{"upload of plans", testPageUploadsPlans},
+		{"checks of a plan", testPageUploadsPlans},
 		{"stadium", testPageStadium},
 		{"visitor's places", testPageVisitorsPlaces},
 		{"manager's places", testPageManagersPlaces},
