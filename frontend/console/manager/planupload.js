@@ -32,6 +32,9 @@ export class PlanUpload {
     if (answer.preview) {
       file.note(answer.preview);
     }
+    if (answer.preview?.problems.some(({examples}) => examples[0].cause.includes('--category'))) {
+      file.asked.set('category', ''); // also where none is advised, since the empty cells may be merged ones
+    }
     return answer;
   });
 
