@@ -13,6 +13,20 @@ type PlanView struct {
 	Plan dems.Plan `json:"plan"`
 }
 
+// ExpandedPlan is the result of ExpandPlan.
+type ExpandedPlan struct {
+	Reply
+	Plan   dems.Plan   `json:"plan"`
+	Places []PlanPlace `json:"places"` // in the order of the letters of a PlacesView
+}
+
+// PlanPlace is one place of a plan.
+type PlanPlace struct {
+	Place       string `json:"place"` // as in Stalls/A/7
+	Category    string `json:"category,omitzero"`
+	AisleBefore bool   `json:"aisleBefore,omitzero"` // an aisle is to its left
+}
+
 // PlanList is the result of Plans, by ID.
 type PlanList struct {
 	Reply
@@ -41,6 +55,14 @@ func (c *Client) GetPlan(ctx context.Context, id dems.PlanID) (*PlanView, error)
 		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongPlanID}
 	}
 	return browseSeating[PlanView](ctx, c, "/v1/plans/"+string(id))
+}
+
+// ExpandPlan is GetPlan with a list of all places.
+func (c *Client) ExpandPlan(ctx context.Context, id dems.PlanID) (*ExpandedPlan, error) {
+	if !id.Valid() {
+		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongPlanID}
+	}
+	return browseSeating[ExpandedPlan](ctx, c, "/v1/plans/"+string(id)+"?expand=true")
 }
 
 // Plans returns the plans of all cities. Every role may ask.

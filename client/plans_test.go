@@ -119,6 +119,7 @@ func TestLargestPlanPassesEveryLayerInBulk(t *testing.T) {
 		}
 
 		check(t, nil, true, slices.Equal(plan.Rows, sure(second.GetPlan(ctx, plan.ID))(t).Plan.Rows))
+		check(t, nil, dems.MaxPlaces, len(sure(second.ExpandPlan(ctx, plan.ID))(t).Places))
 		state := sure(second.Places(ctx, event))(t).State
 		check(t, nil, []int{dems.MaxPlaces, picked.Len(), blocked.Len()},
 			[]int{len(state), strings.Count(state, "x"), strings.Count(state, "#")})

@@ -114,6 +114,8 @@ type IdentityView struct {
 	Role           string      `json:"role,omitempty"` // "" for nobody
 	Expires        time.Time   `json:"expires,omitzero"`
 	PublicEvents   bool        `json:"publicEvents,omitzero"` // without a token: Browse and Types need none
+	SiteName       string      `json:"siteName,omitempty"`
+	HowToBuy       string      `json:"howToBuy,omitempty"`
 }
 
 // Revoked is the result of Revoke.

@@ -80,6 +80,9 @@ func (f *frontEndFlags) addAdmissionFlags(command *cobra.Command) {
 		"web pages that may use this front end besides its own, as in https://desk.example.org")
 	set.BoolVar(&f.serving.PublicEvents, "public-events", false,
 		"let anybody browse events and types without a token, at a bounded rate for each address")
+	set.StringVar(&f.serving.SiteName, "site-name", "", "the name of the venue, for the console (default: DEMS)")
+	set.StringVar(&f.serving.HowToBuy, "how-to-buy", "",
+		"tells guests how to get tickets of paid events: a text, an https:// address, or both (default: none)")
 }
 
 // admissionArgs returns those flags as the arguments of another process.
@@ -92,6 +95,12 @@ func (f *frontEndFlags) admissionArgs() (args []string) {
 	}
 	if f.serving.PublicEvents {
 		args = append(args, "--public-events")
+	}
+	if f.serving.SiteName != "" {
+		args = append(args, "--site-name", f.serving.SiteName)
+	}
+	if f.serving.HowToBuy != "" {
+		args = append(args, "--how-to-buy", f.serving.HowToBuy)
 	}
 	return args
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"log/slog"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -65,6 +66,10 @@ type Config struct {
 	// PublicEvents lets anybody browse events and types without a token, 50 times a second from one address.
 	// With SharedAddress or from loopback, that is the last address in X-Forwarded-For. Default false.
 	PublicEvents bool
+	// SiteName is the name of the venue, which the console shows in place of its own. Default: none.
+	SiteName string
+	// HowToBuy tells guests how to get tickets of paid events: a text, an address, or both. Default: none.
+	HowToBuy string
 	// EnableFaults has /v1/faults served, for drills: operators can then make nodes misbehave that
 	// were started for drills, too. Default false.
 	EnableFaults bool
@@ -101,6 +106,7 @@ func (c Config) withDefaults() Config {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
+	c.SiteName, c.HowToBuy = strings.ToValidUTF8(c.SiteName, "\ufffd"), strings.ToValidUTF8(c.HowToBuy, "\ufffd") // for JSON
 	c.Deadline = cmp.Or(c.Deadline, 10*time.Second)
 	return c
 }

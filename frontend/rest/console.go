@@ -24,7 +24,19 @@ func (c *consoleFiles) routes() []route {
 		{method: http.MethodGet, path: "/", may: everybody, console: true, serve: c.serve},
 		{method: http.MethodGet, path: "/console/{file}", may: everybody, console: true, serve: c.serve},
 		{method: http.MethodGet, path: "/console/{folder}/{file}", may: everybody, console: true, serve: c.serve},
+		{method: http.MethodGet, path: "/embed/{file}", may: everybody, console: true, serve: c.lend},
+		{method: http.MethodGet, path: "/embed/{folder}/{file}", may: everybody, console: true, serve: c.lend},
 	}
+}
+
+// lend serves a module to a page of any origin, so that <dems-hall> can say if that origin may not read events.
+func (c *consoleFiles) lend(ctx context.Context, x *exchange) error {
+	if !strings.HasSuffix(x.variables["file"], ".js") {
+		return &dems.Error{Code: dems.NotFound}
+	}
+
+	x.header.Set("Access-Control-Allow-Origin", "*")
+	return c.serve(ctx, x)
 }
 
 // serve serves a file of the console. It reveals nothing, so every page may lead there: identity

@@ -70,7 +70,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 	names := newKnownCatalogue(c, cities)
 	callers := &authenticator{
 		check: config.Verify, signIns: config.SignIns, faults: config.EnableFaults, cities: cities,
-		publicEvents: config.PublicEvents,
+		publicEvents: config.PublicEvents, venue: venue{SiteName: config.SiteName, HowToBuy: config.HowToBuy},
 	}
 
 	streams := batch.NewServer(batch.Config{

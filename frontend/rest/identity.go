@@ -20,6 +20,7 @@ type authenticator struct {
 	cities  *knownCities
 
 	publicEvents bool // Config.PublicEvents
+	venue        venue
 }
 
 // checkUser refuses a malformed header Dems-User on a route that needs none.
@@ -104,13 +105,21 @@ type identityBody struct {
 
 	PublicEvents bool        `json:"publicEvents,omitzero"` // a caller without a token may browse
 	Cities       dems.Cities `json:"cities,omitempty"`      // for that caller, who may not read the registry
+
+	venue
+}
+
+// venue has the words that the console shows to guests.
+type venue struct {
+	SiteName string `json:"siteName,omitzero"`
+	HowToBuy string `json:"howToBuy,omitzero"`
 }
 
 // identity serves the identity of the caller.
 func (a *authenticator) identity(ctx context.Context, x *exchange) error {
 	switch {
 	case a.check == nil:
-		return x.encode(identityBody{Authentication: "off", Faults: a.faults, PublicEvents: a.publicEvents})
+		return x.encode(identityBody{Authentication: "off", Faults: a.faults, PublicEvents: a.publicEvents, venue: a.venue})
 	case x.request.Header["Authorization"] == nil:
 		return x.encode(a.stranger(ctx))
 	}
@@ -121,13 +130,14 @@ func (a *authenticator) identity(ctx context.Context, x *exchange) error {
 	if people.has(x.who.Role) {
 		body.User = x.by
 	}
+	body.venue = a.venue
 	body.Faults = a.faults && x.who.Role == access.Operator
 	return x.encode(body)
 }
 
 // stranger returns the identity of a caller without a token. It asks no node, because its rate is not bounded.
 func (a *authenticator) stranger(ctx context.Context) identityBody {
-	body := identityBody{Authentication: "token", SignIns: a.signIns(), PublicEvents: a.publicEvents}
+	body := identityBody{Authentication: "token", SignIns: a.signIns(), PublicEvents: a.publicEvents, venue: a.venue}
 	if a.publicEvents {
 		body.Cities, _ = a.cities.atHand(ctx)
 	}

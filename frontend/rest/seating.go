@@ -3,9 +3,13 @@ package rest
 import (
 	"context"
 	"net/http"
+	"strconv"
+	"strings"
 
 	"dems"
 	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/pages"
+	"dems/internal/input"
 )
 
 // seatingRoutes returns the routes that read plans and the places of events.
@@ -15,7 +19,8 @@ func (b *browser) seatingRoutes() []route {
 			serve: b.places, join: b.join},
 		{method: http.MethodGet, path: "/v1/plans", may: known, public: true, parameters: []string{"city"},
 			serve: b.plans},
-		{method: http.MethodGet, path: "/v1/plans/{planID}", may: known, public: true, serve: b.plans},
+		{method: http.MethodGet, path: "/v1/plans/{planID}", may: known, public: true, parameters: []string{"expand"},
+			serve: b.plans},
 	}
 }
 
@@ -56,8 +61,30 @@ func (b *browser) plans(ctx context.Context, x *exchange) error {
 		browse.Plan = id
 	}
 
+	if err := x.readExpand(); err != nil {
+		return err
+	}
 	if err := b.pages.Outlast(ctx, x.pageKey()); err != nil {
 		return err
 	}
 	return b.servePage(ctx, x, browse)
+}
+
+// readExpand gives the parameter expand one spelling, so that all who ask for the long page share it.
+func (x *exchange) readExpand() error {
+	if !x.query.Has("expand") {
+		return nil
+	}
+
+	text := x.query.Get("expand")
+	expands, err := strconv.ParseBool(strings.ToLower(input.Trim(text)))
+	if err != nil {
+		return api.Malformed("expand is %s; write true or false.", api.Shown(text))
+	}
+
+	x.request.URL.RawQuery = ""
+	if expands {
+		x.request.URL.RawQuery = pages.Expand
+	}
+	return nil
 }

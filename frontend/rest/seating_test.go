@@ -39,6 +39,15 @@ func TestPlansAreReadBackAtOnce(t *testing.T) {
 	other.expect(404, "GET "+mainPlan, "")
 }
 
+func TestPlanListsEachPlace(t *testing.T) {
+	s := newSite(t, 4)
+	s.expect(201, "PUT "+mainPlan, `{"rows":[{"row":"A","category":"box","places":"2-1 | W"}]}`)
+
+	s.expect(200, "GET "+mainPlan+"?expand=True", "", `"places":[{"place":"/A/2","category":"box"},`+
+		`{"place":"/A/1","category":"box"},{"place":"/A/W","category":"box","aisleBefore":true}]`)
+	s.expect(200, "GET "+mainPlan+"?expand=false", "", "!/A/2")
+}
+
 func TestMapKeepsItsTagUntilAPlaceChanges(t *testing.T) {
 	s := newHall(t)
 	const poll = "GET " + show + "/places"

@@ -223,9 +223,15 @@ func (p *Cache) fill(ctx context.Context, key Key, found *entry, browse dems.Bro
 	defer p.finish(key, found)
 	found.err = &dems.Error{Code: dems.Internal} // unless it returns
 
+	expands := key.Query == Expand
+	if expands && found.isBrief {
+		found.err = cost.ErrLong // a short plan can have megabytes of places
+		return
+	}
+
 	reply, err := p.source.Browse(ctx, browse)
 	if err == nil {
-		found.page, err = newPage(&reply, &browse)
+		found.page, err = newPage(&reply, &browse, expands)
 	}
 	found.err = err
 }

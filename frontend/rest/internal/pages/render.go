@@ -11,8 +11,8 @@ import (
 )
 
 // newPage renders the answer of the nodes. A refusal is an error.
-func newPage(reply *frontend.Reply, browse *dems.Browse) (*Page, error) {
-	content, err := contentOf(&reply.Result, browse)
+func newPage(reply *frontend.Reply, browse *dems.Browse, expands bool) (*Page, error) {
+	content, err := contentOf(&reply.Result, browse, expands)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func newPage(reply *frontend.Reply, browse *dems.Browse) (*Page, error) {
 }
 
 // contentOf returns a value with the JSON of a page.
-func contentOf(result *dems.Result, browse *dems.Browse) (any, error) {
+func contentOf(result *dems.Result, browse *dems.Browse, expands bool) (any, error) {
 	switch {
 	case result.Code != dems.OK:
 		return nil, &dems.Error{Code: result.Code}
@@ -45,6 +45,9 @@ func contentOf(result *dems.Result, browse *dems.Browse) (any, error) {
 	case browse.Subject == dems.BrowsePlans && browse.Plan == "":
 		return map[string][]dems.Plan{"plans": result.Plans}, nil
 	case browse.Subject == dems.BrowsePlans && len(result.Plans) == 1:
+		if expands {
+			return expand(result.Plans[0])
+		}
 		return map[string]dems.Plan{"plan": result.Plans[0]}, nil
 	}
 	return nil, &dems.Error{Code: dems.UpgradeRequired} // the Source knows only events
