@@ -15,13 +15,18 @@
 // event has a revision. Their deadlines go by the servers' time (clock.js). Own IDs and types, end dates, the target
 // of a removal, the terms of sale, orders, tickets and the door need level 3, and are offered where
 // Session.hasCatalogue is true. Halls, new codes, transfers and stepping out need level 4: see Session.hasPlaces.
-// hall.js reads a plan, hallmap.js draws it, and picks.js holds a choice of places.
+// There, hall.js reads a plan, hallmap.js draws it, zoom.js fits it to the screen, and choice.js holds picked places.
+//
+// The hall.js beside console.js is the element <dems-hall> for the pages of shops. It shares those four modules with
+// the console, so they know no Session and no Load.
 package console
 
 import (
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
+	"encoding/json"
+	"fmt"
 	"io/fs"
 	"mime"
 	"net/url"
@@ -51,6 +56,10 @@ var files = sync.OnceValue(func() map[string]File {
 			all[name] = newFile(mime.TypeByExtension(path.Ext(name)), data)
 		}
 	}
+
+	// A shop's content security policy may forbid foreign style sheets, so the element gets its own as a module.
+	styles, _ := json.Marshal(string(all["hall.css"].Data) + string(all["common/hall.css"].Data)) // any string works
+	all["hallstyles.js"] = newFile(all["hall.js"].Type, fmt.Appendf(nil, "export default %s;\n", styles))
 	return all
 })
 

@@ -2,7 +2,7 @@
 
 import {CityView} from './manager/city.js';
 import {ClusterView} from './operator/cluster.js';
-import {Credentials, bearer} from './common/credentials.js';
+import {Credentials, bearer, signOuts} from './common/credentials.js';
 import {DoorView} from './door/door.js';
 import {EventsView} from './visitor/events.js';
 import {Failure, asFailure} from './common/failure.js';
@@ -53,9 +53,10 @@ class Frame {
     };
   }
 
-  end() {
+  /** @param {boolean} goesOn the next session is the same user's */
+  end(goesOn) {
     this.#left.abort();
-    this.session.end();
+    this.session.end(goesOn);
   }
 
   /** draw shows the view that the address names, if the user may see it. */
@@ -73,7 +74,7 @@ class Frame {
       view.start?.(this.#left.signal);
     }
 
-    document.title = `${view.title} · DEMS`;
+    document.title = `${view.title} · ${this.session.siteName || 'DEMS'}`;
     render(header, this.#header());
     render(main, view.render());
   }
@@ -101,11 +102,11 @@ class Frame {
   /** @param {string} token */
   #linkView(token) {
     if (this.#link?.token !== token) {
-      this.#link = new LinkView(this.session, token, (accepted) => {
+      this.#link = new LinkView(this.session, token, (accepted, user) => {
         offered = undefined;
         this.#link = undefined;
         if (accepted) {
-          enter(accepted);
+          enter(accepted, '', user);
         }
       });
     }
@@ -115,8 +116,9 @@ class Frame {
   /** @param {Failure} failure */
   #reject(failure) {
     if (!this.session.credentials.areEmpty) {
-      const expired = 'Your token has expired, or was declared void. Use a new one.';
-      enter(new Credentials(), this.session.role ? expired : failure.message);
+      const expired = 'Your sign-in has expired, or was declared void. Sign in again.';
+      const {role, credentials} = this.session;
+      enter(new Credentials(), role || credentials.wereKept ? expired : failure.message);
     }
   }
 
@@ -146,11 +148,12 @@ class Frame {
   }
 
   #header() {
-    const {user, role, identity, isStranger} = this.session;
+    const {user, role, identity, isStranger, siteName} = this.session;
     const nobody = html`<b>${isStranger ? 'Sign in' : 'Who are you?'}</b>`;
     const current = (/** @type {string} */ name) => this.views[name] === this.shown && html`aria-current="page"`;
     return html`
-      <a class="brand" href="#${this.#home()}" aria-label="DEMS">${mark(this.cluster.columns())} DEMS</a>
+      ${siteName ? html`<a class="brand venue" href="#${this.#home()}"><bdi>${siteName}</bdi></a>` : html`
+        <a class="brand" href="#${this.#home()}" aria-label="DEMS">${mark(this.cluster.columns())} DEMS</a>`}
       <nav aria-label="Main">${this.#tabs().map((name) => html`
         <a data-key="${name}" href="#${name}" ${current(name)}>${this.views[name].title}</a>`)}</nav>
       ${identity.value && html`
@@ -167,10 +170,15 @@ let frame;
  * enter ends the session and begins the next. Signing out needs no server.
  * @param {Credentials} credentials
  * @param {string} problem why nobody is signed in
+ * @param {string} [user] whom the credentials name, if that is known
  */
-function enter(credentials, problem = '') {
+function enter(credentials, problem = '', user = undefined) {
   if (frame) {
-    frame.end();
+    const {credentials: former, user: formerUser} = frame.session;
+    const token = credentials.headers.Authorization;
+    const goesOn = token !== undefined && (user === formerUser || token === former.headers.Authorization);
+    credentials.stays ||= goesOn && former.stays;
+    frame.end(goesOn);
     history.replaceState(null, '', credentials.areEmpty ? '#who' : '#');
   } else if (problem && credentials.areEmpty) {
     history.replaceState(null, '', '#who'); // public events would hide the problem
@@ -184,7 +192,8 @@ function enter(credentials, problem = '') {
 listen(() => frame?.shown?.handlers ?? {});
 addEventListener('draw', () => frame?.draw());
 addEventListener('hashchange', changed);
-addEventListener('storage', () => frame?.session.credentials.haveLeftDevice && enter(new Credentials()));
+addEventListener('storage', () => frame?.session.credentials.haveLeftDevice && enter(Credentials.stored()));
+signOuts.addEventListener('message', ({data}) => data === frame?.session.user && enter(new Credentials()));
 document.querySelector('.skip')?.addEventListener('click', (event) => {
   event.preventDefault(); // the address names the view
   main.focus();

@@ -1,8 +1,11 @@
 package console
 
 import (
+	"bytes"
+	"compress/gzip"
 	"path"
 	"regexp"
+	"slices"
 	"testing"
 )
 
@@ -24,5 +27,33 @@ func TestImportsGoDown(t *testing.T) {
 	}
 	if imports == 0 {
 		t.Error("no import was found")
+	}
+}
+
+// TestElementIsSmall adds up the modules that the page of a shop loads.
+func TestElementIsSmall(t *testing.T) {
+	imported := regexp.MustCompile(`from '(\.[^']+)'`)
+
+	var packed bytes.Buffer
+	names := []string{"hall.js"}
+	for i := 0; i < len(names); i++ {
+		file, found := Find(names[i])
+		if !found {
+			t.Fatalf("%s is missing", names[i])
+		}
+		packer := gzip.NewWriter(&packed)
+		_, _ = packer.Write(file.Data) // a buffer takes everything
+		_ = packer.Close()
+
+		for _, match := range imported.FindAllSubmatch(file.Data, -1) {
+			if name := path.Join(path.Dir(names[i]), string(match[1])); !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+
+	t.Logf("%s: %d bytes compressed", names, packed.Len())
+	if packed.Len() >= 40<<10 || !slices.Contains(names, "common/hallmap.js") {
+		t.Error("the element has to load the console's map, in less than 40 KiB")
 	}
 }

@@ -28,8 +28,8 @@ export class LinkView {
   /** @type {import('./common/types.js').Handlers} */
   handlers = {
     accept: (form) => {
-      this.credentials.stays = form.elements.stay.checked;
-      this.decide(this.credentials);
+      this.credentials.stays = Boolean(form.elements.stay?.checked);
+      this.decide(this.credentials, form.dataset.user);
     },
     decline: () => this.decide(undefined),
   };
@@ -37,7 +37,7 @@ export class LinkView {
   /**
    * @param {import('./common/session.js').Session} session of the user so far
    * @param {string} token
-   * @param {(accepted: Credentials | undefined) => void} decide
+   * @param {(accepted: Credentials | undefined, user?: string) => void} decide
    */
   constructor(session, token, decide) {
     this.session = session;
@@ -75,20 +75,22 @@ export class LinkView {
   /** @param {import('./common/types.js').Identity | {refusal: string}} named */
   #offer(named) {
     if ('refusal' in named || !named.role) {
-      const text = 'refusal' in named ? named.refusal : 'This cluster uses no tokens.';
-      return note({key: 'link', title: 'This link signs nobody in.', text, refused: true});
+      const text = 'refusal' in named ? 'It is incomplete, too old or void. Ask for a new one.' : 'None is needed.';
+      return html`
+        ${note({key: 'link', title: 'This link signs nobody in.', text, refused: true})}
+        ${'refusal' in named && html`<details><summary>For staff</summary><p>${named.refusal}</p></details>`}`;
     }
 
     const {user} = this.session;
     const name = named.user ?? named.name;
     const replaces = user !== '' && user !== name;
     return html`
-      <form class="opts" data-submit="accept" data-key="offer">
+      <form class="opts" data-submit="accept" data-key="offer" data-user="${name}">
         <h2>This link signs in ${name}, ${/^[ao]/.test(named.role) ? 'an' : 'a'} ${named.role}.</h2>
         ${named.expires && html`
           <p class="soft">It is good until ${new Date(named.expires).toLocaleString('en-GB')}.</p>`}
         ${replaces && html`<p><b>You are ${user} now, and would be signed out.</b></p>`}
-        ${stayField}
+        ${(replaces || !this.session.credentials.stays) && stayField}
         <p><button class="main" ${!replaces && html`autofocus`}>Sign in as ${name}</button></p>
       </form>`;
   }

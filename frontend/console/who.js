@@ -1,6 +1,7 @@
 // The view in which people say who they are.
 
-import {Credentials, bearer} from './common/credentials.js';
+import {howToBuy} from './common/buying.js';
+import {Credentials, bearer, signOuts} from './common/credentials.js';
 import {asFailure} from './common/failure.js';
 import {completeUserID, patterns} from './common/ids.js';
 import {html} from './common/markup.js';
@@ -33,7 +34,12 @@ export class WhoView {
     signIn: (button) => beginSignIn(this.#signIns()[button.value]).catch((error) => {
       this.problem = asFailure(error).message;
     }),
-    leave: () => this.enter(new Credentials()),
+    leave: () => {
+      if (this.session.user) {
+        signOuts.postMessage(this.session.user);
+      }
+      this.enter(new Credentials());
+    },
   };
 
   /**
@@ -56,8 +62,9 @@ export class WhoView {
         ${this.problem && !role && note(refusal)}
         ${this.session.isStranger && html`<p class="back"><a href="#events">Back to the events</a></p>`}
         <div class="ways">
-          ${isBelieved ? [this.#pick(), runCluster()] : this.#waysWithToken()}
+          ${isBelieved && [this.#pick(), runCluster()]}
           ${role && this.#known()}
+          ${!isBelieved && this.#waysWithToken()}
         </div>`)}
       ${identity.failure && !credentials.areEmpty && html`<p><button data-do="leave">Sign out</button></p>`}`;
   }
@@ -110,12 +117,21 @@ export class WhoView {
       </form>`);
   }
 
-  /** waysWithToken puts the providers first for the public, who have no token to paste. */
+  /** waysWithToken keeps tokens out of the sight of guests, who have none to paste. */
   #waysWithToken() {
-    const isForPublic = this.session.isStranger && this.#signIns().length > 0;
-    return isForPublic ?
-      [this.#providers('Sign in'), pasteToken('Or paste a token')] :
-      [pasteToken('Paste a token'), this.#providers('Or sign in')];
+    const {isStranger, siteName, role, identity} = this.session;
+    const isGuest = role ? role === 'customer' : isStranger || siteName !== '';
+    if (!isGuest) {
+      return [pasteToken(), this.#providers('Or sign in')];
+    }
+
+    const byLink = !role && html`
+      <section>
+        <h2>Sign in with your link</h2>
+        <p>Open the link or the QR code that you got from <bdi>${siteName || 'the box office'}</bdi>.</p>
+        ${identity.value?.howToBuy && html`<p>${howToBuy(this.session)}</p>`}
+      </section>`;
+    return [this.#providers('Sign in') || byLink, html`<details><summary>For staff</summary>${pasteToken()}</details>`];
   }
 
   /** @param {string} heading */
@@ -128,11 +144,11 @@ export class WhoView {
   #known() {
     const {user, identity, credentials} = this.session;
     const expires = identity.value?.expires;
-    const until = expires && `Your token is good until ${new Date(expires).toLocaleString('en-GB')}.`;
+    const until = expires && `Your sign-in is good until ${new Date(expires).toLocaleString('en-GB')}.`;
     return html`
       <section>
         <h2>You are ${user}</h2>
-        <p class="soft">${credentials.areRenewable ? 'Your token is renewed while you use this page.' : until}</p>
+        <p class="soft">${credentials.areRenewable ? 'Your sign-in is renewed while you are here.' : until}</p>
         <p class="soft">${credentials.whereKept}</p>
         <p><button data-do="leave">Sign out</button></p>
       </section>`;
@@ -148,11 +164,10 @@ function runCluster() {
     </section>`;
 }
 
-/** @param {string} heading */
-function pasteToken(heading) {
+function pasteToken() {
   return html`
     <form data-submit="token">
-      <h2>${heading}</h2>
+      <h2>Paste a token</h2>
       <p class="soft">
         From your organisation, or from <code>demsctl token</code>. If you got a link or a QR code, open that instead.
       </p>

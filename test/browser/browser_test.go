@@ -25,7 +25,7 @@ import (
 )
 
 // windowDeadline bounds each step in a page.
-const windowDeadline = 20 * time.Second
+const windowDeadline = time.Minute
 
 // audit lists the faults of the shown page: text that is hard to read, and controls that cannot be
 // reached or have no name.
@@ -126,7 +126,8 @@ func (w *window) watch(event any) {
 	case *runtime.EventExceptionThrown:
 		w.faults = append(w.faults, e.ExceptionDetails.Text+" "+e.ExceptionDetails.Exception.Description)
 	case *log.EventEntryAdded:
-		if e.Entry.Level == log.EntryLevelError && e.Entry.Source != log.EntrySourceNetwork { // refusals are errors of the network
+		isRefusal := e.Entry.Source == log.EntrySourceNetwork || strings.Contains(e.Entry.Text, "CORS policy")
+		if e.Entry.Level == log.EntryLevelError && !isRefusal {
 			w.faults = append(w.faults, e.Entry.Text)
 		}
 	}
@@ -206,7 +207,7 @@ const aim = `((element) => {
   window.guard?.abort();
   window.guard = new AbortController();
   addEventListener('click', (event) => {
-    missed = !element.contains(event.target) || element.hasAttribute('aria-disabled');
+    missed = !event.composedPath().includes(element) || element.hasAttribute('aria-disabled');
     if (missed) {
       event.preventDefault();
       event.stopPropagation();

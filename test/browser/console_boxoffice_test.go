@@ -176,6 +176,8 @@ func testPageSearch(_ *testing.T, p *consoleProxy) {
 	w.shows("Bring an apron.")
 	w.shows("On sale from")
 	w.shows("Not on sale yet")
+	w.shows("Wed 1 Feb 2034")
+	w.fill("[name=month]", "2033-05")
 	w.has(1, "[data-do=book]")
 
 	w.do(chromedp.SendKeys(chromedp.CSS("#search"), "harBOUR"))

@@ -108,7 +108,7 @@ func testPageCustomerLoads(_ *testing.T, p *consoleProxy) {
 	w.click("Book Sat 21 May, morning")
 	w.shows("1 of 3 outside")
 
-	p.on("until=2033-05", dropConnection)
+	p.on("from=2033-05-15", dropConnection)
 	w.shows("What you see may be out of date.")
 	w.has(2, ".ev")
 
@@ -132,7 +132,7 @@ func testPagePastDays(_ *testing.T, p *consoleProxy) {
 	  'Sun 15 May 2033, morning|Mon 15 May 2034, morning|Sat 14 May 2033, morning past'`)
 
 	w.click("Show earlier days")
-	w.has(2, ".ev")
+	w.has(3, ".ev")
 	w.has(1, ".ev .tag")
 	w.has(1, `[id="2033-05-14"] .tag`)
 }
@@ -148,7 +148,7 @@ func testPageLongList(_ *testing.T, p *consoleProxy) {
 	})
 
 	w := p.open("TORC0001", 1400)
-	w.shows("There are no such events in the rest of May 2033.")
+	w.shows("There are no such events to come.")
 	w.click("Look back at May 2019")
 	w.has(2, ".ev")
 	w.has(10, `.days [aria-label$="event"], .days [aria-label$="events"]`) // the 11th may go on

@@ -283,3 +283,89 @@ func testPageUploadsPlan(t *testing.T, p *consoleProxy) {
 	w.click("Remove it")
 	w.shows("The plan TOR:studio-2 is removed.")
 }
+
+// wideHall has stalls that no phone has room for, and a balcony behind them.
+func wideHall() (rows []dems.PlanRow) {
+	for _, row := range "ABCDEFGHJKL" {
+		rows = append(rows, dems.PlanRow{Section: "Stalls", Row: string(row), Category: "stalls", Places: "1-4 | 5-16 | 17-20"})
+	}
+	return append(rows, dems.PlanRow{Section: "Balcony", Row: "A", Category: "balcony", Places: "1-10 | 11-20"})
+}
+
+// testPageAddsSeats adds a seat to an order of the console, and one beside the order of a shop.
+func testPageAddsSeats(t *testing.T, p *consoleProxy) {
+	p.stageHall(wideHall())
+	p.put(concert, eventFields{"plan": "TOR:main"})
+	const item = `{"eventType":"seminar","eventID":"TOR:concert","category":%q,"places":[%s]}`
+	p.order(visitor, "console-1", 0, fmt.Sprintf(item, "stalls", `"Stalls/D/5","Stalls/D/6"`))
+	p.order("TORC:bob", "1042", 0, fmt.Sprintf(item, "balcony", `"Balcony/A/20"`))
+
+	for customer, want := range map[string]string{visitor: "row D, places 5, 6, 7", "TORC:bob": "row A, places 20, 19"} {
+		w := p.open(customer, desk)
+		w.click("Add a seat to " + concertLabel)
+		w.has(1, ".floor")
+		w.click("Book a seat")
+		w.shows(want)
+	}
+	if order := p.must(visitor, http.MethodGet, "/v1/customers/"+visitor+"/orders/console-1", ""); len(codesIn(order)) != 3 {
+		t.Errorf("the order has not grown: %s", order)
+	}
+}
+
+// testPageHallCounter keeps a limit at level 4, and puts a party that fits no row on the waiting list.
+func testPageHallCounter(_ *testing.T, p *consoleProxy) {
+	p.must("", http.MethodPost, "/v1/cluster/upgrade?to=4", "")
+	p.must("TORM0002", http.MethodPut, "/v1/plans/TOR:main", planOf(wideHall()))
+	p.put(concert, eventFields{
+		"title": "Concert", "date": "2033-05-15", "capacity": 200, "seatsPerCustomer": 20,
+		"categories": map[string]int{"stalls": 200, "student": 40},
+	})
+	w := p.open("TORM0001", desk)
+	w.clickOn(".entry")
+	w.click("Places")
+	w.fill("#plan", "TOR:main")
+	w.click("Use it")
+	w.shows("This hall has no places for student.")
+	p.expectEvent(concert, `"capacity":200`)
+
+	w.do(chromedp.EmulateViewport(1366, 700))
+	w.click("Back")
+	w.click("Sell at the counter")
+	w.until(`document.activeElement.dataset.category === 'stalls'`)
+	w.hasOnScreen("[data-key=sell] .main")
+	w.hasOnScreen(`[aria-label="Balcony, row A, place 20, free"]`)
+	w.typeKeys("13", kb.Enter)
+	w.shows("No row has that many")
+	w.lacks("waiting list") // no cancellation would help
+	p.order("TORC:bob", "1", 0, `{"eventType":"seminar","eventID":"TOR:concert","category":"balcony",
+		"places":["Balcony/A/5","Balcony/A/15"]}`)
+	w.fill("[data-category=stalls]", "0")
+	w.fill("[data-category=balcony]", "8")
+	w.click("Sell 8 seats")
+	w.click("Put on the waiting list")
+	w.until(`buyer.validationMessage === 'The waiting list needs a name.'`)
+	w.typeKeys("Lee")
+	w.inspectLooks("hall-wait", "body")
+	w.click("Put on the waiting list")
+	w.shows("TORC:Lee waits for 8 seats, at position 1.")
+}
+
+// testPageHallOnPhone sees all corners of a hall first, and zooms in on one.
+func testPageHallOnPhone(_ *testing.T, p *consoleProxy) {
+	const last = "Balcony, row A, place 20, free"
+	p.stageHall(wideHall())
+	p.put(concert, eventFields{"plan": "TOR:main"})
+	w := p.open(visitor, phone)
+	w.click("Choose seats: " + concertLabel)
+	w.hasOnScreen(`[aria-label="Stalls, row A, place 1, free"]`)
+	w.hasOnScreen(`[aria-label="` + last + `"]`)
+	w.inspectLooks("hall-far", ".chooser", phone)
+
+	w.click(last)
+	w.hasOnScreen(`.near [aria-label="` + last + `"]`)
+	w.click(last)
+	w.shows("Balcony, row A, place 20.")
+	w.inspectLooks("hall-near", ".chooser", phone)
+	w.click("Zoom out")
+	w.hasOnScreen(`[aria-label="Stalls, row A, place 1, free"]`)
+}

@@ -71,9 +71,19 @@ func testPageLinks(_ *testing.T, p *consoleProxy) {
 
 	evaluate[bool](w, `sessionStorage.clear(), true`) // as in a new tab
 	w.do(chromedp.Reload())
-	w.click("TORD:gate-1 door")
-	w.click("Sign out")
+
+	// The same link in another tab leaves this one signed in. Signing out also ends a tab with a token of its own.
+	const otherUser = `other.document.querySelector('.me').textContent`
+	evaluate[bool](w, `Boolean(window.other = open(location.pathname + '#token=TORD:gate-1'))`)
+	w.until(`other.document.querySelector('[data-submit=accept] .main').click(), true`)
+	w.until(`other.location.hash === '#door' && ` + isKept)
+	evaluate[bool](w, `other.sessionStorage.dems = '{"Authorization":"Bearer tord:gate-1"}', other.isOld = true,
+	  other.location.reload(), true`)
+	w.until(`!other.isOld && ` + otherUser + `.includes('gate-1')`)
+	evaluate[bool](w, `location.hash = 'who', true`)
+	w.until(`document.querySelector('[data-do=leave]').click(), true`)
 	w.until("!" + isKept)
+	w.until(otherUser + `.includes('Who are you?')`)
 }
 
 // testPageOldBrowser books in a browser that blocks storage and lacks newer functions.

@@ -127,6 +127,9 @@ const holdWrites = `Boolean(window.fetch = ((send, gate) => async (address, requ
 func (n *night) race(ann, bob *window) {
 	for _, w := range []*window{ann, bob} {
 		w.click("Choose seats: Hamlet, Toronto, Fri 12 Jun, 19:30")
+		if n.width == phone {
+			w.click("Zoom in")
+		}
 		w.click("Stalls, row A, place 6, free")
 	}
 	ann.typeKeys(kb.ArrowLeft, " ")

@@ -121,7 +121,7 @@ func customerChoosesSeats(p *consoleProxy, w *window) {
 
 func customerHasOrders(p *consoleProxy, w *window) {
 	const alice = "MTLC:alice"
-	w.shows("Sold by the shop")
+	w.shows("Sold at the box office")
 	w.has(0, fmt.Sprintf("button[value=%q]", gala))
 
 	p.order(alice, "a|1", 600, orderItem(opera, 1, "box"), orderItem(recital, 2, ""))
@@ -133,7 +133,7 @@ func customerHasOrders(p *consoleProxy, w *window) {
 	w.has(0, "[data-do=swap], .news li")
 
 	p.order(alice, "2", 600, orderItem(gala, 2, ""))
-	w.shows("Pay at the shop to book.")
+	w.shows("Pay to book.")
 	w.has(0, "[data-do=takeOrder], [data-do=take]")
 	w.inspectLooks("orders-held", "body")
 
@@ -141,10 +141,10 @@ func customerHasOrders(p *consoleProxy, w *window) {
 	code := regexp.MustCompile(`"code":"(\w+)"`).FindStringSubmatch(booked)[1]
 	w.shows("You have 2 seats.\nGala")
 	w.click("Got it")
-	w.shows("To change or cancel this booking, ask the shop.")
+	w.shows("To change or cancel this booking, ask where you bought it.")
 
 	p.order(alice, "ball", 600, orderItem(ball, 1, ""))
-	w.shows("Pay at the shop to book.")
+	w.shows("Pay to book.")
 	p.must("TORS:webshop", http.MethodDelete, "/v1/customers/"+alice+"/orders/ball", "")
 	w.shows("Your hold was released.\nBall, Toronto, Sat 2 Jul. TORS:webshop released order ball.")
 	w.has(1, ".news li")
@@ -236,7 +236,7 @@ func shopAndDoorHaveTokens(p *consoleProxy, w *window) {
 
 		w.do(chromedp.Reload())
 		w.has(1, fmt.Sprintf(".me [title=%q]", id))
-		w.has(3, ".ev")
+		w.has(4, ".ev")
 		w.has(tabs, "nav[aria-label=Main] a")
 	}
 

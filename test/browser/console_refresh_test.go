@@ -88,7 +88,7 @@ func testPageRefresh(t *testing.T, browser context.Context) {
 	provider.awaitRefreshes(w, 3)
 	w.has(0, ".note.no")
 	provider.expire(http.StatusBadRequest)
-	w.shows("Your token has expired")
+	w.shows("Your sign-in has expired")
 
 	// Signing out leaves no token behind, even while the front end is away.
 	provider.expire(0)

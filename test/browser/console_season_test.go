@@ -56,6 +56,8 @@ func testPageDeadEnds(_ *testing.T, p *consoleProxy) {
 	p.put("conference/TOR:far", eventFields{"title": "Far Ahead", "date": "2036-03-01", "capacity": 2})
 
 	w := p.open("TORC:alice", 380)
+	w.has(2, ".ev")
+	w.fill("[name=month]", "2033-06")
 	w.has(1, ".ev")
 	w.hasOnScreen(`.days [value="2033-06-25"]`)
 
@@ -77,7 +79,8 @@ func testPageDeadEnds(_ *testing.T, p *consoleProxy) {
 	w.shows("raise the limit under “Categories”")
 
 	w.pressNamed("Back")
-	w.fill("#sought", "alice")
+	w.fill("#sought", "LIC")
 	w.pressNamed("Find")
+	w.pressOn("[data-key=found] .guest")
 	w.shows("Cancel order 1")
 }

@@ -136,7 +136,7 @@ func visitorReadsProgramme(w *window) {
 // visitorCollectsByKeyboard loses the answer that begins the order.
 func visitorCollectsByKeyboard(p *consoleProxy, w *window) {
 	w.press("Choose seats: " + learLabel)
-	w.do(chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.ArrowUp))
+	w.do(chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent("2"))
 	w.shows("Book 2 seats")
 	w.inspectLooks("visitor-choice", ".days")
 
@@ -349,6 +349,7 @@ func testPageVisitorTurnsPages(t *testing.T, p *consoleProxy) {
 		w.has(eventsOnPage, ".ev")
 	}
 
+	w.fill("[name=month]", "2033-05")
 	beginsWith(0)
 	w.click("Show later events")
 	beginsWith(100)
@@ -391,9 +392,12 @@ func testPagePublicEvents(t *testing.T, p *consoleProxy) {
 	p.put("play/TOR:lear-2", eventFields{"title": "King Lear", "date": "2033-06-03", "startTime": "19:30", "capacity": 9})
 
 	user, _ := dems.ParseUserID(visitor)
-	guarded := rest.NewHandler(p.cluster, rest.Config{PublicEvents: true, Verify: func(string) (access.Identity, error) {
-		return access.Identity{Role: access.Customer, User: user, Expires: time.Now().Add(time.Hour)}, nil
-	}})
+	guarded := rest.NewHandler(p.cluster, rest.Config{
+		PublicEvents: true, SiteName: "The <Harbour> Theatre", HowToBuy: "Call 555 0100, or see https://example.org/buy.",
+		Verify: func(string) (access.Identity, error) {
+			return access.Identity{Role: access.Customer, User: user, Expires: time.Now().Add(time.Hour)}, nil
+		},
+	})
 	public := regexp.MustCompile(`^/v1/(identity|events|types)$`)
 	p.on("/v1/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
 		if r.Header.Get("Authorization") == "" && !public.MatchString(r.URL.Path) {
@@ -404,7 +408,10 @@ func testPagePublicEvents(t *testing.T, p *consoleProxy) {
 
 	w := p.open("", 1400)
 	w.shows("King Lear\nMain Stage, Toronto")
-	w.shows("Sold by the shop")
+	w.shows("Fri 3 Jun")
+	w.shows("The <Harbour> Theatre")
+	w.shows("Call 555 0100")
+	w.has(1, `.ev a[href="https://example.org/buy"]`)
 	w.has(1, "[name=eventType] [value=play]")
 	w.has(1, "#search")
 	w.has(0, ".note, .bookings")
@@ -413,9 +420,11 @@ func testPagePublicEvents(t *testing.T, p *consoleProxy) {
 	const label = "King Lear, Toronto, Fri 3 Jun, 19:30"
 	w.fill("[name=month]", "2033-06")
 	w.press("Sign in to book: " + label)
-	w.shows("Paste a token")
+	w.shows("Sign in with your link")
+	w.lacks("oken")
 	w.inspectLooks("visitor-sign-in", "body")
 	w.do(chromedp.Reload()) // as after the visit to an identity provider
+	w.clickOn("summary")
 	w.fill("#token", "token")
 	w.click("Use this token")
 
@@ -423,4 +432,15 @@ func testPagePublicEvents(t *testing.T, p *consoleProxy) {
 	w.has(1, ".ev")
 	w.press("Book: " + label)
 	w.has(1, ".ticket")
+}
+
+// testPageOneCity names no city to the guests of a cluster that has only one.
+func testPageOneCity(_ *testing.T, p *consoleProxy) {
+	p.stageSeason()
+	p.on("/v1/identity", answerWith(http.StatusOK, "application/json",
+		`{"authentication":"token","publicEvents":true,"cities":[{"city":"TOR","name":"Toronto"}]}`))
+
+	w := p.open("", phone)
+	w.shows("King Lear\nMain Stage")
+	w.until(`!/Toronto|cities|token/i.test(document.body.innerHTML)`)
 }

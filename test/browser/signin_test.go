@@ -185,5 +185,5 @@ func TestConsoleSignIn(t *testing.T) {
 	paste(`"Bearer ` + c.NewUserClient("OTWC0007", 1).Token + `"`)
 	w.shows("Your bookings")
 	c.MustSend(http.MethodPost, "/v1/revocations", map[string]any{"subject": "OTWC0007"})
-	w.shows("Your token has expired, or was declared void.")
+	w.shows("Your sign-in has expired, or was declared void.")
 }

@@ -46,7 +46,7 @@ export function duration(seconds) {
  * @param {import('./types.js').EventKey} event
  */
 export function kindOf(session, {eventType, eventID}) {
-  return `${session.typeLabel(eventType)}, ${session.cityName(cityOf(eventID))}`;
+  return session.withCity(session.typeLabel(eventType), cityOf(eventID));
 }
 
 /**
@@ -99,7 +99,7 @@ export function isBilled({eventID, title, startTime}) {
  * @param {Captioned} event
  */
 export function placeOf(session, {eventID, venue}) {
-  return [isolated(venue), session.cityName(cityOf(eventID))].filter(Boolean).join(', ');
+  return session.withCity(isolated(venue), cityOf(eventID));
 }
 
 /**
@@ -108,7 +108,7 @@ export function placeOf(session, {eventID, venue}) {
  * @param {Captioned} event
  */
 export function subjectOf(session, event) {
-  const kind = isBilled(event) ? session.cityName(cityOf(event.eventID)) : kindOf(session, event);
+  const kind = isBilled(event) ? session.withCity('', cityOf(event.eventID)) : kindOf(session, event);
   return [isolated(titleOf(event)), kind].filter(Boolean).join(', ');
 }
 

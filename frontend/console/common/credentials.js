@@ -11,6 +11,9 @@ const grantKey = 'dems-grant';
 /** deviceKey has the path, because one host may serve several clusters. */
 const deviceKey = `dems-token ${location.pathname}`;
 
+/** signOuts carries the name of a user who has signed out to the other tabs, which may have tokens of their own. */
+export const signOuts = new BroadcastChannel(deviceKey);
+
 /** refreshAfter is the part of a token's lifetime after which it is renewed. The rest bridges a provider's outage. */
 const refreshAfter = 0.5;
 
@@ -28,6 +31,8 @@ export class Credentials {
   #refreshing = undefined;
   #retryAt = 0;
   #isStored = false;
+  /** wereKept is true if they are from an earlier visit. */
+  wereKept = false;
 
   /**
    * @param {Record<string, string>} headers a token, or the name where authentication is off; none for nobody
@@ -44,7 +49,9 @@ export class Credentials {
   static stored() {
     const own = new Credentials(tab.get(headersKey), tab.get(grantKey));
     const kept = device.get(deviceKey);
-    return own.areEmpty && kept ? new Credentials(kept, undefined, true) : own;
+    const found = own.areEmpty && kept ? new Credentials(kept, undefined, true) : own;
+    found.wereKept = true;
+    return found;
   }
 
   /** haveLeftDevice reports whether another tab has signed out, or has replaced the token that the tabs share. */
@@ -75,8 +82,9 @@ export class Credentials {
     }
   }
 
-  forget() {
-    if (device.get(deviceKey)?.Authorization === this.headers.Authorization) {
+  /** @param {boolean} sparesDevice the other tabs go on with its token */
+  forget(sparesDevice) {
+    if (!sparesDevice && device.get(deviceKey)?.Authorization === this.headers.Authorization) {
       device.set(deviceKey, undefined);
     }
 
@@ -111,7 +119,7 @@ export class Credentials {
       return this.headers;
     }
     if (this.areRenewable) {
-      throw new Failure('Your token has to be renewed, and the identity provider does not answer.', 503, 'unavailable');
+      throw new Failure('Your sign-in needs renewing, and the identity provider does not answer.', 503, 'unavailable');
     }
     return undefined;
   }

@@ -1,20 +1,75 @@
 // Reading a field in which staff name a customer.
 
-import {codeLength, completeUserID, isOwn, patterns} from './ids.js';
+import {codeLength, completeUserID, isOwn, nameIn, patterns} from './ids.js';
+
+/** @type {Record<string, string>} the Latin letters that are no plain letter with an accent */
+const spellings = {
+  ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', đ: 'd', ð: 'd', þ: 'th', ł: 'l', ı: 'i', ħ: 'h', ŋ: 'ng', ə: 'e',
+};
+
+/** longestName is the cluster's limit for the name in an ID. */
+const longestName = 64;
+
+/**
+ * spelled writes a name in the characters of an ID. A letter of another script becomes its number.
+ * @param {string} typed
+ */
+function spelled(typed) {
+  const plain = typed.normalize('NFKD').replace(/(\p{sc=Latin})\p{M}+/gu, '$1').normalize().replace(/['’\p{Cf}]/gu, '');
+  const words = plain.match(/[\p{L}\p{M}\p{N}._:|-]+/gu) ?? [];
+
+  return words.join('-').replace(/[^!-~]/gu, (letter) => {
+    const small = letter.toLowerCase();
+    const spelling = spellings[small] ?? `_${small.codePointAt(0)?.toString(36)}`;
+    return letter === small ? spelling : spelling[0].toUpperCase() + spelling.slice(1);
+  });
+}
+
+/**
+ * shortened ends a long name with a hash of it, so that names with the same beginning stay apart.
+ * @param {string} name
+ */
+function shortened(name) {
+  if (name.length <= longestName || isOwn(name)) {
+    return name;
+  }
+
+  const hash = [...name].reduce((sum, letter) => Math.imul(sum ^ letter.charCodeAt(0), 0x01000193) >>> 0, 0x811c9dc5);
+  return `${name.slice(0, longestName - 8)}.${hash.toString(36)}`;
+}
+
+/**
+ * resembles returns a test for IDs that have each typed word in their name, in any letter case.
+ * @param {string} typed
+ */
+export function resembles(typed) {
+  const name = spelled(typed);
+  const words = name.toLowerCase().split('-').filter(Boolean);
+  return (/** @type {string} */ id) => {
+    const own = nameIn(id);
+    return own === shortened(name) || words.every((word) => own.toLowerCase().includes(word));
+  };
+}
 
 /**
  * customerIn returns the ID for a whole ID, a number or a name: Zoë Smith is TORC:Zoe-Smith. It is empty for an empty
  * field. If the text cannot be an ID, the field says why, and there is no result.
  * @param {HTMLInputElement} field
  * @param {string} city of a customer who is named without one
+ * @param {string} ifEmpty why the field must not be empty, if that is so
  */
-export function customerIn(field, city) {
-  const name = field.value.trim().normalize('NFKD').replace(/[\p{M}'’]/gu, '').replace(/[\s,]+/g, '-');
+export function customerIn(field, city, ifEmpty = '') {
+  const name = shortened(spelled(field.value)) || field.value.trim();
   const id = name && completeUserID(`${city}C`, name);
 
-  field.setCustomValidity(id && faultOf(name, id, city));
-  field.addEventListener('input', () => field.setCustomValidity(''), {once: true});
-  return field.reportValidity() ? id : undefined;
+  field.setCustomValidity(id ? faultOf(name, id, city) : ifEmpty);
+  const isValid = field.reportValidity();
+
+  // The message must not keep the form from being sent later.
+  for (const type of ['input', 'blur']) {
+    field.addEventListener(type, () => field.setCustomValidity(''), {once: true});
+  }
+  return isValid ? id : undefined;
 }
 
 /**
@@ -32,7 +87,7 @@ function faultOf(name, id, city) {
     return `Such an ID has four digits and no blank, as in ${city}C0001.`;
   }
   if (!new RegExp(`^${patterns.customer}$`).test(id)) {
-    return `Type a name of up to 64 letters a to z and digits, or a customer's ID, as in ${city}C0001.`;
+    return `Type a name, or a customer's ID, as in ${city}C0001.`;
   }
   return '';
 }

@@ -1,6 +1,7 @@
 // The places of a plan, and their names. The front end has checked every plan that gets here.
 
 import {isolated} from './bidi.js';
+import {hallWords} from './hallwords.js';
 import {groupBy} from './seats.js';
 
 /** mostDrawn is how many places are drawn at once. A larger hall has parts. */
@@ -25,11 +26,21 @@ const mostSections = 400;
  * @property {string} label
  * @property {string} [category]
  * @property {boolean} followsAisle
+ * @property {Place} [left] its neighbour, unless an aisle or the wall is there
+ * @property {Place} [right]
  */
 
 /** @typedef {{section: string, name: string, places: Place[]}} Row */
-/** @typedef {{name: string, rows: Row[]}} Part */
-/** @typedef {{places: Place[], parts: Part[]}} Hall */
+/** @typedef {{isCut: boolean, rows: Row[]}} Part A section, unless that is cut into several. */
+/** @typedef {{places: Place[], byName: Map<string, Place>, parts: Part[]}} Hall */
+
+/** @type {Record<string, import('./hallmap.js').State>} */
+const statesByLetter = {'.': 'free', 'x': 'taken', '#': 'blocked'};
+
+/** statesIn returns a function that is quick enough to be asked for every place of a stadium. */
+export function statesIn(letters = '') {
+  return (/** @type {Place} */ {index}) => statesByLetter[letters[index]] ?? 'taken';
+}
 
 /** trim removes the same blanks as the cluster. */
 function trim(text = '') {
@@ -70,7 +81,12 @@ function layOut(plan) {
       row.endsInAisle ||= number > 0;
       for (const label of block.split(',').map(trim).filter(Boolean).flatMap(labelsOf)) {
         const {category} = line;
+        /** @type {Place} */
         const place = {index: places.length, name: `${key}/${label}`, label, category, followsAisle: row.endsInAisle};
+        place.left = place.followsAisle ? undefined : row.places.at(-1);
+        if (place.left) {
+          place.left.right = place;
+        }
         places.push(place);
         row.places.push(place);
         row.endsInAisle = false;
@@ -81,7 +97,8 @@ function layOut(plan) {
   const sections = groupBy([...rows.values()].flatMap(wrapped), ({section}) => section);
   const isLarge = places.length > mostDrawn || rows.size > mostStacked;
   const goesBySection = isLarge && sections.length <= mostSections;
-  return {places, parts: (goesBySection ? sections : [sections.flat()]).flatMap(partsOf)};
+  const byName = new Map(places.map((place) => [place.name, place]));
+  return {places, byName, parts: (goesBySection ? sections : [sections.flat()]).flatMap(partsOf)};
 }
 
 /**
@@ -146,10 +163,7 @@ function partsOf(rows) {
     room -= row.places.length;
   }
 
-  return parts.map((part) => {
-    const from = `From ${placeWords([part[0].places[0].name])}`;
-    return {name: parts.length > 1 ? from : part[0].section || 'Other places', rows: part};
-  });
+  return parts.map((part) => ({isCut: parts.length > 1, rows: part}));
 }
 
 /**
@@ -196,11 +210,11 @@ export function asRanges(names) {
  * placeWords names places for people: Stalls, row A, places 5, 6; Balcony, row C, place 1.
  * @param {(string | undefined)[]} names those that are not set are left out
  */
-export function placeWords(names = []) {
+export function placeWords(names = [], words = hallWords) {
   const parts = names.flatMap((name) => name ? [name.split('/').map(isolated)] : []);
   return groupBy(parts, ([section, row]) => `${section}/${row}`).map((all) => {
     const [[section, row]] = all;
-    const labels = `${all.length === 1 ? 'place' : 'places'} ${all.map(([, , label]) => label).join(', ')}`;
-    return [section, row && `row ${row}`, labels].filter(Boolean).join(', ');
+    const labels = `${all.length === 1 ? words.place : words.places} ${all.map(([, , label]) => label).join(', ')}`;
+    return [section, row && `${words.row} ${row}`, labels].filter(Boolean).join(', ');
   }).join('; ');
 }

@@ -1,10 +1,10 @@
 // The drawing of a hall. Each state of a place has a shape and a word, so none depends on colour.
 
+import {isolated} from './bidi.js';
 import {placeWords} from './hall.js';
-import {focusOn} from './input.js';
-import {html} from './markup.js';
-import {blockedIf} from './parts.js';
-import {count} from './words.js';
+import {fill, hallWords} from './hallwords.js';
+import {changed, html} from './markup.js';
+import {Zoom} from './zoom.js';
 
 /** @typedef {import('./hall.js').Hall} Hall */
 /** @typedef {import('./hall.js').Place} Place */
@@ -17,11 +17,28 @@ import {count} from './words.js';
  * @property {(state: State) => boolean} mayPress
  */
 
+/**
+ * @typedef {object} Stage The part of a page that has one map.
+ * @property {ParentNode} root
+ * @property {() => void} draw
+ * @property {EventTarget} drawn gets the event draw after each drawing
+ */
+
+/** mostTiles is how many sections have room for their counts on a phone. */
+const mostTiles = 6;
+
+const cursorPlace = '.hall [tabindex="0"]';
+
 /** @type {State[]} */
 const states = ['free', 'chosen', 'yours', 'taken', 'blocked'];
 
 /** HallMap is one stop for the key Tab. The arrow keys move within it. */
 export class HallMap {
+  words = hallWords;
+  /** @type {Map<string, string>} a text for some categories, such as a price */
+  labels = new Map();
+  #zoom = new Zoom(() => this.stage.draw());
+  #hasJustZoomed = false;
   /** part is the index of the one that is drawn. A hall with several begins with their list. */
   #part = -1;
   /** cursor is the index of the place that Tab leads to. */
@@ -31,13 +48,14 @@ export class HallMap {
   handlers = {
     section: (button) => {
       this.#part = Number(button.value);
-      focusOn('.hall [tabindex="0"]');
+      this.#focusOn(cursorPlace);
     },
     sections: () => {
       const opener = `.hall [data-do=section][value="${this.#part}"]`;
       this.#part = -1;
-      focusOn(opener);
+      this.#focusOn(opener);
     },
+    zoom: () => this.#zoom.toggle(),
     place: (button) => {
       this.#cursor = Number(button.value);
       const {rows, y, x} = this.#position(this.#cursor);
@@ -48,26 +66,43 @@ export class HallMap {
   /**
    * @param {() => Hall | undefined} hall
    * @param {(place: Place, row: Place[]) => void} press
+   * @param {Stage} stage
    */
-  constructor(hall, press) {
+  constructor(hall, press, stage = {root: document, draw: changed, drawn: window}) {
+    this.stage = stage;
     this.hall = hall;
     this.press = press;
   }
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    document.addEventListener('keydown', (event) => this.#move(event), {signal});
+    const {root, drawn} = this.stage;
+    root.addEventListener('keydown', (event) => this.#move(/** @type {KeyboardEvent} */ (event)), {signal});
+    root.addEventListener('click', (event) => this.#tap(/** @type {MouseEvent} */ (event)), {signal, capture: true});
+    drawn.addEventListener('draw', () => this.#zoom.fit(root.querySelector('.hall .floor')), {signal});
+    signal.addEventListener('abort', () => this.#zoom.fit(null));
+  }
 
-    // A hall that is wider than the screen opens at its middle.
-    /** @type {Element | null} */
-    let centred = null;
-    addEventListener('draw', () => {
-      const floor = document.querySelector('.hall .floor');
-      if (floor && floor !== centred) {
-        floor.scrollLeft = (floor.scrollWidth - floor.clientWidth) / 2;
-      }
-      centred = floor;
-    }, {signal});
+  /**
+   * tap zooms in where a finger cannot hit one place. A double tap does no more. A key's click has no detail.
+   * @param {MouseEvent} event
+   */
+  #tap(event) {
+    const zooms = event.detail > 0 && /** @type {Element} */ (event.target).closest('.floor.far') !== null;
+    const isSecond = this.#hasJustZoomed && event.detail > 1;
+    this.#hasJustZoomed = zooms;
+    if (zooms || isSecond) {
+      event.stopPropagation();
+      this.#zoom.approach(event);
+    }
+  }
+
+  /** @param {string} selector */
+  #focusOn(selector) {
+    this.stage.draw();
+    const element = /** @type {HTMLElement | null} */ (this.stage.root.querySelector(selector));
+    element?.focus({preventScroll: true});
+    element?.scrollIntoView({block: 'nearest', inline: 'nearest'});
   }
 
   reset() {
@@ -90,36 +125,48 @@ export class HallMap {
 
   /** @param {KeyboardEvent} event */
   #move(event) {
-    const button = /** @type {HTMLButtonElement} */ (event.target);
+    const target = /** @type {Element} */ (event.target);
+    const button = target.matches('.floor') ? target.querySelector(cursorPlace) : target;
     const step = {
       ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0],
       Home: [0, -Infinity], End: [0, Infinity],
     }[event.key];
-    if (!step || event.altKey || !button.matches('.hall [data-do=place]')) {
+    if (!step || event.altKey || !button?.matches('.hall [data-do=place]')) {
       return;
     }
 
     // Rows are centred, so the place behind another has the same distance from the middle.
-    const {rows, y, x} = this.#position(Number(button.value));
+    const {rows, y, x} = this.#position(Number(button.getAttribute('value')));
     const row = rows[y + step[0]] ?? rows[y];
     const wanted = x + step[1] + Math.trunc((row.length - rows[y].length) / 2);
     this.#cursor = row[Math.min(Math.max(wanted, 0), row.length - 1)].index;
 
     event.preventDefault();
-    focusOn('.hall [tabindex="0"]');
+    this.#zoom.approach();
+    this.#focusOn(cursorPlace);
+  }
+
+  /**
+   * describe names picked places for people.
+   * @param {{category?: string, places: string[]}[]} parties
+   */
+  describe(parties) {
+    return parties.map(({category, places}) => {
+      const kind = places.map((name) => this.#categoryBeside(name.split('/')[0], category)).find(Boolean);
+      return placeWords(places, this.words) + (kind ? ` (${kind})` : '');
+    }).join('; ');
   }
 
   /** @param {Use} use */
   render(use) {
     const parts = this.hall()?.parts ?? [];
     const shown = this.#shown;
-    const back = shown && parts.length > 1 && html`
-      <p data-key="back"><button type="button" data-do="sections">All sections</button></p>`;
 
     return html`
       <div class="hall" data-key="hall">
-        ${back}${shown ? this.#floor(shown.rows, use) : html`
-          <ul class="sections" data-key="sections" aria-label="Sections">
+        ${shown ? this.#floor(shown.rows, use) : html`
+          <ul class="sections ${parts.length > mostTiles && 'many'}" data-key="sections" tabindex="-1"
+            aria-label="${this.words.sections}">
             ${parts.map((part, index) => this.#section(part, index, use))}
           </ul>`}
       </div>`;
@@ -130,16 +177,23 @@ export class HallMap {
    * @param {number} index
    * @param {Use} use
    */
-  #section({name, rows}, index, use) {
+  #section({isCut, rows}, index, use) {
+    const {words} = this;
+    const [{section, places: [first]}] = rows;
+    const name = isCut ? fill(words.from, {place: placeWords([first.name], words)}) : section || words.unnamed;
+    const categories = new Set(rows.flatMap(({places}) => places.map(({category = ''}) => category)));
+    const labels = [...categories].flatMap((category) => isolated(this.labels.get(category)) || []);
+
     const all = rows.flatMap(({places}) => places.map(use.stateOf));
     const [free, chosen] = ['free', 'chosen'].map((state) => all.filter((one) => one === state).length);
+    const room = fill(words.room, {free: free.toLocaleString('en'), all: all.length.toLocaleString('en')});
     return html`
       <li>
         <button type="button" data-do="section" value="${index}">
           <b><bdi>${name}</bdi></b>
-          <span class="small">${free.toLocaleString('en')} of ${count(all.length, 'place')} free</span>
-          ${chosen > 0 && html`<b class="small">${chosen} chosen</b>`}
-          <progress max="${all.length}" value="${all.length - free}" aria-hidden="true"></progress>
+          <span class="small">${[room, ...labels].join(' · ')}</span>
+          ${chosen > 0 && html`<b class="small">${chosen} ${words.chosen}</b>`}
+          ${sketch(rows, use)}
         </button>
       </li>`;
   }
@@ -152,7 +206,9 @@ export class HallMap {
     const places = rows.flatMap((row) => row.places);
     const cursor = places.find(({index}) => index === this.#cursor) ?? places[Math.floor(rows[0].places.length / 2)];
     const present = new Set(places.map(use.stateOf));
-    const captions = rows.map(captionOf);
+    const captions = rows.map((row) => this.#captionOf(row));
+    const {words} = this;
+    const {state: zoom} = this.#zoom;
 
     const lines = rows.map((row, y) => html`
       ${captions[y] && captions[y] !== captions[y - 1] && html`<p class="tier"><bdi>${captions[y]}</bdi></p>`}
@@ -161,13 +217,21 @@ export class HallMap {
         <span>${row.places.map((place) => this.#place(place, row, place === cursor, use))}</span>
       </div>`);
     const legend = states.filter((state) => state === 'free' || present.has(state)).map((state) => html`
-      <span><i class="spot is-${state}"></i>${state}</span>`);
+      <span><i class="spot is-${state}"></i>${words[state]}</span>`);
 
+    const back = this.hall()?.parts.length !== 1 && html`
+      <button type="button" data-key="back" data-do="sections">${words.sections}</button>`;
+    const lens = ['far', 'near'].includes(zoom) && html`
+      <button type="button" data-key="zoom" data-do="zoom">${zoom === 'far' ? words.zoomIn : words.zoomOut}</button>`;
+
+    // Without a tabindex, Firefox makes a floor that scrolls a stop of its own.
     return html`
-      <div class="floor" data-key="floor ${this.#part}" role="toolbar" aria-label="Map of the hall. Arrow keys move.">
-        <div><p class="front">Front</p>${lines}</div>
+      <div class="floor ${zoom}" data-key="floor ${this.#part}" role="toolbar" aria-label="${words.map}" tabindex="-1">
+        <div><p class="front">${words.front}</p>${lines}</div>
       </div>
-      <p class="signs small" data-key="signs" aria-hidden="true">${legend}</p>`;
+      <div class="below" data-key="below">
+        ${back}${lens}<p class="signs small" data-key="signs" aria-hidden="true">${legend}</p>
+      </div>`;
   }
 
   /**
@@ -179,30 +243,52 @@ export class HallMap {
   #place(place, row, isCursor, use) {
     const {index, name, label, category, followsAisle} = place;
     const state = use.stateOf(place);
-    const words = [placeWords([name]), categoryBeside(row, category), state].filter(Boolean).join(', ');
+    const kind = this.#categoryBeside(row.section, category);
+    const words = [placeWords([name], this.words), kind, this.words[state]].filter(Boolean).join(', ');
     const isOther = category !== row.places[0].category;
 
     return html`<button type="button" class="spot is-${state} ${followsAisle && 'aisle'} ${isOther && 'other'}"
       data-do="place" value="${index}" tabindex="${isCursor ? 0 : -1}" aria-label="${words}" title="${words}"
-      aria-pressed="${String(state === 'chosen')}" ${blockedIf(!use.mayPress(state))}><span
+      aria-pressed="${String(state === 'chosen')}" ${!use.mayPress(state) && html`aria-disabled="true"`}><span
       >${label}</span></button>`;
+  }
+
+  /**
+   * categoryBeside returns a category and its label. It leaves out a name that only repeats the section.
+   * @param {string} section
+   */
+  #categoryBeside(section, category = '') {
+    const name = category !== section.toLowerCase() && category;
+    return [name, isolated(this.labels.get(category))].filter(Boolean).join(' ');
+  }
+
+  /**
+   * captionOf names the section and the categories of a row.
+   * @param {Row} row
+   */
+  #captionOf({section, places}) {
+    const [first, ...others] = new Set(places.map(({category}) => category));
+    const names = others.map((category) => this.#categoryBeside('', category));
+    const underlined = others.length > 0 && `${this.words.underlined}: ${names.join(', ')}`;
+    return [section, this.#categoryBeside(section, first), underlined].filter(Boolean).join(' · ');
   }
 }
 
 /**
- * categoryBeside returns a category, unless it only repeats the section.
- * @param {Row} row
+ * sketch draws the rows of a section as lines, which are strong where places are free.
+ * @param {Row[]} rows
+ * @param {Use} use
  */
-function categoryBeside({section}, category = '') {
-  return category === section.toLowerCase() ? '' : category;
-}
+function sketch(rows, use) {
+  const letters = rows.map(({places}) => places.map((place) => use.stateOf(place) === 'free' ? '.' : 'x').join(''));
+  const width = Math.max(...letters.map(({length}) => length));
+  const path = (/** @type {RegExp} */ runs) => letters.flatMap((row, y) => {
+    const left = (width - row.length) / 2;
+    return [...row.matchAll(runs)].map(({0: run, index = 0}) => `M${left + index} ${y + 0.5}h${run.length}`);
+  }).join('');
 
-/**
- * captionOf names the section and the categories of a row.
- * @param {Row} row
- */
-function captionOf(row) {
-  const [first, ...others] = new Set(row.places.map(({category}) => category));
-  const underlined = others.length > 0 && `underlined: ${others.join(', ')}`;
-  return [row.section, categoryBeside(row, first), underlined].filter(Boolean).join(' · ');
+  return html`
+    <svg viewBox="0 0 ${width} ${rows.length}" aria-hidden="true">
+      <path d="${path(/x+/g)}"/><path class="open" d="${path(/\.+/g)}"/>
+    </svg>`;
 }

@@ -28,6 +28,14 @@ export function cityOf(id) {
   return id.slice(0, 3);
 }
 
+/**
+ * nameIn returns the ID of a user without its city and role.
+ * @param {string} id
+ */
+export function nameIn(id) {
+  return id.slice(isOwn(id) ? 5 : 4);
+}
+
 /** @param {string} id of a user */
 export function roleOf(id) {
   return roles[id[3]] ?? 'customer';

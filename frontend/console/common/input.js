@@ -9,7 +9,7 @@ import {changed} from './markup.js';
  */
 export function listen(handlers) {
   ignoreStrayClicks();
-  replaceDefaults();
+  selectOnEntry();
 
   const attributes = {click: 'data-do', input: 'data-input', change: 'data-change', submit: 'data-submit'};
   for (const [type, attribute] of Object.entries(attributes)) {
@@ -30,28 +30,23 @@ export function listen(handlers) {
 }
 
 /**
- * replaceDefaults makes typing replace a number, or a text marked with data-default. A caret beside the default would
- * turn 2 seats into 21 or 12. A click or a redrawing can end the selection, so a number is selected again at its first
- * digit, unless a key has moved the caret.
+ * selectOnEntry selects a stored number, or a text marked with data-default, when its field is entered. No sale depends
+ * on that: a field for seats begins empty, and has its default as a placeholder.
  */
-function replaceDefaults() {
-  let isUntouched = false;
-
-  document.addEventListener('focusin', ({target}) => {
-    isUntouched = target instanceof HTMLInputElement && target.type === 'number';
+function selectOnEntry() {
+  const select = (/** @type {Event} */ {target}) => {
     if (target instanceof HTMLInputElement && target.matches('[type=number], [data-default]')) {
       target.select();
     }
+  };
+
+  // WebKit places the caret of a click after the focus has come.
+  let enters = false;
+  document.addEventListener('focusin', select);
+  document.addEventListener('mousedown', ({target}) => {
+    enters = target !== document.activeElement;
   });
-  document.addEventListener('keydown', ({key}) => {
-    isUntouched &&= !['ArrowLeft', 'ArrowRight', 'Home', 'End'].includes(key);
-  });
-  document.addEventListener('beforeinput', ({target, inputType}) => {
-    if (isUntouched && inputType.startsWith('insert') && target instanceof HTMLInputElement) {
-      target.select();
-    }
-    isUntouched = false;
-  });
+  document.addEventListener('click', (event) => enters && select(event));
 }
 
 /** ignoreStrayClicks drops the second half of a double click if the first has put another control under the pointer. */

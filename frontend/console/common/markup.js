@@ -32,6 +32,9 @@ export function html(parts, ...values) {
 /** changed has the page drawn. */
 export const changed = () => dispatchEvent(new Event('draw'));
 
+// A shop's page may demand Trusted Types. html has escaped every value.
+const policy = window.trustedTypes?.createPolicy('dems', {createHTML: (text) => text});
+
 const drawn = new WeakMap(); // by element, the text that it looks like
 
 /**
@@ -42,7 +45,7 @@ export function render(element, {text}) {
   if (drawn.get(element) !== text) {
     drawn.set(element, text);
     const template = document.createElement('template');
-    template.innerHTML = text;
+    template.innerHTML = policy?.createHTML(text) ?? text;
     if (hasControls(text)) {
       confine(template.content);
     }
@@ -95,7 +98,7 @@ function match(have, want) {
     return;
   }
   for (const {name} of [...have.attributes]) {
-    if (!want.hasAttribute(name) && name !== 'open') { // people open details themselves
+    if (!want.hasAttribute(name) && name !== 'open' && name !== 'style') { // people open details; zoom.js sets styles
       have.removeAttribute(name);
     }
   }

@@ -1,12 +1,9 @@
 // The hall of an event, and which of its places are taken.
 
-import {hallOf} from './hall.js';
+import {hallOf, statesIn} from './hall.js';
 import {Load} from './load.js';
 import {loaded} from './parts.js';
 import {keyOf} from './words.js';
-
-/** @type {Record<string, import('./hallmap.js').State>} */
-const statesByLetter = {'.': 'free', 'x': 'taken', '#': 'blocked'};
 
 /** Occupancy loads the plan once. It polls the state, which is sent only if it has changed. */
 export class Occupancy {
@@ -39,10 +36,8 @@ export class Occupancy {
     return hallOf(this.plan.value);
   }
 
-  /** states returns a function that is quick enough to be asked for every place of a stadium. */
   states() {
-    const state = this.places.value?.state ?? '';
-    return (/** @type {import('./hall.js').Place} */ {index}) => statesByLetter[state[index]] ?? 'taken';
+    return statesIn(this.places.value?.state);
   }
 
   /** @param {() => unknown} show is called once the hall is there */

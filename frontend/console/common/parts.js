@@ -12,7 +12,7 @@ import {html} from './markup.js';
 const reasons = {
   already_checked_in: 'A ticket of this booking is checked in, so only a manager can change it.',
   already_held: 'A seat of this event is held already. Book it or release it.',
-  already_waiting: 'The place on this waiting list is there already.',
+  already_waiting: 'A customer has one wait for an event. To wait for other seats, leave the list and join it again.',
   command_failed: 'This request has met a bug in DEMS, and nothing was changed. Tell whoever runs this service.',
   event_full: 'Not enough of those seats are free any more. Choose fewer, or others.',
   in_order: 'These seats belong to an order. They are exchanged where they were ordered.',

@@ -1,13 +1,13 @@
 // The places that a visitor or a clerk picks on the map of an event.
 
+import {Choice} from './choice.js';
 import {placeWords} from './hall.js';
 import {HallMap} from './hallmap.js';
+import {fill, hallWords} from './hallwords.js';
 import {focusOn} from './input.js';
 import {changed, html} from './markup.js';
 import {Occupancy} from './occupancy.js';
 import {note} from './parts.js';
-import {groupBy} from './seats.js';
-import {count} from './words.js';
 
 /** @typedef {import('./hall.js').Place} Place */
 
@@ -19,13 +19,8 @@ import {count} from './words.js';
  * @property {() => (string | undefined)[]} [owned] the places that the customer has already
  */
 
-/** Picks holds nothing at the cluster. A place that somebody else takes leaves the choice, and the rest stays. */
 export class Picks {
-  /** @type {Place[]} */
-  #chosen = [];
-  /** @type {string[]} the places that have left the choice since the last press */
-  #lost = [];
-  #wasTooMany = false;
+  #choice = new Choice();
 
   /**
    * @param {import('./session.js').Session} session
@@ -41,7 +36,7 @@ export class Picks {
     this.handlers = {
       ...this.map.handlers,
       clearPicks: () => {
-        this.#choose([]);
+        this.#choice.set([]);
         focusOn('.hall :is([tabindex="0"], [data-do=section])');
       },
     };
@@ -56,18 +51,60 @@ export class Picks {
 
   /** areMade stays true if all places are lost, so that no button turns to the best places under a finger. */
   get areMade() {
-    return this.#chosen.length + this.#lost.length > 0;
+    return this.#choice.chosen.size + this.#choice.lost.length > 0;
   }
 
   /** @returns {{category?: string, seats: number, places: string[]}[]} one for each category */
   get parties() {
-    return groupBy(this.#chosen, ({category = ''}) => category).map((all) => {
-      return {category: all[0].category, seats: all.length, places: all.map(({name}) => name)};
-    });
+    return this.#choice.parties;
+  }
+
+  /**
+   * inPlanOrder sorts categories as the plan has them, from front to back. Those without places come last.
+   * @param {string[]} names
+   */
+  inPlanOrder(names) {
+    const planned = this.occupancy.plan.value?.rows.map(({category = ''}) => category) ?? [];
+    return [...new Set([...planned, ...names])].filter((name) => names.includes(name));
+  }
+
+  /**
+   * couldSitTogether reports whether the empty hall has room for a party. Else no list lets it wait for that.
+   * @param {import('./types.js').Party} party
+   */
+  couldSitTogether({seats = 1, category}) {
+    const places = this.occupancy.hall?.places.filter((place) => place.category === (category || undefined)) ?? [];
+    /** @type {Map<Place | undefined, number>} how many neighbours end at a place */
+    const runs = new Map();
+    for (const place of places) {
+      runs.set(place, (runs.get(place.left) ?? 0) + 1);
+    }
+    return places.length === 0 || [...runs.values()].includes(seats);
+  }
+
+  /**
+   * besideOwned returns free places for a party that continue those of the customer, if there are enough.
+   * @param {import('./types.js').Party} party
+   */
+  besideOwned({seats = 1, category}) {
+    const stateOf = this.occupancy.states();
+    const owned = this.buyer.owned?.() ?? [];
+    const reached = new Set(owned.flatMap((name = '') => this.occupancy.hall?.byName.get(name) ?? []));
+    const before = reached.size;
+
+    for (const {left, right} of reached) { // also visits those that it adds
+      for (const next of [right, left]) {
+        if (next && next.category === category && stateOf(next) === 'free') {
+          reached.add(next);
+        }
+      }
+    }
+    const found = [...reached].slice(before, before + seats);
+    return found.length === seats ? found.map(({name}) => name) : undefined;
   }
 
   reset() {
-    this.#choose([]);
+    this.#choice.set([]);
     this.map.reset();
   }
 
@@ -76,31 +113,14 @@ export class Picks {
    * @param {import('./failure.js').Failure} failure
    */
   refused({code, problem: {places = []}}) {
-    return code === 'place_taken' && this.#drop(({name}) => places.includes(name));
-  }
-
-  /** @param {Place[]} places */
-  #choose(places) {
-    this.#chosen = places;
-    this.#lost = [];
-    this.#wasTooMany = false;
+    const {hall} = this.occupancy;
+    return code === 'place_taken' && hall !== undefined && this.#choice.keep(hall, ({name}) => !places.includes(name));
   }
 
   /** @param {Place} place */
   #toggle(place) {
-    const most = this.buyer.most();
-    if (this.#isInDoubt()) {
-      return;
-    }
-
-    if (this.#chosen.includes(place)) {
-      this.#choose(this.#chosen.filter((other) => other !== place));
-    } else if (most === 1) {
-      this.#choose([place]);
-    } else if (this.#chosen.length < most) {
-      this.#choose([...this.#chosen, place]);
-    } else {
-      this.#wasTooMany = true;
+    if (!this.#isInDoubt()) {
+      this.#choice.toggle(place, this.buyer.most());
     }
   }
 
@@ -111,10 +131,11 @@ export class Picks {
 
   /** @param {import('./hallmap.js').State} state */
   #isOpen(state) {
-    return state === 'blocked' ? this.session.role === 'manager' : ['free', 'chosen'].includes(state);
+    const {role, homeCity} = this.session;
+    const isOwnHall = role === 'manager' && homeCity === this.buyer.event()?.city;
+    return state === 'blocked' ? isOwnHall : ['free', 'chosen'].includes(state);
   }
 
-  /** dropTaken also drops the places of a plan that the event no longer has. */
   #dropTaken() {
     const {hall} = this.occupancy;
     if (!hall || this.#isInDoubt()) {
@@ -122,21 +143,9 @@ export class Picks {
     }
 
     const stateOf = this.occupancy.states();
-    this.#chosen = this.#chosen.map((old) => hall.places[old.index]?.name === old.name ? hall.places[old.index] : old);
-    if (this.#drop((place) => hall.places[place.index] !== place || !this.#isOpen(stateOf(place)))) {
+    if (this.#choice.keep(hall, (place) => this.#isOpen(stateOf(place)))) {
       changed();
     }
-  }
-
-  /**
-   * drop reports whether any place has left the choice.
-   * @param {(place: Place) => boolean} isGone
-   */
-  #drop(isGone) {
-    const gone = this.#chosen.filter(isGone);
-    this.#lost.push(...gone.map(({name}) => name));
-    this.#chosen = this.#chosen.filter((place) => !gone.includes(place));
-    return gone.length > 0;
   }
 
   render() {
@@ -145,32 +154,30 @@ export class Picks {
     }
 
     const inHall = this.occupancy.states();
-    const [chosen, owned] = [new Set(this.#chosen), new Set(this.buyer.owned?.())];
+    const {chosen, lost, wasTooMany} = this.#choice;
+    const owned = new Set(this.buyer.owned?.());
     /** @type {(place: Place) => import('./hallmap.js').State} */
     const stateOf = (place) => {
-      if (chosen.has(place)) {
+      if (chosen.has(place.name)) {
         return 'chosen';
       }
       return owned.has(place.name) ? 'yours' : inHall(place);
     };
 
-    const words = this.parties.map(({category, places}) => {
-      const isEvident = !category || places.every((name) => name.toLowerCase().startsWith(`${category}/`));
-      return placeWords(places) + (isEvident ? '' : ` (${category})`);
-    }).join('; ');
+    const words = this.map.describe(this.parties);
     const advice = this.areMade ? 'Pick other places.' : 'Pick places on the map, or take the best that are free.';
     return html`
       ${this.occupancy.render(() => this.map.render({stateOf, mayPress: (state) => this.#isOpen(state)}))}
-      ${this.#lost.length > 0 && note({
+      ${lost.length > 0 && note({
         key: 'lost',
-        title: `No longer free: ${placeWords(this.#lost)}.`,
+        title: fill(hallWords.lost, {places: placeWords(lost)}),
         text: words && 'The rest of your choice stays. It is not booked yet.',
         refused: true,
       })}
       <p class="row picks" data-key="picks">
         <span role="status">
           ${words ? html`<b>${words}.</b>` : advice}
-          ${this.#wasTooMany && `You can pick ${count(this.buyer.most(), 'place')}. Press one to give it up.`}
+          ${wasTooMany && fill(hallWords.most, {max: this.buyer.most()})}
         </span>
         ${this.areMade && html`<button type="button" class="quiet" data-do="clearPicks">Clear the choice</button>`}
       </p>`;

@@ -55,9 +55,10 @@ export class Session {
     }
   }
 
-  end() {
+  /** @param {boolean} goesOn the next session is the same user's */
+  end(goesOn) {
     this.#ended.abort();
-    this.credentials.forget();
+    this.credentials.forget(goesOn);
     tab.set(viewsKey, undefined);
   }
 
@@ -111,6 +112,11 @@ export class Session {
   /** @returns {boolean} whether the cluster is known to have level 4: halls, replaced tickets, and stepping out */
   get hasPlaces() {
     return (this.registry.value?.level ?? 0) >= 4;
+  }
+
+  /** @returns {boolean} whether the cluster is known to have level 5: reseating, and limits that a hall keeps */
+  get hasReseating() {
+    return (this.registry.value?.level ?? 0) >= 5;
   }
 
   /** @returns {number | null | undefined} null if there is no limit, and undefined while it is not known */
@@ -195,6 +201,24 @@ export class Session {
   /** @param {string} code */
   cityName(code) {
     return this.cities[code] ?? code;
+  }
+
+  get hasOneCity() {
+    return Object.keys(this.cities).length === 1;
+  }
+
+  /**
+   * withCity adds the name of a city to a text, unless there is no other city.
+   * @param {string} text
+   * @param {string} code
+   */
+  withCity(text, code) {
+    return [text, !this.hasOneCity && this.cityName(code)].filter(Boolean).join(', ');
+  }
+
+  /** siteName is the name of the venue, or empty. */
+  get siteName() {
+    return this.identity.value?.siteName ?? '';
   }
 
   /**

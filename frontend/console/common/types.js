@@ -108,6 +108,8 @@
  * @property {string} [expires]
  * @property {boolean} [faults]
  * @property {SignIn[]} [signIns]
+ * @property {string} [siteName]
+ * @property {string} [howToBuy]
  * @property {boolean} [publicEvents]
  * @property {{city: string, name: string}[]} [cities] for a stranger, who may not read the registry
  */

@@ -18,6 +18,9 @@ import {count, defaultTypes, firstDate, keyOf, lastDate} from '../common/words.j
 /** longestStem is how many characters of a title go into an own ID. */
 const longestStem = 40;
 
+/** usualSeats is the capacity of an event whose field stays empty. */
+const usualSeats = 30;
+
 export class AddPanel {
   /** @type {Clash | undefined} */
   clash = undefined;
@@ -93,11 +96,11 @@ export class AddPanel {
     const city = this.view.session.homeCity;
     const {date, ...undated} = this.typed;
     const name = this.#ownName;
-    const members = membersOf(name ? this.typed : undated);
+    const members = membersOf({capacity: `${usualSeats}`, ...(name ? this.typed : undated)});
     const draft = {
       eventType: this.eventType,
       eventID: name ? ownEventID(city, name) : shortEventID(city, date, Number(given.get('slot'))),
-      capacity: Number(given.get('capacity')),
+      capacity: members.capacity,
       details: Object.fromEntries(Object.entries(members).filter(([, value]) => value !== null)),
     };
     await this.#put(draft);
@@ -186,8 +189,8 @@ export class AddPanel {
           ${hasCatalogue && nameField(this.name, this.#ownName)}
           <div data-key="seats">
             <label class="lab" for="seats">Seats</label>
-            <input id="seats" type="number" name="capacity" min="1" max="1000000" value="${this.typed.capacity ?? 30}"
-              required>
+            <input id="seats" type="number" name="capacity" min="1" max="1000000" value="${this.typed.capacity}"
+              placeholder="${usualSeats}">
           </div>
           ${details}
         </div>

@@ -48,6 +48,8 @@ export class CityView {
   panel = undefined;
   /** @type {Panel | undefined} a panel that was closed with something unsaved */
   setAside = undefined;
+  /** @type {EventPanel | undefined} the one that was open last. A search for a guest looks there. */
+  lastEvent = undefined;
   showsSales = false;
   #panelClosed = new AbortController();
   /** @type {AbortSignal | undefined} */
@@ -230,6 +232,7 @@ export class CityView {
     this.#panelClosed.abort();
     this.#panelClosed = new AbortController();
     this.panel = panel;
+    this.lastEvent = panel instanceof EventPanel ? panel : this.lastEvent;
     this.action.moveOn();
     this.#watchPanel();
     changed();

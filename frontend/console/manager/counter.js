@@ -1,9 +1,9 @@
 // The panel in which a manager sells seats of an event, and hands their tickets over. It needs level 3.
 
-import {appointment, headingOf} from '../common/captions.js';
+import {appointment, headingOf, salesAt} from '../common/captions.js';
 import {customerIn} from '../common/customer.js';
 import {handout} from './handout.js';
-import {orderPath, randomName} from '../common/ids.js';
+import {customerPath, orderPath, randomName} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -39,6 +39,7 @@ export class CounterPanel {
   handlers = {
     count: (form) => this.#read(form),
     sell: (form) => this.#sell(form),
+    wait: ({form}) => this.#wait(form),
     print: () => print(),
     nextSale: () => {
       this.sold = undefined;
@@ -86,7 +87,8 @@ export class CounterPanel {
   /** @param {HTMLFormElement} form */
   #read(form) {
     const fields = /** @type {NodeListOf<HTMLInputElement>} */ (form.querySelectorAll('[name=seats]'));
-    this.#typed = new Map([...fields].map(({dataset, value}) => [dataset.category ?? '', Number(value)]));
+    const filled = [...fields].filter(({value}) => value !== '');
+    this.#typed = new Map(filled.map(({dataset, value}) => [dataset.category ?? '', Number(value)]));
   }
 
   /** @returns {import('../common/types.js').Party[]} the seats that are wanted */
@@ -94,9 +96,9 @@ export class CounterPanel {
     return this.picks.areMade ? this.picks.parties : this.#counted();
   }
 
-  /** counted returns the numbers in the fields. An event with only one kind of seats begins with one. */
+  /** counted returns the numbers in the fields. An empty one means one seat if it is the only field, and else none. */
   #counted() {
-    const names = [...freeByCategory(this.#event).keys()];
+    const names = this.picks.inPlanOrder([...freeByCategory(this.#event).keys()]);
     const kinds = names.length > 0 ? names : [''];
     const first = kinds.length === 1 ? 1 : 0;
     return kinds.map((category) => ({category, seats: this.#typed?.get(category) ?? first}));
@@ -157,11 +159,45 @@ export class CounterPanel {
     });
   }
 
+  /** waitingParty returns the seats of a sale that has found no room, if a waiting list takes them. */
+  #waitingParty() {
+    const {action: {state, failure}, session} = this.view;
+    const lacksRoom = state === 'refused' && ['not_together', 'event_full'].includes(failure?.code ?? '');
+    const isOnSale = salesAt(this.#event, session.api.clock.now()) === 'open';
+    const parties = this.#counted().filter(({seats}) => seats);
+    const mayWait = lacksRoom && isOnSale && !this.picks.areMade && parties.length === 1;
+    return mayWait && (failure?.code === 'event_full' || this.picks.couldSitTogether(parties[0])) && parties[0];
+  }
+
+  /** @param {HTMLFormElement} form */
+  async #wait(form) {
+    const party = this.#waitingParty();
+    const customer = customerIn(form.customer, this.view.session.homeCity, 'The waiting list needs a name.');
+    if (!party || !customer) {
+      return;
+    }
+
+    const {eventType, eventID} = this.#event;
+    const apart = new FormData(form).has('apart') || !this.picks.couldSitTogether(party) || undefined;
+    await this.view.send({
+      what: `Putting ${customer} on the waiting list`,
+      method: 'POST',
+      path: `${customerPath(customer)}/waits`,
+      body: {eventType, eventID, seats: party.seats, category: party.category || undefined, apart},
+      done: ({wait}) => {
+        form.reset();
+        this.#typed = undefined;
+        focusOn('[name=seats]');
+        return {title: `${customer} waits for ${aSeat(party.seats)}, at position ${wait.position}.`};
+      },
+    });
+  }
+
   render() {
     const event = this.#event;
     const name = headingOf(this.view.session, event);
     return html`
-      <div class="panel ${event.plan && !this.sold && 'broad'}" data-key="counter">
+      <div class="panel ${event.plan && !this.sold && 'broad counter'}" data-key="counter">
         <div class="head">
           <h2 tabindex="-1">Sell at the counter</h2>
           <button class="quiet" data-do="back">Back</button>
@@ -184,13 +220,15 @@ export class CounterPanel {
   #form(event) {
     const parties = this.#parties();
     const obstacle = this.#obstacle();
+    const {places, plan} = this.picks.occupancy;
+    const hasOrder = !event.plan || plan.state !== 'loading' || places.state === 'failed'; // else the rows would move
     const rows = this.#counted().map(({category, seats}, index) => {
       const available = freeByCategory(event).get(category) ?? event.available;
       return html`
         <p class="quota" data-key="seats ${category}">
           <label for="sell${index}">${category || 'Seats'}</label>
           <input id="sell${index}" name="seats" data-category="${category}" type="number" min="0" max="100"
-            value="${seats}" ${index === 0 && html`autofocus`}>
+            placeholder="${seats}" ${index === 0 && html`autofocus`}>
           <span class="small soft">${available > 0 ? `${available.toLocaleString('en')} free` : 'full'}</span>
         </p>`;
     });
@@ -198,17 +236,19 @@ export class CounterPanel {
     return html`
       <form class="fields" data-key="sale" data-submit="sell" data-input="count">
         <fieldset class="opts counted" data-key="counted" ${this.picks.areMade && html`disabled`}>
-          ${rows}${event.plan && apartField}
+          ${hasOrder && rows}${event.plan && apartField}
         </fieldset>
-        ${this.picks.render()}
+        ${event.plan && html`<div data-key="map">${this.picks.render()}</div>`}
         <div data-key="buyer">
           <label class="lab" for="buyer">Name or ID of the customer, or empty for a walk-in</label>
           <input id="buyer" name="customer" autocapitalize="off" spellcheck="false" autocomplete="off">
         </div>
         ${event.paid && html`<p class="small soft" data-key="paid">This event is paid. Take the money first.</p>`}
-        <p class="row" data-key="sell">
+        <p class="row ${event.plan && 'submit'}" data-key="sell">
           <button class="main" ${blockedIf(this.view.action.busy || obstacle !== '')}
             >Sell ${obstacle ? 'seats' : aSeat(seatsIn(parties))}</button>
+          ${this.#waitingParty() && html`
+            <button type="button" data-key="wait" data-do="wait">Put on the waiting list</button>`}
           <span class="small soft" role="status">${obstacle}</span>
         </p>
       </form>`;

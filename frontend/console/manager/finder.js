@@ -1,7 +1,9 @@
 // The search for a ticket, an order or a customer among the seats of an event.
 
 import {pageSize} from '../common/browse.js';
-import {customerIn} from '../common/customer.js';
+import {customerIn, resembles} from '../common/customer.js';
+import {placeWords} from '../common/hall.js';
+import {isOwn} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -14,13 +16,13 @@ const mostFound = 100;
 
 const kinds = {customer: 'Customer', ticket: 'Ticket', order: 'Order'};
 
-/** @typedef {import('../common/types.js').Guest & {expires?: string}} Seat */
-/** @typedef {{bookings: Seat[], next?: string}} Page */
+/** @typedef {import('../common/types.js').Guest & {expires?: string, position?: number}} Seat */
+/** @typedef {{bookings: Seat[], waits?: Seat[], next?: string}} Page */
 /** @typedef {{kind: string, text: string, press: number}} Question */
 
 /**
- * Finder asks once for each press of its button. A ticket takes one line of the guest list. An order takes the whole
- * list, because the cluster knows an order only under its customer.
+ * Finder asks once for each press of its button. A ticket takes one line of the guest list. An order or a part of a
+ * name takes the whole list, because the cluster finds seats only by a customer's ID.
  */
 export class Finder {
   kind = 'customer';
@@ -30,7 +32,11 @@ export class Finder {
 
   /** @type {Load<Question, Seat[]>} */
   seats = new Load(() => this.#asked, ({kind, text}, signal) => {
-    return kind === 'ticket' ? this.#findTicket(Number(text), signal) : this.#findOrder(text, signal);
+    if (kind === 'customer') {
+      return this.findName(text, signal);
+    }
+    const isOfOrder = (/** @type {Seat} */ {orderID}) => orderID === text;
+    return kind === 'ticket' ? this.#findTicket(Number(text), signal) : this.findAll(isOfOrder, signal);
   });
 
   /** @type {import('../common/types.js').Handlers} */
@@ -68,14 +74,13 @@ export class Finder {
 
   /** @param {HTMLInputElement} field */
   #find(field) {
-    if (this.kind !== 'customer') {
-      this.#ask({kind: this.kind, text: field.value.trim(), press: ++this.#presses});
-      return;
-    }
-
-    const customer = customerIn(field, this.panel.view.session.homeCity);
-    if (customer) {
+    const text = field.value.trim();
+    const customer = this.kind === 'customer' ? customerIn(field, this.panel.view.session.homeCity) : '';
+    const isWhole = isOwn(text) || !isOwn(customer ?? '');
+    if (customer && isWhole) {
       this.panel.showGuest(customer);
+    } else if (customer !== undefined) {
+      this.#ask({kind: this.kind, text, press: ++this.#presses});
     }
   }
 
@@ -90,20 +95,38 @@ export class Finder {
   }
 
   /**
-   * findOrder returns the booked and the held seats of the orders with a name. Two customers can use the same one.
-   * @param {string} name
+   * findName returns the seats and waits of the customers whose names resemble a text.
+   * @param {string} text
    * @param {AbortSignal} signal
    */
-  async #findOrder(name, signal) {
+  findName(text, signal) {
+    const matches = resembles(text);
+    return this.findAll(({customerID}) => matches(customerID), signal);
+  }
+
+  /**
+   * findAll returns the booked and held seats that pass a test, and such waits.
+   * @param {(seat: Seat) => boolean} passes
+   * @param {AbortSignal} signal
+   */
+  async findAll(passes, signal, enough = mostFound + 1) {
+    const {hasCatalogue} = this.panel.view.session;
+    /** @type {{list: string, state?: string}[]} */
+    const lists = [
+      {list: 'bookings', state: hasCatalogue ? 'booked' : undefined},
+      ...hasCatalogue ? [{list: 'bookings', state: 'held'}] : [],
+      ...this.panel.shown.waiting ? [{list: 'waits'}] : [],
+    ];
+
     const seats = [];
-    for (const state of ['booked', 'held']) {
+    for (const {list, state} of lists) {
       let after;
       do {
         /** @type {Page} */
-        const page = await this.#read({state, limit: pageSize, after}, signal);
-        seats.push(...page.bookings.filter(({orderID}) => orderID === name));
+        const page = await this.#read({state, limit: pageSize, after}, signal, list);
+        seats.push(...(page.waits ?? page.bookings).filter(passes));
         after = page.next;
-      } while (after && seats.length <= mostFound);
+      } while (after && seats.length < enough);
     }
     return seats;
   }
@@ -113,8 +136,8 @@ export class Finder {
    * @param {AbortSignal} signal
    * @returns {Promise<Page>}
    */
-  #read(query, signal) {
-    return this.panel.view.session.api.get(`${this.panel.path}/bookings`, query, signal);
+  #read(query, signal, list = 'bookings') {
+    return this.panel.view.session.api.get(`${this.panel.path}/${list}`, query, signal);
   }
 
   render() {
@@ -122,7 +145,7 @@ export class Finder {
     const options = Object.entries(kinds).map(([kind, words]) => html`
       <option value="${kind}" ${kind === this.kind && html`selected`}>${words}</option>`);
     const [pattern, example, name] = {
-      customer: ['.*', `${homeCity}C0001`, 'ID of the customer'],
+      customer: ['.*', hasCatalogue ? 'Lee' : `${homeCity}C0001`, 'Name or ID of the customer'],
       ticket: ['\\s*[1-9][0-9]{0,14}\\s*', '812', 'Number of the ticket'],
       order: ['\\s*[A-Za-z0-9._:\\|\\-]{1,64}\\s*', 'cart-7', 'Name of the order'],
     }[this.kind] ?? [];
@@ -150,16 +173,27 @@ export class Finder {
   /** @param {Seat[]} seats */
   #found(seats) {
     const {kind, text} = this.#asked ?? {};
-    const rows = merged(seats.slice(0, mostFound), ({customerID, category}) => `${customerID} ${category}`)
-      .map((party) => {
-        const facts = [kind === 'ticket' && `ticket ${party.ticket}`, partyOf(party), party.expires && 'held'];
-        return html`<li>${guestLine(party.customerID, facts)}</li>`;
-      });
     return html`
       <div class="note" data-key="found" role="status">
-        ${seats.length === 0 ? html`<p>This event has no ${kind} ${text}.</p>` : html`<ul>${rows}</ul>`}
-        ${seats.length > mostFound && html`<p>More customers have an order of that name. Find the customer.</p>`}
+        ${seats.length === 0 ? html`<p>This event has no ${kind} ${text}.</p>` : seatList(seats, kind)}
         <p class="do"><button class="quiet" data-do="endFinding">Close the result</button></p>
       </div>`;
   }
+}
+
+/**
+ * seatList has a line for each customer and category.
+ * @param {Seat[]} seats
+ * @param {string} [kind] of the search
+ */
+export function seatList(seats, kind) {
+  const parties = merged(seats.slice(0, mostFound), ({customerID, category}) => `${customerID} ${category}`);
+  const rows = parties.map((party) => {
+    const state = [party.expires && 'held', party.position && 'waiting'];
+    const facts = [kind === 'ticket' && `ticket ${party.ticket}`, placeWords(party.places), partyOf(party), ...state];
+    return html`<li>${guestLine(party.customerID, facts)}</li>`;
+  });
+  return html`
+    <ul>${rows}</ul>
+    ${seats.length > mostFound && html`<p>There are more. Type a customer's whole name.</p>`}`;
 }

@@ -3,9 +3,10 @@
 import {Cancellations, ordersIn} from './cancellations.js';
 import {appointment, kindOf, labelOf, moment, titleOf} from '../common/captions.js';
 import {customerIn} from '../common/customer.js';
+import {seatList} from './finder.js';
 import {placeWords} from '../common/hall.js';
 import {handout} from './handout.js';
-import {customerPath} from '../common/ids.js';
+import {customerPath, nameIn} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -31,6 +32,13 @@ export class GuestPanel {
     () => this.customer || undefined,
     (customer, signal) => this.view.session.api.get(`${customerPath(customer)}/bookings`, {}, signal));
 
+  /** @type {Load<string, import('./finder.js').Seat[]>} those of the last event whose names resemble a vain search */
+  similar = new Load(() => {
+    const {bookings, holds, waits} = this.schedule.value ?? {};
+    const isVain = bookings && [bookings, holds, waits].every((list) => !list?.length);
+    return isVain && !this.former ? nameIn(this.customer) : undefined;
+  }, async (name, signal) => await this.view.lastEvent?.finder.findName(name, signal) ?? []);
+
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     ...this.transfer.handlers,
@@ -42,6 +50,7 @@ export class GuestPanel {
       this.handedOut = '';
       this.view.action.moveOn();
     },
+    guest: (button) => this.view.lastEvent?.showGuest(button.value),
     back: () => this.former?.comeBack(),
     handOut: (button) => {
       this.handedOut = this.handedOut === button.value ? '' : button.value;
@@ -80,6 +89,7 @@ export class GuestPanel {
   /** @param {AbortSignal} signal */
   watch(signal) {
     this.schedule.watch(1000, signal);
+    this.similar.watch(60_000, signal);
     this.passes.pictures.once(signal);
   }
 
@@ -133,7 +143,7 @@ export class GuestPanel {
         ${customer ? loaded(this.schedule, 'the bookings', (schedule) => this.#lists(schedule)) : html`
           <p class="small soft" data-key="advice">
             Type the customer's ID, or only the part after ${session.homeCity}C.
-            ${session.hasCatalogue && 'To find a ticket or an order, choose its event.'}
+            ${session.hasCatalogue && 'To find a ticket, an order or a part of a name, choose its event.'}
           </p>`}
       </div>`;
   }
@@ -155,6 +165,13 @@ export class GuestPanel {
 
     const sections = Object.entries(lists).filter(([, rows]) => rows.length > 0).map(([name, rows]) => html`
       <section data-key="${name}"><h3>${name}</h3><ul class="owned">${rows}</ul></section>`);
+    if (this.similar.value?.length && this.view.lastEvent) {
+      const event = labelOf(this.view.session, this.view.lastEvent.shown);
+      return html`
+        <div class="note" data-key="found" role="status">
+          <p>Guests of ${event}:</p>${seatList(this.similar.value)}
+        </div>`;
+    }
     return sections.length > 0 ? sections : html`
       <p class="soft loading" data-key="nothing" role="status">${this.customer} has no seats. ${this.#spelling}</p>`;
   }
@@ -166,7 +183,7 @@ export class GuestPanel {
     }
     const number = /^(\w{4})(\d{4})$/.exec(this.customer);
     return number ? `For an imported guest, try ${number[1]}:${Number(number[2])}.` :
-      'The spelling has to be exact, capitals included.';
+      'To find a part of a name, choose its event first.';
   }
 
   /** @param {import('../common/types.js').Booking} booking */

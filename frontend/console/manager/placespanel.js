@@ -7,8 +7,8 @@ import {plansOf} from './hallspanel.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {Occupancy} from '../common/occupancy.js';
-import {blockedIf, loaded} from '../common/parts.js';
-import {count} from '../common/words.js';
+import {blockedIf, loaded, note} from '../common/parts.js';
+import {count, list} from '../common/words.js';
 
 /** @typedef {import('../common/hall.js').Place} Place */
 /** @typedef {import('../common/types.js').Event} Event */
@@ -42,7 +42,7 @@ export class PlacesPanel {
       plan: (select) => {
         this.#wanted = select.value;
       },
-      usePlan: () => this.#save('Changing the hall', 'The hall is changed.', {plan: this.#wanted || null}),
+      usePlan: () => this.#usePlan(),
       block: () => this.#block([...this.#blocked(), ...this.#chosen]),
       unblock: () => this.#block([...this.#blocked()].filter((name) => !this.#chosen.has(name))),
     };
@@ -54,6 +54,15 @@ export class PlacesPanel {
     this.plans.once(signal);
     this.occupancy.watch(signal);
     this.map.watch(signal);
+  }
+
+  /** usePlan sends a capacity along that is a limit. Below level 5 the cluster would lift it. */
+  #usePlan() {
+    const {capacity, categories = {}, plan} = this.current.value?.event ?? this.former.shown;
+    const places = this.plans.value?.find(({planID}) => planID === plan)?.places ?? 0;
+    const isLimit = capacity < Math.max(places, Object.values(categories).reduce((sum, seats) => sum + seats, 0));
+    const kept = isLimit && !this.view.session.hasReseating && {capacity};
+    return this.#save('Changing the hall', 'The hall is changed.', {plan: this.#wanted || null, ...kept});
   }
 
   #blocked() {
@@ -108,7 +117,7 @@ export class PlacesPanel {
         <p class="fact"><b><bdi>${headingOf(this.view.session, shown)}</bdi></b><span>${appointment(shown)}</span></p>
         ${loaded(this.current, 'the event', ({event}) => [
           loaded(this.plans, 'the halls', (plans) => this.#halls(event, plans)),
-          event.plan && this.occupancy.render(() => this.#blocking()),
+          event.plan && this.occupancy.render(() => [this.#unplaced(event), this.#blocking()]),
         ])}
       </div>`;
   }
@@ -130,6 +139,17 @@ export class PlacesPanel {
         <button data-do="usePlan" ${blockedIf(this.view.action.busy || wanted === plan)}>Use it</button>
         ${plans.length === 0 && html`<span class="soft">Upload a plan under “Halls” first.</span>`}
       </p>`;
+  }
+
+  /** @param {Event} event */
+  #unplaced({categories = {}}) {
+    const planned = new Set(this.occupancy.plan.value?.rows.map(({category}) => category));
+    const names = Object.keys(categories).filter((name) => !planned.has(name));
+    return names.length > 0 && note({
+      key: 'unplaced',
+      title: `This hall has no places for ${list(names)}.`,
+      text: 'Such seats are only counted, as for standing, and their tickets name no place.',
+    });
   }
 
   #blocking() {

@@ -131,7 +131,7 @@ function changesOf(view, booking) {
     return {offered: [], why: 'After a check-in, only a manager can change this booking.'};
   }
   if (view.needsShop(booking)) {
-    return {offered: [], why: 'To change or cancel this booking, ask the shop.'};
+    return {offered: [], why: 'To change or cancel this booking, ask where you bought it.'};
   }
   if (tickets.some(isOfConsole)) {
     return {offered: ['Cancel']};

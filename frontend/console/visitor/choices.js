@@ -1,5 +1,6 @@
 // The buttons of a row: what the user can do about an event, or why nothing.
 
+import {howToBuy} from '../common/buying.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
 import {fits, roomsOf} from '../common/seats.js';
@@ -46,7 +47,7 @@ export function choicesFor(view, event) {
   }
   if (view.needsShop(event)) {
     const mayNotFit = !hold && roomsOf(event).some((free) => free < (event.seatsPerCustomer ?? 1));
-    return options(shop(event), mayNotFit && view.mayWaitFor(event) && claims.joinButton(event));
+    return options(howToBuy(session, event), mayNotFit && view.mayWaitFor(event) && claims.joinButton(event));
   }
   return waysToBook(view, event);
 }
@@ -84,7 +85,7 @@ function forStranger(view, event, hasSeat) {
   if (!hasSeat) {
     return view.mayWaitFor(event) && options(button(view, event, 'signIn', 'Sign in to wait'));
   }
-  return options(event.paid ? shop(event) : button(view, event, 'signIn', 'Sign in to book'));
+  return options(event.paid ? howToBuy(view.session, event) : button(view, event, 'signIn', 'Sign in to book'));
 }
 
 /**
@@ -124,13 +125,4 @@ function options(...parts) {
 /** @param {string} reason stands in place of a button */
 function shut(reason) {
   return html`<span class="shut">${reason}</span>`;
-}
-
-/**
- * shop links to the first https address in the description of a paid event.
- * @param {Listed} event
- */
-function shop({description = ''}) {
-  const [address] = /https:\/\/[^\s<>"]*[^\s<>".,;:!?)]/.exec(description) ?? [];
-  return address ? html`<a class="button" href="${address}">Buy at the shop</a>` : shut('Sold by the shop');
 }

@@ -1,5 +1,6 @@
 // The choice of a category and a number of seats, or of places, for events that have them.
 
+import {howToBuy} from '../common/buying.js';
 import {focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
@@ -77,8 +78,9 @@ export class Chooser {
     if (!isOpen) {
       // A hall's small categories are for special needs, so it proposes the one with the most free places.
       const proposed = categoriesOf(event).sort(([, one], [, other]) => event.plan ? other - one : 0);
-      const roomy = proposed.find(([, available]) => available >= this.view.seatsWanted);
-      this.#category = roomy?.[0] ?? '';
+      const roomy = proposed.filter(([, available]) => available >= this.view.seatsWanted).map(([name]) => name);
+      const owned = this.view.bookingOf(event)?.tickets?.map(({category = ''}) => category) ?? [];
+      this.#category = owned.find((name) => roomy.includes(name)) ?? roomy[0] ?? '';
       this.#seats = 1;
       this.#isApart = false;
       this.picks.reset();
@@ -101,7 +103,7 @@ export class Chooser {
     this.#category = String(given.get('category') ?? this.#category);
     this.#isApart = given.has('apart');
     if (given.has('seats') && form.checkValidity()) {
-      this.#seats = Number(given.get('seats'));
+      this.#seats = Number(given.get('seats') || 1);
     }
   }
 
@@ -155,12 +157,14 @@ export class Chooser {
     if (available >= seats) {
       return this.view.needsShop(event) ? 'buy' : 'book';
     }
-    return this.#mayWait(event) && seats <= capacityOf(event, category) ? 'wait' : 'nothing';
+    const couldSit = this.#isApart || this.picks.couldSitTogether({seats, category});
+    return this.#mayWait(event) && couldSit && seats <= capacityOf(event, category) ? 'wait' : 'nothing';
   }
 
   /** @param {Event} event */
   #mayWait(event) {
-    return this.view.mayWaitFor(event) && !this.view.claims.holdOn(event) && !this.view.bookingOf(event);
+    const {claims} = this.view;
+    return this.view.mayWaitFor(event) && !claims.holdOn(event) && !claims.waitOn(event) && !this.view.bookingOf(event);
   }
 
   /**
@@ -171,7 +175,8 @@ export class Chooser {
     const {seats, category = ''} = this.#party(event);
     const capacity = capacityOf(event, category);
     if (seats <= capacity) {
-      return 'Not enough seats are free.';
+      const couldSit = this.#isApart || this.picks.couldSitTogether({seats, category});
+      return `Not enough seats are free${couldSit ? '' : ', and no row has that many together'}.`;
     }
     return `This ${capacity < event.capacity ? 'category' : 'event'} has only ${count(capacity, 'seat')} in all.`;
   }
@@ -187,6 +192,7 @@ export class Chooser {
     const party = this.#party(event);
     const seats = aSeat(seatsIn(areMade ? parties : [party]));
     const isRefusedTogether = view.action.state === 'refused' && view.action.failure?.code === 'not_together';
+    const mayLackNeighbours = isRefusedTogether || (next === 'buy' && Boolean(event.plan) && party.seats > 1);
     const choosesAnew = !areMade && view.order.placesOf({...event, ...party}).length > 0;
     const anew = choosesAnew && 'The places in your order are chosen anew with these. To keep them, pick on the map.';
     const take = view.order.isOpen ? `Add ${seats} to the order` : `Book ${seats}`;
@@ -194,7 +200,7 @@ export class Chooser {
     const {words, advice} = {
       book: {words: view.swapping ? 'Swap to this category' : take, advice: anew},
       wait: {words: `Wait for ${seats}`, advice: `${this.#shortage(event)} You can join the waiting list.`},
-      buy: {words: '', advice: 'That is free now. Buy it at the shop.'},
+      buy: {words: '', advice: ['That many are free now. ', howToBuy(view.session, event)]},
       nothing: {words: '', advice: !areMade && this.#shortage(event)},
     }[next];
 
@@ -212,7 +218,7 @@ export class Chooser {
           ${mayBeginOrder && html`
             <button type="button" data-key="collect" data-do="chosenForOrder" ${blockedIf(view.action.busy)}
               >Add to order</button>`}
-          ${isRefusedTogether && !areMade && this.#mayWait(event) && html`
+          ${mayLackNeighbours && !areMade && this.#mayWait(event) && this.picks.couldSitTogether(party) && html`
             <button type="button" data-key="together" data-do="waitTogether">Wait for ${seats} together</button>`}
           <button type="button" class="quiet" data-key="leave" data-do="dismiss">Leave it</button>
         </p>
@@ -239,7 +245,7 @@ export class Chooser {
     return this.#choosesNumber(event) && html`
       <div data-key="seats">
         <label class="lab" for="party">Seats, up to ${most}</label>
-        <input id="party" type="number" name="seats" min="1" max="${most}" value="1" required>
+        <input id="party" type="number" name="seats" min="1" max="${most}" placeholder="1">
       </div>`;
   }
 }

@@ -1,5 +1,6 @@
 // A customer's claims to seats that are not booked yet: holds, held orders, offers, and places on waiting lists.
 
+import {howToBuy} from '../common/buying.js';
 import {duration} from '../common/captions.js';
 import {placeWords} from '../common/hall.js';
 import {catchFocus} from '../common/input.js';
@@ -239,7 +240,8 @@ export class Claims {
       this.#button('release', 'Release it', hold, quiet);
 
     const needsShop = holds.some((one) => this.view.needsShop(one));
-    return html`<p class="row">${needsShop ? html`<span>Pay at the shop to book.</span>` : take}${release}</p>`;
+    const pay = html`<span>Pay to book. ${howToBuy(this.view.session, this.view.listed(hold))}</span>`;
+    return html`<p class="row">${needsShop ? pay : take}${release}</p>`;
   }
 
   renderWaits() {

@@ -2,6 +2,7 @@
 
 import {Action} from '../common/action.js';
 import {bookingsOf} from './bookings.js';
+import {howToBuy} from '../common/buying.js';
 import {calendarEntry, withRevision} from './calendar.js';
 import {kindOf, labelOf, salesAt} from '../common/captions.js';
 import {choicesFor} from './choices.js';
@@ -495,6 +496,7 @@ export class EventsView {
     if (this.session.isStranger) {
       return html`
         <section class="invitation">
+          ${this.session.identity.value?.howToBuy && html`<p data-key="buying">${howToBuy(this.session)}</p>`}
           <p>Sign in to book seats and to see your tickets. You come back to this place.</p>
           <p><button class="main" data-do="signIn">Sign in</button></p>
         </section>`;

@@ -1,4 +1,4 @@
-// The programme: the events of a month as customers search them, a page at a time.
+// The programme: the coming events or those of a month, as customers search them, a page at a time.
 
 import {nounOf} from '../common/captions.js';
 import {firstDayFrom, lastingInto, slotOf} from '../common/dates.js';
@@ -111,6 +111,11 @@ export class Listing {
     Object.assign(this, position);
   }
 
+  /** isOpenEnded reports whether the list goes on after its first month. */
+  get #isOpenEnded() {
+    return Boolean(this.search) || !this.filter.month;
+  }
+
   /** @returns {string} */
   get month() {
     return this.filter.month || (this.opening.value?.month ?? thisMonth());
@@ -193,7 +198,7 @@ export class Listing {
   #laterQuery() {
     const {eventType, city, available} = this.filter;
     const next = monthOffset(this.month, 1);
-    const isEmpty = !this.search && this.events.value?.events.length === 0;
+    const isEmpty = !this.#isOpenEnded && this.events.value?.events.length === 0;
     return isEmpty && canHaveEvents(next) ? {eventType, city, available, from: `${next}-01`} : undefined;
   }
 
@@ -216,7 +221,7 @@ export class Listing {
   /** @returns {Record<string, string> | undefined} */
   #query() {
     const {eventType, city, available} = this.filter;
-    const range = {from: this.#from(), until: this.search ? '' : this.#dates().slice(-1)[0]};
+    const range = {from: this.#from(), until: this.#isOpenEnded ? '' : this.#dates().slice(-1)[0]};
     const query = {eventType, city, available, q: this.search, ...range, after: this.cursors.at(-1) ?? ''};
     return this.opening.value && this.isShown() ? linkedEvent() ?? query : undefined;
   }
@@ -246,11 +251,13 @@ export class Listing {
       return [eventType, label === defaultTypes[eventType] ? `${nounOf(this.session, {eventType})}s` : label];
     });
     const hasEarlierDays = this.month === thisMonth() && !today().endsWith('-01') && !this.search;
-    const monthSelect = this.#select('month', 'Month', months.map((month) => [month, monthName(month)]));
+    const spans = [['', 'the coming months'], ...months.map((month) => [month, monthName(month)])];
+    const monthSelect = this.#select('month', 'Month', spans);
+    const cities = [['', 'all cities'], ...Object.entries(this.session.cities)];
     return html`
       <form class="ask-line" aria-label="Which events">
         Show ${this.#select('eventType', 'Event type', [['', 'all events'], ...plurals])}
-        in ${this.#select('city', 'City', [['', 'all cities'], ...Object.entries(this.session.cities)])}
+        ${cities.length > 2 && html`in ${this.#select('city', 'City', cities)}`}
         in ${this.search ? html`<span data-key="any">any month</span>` : monthSelect},
         ${this.#select('available', 'Free seats', [['', 'full or not'], ['true', 'with a free seat']])}.
       </form>
@@ -276,7 +283,7 @@ export class Listing {
    * @param {string[][]} options values and titles
    */
   #select(name, label, options) {
-    const chosen = name === 'month' ? this.month : this.filter[name];
+    const chosen = this.filter[name];
     return html`
       <select name="${name}" aria-label="${label}" data-key="${name}" data-change="filter">
         ${options.map(([value, title]) => html`
@@ -331,7 +338,7 @@ export class Listing {
    * @param {Extras} extras
    */
   #day({date, all}, extras) {
-    const hasYear = this.search || linkedEvent();
+    const hasYear = this.search || linkedEvent() || (this.#isOpenEnded && date.slice(0, 4) !== today().slice(0, 4));
     return html`
       <section class="day" id="${date}" data-key="${date}">
         <h2>${day(date)}${hasYear && html` <span class="small soft">${date.slice(0, 4)}</span>`}</h2>
@@ -344,10 +351,11 @@ export class Listing {
     const laterMonth = this.later.value?.month;
     const month = laterMonth ?? (pastMonth !== this.month && pastMonth);
     const part = this.#from().endsWith('-01') && this.cursors.length === 0 ? '' : 'the rest of ';
+    const filters = this.session.hasOneCity ? 'month or type' : 'month, city or type';
     return note({
       key: 'nothing',
-      title: `There are no such events in ${part}${monthName(this.month)}.`,
-      text: `Choose another month, city or type${this.session.role === 'manager' ? ', or add one' : ''}.`,
+      title: `There are no such events ${this.#isOpenEnded ? 'to come' : `in ${part}${monthName(this.month)}`}.`,
+      text: `Choose another ${filters}${this.session.role === 'manager' ? ', or add one' : ''}.`,
       buttons: month && html`
         <button data-do="filter" name="month" value="${month}"
           >Look ${laterMonth ? 'ahead to' : 'back at'} ${monthName(month)}</button>`,

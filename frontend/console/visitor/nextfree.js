@@ -94,24 +94,24 @@ export class NextFree {
   /** @param {Miss} miss */
   #finding({event, city}) {
     const type = nounOf(this.view.session, event);
-    const where = `in ${this.view.session.cityName(city)}`;
+    const where = this.view.session.hasOneCity ? '' : ` in ${this.view.session.cityName(city)}`;
     const next = this.offer.value?.next;
     if (!next) {
       const isPlain = !event.paid && this.view.seatsWanted === 1;
       return {
         loading: 'Looking for the next free one.',
-        loaded: `No later ${type} ${where} ${isPlain ? 'has a free seat' : 'can be booked here'}.`,
+        loaded: `No later ${type}${where} ${isPlain ? 'has a free seat' : 'can be booked here'}.`,
         failed: 'Could not look for the next free one. Trying again.',
       }[this.offer.state];
     }
 
     const time = whenBeside(next, event);
     if (haveSameTitle(next, event)) {
-      return html`The next ${quoted(next) || type} ${where} with a free seat is on ${time}.`;
+      return html`The next ${quoted(next) || type}${where} with a free seat is on ${time}.`;
     }
-    const none = event.title && html`No later ${quoted(event)} can be booked ${where}. `;
+    const none = event.title && html`No later ${quoted(event)} can be booked${where}. `;
     const other = quoted(next) || 'one without a title';
-    return html`${none}The next ${type} ${where} with a free seat is ${other}, on ${time}.`;
+    return html`${none}The next ${type}${where} with a free seat is ${other}, on ${time}.`;
   }
 }
 

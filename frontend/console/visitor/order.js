@@ -1,5 +1,6 @@
 // The order in which a customer collects seats of several events. The cluster holds it, so the page keeps nothing.
 
+import {howToBuy} from '../common/buying.js';
 import {placeWords} from '../common/hall.js';
 import {randomName} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
@@ -119,20 +120,40 @@ export class Order {
    * @param {Item[]} added
    */
   add(added) {
-    const items = merged([...this.holds, ...added], itemKey).map((item) => {
-      return {...item, apart: added.find((one) => itemKey(one) === itemKey(item))?.apart};
-    });
-    return this.#hold(`Adding ${this.#label(added)} to the order`, items);
+    return this.#hold(`Adding ${this.#label(added)} to the order`, joined(this.holds, added));
   }
 
   /**
-   * bookAtOnce books seats of an event in an order of their own. Only an order can name places, or add to a booking.
-   * @param {Item[]} items
+   * bookAtOnce books seats of an event in an order, because only an order can name places, or add to a booking. An
+   * order from the console or the counter grows. Other seats get a new order beside them.
+   * @param {Item[]} added
    */
-  bookAtOnce(items) {
-    const steps = ifUnchanged(this.view, this.#nextID, []);
-    const body = {items: items.map(plainItem)};
-    return this.view.send(`Booking ${this.#label(items)}`, 'PUT', `orders/${this.#nextID}`, body, steps);
+  bookAtOnce(added) {
+    const {view} = this;
+    const [first] = added;
+    const tickets = view.bookingOf(first)?.tickets ?? [];
+    const ours = tickets.filter((ticket) => isOfConsole(ticket) || ticket.orderID?.startsWith('counter-'));
+    const id = (ours.find(({category}) => category === first.category) ?? ours[0])?.orderID ?? this.#nextID;
+    const booked = this.#bookedIn(id);
+
+    const placed = added.map((item) => {
+      const grows = booked.some((other) => itemKey(other) === itemKey(item)); // then the cluster finds neighbours
+      return item.places || grows ? item : {...item, places: view.chooser.picks.besideOwned(item)};
+    });
+    const body = {items: joined(booked, placed).map(plainItem)};
+    const steps = ifUnchanged(view, id, booked, 'booked');
+    return view.send(`Booking ${this.#label(added)}`, 'PUT', `orders/${encodeURIComponent(id)}`, body, steps);
+  }
+
+  /**
+   * @param {string} id of an order
+   * @returns {Item[]} with their places in the order of the tickets
+   */
+  #bookedIn(id) {
+    const seats = this.view.schedule.value?.bookings.flatMap(({eventType, eventID, tickets = []}) => {
+      return tickets.filter(({orderID}) => orderID === id).map((ticket) => ({...ticket, eventType, eventID}));
+    });
+    return merged(seats ?? [], itemKey);
   }
 
   /** @param {Item[]} items of one event */
@@ -263,7 +284,7 @@ export class Order {
       <li data-key="${itemKey(hold)}">
         ${summary(view.session, hold)}
         ${hold.places && html`<p data-key="places">${placeWords(hold.places)}</p>`}
-        ${view.needsShop(hold) && html`<p data-key="paid">Sold by the shop.</p>`}
+        ${view.needsShop(hold) && html`<p data-key="paid">${howToBuy(view.session, hold)}</p>`}
         <p class="steps" data-key="steps">
           <span>${seats === 1 && hasAll ? party : steps}</span>
           <button class="quiet" data-do="removeItem" value="${itemKey(hold)}" aria-label="Take out ${label}"
@@ -281,6 +302,17 @@ export class Order {
         <button data-do="toOrder">Go to the order</button>
       </div>`;
   }
+}
+
+/**
+ * joined returns the items of an order with further seats.
+ * @param {Item[]} items
+ * @param {Item[]} added
+ */
+function joined(items, added) {
+  return merged([...items, ...added], itemKey).map((item) => {
+    return {...item, apart: added.find((one) => itemKey(one) === itemKey(item))?.apart};
+  });
 }
 
 /** @param {Item} item */

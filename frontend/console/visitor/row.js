@@ -71,7 +71,7 @@ function byType(session, event, days) {
     ${caption(event)}
     <span class="slot">${time && [slotIcon(slotOf(event)), time]}</span>
     <span class="what">
-      <span>${type}, ${session.cityName(event.city)} ${pastTag(event)}${days}</span>
+      <span>${type}${!session.hasOneCity && `, ${session.cityName(event.city)}`} ${pastTag(event)}${days}</span>
       <span class="id"><a href="${linkTo(event)}">${event.eventID}</a></span>
     </span>`;
 }

@@ -13,9 +13,9 @@ const outdated = 'The order was changed elsewhere, such as in another tab. Look 
  * cluster also refuses if the order changes between the look and the request.
  * @param {import('./events.js').EventsView} view
  * @param {string} id of the order
- * @param {Item[]} shown its held items; none for a new order
+ * @param {Item[]} shown its items; none for a new order
  */
-export function ifUnchanged({session, customer, schedule}, id, shown) {
+export function ifUnchanged({session, customer, schedule}, id, shown, shownState = 'held') {
   /** @type {Record<string, string>} */
   const headers = {};
 
@@ -34,7 +34,7 @@ export function ifUnchanged({session, customer, schedule}, id, shown) {
     }
 
     const {state, items, revision} = answer.order;
-    if (state !== 'held' || contentOf(items) !== contentOf(shown)) {
+    if (state !== shownState || contentOf(items) !== contentOf(shown)) {
       await schedule.refresh();
       throw new Failure(outdated, 412);
     }

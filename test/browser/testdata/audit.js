@@ -26,14 +26,14 @@
   }
 
   // Buttons and links have a name, and are large enough for a finger. Links within a text are as
-  // high as it.
+  // high as it, and a hall that is far away is one target.
   for (const control of [...document.querySelectorAll('a, button, input, select, textarea, summary')].filter(shown)) {
     const {width, height} = (control.closest('label') ?? control).getBoundingClientRect();
     const hasText = control.matches('a, button, summary') && control.innerText.trim();
     if (!control.ariaLabel?.trim() && !hasText && !control.computedName) { // computing a name reads the whole page
       faults.push(`has no name: ${describe(control)}`);
     }
-    if (!control.matches('.skip, p a') && Math.min(width, height) < 24) {
+    if (!control.matches('.skip, p a, .floor.far button') && Math.min(width, height) < 24) {
       faults.push(`is ${Math.round(width)} × ${Math.round(height)} pixels small: ${describe(control)}`);
     }
   }

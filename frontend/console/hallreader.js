@@ -1,0 +1,95 @@
+// Reading the hall of an event without a token, for <dems-hall>.
+
+import {hallOf} from './common/hall.js';
+import {deadline, either} from './common/time.js';
+
+/** @typedef {'noEvent' | 'noPlaces' | 'notPublic' | 'notAllowed' | 'down'} Problem */
+
+/** @type {Record<string, Problem>} */
+const problemsByCode = {
+  event_not_found: 'noEvent',
+  plan_not_found: 'noPlaces',
+  upgrade_required: 'noPlaces',
+  unauthenticated: 'notPublic',
+  forbidden_origin: 'notAllowed',
+};
+
+/** HallReader keeps the last hall through an outage. */
+export class HallReader {
+  /** @type {import('./common/hall.js').Hall | undefined} */
+  hall = undefined;
+  /** letters has the state of each place. */
+  letters = '';
+  /** @type {Problem | undefined} */
+  problem = undefined;
+  #plan = '';
+
+  /**
+   * @param {string} endpoint
+   * @param {string} event as in play/TOR:hamlet
+   * @param {AbortSignal} signal
+   */
+  constructor(endpoint, event, signal) {
+    this.endpoint = endpoint.replace(/\/+$/, '');
+    this.event = event;
+    this.signal = signal;
+  }
+
+  async refresh() {
+    this.problem = await this.#read().catch(() => this.#explainSilence());
+    if (this.problem && this.problem !== 'down') {
+      this.hall = undefined;
+    }
+  }
+
+  /** @returns {Promise<Problem | undefined>} */
+  async #read() {
+    if (!/^\w[\w.-]*\/\w[\w.:-]*$/.test(this.event)) {
+      return 'noEvent';
+    }
+
+    const places = await this.#ask(`v1/events/${this.event}/places`);
+    if (!places.ok) {
+      return problemOf(places);
+    }
+
+    const {plan, state} = await places.json();
+    if (plan !== this.#plan || state.length !== this.hall?.places.length) {
+      const answer = await this.#ask(`v1/plans/${plan}`);
+      if (!answer.ok) {
+        return problemOf(answer);
+      }
+      this.hall = hallOf((await answer.json()).plan);
+      this.#plan = plan;
+    }
+    this.letters = state;
+    return undefined;
+  }
+
+  /**
+   * explainSilence tells a refused origin from an outage, which look alike to a page: any origin may load the script.
+   * @returns {Promise<Problem>}
+   */
+  async #explainSilence() {
+    const answers = (/** @type {string} */ path) => this.#ask(path, 'HEAD').then(({ok}) => ok, () => false);
+    const isRefused = !this.hall && await answers('embed/hall.js') && !await answers('v1/identity');
+    return isRefused ? 'notAllowed' : 'down';
+  }
+
+  /**
+   * ask leaves the ETag to the browser. A header of its own would cost a preflight request.
+   * @param {string} path
+   */
+  #ask(path, method = 'GET') {
+    return fetch(`${this.endpoint}/${path}`, {method, cache: 'no-cache', signal: either(this.signal, deadline())});
+  }
+}
+
+/**
+ * @param {Response} response
+ * @returns {Promise<Problem>}
+ */
+async function problemOf(response) {
+  const {code} = await response.json();
+  return problemsByCode[code] ?? (response.status === 400 ? 'noEvent' : 'down');
+}
