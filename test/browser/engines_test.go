@@ -1,0 +1,125 @@
+//go:build linux
+
+package browser
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/frontend/rest"
+	"dems/test/internal/harness"
+)
+
+// The keys of WebDriver.
+const tabKey, enterKey, downKey, endKey = "\ue004", "\ue007", "\ue015", "\ue010"
+
+// engine is a window of Firefox or WebKit.
+type engine struct {
+	t    *testing.T
+	send webDriver
+}
+
+func (e engine) must(command string, parameters object) {
+	e.t.Helper()
+	_, err := e.send(command, parameters)
+	harness.MustSucceed(e.t, err)
+}
+
+// until waits until an expression is truthy, and returns its value.
+func (e engine) until(expression string) (value json.RawMessage) {
+	e.t.Helper()
+	script := `const value = (` + expression + `); if (!value) throw new Error(document.body.innerText); return value;`
+	harness.Eventually(e.t, engineDeadline, expression, func() (err error) {
+		value, err = e.send("ExecuteScript", object{"script": script, "args": []any{}})
+		return err
+	})
+	return value
+}
+
+func (e engine) shows(text string) {
+	e.t.Helper()
+	e.until(fmt.Sprintf(`document.body.innerText.includes(%q)`, text))
+}
+
+// follow presses a button without the mouse, which could miss it while the page is loading.
+func (e engine) follow(selector string) {
+	e.t.Helper()
+	e.until(fmt.Sprintf(`document.querySelector(%q).click(), true`, selector))
+}
+
+func (e engine) click(selector string) {
+	e.t.Helper()
+	element := e.until(fmt.Sprintf(`((found) => (found.scrollIntoView({block: 'center'}), found))(document.querySelector(%q))`, selector))
+	e.must("PerformActions", object{"actions": []object{{"type": "pointer", "id": "mouse", "actions": []object{
+		{"type": "pointerMove", "origin": element, "x": 0, "y": 0},
+		{"type": "pointerDown", "button": 0}, {"type": "pointerUp", "button": 0},
+	}}}})
+}
+
+func (e engine) typeKeys(keys ...string) {
+	e.t.Helper()
+	var actions []object
+	for _, key := range strings.Join(keys, "") {
+		actions = append(actions, object{"type": "keyDown", "value": string(key)}, object{"type": "keyUp", "value": string(key)})
+	}
+	e.must("PerformActions", object{"actions": []object{{"type": "key", "id": "keys", "actions": actions}}})
+}
+
+// TestOtherEngines types a number, picks by keyboard, sells and scans in Firefox and WebKit. Then it picks in a shop.
+func TestOtherEngines(t *testing.T) {
+	for name, start := range map[string]func(*testing.T) webDriver{"Firefox": startFirefox, "WebKit": startWebKit} {
+		t.Run(name, func(t *testing.T) {
+			p := startConsoleProxy(t, t.Context(), rest.Config{})
+			p.stageHall(wideHall()[:11])
+			day := func(offset int) string { return time.Now().AddDate(0, 0, offset).Format(time.DateOnly) }
+			p.put(concert, eventFields{"plan": "TOR:main", "date": day(-1), "endDate": day(1), "seatsPerCustomer": 30})
+
+			e := engine{t, start(t)}
+			e.sellAndScan(p)
+			e.pickInShop(p)
+		})
+	}
+}
+
+func (e engine) sellAndScan(p *consoleProxy) {
+	e.must("Navigate", object{"url": p.url + "/#who"})
+	e.follow("[name=role][value=M]")
+	e.follow("[data-submit=pick] .main")
+	e.follow(".entry")
+	e.follow("[data-do=counter]")
+	e.until(`document.querySelector('.floor')`)
+	e.click("#buyer")
+	e.click("[name=seats]")
+	e.typeKeys("2", enterKey)
+	e.shows("Sold 2 seats")
+
+	e.follow("[data-do=nextSale]")
+	e.until(`document.activeElement.name === 'seats'`)
+	e.typeKeys(tabKey, tabKey, downKey, endKey, " ")
+	e.shows("Stalls, row B, place 20.")
+	e.click("#buyer")
+	e.typeKeys("lee", enterKey)
+	e.shows("Sold a seat to TORC:lee.")
+
+	e.follow(`[href="#door"]`)
+	e.follow(".candidates button")
+	e.until(`document.activeElement.localName === 'input'`)
+	e.typeKeys(p.codesOf("TORC:lee")[0], enterKey)
+	e.shows("Come in")
+	p.expectEvent(concert, `"booked":3`, `"checkedIn":1`)
+}
+
+func (e engine) pickInShop(p *consoleProxy) {
+	const hall = `document.querySelector('dems-hall')`
+	origin := p.serveShopPage(`<form><dems-hall name="items" event="` + concert + `"></dems-hall></form>`)
+	p.admitStrangers(rest.Config{PublicEvents: true, Origins: []string{origin}})
+
+	e.must("Navigate", object{"url": origin})
+	e.until(placeIn(hall, "Stalls, row C, place 1") + `.focus(), true`)
+	e.typeKeys(downKey, " ")
+	e.until(`new FormData(document.forms[0]).get('items').includes('["Stalls/D/1"]')`)
+	e.until(placeIn(hall, "Stalls, row D, place 1") + `.offsetHeight >= 26`)
+}

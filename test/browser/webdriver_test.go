@@ -1,0 +1,163 @@
+//go:build linux
+
+package browser
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems/test/internal/harness"
+)
+
+// engineDeadline bounds the start of Firefox or WebKit, and each step in them.
+const engineDeadline = 2 * time.Minute
+
+type object = map[string]any
+
+// webDriver sends a command to a browser, by its name in Firefox, and returns the value of the answer.
+type webDriver func(command string, parameters object) (json.RawMessage, error)
+
+// startProgram runs a program with its home in a folder. It and its children end with the test.
+func startProgram(t *testing.T, home string, environment []string, arguments ...string) {
+	t.Helper()
+	if _, err := exec.LookPath(arguments[0]); err != nil {
+		t.Skipf("%s is missing; make tools names its package", arguments[0])
+	}
+
+	child := harness.StartChild(t, home, append(environment, "HOME="+home), append([]string{"setsid"}, arguments...)...)
+	t.Cleanup(func() {
+		group := -child.Command.Process.Pid
+		_ = syscall.Kill(group, syscall.SIGTERM) // it may have ended
+		<-child.Ended
+		_ = syscall.Kill(group, syscall.SIGKILL)
+		if t.Failed() {
+			t.Logf("%s wrote:\n%s", arguments[0], harness.Tail(filepath.Join(home, "log")))
+		}
+	})
+}
+
+// numberIn waits until a program has written a line with only a number.
+func numberIn(t *testing.T, file string) (number string) {
+	t.Helper()
+	harness.Eventually(t, engineDeadline, "a number in "+file, func() error {
+		content, err := os.ReadFile(file)
+		for number = range strings.SplitSeq(string(content), "\n") {
+			if number != "" && strings.Trim(number, "0123456789") == "" {
+				return nil
+			}
+		}
+		return fmt.Errorf("it has %q: %v", content, err)
+	})
+	return number
+}
+
+// freeAddress is for a program whose port has to be known before it starts.
+func freeAddress(t *testing.T) *net.TCPAddr {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	harness.MustSucceed(t, err)
+	defer listener.Close()
+	return listener.Addr().(*net.TCPAddr)
+}
+
+// startFirefox speaks Marionette, because Debian has no geckodriver. A message is its length, a colon and JSON.
+func startFirefox(t *testing.T) webDriver {
+	sink := httptest.NewServer(http.NotFoundHandler()) // the proxy for all that Firefox asks of other machines
+	t.Cleanup(sink.Close)
+	profile := t.TempDir()
+	preferences := fmt.Appendf(nil, `user_pref("marionette.port", 0);
+		user_pref("network.dns.disabled", true);
+		user_pref("network.proxy.allow_bypass", false); user_pref("network.proxy.failover_direct", false);
+		user_pref("network.proxy.type", 1);
+		user_pref("network.proxy.http", "127.0.0.1"); user_pref("network.proxy.http_port", %[1]d);
+		user_pref("network.proxy.ssl", "127.0.0.1"); user_pref("network.proxy.ssl_port", %[1]d);`,
+		sink.Listener.Addr().(*net.TCPAddr).Port)
+	harness.MustSucceed(t, os.WriteFile(filepath.Join(profile, "user.js"), preferences, 0o600))
+	startProgram(t, profile, nil, "firefox-esr", "--headless", "--marionette", "--no-remote", "--profile", profile)
+
+	connection, err := net.Dial("tcp", "127.0.0.1:"+numberIn(t, filepath.Join(profile, "MarionetteActivePort")))
+	harness.MustSucceed(t, err)
+	t.Cleanup(func() { connection.Close() })
+	reader := bufio.NewReader(connection)
+	receive := func(into any) {
+		harness.MustSucceed(t, connection.SetReadDeadline(time.Now().Add(engineDeadline)))
+		var length int
+		_, err := fmt.Fscanf(reader, "%d:", &length)
+		harness.MustSucceed(t, err)
+		harness.MustSucceed(t, json.NewDecoder(io.LimitReader(reader, int64(length))).Decode(into))
+	}
+	receive(new(object)) // the greeting
+
+	send := func(command string, parameters object) (json.RawMessage, error) {
+		message, _ := json.Marshal([]any{0, 1, "WebDriver:" + command, parameters}) // it is plain data
+		if _, err := fmt.Fprintf(connection, "%d:%s", len(message), message); err != nil {
+			return nil, err
+		}
+
+		var failure object
+		var result struct{ Value json.RawMessage }
+		receive(&[]any{nil, nil, &failure, &result})
+		if failure != nil {
+			return nil, fmt.Errorf("%s: %v", command, failure["message"])
+		}
+		return result.Value, nil
+	}
+	_, err = send("NewSession", object{})
+	harness.MustSucceed(t, err)
+	return send
+}
+
+// startWebKit gives WebKit a screen of its own, because it has no headless mode.
+func startWebKit(t *testing.T) webDriver {
+	screen := t.TempDir()
+	startProgram(t, screen, nil, "Xvfb", "-displayfd", "1", "-screen", "0", "1400x1000x24", "-nolisten", "tcp")
+	environment := []string{
+		"DISPLAY=:" + numberIn(t, filepath.Join(screen, "log")), "GDK_BACKEND=x11", "WEBKIT_DISABLE_COMPOSITING_MODE=1",
+		"DBUS_SESSION_BUS_ADDRESS=disabled:", "NO_AT_BRIDGE=1",
+	}
+	address := freeAddress(t)
+	startProgram(t, t.TempDir(), environment, "WebKitWebDriver", fmt.Sprint("--port=", address.Port))
+
+	client := http.Client{Timeout: engineDeadline}
+	post := func(path string, parameters object) (json.RawMessage, error) {
+		body, _ := json.Marshal(parameters) // it is plain data
+		response, err := client.Post(fmt.Sprint("http://", address, path), "application/json", bytes.NewReader(body))
+		if err != nil {
+			return nil, err
+		}
+		defer response.Body.Close()
+
+		var result struct{ Value json.RawMessage }
+		err = json.NewDecoder(response.Body).Decode(&result)
+		if response.StatusCode != http.StatusOK {
+			err = fmt.Errorf("%s: %s", path, result.Value)
+		}
+		return result.Value, err
+	}
+
+	var session struct{ SessionID string }
+	harness.Eventually(t, engineDeadline, "a session of WebKit", func() error {
+		value, err := post("/session", object{"capabilities": object{}})
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(value, &session)
+	})
+
+	paths := map[string]string{"Navigate": "/url", "ExecuteScript": "/execute/sync", "PerformActions": "/actions"}
+	return func(command string, parameters object) (json.RawMessage, error) {
+		return post("/session/"+session.SessionID+paths[command], parameters)
+	}
+}
