@@ -10,7 +10,8 @@ import (
 	"dems/cluster"
 )
 
-// arena returns a machine at a level, and its workload. With places, it has the plan TOR:arena with rows of 40.
+// arena returns a machine at a level, and its workload. With places, it has the plan TOR:arena with rows of 20,
+// which parties of four fill even from the middle.
 func arena(b *testing.B, level cluster.Level, places int) (*Machine, *workload) {
 	m, w, _ := shop(b, 0)
 	raise := raiseToCatalogue()
@@ -19,8 +20,8 @@ func arena(b *testing.B, level cluster.Level, places int) (*Machine, *workload) 
 
 	if places > 0 {
 		hall := &dems.Plan{ID: "TOR:arena"}
-		for row := range places / 40 {
-			hall.Rows = append(hall.Rows, dems.PlanRow{Section: "Stalls", Row: strconv.Itoa(row), Places: "1-40"})
+		for row := range places / 20 {
+			hall.Rows = append(hall.Rows, dems.PlanRow{Section: "Stalls", Row: strconv.Itoa(row), Places: "1-20"})
 		}
 		w.apply(b, m, dems.Command{Op: dems.PutPlan, By: user(tillManager), Plan: hall})
 	}
@@ -101,9 +102,9 @@ func BenchmarkServePlaces(b *testing.B) {
 		b.Run(fmt.Sprint("waiting=", waiting), func(b *testing.B) {
 			m, w := arena(b, cluster.Level4, 2000)
 			var s till
-			blocked := []string{"Stalls/0/3-40"}
-			for row := 1; row < 50; row++ { // each has one free place
-				blocked = append(blocked, fmt.Sprintf("Stalls/%d/2-40", row))
+			blocked := []string{"Stalls/0/3-20"}
+			for row := 1; row < 100; row++ { // each has one free place
+				blocked = append(blocked, fmt.Sprintf("Stalls/%d/2-20", row))
 			}
 
 			details := dems.Details{Plan: "TOR:arena", Blocked: dems.NewPlaceList(blocked...)}

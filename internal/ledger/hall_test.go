@@ -79,3 +79,30 @@ func TestBrokenPromisesOfLevel4(t *testing.T) {
 		}
 	}
 }
+
+func TestBrokenPromisesOfReseating(t *testing.T) {
+	exchange := func(alter func(*dems.Change)) error {
+		changes := evening()
+		c := &changes[replaced]
+		c.Op, c.Ticket, c.Places, c.FormerPlaces, c.Replaced = dems.ReseatTicket, 2, "//2", "//4", nil
+		c.Exchanged = &dems.Ticket{Number: 1, Customer: customer(1), Place: "//4"}
+		c.Orders[0].Items[0].Tickets[0] = dems.Ticket{Number: 2, Place: "//2"}
+		alter(c)
+		_, err := follow(changes)
+		return err
+	}
+	if err := exchange(func(*dems.Change) {}); err != nil {
+		t.Fatal(err)
+	}
+
+	for want, alter := range map[string]func(c *dems.Change){
+		"has no ticket 2": func(c *dems.Change) { c.FormerPlaces = "" },
+		"is taken twice":  func(c *dems.Change) { c.Exchanged = nil },
+		"is not named":    func(c *dems.Change) { c.Orders = nil },
+		"while 1 wait":    func(c *dems.Change) { c.Exchanged.Place = "//1" },
+	} {
+		if err := exchange(alter); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", want, err)
+		}
+	}
+}
