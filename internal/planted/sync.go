@@ -7,7 +7,6 @@ var (
 		Edit{"node/storage/folder.go", "BoltOptions: boltOptions(false)", "BoltOptions: boltOptions(false), NoSync: BUG"})
 	// UnsyncedSnapshot makes nodes drop entries before the snapshot that has them is on the disk.
 	UnsyncedSnapshot = Syncs.add("unsynced-snapshot",
-		Import("node/storage/snapshots.go", "reflect"),
 		before("node/storage/snapshots.go", "return &Snapshots{store: store,",
 			`*(*bool)(reflect.ValueOf(store).Elem().FieldByName("noSync").Addr().UnsafePointer()) = true`))
 	// UnsyncedCityLog makes nodes take snapshots before the city logs are on the disk.
