@@ -23,9 +23,11 @@ const (
 	mostSlowdown = 3
 )
 
-// The figures of a costly caller, besides orderP50 and orderP99.
+// The figures of a costly caller.
 const (
 	slowdown     figure = "ratio"
+	orderP50     figure = "order p50, ms"
+	orderP99     figure = "order p99, ms"
 	cheapP50     figure = "beside cheap, ms"
 	failedOrders figure = "failed orders"
 	pageP50      figure = "page p50, ms"

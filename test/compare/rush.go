@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// rushDuration is about as long as the seats last.
-	rushDuration = 6 * time.Second
+	// rushDuration ends a rush whose house is not sold by then. It is twice the deadline of a request.
+	rushDuration = 20 * time.Second
 	// generatorGC is the GOGC of this program while it makes a load. The servers do not inherit it.
 	generatorGC = 400
 	// shopPrefix begins the name of a shape whose clients come through a shop.
@@ -33,22 +33,24 @@ const (
 	requestRate   figure = "requests/s"
 	shareOfFirst  figure = "% of the first shape"
 	attemptRate   figure = "with those turned away"
+	writeRate     figure = "writes/s"
 	orderRate     figure = "orders/s"
-	ordersAway    figure = "orders turned away, %"
+	saleTime      figure = "length of the sale, s"
+	writesAway    figure = "writes turned away, %"
 	pollsAway     figure = "polls turned away, %"
 	lockedOut     figure = "buyers locked out"
-	orderP50      figure = "order p50, ms"
-	orderP99      figure = "order p99, ms"
+	writeP50      figure = "write p50, ms"
+	writeP99      figure = "write p99, ms"
 	clientCost    figure = "client, µs a request"
 	frontEndCost  figure = "front end, µs a request"
 	nodesCost     figure = "nodes, µs a request"
 	seatsTaken    figure = "seats booked or held"
-	ordersRefused figure = "orders refused"
+	writesRefused figure = "writes refused"
 )
 
 var rushFigures = []figure{
-	requestRate, shareOfFirst, attemptRate, orderRate, ordersAway, pollsAway, lockedOut, orderP50, orderP99,
-	clientCost, frontEndCost, nodesCost, seatsTaken, ordersRefused,
+	requestRate, shareOfFirst, attemptRate, writeRate, orderRate, writesAway, pollsAway, lockedOut, writeP50, writeP99,
+	clientCost, frontEndCost, nodesCost, seatsTaken, writesRefused, saleTime,
 }
 
 // of names the figure of one shape or case.
@@ -131,8 +133,8 @@ func runRush(ctx context.Context, s settings, dir string, stdout, stderr io.Writ
 
 			rate := f[requestRate.of(name)]
 			f[shareOfFirst.of(name)] = 100 * rate / f[requestRate.of(shapeName(s.shapes[0]))]
-			fmt.Fprintf(stderr, "  %s, %s: %.0f/s, %.1f %% of the orders turned away; the audit has passed\n",
-				systems[side].name, name, rate, f[ordersAway.of(name)])
+			fmt.Fprintf(stderr, "  %s, %s: %.0f/s, %.1f %% of the writes turned away, p99 %.0f ms; the audit has passed\n",
+				systems[side].name, name, rate, f[writesAway.of(name)], f[writeP99.of(name)])
 		}
 		return nil
 	})
@@ -159,17 +161,18 @@ func measureRush(ctx context.Context, s settings, system string, running service
 	if err != nil {
 		return err
 	}
-	if got.Orders.Answered == 0 {
-		return fmt.Errorf("no order was answered within %v; choose a longer -duration", s.duration)
+	if got.Writes.Answered == 0 {
+		return fmt.Errorf("no write was answered within %v; choose a longer -duration", s.duration)
 	}
 
-	answered := float64(got.Polls.Answered + got.Orders.Answered)
+	answered := float64(got.Polls.Answered + got.Writes.Answered)
 	for of, value := range (figures{
-		requestRate: answered / got.Elapsed.Seconds(), orderRate: float64(got.Orders.Answered) / got.Elapsed.Seconds(),
-		attemptRate: (answered + float64(got.Polls.TurnedAway+got.Orders.TurnedAway)) / got.Elapsed.Seconds(),
-		ordersAway:  percentAway(got.Orders), pollsAway: percentAway(got.Polls), lockedOut: float64(got.LockedOut),
-		orderP50: percentile(got.Latencies, 0.5), orderP99: percentile(got.Latencies, 0.99),
-		seatsTaken: float64(got.Booked + got.Held), ordersRefused: float64(got.Refused),
+		requestRate: answered / got.Elapsed.Seconds(), writeRate: float64(got.Writes.Answered) / got.Elapsed.Seconds(),
+		attemptRate: (answered + float64(got.Polls.TurnedAway+got.Writes.TurnedAway)) / got.Elapsed.Seconds(),
+		writesAway:  percentAway(got.Writes), pollsAway: percentAway(got.Polls), lockedOut: float64(got.LockedOut),
+		writeP50: percentile(got.Latencies, 0.5), writeP99: percentile(got.Latencies, 0.99),
+		seatsTaken: float64(got.Booked + got.Held), writesRefused: float64(got.Refused),
+		orderRate: float64(got.Orders) / got.Elapsed.Seconds(), saleTime: got.Elapsed.Seconds(),
 	}) {
 		f[of.of(name)] = value
 	}
@@ -222,7 +225,8 @@ func writeRush(w io.Writer, all shapes, systems []system, turns []turn) error {
 
 	var rows []pairing
 	for _, name := range names {
-		rows = append(rows, alike(requestRate.of(name), orderRate.of(name), frontEndCost.of(name), nodesCost.of(name))...)
+		rows = append(rows, alike(requestRate.of(name), writeRate.of(name), writeP50.of(name),
+			frontEndCost.of(name), nodesCost.of(name))...)
 	}
 	for side := 1; side < len(systems); side++ {
 		var pairs []turn

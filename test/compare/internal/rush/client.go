@@ -43,6 +43,7 @@ func (o *order) isHeld() bool { return o.refusal == "" && o.tickets == nil }
 // client has one connection and one request at a time. It buys for its customers in turn.
 type client struct {
 	phase     *atomic.Int32
+	take      func(seats int) // counts the seats of an order
 	random    *rand.Rand
 	customers []customer
 	conn      *caller.Conn
@@ -52,6 +53,7 @@ type client struct {
 	polls, attempts Count
 	latencies       []time.Duration
 	lockedOut       bool
+	taken           int // orders that got seats while the sale was open
 }
 
 // arrive connects, and shows each token once. The first check of a signature is thus not part of the sale.
@@ -70,7 +72,7 @@ func (c *client) run() (err error) {
 		switch phase := c.phase.Load(); {
 		case phase == closed:
 			return nil
-		case phase == open && c.random.IntN(requestsPerOrder) == 0:
+		case phase == open && c.random.IntN(requestsPerWrite) == 0:
 			err = c.buy()
 		default:
 			err = c.poll(c.buyer())
@@ -160,11 +162,14 @@ func (c *client) put(o *order, outcome, moreFields string) error {
 		o.refusal = answer.Code
 	case answer.Outcome != outcome, outcome == "booked" && len(o.tickets) != o.seats:
 		return fmt.Errorf("%s should have %s %d seats: status %d: %s", request, outcome, o.seats, status, body)
+	case outcome == "held" && c.phase.Load() == open:
+		c.taken++
+		c.take(o.seats)
 	}
 	return nil
 }
 
-// insist sends an order until it is answered, also after the sale has closed: the audit needs each outcome. A buyer
+// insist sends a write until it is answered, also after the sale has closed: the audit needs each outcome. A buyer
 // who is locked out goes on with a new connection.
 func (c *client) insist(request caller.Request) (status int, body []byte, err error) {
 	began := time.Now()

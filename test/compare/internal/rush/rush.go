@@ -1,4 +1,4 @@
-// Package rush is the load of a sale's first seconds, and the audit of its seats. It speaks the REST interface of DEMS,
+// Package rush is the load of a sale, and the audit of its seats. It speaks the REST interface of DEMS,
 // and knows nothing else of the servers. Each client is a goroutine, which ends before Run returns.
 package rush
 
@@ -29,7 +29,7 @@ const (
 	leastCustomers   = 8000
 	seatsPerCustomer = 10
 	mostSeatsOfOrder = 4
-	requestsPerOrder = 10
+	requestsPerWrite = 10
 	// arrivals is how many clients connect at a time. More could overflow the queue of the server's socket.
 	arrivals = 64
 
@@ -60,12 +60,15 @@ type Rush struct {
 	Shape
 	URL    string
 	Signer caller.Signer
-	// WarmUp is how long all clients poll before the sale opens, and Duration how long it is open.
+	// WarmUp is how long all clients poll before the sale opens, and Duration how long it is open, unless the
+	// house is sold earlier.
 	WarmUp, Duration time.Duration
 	// Observe calls sale, which returns when the sale has closed.
 	Observe func(sale func()) error
 
-	phase atomic.Int32
+	phase   atomic.Int32
+	sold    atomic.Int64
+	soldOut chan struct{} // closed when all seats are held or booked
 }
 
 // The phases of a rush. Only answers that arrive while it is open are counted.
@@ -85,12 +88,14 @@ func (c *Count) add(other Count) {
 
 // Result is what the clients have seen.
 type Result struct {
-	Elapsed       time.Duration
-	Polls, Orders Count
+	Elapsed time.Duration
+	// A write is a hold, a confirmation or a refusal. An order is a write that takes seats.
+	Polls, Writes Count
+	Orders        int
 	LockedOut     int
-	// Latencies are those of all orders, from the first attempt to the answer, in ascending order.
+	// Latencies are those of all writes, from the first attempt to the answer, in ascending order.
 	Latencies []time.Duration
-	// Booked and Held are the seats at the end, and Refused the orders that the rules have refused.
+	// Booked and Held are the seats at the end, and Refused the writes that the rules have refused.
 	Booked, Held, Refused int
 }
 
@@ -103,6 +108,7 @@ func (r *Rush) Run(ctx context.Context) (Result, error) {
 	}
 	office.Close() // it would be idle for long
 
+	r.soldOut = make(chan struct{})
 	clients := r.newClients()
 	elapsed, err := r.sell(ctx, clients)
 	if err != nil {
@@ -152,7 +158,7 @@ func (r *Rush) addEvent(office *caller.Conn, token string) error {
 func (r *Rush) newClients() []*client {
 	clients := make([]*client, r.Clients)
 	for i := range clients {
-		clients[i] = &client{seesMap: r.Map, phase: &r.phase, random: rand.New(rand.NewPCG(uint64(i), 0))}
+		clients[i] = &client{seesMap: r.Map, phase: &r.phase, take: r.take, random: rand.New(rand.NewPCG(uint64(i), 0))}
 	}
 
 	shopToken := r.Signer.Token(shop)
@@ -202,12 +208,12 @@ func (r *Rush) sell(ctx context.Context, clients []*client) (elapsed time.Durati
 		defer r.phase.Store(closed)
 		arrived.Wait()
 		close(start)
-		sleep(ctx, r.WarmUp)
+		r.sleep(ctx, r.WarmUp)
 
 		return r.Observe(func() {
 			opened := time.Now()
 			r.phase.Store(open)
-			sleep(ctx, r.Duration)
+			r.sleep(ctx, r.Duration)
 			r.phase.Store(closed)
 			elapsed = time.Since(opened)
 		})
@@ -216,9 +222,16 @@ func (r *Rush) sell(ctx context.Context, clients []*client) (elapsed time.Durati
 	return elapsed, err
 }
 
-func sleep(ctx context.Context, duration time.Duration) {
+func (r *Rush) take(seats int) {
+	if r.sold.Add(int64(seats)) == Seats {
+		close(r.soldOut)
+	}
+}
+
+func (r *Rush) sleep(ctx context.Context, duration time.Duration) {
 	select {
 	case <-ctx.Done():
+	case <-r.soldOut:
 	case <-time.After(duration):
 	}
 }
@@ -226,7 +239,8 @@ func sleep(ctx context.Context, duration time.Duration) {
 func sumUp(clients []*client) (result Result, told []order) {
 	for _, c := range clients {
 		result.Polls.add(c.polls)
-		result.Orders.add(c.attempts)
+		result.Writes.add(c.attempts)
+		result.Orders += c.taken
 		result.Latencies = append(result.Latencies, c.latencies...)
 		if c.lockedOut {
 			result.LockedOut++

@@ -2,12 +2,14 @@ package rush
 
 import (
 	"crypto/ed25519"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"dems/test/compare/internal/caller"
 )
@@ -47,5 +49,47 @@ func TestBuyerIsLockedOut(t *testing.T) {
 		}
 		c.conn.Close()
 		server.Close()
+	}
+}
+
+// The server gives seats until none is left, and issues as many tickets as are asked for.
+func TestSaleEndsWhenTheHouseIsSold(t *testing.T) {
+	const lastSeats = 30
+	var left, holds atomic.Int64
+	left.Store(lastSeats)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var asked struct {
+			Items       [1]struct{ Seats int }
+			HoldSeconds int
+		}
+		if json.NewDecoder(r.Body).Decode(&asked) != nil {
+			return // a poll
+		}
+
+		switch seats := asked.Items[0].Seats; {
+		case asked.HoldSeconds == 0:
+			fmt.Fprintf(w, `{"outcome":"booked","order":{"items":[{"tickets":[{}%s]}]}}`, strings.Repeat(",{}", seats-1))
+		case int64(seats) > left.Load():
+			fmt.Fprint(w, `{"code":"event_full"}`)
+		default:
+			left.Add(-int64(seats))
+			holds.Add(1)
+			fmt.Fprint(w, `{"outcome":"held"}`)
+		}
+	}))
+	defer server.Close()
+
+	r := Rush{Shape: Shape{Clients: 1, Shop: true}, URL: server.URL, Duration: time.Minute, soldOut: make(chan struct{})}
+	r.Signer = caller.Signer{Key: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))}
+	r.Observe = func(sale func()) error { sale(); return nil }
+	r.take(Seats - lastSeats)
+
+	clients := r.newClients()
+	elapsed, err := r.sell(t.Context(), clients)
+	if err != nil || elapsed >= r.Duration || left.Load() != 0 {
+		t.Fatalf("the sale has ended after %v with %d seats left: %v", elapsed, left.Load(), err)
+	}
+	if got, _ := sumUp(clients); got.Orders != int(holds.Load()) || got.Writes.Answered <= got.Orders {
+		t.Errorf("%d holds count as %d orders among %d writes", holds.Load(), got.Orders, got.Writes.Answered)
 	}
 }
