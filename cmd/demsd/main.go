@@ -35,6 +35,7 @@ const ballastBytes = 16 << 20
 
 func main() {
 	crash.BySignal()
+	relaxTimers()
 	ballast := make([]byte, ballastBytes)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	status := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)

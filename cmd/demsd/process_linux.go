@@ -4,6 +4,7 @@ import (
 	"os/exec"
 	"runtime"
 	"syscall"
+	"time"
 )
 
 // childAttributes gives a child a process group of its own, so that Ctrl-C reaches only its parent,
@@ -18,4 +19,13 @@ func runTied(command *exec.Cmd) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	return command.Run()
+}
+
+// timerSlack is how late the kernel may wake a sleeping thread. Go's own timers are about as coarse.
+const timerSlack = time.Millisecond
+
+// relaxTimers keeps Go's monitor thread from waking every 20 µs after each sync of the log. That thread runs before
+// main, so all threads get the setting. A program that is linked with C cannot do that, and only runs slower.
+func relaxTimers() {
+	_, _, _ = syscall.AllThreadsSyscall(syscall.SYS_PRCTL, syscall.PR_SET_TIMERSLACK, uintptr(timerSlack), 0)
 }

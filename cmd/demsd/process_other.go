@@ -12,3 +12,5 @@ import (
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 func runTied(command *exec.Cmd) error { return command.Run() }
+
+func relaxTimers() {}
