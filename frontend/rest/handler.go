@@ -186,6 +186,9 @@ func (h *Handler) dispatch(x *exchange) error {
 		return err
 	}
 	if x.route.join != nil {
+		if err := h.gate.Poll(x.request.Context()); err != nil {
+			return err
+		}
 		if isServed, err := x.route.join(x); isServed || err != nil {
 			return err
 		}

@@ -47,6 +47,7 @@ func (p *Pass) Do(ctx context.Context, commands []dems.Command, call Call) (err 
 
 	var wasLong bool
 	if first.Mutates() {
+		defer p.gate.rounds.endWrite(p.gate.rounds.beginWrite())
 		wasLong, err = call(ctx)
 	} else { // only a read that is executed alone can turn out to be long, so nothing is done twice
 		wasLong, err = Read(ctx, p, call)

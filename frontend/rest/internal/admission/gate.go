@@ -20,6 +20,7 @@ type Gate struct {
 	quotas   [limitCount]quota
 	arrivals atomic.Uint64
 	writes   writeWatch
+	rounds   rounds
 	long     *pacer // of long work, while the log grows
 	bulk     *pacer // of full batch streams and large orders, while small writes come
 }
