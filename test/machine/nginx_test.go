@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -145,6 +147,7 @@ func startNginx(c *harness.Cluster, server string) string {
 		http {
 			access_log off; client_body_temp_path body; proxy_temp_path proxy;
 			fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;
+			proxy_cache_path cache keys_zone=dems:1m;
 			server { listen %s; %s }
 		}`, address, strings.ReplaceAll(server, "127.0.0.1:8080", strings.TrimPrefix(c.URL, "http://")))
 	harness.MustSucceed(t, os.WriteFile(filepath.Join(folder, "nginx.conf"), []byte(config), 0o600))
@@ -181,5 +184,39 @@ func TestStreamBehindNginx(t *testing.T) {
 
 		config := client.Config{Endpoints: []string{url}, Token: c.Tokens()}
 		harness.StreamTurns(t, config, uint8(11+i), testscale.Of(12_000, 200_000), func(int) {})
+	}
+}
+
+// The server behind nginx allows caching as a front end does. A request that bypasses the cache waits for no lock.
+func TestCacheOfTheManual(t *testing.T) {
+	page, err := os.ReadFile("../../docs/operating/proxies.md")
+	harness.MustSucceed(t, err)
+	manual := regexp.MustCompile("(?s)(location ~ .*?)\\}\n```").FindSubmatch(page)[1]
+
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", "no-store")
+		if r.Header.Get("Authorization") == "" {
+			w.Header().Set("Cache-Control", "public, max-age=600")
+		}
+	}))
+	defer server.Close()
+	url := startNginx(&harness.Cluster{T: t, URL: server.URL, Client: server.Client()},
+		string(manual)+"add_header Cached $upstream_cache_status; }")
+
+	for _, path := range []string{"events", "events/play/TOR:lear/places", "plans", "plans/TOR:main", "types"} {
+		for _, want := range []string{"BYPASS", "MISS", "HIT", "BYPASS"} {
+			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url+"/v1/"+path, nil)
+			harness.MustSucceed(t, err)
+			if want == "BYPASS" {
+				request.Header.Set("Authorization", "Bearer token")
+			}
+
+			response, err := server.Client().Do(request)
+			harness.MustSucceed(t, err)
+			response.Body.Close()
+			if got := response.Header.Get("Cached"); got != want {
+				t.Errorf("%s: the cache says %q, want %s", path, got, want)
+			}
+		}
 	}
 }
