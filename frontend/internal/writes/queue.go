@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/cost"
 	"dems/internal/wait"
 )
 
@@ -161,13 +162,24 @@ func fitting(requests []*request, limit int) int {
 	return len(requests)
 }
 
-// roomFor returns how much of cluster.MaxBatchBytes a command takes. A plan has a batch to itself: it may be larger
-// than that, and even a short one can keep the nodes busy for milliseconds.
+// These bound the work of a batch, as far as its commands show it.
+const (
+	maxBatchSeats = 10_000
+	// maxBatchBlockings is how many lists of blocked places it has. A few ranges can stand for a whole stadium.
+	maxBatchBlockings = 8
+)
+
+// roomFor returns how much of cluster.MaxBatchBytes a command takes: its size, or its share of a batch's work if that is
+// more. A plan has a batch to itself: it may be larger, and even a short one can keep the nodes busy for milliseconds.
 func roomFor(command *dems.Command) int {
-	if command.Op == dems.PutPlan {
+	work := min(cost.Seats(command), maxBatchSeats) * (cluster.MaxBatchBytes / maxBatchSeats)
+	switch {
+	case command.Op == dems.PutPlan:
 		return cluster.MaxBatchBytes
+	case command.Patch != nil && command.Patch.Details.Blocked != "":
+		work = cluster.MaxBatchBytes / maxBatchBlockings
 	}
-	return cluster.CommandBytes(command)
+	return max(work, cluster.CommandBytes(command))
 }
 
 // takeTurnsLocked puts everybody's first request before everybody's second, and so on.

@@ -90,3 +90,20 @@ func TestPlanHasABatchToItself(t *testing.T) {
 		}
 	}
 }
+
+func TestWorkOfABatchIsBounded(t *testing.T) {
+	blocking, party := addEvent(1, 1), book(1, 1)
+	blocking.Patch = dems.NewPatch(dems.Details{Blocked: dems.NewPlaceList("Stalls/A/1-500")})
+	party.Seats = dems.MaxSeats
+
+	for want, command := range map[int]dems.Command{maxBatchBlockings: blocking, maxBatchSeats / dems.MaxSeats: party} {
+		singles, stream := &queue{filled: wait.NewSignal()}, requestOf(slices.Repeat([]dems.Command{command}, 365)...)
+		for range 365 {
+			singles.add(requestOf(command))
+		}
+		equal(t, want, len(singles.take(cluster.MaxBatchCommands)))
+
+		share([]*request{stream}, cluster.MaxStreamCommands)
+		equal(t, want, len(stream.commands))
+	}
+}

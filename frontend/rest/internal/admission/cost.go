@@ -24,7 +24,7 @@ type Call func(ctx context.Context) (wasLong bool, err error)
 func (p *Pass) Do(ctx context.Context, commands []dems.Command, call Call) (err error) {
 	isBulk, canBeLong := len(commands) >= bulkCommands, false
 	for i := range commands {
-		isBulk = isBulk || seatsOf(&commands[i]) >= BulkSeats
+		isBulk = isBulk || cost.Seats(&commands[i]) >= BulkSeats
 		canBeLong = canBeLong || api.CanBeLongChange(&commands[i])
 	}
 
@@ -56,14 +56,6 @@ func (p *Pass) Do(ctx context.Context, commands []dems.Command, call Call) (err 
 		p.long.waive()
 	}
 	return err
-}
-
-func seatsOf(command *dems.Command) int {
-	seats := int(command.Seats)
-	for _, item := range command.OrderItems() {
-		seats += int(item.Seats)
-	}
-	return seats
 }
 
 // Read does a read briefly. If the nodes find it long, it does it again as long work.

@@ -66,7 +66,7 @@ func (r *rounds) join() <-chan struct{} {
 	}
 
 	if len(r.waiting) == 0 || r.waiting[len(r.waiting)-1].size == roundSize/waitingShare {
-		r.waiting = append(r.waiting, &group{ begun: make(chan struct{})})
+		r.waiting = append(r.waiting, &group{begun: make(chan struct{})})
 	}
 	last := r.waiting[len(r.waiting)-1]
 	last.size++

@@ -23,7 +23,5 @@ func WasLongChange(command *dems.Command, result *dems.Result) bool {
 	if command.Plan != nil || command.All { // the result does not say what they have cost
 		return true
 	}
-
-	event := &result.Event
-	return CanBeLongChange(command) && event.Booked+event.Held+event.Waiting >= manySeats
+	return CanBeLongChange(command) && takenSeats(result) >= manySeats
 }

@@ -25,7 +25,8 @@ type lineExecutor struct {
 	answered int    // number of the last line
 	sequence uint64 // a log index at which all answered lines have been executed
 
-	pass admission.Pass // it is closed whenever answers are encoded
+	ration api.Ration
+	pass   admission.Pass // it is closed whenever answers are encoded
 }
 
 func newLineExecutor(s *stream) *lineExecutor {
@@ -161,7 +162,7 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 	if at := slices.IndexFunc(commands, func(c dems.Command) bool { return c.Op.Describe().Large }); at > 0 {
 		commands = commands[:at]
 	}
-	commands = commands[:beforeRepeatedChange(commands)]
+	commands = e.ration.Cut(commands)
 
 	now := e.stream.config.Now().UTC().Truncate(time.Millisecond)
 	for i := range commands {
@@ -171,31 +172,10 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 	var replies frontend.Replies
 	err = e.pass.Do(ctx, commands, func(ctx context.Context) (wasLong bool, err error) {
 		replies, err = e.stream.config.Cluster.DoSome(ctx, commands)
-		for i := range replies.Results {
-			wasLong = wasLong || api.WasLongChange(&commands[i], &replies.Results[i])
-		}
-		return wasLong, err
+		return e.ration.Learn(commands, replies.Results), err
 	})
 	e.sequence = max(e.sequence, replies.Sequence)
 	return replies, err
-}
-
-// beforeRepeatedChange counts the commands before the first that can visit the seats of an event a second time. So one
-// log entry never visits more seats than there are.
-func beforeRepeatedChange(commands []dems.Command) int {
-	changed := map[dems.EventKey]bool{}
-	for i := range commands {
-		command := &commands[i]
-		if !api.CanBeLongChange(command) {
-			continue
-		}
-
-		if changed[command.Event] {
-			return i
-		}
-		changed[command.Event] = true
-	}
-	return len(commands)
 }
 
 // browse answers a line with a page of events that shows the lines before it.

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
 	"dems/internal/importer"
 )
 
 // session is the cluster as one manager may use it. It implements importer.Cluster and importer.Sender.
 type session struct {
+	ration  api.Ration
 	config  *Config
 	user    dems.UserID
 	verify  func(context.Context) error
@@ -131,7 +133,8 @@ func (s *session) executeSome(ctx context.Context, commands []dems.Command) ([]d
 	for i := range commands {
 		commands[i].Time = now
 	}
-	replies, err := s.config.Cluster.DoSome(ctx, commands)
+	replies, err := s.config.Cluster.DoSome(ctx, s.ration.Cut(commands))
+	s.ration.Learn(commands, replies.Results)
 
 	hasSucceeded := slices.ContainsFunc(replies.Results, func(r dems.Result) bool { return r.Code == dems.OK })
 	isInDoubt := err != nil && !batch.IsRefusal(err) && dems.CodeOf(err) != dems.Unavailable
