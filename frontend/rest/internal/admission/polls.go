@@ -9,12 +9,12 @@ import (
 
 const (
 	// pollsPerThread is how many polls of a round there are for each thread. They take some tens of milliseconds.
-	pollsPerThread = 512
+	pollsPerThread = 768
 	// waitingShare gives a third of a round to polls that have waited. Waiting makes a poll cost a fifth more, so it is
 	// better that few wait long than that all wait a little.
 	waitingShare = 3
 	// longestRound ends a round whose writes are not answered, so that pages are served without a leader, too.
-	longestRound = 150 * time.Millisecond
+	longestRound = 200 * time.Millisecond
 	// idleRound ends a round that no write needs. It is about as long as Go takes to notice one in a busy process.
 	idleRound = 10 * time.Millisecond
 )
