@@ -19,6 +19,7 @@ type seatRequest struct {
 	atFault  dems.PlaceList // the places for which judge has refused it
 	cart     *order         // the held order that a putOrder takes over, or nil
 	ushers   bool           // as state.ushers
+	pictures uint64         // as Machine.pictures
 }
 
 // want is seats of one event and category.
@@ -50,7 +51,7 @@ type tally struct {
 func (m *Machine) newRequest(command *dems.Command, c *customer) *seatRequest {
 	r := &m.request
 	*r = seatRequest{command: command, customer: c, freed: r.freed[:0], wanted: r.wanted[:0], tallies: r.tallies[:0]}
-	r.ushers = m.ushers()
+	r.ushers, r.pictures = m.ushers(), m.pictures
 	return r
 }
 

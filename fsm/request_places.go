@@ -117,6 +117,9 @@ func (r *seatRequest) choosePlaces(w *want) []seating.Place {
 	case len(own) == size:
 		return own
 	case booked == 0:
+		if e := w.event; e.generation != r.pictures || !e.house.ownsHall { // a snapshot or a picture reads the hall
+			chooser = e.house.hall.Clone().Chooser(r.ushers)
+		}
 		return chooser.BestInstead(own, category, size, w.apart, r.command.Seconds == 0)
 	case booked >= size:
 		return own // each ticket that stays keeps its place

@@ -65,9 +65,8 @@ func (h *Hall) gapsBy(z *zone, preferred sizes, then int) iter.Seq[gap] {
 // BestInstead is Best for a party whose hold changes its size. The held places count as free. A party that shrinks
 // always gets places. If it confirms the hold, these are among the held ones.
 func (h *Hall) BestInstead(held []Place, category string, size int, apart, confirms bool) []Place {
-	without := h.Clone()
-	without.Release(held...)
-	best := without.Best(category, size, apart)
+	defer h.Take(h.vacate(held)...)
+	best := h.Best(category, size, apart)
 
 	isOther := func(p Place) bool { return !slices.Contains(held, p) }
 	movesConfirmed := confirms && slices.ContainsFunc(best, isOther)

@@ -3,6 +3,7 @@ package seating
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"testing"
 )
 
@@ -59,6 +60,28 @@ func TestPartiesFillTheHouse(t *testing.T) {
 		t.Logf("%s: %d of %d places are unsold", name, hall.Free(""), plan.Len())
 		if hall.Free("")*100 > plan.Len()*3 {
 			t.Errorf("%s is less than 97 %% full", name)
+		}
+	}
+}
+
+func TestResizingNeitherCopiesNorChangesTheHall(t *testing.T) {
+	hall := NewHall(compiled(t, rowsOf(1000, "1-100")...))
+	held := hall.Best("", 2, false)
+	hall.Take(held...)
+	former := hall.Clone()
+
+	for _, ushers := range []bool{false, true} {
+		const runs = 100
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		for range runs {
+			if got := hall.Chooser(ushers).BestInstead(held, "", 3, false, false); len(got) != 3 || !hall.Equal(former) {
+				t.Fatalf("the party gets %v; the hall is the same: %v", got, hall.Equal(former))
+			}
+		}
+		runtime.ReadMemStats(&after)
+		if bytes := (after.TotalAlloc - before.TotalAlloc) / runs; bytes > MaxPlaces/8 {
+			t.Errorf("a choice takes %d bytes, more than a bit for each place", bytes)
 		}
 	}
 }

@@ -12,8 +12,8 @@ const (
 	LetterBlocked = '#'
 )
 
-// A Hall is the taken and blocked places of one event. Take, Release and SetBlocked change it. Its other
-// methods only read, and may run concurrently.
+// A Hall is the taken and blocked places of one event. Take, Release and SetBlocked change it, and BestInstead
+// does until it returns. Its other methods only read, and may run concurrently.
 type Hall struct {
 	plan  *Plan
 	words []word  // zone after zone
@@ -111,6 +111,13 @@ func (h *Hall) Release(places ...Place) {
 		h.setTaken(place, false)
 	}
 	h.reindexAround(places)
+}
+
+// vacate releases some places, and returns those that were taken.
+func (h *Hall) vacate(places []Place) []Place {
+	taken := slices.DeleteFunc(slices.Clone(places), func(p Place) bool { return !h.IsTaken(p) })
+	h.Release(taken...)
+	return taken
 }
 
 // setTaken reports whether it changed the place. The caller updates the tree.

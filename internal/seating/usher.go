@@ -57,9 +57,8 @@ func (p *Plan) partOf(run []Place, count, offset, enough int) []Place {
 // free. One that shrinks keeps neighbours among them.
 func (u Usher) BestInstead(held []Place, category string, size int, apart, _ bool) []Place {
 	if size > len(held) {
-		without := u.Hall.Clone()
-		without.Release(held...)
-		return Usher{without}.Best(category, size, apart)
+		defer u.Hall.Take(u.Hall.vacate(held)...)
+		return u.Best(category, size, apart)
 	}
 
 	return u.Hall.plan.among(held, size)
