@@ -166,7 +166,7 @@ func fitting(requests []*request, limit int) int {
 const (
 	maxBatchSeats = 10_000
 	// maxBatchBlockings is how many lists of blocked places it has. A few ranges can stand for a whole stadium.
-	maxBatchBlockings = 8
+	maxBatchBlockings = 4
 )
 
 // roomFor returns how much of cluster.MaxBatchBytes a command takes: its size, or its share of a batch's work if that is
