@@ -22,7 +22,8 @@ type order struct {
 	customer    dems.UserID
 	items       []dems.Item
 	holdSeconds uint32
-	decline     bool // the card is declined
+	decline     bool           // the card is declined
+	from        *dems.OrderKey // a held order whose seats it takes over, or nil
 	*progress
 }
 
@@ -61,7 +62,9 @@ func hold(ctx context.Context, api *client.Client, o order) error {
 	if o.wasBooked {
 		return nil
 	}
-	held, err := api.Do(ctx, o.put("hold", o.holdSeconds, dems.Precondition{}))
+	request := o.put("hold", o.holdSeconds, dems.Precondition{})
+	request.FromOrder = o.from
+	held, err := api.Do(ctx, request)
 
 	switch dems.CodeOf(err) {
 	case dems.OK:

@@ -1,5 +1,7 @@
 // Command checkout sells seats as a web shop would: it holds an order, takes the payment, books the order,
 // and sends the tickets when the change feed has the booking. docs/coding/checkout.md has the same steps in REST.
+//
+// With -listen it is that web shop, in which buyers pick places on the element <dems-hall>.
 package main
 
 import (
@@ -29,10 +31,14 @@ func main() {
 	flag.StringVar(&item.Category, "category", "", "the category of the seats, if the event has categories")
 	seats := flag.Uint("seats", 1, "how many seats")
 	flag.BoolVar(&o.decline, "decline", false, "let the payment fail")
+	listen := flag.String("listen", "", "serve a web shop there, as in 127.0.0.1:3000; without -event it adds a play to sell")
 	flag.Parse()
 
+	if *listen != "" {
+		log.Fatal(serve(*listen, strings.Split(*endpoints, ","), shop, item.Event))
+	}
 	if o.number == "" || !o.customer.IsCustomer() || !item.Event.Valid() {
-		log.Fatal("give -order, -customer and -event")
+		log.Fatal("give -order, -customer and -event, or -listen")
 	}
 	if *seats < 1 || *seats > dems.MaxSeats {
 		log.Fatalf("-seats is from 1 to %d", dems.MaxSeats)
@@ -51,12 +57,16 @@ func defaultEndpoints() string {
 	return cmp.Or(os.Getenv("DEMS_ENDPOINTS"), "http://127.0.0.1:8080")
 }
 
-func run(endpoints []string, shop dems.UserID, o order) error {
+func connect(endpoints []string, user dems.UserID) (*client.Client, error) {
 	token, err := client.TokensFromEnvironment(os.Getenv) // demsd dev needs none
 	if err != nil {
-		return err
+		return nil, err
 	}
-	api, err := client.New(client.Config{Endpoints: endpoints, User: shop, Token: token})
+	return client.New(client.Config{Endpoints: endpoints, User: user, Token: token})
+}
+
+func run(endpoints []string, shop dems.UserID, o order) error {
+	api, err := connect(endpoints, shop)
 	if err != nil {
 		return err
 	}
