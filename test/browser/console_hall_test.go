@@ -369,3 +369,58 @@ func testPageHallOnPhone(_ *testing.T, p *consoleProxy) {
 	w.click("Zoom out")
 	w.hasOnScreen(`[aria-label="Stalls, row A, place 1, free"]`)
 }
+
+// testPageReseats moves and exchanges guests, and prints the tickets that this, an order and a removal have outdated.
+func testPageReseats(t *testing.T, p *consoleProxy) {
+	const item = `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls","places":[%s]}`
+	p.stageHall(smallHall)
+	p.put(concert, eventFields{"plan": "TOR:main"})
+	p.order(visitor, "1", 0, fmt.Sprintf(item, `"Stalls/B/1","Stalls/B/3"`))
+	p.takePlace("Stalls/B/2")
+
+	w := p.open("TORM0001", desk)
+	w.clickOn(".entry")
+	w.click("Places")
+	w.click("Stalls, row B, place 3, taken")
+	w.shows("The party: Stalls, row B, places 1, 3 (not together).")
+	w.click("Give another place")
+	w.click("Stalls, row B, place W1, wheelchair, free")
+	w.shows("This ticket is for stalls.")
+	w.click("Stalls, row B, place 2, taken")
+	w.shows("TORC:other")
+	w.inspectLooks("hall-exchange", "body")
+	w.click("Exchange the places")
+	w.shows("TORC:other now has Stalls, row B, place 3.")
+
+	w.click("Back")
+	w.click("Sell at the counter")
+	w.click("Stalls, row B, place 3, taken")
+	w.click("Give another place")
+	w.click("Stalls, row A, place 9, free")
+	w.inspectLooks("hall-move", "body")
+	w.click("Move the guest there")
+	w.click("Print 1 new ticket")
+	w.click("Show the new tickets")
+	expectHandout(t, w, p.must("TORM0002", http.MethodGet, "/v1/customers/TORC:other/bookings", ""), 1)
+
+	p.order(visitor, "1", 0, fmt.Sprintf(item, `"Stalls/B/8","Stalls/B/2"`))
+	w.click("Back")
+	w.click("Back")
+	w.click("Changed places")
+	w.shows("TORC:ann\t1\tStalls, row B, place 1\tStalls, row B, place 8")
+	w.has(3, ".roll tbody tr")
+	w.inspectLooks("hall-reprints", "body")
+
+	p.put(concert+"-2", eventFields{"title": "Concert", "date": "2033-05-16", "plan": "TOR:main", "seatsPerCustomer": 6,
+		"blocked": []string{"Stalls/A/9"}})
+	w.click("Back")
+	w.click(removalStep)
+	w.shows("need printing again")
+	w.click("Remove it, move 2, cancel 0")
+	w.clickOn("[data-do=confirm]")
+	w.shows("TORC:other\t3\tStalls, row A, place 9")
+
+	w.become(visitor)
+	w.shows("You now have Stalls, row B, place 2.")
+	w.shows("(not together)")
+}

@@ -211,7 +211,7 @@ func managerCountsSeats(p *consoleProxy, w *window) {
 
 	w.click(removalStep)
 	w.shows("1 (4 seats) to Tosca, Fri 27 May")
-	w.shows("1 hold (4 seats) will end. Held orders end with their seats of other events.")
+	w.shows("1 hold (4 seats) will end. Held orders end with their seats of other events")
 	w.has(0, "[data-key=people] li:nth-child(-n+4) .loses")
 	w.click("Remove it, move 1, cancel 1")
 	w.inspectLooks("orders-removal", ".panel")

@@ -286,6 +286,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"stadium", testPageStadium},
 		{"visitor's places", testPageVisitorsPlaces},
 		{"manager's places", testPageManagersPlaces},
+		{"reseating", testPageReseats},
 		{"added seats", testPageAddsSeats},
 		{"counter of a hall", testPageHallCounter},
 		{"hall on a phone", testPageHallOnPhone},

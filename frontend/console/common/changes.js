@@ -23,3 +23,33 @@ export function eventsOf(change) {
 export function isOfOrder({op}) {
   return op === 'putOrder' || op === 'cancelOrder';
 }
+
+/**
+ * @typedef {object} Move A ticket that has got another place, or has lost its own.
+ * @property {string} event its key
+ * @property {string} [customerID]
+ * @property {number} [ticket]
+ * @property {string} former
+ * @property {string} [place]
+ */
+
+/**
+ * movesIn returns the tickets whose paper is outdated by a reseating, an order or a removal.
+ * @param {Partial<Change & import('./types.js').EventKey>} change
+ * @returns {Move[]}
+ */
+export function movesIn(change) {
+  const {eventType, eventID, customerID, exchanged, order, affected = []} = change;
+  const reseated = [change, ...exchanged ? [exchanged] : []].map((one) => {
+    return {...one, tickets: [one.ticket], places: [one.place]};
+  });
+  const ordered = order?.items.map((item) => ({...item, tickets: item.tickets?.map(({ticket}) => ticket)})) ?? [];
+
+  return [...reseated, ...ordered, ...affected].flatMap((party) => {
+    const whose = {eventType, eventID, customerID, ...party};
+    return party.formerPlaces?.map((former, index) => {
+      const [ticket, place] = [party.tickets?.[index], party.places?.[index]];
+      return {event: keyOf(whose), customerID: whose.customerID, ticket, former, place};
+    }) ?? [];
+  }).filter(({former, place}) => former !== place);
+}

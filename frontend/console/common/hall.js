@@ -218,3 +218,21 @@ export function placeWords(names = [], words = hallWords) {
     return [section, row && `${words.row} ${row}`, labels].filter(Boolean).join(', ');
   }).join('; ');
 }
+
+/**
+ * seatingOf names the places of a party, and says if it is split.
+ * @param {{places?: (string | undefined)[], split?: boolean}} party
+ */
+export function seatingOf(party) {
+  return placeWords(party.places) + (party.split ? ' (not together)' : '');
+}
+
+/**
+ * isSplit reports whether some places are not all neighbours.
+ * @param {Hall | undefined} hall
+ * @param {(string | undefined)[]} names
+ */
+export function isSplit(hall, names) {
+  const places = names.flatMap((name = '') => hall?.byName.get(name) ?? []);
+  return places.filter(({left}) => !left || !places.includes(left)).length > 1;
+}

@@ -10,7 +10,7 @@ import {summary} from './summary.js';
 /** codesAtOnce is the most that the REST interface draws in one request. */
 const codesAtOnce = 100;
 
-/** @typedef {import('./types.js').Booking} Booking */
+/** @typedef {import('./types.js').Booking & {customerID?: string}} Booking */
 /** @typedef {import('./types.js').Ticket} Ticket */
 
 /** Passes draws the tickets of some bookings. */
@@ -57,9 +57,11 @@ export class Passes {
     return pictures;
   }
 
-  /** @param {string} customer who has the tickets */
+  /** @param {string} customer who has the tickets, unless their booking names another */
   render(customer) {
-    const passes = this.bookings().map((booking) => booking.tickets?.map((one) => this.#pass(customer, booking, one)));
+    const passes = this.bookings().map((booking) => {
+      return booking.tickets?.map((one) => this.#pass(booking.customerID ?? customer, booking, one));
+    });
     return html`
       ${this.pictures.failure && loaded(this.pictures, 'the QR codes', () => false)}
       <ul data-key="list">${passes}</ul>`;

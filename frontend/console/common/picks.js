@@ -21,6 +21,8 @@ import {note} from './parts.js';
 
 export class Picks {
   #choice = new Choice();
+  /** @type {Record<'press' | 'marks', (place: Place) => boolean> | undefined} gets each press first, on any place */
+  usher = undefined;
 
   /**
    * @param {import('./session.js').Session} session
@@ -119,7 +121,7 @@ export class Picks {
 
   /** @param {Place} place */
   #toggle(place) {
-    if (!this.#isInDoubt()) {
+    if (!this.#isInDoubt() && !this.usher?.press(place)) {
       this.#choice.toggle(place, this.buyer.most());
     }
   }
@@ -158,16 +160,17 @@ export class Picks {
     const owned = new Set(this.buyer.owned?.());
     /** @type {(place: Place) => import('./hallmap.js').State} */
     const stateOf = (place) => {
-      if (chosen.has(place.name)) {
+      if (chosen.has(place.name) || this.usher?.marks(place)) {
         return 'chosen';
       }
       return owned.has(place.name) ? 'yours' : inHall(place);
     };
+    const mayPress = (/** @type {import('./hallmap.js').State} */ state) => Boolean(this.usher) || this.#isOpen(state);
 
     const words = this.map.describe(this.parties);
     const advice = this.areMade ? 'Pick other places.' : 'Pick places on the map, or take the best that are free.';
     return html`
-      ${this.occupancy.render(() => this.map.render({stateOf, mayPress: (state) => this.#isOpen(state)}))}
+      ${this.occupancy.render(() => this.map.render({stateOf, mayPress}))}
       ${lost.length > 0 && note({
         key: 'lost',
         title: fill(hallWords.lost, {places: placeWords(lost)}),

@@ -54,7 +54,9 @@ export function groupBy(values, keyFor) {
 export function merged(parties, keyFor) {
   return groupBy(parties, keyFor).map((group) => {
     const places = group.flatMap((party) => party.places ?? party.place ?? []);
-    return {...group[0], seats: seatsIn(group), places: places.length > 0 ? places : undefined};
+    const former = group.flatMap(({formerPlaces = []}) => formerPlaces);
+    const orNone = (/** @type {string[]} */ names) => names.length > 0 ? names : undefined;
+    return {...group[0], seats: seatsIn(group), places: orNone(places), formerPlaces: orNone(former)};
   });
 }
 

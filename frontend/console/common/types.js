@@ -33,7 +33,8 @@
 
 /** @typedef {EventKey & Details} Captioned */
 /**
- * @typedef {{seats?: number, category?: string, orderID?: string, places?: string[], place?: string, apart?: boolean}}
+ * @typedef {{seats?: number, category?: string, orderID?: string, places?: string[], place?: string, apart?: boolean,
+ *   split?: boolean, formerPlaces?: string[]}}
  * Party Some seats of one customer and event.
  */
 /** @typedef {{booked: number, available: number, held?: number}} Counts They count seats. */
@@ -85,7 +86,10 @@
  * @property {string} [orderID]
  * @property {number} [ticket]
  * @property {{ticket: number, customerID?: string}} [replaced] the ticket that a replacement has ended
- * @property {{items: Item[], expires?: string}} [order] as it is afterwards
+ * @property {string} [place]
+ * @property {string[]} [formerPlaces]
+ * @property {Guest} [exchanged] the ticket that has made way
+ * @property {{items: (Item & {tickets?: Ticket[]})[], expires?: string}} [order] as it is afterwards
  * @property {Item[]} [dropped] the seats that orders have lost
  */
 

@@ -120,10 +120,7 @@ export class CityView {
         this.showsSales = !this.showsSales;
         this.#show(this.day || this.month);
       },
-      reopen: () => {
-        this.open(this.setAside);
-        focusOn('.city .side h2');
-      },
+      reopen: () => this.goTo(this.setAside),
       forget: () => {
         this.setAside = undefined;
         focusOn(addButton);
@@ -236,6 +233,15 @@ export class CityView {
     this.action.moveOn();
     this.#watchPanel();
     changed();
+  }
+
+  /**
+   * goTo opens a panel, and gives it the focus.
+   * @param {Panel | undefined} panel
+   */
+  goTo(panel) {
+    this.open(panel);
+    focusOn('.city .side h2');
   }
 
   /**

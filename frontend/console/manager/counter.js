@@ -2,6 +2,7 @@
 
 import {appointment, headingOf, salesAt} from '../common/captions.js';
 import {customerIn} from '../common/customer.js';
+import {isSplit, placeWords} from '../common/hall.js';
 import {handout} from './handout.js';
 import {customerPath, orderPath, randomName} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
@@ -10,6 +11,7 @@ import {html} from '../common/markup.js';
 import {blockedIf, loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
 import {Picks, apartField} from '../common/picks.js';
+import {Reseating} from './reseating.js';
 import {aSeat, freeByCategory, seatsIn} from '../common/seats.js';
 import {count, keyOf} from '../common/words.js';
 
@@ -59,7 +61,9 @@ export class CounterPanel {
       event: () => this.#event,
       most: () => this.#event.seatsPerCustomer ?? 1,
     });
-    Object.assign(this.handlers, this.picks.handlers);
+    this.reseating = new Reseating(former, this.picks.occupancy);
+    this.picks.usher = this.reseating;
+    Object.assign(this.handlers, this.picks.handlers, this.reseating.handlers);
   }
 
   /** @returns {Event} */
@@ -71,6 +75,7 @@ export class CounterPanel {
   watch(signal) {
     this.current.watch(800, signal);
     this.picks.watch(signal);
+    this.reseating.watch(signal);
     this.receipt.watch(3000, signal);
     this.passes.pictures.once(signal);
   }
@@ -145,7 +150,8 @@ export class CounterPanel {
       path: orderPath(customer, sale.orderID),
       body: {items},
       refused: (failure) => this.picks.refused(failure),
-      done: async () => {
+      done: async (/** @type {{order: {items: Booking[]}}} */ {order}) => {
+        this.reseating.close();
         this.picks.reset();
         this.sold = sale;
         this.#name = randomName();
@@ -154,7 +160,9 @@ export class CounterPanel {
         if (view.panel === this) {
           focusOn('[data-do=print]');
         }
-        return {title: `Sold ${what}.`, text: `The order is ${sale.orderID}.`};
+        const splits = order.items.filter(({places = []}) => isSplit(this.picks.occupancy.hall, places));
+        const warnings = splits.map(({places}) => `Not together: ${placeWords(places)}. `);
+        return {title: `Sold ${what}.`, text: `${warnings.join('')}The order is ${sale.orderID}.`};
       },
     });
   }
@@ -238,7 +246,7 @@ export class CounterPanel {
         <fieldset class="opts counted" data-key="counted" ${this.picks.areMade && html`disabled`}>
           ${hasOrder && rows}${event.plan && apartField}
         </fieldset>
-        ${event.plan && html`<div data-key="map">${this.picks.render()}</div>`}
+        ${event.plan && html`<div data-key="map">${this.picks.render()}${this.reseating.render()}</div>`}
         <div data-key="buyer">
           <label class="lab" for="buyer">Name or ID of the customer, or empty for a walk-in</label>
           <input id="buyer" name="customer" autocapitalize="off" spellcheck="false" autocomplete="off">

@@ -233,8 +233,8 @@ export class Editor {
    * offers are the buttons for what a manager can do with an event at the cluster's level.
    * @param {Event} event
    */
-  #offers({revision}) {
-    const {hasCatalogue, hasPlaces} = this.view.session;
+  #offers({revision, plan}) {
+    const {hasCatalogue, hasPlaces, hasReseating} = this.view.session;
     return Boolean(revision) && html`
       <p class="row offers" data-key="offers">
         ${hasCatalogue && html`
@@ -243,6 +243,7 @@ export class Editor {
           <button data-key="terms" data-do="terms">Categories</button>`}
         <button data-key="edit" data-do="edit">Edit details</button>
         ${hasPlaces && html`<button data-key="places" data-do="places">Places</button>`}
+        ${hasReseating && plan && html`<button data-key="reprints" data-do="reprints">Changed places</button>`}
       </p>`;
   }
 

@@ -18,6 +18,7 @@ import {loaded, note, pastTag} from '../common/parts.js';
 import {PlacesPanel} from './placespanel.js';
 import {Recent} from './recent.js';
 import {Removal} from './removal.js';
+import {ReprintPanel} from './reprints.js';
 import {partyOf} from '../common/seats.js';
 import {Waitlist} from './waitlist.js';
 import {count, keyOf} from '../common/words.js';
@@ -57,6 +58,7 @@ export class EventPanel {
     guest: (button) => this.showGuest(button.value),
     counter: () => this.#leaveFor(new CounterPanel(this)),
     places: () => this.#leaveFor(new PlacesPanel(this)),
+    reprints: () => this.#leaveFor(new ReprintPanel(this.view, this)),
     guestList: () => this.#leaveFor(new GuestListPanel(this)),
     keep: () => {
       const opener = this.editor.overtaken ? '[data-submit=save] input' : '[data-do=remove]';
@@ -122,8 +124,7 @@ export class EventPanel {
 
   /** comeBack shows this panel again, with its page of guests and what was typed. */
   comeBack() {
-    this.view.open(this);
-    focusOn('.city .side h2');
+    this.view.goTo(this);
   }
 
   render() {

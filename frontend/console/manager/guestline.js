@@ -10,6 +10,7 @@ import {html} from '../common/markup.js';
 export function guestLine(customerID, facts) {
   const words = facts.filter(Boolean).join(', ');
   return html`
-    <span><button class="guest" data-do="guest" value="${customerID}">${customerID}</button>${words && html`
+    <span><button type="button" class="guest" data-do="guest" value="${customerID}"
+      >${customerID}</button>${words && html`
       <span class="party soft">${words}</span>`}</span>`;
 }

@@ -13,6 +13,7 @@ import {html} from '../common/markup.js';
 import {blockedIf, confirmation, loaded, pastTag} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
 import {aSeat, partyOf} from '../common/seats.js';
+import {Splits} from '../common/splits.js';
 import {Transfer} from './transfer.js';
 import {keyOf} from '../common/words.js';
 
@@ -28,9 +29,11 @@ export class GuestPanel {
   transfer = new Transfer(this);
 
   /** @type {Load<string, Schedule>} */
-  schedule = new Load(
-    () => this.customer || undefined,
-    (customer, signal) => this.view.session.api.get(`${customerPath(customer)}/bookings`, {}, signal));
+  schedule = new Load(() => this.customer || undefined, async (customer, signal) => {
+    const schedule = await this.view.session.api.get(`${customerPath(customer)}/bookings`, {}, signal);
+    await this.splits.mark(schedule.bookings, signal);
+    return schedule;
+  });
 
   /** @type {Load<string, import('./finder.js').Seat[]>} those of the last event whose names resemble a vain search */
   similar = new Load(() => {
@@ -77,6 +80,7 @@ export class GuestPanel {
     this.customer = customer;
     this.former = former;
     this.key = former?.key;
+    this.splits = new Splits(view.session.api);
     this.passes = new Passes(view.session, () => {
       return this.schedule.value?.bookings.filter((booking) => keyOf(booking) === this.handedOut) ?? [];
     });
@@ -207,6 +211,7 @@ export class GuestPanel {
     return html`
       <li data-key="${key}">
         ${this.#caption(booking)}
+        ${booking.split && html`<p data-key="split">These places are not together.</p>`}
         ${tickets.length > 0 && html`<ul class="lines small" data-key="lines">${lines}</ul>`}
         <p class="do" data-key="do">
           ${this.#button(all)}

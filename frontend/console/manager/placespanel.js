@@ -1,4 +1,4 @@
-// The panel in which a manager gives an event a hall, and blocks places. It needs level 4.
+// The panel in which a manager gives an event a hall, blocks places, and reseats guests. It needs level 4.
 
 import {appointment, headingOf} from '../common/captions.js';
 import {asRanges, expanded} from '../common/hall.js';
@@ -8,6 +8,7 @@ import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {Occupancy} from '../common/occupancy.js';
 import {blockedIf, loaded, note} from '../common/parts.js';
+import {Reseating} from './reseating.js';
 import {count, list} from '../common/words.js';
 
 /** @typedef {import('../common/hall.js').Place} Place */
@@ -30,11 +31,17 @@ export class PlacesPanel {
     this.key = former.key;
     this.plans = plansOf(this.view.session);
     this.occupancy = new Occupancy(this.view.session.api, () => this.current.value?.event);
+    this.reseating = new Reseating(former, this.occupancy);
     this.map = new HallMap(() => this.occupancy.hall, (place, row) => this.#toggle(place, row));
 
     /** @type {import('../common/types.js').Handlers} */
     this.handlers = {
       ...this.map.handlers,
+      ...this.reseating.handlers,
+      chooseTaken: (button) => {
+        this.#chosen.add(button.value);
+        this.reseating.close();
+      },
       back: () => former.comeBack(),
       rows: (box) => {
         this.#takesRows = box.checked;
@@ -54,6 +61,7 @@ export class PlacesPanel {
     this.plans.once(signal);
     this.occupancy.watch(signal);
     this.map.watch(signal);
+    this.reseating.watch(signal);
   }
 
   /** usePlan sends a capacity along that is a limit. Below level 5 the cluster would lift it. */
@@ -74,6 +82,11 @@ export class PlacesPanel {
    * @param {Place[]} row
    */
   #toggle(place, row) {
+    const isForBlocking = this.#takesRows || this.#chosen.has(place.name);
+    if (!isForBlocking && this.reseating.press(place)) {
+      return;
+    }
+
     const change = this.#chosen.has(place.name) ? 'delete' : 'add';
     for (const {name} of this.#takesRows ? row : [place]) {
       this.#chosen[change](name);
@@ -155,7 +168,9 @@ export class PlacesPanel {
   #blocking() {
     const blocked = this.#blocked();
     const inHall = this.occupancy.states();
-    const stateOf = (/** @type {Place} */ place) => this.#chosen.has(place.name) ? 'chosen' : inHall(place);
+    const stateOf = (/** @type {Place} */ place) => {
+      return this.#chosen.has(place.name) || this.reseating.marks(place) ? 'chosen' : inHall(place);
+    };
     const toFree = [...this.#chosen].filter((name) => blocked.has(name)).length;
     const button = (/** @type {string} */ verb, /** @type {number} */ places) => html`
       <button data-do="${verb.toLowerCase()}" ${blockedIf(this.view.action.busy || places === 0)}
@@ -163,12 +178,16 @@ export class PlacesPanel {
 
     return html`
       ${this.map.render({stateOf, mayPress: () => true})}
+      ${this.reseating.render(html`
+        <button data-do="chooseTaken" value="${this.reseating.place?.name}">Block or unblock</button>`)}
       <p class="row" data-key="blocking">
         ${button('Block', this.#chosen.size - toFree)}${button('Unblock', toFree)}
         <label class="row tick">
           <input type="checkbox" data-change="rows" ${this.#takesRows && html`checked`}>Choose whole rows
         </label>
       </p>
-      <p class="small soft">Only a manager can sell a blocked place. One that is taken keeps its ticket.</p>`;
+      <p class="small soft">
+        Press a taken place to see who sits there. Blocking it keeps its ticket. Only a manager sells blocked places.
+      </p>`;
   }
 }

@@ -4,6 +4,7 @@ import {appointment, moment, nameOf} from '../common/captions.js';
 import {eventsOf, isOfOrder} from '../common/changes.js';
 import {readChanges} from '../common/feed.js';
 import {namedIn} from './fields.js';
+import {placeWords} from '../common/hall.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
@@ -27,6 +28,9 @@ const deeds = {
   checkIn: ({ticket}) => `checked in ticket ${ticket}`,
   checkOut: ({ticket}) => ticket ? `checked out ticket ${ticket}` : 'checked everybody out',
   replaceTicket: ({ticket, replaced}) => `replaced ticket ${replaced?.ticket} with ticket ${ticket}`,
+  reseatTicket: ({ticket, place, exchanged}) => {
+    return `moved ticket ${ticket} to ${placeWords([place])}${exchanged ? `, in place of ${exchanged.ticket}` : ''}`;
+  },
   undoCheckIn: ({ticket}) => `undid the check-in of ticket ${ticket}`,
 };
 

@@ -2,6 +2,7 @@
 
 import {nameOf} from '../common/captions.js';
 import {html} from '../common/markup.js';
+import {ReprintPanel} from './reprints.js';
 import {Sheet} from './sheet.js';
 
 /** @typedef {import('../common/types.js').Affected} Affected */
@@ -42,17 +43,20 @@ export function causeOf({cause, category, seats = 1}, to) {
 /** RefundPanel lists the cancelled seats. The event is gone, so the console cannot ask for them again. */
 export class RefundPanel {
   sheet = new Sheet();
-  handlers = this.sheet.handlers;
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {...this.sheet.handlers, reprint: () => this.view.goTo(new ReprintPanel(this.view, this, this.moves))};
   unsaved = 'The list of whom to refund is closed.';
 
   /**
-   * @param {import('../common/session.js').Session} session
+   * @param {import('./city.js').CityView} view
    * @param {Event} event
    * @param {Affected[]} parties
    * @param {(party: Affected) => string} explain
+   * @param {import('../common/changes.js').Move[]} moves of the guests who keep their seats
    */
-  constructor(session, event, parties, explain) {
-    this.session = session;
+  constructor(view, event, parties, explain, moves) {
+    this.view = view;
+    this.moves = moves;
     this.event = event;
     this.parties = parties;
     this.explain = explain;
@@ -66,8 +70,10 @@ export class RefundPanel {
           <button class="quiet" data-do="close">Close</button>
         </div>
         <p class="fact">
-          <b>${nameOf(this.session, this.event)}</b><span>Print or save this list before you leave the page.</span>
+          <b>${nameOf(this.view.session, this.event)}</b>
+          <span>Print or save this list before you leave the page.</span>
         </p>
+        ${this.moves.length > 0 && html`<p><button data-do="reprint">Show who needs a new ticket</button></p>`}
         ${this.sheet.render(`refunds-${this.event.eventID}`, this.parties, {
           Customer: ({customerID}) => customerID,
           Order: ({orderID}) => orderID,

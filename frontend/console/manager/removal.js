@@ -1,6 +1,7 @@
 // The step in which a manager removes an event, and first sees what that does to its bookings.
 
 import {endings, haveSameTitle, nameOf, nounOf} from '../common/captions.js';
+import {movesIn} from '../common/changes.js';
 import {isPast, whenBeside, whenInFull} from '../common/dates.js';
 import {placeWords} from '../common/hall.js';
 import {focusOn} from '../common/input.js';
@@ -8,6 +9,7 @@ import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
 import {RefundPanel, causeOf} from './refunds.js';
+import {ReprintPanel} from './reprints.js';
 import {hasPaused, searchIn} from '../common/search.js';
 import {byCustomer, groupBy, seatsIn, tally} from '../common/seats.js';
 import {Targets} from './targets.js';
@@ -185,8 +187,11 @@ export class Removal {
         const explain = (/** @type {Affected} */ party) => fate === 'rebook' ? causeOf(party, target) : '';
 
         panel.editor.edits = {};
+        const moves = movesIn({eventType: shown.eventType, affected});
         if (lost.length > 0) {
-          view.open(new RefundPanel(view.session, shown, lost, explain));
+          view.open(new RefundPanel(view, shown, lost, explain, moves));
+        } else if (moves.length > 0) {
+          view.open(new ReprintPanel(view, undefined, moves));
         } else if (view.panel === panel) {
           view.open(undefined);
         }
@@ -202,6 +207,9 @@ export class Removal {
     const {hasCatalogue, hasPlaces} = this.panel.view.session;
     if (!hasCatalogue || !affected.some(isMoved)) {
       return '';
+    }
+    if (affected.some(({formerPlaces}) => formerPlaces)) {
+      return 'Moved tickets stay valid, but some get other places, and need printing again.';
     }
     return hasPlaces ? ticketsKept : ticketsVoid;
   }
@@ -302,7 +310,8 @@ export class Removal {
 
     const effect = affected.length > 0 ? `${tally(moved)} will be moved, ${tally(cancelled)} cancelled. ` : '';
     const endsOthers = released.some((ended) => keyOf(ended) !== this.panel.key);
-    const others = endsOthers ? 'Held orders end with their seats of other events. ' : '';
+    const carts = view.session.hasReseating ? ', and so do carts that are in the way of their own guests' : '';
+    const others = endsOthers ? `Held orders end with their seats of other events${carts}. ` : '';
     const ends = released.length > 0 ? `${endings(released)} will end. ${others}` : '';
     const isMove = this.fate === 'rebook' && affected.length > 0;
     const targets = isMove && [moves.map((move) => this.#move(move)), this.#remarks(plan)];

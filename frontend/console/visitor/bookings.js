@@ -1,7 +1,7 @@
 // The bookings of a customer.
 
 import {isPast} from '../common/dates.js';
-import {placeWords} from '../common/hall.js';
+import {seatingOf} from '../common/hall.js';
 import {allowance} from './limit.js';
 import {html} from '../common/markup.js';
 import {isOfConsole} from './order.js';
@@ -48,7 +48,7 @@ function entry(view, booking) {
   return html`
     <li class="ticket ${isPicked && 'picked'} ${isPast(booking) && 'past'}" data-key="${key}">
       ${summary(view.session, booking)}
-      ${booking.tickets && seatLines(booking.tickets)}
+      ${booking.tickets && seatLines(booking.tickets, booking.split)}
       ${isGiven ? question(view, booking) : buttons(view, booking)}
     </li>`;
 }
@@ -58,7 +58,7 @@ function entry(view, booking) {
  * means something to the customer.
  * @param {Ticket[]} tickets
  */
-function seatLines(tickets) {
+function seatLines(tickets, split = false) {
   const named = tickets.map((ticket) => isOfConsole(ticket) ? {...ticket, orderID: undefined} : ticket);
   const groups = groupBy(named, ({orderID = '', category = ''}) => `${orderID} ${category}`);
   const parties = groups.map((group) => {
@@ -66,7 +66,7 @@ function seatLines(tickets) {
     return group.length === 1 && tickets.length > 1 ? ['1 seat', words].filter(Boolean).join(', ') : words;
   });
 
-  const places = placeWords(tickets.map(({place}) => place));
+  const places = seatingOf({places: tickets.map(({place}) => place), split});
   const inside = tickets.filter(({checkedIn}) => checkedIn).length;
   const checkIns = inside > 0 && (inside === tickets.length ? 'Checked in' : `${inside} checked in`);
   return [...parties, places, checkIns].filter(Boolean).map((line) => html`<p class="claim">${line}</p>`);

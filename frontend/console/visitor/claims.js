@@ -2,7 +2,7 @@
 
 import {howToBuy} from '../common/buying.js';
 import {duration} from '../common/captions.js';
-import {placeWords} from '../common/hall.js';
+import {seatingOf} from '../common/hall.js';
 import {catchFocus} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {plainItem} from './order.js';
@@ -260,7 +260,7 @@ export class Claims {
       <div class="item">
         ${summary(this.view.session, claim)}
         ${party && html`<p>${party}</p>`}
-        ${claim.places && html`<p>${placeWords(claim.places)}</p>`}
+        ${claim.places && html`<p>${seatingOf(claim)}</p>`}
       </div>`;
   }
 }

@@ -22,6 +22,7 @@ import {Order} from './order.js';
 import {blockedIf, outcome} from '../common/parts.js';
 import {Question} from './question.js';
 import {partyOf} from '../common/seats.js';
+import {Splits} from '../common/splits.js';
 import {tab} from '../common/storage.js';
 import {KnownTerms} from './terms.js';
 import {Tickets} from './tickets.js';
@@ -67,6 +68,7 @@ export class EventsView {
     this.order = new Order(this);
     this.tickets = new Tickets(this);
     this.terms = new KnownTerms(session.api);
+    this.splits = new Splits(session.api);
 
     /** @type {import('../common/types.js').Handlers} */
     this.handlers = {
@@ -200,6 +202,7 @@ export class EventsView {
     const restricted = this.session.actsForOthers ? holds : [...bookings, ...holds];
     const withTerms = restricted.filter(({seats}) => seats); // level 3
     const terms = await this.terms.of(withTerms, this.listing.events.value?.events ?? [], signal);
+    await this.splits.mark(bookings, signal);
     return {bookings, holds, waits, terms};
   }
 

@@ -1,7 +1,8 @@
 // The notices that a change brings to one customer.
 
-import {eventsOf, isOfOrder} from '../common/changes.js';
+import {eventsOf, isOfOrder, movesIn} from '../common/changes.js';
 import {dateOf} from '../common/dates.js';
+import {placeWords} from '../common/hall.js';
 import {aSeat, byCustomer, groupBy, merged} from '../common/seats.js';
 import {eventOf, keyOf} from '../common/words.js';
 
@@ -21,6 +22,7 @@ import {eventOf, keyOf} from '../common/words.js';
  * @property {string} [by]
  * @property {number} [seats]
  * @property {string} [orderID]
+ * @property {(string | undefined)[]} [places] the new ones
  * @property {boolean} [keepsTickets] a move has left the tickets valid
  */
 
@@ -52,6 +54,9 @@ export const sentences = {
   'order cancelled': ({by, orderID}) => ['Your order was cancelled.', `${by} cancelled order ${orderID}.`],
   'cancelTicket': ({by}) => ['One of your tickets was cancelled.', `${by} cancelled it.`],
   'replaceTicket': ({by}) => ['You have a new ticket.', `${by} issued it. The former code of its seat is void.`],
+  'reseated': ({places}) => {
+    return [`You now have ${placeWords(places) || 'no numbered seat'}.`, 'A printed ticket shows the former place.'];
+  },
   'passed on': ({by}) => ['One of your tickets was passed on.', `${by} gave it to somebody else.`],
   'rebooked': () => ['Your booking was moved.', 'The event was removed.'],
   'cancelled': () => ['Your booking was cancelled.', 'The event was removed.'],
@@ -67,7 +72,7 @@ export const sentences = {
   'released expired': () => ['Your hold has expired.', 'The seat was not booked in time.'],
   'order expired': () => ['Your order has expired.', 'It was not booked in time, so its seats went back on sale.'],
   'released event_removed': () => ['Your hold has ended.', 'The event was removed.'],
-  'released with order': () => ['Your hold has ended.', 'Another event of its order was removed.'],
+  'released with order': () => ['Your hold has ended.', 'Another event of your order or bookings was removed.'],
   'left monthly_limit': () => [dropped, 'At your turn you had reached the monthly limit outside your city.'],
   'left sales_closed': () => [dropped, 'Sales have closed.'],
   'left event_removed': () => [dropped, 'The event was removed.'],
@@ -138,8 +143,11 @@ function noticesOf(change, customer) {
   const followed = ownEffects.map((effect) => effectNews(effect, removed));
   const expired = groupBy(effects.filter(isOwn).filter(endsOrder), ({orderID = ''}) => orderID).map(expiryOf);
   const moved = change.holders?.includes(customer) ? [moveOf(change, event)] : [];
+  const reseated = groupBy(by === customer ? [] : movesIn(change).filter(isOwn), (move) => move.event).map((moves) => {
+    return {kind: 'reseated', event: eventOf(moves[0].event), places: moves.map(({place}) => place)};
+  });
 
-  const all = [...asked, ...passed, ...fates, ...moved, ...expired, ...followed];
+  const all = [...asked, ...passed, ...fates, ...reseated, ...moved, ...expired, ...followed];
   const known = all.filter(({kind}) => kind in sentences);
   return known.map((notice, index) => ({...notice, key: `${id} ${time} ${index}`, time, by}));
 }

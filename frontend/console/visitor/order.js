@@ -1,7 +1,7 @@
 // The order in which a customer collects seats of several events. The cluster holds it, so the page keeps nothing.
 
 import {howToBuy} from '../common/buying.js';
-import {placeWords} from '../common/hall.js';
+import {seatingOf} from '../common/hall.js';
 import {randomName} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
@@ -283,7 +283,7 @@ export class Order {
     return html`
       <li data-key="${itemKey(hold)}">
         ${summary(view.session, hold)}
-        ${hold.places && html`<p data-key="places">${placeWords(hold.places)}</p>`}
+        ${hold.places && html`<p data-key="places">${seatingOf(hold)}</p>`}
         ${view.needsShop(hold) && html`<p data-key="paid">${howToBuy(view.session, hold)}</p>`}
         <p class="steps" data-key="steps">
           <span>${seats === 1 && hasAll ? party : steps}</span>

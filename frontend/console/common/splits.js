@@ -1,0 +1,47 @@
+// Finding the bookings whose places are not together. A schedule does not say, since a booking can have several items.
+
+import {isPast} from './dates.js';
+import {asFailure} from './failure.js';
+import {hallOf, isSplit} from './hall.js';
+import {readPlan} from './occupancy.js';
+import {keyOf} from './words.js';
+
+/** @typedef {import('./types.js').Booking} Booking */
+
+/** Splits reads the hall of an event once. */
+export class Splits {
+  /** @type {Map<string, import('./hall.js').Plan>} by its ID, and by the key of each event that has it */
+  #plans = new Map();
+
+  /** @param {import('./api.js').Api} api */
+  constructor(api) {
+    this.api = api;
+  }
+
+  /**
+   * mark sets split. It reads one missing hall at each call, so that a subscriber's tickets do not wait for all.
+   * @param {Booking[]} bookings
+   * @param {AbortSignal} signal
+   */
+  async mark(bookings, signal) {
+    const parties = bookings.filter((booking) => booking.places?.[1] && !isPast(booking));
+    const missing = parties.map(keyOf).find((key) => !this.#plans.has(key));
+    if (missing) {
+      await this.#read(missing, signal).catch(asFailure); // the next call tries again
+    }
+
+    for (const party of parties) {
+      party.split = isSplit(hallOf(this.#plans.get(keyOf(party))), party.places ?? []);
+    }
+  }
+
+  /**
+   * @param {string} key of an event
+   * @param {AbortSignal} signal
+   */
+  async #read(key, signal) {
+    const {plan: id} = await this.api.get(`/v1/events/${key}/places`, {}, signal);
+    const plan = this.#plans.get(id) ?? await readPlan(this.api, id, signal);
+    this.#plans.set(id, plan).set(key, plan);
+  }
+}

@@ -1,0 +1,133 @@
+// The panel with the tickets whose places have changed, and whose paper shows a stranger's place. It needs level 5.
+
+import {movesIn} from '../common/changes.js';
+import {readChanges} from '../common/feed.js';
+import {placeWords} from '../common/hall.js';
+import {handout} from './handout.js';
+import {customerPath} from '../common/ids.js';
+import {Load, always} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {loaded} from '../common/parts.js';
+import {Passes} from '../common/passes.js';
+import {groupBy} from '../common/seats.js';
+import {Sheet} from './sheet.js';
+import {count, eventOf} from '../common/words.js';
+
+/** changesRead is the most that the feed gives from its end. */
+const changesRead = 1000;
+
+/** ticketsAtOnce bounds a printing, which takes a request for each customer. */
+const ticketsAtOnce = 50;
+
+/** @typedef {import('../common/changes.js').Move} Move */
+/** @typedef {import('../common/passes.js').Booking} Booking */
+
+export class ReprintPanel {
+  sheet = new Sheet();
+  /** @type {number | undefined} the index of the first move whose ticket is shown. Without it, the list is. */
+  #first = undefined;
+
+  /** @type {Load<boolean, Move[]>} */
+  moves = new Load(always, async (_, signal) => this.given ?? this.#readMoves(signal));
+  /** @type {Load<number, Booking[]>} */
+  bookings = new Load(() => this.#first, (first, signal) => this.#readTickets(first, signal));
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    ...this.sheet.handlers,
+    batch: ({value}) => {
+      this.#first = value ? Number(value) : undefined;
+    },
+    back: () => this.view.goTo(this.former),
+  };
+
+  /**
+   * @param {import('./city.js').CityView} view
+   * @param {import('./city.js').Panel | undefined} former
+   * @param {Move[]} [given] by default the recent ones of the former panel's event
+   */
+  constructor(view, former, given) {
+    this.view = view;
+    this.former = former;
+    this.key = former?.key;
+    this.given = given;
+    this.passes = new Passes(view.session, () => this.bookings.value ?? []);
+  }
+
+  /** @param {AbortSignal} signal */
+  watch(signal) {
+    for (const load of [this.moves, this.bookings, this.passes.pictures]) {
+      load.once(signal);
+    }
+  }
+
+  /**
+   * readMoves returns the last move of each ticket, the newest first.
+   * @param {AbortSignal} signal
+   */
+  async #readMoves(signal) {
+    const {changes} = await readChanges(this.view.session.api, {filter: eventOf(this.key), last: changesRead}, signal);
+    const moves = changes.reverse().flatMap(movesIn).filter(({event}) => event === this.key);
+    return groupBy(moves, ({ticket}) => `${ticket}`).map(([last]) => last);
+  }
+
+  /**
+   * readTickets returns tickets as they are now, so it leaves out those that were cancelled since.
+   * @param {number} first
+   * @param {AbortSignal} signal
+   */
+  async #readTickets(first, signal) {
+    const moves = this.moves.value?.slice(first, first + ticketsAtOnce) ?? [];
+    const numbers = new Set(moves.map(({ticket}) => ticket));
+
+    /** @type {Booking[]} */
+    const found = [];
+    for (const customerID of new Set(moves.flatMap((move) => move.customerID ?? []))) {
+      /** @type {import('../common/types.js').Schedule} */
+      const {bookings} = await this.view.session.api.get(`${customerPath(customerID)}/bookings`, {}, signal);
+      for (const booking of bookings) {
+        found.push({...booking, customerID, tickets: booking.tickets?.filter(({ticket}) => numbers.has(ticket))});
+      }
+    }
+    return found;
+  }
+
+  render() {
+    const toList = html`<button data-do="batch">Show the list</button>`;
+    const content = this.#first === undefined ?
+      loaded(this.moves, 'the changes', (moves) => this.#list(moves)) :
+      loaded(this.bookings, 'the tickets', () => handout(this.passes, '', toList));
+
+    return html`
+      <div class="panel broad printed" data-key="reprints">
+        <div class="head">
+          <h2 tabindex="-1">Who needs a new ticket</h2>
+          <button class="quiet" data-do="${this.former ? 'back' : 'close'}">${this.former ? 'Back' : 'Close'}</button>
+        </div>
+        ${content}
+      </div>`;
+  }
+
+  /** @param {Move[]} moves */
+  #list(moves) {
+    const reach = !this.given && `This covers up to ${count(changesRead, 'recent change')} of the event.`;
+    if (moves.length === 0) {
+      return html`<p class="soft">No place has changed. ${reach}</p>`;
+    }
+
+    const batches = Array.from({length: Math.ceil(moves.length / ticketsAtOnce)}, (_, index) => {
+      const first = index * ticketsAtOnce;
+      const range = moves.length > ticketsAtOnce && ` ${first + 1} to ${Math.min(first + ticketsAtOnce, moves.length)}`;
+      return html`<button class="main" data-do="batch" value="${first}">Show the new tickets${range}</button>`;
+    });
+    return html`
+      <p class="fact">Their codes stay valid, but their paper shows the former place. ${reach}</p>
+      <p class="row">${batches}</p>
+      ${this.sheet.render('new-tickets', moves, {
+        Customer: ({customerID}) => customerID,
+        Ticket: ({ticket}) => ticket,
+        Before: ({former}) => placeWords([former]),
+        Now: ({place}) => placeWords([place]) || 'no numbered seat',
+      })}`;
+  }
+}

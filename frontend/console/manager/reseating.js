@@ -1,0 +1,192 @@
+// The step in which a manager sees who has a place. From level 5 on, that guest can get another.
+
+import {moment} from '../common/captions.js';
+import {movesIn} from '../common/changes.js';
+import {guestLine} from './guestline.js';
+import {isSplit, placeWords, seatingOf} from '../common/hall.js';
+import {customerPath} from '../common/ids.js';
+import {focusOn} from '../common/input.js';
+import {Load} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {blockedIf, loaded} from '../common/parts.js';
+import {ReprintPanel} from './reprints.js';
+import {partyOf} from '../common/seats.js';
+import {count, keyOf} from '../common/words.js';
+
+/** @typedef {import('../common/hall.js').Place} Place */
+/** @typedef {{seat?: import('./finder.js').Seat, party?: (string | undefined)[]}} Sitter */
+
+const cursorPlace = '.hall [tabindex="0"]';
+
+/** Reseating takes the presses on taken places, and all presses while a guest is being moved. */
+export class Reseating {
+  /** @type {Place | undefined} */
+  place = undefined;
+  /** @type {Place | undefined} */
+  #target = undefined;
+  #isMoving = false;
+  /** @type {Map<unknown, import('../common/changes.js').Move>} those that were made here, by ticket */
+  #moves = new Map();
+
+  /** @type {Load<string, Sitter>} */
+  sitter = new Load(() => this.place?.name, (name, signal) => this.#find(name, signal));
+  /** @type {Load<string, Sitter>} */
+  other = new Load(() => this.#target?.name, (name, signal) => this.#find(name, signal));
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    guest: (button) => this.panel.showGuest(button.value),
+    move: () => {
+      this.#isMoving = true;
+      focusOn(cursorPlace);
+    },
+    reseat: () => this.#reseat(),
+    leaveSeated: () => this.close(),
+    reprint: () => {
+      const {view} = this.panel;
+      view.goTo(new ReprintPanel(view, view.panel, [...this.#moves.values()]));
+    },
+  };
+
+  /**
+   * @param {import('./eventpanel.js').EventPanel} panel
+   * @param {import('../common/occupancy.js').Occupancy} occupancy
+   */
+  constructor(panel, occupancy) {
+    this.panel = panel;
+    this.occupancy = occupancy;
+  }
+
+  /** @param {AbortSignal} signal */
+  watch(signal) {
+    this.sitter.once(signal);
+    this.other.once(signal);
+  }
+
+  /**
+   * press reports whether it has taken the press.
+   * @param {Place} place
+   */
+  press(place) {
+    const isTaken = this.occupancy.states()(place) === 'taken';
+    if (this.#isMoving) {
+      this.#target = place.name === this.place?.name ? undefined : place;
+    } else {
+      this.place = isTaken ? place : undefined;
+    }
+    return this.#isMoving || isTaken;
+  }
+
+  /** @param {Place} place */
+  marks({name}) {
+    return name === this.place?.name || name === this.#target?.name;
+  }
+
+  close() {
+    this.place = undefined;
+    this.#target = undefined;
+    this.#isMoving = false;
+    focusOn(cursorPlace);
+  }
+
+  /**
+   * find reads the guest list, because the map names nobody.
+   * @param {string} name
+   * @param {AbortSignal} signal
+   * @returns {Promise<Sitter>}
+   */
+  async #find(name, signal) {
+    const {finder, view, key} = this.panel;
+    const [seat] = await finder.findAll(({place, places = []}) => place === name || places.includes(name), signal, 1);
+    if (!seat || seat.expires) {
+      return {seat};
+    }
+
+    /** @type {import('../common/types.js').Schedule} */
+    const {bookings} = await view.session.api.get(`${customerPath(seat.customerID)}/bookings`, {}, signal);
+    return {seat, party: bookings.find((booking) => keyOf(booking) === key)?.tickets?.map(({place}) => place)};
+  }
+
+  /** reseat asks for an exchange only if the manager has been shown a guest at the target. */
+  #reseat() {
+    const number = this.sitter.value?.seat?.ticket;
+    const place = this.#target?.name;
+    return this.panel.view.send({
+      what: `Moving ticket ${number} to ${placeWords([place])}`,
+      method: 'PUT',
+      path: `/v1/tickets/${number}/place`,
+      body: {place, exchange: Boolean(this.other.value?.seat) || undefined},
+      refused: () => this.other.refresh().then(() => false),
+      done: ({ticket, exchanged}) => {
+        for (const move of movesIn({...ticket, exchanged})) {
+          this.#moves.set(move.ticket, move);
+        }
+        this.close();
+
+        const say = (/** @type {import('./finder.js').Seat} */ seat) => {
+          return `${seat.customerID} now has ${placeWords([seat.place])}.`;
+        };
+        return {title: say(ticket), text: exchanged && say(exchanged)};
+      },
+    });
+  }
+
+  /** @param {unknown} [buttons] further ones for the pressed place */
+  render(buttons) {
+    const {place} = this;
+    if (!place) {
+      return this.#moves.size > 0 && html`
+        <p class="row" data-key="reprint">
+          <button type="button" data-do="reprint">Print ${count(this.#moves.size, 'new ticket')}</button>
+        </p>`;
+    }
+
+    const {seat} = this.sitter.value ?? {};
+    const mayMove = this.panel.view.session.hasReseating && seat && !seat.expires;
+    const move = mayMove && html`<button type="button" class="main" data-do="move">Give another place</button>`;
+    return html`
+      <div class="note sitter" data-key="sitter" role="status">
+        <div>${this.#who(place, this.sitter)}</div>
+        ${this.#target && html`<div data-key="target">${this.#who(this.#target, this.other)}</div>`}
+        <p class="do" data-key="do">
+          ${this.#isMoving ? this.#nextStep(place) : [move, buttons]}
+          <button type="button" class="quiet" data-key="leave" data-do="leaveSeated">Leave it</button>
+        </p>
+      </div>`;
+  }
+
+  /**
+   * @param {Place} place
+   * @param {Load<string, Sitter>} sitter
+   */
+  #who({name}, sitter) {
+    return [html`<b>${placeWords([name])}</b>`, loaded(sitter, 'the guest', ({seat, party = []}) => {
+      if (!seat) {
+        return html`<p>Nobody sits here.</p>`;
+      }
+
+      const claim = seat.expires ? `held until ${moment(seat.expires)}` : `ticket ${seat.ticket}`;
+      const split = isSplit(this.occupancy.hall, party);
+      return html`
+        <p>${guestLine(seat.customerID, [claim, partyOf(seat), seat.checkedIn && 'checked in'])}</p>
+        ${party.length > 1 && html`<p>The party: ${seatingOf({places: party, split})}.</p>`}`;
+    })];
+  }
+
+  /** @param {Place} place */
+  #nextStep({category}) {
+    const {value} = this.other;
+    if (!this.#target) {
+      return 'Press the new place. A taken one is exchanged.';
+    }
+    if (this.#target.category !== category) {
+      return `This ticket is for ${category}. Press a place of that category.`;
+    }
+    if (value?.seat?.expires) {
+      return 'A held place cannot be exchanged. Press another.';
+    }
+    return value && html`
+      <button type="button" class="main" data-key="reseat" data-do="reseat" ${blockedIf(this.panel.view.action.busy)}
+        >${value.seat ? 'Exchange the places' : 'Move the guest there'}</button>`;
+  }
+}
