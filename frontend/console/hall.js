@@ -84,9 +84,11 @@ class HallElement extends HTMLElement {
 
     this.#given = JSON.parse(JSON.stringify(items ?? [])); // a framework's proxies cannot be cloned
     this.#givenAt = performance.now();
+    const {lost} = this.#choice;
     const here = this.#given.filter((item) => this.#isHere(item));
     this.#choice.set(here.flatMap(({places, category}) => places?.map((name) => ({name, category})) ?? []));
     this.#held = new Set(this.#choice.chosen.keys());
+    this.#choice.lost = lost.filter((name) => !this.#held.has(name)); // a shop may answer each change with new items
     this.#draw();
   }
 
@@ -175,6 +177,7 @@ class HallElement extends HTMLElement {
     const reader = new HallReader(endpoint, this.#event, signal);
 
     this.#reader = reader;
+    this.#choice.lost = [];
     this.#map.reset();
     this.#map.watch(signal);
     this.#draw();

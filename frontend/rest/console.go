@@ -1,11 +1,14 @@
 package rest
 
 import (
+	"bytes"
 	"cmp"
+	"compress/gzip"
 	"context"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"dems"
 	"dems/access"
@@ -16,6 +19,7 @@ import (
 // consoleFiles serves the console.
 type consoleFiles struct {
 	signIns func() []access.SignIn // the identity providers at which it signs people in
+	packed  sync.Map               // the gzip of a module, by its ETag
 }
 
 // routes returns the routes of the console. They are for people, so openapi.json leaves them out.
@@ -36,7 +40,36 @@ func (c *consoleFiles) lend(ctx context.Context, x *exchange) error {
 	}
 
 	x.header.Set("Access-Control-Allow-Origin", "*")
-	return c.serve(ctx, x)
+	x.header.Set("Vary", "Accept-Encoding")
+	if err := c.serve(ctx, x); err != nil {
+		return err
+	}
+
+	encodings := strings.Split(strings.ReplaceAll(x.request.Header.Get("Accept-Encoding"), " ", ""), ",")
+	if slices.Contains(encodings, "gzip") {
+		c.compress(x)
+	}
+	return nil
+}
+
+// compress replaces the file in a response with its gzip, which is made once.
+func (c *consoleFiles) compress(x *exchange) {
+	tag := x.header.Get("Etag")
+	x.header.Set("Etag", "W/"+tag)
+	if x.status == http.StatusNotModified {
+		return
+	}
+
+	packed, found := c.packed.Load(tag)
+	if !found {
+		var buffer bytes.Buffer
+		packer := gzip.NewWriter(&buffer)
+		_, _ = packer.Write(x.output) // a buffer takes everything
+		_ = packer.Close()
+		packed, _ = c.packed.LoadOrStore(tag, buffer.Bytes())
+	}
+	x.header.Set("Content-Encoding", "gzip")
+	x.output = append(x.output[:0], packed.([]byte)...)
 }
 
 // serve serves a file of the console. It reveals nothing, so every page may lead there: identity

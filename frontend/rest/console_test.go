@@ -42,6 +42,12 @@ func TestConsole(t *testing.T) {
 			}
 		}
 	}
+
+	_, plain := load("/embed/hall.js", foreign...)
+	lent, packed := load("/embed/hall.js", "Accept-Encoding", "br, gzip")
+	if lent.Header.Get("Access-Control-Allow-Origin") != "*" || len(packed) > len(plain)/2 || !strings.Contains(plain, "dems-hall") {
+		t.Errorf("the element has %d bytes, and %d with %v", len(plain), len(packed), lent.Header)
+	}
 	if response, body := load("/console/console.go"); response.StatusCode != 404 {
 		t.Errorf("%d %s", response.StatusCode, body)
 	}

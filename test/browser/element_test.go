@@ -75,7 +75,8 @@ func testElement(_ *testing.T, p *consoleProxy) {
 	want := "[" + other + "," + held + "," + fmt.Sprintf(item, "wheelchair", "Stalls/B/W1") + "]"
 	w.until(fmt.Sprintf(`new FormData(cart).get('items') === %q && changes === 3 && cart.checkValidity()`, want))
 	w.until(placeIn("two", "Stalls, Reihe B, place 1") + `.ariaDisabled === 'true' && two.items.length === 0`)
-	w.savePicture("element-twice")
+	evaluate[bool](w, `one.items = one.items, true`)
+	w.hallSays("one", "No longer free")
 
 	// Nobody polls for a hidden hall, while the other does so twice.
 	evaluate[bool](w, `window.asked = [], fetch = ((send) => (to, how) => (asked.push(to), send(to, how)))(fetch),
