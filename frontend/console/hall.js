@@ -82,7 +82,8 @@ class HallElement extends HTMLElement {
       throw new TypeError('The items of <dems-hall> are an array, as those of an order.');
     }
 
-    this.#given = JSON.parse(JSON.stringify(items ?? [])); // a framework's proxies cannot be cloned
+    // JSON also copies a framework's proxies. A booked item has tickets, which no request takes.
+    this.#given = JSON.parse(JSON.stringify(items?.map((item) => ({...item, tickets: undefined})) ?? []));
     this.#givenAt = performance.now();
     const {lost} = this.#choice;
     const here = this.#given.filter((item) => this.#isHere(item));

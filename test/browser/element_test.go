@@ -65,7 +65,7 @@ func testElement(_ *testing.T, p *consoleProxy) {
 	w := openWindow(p.t, p.browser, origin, desk, p.url)
 	w.hallSays("one", "Stalls · <b>£30")
 	w.until(`!cart.checkValidity()`)
-	evaluate[int](w, `one.items = [`+other+`,`+held+`], cart.onchange = () => changes++, window.changes = 0`)
+	evaluate[int](w, `one.items = [{...`+other+`, tickets: []},`+held+`], cart.onchange = () => changes++, window.changes = 0`)
 	w.clickAt(placeIn("one", "Stalls, row B, place W1"))
 	w.typeKeys(kb.ArrowLeft, " ", kb.ArrowLeft, " ")
 	w.hallSays("one", "You can pick up to 3.")
