@@ -252,6 +252,10 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 		return
 	}
 
+	if details.Plan != "" && !p.ushers() { // the plan would lift a limit
+		command.Capacity = cmp.Or(command.Capacity, p.limitOf(present))
+	}
+
 	after := command.Patch.Apply(*present.Details)
 	step.Expected, step.Unchanged = dems.Updated, command.Capacity == 0 || command.Capacity == present.Capacity
 	for parameter := range dems.ParameterSet(field.Parameters).All() {
