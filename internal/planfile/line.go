@@ -34,6 +34,12 @@ func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) 
 		return e, &sheet.Problem{Place: line.Place, Cause: "this is a row of totals: remove it, or give --skip-invalid"}
 	}
 
+	for _, m := range []meaning{section, row, place, category} {
+		if slices.Contains(dittoMarks, strings.ToLower(t.cell(line, m))) {
+			return e, t.blame(line, m, "this would be a name of its own: repeat the cell above it")
+		}
+	}
+
 	places := t.cell(line, place)
 	e.section, e.rows = t.cell(line, section), []string{t.cell(line, row)}
 	switch {
@@ -60,6 +66,8 @@ func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) 
 	}
 	return e, cmp.Or(problem, t.readRows(line, &e))
 }
+
+var dittoMarks = []string{`"`, "''", "“", "”", "〃", "ditto", "dito", "idem"}
 
 var categoryFlag = sheet.Flag{Name: FlagCategory, Value: "standard", Why: "the category of lines without one; choose the name"}
 

@@ -206,7 +206,7 @@ func (t *table) chooseLines() error {
 	}
 	switch {
 	case t.end == 0:
-		return errors.New("there are no places below the header")
+		return errors.New("there are no places below the header: " + expectedShape)
 	case len(t.lines) == 0:
 		index := t.unmet(&all[0])
 		return fmt.Errorf("--only chooses no line: the column %s has %s", sheet.Excerpt(t.texts.Headings[index]), t.texts.Examples(index))
