@@ -77,7 +77,7 @@ func TestTables(t *testing.T) {
 		"event,title,room\nTORM040331,'=1+1,''x":         id + "|=1+1|'x",
 		"event,title,room\nTORM040331,'Tis,=1+1":         id + "|'Tis|=1+1",
 		"event;seats\nTORM040331;1.200":                  id + "|1200",
-		"day,date,slot\nTue,2031-03-04,M":                id + "\nnote: ignoring columns: \"day\"",
+		"day,date,slot\nTue,2031-03-04,M":                id,
 		"event,seats,title\nTORM040331,３０,Jazz,":         id + "|30|Jazz",
 		"\"Spring\" 2031\nevent\nTORM040331":             id,
 		",event\n0,TORM040331":                           id + "\nnote: ignoring column A, which has no heading",

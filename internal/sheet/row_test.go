@@ -82,6 +82,7 @@ func TestSuggestions(t *testing.T) {
 		"title,date,Klockan,Slut,Max\nJazz,2031-03-04,9:00,10:00,30":            "[Slut=endTime Klockan=startTime Max=capacity]",
 		"title,date,time,library,location\nJazz,2031-03-04,9:00,Annex,None":     "[library=venue]",
 		"Date,Time,Venue,State\n2031-03-04,9:00,Arena,NC":                       "[]",
+		"Date,Time,Promoter name\n2031-03-04,9:00,Mill Music":                   "[]",
 		"Date,Time,Sport,State name\n2031-03-04,9:00,Golf,Ohio":                 "[]",
 		"Date,Time,Room,Hall name\n2031-03-04,9:00,Attic,Old Mill":              "[]",
 		"event,seats,remark\nTORM040331,3,ask Zoë":                              "[]",

@@ -30,7 +30,8 @@ var (
 	likeRecord = regexp.MustCompile(`updat|creat|modif|stamp|stempel|horodat|temporal|scrap|publi|remind|regist|deadline|cancel|door|` +
 		`(?:first|last|user|file|speaker|contact|owner)name|(?:event|venue|room|space|speaker)id$|` +
 		`order|purchas|bestell|joined|rsvp|birth|submit|checkin|paid|url|link|image|type|categor|price|town|^city|ville|addres|` +
-		`state(?:name|code)?$|status|countr|county|provinc|region|cityname$|organi[sz]|sponsor|(?:day|month|host)name`)
+		`state(?:name|code)?$|status|countr|county|provinc|region|cityname$|organi[sz]|sponsor|(?:day|month|host)name|` +
+		`(?:promoter|teacher|instructor|tutor|leader|manager|staff|department)name`)
 )
 
 // unread returns the indexes of the columns with values that nothing is known about.
@@ -219,7 +220,7 @@ func (l *layout) suggestions() (flags []Flag) {
 func (r *Reading) noteIgnored(l *layout) {
 	var quoted []string
 	for i, c := range l.cells {
-		if filled(c) && !l.isRead(i) {
+		if filled(c) && !l.isRead(i) && i != l.weekdayIndex {
 			quoted = append(quoted, Excerpt(c.trimmed()))
 		}
 	}
@@ -237,7 +238,8 @@ func (r *Reading) noteIgnored(l *layout) {
 	}
 	r.Suggestions = append(r.Suggestions, suggestions...)
 
-	unread := l.unread()
+	// The advice to ignore a column of weekdays would end its check.
+	unread := slices.DeleteFunc(l.unread(), func(index int) bool { return index == l.weekdayIndex })
 	if kinds := l.columnsLike(likeCategory); l.hasBookings() && !l.has(colCategory) && len(kinds) > 0 {
 		r.CategoryFlag = l.suggest(kinds[0], colCategory)
 	}

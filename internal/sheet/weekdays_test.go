@@ -12,6 +12,8 @@ func TestColumnOfWeekdaysIsChecked(t *testing.T) {
 		{monday, "year=2030|column=Day=ignore", "2030-09-01 A"},
 		{monday + "\nMon,Sept 2,B\nMon,Sept 3,C", "", "?; ?; ?"},
 		{"Titel;Wochentag;Datum\nA;Di;2. September", "", "?--year 2031"},
+		{"Day,Date,Title\nWeds,2031-09-01,A", "", "?"},
+		{"Date,Title\nWeds 3 Sept 2031,A", "", "2031-09-03 A"},
 		{"Title,Date,\nA,2031-09-02,Monday", "", "?"},
 		{"Day,Date,Title\nMon,9/1/2031,A", "", "?--date-order mdy"},
 		{"Day,Date,Time,Title\nMon,2031-09-02,00:30,A", "", "2031-09-02 00:30 A"},
@@ -33,4 +35,11 @@ func TestRangesWithWeekdays(t *testing.T) {
 		{header + "Mo 11. - Do 14. August", "", "?--year 2031"},
 		{header + "Samstag 1. bis Montag 4. August 2031", "", "?"},
 	})
+}
+
+func TestColumnOfWeekdaysIsNotCalledIgnored(t *testing.T) {
+	_, notes, err := commandsOf([]byte("Day,Date,Title\nMon,2031-09-01,A"), "file", "", ownOptions())
+	if err != nil || len(notes) > 0 {
+		t.Errorf("got %q, %v", notes, err)
+	}
 }

@@ -199,7 +199,8 @@ var (
 		domenica lunedì martedì mercoledì giovedì venerdì sabato
 		zondag maandag dinsdag woensdag donderdag vrijdag zaterdag`)
 	// plainSpelling removes accents, and spells out the abbreviations that do not begin their names.
-	plainSpelling = strings.NewReplacer("é", "e", "û", "u", "ä", "a", "á", "a", "ì", "i", "mrz", "marz", "mrt", "maart")
+	plainSpelling = strings.NewReplacer("é", "e", "û", "u", "ä", "a", "á", "a", "ì", "i",
+		"mrz", "marz", "mrt", "maart", "weds", "wednesday")
 )
 
 // fillers are the words in dates that say nothing. Days of the week in two letters are among them, since those
