@@ -77,7 +77,7 @@ func TestFaultCheck(t *testing.T) {
 		{cluster.Fault{Kind: cluster.Mute, Requests: 3}, ""},
 		{cluster.Fault{Kind: cluster.Slow, Delay: cluster.MaxFaultDelay}, ""},
 		{cluster.Fault{Kind: cluster.Slow, Delay: time.Millisecond, Requests: 1}, ""},
-		{cluster.Fault{Kind: cluster.Latency + 1}, "wrong-state, slow, mute, partition or latency."},
+		{cluster.Fault{Kind: cluster.Bug + 1}, "wrong-state, slow, mute, partition, latency or bug."},
 		{cluster.Fault{Kind: cluster.Mute, Requests: -1}, "requests"},
 		{cluster.Fault{Kind: cluster.Mute, Requests: cluster.MaxFaultRequests + 1}, "requests"},
 		{cluster.Fault{Kind: cluster.WrongState, Requests: 1}, "takes no number of requests"},

@@ -32,6 +32,9 @@ func (d *drill) check(ctx context.Context) error {
 	if err := d.checkWhole(ctx); err != nil {
 		return err
 	}
+	if d.Scenario == SharedBug && !feature.Has(d.level(), feature.FailedCommands) {
+		return fmt.Errorf("%s would stop a cluster at level %d; raise it with demsctl cluster upgrade", SharedBug, d.level())
+	}
 	if slices.ContainsFunc(d.scenarios, func(s scenario) bool { return s.faults }) {
 		if err := d.checkFaults(ctx); err != nil {
 			return err

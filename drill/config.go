@@ -66,8 +66,8 @@ func (c Config) Validate() error {
 			wrong = append(wrong, fmt.Errorf("drill: "+format, arguments...))
 		}
 	}
-	check(slices.Contains(append(Scenarios(), OnSale, All), c.Scenario), "%q is no scenario: write %s or %s",
-		c.Scenario, strings.Join(append(Scenarios(), OnSale), ", "), All)
+	check(slices.Contains(append(Scenarios(), SharedBug, OnSale, All), c.Scenario), "%q is no scenario: write %s or %s",
+		c.Scenario, strings.Join(append(Scenarios(), SharedBug, OnSale), ", "), All)
 	check(c.Rounds >= 0, "rounds: 1 or more")
 	check(c.Duration >= 0 && c.Duration <= maxDuration, "duration: up to %v", maxDuration)
 	check(c.Clients >= 0, "clients: more than none")

@@ -51,6 +51,9 @@ func chosen(name string) []scenario {
 	if name == OnSale {
 		return saleScenarios()
 	}
+	if name == SharedBug {
+		return []scenario{sharedBug}
+	}
 	return slices.DeleteFunc(slices.Clone(scenarios), func(s scenario) bool { return name != All && name != s.name })
 }
 

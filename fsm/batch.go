@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"slices"
 
 	"dems"
 	"dems/cluster"
@@ -42,23 +43,37 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 		applied.Records = make([]Record, 0, 2*len(commands)) // most concern two cities at most
 	}
 
+	var heldBack []dems.UserID
 	fact := new(cluster.Fact)
 	for i := range commands {
-		m.begin(commands[i].Op)
 		if i%prefetchedCommands == 0 {
+			m.begin(0, 0) // it reads for later commands, too
 			m.prefetch(commands[i:])
 		}
+		m.begin(i+1, commands[i].Op)
 
 		command, result := &commands[i], &fact.Result
 		*result = dems.Result{Sequence: m.index}
 		result.Code = m.admit(command, max(len(results.Data()), len(applied.Facts)))
+
+		// Nothing follows a refusal, so one batch costs one rebuild. No line of a stream overtakes one that is held back.
+		wouldOvertake := slices.Contains(heldBack, command.By) && !m.holdsBack(command)
+		if wouldOvertake || m.isRefusedFrom(i-1) {
+			result.Code = dems.Unavailable
+		}
 		if result.Code != dems.OK {
 			cluster.ResultFields(results, result)
 			continue
 		}
 
-		m.executeOne(command, result, results, applied)
+		isRefused := m.isRefusedFrom(i)
+		if isRefused {
+			m.noteFailure(command, applied)
+		}
+		m.executeOne(command, result, isRefused, results, applied)
 		switch {
+		case result.Code == dems.RateLimited:
+			heldBack = append(heldBack, command.By)
 		case !command.Op.Mutates():
 			if milliseconds(command.Time) > 0 {
 				applied.Reads = append(applied.Reads, cluster.Fact{Command: *command, Result: *result})
@@ -73,7 +88,7 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 		}
 	}
 
-	m.begin(0)
+	m.begin(0, 0)
 	m.expireKeys()
 	results.Fixed(entry[:])
 	applied.Results = results.Data()
@@ -112,12 +127,14 @@ func (m *Machine) admit(command *dems.Command, size int) dems.Code {
 }
 
 // executeOne executes one command, fills result in and adds it to results. Results are stored under
-// the command's key, refusals too, unless the syntax is wrong.
-func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results *cluster.Codec, applied *Applied) {
+// the command's key, refusals too, unless the syntax is wrong or the user is held back.
+func (m *Machine) executeOne(
+	command *dems.Command, result *dems.Result, isRefused bool, results *cluster.Codec, applied *Applied,
+) {
 	result.Code = m.check(command)
 	if result.Code != dems.OK || command.Key == "" || !command.Op.Mutates() {
 		if result.Code == dems.OK {
-			m.operate(command, result)
+			m.attempt(command, result, isRefused)
 		}
 		cluster.ResultFields(results, result)
 		return
@@ -127,10 +144,10 @@ func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results
 	if found {
 		m.replay(stored, fingerprint, result)
 	} else {
-		m.operate(command, result)
+		m.attempt(command, result, isRefused)
 	}
 	start := len(results.Data())
-	if cluster.ResultFields(results, result); !found {
+	if cluster.ResultFields(results, result); !found && result.Code != dems.RateLimited {
 		m.storeKey(command.By, name, fingerprint, results.Data()[start:], applied)
 	}
 }

@@ -173,6 +173,7 @@ func repeats(incident, earlier *cluster.Incident) bool {
 		incident.Node == earlier.Node && incident.Incarnation == earlier.Incarnation &&
 		(incident.By == "") == (earlier.By == "") &&
 		(incident.Kind != cluster.VerdictIncident || incident.By == earlier.By) &&
+		(incident.Kind != cluster.BugIncident || incident.Detail == earlier.Detail) &&
 		incident.Time.Sub(earlier.Time).Abs() < repetitionPeriod
 }
 

@@ -89,6 +89,7 @@ const (
 	planSeed
 	ticketPlaceSeed
 	holdPlaceSeed
+	failureSeed
 )
 
 // seedFor returns the seed for a record of bytes that belongs to something with a number. The
@@ -232,6 +233,7 @@ func (s *state) sums(p *pace) (cities []sum, common sum) {
 		p.count()
 	}
 
+	common.addSum(sumOf(s.failures, (*failure).hash))
 	common.add(s.codes.hash())
 	common.addSum(sumOf(s.codes.salts, (*salt).hash))
 	for _, stored := range s.plans {

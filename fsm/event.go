@@ -168,6 +168,7 @@ func (m *Machine) current(e *event) *event {
 // shares it.
 func (m *Machine) openEvent(state *cityState, e *event) *event {
 	e = m.current(e)
+	m.noteOversold(e, e.quotas)
 	state.sum.remove(e.hash())
 	m.timers.removeList(e)
 	if e.generation == m.pictures {
@@ -190,6 +191,7 @@ func (m *Machine) closeEvent(state *cityState, e *event) {
 	m.touchType(typeOf(e.key))
 	state.sum.add(e.hash())
 	m.timers.addList(e)
+	m.noteOversold(e, nil)
 
 	if e.booked()+e.held() > e.capacity && !m.isSalvaged {
 		m.fail("%s has %d bookings, %d holds and a capacity of %d", e.key, e.booked(), e.held(), e.capacity)

@@ -48,6 +48,9 @@ func (m *Machine) CheckInvariants() error {
 	if err := m.checkTopology(); err != nil {
 		return err
 	}
+	if err := m.checkFailures(); err != nil {
+		return err
+	}
 	return m.checkCluster()
 }
 

@@ -23,14 +23,18 @@ type Machine struct {
 	failure    error  // the first broken invariant; the machine accepts nothing after it
 	timers     timers
 	tickets    ticketIndex
-	trace      func(dems.Op) // see Trace; may be nil
-	pace       *pace         // of the check of a snapshot; else nil
-	isSalvaged bool          // it was read with a breach, so an oversold event is not the fault of an entry
+	trace      func(dems.Op)       // see Trace; may be nil
+	pace       *pace               // of the check of a snapshot; else nil
+	halfway    func(*dems.Command) // see Sabotage; may be nil
+	isSalvaged bool                // it was read with a breach, so an oversold event is not the fault of an entry
 
 	planChanges uint64 // how often a plan, or which plan an event has, has changed; only pictures compare it
 
 	// The rest belongs to the entry that is being applied.
 
+	executing     int               // the number of the present command, from 1; 0 outside a command
+	refusal       cluster.Refusal   // counts if it has the entry's index
+	oversold      []oversoldEvent   // in the present command
 	effects       []dems.SeatEffect // since the last fact
 	before        *dems.Details     // for the next fact
 	holders       []dems.UserID     // for the next fact
@@ -104,9 +108,14 @@ func (m *Machine) beginWith(cities dems.Cities) {
 // knows where Apply has failed or hangs. No other method may run meanwhile.
 func (m *Machine) Trace(command func(dems.Op)) { m.trace = command }
 
-// begin reports that a command begins, unless an earlier one has failed.
-func (m *Machine) begin(op dems.Op) {
-	if m.trace != nil && m.failure == nil {
+// begin notes that the command with a number begins, or with zeros that none runs. A failure stays that of its command.
+func (m *Machine) begin(number int, op dems.Op) {
+	if m.failure != nil {
+		return
+	}
+
+	m.executing = number
+	if m.trace != nil {
 		m.trace(op)
 	}
 }

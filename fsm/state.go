@@ -31,7 +31,8 @@ type state struct {
 	topology    cluster.Topology
 	history     cluster.History
 	boxOffice
-	lastOrderRevision uint64 // of any order, so none is used twice; 0 below level 4
+	lastOrderRevision uint64    // of any order, so none is used twice; 0 below level 4
+	failures          []failure // oldest first; shared with snapshots, so only appended to and cut
 
 	common sum // of the records that belong to no city
 }

@@ -15,6 +15,7 @@ import (
 	"dems/node/internal/membership"
 	"dems/node/internal/ordering"
 	"dems/node/internal/reads"
+	"dems/node/internal/refusals"
 	"dems/node/internal/resources"
 	"dems/node/internal/rollback"
 	"dems/node/internal/slots"
@@ -43,7 +44,7 @@ func (n *Node) assemble() error {
 
 	n.calls = calls{
 		orderCalls: orderer, readCalls: reader, archiveCalls: n.archive, backupCalls: backups, changeCalls: n.changer,
-		transferCall: n.followers, statusCall: reporter, healthCall: n.watch,
+		transferCall: n.followers, statusCall: reporter, healthCall: n.watch, witnessCall: n.applier.Agreement,
 		complaintCalls: &complaints{raft: n.raft, recent: n.applier.Recent, report: n.manager.Report},
 		injectCall:     &drills{self: n.config.ID, faults: n.applier.Faults, logger: n.config.Logger},
 	}
@@ -51,7 +52,7 @@ func (n *Node) assemble() error {
 	n.assembleGate(orderer, backups)
 
 	*self = managed{
-		Peer: n.calls, backup: n.folder.Marker.Backup, state: n.state, phase: n.phase, raft: n.raft,
+		Peer: n.calls, Witness: n.calls, backup: n.folder.Marker.Backup, state: n.state, phase: n.phase, raft: n.raft,
 		step: n.changer.Step, handOver: n.followers.HandOver, checkBackup: n.contact.CheckBackup,
 		beforeEmptying: n.guard.BeforeEmptying,
 	}
@@ -91,6 +92,15 @@ func (n *Node) openState(self repair.Node) (err error) {
 		Faults:         faults.New(config.EnableFaults, n.state.Corrupt, config.Endpoint),
 		MembersChanged: n.manager.MembersChanged, KeepTopology: n.peers.Keep, Revoked: config.revoke,
 		Confirm: n.manager.Confirm, Record: record, Crashes: n.crashes, Before: config.Applying,
+	}
+	if n.applier.Halfway = config.Halfway; config.Halfway == nil && config.EnableFaults {
+		n.applier.Halfway = n.applier.Faults.Halfway
+	}
+	n.applier.Agreement, err = refusals.Open(refusals.Config{
+		Logger: config.Logger, Folder: n.folder, Peers: n.peers, State: n.state,
+	})
+	if err != nil {
+		return err
 	}
 	if observe := config.Applied; observe != nil {
 		n.applier.Observe = func(entry state.AppliedEntry) { observe(AppliedEntry(entry)) }

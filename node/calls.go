@@ -25,6 +25,7 @@ type calls struct {
 	healthCall
 	complaintCalls
 	injectCall
+	witnessCall
 }
 
 type (
@@ -58,6 +59,7 @@ type (
 		Status(ctx context.Context) (cluster.NodeStatus, error)
 	}
 	healthCall     interface{ cluster.HealthReporter }
+	witnessCall    interface{ replica.Witness }
 	complaintCalls interface {
 		Suspect(ctx context.Context, suspicion cluster.Suspicion) (cluster.Opinion, error)
 		Report(ctx context.Context, report cluster.Report) error

@@ -81,6 +81,8 @@ type Hooks struct {
 	// Applying is called before every entry. It may block until ctx ends, as a state machine that hangs does. Nil:
 	// nothing.
 	Applying func(ctx context.Context, index uint64)
+	// Halfway is called when a command has made its changes. It may panic, as a bug does. Nil: only a drill does that.
+	Halfway func(*dems.Command)
 	// Applied is called with every entry that the node applies, before anybody can learn of it. The
 	// node applies nothing else until Applied returns. Nil: nothing.
 	Applied func(AppliedEntry)
@@ -96,6 +98,7 @@ type AppliedEntry struct {
 	Members     []cluster.Member // of a configuration only
 	Appended    time.Time        // of a configuration only
 	State       cluster.Digest   // of the node's state after the entry
+	Refusal     cluster.Refusal  // zero unless a command of the entry was refused
 }
 
 // DefaultConfig returns the defaults.

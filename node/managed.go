@@ -6,6 +6,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/replica"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/state"
 	"dems/node/repair"
@@ -15,6 +16,7 @@ import (
 // managed is a node as its replica manager sees it. It implements repair.Node.
 type managed struct {
 	repair.Peer
+	replica.Witness
 
 	backup cluster.BackupID
 	state  *state.State

@@ -53,6 +53,12 @@ groups:
         annotations:
           summary: "The cluster has lost acknowledged operations, and {{ $labels.node }} keeps them; see demsctl cluster status."
 
+      - alert: DemsCommandFailed
+        expr: sum without (instance) (increase(dems_frontend_commands_failed_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A request has met a bug and was refused. Sales go on; see demsctl incidents."
+
       - alert: DemsNodeStuck
         expr: max without (instance, code) (dems_frontend_node_problem{code="stuck"}) == 1
         labels: {severity: critical}

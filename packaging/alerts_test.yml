@@ -203,3 +203,16 @@ tests:
           - exp_labels: {severity: critical, node: n2}
             exp_annotations:
               summary: "A bug has broken the state of n2. Sales go on while the disk lasts; see demsctl cluster status."
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_commands_failed_total{instance="a"}', values: 0x9 1x30}
+    alert_rule_test:
+      - {alertname: DemsCommandFailed, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsCommandFailed
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "A request has met a bug and was refused. Sales go on; see demsctl incidents."
+      - {alertname: DemsCommandFailed, eval_time: 30m, exp_alerts: []}

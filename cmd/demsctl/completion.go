@@ -55,7 +55,7 @@ func values(p *cli.Program, command *cobra.Command, name string) ([]string, cobr
 	case "KIND":
 		known = cli.Names(cluster.FaultKinds())
 	case "SCENARIO":
-		known = append(drill.Scenarios(), drill.All)
+		known = append(drill.Scenarios(), drill.All, drill.SharedBug)
 	case "TYPE", "type":
 		known = typeNames(p, command.Context())
 	case "bookings":

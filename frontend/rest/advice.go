@@ -55,6 +55,8 @@ func (a *adviser) AdviceFor(command *dems.Command, code dems.Code) string {
 	advice, found := adviceWithHolds[code]
 	switch {
 	case code == dems.CapacityBelowBooked && command.Patch.Changes(dems.ParamCategories): // its advice names holds
+	case code == dems.RateLimited:
+		return adviceAfterBugs
 	case code == dems.MonthlyLimit && feature.Has(a.cluster.Standing().Level, feature.Catalogue):
 		return adviceWithSettings
 	case found && feature.Has(a.cluster.Standing().Level, feature.BoxOffice):
@@ -62,6 +64,10 @@ func (a *adviser) AdviceFor(command *dems.Command, code dems.Code) string {
 	}
 	return command.Advice(code)
 }
+
+// adviceAfterBugs is for a command that the nodes hold back.
+const adviceAfterBugs = "Your requests of this kind keep meeting a bug, so they are held back for a minute after the " +
+	"last one. This one has changed nothing; tell the operator."
 
 // isForParty reports whether a refusal may be about more than one seat without a category.
 func isForParty(command *dems.Command, code dems.Code) bool {

@@ -26,6 +26,12 @@ type Server interface {
 	cluster.StateSaver
 	lineage.Peer
 	ResultsAwaiter
+	Witness
+}
+
+// Witness is a replica that tells its peers about commands that fail.
+type Witness interface {
+	Testify(ctx context.Context) (cluster.Testimony, error)
 }
 
 // ResultsAwaiter is a replica that can be asked for the results of a batch before it has applied the batch.
@@ -74,6 +80,7 @@ func Complete(r cluster.Replica) Full {
 		StateSaver:     ability[cluster.StateSaver](r),
 		Peer:           ability[lineage.Peer](r),
 		ResultsAwaiter: ability[ResultsAwaiter](r),
+		Witness:        ability[Witness](r),
 		expecter:       ability[expecter](r),
 		redialer:       ability[redialer](r),
 		roundTripper:   ability[roundTripper](r),
@@ -96,6 +103,7 @@ type completed struct {
 	cluster.StateSaver
 	lineage.Peer
 	ResultsAwaiter
+	Witness
 	expecter
 	redialer
 	roundTripper
@@ -155,6 +163,10 @@ func (unable) Resign(context.Context, uint64) error { return lack("does not comp
 
 func (unable) AwaitResults(context.Context, uint64, uint64) (cluster.BatchReply, error) {
 	return cluster.BatchReply{}, lack("does not wait for results")
+}
+
+func (unable) Testify(context.Context) (cluster.Testimony, error) {
+	return cluster.Testimony{}, lack("refuses no commands")
 }
 
 func (unable) RoundTrip() (time.Duration, bool) { return 0, false }

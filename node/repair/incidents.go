@@ -112,7 +112,7 @@ func (m *Manager) recordIncidents(ctx context.Context) {
 // answering and which answer again, and has those replaced that are stuck.
 func (m *Manager) watchHealth(ctx context.Context) {
 	missed := make(map[cluster.Incarnation]int) // answers in a row, of those that missed any
-	for wait.For(ctx, healthInterval) {
+	for reached := uint64(0); wait.For(ctx, healthInterval); reached = m.config.Node.Applied() {
 		statuses := m.statuses(ctx)
 		m.hear(statuses)
 		members := m.config.Node.Roster().Members
@@ -121,7 +121,7 @@ func (m *Manager) watchHealth(ctx context.Context) {
 			clear(missed)
 			continue
 		}
-		m.replaceStuck(ctx, statuses)
+		m.replaceStuck(ctx, statuses, reached)
 
 		before := missed
 		missed = make(map[cluster.Incarnation]int)

@@ -135,7 +135,10 @@ func (m *Manager) compare(ctx context.Context, step *quorum.Step, roster *quorum
 		return false, fmt.Errorf("%d of %d voters have its state at index %d, which is no majority", count.Same()-1,
 			len(voters), roster.Index)
 	}
-	return count.Confirmed(), nil
+	if !count.Confirmed() {
+		return false, nil
+	}
+	return true, m.checkRefusals(ctx, step.Node, roster)
 }
 
 // Confirm asks the voters among the members for their state at an index. It returns an error if a

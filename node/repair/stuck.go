@@ -14,12 +14,17 @@ type compactor interface {
 
 // replaceStuck convicts the members that cannot get past an entry, if the others can do without them. The conviction
 // follows that entry in the log. So only nodes that have got past it apply the conviction, and confirm the removal.
-func (m *Manager) replaceStuck(ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus) {
+//
+// It asks only those that have not reached an index which this node had a while ago.
+func (m *Manager) replaceStuck(ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus, reached uint64) {
 	roster := m.config.Node.Roster()
 	for _, member := range roster.Members {
 		status, answers := statuses[member.ID]
-		isBehind := answers && !status.Ready && status.Incarnation == member.Incarnation
-		if isBehind && !roster.IsConvicted(member.ID) && m.isStuck(ctx, member.ID) {
+		isBehind := answers && status.Applied < reached && status.Incarnation == member.Incarnation
+		if !isBehind || roster.IsConvicted(member.ID) {
+			continue
+		}
+		if !m.mayAwaitRefusal(ctx, member.ID) && m.isStuck(ctx, member.ID) {
 			m.convictStuck(ctx, &roster, &member)
 		}
 	}

@@ -16,7 +16,10 @@ import (
 // TestLibraryVersions in test/structure fails when one of them changes: check all of it then.
 
 // stableKeys are all keys of the stable store.
-var stableKeys = []string{election.KeyTerm, election.KeyVoteTerm, election.KeyVote}
+var stableKeys = []string{election.KeyTerm, election.KeyVoteTerm, election.KeyVote, keyRefusals}
+
+// keyRefusals has the commands of the log that are not executed. It is in raft.db, so no log is ever without it.
+const keyRefusals = "Refusals"
 
 // checkStructure walks all pages and keys. It returns false if the making of the file was
 // interrupted.

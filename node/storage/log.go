@@ -128,6 +128,9 @@ func (l *Log) Set(key, value []byte) error {
 	return l.written("raft term and vote", l.bolt.Set(key, sealValue(key, value)))
 }
 
+// SetRefusals makes the encoded refusals of the node durable.
+func (l *Log) SetRefusals(encoded []byte) error { return l.Set([]byte(keyRefusals), encoded) }
+
 func (l *Log) Get(key []byte) ([]byte, error) {
 	sealed, err := l.bolt.Get(key)
 	if err != nil {
@@ -164,7 +167,7 @@ func openValue(key, sealed []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%s has a wrong checksum", key)
 	}
 	value := sealed[:len(sealed)-4]
-	if string(key) != election.KeyVote && len(value) != 8 {
+	if string(key) != election.KeyVote && string(key) != keyRefusals && len(value) != 8 {
 		return nil, fmt.Errorf("%s has %d bytes", key, len(value))
 	}
 	return value, nil

@@ -50,6 +50,9 @@ func OpenStopped(ctx context.Context, dir string) (*Stopped, error) {
 	return s, nil
 }
 
+// Refusals returns what Log.SetRefusals has stored last, or "".
+func (s *Stopped) Refusals() string { return s.extent.Refusals }
+
 // Close unlocks the folder.
 func (s *Stopped) Close() error { return s.lock.Close() }
 

@@ -25,6 +25,7 @@ const bugDeadline = 3 * time.Minute
 var eagerSnapshots = []string{"DEMSD_SNAPSHOT_INTERVAL=50ms", "DEMSD_SNAPSHOT_THRESHOLD=8", "DEMSD_TRAILING_LOGS=2"}
 
 // sharedBugs are set off by IDs of orders, such as write-panic or read-hang. With n2-panic, a write panics on n2 alone.
+// Keys such as middle-panic-1 set one off in any operation.
 func sharedBugs() []planted.Edit {
 	after := func(file, old, added string) planted.Edit {
 		return planted.Edit{File: file, Old: old, New: old + "\n" + added + "\n"}
@@ -34,6 +35,7 @@ func sharedBugs() []planted.Edit {
 	strike := `
 		func Strike(place, id string) {
 			where, bug, _ := strings.Cut(id, "-")
+			bug, _, _ = strings.Cut(bug, "-")
 			isOwn := place == "write" && strings.Contains(strings.Join(os.Args, " "), "/"+where+" ")
 			for (where == place || isOwn) && bug != "" {
 				switch bug {
@@ -65,6 +67,14 @@ func sharedBugs() []planted.Edit {
 				m.lastRevision = 0
 			}`),
 		after("fsm/order_rules.go", "result.Order = m.showOrder(new(dems.Order), o)", `crash.Strike("read", o.id)`),
+
+		after("fsm/machine.go", "type Machine struct {", "key string"),
+		planted.Import("fsm/failure.go", crash),
+		after("fsm/failure.go", "m.oversold = nil", `m.key = command.Key; crash.Strike("before", m.key)`),
+		planted.Import("fsm/customer.go", crash),
+		after("fsm/customer.go", "closeCustomer(c *customer, home *sum) {", `crash.Strike("middle", m.key)`),
+		planted.Import("fsm/batch.go", crash),
+		after("fsm/batch.go", "m.addFact(fact, applied)", `crash.Strike("after", m.key)`),
 
 		planted.Import("fsm/digest.go", crash),
 		after("fsm/digest.go", "common.add(s.orderHash(o))", `crash.Strike("other", o.id)`),

@@ -45,6 +45,7 @@ func TestDrill(t *testing.T) {
 		{"slow-network", 1, 0, 0, 0},
 		{"wrong-results", 2, 1, 2, 2},
 		{"wrong-state", 2, 1, 2, 2},
+		{"shared-bug", 2, 0, 0, 0},
 		{"rolling-restart", 1, 0, 0, 0},
 	} {
 		t.Run(test.scenario, func(t *testing.T) {

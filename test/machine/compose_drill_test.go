@@ -27,7 +27,7 @@ func TestComposeDrill(t *testing.T) {
 	for _, test := range []struct {
 		scenario string
 		rounds   int
-	}{{"leader-kill", testscale.Of(1, 20)}, {"partition", testscale.Of(1, 5)}, {"wrong-results", 2}} {
+	}{{"leader-kill", testscale.Of(1, 20)}, {"partition", testscale.Of(1, 5)}, {"shared-bug", 1}, {"wrong-results", 2}} {
 		t.Run(test.scenario, func(t *testing.T) {
 			within := *c
 			within.T = t

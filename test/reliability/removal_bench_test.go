@@ -53,22 +53,30 @@ func BenchmarkRemovalStall(b *testing.B) {
 
 // hall is a development cluster, as a manager of one city uses it.
 type hall struct {
-	b    *testing.B
-	api  *client.Client
-	city dems.City
+	b      testing.TB
+	folder string // if the hall has started the cluster
+	api    *client.Client
+	city   dems.City
 }
 
 func newHall(b *testing.B) *hall {
-	url, _ := startForBenchmark(b)
+	folder := b.TempDir()
+	url, _ := startIn(b, folder)
+	h := hallAt(b, url)
+	h.folder = folder
+	return h
+}
+
+func hallAt(b testing.TB, url string) *hall {
 	city := dems.City{'T', 'O', 'R'}
 	manager := dems.UserID{City: city, Role: dems.Manager, Number: 1}
 
-	api, err := client.New(client.Config{Endpoints: []string{url}, User: manager, Timeout: time.Minute})
+	api, err := client.New(client.Config{Endpoints: []string{url}, User: manager, Timeout: 5 * time.Minute})
 	if err != nil {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { api.Close() })
-	return &hall{b, api, city}
+	return &hall{b: b, api: api, city: city}
 }
 
 func (h *hall) addEvent(name string, capacity uint32) dems.EventKey {

@@ -116,8 +116,11 @@ func (r *replay) checkEffects(e *entry, commands []dems.Command, results []dems.
 	for i := range commands {
 		key, result := commands[i].Key, results[i]
 		r.given[outcome(commands[i], result)] = true
-		if key == "" {
+		if key == "" || result.Code == dems.Unavailable || result.Code == dems.RateLimited { // these store no key
 			continue
+		}
+		if strings.HasPrefix(key, bugKey) != (result.Code == dems.CommandFailed) {
+			return r.errorf(e.at, "%s has the result %v at %d", key, result.Code, e.Index)
 		}
 		r.broken = cmp.Or(r.broken, r.checkStream(e, &commands[i], &result))
 		result.Replayed = false

@@ -41,6 +41,7 @@ func (s *simulation) injectFaults(ctx context.Context, o *office) {
 		time.Sleep(time.Duration(random.Int64N(int64(2 * faultInterval))))
 		s.supervise()
 		s.stall(step)
+		s.meetBug(ctx, step)
 		s.changeSomething(ctx, s.stream(changeStreams+uint64(step)))
 		o.disturb(ctx, s.stream(disturbanceStreams+uint64(step)))
 		id := s.IDs()[random.IntN(len(s.IDs()))]

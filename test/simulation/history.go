@@ -67,6 +67,9 @@ func (e *entry) applyTo(machine *fsm.Machine) (fsm.Applied, error) {
 	if e.Data == nil {
 		return machine.ApplyConfiguration(e.Index, e.Appended, e.Members)
 	}
+	if e.Refusal.Index != 0 {
+		return machine.ApplyRefusing(e.Refusal, e.Data)
+	}
 	return machine.Apply(e.Index, e.Data)
 }
 
@@ -109,7 +112,7 @@ func (h *history) applied(id cluster.NodeID, got node.AppliedEntry) {
 		h.advanceLocked(known)
 	}
 	isSame := bytes.Equal(known.Data, got.Data) && slices.Equal(known.Members, got.Members) &&
-		known.Appended.Equal(got.Appended)
+		known.Appended.Equal(got.Appended) && known.Refusal == got.Refusal
 	h.copiedLocked(id, got.Index, isSame)
 	if h.problem == nil && !isSame {
 		h.problem = h.errorf(time.Now(), "%s has applied another entry at %d than others", id, got.Index)

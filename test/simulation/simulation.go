@@ -102,6 +102,7 @@ type simulation struct {
 
 	disks      disks
 	hangs      hangs
+	isRepaired atomic.Bool                // the nodes' program has no bug any more
 	wrongClock atomic.Pointer[wrongClock] // nil: all nodes' clocks are right
 }
 
@@ -163,6 +164,7 @@ func (s *simulation) configure(config *node.Config) {
 	id := config.ID
 	config.Now = func() time.Time { return s.now(id) }
 	config.Writing = s.disks.writer(id)
+	config.Halfway = s.strike
 	config.Applying = func(ctx context.Context, index uint64) {
 		if length := s.hangs.take(id, index); length > 0 {
 			wait.For(ctx, length)
@@ -219,6 +221,9 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	office.close()
+	if err := s.repairBug(ctx); err != nil {
+		return 0, err
+	}
 	if err := s.regrow(ctx); err != nil {
 		return 0, err
 	}

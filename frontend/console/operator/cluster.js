@@ -198,6 +198,11 @@ export class ClusterView {
       return [`Keep the data of ${names(survivors)}.`, `Too many other nodes are empty for a majority. ${advice}`];
     }
 
+    const stuck = nodes.filter((node) => node.problems?.some(({code}) => code === 'stuck'));
+    if (stuck.length > 0 && !hasMajority(nodes)) {
+      return ['A bug has stopped the cluster.', `Keep every data folder. The problem of ${names(stuck)} says what to do.`];
+    }
+
     if (!hasMajority(nodes)) {
       return [
         'No majority, so no answers.',

@@ -18,6 +18,7 @@ type Set struct {
 	Suspicions prometheus.Counter
 	Rounds     prometheus.Counter
 	Ordered    prometheus.Counter
+	Failed     prometheus.Counter
 	QueueFull  prometheus.Counter
 
 	Reports *prometheus.CounterVec // by kind
@@ -41,6 +42,7 @@ func New(registerer prometheus.Registerer) *Set {
 		Decided:    histogram("batch_seconds", "Time from the first proposal of a batch to its majority.", 0.0005, 14),
 		Split:      counter("batches_split_total", "Batches decided command by command for want of a majority."),
 		NoMajority: counter("no_majority_total", "Batches with at least one command that had no majority."),
+		Failed:     counter("commands_failed_total", "Commands refused because they have met a bug on a majority."),
 		Relayed:    counter("batches_relayed_total", "Batches relayed by a voter because the leader did not answer."),
 		Suspicions: counter("suspicions_total", "Times that the leader did not answer in time."),
 		Rounds:     counter("reads_retried_total", "Times that a read asked lagging nodes again."),

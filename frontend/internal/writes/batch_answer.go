@@ -121,6 +121,9 @@ func (r *batchRun) judgeChange(v *members.View, index uint64) {
 func (r *batchRun) answer(request *request, replies Replies, v *members.View) {
 	for i := range replies.Results { // not the index in a vote, which is one node's claim
 		replies.Sequence = max(replies.Sequence, replies.Results[i].Sequence)
+		if result := &replies.Results[i]; result.Code == dems.CommandFailed && !result.Replayed {
+			r.proposer.metrics.Failed.Inc()
+		}
 	}
 	r.proposer.acknowledged.Raise(replies.Sequence)
 	replies.Asked = len(v.Voters)
@@ -136,7 +139,7 @@ func (r *batchRun) answer(request *request, replies Replies, v *members.View) {
 }
 
 // IsSkipped reports whether the nodes did not execute a command, because the results before it in
-// its batch were too large. They skip all later ones, too.
+// its batch were too large, or a command before it has failed. They skip all later ones, too.
 func IsSkipped(result *dems.Result) bool { return result.Code == dems.Unavailable }
 
 // answerAll answers every request that has no answer yet with an error.

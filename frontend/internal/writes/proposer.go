@@ -97,7 +97,11 @@ func (p *Proposer) submit(ctx context.Context, command dems.Command, recheck boo
 		command.Time = time.Time{}
 	}
 
-	replies, err := p.await(ctx, &request{commands: []dems.Command{command}, recheck: recheck})
+	commands := []dems.Command{command}
+	replies, err := p.await(ctx, &request{commands: commands, recheck: recheck})
+	for err == nil && IsSkipped(&replies.Results[0]) {
+		replies, err = p.await(ctx, &request{commands: commands, recheck: recheck})
+	}
 	if err != nil {
 		return members.Reply{}, err
 	}

@@ -40,7 +40,12 @@ func (p *Proposer) DoSome(ctx context.Context, commands []dems.Command) (Replies
 
 		for i := range replies.Results {
 			if IsSkipped(&replies.Results[i]) {
+				// Behind a user who is held back, the commands of other users are executed. They must not be sent again.
+				isOvertaken := slices.ContainsFunc(replies.Results[i:], wasExecuted)
 				replies.Results, err = replies.Results[:i], nil
+				if isOvertaken {
+					err = &dems.Error{Code: dems.Indeterminate}
+				}
 				break
 			}
 		}
@@ -48,6 +53,10 @@ func (p *Proposer) DoSome(ctx context.Context, commands []dems.Command) (Replies
 			return replies, err
 		}
 	}
+}
+
+func wasExecuted(result dems.Result) bool {
+	return !IsSkipped(&result) && result.Code != dems.RateLimited && !result.Replayed
 }
 
 // Batchable returns how many of the first commands can go into a batch without further checks.

@@ -25,7 +25,7 @@ type Faults struct {
 	network Network
 
 	mu     sync.Mutex
-	active map[cluster.FaultKind]*activeFault // wrong-results, slow and mute, at most one of each
+	active map[cluster.FaultKind]*activeFault // wrong-results, slow, mute and bug, at most one of each
 }
 
 // Network is what connects the node with others. Drills cut it and slow it down. As with a cut
@@ -143,6 +143,19 @@ func (f *Faults) Spoil(commands int, b *votes.Ballot) {
 	_, entry, _ := cluster.DecodeExecuted(b.Results) // take has decoded them
 	b.Results = cluster.AppendExecuted(nil, results, entry)
 	b.Vote.Results = cluster.DigestOf(b.Results)
+}
+
+// Halfway panics in a command that sets the fault cluster.Bug off.
+func (f *Faults) Halfway(command *dems.Command) {
+	if command.Op != dems.PutOrder || command.OrderID != cluster.BugOrderID {
+		return
+	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.active[cluster.Bug].spoils(true) {
+		panic("a drill has planted a bug")
+	}
 }
 
 // SpoilReply makes the answers to reads wrong. Their versions stay right.

@@ -15,7 +15,7 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/node/election"
+	"dems/node/internal/refusals"
 	"dems/node/storage"
 
 	"github.com/hashicorp/raft"
@@ -82,8 +82,13 @@ func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before ui
 		return nil, fmt.Errorf("data folder %s %w before entry %d any more", dir, storage.ErrNoData, before)
 	}
 
-	r := &recovery{dir: dir, machine: fsm.New(folder.Cities), segments: segmentFiles{dir: dir}}
-	err := folder.ReadSnapshot(r.restore)
+	notes, err := refusals.DecodeNotes(folder.Refusals())
+	if err != nil {
+		return nil, err
+	}
+
+	r := &recovery{dir: dir, notes: notes, machine: fsm.New(folder.Cities), segments: segmentFiles{dir: dir}}
+	err = folder.ReadSnapshot(r.restore)
 	if err == nil {
 		err = r.openLogs(ctx)
 	}
@@ -131,6 +136,7 @@ func (r *recovery) finish(ctx context.Context, state *fsm.Snapshot, notes []stri
 type recovery struct {
 	dir      string
 	machine  *fsm.Machine
+	notes    refusals.Notes
 	logs     []*recordFile // of level 1, in the order of the cities
 	segments segmentFiles
 	raised   []string // capacities and categories
@@ -173,16 +179,9 @@ func (r *recovery) restore(snapshot io.Reader) (index uint64, err error) {
 	return machine.Index(), nil
 }
 
-// apply applies the two types of entries that Raft gives to the state machine of a running node.
-func (r *recovery) apply(entry *raft.Log) (err error) {
-	var applied fsm.Applied
-	switch entry.Type {
-	case raft.LogCommand:
-		applied, err = r.machine.Apply(entry.Index, entry.Data)
-	case raft.LogConfiguration:
-		members := election.Members(raft.DecodeConfiguration(entry.Data))
-		applied, err = r.machine.ApplyConfiguration(entry.Index, entry.AppendedAt, members)
-	}
+// apply applies an entry, and keeps what it adds to the history.
+func (r *recovery) apply(entry *raft.Log) error {
+	applied, err := r.notes.Apply(r.machine, entry)
 	if err != nil {
 		return err
 	}

@@ -9,10 +9,10 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/node/election"
 	"dems/node/internal/bugs"
 	"dems/node/internal/faults"
 	"dems/node/internal/lifecycle"
+	"dems/node/internal/refusals"
 	"dems/node/internal/rollback"
 	"dems/node/internal/votes"
 	"dems/node/storage"
@@ -30,20 +30,23 @@ type Applier struct {
 	Logger        *slog.Logger
 	Metrics       Metrics
 
-	State   *State
-	Phase   *lifecycle.Phase
-	Folder  *storage.Folder
-	Archive Archive
-	Recent  *votes.Recent
-	Past    *votes.PastStates
-	Faults  *faults.Faults
-	Record  *bugs.Record
-	Crashes *bugs.CrashWatch // may be nil
+	State     *State
+	Phase     *lifecycle.Phase
+	Folder    *storage.Folder
+	Archive   Archive
+	Recent    *votes.Recent
+	Past      *votes.PastStates
+	Faults    *faults.Faults
+	Agreement *refusals.Agreement
+	Record    *bugs.Record
+	Crashes   *bugs.CrashWatch // may be nil
 	// Committed is the terms of the entries that were applied, also before the start.
 	Committed *rollback.Committed
 
 	// Before is called before every entry, as a part of its execution. Nil: nothing.
 	Before func(ctx context.Context, index uint64)
+	// Halfway is for fsm.Machine.Sabotage.
+	Halfway func(*dems.Command)
 	// Observe is called with every entry, before anybody can learn of it. Nil: nothing.
 	Observe func(AppliedEntry)
 	// MembersChanged is called after entries that may concern the cluster's members.
@@ -61,7 +64,9 @@ type Applier struct {
 	snapshotFailure atomic.Pointer[error]
 	breach          atomic.Pointer[fsm.Breach] // that the last check has found
 	execution       *bugs.Execution
-	applying        atomic.Uint64 // the index of the present entry, or 0
+	applying        atomic.Uint64                // the index of the present entry, or 0
+	lastFailure     atomic.Pointer[bugs.Failure] // of a command, after which the state was rebuilt
+	hasHalted       atomic.Bool                  // the node stops, and has left an entry undecided
 }
 
 // Archive keeps what the entries leave beside the state. Package archive explains the methods.
@@ -91,6 +96,7 @@ type AppliedEntry struct {
 	Members     []cluster.Member
 	Appended    time.Time
 	State       cluster.Digest
+	Refusal     cluster.Refusal
 }
 
 // Response is what a proposal's future carries. It implements election.Response.
@@ -181,60 +187,13 @@ func (a *Applier) notify(entry *raft.Log, applied *fsm.Applied) {
 // isReplayed reports whether an entry belongs to the past: it was in the log at the start, or this
 // incarnation replaces another one and is still catching up.
 func (a *Applier) isReplayed(entry *raft.Log) bool {
+	return a.wasLogged(entry) || !a.Folder.Marker.IsFounder() && !a.State.IsVoter()
+}
+
+// wasLogged reports whether an entry may have been in the log at the start.
+func (a *Applier) wasLogged(entry *raft.Log) bool {
 	// An entry of a later term may have taken the place of one that was never committed.
-	wasLogged := entry.Index <= a.Folder.Extent.LastCommand && entry.Term <= a.Folder.Extent.Term
-	return wasLogged || !a.Folder.Marker.IsFounder() && !a.State.IsVoter()
-}
-
-// applyOne applies an entry. After an error the state is undefined, so the node has failed before
-// the lock is released.
-func (a *Applier) applyOne(entry *raft.Log) (applied fsm.Applied, err error) {
-	start := time.Now()
-	a.applying.Store(entry.Index)
-	a.execution.Begin(entry.Index)
-	if a.Before != nil {
-		a.Before(a.Phase.Failed, entry.Index)
-	}
-
-	a.State.mu.Lock()
-	defer a.State.mu.Unlock()
-
-	var observed AppliedEntry
-	err = a.execution.Run(a.State.machine, func() (err error) {
-		applied, observed, err = a.State.applyLocked(entry, a.Archive)
-		return err
-	})
-	a.Metrics.Apply.Observe(time.Since(start).Seconds())
-	switch {
-	case err != nil:
-		a.failEntry(err)
-	case a.Observe != nil:
-		observed.State = applied.StateDigest
-		a.Observe(observed)
-	}
-	return applied, err
-}
-
-// applyLocked changes the state by an entry, and with it all that must not be seen to lag behind the state.
-func (s *State) applyLocked(entry *raft.Log, archive Archive) (applied fsm.Applied, observed AppliedEntry, err error) {
-	observed = AppliedEntry{Incarnation: s.node.Number, Index: entry.Index}
-	if entry.Type == raft.LogConfiguration {
-		servers := raft.DecodeConfiguration(entry.Data)
-		observed.Members, observed.Appended = election.Members(servers), entry.AppendedAt
-		applied, err = s.machine.ApplyConfiguration(entry.Index, observed.Appended, observed.Members)
-		s.configurations.applied.set(entry.Index, servers)
-	} else {
-		observed.Data = entry.Data
-		applied, err = s.machine.Apply(entry.Index, entry.Data)
-	}
-
-	if err == nil {
-		s.pictures.follow(entry, s.machine)
-		s.meetLocked()
-		archive.Follow(s.machine.History(), applied.Sealed)
-		s.exports.follow(s.machine)
-	}
-	return applied, observed, err
+	return entry.Index <= a.Folder.Extent.LastCommand && entry.Term <= a.Folder.Extent.Term
 }
 
 // ballot makes this node's vote for an entry. A front end's registration counts as batch 0 of its

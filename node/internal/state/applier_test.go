@@ -21,6 +21,7 @@ import (
 	"dems/node/internal/archive"
 	"dems/node/internal/bugs"
 	"dems/node/internal/lifecycle"
+	"dems/node/internal/refusals"
 	"dems/node/internal/rollback"
 	"dems/node/internal/votes"
 	"dems/node/storage"
@@ -36,6 +37,7 @@ type fixture struct{ *Applier }
 type noPeers struct{}
 
 func (noPeers) Peers() ([]cluster.NodeID, <-chan struct{}) { return nil, nil }
+func (noPeers) All() []cluster.NodeID                      { return nil }
 func (noPeers) Peer(cluster.NodeID) cluster.Replica        { return nil }
 func (noPeers) Server(cluster.NodeID) replica.Server       { return nil }
 func (noPeers) Topology() cluster.Topology                 { return cluster.Topology{} }
@@ -59,6 +61,9 @@ func newFixture(t *testing.T) *fixture {
 		},
 	}}
 	f.answering(nil)
+	if f.Agreement, err = refusals.Open(refusals.Config{Logger: quiet, Folder: folder, Peers: noPeers{}, State: f.State}); err != nil {
+		t.Fatal(err)
+	}
 	if err := f.Load(); err != nil {
 		t.Fatal(err)
 	}

@@ -65,11 +65,11 @@ func (a *Applier) passed(index uint64) {
 	}
 }
 
-// Stuck returns ErrStuck if there is an entry that this program does not try again. Such a node stays in Raft, so that
-// its peers learn what is committed. But it applies nothing from that entry on, never becomes ready, orders nothing, and
-// takes no snapshot.
+// Stuck returns ErrStuck if there is an entry that this program does not try again, or on which the node has not been
+// able to agree with its peers. Such a node stays in Raft, so that its peers learn what is committed. But it applies
+// nothing from that entry on, orders nothing, and takes no snapshot.
 func (a *Applier) Stuck() error {
-	if a.Record.Entry().IsFinal() {
+	if a.Record.Entry().IsFinal() || a.Agreement.Stuck() != 0 || a.hasHalted.Load() {
 		return ErrStuck
 	}
 	return nil
@@ -78,7 +78,8 @@ func (a *Applier) Stuck() error {
 // stopsBefore reports whether an entry must not be applied.
 func (a *Applier) stopsBefore(index uint64) bool {
 	failure := a.Record.Entry()
-	return a.Phase.HasFailed() || failure.IsFinal() && index >= failure.Index
+	isPastFinal := failure.IsFinal() && index >= failure.Index
+	return a.Phase.HasFailed() || a.hasHalted.Load() || isPastFinal
 }
 
 // Applying returns the index of the entry that the node is applying or is stuck at, or 0.
@@ -137,9 +138,24 @@ func (a *Applier) checkInvariants(taken *fsm.Snapshot, pause func()) error {
 	return err
 }
 
+// whyStuck describes the entry at which the node is stuck, or returns "".
+func (a *Applier) whyStuck() string {
+	switch recorded, index, last := a.Record.Entry(), a.Agreement.Stuck(), a.lastFailure.Load(); {
+	case recorded.IsFinal():
+		return recorded.String()
+	case index == 0:
+		return ""
+	case last != nil && last.Index == index:
+		return last.String() + ", and no majority can refuse it; start any node that is down"
+	default:
+		return fmt.Sprintf("a peer has refused a command of entry %d, and a majority may have; "+
+			"start any node that is down", index)
+	}
+}
+
 // Problems returns the problems that bugs have caused. It needs no lock.
 func (a *Applier) Problems() (problems []cluster.Problem) {
-	if failure := a.Record.Entry(); failure.IsFinal() {
+	if failure := a.whyStuck(); failure != "" {
 		problems = append(problems, cluster.Problemf(cluster.Stuck, "It takes no more entries, because %s. "+
 			"Keep its data folder. After an upgrade, start the former program. Otherwise, if a majority is stuck, "+
 			"see %s, stop all nodes, and run %s", failure, bugsPage, recoverCommand))

@@ -8,9 +8,8 @@ import (
 	"dems/fsm"
 	"dems/internal/quote"
 	"dems/node/internal/bugs"
+	"dems/node/internal/refusals"
 	"dems/node/storage"
-
-	"github.com/hashicorp/raft"
 )
 
 // Load begins with the newest snapshot of the data folder, before anybody else uses the state. It does not need
@@ -21,7 +20,7 @@ func (a *Applier) Load() error {
 
 	marker := a.Folder.Marker
 	if meta := a.Folder.Newest; meta != nil {
-		machine, err := a.restore(meta)
+		machine, err := refusals.ReadSnapshot(a.Folder, a.Cities, meta.ID)
 		if errors.Is(err, cluster.ErrNewer) {
 			return fmt.Errorf("snapshot %s in %s: %w", meta.ID, a.Dir, err)
 		}
@@ -40,6 +39,7 @@ func (a *Applier) Load() error {
 		a.State.begin = machine.Index()
 		a.State.install(machine, meta)
 		a.Past.Restored(machine.Index(), machine.Digest())
+		a.Agreement.Restored(machine.Index(), machine.Refusals())
 		a.passed(machine.Index())
 		a.State.applied.advance(machine.Index())
 	}
@@ -49,13 +49,4 @@ func (a *Applier) Load() error {
 		a.State.Logged(extent.ConfigurationIndex, extent.Configuration)
 	}
 	return nil
-}
-
-func (a *Applier) restore(meta *raft.SnapshotMeta) (*fsm.Machine, error) {
-	_, reader, err := a.Folder.Snapshots.Open(meta.ID)
-	if err != nil {
-		return nil, err
-	}
-	machine, err := fsm.Restore(reader, a.Cities)
-	return machine, errors.Join(err, reader.Close())
 }

@@ -73,6 +73,7 @@ func (a *Applier) Restore(reader io.ReadCloser) error {
 	a.Archive.Installed(machine)
 	a.snapshotFailure.Store(nil)
 	a.breach.Store(nil)
+	a.Agreement.Restored(machine.Index(), machine.Refusals())
 	a.passed(machine.Index())
 	a.revoke()
 	a.State.applied.advance(machine.Index())

@@ -129,7 +129,9 @@ is one of
 		text.WriteString(cli.Fold(fmt.Sprintf("  %-15s  ", name), drill.About(name)) + "\n")
 	}
 	fmt.Fprintf(&text, "  %-15s  does all of them, in turns.\n", drill.All)
-	text.WriteString(cli.Fold(fmt.Sprintf("  %-15s  ", drill.OnSale), drill.About(drill.OnSale)) + "\n")
+	for _, name := range []string{drill.SharedBug, drill.OnSale} {
+		text.WriteString(cli.Fold(fmt.Sprintf("  %-15s  ", name), drill.About(name)) + "\n")
+	}
 	text.WriteString(`
 A round begins when every node is a healthy voter. It breaks something, waits
 for the effect and until clients are answered, mends it, and ends when every node is a healthy voter

@@ -111,8 +111,11 @@ func (e *lineExecutor) execute(taken lines) bool {
 	return true
 }
 
-// answer answers a line with the first of some replies, unless the client is too old for it.
+// answer answers a line with the first of some replies, unless the client is too old for it or is held back.
 func (e *lineExecutor) answer(number int, command *dems.Command, replies *frontend.Replies) error {
+	if code := replies.Results[0].Code; code == dems.RateLimited {
+		return &dems.Error{Code: code, Detail: e.stream.config.Adviser.AdviceFor(command, code)}
+	}
 	if e.stream.isReleasedClient {
 		if err := api.Shorten(command, &replies.Results[0]); err != nil {
 			return err

@@ -1,0 +1,179 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/feature"
+)
+
+// Each failure makes every node rebuild its state, while all callers wait. So a user is held back for holdBack after a
+// failure: from one request if that has failed sameFailures times within failureMemory, and from its whole operation
+// after userFailures.
+const (
+	holdBack      = time.Minute
+	failureMemory = 10 * time.Minute
+	sameFailures  = 3
+	userFailures  = 5
+)
+
+// failure is a command that was refused because it has met a bug.
+type failure struct {
+	cluster.Refusal
+	user        uint64 // see userTag
+	op          uint64
+	fingerprint uint64
+	time        uint64 // by the clock of commands
+}
+
+func failureFields(c *cluster.Codec, f *failure) {
+	cluster.RefusalFields(c, &f.Refusal)
+	c.Uints(&f.user, &f.op, &f.fingerprint, &f.time)
+}
+
+func (f *failure) hash() hash {
+	return hashOf(failureSeed, f.Index, f.Term, uint64(f.Position), f.user, f.op, f.fingerprint, f.time)
+}
+
+// ApplyRefusing is Apply for a batch in which a command has failed on a majority of the voters. That command gets the
+// result CommandFailed. The later ones are not executed, and get Unavailable.
+func (m *Machine) ApplyRefusing(refusal cluster.Refusal, data []byte) (Applied, error) {
+	if !feature.Has(m.Level(), feature.FailedCommands) {
+		return Applied{}, fmt.Errorf("index %d: no command is refused at level %d", refusal.Index, m.Level())
+	}
+
+	m.refusal = refusal
+	return m.Apply(refusal.Index, data)
+}
+
+// Failed returns the position in its batch of the command at which Apply has panicked or failed. It reports false if
+// that was outside a command.
+func (m *Machine) Failed() (position int, inCommand bool) { return m.executing - 1, m.executing > 0 }
+
+// Sabotage has Apply call a function when a command has made its changes, and its key and its fact are still missing.
+// Drills panic in it. No other method may run meanwhile.
+func (m *Machine) Sabotage(halfway func(*dems.Command)) { m.halfway = halfway }
+
+// Refusals returns the newest cluster.MaxRefusals refusals, in order.
+func (s *state) Refusals() (all []cluster.Refusal) {
+	for i := range s.failures {
+		all = append(all, s.failures[i].Refusal)
+	}
+	return all
+}
+
+// isRefusedFrom reports whether the entry has a refusal at or before a position.
+func (m *Machine) isRefusedFrom(position int) bool {
+	return m.refusal.Index == m.index && position >= m.refusal.Position
+}
+
+// attempt executes a command whose syntax is right, unless it is refused or held back.
+func (m *Machine) attempt(command *dems.Command, result *dems.Result, isRefused bool) {
+	switch {
+	case isRefused && command.Op.Mutates():
+		result.Code = dems.CommandFailed
+	case isRefused:
+		result.Code = dems.Internal
+	case m.holdsBack(command):
+		result.Code = dems.RateLimited
+	default:
+		m.oversold = nil
+		m.operate(command, result)
+		m.checkOversold()
+		if m.halfway != nil {
+			m.halfway(command)
+		}
+	}
+}
+
+// noteFailure records the command that the entry refuses.
+func (m *Machine) noteFailure(command *dems.Command, applied *Applied) {
+	if len(m.failures) == cluster.MaxRefusals {
+		m.common.remove(m.failures[0].hash())
+		m.failures = m.failures[1:]
+	}
+
+	added := failure{m.refusal, userTag(command.By), uint64(command.Op), m.fingerprintOf(command), m.clock}
+	m.failures = append(m.failures, added)
+	m.common.add(added.hash())
+
+	m.note(applied, cluster.Incident{
+		Time: instant(m.clock), Kind: cluster.BugIncident, Index: m.index,
+		Detail: fmt.Sprintf("%s of %s has met a bug, and was refused.", command.Op, command.By),
+	})
+}
+
+// holdsBack reports whether a command's user keeps meeting a bug with it.
+func (m *Machine) holdsBack(command *dems.Command) bool {
+	if last := len(m.failures) - 1; last < 0 || !within(holdBack, m.failures[last].time, m.clock) {
+		return false
+	}
+
+	user, ofUser, same, isRecent := userTag(command.By), 0, 0, false
+	for _, f := range slices.Backward(m.failures) {
+		if !within(failureMemory, f.time, m.clock) {
+			break
+		}
+		if f.user != user || f.op != uint64(command.Op) {
+			continue
+		}
+
+		isRecent = isRecent || within(holdBack, f.time, m.clock)
+		ofUser++
+		if f.fingerprint == m.fingerprintOf(command) {
+			same++
+		}
+	}
+	return isRecent && (same >= sameFailures || ofUser >= userFailures)
+}
+
+// oversoldEvent is an event with a category that has more seats taken than it has, at some moment of a command.
+type oversoldEvent struct {
+	key    dems.EventKey
+	before []quota // nil if no category had that before the command
+}
+
+func (q quota) excess() uint32 { return max(q.taken(), q.seats) - q.seats }
+
+// noteOversold notes an event that is opened or closed, if it is oversold for the first time in the command.
+func (m *Machine) noteOversold(e *event, before []quota) {
+	if !slices.ContainsFunc(e.quotas, func(q quota) bool { return q.excess() > 0 }) {
+		return
+	}
+	if !slices.ContainsFunc(m.oversold, func(noted oversoldEvent) bool { return noted.key == e.key }) {
+		m.oversold = append(m.oversold, oversoldEvent{e.key, slices.Clone(before)})
+	}
+}
+
+// checkOversold fails a command that has oversold a category, or has made that worse. Others go on, so that a breach
+// from a lower level can be ended.
+func (m *Machine) checkOversold() {
+	for _, noted := range m.oversold {
+		_, e := m.find(noted.key)
+		if e == nil || !feature.Has(m.Level(), feature.FailedCommands) {
+			continue
+		}
+
+		before := event{quotas: noted.before}
+		for _, q := range e.quotas {
+			if q.excess() > before.quota(before.categoryNamed(q.name)).excess() {
+				m.fail("%s has %d seats taken in its category %s of %d", e.key, q.taken(), q.name, q.seats)
+			}
+		}
+	}
+}
+
+func (m *Machine) checkFailures() error {
+	var last failure
+	for _, f := range m.failures {
+		isInOrder := f.Index > last.Index && f.Index <= m.index && f.time >= last.time && f.time <= m.clock
+		if !isInOrder || !feature.Has(m.Level(), feature.FailedCommands) {
+			return broken("the refusal at %d is out of order, or at level %d", f.Index, m.Level())
+		}
+		last = f
+	}
+	return nil
+}

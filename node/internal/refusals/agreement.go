@@ -1,0 +1,263 @@
+package refusals
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/ask"
+	"dems/internal/replica"
+	"dems/internal/wait"
+	"dems/node/storage"
+	"dems/quorum"
+
+	"github.com/hashicorp/raft"
+)
+
+const (
+	// The first question to the peers takes firstAsk at most, and a tenth of that passes before the next. Both double
+	// up to longestAsk, for peers that are far.
+	firstAsk   = 100 * time.Millisecond
+	longestAsk = 2 * time.Second
+	// A command that has failed is tried again after firstRetry. That grows fourfold up to longestRetry, because each
+	// failure costs a rebuild.
+	firstRetry   = 500 * time.Millisecond
+	longestRetry = time.Minute
+	// stuckAfter is how long a node waits at one entry before it calls itself stuck.
+	stuckAfter = 5 * time.Second
+
+	// A node asks for the notes of its peers after its start, and when an entry comes lateBy later than the one before.
+	// Without a majority it goes on after surveyTimeout. At worst it then executes a refused command, and is outvoted.
+	lateBy        = time.Second
+	surveyTimeout = 5 * time.Second
+)
+
+// Config connects an Agreement with its node.
+type Config struct {
+	Logger *slog.Logger
+	Folder *storage.Folder
+	Peers  interface {
+		All() []cluster.NodeID
+		Server(id cluster.NodeID) replica.Server
+	}
+	// State is asked for nothing that needs its lock.
+	State interface {
+		Node() cluster.Incarnation
+		Applied() uint64
+		Voters() quorum.Voters
+	}
+}
+
+// Agreement is a node's part in refusing commands. Notes, Stuck and Testify are safe for concurrent use. The other
+// methods belong to the goroutine that applies the log.
+type Agreement struct {
+	config  Config
+	notes   atomic.Pointer[Notes]
+	pending atomic.Pointer[pending] // nil unless an entry is in question
+
+	heard       []cluster.Testimony // last
+	hasSurveyed bool
+	delay       time.Duration // between the leader's time of the last entry and this node's
+	waited      time.Duration // at the present entry
+}
+
+// pending is an entry that is in question. It never changes.
+type pending struct {
+	index   uint64
+	failing cluster.Refusal
+	isStuck bool
+}
+
+// Open returns the agreement with the notes of a data folder.
+func Open(config Config) (*Agreement, error) {
+	notes, err := DecodeNotes(config.Folder.Extent.Refusals)
+	a := &Agreement{config: config}
+	a.notes.Store(&notes)
+	return a, err
+}
+
+// Notes returns the node's refusals.
+func (a *Agreement) Notes() Notes { return *a.notes.Load() }
+
+// Restored takes the refusals of a snapshot, in place of the notes up to its index.
+func (a *Agreement) Restored(index uint64, refusals []cluster.Refusal) {
+	later := slices.DeleteFunc(slices.Clone(a.Notes()), func(note cluster.Refusal) bool { return note.Index <= index })
+	a.notes.Store(new(slices.Concat(Notes(refusals), later)))
+}
+
+// Stuck returns the index of an entry at which the node has waited for long, or 0.
+func (a *Agreement) Stuck() uint64 {
+	if p := a.pending.Load(); p != nil && p.isStuck {
+		return p.index
+	}
+	return 0
+}
+
+// Testify implements replica.Witness. A node answers before it has caught up, and while it rebuilds its state.
+func (a *Agreement) Testify(context.Context) (cluster.Testimony, error) {
+	state := a.config.State
+	said := cluster.Testimony{
+		Node: state.Node(), IsVoter: slices.Contains(state.Voters(), state.Node()), Applied: state.Applied(),
+	}
+	if p := a.pending.Load(); p != nil {
+		said.Pending, said.Failing = p.index, p.failing
+	}
+
+	notes := a.Notes() // last, so they have all up to the applied index
+	said.Notes = notes[max(0, len(notes)-cluster.MaxRefusals):]
+	return said, nil
+}
+
+// Failed counts the failure of the command at a position, and tells peers of it if the rule allows that.
+func (a *Agreement) Failed(trial *quorum.Trial, position int) {
+	if trial.Entry.Position != position {
+		trial.Entry.Position, trial.Failures = position, 0
+	}
+	trial.Failures++
+	a.publish(trial)
+}
+
+// Done says that the entry is applied.
+func (a *Agreement) Done() {
+	a.waited = 0
+	a.pending.Store(nil)
+}
+
+func (a *Agreement) publish(trial *quorum.Trial) {
+	p := &pending{index: trial.Entry.Index, isStuck: a.waited >= stuckAfter}
+	if trial.Failures > 0 && trial.MayDecide() {
+		p.failing = trial.Entry
+	}
+	a.pending.Store(p)
+}
+
+// Await returns when an entry may be applied by the Notes, for the first time or again. That is at once, unless it has
+// failed or a peer has refused one of its commands. It returns an error if ctx ends first, or a note cannot be written.
+func (a *Agreement) Await(ctx context.Context, trial *quorum.Trial, entry *raft.Log) error {
+	if _, isNoted := a.Notes().Of(entry); isNoted {
+		return nil
+	}
+	if trial.Failures > 0 {
+		return a.settle(ctx, trial)
+	}
+
+	if err := a.surveyIfDue(ctx, entry); err != nil {
+		return err
+	}
+	for i := range a.heard {
+		if _, isNoted := trial.NoteIn(a.heard[i].Notes); isNoted {
+			return a.settle(ctx, trial)
+		}
+	}
+	return nil
+}
+
+// settle asks the peers until the entry's command is refused, or it is time to execute it.
+func (a *Agreement) settle(ctx context.Context, trial *quorum.Trial) error {
+	began, before := time.Now(), a.waited
+	var retry time.Duration
+	decidesAlone := len(trial.Members) == 1 && trial.MayDecide()
+	if trial.Failures > 0 && !decidesAlone {
+		retry = min(firstRetry<<(2*min(trial.Failures-1, 8)), longestRetry)
+	}
+
+	for timeout := firstAsk; ; timeout = min(2*timeout, longestAsk) {
+		a.waited, trial.Peers = before+time.Since(began), len(a.config.Peers.All())
+		a.publish(trial)
+		a.ask(ctx, timeout, func() bool {
+			ruling, _ := trial.Decide(a.heard)
+			return ruling == quorum.RefuseCommand
+		})
+
+		switch ruling, refusal := trial.Decide(a.heard); {
+		case ruling == quorum.RefuseCommand:
+			return a.note(refusal)
+		case ruling == quorum.ExecuteEntry && time.Since(began) >= retry:
+			return nil
+		case !wait.For(ctx, timeout/10):
+			return ctx.Err()
+		}
+	}
+}
+
+// note makes a refusal durable.
+func (a *Agreement) note(refusal cluster.Refusal) error {
+	notes := slices.Concat(a.Notes(), Notes{refusal})
+	slices.SortStableFunc(notes, func(a, b cluster.Refusal) int { return cmp.Compare(a.Index, b.Index) })
+
+	stored := cluster.Append(nil, (*[]cluster.Refusal)(&notes), cluster.RefusalsFields)
+	if err := a.config.Folder.Log.SetRefusals(stored); err != nil {
+		return err
+	}
+	a.notes.Store(&notes)
+	a.config.Logger.Warn("a command has failed on a majority, and is refused", "index", refusal.Index,
+		"position", refusal.Position)
+	return nil
+}
+
+// surveyIfDue learns the notes of a majority, if this node may be behind it. A repaired program would not fail where
+// the others have.
+func (a *Agreement) surveyIfDue(ctx context.Context, entry *raft.Log) error {
+	defer func() { a.delay = time.Since(entry.AppendedAt) }()
+	if a.hasSurveyed && time.Since(entry.AppendedAt)-a.delay < lateBy {
+		return nil
+	}
+
+	began := time.Now()
+	a.heard = nil
+	for timeout := firstAsk; time.Since(began) < surveyTimeout; timeout = min(2*timeout, longestAsk) {
+		if a.ask(ctx, timeout, a.hasHeardMajority); a.hasHeardMajority() {
+			break
+		}
+		if !wait.For(ctx, timeout/10) {
+			return ctx.Err()
+		}
+	}
+	a.hasSurveyed = true
+	return nil
+}
+
+// hasHeardMajority reports whether every majority of the voters has a node whose notes this one knows.
+func (a *Agreement) hasHeardMajority() bool {
+	heard := 0
+	for i := range a.heard {
+		if a.heard[i].IsVoter {
+			heard++
+		}
+	}
+
+	if voters := a.config.State.Voters(); slices.Contains(voters, a.config.State.Node()) {
+		return 1+heard >= voters.Majority()
+	}
+	return heard >= quorum.Majority(len(a.config.Peers.All())) // a newcomer's state may have voters that are long gone
+}
+
+// ask asks all peers until it has heard enough. A peer that does not answer keeps its last testimony.
+func (a *Agreement) ask(ctx context.Context, timeout time.Duration, isEnough func() bool) {
+	if isEnough() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	question := func(ctx context.Context, id cluster.NodeID) (said cluster.Testimony) {
+		if peer := a.config.Peers.Server(id); peer != nil {
+			said, _ = peer.Testify(ctx) // without a node after an error
+		}
+		return said
+	}
+	for id, said := range ask.All(ctx, a.config.Peers.All(), question) {
+		if said.Node.Node != id {
+			continue
+		}
+
+		a.heard = slices.DeleteFunc(a.heard, func(old cluster.Testimony) bool { return old.Node.Node == id })
+		if a.heard = append(a.heard, said); isEnough() {
+			return
+		}
+	}
+}

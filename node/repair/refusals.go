@@ -1,0 +1,62 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"dems/cluster"
+	"dems/internal/ask"
+	"dems/internal/feature"
+	"dems/internal/replica"
+	"dems/internal/wait"
+	"dems/quorum"
+)
+
+var errOtherRefusals = errors.New("no majority of the voters has refused the same commands")
+
+// checkRefusals returns nil once a majority of the voters has the refusals of a node that is to be promoted.
+func (m *Manager) checkRefusals(ctx context.Context, id cluster.NodeID, roster *quorum.Roster) error {
+	if !feature.Has(roster.Topology.Level, feature.FailedCommands) {
+		return nil
+	}
+
+	atIndex := func(ctx context.Context, of cluster.Incarnation) cluster.Testimony {
+		for {
+			if said := m.testimonyOf(ctx, of.Node); said.Applied >= roster.Index || !wait.For(ctx, busyInterval) {
+				return said
+			}
+		}
+	}
+
+	voters, newcomer := quorum.VotersOf(roster.Members), atIndex(ctx, cluster.Incarnation{Node: id})
+	var heard []cluster.Testimony
+	for _, said := range ask.All(ctx, voters, atIndex) {
+		heard = append(heard, said)
+		if newcomer.Applied >= roster.Index && quorum.SharesRefusals(&newcomer, roster.Index, voters, heard) {
+			return nil
+		}
+	}
+	return errOtherRefusals
+}
+
+// mayAwaitRefusal reports whether a node may only wait to hear of a refusal that this one has. It is cut off from some
+// peers then, and that is no reason to replace it.
+func (m *Manager) mayAwaitRefusal(ctx context.Context, id cluster.NodeID) bool {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+
+	said := m.testimonyOf(ctx, id)
+	isAwaited := func(note cluster.Refusal) bool { return note.Index == said.Pending }
+	return said.Node.Node != id || slices.ContainsFunc(m.testimonyOf(ctx, m.config.ID).Notes, isAwaited)
+}
+
+// testimonyOf returns the testimony of a node, or the zero one if it does not answer.
+func (m *Manager) testimonyOf(ctx context.Context, id cluster.NodeID) cluster.Testimony {
+	if witness, is := m.peer(id).(replica.Witness); is {
+		if said, err := witness.Testify(ctx); err == nil && said.Node.Node == id {
+			return said
+		}
+	}
+	return cluster.Testimony{}
+}

@@ -1,0 +1,131 @@
+package quorum
+
+import (
+	"slices"
+
+	"dems/cluster"
+)
+
+// Trial is one node's view of an entry in which a command may have to be refused.
+//
+// A client is answered when a majority has voted alike. So it is enough that no voter changes sides, except to follow a
+// majority. A voter that may have executed the entry never helps to refuse it, and one that has noted a refusal never
+// executes the command. Later voters are promoted only with the refusals of a majority (SharesRefusals).
+type Trial struct {
+	Entry   cluster.Refusal // Position counts only after a failure
+	Self    cluster.Incarnation
+	Members []cluster.Member // at the entry
+	Peers   int              // how many other nodes the cluster has now
+
+	WasLogged bool // the entry was in the log at the start, so the node may have executed it
+	Failures  int  // how often the command at Position has failed since the start
+}
+
+// Ruling is what a node without a note does with an entry.
+type Ruling uint8
+
+// The rulings.
+const (
+	ExecuteEntry  Ruling = iota // after a failure, that is to try again
+	RefuseCommand               // note the refusal durably, and then apply the entry with it
+	AwaitPeers                  // a majority may have refused a command of the entry
+)
+
+// MayDecide reports whether the node may help to refuse a command. Only then does it tell its peers of a failure.
+func (t *Trial) MayDecide() bool { return !t.WasLogged && slices.Contains(VotersOf(t.Members), t.Self) }
+
+// Decide rules on the entry by what some peers have said. With RefuseCommand it returns the refusal.
+func (t *Trial) Decide(heard []cluster.Testimony) (Ruling, cluster.Refusal) {
+	voters := VotersOf(t.Members)
+	if t.Failures > 0 && t.MayDecide() && t.isSupported(t.Entry, heard) {
+		if len(voters) > 1 || t.Failures > 1 { // a sole voter has nobody who would get past a passing fault
+			return RefuseCommand, t.Entry
+		}
+	}
+
+	// A node that has come later may know none of the entry's voters. Its present peers have followed their majority.
+	enough, against := voters.Majority(), 1
+	if !slices.Contains(voters, t.Self) {
+		enough, against = min(enough, Majority(t.Peers)), 0
+	}
+
+	var noted []cluster.Refusal
+	for i := range heard {
+		peer := &heard[i]
+		switch note, found := t.NoteIn(peer.Notes); {
+		case !peer.IsVoter:
+		case found:
+			noted = append(noted, note)
+		case slices.Contains(voters, peer.Node) || peer.Applied >= t.Entry.Index:
+			against++
+		}
+	}
+
+	copies := map[cluster.Refusal]int{}
+	for _, note := range noted {
+		if copies[note]++; copies[note] >= enough {
+			return RefuseCommand, note
+		}
+	}
+	if len(noted) == 0 || len(voters)-against < voters.Majority() {
+		return ExecuteEntry, cluster.Refusal{}
+	}
+
+	// A note proves that a majority has failed. So a voter may complete it, also if its own program is repaired.
+	for _, note := range noted {
+		if t.MayDecide() && t.isSupported(note, heard) {
+			return RefuseCommand, note
+		}
+	}
+	return AwaitPeers, cluster.Refusal{}
+}
+
+// isSupported reports whether this node and the voters that have failed at a command, or noted it, are a majority.
+func (t *Trial) isSupported(refusal cluster.Refusal, heard []cluster.Testimony) bool {
+	voters, support := VotersOf(t.Members), 1
+	for i := range heard {
+		peer := &heard[i]
+		agrees := peer.Failing == refusal || slices.Contains(peer.Notes, refusal)
+		if agrees && slices.Contains(voters, peer.Node) {
+			support++
+		}
+	}
+	return support >= voters.Majority()
+}
+
+// NoteIn returns the refusal that concerns the entry, of some in the order of the log.
+func (t *Trial) NoteIn(notes []cluster.Refusal) (cluster.Refusal, bool) {
+	notes = refusalsUpTo(notes, t.Entry.Index)
+	if last := len(notes) - 1; last >= 0 && notes[last].Index == t.Entry.Index && notes[last].Term == t.Entry.Term {
+		return notes[last], true
+	}
+	return cluster.Refusal{}, false
+}
+
+// comparedRefusals is how many refusals SharesRefusals compares. Nodes forget old ones at different times.
+const comparedRefusals = cluster.MaxRefusals / 2
+
+// SharesRefusals reports whether a majority of the voters has applied an index with the same refusals as a node that is
+// to be promoted. That node must not tip the scales: with a repaired program, it executes what it has no note of.
+func SharesRefusals(newcomer *cluster.Testimony, index uint64, voters Voters, heard []cluster.Testimony) bool {
+	newest := func(of *cluster.Testimony) []cluster.Refusal {
+		notes := refusalsUpTo(of.Notes, index)
+		return notes[max(0, len(notes)-comparedRefusals):]
+	}
+
+	sharing := 0
+	for i := range heard {
+		peer := &heard[i]
+		if slices.Contains(voters, peer.Node) && peer.Applied >= index && slices.Equal(newest(peer), newest(newcomer)) {
+			sharing++
+		}
+	}
+	return sharing >= voters.Majority()
+}
+
+func refusalsUpTo(notes []cluster.Refusal, index uint64) []cluster.Refusal {
+	for len(notes) > 0 && notes[len(notes)-1].Index > index {
+		notes = notes[:len(notes)-1]
+	}
+	return notes
+}

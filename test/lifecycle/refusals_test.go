@@ -1,0 +1,228 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/node"
+	"dems/test/faultnet"
+	"dems/test/internal/story"
+)
+
+// lastSeat is a cluster that sells one seat. The booking of customer X panics on the nodes that have the bug.
+type lastSeat struct {
+	*story.Cluster
+	t     *testing.T
+	core  *frontend.Core
+	event dems.EventKey
+
+	mu       sync.Mutex
+	failures map[cluster.NodeID]int // that are left
+}
+
+const (
+	customerX, customerY = 1, 2
+	everyTime            = 1 << 30
+)
+
+func sellLastSeat(t *testing.T, nodes int) *lastSeat {
+	c := &lastSeat{t: t, failures: map[cluster.NodeID]int{}}
+	c.Cluster = story.Start(t, nodes, func(config *node.Config) {
+		id := config.ID
+		config.Level = cluster.Level5
+		config.Halfway = func(command *dems.Command) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if command.Customer.Number == customerX && c.failures[id] > 0 {
+				c.failures[id]--
+				panic("planted")
+			}
+		}
+	})
+
+	manager, _ := dems.ParseUserID("TORM0001")
+	id, _ := dems.ParseEventID("TORM100531")
+	c.core, c.event = c.Core("fe1"), dems.EventKey{Type: dems.Seminar, ID: id}
+	c.expect(dems.OK, dems.Command{Op: dems.AddEvent, By: manager, Event: c.event, Capacity: 1})
+	c.WaitEqual()
+	return c
+}
+
+func (c *lastSeat) plant(times int, ids ...cluster.NodeID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, id := range ids {
+		c.failures[id] = times
+	}
+}
+
+func (c *lastSeat) booking(customer uint16) dems.Command {
+	by := dems.UserID{City: c.event.ID.City, Role: dems.Customer, Number: customer}
+	return dems.Command{Op: dems.BookEvent, By: by, Customer: by, Event: c.event, Key: "key"}
+}
+
+func (c *lastSeat) expect(want dems.Code, command dems.Command) {
+	c.t.Helper()
+	if reply, err := story.Ask(c.core, 5*time.Second, command); err != nil || reply.Result.Code != want {
+		c.t.Errorf("%s by %s: %v, %v, and not %v", command.Op, command.By, reply.Result.Code, err, want)
+	}
+}
+
+func (c *lastSeat) expectSoldToY() {
+	c.t.Helper()
+	c.expect(dems.CommandFailed, c.booking(customerX))
+	c.expect(dems.OK, c.booking(customerY))
+}
+
+func (c *lastSeat) restartAll() {
+	for _, id := range c.IDs() {
+		c.KillNode(id)
+	}
+	for _, id := range c.IDs() {
+		c.StartNode(id)
+	}
+}
+
+// awaitIncarnations waits until the nodes are equal, and are some incarnations.
+func (c *lastSeat) awaitIncarnations(want ...uint64) {
+	c.t.Helper()
+	time.Sleep(15 * time.Second)
+	c.WaitEqual()
+	for _, member := range c.Status("n1").Members {
+		i := slices.Index(c.IDs(), member.ID)
+		if member.Incarnation != want[i] || member.Suffrage != cluster.Voter {
+			c.t.Errorf("%+v, and not incarnation %d", member, want[i])
+		}
+	}
+}
+
+func TestRefusedCommandNeverReturns(t *testing.T) {
+	for _, absence := range []string{"dead", "cut off"} {
+		t.Run(absence, func(t *testing.T) {
+			story.Run(t, func(t *testing.T) {
+				c := sellLastSeat(t, 3)
+				c.plant(everyTime, "n1", "n2")
+				for _, other := range c.IDs() {
+					c.Network.SetLink(c.Address(other), c.Address("n3"), faultnet.Link{Cut: true})
+					c.Network.SetLink(c.Address("n3"), c.Address(other), faultnet.Link{Cut: true})
+				}
+				if absence == "dead" {
+					c.KillNode("n3")
+				}
+				time.Sleep(2 * time.Second)
+				c.expectSoldToY()
+				time.Sleep(2 * time.Second)
+
+				c.plant(0, "n1", "n2")
+				c.Network.Heal()
+				if absence == "dead" {
+					c.StartNode("n3")
+				}
+				c.awaitIncarnations(1, 1, 1)
+
+				if err := c.core.Replace(t.Context(), "n2"); err != nil {
+					t.Fatal(err)
+				}
+				c.awaitIncarnations(1, 2, 1)
+				c.restartAll()
+				c.awaitIncarnations(1, 2, 1)
+				c.expectSoldToY()
+
+				c.WaitEqual()
+				had := c.Status("n2").Digest
+				c.KillNode("n2")
+				if got, err := node.Recover(t.Context(), c.Dir("n2"), io.Discard); err != nil || got.Head.ID.Digest != had {
+					t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, had)
+				}
+			})
+		})
+	}
+}
+
+func TestAcknowledgedCommandIsNeverRefused(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+			story.Run(t, func(t *testing.T) {
+				c := sellLastSeat(t, nodes)
+				c.expect(dems.OK, c.booking(customerX))
+
+				c.plant(everyTime, c.IDs()...)
+				c.restartAll()
+				time.Sleep(20 * time.Second)
+				for _, id := range c.IDs() {
+					c.Eventually("stuck", func(ctx context.Context) error {
+						health, err := c.Node(id).Health(ctx)
+						if !cluster.NewProblems(health.Problems...).Has(cluster.Stuck) {
+							return errors.Join(err, fmt.Errorf("%s has %v", id, health.Problems))
+						}
+						return nil
+					})
+				}
+
+				c.plant(0, c.IDs()...)
+				c.restartAll()
+				c.awaitIncarnations(1, 1, 1)
+				c.expect(dems.EventFull, c.booking(customerY))
+			})
+		})
+	}
+}
+
+func TestPassingFaultIsNotMadePermanent(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+			story.Run(t, func(t *testing.T) {
+				c := sellLastSeat(t, nodes)
+				if nodes == 3 {
+					c.KillNode("n3")
+				}
+				c.plant(1, "n1")
+				c.expect(dems.OK, c.booking(customerX))
+			})
+		})
+	}
+}
+
+func TestNodeThatFailsAloneIsReplaced(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 3)
+		if err := c.core.Transfer(t.Context(), "n1"); err != nil {
+			t.Fatal(err)
+		}
+		c.plant(everyTime, "n1")
+		c.expect(dems.OK, c.booking(customerX))
+		c.expect(dems.EventFull, c.booking(customerY))
+		c.awaitIncarnations(2, 1, 1)
+	})
+}
+
+func TestRepeatingAFailedCommandDoesNoHarm(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 3)
+		c.plant(everyTime, c.IDs()...)
+		c.expectSoldToY()
+
+		for i, want := range []dems.Code{dems.CommandFailed, dems.CommandFailed, dems.RateLimited, dems.RateLimited} {
+			again := c.booking(customerX)
+			again.Key = fmt.Sprint(i)
+
+			var others sync.WaitGroup
+			for other := range 20 {
+				others.Go(func() { c.expect(dems.EventFull, c.booking(uint16(100*(i+1)+other))) })
+			}
+			c.expect(want, again)
+			others.Wait()
+		}
+		c.expectSoldToY()
+		c.awaitIncarnations(1, 1, 1)
+	})
+}

@@ -1,0 +1,100 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"time"
+
+	"dems"
+	"dems/internal/feature"
+	"dems/internal/wait"
+	"dems/test/faultnet"
+)
+
+const (
+	// bugKey begins the keys of the commands that panic half-way on every node.
+	bugKey = "bug-"
+	// One fault in bugShare follows such a command, if the cluster can refuse it.
+	bugShare = 4
+)
+
+// strike is the bug of every node's program, until that is repaired.
+func (s *simulation) strike(command *dems.Command) {
+	if strings.HasPrefix(command.Key, bugKey) && !s.isRepaired.Load() {
+		panic("a bug of the simulation")
+	}
+}
+
+// meetBug sometimes sends a command that fails on every node, and disturbs one node or the network meanwhile. It waits
+// for the refusal: if a majority restarted before that, the cluster would rightly be stuck. All later faults meet a log
+// with that command.
+func (s *simulation) meetBug(ctx context.Context, step int) {
+	random := s.stream(bugStreams + uint64(step))
+	isWhole := len(s.running()) == len(s.IDs()) && s.apart == nil && len(s.spared(ctx)) == 0 && s.unfinishedChange() == ""
+	isDue := step == 0 || random.IntN(bugShare) == 0
+	if !isDue || !isWhole || !s.history.has(feature.FailedCommands) {
+		return
+	}
+
+	sender := newClient(s, 100+step*len(s.frontEnds))
+	command := sender.command()
+	for !command.Op.Mutates() {
+		command = sender.command()
+	}
+	command = withOwnIDs(command)
+	command.Key = fmt.Sprint(bugKey, step)
+
+	s.logger.Info("a command meets a bug", "operation", command.Op)
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	sending.Go(func() {
+		ctx, cancel := context.WithTimeout(ctx, RecoveryTime)
+		defer cancel()
+
+		floor := s.history.acknowledged()
+		for sender.ask(ctx, &command, floor) != nil {
+			if !wait.For(ctx, pollInterval) {
+				s.history.fail("%s has met a bug, and is not refused", command.Key)
+				return
+			}
+		}
+	})
+	time.Sleep(time.Duration(random.Int64N(int64(4*s.distance.Delay + time.Millisecond))))
+	s.disturbRefusal(ctx, random)
+}
+
+func (s *simulation) disturbRefusal(ctx context.Context, random *rand.Rand) {
+	id := s.IDs()[random.IntN(len(s.IDs()))]
+	switch random.IntN(5) {
+	case 0:
+		if s.canSpare(ctx, id) {
+			s.stop(id, true)
+			time.Sleep(time.Duration(random.Int64N(int64(faultInterval))))
+			s.start(id)
+		}
+	case 1:
+		s.partition(random)
+		time.Sleep(faultInterval)
+		s.heal()
+	case 2:
+		s.slow(faultnet.Link{Loss: random.Float64() / 10, Jitter: 10 * time.Millisecond})
+	case 3:
+		s.transfer(ctx, id)
+	}
+}
+
+// repairBug restarts a node with a program that would execute the refused commands. Later starts have it, too.
+func (s *simulation) repairBug(ctx context.Context) error {
+	if !s.history.has(feature.FailedCommands) {
+		return nil
+	}
+
+	s.isRepaired.Store(true)
+	id := s.IDs()[s.stream(repairStream).IntN(len(s.IDs()))]
+	s.stop(id, false)
+	s.start(id)
+	return s.awaitHealth(ctx, RecoveryTime)
+}

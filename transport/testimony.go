@@ -1,0 +1,26 @@
+package transport
+
+import (
+	"context"
+
+	"dems/cluster"
+	"dems/internal/replica"
+)
+
+var testimonyRPC = unary("testimony", nothingFields, testimonyFields,
+	func(handler replica.Server, ctx context.Context, _ nothing) (cluster.Testimony, error) {
+		return handler.Testify(ctx)
+	})
+
+// Testify returns which commands have failed on the node, and which it has refused.
+func (r *Replica) Testify(ctx context.Context) (cluster.Testimony, error) {
+	return testimonyRPC.ask(ctx, r, nothing{})
+}
+
+func testimonyFields(c *cluster.Codec, said *cluster.Testimony) {
+	c.Node(&said.Node.Node)
+	c.Uints(&said.Node.Number, &said.Applied, &said.Pending)
+	c.Flag(&said.IsVoter)
+	cluster.RefusalFields(c, &said.Failing)
+	cluster.List(c, &said.Notes, cluster.MaxRefusals, 3, cluster.RefusalFields)
+}
