@@ -23,9 +23,9 @@ func TestFaultNames(t *testing.T) {
 		got  []string
 		want string
 	}{
-		{kinds, "none wrong-results wrong-state slow mute partition latency"},
+		{kinds, "none wrong-results wrong-state slow mute partition latency bug"},
 		{directions, "both incoming outgoing"},
-		{[]string{(cluster.Latency + 1).String(), cluster.FaultKind(255).String(), (cluster.Outgoing + 1).String()}, "unknown unknown unknown"},
+		{[]string{(cluster.Bug + 1).String(), cluster.FaultKind(255).String(), (cluster.Outgoing + 1).String()}, "unknown unknown unknown"},
 	} {
 		if got := strings.Join(test.got, " "); got != test.want {
 			t.Errorf("%s; want %s", got, test.want)

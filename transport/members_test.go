@@ -189,7 +189,7 @@ func TestRequestsAboutMembersAreChecked(t *testing.T) {
 		"a suspicion of no name":      rawRequest("suspect", cluster.Suspicion{Leader: "N"}, suspicionFields),
 		"a replacement of nobody":     rawRequest("replace", "", (*cluster.Codec).Node),
 		"a replacement of no name":    rawRequest("replace", "n 2", (*cluster.Codec).Node),
-		"an unknown fault":            fault(cluster.Fault{Kind: cluster.Latency + 1}),
+		"an unknown fault":            fault(cluster.Fault{Kind: cluster.Bug + 1}),
 		"too many requests":           fault(cluster.Fault{Kind: cluster.Mute, Requests: cluster.MaxFaultRequests + 1}),
 		"negative requests":           fault(cluster.Fault{Kind: cluster.Mute, Requests: -1}),
 		"a slow node without a delay": fault(cluster.Fault{Kind: cluster.Slow}),

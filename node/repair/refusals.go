@@ -8,10 +8,14 @@ import (
 	"dems/cluster"
 	"dems/internal/ask"
 	"dems/internal/feature"
-	"dems/internal/replica"
 	"dems/internal/wait"
 	"dems/quorum"
 )
+
+// witness is a Peer that tells of commands that fail.
+type witness interface {
+	Testify(ctx context.Context) (cluster.Testimony, error)
+}
 
 var errOtherRefusals = errors.New("no majority of the voters has refused the same commands")
 
@@ -53,8 +57,8 @@ func (m *Manager) mayAwaitRefusal(ctx context.Context, id cluster.NodeID) bool {
 
 // testimonyOf returns the testimony of a node, or the zero one if it does not answer.
 func (m *Manager) testimonyOf(ctx context.Context, id cluster.NodeID) cluster.Testimony {
-	if witness, is := m.peer(id).(replica.Witness); is {
-		if said, err := witness.Testify(ctx); err == nil && said.Node.Node == id {
+	if peer, is := m.peer(id).(witness); is {
+		if said, err := peer.Testify(ctx); err == nil && said.Node.Node == id {
 			return said
 		}
 	}

@@ -25,7 +25,7 @@ import (
 const (
 	// segmentCacheBytes bounds the sealed segments that a front end keeps, with their changes. That is more
 	// than one filtered request looks at.
-	segmentCacheBytes = 96 << 20
+	segmentCacheBytes = 104 << 20
 	// maxSegmentLoads is how many old segments are fetched at once. More wait, so consumers that catch up
 	// cannot take all processors or the connections to the nodes.
 	maxSegmentLoads = 4

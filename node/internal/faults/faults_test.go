@@ -106,7 +106,7 @@ func isBadRequest(err error) bool {
 func TestMalformedFaultsAreRefused(t *testing.T) {
 	f := New(true, func(uint64) string { t.Error("the state was altered"); return "" }, new(fakeNetwork))
 	for _, fault := range []cluster.Fault{
-		{Kind: cluster.Latency + 1}, {Kind: 255}, {Kind: cluster.Mute, Requests: -1}, {Kind: cluster.WrongResults, Requests: cluster.MaxFaultRequests + 1},
+		{Kind: cluster.Bug + 1}, {Kind: 255}, {Kind: cluster.Mute, Requests: -1}, {Kind: cluster.WrongResults, Requests: cluster.MaxFaultRequests + 1},
 		{Kind: cluster.Slow}, {Kind: cluster.Slow, Delay: cluster.MaxFaultDelay + 1}, {Kind: cluster.Mute, Delay: 1},
 		{Kind: cluster.WrongState, Requests: 3},
 	} {
