@@ -200,7 +200,8 @@ export class ClusterView {
 
     const stuck = nodes.filter((node) => node.problems?.some(({code}) => code === 'stuck'));
     if (stuck.length > 0 && !hasMajority(nodes)) {
-      return ['A bug has stopped the cluster.', `Keep every data folder. The problem of ${names(stuck)} says what to do.`];
+      const advice = `Keep every data folder. The problem of ${names(stuck)} says what to do.`;
+      return ['A bug has stopped the cluster.', advice];
     }
 
     if (!hasMajority(nodes)) {
