@@ -16,8 +16,10 @@ func mayHaveReserved(c *customer, lots []lot) bool {
 }
 
 // claimReserved returns the first target that takes a customer, and makes the customer's reserved room there free.
-// usual is the first that takes it without such room. Both may be nil.
+// usual is the first that takes it without such room. Both may be nil. A cart ends only if the booking would otherwise,
+// because its customer may be paying for it.
 func (t *targets) claimReserved(usual *target, c *customer, lots []lot, wanted *shape, seats uint32) *target {
+	chosen := usual
 	for _, one := range t.reserved {
 		if usual != nil && one.turn > usual.turn {
 			break
@@ -26,13 +28,22 @@ func (t *targets) claimReserved(usual *target, c *customer, lots []lot, wanted *
 			continue
 		}
 
-		if seen, carts := t.seenBy(one, c, lots); t.refusal(&seen, c, carts, wanted, seats) == dems.OK {
+		switch seen, carts := t.seenBy(one, c, lots); {
+		case t.refusal(&seen, c, carts, wanted, seats) != dems.OK:
+		case len(carts) == 0:
 			*one = seen
-			t.release(carts, c, one)
 			return one
+		case chosen == nil:
+			chosen = one
 		}
 	}
-	return usual
+
+	if chosen != usual {
+		var carts endedHolds
+		*chosen, carts = t.seenBy(chosen, c, lots)
+		t.release(carts, c, chosen)
+	}
+	return chosen
 }
 
 // seenBy returns a target with the room that it has for the lots of a customer, and the holds that end for that.
@@ -66,10 +77,6 @@ func (t *targets) seenBy(one *target, c *customer, lots []lot) (seen target, car
 
 // release ends the carts of a customer, so that later customers get their seats. One target has counted them already.
 func (t *targets) release(carts endedHolds, c *customer, counted *target) {
-	if len(carts) == 0 {
-		return
-	}
-
 	for _, l := range carts {
 		t.released.add(l, c.number)
 		t.carts = append(t.carts, *l)

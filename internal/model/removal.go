@@ -172,19 +172,25 @@ func (s State) moves(removed *event, c *dems.Command) (all []dems.Affected) {
 	return all
 }
 
-// target counts the parties of one customer into the first replacement that takes them, if there is one.
+// target counts the parties of one customer into the first replacement that takes them, if there is one. Those where
+// the customer has a cart come last.
 func (s State) target(removed *event, parties []party, c *dems.Command) (State, dems.Affected) {
 	cause := dems.NoTarget
-	for _, e := range s.events {
-		if c.Bookings != dems.Rebook || !s.replaces(e, removed, c) {
-			continue
-		}
+	for _, endsCarts := range []bool{false, true} {
+		for _, e := range s.events {
+			if c.Bookings != dems.Rebook || !s.replaces(e, removed, c) {
+				continue
+			}
+			if e.seatsOf(parties[0].customer) > 0 && !endsCarts {
+				continue
+			}
 
-		next, code := s.admit(e.key, removed, parties)
-		if code == dems.OK {
-			return next, dems.Affected{Outcome: dems.Rebooked, Event: e.key}
+			next, code := s.admit(e.key, removed, parties)
+			if code == dems.OK {
+				return next, dems.Affected{Outcome: dems.Rebooked, Event: e.key}
+			}
+			cause = dems.Cause(code.String())
 		}
-		cause = dems.Cause(code.String())
 	}
 	return s, dems.Affected{Outcome: dems.Cancelled, Cause: cause}
 }

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -28,10 +27,6 @@ var files embed.FS
 type Case struct {
 	Name  string `json:"name"`
 	Steps []Step `json:"steps"`
-
-	// From and Below bound the levels at which the case holds. 0 is no bound.
-	From  int `json:"from"`
-	Below int `json:"below"`
 }
 
 // Step is one operation and its expected answer.
@@ -123,35 +118,8 @@ func runFolder(t *testing.T, target REST, folder string) {
 		t.Fatal(err)
 	}
 	for _, next := range cases {
-		if next.holdsAt(t, target) {
-			t.Run(next.Name, func(t *testing.T) { runCase(t, target, next) })
-		}
+		t.Run(next.Name, func(t *testing.T) { runCase(t, target, next) })
 	}
-}
-
-// holdsAt reports whether a case is for the level of a cluster.
-func (c Case) holdsAt(t *testing.T, target REST) bool {
-	if c.From == 0 && c.Below == 0 {
-		return true
-	}
-
-	client := target.Client
-	if client == nil {
-		client = http.DefaultClient
-	}
-	response, err := client.Get(target.BaseURL + "/v1/cluster")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-
-	var status struct {
-		Present int `json:"level"`
-	}
-	if err := json.NewDecoder(response.Body).Decode(&status); err != nil || status.Present == 0 {
-		t.Fatalf("the cluster does not say its level: %v", err)
-	}
-	return status.Present >= c.From && (c.Below == 0 || status.Present < c.Below)
 }
 
 func runCase(t *testing.T, target REST, c Case) {
