@@ -20,12 +20,8 @@ func (r *Reader) Rehearse(ctx context.Context, commands []dems.Command) int {
 			continue
 		}
 
-		// The rehearsal would not see the order that an earlier line writes.
-		order := commands[i].OrderID
-		writesIt := func(c dems.Command) bool {
-			return c.Op.Mutates() && c.OrderID == order && c.Customer == commands[i].Customer
-		}
-		if order != "" && slices.ContainsFunc(commands[:i], writesIt) {
+		// The rehearsal would not see what an earlier line writes.
+		if slices.ContainsFunc(commands[:i], func(c dems.Command) bool { return writesFor(&c, &commands[i]) }) {
 			count = i
 			break
 		}
@@ -42,4 +38,17 @@ func (r *Reader) Rehearse(ctx context.Context, commands []dems.Command) int {
 		}
 	}
 	return count
+}
+
+// writesFor reports whether a command may write a record that a read shows.
+func writesFor(write, read *dems.Command) bool {
+	switch {
+	case !write.Op.Mutates():
+		return false
+	case !write.Customer.IsCustomer(): // an event, a plan, or anybody's ticket
+		return true
+	case read.Customer.IsCustomer():
+		return read.Customer == write.Customer
+	}
+	return read.Op != dems.GetEvent // which only counts seats
 }
