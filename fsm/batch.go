@@ -66,11 +66,11 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 			continue
 		}
 
-		isRefused := m.isRefusedFrom(i)
-		if isRefused {
-			m.noteFailure(command, applied)
+		if m.isRefusedFrom(i) {
+			m.refuse(command, result, results, applied)
+		} else {
+			m.executeOne(command, result, results, applied)
 		}
-		m.executeOne(command, result, isRefused, results, applied)
 		switch {
 		case result.Code == dems.RateLimited:
 			heldBack = append(heldBack, command.By)
@@ -128,13 +128,11 @@ func (m *Machine) admit(command *dems.Command, size int) dems.Code {
 
 // executeOne executes one command, fills result in and adds it to results. Results are stored under
 // the command's key, refusals too, unless the syntax is wrong or the user is held back.
-func (m *Machine) executeOne(
-	command *dems.Command, result *dems.Result, isRefused bool, results *cluster.Codec, applied *Applied,
-) {
+func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results *cluster.Codec, applied *Applied) {
 	result.Code = m.check(command)
 	if result.Code != dems.OK || command.Key == "" || !command.Op.Mutates() {
 		if result.Code == dems.OK {
-			m.attempt(command, result, isRefused)
+			m.attempt(command, result)
 		}
 		cluster.ResultFields(results, result)
 		return
@@ -144,7 +142,7 @@ func (m *Machine) executeOne(
 	if found {
 		m.replay(stored, fingerprint, result)
 	} else {
-		m.attempt(command, result, isRefused)
+		m.attempt(command, result)
 	}
 	start := len(results.Data())
 	if cluster.ResultFields(results, result); !found && result.Code != dems.RateLimited {

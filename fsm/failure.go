@@ -26,7 +26,12 @@ type failure struct {
 	user        uint64 // see userTag
 	op          uint64
 	fingerprint uint64
-	time        uint64 // by the clock of commands
+	time        uint64 // of the command; the machine's clock stands still after a front end's was ahead
+}
+
+// isNear reports whether the failure is within some time of a command. The clocks of front ends differ both ways.
+func (f *failure) isNear(command *dems.Command, period time.Duration) bool {
+	return command.Time.Sub(instant(f.time)).Abs() <= period
 }
 
 func failureFields(c *cluster.Codec, f *failure) {
@@ -70,22 +75,39 @@ func (m *Machine) isRefusedFrom(position int) bool {
 	return m.refusal.Index == m.index && position >= m.refusal.Position
 }
 
-// attempt executes a command whose syntax is right, unless it is refused or held back.
-func (m *Machine) attempt(command *dems.Command, result *dems.Result, isRefused bool) {
-	switch {
-	case isRefused && command.Op.Mutates():
-		result.Code = dems.CommandFailed
-	case isRefused:
-		result.Code = dems.Internal
-	case m.holdsBack(command):
+// attempt executes a command whose syntax is right, unless it is held back.
+func (m *Machine) attempt(command *dems.Command, result *dems.Result) {
+	if m.holdsBack(command) {
 		result.Code = dems.RateLimited
-	default:
-		m.oversold = nil
-		m.operate(command, result)
-		m.checkOversold()
-		if m.halfway != nil {
-			m.halfway(command)
-		}
+		return
+	}
+
+	m.oversold = nil
+	m.operate(command, result)
+	m.checkOversold()
+	if m.halfway != nil {
+		m.halfway(command)
+	}
+}
+
+// refuse is executeOne for the command that has failed. It neither checks the command nor replays a result, because the
+// bug may be there.
+func (m *Machine) refuse(command *dems.Command, result *dems.Result, results *cluster.Codec, applied *Applied) {
+	m.noteFailure(command, applied)
+
+	name := nameOfKey(command.By, command.Key)
+	_, result.Replayed = m.keys.find(m.keyOwner(command.By), name)
+	if result.Replayed || !command.Op.Mutates() { // CommandFailed would deny what the stored result has promised
+		result.Code = dems.Internal
+		cluster.ResultFields(results, result)
+		return
+	}
+
+	result.Code = dems.CommandFailed
+	start := len(results.Data())
+	cluster.ResultFields(results, result)
+	if command.Key != "" && isUser(command.By, m.cities) {
+		m.storeKey(command.By, name, m.fingerprintOf(command), results.Data()[start:], applied)
 	}
 }
 
@@ -96,7 +118,9 @@ func (m *Machine) noteFailure(command *dems.Command, applied *Applied) {
 		m.failures = m.failures[1:]
 	}
 
-	added := failure{m.refusal, userTag(command.By), uint64(command.Op), m.fingerprintOf(command), m.clock}
+	added := failure{
+		m.refusal, userTag(command.By), uint64(command.Op), m.fingerprintOf(command), milliseconds(command.Time),
+	}
 	m.failures = append(m.failures, added)
 	m.common.add(added.hash())
 
@@ -108,20 +132,20 @@ func (m *Machine) noteFailure(command *dems.Command, applied *Applied) {
 
 // holdsBack reports whether a command's user keeps meeting a bug with it.
 func (m *Machine) holdsBack(command *dems.Command) bool {
-	if last := len(m.failures) - 1; last < 0 || !within(holdBack, m.failures[last].time, m.clock) {
+	if last := len(m.failures) - 1; last < 0 || !m.failures[last].isNear(command, holdBack) {
 		return false
 	}
 
 	user, ofUser, same, isRecent := userTag(command.By), 0, 0, false
 	for _, f := range slices.Backward(m.failures) {
-		if !within(failureMemory, f.time, m.clock) {
+		if !f.isNear(command, failureMemory) {
 			break
 		}
 		if f.user != user || f.op != uint64(command.Op) {
 			continue
 		}
 
-		isRecent = isRecent || within(holdBack, f.time, m.clock)
+		isRecent = isRecent || f.isNear(command, holdBack)
 		ofUser++
 		if f.fingerprint == m.fingerprintOf(command) {
 			same++
@@ -169,7 +193,7 @@ func (m *Machine) checkOversold() {
 func (m *Machine) checkFailures() error {
 	var last failure
 	for _, f := range m.failures {
-		isInOrder := f.Index > last.Index && f.Index <= m.index && f.time >= last.time && f.time <= m.clock
+		isInOrder := f.Index > last.Index && f.Index <= m.index && f.time <= m.clock
 		if !isInOrder || !feature.Has(m.Level(), feature.FailedCommands) {
 			return broken("the refusal at %d is out of order, or at level %d", f.Index, m.Level())
 		}

@@ -59,11 +59,23 @@ func TestRefusedCommandStoresOnlyItsKey(t *testing.T) {
 	}
 }
 
+func TestFailedReplayKeepsTheStoredResult(t *testing.T) {
+	h, booking := failingHarness(t), keyedBooking("TORC0101", "a")
+	h.want(dems.OK, booking)
+	if got := h.refuse(0, booking); got[0] != dems.Internal || len(h.last.Facts) > 0 || !h.want(dems.OK, booking).Replayed {
+		t.Error(got)
+	}
+}
+
 func TestUserWhoKeepsMeetingABugIsHeldBack(t *testing.T) {
 	h := failingHarness(t)
 	adding := func(seats int, key any) dems.Command {
 		return withKey(add("TORM0001", "seminar", "TORA100519", uint32(seats)), fmt.Sprint(key))
 	}
+	h.now = h.now.Add(time.Hour) // a clock that was ahead holds nobody back for longer
+	h.want(dems.OK, adding(2, "ahead"))
+	h.now = h.now.Add(-time.Hour)
+
 	for i := range sameFailures {
 		h.refuse(0, adding(1, i))
 	}

@@ -69,8 +69,7 @@ func sharedBugs() []planted.Edit {
 		after("fsm/order_rules.go", "result.Order = m.showOrder(new(dems.Order), o)", `crash.Strike("read", o.id)`),
 
 		after("fsm/machine.go", "type Machine struct {", "key string"),
-		planted.Import("fsm/failure.go", crash),
-		after("fsm/failure.go", "m.oversold = nil", `m.key = command.Key; crash.Strike("before", m.key)`),
+		after("fsm/batch.go", "result.Code = m.check(command)", `m.key = command.Key; crash.Strike("before", m.key)`),
 		planted.Import("fsm/customer.go", crash),
 		after("fsm/customer.go", "closeCustomer(c *customer, home *sum) {", `crash.Strike("middle", m.key)`),
 		planted.Import("fsm/batch.go", crash),
