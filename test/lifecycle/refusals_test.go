@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +28,8 @@ type lastSeat struct {
 
 	mu       sync.Mutex
 	failures map[cluster.NodeID]int // that are left
+
+	isSlow atomic.Bool // n3 takes 100 ms for an entry
 }
 
 const (
@@ -39,6 +42,11 @@ func sellLastSeat(t *testing.T, nodes int) *lastSeat {
 	c.Cluster = story.Start(t, nodes, func(config *node.Config) {
 		id := config.ID
 		config.Level = cluster.Level5
+		config.Applying = func(context.Context, uint64) {
+			if id == "n3" && c.isSlow.Load() {
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
 		config.Halfway = func(command *dems.Command) {
 			c.mu.Lock()
 			defer c.mu.Unlock()
@@ -146,6 +154,52 @@ func TestRefusedCommandNeverReturns(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRefusalWhileARepairedNodeCatchesUp(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 3)
+		write := func(entries int) {
+			for range entries {
+				c.expect(dems.OK, dems.Command{
+					Op: dems.AddEvent, By: dems.UserID{City: c.event.ID.City, Role: dems.Manager}, Event: c.event, Capacity: 1,
+				})
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
+
+		c.plant(everyTime, "n1", "n2")
+		c.KillNode("n3")
+		write(30)
+		c.isSlow.Store(true)
+		c.StartNode("n3")
+		write(20)
+		c.expectSoldToY()
+		c.awaitIncarnations(1, 1, 1)
+	})
+}
+
+func TestRecoverDoesNotGuessWhetherACommandWasRefused(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 3)
+		c.plant(everyTime, "n3")
+		c.expect(dems.OK, c.booking(customerX))
+		time.Sleep(300 * time.Millisecond)
+
+		c.KillNode("n3")
+		_, err := node.Recover(t.Context(), c.Dir("n3"), io.Discard)
+		if _, isNamed := errors.AsType[*node.Obstacle](err); !isNamed {
+			t.Errorf("before the node knows: %v", err)
+		}
+
+		c.plant(0, "n3")
+		c.StartNode("n3")
+		c.awaitIncarnations(1, 1, 1)
+		c.KillNode("n3")
+		if got, err := node.Recover(t.Context(), c.Dir("n3"), io.Discard); err != nil || got.Bookings != 1 {
+			t.Errorf("afterwards: %d bookings, %v", got.Bookings, err)
+		}
+	})
 }
 
 func TestAcknowledgedCommandIsNeverRefused(t *testing.T) {

@@ -68,6 +68,9 @@ type recorded struct {
 	Incarnation uint64     `json:"incarnation"`
 	Entry       Failure    `json:"entry,omitzero"`
 	Reads       []heldRead `json:"reads,omitempty"`
+
+	// Undecided is an entry in which a command has failed at its first execution. It counts for every program.
+	Undecided uint64 `json:"undecided,omitzero"`
 }
 
 // Record is the failures of this program in one incarnation of a node. Its methods are safe for concurrent use.
@@ -84,6 +87,7 @@ func OpenRecord(dir string, incarnation uint64) *Record {
 	stored := readRecord(dir)
 	if stored.Incarnation != incarnation {
 		stored = recorded{Incarnation: incarnation}
+		_ = os.Remove(filepath.Join(dir, RecordFile)) // if it stays, recover may stop at an entry without need
 	}
 
 	r := &Record{dir: dir}
@@ -94,10 +98,16 @@ func OpenRecord(dir string, incarnation uint64) *Record {
 // FailureIn returns the last failure of this program in the folder of a stopped node, or the zero Failure.
 func FailureIn(dir string) Failure { return readRecord(dir).Entry }
 
+// UndecidedIn returns the index of an entry whose command the peers of a stopped node may have refused, or 0.
+func UndecidedIn(dir string) uint64 { return readRecord(dir).Undecided }
+
 func readRecord(dir string) (stored recorded) {
 	data, err := os.ReadFile(filepath.Join(dir, RecordFile))
-	if err != nil || json.Unmarshal(data, &stored) != nil || stored.Program != program() {
+	if err != nil || json.Unmarshal(data, &stored) != nil {
 		return recorded{}
+	}
+	if stored.Program != program() {
+		return recorded{Incarnation: stored.Incarnation, Undecided: stored.Undecided}
 	}
 	return stored
 }
@@ -116,12 +126,26 @@ func (r *Record) AddEntry(failure Failure) error {
 	})
 }
 
+// SetUndecided records that the peers may refuse a command of an entry.
+func (r *Record) SetUndecided(index uint64) error {
+	return r.change(func(next *recorded) { next.Undecided = index })
+}
+
 // Passed forgets the failure of an entry up to an index that the state has reached.
 func (r *Record) Passed(index uint64) error {
-	if failed := r.Entry().Index; failed == 0 || failed > index {
+	isPassed := func(failed uint64) bool { return failed != 0 && failed <= index }
+	if present := r.present.Load(); !isPassed(present.Entry.Index) && !isPassed(present.Undecided) {
 		return nil
 	}
-	return r.change(func(next *recorded) { next.Entry = Failure{} })
+
+	return r.change(func(next *recorded) {
+		if isPassed(next.Entry.Index) {
+			next.Entry = Failure{}
+		}
+		if isPassed(next.Undecided) {
+			next.Undecided = 0
+		}
+	})
 }
 
 // AddRead holds a read back.

@@ -47,7 +47,7 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 	execution := watch.Execute(func(failure bugs.Failure) { end(obstacle(failure)) })
 	watching.Go(func() { watch.Run(ctx) })
 
-	known := bugs.FailureIn(r.dir)
+	known, undecided := bugs.FailureIn(r.dir), bugs.UndecidedIn(r.dir)
 	apply := func(entry *raft.Log) error {
 		switch {
 		case entry.Index >= before:
@@ -58,6 +58,11 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 
 		execution.Begin(entry.Index)
 		err := execution.Run(r.machine, func() error { return r.apply(entry) })
+		if _, isNoted := r.notes.Of(entry); err == nil && entry.Index == undecided && !isNoted {
+			return &Obstacle{Before: entry.Index, Cause: fmt.Sprintf("entry %d has failed on this node, and the others "+
+				"may have refused it, so try their folders first; to execute it all the same, move %s out of the folder",
+				entry.Index, bugs.RecordFile)}
+		}
 		if err == nil || errors.Is(err, cluster.ErrNewer) {
 			return err
 		}

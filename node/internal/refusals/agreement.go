@@ -31,6 +31,7 @@ const (
 	stuckAfter = 5 * time.Second
 
 	// A node asks for the notes of its peers after its start, and when an entry comes lateBy later than the one before.
+	// It asks again if it has taken that long to get as far as they were.
 	// Without a majority it goes on after surveyTimeout. At worst it then executes a refused command, and is outvoted.
 	lateBy        = time.Second
 	surveyTimeout = 5 * time.Second
@@ -59,10 +60,11 @@ type Agreement struct {
 	notes   atomic.Pointer[Notes]
 	pending atomic.Pointer[pending] // nil unless an entry is in question
 
-	heard       []cluster.Testimony // last
-	hasSurveyed bool
-	delay       time.Duration // between the leader's time of the last entry and this node's
-	waited      time.Duration // at the present entry
+	heard    []cluster.Testimony // last
+	surveyed time.Time           // last
+	horizon  uint64              // how far the peers were then, if they were ahead
+	delay    time.Duration       // between the leader's time of the last entry and this node's
+	waited   time.Duration       // at the present entry
 }
 
 // pending is an entry that is in question. It never changes.
@@ -203,7 +205,11 @@ func (a *Agreement) note(refusal cluster.Refusal) error {
 // the others have.
 func (a *Agreement) surveyIfDue(ctx context.Context, entry *raft.Log) error {
 	defer func() { a.delay = time.Since(entry.AppendedAt) }()
-	if a.hasSurveyed && time.Since(entry.AppendedAt)-a.delay < lateBy {
+	isDue := a.surveyed.IsZero() || time.Since(entry.AppendedAt)-a.delay >= lateBy
+	if a.horizon != 0 && entry.Index > a.horizon {
+		isDue, a.horizon = isDue || time.Since(a.surveyed) >= lateBy, 0
+	}
+	if !isDue {
 		return nil
 	}
 
@@ -217,7 +223,13 @@ func (a *Agreement) surveyIfDue(ctx context.Context, entry *raft.Log) error {
 			return ctx.Err()
 		}
 	}
-	a.hasSurveyed = true
+
+	a.surveyed = time.Now()
+	for _, peer := range a.heard {
+		if peer.Applied > entry.Index {
+			a.horizon = max(a.horizon, peer.Applied)
+		}
+	}
 	return nil
 }
 

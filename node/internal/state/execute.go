@@ -76,6 +76,11 @@ func (a *Applier) execute(entry *raft.Log, trial *quorum.Trial) (applied fsm.App
 	if position, inCommand := s.machine.Failed(); inCommand && trial != nil && !isRefused {
 		a.lastFailure.Store(new(a.execution.Failure(err)))
 		a.Logger.Error("a command has failed", "index", entry.Index, "position", position, "error", err)
+		if trial.Failures == 0 && !trial.WasLogged {
+			if err := a.Record.SetUndecided(entry.Index); err != nil {
+				a.Logger.Error("a failure is not recorded", "error", err)
+			}
+		}
 		a.Agreement.Failed(trial, position)
 		if s.rebuildLocked(a, entry.Index, before) {
 			return fsm.Applied{}, errRebuilt
