@@ -65,16 +65,23 @@ func TestRecordCountsOneProgramAtOneEntry(t *testing.T) {
 			t.Fatalf("after failure %d: %+v", i, got)
 		}
 	}
-	if OpenRecord(dir, 2).Entry().IsFinal() {
-		t.Error("the next incarnation is stuck")
+	if err := OpenRecord(dir, 1).SetUndecided(9); err != nil {
+		t.Fatal(err)
 	}
 
 	path := filepath.Join(dir, RecordFile)
 	stored, _ := os.ReadFile(path)
-	for _, other := range [][]byte{bytes.ReplaceAll(stored, []byte(program()), []byte("repaired")), stored[:20]} {
+	if OpenRecord(dir, 2).Entry().IsFinal() || UndecidedIn(dir) != 0 {
+		t.Error("the next incarnation has the failures")
+	}
+
+	for _, other := range [][]byte{stored[:20], bytes.ReplaceAll(stored, []byte(program()), []byte("repaired"))} {
 		if err := os.WriteFile(path, other, 0o600); err != nil || OpenRecord(dir, 1).Entry().IsFinal() {
 			t.Errorf("stuck by %s, %v", other, err)
 		}
+	}
+	if UndecidedIn(dir) != 9 {
+		t.Error("the repaired program forgets what may have been refused")
 	}
 }
 
