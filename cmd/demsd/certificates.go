@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"os"
 	"os/signal"
 	"sync/atomic"
@@ -16,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"dems/frontend"
+	"dems/internal/acme"
 	"dems/internal/input"
 	"dems/transport"
 )
@@ -49,6 +49,7 @@ type certificates struct {
 	logger   *slog.Logger
 	registry prometheus.Registerer
 	all      []*followed
+	managed  *acme.Manager // renews itself; may be nil
 	hangups  chan os.Signal
 }
 
@@ -60,11 +61,21 @@ func newCertificates(logger *slog.Logger, registry prometheus.Registerer) *certi
 
 // add follows another certificate. Towards names the peers to which it is shown.
 func (c *certificates) add(towards string, one certificate) {
+	c.measure(towards, one.NotAfter)
+	c.all = append(c.all, &followed{certificate: one, towards: towards, logger: c.logger.With("towards", towards)})
+}
+
+// addManaged reports on a certificate for clients that needs no reloading and no reminders.
+func (c *certificates) addManaged(manager *acme.Manager) {
+	c.measure("clients", manager.NotAfter)
+	c.managed = manager
+}
+
+func (c *certificates) measure(towards string, notAfter func() time.Time) {
 	c.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dems_certificate_expiry_timestamp_seconds", Help: "When the certificate ends, in Unix time.",
 		ConstLabels: prometheus.Labels{"towards": towards},
-	}, func() float64 { return float64(one.NotAfter().Unix()) }))
-	c.all = append(c.all, &followed{certificate: one, towards: towards, logger: c.logger.With("towards", towards)})
+	}, func() float64 { return float64(notAfter().Unix()) }))
 }
 
 // checks returns the lines of /readyz that say when the certificates end. One that has expired is only
@@ -80,6 +91,16 @@ func (c *certificates) checks(now time.Time) (checks []frontend.Check) {
 		if now.After(ends) {
 			check.Name = name
 			check.Warning = "it has expired (" + ends.Format(time.RFC3339) + "), so no new connection succeeds"
+		}
+		checks = append(checks, check)
+	}
+
+	if c.managed != nil {
+		check := frontend.Check{Name: "certificate for clients"}
+		if err := c.managed.Problem(); err != nil {
+			check.Warning = err.Error()
+		} else {
+			check.Name += " until " + c.managed.NotAfter().UTC().Format(time.DateOnly)
 		}
 		checks = append(checks, check)
 	}
@@ -163,12 +184,9 @@ func (w *webCertificate) Reload() (changed bool, err error) {
 // NotAfter implements certificate.
 func (w *webCertificate) NotAfter() time.Time { return w.current.Load().Leaf.NotAfter }
 
-// protect has a server show the certificate, if there is one.
-func (w *webCertificate) protect(server *http.Server) {
-	if w == nil {
-		return
-	}
-	server.TLSConfig = &tls.Config{
+// tlsConfig shows the current certificate.
+func (w *webCertificate) tlsConfig() *tls.Config {
+	return &tls.Config{
 		MinVersion:     tls.VersionTLS12,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return w.current.Load(), nil },
 	}

@@ -156,7 +156,7 @@ func TestCertificateForClients(t *testing.T) {
 			continue
 		}
 		server := &http.Server{}
-		shown.protect(server)
+		server.TLSConfig = shown.tlsConfig()
 		got, err := server.TLSConfig.GetCertificate(&tls.ClientHelloInfo{})
 		if err != nil || got.Leaf.Subject.CommonName != step.shows {
 			t.Errorf("%s as %s: shows %s, %v", step.from, step.to, got.Leaf.Subject, err)

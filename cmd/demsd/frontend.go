@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -25,6 +26,8 @@ import (
 type frontEndFlags struct {
 	id, listen, url, pkiDir, pidDir, issuers, issuersCAFile, tlsCert, tlsKey string
 
+	acme                        acmeFlags
+	redirectListen              string
 	nodes                       []string
 	plainHTTP, noAuthentication bool
 	serving                     rest.Config
@@ -39,8 +42,9 @@ func newFrontEndCommand() *cobra.Command {
 of the nodes answered. It keeps nothing; run as many as you like. It needs a certificate of the
 cluster and the public keys of tokens, tokens*.pub, in --pki-dir; see demsd pki.
 
-Clients send a token; see demsd pki token. Beyond this machine they need TLS as well: give --tls-cert
-and --tls-key, or --plain-http where a proxy in front does that.`,
+Clients send a token; see demsd pki token. Beyond this machine they need TLS as well: give
+--acme-domain to get a certificate from Let's Encrypt, --tls-cert and --tls-key for one of your own,
+or --plain-http where a proxy in front has TLS.`,
 		Example: `  demsd pki all --nodes n1,n2,n3 --frontends fe1
   demsd frontend --id fe1 --listen 127.0.0.1:8080 --nodes 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003`,
 		RunE: func(command *cobra.Command, _ []string) error { return runFrontEnd(command.Context(), flags) },
@@ -57,6 +61,9 @@ and --tls-key, or --plain-http where a proxy in front does that.`,
 	set.StringVar(&flags.tlsCert, "tls-cert", "",
 		"the certificate for clients, a PEM file (default: plain HTTP)")
 	set.StringVar(&flags.tlsKey, "tls-key", "", "the key of --tls-cert, a PEM file")
+	flags.acme.add(set)
+	set.StringVar(&flags.redirectListen, "redirect-listen", "",
+		"HOST:PORT on which plain HTTP is redirected to HTTPS, usually :80 (default: none)")
 	set.BoolVar(&flags.plainHTTP, "plain-http", false,
 		"listen on any address without TLS: behind a proxy that has it, or inside a container")
 	set.StringVar(&flags.url, "url", "",
@@ -136,12 +143,13 @@ func (f *frontEndFlags) check() error {
 	if err := f.checkOrigins(); err != nil {
 		return err
 	}
+	if err := f.checkHTTPS(); err != nil {
+		return err
+	}
 	near, err := isLoopback(f.listen)
 	switch {
 	case err != nil:
 		return err
-	case (f.tlsCert == "") != (f.tlsKey == ""):
-		return errors.New("--tls-cert and --tls-key go together")
 	case f.issuersCAFile != "" && f.issuers == "":
 		return errors.New("--issuers-ca-file needs --issuers")
 	case f.noAuthentication && f.issuers != "":
@@ -149,9 +157,9 @@ func (f *frontEndFlags) check() error {
 	case !near && f.noAuthentication:
 		return fmt.Errorf("--listen %s can be reached from other machines: with --no-authentication anybody there "+
 			"could act as anybody; listen on 127.0.0.1", f.listen)
-	case !near && f.tlsCert == "" && !f.plainHTTP:
+	case !near && !f.hasTLS() && !f.plainHTTP:
 		return fmt.Errorf("--listen %s can be reached from other machines, and tokens would pass in the clear: give "+
-			"--tls-cert and --tls-key, or --plain-http where a proxy in front has TLS", f.listen)
+			"--acme-domain, or --tls-cert and --tls-key, or --plain-http where a proxy in front has TLS", f.listen)
 	}
 	return nil
 }
@@ -180,15 +188,12 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	}
 	certificates := newCertificates(logger, registry)
 	certificates.add("servers", credentials)
-	shown, err := flags.clientCertificate(certificates)
-	if err != nil {
+	var ports clientPorts
+	defer ports.close()
+	if err := ports.open(&flags, certificates); err != nil {
 		return err
 	}
-	listener, err := net.Listen("tcp", flags.listen)
-	if err != nil {
-		return fmt.Errorf("listen on %s: %w", flags.listen, err)
-	}
-	defer func() { _ = listener.Close() }() // the server closes it, too
+	listener := ports.main
 	endpoint, err := openEndpoint(transport.Config{Credentials: credentials, Logger: logger})
 	if err != nil {
 		return err
@@ -207,7 +212,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		Logger: logger, Metrics: registry, Revoked: endpoint.Revoke,
 	}
 	var core *frontend.Core
-	background := []func(context.Context){certificates.run}
+	background := append(ports.tasks, certificates.run)
 	if !flags.noAuthentication {
 		cities := func(ctx context.Context) (dems.Cities, bool) { return core.Cities(ctx) }
 		verifier, err := flags.newVerifier(cities, logger)
@@ -225,21 +230,21 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		return usageError{err}
 	}
 	logger.Info("front end", "url", flags.address(listener), "nodes", flags.nodes)
-	return flags.serveClients(ctx, certified{core, certificates}, listener, shown, append(background, core.Run))
+	return flags.serveClients(ctx, certified{core, certificates}, listener, ports.tls, append(background, core.Run))
 }
 
 // serveClients serves REST until ctx ends and the last request in progress has its answer. The
 // background tasks run meanwhile. They start last, so a front end that cannot serve does not
 // register.
 func (f *frontEndFlags) serveClients(
-	ctx context.Context, core frontend.Cluster, listener net.Listener, shown *webCertificate,
+	ctx context.Context, core frontend.Cluster, listener net.Listener, secure *tls.Config,
 	background []func(context.Context),
 ) error {
 	f.serving.SharedAddress = f.plainHTTP // that of a proxy
 	handler := rest.NewHandler(core, f.serving)
 	defer handler.Flush()
 	server := rest.NewServer(handler, f.serving)
-	shown.protect(server)
+	server.TLSConfig = secure
 	if f.noAuthentication {
 		if err := asOperator(server, f.pkiDir); err != nil {
 			return err
@@ -257,21 +262,11 @@ func openEndpoint(config transport.Config) (_ *transport.Endpoint, err error) {
 	return transport.Listen(config)
 }
 
-// clientCertificate returns the certificate for clients, nil for plain HTTP.
-func (f *frontEndFlags) clientCertificate(certificates *certificates) (*webCertificate, error) {
-	if f.tlsCert == "" {
-		return nil, nil
-	}
-	shown := &webCertificate{certFile: f.tlsCert, keyFile: f.tlsKey}
-	if _, err := shown.Reload(); err != nil {
-		return nil, fmt.Errorf("the certificate for clients: %w", err)
-	}
-	certificates.add("clients", shown)
-	return shown, nil
-}
-
 // address returns the URL of the front end.
 func (f *frontEndFlags) address(listener net.Listener) string {
+	if f.acme.Domain != "" {
+		return cmp.Or(input.URL(f.url), httpsOrigin(f.acme.Domain, listener))
+	}
 	scheme := "http://"
 	if f.tlsCert != "" {
 		scheme = "https://"

@@ -32,6 +32,15 @@ func TestFrontEndFlags(t *testing.T) {
 		"--nodes n1:1 --listen :1 --no-authentication --plain-http":                     "anybody there could act as anybody",
 		"--nodes n1:1 --listen :1 --no-authentication --tls-cert web.crt --tls-key web": "anybody there could act as anybody",
 		"--nodes n1:1 --no-authentication --issuers issuers.json":                       "contradict",
+
+		"--nodes n1:1 --acme-domain a.test":                          "needs --acme-accept-terms",
+		"--nodes n1:1 --acme-accept-terms":                           "need --acme-domain",
+		"--nodes n1:1 --acme-domain *.a.test":                        "is not a domain",
+		"--nodes n1:1 --acme-domain a.test --acme-email a":           "write one address",
+		"--nodes n1:1 --acme-domain a.test --acme-directory a":       "https:// URL",
+		"--nodes n1:1 --acme-domain a.test --tls-cert a --tls-key b": "contradict",
+		"--nodes n1:1 --redirect-listen :80":                         "needs --acme-domain or --tls-cert",
+		"--nodes n1:1 --redirect-listen 80 --tls-cert a --tls-key b": "such as :80",
 	} {
 		status, _, stderr := runDemsd(t, append([]string{"frontend", "--pki-dir", t.TempDir()}, strings.Fields(arguments)...)...)
 		if status != statusUsage || !strings.Contains(stderr, said) {

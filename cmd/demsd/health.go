@@ -50,7 +50,7 @@ servers do. Use that where a failure leads to a restart.`,
 		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
 	}
 	var flags healthFlags
-	var id, pkiDir, dataDir, tlsCert string
+	var id, pkiDir, dataDir, tlsCert, acmeDomain string
 	node := &cobra.Command{
 		Use:   "node",
 		Short: "Check whether a node answers and has caught up",
@@ -90,7 +90,7 @@ answers it and its writes do not keep failing. With --live it asks for /livez, w
 		RunE: func(command *cobra.Command, _ []string) error {
 			return flags.report(command, func(ctx context.Context, address string) (string, error) {
 				url := "http://" + address
-				if tlsCert != "" {
+				if tlsCert != "" || acmeDomain != "" {
 					url = "https://" + address
 				}
 				if flags.live {
@@ -101,6 +101,7 @@ answers it and its writes do not keep failing. With --live it asks for /livez, w
 		},
 	}
 	frontEnd.Flags().StringVar(&tlsCert, "tls-cert", "", "that of the front end, if it has one")
+	frontEnd.Flags().StringVar(&acmeDomain, "acme-domain", "", "that of the front end, if it has one")
 	frontEnd.Flags().StringVar(&flags.listen, "listen", defaultListen, "HOST:PORT that the front end listens on")
 	for _, each := range []*cobra.Command{node, frontEnd} {
 		each.Flags().DurationVar(&flags.wait, "wait", 0, "how long to go on asking until it is well")

@@ -108,7 +108,8 @@ func acceptInsecure(command *cobra.Command) {
 		"use --plain-http; clients need tokens unless --no-authentication is given, on a loopback address")
 
 	commandline.Before(command, func() error {
-		if !*insecure || flags.Changed("plain-http") || flagText(command, "tls-cert") != "" {
+		hasTLS := flagText(command, "tls-cert") != "" || flagText(command, "acme-domain") != ""
+		if !*insecure || flags.Changed("plain-http") || hasTLS {
 			return nil
 		}
 		return flags.Set("plain-http", "true")

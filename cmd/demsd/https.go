@@ -1,0 +1,211 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/mail"
+	"net/url"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/pflag"
+	"golang.org/x/net/netutil"
+
+	"dems/internal/acme"
+	"dems/internal/connlimit"
+	"dems/internal/input"
+)
+
+const (
+	redirectTimeout     = 5 * time.Second // for a request to --redirect-listen, and for its answer
+	redirectConnections = 128             // few, so that they leave the descriptors to HTTPS
+)
+
+// acmeFlags ask an authority for the certificate that a front end shows to clients.
+type acmeFlags struct {
+	acme.Config
+	caFile      string
+	acceptTerms bool
+}
+
+func (f *acmeFlags) add(set *pflag.FlagSet) {
+	set.StringVar(&f.Domain, "acme-domain", "",
+		"get and renew a certificate for this domain, which must point to this machine (default: none)")
+	set.BoolVar(&f.acceptTerms, "acme-accept-terms", false, "accept the terms of service of the certificate authority")
+	set.StringVar(&f.Email, "acme-email", "", "an address for the authority's notices (default: none)")
+	set.StringVar(&f.Directory, "acme-directory", acme.LetsEncrypt, "the URL of the authority")
+	set.StringVar(&f.caFile, "acme-ca", "",
+		"a PEM file with the roots to trust for a private --acme-directory (default: the system's)")
+	set.StringVar(&f.Dir, "acme-dir", "dems-acme", "the folder that keeps the account and the certificate")
+}
+
+func (f *acmeFlags) check() (err error) {
+	if f.Domain == "" {
+		if f.acceptTerms || f.Email != "" || f.caFile != "" {
+			return errors.New("--acme-accept-terms, --acme-email and --acme-ca need --acme-domain")
+		}
+		return nil
+	}
+
+	if f.Domain, err = acme.ParseDomain(f.Domain); err != nil {
+		return fmt.Errorf("--acme-domain: %w", err)
+	}
+	if f.Email != "" {
+		address, err := mail.ParseAddress(f.Email)
+		if err != nil {
+			return fmt.Errorf("--acme-email %q: write one address, such as office@example.org", f.Email)
+		}
+		f.Email = address.Address
+	}
+
+	directory, err := url.Parse(f.Directory)
+	switch {
+	case err != nil || directory.Scheme != "https" || directory.Host == "":
+		return fmt.Errorf("--acme-directory %q: write an https:// URL", f.Directory)
+	case f.Dir == "":
+		return errors.New("--acme-dir: name a folder")
+	case !f.acceptTerms:
+		return errors.New("--acme-domain needs --acme-accept-terms: read the authority's terms first " +
+			"(Let's Encrypt has them at https://letsencrypt.org/repository/)")
+	}
+	return nil
+}
+
+// newManager returns a manager that answers challenges at the listeners. Plain may be nil.
+func (f *acmeFlags) newManager(secure, plain net.Listener) (*acme.Manager, error) {
+	f.HTTPS = secure.Addr().(*net.TCPAddr)
+	if plain != nil {
+		f.HTTP = plain.Addr().(*net.TCPAddr)
+	}
+	if f.caFile != "" {
+		roots, err := input.ReadFile(f.caFile)
+		if err != nil {
+			return nil, fmt.Errorf("--acme-ca: %w", err)
+		}
+		f.Roots = x509.NewCertPool()
+		if !f.Roots.AppendCertsFromPEM(roots) {
+			return nil, fmt.Errorf("--acme-ca: %s holds no PEM certificate", f.caFile)
+		}
+	}
+	return acme.New(f.Config)
+}
+
+func (f *frontEndFlags) hasTLS() bool { return f.tlsCert != "" || f.acme.Domain != "" }
+
+func (f *frontEndFlags) checkHTTPS() error {
+	switch {
+	case (f.tlsCert == "") != (f.tlsKey == ""):
+		return errors.New("--tls-cert and --tls-key go together")
+	case f.tlsCert != "" && f.acme.Domain != "":
+		return errors.New("--tls-cert and --acme-domain contradict each other")
+	case f.redirectListen != "" && !f.hasTLS():
+		return errors.New("--redirect-listen needs --acme-domain or --tls-cert")
+	}
+	if _, _, err := net.SplitHostPort(f.redirectListen); f.redirectListen != "" && err != nil {
+		return fmt.Errorf("--redirect-listen %q: write HOST:PORT, such as :80", f.redirectListen)
+	}
+	return f.acme.check()
+}
+
+// clientPorts is where clients reach a front end.
+type clientPorts struct {
+	main     net.Listener
+	redirect net.Listener // nil without --redirect-listen
+	tls      *tls.Config  // of main; nil for plain HTTP
+	tasks    []func(context.Context)
+}
+
+func (p *clientPorts) close() {
+	for _, listener := range []net.Listener{p.main, p.redirect} {
+		if listener != nil {
+			_ = listener.Close() // its server may have closed it
+		}
+	}
+}
+
+// open listens, and adds the certificate for clients to certificates. Call close even if it fails.
+func (p *clientPorts) open(f *frontEndFlags, certificates *certificates) (err error) {
+	if p.main, err = listenForClients(f.listen); err != nil {
+		return err
+	}
+	if f.redirectListen != "" {
+		if p.redirect, err = listenForClients(f.redirectListen); err != nil {
+			return fmt.Errorf("--redirect-listen: %w", err)
+		}
+	}
+
+	redirect := f.redirectTo(p.main)
+	switch {
+	case f.tlsCert != "":
+		files := &webCertificate{certFile: f.tlsCert, keyFile: f.tlsKey}
+		if _, err := files.Reload(); err != nil {
+			return fmt.Errorf("the certificate for clients: %w", err)
+		}
+		certificates.add("clients", files)
+		p.tls = files.tlsConfig()
+	case f.acme.Domain != "":
+		f.acme.Logger = f.serving.Logger
+		manager, err := f.acme.newManager(p.main, p.redirect)
+		if err != nil {
+			return err
+		}
+		certificates.addManaged(manager)
+		p.tls, redirect = manager.TLSConfig(), manager.Challenges(redirect)
+		p.tasks = append(p.tasks, manager.Run)
+	}
+
+	if p.redirect != nil {
+		p.tasks = append(p.tasks, func(ctx context.Context) { f.serveRedirects(ctx, p.redirect, redirect) })
+	}
+	return nil
+}
+
+func listenForClients(address string) (net.Listener, error) {
+	listener, err := net.Listen("tcp", address)
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return nil, fmt.Errorf("listen on %s: %w; another program has the port, and ss -ltnp names it", address, err)
+	case errors.Is(err, syscall.EACCES):
+		return nil, fmt.Errorf("listen on %s: %w; ports below 1024 need CAP_NET_BIND_SERVICE", address, err)
+	case err != nil:
+		return nil, fmt.Errorf("listen on %s: %w", address, err)
+	}
+	return listener, nil
+}
+
+// redirectTo sends requests to the same path over HTTPS.
+func (f *frontEndFlags) redirectTo(secure net.Listener) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		origin := strings.TrimSuffix(input.URL(f.url), "/")
+		if !strings.HasPrefix(origin, "https://") {
+			asked := url.URL{Host: r.Host}
+			origin = httpsOrigin(cmp.Or(f.acme.Domain, asked.Hostname()), secure)
+		}
+		path := "/" + strings.TrimPrefix(r.URL.RequestURI(), "/")
+		http.Redirect(w, r, origin+path, http.StatusPermanentRedirect)
+	})
+}
+
+// httpsOrigin returns the URL of a host at the port of a listener.
+func httpsOrigin(host string, listener net.Listener) string {
+	_, port, _ := net.SplitHostPort(listener.Addr().String()) // a TCP address has one
+	return "https://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":443")
+}
+
+func (f *frontEndFlags) serveRedirects(ctx context.Context, listener net.Listener, handler http.Handler) {
+	server := &http.Server{
+		Handler: handler, ReadTimeout: redirectTimeout, WriteTimeout: redirectTimeout, MaxHeaderBytes: 16 << 10,
+		ErrorLog: connlimit.ErrorLog(f.serving.Logger),
+	}
+	server.SetKeepAlivesEnabled(false)
+	if err := serveUntil(ctx, server, netutil.LimitListener(listener, redirectConnections), time.Second); err != nil {
+		f.serving.Logger.Error("--redirect-listen is no longer served", "error", err)
+	}
+}

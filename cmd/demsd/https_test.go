@@ -1,0 +1,144 @@
+package main
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/internal/testport"
+	"dems/test/pebble"
+)
+
+const testDomain = "tickets.example.test"
+
+// startWithACME runs a front end that asks an authority for its certificate.
+func startWithACME(t *testing.T, authority *pebble.Authority, listen string, more ...string) {
+	t.Helper()
+	dir := t.TempDir()
+	makeAll(t, dir, dir)
+	startFrontEnd(t, append([]string{
+		"--pki-dir", dir, "--listen", listen, "--no-authentication", "--acme-domain", testDomain, "--acme-accept-terms",
+		"--acme-directory", authority.Directory, "--acme-ca", authority.CAFile, "--acme-dir", t.TempDir(),
+	}, more...)...)
+}
+
+// awaitCheck waits until /readyz has a text.
+func awaitCheck(t *testing.T, address, text string) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+		_, body, _ := ask(t, "https://"+address+"/readyz?verbose", "")
+		if strings.Contains(body, text) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("no %q in:\n%s", text, body)
+		}
+	}
+}
+
+// certificateEnd sends a request over a new connection that checks the certificate, and returns when that ends.
+func certificateEnd(t *testing.T, authority *pebble.Authority, address string) time.Time {
+	t.Helper()
+	client := &http.Client{Transport: &http.Transport{
+		DisableKeepAlives: true, ForceAttemptHTTP2: true,
+		TLSClientConfig: &tls.Config{RootCAs: authority.Roots, ServerName: testDomain},
+	}}
+	response, err := client.Get("https://" + address + "/livez")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK || response.ProtoMajor != 2 {
+		t.Fatalf("%s %s", response.Proto, response.Status)
+	}
+	return response.TLS.PeerCertificates[0].NotAfter
+}
+
+func wantRedirect(t *testing.T, plain, origin string) {
+	t.Helper()
+	const path = "//v1/a%2Fb?c=d"
+	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	response, err := client.Get("http://" + plain + path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if to := response.Header.Get("Location"); response.StatusCode != http.StatusPermanentRedirect || to != origin+path {
+		t.Errorf("%s to %q, want %q", response.Status, to, origin+path)
+	}
+}
+
+func TestACMERenewsWithoutAFailedRequest(t *testing.T) {
+	secure := testport.Address(t)
+	authority := pebble.Start(t, pebble.Config{HTTPS: secure, HTTP: testport.Address(t), Lifetime: 16 * time.Second})
+	startWithACME(t, authority, secure)
+	awaitCheck(t, secure, "certificate for clients until")
+
+	first := certificateEnd(t, authority, secure)
+	end := first
+	for end.Equal(first) { // without a renewal, a request fails when the first one expires
+		time.Sleep(10 * time.Millisecond)
+		end = certificateEnd(t, authority, secure)
+	}
+
+	want := fmt.Sprintf(`dems_certificate_expiry_timestamp_seconds{towards="clients"} %g`, float64(end.Unix()))
+	if _, metrics, _ := ask(t, "https://"+secure+"/metrics", ""); !strings.Contains(metrics, want) {
+		t.Errorf("no %s in:\n%s", want, metrics)
+	}
+}
+
+func TestACMEOverPort80(t *testing.T) {
+	secure, plain, dir := testport.Address(t), testport.Address(t), t.TempDir()
+	authority := pebble.Start(t, pebble.Config{HTTPS: testport.Address(t), HTTP: plain, Lifetime: time.Hour})
+	start := func(t *testing.T) {
+		startWithACME(t, authority, secure, "--redirect-listen", plain, "--acme-dir", dir, "--acme-email", "a@example.test")
+		awaitCheck(t, secure, "certificate for clients until")
+		certificateEnd(t, authority, secure)
+		wantRedirect(t, plain, "https://"+strings.Replace(secure, "127.0.0.1", testDomain, 1))
+	}
+
+	t.Run("first start", start)
+	authority.Requests.Store(0)
+	t.Run("restart", start)
+	if n := authority.Requests.Load(); n != 0 {
+		t.Errorf("a restart sent the authority %d requests", n)
+	}
+}
+
+func TestACMEWithADomainThatPointsElsewhere(t *testing.T) {
+	other := httptest.NewTLSServer(http.NotFoundHandler())
+	defer other.Close()
+	secure, elsewhere := testport.Address(t), other.Listener.Addr().String()
+	authority := pebble.Start(t, pebble.Config{HTTPS: elsewhere, HTTP: elsewhere, Lifetime: time.Hour})
+	startWithACME(t, authority, secure, "--redirect-listen", testport.Address(t))
+	awaitCheck(t, secure, "does not find this server at "+testDomain)
+
+	authority.Requests.Store(0)
+	status, _, stderr := runDemsd(t, "health", "frontend", "--live", "--listen", secure, "--acme-domain", testDomain)
+	if n := authority.Requests.Load(); status != statusDone || n != 0 {
+		t.Errorf("a health check: status %d, %d requests to the authority, said %q", status, n, stderr)
+	}
+}
+
+func TestRedirectWithCertificateFiles(t *testing.T) {
+	dir, plain := t.TempDir(), testport.Address(t)
+	makeAll(t, dir, dir)
+	flags := []string{
+		"--pki-dir", dir, "--redirect-listen", plain,
+		"--tls-cert", filepath.Join(dir, "n1.crt"), "--tls-key", filepath.Join(dir, "n1.key"),
+	}
+	origin := "https://" + startFrontEnd(t, flags...)
+	ask(t, origin+"/livez", "")
+	wantRedirect(t, plain, origin)
+
+	second := append([]string{"frontend", "--listen", "127.0.0.1:0", "--nodes", "127.0.0.1:1"}, flags...)
+	status, _, stderr := runDemsd(t, second...)
+	if status != statusFailed || !strings.Contains(stderr, plain) || !strings.Contains(stderr, "another program has the port") {
+		t.Errorf("a taken port: status %d, said %q", status, stderr)
+	}
+}

@@ -1,0 +1,62 @@
+package acme
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/caddyserver/certmagic"
+	"github.com/mholt/acmez/v3"
+	"golang.org/x/net/idna"
+)
+
+// ParseDomain returns a domain as certificates have it. It also takes one copied from a browser's address bar.
+func ParseDomain(typed string) (string, error) {
+	name := strings.ToLower(strings.TrimSpace(typed))
+	name = strings.TrimPrefix(strings.TrimPrefix(name, "https://"), "http://")
+	name, err := idna.New(idna.MapForLookup(), idna.VerifyDNSLength(true)).ToASCII(strings.TrimRight(name, "./"))
+	if err != nil || net.ParseIP(name) != nil {
+		return "", fmt.Errorf("%q is not a domain: write one name, such as tickets.example.org", typed)
+	}
+	return name, nil
+}
+
+// newRequest returns a request for a certificate, and its new key as PEM.
+func newRequest(domain string) (*x509.CertificateRequest, []byte, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	encoded, err := certmagic.PEMEncodePrivateKey(key)
+	if err != nil {
+		return nil, nil, err
+	}
+	request, err := acmez.NewCSR(key, []string{domain})
+	return request, encoded, err
+}
+
+// selfSigned returns a certificate that has just expired.
+func selfSigned(domain string) (*tls.Certificate, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	template := &x509.Certificate{
+		Subject:  pkix.Name{CommonName: "DEMS has no certificate yet"},
+		DNSNames: []string{domain}, NotBefore: now, NotAfter: now,
+	}
+	encoded, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, err
+	}
+	leaf, err := x509.ParseCertificate(encoded)
+	return &tls.Certificate{Certificate: [][]byte{encoded}, PrivateKey: key, Leaf: leaf}, err
+}
