@@ -11,13 +11,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/planted"
 	"dems/test/internal/harness"
 )
 
@@ -94,7 +94,7 @@ func BenchmarkRepeatedBug(b *testing.B) {
 		h := newHall(b)
 		failing := h.plantBug(100_000)
 		other := h.addEvent("other", 100)
-		quiet := h.countBookings(other, 30*time.Second)
+		before := h.timeBookings(other, 30*time.Second, nil)
 
 		var repeating sync.WaitGroup
 		repeating.Go(func() {
@@ -105,10 +105,43 @@ func BenchmarkRepeatedBug(b *testing.B) {
 				cancel()
 			}
 		})
-		disturbed := h.countBookings(other, time.Minute)
+		disturbed := h.timeBookings(other, time.Minute, nil)
 		repeating.Wait()
 
-		b.ReportMetric(100*disturbed/(quiet+h.countBookings(other, 30*time.Second)), "%")
+		after := h.timeBookings(other, 30*time.Second, nil)
+		b.ReportMetric(100*float64(len(disturbed))/float64(len(before)+len(after)), "%")
+		b.ReportMetric(slices.Max(disturbed).Seconds()*1000, "pause-ms")
+	}
+}
+
+// BenchmarkCheckedSnapshots stores a million tickets, with and without the check of the invariants. It reports the p99
+// of 16 clients while a node takes a snapshot, and the most memory of a node.
+func BenchmarkCheckedSnapshots(b *testing.B) {
+	const head = "CheckInvariants(pause func()) error {"
+	unchecked := harness.DemsdWith(b, planted.Edit{File: "fsm/snapshot_check.go", Old: head, New: head + "return nil;"})
+	b.Setenv("DEMSD_SNAPSHOT_INTERVAL", "1s")
+	b.Setenv("DEMSD_SNAPSHOT_THRESHOLD", "2000")
+
+	for _, demsd := range []string{harness.Demsd(), unchecked} {
+		b.Run(fmt.Sprint("checked=", demsd != unchecked), func(b *testing.B) {
+			h := newHallWith(b, demsd)
+			h.sell(h.addEvent("sold", 1_000_000), 250_000, 4)
+			other := h.addEvent("other", 100)
+			isTaken := func() bool {
+				unfinished, _ := filepath.Glob(filepath.Join(h.folder, "n2", "snapshots", "*.tmp"))
+				return len(unfinished) > 0
+			}
+
+			var times []time.Duration
+			for b.Loop() {
+				times = append(times, h.timeBookings(other, 40*time.Second, isTaken)...)
+			}
+			if slices.Sort(times); len(times) < 1000 {
+				b.Fatalf("%d requests have met a snapshot", len(times))
+			}
+			b.ReportMetric(times[len(times)*99/100].Seconds()*1000, "p99-ms")
+			b.ReportMetric(h.takePeakMemory(), "MiB")
+		})
 	}
 }
 
@@ -128,25 +161,30 @@ func (h *hall) plantBug(tickets int) dems.Command {
 	}
 }
 
-// countBookings returns how many bookings and cancellations 16 clients make in some time.
-func (h *hall) countBookings(event dems.EventKey, length time.Duration) float64 {
-	var count atomic.Int64
+// timeBookings has 16 clients book and cancel for some time, and returns how long each request took. With a function,
+// only those count at whose end it reports true.
+func (h *hall) timeBookings(event dems.EventKey, length time.Duration, counts func() bool) []time.Duration {
+	var times [16][]time.Duration
 	var clients sync.WaitGroup
-	for number := range uint16(16) {
+	for number := range uint16(len(times)) {
 		customer := dems.UserID{City: h.city, Role: dems.Customer, Number: number}
 		clients.Go(func() {
-			for began := time.Now(); time.Since(began) < length; count.Add(2) {
+			for end := time.Now().Add(length); time.Now().Before(end); {
 				for _, op := range []dems.Op{dems.BookEvent, dems.CancelEvent} {
+					began := time.Now()
 					if _, err := h.api.As(customer).Do(h.b.Context(), dems.Command{Op: op, Customer: customer, Event: event}); err != nil {
 						h.b.Error(err)
 						return
+					}
+					if took := time.Since(began); counts == nil || counts() {
+						times[number] = append(times[number], took)
 					}
 				}
 			}
 		})
 	}
 	clients.Wait()
-	return float64(count.Load())
+	return slices.Concat(times[:]...)
 }
 
 // takePeakMemory returns the highest resident size of a node since the last call, in MiB.

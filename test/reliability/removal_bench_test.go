@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/test/internal/harness"
 )
 
 // BenchmarkRemovalStall removes an event with 100,000 tickets, while a customer books and cancels another event
@@ -59,9 +60,11 @@ type hall struct {
 	city   dems.City
 }
 
-func newHall(b *testing.B) *hall {
+func newHall(b *testing.B) *hall { return newHallWith(b, harness.Demsd()) }
+
+func newHallWith(b *testing.B, demsd string) *hall {
 	folder := b.TempDir()
-	url, _ := startIn(b, folder)
+	url, _ := startIn(b, demsd, folder)
 	h := hallAt(b, url)
 	h.folder = folder
 	return h

@@ -23,12 +23,12 @@ import (
 // startForBenchmark starts demsd dev, and returns the URL and the process ID of its front end.
 func startForBenchmark(b *testing.B) (url string, pid int) {
 	b.Helper()
-	return startIn(b, b.TempDir())
+	return startIn(b, harness.Demsd(), b.TempDir())
 }
 
-func startIn(b *testing.B, folder string) (url string, pid int) {
+func startIn(b *testing.B, demsd, folder string) (url string, pid int) {
 	b.Helper()
-	dev := exec.Command(harness.Demsd(), "dev", "--listen", "127.0.0.1:0", "--data-dir", folder)
+	dev := exec.Command(demsd, "dev", "--listen", "127.0.0.1:0", "--data-dir", folder)
 	output, err := dev.StdoutPipe()
 	if err != nil {
 		b.Fatal(err)

@@ -55,7 +55,7 @@ func Demsctl() string { return filepath.Join(Programs, "demsctl") }
 var editedBuilds sync.Map
 
 // DemsdWith returns a demsd whose source has some edits. Tests with the same edits share one build.
-func DemsdWith(t *testing.T, edits ...planted.Edit) string {
+func DemsdWith(t testing.TB, edits ...planted.Edit) string {
 	t.Helper()
 	once := sync.OnceValues(func() (string, error) { return buildEdited(edits) })
 	build, _ := editedBuilds.LoadOrStore(fmt.Sprintf("%q", edits), once)
@@ -161,7 +161,7 @@ func Eventually(t *testing.T, within time.Duration, what string, condition func(
 }
 
 // MustSucceed ends the test on an error.
-func MustSucceed(t *testing.T, err error) {
+func MustSucceed(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
