@@ -28,6 +28,9 @@ func (b *builder) arrange() {
 		b.partAtJumps()
 	case b.has(position):
 		measure(b.rows)
+		if hasRanges := len(b.places) > len(b.lines); hasRanges { // their positions show no aisle
+			b.partAtJumps()
+		}
 	default:
 		b.followLines()
 	}
@@ -141,19 +144,24 @@ func (r *hallRow) neighbours() map[[2]string]bool {
 	return pairs
 }
 
-// partAtJumps puts an aisle where the numbers jump from one line to the next. The places of one cell stay as they are
+// partAtJumps puts an aisle where numbers or letters jump from one line to the next. The places of one cell stay as they are
 // written, and so do those of a row that states its aisles.
 func (b *builder) partAtJumps() {
 	const shown = 3
 
-	leads := make(map[string]int)
+	leads, letters := make(map[string]int), make(map[string]bool)
 	for _, r := range b.rows {
 		leads[r.section] += leadOfTwos(stepsOf(r.labels()))
+		for _, s := range r.seats {
+			if _, letter := lettered(s.label); letter >= 0 {
+				letters[alphabet[letter:letter+1]] = true
+			}
+		}
 	}
 
 	var parted []string
 	for _, r := range b.rows {
-		for _, at := range r.breaks(leads[r.section] < 0) {
+		for _, at := range r.breaks(leads[r.section] < 0, letters) {
 			if left, s := &r.seats[at-1], &r.seats[at]; !s.aisle && left.line != s.line && !r.statesAisles {
 				s.aisle = true
 				parted = append(parted, fmt.Sprintf("%s/%s | %s", r, left.label, s.label))
@@ -167,13 +175,20 @@ func (b *builder) partAtJumps() {
 }
 
 // breaks returns the jumps of a row, with those that only its section shows, and where B1 follows A12 without a row.
-func (r *hallRow) breaks(sectionGoesByOne bool) []int {
+// A missing I or O is a jump if the hall has that letter elsewhere.
+func (r *hallRow) breaks(sectionGoesByOne bool, lettersOfHall map[string]bool) []int {
 	labels := r.labels()
 	if len(labels) == 2 && sectionGoesByOne && stepBetween(labels[0], labels[1]) == 2 {
 		return []int{1}
 	}
 
 	indexes := jumps(labels)
+	for at := 1; at < len(labels); at++ {
+		missing, isLettered := lettersBetween(labels[at-1], labels[at])
+		if isOptional := missing == "I" || missing == "O"; isLettered && isOptional && lettersOfHall[missing] {
+			indexes = append(indexes, at)
+		}
+	}
 	for at := 1; at < len(labels) && r.row == ""; at++ {
 		left, _ := numbered(labels[at-1])
 		if right, _ := numbered(labels[at]); left != right && left != "" && right != "" {

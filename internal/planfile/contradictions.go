@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"dems/internal/sheet"
@@ -135,10 +136,12 @@ const everyOtherAdvice = "for every other number, write 1,3,5 or 1-5 odd"
 var (
 	likeCount   = regexp.MustCompile(`^(?:row|section|block)(?:total|capacity|seats|size|length)$|^(?:nb|nbde|anzahl|of)(?:places|platze|sitze|seats)$`)
 	likeStep    = regexp.MustCompile(`^(?:seat|number(?:ing)?)?(?:step|stepsize|incr?|increment|interval|by|pas|schritt(?:weite)?)$`)
-	likeAisle   = regexp.MustCompile(`(?:aisles?|gangway|gaps?|break|stairs)(?:after|before|at|between)|^(?:is)?(?:aisles?|gangway)(?:seat)?$`)
+	likeAisle   = regexp.MustCompile(`(?:aisles?|gangway|gaps?|break|stairs)(?:after|before|at|between)|^(?:is)?(?:aisles?|gangway)(?:seats?)?$`)
 	likeMissing = regexp.MustCompile(`missing|skip|exclu|except|omit|removed`)
 	likePresent = regexp.MustCompile(`^(?:isseat|hasseat|(?:seat)?exists)$`)
 	likeBlock   = regexp.MustCompile(`^(?:side|block)$`)
+	likeFurther = regexp.MustCompile(`wheelchair|rollstuhl|pmr|^(?:ada|wc|accessible|disabled|companions?|standing|extras?|additional)$|` +
+		`(?:seats|places|spaces|chairs|stools|platze|sitze)(?:\(.*)?$`)
 )
 
 // These match cells.
@@ -147,6 +150,8 @@ var (
 	dayNumber  = regexp.MustCompile(`^(?:3[6-9]|4\d)\d{3}$`) // a spreadsheet's number for a day of these decades
 	noWord     = regexp.MustCompile(`(?i)^(?:n|no|false|0)$`)
 	yesWord    = regexp.MustCompile(`(?i)^(?:y|yes|true|x|1)$`)
+	letterList = regexp.MustCompile(`^[A-Z]{1,2}(?: ?[-–,;] ?[A-Z]{1,2})+$`)
+	anyWord    = regexp.MustCompile(`[\pL\d/]+`)
 	plainRange = regexp.MustCompile(`^(\pL?\d+) ?[-–] ?(\pL?\d+)$`)
 )
 
@@ -176,7 +181,7 @@ func (b *builder) checkFor(index int, sizes sizes) func(r *hallRow, at int, text
 		if sizes[s.line][ofLine] == 1 {
 			return yesWord.MatchString(text)
 		}
-		return slices.Contains(anyDigits.FindAllString(text, -1), s.label)
+		return slices.Contains(anyDigits.FindAllString(text, -1), s.label) || slices.Contains(anyWord.FindAllString(text, -1), s.label)
 	}
 	when := func(contradicts bool, cause string) string {
 		if contradicts {
@@ -218,6 +223,13 @@ func (b *builder) checkFor(index int, sizes sizes) func(r *hallRow, at int, text
 			return when(r.isJoined(at) && cmp.Or(r.seats[at-1].line.Cell(index), text) != text,
 				"the row would go on from another block without an aisle: write | before this line's places")
 		}
+	case likeFurther.MatchString(name) && b.known[index].meaning == ignored && !likeCount.MatchString(name) && !likeAside.MatchString(name):
+		return func(r *hallRow, at int, text string) string {
+			line := r.seats[at].line
+			isFirst := at == 0 || r.seats[at-1].line != line
+			return when(isFirst && b.mayAddPlaces(r, sizes[line], text),
+				"these places would be missing, unless they are among the others: give them a line of their own, with labels such as W1-W2")
+		}
 	case b.mostly(index, plainRange.MatchString) && !likeAside.MatchString(name) && len(sizes) < len(b.places):
 		return func(r *hallRow, _ int, text string) string {
 			ends := plainRange.FindStringSubmatch(text)
@@ -226,6 +238,17 @@ func (b *builder) checkFor(index int, sizes sizes) func(r *hallRow, at int, text
 		}
 	}
 	return nil
+}
+
+// mayAddPlaces reports whether a cell has a count that is not that of a scope, or names a place that its row lacks.
+func (b *builder) mayAddPlaces(r *hallRow, size [len(scopes)]int, text string) bool {
+	if number, err := strconv.Atoi(text); err == nil {
+		return number > 0 && !slices.Contains(size[:], number)
+	}
+
+	words := anyWord.FindAllString(text, -1)
+	isList := hasDigit(text) || letterList.MatchString(text)
+	return isList && slices.ContainsFunc(words, func(label string) bool { return b.places[placeName{r, label}] == nil })
 }
 
 // checkTotals refuses a line of totals that has neither the places since the one before, nor all of them.

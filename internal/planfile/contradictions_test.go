@@ -10,10 +10,14 @@ func TestJumpBetweenLinesIsAnAisle(t *testing.T) {
 	for _, want := range []string{
 		"1-3 | 11-13", "1-3 | 5,6", "5,3,1,2,4,6", "3,1,2", "1,3,5 | 9,11", "1,3,5 | 2,4,6", "3,1 | 101-103 | 2,4", "A1,A2 | A7",
 		"10,20,30,40", "1,2,W7",
+		"A,B | F,G", "g,f | b,a", "A,B | D,E", "7A,7B | 7F,7G", "AA,BB | FF", "A,B | F,W1", "G,H,J,K,L,M,N,P", "G,H | K,L", "H,I,J",
+		"L,M,R", "1L,1R,2L,2R | 7L,7R", "N,E,S,W", "I,II,III,IV,V", "Y,Z,AA,AB",
 	} {
 		labels, _ := new(table).labelsOf(strings.ReplaceAll(want, "|", ","))
 		expectHall(t, "row,seat\nA,"+strings.Join(labels, "\nA,"), "/A/"+want)
 	}
+	expectHall(t, "row,seat\n1,H\n1,I\n1,J\n2,G\n2,H\n2,J", "/1/H,I,J; /2/G,H | J")
+	expectHall(t, "row,seats,x\nA,11-13,50\nA,1-3,10", "/A/1-3 | 11-13", "column=x=position")
 	expectHall(t, "seats\nA1-A2\nB1-B2", "//A1,A2 | B1,B2")
 	expectHall(t, "row,seats\nA,1-4\nB,1\nB,3", "/A/1-4; /B/1 | 3")
 	expectHall(t, "row,seat,col\nA,1,1\nA,2,2\nA,3,4", "--column 'col=position'; /A/1,2 | 3")
@@ -44,6 +48,14 @@ func TestContradictedHallIsRefusedWhateverTheAdvice(t *testing.T) {
 		{"Row,Seats,Aisle after\nA,1-9,4", "the place 4 would be at no aisle"},
 		{"Row,Seats,Missing\nA,1-19,13", "the place 13 would be sold"},
 		{"Row,Side,Seats\nA,L,1-4\nA,R,5-8", "from another block"},
+		{"Row,Seats,Aisle after\n1,A-F,C", "the place C would be at no aisle"},
+		{"Row,Seats,Missing\nA,A1-A9,A4", "the place A4 would be sold"},
+		{"Row,Seats,Wheelchair seats\nA,1-9,0\nB,1-9,2", `row 3, column Wheelchair seats, value "2": these places would be missing`},
+		{"Row,Seats,Wheelchair seats\nA,12,2\nB,14,", "these places would be missing"},
+		{"Row,Seats,Folding chairs\nA,1-9,F1\nB,1-9,", "these places would be missing"},
+		{"Row,Seats,Accessible\nA,1-9,9-11", "these places would be missing"},
+		{"Reihe;Plätze;Rollstuhlplätze\n1;1-9;A, B", "these places would be missing"},
+		{"Row,Seats,Annex\nA,1-4,5-6", "these places would be missing"},
 		{"Row,Seats,Extra\nA,1-4,5-6", "these places would be missing"},
 		{"Row,Seats\nA,8\nB,10\nTotal,20", "the total is 20, but the lines above it have 18 places"},
 		{"Row,Left,Centre,Right\nA,1-4,5-16,17-20\nB,1-4,5-16,17-20", expectedShape},
@@ -81,6 +93,8 @@ func TestColumnsThatAgreeAreNoQuestion(t *testing.T) {
 	for _, e := range [][2]string{
 		{"Row,From,To,Seats,Numbering,Step\nA,1,5 odd,3,odd,2", "/A/1,3,5"},
 		{"Row,Seats,Aisle after,Capacity,Price\nA,1-3|4,3,7,4\nB,1-3,,7,5", "/A/1-3 | 4; /B/1-3"},
+		{"Row,Seat,Wheelchair\nA,1,1\nA,2,0\nA,3,yes", "/A/1-3"},
+		{"Row,Seats,Wheelchair seats,Sold seats,Fixed seats\nA,1-9,1-2,3,9\nB,1-8,none,4,8", "/A/1-9; /B/1-8"},
 		{"Row,Seat\nA,B2-1\nA,B2-2\nB,Box-1", "/A/B2-1,B2-2; /B/Box-1"},
 		{`{"places":1,"rows":[{"places":"A1-12"}]}`, "//A1-12"},
 	} {

@@ -22,8 +22,45 @@ func numbered(label string) (stem string, number int) {
 	return stem, number
 }
 
-// stepBetween returns how far the numbers of two labels are apart, or 0 if they cannot be compared.
+const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
+// lettered returns the index in the alphabet of the letter that ends a label, or -1, and the text before it.
+func lettered(label string) (stem string, letter int) {
+	label = strings.ToUpper(width.Fold.String(label))
+	last := len(label) - 1
+	return label[:last], strings.IndexByte(alphabet, label[last])
+}
+
+// lettersBetween returns the letters between two labels such as B and F, 7B and 7F, or BB and FF.
+func lettersBetween(left, right string) (letters string, isLettered bool) {
+	leftStem, a := lettered(left)
+	rightStem, b := lettered(right)
+	if a < 0 || b < 0 || a == b {
+		return "", false
+	}
+
+	isDoubled := leftStem == alphabet[a:a+1] && rightStem == alphabet[b:b+1]
+	return alphabet[min(a, b)+1 : max(a, b)], leftStem == rightStem || isDoubled
+}
+
+// namesSides reports whether the letters of a row stand for left, centre and right, or for the points of the compass.
+func namesSides(labels []string) bool {
+	var letters []byte
+	for _, label := range labels {
+		if _, letter := lettered(label); letter >= 0 {
+			letters = append(letters, alphabet[letter])
+		}
+	}
+	return strings.Trim(string(letters), "LCMR") == "" || strings.Trim(string(letters), "NESW") == ""
+}
+
+// stepBetween returns how far the numbers or letters of two labels are apart, or 0 if they cannot be compared. I and O do
+// not count, since many halls skip them.
 func stepBetween(left, right string) int {
+	if letters, isLettered := lettersBetween(left, right); isLettered {
+		return 1 + len(letters) - strings.Count(letters, "I") - strings.Count(letters, "O")
+	}
+
 	leftStem, a := numbered(left)
 	rightStem, b := numbered(right)
 	if leftStem != rightStem || a < 0 || b < 0 {
@@ -33,9 +70,12 @@ func stepBetween(left, right string) int {
 }
 
 // stepsOf returns the step after each label but the last.
-func stepsOf(labels []string) (steps []int) {
+func stepsOf(labels []string) []int {
+	steps, hasSides := make([]int, len(labels)-1), namesSides(labels)
 	for i, label := range labels[1:] {
-		steps = append(steps, stepBetween(labels[i], label))
+		if _, isLettered := lettersBetween(labels[i], label); !isLettered || !hasSides {
+			steps[i] = stepBetween(labels[i], label)
+		}
 	}
 	return steps
 }
