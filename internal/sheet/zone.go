@@ -29,7 +29,7 @@ var (
 	// utcName matches UTC without spaces. "(UTC+00:00) London" is not UTC in summer.
 	utcName = regexp.MustCompile(`(?i)^\(?(?:(?:etc/)?(?:utc|gmt)(?:[+±−-]?[0:]+)?|[+±-][0:]+|0|00:00|z|zulu)?\)?` +
 		`(?:\(?(?:coordinateduniversaltime|greenwichmeantime|utc)\)?){0,2}$`)
-	offsetName = regexp.MustCompile(`(?i)^\(?(?:utc|gmt)`)
+	offsetName = regexp.MustCompile(`(?i)^\(?(?:utc|gmt|[+−–-] ?(?:[01]?\d|[01]\d{3})\b)`)
 )
 
 func namesUTC(zone string) bool {

@@ -46,10 +46,13 @@ func TestZonesThatAreWrittenAsOffsets(t *testing.T) {
 	for _, zone := range []string{"UTC", "UTC+00:00", "GMT +0", "utc±00", "Etc/GMT", "+00", "(UTC) Coordinated Universal Time"} {
 		expectMeanings(t, []example{{row + zone, "", "2031-07-04 15:00 A"}})
 	}
+	for _, zone := range []string{"UTC+02:00", "+02:00", "+0200", "+2", "(+02:00)"} {
+		expectMeanings(t, []example{{row + zone, "", "?--zones keep"}, {row + zone, "zones=convert", "2031-07-04 13:00 A"}})
+	}
 	expectMeanings(t, []example{
 		{"Title,Date,Time (UTC+0)\nA,2031-07-04,19:00", "", "2031-07-04 15:00 A"},
-		{row + "UTC+02:00", "", "?--zones keep"},
-		{row + "UTC+02:00", "zones=convert", "2031-07-04 13:00 A"},
+		{row + "-05:00", "", "2031-07-04 19:00 A"},
+		{row + "−08:00", "", "?--zones keep"},
 		{row + "(UTC+00:00) London", "", "?--zones keep"},
 		{row + "(GMT-05:00) Eastern Time", "", "2031-07-04 19:00 A"},
 		{row + "UTC-4", "", "2031-07-04 19:00 A"},

@@ -135,6 +135,10 @@ func hasOffset(span Span) bool {
 
 // parseRange tries each place at which the text may be divided.
 func parseRange(text string, year int) (Span, error) {
+	if span, err := parseBesideWeekdays(text, year); !errors.Is(err, ErrDate) {
+		return span, err
+	}
+
 	failure := ErrDate
 	for _, at := range between.FindAllStringIndex(text, -1) {
 		left, middle, right := text[:at[0]], text[at[0]:at[1]], text[at[1]:]

@@ -1,9 +1,11 @@
 package when
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"dems"
 )
@@ -71,6 +73,39 @@ func parseNamedEnds(left, right string, year int) (Span, error) {
 	if err != nil {
 		return span, err
 	}
+	return onWeekdays(span, first, last)
+}
+
+// twoWords matches what may be two days of the week, before or after their dates.
+var twoWords = func() *regexp.Regexp {
+	words := `\(?(\pL+)\.?(?:` + between.String() + `| ?[&+] ?)(\pL+)\.?\)?`
+	return regexp.MustCompile(`^` + words + `[,:]? |,? ` + words + `$`)
+}()
+
+// parseBesideWeekdays reads a range such as "Fri-Mon 1-4 August". A longer one, as in "Mon-Fri 4-15 August", leaves days out.
+func parseBesideWeekdays(text string, year int) (Span, error) {
+	match := twoWords.FindStringSubmatch(text)
+	if match == nil {
+		return Span{}, ErrDate
+	}
+	first, last := ParseWeekdays(match[1]+match[3]), ParseWeekdays(match[2]+match[4])
+	if first == 0 || last == 0 {
+		return Span{}, ErrDate
+	}
+
+	span, err := parseRange(strings.Replace(text, match[0], "", 1), year)
+	if err == nil {
+		span, err = onWeekdays(span, first, last)
+	}
+	day := func(m Moment) time.Time { return Midnight(cmp.Or(m.dayFirst, m.monthFirst)) }
+	if err == nil && day(span.End).Sub(day(span.Start)) > 7*Day {
+		return Span{}, ErrDate
+	}
+	return span, err
+}
+
+// onWeekdays returns a range of dates without the readings that begin or end on other days.
+func onWeekdays(span Span, first, last Weekdays) (Span, error) {
 	if !span.Start.HasDate() || !span.End.HasDate() {
 		return Span{}, ErrDate
 	}
