@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/go-json-experiment/json"
 
@@ -11,6 +9,7 @@ import (
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/feature"
+	"dems/internal/importer"
 	"dems/internal/seating"
 )
 
@@ -76,14 +75,7 @@ func noteCountedCategories(
 		return // the operation has succeeded, and this is only advice
 	}
 
-	var counted []string
-	for name := range event.Categories.All() {
-		if _, hasPlaces := layout.Category(name); !hasPlaces {
-			counted = append(counted, name)
-		}
-	}
-	if counted != nil {
-		p.Note(fmt.Sprintf("the plan %s has no places for %s: those seats are only counted, as in a standing area",
-			event.Plan, strings.Join(counted, ", ")))
+	if note := importer.CountedNote(event.Plan, layout, event.Categories); note != "" {
+		p.Note(note)
 	}
 }

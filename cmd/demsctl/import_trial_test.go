@@ -217,6 +217,29 @@ func TestDryRunPromisesNoSeatThatItCannotSee(t *testing.T) {
 	}
 }
 
+func TestImportNamesCategoriesWithoutPlaces(t *testing.T) {
+	t.Parallel()
+
+	const header = "event,categories,plan\n"
+	b := newRealBoxOffice(t)
+	b.run(cli.ExitDone, "plan put TOR:main -", "row,places,category\nA,1-4,stalls")
+	b.run(cli.ExitDone, "plan put TOR:former -", "row,places,category\nA,1-4,circle")
+
+	for _, e := range [][2]string{
+		{"student=2,TOR:former", "TOR:former has no places for student:"},
+		{",TOR:main", "TOR:main has no places for student:"},
+		{`"stalls=4,press=1",`, "TOR:main has no places for press:"},
+	} {
+		for _, line := range []string{"import - --dry-run", "import -"} {
+			_, stderr := b.run(cli.ExitDone, line, header+"seminar/TORM040331,"+e[0])
+			wantText(t, stderr, e[1])
+		}
+	}
+	if _, stderr := b.run(cli.ExitDone, "import -", header+"seminar/TORA040331,stalls=4,TOR:main"); strings.Contains(stderr, "no places") {
+		t.Errorf("all categories have places, but import says %s", stderr)
+	}
+}
+
 func TestBookingBelowAnOrderComesBack(t *testing.T) {
 	t.Parallel()
 

@@ -1,9 +1,12 @@
 package importer
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"dems"
@@ -17,8 +20,9 @@ const MaxPageAge = time.Second
 // halls is what an import knows of numbered seats. A Plan of this package is that of an import, so the plan of a hall
 // is called a layout here.
 type halls struct {
-	named     map[int]dems.PlanID // by the index of a row of events
-	hasPlaces bool                // a row of bookings has places
+	named     map[int]dems.PlanID     // by the index of a row of events
+	quotas    map[int]dems.Categories // likewise
+	hasPlaces bool                    // a row of bookings has places
 
 	layouts map[dems.PlanID]*layout       // nil for one that the cluster lacks
 	current map[dems.EventKey]dems.PlanID // of the events that rows are about
@@ -57,6 +61,7 @@ func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
 		if err := p.read(ctx, cluster, own, p.noteHallLine); err != nil {
 			return err
 		}
+		p.noteCountedCategories()
 	}
 	hasPlan := func(key dems.EventKey) bool { return p.halls.current[key] != "" }
 	if p.ledger != nil && slices.ContainsFunc(foreign, hasPlan) {
@@ -75,6 +80,40 @@ func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
 		}
 	}
 	return p.checkKept()
+}
+
+// noteCountedCategories names the categories that have no places in the hall of their event.
+func (p *Plan) noteCountedCategories() {
+	for t := range p.validTargets() {
+		id := cmp.Or(p.halls.named[t.index], p.halls.current[t.key])
+		l, categories, replaced := p.halls.layouts[id], p.halls.quotas[t.index], (*layout)(nil)
+		if l == nil {
+			continue
+		}
+		if present := p.events.get(t.key); present != nil && t.hasPlan && categories == "" {
+			categories, replaced = present.view().Details.Categories, p.halls.layouts[p.halls.current[t.key]]
+		}
+
+		categories, _ = l.addCategories(categories, replaced, false)
+		if note := CountedNote(id, l.Plan, categories); note != "" {
+			p.note("%s", note)
+		}
+	}
+}
+
+// CountedNote names the categories that a plan lacks. It is "" if there are none.
+func CountedNote(id dems.PlanID, plan *seating.Plan, categories dems.Categories) string {
+	var counted []string
+	for name := range categories.All() {
+		if _, hasPlaces := plan.Category(name); !hasPlaces {
+			counted = append(counted, name)
+		}
+	}
+	if counted == nil {
+		return ""
+	}
+	return fmt.Sprintf("the plan %s has no places for %s: those seats are only counted, as in a standing area",
+		id, strings.Join(counted, ", "))
 }
 
 // findHalls enters the layouts of the manager's city that are wanted, and returns the query for them. It also returns the

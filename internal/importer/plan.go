@@ -98,7 +98,8 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
 		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party), early: newEarlyRows(),
 		halls: halls{
-			named: make(map[int]dems.PlanID), layouts: make(map[dems.PlanID]*layout), current: make(map[dems.EventKey]dems.PlanID),
+			named: make(map[int]dems.PlanID), quotas: make(map[int]dems.Categories),
+			layouts: make(map[dems.PlanID]*layout), current: make(map[dems.EventKey]dems.PlanID),
 		},
 	}
 	p.Problems.Headers = reading.Problems
@@ -180,6 +181,10 @@ func (p *Plan) collect() error {
 		}
 		if row.Details.Plan != "" {
 			p.halls.named[row.Index] = row.Details.Plan
+		}
+		if row.Details.Categories != "" {
+			p.halls.quotas[row.Index] = row.Details.Categories
+			p.keptBytes += len(row.Details.Categories)
 		}
 
 		switch {
