@@ -137,6 +137,45 @@ func TestEveryParameterIsCarried(t *testing.T) {
 	}
 }
 
+// The fixed part of CommandBytes hides a short text that it forgets, so each text of a parameter grows in turn.
+func TestCommandBytesCountEveryText(t *testing.T) {
+	for _, request := range extendedRequests() {
+		command := mustParse(t, request)
+		if size := len(cluster.Append(nil, &command, cluster.CommandFields)); size > cluster.CommandBytes(&command) {
+			t.Errorf("%s has %d bytes, which is more than CommandBytes", command.Op, size)
+		}
+
+		for p := range command.Op.Parameters().All() {
+			for _, text := range textsIn(reflect.ValueOf(command.Field(p))) {
+				before := cluster.CommandBytes(&command)
+				text.SetString(text.String() + "x")
+				if cluster.CommandBytes(&command) <= before {
+					t.Errorf("%s: CommandBytes does not count a text of the parameter %s", command.Op, p)
+				}
+			}
+		}
+	}
+}
+
+// textsIn returns the strings that a value has, at any depth.
+func textsIn(value reflect.Value) (texts []reflect.Value) {
+	switch value.Kind() {
+	case reflect.String:
+		return []reflect.Value{value}
+	case reflect.Pointer:
+		return textsIn(value.Elem())
+	case reflect.Struct:
+		for i := range value.NumField() {
+			texts = append(texts, textsIn(value.Field(i))...)
+		}
+	case reflect.Slice:
+		for i := range value.Len() {
+			texts = append(texts, textsIn(value.Index(i))...)
+		}
+	}
+	return texts
+}
+
 // parsesAlike reports whether a request gives the same command with a JSON value in place of a parameter.
 func parsesAlike(request dems.Request, p dems.Parameter, value any) bool {
 	want, _ := draw.Cities.Parse(request)
