@@ -178,24 +178,37 @@ func (b *builder) partAtJumps() {
 // A missing I or O is a jump if the hall has that letter elsewhere.
 func (r *hallRow) breaks(sectionGoesByOne bool, lettersOfHall map[string]bool) []int {
 	labels := r.labels()
-	if len(labels) == 2 && sectionGoesByOne && stepBetween(labels[0], labels[1]) == 2 {
-		return []int{1}
-	}
+	indexes, steps, hasSides := jumps(labels), stepsOf(labels), namesSides(labels)
 
-	indexes := jumps(labels)
-	for at := 1; at < len(labels); at++ {
-		missing, isLettered := lettersBetween(labels[at-1], labels[at])
-		if isOptional := missing == "I" || missing == "O"; isLettered && isOptional && lettersOfHall[missing] {
-			indexes = append(indexes, at)
-		}
+	// Odd and even numbers meet only where a row turns, so 1,3,4,6 has gaps.
+	length := 0
+	for _, step := range steps {
+		length += step
 	}
-	for at := 1; at < len(labels) && r.row == ""; at++ {
-		left, _ := numbered(labels[at-1])
-		if right, _ := numbered(labels[at]); left != right && left != "" && right != "" {
-			indexes = append(indexes, at)
+	isStraight := stepBetween(labels[0], labels[len(steps)]) == length
+	goesByOne := sectionGoesByOne && isStraight && (len(steps) == 1 || slices.Contains(steps, 1))
+
+	for i, step := range steps {
+		missing, isLettered := lettersBetween(labels[i], labels[i+1])
+		lacksLetter := isLettered && step == 1 && lettersOfHall[missing]
+		lacksNumber := goesByOne && step == 2
+		beginsRow := r.row == "" && areOfTwoRows(labels[i], labels[i+1], hasSides)
+		if lacksLetter || lacksNumber || beginsRow {
+			indexes = append(indexes, i+1)
 		}
 	}
 	return indexes
+}
+
+// areOfTwoRows reports whether labels begin with the names of different rows, as A12 and B1 do, or 1F and 2A.
+func areOfTwoRows(left, right string, hasSides bool) bool {
+	leftStem, a := lettered(left)
+	rightStem, b := lettered(right)
+	if a < 0 || b < 0 || a == b || hasSides || !hasDigit(left) {
+		leftStem, _ = numbered(left)
+		rightStem, _ = numbered(right)
+	}
+	return leftStem != rightStem && leftStem != "" && rightStem != ""
 }
 
 // isShuffled reports whether the numbers of a row go up by one, and then a line goes back.

@@ -62,9 +62,9 @@ func numberIn(label string) (float64, bool) {
 }
 
 var (
-	typedRange  = regexp.MustCompile(`(?i)(\d) ?(?:to|thru|through|bis|à|al|t/m|\.{2,3}|[~〜—−‑‐…]) ?(\d)`)
-	typedComma  = regexp.MustCompile(`(?i)(\d) ?(?:[;&、]|and) ?`)
-	spacedList  = regexp.MustCompile(`^\d+(?:-\d+)?(?: (?:\d+(?:-\d+)?|\|))+$`)
+	typedRange  = regexp.MustCompile(`(?i)(\d|\b[a-z]\b) ?(?:to|thru|through|bis|à|al|t/m|\.{2,3}|[~〜—−‑‐…]) ?(\d|\b[a-z]\b)`)
+	typedComma  = regexp.MustCompile(`(?i)(\d|\b[a-z]\b) ?(?:[;&、]|and) ?`)
+	spacedList  = regexp.MustCompile(`^\d+(?:-\d+)?(?: (?:\d+(?:-\d+)?|\|))+$|^[A-Z](?: [A-Z|]){2,}$`)
 	everyOther  = regexp.MustCompile(`(?i)\b(\d{1,3}) ?[-–] ?(\d{1,3}) ?\(?(odd|even)s?(?: only)?\)?`)
 	mangled     = regexp.MustCompile(`(?i)^(?:\d\d?[-. ]+` + months + `|` + months + `[- ]\d\d?$|\d{4}-\d\d-\d\d|\d\d?\.\d\d?\.$|\d\d?[-/.]\d\d[-/.]\d\d(?:\d\d)?$)`)
 	errorValue  = regexp.MustCompile(`^#(?:N/A|[A-Z/0]+[!?])$`)

@@ -140,8 +140,8 @@ var (
 	likeMissing = regexp.MustCompile(`missing|skip|exclu|except|omit|removed`)
 	likePresent = regexp.MustCompile(`^(?:isseat|hasseat|(?:seat)?exists)$`)
 	likeBlock   = regexp.MustCompile(`^(?:side|block)$`)
-	likeFurther = regexp.MustCompile(`wheelchair|rollstuhl|pmr|^(?:ada|wc|accessible|disabled|companions?|standing|extras?|additional)$|` +
-		`(?:seats|places|spaces|chairs|stools|platze|sitze)(?:\(.*)?$`)
+	likeFurther = regexp.MustCompile(`wheelchair|rollstuhl|pmr|^(?:ada|w/?c|accessible|disabled|companions?|standing|extras?|additional)$|` +
+		`(?:seats|.seating|places|spaces|chairs|stools|platze|sitze)(?:\(.*)?$`)
 )
 
 // These match cells.
@@ -246,7 +246,8 @@ func (b *builder) mayAddPlaces(r *hallRow, size [len(scopes)]int, text string) b
 		return number > 0 && !slices.Contains(size[:], number)
 	}
 
-	words := anyWord.FindAllString(text, -1)
+	list, _ := plainPlaces(text)
+	words := anyWord.FindAllString(cmp.Or(list, text), -1)
 	isList := hasDigit(text) || letterList.MatchString(text)
 	return isList && slices.ContainsFunc(words, func(label string) bool { return b.places[placeName{r, label}] == nil })
 }

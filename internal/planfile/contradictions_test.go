@@ -18,6 +18,9 @@ func TestJumpBetweenLinesIsAnAisle(t *testing.T) {
 	}
 	expectHall(t, "row,seat\n1,H\n1,I\n1,J\n2,G\n2,H\n2,J", "/1/H,I,J; /2/G,H | J")
 	expectHall(t, "row,seats,x\nA,11-13,50\nA,1-3,10", "/A/1-3 | 11-13", "column=x=position")
+	expectHall(t, "row,seats\n1,A to F\n2,A\n2,C\n2,D\n2,F", "/1/A,B,C,D,E,F; /2/A | C,D | F")
+	expectHall(t, "row,seats\nA,1-9\nB,7\nB,5\nB,3\nB,1\nB,2", "/A/1-9; /B/7,5,3,1,2")
+	expectHall(t, "seat\n1A\n1B\n2A\n2B", "//1A,1B | 2A,2B")
 	expectHall(t, "seats\nA1-A2\nB1-B2", "//A1,A2 | B1,B2")
 	expectHall(t, "row,seats\nA,1-4\nB,1\nB,3", "/A/1-4; /B/1 | 3")
 	expectHall(t, "row,seat,col\nA,1,1\nA,2,2\nA,3,4", "--column 'col=position'; /A/1,2 | 3")
@@ -69,6 +72,7 @@ func TestContradictedHallIsRefusedWhateverTheAdvice(t *testing.T) {
 		{ranges + "Ditto,7-9", "repeat the cell above"},
 		{ranges + "C,C1-12", "both ends alike"},
 		{ranges + "C,C1 to C12", "both ends alike"},
+		{ranges + "C,12 seats", "the label of one place"},
 		{ranges + "C,janv-16", "made a date"},
 		{ranges + "C,42370", "made a date"},
 		{ranges + "C,16.01.", "made a date"},
@@ -94,7 +98,7 @@ func TestColumnsThatAgreeAreNoQuestion(t *testing.T) {
 		{"Row,From,To,Seats,Numbering,Step\nA,1,5 odd,3,odd,2", "/A/1,3,5"},
 		{"Row,Seats,Aisle after,Capacity,Price\nA,1-3|4,3,7,4\nB,1-3,,7,5", "/A/1-3 | 4; /B/1-3"},
 		{"Row,Seat,Wheelchair\nA,1,1\nA,2,0\nA,3,yes", "/A/1-3"},
-		{"Row,Seats,Wheelchair seats,Sold seats,Fixed seats\nA,1-9,1-2,3,9\nB,1-8,none,4,8", "/A/1-9; /B/1-8"},
+		{"Row,Seats,Wheelchair seats,Sold seats,Fixed seats\nA,1-9,1 and 2,3,9\nB,1-8,none,4,8", "/A/1-9; /B/1-8"},
 		{"Row,Seat\nA,B2-1\nA,B2-2\nB,Box-1", "/A/B2-1,B2-2; /B/Box-1"},
 		{`{"places":1,"rows":[{"places":"A1-12"}]}`, "//A1-12"},
 	} {

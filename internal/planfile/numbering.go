@@ -124,6 +124,7 @@ func jumps(labels []string) (indexes []int) {
 
 var (
 	likeRange = regexp.MustCompile(`(?i)\d\pL? ?(?:[-–—−‑‐~…:]|\.\.+| (?:to|thru|through|bis|à) ) ?\pL*[ -]?\d`)
+	likeSize  = regexp.MustCompile(`(?i)^\d+ ?(?:seats|places|chairs|spaces|plätze|sitze)$`)
 	likeDate  = regexp.MustCompile(`^(?:\pL{3,}[-. ]+\d\d?|\d\d?[-. ]+\pL{3,}\.?|\d\d?月\d\d?日)$`)
 )
 
@@ -141,6 +142,9 @@ func findFalseLabel(labels []string) (int, string) {
 	for i, label := range labels {
 		if stem, _ := numbered(label); stem != "" && stems[stem] == 1 && likeRange.MatchString(label) {
 			return i, "this would be the label of one place; write a range with both ends alike, as in 1-12 or A1-A12"
+		}
+		if likeSize.MatchString(label) {
+			return i, "this would be the label of one place; write a range, as in 1-12"
 		}
 		if likeDate.MatchString(label) {
 			if _, err := when.Parse(anyDigits.ReplaceAllString(label, "1"), leapYear); err == nil {
