@@ -33,9 +33,7 @@ func (c *Cluster) SaveBackup(path string) savedBackup {
 	if got.Status != 0 || got.Stderr != "" {
 		c.T.Fatal(got)
 	}
-	if err := json.Unmarshal([]byte(got.Stdout), &saved); err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, json.Unmarshal([]byte(got.Stdout), &saved))
 	return saved
 }
 
@@ -77,9 +75,7 @@ func (tr *Traffic) Rewind(sequence uint64) (before, after int) {
 		}
 		if known < len(writes) {
 			expected, err := model.Do(context.Background(), writes[known].as, writes[known].operation)
-			if err != nil {
-				tr.T.Fatal(err)
-			}
+			MustSucceed(tr.T, err)
 			got, err := w.answer(writes[known].as, writes[known].operation)
 			if problem := compare(expected, got); err != nil || problem != "" || got.Replayed {
 				tr.T.Errorf("%v by %s, which came after the backup: %+v, %v: %s", writes[known].operation, writes[known].as, got, err, problem)
@@ -100,9 +96,7 @@ func (c *Cluster) ExpectRestored(name string, saved *savedBackup) {
 		c.T.Fatalf("%s: %v, %v", pattern, found, err)
 	}
 	state, err := os.ReadFile(found[0])
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, err)
 	const trailerBytes, digestBytes = 33, 16 // the trailer is a byte, the digest and a checksum
 	if digest := fmt.Sprintf("%x", state[len(state)-trailerBytes+1:][:digestBytes]); digest != saved.Digest {
 		c.T.Errorf("%s has a state with digest %s, and the backup %s", name, digest, saved.Digest)

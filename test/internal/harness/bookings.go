@@ -4,8 +4,6 @@ package harness
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"regexp"
 	"strings"
 	"time"
@@ -21,9 +19,7 @@ import (
 func (c *Cluster) AddEvents(count int) {
 	c.T.Helper()
 	api, err := client.New(client.Config{Endpoints: []string{c.URL}, Token: c.Tokens(), Timeout: time.Minute})
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, err)
 	group, ctx := errgroup.WithContext(c.T.Context())
 	group.SetLimit(128)
 	for number := range count {
@@ -39,9 +35,7 @@ func (c *Cluster) AddEvents(count int) {
 			return err
 		})
 	}
-	if err := group.Wait(); err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, group.Wait())
 }
 
 // SurvivingBookings is how many seats are booked before the disks are lost.
@@ -67,24 +61,7 @@ func (c *Cluster) bookWithKeys() (answers []conformance.Answer) {
 // SoldSeats returns the event's list of bookings, which is in the order of booking.
 func (c *Cluster) SoldSeats() string {
 	c.T.Helper()
-	url := c.URL + "/v1/events/seminar/TORM100519/bookings"
-	request, err := http.NewRequestWithContext(c.T.Context(), http.MethodGet, url, nil)
-	if err != nil {
-		c.T.Fatal(err)
-	}
-	request.Header.Set("Dems-User", "TORM0001")
-
-	response, err := c.Client.Do(request)
-	if err != nil {
-		c.T.Fatal(err)
-	}
-	defer response.Body.Close()
-
-	body, err := io.ReadAll(response.Body)
-	if err != nil {
-		c.T.Fatal(err)
-	}
-
+	body := c.getAs("TORM0001", "/v1/events/seminar/TORM100519/bookings")
 	return newerMembers.ReplaceAllString(string(body), "")
 }
 

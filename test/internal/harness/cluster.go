@@ -3,12 +3,14 @@
 package harness
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -90,33 +92,47 @@ type ClusterStatus struct {
 	Term   uint64
 	Level  int
 	ID     string
-	Nodes  []struct {
-		ID          string
-		Incarnation uint64
-		State       string
-		Suffrage    string
-		Applied     uint64
-		Digest      string
-		Address     string
-		Strikes     int
-	}
+	Nodes  []nodeStatus
 }
+
+type nodeStatus struct {
+	ID          string
+	Incarnation uint64
+	State       string
+	Suffrage    string
+	Applied     uint64
+	Digest      string
+	Address     string
+	Strikes     int
+}
+
+func (n nodeStatus) isUnfit() bool { return n.State != "healthy" || n.Suffrage != "voter" }
 
 // Get returns the status and the body of a page of the front end.
 func (c *Cluster) Get(path string) (int, []byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.URL+path, nil)
+	return roundTrip(ctx, c.Client, http.MethodGet, c.URL+path, nil, nil)
+}
+
+// roundTrip sends a request, and returns the status and the body of its answer. A body is JSON unless a header says otherwise.
+func roundTrip(ctx context.Context, client *http.Client, method, url string, header http.Header, body []byte) (int, []byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
 		return 0, nil, err
 	}
-	response, err := c.Client.Do(request)
+	if len(body) > 0 {
+		request.Header.Set("Content-Type", "application/json")
+	}
+	maps.Copy(request.Header, header)
+
+	response, err := client.Do(request)
 	if err != nil {
 		return 0, nil, err
 	}
 	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	return response.StatusCode, body, err
+	answer, err := io.ReadAll(response.Body)
+	return response.StatusCode, answer, err
 }
 
 // ClusterStatus asks the front end for the state of the nodes.
@@ -137,27 +153,29 @@ func (c *Cluster) Decode(path string, into any) error {
 	return json.Unmarshal(body, into)
 }
 
+// waitStatus waits until the front end reports a status that meets a condition, and returns it.
+func (c *Cluster) waitStatus(within time.Duration, what string, isMet func(ClusterStatus) bool) (status ClusterStatus) {
+	c.T.Helper()
+	Eventually(c.T, within, what, func() (err error) {
+		if status, err = c.ClusterStatus(); err == nil && !isMet(status) {
+			err = fmt.Errorf("%+v", status)
+		}
+		return err
+	})
+	return status
+}
+
 // WaitEqual waits until every node is a healthy voter, and all have the same applied index and the
 // same digest.
 func (c *Cluster) WaitEqual(within time.Duration) ClusterStatus {
 	c.T.Helper()
-	var status ClusterStatus
-	Eventually(c.T, within, "all nodes healthy and equal", func() (err error) {
-		if status, err = c.ClusterStatus(); err != nil {
-			return err
+	return c.waitStatus(within, "all nodes healthy and equal", func(status ClusterStatus) bool {
+		differs := func(n nodeStatus) bool {
+			return n.isUnfit() || n.Applied != status.Nodes[0].Applied || n.Digest != status.Nodes[0].Digest
 		}
-		if len(status.Nodes) != len(c.Nodes) || !slices.Contains(c.Nodes, status.Leader) {
-			return fmt.Errorf("%+v", status)
-		}
-		first := status.Nodes[0]
-		for _, n := range status.Nodes {
-			if n.State != "healthy" || n.Suffrage != "voter" || n.Applied != first.Applied || n.Digest != first.Digest {
-				return fmt.Errorf("%+v", status)
-			}
-		}
-		return nil
+		isComplete := len(status.Nodes) == len(c.Nodes) && slices.Contains(c.Nodes, status.Leader)
+		return isComplete && !slices.ContainsFunc(status.Nodes, differs)
 	})
-	return status
 }
 
 // Leader returns the name of the leading node.
@@ -203,9 +221,7 @@ func (c *Cluster) owns(pid int) bool {
 // pid files.
 func (c *Cluster) Running() []int {
 	entries, err := os.ReadDir("/proc")
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, err)
 	var pids []int
 	for _, entry := range entries {
 		if pid, err := strconv.Atoi(entry.Name()); err == nil && c.owns(pid) {
@@ -268,21 +284,9 @@ func Tail(name string) string {
 // differ under load.
 func (c *Cluster) WaitHealthy(within time.Duration) {
 	c.T.Helper()
-	Eventually(c.T, within, "all nodes healthy", func() error {
-		status, err := c.ClusterStatus()
-		if err != nil {
-			return err
-		}
-		healthy := 0
-		for _, n := range status.Nodes {
-			if n.State == "healthy" && n.Suffrage == "voter" {
-				healthy++
-			}
-		}
-		if healthy != len(c.Nodes) || status.Leader == "" {
-			return fmt.Errorf("%+v", status)
-		}
-		return nil
+	c.waitStatus(within, "all nodes healthy", func(status ClusterStatus) bool {
+		healthy := slices.DeleteFunc(slices.Clone(status.Nodes), nodeStatus.isUnfit)
+		return len(healthy) == len(c.Nodes) && status.Leader != ""
 	})
 }
 
@@ -300,14 +304,14 @@ func (c *Cluster) WaitSaid(name, text string) {
 // DecodeAs decodes a JSON page that a user asks for.
 func (c *Cluster) DecodeAs(user, path string, into any) {
 	c.T.Helper()
-	request, err := http.NewRequestWithContext(c.T.Context(), http.MethodGet, c.URL+path, nil)
-	MustSucceed(c.T, err)
-	request.Header.Set("Dems-User", user)
-	response, err := c.Client.Do(request)
-	MustSucceed(c.T, err)
-	defer response.Body.Close()
+	MustSucceed(c.T, json.NewDecoder(bytes.NewReader(c.getAs(user, path))).Decode(into))
+}
 
-	MustSucceed(c.T, json.NewDecoder(response.Body).Decode(into))
+func (c *Cluster) getAs(user, path string) []byte {
+	c.T.Helper()
+	_, body, err := roundTrip(c.T.Context(), c.Client, http.MethodGet, c.URL+path, http.Header{"Dems-User": {user}}, nil)
+	MustSucceed(c.T, err)
+	return body
 }
 
 // Logged counts the lines with a text in the logs of some nodes.

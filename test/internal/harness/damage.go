@@ -60,12 +60,8 @@ func FlipMiddle(data []byte) []byte {
 func Damage(t *testing.T, file string, change func([]byte) []byte) (restore func()) {
 	t.Helper()
 	original, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(file, change(append([]byte(nil), original...)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	MustSucceed(t, err)
+	MustSucceed(t, os.WriteFile(file, change(append([]byte(nil), original...)), 0o600))
 	return func() {
 		if err := os.WriteFile(file, original, 0o600); err != nil {
 			t.Error(err)

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -23,10 +22,8 @@ const (
 // DevCluster is a running `demsd dev` with its children.
 type DevCluster struct {
 	Cluster
-	command *exec.Cmd
-	stderr  string // its file
-	ended   chan struct{}
-	status  error // valid once ended is closed
+	parent *Child
+	stderr string // its file
 }
 
 // StartDev starts a development cluster of three nodes, with additional environment variables, and
@@ -45,22 +42,19 @@ func StartDevOf(t *testing.T, size int, dataDir string, environment ...string) *
 // StartDevWith starts a development cluster of another demsd.
 func StartDevWith(t *testing.T, program string, size int, dataDir string, environment ...string) *DevCluster {
 	t.Helper()
-	c := &DevCluster{Cluster: NewCluster(t, dataDir, size), ended: make(chan struct{})}
+	c := &DevCluster{Cluster: NewCluster(t, dataDir, size)}
 	c.program = program
-	c.command = exec.Command(program, "dev", "--data-dir", dataDir, "--listen", "127.0.0.1:0", "--nodes", strconv.Itoa(size))
-	c.command.Env = append(os.Environ(), environment...)
+	command := exec.Command(program, "dev", "--data-dir", dataDir, "--listen", "127.0.0.1:0", "--nodes", strconv.Itoa(size))
+	command.Env = append(os.Environ(), environment...)
 	stderr, err := os.CreateTemp(t.TempDir(), "stderr-")
-	if err != nil {
-		t.Fatal(err)
-	}
+	MustSucceed(t, err)
 	defer stderr.Close()
-	c.stderr, c.command.Stderr = stderr.Name(), stderr
-	stdout, err := c.command.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	c.stderr, command.Stderr = stderr.Name(), stderr
+	stdout, err := command.StdoutPipe()
+	MustSucceed(t, err)
 	ready := make(chan string, 1)
-	go c.keep(stdout, ready) // ends when the process does; close waits for it
+	c.parent = startChild(t, command)
+	go ReadReadyLine(stdout, ready) // ends when the process does
 	t.Cleanup(c.Close)
 	select {
 	case c.URL = <-ready:
@@ -70,21 +64,6 @@ func StartDevWith(t *testing.T, program string, size int, dataDir string, enviro
 		t.Fatalf("no ready line; the process wrote:\n%s", c.Errors())
 	}
 	return c
-}
-
-// keep runs the process. Its thread lives as long as the process, because the kernel kills the
-// process when the thread that started it ends. So no process remains when the tests are killed.
-func (c *DevCluster) keep(stdout io.Reader, ready chan<- string) {
-	defer close(c.ended)
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	c.command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if c.status = c.command.Start(); c.status != nil {
-		close(ready)
-		return
-	}
-	ReadReadyLine(stdout, ready)
-	c.status = c.command.Wait()
 }
 
 // ReadReadyLine sends the URL of the ready line, "" if there is none, and reads on to the end.
@@ -103,44 +82,36 @@ func ReadReadyLine(stdout io.Reader, ready chan<- string) {
 // Stop stops the cluster with a signal and returns the exit error.
 func (c *DevCluster) Stop(signal syscall.Signal) error {
 	c.T.Helper()
-	if err := c.command.Process.Signal(signal); err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, c.parent.Command.Process.Signal(signal))
 	select {
-	case <-c.ended:
+	case <-c.parent.Ended:
 	case <-time.After(StopDeadline):
 		c.T.Fatalf("still running %v after %v:\n%s", StopDeadline, signal, c.Errors())
 	}
-	return c.status
+	return c.parent.status
 }
 
 // PowerLoss kills every process at once. It suspends the parent first, so that the parent cannot
 // restart its children.
 func (c *DevCluster) PowerLoss() {
 	c.T.Helper()
-	if err := c.command.Process.Signal(syscall.SIGSTOP); err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, c.parent.Command.Process.Signal(syscall.SIGSTOP))
 	for _, pid := range c.Running() {
-		if pid != c.command.Process.Pid {
+		if pid != c.parent.Command.Process.Pid {
 			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended by itself
 		}
 	}
-	if err := c.command.Process.Kill(); err != nil {
-		c.T.Fatal(err)
-	}
-	<-c.ended
+	MustSucceed(c.T, c.parent.Command.Process.Kill())
+	<-c.parent.Ended
 	c.ExpectNothingRuns()
 }
 
 // Close ends the processes that still run, and prints all logs if the test failed.
 func (c *DevCluster) Close() {
-	select {
-	case <-c.ended:
-	default:
-		_ = c.command.Process.Signal(syscall.SIGTERM)
+	if !c.parent.HasEnded() {
+		_ = c.parent.Command.Process.Signal(syscall.SIGTERM)
 		select {
-		case <-c.ended:
+		case <-c.parent.Ended:
 		case <-time.After(StopDeadline):
 			c.T.Errorf("still running %v after SIGTERM", StopDeadline)
 			c.PowerLoss()

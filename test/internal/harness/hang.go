@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -15,17 +16,8 @@ import (
 // WaitDown waits until the front end reports that a node does not answer.
 func (c *Cluster) WaitDown(name string) {
 	c.T.Helper()
-	Eventually(c.T, 20*time.Second, name+" counts as down", func() error {
-		status, err := c.ClusterStatus()
-		if err != nil {
-			return err
-		}
-		for _, n := range status.Nodes {
-			if n.ID == name && n.State != "healthy" {
-				return nil
-			}
-		}
-		return fmt.Errorf("%+v", status)
+	c.waitStatus(20*time.Second, name+" counts as down", func(status ClusterStatus) bool {
+		return slices.ContainsFunc(status.Nodes, func(n nodeStatus) bool { return n.ID == name && n.State != "healthy" })
 	})
 }
 

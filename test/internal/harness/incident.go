@@ -3,12 +3,11 @@
 package harness
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -99,30 +98,16 @@ func (c *Cluster) ExpectNoAccusations() {
 // Send sends a request with a JSON body, or without one, and returns the status and body of the
 // answer.
 func (c *Cluster) Send(method, path string, body any) (int, []byte, error) {
-	var reader io.Reader
+	var data []byte
 	if body != nil {
-		data, err := json.Marshal(body)
-		if err != nil {
+		var err error
+		if data, err = json.Marshal(body); err != nil {
 			return 0, nil, err
 		}
-		reader = bytes.NewReader(data)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), AttemptDeadline)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, c.URL+path, reader)
-	if err != nil {
-		return 0, nil, err
-	}
-	if body != nil {
-		request.Header.Set("Content-Type", "application/json")
-	}
-	response, err := c.Client.Do(request)
-	if err != nil {
-		return 0, nil, err
-	}
-	defer response.Body.Close()
-	data, err := io.ReadAll(response.Body)
-	return response.StatusCode, data, err
+	return roundTrip(ctx, c.Client, method, c.URL+path, nil, data)
 }
 
 // MustSend sends a request that has to succeed.
@@ -138,9 +123,7 @@ func (c *Cluster) Fault(node, kind string, more ...map[string]any) time.Time {
 	c.T.Helper()
 	body := map[string]any{"node": node, "kind": kind}
 	for _, fields := range more {
-		for name, value := range fields {
-			body[name] = value
-		}
+		maps.Copy(body, fields)
 	}
 	begin := time.Now()
 	c.MustSend(http.MethodPost, "/v1/faults", body)

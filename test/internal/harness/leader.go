@@ -3,7 +3,6 @@
 package harness
 
 import (
-	"fmt"
 	"slices"
 	"time"
 )
@@ -23,39 +22,24 @@ const (
 func (c *Cluster) Leading() string {
 	c.T.Helper()
 	c.WaitHealthy(30 * time.Second)
-	var leader string
 	reached := uint64(0)
-	Eventually(c.T, 30*time.Second, "all nodes follow", func() error {
-		status, err := c.ClusterStatus()
-		if err != nil {
-			return err
-		}
+	status := c.waitStatus(30*time.Second, "all nodes follow", func(status ClusterStatus) bool {
 		if reached == 0 {
 			for _, n := range status.Nodes {
 				reached = max(reached, n.Applied)
 			}
 			reached++
 		}
-		leader = status.Leader
-		for _, n := range status.Nodes {
-			if n.Applied < reached || leader == "" {
-				return fmt.Errorf("index %d: %+v", reached, status)
-			}
-		}
-		return nil
+		return status.Leader != "" && !slices.ContainsFunc(status.Nodes, func(n nodeStatus) bool { return n.Applied < reached })
 	})
-	return leader
+	return status.Leader
 }
 
 // WaitLed waits until another node leads.
 func (c *Cluster) WaitLed(before string) {
 	c.T.Helper()
-	Eventually(c.T, 20*time.Second, "another leader than "+before, func() error {
-		status, err := c.ClusterStatus()
-		if err == nil && (status.Leader == "" || status.Leader == before) {
-			err = fmt.Errorf("%+v", status)
-		}
-		return err
+	c.waitStatus(20*time.Second, "another leader than "+before, func(status ClusterStatus) bool {
+		return status.Leader != "" && status.Leader != before
 	})
 }
 
@@ -117,13 +101,5 @@ func (o *outages) Expect(what string, typical, longest, read time.Duration) {
 // LeaderNow returns the leader that the front end reports.
 func (c *Cluster) LeaderNow() string {
 	c.T.Helper()
-	var leader string
-	Eventually(c.T, 20*time.Second, "a leader", func() error {
-		status, err := c.ClusterStatus()
-		if leader = status.Leader; err == nil && leader == "" {
-			err = fmt.Errorf("none: %+v", status)
-		}
-		return err
-	})
-	return leader
+	return c.waitStatus(20*time.Second, "a leader", func(status ClusterStatus) bool { return status.Leader != "" }).Leader
 }

@@ -3,7 +3,6 @@
 package harness
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
@@ -15,14 +14,7 @@ const HighestLevel = int(cluster.MaxLevel)
 // ExpectLevel waits until the cluster reports a level, and fails on a higher one. A front end may learn of a raise late.
 func (c *Cluster) ExpectLevel(want int) {
 	c.T.Helper()
-	var status ClusterStatus
-	Eventually(c.T, ReadyDeadline, fmt.Sprint("level ", want), func() (err error) {
-		status, err = c.ClusterStatus()
-		if status.Level < want {
-			return errors.Join(err, fmt.Errorf("%+v", status))
-		}
-		return nil
-	})
+	status := c.waitStatus(ReadyDeadline, fmt.Sprint("level ", want), func(s ClusterStatus) bool { return s.Level >= want })
 
 	if status.Level != want || (status.ID == "") != (want == 1) {
 		c.T.Fatalf("level %d and ID %q, want level %d", status.Level, status.ID, want)

@@ -23,27 +23,31 @@ import (
 	"dems/transport"
 )
 
-// Child is a process of demsd that the tests started. Its output goes to the file log in a folder.
+// Child is a process of demsd that the tests started.
 type Child struct {
 	Command *exec.Cmd
 	Ended   chan struct{}
+	status  error // valid once Ended is closed
 }
 
-// StartChild starts demsd, or a command that turns into it. The thread that starts the process
-// lives as long as the process; see DevCluster.keep.
+// StartChild starts demsd, or a command that turns into it. Its output goes to the file log in a folder.
 func StartChild(t *testing.T, folder string, environment []string, arguments ...string) *Child {
 	t.Helper()
-	if err := os.MkdirAll(folder, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	MustSucceed(t, os.MkdirAll(folder, 0o700))
 	log, err := os.OpenFile(filepath.Join(folder, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		t.Fatal(err)
-	}
+	MustSucceed(t, err)
 	defer log.Close()
-	p := &Child{Command: exec.Command(arguments[0], arguments[1:]...), Ended: make(chan struct{})}
-	p.Command.Env = append(os.Environ(), environment...)
-	p.Command.Stdout, p.Command.Stderr = log, log
+	command := exec.Command(arguments[0], arguments[1:]...)
+	command.Env = append(os.Environ(), environment...)
+	command.Stdout, command.Stderr = log, log
+	return startChild(t, command)
+}
+
+// startChild runs a process. Its thread lives as long as the process, because the kernel kills the
+// process when the thread that started it ends. So no process remains when the tests are killed.
+func startChild(t *testing.T, command *exec.Cmd) *Child {
+	t.Helper()
+	p := &Child{Command: command, Ended: make(chan struct{})}
 	p.Command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	started := make(chan error, 1)
 	go func() {
@@ -53,12 +57,10 @@ func StartChild(t *testing.T, folder string, environment []string, arguments ...
 		err := p.Command.Start()
 		started <- err
 		if err == nil {
-			_ = p.Command.Wait() // often SIGKILL; the test checks what matters
+			p.status = p.Command.Wait() // often SIGKILL; the test checks what matters
 		}
 	}()
-	if err := <-started; err != nil {
-		t.Fatal(err)
-	}
+	MustSucceed(t, <-started)
 	return p
 }
 
@@ -145,9 +147,7 @@ func (c *ProcessCluster) Prepare() {
 	t := c.T
 	t.Helper()
 	c.Addresses, c.urls = map[string]string{}, map[string]string{}
-	if err := errors.Join(transport.CreateAuthority(c.PKI()), access.CreateKey(c.PKI(), c.PKI(), "tokens")); err != nil {
-		t.Fatal(err)
-	}
+	MustSucceed(t, errors.Join(transport.CreateAuthority(c.PKI()), access.CreateKey(c.PKI(), c.PKI(), "tokens")))
 	for _, name := range c.Nodes {
 		c.Addresses[name] = testport.Address(t)
 	}
@@ -168,9 +168,7 @@ func (c *Cluster) PKI() string { return filepath.Join(c.DataDir, "pki") }
 // Issue makes a server's certificate.
 func (c *Cluster) Issue(role transport.Role, name string) {
 	c.T.Helper()
-	if err := transport.Issue(c.PKI(), c.PKI(), role, name); err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, transport.Issue(c.PKI(), c.PKI(), role, name))
 }
 
 // CommandOf returns the command line of a node or a front end.
@@ -236,9 +234,7 @@ func (c *ProcessCluster) Child(name string) *Child {
 func (c *ProcessCluster) Suspend(name string) (resume func()) {
 	c.T.Helper()
 	p := c.Child(name).Command.Process
-	if err := p.Signal(syscall.SIGSTOP); err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, p.Signal(syscall.SIGSTOP))
 
 	awaitStop(c.T, p.Pid)
 	return func() { _ = p.Signal(syscall.SIGCONT) } // it may have ended

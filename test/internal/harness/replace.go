@@ -23,9 +23,7 @@ type Failpoints struct{ Dir string }
 // Arm stops every node that reaches a step, until disarm.
 func (f Failpoints) Arm(t *testing.T, step string) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(f.Dir, step), nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	MustSucceed(t, os.WriteFile(filepath.Join(f.Dir, step), nil, 0o644))
 }
 
 // WaitReached waits until a node is stopped at an armed step, and returns its name.
@@ -48,9 +46,7 @@ func (f Failpoints) WaitReached(t *testing.T, step string) (name string) {
 func (f Failpoints) Disarm(t *testing.T) {
 	t.Helper()
 	found, err := filepath.Glob(filepath.Join(f.Dir, "*"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	MustSucceed(t, err)
 	for _, file := range found {
 		if err := os.Remove(file); err != nil {
 			t.Error(err)
@@ -107,13 +103,7 @@ func (c *Cluster) ExpectOnlyReplaced(node string, after uint64) {
 // counts them after it has answered the client.
 func (c *Cluster) WaitStrikes(node string, want int) {
 	c.T.Helper()
-	Eventually(c.T, 20*time.Second, fmt.Sprintf("%s has %d strikes", node, want), func() error {
-		status, err := c.ClusterStatus()
-		for _, n := range status.Nodes {
-			if n.ID == node && n.Strikes == want {
-				return nil
-			}
-		}
-		return errors.Join(err, fmt.Errorf("%+v", status))
+	c.waitStatus(20*time.Second, fmt.Sprintf("%s has %d strikes", node, want), func(status ClusterStatus) bool {
+		return slices.ContainsFunc(status.Nodes, func(n nodeStatus) bool { return n.ID == node && n.Strikes == want })
 	})
 }

@@ -5,7 +5,6 @@ package harness
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"iter"
 	"net/http"
 	"testing"
@@ -61,15 +60,8 @@ func (c *Cluster) PostTurns(url string, day uint8, count int) {
 	for command := range seatTurns(day, count) {
 		fmt.Fprintf(&body, "{\"op\":%q%s}\n", command.Op, command.AppendMembers(nil, command.Op.Parameters()))
 	}
-	request, err := http.NewRequestWithContext(c.T.Context(), http.MethodPost, url+"/v1/batch", &body)
-	MustSucceed(c.T, err)
-	request.Header = http.Header{"Content-Type": {"application/x-ndjson"}, "Dems-User": {StreamManager.String()}}
-
-	response, err := c.Client.Do(request)
-	MustSucceed(c.T, err)
-	defer response.Body.Close()
-
-	answers, err := io.ReadAll(response.Body)
+	header := http.Header{"Content-Type": {"application/x-ndjson"}, "Dems-User": {StreamManager.String()}}
+	_, answers, err := roundTrip(c.T.Context(), c.Client, http.MethodPost, url+"/v1/batch", header, body.Bytes())
 	if got := bytes.Count(answers, []byte(`"status":20`)); got != count || err != nil {
 		c.T.Errorf("%d of %d lines succeeded, %v: %s", got, count, err, answers[max(0, len(answers)-400):])
 	}

@@ -4,7 +4,6 @@ package harness
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -60,9 +59,7 @@ func (c *Cluster) Tokens() func(dems.UserID) (string, error) {
 		return nil
 	}
 	sign, err := client.SignedTokens(c.TokenKey(), "soak")
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, err)
 	return sign
 }
 
@@ -77,13 +74,9 @@ func (c *Cluster) NewUserClient(user string, connections int) *UserClient {
 	c.T.Helper()
 	id, _ := dems.ParseUserID(user)
 	sign, err := client.SignedTokens(c.TokenKey(), "tests")
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, err)
 	token, err := sign(id)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	MustSucceed(c.T, err)
 	transport := &http.Transport{MaxIdleConnsPerHost: connections}
 	c.T.Cleanup(transport.CloseIdleConnections)
 	return &UserClient{&http.Client{Transport: transport}, token}
@@ -91,19 +84,7 @@ func (c *Cluster) NewUserClient(user string, connections int) *UserClient {
 
 // Ask sends a request and returns the status of the answer, 0 if there is none.
 func (p *UserClient) Ask(ctx context.Context, method, url, body string) int {
-	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-	if err != nil {
-		return 0
-	}
-	request.Header.Set("Authorization", "Bearer "+p.Token)
-	if body != "" {
-		request.Header.Set("Content-Type", "application/json")
-	}
-	response, err := p.Client.Do(request)
-	if err != nil {
-		return 0
-	}
-	defer response.Body.Close()
-	_, _ = io.Copy(io.Discard, response.Body) // only the status counts
-	return response.StatusCode
+	header := http.Header{"Authorization": {"Bearer " + p.Token}}
+	status, _, _ := roundTrip(ctx, p.Client, method, url, header, []byte(body)) // only the status counts
+	return status
 }

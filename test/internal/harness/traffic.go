@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	random "math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -17,6 +18,7 @@ import (
 
 	"dems/frontend/rest"
 	"dems/internal/testscale"
+	"dems/internal/wait"
 	"dems/test/conformance"
 	"dems/test/fakecluster"
 )
@@ -177,9 +179,7 @@ func (tr *Traffic) Prepare(first, writers int) *Traffic {
 func newModel(t *testing.T) conformance.REST {
 	t.Helper()
 	machine, err := fakecluster.NewCluster()
-	if err != nil {
-		t.Fatal(err)
-	}
+	MustSucceed(t, err)
 	client := &http.Client{Transport: inMemory{rest.NewHandler(machine, rest.Config{})}}
 	return conformance.REST{BaseURL: "http://localhost", Client: client}
 }
@@ -325,9 +325,7 @@ func managerOf(event conformance.Operation) string { return event.Text("eventID"
 
 // With returns an operation with an event's parameters added.
 func With(event, operation conformance.Operation) conformance.Operation {
-	for name, value := range event {
-		operation[name] = value
-	}
+	maps.Copy(operation, event)
 	return operation
 }
 
@@ -398,11 +396,7 @@ func (w *writer) answer(as string, operation conformance.Operation) (conformance
 		if w.traffic.inOutage.Load() {
 			return answer, errLeftOpen
 		}
-		timer := time.NewTimer(retryPause)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !wait.For(ctx, retryPause) {
 			return answer, fmt.Errorf("no answer within %v", answerTimeout)
 		}
 	}
