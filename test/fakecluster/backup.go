@@ -7,6 +7,7 @@ import (
 
 	"dems/backup"
 	"dems/frontend"
+	"dems/fsm"
 )
 
 // Backup implements frontend.Cluster. The backup has the state and the city logs of the cluster,
@@ -23,15 +24,8 @@ func (c *Cluster) Backup(_ context.Context, begin func(frontend.Backup) (io.Writ
 	if err != nil {
 		return err
 	}
-	to, err := begin(frontend.Backup{ID: snapshot.BackupID(), Node: "n2", Agreeing: 2, Asked: 3})
+	w, err := writeState(snapshot, begin)
 	if err != nil {
-		return err
-	}
-	w, err := backup.NewWriter(to, backup.HeadOf(snapshot))
-	if err != nil {
-		return err
-	}
-	if _, err := snapshot.WriteTo(w.State()); err != nil {
 		return err
 	}
 
@@ -48,4 +42,34 @@ func (c *Cluster) Backup(_ context.Context, begin func(frontend.Backup) (io.Writ
 		}
 	}
 	return w.Close()
+}
+
+// BackupState implements frontend.StateSaver.
+func (c *Cluster) BackupState(_ context.Context, begin func(frontend.Backup) (io.Writer, error)) error {
+	c.mu.Lock()
+	snapshot, err := c.machine.Snapshot(), c.feedFailureLocked()
+	c.mu.Unlock()
+	if err != nil {
+		return err
+	}
+
+	w, err := writeState(snapshot, begin)
+	if err != nil {
+		return err
+	}
+	return w.Close()
+}
+
+// writeState begins a backup.
+func writeState(snapshot *fsm.Snapshot, begin func(frontend.Backup) (io.Writer, error)) (*backup.Writer, error) {
+	to, err := begin(frontend.Backup{ID: snapshot.BackupID(), Node: "n2", Agreeing: 2, Asked: 3})
+	if err != nil {
+		return nil, err
+	}
+	w, err := backup.NewWriter(to, backup.HeadOf(snapshot))
+	if err != nil {
+		return nil, err
+	}
+	_, err = snapshot.WriteTo(w.State())
+	return w, err
 }

@@ -14,7 +14,6 @@ import (
 	"dems/frontend"
 	"dems/internal/feature"
 	"dems/internal/wait"
-	"dems/transport"
 )
 
 const (
@@ -87,29 +86,10 @@ func (o *office) close() {
 func (o *office) restartFrontEnd() {
 	o.kill()
 
-	var addresses []string
-	for _, id := range o.IDs() {
-		addresses = append(addresses, o.Address(id))
-	}
-	endpoint := o.Endpoint(transport.RoleFrontEnd, officeFrontEnd)
-	core, err := frontend.NewCore(frontend.Config{
-		ID: officeFrontEnd, Address: "http://" + officeFrontEnd, Version: "test", Nodes: addresses,
-		Logger: o.logger.With("on", officeFrontEnd),
-		Dial:   func(address string) cluster.Replica { return endpoint.Replica(address) },
-	})
-	if err != nil {
-		panic(err) // the configuration is constant
-	}
-
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { core.Run(ctx) })
-
+	core := o.Core(officeFrontEnd)
 	o.kill = sync.OnceFunc(func() {
 		o.Unplug(officeFrontEnd)
-		cancel()
-		running.Wait()
-		_ = endpoint.Close() // always nil
+		o.StopCore(officeFrontEnd)
 	})
 	o.cores.Store(new(slices.Concat([]*frontend.Core{core}, o.frontEnds)))
 }
