@@ -23,6 +23,15 @@ const (
 	soldOnce = "seats not sold once" // the name of an invariant
 )
 
+// selling is what both kinds of sales have.
+type selling struct {
+	traffic *Traffic
+	group   *group
+
+	mu      sync.Mutex
+	figures report.Sale
+}
+
 // Sale is the load of a drill in which many customers want the seats of one event. Each asks for a
 // hold, and joins the waiting list if the event is full. The shop learns of holds and offers from the
 // changes. It books them for two customers of three; the others let theirs expire. Meanwhile customers
@@ -30,16 +39,14 @@ const (
 //
 // Its history is one group, and too long for a search for its order. Follow has to be given all changes.
 type Sale struct {
-	traffic   *Traffic
-	group     *group
+	selling
 	event     dems.EventKey
 	seats     uint32
 	undecided map[dems.UserID]bool // they never book
 	due       chan dems.UserID     // those whose hold is to be booked; each has at most one
 
-	mu      sync.Mutex
-	figures report.Sale
-	last    dems.EventView // as Settle has read it
+	// Guarded by mu.
+	last dems.EventView // as Settle has read it
 }
 
 // PrepareSale chooses a free date and the customers. It changes no more than Prepare does.
@@ -66,10 +73,10 @@ func PrepareSale(ctx context.Context, config Config, customers, seats int) (*Sal
 
 	g := t.newGroup([]dems.EventKey{event}, crowd)
 	s := &Sale{
-		traffic: t, group: g, event: g.events[0], seats: uint32(seats),
+		selling: selling{traffic: t, group: g}, event: g.events[0], seats: uint32(seats),
 		undecided: make(map[dems.UserID]bool), due: make(chan dems.UserID, customers),
-		figures: report.Sale{Customers: customers, Seats: seats},
 	}
+	s.figures = report.Sale{Customers: customers, Seats: seats}
 	for i := 0; i < customers; i += 3 {
 		s.undecided[g.customers[i]] = true
 	}
@@ -215,14 +222,14 @@ func (s *Sale) held(customer dems.UserID) {
 	}
 }
 
-func (s *Sale) count(change func(*report.Sale)) {
+func (s *selling) count(change func(*report.Sale)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change(&s.figures)
 }
 
 // Figures returns how far the sale has come, by the changes.
-func (s *Sale) Figures() report.Sale {
+func (s *selling) Figures() report.Sale {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.figures
@@ -252,11 +259,11 @@ func (s *Sale) Settle(ctx context.Context) error {
 	return nil
 }
 
-// Clear removes the event.
-func (s *Sale) Clear(ctx context.Context) error { return s.traffic.Clear(ctx) }
+// Clear removes the events.
+func (s *selling) Clear(ctx context.Context) error { return s.traffic.Clear(ctx) }
 
 // Notes returns remarks for readers of the report.
-func (s *Sale) Notes() []string { return s.traffic.Notes() }
+func (s *selling) Notes() []string { return s.traffic.Notes() }
 
 // Findings returns what the direct checks have found. It is complete after Settle.
 func (s *Sale) Findings() []report.Invariant {

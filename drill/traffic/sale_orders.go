@@ -45,8 +45,7 @@ var fates = []fate{confirmed, released, confirmed, confirmed, expired, confirmed
 //
 // Its history is one group, and too long for a search for its order. Follow has to be given all changes.
 type OrderSale struct {
-	traffic   *Traffic
-	group     *group
+	selling
 	shop      dems.UserID
 	frontEnds []*client.Client // for the doors
 	stock     stock
@@ -59,8 +58,7 @@ type OrderSale struct {
 	returned atomic.Int64 // customers that came for the last seats
 	isOver   atomic.Bool  // every ticket is scanned
 
-	mu            sync.Mutex
-	figures       report.Sale
+	// Guarded by mu.
 	confirmations []*task
 	scans         []scan
 }
@@ -82,7 +80,7 @@ func PrepareOrderSale(
 	g, city := t.newGroup(nil, nil), free.ID.City
 	g.programme = t.newProgramme(g, free.ID.Date)
 	s := &OrderSale{
-		traffic: t, group: g, shop: dems.UserID{City: city, Role: dems.Shop, Name: "drill"},
+		selling: selling{traffic: t, group: g}, shop: dems.UserID{City: city, Role: dems.Shop, Name: "drill"},
 		frontEnds: frontEnds[:min(len(frontEnds), doors)], stock: make(stock),
 		fates: make(map[dems.UserID]fate, customers), offers: make(chan dems.SeatEffect, mostJoining),
 	}
@@ -363,19 +361,6 @@ func (s *OrderSale) offer(offer dems.SeatEffect) {
 	}
 }
 
-func (s *OrderSale) count(change func(*report.Sale)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	change(&s.figures)
-}
-
-// Figures returns how far the sale has come.
-func (s *OrderSale) Figures() report.Sale {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.figures
-}
-
 // Settle asks again for what is unknown. It then gives the audit all answers, and an export. Call it once, after Run.
 func (s *OrderSale) Settle(ctx context.Context) error {
 	for _, k := range s.group.take() {
@@ -415,12 +400,6 @@ func (s *OrderSale) auditAnswers() {
 		s.audit.scan(one.ticket, one.answers())
 	}
 }
-
-// Clear removes the events.
-func (s *OrderSale) Clear(ctx context.Context) error { return s.traffic.Clear(ctx) }
-
-// Notes returns remarks for readers of the report.
-func (s *OrderSale) Notes() []string { return s.traffic.Notes() }
 
 // Findings returns what the direct checks and the audit have found. It is complete after Settle, once Follow has
 // got the last change.
