@@ -141,6 +141,9 @@ func (b *builder) addLine(line *sheet.TextRow) error {
 
 	e.section, e.category = b.firstSpelling(section, e.section), b.categoryName(b.firstSpelling(category, e.category))
 	for _, name := range e.rows {
+		if isNumber(name) { // the rows a and A may be two
+			name = b.firstSpelling(row, name)
+		}
 		problem = cmp.Or(problem, b.addPlaces(b.rowNamed(rowName{e.section, name}), &e, line))
 	}
 	if problem != nil {

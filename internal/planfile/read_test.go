@@ -80,6 +80,7 @@ func TestShapesOfTables(t *testing.T) {
 		{"Row,First seat,Last seat\nA,1,8\nB,16,9\nC,17,", "/A/1-8; /B/16-9; /C/17"},
 		{"row,seats\nA,1 to 4; 6\nB,5-1 odd | 2-6 (even)\nC,1 3 5\nD,１～４", "/A/1-4,6; /B/5,3,1 | 2,4,6; /C/1,3,5; /D/1-4"},
 		{"row,seats\n1,A B | C\n2,A;B and C", "/1/A,B | C; /2/A,B,C"},
+		{"row,seats\n1,1-2\n１,3-4", "/1/1-4"},
 		{"Row,Seats,From,To\nA,4,5,8", "/A/5-8"},
 		{"section,seat,category\nPit,1,Box.\nPIT,2E+00,ｂｏｘ\nPit.,3,box\nPit,4,box", "Pit//1-4 box"},
 		{"seat\n1\n2\n3\n4", "//1-4"},
