@@ -4,11 +4,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/signal"
 	"syscall"
 
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/crash"
 )
 
@@ -16,5 +18,13 @@ func main() {
 	crash.BySignal()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr, os.Getenv))
+	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr, getenv))
+}
+
+// getenv is the environment with this machine's default, which tests of run must not see.
+func getenv(name string) string {
+	if name == "DEMS_CONFIG" {
+		return cmp.Or(os.Getenv(name), cli.MachineConfig)
+	}
+	return os.Getenv(name)
 }

@@ -68,6 +68,9 @@ Every flag can be given in the environment: --log-dir as DEMSCTL_LOG_DIR, and so
 also read from DEMS_ENDPOINTS or DEMS_ENDPOINT, --user from DEMS_USER, --ca-file from DEMS_CA_FILE
 and --log-dir from DEMS_LOG_DIR. A flag overrides DEMSCTL_…, and that overrides DEMS_….
 
+If you name no endpoint, missing variables come from the file in DEMS_CONFIG. Its default is
+/etc/dems/demsctl.conf, which demsd setup writes for root.
+
 An endpoint without a scheme is reached by http on loopback, else by https.
 
 EVENT is a type and an ID, as in seminar/TORM100519 or play/TOR:hamlet-0115, or in two words in either
@@ -81,7 +84,14 @@ applied or no answer has a majority; 4 indeterminate, it may have been applied.`
   demsctl --user MTLC0001 book TORM100519 seminar
   demsctl --user MTLC0001 schedule -o json
   demsctl cluster status`,
-		PersistentPreRunE: func(command *cobra.Command, _ []string) error { return readFlags(p, command) },
+		PersistentPreRunE: func(command *cobra.Command, _ []string) error {
+			if !command.Flags().Changed("endpoint") {
+				if err := p.ReadConfig(); err != nil {
+					return err
+				}
+			}
+			return readFlags(p, command)
+		},
 	}
 	flags := root.PersistentFlags()
 	flags.StringVar(&p.User, "user", "", "the user who asks, for example TORM2345 or TORC:48213 (default: the token's)")
@@ -175,8 +185,7 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 	if ok && failed.Code == dems.HistoryGone && command.Name() == "changes" {
 		fmt.Fprintln(p.Stderr, "demsctl: without --after and an old --cursor, it begins with the oldest change kept")
 	}
-	if ok && failed.Status == http.StatusUnauthorized &&
-		p.Setting("DEMS_TOKEN")+p.Setting("DEMS_TOKEN_FILE")+p.Setting("DEMS_KEY") == "" {
+	if ok && failed.Status == http.StatusUnauthorized && !p.HasCredentials() {
 		fmt.Fprintln(p.Stderr, "demsctl: give a token in DEMS_TOKEN or DEMS_TOKEN_FILE, or a tokens.key in DEMS_KEY; "+
 			"where none are needed, say who asks with --user")
 	}

@@ -27,7 +27,7 @@ func snapshotCommand(p *cli.Program) *cobra.Command {
 		Example: `  demsctl snapshot save tonight.backup
   demsctl snapshot verify tonight.backup`,
 	}
-	command.AddCommand(snapshotSaveCommand(p), snapshotVerifyCommand(p))
+	command.AddCommand(snapshotSaveCommand(p), snapshotRotateCommand(p), snapshotVerifyCommand(p))
 	return command
 }
 
