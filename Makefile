@@ -71,7 +71,8 @@ build: ## build bin/demsd and bin/demsctl
 
 .PHONY: deb
 deb: build ## a Debian package in bin/, with units for systemd
-	VERSION=$$($(PROGRAMS)/demsd version | cut -d ' ' -f 2) ARCH=$$(go env GOARCH) PROGRAMS=$(PROGRAMS) \
+	version=$$(sh packaging/version.sh $$($(PROGRAMS)/demsd version | cut -d ' ' -f 2)); \
+		VERSION=$$version ARCH=$$(go env GOARCH) PROGRAMS=$(PROGRAMS) \
 		$(GO) run $(NFPM) package --config packaging/nfpm.yaml --packager deb --target $(PROGRAMS)
 
 # The programs are compiled here and not in a container, so that no registry is needed, and as for bin/, so that nothing is

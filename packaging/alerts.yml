@@ -123,3 +123,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} drops log lines; check what reads its standard error."
+
+      - alert: DemsBackupOverdue
+        expr: time() - (dems_backup_success_timestamp_seconds > 0) > 90 * 60
+        labels: {severity: warning}
+        annotations:
+          summary: "The hourly backup on {{ $labels.instance }} has failed or has not run; see systemctl status dems-backup."

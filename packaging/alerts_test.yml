@@ -216,3 +216,17 @@ tests:
             exp_annotations:
               summary: "A request has met a bug and was refused. Sales go on; see demsctl incidents."
       - {alertname: DemsCommandFailed, eval_time: 30m, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_backup_success_timestamp_seconds{instance="a"}', values: 60x120 7260x30}
+      - {series: 'dems_backup_success_timestamp_seconds{instance="without-backups"}', values: 0x150}
+    alert_rule_test:
+      - {alertname: DemsBackupOverdue, eval_time: 90m, exp_alerts: []}
+      - alertname: DemsBackupOverdue
+        eval_time: 95m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "The hourly backup on a has failed or has not run; see systemctl status dems-backup."
+      - {alertname: DemsBackupOverdue, eval_time: 125m, exp_alerts: []}

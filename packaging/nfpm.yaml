@@ -20,7 +20,13 @@ contents:
   - {src: packaging/dems-node.service, dst: /usr/lib/systemd/system/dems-node.service, file_info: {mode: 0644}}
   - {src: packaging/dems-frontend.service, dst: /usr/lib/systemd/system/dems-frontend.service, file_info: {mode: 0644}}
   - {src: packaging/dems-relay.service, dst: /usr/lib/systemd/system/dems-relay.service, file_info: {mode: 0644}}
+  - {src: packaging/dems-backup.service, dst: /usr/lib/systemd/system/dems-backup.service, file_info: {mode: 0644}}
+  - {src: packaging/dems-backup.timer, dst: /usr/lib/systemd/system/dems-backup.timer, file_info: {mode: 0644}}
+  - {src: packaging/dems-renew.service, dst: /usr/lib/systemd/system/dems-renew.service, file_info: {mode: 0644}}
+  - {src: packaging/dems-renew.timer, dst: /usr/lib/systemd/system/dems-renew.timer, file_info: {mode: 0644}}
   - {src: packaging/sysusers.conf, dst: /usr/lib/sysusers.d/dems.conf, file_info: {mode: 0644}}
+  # A change to a released .conf makes dpkg stop and ask on every server where it was edited.
+  - {src: packaging/backup.conf, dst: /etc/dems/backup.conf, type: config|noreplace, file_info: {mode: 0600}}
   - {src: packaging/node.conf, dst: /etc/dems/node.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/frontend.conf, dst: /etc/dems/frontend.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/relay.conf, dst: /etc/dems/relay.conf, type: config|noreplace, file_info: {mode: 0644}}

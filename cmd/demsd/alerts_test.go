@@ -69,6 +69,7 @@ func TestAlertRulesUseMetricsThatExist(t *testing.T) {
 func metricsOfAllServers(t *testing.T) string {
 	registry, logger := newRegistry(), slog.New(slog.DiscardHandler)
 	(&certificates{logger: logger, registry: registry}).add("servers", &plannedCertificate{expires: time.Now()})
+	registry.MustRegister(backupStamp(""))
 	nodes := testcluster.Start(t, testcluster.Config{Nodes: 1, Change: func(c *node.Config) { c.Metrics = registry }})
 
 	core, err := frontend.NewCore(frontend.Config{

@@ -27,6 +27,7 @@ type frontEndFlags struct {
 	id, listen, url, pkiDir, pidDir, issuers, issuersCAFile, tlsCert, tlsKey string
 
 	acme                        acmeFlags
+	backupStamp                 string
 	redirectListen              string
 	nodes                       []string
 	plainHTTP, noAuthentication bool
@@ -72,6 +73,8 @@ or --plain-http where a proxy in front has TLS.`,
 		"believe everybody to be who they say, and to be an operator; on loopback addresses only")
 	set.StringVar(&flags.pidDir, "pid-dir", "",
 		"a folder to write the process ID to, as a file named pid (default: none)")
+	set.StringVar(&flags.backupStamp, "backup-stamp", "",
+		"a file that is touched after each backup; the metrics show its time (default: none)")
 	set.BoolVar(&flags.serving.EnableFaults, "enable-faults", false,
 		"for drills: serve /v1/faults, by which operators can make nodes misbehave that have the flag, too")
 	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second, "how long a request may wait for a majority")
@@ -182,6 +185,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	}
 	logger, registry := slog.With("frontend", flags.id), newRegistry()
 	flags.serving.Logger, flags.serving.Registry = logger, registry
+	registry.MustRegister(backupStamp(flags.backupStamp))
 	credentials, err := transport.LoadCredentials(flags.pkiDir, transport.RoleFrontEnd, flags.id)
 	if err != nil {
 		return err
@@ -230,7 +234,8 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		return usageError{err}
 	}
 	logger.Info("front end", "url", flags.address(listener), "nodes", flags.nodes)
-	return flags.serveClients(ctx, certified{core, certificates}, listener, ports.tls, append(background, core.Run))
+	checked := certified{core, certificates}
+	return flags.serveClients(ctx, checked, listener, ports.tls, append(background, core.Run, watchdog(checked.isAlive)))
 }
 
 // serveClients serves REST until ctx ends and the last request in progress has its answer. The

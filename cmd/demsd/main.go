@@ -118,6 +118,7 @@ request and clients get only what a majority of the nodes answered.
 
 Every flag can also be given in the environment: --data-dir as DEMSD_DATA_DIR.`,
 		Example: `  demsd dev                      # a whole cluster on this machine
+  demsd setup --help             # a box office on one server
   demsd node --help              # one node of a real cluster
   demsd frontend --help          # a front end of a real cluster
   demsd pki --help               # the certificates that both need
@@ -126,7 +127,7 @@ Every flag can also be given in the environment: --data-dir as DEMSD_DATA_DIR.`,
 	}
 	root.PersistentFlags().String("log-level", "info", "how much is logged: debug, info, warn or error")
 	root.AddCommand(newDevCommand(), newNodeCommand(), newFrontEndCommand(), newPKICommand(), newHealthCommand(),
-		newRestoreCommand(), newRecoverCommand())
+		newSetupCommand(), newRestoreCommand(), newRecoverCommand())
 	supportLegacy(root)
 	commandline.Finish(root, programVersion())
 	return root

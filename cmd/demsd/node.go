@@ -170,6 +170,8 @@ const replaceLead = ". To replace it while the other nodes serve,"
 
 // runOrIdle runs a node, and decides how the process of a removed one ends.
 func runOrIdle(ctx context.Context, flags nodeFlags) error {
+	defer startAll([]func(context.Context){watchdog(flags.isAlive)})()
+
 	err := runNode(ctx, flags)
 	switch {
 	case errors.Is(err, node.ErrRemoved) && flags.idleWhenRemoved:

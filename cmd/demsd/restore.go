@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -18,6 +19,7 @@ import (
 
 func newRestoreCommand() *cobra.Command {
 	var from, dataDir, cities string
+	var inPlace bool
 	command := &cobra.Command{
 		Use:   "restore",
 		Short: "Make a data folder of a new cluster from a backup",
@@ -32,17 +34,34 @@ exist; if this is interrupted, run it again.
 
 Events, bookings, holds, waiting lists, idempotency keys, incidents and the history are as they
 were. If the backup is without some history, the cluster's begins after that. The new cluster has
-the level of the backup, and its own ID, nodes, front ends and sessions.`,
-		Example: `  demsd restore --from tonight.backup --data-dir data/n1
+the level of the backup, and its own ID, nodes, front ends and sessions.
+
+On the one server of demsd setup, --in-place does everything: it checks and unpacks the backup, stops
+the services, sets the former data aside, and starts them. If the backup or the node fails, the
+server keeps the data that it had.`,
+		Example: `  demsd restore --from tonight.backup --in-place
+  demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,
-		PreRunE: required("from", "data-dir"),
+		PreRunE: func(command *cobra.Command, args []string) error {
+			if !inPlace {
+				return required("from", "data-dir")(command, args)
+			}
+			if dataDir != "" || command.Flags().Changed("dev") {
+				return usageError{errors.New("--in-place takes the folder of the node on this machine: leave out --data-dir")}
+			}
+			return required("from")(command, args)
+		},
 		RunE: func(command *cobra.Command, _ []string) error {
+			if inPlace {
+				return restoreInPlace(command, from, cities)
+			}
 			return restore(command.Context(), from, dataDir, cities, command.OutOrStdout())
 		},
 	}
 	set := command.Flags()
 	set.StringVar(&from, "from", "", "the backup (required)")
-	set.StringVar(&dataDir, "data-dir", "", "the folder to make (required)")
+	set.StringVar(&dataDir, "data-dir", "", "the folder to make (required without --in-place)")
+	set.BoolVar(&inPlace, "in-place", false, "restore the Debian package's node on this machine, and keep its former data")
 	set.StringVar(&cities, "cities", "",
 		"refuse a backup of a cluster with other cities (default: take those of the backup)")
 	return command
@@ -83,11 +102,21 @@ func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer
 		flags += " --cities " + quote.Shell(restored.Head.Cities.String())
 	}
 
-	_, err = fmt.Fprintf(stdout, `restored: index %d, digest %s, into %s%s
-Next: restore the same backup for every other node of the new cluster, into a folder of its own. Then start them all:
+	_, err = fmt.Fprintf(stdout, `%sNext: restore the same backup for every other node of the new cluster, into a folder of its own. Then start them all:
   demsd node %s --id ID --listen HOST:PORT --peers ID=HOST:PORT,…
-`, restored.Head.ID.Index, restored.Head.ID.Digest, dataDir, restoreNotes(from, &restored), flags)
+`, describeRestored(from, dataDir, &restored), flags)
 	return err
+}
+
+// describeRestored returns lines on what a restore has done and undone.
+func describeRestored(from, dataDir string, restored *backup.Contents) string {
+	return fmt.Sprintf(`restored: index %d, digest %s, into %s%s
+Everything after this backup is undone:
+  Tokens that were revoked since are valid again, unless the keys are new. Repeat demsctl revoke.
+  Tickets that were refunded, replaced or transferred since are valid again. Cancel, replace or transfer them again.
+  Tickets that were sold since are void, and their seats are on sale. Book them again, and send the new tickets.
+  Guests who have checked in since can come in once more. Tell the doors.
+`, restored.Head.ID.Index, restored.Head.ID.Digest, dataDir, restoreNotes(from, restored))
 }
 
 // restoreNotes returns further lines on a backup that was restored, or "".

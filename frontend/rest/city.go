@@ -5,14 +5,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
-	_ "time/tzdata" // a container may have no tz database
 	"unicode"
 
 	"dems"
 	"dems/cluster"
 	"dems/frontend/rest/internal/api"
 	"dems/internal/input"
+	"dems/internal/zone"
 )
 
 // cityBody is the body of PUT /v1/cities/{city}.
@@ -77,7 +76,7 @@ func (x *exchange) cityChange() (cluster.Change, error) {
 	}
 
 	change.Kind = cluster.PutZone
-	if change.Zone, ok = parseZone(*body.Zone); !ok {
+	if change.Zone, ok = zone.Parse(*body.Zone); !ok {
 		return cluster.Change{}, api.Malformed(
 			"%s is no time zone; write its name in the tz database, as in America/Vancouver.", api.Shown(*body.Zone))
 	}
@@ -101,43 +100,3 @@ func (a *administration) nameOf(ctx context.Context, city dems.City) (string, er
 
 // isBlank reports whether a character is a space of any width. Line ends are none.
 func isBlank(r rune) bool { return unicode.Is(unicode.Zs, r) }
-
-// parseZone returns the name that a time zone has in the tz database. It also reads most names in another letter
-// case, or with spaces for underscores.
-func parseZone(text string) (string, bool) {
-	text = strings.ReplaceAll(input.Trim(text), " ", "_")
-	if len(text) > dems.MaxZoneBytes {
-		return "", false
-	}
-
-	for _, name := range []string{text, capitalised(text), strings.ToUpper(text)} {
-		if isZone(name) {
-			return name, true
-		}
-	}
-	return "", false
-}
-
-// isZone reports whether a name stands for the same time zone on every machine. Go also loads Local, and
-// whatever else lies among a machine's zones, such as localtime and posix/UTC.
-func isZone(name string) bool {
-	if name == "" || name == "Local" || !unicode.IsUpper(rune(name[0])) {
-		return false
-	}
-
-	_, err := time.LoadLocation(name)
-	return err == nil
-}
-
-// capitalised returns a text in which each word has a capital and then small letters.
-func capitalised(text string) string {
-	inWord := false
-	return strings.Map(func(r rune) rune {
-		begins := !inWord
-		inWord = unicode.IsLetter(r)
-		if begins {
-			return unicode.ToUpper(r)
-		}
-		return unicode.ToLower(r)
-	}, text)
-}

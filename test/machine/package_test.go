@@ -206,6 +206,28 @@ func expectPackagedRelay(c *harness.Cluster, file string) {
 	}
 }
 
+// TestPackageVersionsAscend has commits of one second, as a rebase makes them.
+func TestPackageVersionsAscend(t *testing.T) {
+	script, err := filepath.Abs("../../packaging/version.sh")
+	harness.MustSucceed(t, err)
+	clone := t.TempDir()
+	harness.RunTool(t, clone, "git", "init")
+
+	last := "0.4.0+fffffff" // as that release named its packages
+	for i := range 12 {
+		harness.RunTool(t, clone, "env", fmt.Sprintf("GIT_COMMITTER_DATE=2031-06-14T19:30:0%dZ", i/4),
+			"git", "-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--allow-empty", "--message", "next")
+		commit := harness.RunTool(t, clone, "git", "rev-parse", "--short=7", "HEAD")
+
+		for _, build := range []string{commit, commit + ".modified"} {
+			next := harness.RunTool(t, clone, "sh", script, "0.4.0+"+build)
+			harness.RunTool(t, "", "dpkg", "--compare-versions", last, "lt", next)
+			last = next
+		}
+	}
+	harness.RunTool(t, "", "dpkg", "--compare-versions", last, "lt", harness.RunTool(t, clone, "sh", script, "0.4.1"))
+}
+
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
 	harness.RunTool(t, "../../packaging", "promtool", "test", "rules", "alerts_test.yml")

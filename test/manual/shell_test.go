@@ -92,10 +92,10 @@ func (s *shell) run(script string) error {
 	return nil
 }
 
-// systemFolder matches the beginning of an absolute path in /etc or /var.
-var systemFolder = regexp.MustCompile(`\B/(etc|var)/`)
+// systemFolder matches the beginning of an absolute path in /etc, /var or /usr/share/doc.
+var systemFolder = regexp.MustCompile(`\B/(etc|var|usr/share/doc)/`)
 
-// write stores a script and returns its path. The script gets free ports, and its own /etc and /var.
+// write stores a script and returns its path. The script gets free ports, and system folders of its own.
 func (s *shell) write(name, script string) string {
 	script = systemFolder.ReplaceAllString(script, s.scratch+"$0")
 	name = filepath.Join(s.scratch, name)

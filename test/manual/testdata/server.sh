@@ -1,53 +1,27 @@
-# Stand-ins for the commands of docs/box-office/going-live.md that need root, systemd or the internet.
-# The argument is the address that takes the place of port 443. The test moves /etc and /var into $SCRATCH.
+# Stand-ins for the parts of docs/box-office/going-live.md that need root, systemd or the internet. $SCRATCH stands for
+# the machine, and the arguments for the ports 443, 80 and 7000. TestUnderSystemd runs the page without stand-ins.
 
-https_address=$1
-declare -A unit_pids
 unset DEMSD_LISTEN DEMS_ENDPOINTS
-export USER=root
+export DEMSD_TEST_ROOT=$SCRATCH DEMS_CONFIG=$SCRATCH/etc/dems/demsctl.conf
+setup_flags=(--domain localhost --listen "$1" --redirect-listen "$2" --node-listen "$3"
+	--tls-cert "$SCRATCH/web.crt" --tls-key "$SCRATCH/web.key" --ca-file "$SCRATCH/web.crt")
 
-# The page names a backup by the day, and reads it back later. In this zone it is about noon, so the day stays the same.
-export TZ=NOON$((10#$(date -u +%H) - 12))
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
+	-addext subjectAltName=DNS:localhost -keyout "$SCRATCH/web.key" -out "$SCRATCH/web.crt"
 
-apt() { mkdir -p "$SCRATCH"/{etc/dems/pki,etc/cron.hourly,var/backups,var/lib}; }
-
-# There is no user dems, so these only look for the files.
-chgrp() { ls "${@:2}"; }
-chown() { ls "${@:3}"; }
-install() { command install "${@:3}"; }
-
-# certbot makes a certificate that the programs trust, and runs its last argument as the hook.
-certbot() {
-	local RENEWED_LINEAGE=$SCRATCH
-	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
-		-addext subjectAltName=DNS:localhost -keyout "$SCRATCH/privkey.pem" -out "$SCRATCH/fullchain.pem"
-	export SSL_CERT_FILE=$SCRATCH/fullchain.pem
-	eval "${*: -1}"
+apt() {
+	mkdir -p "$SCRATCH"/{etc/dems/pki,run/systemd/system,usr/bin,usr/share/doc/dems,var/lib}
+	cp "$CHECKOUT"/packaging/{node,frontend,backup}.conf "$SCRATCH/etc/dems"
+	ln -s "$CHECKOUT/examples" "$SCRATCH/usr/share/doc/dems"
+	ln -s /bin/true "$SCRATCH/usr/bin/systemd-run"
+	install "$CHECKOUT/test/manual/testdata/systemctl.sh" "$SCRATCH/usr/bin/systemctl"
+	trap '"$SCRATCH/usr/bin/systemctl" stop dems-frontend dems-node' EXIT
 }
 
-# run_unit becomes the command of a packaged unit, with its environment.
-run_unit() {
-	local key value
-	set -a
-	while IFS='=' read -r key value; do
-		case $key in
-		Environment) eval "${value//=\//=$SCRATCH/}" ;;
-		EnvironmentFile) source <(sed "s/=:443$/=$https_address/" "$SCRATCH$value") ;;
-		ExecStart) exec ${value#/usr/bin/} ;;
-		esac
-	done <"$CHECKOUT/packaging/$1.service"
-}
-
-# systemctl stops the units that it names, or else starts them.
-systemctl() {
-	local unit
-	for unit in "${@:2}"; do
-		if [[ $1 == stop ]]; then
-			kill "${unit_pids[$unit]}"
-			wait "${unit_pids[$unit]}"
-		elif [[ $unit != --now ]]; then
-			run_unit "$unit" &>>"$SCRATCH/$unit.out" &
-			unit_pids[$unit]=$!
-		fi
-	done
+demsd() {
+	if [[ $1 == setup ]]; then
+		command demsd "$@" "${setup_flags[@]}"
+	else
+		command demsd "$@"
+	fi
 }

@@ -1,0 +1,219 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"dems/internal/keyfile"
+	"dems/internal/quote"
+)
+
+// leastFreeMiB is the room that a new server needs: a node refuses sales long before its disk is full.
+const leastFreeMiB = 512
+
+// check finds what would make the setup fail, before anything is changed.
+func (s *setup) check(ctx context.Context) error {
+	for _, check := range []func(context.Context) error{s.checkTerms, s.checkFiles, s.checkNode, s.checkFrontEnd} {
+		if err := check(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkTerms makes sure that the operator has accepted the terms of this very authority, now or before.
+func (s *setup) checkTerms(ctx context.Context) error {
+	const terms, directory = "DEMSD_ACME_ACCEPT_TERMS", "DEMSD_ACME_DIRECTORY"
+	found, wanted := s.found.frontEnd, s.wanted.frontEnd
+	acceptedBefore := found.Get(terms) == "true" && found.Get(directory) == wanted.Get(directory)
+	if wanted.Get(terms) == "" || s.AcceptsTerms || acceptedBefore {
+		return nil
+	}
+
+	authority := cmp.Or(wanted.Get(directory), "Let's Encrypt (https://letsencrypt.org/repository/)")
+	if s.Confirm(ctx, "The certificate comes from "+authority+". Do you accept its terms?") {
+		return nil
+	}
+	return fmt.Errorf("a certificate from %s needs your consent to its terms: add --acme-accept-terms, "+
+		"or bring your own certificate in --tls-cert and --tls-key", authority)
+}
+
+// checkFiles checks the certificates that the operator brings.
+func (s *setup) checkFiles(ctx context.Context) error {
+	wanted := s.wanted.frontEnd
+	if wanted.Get("DEMSD_TLS_CERT") != "" && wanted.Get("DEMSD_ACME_EMAIL")+wanted.Get("DEMSD_ACME_CA") != "" {
+		return errors.New("this server has its certificate from files: to use an authority, add --acme-accept-terms")
+	}
+
+	roots, err := s.wanted.roots()
+	if err != nil {
+		return fmt.Errorf("--ca-file: %w", err)
+	}
+	if path := s.FrontEnd["DEMSD_TLS_CERT"]; path != "" {
+		if err := checkCertificate(path, s.FrontEnd["DEMSD_TLS_KEY"], s.Domain, roots); err != nil {
+			return fmt.Errorf("--tls-cert %s: %w", path, err)
+		}
+	}
+
+	for _, name := range []string{"DEMSD_TLS_CERT", "DEMSD_TLS_KEY", "DEMSD_ACME_CA"} {
+		path := s.FrontEnd[name]
+		if path == "" {
+			continue
+		}
+
+		_, err := s.run(ctx, "systemd-run", "--collect", "--service-type=oneshot", "--uid=dems",
+			"--property=ProtectHome=yes", "--property=PrivateTmp=yes", "test", "-r", path)
+		if err != nil {
+			return fmt.Errorf("the front end runs as the user dems, and cannot read %s. Name a copy:\n"+
+				"  install --group dems --mode 640 %s %s/", path, quote.Shell(path), configDir)
+		}
+	}
+	return nil
+}
+
+func checkCertificate(path, keyPath, domain string, roots *x509.CertPool) error {
+	chain, err := keyfile.ReadCertificates(path)
+	if err != nil {
+		return err
+	}
+	certificate, err := keyfile.ReadPEM(path)
+	if err != nil {
+		return err
+	}
+	key, err := keyfile.ReadPEM(keyPath)
+	if err != nil {
+		return err
+	}
+	if _, err := tls.X509KeyPair(certificate, key); err != nil {
+		return err
+	}
+
+	_, err = chain[0].Verify(x509.VerifyOptions{DNSName: domain, Roots: roots, Intermediates: poolOf(chain[1:])})
+	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+		return fmt.Errorf("%w: give the whole chain, or the roots of a private authority in --ca-file", err)
+	}
+	return err
+}
+
+// checkNode checks the disk and the port of a node that does not run yet.
+func (s *setup) checkNode(ctx context.Context) error {
+	if s.isActive(ctx, nodeUnit) {
+		return nil
+	}
+
+	var disk syscall.Statfs_t
+	dir := s.dataFolder(s.wanted)
+	for syscall.Statfs(dir, &disk) != nil && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+	}
+	if free := disk.Bavail * uint64(disk.Bsize) >> 20; free < leastFreeMiB {
+		return fmt.Errorf("the disk of %s is too full: %d MiB are free, and %d are needed", dir, free, leastFreeMiB)
+	}
+
+	socket, err := net.ListenPacket("udp", s.wanted.node.Get("DEMSD_LISTEN"))
+	if err != nil {
+		return explainPort(err)
+	}
+	return socket.Close()
+}
+
+// checkFrontEnd checks the ports and the domain. A front end that runs has the ports, so it may only get
+// changes that need no check: a slip must not close a box office.
+func (s *setup) checkFrontEnd(ctx context.Context) error {
+	found, wanted := s.found.frontEnd, s.wanted.frontEnd
+	if s.isActive(ctx, frontEndUnit) {
+		for _, name := range []string{
+			"DEMSD_URL", "DEMSD_LISTEN", "DEMSD_REDIRECT_LISTEN", "DEMSD_ACME_DOMAIN", "DEMSD_ACME_DIRECTORY",
+		} {
+			if found.Get(name) != wanted.Get(name) {
+				return fmt.Errorf("the front end runs with %s=%q: to change that to %q, first run systemctl stop %s",
+					name, found.Get(name), wanted.Get(name), frontEndUnit)
+			}
+		}
+		return nil
+	}
+
+	if address := wanted.Get("DEMSD_REDIRECT_LISTEN"); address != "" {
+		listener, err := net.Listen("tcp", address)
+		if err != nil {
+			return explainPort(err)
+		}
+		defer listener.Close()
+	}
+	return checkDomain(ctx, s.Domain, wanted.Get("DEMSD_LISTEN"))
+}
+
+func explainPort(err error) error {
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("another program has the port (%w): ss -tulpn names it; stop that program", err)
+	}
+	return err
+}
+
+// checkDomain listens on an address, and calls itself by the domain. Comparing addresses would not do, because many
+// servers do not know their public one.
+func checkDomain(ctx context.Context, domain, address string) error {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return explainPort(err)
+	}
+	var greeter sync.WaitGroup
+	defer greeter.Wait()
+	defer listener.Close()
+	greeting := rand.Text()
+	greeter.Go(func() { greet(listener, greeting) })
+
+	addresses, err := net.DefaultResolver.LookupHost(ctx, domain)
+	if err != nil {
+		return fmt.Errorf("%s has no address (%w): check its spelling, and give it a DNS record for this server", domain, err)
+	}
+	_, port, _ := net.SplitHostPort(listener.Addr().String())
+	if err := expectGreeting(ctx, net.JoinHostPort(domain, port), greeting); err != nil {
+		return fmt.Errorf("%s points to %s, where port %s does not lead to this server (%w).\n"+
+			"Correct its DNS record, or open the port in the firewall. If your router forwards the port only from outside,\n"+
+			`add the line "127.0.0.1 %[1]s" to /etc/hosts`, domain, strings.Join(addresses, " and "), port, err)
+	}
+	return nil
+}
+
+// greet sends a text to every caller, until the listener is closed.
+func greet(listener net.Listener, greeting string) {
+	for {
+		conn, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		_, _ = io.WriteString(conn, greeting) // the caller notices a failure
+		_ = conn.Close()
+	}
+}
+
+func expectGreeting(ctx context.Context, address, greeting string) error {
+	dialer := net.Dialer{Deadline: time.Now().Add(askTimeout)}
+	conn, err := dialer.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err := conn.SetDeadline(dialer.Deadline); err != nil {
+		return err
+	}
+
+	got := make([]byte, len(greeting))
+	if _, err := io.ReadFull(conn, got); err != nil || string(got) != greeting {
+		return errors.New("another server answers")
+	}
+	return nil
+}

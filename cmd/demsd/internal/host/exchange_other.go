@@ -1,0 +1,7 @@
+//go:build !linux
+
+package host
+
+import "errors"
+
+func exchangeNames(_, _ string) error { return errors.ErrUnsupported }

@@ -1,0 +1,168 @@
+// Package host sets up and restores a server that runs one node and one front end from the Debian package.
+//
+// It owns the package's paths and the calls of systemd. It never overwrites a key, and never deletes a data folder
+// that has served. Its goroutines end before its functions return.
+package host
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"dems/client"
+	"dems/internal/wait"
+)
+
+// The paths and units of packaging/.
+const (
+	configDir    = "/etc/dems"
+	authorityDir = configDir + "/authority"
+	tokenKey     = authorityDir + "/tokens.key"
+	pkiDir       = configDir + "/pki"
+	nodeConf     = configDir + "/node.conf"
+	frontEndConf = configDir + "/frontend.conf"
+	clientConf   = configDir + "/demsctl.conf"
+	backupConf   = configDir + "/backup.conf"
+	dataDir      = "/var/lib/dems"
+	backupDir    = "/var/backups/dems"
+
+	nodeUnit     = "dems-node"
+	frontEndUnit = "dems-frontend"
+	backupUnit   = "dems-backup"
+	renewalUnit  = "dems-renew"
+)
+
+const (
+	// askTimeout bounds one question to a server.
+	askTimeout = 10 * time.Second
+	// askInterval is the pause between two questions to a server that is starting.
+	askInterval = 250 * time.Millisecond
+)
+
+// Host is this machine.
+type Host struct {
+	Root    string        // stands before every path, also those of systemd's programs; "" but in tests
+	Out     io.Writer     // gets the progress
+	Timeout time.Duration // how long a service may take to start
+
+	// MakeKeys makes the keys and certificates of n1 and fe1 that are missing.
+	MakeKeys func(authorityDir, pkiDir string) error
+	// AskNode returns nil if a node answers and has caught up.
+	AskNode func(ctx context.Context, pkiDir, id, listen string) error
+}
+
+// take checks that the package can be managed, and keeps other commands out until the result is closed.
+func (h *Host) take() (*os.File, error) {
+	if h.Root == "" && os.Geteuid() != 0 {
+		return nil, errors.New("only root can do this: put sudo before the command")
+	}
+	if !h.has(pkiDir) {
+		return nil, fmt.Errorf("%s is missing: install the Debian package first", h.Root+pkiDir)
+	}
+	if !h.has("/run/systemd/system") {
+		return nil, errors.New("systemd does not run on this machine: see docs/operating/deploy.md for other ways")
+	}
+
+	folder, err := os.Open(h.Root + configDir)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		return nil, errors.Join(fmt.Errorf("another setup or restore is running: %w", err), folder.Close())
+	}
+	return folder, nil
+}
+
+func (h *Host) has(path string) bool {
+	_, err := os.Stat(h.Root + path)
+	return err == nil
+}
+
+// run runs one of systemd's programs, and returns its output.
+func (h *Host) run(ctx context.Context, program string, args ...string) (string, error) {
+	output, err := exec.CommandContext(ctx, h.Root+"/usr/bin/"+program, args...).CombinedOutput()
+	text := strings.TrimSpace(string(output))
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w\n%s", program, strings.Join(args, " "), err, text)
+	}
+	return text, nil
+}
+
+func (h *Host) systemctl(ctx context.Context, args ...string) error {
+	_, err := h.run(ctx, "systemctl", args...)
+	return err
+}
+
+func (h *Host) isActive(ctx context.Context, unit string) bool {
+	return h.systemctl(ctx, "is-active", unit) == nil
+}
+
+// withLog adds the end of a unit's log to an error, because the cause is usually there.
+func (h *Host) withLog(ctx context.Context, unit string, cause error) error {
+	log, err := h.run(ctx, "journalctl", "--unit", unit, "--lines", "20", "--output", "cat")
+	if err != nil {
+		return cause
+	}
+
+	lines := slices.DeleteFunc(strings.Split(log, "\n"), func(line string) bool { return strings.Contains(line, " level=INFO ") })
+	return fmt.Errorf("%w\nThe log of %s says:\n  %s", cause, unit, strings.Join(lines, "\n  "))
+}
+
+// await asks a unit's server until it answers, or until waiting is of no use.
+func (h *Host) await(ctx context.Context, unit string, ask func(context.Context) error) error {
+	for deadline := time.Now().Add(h.Timeout); ; {
+		attempt, cancel := context.WithTimeout(ctx, askTimeout)
+		err := ask(attempt)
+		cancel()
+
+		// Until a front end has its first certificate, it shows an expired one.
+		if invalid, is := errors.AsType[x509.CertificateInvalidError](err); is && invalid.Reason == x509.Expired {
+			err = errors.New("it has no valid certificate")
+		}
+
+		_, untrusted := errors.AsType[x509.UnknownAuthorityError](err)
+		switch {
+		case err == nil:
+			return nil
+		case untrusted:
+			return fmt.Errorf("%w\nIf the certificate is of a private authority, give demsd setup its roots in --ca-file", err)
+		case time.Now().After(deadline) || h.systemctl(ctx, "is-failed", unit) == nil:
+			return h.withLog(ctx, unit, fmt.Errorf("%s does not serve: %w", unit, err))
+		case !wait.For(ctx, askInterval):
+			return errors.New("interrupted")
+		}
+	}
+}
+
+// startNode starts the node, and waits until it has caught up.
+func (h *Host) startNode(ctx context.Context, c *config) error {
+	if err := h.systemctl(ctx, "start", nodeUnit); err != nil {
+		return err
+	}
+	return h.await(ctx, nodeUnit, func(ctx context.Context) error {
+		keys := cmp.Or(c.node.Get("DEMSD_PKI_DIR"), h.Root+pkiDir)
+		return h.AskNode(ctx, keys, c.node.Get("DEMSD_ID"), c.node.Get("DEMSD_LISTEN"))
+	})
+}
+
+// connect returns an operator's client. It takes the way of every other client: by the domain, with a checked certificate.
+func (h *Host) connect(c *config) (*client.Client, error) {
+	roots, err := c.roots()
+	if err != nil {
+		return nil, err
+	}
+	tokens, err := client.SignedTokens(h.Root+tokenKey, "root")
+	if err != nil {
+		return nil, err
+	}
+	return client.New(client.Config{Endpoints: []string{c.url()}, Token: tokens, RootCAs: roots, FailFast: true})
+}

@@ -1,0 +1,240 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"dems"
+	"dems/access"
+	"dems/client"
+	"dems/internal/durable"
+	"dems/internal/envfile"
+)
+
+// Options are what the operator asks of a setup.
+type Options struct {
+	Domain       string
+	City         dems.NamedCity
+	Zone         string
+	Manager      dems.UserID       // gets the link
+	NodeListen   string            // of a new node
+	FrontEnd     map[string]string // variables that the operator has given; "" removes one
+	CAFile       string            // the roots of the front end's certificate; "" keeps them as they are
+	AcceptsTerms bool
+	DryRun       bool
+
+	// Confirm asks the operator. It returns false if nobody can be asked.
+	Confirm func(ctx context.Context, question string) bool
+}
+
+// setup is one run of Setup.
+type setup struct {
+	*Host
+	Options
+	found, wanted *config
+}
+
+// step is a part of a setup. It does only what is not done yet, so a setup can be repeated from any point.
+type step struct {
+	title string
+	do    func(context.Context) error
+}
+
+// Setup makes this machine serve a box office, and prints a manager's link.
+func (h *Host) Setup(ctx context.Context, options Options) error {
+	if !options.DryRun {
+		lock, err := h.take()
+		if err != nil {
+			return err
+		}
+		defer lock.Close()
+	}
+
+	found, err := h.readConfig()
+	if err != nil {
+		return err
+	}
+	s := &setup{Host: h, Options: options, found: found}
+	if err := s.checkFits(); err != nil {
+		return unchanged(err)
+	}
+	s.wanted = s.wantedConfig()
+	if s.DryRun {
+		return s.describe()
+	}
+	if err := s.check(ctx); err != nil {
+		return unchanged(err)
+	}
+
+	for _, step := range s.steps() {
+		fmt.Fprintln(s.Out, "-", step.title)
+		if err := step.do(ctx); err != nil {
+			return fmt.Errorf("%w\nNothing is lost. Remove the cause, and run demsd setup again", err)
+		}
+	}
+	return s.welcome()
+}
+
+func unchanged(cause error) error { return fmt.Errorf("%w\nNothing was changed", cause) }
+
+func (s *setup) steps() []step {
+	return []step{
+		{"make the keys that are missing in " + authorityDir + " and " + pkiDir, s.makeKeys},
+		{"configure the node and the front end in " + configDir, s.configure},
+		{"start both, now and at every boot", s.start},
+		{"wait for " + s.wanted.url() + "; on a new server, set the zone " + s.Zone + " and no monthly limit", s.prepareCluster},
+		{"save a backup into " + backupDir + ", now and every hour", s.startTimers},
+	}
+}
+
+// describe is the dry run.
+func (s *setup) describe() error {
+	var text strings.Builder
+	text.WriteString("This is a dry run, which changes nothing. Setup would:\n")
+	text.WriteString("- check the disk, the ports and the domain, and that you accept an authority's terms or have a certificate\n")
+	for _, step := range s.steps() {
+		fmt.Fprintln(&text, "-", step.title)
+	}
+	fmt.Fprintf(&text, "- print a link that signs in %s\n", s.Manager)
+
+	show := func(path string, found, wanted envfile.File) {
+		if found == wanted {
+			fmt.Fprintf(&text, "\n%s would stay as it is.\n", path)
+		} else {
+			fmt.Fprintf(&text, "\n%s would be:\n%s", path, wanted)
+		}
+	}
+	show(nodeConf, s.found.node, s.wanted.node)
+	show(frontEndConf, s.found.frontEnd, s.wanted.frontEnd)
+	show(clientConf, s.found.client, s.wanted.client)
+
+	_, err := fmt.Fprint(s.Out, text.String())
+	return err
+}
+
+// makeKeys gives the servers' files to the group of their folder, which the package has set.
+func (s *setup) makeKeys(context.Context) error {
+	dir := s.Root + pkiDir
+	if err := s.MakeKeys(s.Root+authorityDir, dir); err != nil {
+		return err
+	}
+
+	folder, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		if path := filepath.Join(dir, entry.Name()); entry.Type().IsRegular() {
+			err = errors.Join(err, os.Chown(path, -1, int(folder.Sys().(*syscall.Stat_t).Gid)), os.Chmod(path, 0o640))
+		}
+	}
+	return err
+}
+
+func (s *setup) write(path string, mode fs.FileMode, found, wanted envfile.File) error {
+	if found == wanted {
+		return nil
+	}
+	return durable.Write(s.Root+path, mode, []byte(wanted))
+}
+
+func (s *setup) configure(ctx context.Context) error {
+	if err := s.write(nodeConf, 0o644, s.found.node, s.wanted.node); err != nil {
+		return err
+	}
+	if err := s.write(frontEndConf, 0o644, s.found.frontEnd, s.wanted.frontEnd); err != nil {
+		return err
+	}
+
+	// The front end of an unfinished setup may be pausing after a refusal of its authority. A restart ends the pause.
+	if s.found.frontEnd == s.wanted.frontEnd && s.wasFinished() {
+		return nil
+	}
+	return s.systemctl(context.WithoutCancel(ctx), "try-restart", frontEndUnit)
+}
+
+// wasFinished reports whether an earlier setup has prepared the cluster. It writes demsctl's file after that.
+func (s *setup) wasFinished() bool { return s.found.client != "" }
+
+func (s *setup) start(ctx context.Context) error {
+	if err := s.startNode(ctx, s.wanted); err != nil {
+		return err
+	}
+	return s.systemctl(ctx, "enable", "--now", nodeUnit, frontEndUnit)
+}
+
+// prepareCluster waits for HTTPS, changes the defaults that do not suit one venue, and lets root's demsctl in.
+func (s *setup) prepareCluster(ctx context.Context) error {
+	api, err := s.connect(s.wanted)
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+
+	var registry *client.RegistryView
+	err = s.await(ctx, frontEndUnit, func(ctx context.Context) (err error) {
+		if registry, err = api.Registry(ctx); err != nil || s.wasFinished() {
+			return err
+		}
+		return s.changeDefaults(ctx, api)
+	})
+	if err != nil {
+		return err
+	}
+
+	catalogue := dems.Catalogue{Zones: registry.Zones}
+	if zone := catalogue.Zone(s.City.City); s.wasFinished() && zone != s.Zone {
+		fmt.Fprintf(s.Out, "  The zone stays %q. To change it: demsctl city add %s --zone %s\n", zone, s.City.City, s.Zone)
+	}
+	return s.write(clientConf, 0o600, s.found.client, s.wanted.client)
+}
+
+// changeDefaults sets the zone, and turns off the monthly limit unless an operator has chosen one.
+func (s *setup) changeDefaults(ctx context.Context, api *client.Client) error {
+	if _, err := api.PutCityZone(ctx, s.City.City, "", s.Zone); err != nil {
+		return err
+	}
+
+	settings, err := api.Settings(ctx)
+	if err == nil && settings.MonthlyLimit != nil && *settings.MonthlyLimit == *dems.DefaultSettings().MonthlyLimit {
+		_, err = api.PutSettings(ctx, dems.Settings{})
+	}
+	return err
+}
+
+func (s *setup) startTimers(ctx context.Context) error {
+	if err := s.systemctl(ctx, "enable", "--now", backupUnit+".timer", renewalUnit+".timer"); err != nil {
+		return err
+	}
+	if err := s.systemctl(ctx, "start", backupUnit); err != nil {
+		return s.withLog(ctx, backupUnit, errors.New("the box office is open, but its backup has failed"))
+	}
+	return nil
+}
+
+// welcome prints the manager's link, and what to do next.
+func (s *setup) welcome() error {
+	signer, err := access.LoadSigner(s.Root + tokenKey)
+	if err != nil {
+		return err
+	}
+	token, err := signer.Sign(access.UserIdentity(s.Manager), dems.MaxTokenLifetime)
+	if err != nil {
+		return err
+	}
+
+	_, err = fmt.Fprintf(s.Out, `ready: %[1]s
+This link signs in the manager %[2]s for 90 days. It works for anybody, so pass it on privately:
+  %[1]s/#token=%[3]s
+Next: have the backups copied to another machine, as %[4]s shows, and add your programme:
+  demsctl --user %[2]s import programme.csv --add-types
+`, s.wanted.url(), s.Manager, token, backupConf)
+	return err
+}

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dems/backup"
+	"dems/cmd/demsd/internal/host"
+	"dems/internal/commandline"
+	"dems/internal/quote"
+)
+
+// restoreTimeout is how long a node may take to read a restored folder. The largest states need some of it.
+const restoreTimeout = 5 * time.Minute
+
+// restoreInPlace restores a backup for the node of the Debian package.
+func restoreInPlace(command *cobra.Command, from, cities string) error {
+	ctx, stop := commandline.UntilHangup(command.Context())
+	defer stop()
+
+	var contents backup.Contents
+	restored, err := newHost(command, restoreTimeout).Restore(ctx, func(dir string) (err error) {
+		contents, err = restoreFolder(ctx, from, dir, cities)
+		return err
+	})
+	if restored == nil {
+		return err
+	}
+	if err != nil {
+		err = fmt.Errorf("the data is restored, but the front end cannot be reached: %w", err)
+	}
+
+	_, unwritten := fmt.Fprint(command.OutOrStdout(), describeRestored(from, restored.Dir, &contents), describeFormer(restored))
+	return errors.Join(err, unwritten)
+}
+
+// describeFormer returns lines on what the server had before a restore.
+func describeFormer(restored *host.Restored) string {
+	var text strings.Builder
+	if len(restored.Revived) > 0 {
+		text.WriteString("This server had revocations that the backup lacks. Repeat them now:\n")
+	}
+	for _, subject := range restored.Revived {
+		fmt.Fprintf(&text, "  demsctl revoke %s\n", quote.Shell(subject))
+	}
+
+	if restored.Former != "" {
+		fmt.Fprintf(&text, `The former data is kept in %[1]s, and logs/ there lists what happened. To go back to it:
+  demsd recover --data-dir %[1]s --to former.backup && demsd restore --in-place --from former.backup
+`, quote.Shell(restored.Former))
+	}
+	return text.String()
+}

@@ -1,0 +1,211 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"golang.org/x/term"
+
+	"dems"
+	"dems/cluster"
+	"dems/cmd/demsd/internal/host"
+	"dems/internal/acme"
+	"dems/internal/input"
+	"dems/internal/zone"
+	"dems/transport"
+)
+
+// rootVariable names a folder that stands for the machine, in tests of setup and restore --in-place.
+const rootVariable = "DEMSD_TEST_ROOT"
+
+type setupFlags struct {
+	host.Options
+	city, manager string
+	timeout       time.Duration
+	frontEnd      frontEndFlags  // the values of passedOn
+	passedOn      *pflag.FlagSet // the flags that become variables of the front end
+}
+
+func newSetupCommand() *cobra.Command {
+	var flags setupFlags
+	command := &cobra.Command{
+		Use:   "setup",
+		Short: "Make this server a box office, with HTTPS and backups",
+		Long: `setup is for root on a server with the Debian package. It makes the keys, starts one node and
+one front end with a public programme, turns on hourly backups, lets root use demsctl, and prints
+a link that signs in a manager. It first checks the disk, the ports and the domain.
+
+The certificate comes from Let's Encrypt if you accept its terms, or from your own files.
+
+You can run it again, also after an interruption. It never overwrites data or keys, and keeps the
+settings that you do not name.`,
+		Example: `  demsd setup --domain tickets.example.org --city BRS=Bristol --zone Europe/London
+  demsd setup --domain tickets.example.org --city BRS=Bristol --zone Europe/London --dry-run`,
+		PreRunE: required("domain", "city", "zone"),
+		RunE: func(command *cobra.Command, _ []string) error {
+			if err := flags.parse(); err != nil {
+				return usageError{err}
+			}
+			flags.Confirm = func(ctx context.Context, question string) bool { return confirm(ctx, command, question) }
+			return newHost(command, flags.timeout).Setup(command.Context(), flags.Options)
+		},
+	}
+
+	set := command.Flags()
+	set.StringVar(&flags.Domain, "domain", "", "the name that points to this server (required)")
+	set.StringVar(&flags.city, "city", "", "three letters that begin every ID, and a name, as in BRS=Bristol (required)")
+	set.StringVar(&flags.Zone, "zone", "", "the city's time zone, as in Europe/London (required)")
+	set.StringVar(&flags.manager, "manager", "manager", "the name of the manager who gets the link")
+	set.BoolVar(&flags.DryRun, "dry-run", false, "show the steps and the files, and change nothing")
+	set.BoolVar(&flags.AcceptsTerms, "acme-accept-terms", false,
+		"accept the terms of service of the certificate authority (default: ask at a terminal)")
+	set.StringVar(&flags.CAFile, "ca-file", "", "a PEM file with the roots of the certificate, if the system lacks them")
+	set.StringVar(&flags.NodeListen, "node-listen", "127.0.0.1:7000", "HOST:PORT of a new node (UDP)")
+	set.DurationVar(&flags.timeout, "timeout", time.Minute, "how long to wait for the node, and for the certificate")
+	flags.addPassedOn(set)
+	return command
+}
+
+func (f *setupFlags) addPassedOn(all *pflag.FlagSet) {
+	set, to := pflag.NewFlagSet("", pflag.ContinueOnError), &f.frontEnd
+	set.String("site-name", "", "the name of the venue, for its pages")
+	set.String("how-to-buy", "", "tells guests how to get tickets: a text, an https:// address, or both")
+	set.StringVar(&to.listen, "listen", ":443", "HOST:PORT of HTTPS")
+	set.StringVar(&to.redirectListen, "redirect-listen", ":80", `HOST:PORT that redirects to HTTPS; "" for none`)
+	set.StringVar(&to.tlsCert, "tls-cert", "", "your own certificate with its chain, a PEM file that the user dems can read")
+	set.StringVar(&to.tlsKey, "tls-key", "", "the key of --tls-cert, likewise")
+	set.StringVar(&to.acme.Email, "acme-email", "", "an address for the authority's notices")
+	set.StringVar(&to.acme.Directory, "acme-directory", acme.LetsEncrypt, "the URL of the authority")
+	set.StringVar(&to.acme.caFile, "acme-ca", "", "a PEM file with the roots to trust for a private --acme-directory")
+	f.passedOn = set
+	all.AddFlagSet(set)
+}
+
+// parse completes the options.
+func (f *setupFlags) parse() (err error) {
+	if f.Domain, err = acme.ParseDomain(f.Domain); err != nil {
+		return fmt.Errorf("--domain: %w", err)
+	}
+	if err := f.parseVenue(); err != nil {
+		return err
+	}
+	if err := checkAddress(f.NodeListen); err != nil {
+		return fmt.Errorf("--node-listen: %w", err)
+	}
+	if err := f.checkHTTPS(); err != nil {
+		return err
+	}
+
+	for _, path := range []*string{&f.CAFile, &f.frontEnd.tlsCert, &f.frontEnd.tlsKey, &f.frontEnd.acme.caFile} {
+		if *path == "" {
+			continue
+		}
+		if *path, err = filepath.Abs(*path); err != nil {
+			return err
+		}
+	}
+
+	f.FrontEnd = map[string]string{}
+	f.passedOn.VisitAll(func(flag *pflag.Flag) {
+		value := flag.Value.String()
+		if !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
+			err = fmt.Errorf("--%s %q: write one line of text in UTF-8", flag.Name, value)
+		}
+		if flag.Changed {
+			f.FrontEnd["DEMSD_"+strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))] = value
+		}
+	})
+	return err
+}
+
+func (f *setupFlags) parseVenue() error {
+	cities, err := parseCities(f.city)
+	if err != nil {
+		return fmt.Errorf("--city: %w", err)
+	}
+	if strings.Count(f.city, "=") > 1 {
+		return errors.New("--city: name one city; demsctl city add adds others later")
+	}
+	f.City = cities[0]
+
+	name, ok := zone.Parse(f.Zone)
+	if !ok {
+		return fmt.Errorf("--zone %q: name a time zone of the tz database, as in Europe/London", f.Zone)
+	}
+	f.Zone = name
+
+	prefix := f.City.City.String() + "M:"
+	if f.Manager, ok = dems.ParseUserID(prefix + strings.TrimPrefix(f.manager, prefix)); !ok {
+		return fmt.Errorf("--manager %q: write a name without spaces or accents, as in maria", f.manager)
+	}
+	return nil
+}
+
+// checkHTTPS refuses the flags that the front end would refuse. The host asks for the terms.
+func (f *setupFlags) checkHTTPS() error {
+	trial := f.frontEnd
+	if _, _, err := net.SplitHostPort(trial.listen); err != nil {
+		return fmt.Errorf("--listen %q: write HOST:PORT, such as :443", trial.listen)
+	}
+
+	switch {
+	case trial.tlsCert == "":
+		trial.acme.Domain, trial.acme.Dir, trial.acme.acceptTerms = f.Domain, "any", true
+	case f.AcceptsTerms || trial.acme.Email != "" || trial.acme.caFile != "":
+		return errors.New("--tls-cert and the flags that begin with --acme contradict each other")
+	}
+	return trial.checkHTTPS()
+}
+
+// confirm asks a question at a terminal. Without one, the answer is no.
+func confirm(ctx context.Context, command *cobra.Command, question string) bool {
+	terminal, isFile := command.InOrStdin().(*os.File)
+	if !isFile || !term.IsTerminal(int(terminal.Fd())) {
+		return false
+	}
+
+	fmt.Fprint(command.ErrOrStderr(), question, " [y/N] ")
+	answer := make(chan string, 1)
+	go func() { // ends with the process after Ctrl-C
+		line, _ := bufio.NewReader(terminal).ReadString('\n')
+		answer <- strings.ToLower(input.Trim(line))
+	}()
+
+	select {
+	case word := <-answer:
+		return word == "y" || word == "yes"
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// newHost returns this machine. Its work goes on when the reader of the output ends.
+func newHost(command *cobra.Command, timeout time.Duration) *host.Host {
+	outliveReaders()
+	return &host.Host{
+		Root: os.Getenv(rootVariable), Out: command.OutOrStdout(), Timeout: timeout,
+		MakeKeys: func(authorityDir, pkiDir string) error {
+			servers := []identity{{transport.RoleNode, "n1"}, {transport.RoleFrontEnd, "fe1"}}
+			return certificateStore{authorityDir, pkiDir}.complete(io.Discard, servers)
+		},
+		AskNode: func(ctx context.Context, pkiDir, id, listen string) error {
+			address, err := reachable(listen)
+			if err == nil {
+				_, err = askNode(ctx, pkiDir, cluster.NodeID(id), address)
+			}
+			return err
+		},
+	}
+}

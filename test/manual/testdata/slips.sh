@@ -1,0 +1,49 @@
+exec &>"$SCRATCH/slips.out"
+again() { demsd setup --city BRS=Bristol --zone Europe/London "$@"; }
+machine() { find /etc/dems -type f -exec sha256sum {} + | sort && ls -i /var/lib; }
+
+# refused CAUSE COMMAND... expects a command to fail, to name the cause, and to change nothing.
+refused() {
+	local before
+	before=$(machine)
+	if "${@:2}" 2>said; then return 1; fi
+	cat said
+	grep -q "$1" said
+	diff <(echo "$before") <(machine)
+}
+
+# A repetition keeps files and settings.
+echo DEMSD_DEADLINE=9s >>/etc/dems/frontend.conf
+demsctl settings --monthly-limit 3
+machine >before
+prints 'The zone stays "Europe/London"' again --zone Europe/Paris
+prints 'DEMSD_SITE_NAME=Other' again --site-name Other --dry-run
+diff before <(machine)
+prints 'limit: 3' demsctl settings
+refused 'set up for BRS=Bristol' again --city BRX=Bristol
+refused 'first run systemctl stop' command demsd setup --city BRS=Bristol --zone UTC --domain mistyped.invalid
+
+# A restore that fails leaves the later sale.
+demsctl --user BRSM:maria order put later play/BRS:hamlet/stalls --customer BRSC:2
+head -c -1 practice.backup >cut.backup
+refused 'no such file' demsd restore --in-place --from mistyped.backup
+refused 'truncated' demsd restore --in-place --from cut.backup
+echo DEMSD_LOG_LEVEL=wrong >>/etc/dems/node.conf
+refused 'dems-node does not serve' demsd restore --in-place --from practice.backup
+sed -i /=wrong/d /etc/dems/node.conf
+eventually again
+prints later demsctl --user BRSC:2 schedule -o json
+
+# One that succeeds names the revocation that it undoes, and a way back that works.
+demsctl revoke BRSD:front
+demsd restore --in-place --from practice.backup | tee restored
+grep -q 'demsctl revoke BRSD:front' restored
+grep -rq later /var/lib/dems.before-*/logs
+if prints later demsctl --user BRSC:2 schedule -o json; then false; fi
+eval "$(grep 'demsd recover' restored)"
+prints later demsctl --user BRSC:2 schedule -o json
+
+# Both commands leave a member of a cluster alone.
+sed -i 's/^DEMSD_PEERS=.*/&,n2=127.0.0.1:7002/' /etc/dems/node.conf
+refused 'other nodes' again
+refused 'one of several' demsd restore --in-place --from practice.backup
