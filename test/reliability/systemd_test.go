@@ -1,0 +1,267 @@
+//go:build linux
+
+package reliability
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"dems/test/internal/harness"
+	"dems/test/internal/release"
+	"dems/test/pebble"
+)
+
+const (
+	domain    = "tickets.test"
+	goingLive = "docs/box-office/going-live.md"
+
+	// Scripts.
+	setUp       = "demsd setup --domain " + domain + " --city BRS=Bristol --zone Europe/London "
+	showsHamlet = "curl --silent --fail https://" + domain + "/v1/events | grep Hamlet"
+	listConfig  = "find /etc/dems -type f -exec sha256sum {} + | sort"
+	listServers = "systemctl show --property MainPID dems-node dems-frontend"
+	lastBackup  = `curl --silent --oauth2-bearer "$(demsctl token)" https://` + domain + "/metrics | grep '^dems_backup.* [1-9]'"
+)
+
+// TestUnderSystemd follows Going live on machines with real systemd, with Pebble as the authority. It needs root,
+// and the Debian packages debootstrap, systemd-container and iproute2.
+func TestUnderSystemd(t *testing.T) {
+	const variable = "DEMS_TEST_PACKAGES"
+	current, former, isInside := strings.Cut(os.Getenv(variable), ":")
+	if !isInside { // these steps may need the network
+		debianRoot(t)
+		harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+harness.Programs)
+		source := harness.ReleasedSource(t, release.Introducing(4))
+		harness.RunTool(t, source, "make", "deb")
+		repeatInPrivateNetwork(t, variable+"="+harness.Programs+":"+source)
+		return
+	}
+
+	t.Run("life", func(t *testing.T) { testLifeOfAServer(t, packageIn(t, current)) })
+	t.Run("obstacles", func(t *testing.T) { testObstacles(t, packageIn(t, current)) })
+	t.Run("upgrade", func(t *testing.T) { testUpgradeOfAServer(t, former, packageIn(t, current)) })
+}
+
+func packageIn(t *testing.T, dir string) string {
+	found, _ := filepath.Glob(filepath.Join(dir, "dems_*.deb"))
+	if len(found) != 1 {
+		t.Fatalf("%s has the packages %q", dir, found)
+	}
+	return found[0]
+}
+
+// goingLiveBlocks returns the scripts of that page in a checkout. A folder stands for the second machine.
+func goingLiveBlocks(t *testing.T, checkout string) (blocks []string) {
+	page, err := os.ReadFile(filepath.Join(checkout, goingLive))
+	harness.MustSucceed(t, err)
+	text := strings.NewReplacer("tickets.example.org", domain, "backup@vault.example.org:", "/srv/").Replace(string(page))
+	for _, match := range regexp.MustCompile("(?s)```sh[^\n]*\n(.*?)```").FindAllStringSubmatch(text, -1) {
+		blocks = append(blocks, match[1])
+	}
+	return blocks
+}
+
+func startAuthority(t *testing.T, lifetime time.Duration) *pebble.Authority {
+	return pebble.Start(t, pebble.Config{HTTP: "127.0.0.1:80", HTTPS: "127.0.0.1:443", Lifetime: lifetime})
+}
+
+// use makes an authority take the place of Let's Encrypt, with its terms accepted.
+func (d *debian) use(authority *pebble.Authority) {
+	harness.RunTool(d.t, "", "install", "--mode=644", authority.CAFile, d.root+"/etc/ssl/certs/ca-certificates.crt")
+	d.environment = append(d.environment, "DEMSD_ACME_DIRECTORY="+authority.Directory, "DEMSD_ACME_ACCEPT_TERMS=true")
+}
+
+func testLifeOfAServer(t *testing.T, file string) {
+	authority, blocks := startAuthority(t, time.Minute), goingLiveBlocks(t, "../..")
+	d := newDebian(t, file)
+	d.use(authority)
+
+	d.run(blocks[0])
+	_, link, _ := strings.Cut(d.run(blocks[1], "https://"+domain+"/#token="), "#token=")
+	d.run(blocks[2])
+	d.await(showsHamlet)
+	d.run("curl --silent --location http://"+domain+"/v1/events", "Hamlet")
+	for _, block := range blocks[3:] {
+		d.run(block)
+	}
+
+	d.reboot()
+	d.await(showsHamlet)
+	d.run("systemctl is-active dems-backup.timer; systemctl is-active dems-renew.timer; systemctl start dems-renew")
+	d.run("demsctl --user BRSM:maria event add play/BRS:fair --date 2031-07-01 --capacity 1000000")
+	d.keeps(listServers, func() { orderDuringRenewals(t, authority, strings.Fields(link)[0]) })
+
+	d.run("systemctl kill --signal STOP dems-node dems-frontend")
+	d.await(`test "$(journalctl --unit 'dems-*' | grep --count 'Watchdog timeout')" = 2`)
+	d.await(showsHamlet)
+
+	// The server is lost after the timer's next backup.
+	d.run("demsctl --user BRSM:maria order put last play/BRS:hamlet/stalls --customer BRSC:2 > ticket.txt")
+	events := d.run("demsctl --user BRSM:maria event list")
+	d.write("/etc/systemd/system/dems-backup.timer.d/now.conf", "[Timer]\nOnActiveSec=1\nAccuracySec=1\n")
+	d.run("systemctl daemon-reload; systemctl restart dems-backup.timer")
+	d.await("test /var/lib/dems-backup/succeeded -nt ticket.txt")
+	newest := strings.TrimSpace(d.run("ls /srv/dems/* | tail -1"))
+	d.cutPower()
+
+	d = newDebian(t, file, d.root+newest, d.root+"/root/ticket.txt")
+	d.use(authority)
+	d.run(blocks[0] + blocks[1])
+	t.Log(d.run("demsd restore --in-place --from dems-*.backup", "valid again"))
+	d.run("demsctl --user BRSM:maria event list", events)
+	d.run("grep -oE '[A-Z0-9]{26}' ticket.txt | demsctl --user BRSD:front check-in play/BRS:hamlet", "ADMIT")
+}
+
+// orderDuringRenewals orders until the first certificate has expired. Half of the buyers connect anew for each order,
+// and none retries.
+func orderDuringRenewals(t *testing.T, authority *pebble.Authority, token string) {
+	secure := &tls.Config{RootCAs: authority.Roots, ServerName: domain}
+	first, err := tls.Dial("tcp", "127.0.0.1:443", secure)
+	harness.MustSucceed(t, err)
+	end := first.ConnectionState().PeerCertificates[0].NotAfter.Add(5 * time.Second)
+	first.Close()
+
+	var orders atomic.Int64
+	buyers, ctx := errgroup.WithContext(t.Context())
+	for i := range 8 {
+		web := &http.Client{Transport: &http.Transport{TLSClientConfig: secure, DisableKeepAlives: i%2 == 0}}
+		buyers.Go(func() (err error) {
+			for pace := time.Tick(25 * time.Millisecond); err == nil && (<-pace).Before(end); {
+				err = orderASeat(ctx, web, token, orders.Add(1))
+			}
+			return err
+		})
+	}
+	harness.MustSucceed(t, buyers.Wait())
+	t.Logf("%d orders beside a renewal, and none has failed", orders.Load())
+}
+
+func orderASeat(ctx context.Context, web *http.Client, token string, customer int64) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPut,
+		fmt.Sprintf("https://127.0.0.1/v1/customers/BRSC:guest-%d/orders/fair", customer),
+		strings.NewReader(`{"items":[{"eventType":"play","eventID":"BRS:fair","seats":1}]}`))
+	if err != nil {
+		return err
+	}
+	request.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
+	response, err := web.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusCreated {
+		return fmt.Errorf("order %d: %s: %s", customer, response.Status, body)
+	}
+	return err
+}
+
+func testObstacles(t *testing.T, file string) {
+	blocks := goingLiveBlocks(t, "../..")
+	d := newDebian(t, file)
+	d.use(startAuthority(t, time.Hour))
+	d.run(blocks[0])
+
+	// One small disk has the data and the backups.
+	d.run("mount -t tmpfs -o size=600m,mode=755 disk /var/lib; mkdir /var/lib/b; mount --bind /var/lib/b /var/backups")
+	onAFullDisk := func(work func()) {
+		d.run("! cat /dev/zero > /var/lib/filler")
+		work()
+		d.run("rm /var/lib/filler")
+	}
+
+	d.keeps(listConfig, func() {
+		for _, port := range []string{":80", ":443"} {
+			other, err := net.Listen("tcp", "127.0.0.1"+port)
+			harness.MustSucceed(t, err)
+			d.fails(setUp, port+": bind: address already in use")
+			other.Close()
+		}
+		d.fails(setUp+"--listen 127.0.0.1:443 --domain elsewhere.test", "elsewhere.test points to 127.0.0.2")
+		d.fails(setUp+"--domain mistyped.test", "mistyped.test has no address")
+		onAFullDisk(func() { d.fails(setUp, "too full") })
+	})
+
+	// Only the authority fails to reach the server. Then the setup is killed at each step.
+	d.fails(setUp+"--listen :8443 --redirect-listen :8080 --timeout 20s", "the authority does not find this server")
+	d.run("systemctl stop dems-frontend")
+	d.keeps("cat /etc/dems/{authority,pki}/* | sha256sum", func() {
+		for step := 1; step <= 5; step++ {
+			d.run(fmt.Sprintf(`exec 3< <(exec %s --listen :443 --redirect-listen :80)
+				for _ in {1..%d}; do read -u 3; done; kill -KILL $!; cat <&3`, setUp, step))
+		}
+		d.run(setUp + `--site-name 'Zoë "$5" \ 100%'`)
+	})
+	d.run("cat /proc/$(systemctl show --value --property MainPID dems-frontend)/environ", `NAME=Zoë "$5" \ 100%`+"\x00")
+	d.run("demsctl city list; demsctl settings", "Europe/London", "limit: none")
+	d.run("systemctl stop dems-backup.timer; demsctl snapshot save empty.backup; head -c -1 empty.backup > cut.backup")
+	d.run(blocks[2])
+
+	const backUp = "systemctl start dems-backup || systemctl status dems-backup"
+	d.keeps("ls -Ai /var/lib /var/backups/dems;"+lastBackup, func() {
+		d.fails("demsd restore --in-place --from mistyped.backup", "no such file")
+		d.fails("demsd restore --in-place --from cut.backup", "truncated")
+		onAFullDisk(func() {
+			d.fails("demsd restore --in-place --from empty.backup", "no space left")
+			d.fails(backUp, "no space left")
+		})
+		d.run("mount --bind /var/lib/dems /var/lib/dems")
+		d.fails("demsd restore --in-place --from empty.backup", "mount point")
+		d.await(showsHamlet)
+	})
+	d.keeps(lastBackup, func() {
+		d.fails("echo DEMSCTL_COPY=false >> /etc/dems/backup.conf;"+backUp, "the command that copies it has failed")
+	})
+}
+
+// offline replaces the commands of the former page that need the internet.
+const offline = `
+apt() { if [ "$1" = install ]; then command apt install --yes ./dems_*.deb; fi; }
+certbot() {
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$domain \
+		-addext subjectAltName=DNS:$domain -keyout privkey.pem -out fullchain.pem
+	cat fullchain.pem >> /etc/ssl/certs/ca-certificates.crt
+	RENEWED_LINEAGE=$PWD sh -c "${*: -1}"
+}
+`
+
+func testUpgradeOfAServer(t *testing.T, formerSource, file string) {
+	d := newDebian(t, packageIn(t, formerSource+"/bin"))
+	d.run(offline + strings.Join(goingLiveBlocks(t, formerSource), ""))
+	harness.RunTool(t, "", "cp", file, d.root+"/root/new.deb")
+
+	d.keeps(listConfig+" | grep -vE '(backup|demsctl).conf'", func() {
+		// The former programs run on under the new units, and send nothing to the watchdog.
+		d.keeps(listServers, func() { d.run("apt install --yes ./new.deb; sleep 65") })
+		d.run("systemctl try-restart dems-node dems-frontend")
+		d.await(showsHamlet)
+		d.keeps(listServers, func() { d.run("sleep 65") })
+
+		d.reboot()
+		d.await(showsHamlet)
+		d.run("/etc/cron.hourly/dems; demsd restore --in-place --from $(ls -t /var/backups/dems-* | head -1)")
+		d.run(setUp + "; ls /var/backups/dems/*.backup")
+		d.fails(setUp+"--tls-cert fullchain.pem --tls-key privkey.pem", "cannot read /root/fullchain.pem")
+		d.run(setUp + "--tls-cert /etc/dems/fullchain.pem --tls-key /etc/dems/privkey.pem")
+		d.await(showsHamlet)
+	})
+
+	d.use(startAuthority(t, time.Hour))
+	d.run("systemctl stop dems-frontend;" + setUp)
+	d.await(showsHamlet)
+	d.run("apt remove --yes dems; ls /var/lib/dems/node.json /var/backups/dems/*.backup /etc/dems/authority/tokens.key")
+}
