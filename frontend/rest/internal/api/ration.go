@@ -42,16 +42,24 @@ func (r *Ration) Learn(commands []dems.Command, results []dems.Result) (wasLong 
 
 		changes++
 		wasLong = wasLong || WasLongChange(&commands[i], &results[i])
-		mostSeats = max(mostSeats, takenSeats(&results[i]))
-		if commands[i].All || results[i].Code == dems.PlaceInUse { // the result does not say what they have cost
-			mostSeats = entrySeats
-		}
+		mostSeats = max(mostSeats, expectedSeats(&commands[i], &results[i]))
 	}
 
 	if changes > 0 {
 		r.changes = min(max(r.changes, rationGrowth*changes), entrySeats/mostSeats)
 	}
 	return wasLong
+}
+
+// expectedSeats returns how many seats the next change may visit if it is like this one.
+func expectedSeats(command *dems.Command, result *dems.Result) int {
+	switch {
+	case command.All, result.Code == dems.PlaceInUse, result.Code == dems.CapacityBelowBooked:
+		return entrySeats // the result does not say what they have cost
+	case result.Outcome == dems.Updated: // the next evening in this hall may be sold, or have blocked places
+		return max(takenSeats(result), int(result.Event.Capacity)/2)
+	}
+	return takenSeats(result)
 }
 
 func takenSeats(result *dems.Result) int {

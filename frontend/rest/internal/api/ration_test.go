@@ -8,23 +8,35 @@ import (
 )
 
 func TestRationFollowsTheSeatsOfTheEvents(t *testing.T) {
-	for booked, want := range map[uint32][]int{0: {1, 4, 16, 64}, 2000: {1, 4, 10, 10}, 100_000: {1, 1, 1, 1}} {
+	event := func(outcome dems.Outcome, booked, capacity uint32) dems.Result {
+		return dems.Result{Outcome: outcome, Event: dems.EventView{Booked: booked, Capacity: capacity}}
+	}
+	for name, c := range map[string]struct {
+		result dems.Result
+		want   []int
+	}{
+		"new stadiums":   {event(dems.Created, 0, 100_000), []int{1, 4, 16, 64}},
+		"empty stadiums": {event(dems.Updated, 0, 100_000), []int{1, 1, 1, 1}},
+		"empty theatres": {event(dems.Updated, 0, 2000), []int{1, 4, 16, 20}},
+		"full theatres":  {event(dems.Updated, 2000, 2000), []int{1, 4, 10, 10}},
+		"too few seats":  {dems.Result{Code: dems.CapacityBelowBooked}, []int{1, 1, 1, 1}},
+	} {
 		commands, results := make([]dems.Command, 100), make([]dems.Result, 100)
 		for i := range commands {
 			commands[i] = dems.Command{Op: dems.AddEvent, Patch: dems.NewPatch(dems.Details{Venue: "Elsewhere"})}
 			commands[i].Event.ID.Date.Year = uint8(i)
-			results[i].Event.Booked = booked
+			results[i] = c.result
 		}
 
 		var ration Ration
 		var got []int
-		for range want {
+		for range c.want {
 			count := len(ration.Cut(commands))
 			ration.Learn(commands, results[:count])
 			got, commands = append(got, count), commands[count:]
 		}
-		if !slices.Equal(got, want) {
-			t.Errorf("with %d seats booked, entries have %v changes, want %v", booked, got, want)
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: entries have %v changes, want %v", name, got, c.want)
 		}
 	}
 }
