@@ -34,18 +34,23 @@ func (h *Handler) admit(ctx context.Context, x *exchange) error {
 		return err
 	}
 
-	limits := []admission.Limit{admission.Reads, admission.Requests, admission.Served}
+	all := limits{admission.Reads, admission.Requests, admission.Served}
 	if who.RunsCluster || !x.route.onlyReads() {
-		limits = limits[1:]
+		all = all[1:]
 	}
 	switch {
-	case x.route.large && x.route.stream:
-		limits = append(limits, admission.Backups)
+	case x.route.limits != nil:
+		all = append(all, x.route.limits...)
 	case x.route.large && x.route.op == 0, // of an operation, the nodes say whether it is long
 		x.route.op == dems.PutPlan: // checking it lays out all its places
-		limits = append(limits, admission.Large)
+		all = append(all, admission.Large)
 	}
-	return x.pass.Enter(ctx, limits...)
+
+	err := x.pass.Enter(ctx, all...)
+	if err != nil && !x.isRead { // a file or a stream
+		return x.closeAfter(err)
+	}
+	return err
 }
 
 // serveOpenAPI serves the document. It needs no pass, but sending it costs as much as a dozen polls. The wait for that

@@ -23,7 +23,9 @@ type batchRoute struct {
 
 // routes returns the route of batch streams.
 func (b *batchRoute) routes() []route {
-	return []route{{method: http.MethodPost, path: batchPath, may: people, stream: true, serve: b.serve}}
+	return []route{
+		{method: http.MethodPost, path: batchPath, may: people, stream: true, limits: limits{admission.Streams}, serve: b.serve},
+	}
 }
 
 // serve serves a stream of operations. An error before the first line is the response, as for any
@@ -43,10 +45,6 @@ func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
 	defer cancel()
 	_, known, err := b.catalogue.userOf(timely, x)
 	if err != nil {
-		return err
-	}
-
-	if err := x.pass.Enter(ctx, admission.Streams); err != nil {
 		return err
 	}
 

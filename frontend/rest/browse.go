@@ -43,14 +43,7 @@ func (b *browser) servePage(ctx context.Context, x *exchange, browse dems.Browse
 	if err != nil {
 		return err
 	}
-
-	if x.isLongFor(page) {
-		if err := x.takeSlot(); err != nil {
-			return err
-		}
-	}
-	x.showPage(page)
-	return nil
+	return x.showPage(page)
 }
 
 // join serves a short page that another request has asked for, and reports whether there was one. Such a request makes
@@ -64,8 +57,7 @@ func (b *browser) join(x *exchange) (isServed bool, err error) {
 	if page == nil || x.isLongFor(page) {
 		return false, err
 	}
-	x.showPage(page)
-	return true, nil
+	return true, x.showPage(page)
 }
 
 // isLongFor reports whether the response with a page is long. It is not if the client has the page already.
@@ -78,8 +70,14 @@ func (x *exchange) pageKey() pages.Key {
 	return pages.Key{Path: address.Path, Query: address.RawQuery, ShortOnly: api.IsReleasedClient(x.request)}
 }
 
-// showPage makes a page the response.
-func (x *exchange) showPage(page *pages.Page) {
+// showPage makes a page the response. A long one needs a slot, as in response.Write.
+func (x *exchange) showPage(page *pages.Page) error {
+	if x.isLongFor(page) {
+		if err := x.takeSlot(); err != nil {
+			return err
+		}
+	}
+
 	if page.Sequence != nil {
 		x.header["Dems-Sequence"] = page.Sequence
 	}
@@ -87,6 +85,7 @@ func (x *exchange) showPage(page *pages.Page) {
 		x.header["Dems-Votes"] = page.Votes
 	}
 	x.showTagged(page.Body, page.Tag)
+	return nil
 }
 
 // showTagged makes some JSON the response of a public route, unless the client has it already.

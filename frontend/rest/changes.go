@@ -45,21 +45,16 @@ func (f *feeds) register(registry *prometheus.Registry, gate *admission.Gate) {
 func (f *feeds) routes() []route {
 	return []route{
 		{method: http.MethodGet, path: "/v1/changes", may: known &^ doors, stream: true, serve: f.changes,
-			parameters: []string{"after", "last", "limit", "wait", "city", "eventType", "eventID", "customerID"}},
+			parameters: []string{"after", "last", "limit", "wait", "city", "eventType", "eventID", "customerID"},
+			limits:     limits{admission.Consumers}},
 		{method: http.MethodGet, path: "/v1/export", may: managers | shops | readers, stream: true, audited: true,
-			parameters: []string{"city"}, serve: f.export},
+			parameters: []string{"city"}, serve: f.export, limits: limits{admission.Consumers, admission.Exports}},
 	}
 }
 
-// enterFeed counts a request towards the limits of the feed.
-func (x *exchange) enterFeed(ctx context.Context, limits ...admission.Limit) error {
-	if err := x.pass.Enter(ctx, limits...); err != nil {
-		return err
-	}
-
-	// The server's deadline for the response would end a request that waits.
+// outlastDeadline clears the server's deadline for the response, which would end a request that waits.
+func (x *exchange) outlastDeadline() {
 	_ = http.NewResponseController(x.writer).SetWriteDeadline(time.Time{})
-	return nil
 }
 
 // consumer is one request for changes.
@@ -79,10 +74,7 @@ func (f *feeds) changes(ctx context.Context, x *exchange) error {
 		return err
 	}
 
-	if err := x.enterFeed(ctx, admission.Consumers); err != nil {
-		return err
-	}
-
+	x.outlastDeadline()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(f.running, cancel)()
@@ -193,9 +185,8 @@ func (c *consumer) write(ctx context.Context, change *dems.Change, after string)
 
 		c.x.output = output
 		if c.broken == nil {
-			c.broken = c.x.flushUntil(ctx)
+			c.broken = c.x.flushAndRest(ctx)
 		}
-		_ = c.x.pass.Resume(ctx) // more follows; if ctx has ended, the next page or flush fails
 		return output[:0]
 	}
 	c.x.output = spill(append(c.seen(change).AppendJSON(c.x.output, spill), after...))

@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"dems/frontend"
-	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 )
 
@@ -22,12 +21,7 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 		x.asked = []any{"city", city}
 	}
 
-	timely, cancel := context.WithTimeout(ctx, f.deadline)
-	defer cancel()
-	if err := x.enterFeed(timely, admission.Consumers, admission.Exports); err != nil {
-		return err
-	}
-
+	x.outlastDeadline()
 	lines, err := f.readableExport(ctx, x, filter.City)
 	if err != nil {
 		return err

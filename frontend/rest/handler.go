@@ -108,7 +108,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		admin:      admin,
 		catalogue:  &catalogueRoutes{catalogue: names, authenticator: callers, admin: admin},
 		qrCodes:    &qrCodes{authenticator: callers},
-		qrScans:    &qrScans{authenticator: callers, gate: gate},
+		qrScans:    &qrScans{authenticator: callers},
 		backups:    &backups{cluster: c},
 		monitoring: &monitoring{cluster: c, registry: config.Registry, deadline: config.Deadline},
 		console:    &consoleFiles{signIns: config.SignIns},

@@ -21,12 +21,13 @@ type importRoutes struct {
 
 // routes returns the routes that take a spreadsheet.
 func (i *importRoutes) routes() []route {
+	uploads := limits{admission.Uploads}
 	return []route{
-		{method: http.MethodPost, path: "/v1/import/preview", may: managers, file: true, stream: true,
+		{method: http.MethodPost, path: "/v1/import/preview", may: managers, file: true, stream: true, limits: uploads,
 			parameters: imports.PreviewParameters, repeatable: imports.Repeatable, serve: i.preview},
-		{method: http.MethodPost, path: "/v1/import", may: managers, file: true, stream: true,
+		{method: http.MethodPost, path: "/v1/import", may: managers, file: true, stream: true, limits: uploads,
 			parameters: imports.ImportParameters, repeatable: imports.Repeatable, serve: i.confirm},
-		{method: http.MethodPost, path: "/v1/import/plan", may: managers, file: true, stream: true,
+		{method: http.MethodPost, path: "/v1/import/plan", may: managers, file: true, stream: true, limits: uploads,
 			parameters: imports.HallParameters, repeatable: imports.Repeatable, serve: i.previewHall},
 	}
 }
@@ -52,7 +53,7 @@ func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports
 	limitWriting := func() { _ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) }
 	defer limitWriting()
 
-	user, err := i.enter(ctx, x)
+	user, err := i.check(ctx, x)
 	if err != nil {
 		return x.closeAfter(err)
 	}
@@ -81,8 +82,8 @@ func (x *exchange) closeAfter(err error) error {
 	return err
 }
 
-// enter checks who asks and what the head says of the file, and counts it among the uploads.
-func (i *importRoutes) enter(ctx context.Context, x *exchange) (dems.UserID, error) {
+// check checks who asks and what the head says of the file.
+func (i *importRoutes) check(ctx context.Context, x *exchange) (dems.UserID, error) {
 	if err := x.requireUser(); err != nil {
 		return dems.UserID{}, err
 	}
@@ -97,11 +98,7 @@ func (i *importRoutes) enter(ctx context.Context, x *exchange) (dems.UserID, err
 	if !user.IsManager() { // while authentication is off, nothing has checked that
 		return dems.UserID{}, dems.Errorf(dems.ForbiddenRole, "Only managers import files.")
 	}
-	if err := imports.CheckHead(x.request); err != nil {
-		return dems.UserID{}, err
-	}
-
-	return user, x.pass.Enter(ctx, admission.Uploads)
+	return user, imports.CheckHead(x.request)
 }
 
 // describeCluster returns a function for imports.Config.Describe.

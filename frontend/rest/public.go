@@ -48,7 +48,7 @@ func (p *publicAccess) covers(x *exchange) bool {
 func (p *publicAccess) enter(x *exchange) error {
 	var isForwarded bool
 	x.stranger, isForwarded = p.networkOf(x.request)
-	err := p.gate.Count(x.request.Context(), admission.PublicRate, x.stranger.String(), time.Now())
+	err := p.gate.Count(x.request.Context(), admission.PublicRate, x.stranger.String())
 	if err != nil && !isForwarded {
 		p.warnOfProxy(x.stranger)
 	}

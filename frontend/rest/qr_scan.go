@@ -16,7 +16,6 @@ const qrScansPath = "/v1/qr-scans"
 // qrScans reads QR codes for cameras whose browser cannot. It asks no node, and neither keeps nor logs a frame.
 type qrScans struct {
 	authenticator *authenticator
-	gate          *admission.Gate
 }
 
 // scanRequest is the body of POST /v1/qr-scans.
@@ -38,17 +37,14 @@ func (q *qrScans) scan(ctx context.Context, x *exchange) error {
 	if user, isNamed := dems.ParseUserID(x.by); isNamed && !user.IsDoor() && !user.IsManager() {
 		return dems.Errorf(dems.ForbiddenRole, "Only doors and managers may have frames read.")
 	}
-	if err := q.gate.Count(ctx, admission.FrameRate, x.tenantName(), x.start); err != nil {
-		return err
-	}
-
-	file, err := base64.StdEncoding.DecodeString(x.body.(*scanRequest).Frame)
-	if err != nil || len(file) == 0 {
-		return api.Malformed("The body needs frame: a JPEG or PNG file in base64.")
-	}
 
 	var text string
-	err = x.pass.During(ctx, admission.Frames, func() (err error) {
+	err := x.pass.During(ctx, admission.Frames, func() error {
+		file, err := base64.StdEncoding.DecodeString(x.body.(*scanRequest).Frame)
+		if err != nil || len(file) == 0 {
+			return api.Malformed("The body needs frame: a JPEG or PNG file in base64.")
+		}
+
 		text, err = frames.Read(file)
 		return err
 	})

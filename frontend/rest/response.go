@@ -110,6 +110,13 @@ func (r *response) sendPiece(piece []byte) error {
 // flush sends what has been written so far to a client that waits for more.
 func (r *response) flush() error { return r.flushUntil(context.Background()) }
 
+// flushAndRest is flushUntil for an answer that goes on. It returns when the caller has rested.
+func (r *response) flushAndRest(ctx context.Context) error {
+	err := r.flushUntil(ctx)
+	_ = r.pass.Resume(ctx) // if ctx has ended, the next page or flush fails
+	return err
+}
+
 // flushUntil is flush for a stream that ends with a context. From then on, a client that does not read has
 // only admission.StallTimeout left.
 func (r *response) flushUntil(ctx context.Context) error {

@@ -8,6 +8,7 @@ import (
 	"dems"
 	"dems/access"
 	"dems/cluster"
+	"dems/frontend/rest/internal/admission"
 )
 
 // roles is a set of roles.
@@ -27,6 +28,8 @@ const (
 	everybody = known | 1<<access.Nobody
 )
 
+type limits = []admission.Limit
+
 // route is one method of one path.
 type route struct {
 	method      string     // GET stands for HEAD too
@@ -45,6 +48,8 @@ type route struct {
 	console     bool       // a file of the console; any query is allowed, for the browser
 	stream      bool       // not bound by Config.Deadline: it writes its response itself, a piece at a time
 	serve       func(ctx context.Context, x *exchange) error
+	// limits are those that a request counts towards until it is answered, beside the limits of all requests.
+	limits limits
 	// join serves a request with the answer to an equal one, and reports whether it has. It comes before the query is
 	// read and a place is taken. May be nil.
 	join func(x *exchange) (bool, error)
@@ -84,7 +89,8 @@ func (h *Handler) otherRoutes() []route {
 			parameters: []string{"city", "eventType", "eventID", "from", "until", "available", "q", "limit", "after"}},
 		{method: http.MethodGet, path: "/v1/registry", may: known, serve: h.overview.registry},
 		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: h.overview.status},
-		{method: http.MethodGet, path: "/v1/votes", may: readers, stream: true, serve: h.watchers.votes},
+		{method: http.MethodGet, path: "/v1/votes", may: readers, stream: true, serve: h.watchers.votes,
+			limits: limits{admission.Watchers}},
 		{method: http.MethodPost, path: "/v1/cluster/leader", may: operators, audited: true, body: bodyOf[transferBody],
 			serve: h.admin.transfer},
 		{method: http.MethodPost, path: "/v1/cluster/nodes/{id}/replace", may: operators, audited: true,
@@ -110,7 +116,7 @@ func (h *Handler) otherRoutes() []route {
 		{method: http.MethodGet, path: "/v1/logs/{city}", may: managers | readers, large: true, audited: true,
 			parameters: []string{"from"}, serve: h.overview.cityLog},
 		{method: http.MethodGet, path: "/v1/snapshot", may: readers, large: true, stream: true, audited: true,
-			parameters: []string{"history"}, serve: h.backups.snapshot},
+			parameters: []string{"history"}, serve: h.backups.snapshot, limits: limits{admission.Backups}},
 
 		{method: http.MethodGet, path: "/v1/identity", may: everybody, serve: h.authenticator.identity},
 		{method: http.MethodGet, path: "/openapi.json", may: everybody, serve: h.serveOpenAPI},

@@ -8,7 +8,6 @@ import (
 
 	"dems/access"
 	"dems/frontend"
-	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 )
 
@@ -25,9 +24,6 @@ type sampler interface {
 
 // votes streams a sample of the nodes' answers, a line each.
 func (w *watchers) votes(ctx context.Context, x *exchange) error {
-	if err := x.pass.Enter(ctx, admission.Watchers); err != nil {
-		return err
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(w.running, cancel)()

@@ -18,6 +18,7 @@ type Caller struct {
 // Gate admits the requests of one front end. It is safe for concurrent use.
 type Gate struct {
 	quotas   [limitCount]quota
+	refusals quota
 	arrivals atomic.Uint64
 	writes   writeWatch
 	rounds   rounds
@@ -29,6 +30,7 @@ type Gate struct {
 func New(logIndex func() uint64) *Gate {
 	g := &Gate{long: newPacer((&logWatch{logIndex: logIndex}).isBusy)}
 	g.bulk = newPacer(g.writes.isBusy)
+	g.refusals.row = &Row{One: promptRefusals}
 	for limit := range Limits {
 		g.quotas[limit] = quota{row: &Limits[limit], all: newRoom(Limits[limit].All), shares: map[string]*share{}}
 	}
@@ -42,12 +44,19 @@ func (g *Gate) Pass(who Caller) Pass {
 }
 
 // Count counts a request towards a rate, or refuses it.
-func (g *Gate) Count(ctx context.Context, rate Limit, name string, now time.Time) error {
-	err := g.quotas[rate].count(name, now)
+func (g *Gate) Count(ctx context.Context, rate Limit, name string) error {
+	err := g.quotas[rate].count(name, time.Now())
 	if err != nil {
-		wait.For(ctx, RefusalPause)
+		g.noteRefusal(ctx, name)
 	}
 	return err
+}
+
+// noteRefusal counts a refusal, and delays it if its caller has had too many.
+func (g *Gate) noteRefusal(ctx context.Context, name string) {
+	if g.refusals.count(name, time.Now()) != nil {
+		wait.For(ctx, RefusalPause)
+	}
 }
 
 // Pay charges a caller for work whose cost is known, and waits until it has rested, or returns the error of ctx.

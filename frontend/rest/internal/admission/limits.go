@@ -35,8 +35,10 @@ const (
 const (
 	// UntilDeadline is the patience of a request that waits as long as its context lasts.
 	UntilDeadline time.Duration = -1
-	// RefusalPause is how long a refusal takes that has not waited, so that clients that ask again at once cost little.
-	RefusalPause = 250 * time.Millisecond
+	// promptRefusals is how many refusals a second one caller gets at once. Any more take RefusalPause, so that a client
+	// that ignores Retry-After costs little.
+	promptRefusals = 512
+	RefusalPause   = 250 * time.Millisecond
 	// StallTimeout is how long a reader may take for a piece of a large answer while others wait.
 	StallTimeout = time.Second
 )
@@ -50,6 +52,7 @@ type Row struct {
 	Patience time.Duration // how long one more waits
 
 	advice   string
+	rate     Limit   // During counts towards it first
 	isSlot   bool    // it is for long work and large answers
 	replaces []Limit // the request lasts long, so it gives these back, and its answer needs no slot
 }
@@ -91,7 +94,7 @@ var Limits = [limitCount]Row{
 	// Most processors are left to bookings. After a second, the camera has a better frame.
 	Frames: {
 		What: "camera frames being read", All: max(1, runtime.GOMAXPROCS(0)/4), Patience: time.Second,
-		advice: "send the next one",
+		advice: "send the next one", rate: FrameRate,
 	},
 	// The console sends up to four.
 	FrameRate:  {What: "camera frames a second", One: 20, advice: "send fewer, or give each door its own ID"},

@@ -62,6 +62,34 @@ func TestRefusalsNameTheirTrueLimit(t *testing.T) {
 	}
 }
 
+func TestRefusalsComeAtOnceUnlessTheyAreIgnored(t *testing.T) {
+	for name, ask := range map[string]func(context.Context, *Gate, string) error{
+		"quota": func(ctx context.Context, g *Gate, who string) error {
+			return new(g.Pass(Caller{Name: who})).Enter(ctx, Streams)
+		},
+		"rate": func(ctx context.Context, g *Gate, who string) error { return g.Count(ctx, PublicRate, who) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newIdleGate()
+			expect := func(who string, refusals int, want time.Duration) {
+				began := time.Now()
+				for got := 0; got < refusals; {
+					if ask(t.Context(), g, who) != nil {
+						got++
+					}
+				}
+				if took := time.Since(began); took != want {
+					t.Errorf("%s: %d refusals of %s took %v, want %v", name, refusals, who, took, want)
+				}
+			}
+
+			expect("one", promptRefusals, 0)
+			expect("one", 1, RefusalPause)
+			expect("another", 1, 0)
+		})
+	}
+}
+
 func TestCountsOfStrangersAreBounded(t *testing.T) {
 	rate, now, served := &newIdleGate().quotas[PublicRate], time.Now(), 0
 	for i := range maxCounted + 10 {

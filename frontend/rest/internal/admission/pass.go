@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"sync"
 	"time"
-
-	"dems/internal/wait"
 )
 
 // Pass is what one request holds. One goroutine uses it. The zero Pass can send an answer, without any limit.
@@ -47,7 +45,7 @@ func (p *Pass) Enter(ctx context.Context, limits ...Limit) (err error) {
 		if err != nil {
 			p.Close()
 			if row.Patience == 0 {
-				wait.For(ctx, RefusalPause)
+				p.gate.noteRefusal(ctx, p.who.Name)
 			}
 			return err
 		}
@@ -61,6 +59,11 @@ func (p *Pass) Enter(ctx context.Context, limits ...Limit) (err error) {
 
 // During counts the request towards a limit while it does some work.
 func (p *Pass) During(ctx context.Context, limit Limit, work func() error) error {
+	if rate := Limits[limit].rate; rate != none {
+		if err := p.gate.Count(ctx, rate, p.who.Name); err != nil {
+			return err
+		}
+	}
 	if err := p.take(ctx, limit, nil); err != nil {
 		return err
 	}

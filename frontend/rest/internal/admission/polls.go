@@ -15,6 +15,8 @@ const (
 	waitingShare = 3
 	// longestRound ends a round whose writes are not answered, so that pages are served without a leader, too.
 	longestRound = 200 * time.Millisecond
+	// longestWait lets polls go on beyond the size of a round. Otherwise they would pile up while writes are stuck.
+	longestWait = 5 * time.Second
 	// idleRound ends a round that no write needs. It is about as long as Go takes to notice one in a busy process.
 	idleRound = 10 * time.Millisecond
 )
@@ -36,6 +38,7 @@ type rounds struct {
 // group is the waiting polls that go on in one round.
 type group struct {
 	size  int
+	since time.Time
 	begun chan struct{}
 }
 
@@ -66,7 +69,7 @@ func (r *rounds) join() <-chan struct{} {
 	}
 
 	if len(r.waiting) == 0 || r.waiting[len(r.waiting)-1].size == roundSize/waitingShare {
-		r.waiting = append(r.waiting, &group{begun: make(chan struct{})})
+		r.waiting = append(r.waiting, &group{since: time.Now(), begun: make(chan struct{})})
 	}
 	last := r.waiting[len(r.waiting)-1]
 	last.size++
@@ -99,12 +102,13 @@ func (r *rounds) endWrite(number uint64) {
 func (r *rounds) advanceLocked() {
 	r.number++
 	r.began, r.room = time.Now(), roundSize
-	if len(r.waiting) == 0 {
-		return
+	for i, next := range r.waiting {
+		if i > 0 && r.began.Sub(next.since) < longestWait {
+			break
+		}
+		close(next.begun)
+		r.room, r.waiting = r.room-next.size, r.waiting[1:]
 	}
-
-	close(r.waiting[0].begun)
-	r.room, r.waiting = r.room-r.waiting[0].size, r.waiting[1:]
 	if len(r.waiting) > 0 {
 		r.watchLocked()
 	}

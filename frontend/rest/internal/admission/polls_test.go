@@ -62,3 +62,19 @@ func TestPollsGoInRoundsWhileWritesWait(t *testing.T) {
 		expect("after the last write", 3*group)
 	})
 }
+
+func TestPollsDoNotPileUpBehindAStuckWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r rounds
+		r.beginWrite()
+		for range 100 * roundSize {
+			r.join()
+		}
+
+		began := time.Now()
+		<-r.join()
+		if waited := time.Since(began); waited > longestWait+longestRound {
+			t.Errorf("the last poll has waited for %v", waited)
+		}
+	})
+}
