@@ -4,11 +4,16 @@ import (
 	"context"
 	"runtime"
 	"sync"
+	"time"
 
 	"dems/cluster"
+	"dems/quorum"
 
 	"github.com/hashicorp/raft"
 )
+
+// settleTime is how long after an entry that awaits the leader all followers should commit early again.
+const settleTime = time.Second
 
 // announcer tells followers at once what has been committed. Raft tells them with the next entries
 // or, if none come, after CommitTimeout. Until then they do not apply the entry, and no majority
@@ -20,8 +25,8 @@ import (
 // late or repeated messages do no harm. A follower that does not have the entry yet refuses and
 // gets it from Raft. Unlike a barrier, an announcement writes to no disk.
 //
-// A follower may have committed the entry already (see earlyCommit). The leader cannot know that,
-// so it tells all of them.
+// A follower that is expected to commit early (see earlyCommit) is not told. If it has not, as after
+// its restart, it learns of the commit from Raft.
 type announcer struct {
 	config  *Config
 	raft    *raft.Raft
@@ -30,8 +35,10 @@ type announcer struct {
 	mu        sync.Mutex
 	mailboxes map[cluster.NodeID]chan notice // each holds the newest notice that was not sent yet
 	inFlight  int
-	newest    notice // of all commits
-	announced uint64 // the index of the last notice that was posted
+	newest    notice    // of all commits
+	announced uint64    // the index of the last notice that was posted
+	applied   uint64    // the index of the last entry that the state machine got
+	unsettled time.Time // when an entry last awaited the leader
 }
 
 // notice says that the entry of that index and term is committed; index 0 says nothing.
@@ -82,6 +89,14 @@ func (a *announcer) applying(entries []*raft.Log) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
+	for _, entry := range entries {
+		followsGap := entry.Index != a.applied+1 // the state machine gets no barrier, and no first entry of a term
+		if followsGap || awaitsLeader(entry) {
+			a.unsettled = time.Now()
+		}
+		a.applied = entry.Index
+	}
+
 	if a.inFlight == 0 || a.inFlight > len(entries) {
 		return false
 	}
@@ -120,6 +135,16 @@ func (a *announcer) postLocked() {
 	a.announced = a.newest.index
 }
 
+// commitsEarly reports whether a voter is expected to have committed the newest entries by itself.
+func (a *announcer) commitsEarly(peer cluster.NodeID) bool {
+	a.mu.Lock()
+	isSettled := time.Since(a.unsettled) >= settleTime
+	a.mu.Unlock()
+
+	voters := quorum.VotersOf(Members(a.raft.GetConfiguration().Configuration()))
+	return isSettled && voters.IsMajority([]cluster.NodeID{a.config.Node.Node, peer})
+}
+
 // announceTo sends notices to one peer until ctx ends.
 func (a *announcer) announceTo(ctx context.Context, peer cluster.NodeID) {
 	mailbox := a.mailbox(peer)
@@ -132,7 +157,7 @@ func (a *announcer) announceTo(ctx context.Context, peer cluster.NodeID) {
 		case committed = <-mailbox:
 		}
 		id, votes := voter(a.raft, peer)
-		if !votes || a.raft.State() != raft.Leader || a.raft.CurrentTerm() != committed.term {
+		if !votes || a.raft.State() != raft.Leader || a.raft.CurrentTerm() != committed.term || a.commitsEarly(peer) {
 			continue
 		}
 		request := raft.AppendEntriesRequest{

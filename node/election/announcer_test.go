@@ -2,6 +2,7 @@ package election
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"dems/cluster"
 
@@ -63,5 +64,31 @@ func TestCommitIsAnnouncedBeforeItIsApplied(t *testing.T) {
 	a.end(notice{6, 2})
 	if len(mailbox) > 0 {
 		t.Errorf("%v was announced again", <-mailbox)
+	}
+}
+
+func TestCommitsAreAnnouncedUnlessFollowersCommitEarly(t *testing.T) {
+	for name, c := range map[string]struct {
+		voters  int
+		before  func(*stage)
+		isEarly bool
+	}{
+		"three voters":    {3, func(*stage) {}, true},
+		"five voters":     {5, func(*stage) {}, false},
+		"a new term":      {3, func(s *stage) { s.elect("n3.1") }, false},
+		"a barrier":       {3, func(s *stage) { s.leader.raft.Barrier(0) }, false},
+		"a configuration": {3, func(s *stage) { s.leader.raft.AddVoter("n3.1", "n3", 0, 0) }, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, c.voters)
+			s.book()
+			c.before(s)
+
+			batch := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: anyBatch})
+			s.must(s.leader.raft.Apply(batch, 0).Error())
+			if got := s.leader.announcer.commitsEarly("n2"); got != c.isEarly {
+				t.Errorf("%s: an early commit is expected: %t, want %t", name, got, c.isEarly)
+			}
+		})
 	}
 }

@@ -69,10 +69,15 @@ func awaitsLeader(entry *raft.Log) bool {
 	return true // a barrier gains nothing: it serves the leader alone
 }
 
-// concernsOnlySeats reports whether a decodable entry is a batch or a time entry. Other kinds can end
+// concernsOnlySeats reports whether an entry is a batch or a time entry. Other kinds can end
 // the connection on which the leader would learn that they are committed, as its revocation does.
 func concernsOnlySeats(data []byte) bool {
-	kind := cluster.EntryKind(cluster.Unstamped(data)[1]) // it follows the version
+	entry := cluster.Unstamped(data)
+	if len(entry) < 2 {
+		return false
+	}
+
+	kind := cluster.EntryKind(entry[1]) // it follows the version
 	return kind == cluster.BatchEntry || kind == cluster.TimeEntry
 }
 
