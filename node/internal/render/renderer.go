@@ -20,7 +20,7 @@ import (
 
 const (
 	// gatherTime lets the records of many entries share one write, after their clients have the answers.
-	gatherTime = 50 * time.Millisecond
+	gatherTime = 100 * time.Millisecond
 	// roundPause is the least time between two rounds while a log lacks something.
 	roundPause = 10 * time.Millisecond
 	// retryPause is the time after which a log that lacks something is tried again.

@@ -26,7 +26,7 @@ const (
 	// maxWaiters is how many calls wait for results at once. The node refuses more.
 	maxWaiters = maxReaders * cluster.MaxStoredBatches
 	// gatherTime is how long votes are gathered for replica managers. No client waits for those.
-	gatherTime = 50 * time.Millisecond
+	gatherTime = 200 * time.Millisecond
 	// hurryTime is how long no votes are gathered after a sign that a node may be wrong.
 	hurryTime = 10 * time.Second
 )
