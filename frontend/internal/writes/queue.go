@@ -165,6 +165,8 @@ func fitting(requests []*request, limit int) int {
 // These bound the work of a batch, as far as its commands show it.
 const (
 	maxBatchSeats = 10_000
+	// maxBatchItems is how many items its orders have. Each changes an event, however few seats it takes.
+	maxBatchItems = 2048
 	// maxBatchBlockings is how many lists of blocked places it has. A few ranges can stand for a whole stadium.
 	maxBatchBlockings = 4
 )
@@ -173,6 +175,7 @@ const (
 // more. A plan has a batch to itself: it may be larger, and even a short one can keep the nodes busy for milliseconds.
 func roomFor(command *dems.Command) int {
 	work := min(cost.Seats(command), maxBatchSeats) * (cluster.MaxBatchBytes / maxBatchSeats)
+	work = max(work, min(len(command.OrderItems()), maxBatchItems)*(cluster.MaxBatchBytes/maxBatchItems))
 	switch {
 	case command.Op == dems.PutPlan:
 		return cluster.MaxBatchBytes

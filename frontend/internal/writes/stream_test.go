@@ -95,8 +95,11 @@ func TestWorkOfABatchIsBounded(t *testing.T) {
 	blocking, party := addEvent(1, 1), book(1, 1)
 	blocking.Patch = dems.NewPatch(dems.Details{Blocked: dems.NewPlaceList("Stalls/A/1-500")})
 	party.Seats = dems.MaxSeats
+	cart := dems.Command{Op: dems.PutOrder, Items: new(slices.Repeat([]dems.Item{{Seats: 1}}, 20))}
 
-	for want, command := range map[int]dems.Command{maxBatchBlockings: blocking, maxBatchSeats / dems.MaxSeats: party} {
+	for want, command := range map[int]dems.Command{
+		maxBatchBlockings: blocking, maxBatchSeats / dems.MaxSeats: party, maxBatchItems / 20: cart,
+	} {
 		singles, stream := &queue{filled: wait.NewSignal()}, requestOf(slices.Repeat([]dems.Command{command}, 365)...)
 		for range 365 {
 			singles.add(requestOf(command))
