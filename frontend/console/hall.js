@@ -97,6 +97,43 @@ class HallElement extends HTMLElement {
     return this.#field.form;
   }
 
+  get name() {
+    return this.getAttribute('name') ?? '';
+  }
+
+  set name(name) {
+    this.setAttribute('name', name);
+  }
+
+  /** value is what the form sends. */
+  get value() {
+    return JSON.stringify(this.items);
+  }
+
+  set value(text) {
+    this.items = JSON.parse(text || '[]');
+  }
+
+  get disabled() {
+    return this.hasAttribute('disabled');
+  }
+
+  set disabled(isDisabled) {
+    this.toggleAttribute('disabled', Boolean(isDisabled));
+  }
+
+  get validity() {
+    return this.#field.validity;
+  }
+
+  checkValidity() {
+    return this.#field.checkValidity();
+  }
+
+  reportValidity() {
+    return this.#field.reportValidity();
+  }
+
   get #event() {
     return this.getAttribute('event')?.trim() ?? '';
   }
@@ -107,11 +144,11 @@ class HallElement extends HTMLElement {
   }
 
   connectedCallback() {
-    // A page may have set the property before this module was loaded, which hides the accessor.
-    if (Object.hasOwn(this, 'items')) {
-      const {items} = this;
-      Reflect.deleteProperty(this, 'items');
-      this.items = items;
+    // A page may have set a property before this module was loaded, which hides the accessor.
+    for (const name of ['items', 'value', 'name', 'disabled'].filter((one) => Object.hasOwn(this, one))) {
+      const early = Reflect.get(this, name);
+      Reflect.deleteProperty(this, name);
+      Reflect.set(this, name, early);
     }
     this.#start();
   }

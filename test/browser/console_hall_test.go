@@ -389,6 +389,7 @@ func testPageReseats(t *testing.T, p *consoleProxy) {
 	w.click("Stalls, row B, place 2, taken")
 	w.shows("TORC:other")
 	w.inspectLooks("hall-exchange", "body")
+	w.lacks("This splits")
 	w.click("Exchange the places")
 	w.shows("TORC:other now has Stalls, row B, place 3.")
 
@@ -396,6 +397,11 @@ func testPageReseats(t *testing.T, p *consoleProxy) {
 	w.click("Sell at the counter")
 	w.click("Stalls, row B, place 3, taken")
 	w.click("Give another place")
+	w.click("Stalls, row B, place 1, taken")
+	w.shows("Exchange the places")
+	w.lacks("This splits") // ann would have 2 and 3
+	w.click("Stalls, row B, place 2, taken")
+	w.shows("This splits the party of TORC:ann.")
 	w.click("Stalls, row A, place 9, free")
 	w.inspectLooks("hall-move", "body")
 	w.click("Move the guest there")

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/chromedp/chromedp/kb"
 )
 
 // testPageUploadsPlans uploads a table that contradicts itself, and a drawing from pretix.
@@ -32,4 +34,14 @@ func testPageUploadsPlans(t *testing.T, p *consoleProxy) {
 	w.shows(`The place "1-2" is called 1.2.`)
 	w.click("Save 2 places")
 	w.shows("The plan TOR:club is saved.")
+
+	upload("barn.json", `{"name":"Barn","zones":[{"name":"Pit","rows":[{"row_number":"1","seats":[
+		{"seat_number":"1","category":"Front","position":{"x":0,"y":0}},{"seat_number":"2","position":{"x":25,"y":0}}]}]}]}`)
+	w.shows("The plan cannot be saved yet.")
+	w.lacks("--")
+	w.click("Category of the places that have none")
+	w.typeKeys("Side seats", kb.Enter)
+	w.has(1, `[aria-label="Pit, row 1, place 2, side-seats, free"]`)
+	w.click("Save 2 places")
+	w.shows("The plan TOR:barn is saved.")
 }

@@ -64,7 +64,7 @@ func testElement(_ *testing.T, p *consoleProxy) {
 
 	w := openWindow(p.t, p.browser, origin, desk, p.url)
 	w.hallSays("one", "Stalls · <b>£30")
-	w.until(`!cart.checkValidity()`)
+	w.until(`!cart.checkValidity() && !one.checkValidity() && one.validity.valueMissing`)
 	evaluate[int](w, `one.items = [{...`+other+`, tickets: []},`+held+`], cart.onchange = () => changes++, window.changes = 0`)
 	w.clickAt(placeIn("one", "Stalls, row B, place W1"))
 	w.typeKeys(kb.ArrowLeft, " ", kb.ArrowLeft, " ")
@@ -78,12 +78,36 @@ func testElement(_ *testing.T, p *consoleProxy) {
 	evaluate[bool](w, `one.items = one.items, true`)
 	w.hallSays("one", "No longer free")
 
+	w.until(`new FormData(cart).get(one.name) === one.value`)
+	w.until(`one.disabled = true, !one.shadowRoot.querySelector('[data-do=place]:not([aria-disabled])')`)
+
 	// Nobody polls for a hidden hall, while the other does so twice.
 	evaluate[bool](w, `window.asked = [], fetch = ((send) => (to, how) => (asked.push(to), send(to, how)))(fetch),
 	  two.hidden = true, two.setAttribute('event', 'seminar/TOR:hidden'), true`)
 	w.until(`asked.length > 1 && !asked.join().includes('hidden')`)
 	evaluate[bool](w, `two.hidden = false`)
 	w.hallSays("two", "There is no such event.")
+}
+
+// testElementOnPhone shows the prices of a theatre's sections, and underlines the rarer category of a row.
+func testElementOnPhone(_ *testing.T, p *consoleProxy) {
+	var rows []dems.PlanRow
+	for i := range 48 {
+		section, row := fmt.Sprint("Block ", i/6), fmt.Sprint(i%6)
+		rows = append(rows, dems.PlanRow{Section: section, Row: row, Category: "side", Places: "1"},
+			dems.PlanRow{Section: section, Row: row, Category: "middle", Places: "2-8"})
+	}
+	p.stageHall(rows)
+	p.put(concert, eventFields{"plan": "TOR:main"})
+	origin := p.serveShopPage(`<dems-hall id="hall" event="` + concert + `" labels='{"side":"£9"}'></dems-hall>`)
+	p.admitStrangers(rest.Config{PublicEvents: true, Origins: []string{origin}})
+
+	w := openWindow(p.t, p.browser, origin, phone, p.url)
+	const price = `hall.shadowRoot.querySelector('.sections li:last-child span')`
+	w.until(price + `.offsetHeight > 0 && ` + price + `.getBoundingClientRect().bottom < 600`)
+	w.clickAt(price)
+	w.hallSays("hall", "underlined: side £9")
+	w.until(`hall.shadowRoot.querySelectorAll('.other').length === 6`)
 }
 
 // testElementProblems names the flag that is missing, and outlasts an outage.

@@ -4,6 +4,7 @@ import {isolated} from './bidi.js';
 import {placeWords} from './hall.js';
 import {fill, hallWords} from './hallwords.js';
 import {changed, html} from './markup.js';
+import {groupBy} from './seats.js';
 import {Zoom} from './zoom.js';
 
 /** @typedef {import('./hall.js').Hall} Hall */
@@ -25,7 +26,7 @@ import {Zoom} from './zoom.js';
  */
 
 /** mostTiles is how many sections have room for their counts on a phone. */
-const mostTiles = 6;
+const mostTiles = 9;
 
 const cursorPlace = '.hall [tabindex="0"]';
 
@@ -210,12 +211,13 @@ export class HallMap {
     const {words} = this;
     const {state: zoom} = this.#zoom;
 
-    const lines = rows.map((row, y) => html`
-      ${captions[y] && captions[y] !== captions[y - 1] && html`<p class="tier"><bdi>${captions[y]}</bdi></p>`}
-      <div class="rank">
-        <b aria-hidden="true"><bdi>${row.name}</bdi></b>
-        <span>${row.places.map((place) => this.#place(place, row, place === cursor, use))}</span>
-      </div>`);
+    const lines = rows.map((row, y) => {
+      const [usual] = categoriesOf(row);
+      const spots = row.places.map((place) => this.#place(place, {row, usual, cursor}, use));
+      return html`
+        ${captions[y].text !== captions[y - 1]?.text && captions[y]}
+        <div class="rank"><b aria-hidden="true"><bdi>${row.name}</bdi></b><span>${spots}</span></div>`;
+    });
     const legend = states.filter((state) => state === 'free' || present.has(state)).map((state) => html`
       <span><i class="spot is-${state}"></i>${words[state]}</span>`);
 
@@ -236,19 +238,18 @@ export class HallMap {
 
   /**
    * @param {Place} place
-   * @param {Row} row
-   * @param {boolean} isCursor
+   * @param {{row: Row, usual?: string, cursor: Place}} around usual is the category that is not underlined
    * @param {Use} use
    */
-  #place(place, row, isCursor, use) {
+  #place(place, {row, usual, cursor}, use) {
     const {index, name, label, category, followsAisle} = place;
     const state = use.stateOf(place);
     const kind = this.#categoryBeside(row.section, category);
     const words = [placeWords([name], this.words), kind, this.words[state]].filter(Boolean).join(', ');
-    const isOther = category !== row.places[0].category;
+    const isOther = category !== usual;
 
     return html`<button type="button" class="spot is-${state} ${followsAisle && 'aisle'} ${isOther && 'other'}"
-      data-do="place" value="${index}" tabindex="${isCursor ? 0 : -1}" aria-label="${words}" title="${words}"
+      data-do="place" value="${index}" tabindex="${place === cursor ? 0 : -1}" aria-label="${words}" title="${words}"
       aria-pressed="${String(state === 'chosen')}" ${!use.mayPress(state) && html`aria-disabled="true"`}><span
       >${label}</span></button>`;
   }
@@ -266,12 +267,23 @@ export class HallMap {
    * captionOf names the section and the categories of a row.
    * @param {Row} row
    */
-  #captionOf({section, places}) {
-    const [first, ...others] = new Set(places.map(({category}) => category));
-    const names = others.map((category) => this.#categoryBeside('', category));
-    const underlined = others.length > 0 && `${this.words.underlined}: ${names.join(', ')}`;
-    return [section, this.#categoryBeside(section, first), underlined].filter(Boolean).join(' · ');
+  #captionOf(row) {
+    const [usual, ...others] = categoriesOf(row);
+    const title = [row.section, this.#categoryBeside(row.section, usual)].filter(Boolean).join(' · ');
+    const names = others.map((category) => this.#categoryBeside('', category)).join(', ');
+    return html`
+      ${title && html`<p class="tier"><bdi>${title}</bdi></p>`}
+      ${names && html`<p class="tier rest"><bdi>${this.words.underlined}: ${names}</bdi></p>`}`;
   }
+}
+
+/**
+ * categoriesOf returns those of a row, the most frequent first.
+ * @param {Row} row
+ */
+function categoriesOf({places}) {
+  const groups = groupBy(places, ({category = ''}) => category);
+  return groups.sort((one, other) => other.length - one.length).map(([{category}]) => category);
 }
 
 /**

@@ -36,6 +36,11 @@ export class Occupancy {
     return hallOf(this.plan.value);
   }
 
+  /** isLoading is true until the hall is there, or has failed to come. */
+  get isLoading() {
+    return this.places.question() !== undefined && this.places.state !== 'failed' && this.plan.state === 'loading';
+  }
+
   states() {
     return statesIn(this.places.value?.state);
   }

@@ -12,6 +12,7 @@ import {keyOf} from './words.js';
 export class Splits {
   /** @type {Map<string, import('./hall.js').Plan>} by its ID, and by the key of each event that has it */
   #plans = new Map();
+  #isReading = false;
 
   /** @param {import('./api.js').Api} api */
   constructor(api) {
@@ -19,15 +20,18 @@ export class Splits {
   }
 
   /**
-   * mark sets split. It reads one missing hall at each call, so that a subscriber's tickets do not wait for all.
+   * mark sets split. Tickets never wait for a hall: it begins to read a missing one, which a later call uses.
    * @param {Booking[]} bookings
    * @param {AbortSignal} signal
    */
-  async mark(bookings, signal) {
+  mark(bookings, signal) {
     const parties = bookings.filter((booking) => booking.places?.[1] && !isPast(booking));
     const missing = parties.map(keyOf).find((key) => !this.#plans.has(key));
-    if (missing) {
-      await this.#read(missing, signal).catch(asFailure); // the next call tries again
+    if (missing && !this.#isReading) {
+      this.#isReading = true;
+      this.#read(missing, signal).catch(asFailure).finally(() => {
+        this.#isReading = false; // after a failure, the next call tries again
+      });
     }
 
     for (const party of parties) {

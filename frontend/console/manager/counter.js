@@ -228,15 +228,17 @@ export class CounterPanel {
   #form(event) {
     const parties = this.#parties();
     const obstacle = this.#obstacle();
-    const {places, plan} = this.picks.occupancy;
-    const hasOrder = !event.plan || plan.state !== 'loading' || places.state === 'failed'; // else the rows would move
+
+    // Several fields wait for the plan, which orders them. They must not take the keys from a name that is being typed.
+    const hasOrder = this.#counted().length === 1 || !this.picks.occupancy.isLoading;
+    const takesFocus = document.activeElement?.id !== 'buyer';
     const rows = this.#counted().map(({category, seats}, index) => {
       const available = freeByCategory(event).get(category) ?? event.available;
       return html`
         <p class="quota" data-key="seats ${category}">
           <label for="sell${index}">${category || 'Seats'}</label>
           <input id="sell${index}" name="seats" data-category="${category}" type="number" min="0" max="100"
-            placeholder="${seats}" ${index === 0 && html`autofocus`}>
+            placeholder="${seats}" ${index === 0 && takesFocus && html`autofocus`}>
           <span class="small soft">${available > 0 ? `${available.toLocaleString('en')} free` : 'full'}</span>
         </p>`;
     });

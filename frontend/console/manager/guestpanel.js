@@ -31,7 +31,7 @@ export class GuestPanel {
   /** @type {Load<string, Schedule>} */
   schedule = new Load(() => this.customer || undefined, async (customer, signal) => {
     const schedule = await this.view.session.api.get(`${customerPath(customer)}/bookings`, {}, signal);
-    await this.splits.mark(schedule.bookings, signal);
+    this.splits.mark(schedule.bookings, signal);
     return schedule;
   });
 

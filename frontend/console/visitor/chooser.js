@@ -54,6 +54,12 @@ export class Chooser {
     return [...held.flatMap(({places = []}) => places), ...tickets.map(({place}) => place)];
   }
 
+  /** isBlocked is also true until the map shows what is free beside the customer's places. */
+  get #isBlocked() {
+    const awaitsMap = this.picks.occupancy.isLoading && this.#owned().some(Boolean);
+    return this.view.action.busy || awaitsMap;
+  }
+
   /** @returns {Event | undefined} the event with its newest counts, while the choice is open */
   get event() {
     return this.#opened && (this.view.listed(this.#opened) ?? this.#opened);
@@ -111,7 +117,7 @@ export class Chooser {
   #submit(form, collects = false) {
     this.#read(form);
     const {event, view} = this;
-    if (!event || view.action.busy) {
+    if (!event || this.#isBlocked) {
       return undefined;
     }
 
@@ -214,9 +220,9 @@ export class Chooser {
         </fieldset>
         <p role="status" data-key="advice">${advice}</p>
         <p class="do" data-key="do">
-          ${words && html`<button class="main" data-key="${next}" ${blockedIf(view.action.busy)}>${words}</button>`}
+          ${words && html`<button class="main" data-key="${next}" ${blockedIf(this.#isBlocked)}>${words}</button>`}
           ${mayBeginOrder && html`
-            <button type="button" data-key="collect" data-do="chosenForOrder" ${blockedIf(view.action.busy)}
+            <button type="button" data-key="collect" data-do="chosenForOrder" ${blockedIf(this.#isBlocked)}
               >Add to order</button>`}
           ${mayLackNeighbours && !areMade && this.#mayWait(event) && this.picks.couldSitTogether(party) && html`
             <button type="button" data-key="together" data-do="waitTogether">Wait for ${seats} together</button>`}

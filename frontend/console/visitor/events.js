@@ -202,7 +202,7 @@ export class EventsView {
     const restricted = this.session.actsForOthers ? holds : [...bookings, ...holds];
     const withTerms = restricted.filter(({seats}) => seats); // level 3
     const terms = await this.terms.of(withTerms, this.listing.events.value?.events ?? [], signal);
-    await this.splits.mark(bookings, signal);
+    this.splits.mark(bookings, signal);
     return {bookings, holds, waits, terms};
   }
 
