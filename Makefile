@@ -177,9 +177,9 @@ reference: ## write openapi.json and docs/reference again, from the tables and t
 	go test -count=1 -run '^TestReference$$' ./test/manual -args -update
 
 .PHONY: screenshot
-screenshot: ## the README's pictures: the map of a hall, and a cluster in which a node lies (needs chromium)
-	DEMS_SCREENSHOT=$(CURDIR)/docs/box-office.png go test -count=1 -run '^TestConsoleBehindProxy$$/^guide$$' ./test/browser
-	DEMS_SCREENSHOT=$(CURDIR)/docs/console.png go test -count=1 -run '^TestConsole$$/^operator$$' ./test/browser
+screenshot: ## take the pictures of the README and the manual again (needs chromium and pngquant)
+	DEMS_SCREENSHOT=$(CURDIR)/docs go test -count=1 -run '^TestConsole(BehindProxy)?$$/^(guide|operator)$$' ./test/browser
+	pngquant --force --ext .png --nofs --strip 64 docs/*.png docs/box-office/*.png
 
 .PHONY: race
 race: ## the tests with the race detector, without lint and without real processes

@@ -4,7 +4,6 @@ package browser
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -18,7 +17,7 @@ const (
 )
 
 // testPageGuide follows docs/box-office/guide.md, from a spreadsheet to the door.
-func testPageGuide(t *testing.T, p *consoleProxy) {
+func testPageGuide(_ *testing.T, p *consoleProxy) {
 	p.raise()
 	w := p.open("", 1400)
 	w.shows("Who are you?")
@@ -30,10 +29,8 @@ func testPageGuide(t *testing.T, p *consoleProxy) {
 	guideOpensDoor(w, w.readTicket("Tea with the author"), w.readTicket("Hamlet"))
 	guideCancels(w)
 
-	if file := os.Getenv("DEMS_SCREENSHOT"); file != "" {
-		if err := os.WriteFile(file, pictureBoxOffice(p, w), 0o644); err != nil {
-			t.Fatal(err)
-		}
+	if manual != "" {
+		illustrateHall(p, w)
 	}
 }
 
@@ -85,6 +82,7 @@ func guideImports(w *window) {
 	w.has(1, fmt.Sprintf(".entry[value=%q]", guideTea))
 	w.pressNamed("Day")
 	w.shows("11 events in 4 venues")
+	w.illustrate("box-office/day.png", 1120, 540)
 
 	w.pressNamed("Halls")
 	w.uploadFile("../../examples/harbour-hall.csv")
@@ -109,6 +107,7 @@ func guideSells(w *window) {
 	w.pressNamed("Add a seat to the order")
 	w.pressNamed("Book 3 seats")
 	w.has(3, ".qr")
+	w.illustrate("box-office/tickets.png", 900, 515)
 
 	w.changeRole("Manage a city", "")
 	w.pressNamed("Look ahead to June 2031")
@@ -122,8 +121,8 @@ func guideSells(w *window) {
 	w.shows("4 of 4 seats booked")
 }
 
-// pictureBoxOffice sells more seats, and returns a picture of a visitor who picks places, for the README.
-func pictureBoxOffice(p *consoleProxy, w *window) []byte {
+// illustrateHall sells more seats, and takes pictures of the map as a visitor and at the counter.
+func illustrateHall(p *consoleProxy, w *window) {
 	p.put(guideHamlet, eventFields{"blocked": []string{"Stalls/L/9-12"}})
 	for number := range 66 {
 		category := []string{"stalls", "stalls", "stalls", "balcony"}[number%4]
@@ -137,14 +136,26 @@ func pictureBoxOffice(p *consoleProxy, w *window) []byte {
 
 	w.resize(1280, "light")
 	w.changeRole("Book events", "zoe")
+	w.shows("Choose seats")
+	w.illustrate("box-office/programme.png", 1280, 640)
 	w.follow("events/" + guideHamlet)
 	w.has(1, ".ev")
 	w.pressNamed("Choose seats")
 	for place := 9; place <= 11; place++ {
 		w.click(fmt.Sprintf("Stalls, row J, place %d, free", place))
 	}
-	evaluate[bool](w, `document.activeElement.blur(), scrollTo(0, 0), true`)
-	return w.screenshot()
+	evaluate[bool](w, `document.activeElement.blur(), true`)
+	w.illustrate("box-office.png", 1280, 1000)
+
+	w.changeRole("Manage a city", "")
+	w.pressNamed("Look ahead to June 2031")
+	w.has(1, fmt.Sprintf(".entry[value=%q]", guideTea))
+	w.pressNamed("Day")
+	w.pressOn(fmt.Sprintf(".entry[value=%q]", guideHamlet))
+	w.pressNamed("Sell at the counter")
+	w.pressOn(".floor .is-taken")
+	w.shows("Give another place")
+	w.illustrate("box-office/counter.png", 1200, 760)
 }
 
 func guidePostpones(w *window) {
@@ -176,6 +187,8 @@ func guideOpensDoor(w *window, tea, hamlet string) {
 
 	w.scan(tea)
 	w.answers("Come in")
+	w.shows("1 of 4 in")
+	w.illustrate("box-office/door.png", 390, 632)
 	w.scan(tea)
 	w.answers("Already in since")
 	w.scan(hamlet)

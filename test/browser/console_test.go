@@ -4,7 +4,6 @@ package browser
 
 import (
 	"fmt"
-	"os"
 	"syscall"
 	"testing"
 
@@ -117,11 +116,7 @@ func testOperator(t *testing.T, c *harness.DevCluster, w *window) {
 	w.click("Convicted") // the page keeps showing this step
 	w.shows(node + " is convicted.")
 	w.expectOddPattern(node)
-	if file := os.Getenv("DEMS_SCREENSHOT"); file != "" {
-		if err := os.WriteFile(file, w.screenshot(), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
+	w.illustrate("console.png", 1280, 1000)
 	w.inspectLooks("a conviction", "body", allWidths...)
 	w.click("Go on")
 	w.shows(node + " is back, as incarnation 2.")

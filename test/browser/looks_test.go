@@ -20,6 +20,28 @@ var allWidths = []int64{phone, 700, 1024, 1600}
 // pictures names a folder that gets a picture of every inspected view. It is empty for none.
 var pictures = os.Getenv("DEMS_PICTURES")
 
+// manual names the folder of the manual, if its pictures are to be taken again.
+var manual = os.Getenv("DEMS_SCREENSHOT")
+
+// illustrate takes a picture for the manual, of the top of the page in a window of some size.
+func (w *window) illustrate(file string, width, height int64) {
+	w.t.Helper()
+	if manual == "" {
+		return
+	}
+
+	before := evaluate[int64](w, `innerWidth`)
+	w.resize(width, "light")
+	w.do(chromedp.EmulateViewport(width, height))
+	evaluate[int](w, `window.isDrawn = false, scrollTo(0, 0),
+	  requestAnimationFrame(() => requestAnimationFrame(() => { isDrawn = true; }))`)
+	w.until(`isDrawn`)
+	if err := os.WriteFile(filepath.Join(manual, file), w.screenshot(), 0o644); err != nil {
+		w.t.Fatal(err)
+	}
+	w.resize(before, "light")
+}
+
 // inspectLooks inspects a view with an element on the screen, at some widths or else on a phone and a desk. Dark and
 // light take turns, and the last is light. For pictures, each width gets both, and the view is printed too.
 func (w *window) inspectLooks(view, selector string, widths ...int64) {
