@@ -103,7 +103,7 @@ func testElementOnPhone(_ *testing.T, p *consoleProxy) {
 	p.admitStrangers(rest.Config{PublicEvents: true, Origins: []string{origin}})
 
 	w := openWindow(p.t, p.browser, origin, phone, p.url)
-	const price = `hall.shadowRoot.querySelector('.sections li:last-child span')`
+	const price = `hall.shadowRoot.querySelector('.sections li:last-child span + span')`
 	w.until(price + `.offsetHeight > 0 && ` + price + `.getBoundingClientRect().bottom < 600`)
 	w.clickAt(price)
 	w.hallSays("hall", "underlined: side £9")

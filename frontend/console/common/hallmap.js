@@ -192,7 +192,8 @@ export class HallMap {
       <li>
         <button type="button" data-do="section" value="${index}">
           <b><bdi>${name}</bdi></b>
-          <span class="small">${[room, ...labels].join(' · ')}</span>
+          <span class="small">${room}</span>
+          ${labels.length > 0 && html`<span class="small">${labels.join(', ')}</span>`}
           ${chosen > 0 && html`<b class="small">${chosen} ${words.chosen}</b>`}
           ${sketch(rows, use)}
         </button>
@@ -214,8 +215,12 @@ export class HallMap {
     const lines = rows.map((row, y) => {
       const [usual] = categoriesOf(row);
       const spots = row.places.map((place) => this.#place(place, {row, usual, cursor}, use));
+      const {title, rest} = captions[y];
+      const isNewTitle = title !== captions[y - 1]?.title;
+      const isNewRest = isNewTitle || rest !== captions[y - 1].rest;
       return html`
-        ${captions[y].text !== captions[y - 1]?.text && captions[y]}
+        ${title && isNewTitle && html`<p class="tier"><bdi>${title}</bdi></p>`}
+        ${rest && isNewRest && html`<p class="tier rest"><bdi>${words.underlined}: ${rest}</bdi></p>`}
         <div class="rank"><b aria-hidden="true"><bdi>${row.name}</bdi></b><span>${spots}</span></div>`;
     });
     const legend = states.filter((state) => state === 'free' || present.has(state)).map((state) => html`
@@ -270,10 +275,7 @@ export class HallMap {
   #captionOf(row) {
     const [usual, ...others] = categoriesOf(row);
     const title = [row.section, this.#categoryBeside(row.section, usual)].filter(Boolean).join(' · ');
-    const names = others.map((category) => this.#categoryBeside('', category)).join(', ');
-    return html`
-      ${title && html`<p class="tier"><bdi>${title}</bdi></p>`}
-      ${names && html`<p class="tier rest"><bdi>${this.words.underlined}: ${names}</bdi></p>`}`;
+    return {title, rest: others.map((category) => this.#categoryBeside('', category)).join(', ')};
   }
 }
 

@@ -188,15 +188,15 @@ export class Reseating {
     return value && html`
       <button type="button" class="main" data-key="reseat" data-do="reseat" ${blockedIf(this.panel.view.action.busy)}
         >${value.seat ? 'Exchange the places' : 'Move the guest there'}</button>
-      ${this.#warning(this.sitter.value, this.#target)}${this.#warning(value, this.place)}`;
+      ${this.#warning(this.sitter.value ?? {}, this.#target)}${this.#warning(value, this.place)}`;
   }
 
   /**
    * warning says if a move takes a guest away from a party that sits together.
-   * @param {Sitter} [sitter]
+   * @param {Sitter} sitter
    * @param {Place} [to]
    */
-  #warning({seat, party = []} = {}, to = undefined) {
+  #warning({seat, party = []}, to) {
     const {hall} = this.occupancy;
     const after = party.map((name) => name === seat?.place ? to?.name : name);
     const splits = !party.includes(to?.name) && !isSplit(hall, party) && isSplit(hall, after);
