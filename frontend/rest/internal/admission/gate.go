@@ -18,7 +18,7 @@ type Caller struct {
 // Gate admits the requests of one front end. It is safe for concurrent use.
 type Gate struct {
 	quotas   [limitCount]quota
-	refusals quota
+	refusals [limitCount]quota // rates
 	arrivals atomic.Uint64
 	writes   writeWatch
 	rounds   rounds
@@ -30,8 +30,8 @@ type Gate struct {
 func New(logIndex func() uint64) *Gate {
 	g := &Gate{long: newPacer((&logWatch{logIndex: logIndex}).isBusy)}
 	g.bulk = newPacer(g.writes.isBusy)
-	g.refusals.row = &Row{One: promptRefusals}
 	for limit := range Limits {
+		g.refusals[limit].row = &Limits[limit]
 		g.quotas[limit] = quota{row: &Limits[limit], all: newRoom(Limits[limit].All), shares: map[string]*share{}}
 	}
 	return g
@@ -47,14 +47,14 @@ func (g *Gate) Pass(who Caller) Pass {
 func (g *Gate) Count(ctx context.Context, rate Limit, name string) error {
 	err := g.quotas[rate].count(name, time.Now())
 	if err != nil {
-		g.noteRefusal(ctx, name)
+		g.noteRefusal(ctx, rate, name)
 	}
 	return err
 }
 
 // noteRefusal counts a refusal, and delays it if its caller has had too many.
-func (g *Gate) noteRefusal(ctx context.Context, name string) {
-	if g.refusals.count(name, time.Now()) != nil {
+func (g *Gate) noteRefusal(ctx context.Context, limit Limit, name string) {
+	if g.refusals[limit].count(name, time.Now()) != nil {
 		wait.For(ctx, RefusalPause)
 	}
 }

@@ -35,10 +35,9 @@ const (
 const (
 	// UntilDeadline is the patience of a request that waits as long as its context lasts.
 	UntilDeadline time.Duration = -1
-	// promptRefusals is how many refusals a second one caller gets at once. Any more take RefusalPause, so that a client
-	// that ignores Retry-After costs little.
-	promptRefusals = 512
-	RefusalPause   = 250 * time.Millisecond
+	// RefusalPause delays the refusals of a caller that has had Row.One of them within the second. So a client that
+	// ignores Retry-After costs little, even with uploads.
+	RefusalPause = 250 * time.Millisecond
 	// StallTimeout is how long a reader may take for a piece of a large answer while others wait.
 	StallTimeout = time.Second
 )

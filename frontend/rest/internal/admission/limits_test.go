@@ -63,11 +63,11 @@ func TestRefusalsNameTheirTrueLimit(t *testing.T) {
 }
 
 func TestRefusalsComeAtOnceUnlessTheyAreIgnored(t *testing.T) {
-	for name, ask := range map[string]func(context.Context, *Gate, string) error{
-		"quota": func(ctx context.Context, g *Gate, who string) error {
+	for limit, ask := range map[Limit]func(context.Context, *Gate, string) error{
+		Streams: func(ctx context.Context, g *Gate, who string) error {
 			return new(g.Pass(Caller{Name: who})).Enter(ctx, Streams)
 		},
-		"rate": func(ctx context.Context, g *Gate, who string) error { return g.Count(ctx, PublicRate, who) },
+		PublicRate: func(ctx context.Context, g *Gate, who string) error { return g.Count(ctx, PublicRate, who) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			g := newIdleGate()
@@ -79,11 +79,11 @@ func TestRefusalsComeAtOnceUnlessTheyAreIgnored(t *testing.T) {
 					}
 				}
 				if took := time.Since(began); took != want {
-					t.Errorf("%s: %d refusals of %s took %v, want %v", name, refusals, who, took, want)
+					t.Errorf("%s: %d refusals of %s took %v, want %v", Limits[limit].What, refusals, who, took, want)
 				}
 			}
 
-			expect("one", promptRefusals, 0)
+			expect("one", Limits[limit].One, 0)
 			expect("one", 1, RefusalPause)
 			expect("another", 1, 0)
 		})

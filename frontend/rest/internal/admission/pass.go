@@ -45,7 +45,7 @@ func (p *Pass) Enter(ctx context.Context, limits ...Limit) (err error) {
 		if err != nil {
 			p.Close()
 			if row.Patience == 0 {
-				p.gate.noteRefusal(ctx, p.who.Name)
+				p.gate.noteRefusal(ctx, limit, p.who.Name)
 			}
 			return err
 		}
