@@ -42,7 +42,7 @@ func (p *Proposer) DoSome(ctx context.Context, commands []dems.Command) (Replies
 			if IsSkipped(&replies.Results[i]) {
 				// Behind a user who is held back, the commands of other users are executed. They must not be sent again.
 				isOvertaken := slices.ContainsFunc(replies.Results[i:], wasExecuted)
-				replies.Results, err = replies.Results[:i], nil
+				replies.Results = replies.Results[:i]
 				if isOvertaken {
 					err = &dems.Error{Code: dems.Indeterminate}
 				}
