@@ -41,6 +41,7 @@ type Obstacle struct {
 	Before   uint64   // the index for RecoverBefore; 0 if none helps
 	Cause    string   // for the operator
 	IsBreach bool     // the entry was executed, and has broken the state; otherwise it fails
+	MayRecur bool     // it fails outside a command, so a later entry may do the same work
 	LeftOut  []string // describes the writes from that index on
 }
 

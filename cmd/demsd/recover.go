@@ -170,8 +170,13 @@ func adviseOnBug(obstacle *node.Obstacle, dataDir, to string) error {
 
 	warning := `if this began with an upgrade, these entries were acknowledged. Then leave nothing out:
   start the nodes with the former program`
-	if obstacle.IsBreach {
+	switch {
+	case obstacle.IsBreach:
 		warning = "these entries were acknowledged. Their tickets will not be valid, so tell their customers"
+	case obstacle.MayRecur:
+		warning += `
+warning: no request has failed, but work such as the expiry of a hold. A restored cluster may stop at that work again.
+  Then start the nodes with a repaired program`
 	}
 
 	return fmt.Errorf(`%w

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"dems/node"
 )
 
 func TestRecover(t *testing.T) {
@@ -105,5 +107,14 @@ func TestDamagedNodeNamesTheCommandThatReplacesIt(t *testing.T) {
 		"--listen", "127.0.0.1:0", "--peers", "n1=127.0.0.1:0")
 	if status != statusDamaged || !strings.Contains(stderr, "demsctl cluster replace n1 --wait=false") {
 		t.Errorf("status %d, said %q", status, stderr)
+	}
+}
+
+func TestRecoverWarnsOfWorkThatIsDueAgain(t *testing.T) {
+	for _, mayRecur := range []bool{false, true} {
+		advice := adviseOnBug(&node.Obstacle{Before: 7, MayRecur: mayRecur}, "n1", "backup").Error()
+		if strings.Contains(advice, "repaired program") != mayRecur {
+			t.Errorf("MayRecur is %t, and the advice is:\n%s", mayRecur, advice)
+		}
 	}
 }

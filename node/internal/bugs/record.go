@@ -56,6 +56,9 @@ func (f Failure) String() string {
 // IsFinal reports whether the program does not try the entry again.
 func (f Failure) IsFinal() bool { return f.Times >= chances }
 
+// IsOutsideCommand reports whether the failure is in work that no request has asked for.
+func (f Failure) IsOutsideCommand() bool { return f.Operation == noOperation }
+
 // heldRead is a read that has blocked the state.
 type heldRead struct {
 	Name  string    `json:"name"`

@@ -26,6 +26,7 @@ type Obstacle struct {
 	Before   uint64
 	Cause    string
 	IsBreach bool
+	MayRecur bool
 	LeftOut  []string
 }
 
@@ -42,7 +43,9 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 
-	obstacle := func(failure bugs.Failure) *Obstacle { return &Obstacle{Before: failure.Index, Cause: failure.String()} }
+	obstacle := func(failure bugs.Failure) *Obstacle {
+		return &Obstacle{Before: failure.Index, Cause: failure.String(), MayRecur: failure.IsOutsideCommand()}
+	}
 	watch := bugs.NewWatch(slog.Default())
 	execution := watch.Execute(func(failure bugs.Failure) { end(obstacle(failure)) })
 	watching.Go(func() { watch.Run(ctx) })
