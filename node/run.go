@@ -138,7 +138,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(n.guard.Run)
 	background.Go(func() { n.applier.Committed.Run(n.phase.Ended, n.config.Logger) })
 	background.Go(func() { n.applier.AuditAgain(n.phase.Work) })
-	background.Go(func() { n.applier.CheckAgain(n.phase.Work) })
+	background.Go(func() { n.applier.CheckAgain(n.phase.Work, n.raft.Member().Compact) })
 	background.Go(func() { n.applier.VoteAgain(n.phase.Work) })
 	background.Go(func() { n.former.Expire(n.phase.Work) })
 	background.Go(func() { n.contact.Keep(n.phase.Work) })

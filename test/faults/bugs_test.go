@@ -3,6 +3,7 @@
 package faults
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -58,6 +59,28 @@ func TestOversoldCategory(t *testing.T) {
 		h.restart(h.program)
 		h.expectSales()
 		h.recoverByTheManual("category box is raised from 2 to 5")
+		h.expectSales()
+	})
+}
+
+// A repaired program would refuse the order if it executed that entry again.
+func TestRaisedCategoryOutlastsTheRepair(t *testing.T) {
+	withOneAndThree(t, func(t *testing.T, size int) {
+		h := openHouse(t, size)
+		h.expect(http.StatusCreated, http.MethodPut, orderPath("oversell"), items("box", 5))
+		h.sold = append(h.sold, "oversell")
+		h.awaitProblem(cluster.BrokenState)
+
+		h.Demsctl("--user", "TORM0001", "event", "add", "TORM100531", "seminar", "--categories", "stalls=8000,box=5")
+		harness.Eventually(t, bugDeadline, "the problem ends", func() error {
+			status := h.Try("cluster", "status").String()
+			if strings.Count(status, "healthy") < size || strings.Contains(status, string(cluster.BrokenState)) {
+				return errors.New(status)
+			}
+			return nil
+		})
+
+		h.restart(harness.Demsd())
 		h.expectSales()
 	})
 }

@@ -62,7 +62,7 @@ type Applier struct {
 
 	// snapshotFailure is why the last snapshot was not kept; nil if it was.
 	snapshotFailure atomic.Pointer[error]
-	breach          atomic.Pointer[fsm.Breach] // that the last check has found
+	breach          atomic.Pointer[fsm.Breach] // the last one found, until a snapshot covers it
 	execution       *bugs.Execution
 	applying        atomic.Uint64                // the index of the present entry, or 0
 	lastFailure     atomic.Pointer[bugs.Failure] // of a command, after which the state was rebuilt

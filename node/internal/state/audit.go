@@ -33,7 +33,10 @@ func (a *Applier) AuditAgain(ctx context.Context) {
 }
 
 // CheckAgain checks the invariants again and again until ctx ends. A quiet cluster may take no snapshot for weeks.
-func (a *Applier) CheckAgain(ctx context.Context) {
+//
+// When a breach has ended, it calls compact for a snapshot. Otherwise a repaired program would execute the entries of
+// the breach again, and refuse orders that were acknowledged.
+func (a *Applier) CheckAgain(ctx context.Context, compact func() error) {
 	checked := a.State.Begin()
 	a.repeat(ctx, "the check of the invariants", func(task *bugs.Task, pause func()) {
 		if a.State.Applied() == checked {
@@ -46,7 +49,12 @@ func (a *Applier) CheckAgain(ctx context.Context) {
 
 		defer resources.TakeSpareThread()()
 		task.Step()
-		_ = a.checkInvariants(taken, task.After(pause)) // a breach is a problem of the node
+		isSound := a.checkInvariants(taken, task.After(pause)) == nil // a breach is a problem of the node
+		task.Rest()
+
+		if isSound && a.breach.Load() != nil && compact() != nil {
+			return // Raft has logged it, and the next round tries again
+		}
 		checked = taken.Index()
 	})
 }

@@ -128,11 +128,11 @@ func (s *State) IsOutrun(ctx context.Context, peers cluster.Directory, index uin
 	return false
 }
 
-// checkInvariants checks a state of this node, and keeps the finding for Problems.
+// checkInvariants checks a state of this node, and keeps a breach for Problems.
 func (a *Applier) checkInvariants(taken *fsm.Snapshot, pause func()) error {
 	err := taken.CheckInvariants(pause)
 	breach, isBroken := errors.AsType[*fsm.Breach](err)
-	if before := a.breach.Swap(breach); isBroken && before == nil {
+	if isBroken && a.breach.Swap(breach) == nil {
 		a.Logger.Error("the state breaks an invariant", "index", taken.Index(), "error", err)
 	}
 	return err

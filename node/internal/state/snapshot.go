@@ -31,7 +31,7 @@ func (a *Applier) Snapshot() (raft.FSMSnapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &snapshot{taken, a}, nil
+	return &snapshot{taken, a, a.breach.Load()}, nil
 }
 
 // Restore implements raft.FSM for a snapshot that the leader sent. It deletes a snapshot that
@@ -85,7 +85,8 @@ func (a *Applier) Restore(reader io.ReadCloser) error {
 // snapshot is the state at one index. It implements raft.FSMSnapshot.
 type snapshot struct {
 	*fsm.Snapshot
-	of *Applier
+	of     *Applier
+	covers *fsm.Breach // of an earlier state, or nil
 }
 
 const (
@@ -117,6 +118,7 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	}
 
 	s.of.snapshotFailure.Store(nil)
+	s.of.breach.CompareAndSwap(s.covers, nil)
 	return nil
 }
 
