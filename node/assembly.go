@@ -79,6 +79,9 @@ func (n *Node) openState(self repair.Node) (err error) {
 	})
 
 	record := bugs.OpenRecord(dir, node.Number)
+	if err := state.CheckProgram(dir); err != nil {
+		return err
+	}
 	if config.RecordCrashes {
 		if n.crashes, err = bugs.WatchCrashes(record, n.folder.Extent.Last); err != nil {
 			config.Logger.Warn("a crash of this process will not be recorded", "error", err)

@@ -71,6 +71,14 @@ func TestRaisedCategoryOutlastsTheRepair(t *testing.T) {
 		h.sold = append(h.sold, "oversell")
 		h.awaitProblem(cluster.BrokenState)
 
+		harness.MustSucceed(t, h.Stop(syscall.SIGTERM))
+		early := harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", h.DataDir, "--listen", "127.0.0.1:0", "--nodes", fmt.Sprint(size))
+		harness.MustSucceed(t, lacking(early.Stderr, "start the former program"))
+		early = harness.RunProgram(t, harness.Demsd(), "recover", "--data-dir", filepath.Join(h.DataDir, "n1"), "--to", filepath.Join(t.TempDir(), "backup"))
+		harness.MustSucceed(t, lacking(early.Stdout, "acknowledged orders may be missing"))
+		h.start(h.program)
+		h.awaitProblem(cluster.BrokenState)
+
 		h.Demsctl("--user", "TORM0001", "event", "add", "TORM100531", "seminar", "--categories", "stalls=8000,box=5")
 		harness.Eventually(t, bugDeadline, "the problem ends", func() error {
 			status := h.Try("cluster", "status").String()

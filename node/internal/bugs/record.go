@@ -74,6 +74,10 @@ type recorded struct {
 
 	// Undecided is an entry in which a command has failed at its first execution. It counts for every program.
 	Undecided uint64 `json:"undecided,omitzero"`
+	// Broken is the index of a state that breaks an invariant, until a snapshot covers it.
+	Broken uint64 `json:"broken,omitzero"`
+
+	isBrokenByAnother bool
 }
 
 // Record is the failures of this program in one incarnation of a node. Its methods are safe for concurrent use.
@@ -104,13 +108,17 @@ func FailureIn(dir string) Failure { return readRecord(dir).Entry }
 // UndecidedIn returns the index of an entry whose command the peers of a stopped node may have refused, or 0.
 func UndecidedIn(dir string) uint64 { return readRecord(dir).Undecided }
 
+// IsBrokenByAnother reports whether another program has broken the state of a folder, and no snapshot covers that. This
+// program may be repaired, and would then refuse orders in the log that were acknowledged.
+func IsBrokenByAnother(dir string) bool { return readRecord(dir).isBrokenByAnother }
+
 func readRecord(dir string) (stored recorded) {
 	data, err := os.ReadFile(filepath.Join(dir, RecordFile))
 	if err != nil || json.Unmarshal(data, &stored) != nil {
 		return recorded{}
 	}
 	if stored.Program != program() {
-		return recorded{Incarnation: stored.Incarnation, Undecided: stored.Undecided}
+		return recorded{Incarnation: stored.Incarnation, Undecided: stored.Undecided, isBrokenByAnother: stored.Broken != 0}
 	}
 	return stored
 }
@@ -147,6 +155,27 @@ func (r *Record) Passed(index uint64) error {
 		}
 		if isPassed(next.Undecided) {
 			next.Undecided = 0
+		}
+	})
+}
+
+// Broken returns the index of a broken state that no snapshot covers, or 0.
+func (r *Record) Broken() uint64 { return r.present.Load().Broken }
+
+// SetBroken records that the state breaks an invariant at an index.
+func (r *Record) SetBroken(index uint64) error {
+	return r.change(func(next *recorded) { next.Broken = max(next.Broken, index) })
+}
+
+// Covered forgets a broken state up to the index of a snapshot that is kept.
+func (r *Record) Covered(index uint64) error {
+	if r.Broken() == 0 {
+		return nil
+	}
+
+	return r.change(func(next *recorded) {
+		if next.Broken <= index {
+			next.Broken = 0
 		}
 	})
 }

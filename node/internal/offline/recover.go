@@ -15,6 +15,7 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/node/internal/bugs"
 	"dems/node/internal/refusals"
 	"dems/node/storage"
 
@@ -61,6 +62,10 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 	defer r.close()
 
 	notes := slices.Concat(folder.Notes, r.raised)
+	if bugs.IsBrokenByAnother(dir) {
+		notes = append(notes, "another program has broken this state, so acknowledged orders may be missing, and "+
+			"tickets may have other codes: recover with that program instead, if you still have it")
+	}
 	if before != 0 {
 		if r.machine.Index() == 0 {
 			return Recovered{}, fmt.Errorf("data folder %s %w before entry %d", dir, storage.ErrNoData, before)

@@ -52,7 +52,8 @@ func (a *Applier) CheckAgain(ctx context.Context, compact func() error) {
 		isSound := a.checkInvariants(taken, task.After(pause)) == nil // a breach is a problem of the node
 		task.Rest()
 
-		if isSound && a.breach.Load() != nil && compact() != nil {
+		wasBroken := a.breach.Load() != nil || a.Record.Broken() != 0
+		if isSound && wasBroken && compact() != nil {
 			return // Raft has logged it, and the next round tries again
 		}
 		checked = taken.Index()

@@ -132,10 +132,33 @@ func (s *State) IsOutrun(ctx context.Context, peers cluster.Directory, index uin
 func (a *Applier) checkInvariants(taken *fsm.Snapshot, pause func()) error {
 	err := taken.CheckInvariants(pause)
 	breach, isBroken := errors.AsType[*fsm.Breach](err)
-	if isBroken && a.breach.Swap(breach) == nil {
+	if !isBroken {
+		return err
+	}
+
+	if err := a.Record.SetBroken(taken.Index()); err != nil {
+		a.Logger.Error("a failure is not recorded", "error", err)
+	}
+	if a.breach.Swap(breach) == nil {
 		a.Logger.Error("the state breaks an invariant", "index", taken.Index(), "error", err)
 	}
 	return err
+}
+
+// covered forgets a broken state that a snapshot has taken the place of.
+func (a *Applier) covered(index uint64) {
+	if err := a.Record.Covered(index); err != nil {
+		a.Logger.Warn("a past failure stays recorded", "error", err)
+	}
+}
+
+// CheckProgram returns an error if only the former program can repeat the log of a folder.
+func CheckProgram(dir string) error {
+	if !bugs.IsBrokenByAnother(dir) {
+		return nil
+	}
+	return fmt.Errorf("data folder %s has the problem broken_state from another program, and this one could lose "+
+		"acknowledged orders: start the former program, and end the problem first; see %s", dir, bugsPage)
 }
 
 // whyStuck describes the entry at which the node is stuck, or returns "".

@@ -72,6 +72,7 @@ func (a *Applier) Restore(reader io.ReadCloser) error {
 	a.followTopology()
 	a.Archive.Installed(machine)
 	a.snapshotFailure.Store(nil)
+	a.covered(machine.Index())
 	a.breach.Store(nil)
 	a.Agreement.Restored(machine.Index(), machine.Refusals())
 	a.passed(machine.Index())
@@ -118,6 +119,7 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	}
 
 	s.of.snapshotFailure.Store(nil)
+	s.of.covered(s.Index())
 	s.of.breach.CompareAndSwap(s.covers, nil)
 	return nil
 }
