@@ -69,7 +69,8 @@ also read from DEMS_ENDPOINTS or DEMS_ENDPOINT, --user from DEMS_USER, --ca-file
 and --log-dir from DEMS_LOG_DIR. A flag overrides DEMSCTL_…, and that overrides DEMS_….
 
 If you name no endpoint, missing variables come from the file in DEMS_CONFIG. Its default is
-/etc/dems/demsctl.conf, which demsd setup writes for root.
+/etc/dems/demsctl.conf, which demsd setup writes for root. DEMS_SOCKET in that file names the
+--socket of its https endpoint, which is tried first and needs neither DNS nor a certificate.
 
 An endpoint without a scheme is reached by http on loopback, else by https.
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"strings"
 	"sync"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"dems/frontend/rest"
 	"dems/internal/directtcp"
 	"dems/internal/input"
+	"dems/internal/socket"
 	"dems/transport"
 )
 
@@ -28,7 +30,7 @@ type frontEndFlags struct {
 
 	acme                        acmeFlags
 	backupStamp                 string
-	redirectListen              string
+	redirectListen, socket      string
 	nodes                       []string
 	plainHTTP, noAuthentication bool
 	serving                     rest.Config
@@ -65,6 +67,8 @@ or --plain-http where a proxy in front has TLS.`,
 	flags.acme.add(set)
 	set.StringVar(&flags.redirectListen, "redirect-listen", "",
 		"HOST:PORT on which plain HTTP is redirected to HTTPS, usually :80 (default: none)")
+	set.StringVar(&flags.socket, "socket", "",
+		"also serve REST on a Unix socket at this path, with tokens but without TLS (default: none)")
 	set.BoolVar(&flags.plainHTTP, "plain-http", false,
 		"listen on any address without TLS: behind a proxy that has it, or inside a container")
 	set.StringVar(&flags.url, "url", "",
@@ -255,8 +259,24 @@ func (f *frontEndFlags) serveClients(
 			return err
 		}
 	}
+	if f.socket != "" {
+		local := rest.NewServer(handler, f.serving)
+		local.ConnContext = server.ConnContext
+		background = append(background, func(ctx context.Context) { f.serveSocket(ctx, local) })
+	}
 	defer startAll(background)()
 	return serveUntil(ctx, server, directtcp.Listener(listener), f.serving.Deadline+time.Second)
+}
+
+// serveSocket serves --socket. A failure does not close the box office, because its clients also know the URL.
+func (f *frontEndFlags) serveSocket(ctx context.Context, server *http.Server) {
+	listener, err := socket.Listen(f.socket)
+	if err == nil {
+		err = serveUntil(ctx, server, listener, time.Second)
+	}
+	if err != nil {
+		f.serving.Logger.Error("--socket is not served", "error", err)
+	}
 }
 
 // openEndpoint opens an endpoint on a free port.

@@ -226,6 +226,11 @@ func testObstacles(t *testing.T, file string) {
 	d.keeps(lastBackup, func() {
 		d.fails("echo DEMSCTL_COPY=false >> /etc/dems/backup.conf;"+backUp, "the command that copies it has failed")
 	})
+
+	// The domain is gone.
+	d.write("/etc/hosts", "")
+	d.run("sed -i /=false/d /etc/dems/backup.conf;" + backUp)
+	d.run("demsd restore --in-place --from $(ls /var/backups/dems/* | tail -1); demsctl --user BRSM:a event list", "Hamlet")
 }
 
 // offline replaces the commands of the former page that need the internet.

@@ -10,7 +10,7 @@ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=l
 	-addext subjectAltName=DNS:localhost -keyout "$SCRATCH/web.key" -out "$SCRATCH/web.crt"
 
 apt() {
-	mkdir -p "$SCRATCH"/{etc/dems/pki,run/systemd/system,usr/bin,usr/share/doc/dems,var/lib}
+	mkdir -p "$SCRATCH"/{etc/dems/pki,run/systemd/system,run/dems-frontend,usr/bin,usr/share/doc/dems,var/lib}
 	cp "$CHECKOUT"/packaging/{node,frontend,backup}.conf "$SCRATCH/etc/dems"
 	ln -s "$CHECKOUT/examples" "$SCRATCH/usr/share/doc/dems"
 	ln -s /bin/true "$SCRATCH/usr/bin/systemd-run"

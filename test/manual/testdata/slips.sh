@@ -43,6 +43,11 @@ if prints later demsctl --user BRSC:2 schedule -o json; then false; fi
 eval "$(grep 'demsd recover' restored)"
 prints later demsctl --user BRSC:2 schedule -o json
 
+# Backups and restores need no valid certificate.
+sed -i /^DEMS_CA_FILE/d /etc/dems/demsctl.conf
+"$SCRATCH/usr/bin/systemctl" start dems-backup
+demsd restore --in-place --from "$(ls /var/backups/dems/* | head -1)" | tee restored
+
 # Both commands leave a member of a cluster alone.
 sed -i 's/^DEMSD_PEERS=.*/&,n2=127.0.0.1:7002/' /etc/dems/node.conf
 refused 'other nodes' again

@@ -17,17 +17,17 @@ run_unit() {
 	done <"$CHECKOUT/packaging/$unit.service"
 }
 
-is_active() { ! flock --nonblock "$SCRATCH/run/$unit" true; }
+is_active() { ! flock --nonblock "$SCRATCH/run/$unit.pid" true; }
 
 start() {
 	is_active || {
 		flock 9
 		run_unit &>>"$SCRATCH/$unit.out" &
 		echo $! >&9
-	} 9>"$SCRATCH/run/$unit"
+	} 9>"$SCRATCH/run/$unit.pid"
 }
 
-stop() { is_active && kill "$(cat "$SCRATCH/run/$unit")" && flock "$SCRATCH/run/$unit" true; }
+stop() { is_active && kill "$(cat "$SCRATCH/run/$unit.pid")" && flock "$SCRATCH/run/$unit.pid" true; }
 
 for unit in "${@:2}"; do
 	case $1:$unit in

@@ -35,6 +35,7 @@ func (p *Program) ReadConfig() error {
 		delete(values, "DEMS_TOKEN_FILE")
 		delete(values, "DEMS_KEY")
 	}
+	p.Socket = values["DEMS_SOCKET"]
 	p.Getenv = func(name string) string { return cmp.Or(environment(name), values[name]) }
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/internal/input"
+	"dems/internal/socket"
 )
 
 // Connect returns a client for the user of this invocation, who may be nobody.
@@ -86,6 +87,9 @@ func (p *Program) ClientConfig() (client.Config, error) {
 		return config, err
 	}
 	config.RootCAs = p.Roots
+	if p.Socket != "" {
+		config.RoundTripper = socket.Transport(p.Socket, p.Roots)
+	}
 	config.Token, err = client.TokensFromEnvironment(p.Getenv)
 	if err != nil {
 		return config, err

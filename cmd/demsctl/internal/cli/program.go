@@ -32,6 +32,7 @@ type Program struct {
 	AllTickets bool // --tickets of the command that is being done
 
 	Roots     *x509.CertPool    // of --ca-file, once ClientConfig has read it
+	Socket    string            // of the front end that the file in DEMS_CONFIG names
 	Place     string            // in a script, the line that is being done, as errors begin with it
 	Shared    *client.Client    // in a shell, the client of all lines
 	Transport http.RoundTripper // nil: the network

@@ -70,6 +70,10 @@ func (h *Host) dataFolder(c *config) string {
 	return cmp.Or(c.node.Get("DEMSD_DATA_DIR"), h.Root+dataDir)
 }
 
+func (h *Host) socket(c *config) string {
+	return cmp.Or(c.frontEnd.Get("DEMSD_SOCKET"), h.Root+socketPath)
+}
+
 // checkFits refuses a machine that has another purpose, or the data of another city.
 func (s *setup) checkFits() error {
 	stored, err := storage.StoredCities(s.dataFolder(s.found))
@@ -131,6 +135,7 @@ func (s *setup) wantedConfig() *config {
 	}
 	c.client = c.client.With(map[string]string{
 		"DEMS_ENDPOINTS": url, "DEMS_CA_FILE": cmp.Or(s.CAFile, c.client.Get("DEMS_CA_FILE")),
+		"DEMS_SOCKET": s.socket(&c),
 	})
 	return &c
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"dems/client"
+	"dems/internal/socket"
 	"dems/internal/wait"
 )
 
@@ -34,6 +35,7 @@ const (
 	backupConf   = configDir + "/backup.conf"
 	dataDir      = "/var/lib/dems"
 	backupDir    = "/var/backups/dems"
+	socketPath   = "/run/dems-frontend/socket"
 
 	nodeUnit     = "dems-node"
 	frontEndUnit = "dems-frontend"
@@ -154,8 +156,16 @@ func (h *Host) startNode(ctx context.Context, c *config) error {
 	})
 }
 
-// connect returns an operator's client. It takes the way of every other client: by the domain, with a checked certificate.
-func (h *Host) connect(c *config) (*client.Client, error) {
+// route is a way to the front end.
+type route int
+
+const (
+	byDomain route = iota // as guests come, with a checked certificate
+	bySocket              // works while DNS or the certificate does not
+)
+
+// connect returns an operator's client.
+func (h *Host) connect(c *config, way route) (*client.Client, error) {
 	roots, err := c.roots()
 	if err != nil {
 		return nil, err
@@ -164,5 +174,10 @@ func (h *Host) connect(c *config) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return client.New(client.Config{Endpoints: []string{c.url()}, Token: tokens, RootCAs: roots, FailFast: true})
+
+	settings := client.Config{Endpoints: []string{c.url()}, Token: tokens, RootCAs: roots, FailFast: true}
+	if way == bySocket {
+		settings.RoundTripper = socket.Transport(h.socket(c), roots)
+	}
+	return client.New(settings)
 }

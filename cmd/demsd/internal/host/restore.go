@@ -171,7 +171,7 @@ func keepFormer(dir, spare string) string {
 
 // formerRevocations returns the revocations of the running cluster, or none if it does not answer.
 func (h *Host) formerRevocations(ctx context.Context, c *config) []cluster.Revocation {
-	api, err := h.connect(c)
+	api, err := h.connect(c, bySocket)
 	if err != nil {
 		return nil
 	}
@@ -186,7 +186,7 @@ func (h *Host) formerRevocations(ctx context.Context, c *config) []cluster.Revoc
 
 // revived waits for the front end, and returns the subjects of the former revocations that the cluster lacks now.
 func (h *Host) revived(ctx context.Context, c *config, former []cluster.Revocation) (subjects []string, err error) {
-	api, err := h.connect(c)
+	api, err := h.connect(c, bySocket)
 	if err != nil {
 		return nil, err
 	}

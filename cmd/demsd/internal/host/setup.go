@@ -172,7 +172,7 @@ func (s *setup) start(ctx context.Context) error {
 
 // prepareCluster waits for HTTPS, changes the defaults that do not suit one venue, and lets root's demsctl in.
 func (s *setup) prepareCluster(ctx context.Context) error {
-	api, err := s.connect(s.wanted)
+	api, err := s.connect(s.wanted, byDomain)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,53 @@
+// Package socket connects programs to the front end on their machine by a Unix socket. That way needs neither DNS nor
+// a certificate, so backups go on when those fail. The permissions of the socket's folder take the place of TLS.
+package socket
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"syscall"
+)
+
+// Listen listens at a path. It replaces a socket that a killed process has left, and nothing else.
+func Listen(path string) (net.Listener, error) {
+	if isAbandoned(path) {
+		if err := os.Remove(path); err != nil {
+			return nil, err
+		}
+	}
+	return net.Listen("unix", path)
+}
+
+func isAbandoned(path string) bool {
+	if info, err := os.Lstat(path); err != nil || info.Mode().Type() != fs.ModeSocket {
+		return false
+	}
+
+	conn, err := net.Dial("unix", path)
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	}
+	return errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// Transport sends requests for https:// URLs to a socket. While nobody listens there, it sends them to the URL's
+// host, whose certificate it checks: after an upgrade, a front end without a socket may still be running.
+func Transport(path string, roots *x509.CertPool) *http.Transport {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		if conn, err := new(net.Dialer).DialContext(ctx, "unix", path); err == nil {
+			return conn, nil
+		}
+		secure := tls.Dialer{Config: &tls.Config{RootCAs: roots}}
+		return secure.DialContext(ctx, network, address)
+	}
+	return &http.Transport{DialTLSContext: dial, DisableCompression: true, MaxIdleConnsPerHost: idleConnections}
+}
+
+// idleConnections is as many as a front end serves at once, so that an import or a benchmark keeps its own.
+const idleConnections = 4096
