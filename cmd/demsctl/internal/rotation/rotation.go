@@ -161,7 +161,11 @@ func (s *Saved) Thin() error {
 		}
 
 		path := filepath.Join(dir, entry.Name())
-		stays := path == s.Path
+		if path > s.Path {
+			continue // a clock was or is wrong; if these counted, they would displace today's backups
+		}
+
+		stays := false
 		for layout, most := range periods {
 			if period := at.Format(layout); len(covered[layout]) < most && !slices.Contains(covered[layout], period) {
 				covered[layout] = append(covered[layout], period)

@@ -73,6 +73,19 @@ func TestRule(t *testing.T) {
 	})
 }
 
+func TestBackupsOfAClockThatWasAheadDisplaceNone(t *testing.T) {
+	dir, s := t.TempDir(), newSource(1)
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(365 * 24 * time.Hour)
+		s.rotate(t, dir, 48, time.Hour)
+	})
+	synctest.Test(t, func(t *testing.T) {
+		if names := s.rotate(t, dir, 50, time.Minute); len(names) != 48+48 {
+			t.Errorf("%d backups are kept: %q", len(names), names)
+		}
+	})
+}
+
 // An empty box office that was started by mistake has another ID.
 func TestAnotherClustersBackupsStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
