@@ -22,6 +22,8 @@ type Contents struct {
 	// Newer says that the format or the state is newer than this program; only InspectAny accepts that. History
 	// and Coverage are zero then. Of a newer format, so is Level, and Head has at most the ID and the cities.
 	Newer bool
+
+	Events, Bookings int // in the state; zero if it is newer
 }
 
 // Verify checks all of a backup, and that a cluster can be restored from it. It returns the head
@@ -44,6 +46,7 @@ func (r *Reader) inspect() (Contents, error) {
 	}
 
 	contents := Contents{Head: r.head, Level: machine.Level(), History: HistoryOf(machine)}
+	contents.Events, contents.Bookings = machine.Counts()
 	contents.Coverage, err = r.History(&contents.History, func(*Part) error { return nil })
 	if err != nil {
 		return Contents{}, err

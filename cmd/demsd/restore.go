@@ -43,6 +43,9 @@ server keeps the data that it had.`,
   demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,
 		PreRunE: func(command *cobra.Command, args []string) error {
+			if from != "" && dataDir == "" && !inPlace {
+				return usageError{errors.New("--data-dir is required, or --in-place on the server of demsd setup")}
+			}
 			if !inPlace {
 				return required("from", "data-dir")(command, args)
 			}

@@ -34,8 +34,19 @@ func restoreInPlace(command *cobra.Command, from, cities string) error {
 		err = fmt.Errorf("the data is restored, but the front end cannot be reached: %w", err)
 	}
 
-	_, unwritten := fmt.Fprint(command.OutOrStdout(), describeRestored(from, restored.Dir, &contents), describeFormer(restored))
+	_, unwritten := fmt.Fprint(command.OutOrStdout(), describeRestored(from, restored.Dir, &contents),
+		describeContents(&contents), describeFormer(restored))
 	return errors.Join(err, unwritten)
+}
+
+// describeContents returns lines by which an operator notices a wrong backup.
+func describeContents(contents *backup.Contents) string {
+	text := fmt.Sprintf("The box office is now that of %s. Events: %d. Bookings: %d.\n",
+		contents.Head.Cities, contents.Events, contents.Bookings)
+	if contents.Events == 0 {
+		text += "warning: this backup is empty, as the first ones of a new server are. Did you mean an earlier one?\n"
+	}
+	return text
 }
 
 // describeFormer returns lines on what the server had before a restore.

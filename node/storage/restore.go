@@ -123,9 +123,10 @@ func (r *Restoration) begin() error {
 	return nil
 }
 
-// mark writes restoring.json.
+// mark writes restoring.json. No node has stopped, so the advice of WriteError would be wrong.
 func (r *Restoration) mark() error {
-	return replaceFile(r.dir, restoringFile, encodeJSON(restoration{int(r.level), r.backup, r.cities, r.lacks}))
+	data := encodeJSON(restoration{int(r.level), r.backup, r.cities, r.lacks})
+	return durable.Write(filepath.Join(r.dir, restoringFile), 0o600, data)
 }
 
 // checkEmpty makes sure that a folder holds nothing but what an interrupted restoration has left.

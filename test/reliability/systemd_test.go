@@ -63,9 +63,13 @@ func packageIn(t *testing.T, dir string) string {
 	return found[0]
 }
 
-// goingLiveBlocks returns the scripts of that page in a checkout. A folder stands for the second machine.
-func goingLiveBlocks(t *testing.T, checkout string) (blocks []string) {
-	page, err := os.ReadFile(filepath.Join(checkout, goingLive))
+func goingLiveBlocks(t *testing.T, checkout string) []string {
+	return scriptsOfPage(t, filepath.Join(checkout, goingLive))
+}
+
+// scriptsOfPage returns the scripts of a page of the manual. A folder stands for the second machine.
+func scriptsOfPage(t *testing.T, path string) (blocks []string) {
+	page, err := os.ReadFile(path)
 	harness.MustSucceed(t, err)
 	text := strings.NewReplacer("tickets.example.org", domain, "backup@vault.example.org:", "/srv/").Replace(string(page))
 	for _, match := range regexp.MustCompile("(?s)```sh[^\n]*\n(.*?)```").FindAllStringSubmatch(text, -1) {
@@ -216,13 +220,25 @@ func testObstacles(t *testing.T, file string) {
 		d.fails("demsd restore --in-place --from mistyped.backup", "no such file")
 		d.fails("demsd restore --in-place --from cut.backup", "truncated")
 		onAFullDisk(func() {
-			d.fails("demsd restore --in-place --from empty.backup", "no space left")
+			d.fails("demsd restore --in-place --from empty.backup", "no space left on device\nNothing was changed")
 			d.fails(backUp, "no space left")
 		})
-		d.run("mount --bind /var/lib/dems /var/lib/dems")
-		d.fails("demsd restore --in-place --from empty.backup", "mount point")
+
+		// A node that keeps crashing is given up long before the restore's timeout, which is longer than a script's.
+		d.run("chmod g-r /etc/dems/pki/n1.key")
+		d.fails("demsd restore --in-place --from empty.backup", "permission denied")
+		d.run("chmod g+r /etc/dems/pki/n1.key")
 		d.await(showsHamlet)
+
+		d.run("mount --bind /var/lib/dems /var/lib/dems")
+		d.keeps(listServers, func() { d.fails("demsd restore --in-place --from empty.backup", "mount point") })
 	})
+	for _, script := range scriptsOfPage(t, "../../docs/operating/backup-and-recovery.md") {
+		if strings.Contains(script, "/var/lib/dems/data") {
+			d.run(script)
+		}
+	}
+	d.await(showsHamlet)
 	d.keeps(lastBackup, func() {
 		d.fails("echo DEMSCTL_COPY=false >> /etc/dems/backup.conf;"+backUp, "the command that copies it has failed")
 	})
@@ -231,6 +247,7 @@ func testObstacles(t *testing.T, file string) {
 	d.write("/etc/hosts", "")
 	d.run("sed -i /=false/d /etc/dems/backup.conf;" + backUp)
 	d.run("demsd restore --in-place --from $(ls /var/backups/dems/* | tail -1); demsctl --user BRSM:a event list", "Hamlet")
+	d.fails("runuser -u dems ls /var/lib/dems/data.before-*", "Permission denied")
 }
 
 // offline replaces the commands of the former page that need the internet.

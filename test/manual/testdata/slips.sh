@@ -38,6 +38,7 @@ prints later demsctl --user BRSC:2 schedule -o json
 demsctl revoke BRSD:front
 demsd restore --in-place --from practice.backup | tee restored
 grep -q 'demsctl revoke BRSD:front' restored
+grep -q 'BRS=Bristol. Events: 1.' restored
 grep -rq later /var/lib/dems.before-*/logs
 if prints later demsctl --user BRSC:2 schedule -o json; then false; fi
 eval "$(grep 'demsd recover' restored)"
@@ -47,6 +48,7 @@ prints later demsctl --user BRSC:2 schedule -o json
 sed -i /^DEMS_CA_FILE/d /etc/dems/demsctl.conf
 "$SCRATCH/usr/bin/systemctl" start dems-backup
 demsd restore --in-place --from "$(ls /var/backups/dems/* | head -1)" | tee restored
+grep -q 'this backup is empty' restored
 
 # Both commands leave a member of a cluster alone.
 sed -i 's/^DEMSD_PEERS=.*/&,n2=127.0.0.1:7002/' /etc/dems/node.conf

@@ -6,3 +6,9 @@ import "golang.org/x/sys/unix"
 func exchangeNames(a, b string) error {
 	return unix.Renameat2(unix.AT_FDCWD, a, unix.AT_FDCWD, b, unix.RENAME_EXCHANGE)
 }
+
+// isMountPoint reports whether a folder is known to be a mount point, which cannot be renamed.
+func isMountPoint(dir string) bool {
+	var info unix.Statx_t
+	return unix.Statx(unix.AT_FDCWD, dir, 0, 0, &info) == nil && info.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
+}

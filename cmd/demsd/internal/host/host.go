@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -48,6 +49,8 @@ const (
 	askTimeout = 10 * time.Second
 	// askInterval is the pause between two questions to a server that is starting.
 	askInterval = 250 * time.Millisecond
+	// mostRestarts is how often a server may crash while it is waited for. systemd would restart it for ever.
+	mostRestarts = 3
 )
 
 // Host is this machine.
@@ -108,6 +111,13 @@ func (h *Host) isActive(ctx context.Context, unit string) bool {
 	return h.systemctl(ctx, "is-active", unit) == nil
 }
 
+// restarts returns how often systemd has restarted a unit, or 0 if it does not say.
+func (h *Host) restarts(ctx context.Context, unit string) int {
+	text, _ := h.run(ctx, "systemctl", "show", "--value", "--property=NRestarts", unit)
+	count, _ := strconv.Atoi(text)
+	return count
+}
+
 // withLog adds the end of a unit's log to an error, because the cause is usually there.
 func (h *Host) withLog(ctx context.Context, unit string, cause error) error {
 	log, err := h.run(ctx, "journalctl", "--unit", unit, "--lines", "20", "--output", "cat")
@@ -121,6 +131,11 @@ func (h *Host) withLog(ctx context.Context, unit string, cause error) error {
 
 // await asks a unit's server until it answers, or until waiting is of no use.
 func (h *Host) await(ctx context.Context, unit string, ask func(context.Context) error) error {
+	earlier := h.restarts(ctx, unit)
+	hasFailed := func() bool {
+		return h.systemctl(ctx, "is-failed", unit) == nil || h.restarts(ctx, unit) > earlier+mostRestarts
+	}
+
 	for deadline := time.Now().Add(h.Timeout); ; {
 		attempt, cancel := context.WithTimeout(ctx, askTimeout)
 		err := ask(attempt)
@@ -137,7 +152,7 @@ func (h *Host) await(ctx context.Context, unit string, ask func(context.Context)
 			return nil
 		case untrusted:
 			return fmt.Errorf("%w\nIf the certificate is of a private authority, give demsd setup its roots in --ca-file", err)
-		case time.Now().After(deadline) || h.systemctl(ctx, "is-failed", unit) == nil:
+		case time.Now().After(deadline) || hasFailed():
 			return h.withLog(ctx, unit, fmt.Errorf("%s does not serve: %w", unit, err))
 		case !wait.For(ctx, askInterval):
 			return errors.New("interrupted")

@@ -77,6 +77,11 @@ func (h *Host) loneFolder(c *config) (string, error) {
 			"see docs/operating/backup-and-recovery.md")
 	}
 
+	if isMountPoint(dir) {
+		return "", fmt.Errorf("%s is a mount point, which cannot be set aside: first move the data into a folder on that disk.\n"+
+			`The commands are under "Data on its own disk" in /usr/share/doc/dems/docs/operating/backup-and-recovery.md`, dir)
+	}
+
 	target, err := filepath.EvalSymlinks(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return dir, nil
@@ -133,7 +138,7 @@ func (h *Host) stopAndExchange(ctx context.Context, dir, spare string) error {
 		return err
 	}
 	if err := exchangeNames(dir, spare); err != nil {
-		return fmt.Errorf("%s cannot be exchanged (%w): if it is a mount point, restore with --data-dir "+
+		return fmt.Errorf("%s cannot be exchanged (%w): restore with --data-dir "+
 			"as docs/operating/backup-and-recovery.md shows", dir, err)
 	}
 	return nil
@@ -161,6 +166,9 @@ func keepFormer(dir, spare string) string {
 	if os.Remove(spare) == nil {
 		return ""
 	}
+
+	// The front end has the node's user, and its unit hides only the node's folder.
+	_ = os.Chown(spare, os.Geteuid(), -1) // no reason to fail a restore that is done
 
 	former := dir + ".before-" + time.Now().UTC().Format("2006-01-02T150405Z")
 	if os.Rename(spare, former) != nil {
