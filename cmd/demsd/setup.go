@@ -30,6 +30,9 @@ import (
 // rootVariable names a folder that stands for the machine, in tests of setup and restore --in-place.
 const rootVariable = "DEMSD_TEST_ROOT"
 
+// winterZones are names that people use for a place's time all year, and that the tz database takes literally.
+var winterZones = map[string]string{"GMT": "Europe/London", "EST": "America/New_York", "MST": "America/Denver"}
+
 type setupFlags struct {
 	host.Options
 	city, manager string
@@ -131,18 +134,22 @@ func (f *setupFlags) parse() (err error) {
 }
 
 func (f *setupFlags) parseVenue() error {
+	if len(input.List(f.city)) > 1 || strings.Count(f.city, "=") > 1 {
+		return errors.New("--city: name one city, without a comma; demsctl city add adds others later")
+	}
 	cities, err := parseCities(f.city)
 	if err != nil {
 		return fmt.Errorf("--city: %w", err)
-	}
-	if strings.Count(f.city, "=") > 1 {
-		return errors.New("--city: name one city; demsctl city add adds others later")
 	}
 	f.City = cities[0]
 
 	name, ok := zone.Parse(f.Zone)
 	if !ok {
-		return fmt.Errorf("--zone %q: name a time zone of the tz database, as in Europe/London", f.Zone)
+		return fmt.Errorf("--zone %q: name a time zone of the tz database, as in Europe/London; "+
+			"timedatectl list-timezones has them all", f.Zone)
+	}
+	if meant, isFixed := winterZones[name]; isFixed {
+		return fmt.Errorf("--zone %s has no summer time: name a place, as in %s", name, meant)
 	}
 	f.Zone = name
 

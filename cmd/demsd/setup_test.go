@@ -40,7 +40,7 @@ func setupArguments(t *testing.T, more ...string) []string {
 func TestSetupRefusesWrongFlags(t *testing.T) {
 	for _, wrong := range []string{
 		"--domain=a.test/shop", "--city=Bristol", "--city=BRS=Bristol,BTH=Bath", "--zone=Europe/Bristol", "--manager=a b",
-		"--listen=443", "--tls-cert=alone.pem", "--acme-email=nobody", "--site-name=two\nlines",
+		"--listen=443", "--tls-cert=alone.pem", "--acme-email=nobody", "--site-name=two\nlines", "--zone=gmt",
 	} {
 		flag, _, _ := strings.Cut(wrong, "=")
 		if status, _, stderr := runDemsd(t, setupArguments(t, wrong)...); status != statusUsage || !strings.Contains(stderr, flag) {

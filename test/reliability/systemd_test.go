@@ -71,7 +71,7 @@ func goingLiveBlocks(t *testing.T, checkout string) []string {
 func scriptsOfPage(t *testing.T, path string) (blocks []string) {
 	page, err := os.ReadFile(path)
 	harness.MustSucceed(t, err)
-	text := strings.NewReplacer("tickets.example.org", domain, "backup@vault.example.org:", "/srv/").Replace(string(page))
+	text := strings.NewReplacer("tickets.example.org", domain, "theatre@vault.example.org:", "/srv/").Replace(string(page))
 	for _, match := range regexp.MustCompile("(?s)```sh[^\n]*\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		blocks = append(blocks, match[1])
 	}

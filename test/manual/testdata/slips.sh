@@ -17,6 +17,7 @@ echo DEMSD_DEADLINE=9s >>/etc/dems/frontend.conf
 demsctl settings --monthly-limit 3
 machine >before
 prints 'The zone stays "Europe/London"' again --zone Europe/Paris
+prints "city add BRS 'Bad Tölz'" again --city 'BRS=Bad Tölz'
 prints 'DEMSD_SITE_NAME=Other' again --site-name Other --dry-run
 diff before <(machine)
 prints 'limit: 3' demsctl settings

@@ -15,6 +15,7 @@ import (
 	"dems/client"
 	"dems/internal/durable"
 	"dems/internal/envfile"
+	"dems/internal/quote"
 )
 
 // Options are what the operator asks of a setup.
@@ -192,6 +193,10 @@ func (s *setup) prepareCluster(ctx context.Context) error {
 	catalogue := dems.Catalogue{Zones: registry.Zones}
 	if zone := catalogue.Zone(s.City.City); s.wasFinished() && zone != s.Zone {
 		fmt.Fprintf(s.Out, "  The zone stays %q. To change it: demsctl city add %s --zone %s\n", zone, s.City.City, s.Zone)
+	}
+	if i := registry.Cities.Index(s.City.City); i >= 0 && registry.Cities[i].Name != s.City.Name {
+		fmt.Fprintf(s.Out, "  The city's name stays %q. To change it: demsctl city add %s %s\n",
+			registry.Cities[i].Name, s.City.City, quote.Shell(s.City.Name))
 	}
 	return s.write(clientConf, 0o600, s.found.client, s.wanted.client)
 }
