@@ -51,6 +51,17 @@ sed -i /^DEMS_CA_FILE/d /etc/dems/demsctl.conf
 demsd restore --in-place --from "$(ls /var/backups/dems/* | head -1)" | tee restored
 grep -q 'this backup is empty' restored
 
+# A server whose data was set aside is new, and may have another city.
+"$SCRATCH/usr/bin/systemctl" stop dems-frontend dems-node
+mv /var/lib/dems trial
+again --city PAR=Paris --zone Europe/Paris
+prints Europe/Paris demsctl city list
+prints 'limit: none' demsctl settings
+
+# It takes the backup of another cluster.
+prints 'that of BRS=Bristol' demsd restore --in-place --from practice.backup
+again
+
 # Both commands leave a member of a cluster alone.
 sed -i 's/^DEMSD_PEERS=.*/&,n2=127.0.0.1:7002/' /etc/dems/node.conf
 refused 'other nodes' again

@@ -180,8 +180,14 @@ func (s *setup) prepareCluster(ctx context.Context) error {
 	defer api.Close()
 
 	var registry *client.RegistryView
+	zone := func() string {
+		catalogue := dems.Catalogue{Zones: registry.Zones}
+		return catalogue.Zone(s.City.City)
+	}
+	// An operator who has tried things out may have emptied the data folder since the last setup.
+	wasPrepared := func() bool { return s.wasFinished() && zone() != "" }
 	err = s.await(ctx, frontEndUnit, func(ctx context.Context) (err error) {
-		if registry, err = api.Registry(ctx); err != nil || s.wasFinished() {
+		if registry, err = api.Registry(ctx); err != nil || wasPrepared() {
 			return err
 		}
 		return s.changeDefaults(ctx, api)
@@ -190,9 +196,8 @@ func (s *setup) prepareCluster(ctx context.Context) error {
 		return err
 	}
 
-	catalogue := dems.Catalogue{Zones: registry.Zones}
-	if zone := catalogue.Zone(s.City.City); s.wasFinished() && zone != s.Zone {
-		fmt.Fprintf(s.Out, "  The zone stays %q. To change it: demsctl city add %s --zone %s\n", zone, s.City.City, s.Zone)
+	if wasPrepared() && zone() != s.Zone {
+		fmt.Fprintf(s.Out, "  The zone stays %q. To change it: demsctl city add %s --zone %s\n", zone(), s.City.City, s.Zone)
 	}
 	if i := registry.Cities.Index(s.City.City); i >= 0 && registry.Cities[i].Name != s.City.Name {
 		fmt.Fprintf(s.Out, "  The city's name stays %q. To change it: demsctl city add %s %s\n",
