@@ -243,7 +243,7 @@ func (a *Agreement) hasHeardMajority() bool {
 	}
 
 	if voters := a.config.State.Voters(); slices.Contains(voters, a.config.State.Node()) {
-		return 1+heard >= voters.Majority()
+		return len(voters)-1-heard < voters.Majority()
 	}
 	return heard >= quorum.Majority(len(a.config.Peers.All())) // a newcomer's state may have voters that are long gone
 }
