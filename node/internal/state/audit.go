@@ -39,7 +39,7 @@ func (a *Applier) AuditAgain(ctx context.Context) {
 func (a *Applier) CheckAgain(ctx context.Context, compact func() error) {
 	checked := a.State.Begin()
 	a.repeat(ctx, "the check of the invariants", func(task *bugs.Task, pause func()) {
-		if a.State.Applied() == checked {
+		if a.State.Applied() == checked && a.Record.Broken() == 0 {
 			return
 		}
 		taken, err := a.State.Take(ctx)

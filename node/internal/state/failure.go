@@ -184,10 +184,10 @@ func (a *Applier) Problems() (problems []cluster.Problem) {
 			"see %s, stop all nodes, and run %s", failure, bugsPage, recoverCommand))
 	}
 
-	if breach := a.breach.Load(); breach != nil {
+	if breach := a.breach.Load(); breach != nil || a.Record.Broken() != 0 {
 		// The text of a breach can name customers, so only the log has it.
 		what := "its state"
-		if breach.Event != (dems.EventKey{}) {
+		if breach != nil && breach.Event != (dems.EventKey{}) {
 			what = "the event " + breach.Event.String()
 		}
 		problems = append(problems, cluster.Problemf(cluster.BrokenState, "A bug has broken %s; its log says how. "+
