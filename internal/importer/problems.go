@@ -147,7 +147,7 @@ func (g *Group) lines() []string {
 		listed++
 	}
 
-	if listed < g.Count {
+	if listed < g.Count && len(others) > 0 {
 		others = append(others, fmt.Sprintf("and %d more", g.Count-listed))
 	}
 	summary := fmt.Sprintf("  %d rows have this cause", g.Count)
