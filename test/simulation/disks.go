@@ -21,6 +21,9 @@ const (
 	slowElectionTime = time.Minute
 	// noticeTime bounds the time until the cluster has noticed that a disk is slow, or fast again.
 	noticeTime = 20 * time.Second
+	// ownWritesTime is how long a new leader may take to write its barriers and its incident. On the slowest disk, these
+	// alone would use up the deadline of a request that comes after them.
+	ownWritesTime = 2 * time.Second
 	// steadyWrites is how many writes in a row show that a leader serves.
 	steadyWrites = 4
 )
@@ -106,6 +109,7 @@ func (s *simulation) playSlowDisks(ctx context.Context) error {
 
 // slowLeader slows the disk of the leader alone. The status has to name it, and another node has to take over.
 func (s *simulation) slowLeader(ctx context.Context, sync time.Duration) error {
+	time.Sleep(ownWritesTime)
 	leader := s.WaitLeader()
 	s.logger.Info("the leader's disk turns slow", "node", leader, "sync", sync)
 	s.disks.set(sync, leader)

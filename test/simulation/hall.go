@@ -132,7 +132,8 @@ func (s *stall) reseating(random *rand.Rand) (commands []dems.Command) {
 	return commands[:min(len(commands), 4)]
 }
 
-// signingIn returns commands of level 5 by which two customers take over a part of one cart, while a third waits.
+// signingIn returns commands of level 5 by which two customers take over a part of one cart, while two others wait.
+// The first of those does not fit.
 func signingIn() []dems.Command {
 	event := shopEvent(shopEvents + 3)
 	order := func(number int, seats, seconds uint32, from *dems.OrderKey) dems.Command {
@@ -143,10 +144,12 @@ func signingIn() []dems.Command {
 	}
 	patch := dems.NewPatch(dems.Details{SeatsPerCustomer: stallsPlaces, Plan: shopPlan.ID})
 	cart := &dems.OrderKey{Customer: shopCustomer(0), ID: "guest"}
+	wholeHall := dems.Party{Category: "stalls", Seats: stallsPlaces, Apart: true}
 
 	return []dems.Command{
 		{Op: dems.AddEvent, By: managerOf(event), Event: event, Patch: patch},
 		order(0, stallsPlaces, 2, nil),
+		{Op: dems.JoinWaitlist, By: webshop, Customer: shopCustomer(4), Event: event, Party: wholeHall},
 		{Op: dems.JoinWaitlist, By: webshop, Customer: shopCustomer(2), Event: event, Party: dems.Party{Category: "stalls"}},
 		order(1, 3, 0, cart), order(3, 3, 0, cart),
 		{Op: dems.RemoveEvent, By: managerOf(event), Event: event, Bookings: dems.CancelBookings},
