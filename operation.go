@@ -262,6 +262,10 @@ func (c *Command) Advice(code Code) string {
 		return "The parameter to names the event that is removed; name another one."
 	case code == MalformedRequest && c.Patch != nil:
 		return "opens must precede closes; a field that the request leaves out keeps its value."
+	case code == MalformedRequest:
+		if wrong := Cities(nil).refused(c, c.Op.Parameters()); wrong != 0 {
+			return cmp.Or(firstChecked(wrong).description().advice, code.Advice())
+		}
 	}
 	return code.Advice()
 }

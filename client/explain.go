@@ -53,7 +53,7 @@ func explainRefusal(command *dems.Command, code dems.Code) *Error {
 		return &Error{Code: code, Detail: wrongOrderID}
 	case takes(dems.ParamHoldSeconds) && command.Seconds > dems.MaxShopHoldSeconds:
 		return &Error{Code: code, Detail: wrongHoldSeconds}
-	case takes(dems.ParamItems):
+	case takes(dems.ParamItems) && !hasWrongSource(*command):
 		return explainItems(command.OrderItems())
 	case command.Seats > dems.MaxSeats:
 		return &Error{Code: code, Detail: wrongSeats}
@@ -62,7 +62,13 @@ func explainRefusal(command *dems.Command, code dems.Code) *Error {
 	case !command.Places.CanPick(command.Seats):
 		return &Error{Code: code, Detail: wrongPlaces}
 	}
-	return refusal(code)
+	return &Error{Code: code, Detail: command.Advice(code)}
+}
+
+// hasWrongSource reports whether a refused command would be well-formed without its FromOrder.
+func hasWrongSource(command dems.Command) bool {
+	command.FromOrder = nil
+	return dems.Cities(nil).CheckParameters(&command) == dems.OK
 }
 
 // explainItems returns the error for items that an order cannot have. It names one that is wrong by itself,

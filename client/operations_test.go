@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -137,6 +138,22 @@ func TestRefusalsCarryStatusAndDetail(t *testing.T) {
 	}
 	if len(s.frontEnds[0].Requests()) != 1 {
 		t.Error("a refused request was sent again")
+	}
+}
+
+func TestRefusalNamesTheWrongParameter(t *testing.T) {
+	s := start(t, "TORM0001", 1, nil)
+	event, customer := eventKey(t, dems.Seminar, "TORM100519"), userID(t, "TORC0001")
+	for want, command := range map[string]dems.Command{
+		"place is one place": {Op: dems.ReseatTicket, Event: event, Party: dems.Party{Ticket: 1}, Place: "7"},
+		"fromOrder names another order": {
+			Op: dems.PutOrder, Customer: customer, Party: dems.Party{OrderID: "cart"},
+			Items: &[]dems.Item{{Event: event, Seats: 1}}, FromOrder: &dems.OrderKey{Customer: customer},
+		},
+	} {
+		if _, err := s.Do(t.Context(), command); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", command.Op, err, want)
+		}
 	}
 }
 
