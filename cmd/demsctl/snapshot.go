@@ -20,6 +20,14 @@ import (
 // send it.
 const backupTimeout = time.Minute
 
+// connectForBackup connects with backupTimeout, unless the command has --timeout.
+func connectForBackup(p *cli.Program, command *cobra.Command) (*client.Client, error) {
+	if !command.Flags().Changed("timeout") {
+		p.Timeout = backupTimeout
+	}
+	return p.Connect()
+}
+
 func snapshotCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "snapshot",
@@ -51,10 +59,7 @@ newer than this demsctl is kept if its checksum is right, with a warning, too.`,
 	noHistory := command.Flags().Bool("no-history", false,
 		"leave out the history but for its newest records")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		if !command.Flags().Changed("timeout") {
-			p.Timeout = backupTimeout
-		}
-		api, err := p.Connect()
+		api, err := connectForBackup(p, command)
 		if err != nil {
 			return err
 		}

@@ -31,10 +31,7 @@ the new backup fails, lacks history or is newer than this demsctl, or if the clu
 	commandline.KeepQuotes(command.Flag("copy"))
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		if !command.Flags().Changed("timeout") {
-			p.Timeout = backupTimeout
-		}
-		api, err := p.Connect()
+		api, err := connectForBackup(p, command)
 		if err != nil {
 			return err
 		}
