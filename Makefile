@@ -28,7 +28,7 @@ PATIENT := dems/fsm dems/frontend dems/node
 BULKY := AgainstModel|InBulk
 # Tests of real processes that make test-full shall leave out: make test-full WITHOUT='TestCompose TestComposeDrill'.
 WITHOUT :=
-# The flags that compile the planted bugs into the product (internal/planted), and the packages with tests that need them.
+# The flags that compile the planted bugs into the product (test/planted), and the packages with tests that need them.
 WITH_BUGS = -tags planted -overlay bin/.planted/overlay.json
 PLANTED = $(sort $(dir $(shell grep -rlxE --include='*_test.go' '//go:build (linux && )?planted' .)))
 # One way to compile, so that linters and tests share what is compiled. The race detector needs cgo.
@@ -188,7 +188,7 @@ race: ## the tests with the race detector, without lint and without real process
 .PHONY: overlay
 overlay:
 	mkdir -p bin/.planted
-	go run ./internal/planted/overlay "$(CURDIR)/bin/.planted"
+	go run ./test/planted/overlay "$(CURDIR)/bin/.planted"
 
 .PHONY: planted
 planted: overlay ## plant each bug, and expect the tests to find it; needs root

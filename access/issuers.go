@@ -21,8 +21,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
-	"dems/internal/input"
-	"dems/internal/proxy"
+	"dems/internal/network/proxy"
+	"dems/internal/program/input"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"dems/internal/keyfile"
+	"dems/internal/stored/keyfile"
 )
 
 // maxRedirects bounds the requests for one document of an identity provider.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/keyfile"
+	"dems/internal/stored/keyfile"
 
 	"github.com/go-jose/go-jose/v4"
 )

@@ -18,7 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dems/internal/keyfile"
+	"dems/internal/stored/keyfile"
 	"dems/internal/wait"
 
 	"github.com/go-jose/go-jose/v4"

@@ -13,7 +13,7 @@ import (
 
 	"dems"
 	"dems/backup"
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 func wantDamaged(t *testing.T, data []byte, what string, at int) {

@@ -10,7 +10,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/segment"
+	"dems/internal/stored/segment"
 )
 
 // Part is a piece of the history in a backup. Its bytes are valid until the next one is read.

@@ -16,7 +16,7 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/segment"
+	"dems/internal/stored/segment"
 
 	"pgregory.net/rapid"
 )

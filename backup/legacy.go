@@ -9,7 +9,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/legacy"
+	"dems/internal/stored/legacy"
 )
 
 // convertLegacy makes a new reader take a backup of commit 0efb4f2 for the backup of the same state at

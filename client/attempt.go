@@ -20,8 +20,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
-	"dems/internal/proxy"
-	"dems/internal/version"
+	"dems/internal/network/proxy"
+	"dems/internal/program/version"
 )
 
 // Media types of answers.

@@ -15,7 +15,7 @@ import (
 	"dems"
 	"dems/backup"
 	"dems/cluster"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // maxLineBytes is the longest line that front ends read. That is a plan's; most others have at most 64 KiB.

@@ -12,7 +12,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/internal/version"
+	"dems/internal/program/version"
 )
 
 // recording returns a client whose requests all get one answer, and the last request in a line.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/bookmark"
+	"dems/internal/stored/bookmark"
 	"dems/internal/wait"
 )
 

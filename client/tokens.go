@@ -10,7 +10,7 @@ import (
 
 	"dems"
 	"dems/access"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // signedLifetime is how long the tokens are valid that SignedTokens makes. They are replaced when

@@ -12,7 +12,7 @@ import (
 	"dems/drill/history"
 	"dems/drill/report"
 	"dems/internal/feature"
-	"dems/internal/ledger"
+	"dems/internal/oracle/ledger"
 	"dems/internal/wait"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/planted"
+	"dems/test/planted"
 )
 
 // The only node that answers is lagging and does not have the acknowledged booking.

@@ -15,7 +15,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 // simulation is one run. Clients send requests to one or two front ends, while leaders change,

@@ -13,7 +13,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 // doAll executes commands as a stream until one fails.

@@ -14,8 +14,8 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/writes"
 	"dems/fsm"
-	"dems/internal/testscale"
 	"dems/internal/wait"
+	"dems/test/testscale"
 )
 
 // Distant nodes get batches in any order, while they fail and lie, sessions are lost, and streams give up at any

@@ -5,7 +5,7 @@ package frontend
 import (
 	"testing"
 
-	"dems/internal/planted"
+	"dems/test/planted"
 )
 
 // The nodes forget the number of the batch that is held up, so its outcome is lost with the session.

@@ -12,9 +12,9 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
-	"dems/internal/model"
-	"dems/internal/testscale"
+	"dems/internal/oracle/model"
 	"dems/test/race"
+	"dems/test/testscale"
 )
 
 // TestLevel2AgainstModel is TestAgainstModel for a cluster that is raised early. It also compares every

@@ -9,9 +9,9 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/model"
-	"dems/internal/testscale"
+	"dems/internal/oracle/model"
 	"dems/test/race"
+	"dems/test/testscale"
 )
 
 // TestCatalogueAgainstModel is TestLevel2AgainstModel with own users, events and types beside the short

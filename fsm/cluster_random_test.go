@@ -12,8 +12,8 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/testscale"
 	"dems/test/race"
+	"dems/test/testscale"
 )
 
 // TestMembershipAgainstModel applies random configurations, verdicts, replacements, incidents and

@@ -13,8 +13,8 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
-	"dems/internal/testscale"
 	"dems/test/race"
+	"dems/test/testscale"
 )
 
 // TestAgainstModel applies random batches to two machines and to the model. After every entry the

@@ -6,7 +6,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/ledger"
+	"dems/internal/oracle/ledger"
 )
 
 // follower rebuilds the state twice, as consumers of the feed do: from the raise on, and from a recent

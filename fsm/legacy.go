@@ -8,7 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/legacy"
+	"dems/internal/stored/legacy"
 )
 
 // Legacy converts a state of commit 0efb4f2 to level 1: its snapshot, if any, and then the entries that

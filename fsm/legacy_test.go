@@ -8,7 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/legacy"
+	"dems/internal/stored/legacy"
 
 	"github.com/zeebo/xxh3"
 )

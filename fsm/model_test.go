@@ -10,7 +10,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
-	"dems/internal/model"
+	"dems/internal/oracle/model"
 )
 
 // modelMachine puts around the rules of package model what only a state machine has: idempotency keys, types, ticket

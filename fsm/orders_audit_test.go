@@ -8,7 +8,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
-	"dems/internal/ledger"
+	"dems/internal/oracle/ledger"
 )
 
 // The promises of orders, checked on the machine's answers alone. They hold even if the model has

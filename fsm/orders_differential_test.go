@@ -12,8 +12,8 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/testscale"
 	"dems/test/race"
+	"dems/test/testscale"
 )
 
 var orderSeeds = flag.Uint64("order-seeds", testscale.Of[uint64](1, 12),

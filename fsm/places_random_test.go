@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/naive"
+	"dems/internal/oracle/naive"
 )
 
 // At level 4 most of the nine events of orders get one of a few small halls, which share most of their places.

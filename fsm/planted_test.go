@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/planted"
+	"dems/test/planted"
 )
 
 // The tests below show the effect of each planted bug. None shows as long as nothing unusual

@@ -46,9 +46,9 @@ func TestImports(t *testing.T) {
 		"time", // for the times in commands; TestDeterministicByConstruction refuses clocks
 		"dems", "dems/cluster", "dems/quorum", "github.com/tidwall/btree", "github.com/zeebo/xxh3",
 		"dems/internal/feature", "dems/internal/field", // tables
-		"dems/internal/seating",    // plans and the choice of places; test/structure holds that it is pure
-		"dems/fsm/internal/packed", // containers; test/structure holds that they are pure
-		"dems/internal/legacy",     // decoders; test/structure holds that they are pure
+		"dems/internal/seating",       // plans and the choice of places; test/structure holds that it is pure
+		"dems/fsm/internal/packed",    // containers; test/structure holds that they are pure
+		"dems/internal/stored/legacy", // decoders; test/structure holds that they are pure
 	}
 	// Unicode tables differ between versions of Go, so only searches may use them.
 	searches := []string{"strings", "unicode/utf8", "golang.org/x/text/cases", "golang.org/x/text/unicode/norm"}

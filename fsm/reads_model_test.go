@@ -8,7 +8,7 @@ import (
 
 	"dems"
 	"dems/internal/feature"
-	"dems/internal/model"
+	"dems/internal/oracle/model"
 )
 
 // What tests read of the model, and its pages and exports. Days are text, as in 2019-05-10, and times too, as in 19:30.

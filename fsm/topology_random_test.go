@@ -9,7 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 // TestTopologyAgainstModel is TestMembershipAgainstModel with changes, and with bookings in the cities

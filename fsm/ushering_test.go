@@ -8,7 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/naive"
+	"dems/internal/oracle/naive"
 	"dems/test/race"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 	"dems/node/internal/faults"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/votes"

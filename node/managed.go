@@ -6,7 +6,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/state"
 	"dems/node/repair"

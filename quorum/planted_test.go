@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dems/cluster"
-	"dems/internal/planted"
+	"dems/test/planted"
 )
 
 // TestPlantedDoubleVote shows that the first node that votes, one of three, is a majority.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dems/cluster"
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 var refusedX = cluster.Refusal{Index: 7, Term: 2, Position: 1}

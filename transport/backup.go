@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"dems/cluster"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 )
 
 var backupRPC = streaming("backup", (*cluster.Codec).Uint, backupPartFields, replica.Server.Backup).withToken()

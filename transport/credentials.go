@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dems/internal/keyfile"
+	"dems/internal/stored/keyfile"
 
 	"github.com/quic-go/quic-go"
 )

@@ -15,7 +15,7 @@ import (
 
 	"dems/access"
 	"dems/cluster"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 	"dems/transport/faulty"
 
 	"github.com/hashicorp/raft"

@@ -7,7 +7,7 @@ import (
 	"dems"
 
 	"dems/cluster"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 )
 
 var historyRPC = unary("history", cluster.HistoryRequestFields, cluster.HistoryReplyFields, replica.Server.HistorySince)

@@ -10,7 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/ask"
+	"dems/internal/peer/ask"
 )
 
 // lookupTimeout bounds looking up the nodes' addresses.

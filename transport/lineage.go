@@ -5,7 +5,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/lineage"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 )
 
 var lineageRPC = unary("lineage", nothingFields, lineageFields,

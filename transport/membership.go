@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 
 	"github.com/quic-go/quic-go"
 )

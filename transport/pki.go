@@ -21,8 +21,8 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/durable"
-	"dems/internal/keyfile"
+	"dems/internal/stored/durable"
+	"dems/internal/stored/keyfile"
 )
 
 // Role says what a certificate is for.

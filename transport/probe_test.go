@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/testport"
+	"dems/test/testport"
 )
 
 func TestProbe(t *testing.T) {

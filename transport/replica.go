@@ -9,7 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 )
 
 // Replica is a client of one node. It connects when first used, connects again when the connection

@@ -13,7 +13,7 @@ import (
 
 	"dems/access"
 	"dems/cluster"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 
 	"github.com/quic-go/quic-go"
 )

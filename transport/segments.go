@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"dems/cluster"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 )
 
 var segmentRPC = unary("segment", (*cluster.Codec).Uint, packedFields, replica.Server.Segment)

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dems/internal/crash"
+	"dems/internal/program/crash"
 )
 
 // TestCrashIsNoUsageError matters for the relay, which systemd does not restart after exitUsage.

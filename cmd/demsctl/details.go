@@ -14,9 +14,9 @@ import (
 
 	"dems"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/commandline"
 	"dems/internal/field"
-	"dems/internal/input"
+	"dems/internal/program/commandline"
+	"dems/internal/program/input"
 )
 
 func addCommand(p *cli.Program) *cobra.Command {

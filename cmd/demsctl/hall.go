@@ -9,7 +9,7 @@ import (
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/feature"
-	"dems/internal/importer"
+	"dems/internal/importing/importer"
 	"dems/internal/seating"
 )
 

@@ -12,7 +12,7 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/commandline"
+	"dems/internal/program/commandline"
 )
 
 // historyCommands returns the commands that change the history.

@@ -13,7 +13,7 @@ import (
 	"dems/cluster"
 	"dems/cmd/demsctl/internal/cli"
 	"dems/cmd/demsctl/internal/sheets"
-	"dems/internal/importer"
+	"dems/internal/importing/importer"
 	"dems/node"
 	"dems/test/testcluster"
 )

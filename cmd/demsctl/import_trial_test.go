@@ -9,8 +9,8 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/importer"
-	"dems/internal/testscale"
+	"dems/internal/importing/importer"
+	"dems/test/testscale"
 )
 
 func TestDryRunSaysWhatTheRunDoesInBulk(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"dems"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/sheet"
+	"dems/internal/importing/sheet"
 )
 
 func TestScriptsAsPeopleSaveThem(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"dems/cmd/demsctl/internal/cli"
 	"dems/drill/history"
 	"dems/drill/linearizability"
-	"dems/internal/commandline"
+	"dems/internal/program/commandline"
 )
 
 func emptyEnvironment(string) string { return "" }
@@ -24,7 +24,7 @@ func emptyEnvironment(string) string { return "" }
 // keptHistories returns the history of a drill of 0efb4f2, as it was kept and as a drill keeps it today.
 func keptHistories(t testing.TB) (old, current string) {
 	t.Helper()
-	fixtures, err := zip.OpenReader("../../internal/legacy/testdata/fixtures.zip")
+	fixtures, err := zip.OpenReader("../../internal/stored/legacy/testdata/fixtures.zip")
 	if err != nil {
 		t.Fatal(err)
 	}

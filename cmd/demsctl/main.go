@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/crash"
+	"dems/internal/program/crash"
 )
 
 func main() {

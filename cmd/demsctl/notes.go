@@ -11,7 +11,7 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/legacy"
+	"dems/internal/stored/legacy"
 )
 
 // noteTwoVoters warns if the addition or removal of a node leaves two voters.

@@ -77,7 +77,7 @@ func TestUnconfirmedMembersAreNoted(t *testing.T) {
 }
 
 func TestConversionIsNoted(t *testing.T) {
-	fixtures, err := zip.OpenReader("../../internal/legacy/testdata/fixtures.zip")
+	fixtures, err := zip.OpenReader("../../internal/stored/legacy/testdata/fixtures.zip")
 	if err != nil {
 		t.Fatal(err)
 	}

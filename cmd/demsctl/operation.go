@@ -13,7 +13,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/commandline"
+	"dems/internal/program/commandline"
 )
 
 // operations returns the commands of the operations. A shell has them as well.

@@ -14,7 +14,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 func orderCommand(p *cli.Program) *cobra.Command {

@@ -20,8 +20,8 @@ import (
 	"dems/cmd/demsctl/internal/drills"
 	"dems/cmd/demsctl/internal/feed"
 	"dems/cmd/demsctl/internal/sheets"
-	"dems/internal/commandline"
-	"dems/internal/input"
+	"dems/internal/program/commandline"
+	"dems/internal/program/input"
 )
 
 // version replaces the program's version if the linker sets it.

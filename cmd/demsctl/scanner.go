@@ -11,7 +11,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/input"
+	"dems/internal/program/input"
 	"dems/internal/wait"
 )
 

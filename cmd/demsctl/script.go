@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // scriptReader returns a function that reads the next line of a shell's script.

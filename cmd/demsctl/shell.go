@@ -14,7 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/commandline"
+	"dems/internal/program/commandline"
 )
 
 // maxLineBytes is the longest line that a shell reads, in bytes.

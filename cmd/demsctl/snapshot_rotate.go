@@ -10,7 +10,7 @@ import (
 
 	"dems/cmd/demsctl/internal/cli"
 	"dems/cmd/demsctl/internal/rotation"
-	"dems/internal/commandline"
+	"dems/internal/program/commandline"
 )
 
 func snapshotRotateCommand(p *cli.Program) *cobra.Command {

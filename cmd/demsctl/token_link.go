@@ -14,7 +14,7 @@ import (
 	"dems/access"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/input"
+	"dems/internal/program/input"
 	"dems/internal/qrpicture"
 )
 

@@ -12,7 +12,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/commandline"
+	"dems/internal/program/commandline"
 )
 
 func typeCommand(p *cli.Program) *cobra.Command {

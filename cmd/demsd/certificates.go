@@ -14,9 +14,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"dems/cmd/demsd/internal/acme"
 	"dems/frontend"
-	"dems/internal/acme"
-	"dems/internal/input"
+	"dems/internal/program/input"
 	"dems/transport"
 )
 

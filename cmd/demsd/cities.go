@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"dems"
-	"dems/internal/input"
+	"dems/internal/program/input"
 	"dems/node/storage"
 )
 

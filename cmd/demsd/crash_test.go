@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dems/internal/crash"
+	"dems/internal/program/crash"
 )
 
 func TestCrashIsNoUsageError(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems"
-	"dems/internal/testport"
 	"dems/node/storage"
+	"dems/test/testport"
 	"dems/transport"
 )
 

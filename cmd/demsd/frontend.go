@@ -17,11 +17,11 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/cmd/demsd/internal/directtcp"
 	"dems/frontend"
 	"dems/frontend/rest"
-	"dems/internal/directtcp"
-	"dems/internal/input"
-	"dems/internal/socket"
+	"dems/internal/program/input"
+	"dems/internal/program/socket"
 	"dems/transport"
 )
 

@@ -18,9 +18,9 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/net/netutil"
 
-	"dems/internal/acme"
-	"dems/internal/connlimit"
-	"dems/internal/input"
+	"dems/cmd/demsd/internal/acme"
+	"dems/internal/network/connlimit"
+	"dems/internal/program/input"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testport"
 	"dems/test/pebble"
+	"dems/test/testport"
 )
 
 const testDomain = "tickets.example.test"

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"dems/cluster"
-	"dems/internal/quote"
+	"dems/internal/program/quote"
 	"dems/node/storage"
 )
 

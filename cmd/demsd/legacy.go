@@ -12,9 +12,9 @@ import (
 
 	"dems/backup"
 	"dems/cluster"
-	"dems/internal/commandline"
-	"dems/internal/legacy"
-	"dems/internal/quote"
+	"dems/internal/program/commandline"
+	"dems/internal/program/quote"
+	"dems/internal/stored/legacy"
 	"dems/node/storage"
 )
 

@@ -16,7 +16,7 @@ import (
 // enterLegacyFixtures changes to a folder with the backups and data folders of 0efb4f2.
 func enterLegacyFixtures(t *testing.T) {
 	t.Helper()
-	fixtures, err := zip.OpenReader("../../internal/legacy/testdata/fixtures.zip")
+	fixtures, err := zip.OpenReader("../../internal/stored/legacy/testdata/fixtures.zip")
 	if err != nil {
 		t.Fatal(err)
 	}

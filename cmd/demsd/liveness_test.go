@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"dems/client"
-	"dems/internal/testport"
 	"dems/node/storage"
+	"dems/test/testport"
 )
 
 func TestLivenessWithoutPeers(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testport"
 	"dems/internal/wait"
+	"dems/test/testport"
 )
 
 // mainWithoutDNS is demsd on a machine where no name resolves. It sends no query.

@@ -17,10 +17,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dems/internal/commandline"
-	"dems/internal/crash"
-	"dems/internal/input"
-	"dems/internal/logqueue"
+	"dems/cmd/demsd/internal/logqueue"
+	"dems/internal/program/commandline"
+	"dems/internal/program/crash"
+	"dems/internal/program/input"
 	"dems/node"
 	"dems/node/storage"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"dems/internal/connlimit"
+	"dems/internal/network/connlimit"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 
-	"dems/internal/logqueue"
+	"dems/cmd/demsd/internal/logqueue"
 )
 
 // These belong to the process, as the default logger does.

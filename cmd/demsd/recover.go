@@ -17,8 +17,8 @@ import (
 
 	"dems/backup"
 	"dems/cluster"
-	"dems/internal/durable"
-	"dems/internal/quote"
+	"dems/internal/program/quote"
+	"dems/internal/stored/durable"
 	"dems/node"
 	"dems/node/storage"
 )

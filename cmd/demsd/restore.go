@@ -13,7 +13,7 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/internal/feature"
-	"dems/internal/quote"
+	"dems/internal/program/quote"
 	"dems/node"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"dems/backup"
 	"dems/cmd/demsd/internal/host"
-	"dems/internal/commandline"
-	"dems/internal/quote"
+	"dems/internal/program/commandline"
+	"dems/internal/program/quote"
 )
 
 // restoreTimeout is how long a node may take to read a restored folder. The largest states need some of it.

@@ -20,10 +20,10 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/cmd/demsd/internal/acme"
 	"dems/cmd/demsd/internal/host"
-	"dems/internal/acme"
-	"dems/internal/input"
-	"dems/internal/zone"
+	"dems/internal/program/input"
+	"dems/internal/program/zone"
 	"dems/transport"
 )
 

@@ -16,7 +16,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
-	"dems/internal/quote"
+	"dems/internal/program/quote"
 	"dems/internal/wait"
 	"dems/quorum"
 )

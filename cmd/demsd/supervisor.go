@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/crash"
+	"dems/internal/program/crash"
 	"dems/internal/wait"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"dems"
 	"dems/drill/history"
-	"dems/internal/model"
+	"dems/internal/oracle/model"
 )
 
 // take returns the state after an operation, and reports whether the rules give its answer. An

@@ -17,8 +17,8 @@ import (
 
 	"dems"
 	"dems/drill/history"
-	"dems/internal/model"
-	"dems/internal/testscale"
+	"dems/internal/oracle/model"
+	"dems/test/testscale"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -10,7 +10,7 @@ import (
 
 	"dems"
 	"dems/drill/history"
-	"dems/internal/model"
+	"dems/internal/oracle/model"
 	"dems/test/conformance"
 )
 

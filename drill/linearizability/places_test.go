@@ -9,7 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/drill/history"
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 var testPlans = []*dems.Plan{

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dems/drill/history"
-	"dems/internal/planted"
+	"dems/test/planted"
 )
 
 // TestPlantedBugsOfTheRules shows that the model does not explain a state machine with one of these bugs.

@@ -8,7 +8,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
-	"dems/internal/model"
+	"dems/internal/oracle/model"
 )
 
 // No client sees a hold end, and a history does not say when its cluster is raised. So an order of operations can lead

@@ -10,8 +10,8 @@ import (
 	"dems/cluster"
 	"dems/drill/history"
 	"dems/fsm"
-	"dems/internal/testscale"
 	"dems/test/race"
+	"dems/test/testscale"
 )
 
 // shortening is how many times fewer histories are played at the short scale and under the race detector.

@@ -10,7 +10,7 @@ import (
 
 	"dems"
 	"dems/drill/history"
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 // misbehaviour executes operations on events and customers of its own, among those of a simulation.

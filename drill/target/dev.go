@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/quote"
+	"dems/internal/program/quote"
 	"dems/internal/wait"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"dems"
 	"dems/drill/history"
-	"dems/internal/testscale"
 	"dems/test/race"
+	"dems/test/testscale"
 )
 
 // shortening is how much shorter runs are at the short scale and under the race detector. They still need some length.

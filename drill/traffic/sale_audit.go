@@ -8,7 +8,7 @@ import (
 	"dems"
 	"dems/drill/history"
 	"dems/drill/report"
-	"dems/internal/ledger"
+	"dems/internal/oracle/ledger"
 )
 
 // audit checks a sale of orders. It keeps three accounts, from the answers to the shop, from the changes and from an

@@ -17,8 +17,8 @@ import (
 	"dems/cluster"
 	"dems/drill/history"
 	"dems/drill/report"
-	"dems/internal/testscale"
 	"dems/internal/wait"
+	"dems/test/testscale"
 )
 
 type forwarder = func(*http.Request) *http.Response

@@ -11,7 +11,7 @@ import (
 
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // errHeadOnly ends a backup of which only the head was asked for.

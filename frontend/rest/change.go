@@ -10,7 +10,7 @@ import (
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
 	"dems/internal/feature"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // nodeBody is the body of PUT /v1/cluster/nodes/{id}.

@@ -15,7 +15,7 @@ import (
 	"dems/frontend"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/bookmark"
+	"dems/internal/stored/bookmark"
 )
 
 const (

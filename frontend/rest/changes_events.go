@@ -10,7 +10,7 @@ import (
 
 	"dems"
 	"dems/frontend"
-	"dems/internal/bookmark"
+	"dems/internal/stored/bookmark"
 )
 
 const (

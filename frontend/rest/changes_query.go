@@ -11,7 +11,7 @@ import (
 	"dems/access"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/bookmark"
+	"dems/internal/stored/bookmark"
 )
 
 const (

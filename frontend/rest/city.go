@@ -10,8 +10,8 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/input"
-	"dems/internal/zone"
+	"dems/internal/program/input"
+	"dems/internal/program/zone"
 )
 
 // cityBody is the body of PUT /v1/cities/{city}.

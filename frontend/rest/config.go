@@ -13,7 +13,7 @@ import (
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
-	"dems/internal/connlimit"
+	"dems/internal/network/connlimit"
 )
 
 const (

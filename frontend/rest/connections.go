@@ -1,6 +1,6 @@
 package rest
 
-import "dems/internal/connlimit"
+import "dems/internal/network/connlimit"
 
 const (
 	// maxConnections is how many connections a server keeps if it has the file descriptors. Each takes

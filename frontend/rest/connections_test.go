@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"dems/internal/connlimit"
+	"dems/internal/network/connlimit"
 )
 
 // fakeConn is a connection from an address.

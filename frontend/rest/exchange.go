@@ -14,7 +14,7 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 const jsonType = "application/json"

@@ -9,7 +9,7 @@ import (
 	"dems"
 	"dems/frontend/rest/internal/api"
 	"dems/internal/field"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // operationRoute returns the route that an operation's description gives it.

@@ -14,7 +14,7 @@ import (
 	"dems"
 	"dems/frontend"
 	"dems/frontend/rest/internal/admission"
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 // bookingBy returns the text of a booking by a customer.

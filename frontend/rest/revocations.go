@@ -8,7 +8,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // revocationBody is the body of POST /v1/revocations.

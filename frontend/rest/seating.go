@@ -9,7 +9,7 @@ import (
 	"dems"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/pages"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // seatingRoutes returns the routes that read plans and the places of events.

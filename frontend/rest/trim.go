@@ -10,7 +10,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // maxTrimAhead is how far in the future the time of a trim may lie. Clocks and time zones differ by

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"dems"
-	"dems/internal/naive"
+	"dems/internal/oracle/naive"
 	"dems/internal/seating"
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 func hallOf(t *testing.T, rows []dems.PlanRow) *seating.Hall {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"dems"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 )
 
 type addRequest struct {

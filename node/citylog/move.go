@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"dems"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 )
 
 // errArchive ends the writing until an archiveRequest is carried out.

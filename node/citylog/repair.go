@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 	"dems/internal/wait"
 )
 

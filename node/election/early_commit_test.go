@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/planted"
+	"dems/test/planted"
 
 	"github.com/hashicorp/raft"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/ask"
+	"dems/internal/peer/ask"
 	"dems/internal/wait"
 	"dems/quorum"
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dems/internal/planted"
+	"dems/test/planted"
 )
 
 // TestPlantedEarlyCommits leaves out one condition at a time, and expects its history to go wrong.

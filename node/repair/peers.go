@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/ask"
+	"dems/internal/peer/ask"
 	"dems/node/internal/peers"
 	"dems/quorum"
 )

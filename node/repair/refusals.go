@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/ask"
 	"dems/internal/feature"
+	"dems/internal/peer/ask"
 	"dems/internal/wait"
 	"dems/quorum"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/confirm"
+	"dems/internal/peer/confirm"
 	"dems/quorum"
 )
 

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"dems/cluster"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 	"dems/quorum"
 )
 

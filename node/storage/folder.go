@@ -13,7 +13,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 	"dems/internal/wait"
 	"dems/node/election"
 

@@ -14,8 +14,8 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/legacy"
-	"dems/internal/quote"
+	"dems/internal/program/quote"
+	"dems/internal/stored/legacy"
 	"dems/node/election"
 
 	"github.com/go-json-experiment/json"

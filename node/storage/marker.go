@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems/cluster"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 )
 
 const (

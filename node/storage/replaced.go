@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 	"dems/node/election"
 
 	"github.com/hashicorp/raft"

@@ -14,8 +14,8 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/durable"
 	"dems/internal/feature"
+	"dems/internal/stored/durable"
 
 	"github.com/go-json-experiment/json"
 	"github.com/hashicorp/go-hclog"

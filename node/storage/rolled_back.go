@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 	"dems/node/internal/rollback"
 )
 

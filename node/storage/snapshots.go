@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 	"dems/node/election"
 	"dems/node/internal/resources"
 

@@ -23,7 +23,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 func main() {

@@ -20,10 +20,10 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest"
-	"dems/internal/testscale"
 	"dems/node"
 	"dems/test/faultnet"
 	"dems/test/testcluster"
+	"dems/test/testscale"
 )
 
 // sale is a cluster whose nodes lag behind each other. One front end books, and another one serves REST.

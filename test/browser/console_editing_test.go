@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"dems"
-	"dems/internal/sheet"
+	"dems/internal/importing/sheet"
 	"dems/test/internal/harness"
 )
 

@@ -19,7 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dems/internal/delay"
+	"dems/internal/network/delay"
 )
 
 const (

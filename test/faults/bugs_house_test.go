@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/planted"
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/planted"
+	"dems/test/testscale"
 )
 
 // bugDeadline is enough for two hangs on a busy machine.
@@ -48,7 +48,7 @@ func sharedBugs() []planted.Edit {
 				` + testscale.Of("time.Sleep(time.Second)", "_ = time.Now()") + `
 			}
 		}`
-	const catch, crash = "internal/crash/catch.go", "dems/internal/crash"
+	const catch, crash = "internal/program/crash/catch.go", "dems/internal/program/crash"
 
 	return []planted.Edit{
 		{File: "node/internal/bugs/watch.go", Old: "15 * time.Second", New: testscale.Of("4", "15") + " * time.Second"},

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dems/access"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 	"dems/test/conformance"
 	"dems/test/internal/harness"
 	"dems/transport"

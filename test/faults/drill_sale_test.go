@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dems/drill/report"
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // sell runs the drill on-sale, which has to pass and to sell every seat. At full scale it has its default size.

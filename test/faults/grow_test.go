@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"dems/internal/testport"
 	"dems/test/internal/harness"
+	"dems/test/testport"
 )
 
 // TestGrowAndMove takes a cluster under load from one node to three, five and three others. Its only

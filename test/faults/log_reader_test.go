@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"testing"
 
-	"dems/internal/testport"
 	"dems/test/internal/harness"
+	"dems/test/testport"
 )
 
 // stalledPipe makes a named pipe that is full, and whose reader does not read. The reader can leave.

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"dems/internal/testport"
 	"dems/test/internal/harness"
+	"dems/test/testport"
 )
 
 // TestRefusedChanges makes an operator's mistakes under load. No client notices.

@@ -7,9 +7,9 @@ import (
 	"net/netip"
 	"testing"
 
-	"dems/internal/testport"
 	"dems/test/faultnet"
 	"dems/test/internal/harness"
+	"dems/test/testport"
 )
 
 // TestContainerIsMadeAgain has n3 behind a published port. It comes back at another inner address, while the host

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testscale"
 	"dems/node/repair"
 	"dems/node/storage"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // interruption is one replacement during which a process is killed. The role says which one.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"dems/client"
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 func TestStreamSurvivesKills(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
-	"dems/internal/ledger"
+	"dems/internal/oracle/ledger"
 )
 
 func eventOf(eventType, id string) dems.EventKey {

@@ -16,7 +16,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 // model is the events as a consumer rebuilds them. It knows no booking rule.

@@ -12,7 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/segment"
+	"dems/internal/stored/segment"
 )
 
 // meddled is a node whose answers for the feed a test changes.

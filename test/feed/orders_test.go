@@ -11,7 +11,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
-	"dems/internal/ledger"
+	"dems/internal/oracle/ledger"
 )
 
 const shop = "TORS:web"

@@ -10,7 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/bookmark"
+	"dems/internal/stored/bookmark"
 )
 
 // expect checks the next events of a stream. An expectation that ends in an ellipsis is the event's beginning.

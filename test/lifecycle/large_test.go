@@ -8,8 +8,8 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
-	"dems/internal/testscale"
 	"dems/node"
+	"dems/test/testscale"
 )
 
 // TestRemovalOfVeryManyOwnIDs follows a removal of the longest IDs through a backup into the feed. At full scale

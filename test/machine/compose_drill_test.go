@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"dems/drill/report"
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // TestComposeDrill runs demsctl drill against a cluster in containers.

@@ -18,9 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testport"
 	"dems/test/conformance"
 	"dems/test/internal/harness"
+	"dems/test/testport"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // TestDiskHangs freezes the leader's disk while 16 clients write: the leader gives up leadership,

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"testing"
 
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 const (

@@ -23,9 +23,9 @@ import (
 	"time"
 
 	"dems/client"
-	"dems/internal/testport"
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testport"
+	"dems/test/testscale"
 )
 
 // stallingLink is the network between a proxy and a front end. Once, it stalls after some changes of an answer.

@@ -17,9 +17,9 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/internal/testport"
 	"dems/test/conformance"
 	"dems/test/internal/harness"
+	"dems/test/testport"
 )
 
 // makePackage makes the Debian package of the programs under test and returns its path.

@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"testing"
 
-	"dems/internal/planted"
 	"dems/test/internal/harness"
+	"dems/test/planted"
 )
 
 // TestPlantedMissingSyncs shows that the checks after a power loss fail for each sync that is left out.

@@ -16,10 +16,10 @@ import (
 
 	"dems"
 	"dems/fsm"
-	"dems/internal/testscale"
 	"dems/node/repair"
 	"dems/node/storage"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // frequentSnapshots keeps nodes busy with taking, sending and deleting snapshots.

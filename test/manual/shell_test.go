@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testport"
+	"dems/test/testport"
 )
 
 // scriptDeadline only ends scripts that hang. Most take seconds.

@@ -22,10 +22,10 @@ import (
 	"strings"
 	"testing"
 
-	"dems/internal/testport"
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
 	"dems/test/internal/release"
+	"dems/test/testport"
+	"dems/test/testscale"
 )
 
 // apidiffTool is not in go.mod, where it would raise the versions of libraries that ship.
@@ -265,7 +265,7 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 			p.addTags(file, folder)
 		}
 		// demsctl prints the structs of these packages.
-		if path.Dir(name) == "internal/importer" || strings.HasPrefix(name, "cmd/demsctl/internal/") {
+		if path.Dir(name) == "internal/importing/importer" || strings.HasPrefix(name, "cmd/demsctl/internal/") {
 			p.addTags(file, "cmd/demsctl")
 		}
 		return nil

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // TestOneCustomerOnManyConnections sends requests of one customer all the time on 600 connections:

@@ -17,8 +17,8 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/planted"
 	"dems/test/internal/harness"
+	"dems/test/planted"
 )
 
 // Removing a large event on a tenth of a processor is no hang, nor is a pause of a minute in the middle of it.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 	"dems/transport/faulty"
 )
 

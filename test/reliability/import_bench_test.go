@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/sheet"
+	"dems/internal/importing/sheet"
 	"dems/test/internal/harness"
 )
 

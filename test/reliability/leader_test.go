@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // TestLeaderStopped suspends the leader's process, and resumes it when another node leads.

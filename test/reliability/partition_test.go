@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // networkFault is one case of TestNetworkFaults.

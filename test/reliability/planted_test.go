@@ -10,8 +10,8 @@ import (
 
 	"dems/cluster"
 	"dems/drill/report"
-	"dems/internal/planted"
 	"dems/test/internal/harness"
+	"dems/test/planted"
 )
 
 // drillUntilItFails repeats a drill that passes, a few times. A short drill meets some bugs only two

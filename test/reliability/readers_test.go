@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // TestUnreadLists requests very long lists on many connections and reads none of them. Other

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	generator "dems/drill/load"
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // The claims of docs/internals/testing.md about a wrong node.

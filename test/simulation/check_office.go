@@ -9,7 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/ledger"
+	"dems/internal/oracle/ledger"
 )
 
 // books follow the replay of the log with the changes that it gives.

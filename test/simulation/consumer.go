@@ -11,7 +11,7 @@ import (
 	"dems"
 	api "dems/client"
 	"dems/frontend"
-	"dems/internal/ledger"
+	"dems/internal/oracle/ledger"
 	"dems/internal/wait"
 )
 

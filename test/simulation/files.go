@@ -15,7 +15,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
-	"dems/internal/segment"
+	"dems/internal/stored/segment"
 	"dems/node/storage"
 )
 

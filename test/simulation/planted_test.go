@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dems/cluster"
-	"dems/internal/planted"
+	"dems/test/planted"
 )
 
 // mostAttempts bounds the runs for one bug. One is usual, but a seed does not repeat how goroutines

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testscale"
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // TestLeaderKilled kills the leader again and again.

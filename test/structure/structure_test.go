@@ -216,7 +216,7 @@ func TestImportDirections(t *testing.T) {
 				case inside(name, "github.com/go-json-experiment/json"): // encoding/json/v2, until Go has it
 				case !ours && f.directory == "." && strings.Contains(strings.SplitN(name, "/", 2)[0], "."):
 					t.Errorf("%s imports %s: the root package needs the standard library only", used.path, name)
-				case target == "internal/planted" && owner != "test":
+				case target == "test/planted" && owner != "test":
 					t.Errorf("%s imports %s, which is for tests", used.path, name)
 				case !ours, inside(target, "internal"), inside(target, owner):
 				case slices.Contains(allowed, everythingOfTheModule):
@@ -230,7 +230,9 @@ func TestImportDirections(t *testing.T) {
 
 // TestModelSharesNoCode lets the model and the state machine have only the domain and the names of features in common.
 func TestModelSharesNoCode(t *testing.T) {
-	isModel := func(directory string) bool { return directory == "internal/model" || directory == "internal/naive" }
+	isModel := func(directory string) bool {
+		return directory == "internal/oracle/model" || directory == "internal/oracle/naive"
+	}
 	for _, f := range load(t) {
 		for _, name := range f.imported(t) {
 			switch target, ours := directoryOf(name); {

@@ -8,7 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 // TestBrowseWhileEventsChange reads many events in pages while another is added and removed.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/delay"
+	"dems/internal/network/delay"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/writes"
 	"dems/internal/feature"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 

@@ -16,9 +16,9 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
-	"dems/internal/confirm"
 	"dems/internal/feature"
-	"dems/internal/replica"
+	"dems/internal/peer/confirm"
+	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 

@@ -9,8 +9,8 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/bookmark"
 	"dems/internal/feature"
+	"dems/internal/stored/bookmark"
 )
 
 const (

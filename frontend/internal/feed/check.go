@@ -7,7 +7,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/bookmark"
+	"dems/internal/stored/bookmark"
 )
 
 // checkCluster returns HistoryGone if a check was made by another cluster.

@@ -12,7 +12,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/bookmark"
+	"dems/internal/stored/bookmark"
 	"dems/quorum"
 )
 

@@ -12,8 +12,8 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
-	"dems/internal/crash"
 	"dems/internal/feature"
+	"dems/internal/program/crash"
 	"dems/internal/wait"
 	"dems/quorum"
 )

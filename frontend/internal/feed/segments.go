@@ -16,9 +16,9 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
-	"dems/internal/ask"
-	"dems/internal/crash"
-	"dems/internal/segment"
+	"dems/internal/peer/ask"
+	"dems/internal/program/crash"
+	"dems/internal/stored/segment"
 	"dems/internal/wait"
 )
 

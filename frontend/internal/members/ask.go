@@ -9,7 +9,7 @@ import (
 
 	"dems/cluster"
 	"dems/frontend/internal/work"
-	"dems/internal/ask"
+	"dems/internal/peer/ask"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/cost"
 	"dems/frontend/internal/members"
-	"dems/internal/crash"
+	"dems/internal/program/crash"
 	"dems/internal/wait"
 )
 

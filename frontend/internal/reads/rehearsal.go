@@ -7,7 +7,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/ask"
+	"dems/internal/peer/ask"
 )
 
 // Rehearse returns how many of the first commands of a stream may be ordered through the log. A read may be only after

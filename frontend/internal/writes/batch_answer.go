@@ -8,7 +8,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/crash"
+	"dems/internal/program/crash"
 	"dems/quorum"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dems/internal/crash"
+	"dems/internal/program/crash"
 )
 
 func TestWatchTellsHangsFromLongWork(t *testing.T) {

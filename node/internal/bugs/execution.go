@@ -8,7 +8,7 @@ import (
 
 	"dems"
 	"dems/fsm"
-	"dems/internal/crash"
+	"dems/internal/program/crash"
 )
 
 // noOperation stands for the parts of an entry that are no command, such as the expiry of holds.

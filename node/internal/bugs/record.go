@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 
 	"github.com/go-json-experiment/json"
 	"github.com/zeebo/xxh3"

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dems/internal/crash"
+	"dems/internal/program/crash"
 	"dems/internal/wait"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 	"dems/node/storage"
 	"dems/transport"
 )

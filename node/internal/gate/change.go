@@ -7,7 +7,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 )
 
 // olderLeader knows level 2, and accepts every change.

@@ -7,7 +7,7 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/internal/lineage"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 	"dems/node/internal/faults"
 	"dems/node/internal/lifecycle"
 	"dems/transport"

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/ask"
+	"dems/internal/peer/ask"
 	"dems/internal/wait"
 	"dems/node/election"
 	"dems/node/internal/directory"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/segment"
+	"dems/internal/stored/segment"
 	"dems/internal/wait"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"dems/cluster"
-	"dems/internal/durable"
-	"dems/internal/segment"
+	"dems/internal/stored/durable"
+	"dems/internal/stored/segment"
 	"dems/node/storage"
 )
 

@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"dems/cluster"
-	"dems/internal/segment"
+	"dems/internal/stored/segment"
 )
 
 // errLacks means that this node has no intact copy of a segment.

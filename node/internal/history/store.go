@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 
 	"dems/cluster"
-	"dems/internal/durable"
-	"dems/internal/replica"
-	"dems/internal/segment"
+	"dems/internal/peer/replica"
+	"dems/internal/stored/durable"
+	"dems/internal/stored/segment"
 	"dems/internal/wait"
 )
 

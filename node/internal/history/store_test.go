@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/replica"
-	"dems/internal/segment"
+	"dems/internal/peer/replica"
+	"dems/internal/stored/segment"
 )
 
 func sealedOf(number uint64, facts []byte) cluster.SealedSegment {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/quote"
+	"dems/internal/program/quote"
 	"dems/internal/wait"
 	"dems/node/internal/directory"
 	"dems/node/internal/lifecycle"

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/ask"
+	"dems/internal/peer/ask"
 	"dems/node/internal/directory"
 	"dems/node/storage"
 	"dems/quorum"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/ask"
+	"dems/internal/peer/ask"
 	"dems/node/internal/directory"
 	"dems/quorum"
 )

@@ -8,7 +8,7 @@ import (
 
 	"dems"
 	"dems/fsm"
-	"dems/internal/legacy"
+	"dems/internal/stored/legacy"
 	"dems/node/election"
 	"dems/node/storage"
 

@@ -8,7 +8,7 @@ import (
 
 	"dems/backup"
 	"dems/cluster"
-	"dems/internal/segment"
+	"dems/internal/stored/segment"
 	"dems/node/internal/history"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/crash"
+	"dems/internal/program/crash"
 	"dems/node/internal/bugs"
 	"dems/node/internal/resources"
 	"dems/node/internal/state"

@@ -9,7 +9,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/crash"
+	"dems/internal/program/crash"
 	"dems/node/citylog"
 	"dems/node/internal/archive"
 	"dems/node/internal/bugs"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/ask"
-	"dems/internal/replica"
+	"dems/internal/peer/ask"
+	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/node/storage"
 	"dems/quorum"

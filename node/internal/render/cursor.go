@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"dems"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 
 	"github.com/go-json-experiment/json"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/ask"
 	"dems/internal/lineage"
+	"dems/internal/peer/ask"
 	"dems/internal/wait"
 )
 

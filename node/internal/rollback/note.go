@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 
 	"github.com/go-json-experiment/json"
 )

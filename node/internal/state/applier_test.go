@@ -16,7 +16,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/replica"
+	"dems/internal/peer/replica"
 	"dems/node/citylog"
 	"dems/node/internal/archive"
 	"dems/node/internal/bugs"

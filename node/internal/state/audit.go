@@ -6,7 +6,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/pace"
+	"dems/internal/program/pace"
 	"dems/internal/wait"
 	"dems/node/internal/bugs"
 	"dems/node/internal/resources"

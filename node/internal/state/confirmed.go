@@ -6,7 +6,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/confirm"
+	"dems/internal/peer/confirm"
 	"dems/quorum"
 )
 

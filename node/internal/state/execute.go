@@ -7,8 +7,8 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/crash"
 	"dems/internal/feature"
+	"dems/internal/program/crash"
 	"dems/node/election"
 	"dems/node/internal/refusals"
 	"dems/node/internal/resources"

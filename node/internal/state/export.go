@@ -13,7 +13,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/feature"
-	"dems/internal/pace"
+	"dems/internal/program/pace"
 	"dems/node/internal/bugs"
 	"dems/node/internal/resources"
 )

@@ -9,7 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/ask"
+	"dems/internal/peer/ask"
 	"dems/node/internal/bugs"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/quote"
+	"dems/internal/program/quote"
 	"dems/node/internal/bugs"
 	"dems/node/internal/refusals"
 	"dems/node/storage"

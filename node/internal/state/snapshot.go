@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dems/fsm"
-	"dems/internal/pace"
+	"dems/internal/program/pace"
 	"dems/node/election"
 	"dems/node/internal/bugs"
 	"dems/node/internal/resources"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 // Figures are measurements of the requests in a period.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dems/internal/testport"
+	"dems/test/testport"
 )
 
 // statusRemoved is the exit status of a removed node that is started again.

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"dems/access"
-	"dems/internal/testport"
+	"dems/test/testport"
 	"dems/transport"
 )
 

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/planted"
-	"dems/internal/testscale"
+	"dems/test/planted"
+	"dems/test/testscale"
 )
 
 // Programs is the folder with demsd and demsctl, built once for all tests.

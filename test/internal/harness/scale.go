@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dems/internal/testscale"
+	"dems/test/testscale"
 )
 
 // Pace is the least time between the requests of one client. At the short scale, clients leave most of

@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"dems/frontend/rest"
-	"dems/internal/testscale"
 	"dems/internal/wait"
 	"dems/test/conformance"
 	"dems/test/fakecluster"
+	"dems/test/testscale"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"dems/internal/envfile"
+	"dems/internal/program/envfile"
 )
 
 // MachineConfig is the default of DEMS_CONFIG. demsd setup writes it, for root alone.

@@ -11,8 +11,8 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/internal/input"
-	"dems/internal/socket"
+	"dems/internal/program/input"
+	"dems/internal/program/socket"
 )
 
 // Connect returns a client for the user of this invocation, who may be nobody.

@@ -10,8 +10,8 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/internal/input"
-	"dems/internal/sheet"
+	"dems/internal/importing/sheet"
+	"dems/internal/program/input"
 )
 
 // ParseType parses the name of a type. Only a front end knows whether an own one exists, and whether its s is

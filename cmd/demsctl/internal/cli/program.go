@@ -10,7 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"dems/client"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // Program is one invocation: its input and output, and the global flags.

@@ -19,8 +19,8 @@ import (
 	"dems/drill/report"
 	"dems/drill/target"
 	"dems/drill/traffic"
-	"dems/internal/commandline"
-	"dems/internal/quote"
+	"dems/internal/program/commandline"
+	"dems/internal/program/quote"
 )
 
 // openTimeout bounds finding the processes of a cluster.

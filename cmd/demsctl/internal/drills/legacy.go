@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems/drill/load"
-	"dems/internal/commandline"
+	"dems/internal/program/commandline"
 )
 
 // acceptLegacyBenchFlags gives bench the flags of commit 0efb4f2.

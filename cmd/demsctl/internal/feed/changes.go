@@ -11,7 +11,7 @@ import (
 
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/bookmark"
+	"dems/internal/stored/bookmark"
 	"dems/internal/wait"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"dems"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/bookmark"
-	"dems/internal/durable"
-	"dems/internal/input"
+	"dems/internal/program/input"
+	"dems/internal/stored/bookmark"
+	"dems/internal/stored/durable"
 )
 
 // maxCursorBytes is the size of the largest file that is read as a cursor.

@@ -11,9 +11,9 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/bookmark"
-	"dems/internal/input"
-	"dems/internal/webhook"
+	"dems/cmd/demsctl/internal/webhook"
+	"dems/internal/program/input"
+	"dems/internal/stored/bookmark"
 )
 
 // relay posts changes to a receiver, one at a time.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dems/internal/webhook"
+	"dems/cmd/demsctl/internal/webhook"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 
 	"dems/client"
 	"dems/cluster"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 )
 
 const (

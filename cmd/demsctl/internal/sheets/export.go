@@ -13,8 +13,8 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/importer"
-	"dems/internal/sheet"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/sheet"
 	"dems/internal/wait"
 )
 

@@ -13,7 +13,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/sheet"
+	"dems/internal/importing/sheet"
 )
 
 var (

@@ -17,8 +17,8 @@ import (
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/field"
-	"dems/internal/importer"
-	"dems/internal/sheet"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/sheet"
 )
 
 // Commands returns import and export.

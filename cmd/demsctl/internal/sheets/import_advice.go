@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"dems/internal/sheet"
+	"dems/internal/importing/sheet"
 )
 
 // explain returns the error of a file that is not imported: its problems, and the command that settles them.

@@ -11,8 +11,8 @@ import (
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/feature"
-	"dems/internal/importer"
-	"dems/internal/sheet"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/sheet"
 )
 
 // fewEvents is the number of events up to which asking for each is quicker than an export of the city.

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/quote"
-	"dems/internal/sheet"
+	"dems/internal/importing/sheet"
+	"dems/internal/program/quote"
 )
 
 // repeatedFlag has the values of a flag such as --column. It is no list of pflag, since a value may have commas and spaces.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dems/internal/sheet"
+	"dems/internal/importing/sheet"
 )
 
 func rejectsFormat(path string) sheet.Format {

@@ -12,9 +12,9 @@ import (
 	"dems"
 	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/field"
-	"dems/internal/importer"
-	"dems/internal/sheet"
-	"dems/internal/sheet/when"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/sheet"
+	"dems/internal/importing/sheet/when"
 )
 
 // importReport prints rows as they come, and the counts at the end. With -o json all of it is one

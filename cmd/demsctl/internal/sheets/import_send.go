@@ -11,8 +11,8 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/importer"
-	"dems/internal/sheet"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/sheet"
 )
 
 // importSender sends the commands of a plan through one batch stream.

@@ -6,7 +6,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/internal/sheet"
+	"dems/internal/importing/sheet"
 )
 
 func TestUnansweredImportAsksForNoKey(t *testing.T) {

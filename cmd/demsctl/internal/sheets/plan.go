@@ -12,9 +12,9 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/commandline"
-	"dems/internal/importer"
-	"dems/internal/planfile"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/planfile"
+	"dems/internal/program/commandline"
 	"dems/internal/seating"
 	"dems/internal/wait"
 )

@@ -13,10 +13,10 @@ import (
 
 	"dems"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/commandline"
-	"dems/internal/importer"
-	"dems/internal/planfile"
-	"dems/internal/sheet"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/planfile"
+	"dems/internal/importing/sheet"
+	"dems/internal/program/commandline"
 )
 
 // planJob puts the plan of one file.

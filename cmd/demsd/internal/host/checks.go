@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"time"
 
-	"dems/internal/keyfile"
-	"dems/internal/quote"
+	"dems/internal/program/quote"
+	"dems/internal/stored/keyfile"
 )
 
 // leastFreeMiB is the room that a new server needs: a node refuses sales long before its disk is full.

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"dems"
-	"dems/internal/envfile"
-	"dems/internal/input"
-	"dems/internal/keyfile"
+	"dems/internal/program/envfile"
+	"dems/internal/program/input"
+	"dems/internal/stored/keyfile"
 	"dems/node/storage"
 )
 

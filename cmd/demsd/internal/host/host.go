@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"dems/client"
-	"dems/internal/socket"
+	"dems/internal/program/socket"
 	"dems/internal/wait"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"dems/client"
 	"dems/cluster"
-	"dems/internal/durable"
+	"dems/internal/stored/durable"
 	"dems/node/storage"
 )
 

@@ -13,9 +13,9 @@ import (
 	"dems"
 	"dems/access"
 	"dems/client"
-	"dems/internal/durable"
-	"dems/internal/envfile"
-	"dems/internal/quote"
+	"dems/internal/program/envfile"
+	"dems/internal/program/quote"
+	"dems/internal/stored/durable"
 )
 
 // Options are what the operator asks of a setup.

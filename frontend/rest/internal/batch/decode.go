@@ -12,7 +12,7 @@ import (
 	"dems"
 	"dems/frontend/rest/internal/api"
 	"dems/internal/field"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // browseName is the operation of a line that asks for a page of events.

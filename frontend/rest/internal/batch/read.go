@@ -5,7 +5,7 @@ import (
 
 	"dems"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/input"
+	"dems/internal/program/input"
 )
 
 // maxDiscardedBytes is how much of a request is read after its stream has ended.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"dems"
-	"dems/internal/planfile"
-	"dems/internal/sheet"
+	"dems/internal/importing/planfile"
+	"dems/internal/importing/sheet"
 )
 
 // HallPreview says how a file is read as the plan of a hall.

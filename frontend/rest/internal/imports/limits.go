@@ -3,7 +3,7 @@ package imports
 import (
 	"time"
 
-	"dems/internal/sheet"
+	"dems/internal/importing/sheet"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"unicode/utf8"
 
 	"dems/frontend/rest/internal/api"
-	"dems/internal/importer"
-	"dems/internal/planfile"
-	"dems/internal/sheet"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/planfile"
+	"dems/internal/importing/sheet"
 )
 
 // The parameters of a query, beside the flags of demsctl import.

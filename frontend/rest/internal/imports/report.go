@@ -8,8 +8,8 @@ import (
 
 	"dems"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/importer"
-	"dems/internal/sheet"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/sheet"
 )
 
 // Preview says how a file is read, and what its import would do.

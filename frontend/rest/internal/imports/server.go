@@ -14,9 +14,9 @@ import (
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
-	"dems/internal/importer"
-	"dems/internal/pace"
-	"dems/internal/sheet"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/sheet"
+	"dems/internal/program/pace"
 )
 
 // Cluster is what imports need of a cluster.

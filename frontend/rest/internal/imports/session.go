@@ -11,7 +11,7 @@ import (
 	"dems"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
-	"dems/internal/importer"
+	"dems/internal/importing/importer"
 )
 
 // session is the cluster as one manager may use it. It implements importer.Cluster and importer.Sender.

@@ -12,7 +12,7 @@ import (
 	"dems"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/importer"
+	"dems/internal/importing/importer"
 )
 
 // Read implements importer.Cluster. It exports the manager's city. Other cities can only be browsed.

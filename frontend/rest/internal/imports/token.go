@@ -12,7 +12,7 @@ import (
 
 	"dems"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/sheet"
+	"dems/internal/importing/sheet"
 )
 
 // token is the plan of a preview. Any front end can check with it that an import matches the preview.

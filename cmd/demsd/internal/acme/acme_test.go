@@ -1,0 +1,101 @@
+package acme
+
+import (
+	"errors"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/test/pebble"
+	"dems/test/testport"
+)
+
+// newManager returns a manager whose port is free, so that certmagic answers the challenges there.
+func newManager(t *testing.T, change func(*Config)) (*Manager, *pebble.Authority) {
+	t.Helper()
+	address := testport.Address(t)
+	authority := pebble.Start(t, pebble.Config{HTTP: address, HTTPS: address, Lifetime: 90 * 24 * time.Hour})
+	config := Config{
+		Domain: "tickets.example.test", Directory: authority.Directory, Roots: authority.Roots, Dir: t.TempDir(),
+		HTTPS: net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address)), Logger: slog.New(slog.DiscardHandler),
+	}
+	change(&config)
+	m, err := New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m, authority
+}
+
+func wantFailure(t *testing.T, m *Manager, text string) error {
+	t.Helper()
+	err := m.maintain(t.Context())
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Fatalf("got %v, want %q", err, text)
+	}
+	return err
+}
+
+func TestNoOrderWithoutRoom(t *testing.T) {
+	m, authority := newManager(t, func(c *Config) { c.Dir = os.DevNull })
+	_ = wantFailure(t, m, "cannot store it in "+os.DevNull)
+	if authority.Requests.Load() != 0 || m.NotAfter().After(time.Now()) {
+		t.Errorf("%d requests, a certificate until %v", authority.Requests.Load(), m.NotAfter())
+	}
+}
+
+func TestUnstoredCertificateIsNotOrderedAgain(t *testing.T) {
+	m, authority := newManager(t, func(*Config) {})
+	if err := os.Mkdir(m.file, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	_ = wantFailure(t, m, "cannot store it")
+	if due := m.untilDue().Round(time.Hour); due != 60*24*time.Hour {
+		t.Errorf("due in %v", due)
+	}
+
+	authority.Requests.Store(0)
+	if err := errors.Join(os.Remove(m.file), m.maintain(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	restarted, err := New(m.config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if restarted.Problem() != nil || authority.Requests.Load() != 0 {
+		t.Errorf("%v, after %d requests", restarted.Problem(), authority.Requests.Load())
+	}
+}
+
+func TestRefusalsAreRetriedSlowly(t *testing.T) {
+	m, _ := newManager(t, func(c *Config) {
+		c.HTTPS = net.TCPAddrFromAddrPort(netip.MustParseAddrPort(testport.Address(t)))
+	})
+	err := wantFailure(t, m, "does not find this server")
+	var pause time.Duration
+	for _, minutes := range []time.Duration{15, 30, 60, 60} {
+		if pause = nextPause(pause, err); pause != minutes*time.Minute {
+			t.Errorf("a pause of %v, want %d minutes", pause, minutes)
+		}
+	}
+}
+
+func TestUntrustedAuthority(t *testing.T) {
+	m, _ := newManager(t, func(c *Config) { c.Roots = nil })
+	_ = wantFailure(t, m, "needs --acme-ca")
+}
+
+func TestParseDomain(t *testing.T) {
+	for typed, want := range map[string]string{
+		" https://Tickets.Example.org/ ": "tickets.example.org", "bühne.example.": "xn--bhne-0ra.example",
+		" ": "", "a..b": "", "a.test,b.test": "", "a.test:443": "", "../a": "", "192.0.2.1": "",
+	} {
+		if got, err := ParseDomain(typed); got != want || (err != nil) != (want == "") {
+			t.Errorf("%q: %q, %v", typed, got, err)
+		}
+	}
+}

@@ -1,0 +1,208 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"dems/internal/importing/sheet"
+)
+
+// Advice is what a second run needs to import a file.
+type Advice struct {
+	// Flags are to be added to those of the first run. Without any, only a change of the file helps.
+	Flags []sheet.Flag
+	// Left are the problems that remain with these flags.
+	Left *Problems
+	// Trial is the dry run with them. It is nil without flags, if the columns are still not clear, and if the file
+	// can do without them.
+	Trial *Trial
+}
+
+// Advise finds every flag that a blocked plan needs. One flag often uncovers the need for the next, as a year does
+// that for an order of dates, so it plans again with each until no further one helps.
+func (p *Plan) Advise(ctx context.Context, cluster Cluster) (*Advice, error) {
+	return p.advise(ctx, cluster, nil)
+}
+
+// advise is Advise with some flags to begin with.
+func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) (*Advice, error) {
+	const rounds = 12 // more than there are kinds of flags that depend on each other
+
+	var advised, tried []sheet.Flag
+	plan := p
+
+	for round := range rounds {
+		flags := plan.nextFlags(tried)
+		if round == 0 && first != nil {
+			flags = first
+		}
+		if len(flags) == 0 {
+			break
+		}
+		tried = append(tried, flags...)
+
+		next, err := plan.with(ctx, flags, false, cluster)
+		if err != nil {
+			return nil, err
+		}
+
+		harmful, err := plan.takesOtherEvents(flags, next)
+		if err != nil {
+			return nil, err
+		}
+		if !harmful {
+			advised, plan = append(advised, flags...), next
+		}
+	}
+
+	advice := &Advice{Flags: advised, Left: &plan.Problems}
+	if left := advice.Left; len(left.Headers) > 0 {
+		return advice, nil
+	} else if left.Rows > 0 && left.Rows+plan.cancelled+plan.unchosen < p.file.Rows && !p.options.SkipInvalid {
+		advice.Flags = append(advised, sheet.Flag{
+			Name: FlagSkipInvalid, Why: "imports the other rows; --rejects FILE writes those that are left out",
+		})
+	}
+	if len(advice.Flags) == 0 || !p.Blocked() {
+		return advice, nil
+	}
+	if err := p.tryOut(ctx, advice, plan.reading.CategoryFlag, cluster); err != nil {
+		return nil, err
+	}
+
+	if event := plan.reading.EventFlag; advice.Trial.lacksEvent && event != nil && first == nil {
+		return p.advise(ctx, cluster, []sheet.Flag{*event})
+	}
+	return advice, nil
+}
+
+// tryOut gives advice its trial. It adds the flag for categories, which may be nil, if more rows arrive with it.
+func (p *Plan) tryOut(ctx context.Context, advice *Advice, categories *sheet.Flag, cluster Cluster) error {
+	try := func(flags []sheet.Flag) (*Trial, error) {
+		blank := slices.ContainsFunc(flags, hasBlank)
+		plan, err := p.with(ctx, flags, !blank, cluster)
+		if err != nil {
+			return nil, err
+		}
+		return plan.try(blank)
+	}
+
+	var err error
+	if advice.Trial, err = try(advice.Flags); err != nil || !advice.Trial.lacksCategory || categories == nil {
+		return err
+	}
+
+	flags := append(advice.Flags, *categories)
+	trial, err := try(flags)
+	if err == nil && trial.Arriving > advice.Trial.Arriving && trial.Counts.Invalid == advice.Trial.Counts.Invalid {
+		advice.Flags, advice.Trial = flags, trial
+	}
+	return err
+}
+
+// takesOtherEvents reports whether flags make IDs of keys that seem to be those of other events, from another file.
+// The next plan is the one with these flags.
+func (p *Plan) takesOtherEvents(flags []sheet.Flag, next *Plan) (bool, error) {
+	if !slices.ContainsFunc(flags, p.isIDFlag) {
+		return false, nil
+	}
+
+	before, err := p.countRetitles()
+	if err != nil {
+		return false, err
+	}
+	after, err := next.countRetitles()
+	return after > before, err
+}
+
+// countRetitles counts the rows with an ID whose event has another title. It reads the rows again, since the plan
+// does not keep their titles.
+func (p *Plan) countRetitles() (count int, err error) {
+	if len(p.events) == 0 {
+		return 0, nil
+	}
+
+	for row, err := range p.reading.Rows() {
+		if err != nil {
+			return 0, err
+		}
+
+		claim, present := p.claims.get(row.Command.Event), p.events.get(row.Command.Event)
+		isPresent := present != nil && claim != nil && claim.index == row.Index
+		if isPresent && fitOf(fold(row.Details.Title), present.event().title) == noFit {
+			count++
+		}
+	}
+	return count, nil
+}
+
+func (p *Plan) isIDFlag(flag sheet.Flag) bool {
+	return p.reading.IDFlag != nil && flag == *p.reading.IDFlag
+}
+
+// with plans again with more flags.
+func (p *Plan) with(ctx context.Context, flags []sheet.Flag, dryRun bool, cluster Cluster) (*Plan, error) {
+	options := p.options
+	options.KeepCauses, options.DryRun = false, dryRun
+
+	for _, flag := range flags {
+		flag.Value = cmp.Or(flag.StandIn, flag.Value)
+		if err := options.Set(flag); err != nil {
+			return nil, err
+		}
+	}
+	return Prepare(ctx, p.file, options, cluster)
+}
+
+// nextFlags returns the flags to try next. Those of columns come first, since the rest depends on them.
+func (p *Plan) nextFlags(tried []sheet.Flag) []sheet.Flag {
+	var ofHeaders, ofRows []sheet.Flag
+	for _, problem := range p.Problems.Headers {
+		if problem.Fix != nil {
+			ofHeaders = append(ofHeaders, *problem.Fix)
+		}
+	}
+	for _, group := range p.Problems.Groups {
+		if group.fix != nil {
+			ofRows = append(ofRows, *group.fix)
+		}
+	}
+
+	for _, candidates := range [][]sheet.Flag{ofHeaders, p.reading.Suggestions, p.hopelessColumns(), ofRows} {
+		var flags []sheet.Flag
+		for _, flag := range candidates {
+			isSame := func(other sheet.Flag) bool {
+				return other.Name == flag.Name && (!slices.Contains(sheet.Repeatable, flag.Name) || other.Value == flag.Value)
+			}
+			if !slices.ContainsFunc(tried, isSame) && !slices.ContainsFunc(flags, isSame) {
+				flags = append(flags, flag)
+			}
+		}
+
+		if len(flags) > 0 {
+			return flags
+		}
+	}
+	return nil
+}
+
+// hopelessColumns returns the flags that leave out columns for which too many rows fail. A few rows are better mended.
+func (p *Plan) hopelessColumns() (flags []sheet.Flag) {
+	const fewRows = 2
+
+	failures := make(map[sheet.Flag]int)
+	for _, group := range p.Problems.Groups {
+		first := group.Examples[0]
+		if first.Without == nil {
+			continue
+		}
+
+		failures[*first.Without] += group.Count
+		count := failures[*first.Without]
+		if count > fewRows && 100*count > first.Tolerance*p.file.Rows {
+			flags = append(flags, *first.Without)
+		}
+	}
+	return flags
+}

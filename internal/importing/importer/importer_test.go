@@ -1,0 +1,397 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"dems"
+	"dems/internal/importing/sheet"
+)
+
+// model is a cluster that does every step.
+type model struct {
+	t      rapid.TB
+	level  uint8
+	types  []dems.NamedType
+	events map[dems.EventKey]dems.EventView
+	guests map[dems.EventKey][]dems.UserID
+}
+
+func newModel(t rapid.TB, level uint8) *model {
+	return &model{t: t, level: level, events: map[dems.EventKey]dems.EventView{}, guests: map[dems.EventKey][]dems.UserID{}}
+}
+
+func (m *model) keys() []dems.EventKey {
+	return slices.SortedFunc(maps.Keys(m.events), func(a, b dems.EventKey) int { return m.events[a].Compare(m.events[b]) })
+}
+
+func (m *model) Read(_ context.Context, _ Query, each func(dems.ExportLine) error) (err error) {
+	for _, key := range m.keys() {
+		err = cmp.Or(err, each(dems.ExportLine{Kind: dems.ExportEvent, Event: m.events[key]}))
+		for _, guest := range m.guests[key] {
+			err = cmp.Or(err, each(dems.ExportLine{Kind: dems.ExportBooking, Event: m.events[key], Customer: guest}))
+		}
+	}
+	return err
+}
+
+func (m *model) Ask(context.Context, []dems.Command, func(*dems.Command, *Answer)) error { return nil }
+
+func (m *model) Plan(context.Context, dems.PlanID) (*dems.Plan, error) { return nil, nil }
+
+func (m *model) Places(context.Context, dems.EventKey) (*dems.PlaceMap, error) { return nil, nil }
+
+func (m *model) book(key dems.EventKey, customer dems.UserID) {
+	event := m.events[key]
+	event.Booked++
+	m.events[key], m.guests[key] = event, append(m.guests[key], customer)
+}
+
+func (m *model) bookAll() {
+	for _, key := range m.keys() {
+		m.book(key, dems.UserID{City: key.ID.City, Role: dems.Customer})
+	}
+}
+
+func (m *model) must(err error) {
+	m.t.Helper()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// plan reads a table with flags such as "similar=add".
+func (m *model) plan(table string, flags ...string) *Plan {
+	var options Options
+	options.User, _ = dems.ParseUserID("TORM0001")
+	options.Catalogue, options.Level = dems.Catalogue{Cities: dems.DefaultCities(), Types: m.types}, m.level
+	options.CityNamed = func(name string) (dems.City, error) { return dems.City{}, fmt.Errorf("%q is not a city", name) }
+
+	for _, flag := range flags {
+		name, value, _ := strings.Cut(flag, "=")
+		m.must(options.Set(sheet.Flag{Name: name, Value: value}))
+	}
+
+	file, err := sheet.Open(context.Background(), strings.NewReader(table), "", "", options.Columns...)
+	m.must(err)
+	plan, err := Prepare(context.Background(), file, options, m)
+	m.must(err)
+	return plan
+}
+
+// run imports a table of seminars with 9 seats, and returns a line for each step, or the problems.
+func (m *model) run(table string, flags ...string) string {
+	return m.do(m.plan(table, append([]string{"type=seminar", "capacity=9"}, flags...)...))
+}
+
+func (m *model) do(plan *Plan) string {
+	if plan.Blocked() {
+		return "problems: " + strings.Join(plan.Problems.Lines(nil), "\n")
+	}
+	m.types = append(m.types, plan.NewTypes()...)
+
+	var lines []string
+	for step, err := range plan.Steps() {
+		m.must(err)
+		command, outcome := step.Command, step.Expected.String()
+		event, exists := m.events[command.Event]
+
+		switch {
+		case step.Unchanged:
+			outcome = "unchanged"
+		case step.Refusal != nil:
+			outcome = step.Refusal.Code.String()
+		case command.Op == dems.BookEvent:
+			m.book(command.Event, command.Customer)
+		case exists != (step.Expected == dems.Updated):
+			m.t.Fatalf("%s is to be %s", command.Event, outcome)
+		default:
+			event.Key, event.Capacity = command.Event, cmp.Or(command.Capacity, event.Capacity)
+			event.Details = new(command.Patch.Apply(event.Body().Details))
+			m.events[command.Event] = event
+		}
+		lines = append(lines, outcome+" "+digest.ReplaceAllString(command.Event.ID.String(), "$1"))
+	}
+	return strings.Join(lines, ", ")
+}
+
+var digest = regexp.MustCompile(`-[0-9a-f]{4}(\.\d+)?$`)
+
+const (
+	header = "date,time,title,venue\n"
+	chess  = "2031-03-04,18:00,Chess club,East\n"
+)
+
+func TestWhichEventARowIs(t *testing.T) {
+	const film, later = "2031-03-04,20:00,Film night,West\n", "2031-03-04,18:30,Chess club,East\n"
+	const ownChess, ownFilm = "TOR:chess-club-20310304-1800", "TOR:film-night-20310304-2000"
+
+	for _, test := range []struct {
+		name, before string
+		booked       bool
+		level        uint8
+		rows, flag   string
+		want         string
+	}{
+		{name: "a free slot", rows: chess, want: "created TORE040331"},
+		{name: "own IDs", rows: chess, flag: "ids=own", want: "created " + ownChess},
+		{name: "two for a slot", rows: chess + film, want: "created " + ownChess + ", created " + ownFilm},
+		{name: "no time", rows: "2031-03-04,,Café d'été,", want: "created TOR:cafe-dete-20310304"},
+		{name: "twice", rows: chess + chess, want: `problems: row 3, column title, value "Chess club": row 2 is for the same`},
+
+		{name: "the same", before: chess, rows: chess, want: "unchanged TORE040331"},
+		{name: "empty cells", before: chess, rows: "2031-03-04,,chess  club,", want: "updated TORE040331"},
+		{name: "more cells", before: "2031-03-04,evening,,", rows: chess, want: "updated TORE040331"},
+		{name: "only a slot", before: chess, rows: "2031-03-04,evening,,West", want: "updated TORE040331"},
+		{name: "several fit", before: chess + later, rows: "2031-03-04,,Chess club,", want: "problems: the row fits 2 events"},
+		{name: "another event", before: chess, booked: true, rows: film, want: "created " + ownFilm},
+		{name: "another, unbooked", before: chess, rows: film, want: "created " + ownFilm},
+
+		{name: "similar", before: chess, rows: later, want: "updated TORE040331"},
+		{name: "similar to another row's", before: chess, rows: later + chess, want: "created TOR:chess-club-20310304-1830, unchanged"},
+		{name: "similar and booked", before: chess, booked: true, rows: later,
+			want: `problems: this row ("Chess club" at 18:30) is similar to seminar/TORE040331 ("Chess club" at 18:00 in "East")`},
+		{name: "renamed and booked", before: chess, booked: true, rows: "2031-03-04,18:00,Go club,East", want: "problems: is similar to"},
+		{name: "update", before: chess, booked: true, rows: later, flag: "similar=update", want: "updated TORE040331"},
+		{name: "add", before: chess, booked: true, rows: later, flag: "similar=add", want: "created TOR:chess-club-20310304-1830"},
+		{name: "another slot", before: chess, rows: "2031-03-04,16:30,Chess club,East", want: "problems: similar to seminar/TORE040331"},
+		{name: "update into another slot", before: chess, rows: "2031-03-04,16:30,Chess club,East", flag: "similar=update",
+			want: "problems: a short event cannot be updated into another slot"},
+		{name: "update an own event", before: chess + film, rows: "2031-03-04,16:30,Chess club,East", flag: "similar=update",
+			want: "updated " + ownChess},
+
+		{name: "level 2", level: 2, before: chess, rows: film, want: "updated TORE040331"},
+		{name: "level 2, booked", level: 2, before: chess, booked: true, rows: film, want: "upgrade_required"},
+		{name: "level 2, two for a slot", level: 2, rows: chess + film, want: "problems: a second one needs level 3"},
+	} {
+		m := newModel(t, cmp.Or(test.level, 3))
+		m.run(header + test.before)
+		if test.booked {
+			m.bookAll()
+		}
+
+		got := m.run(header+test.rows, strings.Fields(test.flag)...)
+		want, isProblem := strings.CutPrefix(test.want, "problems: ")
+		if !strings.Contains(got, want) || isProblem != strings.HasPrefix(got, "problems: ") {
+			t.Errorf("%s: got %s, want %s", test.name, got, test.want)
+		}
+	}
+}
+
+func (m *model) expect(table, want string, flags ...string) {
+	m.t.Helper()
+	if got := m.run(table, flags...); !strings.Contains(got, want) {
+		m.t.Errorf("%q: got %s, want %s", table, got, want)
+	}
+}
+
+func TestEventThatHasMovedIsNotReplaced(t *testing.T) {
+	m := newModel(t, 3)
+	m.run(header+chess, "ids=own")
+	id := m.keys()[0].ID.String()
+
+	m.expect("eventID,date\n"+id+",2031-05-01", "updated TOR:chess-club-20310304-1800")
+	m.expect(header+chess, "created TOR:chess-club-20310304-1800.2", "ids=own")
+	m.expect(header+chess, "unchanged TOR:chess-club-20310304-1800.2", "ids=own")
+	m.expect("eventID,title\nhamlet,Hamlet", "a new one needs a date")
+}
+
+func TestEndDateFollowsTheFile(t *testing.T) {
+	m := newModel(t, 3)
+	const table = "title,start,end\nFair,2031-03-04 20:00,"
+
+	for _, step := range [][2]string{
+		{"2031-03-06 17:00", "2031-03-06"}, {"2031-03-05 01:00", "2031-03-05"}, {"2031-03-04 22:00", ""},
+	} {
+		m.run(table + step[0])
+		if got := m.events[m.keys()[0]].Details.EndDate.String(); got != step[1] {
+			t.Errorf("after %s the end date is %q", step[0], got)
+		}
+		m.expect(table+step[0], "unchanged")
+	}
+
+	newModel(t, 2).expect(table+"2031-03-05 01:00", "created")
+	newModel(t, 2).expect(table+"2031-03-06 17:00", "upgrade_required")
+}
+
+func TestBookingsFindTheirEvents(t *testing.T) {
+	m := newModel(t, 3)
+	m.run(header + chess + "2031-03-04,18:00,Film night,West\n2031-03-05,9:00,Yoga,\n")
+	const bookings = "customer,date,time,title\n"
+
+	m.expect(bookings+"17,2031-03-04,,Film night\n17,2031-03-05,9:00,", "booked TOR:film-night-20310304-1800, booked TORM050331")
+	m.expect(bookings+"17,2031-03-04,18:00,Film night", "unchanged")
+	m.expect(bookings+"17,2031-03-04,18:00,", "the row fits 2 events")
+	m.expect(bookings+"17,2031-03-05,10:00,Pilates", "event_not_found")
+}
+
+func TestAdviceNamesEveryFlag(t *testing.T) {
+	const row = ",4/3,10h - 13h,Town,0,"
+	long := strings.Repeat("x", 2001)
+
+	for table, want := range map[string]string{
+		"Artists,Quand,Heure,city,seats,description\nA" + row + long + "\nB" + row + "\nC" + row + "\nD,never,,,,": "column=Quand=date " +
+			"column=Artists=title column=city=ignore shorten= year=2000 type=event capacity=100 date-order=dmy add-types= skip-invalid=",
+		"id,type,seats," + header + "a7,seminar,3," + chess + "b8,seminar,3," + chess: "column=id=eventID",
+		"type,seats,room," + header + "seminar,3,2," + chess:                          "column=room=ignore",
+	} {
+		m := newModel(t, 3)
+		advice, err := m.plan(table).Advise(t.Context(), m)
+		m.must(err)
+
+		var flags []string
+		for _, flag := range advice.Flags {
+			flags = append(flags, flag.Name+"="+flag.Value)
+		}
+		if got := strings.Join(flags, " "); got != want {
+			t.Errorf("%.60q: got %s, want %s", table, got, want)
+		}
+		if got := m.do(m.plan(table, flags...)); !strings.HasPrefix(got, "created") {
+			t.Errorf("%.60q with %s: %s", table, flags, got)
+		}
+	}
+}
+
+func TestProblemsAreGroupedByCause(t *testing.T) {
+	table := "event,type,seats\nTORM040331,Gig,lots\n" + strings.Repeat("TORM040331,Film,3\n", 20) + "TORM040331,Talk,3\n"
+
+	newModel(t, 3).expect(table, `problems: row 2, column type, value "Gig": the cluster has no such type; --add-types adds it
+  22 rows have this cause: also row 3 "Film", row 4, row 5, row 6, row 7, row 8, row 9, row 10, row 11, row 23 "Talk", and 11 more
+row 2, column seats, value "lots": write a whole number from 1 to 1000000`)
+}
+
+// drawTable draws a few rows from so few values that they often collide.
+func drawTable(t *rapid.T) string {
+	table := "date,time,title,venue,type,description\n"
+	for range rapid.IntRange(1, 6).Draw(t, "rows") {
+		for _, values := range [][]string{
+			{"2031-03-04"}, {"", "evening", "9:00", "18:00", "20:00"}, {"", "Chess", "chess", "Film", "東京"}, {"", "East", "West"},
+			{"seminar", "seminar", "play"},
+		} {
+			table += rapid.SampledFrom(values).Draw(t, "cell") + ","
+		}
+		table += rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "description") + "\n"
+	}
+	return table
+}
+
+func TestImportingAgainChangesNothingAndReplacesNoEvent(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		m := newModel(t, 3)
+
+		for range 4 {
+			table := drawTable(t)
+			similar := rapid.SampledFrom([]string{"ids=auto", "ids=own", "similar=add", "similar=update"}).Draw(t, "flag")
+			flags := []string{"add-types", similar}
+			if rapid.Bool().Draw(t, "skip") {
+				flags = append(flags, "skip-invalid")
+			}
+
+			before := maps.Clone(m.events)
+			for _, key := range m.keys() {
+				t.Logf("before: %s, %d booked", pack(m.events[key]).event(), m.events[key].Booked)
+			}
+			first := m.run(table, flags...)
+			for key, old := range before {
+				checkNotReplaced(t, old, m.events[key], similar == "similar=update")
+			}
+
+			if again := m.run(table, flags...); strings.Contains(again, "created ") || strings.Contains(again, "updated TOR") {
+				t.Fatalf("%s%v\nfirst: %s\nagain: %s", table, flags, first, again)
+			}
+
+			for _, key := range m.keys() {
+				if rapid.Bool().Draw(t, "book") {
+					m.book(key, dems.UserID{City: key.ID.City, Role: dems.Customer})
+				}
+			}
+		}
+	})
+}
+
+// checkNotReplaced fails if an event has become another one, or if a booked one has changed its title or time unasked.
+func checkNotReplaced(t *rapid.T, before, after dems.EventView, asked bool) {
+	was, is := pack(before).event(), pack(after).event()
+	keepsTitle, keepsStart := was.title == "" || was.title == is.title, was.start == 0 || was.start == is.start
+
+	if !keepsTitle && !keepsStart || before.Booked > 0 && !asked && !(keepsTitle && keepsStart) {
+		t.Fatalf("%s became %s", was, is)
+	}
+}
+
+// queryRecorder is a model that keeps its last query.
+type queryRecorder struct {
+	*model
+	query Query
+}
+
+func (r *queryRecorder) Read(ctx context.Context, query Query, each func(dems.ExportLine) error) error {
+	r.query = query
+	return r.model.Read(ctx, query, each)
+}
+
+func TestLongTableAsksForAllEvents(t *testing.T) {
+	for rows, wantsAll := range map[int]bool{maxListed: false, maxListed + 1: true} {
+		table := "eventID,date\n"
+		for row := range rows {
+			table += fmt.Sprintf("e%d,2031-03-04\n", row)
+		}
+
+		cluster := &queryRecorder{model: newModel(t, 3)}
+		cluster.run(table)
+		plan := cluster.plan(table, "type=seminar")
+		plan, err := plan.with(t.Context(), nil, false, cluster)
+		cluster.must(err)
+
+		if got := cluster.query; got.AllEvents != wantsAll || len(got.Events) != maxListed {
+			t.Errorf("%d rows: the query lists %d events, and AllEvents is %t", rows, len(got.Events), got.AllEvents)
+		}
+		if got := strings.Count(cluster.do(plan), "unchanged"); got != rows {
+			t.Errorf("%d of %d rows are unchanged", got, rows)
+		}
+	}
+}
+
+func TestKeysOfOtherEventsAreNotAdvisedAsIDs(t *testing.T) {
+	const table = "id,type,seats," + header + "a7,seminar,3," + chess + "b8,seminar,3," + chess
+
+	for title, wantsIDs := range map[string]bool{"chess  club": true, "Film night": false} {
+		m := newModel(t, 3)
+		m.expect("eventID,date,title\na7,2031-05-01,"+title, "created TOR:a7")
+		advice, err := m.plan(table).Advise(t.Context(), m)
+		m.must(err)
+
+		makesIDs := func(flag sheet.Flag) bool { return flag.Value == "id=eventID" }
+		if slices.ContainsFunc(advice.Flags, makesIDs) != wantsIDs {
+			t.Errorf("a7 is %q: got %v", title, advice.Flags)
+		}
+	}
+}
+
+func TestKeysUnderForeignHeadingsTellDoublesApart(t *testing.T) {
+	m := newModel(t, 3)
+	plan := m.plan("Tunnus,"+header+"4711,"+chess+"4790,"+chess, "type=seminar", "capacity=9")
+	advice, err := plan.Advise(t.Context(), m)
+	m.must(err)
+
+	if len(advice.Flags) != 1 || advice.Flags[0].Value != "Tunnus=eventID" || advice.Trial.Arriving != 2 {
+		t.Errorf("got %v and %+v", advice.Flags, advice.Trial)
+	}
+}
+
+func TestLaterRefusalOfAGuestIsNamed(t *testing.T) {
+	m := newModel(t, 3)
+	m.run(header + chess)
+
+	m.expect("customer,RSVP\n17,Yes\n17,No", `problems: row 2, value "TORC:17": row 3 says that this guest does not come`,
+		"set=event=TORE040331")
+	m.expect("customer,RSVP\n17,No\n17,Yes", "booked TORE040331", "set=event=TORE040331")
+}

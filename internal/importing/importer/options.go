@@ -1,0 +1,82 @@
+package importer
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"dems/internal/importing/sheet"
+)
+
+// Options say how a file is read and how ambiguous rows are handled.
+type Options struct {
+	sheet.Options
+
+	Similar     Similar
+	OwnIDs      bool // new events get own IDs even where a short one is free
+	SkipInvalid bool // rows with problems are left out, and the rest is imported
+	DryRun      bool // the steps will only be shown, so the plan finds out what only sending them would
+	KeepCauses  bool // the plan keeps the cause of each such row
+
+	// These bound the memory and the time of a plan; 0 is no limit. Beyond one, sheet.IsLimit is true of the error.
+	MaxEvents      int // of the cluster that rows may be about
+	MaxKeptBytes   int // of those events, and of the seats that the customers of the rows have
+	MaxEventsOfDay int // of one type, in the cluster and in the file. Each row is compared with each of them
+}
+
+// CheckFormat refuses the options that cannot change what a line of NDJSON does.
+func (o *Options) CheckFormat(format sheet.Format) error {
+	forCells := o.Type != "" || o.Capacity != 0 || o.DateOrder != "" || o.Year != 0 || o.Columns != nil || o.Shorten ||
+		o.Values != sheet.Values{} || o.Choices != nil || o.Earliest != nil || o.Zones != "" || o.TwoYears
+	if format == sheet.NDJSON && (forCells || o.Similar != "" || o.OwnIDs) {
+		return errors.New("--type, --capacity and --date-order are for tables, as are --year, --column, --shorten, " +
+			"--set, --only, --two-years, --earliest, --zones, --similar and --ids, and this is NDJSON: leave them out")
+	}
+	return nil
+}
+
+// Similar is the action for a row that is similar to an event. Without it, such a row is a problem.
+type Similar string
+
+// The choices.
+const (
+	Update Similar = "update"
+	Add    Similar = "add"
+)
+
+// The names of the flags, beside those of package sheet.
+const (
+	FlagSimilar     = "similar"
+	FlagIDs         = "ids"
+	FlagSkipInvalid = "skip-invalid"
+)
+
+// Flags has the names of all flags that Set takes.
+var Flags = []string{
+	sheet.FlagType, sheet.FlagCapacity, sheet.FlagDateOrder, sheet.FlagYear, sheet.FlagColumn, sheet.FlagAddTypes,
+	sheet.FlagShorten, FlagSimilar, FlagIDs, FlagSkipInvalid, sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest,
+	sheet.FlagZones, sheet.FlagTwoYears,
+}
+
+// Set takes a flag. A copy of the options that was made before stays as it is.
+func (o *Options) Set(flag sheet.Flag) error {
+	value := strings.ToLower(flag.Value)
+
+	switch flag.Name {
+	case FlagSimilar:
+		o.Similar = Similar(value)
+		if o.Similar != Update && o.Similar != Add {
+			return fmt.Errorf("--similar %q: write update or add", flag.Value)
+		}
+	case FlagIDs:
+		o.OwnIDs = value == "own"
+		if !o.OwnIDs && value != "auto" {
+			return fmt.Errorf("--ids %q: write own or auto", flag.Value)
+		}
+	case FlagSkipInvalid:
+		o.SkipInvalid = true
+	default:
+		return o.Options.Set(flag)
+	}
+	return nil
+}

@@ -1,0 +1,350 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+
+	"dems"
+	"dems/internal/feature"
+	"dems/internal/importing/sheet"
+)
+
+// Part is one of the rows of a step, with the seats that it asks for.
+type Part struct {
+	sheet.Place
+	Index int // of the row
+	dems.Item
+
+	ticket uint64
+}
+
+// party is the rows that make one command: those of an order, or those of a guest list for one booking.
+type party struct {
+	customer  dems.UserID
+	orderID   string
+	parts     []Part
+	seconds   uint32 // that a held order has left
+	turn      *turn
+	scheduled int // of its parts
+
+	present  []dems.Item // the order as the cluster has it
+	isHeld   bool        // there
+	revision uint64      // there; 0 without the order, and below level 4
+}
+
+// partyKey names a party. Only one without an order has an event and a category.
+type partyKey struct {
+	customer dems.UserID
+	orderID  string
+	event    string
+	category string
+}
+
+// keyOfParty returns the party that a row belongs to, if it belongs to one.
+func keyOfParty(row *sheet.Row) (key partyKey, belongs bool) {
+	command := &row.Command
+	switch {
+	case command.Op != dems.BookEvent && command.Op != dems.HoldSeat:
+		return key, false
+	case command.OrderID != "":
+		return partyKey{customer: command.Customer, orderID: command.OrderID}, true
+	case command.Ticket == 0 && command.Places == "", row.Line != 0: // a line of NDJSON is a command of its own
+		return key, false
+	}
+
+	event := command.Event.String()
+	if !command.Event.ID.Valid() {
+		w := newWish(row)
+		event = fmt.Sprint(w.day(), w.identity)
+	}
+	return partyKey{customer: command.Customer, event: event, category: command.Category}, true
+}
+
+func (p *Plan) partyOf(row *sheet.Row) *party {
+	if key, belongs := keyOfParty(row); belongs {
+		return p.parties[key]
+	}
+	return nil
+}
+
+// join adds a row to its party, if it has one.
+func (p *Plan) join(row *sheet.Row) {
+	key, belongs := keyOfParty(row)
+	if !belongs {
+		return
+	}
+
+	joined, command := p.parties[key], &row.Command
+	if joined == nil {
+		joined = &party{customer: key.customer, orderID: key.orderID}
+		p.parties[key] = joined
+	}
+
+	item := dems.Item{Event: command.Event, Seats: command.Count(), Category: command.Category, Apart: command.Apart}
+	if command.Places != "" { // they may be ranges, so partyStep counts them
+		item.Places, item.Seats, p.halls.hasPlaces = command.Places, command.Seats, true
+	}
+	joined.parts = append(joined.parts, Part{Place: row.Place, Index: row.Index, Item: item, ticket: command.Ticket})
+	joined.seconds = max(joined.seconds, command.Seconds)
+	p.orders = p.orders || key.orderID != ""
+}
+
+// rejectBrokenParties leaves out all rows of a party if one of them has a problem. Without --skip-invalid nothing is
+// sent anyway.
+func (p *Plan) rejectBrokenParties() {
+	if !p.options.SkipInvalid {
+		return
+	}
+
+	isInvalid := func(part Part) bool { return p.invalid[part.Index] }
+	var broken []*party
+	causes := make(map[*party]sheet.Place)
+
+	for key, candidate := range p.parties {
+		suspects := candidate.parts
+		if nameless := p.parties[partyKey{orderID: key.orderID}]; nameless != nil { // their customer cannot be read
+			suspects = append(slices.Clip(suspects), nameless.parts[0])
+		}
+
+		if at := slices.IndexFunc(suspects, isInvalid); at >= 0 {
+			broken, causes[candidate] = append(broken, candidate), suspects[at].Place
+		}
+	}
+	slices.SortFunc(broken, func(a, b *party) int { return a.parts[0].Index - b.parts[0].Index })
+
+	for _, b := range broken {
+		cause := fmt.Sprintf("these seats are booked together with those of %s, which has a problem", causes[b])
+		for _, part := range b.parts {
+			if !isInvalid(part) {
+				value := cmp.Or(b.orderID, b.customer.String())
+				p.reject(part.Index, &sheet.Problem{Place: part.Place, Value: value, Kind: "party", Cause: cause})
+			}
+		}
+	}
+}
+
+// orderQuestions returns a getOrder for each order.
+func (p *Plan) orderQuestions() (questions []dems.Command) {
+	for key, asked := range p.parties {
+		if key.orderID != "" && p.options.HasOrders() && !p.invalid[asked.parts[0].Index] {
+			questions = append(questions,
+				dems.Command{Op: dems.GetOrder, Customer: key.customer, Party: dems.Party{OrderID: key.orderID}})
+		}
+	}
+	return questions
+}
+
+func (o *party) noteOrder(answer *Answer) {
+	o.isHeld, o.revision = answer.Order.State == dems.Held.String(), answer.Order.Revision
+	for _, item := range answer.Order.Items {
+		o.present = append(o.present,
+			dems.Item{Event: dems.KeyOf(item.Type, item.ID), Seats: item.Seats, Category: item.Category, Places: item.Places})
+	}
+}
+
+// isAsSaid reports whether an item that an order has is the one that rows ask for.
+func isAsSaid(has, said dems.Item) bool {
+	return has.Event == said.Event && has.Category == said.Category && has.Seats == said.Seats && placesAgree(said.Places, has.Places)
+}
+
+// isPresent reports whether the order has an item of the rows.
+func (o *party) isPresent(said dems.Item) bool {
+	return slices.ContainsFunc(o.present, func(has dems.Item) bool { return isAsSaid(has, said) })
+}
+
+func indexOfItem(items []dems.Item, item dems.Item) int {
+	return slices.IndexFunc(items, func(other dems.Item) bool { return other.Event == item.Event && other.Category == item.Category })
+}
+
+// items adds up the rows by event and category. A ticket or a place that is listed again adds nothing. It stops at more items
+// than an order can have.
+func (o *party) items() (items []dems.Item) {
+	listed := make(map[Part]bool)
+	for _, part := range o.parts {
+		ticket := Part{Item: part.Item, ticket: part.ticket}
+		at := indexOfItem(items, part.Item)
+
+		switch {
+		case len(items) > dems.MaxOrderItems:
+			return items
+		case at < 0:
+			items = append(items, part.Item)
+		case part.ticket == 0 && part.Places == "", !listed[ticket]:
+			if items[at].Seats += part.Seats; items[at].Seats <= dems.MaxSeats {
+				items[at].Places = joinPlaces(items[at].Places, part.Places)
+			}
+		}
+		listed[ticket] = true
+	}
+	return items
+}
+
+// partyStep returns the step of a party.
+func (p *Plan) partyStep(o *party) Step {
+	step := Step{Place: o.parts[0].Place, Index: o.parts[0].Index, Parts: o.parts, Expected: dems.Booked}
+	step.categoryFlag = p.reading.CategoryFlag
+	step.Command = dems.Command{Op: dems.BookEvent, Customer: o.customer, Party: dems.Party{OrderID: o.orderID}}
+
+	var lost *dems.Error
+	for i := range o.parts {
+		part := &o.parts[i]
+		if w := p.wishes[part.Index]; w != nil {
+			part.Event = w.key
+		}
+		if part.Places != "" {
+			if unknown := p.layoutAfter(part.Event).complete(&part.Item); unknown != "" && lost == nil {
+				lost = &dems.Error{Code: dems.UnknownPlace, Detail: fmt.Sprintf(
+					"The plan has no place %q, which %s names, or has it in several sections.", unknown, part.Place)}
+			}
+			p.keptBytes += len(part.Places)
+		}
+		if p.checkKept() != nil || p.file.Proceed() != nil { // makeSteps reports it
+			return step
+		}
+		if !part.Event.ID.Valid() && lost == nil {
+			lost = p.wishes[part.Index].noEvent()
+			lost.Detail = part.Place.String() + ": " + lost.Detail
+		}
+	}
+
+	items := o.items()
+	step.Refusal = cmp.Or(lost, checkSize(items), o.checkPlaces(items))
+	switch {
+	case step.Refusal != nil:
+	case o.orderID == "":
+		step.Command.Event, step.Command.Seats, step.Command.Category = items[0].Event, items[0].Seats, items[0].Category
+		step.Command.Places = items[0].Places
+		p.compareBooking(&step)
+	default:
+		o.compareOrder(&step, items)
+		if feature.Has(p.options.Level, feature.Tickets) { // a put replaces all items, so it could undo a refund or a sale
+			step.Command.If = dems.Precondition{Revision: o.revision, Absent: o.present == nil}
+		}
+	}
+
+	if !step.Unchanged && step.Refusal == nil {
+		step.Refusal = p.foresee(&step, nil, slices.DeleteFunc(o.items(), o.isPresent))
+	}
+	return step
+}
+
+// checkPlaces refuses places that make no command.
+func (o *party) checkPlaces(items []dems.Item) *dems.Error {
+	if o.orderID == "" && len(items) > 1 {
+		return &dems.Error{Code: dems.MalformedRequest, Detail: "These places are of several categories; give their rows an orderID."}
+	}
+
+	for _, item := range items {
+		if !item.Places.CanPick(item.Seats) {
+			return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
+				"The rows say %s. Name one place for each seat, or none.", DescribeSeats(dems.Party{Seats: item.Seats, Places: item.Places}))}
+		}
+	}
+	return nil
+}
+
+// checkSize refuses more than one command can book.
+func checkSize(items []dems.Item) *dems.Error {
+	seats := uint32(0)
+	for _, item := range items {
+		seats += item.Seats
+	}
+
+	switch {
+	case len(items) > dems.MaxOrderItems:
+		return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
+			"An order has at most %d items, one for each event and category; give some rows another orderID.", dems.MaxOrderItems)}
+	case seats > dems.MaxSeats:
+		return &dems.Error{Code: dems.TooManySeats, Detail: fmt.Sprintf(
+			"These rows make %d seats, and a booking or an order has at most %d.", seats, dems.MaxSeats)}
+	}
+	return nil
+}
+
+// compareOrder completes the step of an order. Rows may add items to a booked order, since each city exports only
+// its own. They confirm a held one if they have all its items. No item that the order has is changed.
+func (o *party) compareOrder(step *Step, items []dems.Item) {
+	step.Command.Op, step.Command.Seconds = dems.PutOrder, o.seconds
+	if o.seconds != 0 {
+		step.Expected = dems.Held
+	}
+
+	for _, has := range o.present {
+		isNamed := slices.ContainsFunc(items, func(item dems.Item) bool { return item.Event == has.Event })
+		wouldConfirm := o.isHeld && o.seconds == 0
+		isSaid := slices.ContainsFunc(items, func(item dems.Item) bool { return isAsSaid(has, item) })
+		if (isNamed || wouldConfirm) && !isSaid {
+			step.Refusal = o.refuseChange(has, items)
+			return
+		}
+	}
+
+	added := slices.DeleteFunc(items, o.isPresent)
+	step.Command.Items = new(slices.Concat(o.present, added))
+	step.Unchanged = len(added) == 0 && (!o.isHeld || o.seconds != 0)
+	step.Refusal = checkSize(step.Command.OrderItems())
+}
+
+func (o *party) refuseChange(has dems.Item, items []dems.Item) *dems.Error {
+	code, verb, said := dems.AlreadyBooked, "has", "none"
+	if o.isHeld {
+		code, verb = dems.AlreadyHeld, "holds"
+	}
+	if at := indexOfItem(items, has); at >= 0 {
+		said = cmp.Or(string(items[at].Places), fmt.Sprint(items[at].Seats))
+	}
+
+	seats := DescribeSeats(dems.Party{Seats: has.Seats, Category: has.Category, OrderID: o.orderID, Places: has.Places})
+	return &dems.Error{Code: code, Detail: fmt.Sprintf("%s %s %s for %s, and the rows say %s. Import changes no seats: "+
+		"correct the rows, or change the order with demsctl order put.", o.customer, verb, seats, has.Event, said)}
+}
+
+// Split returns a step for each row, to report it. Its command has the event and the seats of that row.
+func (s *Step) Split() iter.Seq[Step] {
+	return func(yield func(Step) bool) {
+		if len(s.Parts) == 0 {
+			yield(*s)
+		}
+
+		for _, part := range s.Parts {
+			row := *s
+			row.Place, row.Index, row.Parts = part.Place, part.Index, nil
+			row.Command.Event, row.Command.Seats, row.Command.Category = part.Event, part.Seats, part.Category
+			row.Command.Places = part.Places
+			if !yield(row) {
+				return
+			}
+		}
+	}
+}
+
+// Explain adds to the detail of the cluster's refusal what the rows can say about it. The item may be nil.
+func (s *Step) Explain(code dems.Code, detail string, item *int) string {
+	if code == dems.PreconditionFailed && len(s.Parts) > 0 {
+		return "Order " + s.Command.OrderID + " was made, changed or ended after import had read it, so none of its rows " +
+			"is imported. Check that they still hold, and import them again."
+	}
+	if code == dems.TooManySeats {
+		detail += " The event's seatsPerCustomer sets that limit."
+	}
+	if code == dems.NotTogether {
+		detail += " A column place can name places that are apart."
+	}
+	if code == dems.UnknownCategory && s.categoryFlag != nil {
+		detail += fmt.Sprintf(" If the file has them, give %s.", s.categoryFlag)
+	}
+	if len(s.Parts) < 2 || s.Command.Op != dems.PutOrder {
+		return detail
+	}
+
+	detail += " Nothing of order " + s.Command.OrderID + " is imported"
+	items := s.Command.OrderItems()
+	for _, part := range s.Parts {
+		if item != nil && indexOfItem(items, part.Item) == *item {
+			return detail + ", because of " + part.Place.String() + "."
+		}
+	}
+	return detail + "."
+}

@@ -1,0 +1,412 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dems"
+	"dems/internal/importing/sheet"
+)
+
+// Cluster is what a plan needs to know of the present state.
+type Cluster interface {
+	// Read passes on at least the events and bookings that a query asks for, each event before its bookings.
+	Read(ctx context.Context, query Query, each func(dems.ExportLine) error) error
+	// Ask answers commands that read, and passes on the bodies of those that find something.
+	Ask(ctx context.Context, questions []dems.Command, found func(*dems.Command, *Answer)) error
+	// Plan and Places return the plan of a hall and the map of an event, or nil. They may be a second old.
+	Plan(ctx context.Context, id dems.PlanID) (*dems.Plan, error)
+	Places(ctx context.Context, event dems.EventKey) (*dems.PlaceMap, error)
+}
+
+// Query asks for a part of the state.
+type Query struct {
+	// Events are of the manager's city. The value says whether their bookings are wanted, too.
+	Events map[dems.EventKey]bool
+	// AllEvents asks for every event of the manager's city, also those that Events does not list. The city's
+	// plans come before them, and holds with the bookings.
+	AllEvents bool
+	// Days asks for all events that begin on some days, in any city.
+	Days map[dems.City]Days
+}
+
+// maxListed is how many events a query lists before it asks for all instead.
+const maxListed = 1000
+
+// addEvent asks for an event without its bookings.
+func (q *Query) addEvent(key dems.EventKey) {
+	if len(q.Events) < maxListed {
+		q.Events[key] = false
+	} else {
+		q.AllEvents = true
+	}
+}
+
+// Days are the days from one to another.
+type Days struct{ From, Until dems.Date }
+
+// Plan is a file that was read and compared with a cluster.
+type Plan struct {
+	// Problems are the reasons why rows cannot be imported.
+	Problems Problems
+	// Causes has the causes of those rows by their index, with Options.KeepCauses.
+	Causes map[int]string
+
+	file    *sheet.File
+	reading *sheet.Reading
+	options Options
+	notes   []string
+
+	invalid   []bool          // for each row
+	targets   []*target       // of the rows of events, in their order
+	wishes    []*wish         // for each row; nil unless its values may be compared with others to find an event
+	cancelled int             // rows
+	unchosen  int             // rows
+	usedTypes map[string]bool // the own types of the rows that are imported
+
+	events keyIndex[*packedEvent] // of the cluster, as far as rows may be about them
+	days   map[day][]*packedEvent // has the days on which rows without an ID are, and no others
+	claims keyIndex[*target]      // the row that each event is
+
+	keptBytes int // of the cluster's events and seats
+
+	booked  map[dems.EventKey]*guests
+	seats   map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
+	parties map[partyKey]*party
+	orders  bool // some rows are items of orders
+	early   earlyRows
+
+	halls  halls
+	ledger *ledger // nil unless it is a dry run of a table
+
+	kept []*Step // nil without KeepSteps
+}
+
+// Prepare reads every row and compares it with a cluster. The error is none of rows: those are in Problems.
+func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Cluster) (*Plan, error) {
+	reading, err := file.Read(options.Options)
+	if err != nil {
+		return nil, err
+	}
+
+	p := &Plan{
+		file: file, reading: reading, options: options, invalid: make([]bool, file.Rows), wishes: make([]*wish, file.Rows),
+		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(keyIndex[*packedEvent]),
+		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
+		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party), early: newEarlyRows(),
+		halls: halls{
+			named: make(map[int]dems.PlanID), quotas: make(map[int]dems.Categories),
+			layouts: make(map[dems.PlanID]*layout), current: make(map[dems.EventKey]dems.PlanID),
+		},
+	}
+	p.Problems.Headers = reading.Problems
+	if len(reading.Problems) > 0 {
+		return p, nil
+	}
+	if reading.HasEvents() && !options.User.IsManager() {
+		return nil, dems.Errorf(dems.ForbiddenRole, "Only managers import events.")
+	}
+
+	if err := p.collect(); err != nil {
+		return nil, err
+	}
+	if err := p.readEvents(ctx, cluster); err != nil {
+		return nil, err
+	}
+	if err := p.checkDays(); err != nil {
+		return nil, err
+	}
+
+	if err := p.matchEvents(); err != nil {
+		return nil, err
+	}
+	p.checkNewEvents()
+	if err := p.matchBookings(); err != nil {
+		return nil, err
+	}
+	p.rejectBrokenParties()
+	if err := p.readBookings(ctx, cluster); err != nil || file.Format == sheet.NDJSON {
+		return p, err
+	}
+	if options.DryRun {
+		if err := p.ask(ctx, cluster, p.openLedger()); err != nil {
+			return nil, err
+		}
+	}
+	return p, p.readHalls(ctx, cluster)
+}
+
+// Notes name what is left out or assumed, beside the notes of the file.
+func (p *Plan) Notes() []string {
+	notes := slices.Concat(p.reading.Notes, p.notes)
+	if doubt := p.Doubt(); doubt != "" {
+		return slices.Insert(notes, 0, doubt)
+	}
+	return notes
+}
+
+// Tables describes the headers, and what their columns were taken for.
+func (p *Plan) Tables() []sheet.Table { return p.reading.Tables() }
+
+func (p *Plan) note(format string, arguments ...any) {
+	const most = 20
+
+	if text := fmt.Sprintf(format, arguments...); len(p.notes) < most && !slices.Contains(p.notes, text) {
+		p.notes = append(p.notes, text)
+	}
+}
+
+// Blocked reports whether nothing may be sent.
+func (p *Plan) Blocked() bool {
+	return len(p.Problems.Headers) > 0 || p.Problems.Rows > 0 && !p.options.SkipInvalid
+}
+
+// collect keeps what is needed of each row to find its event.
+func (p *Plan) collect() error {
+	hasBookings, isForeignList := p.reading.HasBookings(), p.options.Values.HasEvent()
+	retracted := make(map[guest]sheet.Row) // by the last row that says no after one that said yes
+
+	for row, err := range p.reading.Rows() {
+		if err != nil {
+			return err
+		}
+
+		command := &row.Command
+		if !row.Cancelled {
+			p.join(row)
+			p.early.see(row)
+		}
+		if row.Details.Plan != "" {
+			p.halls.named[row.Index] = row.Details.Plan
+		}
+		if row.Details.Categories != "" {
+			p.halls.quotas[row.Index] = row.Details.Categories
+			p.keptBytes += len(row.Details.Categories)
+		}
+
+		switch {
+		case len(row.Problems) > 0:
+			p.reject(row.Index, row.Problems...)
+		case row.Cancelled:
+			if row.Unchosen {
+				p.unchosen++
+			} else {
+				p.cancelled++
+			}
+			if p.hasAnswered(command) {
+				retracted[guest{command.Event, command.Customer}] = sheet.Row{Place: row.Place, Index: row.Index}
+			}
+		case p.file.Format == sheet.NDJSON:
+			p.usedTypes[command.Event.TypeName] = true
+		case command.Op == dems.BookEvent && command.Event.ID.Valid():
+			if isForeignList && p.hasAnswered(command) {
+				p.note("%s has the guest of an earlier row, and adds no seat", row.Place)
+			}
+			p.book(command.Event, command.Customer, isDetailed(command))
+		case command.Event.ID.Valid() && !hasBookings: // no booking can look for the event by its values
+			p.targets = append(p.targets, new(targetOf(row)))
+		default:
+			w := newWish(row)
+			p.wishes[row.Index] = w
+			if !w.books() {
+				p.targets = append(p.targets, &w.target)
+			}
+		}
+	}
+	p.early.orders = nil
+	return p.rejectRetracted(retracted)
+}
+
+// isAnswer reports whether a row is all that a customer says about an event, and not one of several orders or tickets.
+func isAnswer(command *dems.Command) bool {
+	return command.Op == dems.BookEvent && command.OrderID == "" && command.Ticket == 0 && command.Places == ""
+}
+
+// hasAnswered reports whether a row is an answer, and an earlier one books its customer for its event.
+func (p *Plan) hasAnswered(command *dems.Command) bool {
+	_, found := p.booked[command.Event].get(command.Customer)
+	return found && isAnswer(command)
+}
+
+// rejectRetracted refuses the rows of guests who say no further down, as those do who fill in a form again.
+func (p *Plan) rejectRetracted(retracted map[guest]sheet.Row) error {
+	if len(retracted) == 0 {
+		return nil
+	}
+
+	for row, err := range p.reading.Rows() {
+		if err != nil {
+			return err
+		}
+
+		later := retracted[guest{row.Command.Event, row.Command.Customer}]
+		if row.Index < later.Index && !row.Cancelled && !p.invalid[row.Index] && isAnswer(&row.Command) {
+			p.reject(row.Index, &sheet.Problem{Place: row.Place, Value: row.Command.Customer.String(), Kind: "retracted",
+				Cause: fmt.Sprintf("%s says that this guest does not come; remove the row that is out of date", later.Place)})
+		}
+	}
+	return nil
+}
+
+// reject leaves a row out.
+func (p *Plan) reject(index int, problems ...*sheet.Problem) {
+	p.invalid[index] = true
+	p.Problems.Add(problems...)
+
+	if p.options.KeepCauses {
+		var causes []string
+		for _, problem := range problems {
+			causes = append(causes, strings.TrimPrefix(problem.Column+": ", ": ")+problem.Cause)
+		}
+		p.Causes[index] = strings.Join(causes, " | ")
+	}
+}
+
+func (p *Plan) manages(city dems.City) bool {
+	return p.options.User.IsManager() && p.options.User.City == city
+}
+
+// canRead reports whether an event can be asked for by its key. At a level that has no such keys it cannot exist.
+func (p *Plan) canRead(key dems.EventKey) bool {
+	isNewType := func(t dems.NamedType) bool { return t.Name == key.TypeName }
+	canExist := key.IsShort() || p.options.HasCatalogue() && !slices.ContainsFunc(p.reading.NewTypes, isNewType)
+	return canExist && p.manages(key.ID.City)
+}
+
+// readEvents asks for the events that rows name, and for those of the days of the other rows. Rows about events of
+// another city are refused, so nothing is asked for them.
+func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
+	query := Query{Events: make(map[dems.EventKey]bool), Days: make(map[dems.City]Days)}
+
+	// The keys that rows name, and those that rows would make, as hashes to save memory. A collision only keeps one
+	// event more.
+	named, stems := make(map[uint64]bool), make(map[uint64]bool)
+	askByKey := func(t *target) {
+		if t.named && p.canRead(t.key) {
+			named[hashOf(t.key)] = true
+			query.addEvent(t.key)
+		}
+	}
+
+	for _, t := range p.targets {
+		askByKey(t)
+	}
+	for _, w := range p.wishes {
+		switch {
+		case w == nil:
+		case w.named && w.books():
+			askByKey(&w.target)
+		case !w.named && (w.books() || p.manages(w.city)):
+			p.days[w.day()], stems[hashOf(w.ownKey(1))] = nil, true
+			query.Days[w.city] = query.Days[w.city].with(w.date)
+		}
+	}
+	if len(query.Events) == 0 && len(query.Days) == 0 {
+		return nil
+	}
+
+	return p.read(ctx, cluster, query, func(line dems.ExportLine) error {
+		if line.Kind != dems.ExportEvent {
+			return nil
+		}
+
+		key, d := line.Event.Key, dayOf(line.Event)
+		others, isOnDay := p.days[d]
+
+		// An event that a row has once made may have moved to another day, and keeps its ID.
+		mayMatter := isOnDay || named[hashOf(key)] || stems[hashOf(stemOf(key))]
+		if !mayMatter || p.events.get(key) != nil {
+			return nil
+		}
+
+		e := pack(line.Event)
+		if isOnDay {
+			p.days[d] = append(others, e)
+		}
+
+		if most := p.options.MaxEvents; most != 0 && len(p.events) >= most {
+			return sheet.Beyond("the days of the file have too many events: the limit is %d; split the file", most)
+		}
+		return p.keepEvent(e)
+	})
+}
+
+// read is Cluster.Read as a part of the work on the file.
+func (p *Plan) read(ctx context.Context, cluster Cluster, query Query, each func(dems.ExportLine) error) error {
+	return cluster.Read(ctx, query, func(line dems.ExportLine) error { return cmp.Or(each(line), p.file.Proceed()) })
+}
+
+func (p *Plan) keepEvent(e *packedEvent) error {
+	p.events.put(e)
+	p.keptBytes += len(e.details)
+	return p.checkKept()
+}
+
+// checkKept refuses a plan that has kept too much of the cluster.
+func (p *Plan) checkKept() error {
+	if most := p.options.MaxKeptBytes; most != 0 && p.keptBytes > most {
+		return sheet.Beyond("the file is about too large a part of the cluster: the limit is %d MiB of events and "+
+			"bookings; split the file", most>>20)
+	}
+	return nil
+}
+
+// checkDays refuses a day on which too many rows would be compared with too many events.
+func (p *Plan) checkDays() error {
+	most := p.options.MaxEventsOfDay
+	if most == 0 {
+		return nil
+	}
+
+	rows := make(map[day]int)
+	for t := range p.validTargets() {
+		rows[t.day()]++
+	}
+
+	for _, w := range p.wishes {
+		if w != nil && !w.named && max(rows[w.day()], len(p.days[w.day()])) > most {
+			return sheet.Beyond("%s has too many events of one type for rows without an eventID: the limit is %d",
+				w.date, most)
+		}
+	}
+	return nil
+}
+
+func (d Days) with(date dems.Date) Days {
+	if !d.From.Valid() || date.Compare(d.From) < 0 {
+		d.From = date
+	}
+	if date.Compare(d.Until) > 0 {
+		d.Until = date
+	}
+	return d
+}
+
+// checkNewEvents refuses the rows whose events are new and lack what a new event needs.
+func (p *Plan) checkNewEvents() {
+	for t := range p.validTargets() {
+		var problems []*sheet.Problem
+		isNew := p.events.get(t.key) == nil && p.manages(t.city)
+
+		if isNew && !t.hasCapacity && !t.hasPlan && p.options.Capacity == 0 {
+			problem := p.reading.Blame(t.place, "capacity", "",
+				"the event is new and needs a number of seats: write one, or give --capacity")
+			problem.Fix = &sheet.CapacityFlag
+			problems = append(problems, problem)
+		}
+		if isNew && !t.date.Valid() && p.options.HasCatalogue() {
+			problem := p.reading.Blame(t.place, "eventID", t.key.ID.Name, "there is no event with this ID, and a new one needs a date")
+			problem.Fix = p.reading.DateFlag
+			problems = append(problems, problem)
+		}
+
+		if len(problems) > 0 {
+			p.reject(t.index, problems...)
+		} else if p.manages(t.city) {
+			p.usedTypes[t.key.TypeName] = true
+		}
+	}
+}

@@ -1,0 +1,158 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dems/internal/importing/sheet"
+)
+
+// Problems are the problems of a file. The zero value has none.
+type Problems struct {
+	Headers []*sheet.Problem // with one of these, no row was read
+	Groups  []*Group         // by cause
+	Rows    int              // that have a problem
+
+	groups map[groupKey]*Group
+	more   int // problems of causes beyond maxGroups
+}
+
+type groupKey struct{ column, kind string }
+
+// Group has the problems of one column that have the same cause.
+type Group struct {
+	Count int `json:"count"`
+	// Examples are the first problems, and the first of each other value.
+	Examples []*sheet.Problem `json:"examples"`
+
+	fix *sheet.Flag
+}
+
+// Fix returns the flag that would settle the problems, or nil.
+func (g *Group) Fix() *sheet.Flag { return g.fix }
+
+const (
+	maxGroups   = 100
+	firstRows   = 10 // of a group that are listed whatever their values
+	maxExamples = 40
+)
+
+func keyOf(problem *sheet.Problem) groupKey {
+	return groupKey{problem.Column, cmp.Or(problem.Kind, problem.Cause)}
+}
+
+// Add counts a row with its problems.
+func (p *Problems) Add(problems ...*sheet.Problem) {
+	p.Rows++
+	if p.groups == nil {
+		p.groups = make(map[groupKey]*Group)
+	}
+
+	for _, problem := range problems {
+		group := p.groups[keyOf(problem)]
+		if group == nil && len(p.Groups) == maxGroups {
+			p.more++
+			continue
+		}
+		if group == nil {
+			group = &Group{fix: problem.Fix}
+			p.groups[keyOf(problem)], p.Groups = group, append(p.Groups, group)
+		}
+		group.add(problem)
+	}
+}
+
+func (g *Group) add(problem *sheet.Problem) {
+	g.Count++
+	if len(g.Examples) == maxExamples {
+		return
+	}
+
+	isKnown := slices.ContainsFunc(g.Examples, func(other *sheet.Problem) bool { return other.Value == problem.Value })
+	if g.Count <= firstRows || !isKnown {
+		g.Examples = append(g.Examples, problem)
+	}
+}
+
+// advise gives the group of a problem the flag that settles it.
+func (p *Problems) advise(problem *sheet.Problem, fix *sheet.Flag) {
+	if group := p.groups[keyOf(problem)]; group != nil {
+		group.fix = fix
+	}
+}
+
+var (
+	updateFlag = sheet.Flag{Name: FlagSimilar, Value: string(Update),
+		Why: "changes the similar events, whose customers keep their seats; write add if they are other events"}
+	addFlag = sheet.Flag{Name: FlagSimilar, Value: string(Add),
+		Why: "makes new events, and the similar ones stay on sale; write update if they are the same, " +
+			"but a short event cannot change its slot: add the new one, then remove the old one with --to"}
+)
+
+// adviseSimilar advises to update only if every similar event has surely just moved.
+func (p *Problems) adviseSimilar(problem *sheet.Problem, surelyMoved bool) {
+	group := p.groups[keyOf(problem)]
+	if group != nil && surelyMoved && group.fix != &addFlag {
+		group.fix = &updateFlag
+	} else if group != nil {
+		group.fix = &addFlag
+	}
+}
+
+// Lines describes the problems to people, without those groups that others have as well. Others may be nil.
+func (p *Problems) Lines(others *Problems) (lines []string) {
+	for _, problem := range p.Headers {
+		isSame := func(other *sheet.Problem) bool { return other.Cause == problem.Cause }
+		if others == nil || !slices.ContainsFunc(others.Headers, isSame) {
+			lines = append(lines, problem.Error())
+		}
+	}
+
+	for _, group := range p.Groups {
+		if others == nil || others.groups[keyOf(group.Examples[0])] == nil {
+			lines = append(lines, group.lines()...)
+		}
+	}
+
+	if p.more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d problems with other causes", p.more))
+	}
+	return lines
+}
+
+// lines gives the cause once, and each value once. Causes that name other rows or events are given for the first rows.
+func (g *Group) lines() []string {
+	first := g.Examples[0]
+	lines := []string{first.Error()}
+	if g.Count == 1 {
+		return lines
+	}
+
+	var others []string
+	shown, listed := map[string]bool{first.Value: true}, 1
+	for i, problem := range g.Examples[1:] {
+		switch {
+		case first.Fix == nil && problem.Cause != first.Cause && i+1 < firstRows:
+			lines = append(lines, problem.Error())
+		case first.Fix != nil && problem.Cause != first.Cause && i+1 >= firstRows:
+			continue
+		case shown[problem.Value] || problem.Value == "":
+			others = append(others, problem.Place.String())
+		default:
+			others = append(others, fmt.Sprintf("%s %s", problem.Place, sheet.Excerpt(problem.Value)))
+		}
+		shown[problem.Value] = true
+		listed++
+	}
+
+	if listed < g.Count && len(others) > 0 {
+		others = append(others, fmt.Sprintf("and %d more", g.Count-listed))
+	}
+	summary := fmt.Sprintf("  %d rows have this cause", g.Count)
+	if len(others) > 0 {
+		summary += ": also " + strings.Join(others, ", ")
+	}
+	return append(lines, summary)
+}

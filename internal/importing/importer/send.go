@@ -1,0 +1,205 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"strconv"
+	"sync"
+
+	"dems"
+	"dems/internal/importing/sheet"
+)
+
+// Sender has a cluster carry out the commands of a plan.
+type Sender interface {
+	AddType(ctx context.Context, added dems.NamedType) error
+	// Send returns a reply for each command, in their order. An error is the last item: the outcome of its command
+	// is not known, or a later attempt may succeed. Another goroutine may range over the commands.
+	Send(ctx context.Context, commands iter.Seq[dems.Command]) iter.Seq2[Reply, error]
+}
+
+// Reply is the definite answer to a command.
+type Reply struct {
+	Outcome  dems.Outcome
+	Replayed bool // the command's key was used before
+
+	// The rest describes a refusal. Code is OK without one.
+	Code     dems.Code
+	CodeName string // it may be one of a newer cluster
+	Detail   string
+	Item     *int
+	Places   dems.PlaceList
+}
+
+// Listener learns of single rows. An error ends the import.
+type Listener interface {
+	// Refused gets a row that is refused, or would be.
+	Refused(row Step, code, detail string) error
+	// Planned gets a row that a preview would send.
+	Planned(row Step) error
+}
+
+// Tally is what became of a file so far.
+type Tally struct {
+	Counts
+	Types   []dems.NamedType // that were added
+	Stopped sheet.Place      // the row at which sending failed, if it failed at one
+
+	listener Listener
+}
+
+// NewTally returns the tally of a plan before its first step.
+func (p *Plan) NewTally(listener Listener) *Tally {
+	return &Tally{Counts: p.Skipped(), listener: listener}
+}
+
+// refuse counts each row of a step as refused.
+func (t *Tally) refuse(step Step, code, detail string) error {
+	for row := range step.Split() {
+		t.Refused++
+		if err := t.listener.Refused(row, code, detail); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// foretell counts each row of a step as if it had succeeded.
+func (t *Tally) foretell(step Step) error {
+	for row := range step.Split() {
+		t.Done(row.Expected, 1)
+		if err := t.listener.Planned(row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// count enters the reply to a step.
+func (t *Tally) count(step Step, reply Reply) error {
+	switch {
+	case reply.Code == dems.OK && reply.Replayed && step.Command.Key != "":
+		t.Unchanged += step.Rows()
+	case reply.Code == dems.OK:
+		t.Done(reply.Outcome, step.Rows())
+	case reply.Code == dems.AlreadyBooked && step.Unasked:
+		t.Unchanged++
+	default:
+		return t.refuse(step, reply.CodeName, step.Explain(reply.Code, reply.Detail+namePlaces(reply.Places), reply.Item))
+	}
+	return nil
+}
+
+// Preview enters the steps into a tally without doing them.
+func (p *Plan) Preview(tally *Tally) error {
+	tally.Types = p.NewTypes()
+
+	for step, err := range p.Steps() {
+		switch {
+		case err != nil:
+		case step.Unchanged:
+			tally.Unchanged += step.Rows()
+		case step.Refusal != nil:
+			err = tally.refuse(step, step.Refusal.Code.String(), step.Refusal.Detail)
+		default:
+			err = tally.foretell(step)
+		}
+
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Send adds the new types, does the steps, and enters them into a tally.
+//
+// A step without an idempotency key gets one that begins with keyPrefix, unless that is empty. The prefix must be
+// new for each import that is meant to have an effect: an old key would replay a booking that was cancelled since.
+func (p *Plan) Send(ctx context.Context, sender Sender, keyPrefix string, tally *Tally) error {
+	for _, added := range p.NewTypes() {
+		if err := sender.AddType(ctx, added); err != nil {
+			return err
+		}
+		tally.Types = append(tally.Types, added)
+	}
+
+	var queue stepQueue
+	for reply, err := range sender.Send(ctx, queue.commands(p.Steps(), keyPrefix)) {
+		step, failure := queue.take(tally)
+		err = cmp.Or(err, failure)
+		if err == nil {
+			err = tally.count(step, reply)
+		}
+
+		if err != nil {
+			tally.Stopped = step.Place
+			return err
+		}
+	}
+
+	_, err := queue.take(tally)
+	return err
+}
+
+// stepQueue passes steps from the goroutine that sends them to the one that gets their answers. The
+// sender bounds how many are on their way.
+type stepQueue struct {
+	mu        sync.Mutex
+	steps     []*Step // that were sent, and between them those that are refused without that
+	unchanged int     // rows that were not sent, since the last take
+	err       error   // of the plan
+}
+
+// commands returns the commands of the steps that change something.
+func (q *stepQueue) commands(steps iter.Seq2[Step, error], keyPrefix string) iter.Seq[dems.Command] {
+	return func(yield func(dems.Command) bool) {
+		for step, err := range steps {
+			if keyPrefix != "" && step.Command.Key == "" && step.Command.Op.Mutates() {
+				step.Command.Key = keyPrefix + strconv.Itoa(step.Index)
+			}
+			q.put(step, err)
+
+			isSent := !step.Unchanged && step.Refusal == nil
+			if err != nil || isSent && !yield(step.Command) {
+				return
+			}
+		}
+	}
+}
+
+func (q *stepQueue) put(step Step, err error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	switch {
+	case err != nil:
+		q.err = err
+	case step.Unchanged:
+		q.unchanged += step.Rows()
+	default:
+		q.steps = append(q.steps, new(step))
+	}
+}
+
+// take returns the oldest step without an answer, if there is one. It counts those before it that were not sent.
+func (q *stepQueue) take(tally *Tally) (Step, error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	tally.Unchanged, q.unchanged = tally.Unchanged+q.unchanged, 0
+	for len(q.steps) > 0 {
+		step := *q.steps[0]
+		q.steps[0] = nil
+		q.steps = q.steps[1:]
+		if step.Refusal == nil {
+			return step, nil
+		}
+
+		if err := tally.refuse(step, step.Refusal.Code.String(), step.Refusal.Detail); err != nil {
+			return step, err
+		}
+	}
+	return Step{}, q.err
+}

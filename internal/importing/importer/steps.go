@@ -1,0 +1,334 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+
+	"dems"
+	"dems/internal/feature"
+	"dems/internal/field"
+	"dems/internal/importing/sheet"
+)
+
+// Step is a row with the command that it asks for, or the rows that ask for one command together.
+type Step struct {
+	sheet.Place
+	Index   int // of the row
+	Command dems.Command
+	// Parts are all rows of an order, or those of one booking in a guest list. Other steps have none.
+	Parts []Part
+	// Expected is Created or Updated for a row of events, and Booked for one of bookings. It is 0 for
+	// NDJSON, of which only the items of orders are compared.
+	Expected dems.Outcome
+	// Unchanged says that the cluster is as the row says, or will be after an earlier row.
+	Unchanged bool
+	// Unasked says that any booking of the customer is what the row wants, and that there may be one.
+	Unasked bool
+	// Present has the key, the capacity, the booked and held seats and the details that the event has now, if they
+	// are known.
+	Present dems.EventView
+	// Refusal is set if the command must not be sent. In a dry run it is also set where the cluster would refuse it.
+	Refusal *dems.Error
+
+	categoryFlag *sheet.Flag // see sheet.Reading
+	newSeats     []dems.Item // that the ledger has yet to judge
+}
+
+// Rows returns the number of rows that the step stands for.
+func (s *Step) Rows() int { return max(len(s.Parts), 1) }
+
+// Counts says what became of the rows of a file.
+type Counts struct {
+	Created   int `json:"created"`
+	Updated   int `json:"updated"`
+	Booked    int `json:"booked"`
+	Other     int `json:"other"` // operations of NDJSON that succeeded in another way
+	Unchanged int `json:"unchanged"`
+	Refused   int `json:"refused"`
+	Cancelled int `json:"cancelled"`         // the file says so
+	Invalid   int `json:"invalid"`           // left out for their problems
+	Unchosen  int `json:"unchosen,omitzero"` // left out by --only
+}
+
+// Total returns the number of rows.
+func (c *Counts) Total() int {
+	return c.Created + c.Updated + c.Booked + c.Other + c.Unchanged + c.Refused + c.Cancelled + c.Invalid + c.Unchosen
+}
+
+// Done counts rows that have succeeded.
+func (c *Counts) Done(outcome dems.Outcome, rows int) {
+	switch outcome {
+	case dems.Created:
+		c.Created += rows
+	case dems.Updated:
+		c.Updated += rows
+	case dems.Booked:
+		c.Booked += rows
+	default:
+		c.Other += rows
+	}
+}
+
+// Skipped returns the counts of the rows that have no step.
+func (p *Plan) Skipped() Counts {
+	return Counts{Cancelled: p.cancelled, Invalid: p.Problems.Rows, Unchosen: p.unchosen}
+}
+
+// NewTypes returns the types to add before the steps, in their order.
+func (p *Plan) NewTypes() (types []dems.NamedType) {
+	for _, added := range p.reading.NewTypes {
+		if p.usedTypes[added.Name] {
+			types = append(types, added)
+		}
+	}
+	return types
+}
+
+// Steps returns a step for each row that is neither cancelled nor invalid, in the order of the file, but with
+// events before bookings. The rows of a party have one step, for which later rows of its events wait. Range over
+// it once, unless KeepSteps was called.
+func (p *Plan) Steps() iter.Seq2[Step, error] {
+	if p.kept == nil {
+		return p.makeSteps()
+	}
+
+	return func(yield func(Step, error) bool) {
+		for _, step := range p.kept {
+			if !yield(*step, nil) {
+				return
+			}
+		}
+	}
+}
+
+// KeepSteps keeps the steps in memory, so that the plan can send the very steps that it has previewed.
+func (p *Plan) KeepSteps() error {
+	kept := []*Step{}
+	for step, err := range p.makeSteps() {
+		if err != nil {
+			return err
+		}
+		kept = append(kept, &step)
+	}
+
+	p.kept = kept
+	p.booked, p.seats, p.parties, p.wishes = nil, nil, nil, nil // they only serve to make steps
+	return nil
+}
+
+func (p *Plan) makeSteps() iter.Seq2[Step, error] {
+	return func(yield func(Step, error) bool) {
+		rounds := []dems.Op{0} // any
+		if p.reading.HasEvents() && p.reading.HasBookings() {
+			rounds = []dems.Op{dems.AddEvent, dems.BookEvent}
+		}
+
+		turns := newTurns(func(step Step, err error) bool {
+			if err := cmp.Or(p.checkKept(), p.file.Proceed()); err != nil { // the ranges of rows have grown into places
+				yield(Step{}, err)
+				return false
+			}
+			if step.newSeats != nil { // only now is the order that in which they are sent
+				step.Refusal, step.newSeats = p.enterSeats(&step), nil
+			}
+			return yield(step, err)
+		})
+		for _, op := range rounds {
+			for row, err := range p.reading.Rows() {
+				if err != nil {
+					yield(Step{}, err)
+					return
+				}
+
+				if inTurn := op == 0 || op == row.Command.Op; !inTurn || p.early.moved[row.Index] {
+					continue
+				}
+				if !p.schedule(p.early.before[row.Index], turns) || !p.schedule(row, turns) {
+					return
+				}
+			}
+		}
+		turns.finish()
+	}
+}
+
+// schedule gives a row its turn, unless it is nil or left out. It reports whether more steps are wanted.
+func (p *Plan) schedule(row *sheet.Row, turns *turns) bool {
+	if row == nil || row.Cancelled || p.invalid[row.Index] {
+		return true
+	}
+
+	party := p.partyOf(row)
+	if party == nil {
+		return turns.single(p.step(row))
+	}
+
+	event := row.Command.Event
+	if w := p.wishes[row.Index]; w != nil {
+		event = w.key
+	}
+
+	party.turn = turns.reserve(party.turn, event)
+	if party.scheduled++; party.scheduled < len(party.parts) {
+		return true
+	}
+	return turns.fill(party.turn, p.partyStep(party))
+}
+
+func (p *Plan) step(row *sheet.Row) Step {
+	step := Step{Place: row.Place, Index: row.Index, Command: row.Command, categoryFlag: p.reading.CategoryFlag}
+	w := p.wishes[row.Index]
+	if w != nil {
+		step.Command.Event = w.key
+	}
+
+	key := step.Command.Event
+	if present := p.events.get(key); present != nil {
+		step.Present = present.view()
+	}
+
+	switch {
+	case p.file.Format == sheet.NDJSON:
+	case row.Command.Op == dems.AddEvent:
+		p.putEvent(&step, row, w)
+	case !key.ID.Valid():
+		step.Expected = dems.Booked
+		step.Refusal = w.noEvent()
+	default:
+		p.compareBooking(&step)
+	}
+
+	if !step.Unchanged && step.Refusal == nil {
+		step.Refusal = p.foresee(&step, w, []dems.Item{{Event: key, Seats: step.Command.Count(), Category: step.Command.Category}})
+	}
+	return step
+}
+
+// noEvent returns the refusal of a booking that fits no event.
+func (w *wish) noEvent() *dems.Error {
+	return &dems.Error{Code: dems.EventNotFound,
+		Detail: fmt.Sprintf("No event on %s fits the row (%s); write its ID in a column eventID, or give --set event=TYPE/ID.",
+			w.date, w)}
+}
+
+// putEvent completes the step of a row of events. The wish is nil only if the row has an ID.
+func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
+	command, present := &step.Command, &step.Present
+	exists, named := present.Details != nil, w == nil || w.named
+
+	details, cleared := row.Details, row.Zeros
+	if !command.Event.ID.IsOwn() {
+		details.Date = dems.Date{}
+	}
+
+	// An end date that the times imply is stored where it can be, but it is no reason to change an event.
+	laterDay := row.LastDay.Compare(row.Details.Date) > 0
+	hasOther := exists && present.Details.EndDate.Valid() && present.Details.EndDate != row.LastDay
+	switch {
+	case laterDay && (hasOther || !exists && p.options.HasCatalogue()):
+		details.EndDate = row.LastDay
+	case row.LastDay.Valid() && hasOther:
+		cleared = append(cleared, dems.ParamEndDate)
+	}
+
+	// Naming its plan again would reset an event's capacity. The cluster adds the plan's categories to those of the row.
+	if exists && details.Plan == present.Details.Plan {
+		details.Plan = ""
+	}
+	if l := p.layoutAfter(command.Event); l != nil && details.Categories != "" {
+		if all, fit := l.addCategories(details.Categories, nil, p.ushers()); fit {
+			details.Categories = all
+		}
+	}
+	command.Patch = dems.NewPatch(details, cleared...)
+
+	if !exists {
+		step.Expected = dems.Created
+		if details.Plan == "" {
+			command.Capacity = cmp.Or(command.Capacity, p.options.Capacity)
+		}
+		command.If.Absent = !named && p.options.HasCatalogue() // somebody may take the ID meanwhile
+		return
+	}
+
+	if details.Plan != "" && !p.ushers() { // the plan would lift a limit
+		command.Capacity = cmp.Or(command.Capacity, p.limitOf(present))
+	}
+
+	after := command.Patch.Apply(*present.Details)
+	step.Expected, step.Unchanged = dems.Updated, command.Capacity == 0 || command.Capacity == present.Capacity
+	for parameter := range dems.ParameterSet(field.Parameters).All() {
+		step.Unchanged = step.Unchanged && after.Text(parameter) == present.Details.Text(parameter)
+	}
+}
+
+// foresee returns the refusal of a step. A real run leaves all to the cluster that this can understand. The items
+// are the new seats of a booking.
+func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
+	command, user := &step.Command, p.options.User
+	key := command.Event
+
+	level := command.Level()
+	if feature.Has(level, feature.Seating) && !p.options.HasSeating() {
+		return &dems.Error{Code: dems.UpgradeRequired,
+			Detail: fmt.Sprintf("This needs level %d, to which demsctl cluster upgrade raises the cluster.", level)}
+	}
+	if feature.Has(level, feature.Catalogue) && !p.options.HasCatalogue() {
+		return &dems.Error{Code: dems.UpgradeRequired, Detail: p.explainLevel(command, w) + " " + sheet.NeedsCatalogue + "."}
+	}
+	if !p.options.DryRun {
+		return nil
+	}
+
+	var code dems.Code
+	var places dems.PlaceList
+	switch {
+	case level > p.options.Level:
+		code = dems.UpgradeRequired
+	case step.Expected == dems.Booked && user.IsCustomer() && command.Customer != user:
+		code = dems.ForbiddenCustomer
+	case step.Expected == dems.Created && !p.manages(key.ID.City):
+		code = dems.ForbiddenCity
+	case command.Patch != nil && !step.fitsEvent():
+		code = dems.MalformedRequest
+	case p.ledger == nil:
+	case command.Op == dems.AddEvent:
+		code, places = p.enterEvent(step)
+	default:
+		p.ledger.expect(step, items)
+	}
+
+	if code == dems.OK {
+		return nil
+	}
+	return &dems.Error{Code: code, Detail: command.Advice(code) + namePlaces(places)}
+}
+
+// fitsEvent reports whether the row's closes and endDate fit the event's opens and date, and the reverse.
+func (s *Step) fitsEvent() bool {
+	after := s.After()
+	after.Date = cmp.Or(after.Date, s.Command.Event.ID.Date)
+	return after.Validate() == nil
+}
+
+// explainLevel returns the subject of a sentence that says why a command needs a higher level.
+func (p *Plan) explainLevel(command *dems.Command, w *wish) string {
+	switch {
+	case w != nil && !w.named && p.events.get(w.shortKey()) != nil && command.Event.ID.IsOwn():
+		return fmt.Sprintf("The slot has %s, and a second event in it", p.events.get(w.shortKey()).event())
+	case command.Event.ID.IsOwn() || command.Customer.IsOwn():
+		return "An own ID"
+	case command.Op == dems.PutOrder:
+		return "An order"
+	case command.Category != "" || command.Patch.Changes(dems.ParamCategories):
+		return "A category"
+	case command.Seats > 1 || command.Patch.Changes(dems.ParamSeatsPerCustomer):
+		return "More than one seat for a customer"
+	case command.Patch.Changes(dems.ParamPaid):
+		return "A paid event"
+	case command.Patch.Changes(dems.ParamEndDate):
+		return "An event of several days"
+	}
+	return "This"
+}

@@ -1,0 +1,75 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"dems"
+	"dems/internal/importing/sheet"
+	"dems/internal/importing/sheet/when"
+)
+
+// Trial is what a dry run with some advice has shown.
+type Trial struct {
+	// Arriving is how many rows would be in the cluster afterwards. While the event is not known, it is how many can be read.
+	Arriving int    `json:"arriving"`
+	Counts   Counts `json:"counts"`
+	// First says how the first of them is read, and Refusal why the first refused row is refused. They may be empty.
+	First   string `json:"first,omitzero"`
+	Refusal string `json:"refusal,omitzero"`
+
+	lacksCategory bool // a row is refused for that
+	lacksEvent    bool // likewise
+	hasBlank      bool // a flag has one, so the event or the day is a stand-in
+}
+
+// try previews a plan.
+func (p *Plan) try(hasBlank bool) (*Trial, error) {
+	trial := &Trial{hasBlank: hasBlank}
+	tally := p.NewTally(trial)
+	err := p.Preview(tally)
+
+	trial.Counts = tally.Counts
+	trial.Arriving = tally.Created + tally.Updated + tally.Booked + tally.Other + tally.Unchanged
+	return trial, err
+}
+
+// Refused implements Listener.
+func (t *Trial) Refused(row Step, code, detail string) error {
+	if t.Refusal == "" {
+		t.Refusal = fmt.Sprintf("%s: %s: %s", row.Place, code, detail)
+	}
+	t.lacksCategory = t.lacksCategory || code == dems.UnknownCategory.String()
+	t.lacksEvent = t.lacksEvent || code == dems.EventNotFound.String()
+	return nil
+}
+
+// Planned implements Listener.
+func (t *Trial) Planned(row Step) error {
+	if t.First != "" {
+		return nil
+	}
+
+	c, after := &row.Command, row.After()
+	parts := []string{cmp.Or(c.Event.String(), c.Op.String())}
+	switch place := dems.PlaceOf(c.Event.ID, &after); {
+	case c.Customer.Valid() && t.hasBlank:
+		parts = []string{DescribeSeats(c.Party) + " for " + c.Customer.String()}
+	case c.Customer.Valid():
+		parts = []string{DescribeSeats(c.Party) + " for " + c.Customer.String(), "at " + c.Event.String()}
+	case place.Date.Valid():
+		parts = []string{describe(after.Title, after.StartTime, after.Venue)}
+		if !t.hasBlank {
+			parts = append(parts, "on "+when.Midnight(place.Date).Format("Monday, 2 January 2006"))
+		}
+		if end := strings.TrimSpace(after.EndDate.String() + " " + after.EndTime.String()); end != "" && !t.hasBlank {
+			parts = append(parts, "until "+end)
+		}
+	}
+
+	t.First = fmt.Sprintf("%s is %s", row.Place, strings.Join(parts, ", "))
+	return nil
+}
+
+func hasBlank(flag sheet.Flag) bool { return flag.StandIn != "" }

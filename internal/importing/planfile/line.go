@@ -1,0 +1,224 @@
+package planfile
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dems"
+	"dems/internal/importing/sheet"
+	"dems/internal/seating"
+)
+
+// entry is what one line of a table says.
+type entry struct {
+	section  string
+	rows     []string
+	labels   []string // with seating.Aisle between some
+	category string   // as the file spells it
+	stem     string   // see seat
+	rank     uint32
+	position point
+}
+
+// readLine returns the entry of a line, or its first problem.
+func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) {
+	if problem := cmp.Or(line.Problem, t.checkCells(line)); problem != nil {
+		return e, problem
+	}
+
+	if t.isTotal(line) {
+		return e, &sheet.Problem{Place: line.Place, Cause: "this is a row of totals: remove it, or give --skip-invalid"}
+	}
+
+	for _, m := range []meaning{section, row, place, category} {
+		if slices.Contains(dittoMarks, strings.ToLower(t.cell(line, m))) {
+			return e, t.blame(line, m, "this would be a name of its own: repeat the cell above it")
+		}
+	}
+
+	places := t.cell(line, place)
+	e.section, e.rows = t.cell(line, section), []string{t.cell(line, row)}
+	switch {
+	case t.isAlso(row):
+		e.rows[0], places = splitLabel(places)
+	case !t.has(section) && !t.has(row) && strings.Contains(places, "/"):
+		parts := strings.SplitN(seating.CanonicalName(places), "/", 3)
+		e.section, e.rows[0], places = parts[0], parts[1], parts[2]
+	}
+
+	if problem := cmp.Or(t.checkPart(line, section, &e.section), t.checkPart(line, row, &e.rows[0]), t.readNumbers(line, &e)); problem != nil {
+		return e, problem
+	}
+	if e.labels, problem = t.readLabels(line, places); problem != nil {
+		return e, problem
+	}
+
+	e.category = cmp.Or(t.cell(line, category), t.options.category)
+	if e.category == "" && t.has(category) {
+		problem = t.blame(line, category, "either all lines have a category or none: write one, or give --category")
+		if t.mayGuessCategory {
+			problem.Fix = &categoryFlag
+		}
+	}
+	return e, cmp.Or(problem, t.readRows(line, &e))
+}
+
+var dittoMarks = []string{`"`, "''", "“", "”", "〃", "ditto", "dito", "idem"}
+
+var categoryFlag = sheet.Flag{Name: FlagCategory, Value: "standard", Why: "the category of lines without one; choose the name"}
+
+var totalName = regexp.MustCompile(`(?i)(?:^| |sub-?)totals?:?$`)
+
+func (t *table) isTotal(line *sheet.TextRow) bool {
+	return line.Problem.IsTotals() || totalName.MatchString(t.cell(line, section)) || totalName.MatchString(t.cell(line, row))
+}
+
+// checkCells refuses a line with a cell that is read and that its spreadsheet could not compute.
+func (t *table) checkCells(line *sheet.TextRow) *sheet.Problem {
+	for m := range ignored {
+		for _, index := range t.columns[m] {
+			if cause := line.Faults[index]; cause != "" {
+				return t.blame(line, m, cause)
+			}
+			if errorValue.MatchString(line.Cell(index)) {
+				return t.blame(line, m, "the formula of this cell has failed")
+			}
+		}
+	}
+	return nil
+}
+
+// checkPart refuses a section or a row that cannot be part of a name, unless it may make it fit.
+func (t *table) checkPart(line *sheet.TextRow, m meaning, part *string) *sheet.Problem {
+	switch {
+	case *part == "" || seating.ValidName("//"+*part):
+		return nil
+	case t.options.shared.Shorten:
+		*part = fitPart(*part)
+		return nil
+	}
+
+	problem := t.blame(line, m, fmt.Sprintf("a %s has at most %d characters, without / | , and control characters; --shorten makes it fit",
+		m, seating.MaxPartCharacters))
+	problem.Fix = &sheet.Flag{Name: sheet.FlagShorten, Why: "makes names fit, as in " + sheet.Excerpt(fitPart(*part))}
+	return problem
+}
+
+var wrongCount = fmt.Sprintf("write a whole number from 1 to %d", dems.MaxPlaces)
+
+func (t *table) readNumbers(line *sheet.TextRow, e *entry) *sheet.Problem {
+	if text := t.cell(line, rank); text != "" && text != "0" {
+		number, valid := parseCount(text)
+		if !valid {
+			return t.blame(line, rank, wrongCount)
+		}
+		e.rank = uint32(number)
+	}
+
+	valid := true
+	if t.isAlso(position) {
+		e.position.X, valid = numberIn(t.cell(line, position))
+	} else if t.has(position) {
+		e.position, valid = pointIn(line, t.cell(line, position), t.down)
+	}
+	if !valid {
+		return t.blame(line, position, "write a number that grows from left to right")
+	}
+	return nil
+}
+
+// pointIn reads a position, given its x and the column of its y. That is -1 if there is none.
+func pointIn(line *sheet.TextRow, x string, down int) (at point, valid bool) {
+	if at.X, valid = parseNumber(x); valid && down >= 0 {
+		at.Y, _ = parseNumber(line.Cell(down)) // it may be the letter of the row
+	}
+	return at, valid
+}
+
+// readRows gives an entry several rows. A number counts them, unless the column has ranges, too.
+func (t *table) readRows(line *sheet.TextRow, e *entry) *sheet.Problem {
+	if !t.has(rows) {
+		return nil
+	}
+
+	text, columns := t.cell(line, rows), t.columns[rows]
+	hasRanges := len(columns) > 0 && slices.ContainsFunc(t.texts.Samples(columns[0]), rowRange.MatchString)
+	if len(columns) > 1 { // the first row and the last
+		text, hasRanges = strings.Join(slices.Compact(strings.Fields(text)), "-"), true
+	}
+
+	text, err := plainPlaces(text)
+	if _, counts := parseCount(text); counts && !hasRanges {
+		text = "1-" + text
+	}
+	if err == nil {
+		e.rows, err = t.labelsOf(text)
+	}
+	if err != nil || slices.ContainsFunc(e.rows, func(name string) bool { return strings.ContainsAny(name, "|-–") }) {
+		return t.blame(line, rows, "write the number of rows, or a range such as A-F")
+	}
+	return nil
+}
+
+// labelsOf spells out a list, and counts the work. A list that is refused may have had long ranges before its fault.
+func (t *table) labelsOf(list string) ([]string, error) {
+	labels, err := seating.Labels(seating.Line{Places: list})
+	if t.work += len(labels); err != nil && strings.ContainsAny(list, "-–") {
+		t.work += maxWork / maxBrokenRanges
+	}
+	return labels, err
+}
+
+func isSpaceLabel(label string) bool { return !hasDigit(label) && isSpace(label) }
+
+// readLabels returns the labels of a line, given its cell of places.
+func (t *table) readLabels(line *sheet.TextRow, text string) ([]string, *sheet.Problem) {
+	last := t.cell(line, lastPlace)
+	if t.has(count) {
+		text = cmp.Or(text, "1")
+		first, err := strconv.Atoi(text)
+		number, valid := parseCount(t.cell(line, count))
+		if !valid {
+			return nil, t.blame(line, count, wrongCount)
+		}
+		if err != nil {
+			return nil, t.blame(line, place, "beside a count, write the number of the first place")
+		}
+		if stated, err := strconv.Atoi(last); err != nil {
+			last = strconv.Itoa(first + number - 1)
+		} else if length := max(stated-first, first-stated) + 1; length != number {
+			return nil, t.blame(line, count, fmt.Sprintf("%d to %d are %s: %s", first, stated, counted(length, "place"), everyOtherAdvice))
+		}
+	}
+	if strings.Trim(text, "-–—?") == "" {
+		return nil, t.blame(line, place, "the line has no place: write one, or remove the line; a section stands in a column, beside its places")
+	}
+
+	isRange := last != "" && last != text
+	if isRange {
+		text += "-" + last
+	}
+	text, err := plainPlaces(text)
+	var labels []string
+	if err == nil {
+		labels, err = t.labelsOf(text)
+	}
+
+	switch {
+	case err != nil:
+		problem := t.blame(line, place, err.Error())
+		problem.Kind = "places"
+		return nil, problem
+	case slices.ContainsFunc(labels, isSpaceLabel):
+		return nil, t.blame(line, place, "this would be sold as a place: write | before the next one instead")
+	case isRange && len(labels) == 1:
+		return nil, t.blame(line, lastPlace, "the first and the last place make no range, as 1 and 16 or W1 and W4 do")
+	case strings.ContainsAny(text, " (") && slices.ContainsFunc(labels, partlyRange.MatchString):
+		return nil, t.blame(line, place, "write a range without other words, as in 1-8")
+	}
+	return labels, nil
+}

@@ -1,0 +1,83 @@
+package planfile
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dems/internal/importing/importer"
+	"dems/internal/importing/sheet"
+	"dems/internal/program/input"
+)
+
+// FlagCategory names the category of the lines that have none.
+const FlagCategory = "category"
+
+// Flags has the names of all flags that Options.Set takes.
+var Flags = []string{sheet.FlagColumn, sheet.FlagSet, sheet.FlagOnly, FlagCategory, sheet.FlagShorten, importer.FlagSkipInvalid}
+
+// Options say what a table does not say itself.
+type Options struct {
+	shared   importer.Options // --only, --shorten and --skip-invalid
+	mappings []mapping
+	values   [meaningCount]string
+	category string
+	anyGiven bool
+}
+
+type mapping struct {
+	heading string
+	meaning meaning
+}
+
+// Set takes a flag. A copy of the options that was made before stays as it is.
+func (o *Options) Set(flag sheet.Flag) (err error) {
+	o.anyGiven = true
+	switch flag.Name {
+	case sheet.FlagColumn:
+		err = o.addMapping(flag.Value)
+	case sheet.FlagSet:
+		err = o.setValue(flag.Value)
+	case FlagCategory:
+		o.category = input.Trim(flag.Value)
+	default:
+		return o.shared.Set(flag)
+	}
+
+	if err != nil {
+		return fmt.Errorf("--%s %q: %w", flag.Name, flag.Value, err)
+	}
+	return nil
+}
+
+func (o *Options) addMapping(text string) error {
+	at := strings.LastIndexByte(text, '=')
+	m, known := parseMeaning(text[at+1:])
+	if at < 1 || !known {
+		return errors.New("write a heading, = and one of " + strings.Join(meaningNames[:], ", "))
+	}
+	if text[:at] != "*" || m != ignored { // unknown columns are left out anyway
+		o.mappings = append(slices.Clip(o.mappings), mapping{text[:at], m})
+	}
+	return nil
+}
+
+func (o *Options) setValue(text string) error {
+	name, value, _ := strings.Cut(text, "=")
+	m, known := parseMeaning(name)
+	if !known || m == ignored || input.Trim(value) == "" {
+		return errors.New("write a column, = and its value, as in section=Stalls; the columns are " +
+			strings.Join(meaningNames[:ignored], ", "))
+	}
+	o.values[m] = input.Trim(value)
+	return nil
+}
+
+// IsHeading reports whether a cell may be part of a hall's header. Package sheet finds the header with it.
+func (o *Options) IsHeading(text string) bool {
+	folded := sheet.Fold(text)
+	_, known := headingOf(text)
+	isMapped := func(m mapping) bool { return len(folded) > 1 && sheet.Fold(m.heading) == folded } // A may be a column's letter
+	return known || slices.ContainsFunc(o.mappings, isMapped)
+}

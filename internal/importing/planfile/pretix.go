@@ -1,0 +1,292 @@
+package planfile
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"dems"
+	"dems/internal/importing/sheet"
+	"dems/internal/seating"
+)
+
+// These are the parts of pretix's seating plan that say something about places. A position is relative to that of
+// the part around it.
+type (
+	pretixPlan struct {
+		Name  string       `json:"name"`
+		Zones []pretixZone `json:"zones"`
+	}
+	pretixZone struct {
+		Name     string      `json:"name"`
+		Position point       `json:"position"`
+		Rows     []pretixRow `json:"rows"`
+	}
+	pretixRow struct {
+		Number   string       `json:"row_number"`
+		Label    string       `json:"row_label"`
+		Count    int          `json:"number_of_seats"`
+		Position point        `json:"position"`
+		Seats    []pretixSeat `json:"seats"`
+	}
+	pretixSeat struct {
+		Number   string `json:"seat_number"`
+		Category string `json:"category"`
+		Position struct {
+			X *float64 `json:"x"`
+			Y *float64 `json:"y"`
+		} `json:"position"`
+
+		line int // of the file
+	}
+)
+
+// isPretix reports whether a document is an object with zones.
+func isPretix(text []byte) bool {
+	decoder := jsontext.NewDecoder(bytes.NewBuffer(text))
+	_, err := decoder.ReadToken()
+	for err == nil && decoder.PeekKind() == '"' {
+		if name, _ := decoder.ReadToken(); name.String() == "zones" {
+			return true
+		}
+		err = decoder.SkipValue()
+	}
+	return false
+}
+
+// decodePretix stops at the first zone, row or seat that is too many for a plan.
+func (r *Reading) decodePretix() (plan pretixPlan, err error) {
+	text, line, offset := r.texts.Document, 1, int64(0)
+	var zones, rows, seats int
+	var stop error
+	admit := func(count *int) error {
+		stop = r.texts.Proceed()
+		if *count++; *count > dems.MaxPlaces {
+			stop = errTooManyPlaces
+		}
+		return cmp.Or(stop, errors.ErrUnsupported) // which leaves the value to the decoder
+	}
+
+	err = json.Unmarshal(text, &plan, json.WithUnmarshalers(json.JoinUnmarshalers(
+		json.UnmarshalFromFunc(func(*jsontext.Decoder, *pretixZone) error { return admit(&zones) }),
+		json.UnmarshalFromFunc(func(*jsontext.Decoder, *pretixRow) error { return admit(&rows) }),
+		json.UnmarshalFromFunc(func(decoder *jsontext.Decoder, s *pretixSeat) error {
+			start := int64(len(text) - len(bytes.TrimLeft(text[decoder.InputOffset():], ", \t\r\n")))
+			line += bytes.Count(text[offset:start], []byte("\n"))
+			s.line, offset = line, start
+			return admit(&seats)
+		}),
+	)))
+	switch {
+	case err != nil:
+		return plan, cmp.Or(stop, explainJSON(text, err, "save the plan again in pretix's editor"))
+	case seats == 0:
+		return plan, errors.New("the zones have no rows with seats")
+	}
+	return plan, nil
+}
+
+// converter gathers the seats of a pretix plan in rows.
+type converter struct {
+	*builder
+	originals map[spelling]string // of the names of sections and rows
+	renamed   [meaningCount]int
+}
+
+// readPretix reads the JSON of pretix's seating editor.
+func (r *Reading) readPretix() error {
+	if o := &r.options; o.mappings != nil || o.shared.Choices != nil || o.values != [meaningCount]string{} {
+		return errors.New("--column, --set and --only are for tables, and this is JSON: leave them out")
+	}
+	plan, err := r.decodePretix()
+	if err != nil {
+		return err
+	}
+
+	c := &converter{builder: newBuilder(&table{Reading: r, texts: r.texts}), originals: make(map[spelling]string)}
+	for _, zone := range plan.Zones {
+		if err := c.addZone(zone); err != nil {
+			return err
+		}
+	}
+	if !c.checkCategories() || c.isSpoiled() {
+		return nil
+	}
+
+	for m, count := range c.renamed {
+		if count > shownRenames {
+			r.note("the names of %s are changed in this way", counted(count, meaning(m).String()))
+		}
+	}
+	measure(c.rows)
+	c.sortSections(frontFirst)
+	r.Plan.Name = strings.Join(strings.Fields(plan.Name), " ")
+	c.writeRows()
+	return nil
+}
+
+func (c *converter) addZone(zone pretixZone) error {
+	sectionName, err := c.rename(section, zone.Name)
+	if err != nil {
+		return err
+	}
+
+	// Rows with one number are the fragments of one row, unless their labels tell them apart.
+	labels, differ := make(map[string]string), make(map[string]bool)
+	for _, r := range zone.Rows {
+		if former, seen := labels[r.Number]; seen && former != r.Label {
+			differ[r.Number] = true
+		}
+		labels[r.Number] = r.Label
+	}
+
+	occupied := make(map[point]string)
+	for _, r := range zone.Rows {
+		if differ[r.Number] && r.Label != "" {
+			r.Number = strings.Replace(r.Label, "%s", r.Number, 1)
+		}
+		name, err := c.rename(row, r.Number)
+		if err == nil {
+			r.Position = r.Position.plus(zone.Position)
+			err = c.addRow(rowName{sectionName, name}, r, occupied)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addRow adds the seats of a row, and enters their names at the positions that they occupy in their zone.
+func (c *converter) addRow(name rowName, r pretixRow, occupied map[point]string) error {
+	if r.Count != 0 && r.Count != len(r.Seats) {
+		return fmt.Errorf("the row %s has %s, but its number_of_seats is %d", name, counted(len(r.Seats), "seat"), r.Count)
+	}
+
+	for _, s := range r.Seats {
+		label, line := c.noteRename(place, s.Number, singleLabel(s.Number)), &sheet.TextRow{Place: sheet.Place{Line: s.line}}
+		if label == "" || s.Position.X == nil || s.Position.Y == nil {
+			return fmt.Errorf("a seat of the row %s lacks its seat_number or its position", name)
+		}
+
+		e := entry{labels: []string{label}, stem: rangeStem(label), position: r.Position.plus(point{*s.Position.X, *s.Position.Y})}
+		e.category = c.categoryName(cmp.Or(strings.TrimSpace(s.Category), c.options.category))
+		if len(c.categories) > dems.MaxCategories {
+			return fmt.Errorf("%s: a plan has at most %d categories", line.Place, dems.MaxCategories)
+		}
+		if problem := c.addPlaces(c.rowNamed(name), &e, line); problem != nil {
+			problem.Cause += "; number it anew, or give each block a zone of its own"
+			c.Problems.Add(problem)
+			continue
+		}
+
+		if other := occupied[e.position]; other != "" {
+			return fmt.Errorf("%s: the seat %s/%s lies on top of %s; move or remove one", line.Place, name, label, other)
+		}
+		occupied[e.position] = name.String() + "/" + label
+	}
+	return c.texts.Proceed()
+}
+
+// singleLabel returns a label that stands for one place, and does not look like a range.
+func singleLabel(text string) string {
+	label := fitPart(text)
+	if !strings.ContainsAny(label, "-–") {
+		return label
+	}
+	if slices.Equal(slices.Collect(seating.FirstLabels(label, 2)), []string{label}) && !likeRange.MatchString(label) {
+		return label
+	}
+	return dashesToDots.Replace(label)
+}
+
+var dashesToDots = strings.NewReplacer("-", ".", "–", ".")
+
+// rangeStem returns what stands before a label's number, if both ends of a range can have it. The largest halls fit
+// into a plan only as ranges.
+func rangeStem(label string) string {
+	const longest = 10 // bytes, so that a range is no longer than a label may be
+
+	if len(label) > longest || strings.ContainsAny(label, "-–") {
+		return ""
+	}
+	return strings.TrimRight(label, "0123456789")
+}
+
+// rename makes the name of a section or a row fit. It refuses to make one of two.
+func (c *converter) rename(of meaning, text string) (string, error) {
+	text = strings.Join(strings.Fields(text), " ")
+	name := fitPart(text)
+	switch original, seen := c.originals[spelling{of, name}]; {
+	case !seen:
+		c.originals[spelling{of, name}] = text
+		c.noteRename(of, text, name)
+	case original != text:
+		return "", fmt.Errorf("the %ss %s and %s would both be called %q; rename one", of, sheet.Excerpt(original), sheet.Excerpt(text), name)
+	}
+	return name, nil
+}
+
+// shownRenames is how many changed names of each kind get a note.
+const shownRenames = 3
+
+// noteRename returns the new name.
+func (c *converter) noteRename(of meaning, text, name string) string {
+	if name != text {
+		if c.renamed[of]++; c.renamed[of] <= shownRenames {
+			c.note("the %s %s is called %s", of, sheet.Excerpt(text), name)
+		}
+	}
+	return name
+}
+
+// checkCategories reports whether all seats have a category, or none. pretix does not sell a seat without one.
+func (c *converter) checkCategories() bool {
+	before := c.Problems.Rows
+	for _, r := range c.rows {
+		for _, s := range r.seats {
+			if s.category == "" && len(c.categories) > 0 {
+				c.Problems.Add(&sheet.Problem{Place: s.line.Place, Value: r.String() + "/" + s.label, Fix: &categoryFlag,
+					Cause: "either all seats have a category or none: choose one in the editor, or give --category"})
+			}
+		}
+	}
+	return c.Problems.Rows == before
+}
+
+// frontFirst sorts the rows of a section by name, or else by position. A drawing may have its stage on any side, so
+// the front is where the names begin.
+func frontFirst(rows []*hallRow) {
+	if sortByName(rows) {
+		return
+	}
+
+	vertical := 0
+	for _, r := range rows {
+		if r.seats[0].position.isAboveOrBelow(r.seats[len(r.seats)-1].position) {
+			vertical++
+		}
+	}
+	order := topFirst
+	if 2*vertical > len(rows) {
+		order = leftFirst
+	}
+	middle := func(r *hallRow) point { return r.seats[len(r.seats)/2].position }
+	slices.SortStableFunc(rows, func(a, b *hallRow) int { return order(middle(a), middle(b)) })
+
+	rising := 0
+	for i, r := range rows[1:] {
+		if before := rows[i].number(); before >= 0 && r.number() >= 0 {
+			rising += cmp.Compare(r.number(), before)
+		}
+	}
+	if rising < 0 {
+		slices.Reverse(rows)
+	}
+}

@@ -1,0 +1,297 @@
+package sheet
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"dems/internal/field"
+	"dems/internal/importing/sheet/when"
+)
+
+// layout says where a table has which column.
+type layout struct {
+	*table
+	meanings   []heading        // of the header's cells
+	folded     []string         // the header's cells: see foldName
+	index      [columnCount]int // of the cell; -1 where the table lacks the column, or it is given
+	given      Values
+	chosen     map[int][]string // see findChosen
+	statuses   []statusColumn
+	bookings   bool
+	placeParts []int // the columns that flags call places, in the order of these
+	// insteadOfNames is the advice for a column of customers that has names or mail addresses, or nil.
+	insteadOfNames *Flag
+	opIndex        int // of the column op, or -1
+	weekdayIndex   int // see findWeekdays
+	// The header is that of an export, so every value means what it says.
+	exported bool
+	problems []*Problem // of the header
+	notes    []string
+
+	hinted [columnCount]when.Order // that a heading names, as "Date (dd/mm/yyyy)" does
+	inUTC  [columnCount]bool       // the heading says so
+	unit   time.Duration           // that the heading of the duration names
+
+	ignoring [columnCount]*Flag // the flag that leaves each column out
+}
+
+func newLayout(t *table, options *Options) *layout {
+	l := &layout{table: t, meanings: options.Columns.meaningsIn(t.cells), exported: isExportHeader(t.cells)}
+	l.given, l.chosen = options.Values, findChosen(t.cells, options.Choices)
+	for _, c := range t.cells {
+		l.folded = append(l.folded, foldName(c.text))
+	}
+	l.opIndex = l.headed("op")
+
+	isMappedPerson := func(h heading) bool { return h.column == colPerson && h.standing == mapped }
+	l.bookings = l.gives(colCustomer) || l.given[colPerson] != "" || slices.ContainsFunc(l.meanings, isMappedPerson)
+	if !l.bookings && l.isGuestList() {
+		l.bookings = true
+		l.findCustomers()
+	}
+	if l.bookings && l.given[colCapacity] != "" {
+		l.given[colSeats], l.given[colCapacity] = l.given[colCapacity], ""
+	}
+	l.findPlaces(options)
+	l.weighHeadings(options)
+
+	for c := range columnCount {
+		l.index[c] = -1
+		if !l.isOverruled(c, options) {
+			l.index[c] = l.choose(c)
+		}
+		if l.index[c] >= 0 {
+			l.readHint(c)
+			l.ignoring[c] = l.flag(l.index[c], colIgnored, "leaves out a column that cannot be read")
+		}
+	}
+
+	l.weekdayIndex = l.findWeekdays()
+	l.adviseAgainstNames()
+
+	// Where orders stand for their customers, they are still orders.
+	if at := l.index[colCustomer]; at >= 0 && !l.has(colOrder) && options.HasOrders() {
+		if own, _ := knownHeading(l.cells[at].text); own.column == colOrder {
+			l.index[colOrder] = at
+		}
+	}
+
+	for i, meaning := range l.meanings {
+		if meaning.column == colStatus && l.index[colStatus] >= 0 && l.chosen[i] == nil {
+			l.statuses = append(l.statuses, l.newStatusColumn(i))
+		}
+	}
+	return l
+}
+
+// isOverruled reports whether a flag says what a column would.
+func (l *layout) isOverruled(c column, options *Options) bool {
+	namesEvent := slices.Contains([]column{colTitle, colVenue, colDate, colStartTime, colSlot, colCity}, c)
+	return l.given[c] != "" || c == colYear && options.Year != 0 || namesEvent && l.bookings && l.given[colEventID] != ""
+}
+
+// gives reports whether a heading or a flag stands for one of some columns.
+func (l *layout) gives(columns ...column) bool {
+	return slices.ContainsFunc(columns, func(c column) bool {
+		return l.given[c] != "" || slices.ContainsFunc(l.meanings, func(h heading) bool { return h.column == c })
+	})
+}
+
+func (l *layout) has(c column) bool { return l.index[c] >= 0 || l.given[c] != "" }
+
+func (l *layout) hasBookings() bool { return l.bookings }
+
+// isRead reports whether the cells of a column count, or the user has said that they do not.
+func (l *layout) isRead(index int) bool {
+	c := l.meanings[index].column
+	isOneOfSeveral := (c == colStatus || c == colCompanions) && l.index[c] >= 0
+	isExplained := l.meanings[index].standing == mapped || l.chosen[index] != nil || l.folded[index] == foldName(causeHeading)
+	return isOneOfSeveral || isExplained || slices.Contains(l.index[:], index)
+}
+
+// headed returns the index of the column with a folded heading, or -1.
+func (l *layout) headed(name string) int { return slices.Index(l.folded, name) }
+
+// name returns a column's heading as the file has it.
+func (l *layout) name(c column) string {
+	switch {
+	case l.given[c] != "":
+		return fmt.Sprintf("%s (from --set)", c)
+	case !l.has(c):
+		return c.String()
+	}
+	return l.heading(l.index[c])
+}
+
+func (t *table) heading(index int) string {
+	return cmp.Or(oneLine(t.cells[index].text), columnLetters(index))
+}
+
+// weighHeadings corrects the meanings that headings have by themselves, by their values and their neighbours.
+func (l *layout) weighHeadings(options *Options) {
+	bookings, dated, titled := l.bookings, l.gives(colDate, colStartTime), l.gives(colTitle)
+	fromSched := l.headed("eventkey") >= 0
+
+	for i := range l.meanings {
+		meaning, values, name := &l.meanings[i], &l.profiles[i], l.folded[i]
+		if bookings {
+			*meaning = l.inBookings(*meaning, name)
+		}
+		if meaning.standing == mapped {
+			continue
+		}
+
+		onlyDates := values.mostly(isDate) && !slices.ContainsFunc(values.samples, isTime)
+		hasNames := values.filled > 0 && !values.mostly(isCode) && !(titled && values.mostly(bareEventID.MatchString))
+
+		switch {
+		case name == "event" && dated && hasNames:
+			*meaning = heading{column: colTitle, standing: usual}
+		case name == "subject" && fromSched: // there it is a keyword
+			meaning.standing = usual
+		case meaning.column == colStartTime && onlyDates:
+			meaning.column, meaning.standing = colDate, usual
+		case meaning.column == colEndTime && onlyDates && !bookings:
+			meaning.column, meaning.standing = colEndDate, usual
+		case meaning.column == colSlot && values.mostly(isTime):
+			*meaning = heading{column: colStartTime, standing: usual}
+		case slices.Contains(partyColumns, meaning.column) && !bookings,
+			l.isForeignToLevel(i, options),
+			name == "order" && !values.mostly(isCode), // it may be one of food
+			meaning.column == colEventID && meaning.standing == usual && !options.HasCatalogue(),
+			name == "state" && !slices.ContainsFunc(values.samples, isStatus): // it may be part of an address
+			meaning.column = colIgnored
+		}
+	}
+}
+
+// isForeignToLevel reports whether a column is about what the cluster's level lacks, and may be another program's.
+// One that is spelled as in an export is read, so that its rows are refused.
+func (l *layout) isForeignToLevel(index int, options *Options) bool {
+	c := l.meanings[index].column
+	needsOrders := c == colCategory || c == colOrder || c == colTicket
+	needsSeating := c == colPlan || c == colBlocked || c == colPlace
+	isLacking := needsOrders && !options.HasOrders() || needsSeating && !options.HasSeating()
+	return isLacking && l.cells[index].trimmed() != c.String()
+}
+
+// choose returns the index of the cell that gives a column, or -1. Of two columns for one value, as Venue and
+// Room, the user must choose. But an empty one yields, Day beside Date is the day of the week, and Event or
+// Customer beside an ID is a name.
+func (l *layout) choose(c column) int {
+	var candidates []int
+	for i, meaning := range l.meanings {
+		if meaning.column == c && (meaning.standing != usual || l.profiles[i].fits(c) || l.insists(i)) {
+			candidates = append(candidates, i)
+		}
+	}
+
+	prefer := func(better func(index int) bool) {
+		if slices.ContainsFunc(candidates, better) {
+			candidates = slices.DeleteFunc(candidates, func(i int) bool { return !better(i) })
+		}
+	}
+	prefer(func(i int) bool { return l.meanings[i].standing == mapped })
+	prefer(func(i int) bool { return l.profiles[i].filled > 0 })
+	if c == colDate {
+		prefer(func(i int) bool { return l.profiles[i].fits(c) })
+	}
+	prefer(func(i int) bool { return l.meanings[i].standing == fixed })
+	if len(candidates) == 0 {
+		return -1
+	}
+
+	slices.SortStableFunc(candidates, func(a, b int) int { return l.meanings[a].rank - l.meanings[b].rank })
+	first := l.meanings[candidates[0]]
+	if c == colDate || c == colEventID || c == colCustomer {
+		prefer(func(i int) bool { return l.meanings[i].rank == first.rank })
+	}
+
+	// A guest list has no use for the venue if it has IDs, so that is no reason to refuse it.
+	mayBeSeveral := c == colPerson || c == colPlace && first.standing == mapped || c == colStatus || c == colCompanions
+	isMinor := first.standing == usual || mayBeSeveral || (c == colTitle || c == colVenue) && l.hasBookings()
+	allEmpty := l.rows > 0 && l.profiles[candidates[0]].filled == 0
+	if len(candidates) > 1 && !isMinor && !allEmpty {
+		l.refuseDoubled(c, candidates)
+	}
+	return candidates[0]
+}
+
+// insists reports whether a column counts though its values do not fit. Without a quantity, rows would book one
+// seat, and in an export None may be the name of an order.
+func (l *layout) insists(index int) bool {
+	c := l.meanings[index].column
+	isBesidePlan := c == colBlocked && l.has(colPlan)
+	return l.exported || isBesidePlan || c == colCompanions || c == colSeats && l.meanings[index].rank == 0
+}
+
+// refuseDoubled names the columns that give the same value, and advises to keep one.
+func (l *layout) refuseDoubled(c column, candidates []int) {
+	kept := candidates[0]
+	if c == colVenue { // the room tells events apart, and the building does not
+		kept = slices.MaxFunc(candidates, func(a, b int) int {
+			return cmp.Or(l.profiles[a].filled-l.profiles[b].filled, len(l.profiles[a].samples)-len(l.profiles[b].samples))
+		})
+	}
+
+	for _, other := range candidates {
+		if other == kept {
+			continue
+		}
+
+		left, right := min(kept, other), max(kept, other)
+		fix := l.flag(other, colIgnored, fmt.Sprintf("takes the %s from %s", c, Excerpt(l.heading(kept))))
+		l.refuse(fix, "the columns %s (%s) and %s (%s) both give the %s: one has %s, the other %s; leave one out with %s",
+			Excerpt(l.heading(left)), columnLetters(left), Excerpt(l.heading(right)), columnLetters(right), c,
+			l.profiles[left].examples(), l.profiles[right].examples(), fix)
+	}
+}
+
+func (l *layout) refuse(fix *Flag, format string, arguments ...any) {
+	place := Place{Sheet: l.sheet, Row: l.number}
+	l.problems = append(l.problems, &Problem{Place: place, Cause: fmt.Sprintf(format, arguments...), Fix: fix})
+}
+
+// flag returns the flag that gives a cell of the header a meaning.
+func (l *layout) flag(index int, c column, why string) *Flag {
+	return &Flag{Name: FlagColumn, Value: newMapping(l.key(index), c).String(), Why: why}
+}
+
+// key returns what names a column in a mapping: its heading, or its letters if that is not unique.
+func (t *table) key(index int) string {
+	m := newMapping(t.heading(index), colIgnored)
+	if !slices.Equal(m.find(t.cells), []int{index}) || strings.ContainsFunc(m.heading, isControl) || strings.Contains(m.heading, "=") {
+		return columnLetters(index)
+	}
+	return m.heading
+}
+
+// dateHint matches the hint of a date that ends with the year. Its group matches if the day is first.
+var dateHint = regexp.MustCompile(`^.(?:(d)+[^a-z]*m+|m+[^a-z]*d+)[^a-z]*y`)
+
+// readHint reads what the end of a heading says about the values.
+func (l *layout) readHint(c column) {
+	hint := strings.ToLower(formatHint.FindString(l.cells[l.index[c]].text))
+	word := strings.TrimPrefix(strings.Trim(hint, "()[]_. "), "in ")
+
+	l.inUTC[c] = namesUTC(word)
+	if c == colDuration {
+		l.unit = when.Unit(word)
+	}
+
+	match := dateHint.FindStringSubmatch(hint)
+	switch {
+	case match == nil:
+	case match[1] != "":
+		l.hinted[c] = when.DayFirst
+	default:
+		l.hinted[c] = when.MonthFirst
+	}
+}
+
+// field returns the row of a column that is a field of events.
+func (c column) field() *field.Field { return &field.Table[c-colDetails] }

@@ -1,0 +1,164 @@
+package sheet
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/internal/feature"
+	"dems/internal/importing/sheet/when"
+	"dems/internal/program/quote"
+)
+
+// Options are what a file need not say itself.
+type Options struct {
+	// User is who imports. Rows without a city, and bare IDs, have the user's.
+	User dems.UserID
+	// Catalogue has the cities, types and zones of the cluster, and Level is its level.
+	Catalogue dems.Catalogue
+	Level     uint8
+	// CityNamed finds a city by its name.
+	CityNamed func(name string) (dems.City, error)
+	// Today is the present moment.
+	Today time.Time
+
+	// The rest is what Set sets.
+
+	Type      string     // of rows without one
+	Capacity  uint32     // of all events if a table lacks the column, else of new events with an empty cell
+	DateOrder when.Order // overrides what the file shows
+	Year      int        // of dates without one
+	TwoYears  bool       // those dates run into the next year
+	// Earliest is the time before which a start without AM or PM is twelve hours later. It may be nil.
+	Earliest *time.Duration
+	Zones    string // keep or convert: what becomes of times in another zone than the city's
+	Columns  Mappings
+	Values   Values   // of all rows, whatever the file has
+	Choices  []Choice // of rows
+	AddTypes bool     // unknown types are new ones
+	Shorten  bool     // texts are made to fit
+}
+
+// HasCatalogue reports whether the cluster knows own IDs, own types and end dates.
+func (o *Options) HasCatalogue() bool { return feature.Has(o.Level, feature.Catalogue) }
+
+// HasOrders reports whether the cluster knows several seats, categories and orders.
+func (o *Options) HasOrders() bool { return feature.Has(o.Level, feature.Orders) }
+
+// HasSeating reports whether the cluster knows plans and places.
+func (o *Options) HasSeating() bool { return feature.Has(o.Level, feature.Seating) }
+
+// Flag is an option as a command line has it.
+type Flag struct {
+	Name  string `json:"name"`           // without the hyphens
+	Value string `json:"value,omitzero"` // "" for a switch
+	Why   string `json:"why,omitzero"`   // for a flag that is advised: what it does to this file
+
+	// StandIn is the value with which advice is tried, if Value has a blank that only the user can fill in.
+	StandIn string `json:"-"`
+}
+
+// The names of the flags.
+const (
+	FlagType      = "type"
+	FlagCapacity  = "capacity"
+	FlagDateOrder = "date-order"
+	FlagYear      = "year"
+	FlagColumn    = "column"
+	FlagAddTypes  = "add-types"
+	FlagShorten   = "shorten"
+	FlagTwoYears  = "two-years"
+	FlagSet       = "set"
+	FlagOnly      = "only"
+	FlagEarliest  = "earliest"
+	FlagZones     = "zones"
+)
+
+// The values of --zones.
+const keepZones, convertZones = "keep", "convert"
+
+// Repeatable has the flags that may be given several times.
+var Repeatable = []string{FlagColumn, FlagSet, FlagOnly}
+
+// Set takes a flag. A copy of the options that was made before stays as it is.
+func (o *Options) Set(flag Flag) (err error) {
+	switch flag.Name {
+	case FlagType:
+		o.Type = flag.Value
+		if typeName(o.Type) == "" {
+			err = errors.New("write a name of 2 to 32 letters and digits, such as seminar")
+		}
+	case FlagCapacity:
+		o.Capacity, err = ParseCapacity(flag.Value)
+	case FlagDateOrder:
+		o.DateOrder = when.Order(strings.ToLower(flag.Value))
+		if o.DateOrder != when.DayFirst && o.DateOrder != when.MonthFirst {
+			err = errors.New("write dmy or mdy")
+		}
+	case FlagYear:
+		err = o.setYear(flag.Value)
+	case FlagTwoYears:
+		o.TwoYears = true
+	case FlagSet:
+		if err = o.Values.set(flag.Value); err == nil && o.Values[colYear] != "" {
+			err = o.setYear(o.Values[colYear])
+		}
+	case FlagOnly:
+		var choice Choice
+		choice, err = parseChoice(flag.Value)
+		o.Choices = append(slices.Clip(o.Choices), choice)
+	case FlagEarliest:
+		hour, wrong := strconv.ParseUint(strings.TrimSuffix(flag.Value, ":00"), 10, 8)
+		if o.Earliest = new(time.Duration(hour) * time.Hour); wrong != nil || *o.Earliest > noon {
+			err = errors.New("write an hour from 0 to 12")
+		}
+	case FlagZones:
+		if o.Zones = strings.ToLower(flag.Value); o.Zones != keepZones && o.Zones != convertZones {
+			err = errors.New("write keep or convert")
+		}
+	case FlagColumn:
+		var mapping Mapping
+		mapping, err = ParseMapping(flag.Value)
+		o.Columns = append(slices.Clip(o.Columns), mapping)
+	case FlagAddTypes:
+		o.AddTypes = true
+	case FlagShorten:
+		o.Shorten = true
+	default:
+		err = errors.New("there is no such flag")
+	}
+
+	if err != nil {
+		return fmt.Errorf("--%s %q: %w", flag.Name, flag.Value, err)
+	}
+	return nil
+}
+
+func (o *Options) setYear(text string) error {
+	if o.Year, _ = strconv.Atoi(text); o.Year < 2000 || o.Year > 2099 {
+		return errors.New("write a year from 2000 to 2099")
+	}
+	return nil
+}
+
+// NeedsCatalogue ends the cause of a row that only a higher level can take.
+var NeedsCatalogue = fmt.Sprintf("needs level %d, to which demsctl cluster upgrade raises the cluster",
+	feature.Catalogue.Level())
+
+// CapacityFlag is the advice for new events without a number of seats.
+var CapacityFlag = Flag{Name: FlagCapacity, Value: "100", Why: "seats of the events that have none in the file; 100 is only an example"}
+
+// String returns the flag as a shell reads it.
+func (f *Flag) String() string {
+	switch {
+	case f.Value == "":
+		return "--" + f.Name
+	case slices.Contains(Repeatable, f.Name) && !strings.Contains(f.Value, "'"):
+		return "--" + f.Name + " '" + f.Value + "'"
+	}
+	return "--" + f.Name + " " + quote.Shell(f.Value)
+}

@@ -1,0 +1,142 @@
+package sheet
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"dems"
+	"dems/internal/program/input"
+)
+
+// likePlaceParts match the folded headings of a place's section, row and label in a table of bookings.
+var likePlaceParts = [...]*regexp.Regexp{
+	regexp.MustCompile(`^(?:seat(?:ing)?)?(?:section|zone|block|area|bereich)$`),
+	regexp.MustCompile(`^(?:seat)?(?:row|table|reihe|rang|fila|rij)(?:no|number)?$`),
+	regexp.MustCompile(`^(?:seat|place|(?:sitz)?platz|siege|asiento|posto|stoel)(?:s|nos?|numbers?|label)?$`),
+}
+
+func isPartOfPlace(heading string) bool {
+	return slices.ContainsFunc(likePlaceParts[:], func(like *regexp.Regexp) bool { return like.MatchString(heading) })
+}
+
+// isLikePlan reports whether a table has rows and seats, and nothing of events or guests. Seats such as 1-8 pass for dates.
+func (l *layout) isLikePlan() bool {
+	hasDates := func(i int) bool { return !isPartOfPlace(l.folded[i]) && l.profiles[i].mostly(isDate) }
+	if l.hasBookings() || l.has(colStartTime) || slices.ContainsFunc(l.columnsLike(anyHeading), hasDates) {
+		return false
+	}
+	return len(l.columnsLike(likePlaceParts[1])) > 0 && len(l.columnsLike(likePlaceParts[2])) > 0 && l.find(nil, isWrittenEventID) < 0
+}
+
+// writtenPlace matches the beginning of Stalls/A/7 and of A/7.
+var writtenPlace = regexp.MustCompile(`^[^/,]*/(?:[^/,]*/|\d)`)
+
+// findPlaces decides which columns have numbered seats. Without a flag, only their slashes show that: elsewhere, a
+// place is a venue and places are a number.
+func (l *layout) findPlaces(options *Options) {
+	if !l.bookings && l.given[colPlace] != "" {
+		l.given[colVenue], l.given[colPlace] = l.given[colPlace], ""
+	}
+
+	for i := range l.meanings {
+		meaning := &l.meanings[i]
+		isWritten := likePlaceParts[2].MatchString(l.folded[i]) && l.profiles[i].mostly(writtenPlace.MatchString)
+		switch {
+		case !l.bookings && meaning.column == colPlace:
+			meaning.column = colVenue
+		case l.bookings && isWritten && meaning.standing != mapped:
+			*meaning = heading{column: colPlace, standing: fixed}
+		}
+	}
+
+	for _, m := range options.Columns {
+		for _, i := range m.find(l.cells) {
+			if l.meanings[i].column == colPlace && !slices.Contains(l.placeParts, i) {
+				l.placeParts = append(l.placeParts, i)
+			}
+		}
+	}
+}
+
+// placeQuestions returns the problems that a table of bookings has if its events have plans: columns that seem to
+// name places, and are not read.
+func (l *layout) placeQuestions() (questions []*Problem) {
+	isQuantity := func(i int) bool { return i == l.index[colSeats] && l.profiles[i].mostly(isNumber) }
+	isNoLabel := func(i int) bool {
+		return isQuantity(i) || !l.profiles[i].mostly(func(text string) bool { return strings.ContainsAny(text, "0123456789") })
+	}
+	labels := slices.DeleteFunc(l.columnsLike(likePlaceParts[2]), isNoLabel)
+	if !l.bookings || l.has(colPlace) || len(labels) == 0 {
+		return nil
+	}
+
+	for _, found := range [][]int{l.columnsLike(likePlaceParts[0]), l.columnsLike(likePlaceParts[1]), labels} {
+		if len(found) == 0 {
+			continue
+		}
+		fix := l.suggest(found[0], colPlace)
+		questions = append(questions, &Problem{Place: Place{Sheet: l.sheet, Row: l.number}, Fix: fix,
+			Cause: "the event has numbered seats, and the column " + Excerpt(l.heading(found[0])) + " may name them: give " +
+				fix.String() + ", or " + l.flag(found[0], colIgnored, "").String() + " for the best free places"})
+	}
+	return questions
+}
+
+// bookedPlaces reads the places of a booking. Several columns are the parts of one name, in the order of their flags.
+func (p *rowParser) bookedPlaces() dems.PlaceList {
+	if len(p.placeParts) < 2 || p.given[colPlace] != "" {
+		return p.placeList(colPlace, "", p.cell(colPlace))
+	}
+
+	last, row := len(p.placeParts)-1, ""
+	for _, index := range p.placeParts[:last] {
+		row += bareName(p.cellAt(index)) + "/"
+	}
+	return p.placeList(colPlace, row, p.cellAt(p.placeParts[last]))
+}
+
+// placeList reads places or ranges. A label alone is of the given row, or of that of the place before it.
+func (p *rowParser) placeList(c column, row, text string) dems.PlaceList {
+	if valueOf(text) == "" || p.failed[c] {
+		return ""
+	}
+
+	if !p.exported && !strings.HasPrefix(text, `["`) {
+		names := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ';' || r == '\n' })
+		for i, name := range names {
+			if at := strings.LastIndexByte(name, '/'); at >= 0 {
+				row, name = name[:at+1], name[at+1:]
+			}
+			names[i] = row + bareName(input.Trim(name))
+		}
+		text = strings.Join(names, ",")
+	}
+
+	list, valid := dems.ParsePlaceList(text)
+	if most := colBlocked.field().Max; !valid || len(list) > most {
+		p.fail(c, "write places or ranges of at most %d KiB, as in Stalls/A/7, Stalls/B/1-4", most>>10)
+		return ""
+	}
+	return list
+}
+
+// planID reads the ID of a plan. A name alone is of the row's city.
+func (p *rowParser) planID(c column) dems.PlanID {
+	text := p.text(c)
+	if !strings.Contains(text, ":") {
+		text = p.row.City.String() + ":" + text
+	}
+
+	id, valid := dems.ParsePlanID(text)
+	if !valid {
+		p.fail(c, "write the ID of a plan, as in TOR:main; demsctl plan list shows them")
+	}
+	return id
+}
+
+// isPlanID reports whether a value is the ID of a plan, or a name as such an ID spells it.
+func isPlanID(text string) bool {
+	_, valid := dems.ParsePlanID(text)
+	return valid || bareEventID.MatchString(text) && !isNumber(text) && !isBoolean(text) && !fileOrAddress.MatchString(text)
+}

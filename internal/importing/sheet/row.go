@@ -1,0 +1,379 @@
+package sheet
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/internal/feature"
+	"dems/internal/field"
+	"dems/internal/program/input"
+)
+
+// Row is what a row of a table, or a line of NDJSON, asks for.
+type Row struct {
+	Place
+	Index int // among the rows of the file, from 0
+
+	// Command is whole for NDJSON. For a table it has no Patch, and no event ID unless the row names one. A booking
+	// or a hold with an OrderID is an item of that order, and one with a Ticket is a line of a guest list.
+	Command dems.Command
+
+	// The rest is of tables. A field is zero if the row does not have it.
+
+	City dems.City
+	Slot dems.Slot // that of a short ID, of a cell, or else of the start time
+	// SlotNamed says that the slot does not just follow from the start time.
+	SlotNamed bool
+	// Details have the date of a short ID, too. An end date that the times imply is in LastDay instead.
+	Details dems.Details
+	LastDay dems.Date
+	Zeros   []dems.Parameter // the details whose cells have the number 0, or say no
+
+	// Cancelled says that the row is not wanted, or is a hold that has expired. It has no values but the
+	// Command of a booking whose status says no, as far as that can be read.
+	Cancelled bool
+	// Unchosen says that --only leaves the row out. Cancelled is true of it, too.
+	Unchosen bool
+	// Problems has one for each cell that cannot be read. With any, the values are incomplete.
+	Problems []*Problem
+}
+
+// rowParser makes a row of one record. It goes on after a problem, with zero values.
+type rowParser struct {
+	reading *Reading
+	options *Options
+	*layout
+	record *record
+	row    *Row
+	failed [columnCount]bool
+	year   int // of dates without one
+}
+
+// newParser returns a parser that overwrites a row.
+func (r *Reading) newParser(record *record, row *Row) *rowParser {
+	*row = Row{Place: r.file.place(record)}
+	return &rowParser{reading: r, options: &r.options, layout: r.layouts[record.Table], record: record, row: row}
+}
+
+// parse overwrites a row with what a record asks for.
+func (r *Reading) parse(record *record, row *Row) {
+	if r.file.Format == NDJSON {
+		*row = Row{Place: r.file.place(record)}
+		if problem := r.parseLine(record.JSON, row); problem != nil {
+			problem.Place, row.Problems = row.Place, []*Problem{problem}
+		}
+		return
+	}
+
+	p := r.newParser(record, row)
+	p.row.Command.Op = dems.AddEvent
+	if p.hasBookings() {
+		p.row.Command.Op = dems.BookEvent
+	}
+
+	if problem := cmp.Or(p.checkShift(), p.checkOperation()); problem != nil {
+		problem.Place, p.row.Problems = p.row.Place, []*Problem{problem}
+		return
+	}
+	if unmet := p.unmetChoice(); unmet >= 0 || p.isCancelled() {
+		if p.hasBookings() && (unmet < 0 || p.meanings[unmet].column == colStatus) {
+			p.readBooking()
+		}
+		*row = Row{Place: row.Place, Command: row.Command, Cancelled: true, Unchosen: unmet >= 0}
+		return
+	}
+
+	p.checkFaults()
+	if p.hasBookings() {
+		p.readBooking()
+	} else {
+		p.readEvent()
+	}
+}
+
+// Blame returns a problem of a row with one of its columns, which is named as --column names it. The row need only
+// have its place.
+func (r *Reading) Blame(at Place, name, value, cause string) *Problem {
+	l := r.layouts[slices.IndexFunc(r.layouts, func(l *layout) bool { return l.sheet == at.Sheet })]
+	found, _ := knownHeading(name)
+
+	problem := &Problem{Place: at, Column: l.name(found.column), Value: value, Cause: cause}
+	if found.column == colEventID && !l.has(colEventID) {
+		problem.Column = l.name(colDate)
+	}
+	return problem
+}
+
+// cell returns a cell as the file has it.
+func (p *rowParser) cell(c column) string {
+	if p.given[c] != "" {
+		return p.given[c]
+	}
+	return p.cellAt(p.index[c])
+}
+
+func (p *rowParser) cellAt(index int) string {
+	if index >= 0 && index < len(p.record.Cells) {
+		return p.record.Cells[index]
+	}
+	return ""
+}
+
+// text returns a cell that is parsed, or "" if it has no value.
+func (p *rowParser) text(c column) string {
+	switch {
+	case !p.has(c) || p.failed[c]:
+		return ""
+	case p.exported:
+		return plainDigits(input.Trim(p.cell(c)))
+	}
+	return valueOf(p.cell(c))
+}
+
+// check notes an error, if there is one, as the problem of a column. It returns that problem, so that advice can
+// be added. A cell has one problem at most.
+func (p *rowParser) check(c column, err error) *Problem {
+	if err == nil {
+		return nil
+	}
+
+	problem := &Problem{Place: p.row.Place, Column: p.name(c), Value: p.cell(c), Cause: cause(err), Kind: kindOf(err)}
+	if tolerance, optional := tolerances[c]; optional && p.has(c) {
+		problem.Without, problem.Tolerance = p.ignoring[c], tolerance
+	}
+
+	if !p.failed[c] {
+		p.failed[c] = true
+		p.row.Problems = append(p.row.Problems, problem)
+	}
+	return problem
+}
+
+// tolerances has the columns that a table can do without, each with the percentage of rows that may fail for it
+// before it is better left out.
+var tolerances = map[column]int{
+	colEventID: 50, colEventType: 50, colSlot: 50, colCity: 50, colCapacity: 50, colStartTime: 50,
+	colEndTime: 10, colEndDate: 10, colDuration: 10, colAllDay: 10, colActive: 10,
+	colCategory: 50, colTicket: 50, colDetails + field.Paid: 50,
+	colDetails + field.Opens: 50, colDetails + field.Closes: 50,
+}
+
+func (p *rowParser) fail(c column, format string, arguments ...any) *Problem {
+	problem := p.check(c, fmt.Errorf(format, arguments...))
+	problem.Kind = format
+	return problem
+}
+
+// advise gives a problem the flag that settles it. The column is then no candidate for being left out.
+func (p *Problem) advise(fix *Flag) {
+	if fix != nil {
+		p.Fix, p.Without = fix, nil
+	}
+}
+
+// cause returns an error's text without the code that errors of the domain begin with.
+func cause(err error) string {
+	if refusal, ok := errors.AsType[*dems.Error](err); ok {
+		return refusal.Detail
+	}
+	return err.Error()
+}
+
+// checkFaults notes the cells that the file itself could not give.
+func (p *rowParser) checkFaults() {
+	for _, fault := range p.record.Faults {
+		if c := slices.Index(p.index[:], fault.Index); c >= 0 {
+			p.check(column(c), errors.New(p.reading.file.causes[fault.Cause])).Without = nil
+		}
+	}
+}
+
+// checkShift refuses a row with more cells than the header, unless the user has said that these are remarks. That
+// is advised only if several rows have them and show no other sign of a shift.
+func (p *rowParser) checkShift() *Problem {
+	const fewRows = 2
+
+	problem := p.record.Problem
+	if problem == nil || p.record.Beyond == 0 {
+		return problem
+	}
+
+	remarks := newMapping(columnLetters(p.record.Beyond), colIgnored)
+	if slices.Contains(p.options.Columns, remarks) {
+		return nil
+	}
+	if p.overlong > fewRows {
+		problem.Kind = "overlong"
+		problem.Fix = &Flag{Name: FlagColumn, Value: remarks.String(),
+			Why: "takes the cells beyond the header for remarks; check that no separator has shifted those rows"}
+	}
+	return problem
+}
+
+// checkOperation refuses a row that names another operation than its table stands for, as a table
+// made from NDJSON or from the changes may. A row that says cancelEvent must not book a seat.
+func (p *rowParser) checkOperation() *Problem {
+	if p.opIndex < 0 || p.opIndex >= len(p.record.Cells) {
+		return nil
+	}
+
+	text, done := p.record.Cells[p.opIndex], p.row.Command.Op
+	if named, known := dems.ParseOp(text); !known || named == done {
+		return nil
+	}
+	return &Problem{Column: p.heading(p.opIndex), Value: text,
+		Cause: fmt.Sprintf("every row of this table is %s; write other operations as NDJSON", done)}
+}
+
+func (p *rowParser) boolean(c column) bool {
+	value, known := parseBoolean(p.text(c))
+	if !known && p.text(c) != "" {
+		p.fail(c, "write yes or no")
+	}
+	return value
+}
+
+func (p *rowParser) readBooking() {
+	event := p.writtenEvent(p.options.User.City)
+
+	// Beside an ID, a date or a city in a list of bookings may be that of the order.
+	if !event.ID.Valid() && !p.failed[colEventID] {
+		p.row.City = cmp.Or(p.city(), p.options.User.City)
+		p.row.Details.Title, p.row.Details.Venue = p.prose(colTitle), p.prose(colVenue)
+		p.readSchedule(event.ID)
+	}
+	p.row.Command.Event, p.row.Command.Customer = p.withType(event), p.customer()
+	p.readParty()
+}
+
+func (p *rowParser) readEvent() {
+	named := p.city()
+	event := p.writtenEvent(cmp.Or(named, p.options.User.City))
+	if event.ID.Valid() && named.Valid() && named != event.ID.City {
+		p.fail(colCity, "the event ID has another city, %s", event.ID.City)
+	}
+	p.row.City = cmp.Or(event.ID.City, named, p.options.User.City)
+
+	for _, c := range textColumns {
+		*p.row.Details.Field(dems.Parameter(c.field().Parameter)).(*string) = p.prose(c)
+	}
+	p.readSchedule(event.ID)
+	p.row.Command.Event, p.row.Command.Capacity = p.withType(event), p.capacity()
+	p.readOtherDetails()
+}
+
+// prose reads a text.
+func (p *rowParser) prose(c column) string {
+	text := p.cell(c)
+	if text == "" || p.failed[c] || !p.exported && isPlaceholder(input.Trim(text)) {
+		return ""
+	}
+
+	if restored := restoreWindows1252(text); restored != text {
+		p.reading.note("the characters U+0080 to U+009F are read as those of Windows-1252")
+		text = restored
+	}
+
+	err := checkText(text, c.field())
+	switch {
+	case err == nil:
+		return text
+	case p.options.Shorten:
+		p.reading.note("texts in the column %s are shortened to fit", Excerpt(p.name(c)))
+		return fitText(text, c.field())
+	}
+
+	problem := p.check(c, err)
+	problem.Cause += "; --shorten makes it fit"
+	problem.advise(&Flag{Name: FlagShorten, Why: "cuts texts that are too long, and makes spaces of forbidden characters"})
+	return text
+}
+
+func (p *rowParser) capacity() uint32 {
+	text := p.text(colCapacity)
+	switch {
+	case !p.has(colCapacity) && p.text(colPlan) == "":
+		return p.options.Capacity
+	case text == "":
+		return 0
+	}
+
+	capacity, err := parseCount(text, 1, dems.MaxCapacity, p.separator == ';')
+	if err == nil {
+		return capacity
+	}
+
+	_, notZero := parseCount(text, 0, 0, p.separator == ';')
+	if notZero != nil {
+		p.check(colCapacity, err)
+	} else if p.options.Capacity == 0 {
+		p.fail(colCapacity, "%v; with --capacity, 0 counts as an empty cell", err).advise(&CapacityFlag)
+	}
+	return capacity
+}
+
+// readOtherDetails reads the details that are neither texts nor the schedule. An empty cell stays zero, so it keeps the value.
+func (p *rowParser) readOtherDetails() {
+	for n := range field.Table {
+		row, c := &field.Table[n], colDetails+column(n)
+		if p.text(c) == "" {
+			continue
+		}
+
+		parameter := dems.Parameter(row.Parameter)
+		switch value := p.row.Details.Field(parameter).(type) {
+		case *time.Time:
+			*value = p.instant(c)
+			window := dems.Details{Opens: p.row.Details.Opens, Closes: p.row.Details.Closes}
+			if p.check(c, window.Validate()) != nil {
+				*value = time.Time{}
+			}
+		case *uint32:
+			number, err := parseCount(p.text(c), uint32(row.Min), uint32(row.Max), p.separator == ';')
+			p.check(c, err)
+
+			isDefault := number == 0 || number == uint32(row.Min) && row.Level() > p.options.Level
+			if isDefault {
+				p.clear(row)
+			} else {
+				*value = number
+			}
+		case *dems.Categories:
+			*value = p.categories(c)
+		case *dems.PlanID:
+			*value = p.planID(c)
+		case *dems.PlaceList:
+			*value = p.placeList(c, "", p.cell(c))
+		case *bool:
+			if *value = p.switched(c); !*value {
+				p.clear(row)
+			}
+		}
+	}
+}
+
+// clear notes that a cell asks for the default. At a level that lacks the field, every event has that.
+func (p *rowParser) clear(row *field.Field) {
+	if row.Level() <= max(p.options.Level, feature.BoxOffice.Level()) {
+		p.row.Zeros = append(p.row.Zeros, dems.Parameter(row.Parameter))
+	}
+}
+
+func (p *rowParser) city() dems.City {
+	text := p.text(colCity)
+	city, ok := dems.ParseCity(text)
+	if text == "" || ok && p.options.Catalogue.Cities.Has(city) {
+		return city
+	}
+
+	city, err := p.options.CityNamed(text)
+	if err != nil {
+		p.check(colCity, err).Kind = strings.Replace(err.Error(), fmt.Sprintf("%q", text), "", 1)
+	}
+	return city
+}

@@ -1,0 +1,139 @@
+package sheet
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"dems"
+	"dems/internal/program/input"
+)
+
+// partyColumns are those that only a table of bookings has.
+var partyColumns = []column{colPerson, colSeats, colCompanions, colCategory, colOrder, colTicket}
+
+// readParty reads which seats a row of bookings is for.
+func (p *rowParser) readParty() {
+	party := &p.row.Command.Party
+
+	if text := p.text(colSeats); text != "" {
+		seats, err := parseCount(text, 1, dems.MaxSeats, p.separator == ';')
+		p.check(colSeats, err)
+		party.Seats = seats
+	}
+
+	if p.has(colCompanions) {
+		party.Seats = max(party.Seats, 1) + p.companions()
+	}
+
+	party.Places = p.bookedPlaces()
+	party.Category = strings.ToLower(p.identifier(colCategory))
+	if at := p.index[colCategory]; at >= 0 && likeCategory.MatchString(p.folded[at]) { // Early Bird is early-bird
+		party.Category = CategoryName(party.Category)
+	}
+	if party.Category != "" && !dems.ValidCategory(party.Category) {
+		p.fail(colCategory, "write a category of the event: up to 64 of a-z 0-9 . _ -")
+	}
+
+	party.OrderID = strings.TrimPrefix(p.identifier(colOrder), "#")
+	if party.OrderID != "" && !dems.ValidOrderID(party.OrderID) {
+		p.fail(colOrder, "write an order ID: up to 64 of A-Z a-z 0-9 . _ - : |")
+	}
+
+	if text := p.text(colTicket); text != "" {
+		number, err := strconv.ParseUint(bareName(text), 10, 64)
+		if party.Ticket = number; err != nil || number == 0 {
+			p.fail(colTicket, "write the number of the ticket")
+		}
+	}
+}
+
+// companions adds up how many people come with the guest. Yes is one.
+func (p *rowParser) companions() (sum uint32) {
+	add := func(heading, text string) {
+		count, err := parseCount(text, 0, dems.MaxSeats-1, p.separator == ';')
+		if yes, known := parseBoolean(text); yes {
+			count = 1
+		} else if err != nil && !known && text != "" {
+			p.row.Problems = append(p.row.Problems, &Problem{Place: p.row.Place, Column: heading, Value: text, Cause: err.Error()})
+		}
+		sum += count
+	}
+
+	if given := p.given[colCompanions]; given != "" {
+		add(p.name(colCompanions), given)
+		return sum
+	}
+	for i, meaning := range p.meanings {
+		if meaning.column == colCompanions {
+			add(p.heading(i), valueOf(p.cellAt(i)))
+		}
+	}
+	return sum
+}
+
+// identifier returns a cell with the name of a category or an order. In an export, None and 1.0 are such names.
+func (p *rowParser) identifier(c column) string {
+	text := p.text(c)
+	if !p.exported {
+		return bareName(text)
+	}
+
+	if bareName(text) != text {
+		p.reading.note("the table has the header of an export, so names in the column %s keep their .0", p.name(c))
+	}
+	return text
+}
+
+var (
+	// likeQuota matches a text that has a name with a number.
+	likeQuota = regexp.MustCompile(`=|:\s*\d|^\{`)
+	// quota matches a category with its seats, and the separator after them. In 1,200 the comma is none.
+	quota = regexp.MustCompile(`^([^=:,;|\n]+?)[\s\p{Zs}]*[=:][\s\p{Zs}]*` +
+		`(\d{1,3}(?:[,.'’\p{Zs}]\d{3})+|\d+)[\s\p{Zs}]*(?:[,;|\n]|$)`)
+)
+
+// categories reads a list such as stalls=1,200, student=50, or a JSON object.
+func (p *rowParser) categories(c column) dems.Categories {
+	text, err := p.plainQuotas(p.text(c))
+	p.check(c, err)
+
+	categories, valid := dems.ParseCategories(text)
+	if !valid {
+		p.fail(c, "write up to %d names, each once and with its seats, as in stalls=300, student=50; "+
+			"a name has up to 64 of a-z 0-9 . _ -", dems.MaxCategories)
+		return ""
+	}
+	return categories
+}
+
+// plainQuotas returns a list of categories with plain numbers and separators. It keeps a text that it cannot split.
+func (p *rowParser) plainQuotas(text string) (string, error) {
+	if _, valid := dems.ParseCategories(text); valid {
+		return text, nil
+	}
+
+	var list strings.Builder
+	for match := quota.FindStringSubmatch(text); match != nil; match = quota.FindStringSubmatch(text) {
+		seats, err := parseCount(match[2], 0, dems.MaxCapacity, p.separator == ';')
+		if err != nil {
+			return "", err
+		}
+
+		fmt.Fprintf(&list, "%s=%d,", match[1], seats)
+		text = input.Trim(text[len(match[0]):])
+	}
+	return list.String() + text, nil
+}
+
+// switched reads a cell that says yes or no. Under the heading paid, the words paid and free do so, too.
+func (p *rowParser) switched(c column) bool {
+	switch word := strings.ToLower(p.text(c)); word {
+	case c.String():
+		return true
+	case "free", "unpaid":
+		return false
+	}
+	return p.boolean(c)
+}

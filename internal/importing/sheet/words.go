@@ -1,0 +1,59 @@
+package sheet
+
+import (
+	"slices"
+	"strings"
+
+	"dems/internal/program/input"
+)
+
+// isPlaceholder reports whether a cell has a word by which programs and people say that it is empty.
+func isPlaceholder(text string) bool {
+	const longest = len("to be confirmed")
+	if len(text) > longest {
+		return false
+	}
+
+	for _, word := range placeholders {
+		if len(word) == len(text) && strings.EqualFold(word, text) {
+			return true
+		}
+	}
+	return text == "NaN" || text == "nan" || text == "NaT"
+}
+
+var placeholders = []string{
+	"none", "null", "tba", "tbc", "tbd", "t.b.a.", "t.b.c.", "t.b.d.", "n/a", `\n`, "to be announced", "to be confirmed",
+}
+
+// isFiller reports whether a cell that is no text has only a mark for nothing.
+func isFiller(text string) bool { return strings.Trim(text, "-–—?") == "" || text == "NA" }
+
+var (
+	yesWords = strings.Fields(`1 1.0 y yes true t x on ein oui o vrai ja j wahr waar si verdadero vero ✓ ✔`)
+	noWords  = strings.Fields(`0 0.0 n no false f off aus non faux nein falsch nee onwaar falso`)
+)
+
+func parseBoolean(text string) (value, known bool) {
+	word := strings.ToLower(text)
+	if word == "sí" || word == "sì" {
+		return true, true
+	}
+
+	value = slices.Contains(yesWords, word)
+	return value, value || slices.Contains(noWords, word)
+}
+
+// valueOf returns the text of a cell that is parsed, or "" if it has no value.
+func valueOf(cell string) string {
+	text := input.Trim(cell)
+	if text == "" || isPlaceholder(text) || isFiller(text) {
+		return ""
+	}
+	return plainDigits(text)
+}
+
+func isStatus(text string) bool {
+	isPostalCode := len(text) == 2 && text == strings.ToUpper(text) // OK is also Oklahoma
+	return !isPostalCode && judge(text) != foreign
+}

@@ -1,0 +1,267 @@
+package sheet
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	_ "time/tzdata" // import runs on machines that have no tz database
+
+	"dems/internal/importing/sheet/when"
+)
+
+// isUTC reports whether a time is in UTC, by its offset, its heading or the row's zone.
+func (p *rowParser) isUTC(source sourced) bool {
+	if p.options.Zones == keepZones && slices.Contains([]column{colDate, colStartTime, colEndDate, colEndTime}, source.column) {
+		return false
+	}
+	if source.HasOffset {
+		return source.IsUTC()
+	}
+
+	return namesUTC(p.text(colZone)) || p.inUTC[source.column]
+}
+
+var (
+	// utcName matches UTC without spaces. "(UTC+00:00) London" is not UTC in summer.
+	utcName = regexp.MustCompile(`(?i)^\(?(?:(?:etc/)?(?:utc|gmt)(?:[+±−-]?[0:]+)?|[+±-][0:]+|0|00:00|z|zulu)?\)?` +
+		`(?:\(?(?:coordinateduniversaltime|greenwichmeantime|utc)\)?){0,2}$`)
+	offsetName = regexp.MustCompile(`(?i)^\(?(?:utc|gmt|[+−–-] ?(?:[01]?\d|[01]\d{3})\b)`)
+)
+
+func namesUTC(zone string) bool {
+	return zone != "" && utcName.MatchString(strings.ReplaceAll(zone, " ", ""))
+}
+
+// zone returns the time zone of the row's city.
+func (p *rowParser) zone() (*time.Location, error) {
+	city := p.row.City
+	name := p.options.Catalogue.Zone(city)
+	switch {
+	case !p.options.HasCatalogue():
+		return nil, errors.New("the city's time zone " + NeedsCatalogue)
+	case name == "":
+		return nil, fmt.Errorf("%s has no time zone, which demsctl city add --zone gives it", city)
+	}
+
+	zone := p.reading.zoneNamed(name)
+	if zone == nil {
+		return nil, fmt.Errorf("this program does not know the time zone of %s, %s", city, name)
+	}
+	return zone, nil
+}
+
+// zoneNamed returns a zone of the tz database or one such as UTC+02:00, or nil.
+func (r *Reading) zoneNamed(name string) *time.Location {
+	const mostZones = 1000
+
+	zone, seen := r.zones[name]
+	if !seen && len(r.zones) < mostZones {
+		zone, _ = time.LoadLocation(name)
+		if offset, valid := when.ParseZone(name); valid {
+			zone = time.FixedZone(name, int(offset/time.Second))
+		}
+		r.zones[name] = zone
+	}
+	return zone
+}
+
+// readZones deals with times that name another zone than the city's. Programs write that of the venue throughout, so
+// their times stay, with a note. A person who names a zone may mean viewers elsewhere, so import asks.
+func (p *rowParser) readZones(start, end *point) {
+	written, name := start.written, cmp.Or(start.written.Zone, end.written.Zone, p.text(colZone))
+	isLeftToVenue := start.inUTC && p.options.Zones != convertZones
+	if name == "" && !written.HasOffset && !start.inUTC || isLeftToVenue || !start.clock.Valid() || !start.date.Valid() ||
+		p.options.Zones == keepZones {
+		return
+	}
+
+	from, known := p.withOffset(*start, name)
+	until, hasOwn := p.endWithOffset(from, *end, name)
+	city, err := p.zone()
+	fitsCity := func(at point) bool { return err == nil && at.offset == at.offsetIn(city) }
+	if start.inUTC && !hasOwn || known && fitsCity(from) && (!hasOwn || fitsCity(until)) {
+		return
+	}
+
+	offsets := p.reading.dates.offsets
+	isMixed := len(offsets) > 0 && offsets[1]-offsets[0] > time.Hour && !p.has(colCity)
+	isForeign := err == nil && offsetName.MatchString(name) && !isOffsetOf(city, name, *start)
+	switch isTyped := written.Zone != "" || end.written.Zone != "" || written.MayBeRange; {
+	case p.options.Zones == convertZones && known:
+		*start, *end = from, until
+	case p.options.Zones == convertZones:
+		p.fail(colZone, "write the name of a zone, as in America/Toronto").Without = nil
+	case written.MayBeRange && err == nil:
+		const cause = "this may be a range or an offset from UTC: write a range with spaces, as in 22:00 - 04:00"
+		p.fail(start.clockColumn, cause).Without = nil
+	case (isTyped || isMixed || isForeign) && err == nil:
+		p.fail(start.clockColumn, "this is not the time zone of %s: give --zones keep or --zones convert", p.row.City).
+			advise(&Flag{Name: FlagZones, Value: keepZones,
+				Why: "a guess: takes the times as they are written; write convert if they are not those at the venue"})
+	case err == nil:
+		p.reading.note("times are taken as they are written, whatever zone the file names; --zones convert converts them")
+	}
+}
+
+// isOffsetOf reports whether a name such as "(UTC-05:00) Eastern Time" has an offset that a zone has in the year of a point.
+// Programs write that of the winter throughout.
+func isOffsetOf(zone *time.Location, name string, at point) bool {
+	name, _, _ = strings.Cut(name, ")")
+	offset, valid := when.ParseZone(name)
+	return valid && slices.ContainsFunc([]uint8{1, 7}, func(month uint8) bool {
+		at.date.Month = month
+		return at.offsetIn(zone) == offset
+	})
+}
+
+// offsetIn returns the offset from UTC that a zone has when its clocks show the point.
+func (at point) offsetIn(zone *time.Location) time.Duration {
+	wall := when.Midnight(at.date).Add(at.clock.Time)
+	_, seconds := time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), 0, 0, zone).Zone()
+	return time.Duration(seconds) * time.Second
+}
+
+// withOffset returns a point to be converted from its written offset, or else from a zone. It reports whether either is known.
+func (p *rowParser) withOffset(at point, zoneName string) (point, bool) {
+	switch zone := p.reading.zoneNamed(zoneName); {
+	case at.inUTC:
+	case at.written.HasOffset:
+		at.offset = at.written.Offset
+	case zoneName != "" && zone != nil:
+		at.offset = at.offsetIn(zone)
+	default:
+		return at, false
+	}
+
+	at.inUTC = true
+	return at, true
+}
+
+// endWithOffset is withOffset for an end, since clocks may change during an event. It reports whether the end has an
+// offset of its own that is yet to be dealt with. One that names none, or comes from a duration, has that of the start.
+func (p *rowParser) endWithOffset(start, end point, zoneName string) (point, bool) {
+	if !end.clock.Valid() || end.inUTC {
+		return end, false
+	}
+	if zone := p.reading.zoneNamed(zoneName); end.clockColumn == colDuration || zone == nil || start.offsetIn(zone) != start.offset {
+		zoneName = ""
+	}
+	zoneName = cmp.Or(end.written.Zone, zoneName)
+
+	end.offset = start.offset
+	if !end.date.Valid() {
+		end.date, end.dateColumn = start.date, end.clockColumn
+		if sameDay, _ := p.withOffset(end, zoneName); sameDay.clock.Time-sameDay.offset < start.clock.Time-start.offset {
+			end.date = addDays(start.date, 1)
+		}
+	}
+
+	end, hasOwn := p.withOffset(end, zoneName)
+	end.inUTC = true
+	return end, hasOwn
+}
+
+// toVenue converts times in UTC to those in the row's city. Programs write UTC wherever the venue is.
+func (p *rowParser) toVenue(start, end *point) {
+	if end.inUTC && !end.date.Valid() && start.date.Valid() {
+		end.date, end.dateColumn = start.date, end.clockColumn
+		if end.clock.Time < start.clock.Time-start.offset {
+			end.date = addDays(start.date, 1)
+		}
+	}
+
+	for _, at := range []*point{start, end} {
+		if !at.inUTC {
+			continue
+		}
+
+		zone, err := p.zone()
+		if err == nil && !at.date.Valid() {
+			err = errors.New("only a time with its date can be converted")
+		}
+		if err != nil {
+			p.fail(at.clockColumn, "this is UTC; write the time at the venue, without an offset: %v", err).Without = nil
+			return
+		}
+
+		local := when.Midnight(at.date).Add(at.clock.Time - at.offset).In(zone)
+		sinceMidnight := time.Duration(local.Hour())*time.Hour + time.Duration(local.Minute())*time.Minute
+		at.date, at.clock = when.DateOf(local), when.Clock{Time: sinceMidnight, Notation: when.FullDay}
+		if p.options.Zones != convertZones {
+			p.reading.note("times in UTC are converted to %s", zone)
+		}
+	}
+}
+
+// instant reads a detail with date and time. Without an offset it is in the zone of the row's city.
+func (p *rowParser) instant(c column) time.Time {
+	const advice = "write date, time and offset from UTC, as in 2031-05-10T09:00:00-04:00"
+
+	text := p.text(c)
+	if exact, err := time.Parse(time.RFC3339, text); err == nil && !exact.IsZero() {
+		return exact.Truncate(time.Millisecond)
+	}
+
+	year, fits := p.windowYear(c)
+	m, err := when.Parse(text, year)
+	if errors.Is(err, when.ErrNoYear) {
+		p.check(c, err).advise(p.reading.yearFlag())
+		return time.Time{}
+	}
+
+	// A window that opens on a day opens when that begins. One that closes on a day may close at either end.
+	hasClock := m.Clock.Valid() || c.field().After == 0
+	if err != nil || !m.HasDate() || !hasClock {
+		p.fail(c, advice)
+		return time.Time{}
+	}
+
+	source := sourced{c, m}
+	wall := when.Midnight(p.date(source, false)).Add(m.Clock.Time).Truncate(time.Millisecond)
+	if !fits && !p.failed[c] {
+		p.fail(c, "the date of the event does not settle the year of this one: write it, as in 2031-05-10 09:00").Without = nil
+	}
+	if p.failed[c] {
+		return time.Time{}
+	}
+	if m.HasOffset || p.isUTC(source) {
+		return wall.Add(-m.Offset)
+	}
+
+	zone, err := p.zone()
+	if err == nil {
+		wall, err = inZone(wall, zone)
+	}
+	if err != nil {
+		p.fail(c, advice+": %v", err).Without = nil
+		return time.Time{}
+	}
+	return wall
+}
+
+// inZone returns the moment at which the clocks of a zone show a time that is given as if in UTC. It refuses the
+// hours that they skip or show twice.
+func inZone(wall time.Time, zone *time.Location) (time.Time, error) {
+	var found time.Time
+	for _, near := range []time.Time{wall.Add(-when.Day), wall.Add(when.Day)} {
+		_, offset := near.In(zone).Zone()
+		moment := wall.Add(-time.Duration(offset) * time.Second)
+		if _, actual := moment.In(zone).Zone(); actual != offset {
+			continue
+		}
+
+		if !found.IsZero() && !found.Equal(moment) {
+			return found, fmt.Errorf("clocks in %s show this time twice", zone)
+		}
+		found = moment
+	}
+
+	if found.IsZero() {
+		return found, fmt.Errorf("clocks in %s skip this time", zone)
+	}
+	return found, nil
+}

@@ -1,0 +1,163 @@
+// Package commandline has the common parts of the command lines of demsd and demsctl: errors that
+// name arguments, suggestions for mistyped words, flags from the environment, and the version.
+package commandline
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"dems/internal/program/input"
+	"dems/internal/program/version"
+)
+
+// Finish completes a tree of commands. A command without Args takes the arguments that its Use
+// names: [NODE] may be absent, EVENT may be two words, and ITEM... any number but none. A command that does
+// nothing itself needs one of its own commands. Flags take their values as people write them.
+func Finish(root *cobra.Command, version string) {
+	root.SilenceErrors, root.SilenceUsage = true, true
+	root.RunE = func(command *cobra.Command, _ []string) error { return command.Help() }
+	if version != "" {
+		setVersion(root, version)
+	}
+	root.SetFlagErrorFunc(explainFlag)
+	root.AddCommand(&cobra.Command{
+		Use: "version", Short: "Print the version", Example: "  " + root.Name() + " version",
+		RunE: printVersion,
+	})
+	finish(root)
+}
+
+func finish(command *cobra.Command) {
+	command.Flags().VisitAll(tolerate)
+	command.PersistentFlags().VisitAll(tolerate)
+
+	if command.Args == nil {
+		command.Args = checkArguments
+	}
+	if !command.Runnable() {
+		command.RunE = needsCommand
+	}
+	for _, sub := range command.Commands() {
+		finish(sub)
+	}
+}
+
+// needsCommand is the RunE of a command that only groups others.
+func needsCommand(command *cobra.Command, _ []string) error {
+	return fmt.Errorf("%s needs one of the commands %s", command.CommandPath(), strings.Join(commands(command), ", "))
+}
+
+func commands(command *cobra.Command) (names []string) {
+	for _, sub := range command.Commands() {
+		if sub.IsAvailableCommand() {
+			names = append(names, sub.Name())
+		}
+	}
+	return names
+}
+
+func checkArguments(command *cobra.Command, given []string) error {
+	names := strings.Fields(command.Use)[1:]
+	most := 0
+	for _, name := range names {
+		if strings.HasPrefix(name, "--") {
+			break
+		}
+		if most++; name == "EVENT" {
+			most++
+		}
+		if most > len(given) && name[0] != '[' && (name != "EVENT" || len(given) == 0) {
+			return fmt.Errorf("%s is missing: write %s", strings.TrimSuffix(name, "..."), command.UseLine())
+		}
+		if strings.HasSuffix(name, "...") {
+			return nil
+		}
+	}
+	switch {
+	case len(given) <= most:
+		return nil
+	case most == 0 && command.HasSubCommands():
+		return fmt.Errorf("unknown command %q for %q%s", given[0], command.CommandPath(),
+			DidYouMean(given[0], commands(command)...))
+	}
+	return fmt.Errorf("%q is one argument too many: write %s", given[most], command.UseLine())
+}
+
+// explainFlag gets every error in flags.
+func explainFlag(command *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
+		return err
+	}
+
+	// After a mistyped command, its flags are unknown too. The command is the cause.
+	if before := command.Flags().Args(); len(before) > 0 && command.HasSubCommands() && command.Use == command.Name() {
+		return checkArguments(command, before)
+	}
+
+	var names []string
+	command.Flags().VisitAll(func(flag *pflag.Flag) {
+		if !flag.Hidden {
+			names = append(names, "--"+flag.Name)
+		}
+	})
+	return fmt.Errorf("%w%s", err, DidYouMean("--"+unknown.GetSpecifiedName(), names...))
+}
+
+// DidYouMean returns the end of an error about an unknown word: a question that has the nearest of
+// the known ones, or "" where none is near.
+func DidYouMean(word string, known ...string) string {
+	all := &cobra.Command{SuggestionsMinimumDistance: 1 + len(word)/6}
+	for _, name := range known {
+		all.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
+	}
+	if near := all.SuggestionsFor(word); word != "" && len(near) > 0 {
+		return fmt.Sprintf("; did you mean %s?", near[0])
+	}
+	return ""
+}
+
+// FromEnvironment sets each flag that was not given from the variable that has its name in
+// capitals after the prefix, or else from the first of its other variables. A blank variable
+// counts as absent.
+func FromEnvironment(command *cobra.Command, prefix string, others map[string][]string,
+	getenv func(string) string) (wrong error) {
+	command.Flags().VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed || flag.Name == "help" || flag.Name == "version" || wrong != nil {
+			return
+		}
+		name := prefix + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))
+		for _, name := range append([]string{name}, others[flag.Name]...) {
+			if value := input.Variable(getenv, name); value != "" {
+				if err := command.Flags().Set(flag.Name, value); err != nil {
+					wrong = fmt.Errorf("environment variable %s: %w", name, err)
+				}
+				return
+			}
+		}
+	})
+	return wrong
+}
+
+// Version returns the version that the linker set, else the release and the commit, as in
+// 0.3.0+e57261c, where the build knows the commit.
+func Version(linked string) string {
+	text := version.Release
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, setting := range info.Settings {
+			switch {
+			case setting.Key == "vcs.revision":
+				text += fmt.Sprintf("+%.7s", setting.Value)
+			case setting.Key == "vcs.modified" && setting.Value == "true":
+				text += ".modified"
+			}
+		}
+	}
+	return cmp.Or(linked, text)
+}
