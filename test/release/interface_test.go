@@ -255,6 +255,7 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 		if err != nil {
 			return err
 		}
+		name = roomOfInternal.ReplaceAllString(name, "internal/")
 		for node := range ast.Preorder(file) {
 			if defined, ok := node.(*ast.TypeSpec); ok && defined.Name.IsExported() {
 				types[path.Dir(name)+"."+defined.Name.Name] = defined
@@ -265,7 +266,7 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 			p.addTags(file, folder)
 		}
 		// demsctl prints the structs of these packages.
-		if path.Dir(name) == "internal/importing/importer" || strings.HasPrefix(name, "cmd/demsctl/internal/") {
+		if path.Dir(name) == "internal/importer" || strings.HasPrefix(name, "cmd/demsctl/internal/") {
 			p.addTags(file, "cmd/demsctl")
 		}
 		return nil
@@ -283,6 +284,9 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 		}
 	}
 }
+
+// roomOfInternal matches the folders that group the shared packages. A package keeps its JSON fields when it moves into one.
+var roomOfInternal = regexp.MustCompile(`^internal/(importing|network|oracle|peer|program|stored)/`)
 
 // embeddedIn returns the types of its package whose members a type has in JSON because it embeds them.
 func embeddedIn(outer *ast.TypeSpec) (names []string) {

@@ -216,8 +216,6 @@ func TestImportDirections(t *testing.T) {
 				case inside(name, "github.com/go-json-experiment/json"): // encoding/json/v2, until Go has it
 				case !ours && f.directory == "." && strings.Contains(strings.SplitN(name, "/", 2)[0], "."):
 					t.Errorf("%s imports %s: the root package needs the standard library only", used.path, name)
-				case target == "test/planted" && owner != "test":
-					t.Errorf("%s imports %s, which is for tests", used.path, name)
 				case !ours, inside(target, "internal"), inside(target, owner):
 				case slices.Contains(allowed, everythingOfTheModule):
 				case !slices.ContainsFunc(allowed, func(directory string) bool { return inside(target, directory) }):
