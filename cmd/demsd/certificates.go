@@ -79,7 +79,8 @@ func (c *certificates) measure(towards string, notAfter func() time.Time) {
 }
 
 // checks returns the lines of /readyz that say when the certificates end. One that has expired is only
-// a warning: open connections outlive it, and writes go on over them.
+// a warning: open connections outlive it, and writes go on over them. A front end that waits for an authority
+// without a valid certificate is not ready.
 func (c *certificates) checks(now time.Time) (checks []frontend.Check) {
 	for _, each := range c.all {
 		name, ends := "certificate", each.NotAfter().UTC()
@@ -97,10 +98,13 @@ func (c *certificates) checks(now time.Time) (checks []frontend.Check) {
 
 	if c.managed != nil {
 		check := frontend.Check{Name: "certificate for clients"}
-		if err := c.managed.Problem(); err != nil {
-			check.Warning = err.Error()
-		} else {
+		switch err := c.managed.Problem(); {
+		case err == nil:
 			check.Name += " until " + c.managed.NotAfter().UTC().Format(time.DateOnly)
+		case now.After(c.managed.NotAfter()):
+			check.Err = err
+		default:
+			check.Warning = err.Error()
 		}
 		checks = append(checks, check)
 	}

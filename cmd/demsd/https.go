@@ -31,13 +31,14 @@ const (
 // acmeFlags ask an authority for the certificate that a front end shows to clients.
 type acmeFlags struct {
 	acme.Config
+	Domain      string // as typed; check leaves the first name here, and all in Domains
 	caFile      string
 	acceptTerms bool
 }
 
 func (f *acmeFlags) add(set *pflag.FlagSet) {
 	set.StringVar(&f.Domain, "acme-domain", "",
-		"get and renew a certificate for this domain, which must point to this machine (default: none)")
+		"get and renew a certificate for this domain, or for DOMAIN,DOMAIN,… (default: none)")
 	set.BoolVar(&f.acceptTerms, "acme-accept-terms", false, "accept the terms of service of the certificate authority")
 	set.StringVar(&f.Email, "acme-email", "", "an address for the authority's notices (default: none)")
 	set.StringVar(&f.Directory, "acme-directory", acme.LetsEncrypt, "the URL of the authority")
@@ -54,9 +55,10 @@ func (f *acmeFlags) check() (err error) {
 		return nil
 	}
 
-	if f.Domain, err = acme.ParseDomain(f.Domain); err != nil {
+	if f.Domains, err = acme.ParseDomains(f.Domain); err != nil {
 		return fmt.Errorf("--acme-domain: %w", err)
 	}
+	f.Domain = f.Domains[0]
 	if f.Email != "" {
 		address, err := mail.ParseAddress(f.Email)
 		if err != nil {
@@ -78,12 +80,7 @@ func (f *acmeFlags) check() (err error) {
 	return nil
 }
 
-// newManager returns a manager that answers challenges at the listeners. Plain may be nil.
-func (f *acmeFlags) newManager(secure, plain net.Listener) (*acme.Manager, error) {
-	f.HTTPS = secure.Addr().(*net.TCPAddr)
-	if plain != nil {
-		f.HTTP = plain.Addr().(*net.TCPAddr)
-	}
+func (f *acmeFlags) newManager() (*acme.Manager, error) {
 	if f.caFile != "" {
 		roots, err := input.ReadFile(f.caFile)
 		if err != nil {
@@ -151,8 +148,8 @@ func (p *clientPorts) open(f *frontEndFlags, certificates *certificates) (err er
 		certificates.add("clients", files)
 		p.tls = files.tlsConfig()
 	case f.acme.Domain != "":
-		f.acme.Logger = f.serving.Logger
-		manager, err := f.acme.newManager(p.main, p.redirect)
+		f.acme.Logger, f.acme.HasHTTP = f.serving.Logger, p.redirect != nil
+		manager, err := f.acme.newManager()
 		if err != nil {
 			return err
 		}

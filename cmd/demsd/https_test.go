@@ -96,17 +96,17 @@ func TestACMEOverPort80(t *testing.T) {
 	secure, plain, dir := testport.Address(t), testport.Address(t), t.TempDir()
 	authority := pebble.Start(t, pebble.Config{HTTPS: testport.Address(t), HTTP: plain, Lifetime: time.Hour})
 	start := func(t *testing.T) {
-		startWithACME(t, authority, secure, "--redirect-listen", plain, "--acme-dir", dir, "--acme-email", "a@example.test")
+		startWithACME(t, authority, secure, "--redirect-listen", plain, "--acme-dir", dir, "--acme-email", "a@example.test",
+			"--acme-domain", testDomain+", www."+testDomain)
 		awaitCheck(t, secure, "certificate for clients until")
 		certificateEnd(t, authority, secure)
 		wantRedirect(t, plain, "https://"+strings.Replace(secure, "127.0.0.1", testDomain, 1))
 	}
 
 	t.Run("first start", start)
-	authority.Requests.Store(0)
 	t.Run("restart", start)
-	if n := authority.Requests.Load(); n != 0 {
-		t.Errorf("a restart sent the authority %d requests", n)
+	if n := authority.Orders.Load(); n != 1 {
+		t.Errorf("two starts ordered %d certificates", n)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestACMEWithADomainThatPointsElsewhere(t *testing.T) {
 	secure, elsewhere := testport.Address(t), other.Listener.Addr().String()
 	authority := pebble.Start(t, pebble.Config{HTTPS: elsewhere, HTTP: elsewhere, Lifetime: time.Hour})
 	startWithACME(t, authority, secure, "--redirect-listen", testport.Address(t))
-	awaitCheck(t, secure, "does not find this server at "+testDomain)
+	awaitCheck(t, secure, "[-]certificate for clients failed: the authority does not find this server at "+testDomain)
 
 	authority.Requests.Store(0)
 	status, _, stderr := runDemsd(t, "health", "frontend", "--live", "--listen", secure, "--acme-domain", testDomain)

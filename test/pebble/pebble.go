@@ -1,8 +1,15 @@
-// Package pebble runs Let's Encrypt's test authority on loopback, inside a test.
+// Package pebble runs Let's Encrypt's test authority, and a name server, inside a test.
 package pebble
 
 import (
+	"cmp"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/json"
 	"encoding/pem"
 	"io"
 	"log"
@@ -17,16 +24,20 @@ import (
 	"time"
 
 	"github.com/letsencrypt/pebble/v2/ca"
+	"github.com/letsencrypt/pebble/v2/core"
 	"github.com/letsencrypt/pebble/v2/db"
 	"github.com/letsencrypt/pebble/v2/va"
 	"github.com/letsencrypt/pebble/v2/wfe"
-	"github.com/miekg/dns"
+
+	"dems/test/testport"
 )
 
-// Config describes an authority. For it, every domain points to 127.0.0.1.
+// Config describes an authority.
 type Config struct {
-	HTTP, HTTPS string        // 127.0.0.1:PORT, where it looks in place of ports 80 and 443
+	HTTP, HTTPS string        // IP:PORT, whose ports it asks in place of 80 and 443
 	Lifetime    time.Duration // of its certificates
+	Host        string        // the address on which it listens; default 127.0.0.1
+	Names       *Names        // where it looks domains up; by default, all point to 127.0.0.1
 }
 
 // Authority is a running Pebble.
@@ -35,6 +46,9 @@ type Authority struct {
 	CAFile    string         // for --acme-ca and for clients: the roots of Directory and of what it issues
 	Roots     *x509.CertPool // the same roots
 	Requests  atomic.Int64   // how many it has received
+	Orders    atomic.Int64   // how many of them asked for a certificate
+
+	store *db.MemoryStore
 }
 
 // Start runs an authority until the test ends. It sets environment variables, so the test cannot be parallel.
@@ -44,19 +58,25 @@ func Start(t testing.TB, config Config) *Authority {
 	t.Setenv("PEBBLE_WFE_NONCEREJECT", "0")
 	t.Setenv("PEBBLE_AUTHZREUSE", "0")
 
+	if config.Names == nil {
+		config.Names = StartNames(t, testport.Address(t))
+	}
+
 	logger, store := log.New(io.Discard, "", 0), db.NewMemoryStore()
 	profiles := map[string]ca.Profile{"default": {ValidityPeriod: uint64(config.Lifetime.Seconds())}}
 	issuer := ca.New(logger, store, "", "ecdsa", 0, 1, profiles)
-	validator := va.New(logger, port(config.HTTP), port(config.HTTPS), false, startDNS(t), store)
+	validator := va.New(logger, port(config.HTTP), port(config.HTTPS), false, config.Names.Address, store)
 	web := wfe.New(logger, store, validator, issuer, []string{"pebble.test"}, false, false, 0, 0)
 	handler := web.Handler()
 
-	a := &Authority{CAFile: filepath.Join(t.TempDir(), "pebble.pem"), Roots: x509.NewCertPool()}
-	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	a := &Authority{CAFile: filepath.Join(t.TempDir(), "pebble.pem"), Roots: x509.NewCertPool(), store: store}
+	server := serveTLS(t, cmp.Or(config.Host, "127.0.0.1"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		a.Requests.Add(1)
+		if r.URL.Path == "/order-plz" {
+			a.Orders.Add(1)
+		}
 		handler.ServeHTTP(w, r)
 	}))
-	t.Cleanup(server.Close)
 	a.Directory = server.URL + wfe.DirectoryPath
 
 	roots := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
@@ -70,22 +90,40 @@ func Start(t testing.TB, config Config) *Authority {
 
 func port(address string) int { return int(netip.MustParseAddrPort(address).Port()) }
 
-// startDNS runs a name server that knows only 127.0.0.1, and returns its address.
-func startDNS(t testing.TB) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+// AskForRenewal makes the authority advise that leaf be renewed at once (RFC 9773).
+func (a *Authority) AskForRenewal(t testing.TB, leaf *x509.Certificate) {
+	t.Helper()
+	advice, err := json.Marshal(core.RenewalInfoImmediate(time.Now()))
+	must(t, err)
+	must(t, a.store.SetARIResponse(leaf.SerialNumber, string(advice)))
+}
+
+// serveTLS serves handler on a free port of host, with a certificate for that address.
+func serveTLS(t testing.TB, host string, handler http.Handler) *httptest.Server {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	must(t, err)
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "Pebble's directory"}, IPAddresses: []net.IP{net.ParseIP(host)},
+		NotBefore: time.Unix(0, 0), NotAfter: time.Now().AddDate(50, 0, 0), IsCA: true, BasicConstraintsValid: true,
+	}
+	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	must(t, err)
+	listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+	must(t, err)
+
+	server := &httptest.Server{
+		Listener: listener, Config: &http.Server{Handler: handler},
+		TLS: &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}},
+	}
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return server
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = listener.Close() })
-
-	answer := func(w dns.ResponseWriter, query *dns.Msg) {
-		reply := new(dns.Msg).SetReply(query)
-		if question := query.Question[0]; question.Qtype == dns.TypeA {
-			header := dns.RR_Header{Name: question.Name, Rrtype: dns.TypeA, Class: dns.ClassINET}
-			reply.Answer = []dns.RR{&dns.A{Hdr: header, A: net.IPv4(127, 0, 0, 1)}}
-		}
-		_ = w.WriteMsg(reply) // Pebble reports a missing answer
-	}
-	go func() { _ = dns.ActivateAndServe(listener, nil, dns.HandlerFunc(answer)) }() // ends with the listener
-	return listener.Addr().String()
 }

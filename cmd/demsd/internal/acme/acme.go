@@ -1,7 +1,7 @@
-// Package acme gets and renews the certificate of one domain from an authority such as Let's Encrypt.
+// Package acme gets and renews the certificate of a front end from an authority such as Let's Encrypt.
 //
-// certmagic speaks the protocol and answers the challenges. This package decides when to ask: only Run does, so
-// no visitor can cause an order, and every failure has a cause that can be shown.
+// acmez speaks the protocol. This package decides when to ask: only Run does, so no visitor can cause an order, and
+// every failure has a cause that can be shown. Front ends under one name share the account's key, and nothing else.
 package acme
 
 import (
@@ -11,61 +11,77 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net"
+	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/caddyserver/certmagic"
 	"github.com/mholt/acmez/v3"
-	"go.uber.org/zap"
+	protocol "github.com/mholt/acmez/v3/acme"
 )
 
 // LetsEncrypt is the directory of the usual authority.
-const LetsEncrypt = certmagic.LetsEncryptProductionCA
+const LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
+
+// requestTimeout bounds one request to the authority.
+const requestTimeout = 30 * time.Second
 
 // Config says what to ask for, and where. Using it accepts the authority's terms.
 type Config struct {
-	Domain    string         // as ParseDomain returns it
+	Domains   []string       // as ParseDomains returns them
 	Email     string         // for the authority's notices; optional
 	Directory string         // the authority's URL
 	Roots     *x509.CertPool // trusted for Directory; nil for the system's
 	Dir       string         // keeps the account and the certificate
-	HTTPS     *net.TCPAddr   // where TLSConfig is served
-	HTTP      *net.TCPAddr   // where Challenges is served; optional
+	HasHTTP   bool           // Challenges is served, too, and not only TLSConfig
 	Logger    *slog.Logger
 }
 
 // Manager keeps a certificate valid while Run runs.
 type Manager struct {
-	config Config
-	magic  *certmagic.Config
-	issuer *certmagic.ACMEIssuer
-	file   string // holds key and chain, so that a crash cannot part them
+	config    Config
+	client    *protocol.Client
+	authority string  // its name in files
+	file      string  // holds key and chain, so that a crash cannot part them
+	spread    float64 // from 0 to 1; keeps front ends with the same certificate from ordering together
 
 	// standIn is shown until there is a certificate. Nobody trusts it, but health checks get an answer.
 	standIn *tls.Certificate
 	current atomic.Pointer[tls.Certificate]
+	account atomic.Pointer[account]
 	problem atomic.Pointer[error]
+	proofs  tlsProofs
 
 	// Only Run uses these.
 	unsaved   []byte    // the current certificate, until it is in the file
-	restUntil time.Time // no order before then, even if a wrong clock makes a new certificate look old
+	restUntil time.Time // no regular order before then, even if a wrong clock makes a new certificate look old
+	isForced  bool      // an operator has asked for a new certificate
+	advice    advice
 }
 
-// New loads the stored certificate, if there is one. It does not contact the authority.
+// New loads the account's key and the stored certificate, if there is one. It does not contact the authority.
 func New(config Config) (*Manager, error) {
-	standIn, err := selfSigned(config.Domain)
+	standIn, err := selfSigned(config.Domains)
 	if err != nil {
 		return nil, err
 	}
-	m := &Manager{config: config, standIn: standIn}
-	m.setUpIssuer()
+	directory, err := url.Parse(config.Directory)
+	if err != nil {
+		return nil, err
+	}
+	m := &Manager{
+		config: config, client: newClient(config), authority: fileName(directory), spread: rand.Float64(), standIn: standIn,
+		advice: advice{askAt: time.Now().Add(firstAdviceAfter)},
+	}
+	_ = m.loadAccount() // Run tries again, and reports the failure
 
 	// Each authority has its own file, so a certificate from a trial does not outlast the trial.
-	m.file = filepath.Join(config.Dir, config.Domain+"_"+certmagic.StorageKeys.Safe(m.issuer.IssuerKey())+".pem")
+	m.file = filepath.Join(config.Dir, config.Domains[0]+"_"+m.authority+".pem")
 	stored, err := tls.LoadX509KeyPair(m.file, m.file)
 	switch {
 	case err == nil:
@@ -76,26 +92,22 @@ func New(config Config) (*Manager, error) {
 	return m, nil
 }
 
-func (m *Manager) setUpIssuer() {
-	quiet := zap.NewNop() // failures come back as errors
-	cache := certmagic.NewCache(certmagic.CacheOptions{
-		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return m.magic, nil },
-		Logger:           quiet,
-	})
-	cache.Stop() // it stays empty, and needs no maintenance
-	m.magic = certmagic.New(cache, certmagic.Config{Storage: &certmagic.FileStorage{Path: m.config.Dir}, Logger: quiet})
+func newClient(config Config) *protocol.Client {
+	transport := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: config.Roots}, IdleConnTimeout: requestTimeout,
+	}
+	return &protocol.Client{
+		Directory: config.Directory, UserAgent: "DEMS", HTTPClient: &http.Client{Transport: transport, Timeout: requestTimeout},
+	}
+}
 
-	// certmagic finds these ports taken, and leaves the challenges to their servers.
-	template := certmagic.ACMEIssuer{
-		CA: m.config.Directory, TrustedRoots: m.config.Roots, Email: m.config.Email, Agreed: true, Logger: quiet,
-		ListenHost: m.config.HTTPS.IP.String(), AltTLSALPNPort: m.config.HTTPS.Port,
-		DisableHTTPChallenge: m.config.HTTP == nil,
-	}
-	if m.config.HTTP != nil {
-		template.AltHTTPPort = m.config.HTTP.Port
-	}
-	m.issuer = certmagic.NewACMEIssuer(m.magic, template)
-	m.magic.Issuers = []certmagic.Issuer{m.issuer}
+var unsafeInNames = regexp.MustCompile(`[^\w@.-]`)
+
+// fileName returns the name of an authority in files. It is part of the stored format.
+func fileName(directory *url.URL) string {
+	name := strings.TrimRight(strings.ToLower(directory.Host+directory.Path), "/-")
+	name = strings.NewReplacer("/", "-", ":", "-", " ", "_", "+", "_plus_", "..", "").Replace(name)
+	return unsafeInNames.ReplaceAllString(name, "")
 }
 
 // TLSConfig shows the current certificate, and answers the authority's challenges on port 443.
@@ -104,17 +116,12 @@ func (m *Manager) TLSConfig() *tls.Config {
 		MinVersion: tls.VersionTLS12,
 		NextProtos: []string{"h2", "http/1.1", acmez.ACMETLS1Protocol},
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-			if hello.ServerName == m.config.Domain && slices.Equal(hello.SupportedProtos, []string{acmez.ACMETLS1Protocol}) {
-				return m.magic.GetCertificate(hello)
+			if slices.Equal(hello.SupportedProtos, []string{acmez.ACMETLS1Protocol}) {
+				return m.proofs.get(hello.ServerName)
 			}
 			return m.shown(), nil
 		},
 	}
-}
-
-// Challenges answers the authority's challenges on port 80, and passes other requests on.
-func (m *Manager) Challenges(next http.Handler) http.Handler {
-	return m.issuer.HTTPChallengeHandler(next)
 }
 
 // NotAfter returns when the certificate ends. Before the first one, that is in the past.
@@ -127,6 +134,9 @@ func (m *Manager) Problem() error {
 	}
 	if m.current.Load() == nil {
 		return fmt.Errorf("waiting for the first one from %s", m.config.Directory)
+	}
+	if time.Now().After(m.NotAfter()) {
+		return fmt.Errorf("it has expired; waiting for the next one from %s", m.config.Directory)
 	}
 	return nil
 }

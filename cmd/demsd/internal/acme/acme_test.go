@@ -1,12 +1,15 @@
 package acme
 
 import (
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
-	"net/netip"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,21 +17,55 @@ import (
 	"dems/test/testport"
 )
 
-// newManager returns a manager whose port is free, so that certmagic answers the challenges there.
+const domain = "tickets.example.test"
+
+// newManager returns a manager that answers challenges on port 443 only.
 func newManager(t *testing.T, change func(*Config)) (*Manager, *pebble.Authority) {
 	t.Helper()
 	address := testport.Address(t)
-	authority := pebble.Start(t, pebble.Config{HTTP: address, HTTPS: address, Lifetime: 90 * 24 * time.Hour})
-	config := Config{
-		Domain: "tickets.example.test", Directory: authority.Directory, Roots: authority.Roots, Dir: t.TempDir(),
-		HTTPS: net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address)), Logger: slog.New(slog.DiscardHandler),
-	}
+	authority := pebble.Start(t, pebble.Config{HTTP: testport.Address(t), HTTPS: address, Lifetime: 90 * 24 * time.Hour})
+	config := configFor(t, authority)
 	change(&config)
+	m := open(t, config)
+	serve(t, address, http.NotFoundHandler(), m.TLSConfig())
+	return m, authority
+}
+
+func configFor(t *testing.T, authority *pebble.Authority) Config {
+	return Config{
+		Domains: []string{domain}, Directory: authority.Directory, Roots: authority.Roots, Dir: t.TempDir(),
+		Logger: slog.New(slog.DiscardHandler),
+	}
+}
+
+func open(t *testing.T, config Config) *Manager {
+	t.Helper()
 	m, err := New(config)
+	must(t, err)
+	m.client.PollInterval = 10 * time.Millisecond
+	return m
+}
+
+func serve(t *testing.T, address string, handler http.Handler, secure *tls.Config) {
+	t.Helper()
+	listener, err := net.Listen("tcp", address)
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		t.Skip("this system has only one loopback address")
+	}
+	must(t, err)
+	if secure != nil {
+		listener = tls.NewListener(listener, secure)
+	}
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: handler}}
+	server.Start()
+	t.Cleanup(server.Close)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return m, authority
 }
 
 func wantFailure(t *testing.T, m *Manager, text string) error {
@@ -72,12 +109,11 @@ func TestUnstoredCertificateIsNotOrderedAgain(t *testing.T) {
 }
 
 func TestRefusalsAreRetriedSlowly(t *testing.T) {
-	m, _ := newManager(t, func(c *Config) {
-		c.HTTPS = net.TCPAddrFromAddrPort(netip.MustParseAddrPort(testport.Address(t)))
-	})
+	nobody := testport.Address(t)
+	m := open(t, configFor(t, pebble.Start(t, pebble.Config{HTTP: nobody, HTTPS: nobody, Lifetime: time.Hour})))
 	err := wantFailure(t, m, "does not find this server")
 	var pause time.Duration
-	for _, minutes := range []time.Duration{15, 30, 60, 60} {
+	for _, minutes := range []time.Duration{15, 30, 60, 120, 240, 480, 720, 720} {
 		if pause = nextPause(pause, err); pause != minutes*time.Minute {
 			t.Errorf("a pause of %v, want %d minutes", pause, minutes)
 		}

@@ -2,11 +2,12 @@ package acme
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"time"
 
 	protocol "github.com/mholt/acmez/v3/acme"
@@ -16,16 +17,26 @@ import (
 )
 
 const (
-	renewBefore  = 30 * 24 * time.Hour // earlier than the alert, which fires 21 days before the end
-	orderTimeout = 5 * time.Minute
-	firstPause   = 5 * time.Second  // after a failure of the network or the disk
-	refusalPause = 15 * time.Minute // Let's Encrypt allows five failed challenges an hour
+	renewBefore = 30 * 24 * time.Hour // earlier than the alert, which fires 21 days before the end
+	roomBytes   = 32 << 10            // enough for a certificate
+
+	// The pauses after a failure of the network or the disk.
+	firstPause   = 5 * time.Second
 	longestPause = time.Hour
-	roomBytes    = 32 << 10 // enough for an account and a certificate
+	// The pauses after a refusal. Let's Encrypt allows five failed challenges an hour, and suspends an account after
+	// about 1,150 in a row. Three front ends need three months for that many.
+	firstRefusalPause   = 15 * time.Minute
+	longestRefusalPause = 12 * time.Hour
+
+	// renewFile is the file in Config.Dir by which an operator asks for a new certificate at once.
+	renewFile    = "renew"
+	lookInterval = time.Second // for that file
 )
 
 // Run gets the certificate and renews it, until ctx ends. After a failure the former certificate stays.
 func (m *Manager) Run(ctx context.Context) {
+	defer m.client.HTTPClient.CloseIdleConnections()
+
 	var pause time.Duration
 	for ctx.Err() == nil {
 		err := m.maintain(ctx)
@@ -33,49 +44,83 @@ func (m *Manager) Run(ctx context.Context) {
 		case err == nil:
 			pause = 0
 			m.problem.Store(nil)
-			wait.For(ctx, min(m.untilDue(), longestPause)) // the clock may be set meanwhile
+			m.rest(ctx, min(m.untilDue(), time.Until(m.advice.askAt), longestPause)) // the clock may be set meanwhile
 		case ctx.Err() == nil:
-			pause = nextPause(pause, err)
+			pause = m.withinLifetime(nextPause(pause, err))
 			m.problem.Store(&err)
-			m.config.Logger.Error("cannot get a certificate", "domain", m.config.Domain, "error", err, "retry", pause)
-			wait.For(ctx, pause)
+			m.config.Logger.Error("cannot get a certificate", "domain", m.config.Domains[0], "error", err, "retry", pause)
+			m.rest(ctx, pause)
+		}
+	}
+}
+
+// rest waits until pause has passed, or an operator asks for a certificate.
+func (m *Manager) rest(ctx context.Context, pause time.Duration) {
+	for end := time.Now().Add(pause); time.Now().Before(end) && wait.For(ctx, min(time.Until(end), lookInterval)); {
+		if os.Remove(filepath.Join(m.config.Dir, renewFile)) == nil {
+			m.isForced = true
+			return
 		}
 	}
 }
 
 // nextPause returns how long to wait after one more failure.
 func nextPause(last time.Duration, err error) time.Duration {
-	least := firstPause
-	if _, refused := errors.AsType[protocol.Problem](err); refused {
-		least = refusalPause
+	// Let's Encrypt gives front ends that order together the same order, and only the first can finish it.
+	problem, refused := errors.AsType[protocol.Problem](err)
+	if refused && problem.Type != protocol.ProblemTypeOrderNotReady {
+		return min(max(2*last, firstRefusalPause), longestRefusalPause)
 	}
-	return min(max(2*last, least), longestPause)
+	return min(max(2*last, firstPause), longestPause)
+}
+
+// withinLifetime shortens pause, so that a short-lived certificate gets several attempts before it ends.
+func (m *Manager) withinLifetime(pause time.Duration) time.Duration {
+	if current := m.current.Load(); current != nil {
+		return min(pause, max(lifetime(current.Leaf)/12, firstPause))
+	}
+	return pause
 }
 
 // untilDue returns the time until the next order.
 func (m *Manager) untilDue() time.Duration {
 	current := m.current.Load()
-	if current == nil {
+	if current == nil || m.isForced {
 		return 0
 	}
-	due := current.Leaf.NotAfter.Add(-min(renewBefore, lifetime(current.Leaf)/2))
-	return max(time.Until(due), time.Until(m.restUntil))
+
+	before := min(renewBefore, lifetime(current.Leaf)/2)
+	due := current.Leaf.NotAfter.Add(-before - time.Duration(m.spread*float64(before/2000))) // by up to 22 minutes
+	if slices.ContainsFunc(m.config.Domains, func(domain string) bool { return current.Leaf.VerifyHostname(domain) != nil }) {
+		due = time.Now()
+	}
+	due = later(due, m.restUntil)
+
+	if advised, ok := m.advice.due(); ok && advised.Before(due) {
+		due = advised
+	}
+	return time.Until(due)
 }
 
 func lifetime(leaf *x509.Certificate) time.Duration { return leaf.NotAfter.Sub(leaf.NotBefore) }
 
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
 // maintain orders a certificate if one is due, and stores it.
 func (m *Manager) maintain(ctx context.Context) error {
-	if m.untilDue() <= 0 {
-		// Authorities issue few certificates a week, and one that is not stored is lost at a restart.
-		probe := m.file + ".room"
-		if err := m.write(probe, make([]byte, roomBytes)); err != nil {
-			return err
-		}
-		_ = os.Remove(probe) // harmless if it stays
+	if err := m.loadAccount(); err != nil {
+		return err
+	}
 
-		if err := m.order(ctx); err != nil {
-			return m.explain(err)
+	m.askAdvice(ctx)
+	if m.untilDue() <= 0 {
+		if err := m.renew(ctx); err != nil {
+			return err
 		}
 	}
 
@@ -84,6 +129,32 @@ func (m *Manager) maintain(ctx context.Context) error {
 			return err
 		}
 		m.unsaved = nil
+	}
+	return nil
+}
+
+// renew orders a certificate, and shows it from then on.
+func (m *Manager) renew(ctx context.Context) error {
+	// Authorities issue few certificates a week, and one that is not stored is lost at a restart.
+	probe := m.file + ".room"
+	if err := m.write(probe, make([]byte, roomBytes)); err != nil {
+		return err
+	}
+	_ = os.Remove(probe) // harmless if it stays
+
+	next, encoded, err := m.order(ctx)
+	if err != nil {
+		return m.explain(err)
+	}
+	m.current.Store(next)
+	m.config.Logger.Info("got a certificate", "domain", m.config.Domains[0], "expires", next.Leaf.NotAfter)
+
+	now := time.Now()
+	m.unsaved, m.isForced, m.restUntil = encoded, false, now.Add(lifetime(next.Leaf)/4)
+	advised, hasAdvice := m.advice.due()
+	m.advice = advice{askAt: now.Add(firstAdviceAfter)}
+	if hasAdvice && advised.Before(now) {
+		m.advice.restUntil = now.Add(m.withinLifetime(longestRefusalPause))
 	}
 	return nil
 }
@@ -97,48 +168,4 @@ func (m *Manager) write(file string, data []byte) error {
 		return fmt.Errorf("cannot store it in %s: %w", m.config.Dir, err)
 	}
 	return nil
-}
-
-// order gets a certificate for a new key, and shows it from then on.
-func (m *Manager) order(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
-	defer cancel()
-
-	request, key, err := newRequest(m.config.Domain)
-	if err != nil {
-		return err
-	}
-	if err := m.issuer.PreCheck(ctx, request.DNSNames, false); err != nil {
-		return err
-	}
-	issued, err := m.issuer.Issue(ctx, request)
-	if err != nil {
-		return err
-	}
-	next, err := tls.X509KeyPair(issued.Certificate, key)
-	if err != nil {
-		return err
-	}
-
-	m.current.Store(&next)
-	m.unsaved = append(key, issued.Certificate...)
-	m.restUntil = time.Now().Add(lifetime(next.Leaf) / 4)
-	m.config.Logger.Info("got a certificate", "domain", m.config.Domain, "expires", next.Leaf.NotAfter)
-	return nil
-}
-
-// explain puts the likely cause before the error of an order.
-func (m *Manager) explain(err error) error {
-	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
-		return fmt.Errorf("%s is not trusted; a private authority needs --acme-ca: %w", m.config.Directory, err)
-	}
-
-	problem, _ := errors.AsType[protocol.Problem](err)
-	switch problem.Type {
-	case protocol.ProblemTypeDNS, protocol.ProblemTypeConnection, protocol.ProblemTypeTLS,
-		protocol.ProblemTypeUnauthorized, protocol.ProblemTypeIncorrectResponse:
-		return fmt.Errorf("the authority does not find this server at %s; check that the domain's A and AAAA records "+
-			"point here, and that ports 80 and 443 are open: %w", m.config.Domain, problem)
-	}
-	return err
 }

@@ -7,12 +7,13 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/pem"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/caddyserver/certmagic"
 	"github.com/mholt/acmez/v3"
 	"golang.org/x/net/idna"
 )
@@ -28,30 +29,51 @@ func ParseDomain(typed string) (string, error) {
 	return name, nil
 }
 
+// ParseDomains is ParseDomain for names with commas between them. It keeps their order, and drops repetitions.
+func ParseDomains(typed string) (domains []string, err error) {
+	for each := range strings.SplitSeq(typed, ",") {
+		domain, err := ParseDomain(each)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(domains, domain) {
+			domains = append(domains, domain)
+		}
+	}
+	return domains, nil
+}
+
+func newKey() (*ecdsa.PrivateKey, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }
+
+func encodeKey(key *ecdsa.PrivateKey) ([]byte, error) {
+	encoded, err := x509.MarshalECPrivateKey(key)
+	return pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: encoded}), err
+}
+
 // newRequest returns a request for a certificate, and its new key as PEM.
-func newRequest(domain string) (*x509.CertificateRequest, []byte, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+func newRequest(domains []string) (*x509.CertificateRequest, []byte, error) {
+	key, err := newKey()
 	if err != nil {
 		return nil, nil, err
 	}
-	encoded, err := certmagic.PEMEncodePrivateKey(key)
+	encoded, err := encodeKey(key)
 	if err != nil {
 		return nil, nil, err
 	}
-	request, err := acmez.NewCSR(key, []string{domain})
+	request, err := acmez.NewCSR(key, domains)
 	return request, encoded, err
 }
 
 // selfSigned returns a certificate that has just expired.
-func selfSigned(domain string) (*tls.Certificate, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+func selfSigned(domains []string) (*tls.Certificate, error) {
+	key, err := newKey()
 	if err != nil {
 		return nil, err
 	}
 	now := time.Now()
 	template := &x509.Certificate{
 		Subject:  pkix.Name{CommonName: "DEMS has no certificate yet"},
-		DNSNames: []string{domain}, NotBefore: now, NotAfter: now,
+		DNSNames: domains, NotBefore: now, NotAfter: now,
 	}
 	encoded, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {

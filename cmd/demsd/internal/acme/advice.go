@@ -1,0 +1,88 @@
+package acme
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	protocol "github.com/mholt/acmez/v3/acme"
+)
+
+const (
+	firstAdviceAfter = 5 * time.Second // so that a front end that keeps restarting does not keep asking
+	leastAdvicePause = time.Minute
+	mostAdvicePause  = 6 * time.Hour // an authority may have to revoke within a day
+	maxAdviceBytes   = 16 << 10
+)
+
+// advice is when the authority wants the current certificate renewed (RFC 9773).
+type advice struct {
+	protocol.RenewalInfo // zero if the authority has given none
+
+	askAt     time.Time
+	restUntil time.Time // it causes no order before then, even if the authority always asks for one
+}
+
+// due returns when the advice calls for an order, and false if there is none.
+func (a *advice) due() (time.Time, bool) { return later(a.SelectedTime, a.restUntil), a.HasWindow() }
+
+// askAdvice asks the authority about the current certificate, if that is due. Without an answer, the regular
+// renewal still takes place.
+func (m *Manager) askAdvice(ctx context.Context) {
+	current := m.current.Load()
+	if current == nil || time.Now().Before(m.advice.askAt) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+
+	info, pause, err := m.fetchAdvice(ctx, current.Leaf)
+	window := info.SuggestedWindow
+	switch {
+	case err != nil:
+		m.config.Logger.Debug("the authority gives no advice on renewal", "error", err)
+		pause = longestPause
+	case info.HasWindow() && window.End.After(window.Start):
+		info.SelectedTime = window.Start.Add(time.Duration(m.spread * float64(window.End.Sub(window.Start))))
+		m.advice.RenewalInfo = info
+	}
+	m.advice.askAt = time.Now().Add(m.withinLifetime(min(max(pause, leastAdvicePause), mostAdvicePause)))
+}
+
+// fetchAdvice also returns when to ask again. GetRenewalInfo of acmez would refuse a window of one second, which is
+// how Pebble says "at once".
+func (m *Manager) fetchAdvice(
+	ctx context.Context, leaf *x509.Certificate,
+) (info protocol.RenewalInfo, pause time.Duration, err error) {
+	directory, err := m.client.GetDirectory(ctx)
+	if err != nil || directory.RenewalInfo == "" {
+		return info, mostAdvicePause, err
+	}
+	id, err := protocol.ARIUniqueIdentifier(leaf)
+	if err != nil {
+		return info, 0, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, directory.RenewalInfo+"/"+id, nil)
+	if err != nil {
+		return info, 0, err
+	}
+
+	response, err := m.client.HTTPClient.Do(request)
+	if err != nil {
+		return info, 0, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return info, 0, errors.New(response.Status)
+	}
+
+	if pause, err = time.ParseDuration(response.Header.Get("Retry-After") + "s"); err != nil {
+		pause = mostAdvicePause
+	}
+	err = json.UnmarshalRead(io.LimitReader(response.Body, maxAdviceBytes), &info)
+	return info, pause, err
+}

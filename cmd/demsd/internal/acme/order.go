@@ -1,0 +1,99 @@
+package acme
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/mholt/acmez/v3"
+	protocol "github.com/mholt/acmez/v3/acme"
+)
+
+const orderTimeout = 5 * time.Minute
+
+// order gets a certificate for a new key. It also returns both as PEM.
+func (m *Manager) order(ctx context.Context) (*tls.Certificate, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+	defer cancel()
+
+	account, err := m.register(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	request, key, err := newRequest(m.config.Domains)
+	if err != nil {
+		return nil, nil, err
+	}
+	wanted, err := acmez.OrderParametersFromCSR(account, request)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	// Let's Encrypt exempts an advised renewal from its limits. But an authority refuses to replace a certificate
+	// that it has forgotten, or issued to another account.
+	if m.advice.HasWindow() {
+		wanted.Replaces = m.current.Load().Leaf
+	}
+	chains, err := m.obtain(ctx, wanted)
+	if _, refused := errors.AsType[protocol.Problem](err); refused && wanted.Replaces != nil && failedDomain(err) == "" {
+		wanted.Replaces = nil
+		chains, err = m.obtain(ctx, wanted)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(chains) == 0 {
+		return nil, nil, errors.New("the authority has sent no certificate")
+	}
+
+	issued, err := tls.X509KeyPair(chains[0].ChainPEM, key)
+	return &issued, append(key, chains[0].ChainPEM...), err
+}
+
+// obtain tries port 80 first, because there any front end can answer. Port 443 is for a sole one behind a firewall.
+func (m *Manager) obtain(ctx context.Context, wanted acmez.OrderParameters) ([]protocol.Certificate, error) {
+	try := func(challenge string, solver acmez.Solver) ([]protocol.Certificate, error) {
+		client := acmez.Client{Client: m.client, ChallengeSolvers: map[string]acmez.Solver{challenge: solver}}
+		return client.ObtainCertificate(ctx, wanted)
+	}
+	if !m.config.HasHTTP {
+		return try(protocol.ChallengeTypeTLSALPN01, &m.proofs)
+	}
+
+	chains, err := try(protocol.ChallengeTypeHTTP01, httpProofs{})
+	isNotOffered := err != nil && strings.Contains(err.Error(), "no solvers available") // acmez has no type for it
+	if isNotOffered {
+		return try(protocol.ChallengeTypeTLSALPN01, &m.proofs)
+	}
+	if failedDomain(err) != "" {
+		if chains, err := try(protocol.ChallengeTypeTLSALPN01, &m.proofs); err == nil {
+			return chains, nil
+		}
+	}
+	return chains, err
+}
+
+// failedDomain returns the domain whose challenge has failed, or "" if err is of another kind.
+func failedDomain(err error) string {
+	problem, _ := errors.AsType[protocol.Problem](err)
+	authorization, _ := problem.Resource.(protocol.Authorization)
+	return authorization.Identifier.Value
+}
+
+// explain puts the likely cause before the error of an order.
+func (m *Manager) explain(err error) error {
+	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+		return fmt.Errorf("%s is not trusted; a private authority needs --acme-ca: %w", m.config.Directory, err)
+	}
+
+	problem, _ := errors.AsType[protocol.Problem](err)
+	if domain := failedDomain(err); domain != "" && problem.Type != protocol.ProblemTypeCAA {
+		return fmt.Errorf("the authority does not find this server at %s; check that each of the domain's A and AAAA "+
+			"records in DNS points to a running server, and that ports 80 and 443 are open: %w", domain, problem)
+	}
+	return err
+}
