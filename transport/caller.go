@@ -15,6 +15,7 @@ type caller struct {
 	name   string
 	issued time.Time     // the certificate
 	level  cluster.Level // the highest that both ends know
+	called *Endpoint     // set in the context of a call
 }
 
 // subject returns the name under which certificates are revoked.

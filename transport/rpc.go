@@ -206,6 +206,7 @@ func (e *Endpoint) answerCall(who caller, stream *quic.Stream, called call, requ
 		err = e.admit(who, &called)
 	}
 	if err == nil {
+		who.called = e
 		ctx := context.WithValue(stream.Context(), callerKey{}, who)
 		err = e.perform(access.WithBearer(ctx, called.bearer), called, request, send)
 	}
