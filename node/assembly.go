@@ -182,7 +182,7 @@ func (n *Node) assembleMembership(orderer *ordering.Orderer) {
 		Flags: config.flags(), Dir: config.DataDir, Cities: config.Cities, Level: config.Level,
 		Version: config.Version, Logger: config.Logger, Folder: n.folder, Phase: n.phase, Raft: n.raft,
 		Peers: n.peers, Endpoint: config.Endpoint, State: n.state, Manager: n.manager, Node: n.calls,
-		LeaderIndex: orderer.LeaderIndex,
+		LeaderIndex: orderer.LeaderIndex, Record: n.record,
 	}
 	n.contact = &membership.Contact{
 		Flags: config.flags(), Dir: config.DataDir, Logger: config.Logger, Folder: n.folder,

@@ -30,6 +30,9 @@ type Config struct {
 	Cities  dems.Cities               // of a new cluster; the same on all its founders
 	// Level is the highest level at which a cluster that this node founds begins. Default: cluster.MaxLevel.
 	Level cluster.Level
+	// MembersFile records the members, and that the cluster exists. It belongs outside DataDir. While it is there, the
+	// node founds no empty cluster. Default: none.
+	MembersFile string
 	// Endpoint is the node's socket. Run serves it. The caller closes it after Run has returned.
 	Endpoint *transport.Endpoint
 	Version  string                // of the program, to register

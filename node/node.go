@@ -43,6 +43,7 @@ type Node struct {
 
 	// The node's stores, in the order in which openState opens them.
 	folder  *storage.Folder
+	record  *membership.Record
 	disk    *resources.Disk
 	peers   *directory.Directory
 	clock   *clock.Clock
@@ -125,7 +126,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		config.ShortOf = func() string { return resources.ShortOf(n.disk) }
 	}
 
-	n.peers = directory.New(config.flags(), config.Endpoint, n.folder)
+	n.peers = directory.New(config.flags(), config.Endpoint, n.folder, n.record.Keep)
 	if err := n.assemble(); err != nil {
 		phase.Stop()
 		n.crashes.Close()
@@ -138,7 +139,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	return n, nil
 }
 
-// adoptFolder takes what the data folder knows better than the configuration.
+// adoptFolder takes what the data folder and the record of the members know better than the configuration.
 func (n *Node) adoptFolder() (err error) {
 	if n.folder.Topology.Site(n.config.ID).Phase == cluster.Removed {
 		return membership.RemovedError(n.config.ID, n.config.DataDir)
@@ -150,7 +151,9 @@ func (n *Node) adoptFolder() (err error) {
 			return fmt.Errorf("the cities of data folder %s: %w", n.config.DataDir, err)
 		}
 	}
-	return nil
+
+	n.record = &membership.Record{Path: n.config.MembersFile, Self: n.config.ID, Dir: n.config.DataDir, Logger: n.config.Logger}
+	return n.record.Load(n.folder, n.config.Peers)
 }
 
 // Close closes what Open opened. It is for nodes that never run: Run closes everything itself.

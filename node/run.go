@@ -131,6 +131,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	if err != nil {
 		return err
 	}
+	n.record.Keep(new(n.peers.Topology()))
 	if err := n.startRaft(); err != nil {
 		return err
 	}

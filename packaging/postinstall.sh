@@ -4,6 +4,24 @@ set -e
 systemd-sysusers dems.conf
 install -d -o root -g dems -m 0750 /etc/dems/pki
 install -d -o root -g dems-relay -m 0750 /etc/dems/relay
+install -d -o dems -g dems -m 0750 /etc/dems/members
+
+# A node of 0.5.0 or earlier keeps no record, and its folder may be missing at its very next start.
+record=/etc/dems/members/members.json
+has_served() { [ -e /var/lib/dems/topology.json ] || grep -qsx DEMS_KEY=/etc/dems/authority/tokens.key /etc/dems/demsctl.conf; }
+if [ ! -e $record ] && has_served; then
+	install -o dems -g dems -m 0644 /dev/null $record
+fi
+
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
+	if systemctl --quiet is-active dems-node dems-frontend dems-relay; then
+		cat <<END
+DEMS still runs the former program. To start the new one:
+  systemctl try-restart dems-node dems-frontend dems-relay
+With several servers, take one at a time, and wait until demsctl cluster status shows every node healthy.
+When all run it, turn on its new features. After that there is no way back:
+  demsctl cluster upgrade --yes
+END
+	fi
 fi

@@ -67,6 +67,8 @@ meets a bug ends with status 7: start it again, and see docs/operating/bugs.md.`
 	set.StringVar(&flags.listen, "listen", "", "HOST:PORT to listen on (UDP; required)")
 	set.StringVar(&flags.peers, "peers", "",
 		"this node and the other founders, or the members that it joins, as ID=HOST:PORT,… (required)")
+	set.StringVar(&flags.MembersFile, "members-file", "",
+		"record the members here, outside the data folder, so that its loss never founds a second cluster (default: none)")
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "the folder with the cluster's certificates")
 	set.StringVar(&flags.cities, "cities", dems.DefaultCities().String(),
 		"the cities of a new cluster, the same for every founder; later, use demsctl city add")

@@ -72,6 +72,7 @@ settings that you do not name.`,
 	set.StringVar(&flags.Zone, "zone", "", "the city's time zone, as in Europe/London (required)")
 	set.StringVar(&flags.manager, "manager", "manager", "the name of the manager who gets the link")
 	set.BoolVar(&flags.DryRun, "dry-run", false, "show the steps and the files, and change nothing")
+	set.BoolVar(&flags.StartOver, "start-over", false, "begin without any data on a sole server whose data folder is gone")
 	set.BoolVar(&flags.AcceptsTerms, "acme-accept-terms", false,
 		"accept the terms of service of the certificate authority (default: ask at a terminal)")
 	set.StringVar(&flags.CAFile, "ca-file", "", "a PEM file with the roots of the certificate, if the system lacks them")

@@ -20,6 +20,7 @@ type Directory struct {
 	flags    Flags
 	endpoint *transport.Endpoint
 	folder   *storage.Folder
+	stored   func(*cluster.Topology)
 	keeping  chan struct{} // full during Keep, so that mu is not held while the disk writes
 
 	mu       sync.RWMutex
@@ -30,11 +31,12 @@ type Directory struct {
 	changed  chan struct{}    // closed when they change
 }
 
-// New returns the directory of a node, and tells the endpoint of its cluster.
-func New(flags Flags, endpoint *transport.Endpoint, folder *storage.Folder) *Directory {
+// New returns the directory of a node, and tells the endpoint of its cluster. It calls stored with each
+// topology that it has stored in folder.
+func New(flags Flags, endpoint *transport.Endpoint, folder *storage.Folder, stored func(*cluster.Topology)) *Directory {
 	d := &Directory{
 		flags: flags, endpoint: endpoint, folder: folder, keeping: make(chan struct{}, 1), known: folder.Topology,
-		replicas: make(map[cluster.NodeID]*transport.Replica), changed: make(chan struct{}),
+		replicas: make(map[cluster.NodeID]*transport.Replica), changed: make(chan struct{}), stored: stored,
 	}
 	endpoint.Claim(folder.Log.LoggedCluster)
 	d.Follow(nil)
@@ -99,6 +101,7 @@ func (d *Directory) Keep(next cluster.Topology) error {
 		if err := d.folder.KeepTopology(&next); err != nil {
 			return err
 		}
+		d.stored(&next)
 	}
 
 	d.mu.Lock()

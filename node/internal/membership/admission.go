@@ -100,6 +100,9 @@ func (j *Joiner) enter(ctx context.Context, statuses map[cluster.NodeID]cluster.
 	case phase == cluster.Removed:
 		return "", RemovedError(j.Flags.Self, j.Dir)
 
+	case j.Record.isTakenBy(topology.Site(j.Flags.Self), j.Flags.Peers[j.Flags.Self]):
+		return "the node with this ID was added at " + topology.Site(j.Flags.Self).Address, nil
+
 	case phase == cluster.Joining && !wasMember:
 		if err := j.Folder.Enter(topology, leader.Backup, true); err != nil {
 			return "", err

@@ -51,6 +51,9 @@ func (j *Joiner) found(ctx context.Context) (goal uint64, err error) {
 
 	// A restored cluster keeps the level of its backup.
 	if j.Folder.Newest == nil {
+		if err := j.Record.checkNew(); err != nil {
+			return 0, err
+		}
 		if err := j.Folder.WishLevel(cmp.Or(j.Level, cluster.MaxLevel)); err != nil {
 			return 0, err
 		}

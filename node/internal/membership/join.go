@@ -39,6 +39,7 @@ type Joiner struct {
 	Logger  *slog.Logger
 
 	Folder   *storage.Folder
+	Record   *Record
 	Phase    *lifecycle.Phase
 	Raft     *lifecycle.Raft
 	Peers    *directory.Directory

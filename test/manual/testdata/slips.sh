@@ -51,9 +51,15 @@ sed -i /^DEMS_CA_FILE/d /etc/dems/demsctl.conf
 demsd restore --in-place --from "$(ls /var/backups/dems/* | head -1)" | tee restored
 grep -q 'this backup is empty' restored
 
-# A server whose data was set aside is new, and may have another city.
+# A server without its data opens no empty box office, unless it is told to. Then it may have another city.
 "$SCRATCH/usr/bin/systemctl" stop dems-frontend dems-node
 mv /var/lib/dems trial
+"$SCRATCH/usr/bin/systemctl" start dems-node
+eventually grep -q 'mount its disk' "$SCRATCH/dems-node.out"
+refused 'add --start-over' again
+again --start-over
+"$SCRATCH/usr/bin/systemctl" stop dems-frontend dems-node
+mv /var/lib/dems second-trial
 again --city PAR=Paris --zone Europe/Paris
 prints Europe/Paris demsctl city list
 prints 'limit: none' demsctl settings

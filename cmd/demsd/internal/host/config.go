@@ -81,6 +81,8 @@ func (s *setup) checkFits() error {
 		return err
 	}
 
+	s.isEmpty = !holdsCluster(s.dataFolder(s.found))
+
 	const advice = "setup is only for one server with one node; see docs/operating/deploy.md"
 	node, frontEnd := s.found.node, s.found.frontEnd
 	isLoneN1 := s.found.hasOneNode() && node.Get("DEMSD_ID") == "n1"
@@ -91,10 +93,10 @@ func (s *setup) checkFits() error {
 		return fmt.Errorf("%s names other nodes than this machine's: %s", frontEndConf, advice)
 	case s.has(pkiDir+"/ca.crt") && !s.has(authorityDir):
 		return fmt.Errorf("%s has certificates whose authority is not in %s: %s", pkiDir, authorityDir, advice)
-	case stored == "":
-		return nil
-	case node == "":
+	case stored != "" && node == "":
 		return fmt.Errorf("%s has data that was not set up here: move it away, and restore a backup after the setup", dataDir)
+	case s.isEmpty:
+		return s.checkMayFound()
 	}
 
 	cities, err := dems.ParseCities(stored)
@@ -102,6 +104,19 @@ func (s *setup) checkFits() error {
 		return fmt.Errorf("this server was set up for %s: name that in --city; demsctl city add adds another", stored)
 	}
 	return err
+}
+
+// checkMayFound refuses to open an empty box office in the place of one whose folder is missing. Other letters show
+// that the operator wants a new one.
+func (s *setup) checkMayFound() error {
+	former, err := dems.ParseCities(s.found.node.Get("DEMSD_CITIES"))
+	hasOtherLetters := err == nil && !former.Has(s.City.City)
+	if !s.has(membersFile) || !s.wasFinished() || s.StartOver || hasOtherLetters {
+		return nil
+	}
+	return fmt.Errorf("this server was set up before, but its data is not in %s: mount its disk, or put the folder back.\n"+
+		"If it is lost, run demsd restore --in-place with the newest backup. To begin without any data, add --start-over",
+		s.dataFolder(s.found))
 }
 
 // wantedConfig returns the files as they shall be. Defaults go only into new files, so a repetition keeps what
@@ -115,7 +130,7 @@ func (s *setup) wantedConfig() *config {
 			"DEMSD_ID": "n1", "DEMSD_LISTEN": s.NodeListen, "DEMSD_PEERS": "n1=" + s.NodeListen,
 		})
 	}
-	if stored, _ := storage.StoredCities(s.dataFolder(&c)); stored == "" { // checkFits has read it
+	if s.isEmpty {
 		c.node = c.node.With(map[string]string{"DEMSD_CITIES": dems.Cities{s.City}.String()})
 	}
 

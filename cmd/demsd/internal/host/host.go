@@ -34,6 +34,7 @@ const (
 	frontEndConf = configDir + "/frontend.conf"
 	clientConf   = configDir + "/demsctl.conf"
 	backupConf   = configDir + "/backup.conf"
+	membersFile  = configDir + "/members/members.json"
 	dataDir      = "/var/lib/dems"
 	backupDir    = "/var/backups/dems"
 	socketPath   = "/run/dems-frontend/socket"

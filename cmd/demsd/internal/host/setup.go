@@ -28,6 +28,7 @@ type Options struct {
 	FrontEnd     map[string]string // variables that the operator has given; "" removes one
 	CAFile       string            // the roots of the front end's certificate; "" keeps them as they are
 	AcceptsTerms bool
+	StartOver    bool // begin without data, although the server has had some
 	DryRun       bool
 
 	// Confirm asks the operator. It returns false if nobody can be asked.
@@ -39,6 +40,7 @@ type setup struct {
 	*Host
 	Options
 	found, wanted *config
+	isEmpty       bool // the data folder holds no cluster
 }
 
 // step is a part of a setup. It does only what is not done yet, so a setup can be repeated from any point.
@@ -165,10 +167,26 @@ func (s *setup) configure(ctx context.Context) error {
 func (s *setup) wasFinished() bool { return s.found.client != "" }
 
 func (s *setup) start(ctx context.Context) error {
+	if s.isEmpty && s.has(membersFile) {
+		if err := s.startOver(ctx); err != nil {
+			return err
+		}
+	}
 	if err := s.startNode(ctx, s.wanted); err != nil {
 		return err
 	}
 	return s.systemctl(ctx, "enable", "--now", nodeUnit, frontEndUnit)
+}
+
+// startOver lets the node found a cluster once more. A front end that ran on would keep to the former one.
+func (s *setup) startOver(ctx context.Context) error {
+	if err := s.systemctl(ctx, "stop", frontEndUnit, nodeUnit); err != nil {
+		return err
+	}
+	if err := unmark(ctx, s.dataFolder(s.wanted)); err != nil {
+		return err
+	}
+	return os.Remove(s.Root + membersFile)
 }
 
 // prepareCluster waits for HTTPS, changes the defaults that do not suit one venue, and lets root's demsctl in.

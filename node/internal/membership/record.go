@@ -1,0 +1,72 @@
+package membership
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+
+	"dems/cluster"
+	"dems/internal/stored/memberfile"
+	"dems/node/storage"
+)
+
+// Record is what a node remembers of its cluster outside the data folder. Without a Path it remembers nothing.
+type Record struct {
+	Path   string
+	Self   cluster.NodeID
+	Dir    string
+	Logger *slog.Logger
+
+	found memberfile.Record
+}
+
+// Load reads the record. For an empty folder, it adds the recorded members to peers. It refuses a folder with which
+// the node would serve alone, beside those members.
+func (r *Record) Load(folder *storage.Folder, peers map[cluster.NodeID]string) error {
+	r.found = memberfile.Read(r.Path)
+	if r.found.Node != r.Self { // the server has been given another node, whose flags are newer
+		r.found = memberfile.Record{Exists: r.found.Exists}
+	}
+
+	others, stored := r.found.Others(), &folder.Topology
+	if folder.Fresh() && folder.Newest == nil {
+		maps.Copy(peers, others)
+	}
+
+	isAlone := slices.Equal(stored.Nodes(cluster.Joined, cluster.Leaving), []cluster.NodeID{r.Self})
+	isCurrent := stored.Cluster == r.found.Cluster && stored.Index >= r.found.Index
+	if isAlone && !isCurrent && len(others) > 0 {
+		return fmt.Errorf("data folder %s is from a time when this node was alone, but %s names the further members %v, "+
+			"and both would sell the same seats: start the node with its present folder, or see docs/operating/servers.md",
+			r.Dir, r.Path, slices.Sorted(maps.Keys(others)))
+	}
+	return nil
+}
+
+// Keep records topology. A failure stops no sale: the next start or change writes the file again.
+func (r *Record) Keep(topology *cluster.Topology) {
+	// A node that leaves keeps its last record, which shows whether it has ever voted.
+	phase := topology.Site(r.Self).Phase
+	if r.Path == "" || phase == cluster.Leaving || phase == cluster.Removed {
+		return
+	}
+
+	if err := memberfile.Of(r.Self, topology).Write(r.Path); err != nil {
+		r.Logger.Error("the members cannot be recorded", "error", err)
+	}
+}
+
+// checkNew returns an error if an empty cluster would take the place of one that exists.
+func (r *Record) checkNew() error {
+	if !r.found.Exists {
+		return nil
+	}
+	return fmt.Errorf("%w, says %s: mount its disk or put %s back. If the data is lost, restore a backup with demsd restore. "+
+		"To begin again without any data, delete that file", ErrLostData, r.Path, r.Dir)
+}
+
+// isTakenBy reports whether another newcomer has got site, whose ID this node has chosen at the same time.
+func (r *Record) isTakenBy(site cluster.Site, ownAddress string) bool {
+	return r.found.IsNewcomer() && site.Address != ownAddress
+}
