@@ -105,7 +105,20 @@ type failure struct {
 }
 
 // attempt asks one front end once.
-func (c *Client) attempt(ctx context.Context, endpoint string, r *request) (*response, *failure) {
+func (c *Client) attempt(ctx context.Context, endpoint string, r *request) (answer *response, failed *failure) {
+	patience := checkAfter
+	if r.quiet > 0 {
+		patience = checkQuietAfter
+	}
+	failed = c.onMachine(ctx, endpoint, patience, func(ctx context.Context) *failure {
+		answer, failed = c.exchange(ctx, endpoint, r)
+		return failed
+	})
+	return answer, failed
+}
+
+// exchange sends the request, and judges the answer.
+func (c *Client) exchange(ctx context.Context, endpoint string, r *request) (*response, *failure) {
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },

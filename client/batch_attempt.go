@@ -59,7 +59,7 @@ func (b *batch) attempt(ctx context.Context, endpoint string, patience time.Dura
 		cancel(a.watch(ctx, patience))
 	})
 
-	failed := a.exchange(ctx)
+	failed := b.client.onMachine(ctx, endpoint, checkAfter, a.exchange)
 
 	a.body.Close()
 	if sent, _ := a.body.progress(); failed != nil && failed.uncertain {

@@ -8,19 +8,20 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
 	"dems"
+	"dems/internal/network/machines"
 )
 
 // Config is the configuration of a Client.
 type Config struct {
 	// Endpoints are the URLs of front ends, as in http://127.0.0.1:8080, in the order in which they
-	// are tried. At least one.
+	// are tried. At least one. If a name has several addresses, the client leaves a machine that is
+	// silent or not ready for another one, unless it uses a proxy or RoundTripper is set.
 	Endpoints []string
 	// User is the user whose operations the client does. It names the user log, and is sent as the
 	// header Dems-User where authentication is off. The zero user is enough for everything but
@@ -99,6 +100,7 @@ type connection struct {
 	config    Config
 	http      *http.Client
 	endpoints *endpoints
+	names     map[string]*machines.Name // by endpoint
 }
 
 // New returns a client. It connects when it is first used.
@@ -111,14 +113,17 @@ func New(config Config) (*Client, error) {
 	config.AttemptTimeout = cmp.Or(config.AttemptTimeout, defaults.AttemptTimeout)
 	config.MinBackoff = cmp.Or(config.MinBackoff, defaults.MinBackoff)
 	config.Logger = cmp.Or(config.Logger, defaults.Logger)
+	shared := &connection{endpoints: newEndpoints(config.Endpoints)}
 	if config.RoundTripper == nil {
 		config.RoundTripper = newTransport(config.RootCAs)
+		shared.names = namesOf(shared.endpoints.all, config)
 	}
-	shared := &connection{config: config, endpoints: newEndpoints(config.Endpoints), http: &http.Client{
+	shared.config = config
+	shared.http = &http.Client{
 		Transport: config.RoundTripper,
 		// Only the configured endpoints get the user's token.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+	}
 	return &Client{connection: shared, user: config.User}, nil
 }
 
@@ -135,10 +140,9 @@ func (c *Client) Close() error {
 }
 
 func newTransport(roots *x509.CertPool) *http.Transport {
-	dialer := &net.Dialer{Timeout: 2 * time.Second, KeepAlive: 15 * time.Second}
 	return &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
-		DialContext:            dialer.DialContext,
+		DialContext:            machines.Dial,
 		TLSClientConfig:        &tls.Config{RootCAs: roots},
 		TLSHandshakeTimeout:    5 * time.Second,
 		MaxIdleConns:           0,    // no limit in all: idle connections are few unless operations are many

@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"os"
 	"syscall"
+
+	"dems/internal/network/machines"
 )
 
 // Listen listens at a path. It replaces a socket that a killed process has left, and nothing else.
@@ -43,8 +45,12 @@ func Transport(path string, roots *x509.CertPool) *http.Transport {
 		if conn, err := new(net.Dialer).DialContext(ctx, "unix", path); err == nil {
 			return conn, nil
 		}
-		secure := tls.Dialer{Config: &tls.Config{RootCAs: roots}}
-		return secure.DialContext(ctx, network, address)
+		conn, err := machines.Dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		host, _, _ := net.SplitHostPort(address)                                    // it has just been dialled
+		return tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: host}), nil // the transport shakes hands
 	}
 	return &http.Transport{DialTLSContext: dial, DisableCompression: true, MaxIdleConnsPerHost: idleConnections}
 }
