@@ -145,13 +145,15 @@ func (r *recorder) printBytes(name string, data []byte) {
 	r.print("  %s %x", name, data)
 }
 
-func (r *recorder) apply(entry cluster.Entry) {
+func (r *recorder) apply(entry cluster.Entry) { r.applyWith(entry, r.machine.Apply) }
+
+func (r *recorder) applyWith(entry cluster.Entry, apply func(index uint64, data []byte) (fsm.Applied, error)) {
 	if r.later != nil {
 		r.later.stamp(&entry)
 	}
 
 	index, data := r.machine.Index()+1, cluster.AppendEntry(nil, &entry)
-	applied, err := r.machine.Apply(index, data)
+	applied, err := apply(index, data)
 	check(r.t, err)
 
 	r.print("\n%d: entry of kind %d", index, entry.Kind)

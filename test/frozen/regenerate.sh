@@ -176,6 +176,36 @@ level4_pages() {
 	page VANS:web /v1/events/$opera/places
 }
 
+ballet=play/VAN:ballet
+
+# meet_bug has the cluster refuse an order of a customer. The fault ends with the nodes, so later ones have no bug.
+meet_bug() {
+	for node in "${nodes[@]}"; do demsctl fault "$node" bug; done
+	{ shop order put shared-bug $ballet --customer "VANC:$1" --idempotency-key "bug-$1" 2>&1 || true; } | grep command_failed
+}
+
+# level5_snapshots makes what the snapshots have of level 5: a limit, a party that is split, a cart, and a refused command.
+level5_snapshots() {
+	demsctl --user VANM:eve event add $ballet --date 2031-05-01 --seats-per-customer 4 --plan VAN:hall --capacity 6
+	shop order put split-1 $ballet=2 --places A/4,A/5 --customer VANC:gil
+	shop order put cart $ballet=2 --places A/7,A/8 --customer VANC:guest --hold-seconds 3600
+	meet_bug ivy
+}
+
+# level5_tails makes what the tails of the logs have of level 5. Only the nodes' notes say that its last order is refused.
+level5_tails() {
+	shop ticket reseat "$(ticket gil split-1 0)" A/1
+	shop order put taken-1 $ballet=2 --customer VANC:hal --from-order VANC:guest/cart
+	meet_bug jo
+}
+
+level5_pages() {
+	page VANS:web /v1/customers/VANC:gil/orders/split-1
+	page VANS:web /v1/customers/VANC:hal/orders/taken-1
+	page VANS:web /v1/customers/VANC:jo/bookings
+	page VANS:web /v1/events/$ballet/places
+}
+
 cd "$work"
 mkdir -p "$out" source bin
 git -C "$here/../.." archive "$commit" | tar -x -C source
@@ -192,6 +222,7 @@ if [[ $commit == "$first_of_level" ]]; then
 fi
 
 # What the snapshots have. The log before them is dropped. n3 is in its second incarnation.
+export DEMSD_ENABLE_FAULTS=true
 export DEMSD_SNAPSHOT_INTERVAL=200ms DEMSD_SNAPSHOT_THRESHOLD=1 DEMSD_TRAILING_LOGS=1
 DEMSD_LEVEL=1 start
 demsctl --user TORM0001 event add seminar/TORM100530 --capacity 20
@@ -202,6 +233,7 @@ demsctl cluster replace n3
 ((level < 2)) || level2_snapshots
 ((level < 3)) || level3_snapshots
 ((level < 4)) || level4_snapshots
+((level < 5)) || level5_snapshots
 for node in "${nodes[@]}"; do await has_snapshot "$node"; done
 stop
 unset DEMSD_SNAPSHOT_INTERVAL DEMSD_SNAPSHOT_THRESHOLD DEMSD_TRAILING_LOGS
@@ -214,9 +246,11 @@ demsctl --user MTLC0002 swap --from seminar/TORM100530 --to conference/OTWA11053
 demsctl --user MTLC0002 schedule
 ((level < 3)) || level3_tails
 ((level < 4)) || level4_tails
+((level < 5)) || level5_tails
 ((level < 2)) || level2_tails
 ((level < 3)) || level3_pages >>"$out/pages.ndjson"
 ((level < 4)) || level4_pages >>"$out/pages.ndjson"
+((level < 5)) || level5_pages >>"$out/pages.ndjson"
 demsctl -o json snapshot save cluster.backup >"$out/backup.json"
 install -m 644 cluster.backup "$out"
 await all_equal

@@ -20,15 +20,19 @@ type level4 struct {
 	salt uint64 // for the next entry
 }
 
-// level4Chapters raises a cluster that has orders of level 3, and tells the earlier stories on events, seats and orders
-// again. Then come the chapters that only level 4 has.
-func level4Chapters(r *recorder) []func() {
-	s := &level4{level3: newLevel3(r)}
-	r.later = s
+func newLevel4(r *recorder) *level4 {
 	r.parse = func(request dems.Request) (dems.Command, error) {
 		catalogue := dems.Catalogue{Cities: r.machine.Cities(), AnyType: true}
 		return catalogue.Parse(request)
 	}
+	return &level4{level3: newLevel3(r)}
+}
+
+// level4Chapters raises a cluster that has orders of level 3, and tells the earlier stories on events, seats and orders
+// again. Then come the chapters that only level 4 has.
+func level4Chapters(r *recorder) []func() {
+	s := newLevel4(r)
+	r.later = s
 
 	return []func(){
 		r.founding, s.level3.beforeRaise, s.level3.raising, s.beforeRaise, s.raising,

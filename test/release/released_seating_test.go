@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,10 +17,10 @@ import (
 	"dems/test/internal/release"
 )
 
-// TestReleasedDemsctlBesideNumberedSeats runs the demsctl of versions 0.3.0 and 0.4.0, and so their Go clients and
+// TestReleasedDemsctlBesideNumberedSeats runs the demsctl of each release from 0.3.0 on, and so their Go clients and
 // relays, against a cluster that has done every operation of levels 4 and 5.
 func TestReleasedDemsctlBesideNumberedSeats(t *testing.T) {
-	harness.EachOf(t, []release.Release{release.Introducing(3), release.Introducing(4)}, func(t *testing.T, r release.Release) {
+	harness.EachOf(t, release.All[slices.Index(release.All, release.Introducing(3)):], func(t *testing.T, r release.Release) {
 		old, c := filepath.Join(harness.ReleasedPrograms(t, r), "demsctl"), harness.StartDev(t, t.TempDir())
 		useLevel4(&c.Cluster)
 		useLevel5(&c.Cluster)

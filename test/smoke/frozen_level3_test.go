@@ -18,6 +18,19 @@ func expectReleasedTickets(c *harness.Cluster, r release.Release) {
 	if r.Level >= 4 {
 		expectReleasedPlaces(c, r)
 	}
+	if r.Level >= 5 {
+		expectReleasedRefusals(c)
+	}
+}
+
+// expectReleasedRefusals checks that the two orders which met a bug stay refused, although this program has no bug. So
+// two of the ballet's six seats are left.
+func expectReleasedRefusals(c *harness.Cluster) {
+	for _, customer := range []string{"VANC:ivy", "VANC:jo"} {
+		harness.ExpectRefusal(c.T, c.Try("--user", customer, "order", "show", "shared-bug"), 1, "order_not_found")
+	}
+	c.Demsctl("--user", "VANC:cy", "order", "put", "last-1", "play/VAN:ballet=2")
+	harness.ExpectRefusal(c.T, c.Try("--user", "VANC:flo", "book", "play/VAN:ballet"), 1, "event_full")
 }
 
 // expectReleasedPlaces checks the codes of the opera, where one guest is inside and one has stepped out. Then it sells
