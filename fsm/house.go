@@ -118,6 +118,15 @@ func (s *state) shownPlaces(e *event, places []seating.Place) (names dems.PlaceL
 	return e.plan().names(places), len(places) > 1 && s.ushers() && !e.plan().layout.SideBySide(places)
 }
 
+// splitVersion is at least the index of the last entry that changed whether a party at e is split, without
+// touching the party. Another plan does that if it has an aisle between the party's places.
+func (s *state) splitVersion(e *event, seats uint32, places dems.PlaceList) uint64 {
+	if seats < 2 || places == "" || !s.ushers() {
+		return 0
+	}
+	return e.version
+}
+
 func ticketPlaceHash(e *event, number uint64, place seating.Place) hash {
 	return hashOf(ticketPlaceSeed, e.tag, number, uint64(place))
 }

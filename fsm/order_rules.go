@@ -336,10 +336,15 @@ func (m *Machine) operateCancelOrder(command *dems.Command, result *dems.Result)
 // readOrder fills an order in and returns its version.
 func (m *Machine) readOrder(command *dems.Command, result *dems.Result) uint64 {
 	c := m.customer(command.Customer)
-	if o := m.orders.find(c, command.OrderID); o != nil {
-		result.Order = m.showOrder(new(dems.Order), o)
-	} else {
+	o, version := m.orders.find(c, command.OrderID), m.customerVersion(command.Customer, c)
+	if o == nil {
 		result.Code = dems.OrderNotFound
+		return version
 	}
-	return m.customerVersion(command.Customer, c)
+
+	result.Order = m.showOrder(new(dems.Order), o)
+	for at, shown := range result.Order.Items {
+		version = max(version, m.splitVersion(m.events.at(o.items[at].event), shown.Seats, shown.Places))
+	}
+	return version
 }

@@ -16,6 +16,7 @@ const usualAnswerBytes = 64
 //     customer; for a schedule also the caption
 //     of one of their events, or an event that it waits for; 0 if none did. For an own ID with none
 //     of these, the last entry that forgot a customer of its group
+//   - an order or a schedule that shows a party with places: at least its splitVersion
 //   - a ticket: as for its customer; if it is not found, the last entry that touched any event
 //   - one event: the last entry that touched it; if it does not exist, the last one that added or
 //     removed an event of the type in the city

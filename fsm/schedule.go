@@ -100,7 +100,9 @@ func (m *Machine) showSchedule(c *customer, events []*event, result *dems.Result
 			result.Bookings = append(result.Bookings, e.key)
 		}
 		for _, h := range c.holdsOf(e) {
-			result.Holds = append(result.Holds, m.holdView(e, h))
+			shown := m.holdView(e, h)
+			result.Holds = append(result.Holds, shown)
+			version = max(version, m.splitVersion(e, shown.Party.Seats, shown.Party.Places))
 		}
 
 		if number, waits := c.wait(e); waits {

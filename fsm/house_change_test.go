@@ -1,0 +1,40 @@
+package fsm
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"dems/cluster"
+)
+
+// TestAnotherPlanOutdatesReads puts an aisle between booked and between held places, and takes it away again.
+func TestAnotherPlanOutdatesReads(t *testing.T) {
+	for level := cluster.Level5; level <= cluster.MaxLevel; level++ {
+		s := &transcript{till: newTill(t), codes: map[string]string{}}
+		s.raiseTo(level, 1)
+		for line := range strings.Lines(`manager putPlan planID=TOR:row rows=[{"places":"1-4"}]
+			manager putPlan planID=TOR:aisles rows=[{"places":"1|2-3|4"}]
+			manager addEvent lear plan=TOR:row
+			ann putOrder orderID=o lear*2
+			bob holdSeat lear*2`) {
+			s.stepOfTill(strings.Fields(line))
+		}
+
+		for _, read := range []string{"ann getOrder orderID=o", "bob getBookingSchedule"} {
+			query := cluster.Query{Kind: cluster.OperationQuery, Command: s.tillCommand(strings.Fields(read))}
+			for _, plan := range []string{"TOR:aisles", "TOR:row"} {
+				before, picture := s.machine.Query(&query), s.machine.Picture()
+				s.stepOfTill(strings.Fields("manager addEvent lear plan=" + plan))
+
+				after := s.machine.Query(&query)
+				if bytes.Equal(after.Result, before.Result) || after.Version <= before.Version {
+					t.Errorf("level %d, %s with %s: %+v after %+v, want another answer and version", level, read, plan, after, before)
+				}
+				if picture.HasPlansOf(s.machine) {
+					t.Errorf("level %d: an older picture claims to have the plan %s", level, plan)
+				}
+			}
+		}
+	}
+}
