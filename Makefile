@@ -198,7 +198,7 @@ planted: overlay ## plant each bug, and expect the tests to find it; needs root
 reliability: export DEMS_RELIABILITY := full
 reliability: planted ## repetition and statistics: all seeds, the planted bugs, the limits on time, the peers (takes hours)
 	go test -count=1 -timeout 30m $(TESTFLAGS) $(UNITS) $(STORIES)
-	go test -count=1 -timeout 30m -v $(TESTFLAGS) -run OrdersAgainstModel ./fsm -args -order-seeds 400
+	go test -count=1 -timeout 90m -v $(TESTFLAGS) -run AgainstModel ./fsm -args -order-seeds 400
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) $(SIMULATION) -args -seeds 1000 -many 1000
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) $(WITH_BUGS) -run Plant $(SIMULATION) -args -seeds 1000
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/reliability ./test/smoke $(ROOMS)

@@ -14,14 +14,13 @@ import (
 	"dems/internal/feature"
 	"dems/internal/oracle/model"
 	"dems/test/race"
-	"dems/test/testscale"
 )
 
 // TestLevel2AgainstModel is TestAgainstModel for a cluster that is raised early. It also compares every
 // fact and the times that are due with the model, follows the facts alone, and trims the history. Of four
 // clusters, one stays at level 2, one skips it, and two go on to level 3 halfway.
 func TestLevel2AgainstModel(t *testing.T) {
-	for seed := range uint64(max(1, testscale.Of(1, 4)/race.Slowdown)) {
+	for seed := range max(1, *orderSeeds/race.Slowdown) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newComparison(t, seed)
@@ -29,7 +28,7 @@ func TestLevel2AgainstModel(t *testing.T) {
 				c.step()
 			}
 
-			c.raise([]cluster.Level{cluster.Level2, cluster.Level2, cluster.Level2, cluster.Level3}[seed])
+			c.raise([]cluster.Level{cluster.Level2, cluster.Level2, cluster.Level2, cluster.Level3}[seed%4])
 			c.script = c.greed()
 			for c.operations < 3000 {
 				c.step()

@@ -11,14 +11,13 @@ import (
 	"dems/cluster"
 	"dems/internal/oracle/model"
 	"dems/test/race"
-	"dems/test/testscale"
 )
 
 // TestCatalogueAgainstModel is TestLevel2AgainstModel with own users, events and types beside the short
 // ones. Dates, zones and the monthly limit change, and a reader turns pages meanwhile. Of four clusters, two
 // come from level 2 and one from level 1 with their bookings, and one begins at level 3.
 func TestCatalogueAgainstModel(t *testing.T) {
-	for seed := range uint64(max(1, testscale.Of(1, 4)/race.Slowdown)) {
+	for seed := range max(1, *orderSeeds/race.Slowdown) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newComparison(t, seed)

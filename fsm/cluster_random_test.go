@@ -13,7 +13,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/test/race"
-	"dems/test/testscale"
 )
 
 // TestMembershipAgainstModel applies random configurations, verdicts, replacements, incidents and
@@ -22,7 +21,7 @@ import (
 // snapshot.
 func TestMembershipAgainstModel(t *testing.T) {
 	const entries = 40_000 / race.Slowdown
-	for seed := range testscale.Of[uint64](1, 4) {
+	for seed := range *orderSeeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newClusterComparison(t, seed)

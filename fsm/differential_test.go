@@ -23,7 +23,7 @@ import (
 // snapshots are written again long after they were taken.
 func TestAgainstModel(t *testing.T) {
 	operations := 100_000 / max(race.Slowdown, testscale.Of(4, 1))
-	for seed := range testscale.Of[uint64](1, 4) {
+	for seed := range *orderSeeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newComparison(t, seed)

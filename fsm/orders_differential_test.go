@@ -17,7 +17,7 @@ import (
 )
 
 var orderSeeds = flag.Uint64("order-seeds", testscale.Of[uint64](1, 12),
-	"clusters of TestOrdersAgainstModel and TestPlacesAgainstModel, as in 400")
+	"clusters of each test against a model, as in 400")
 
 // coveringClusters is how many clusters have to reach every situation together.
 const coveringClusters = 12

@@ -17,7 +17,7 @@ import (
 func TestTopologyAgainstModel(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range testscale.Of[uint64](6, 24) {
+	for seed := range max(testscale.Of[uint64](6, 24), *orderSeeds) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			c := &topologyComparison{clusterComparison: newClusterComparison(t, seed), seen: seen, booked: map[string]int{}}
 			c.want = newTopologyModel(c.model)
