@@ -22,7 +22,8 @@ The timer dems-backup of the Debian package runs this every hour.
 
 Of this cluster's backups in FOLDER, it keeps the newest 48, and the last one of each of 30 days and
 12 months. Only days and months with a backup count. It deletes no other file, and none at all if
-the new backup fails, lacks history or is newer than this demsctl, or if the cluster is at level 1.`,
+the new backup fails, lacks history or is newer than this demsctl, or if the cluster is at level 1.
+A backup that lacks history is saved and copied, and then the command fails.`,
 		Example: `  demsctl snapshot rotate backups
   demsctl snapshot rotate backups --copy 'cp "$1" newest.backup'`,
 	}
@@ -46,9 +47,19 @@ the new backup fails, lacks history or is newer than this demsctl, or if the clu
 		}
 		// A copy that keeps failing must not fill the disk, so the folder is thinned out in any case.
 		return errors.Join(emitBackup(p, saved.Path, saved.View), saved.Thin(),
-			copyBackup(command.Context(), p, *script, saved.Path))
+			copyBackup(command.Context(), p, *script, saved.Path), checkHistory(saved))
 	}
 	return command
+}
+
+// checkHistory returns an error if saved lacks history. Nobody reads the warnings of a timer, and the folder would grow
+// until the disk is full.
+func checkHistory(saved *rotation.Saved) error {
+	if saved.View.Newer || saved.View.History.IsWhole() {
+		return nil
+	}
+	return fmt.Errorf("%s is saved, but it lacks history, so older backups are not thinned out: "+
+		"demsctl cluster status names the lost file and the cure", saved.Path)
 }
 
 // copyBackup runs the value of --copy.

@@ -156,6 +156,25 @@ func TestHistoryOverALifetime(t *testing.T) {
 	expectNoProblem(&c.Cluster)
 }
 
+func TestRotationFailsWhileHistoryIsLost(t *testing.T) {
+	t.Parallel()
+	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 1)}
+	c.StartAll()
+	fillSegments(&c.Cluster)
+	expectEqualSegments(&c.Cluster, true)
+	harness.Damage(t, segments(&c.Cluster, "n1")[0], harness.FlipMiddle)
+
+	dir := t.TempDir()
+	got := c.Try("snapshot", "rotate", dir, "--copy", `cp "$1" "${1%/*}/copy"`)
+	if got.Status == 0 || !strings.Contains(got.Stderr, "is saved, but it lacks history") {
+		t.Fatal(got)
+	}
+	c.Demsctl("snapshot", "verify", filepath.Join(dir, "copy"))
+
+	c.Demsctl("history", "trim", "--before", "now", "--yes")
+	c.Demsctl("snapshot", "rotate", dir)
+}
+
 // rotateLogs renames, truncates and deletes the city logs of all nodes. Each time, new records have to
 // arrive in the file of the old name.
 func rotateLogs(c *harness.Cluster, write func()) {
