@@ -73,6 +73,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 
 	seen := guarded{state: n.state, raft: n.raft, peers: n.peers}
 	committed := rollback.OpenCommitted(dir, node.Number, n.folder.Log, n.folder.Newest)
+	committed.IsAlone = func() bool { return len(n.peers.All()) == 0 }
 	n.guard = rollback.NewGuard(rollback.Config{
 		Dir: dir, Self: node, Backup: marker.Backup, Committed: committed, Node: seen, Logger: config.Logger,
 		Work: phase.Work, Fail: func(err error) { phase.Fail(storage.WriteError(rollback.NoteFile, dir, err)) },

@@ -74,7 +74,7 @@ type Node struct {
 var _ cluster.Replica = (*Node)(nil)
 
 func (c *Config) storageConfig() storage.Config {
-	return storage.Config{Dir: c.DataDir, ID: c.ID, Cities: c.Cities, Logger: c.Logger}
+	return storage.Config{Dir: c.DataDir, ID: c.ID, Cities: c.Cities, Logger: c.Logger, Founders: len(c.Peers)}
 }
 
 // Replaced is the error of Run when this incarnation was removed from the cluster. The caller

@@ -26,7 +26,8 @@ type Recovered struct {
 // ones may never have been acknowledged.
 //
 // The backup is without city logs and segments that are missing or damaged, and a note names each file. A capacity
-// or a category that a bug has oversold is raised, with a note. Other bugs are an Obstacle.
+// or a category that a bug has oversold is raised, with a note. Other bugs are an Obstacle, and so is damage that
+// has cost entries. Notes name damage that has cost none, and the entries that an older Raft log lacks.
 //
 // Recover changes nothing in the folder, and leaves a goroutine behind only if an entry hangs.
 // It checks the state before it writes
@@ -36,13 +37,14 @@ func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
 	return RecoverBefore(ctx, dir, 0, to)
 }
 
-// Obstacle is the error of Recover when a bug keeps it from using the whole log.
+// Obstacle is the error of Recover when a bug or damage keeps it from using the whole log.
 type Obstacle struct {
 	Before   uint64   // the index for RecoverBefore; 0 if none helps
 	Cause    string   // for the operator
 	IsBreach bool     // the entry was executed, and has broken the state; otherwise it fails
 	MayRecur bool     // it fails outside a command, so a later entry may do the same work
 	LeftOut  []string // describes the writes from that index on
+	IsDamage bool     // no bug is the cause: a damaged file has lost the entry
 }
 
 func (o *Obstacle) Error() string { return o.Cause }

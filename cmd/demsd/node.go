@@ -182,7 +182,7 @@ func runOrIdle(ctx context.Context, flags nodeFlags) error {
 		return nil
 	case errors.Is(err, errLeft):
 		return nil
-	case errors.Is(err, storage.ErrReplace):
+	case errors.Is(err, storage.ErrReplace) && !errors.Is(err, storage.ErrRecover):
 		return fmt.Errorf("%w%s run demsctl cluster replace %s --wait=false and start it with an empty folder",
 			err, replaceLead, flags.ID)
 	}

@@ -23,21 +23,25 @@ import (
 	"dems/node/storage"
 )
 
+// damagePage is where the manual explains damage.
+const damagePage = `"A damaged folder" in docs/operating/backup-and-recovery.md`
+
 func newRecoverCommand() *cobra.Command {
 	var dataDir, to string
 	var before uint64
 	command := &cobra.Command{
 		Use:   "recover",
 		Short: "Make a backup from the data folder of one stopped node",
-		Long: `recover is for a cluster that has lost the disks of a majority. It reads the data folder of a
-stopped node, changes nothing in it, and writes a backup of its snapshot and the log entries that
-continue it. demsd restore makes a new cluster from that backup.
+		Long: `recover is for a cluster that has lost the disks of a majority, and for a single server whose folder
+is damaged. It reads the data folder of a stopped node, changes nothing in it, and writes a backup of
+its snapshot and the log entries that continue it. demsd restore makes a new cluster from that backup.
 
 No majority has confirmed this state: later operations may be missing, and the last ones may never
 have been acknowledged. While a majority runs, use demsctl snapshot save.
 
 If a city log or a segment of the history is missing or damaged, recover names the file and writes
-the backup without it.
+the backup without it. If damage has cost log entries, it lists their operations, and prints a command
+with --before that saves everything before them.
 
 It is also for the problems stuck and broken_state. It raises a capacity or a category that a bug
 has oversold. If an entry panics, hangs or breaks the state in another way, it names the entry and
@@ -151,8 +155,7 @@ func recoverToFile(ctx context.Context, dataDir, to string, before uint64) (node
 
 	recovered.Notes = append(recovered.Notes, historyNotes(&contents)...)
 	if !contents.Coverage.IsWhole() {
-		recovered.Notes = append(recovered.Notes,
-			`to keep that history, see "A damaged folder" in docs/operating/backup-and-recovery.md`)
+		recovered.Notes = append(recovered.Notes, "to keep that history, see "+damagePage)
 	}
 	return recovered, publishBackup(file.Name(), to)
 }
@@ -170,7 +173,12 @@ func adviseOnBug(obstacle *node.Obstacle, dataDir, to string) error {
 
 	warning := `if this began with an upgrade, these entries were acknowledged. Then leave nothing out:
   start the nodes with the former program`
+	page := "docs/operating/bugs.md"
 	switch {
+	case obstacle.IsDamage:
+		page = damagePage
+		warning = `these entries may have been acknowledged, and their seats will be on sale again.
+  Prefer a backup with a higher sequence, or the folder of another node, if you have one`
 	case obstacle.IsBreach:
 		warning = "these entries were acknowledged. Their tickets will not be valid, so tell their customers"
 	case obstacle.MayRecur:
@@ -183,9 +191,9 @@ warning: no request has failed, but work such as the expiry of a hold. A restore
 No backup was written. One that ends before entry %[2]d would leave out:
   %[3]s
 warning: %[4]s
-Next: keep the data folder, and see docs/operating/bugs.md. To leave these entries out:
+Next: keep the data folder, and see %[7]s. To leave these entries out:
   demsd recover --data-dir %[5]s --to %[6]s --before %[2]d`,
-		obstacle, obstacle.Before, leftOut, warning, quote.Shell(dataDir), quote.Shell(to))
+		obstacle, obstacle.Before, leftOut, warning, quote.Shell(dataDir), quote.Shell(to), page)
 }
 
 // adviseOnDamage adds the next step to an error of node.Recover, unless its cause is no damage.
@@ -202,8 +210,9 @@ func adviseOnDamage(err error, dataDir, output string) error {
 	if hasPath && failed.Path == output || missing != nil || !folder.IsDir() {
 		return err
 	}
-	return fmt.Errorf("%w\nNext: keep the folder, and repair a copy of it: "+
-		`see "A damaged folder" in docs/operating/backup-and-recovery.md`, err)
+	return fmt.Errorf("%w\nNext: keep the folder, and repair a copy of it: see %s.\n"+
+		"If that fails, restore the last backup with demsd restore; the city logs in %s list what happened since",
+		err, damagePage, filepath.Join(dataDir, storage.CityLogFolder))
 }
 
 // publishBackup gives a file a name that nothing else has. A hard link fails if the name was taken
@@ -236,7 +245,9 @@ func describeRecovered(recovered *node.Recovered, path string) string {
 	fmt.Fprintf(&text, `warning: no majority has confirmed this state: later operations may be missing,
   and the last ones may never have been acknowledged
 Next: keep the data folder, and restore the backup for every node of a new cluster, each into a new folder:
-  demsd restore --from %s --data-dir DIR`, quote.Shell(path))
+  demsd restore --from %[1]s --data-dir DIR
+On the one server of demsd setup, this does all of that:
+  demsd restore --in-place --from %[1]s`, quote.Shell(path))
 	return text.String()
 }
 

@@ -133,7 +133,7 @@ func (s *startup) noMajorityLocked(what string) error {
 		return errors.New(text.String()) // the nodes have said what to do
 	}
 	fmt.Fprintf(text, "\nWithout a majority no node can be replaced. Mend the cause (the logs are in %s),\n"+
-		"restore a backup (demsd restore), or begin anew with another --data-dir",
+		"save what a folder still has (demsd recover), restore a backup (demsd restore), or begin anew with another --data-dir",
 		filepath.Join(s.dev.dataDir, "*", "log"))
 	return errors.New(text.String())
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dems/internal/wait"
+	"dems/quorum"
 
 	"github.com/hashicorp/raft"
 )
@@ -53,6 +54,7 @@ type compaction struct {
 	growth    atomic.Uint64             // see usualGrowth
 	damaged   atomic.Pointer[string]    // the last snapshot that could not be read
 	cuts      atomic.Bool               // the log keeps no entry behind the present snapshot
+	kept      atomic.Uint64             // the first index that no compaction deletes; 0: Raft decides
 
 	mu        sync.Mutex
 	followers map[raft.ServerID]restoring
@@ -202,6 +204,40 @@ func (m *Member) Compact() error {
 	return m.raft.Snapshot().Error()
 }
 
+// reachBack has the log of a sole voter continue the snapshot before the newest, or begin at 1 if there is none. No
+// peer could replace a damaged snapshot of that node. On a disk that is nearly full, the room matters more.
+func (c *compaction) reachBack() {
+	running := c.raft.Load()
+	isAlone := running != nil && len(quorum.VotersOf(Members(running.GetConfiguration().Configuration()))) == 1
+	isDiskLow := c.config.IsDiskLow != nil && c.config.IsDiskLow()
+
+	switch all, _ := c.snapshots.List(); {
+	case !isAlone || isDiskLow || c.cuts.Load():
+		c.kept.Store(0)
+	case len(all) > 1:
+		c.kept.Store(all[1].Index + 1)
+	default:
+		c.kept.Store(1)
+	}
+}
+
+// reachingLog spares the entries of reachBack. TrailingLogs cannot do that, because it counts from an end that moves.
+type reachingLog struct {
+	raft.LogStore
+	of *compaction
+}
+
+func (l reachingLog) DeleteRange(first, last uint64) error {
+	isCompaction := last <= l.of.covered.Load()
+	if kept := l.of.kept.Load(); kept > 0 && isCompaction {
+		last = min(last, kept-1)
+	}
+	if last < first {
+		return nil
+	}
+	return l.LogStore.DeleteRange(first, last)
+}
+
 // limitLog sets how many entries Raft keeps when it compacts the log after a snapshot.
 func (c *compaction) limitLog() error {
 	running := c.raft.Load()
@@ -339,6 +375,7 @@ func (m meteredMachine) Restore(snapshot io.ReadCloser) error {
 	}
 
 	m.of.applied.Store(0)
+	m.of.kept.Store(0)
 	m.of.noteState()
 	return nil
 }
@@ -355,6 +392,7 @@ func (s *meteredSnapshot) Persist(sink raft.SnapshotSink) error {
 	}
 
 	s.of.noteTaken()
+	s.of.reachBack()
 	return s.of.limitLog()
 }
 

@@ -24,6 +24,21 @@ func (g guarding) apart() error {
 	return g.Apart()
 }
 
+// candidateGuard is a Guard that also judges a candidate, which may be this node, by the end of its log.
+type candidateGuard interface {
+	CheckCandidate(term, index uint64) error
+}
+
+// checkCandidate returns an error for a request for votes that must be neither sent nor granted.
+func (g guarding) checkCandidate(term, index uint64) error {
+	if guard, ok := g.Guard.(candidateGuard); ok {
+		if err := guard.CheckCandidate(term, index); err != nil {
+			return err
+		}
+	}
+	return g.apart()
+}
+
 // check returns an error for a message that Raft must not get. A deposed leader may lack committed
 // entries, and Raft refuses it by its term.
 func (g guarding) check(message any, r *raft.Raft) error {
@@ -39,6 +54,10 @@ func (g guarding) check(message any, r *raft.Raft) error {
 		if request.Term >= r.CurrentTerm() {
 			return g.CheckEntries(request, r.AppliedIndex())
 		}
+	case *raft.RequestVoteRequest:
+		return g.checkCandidate(request.LastLogTerm, request.LastLogIndex)
+	case *raft.RequestPreVoteRequest:
+		return g.checkCandidate(request.LastLogTerm, request.LastLogIndex)
 	case *raft.InstallSnapshotRequest:
 		if request.Term >= r.CurrentTerm() {
 			return g.CheckSnapshot(request, r.AppliedIndex())

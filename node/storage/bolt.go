@@ -8,11 +8,10 @@ import (
 	"hash/fnv"
 	"os"
 	"slices"
-
-	"go.etcd.io/bbolt"
+	"syscall"
 )
 
-// This file holds what the package knows of raft-boltdb and bbolt beyond their documentation.
+// This file, pages.go and salvage.go hold what the package knows of raft-boltdb and bbolt beyond their documentation.
 // TestLibraryVersions in test/structure fails when one of them changes: check all of it then.
 
 // stableKeys are all keys of the stable store.
@@ -21,47 +20,119 @@ var stableKeys = []string{election.KeyTerm, election.KeyVoteTerm, election.KeyVo
 // keyRefusals has the commands of the log that are not executed. It is in raft.db, so no log is ever without it.
 const keyRefusals = "Refusals"
 
-// checkStructure walks all pages and keys. It returns false if the making of the file was
-// interrupted.
-func checkStructure(path string) (made bool, err error) {
-	db, err := bbolt.Open(path, 0o600, boltOptions(true))
+// structure is what the keys of raft.db show.
+type structure struct {
+	buckets int      // 0 if the making of the file was interrupted
+	last    uint64   // index
+	gaps    []uint64 // the last index of each run of entries that are missing between others
+}
+
+// checkStructure walks all pages and keys of a file that has passed checkMeta. The caller recovers from memory faults.
+func checkStructure(path string) (structure, error) {
+	file, err := os.Open(path)
 	if err != nil {
-		return false, openError(path, err)
+		return structure{}, openError(path, err)
 	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	err = db.View(func(tx *bbolt.Tx) error {
-		for _, name := range []string{"logs", "conf"} {
-			bucket := tx.Bucket([]byte(name))
-			if bucket == nil {
-				return nil
-			}
-			last, cursor := uint64(0), bucket.Cursor()
-			for key, _ := cursor.First(); key != nil; key, _ = cursor.Next() {
-				if name == "conf" {
-					if !slices.Contains(stableKeys, string(key)) {
-						return corrupt(path, fmt.Sprintf("it holds %q", key))
-					}
-					continue
-				}
-				if len(key) != 8 || binary.BigEndian.Uint64(key) <= last {
-					return corrupt(path, "its indexes are out of order")
-				}
-				last = binary.BigEndian.Uint64(key)
-			}
+	defer file.Close() // only read
+
+	info, err := file.Stat()
+	if err != nil {
+		return structure{}, openError(path, err)
+	}
+	data, err := syscall.Mmap(int(file.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_SHARED)
+	if err != nil {
+		return structure{}, openError(path, err)
+	}
+	defer syscall.Munmap(data)
+
+	var found structure
+	if err := found.read(data); err != nil {
+		return structure{}, corrupt(path, err)
+	}
+	return found, nil
+}
+
+func (s *structure) read(data []byte) error {
+	number := binary.NativeEndian.Uint64
+	pageSize := uint64(binary.NativeEndian.Uint32(data[pageSizeOffset:]))
+	meta := data
+	if second := data[pageSize:]; number(second[transactionOffset:]) > number(meta[transactionOffset:]) {
+		meta = second
+	}
+
+	pages := number(meta[pagesOffset:])
+	if pages > uint64(len(data))/pageSize {
+		return fmt.Errorf("it is cut short, to %d of %d bytes", len(data), pages*pageSize)
+	}
+
+	t := &tree{data: data, pageSize: pageSize, seen: make([]bool, pages)}
+	visitors := map[string]func(element) error{"conf": checkStableKey, "logs": s.addIndex}
+	return t.descend(number(meta[rootOffset:]), nil, func(e element) error {
+		visit := visitors[string(e.key)]
+		if visit == nil || e.flags != bucketElement {
+			return fmt.Errorf("it holds %.40q", e.key)
 		}
-		made = true
-		return nil
+		s.buckets++
+		return t.bucket(e.value, visit)
 	})
-	return made, err
+}
+
+func checkStableKey(e element) error {
+	if e.flags != 0 || !slices.Contains(stableKeys, string(e.key)) {
+		return fmt.Errorf("it holds %.40q", e.key)
+	}
+	return nil
+}
+
+func (s *structure) addIndex(e element) error {
+	if e.flags != 0 || len(e.key) != 8 || binary.BigEndian.Uint64(e.key) <= s.last {
+		return errors.New("its indexes are out of order")
+	}
+
+	index := binary.BigEndian.Uint64(e.key)
+	if s.last > 0 && index > s.last+1 {
+		s.gaps = append(s.gaps, index-1)
+	}
+	s.last = index
+	return nil
+}
+
+// lastGap returns the last index up to snapshot that the log lacks after its first entry, or 0. A crash during the
+// installation of a snapshot leaves such a gap, and version 0.1.0 always did.
+func (s *structure) lastGap(snapshot uint64) uint64 {
+	if s.last > 0 && s.last < snapshot {
+		return snapshot
+	}
+	for _, gap := range slices.Backward(s.gaps) {
+		if gap <= snapshot {
+			return gap
+		}
+	}
+	return 0
+}
+
+// isUnfinished reports whether a file has at most bbolt's first write, of four pages before any transaction. A full
+// disk or a power cut may have left any part of it.
+func isUnfinished(path string, size int64) bool {
+	pageSize := os.Getpagesize()
+	if size > 4*int64(pageSize) {
+		return false
+	}
+
+	data, err := os.ReadFile(path)
+	data = append(data, make([]byte, pageSize)...)
+	return err == nil && page(data).id() == 0 && binary.NativeEndian.Uint64(data[transactionOffset:]) == 0
 }
 
 // The head of a bbolt file, in bytes: two pages, each a page header and a meta block that ends in
 // its checksum.
 const (
-	pageHeaderBytes = 16
-	metaBytes       = 56 // without the checksum
-	pageSizeOffset  = pageHeaderBytes + 8
-	metaMagic       = 0xED0CDAED
+	metaBytes         = 56 // without the checksum
+	pageSizeOffset    = pageHeaderBytes + 8
+	rootOffset        = pageHeaderBytes + 16
+	pagesOffset       = pageHeaderBytes + 40
+	transactionOffset = pageHeaderBytes + 48
+	metaMagic         = 0xED0CDAED
 )
 
 // checkMeta checks that both meta blocks of a bbolt file are whole. If one is damaged, bbolt uses

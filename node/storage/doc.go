@@ -10,7 +10,8 @@
 // where it stays until DeleteReplaced. Nothing else deletes committed data. RolledBack names the
 // former data that only an operator may delete.
 //
-// OpenStopped reads the folder of a stopped node, or replaced/, and changes nothing.
+// OpenStopped reads the folder of a stopped node, or replaced/, and changes nothing. Of a damaged
+// folder it reads all before the damage, and describes the Loss.
 //
 // BeginRestore fills a folder from a backup. The first node that opens the folder owns it, and
 // begins a log that follows on the restored state, as every node of the new cluster does.

@@ -137,11 +137,11 @@ func finish(ctx context.Context, config *Config, failpoint func(step string)) (*
 	}
 	removal, err := decodeRemoval(data)
 	if err != nil {
-		return nil, fmt.Errorf("%s is damaged (%w), so nothing is deleted: %w", path, err, errMoveAway)
+		return nil, damaged("%s is damaged (%w), so nothing is deleted (%s)", path, err, moveAway)
 	}
 	next, err := whose(ctx, config, removal)
 	if err != nil {
-		return nil, fmt.Errorf("%s does not belong here, so nothing is deleted: %w: %w", path, err, errMoveAway)
+		return nil, damaged("%s does not belong here, so nothing is deleted: %w (%s)", path, withoutAdvice(err), moveAway)
 	}
 	if !next {
 		if err := keepReplaced(ctx, config); err != nil {
@@ -175,8 +175,8 @@ func finish(ctx context.Context, config *Config, failpoint func(step string)) (*
 	return removal, nil
 }
 
-// errMoveAway says what to do about a removal.json that cannot be used.
-var errMoveAway = fmt.Errorf("move the file away and start the node again; where that fails, %w", ErrReplace)
+// moveAway says what to do about a removal.json that cannot be used.
+const moveAway = "first move the file away and start the node again"
 
 // deleteAll deletes what an incarnation has left, and makes an empty raft.db, which node.json
 // requires. All of it is durable when deleteAll returns, so nothing comes back once the folder is

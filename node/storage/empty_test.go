@@ -156,7 +156,7 @@ func TestEmptyNeedsTheRightProof(t *testing.T) {
 			config.ID = "n2"
 		}, "node n1 was removed, and this is node n2"},
 		"in another node's folder": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
-			write(t, filepath.Join(config.Dir, markerFile), strings.Replace(content(t, config.Dir)[markerFile], "n1", "n2", 1))
+			write(t, filepath.Join(config.Dir, markerFile), `{"format":1,"id":"n2","incarnation":1}`)
 		}, "belongs to node n2"},
 		"for other cities": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
 			config.Cities = config.Cities[:1]

@@ -13,6 +13,10 @@ var ErrInUse = errors.New("in use by another process")
 // to replace it.
 var ErrReplace = errors.New("replace this node")
 
+// ErrRecover comes with ErrReplace if the cluster may have no majority without this node. The folder has to be kept
+// then, and the error says how to recover the data.
+var ErrRecover = errors.New("recover this node")
+
 // WriteError returns an error that says what could not be written, where, why, and what to do.
 func WriteError(what, dir string, err error) error {
 	advice := "check the disk and start the node again"
@@ -24,27 +28,51 @@ func WriteError(what, dir string, err error) error {
 	return fmt.Errorf("write %s: %w (%s): %s", what, err, dir, advice)
 }
 
-// damageError says which file is damaged, and advises to replace the node.
-type damageError struct{ finding string }
+// damageError says which file is damaged, and what to do.
+type damageError struct {
+	finding error
+	cure    string // see advise; "" is to replace the node
+}
 
-func (e damageError) Error() string { return e.finding + ": " + ErrReplace.Error() }
+// damaged returns a damageError with a finding as fmt.Errorf makes it.
+func damaged(format string, arguments ...any) error {
+	return damageError{finding: fmt.Errorf(format, arguments...)}
+}
 
-func (e damageError) Unwrap() error { return ErrReplace }
+func (e damageError) Error() string {
+	if e.cure == "" {
+		return fmt.Sprintf("%v: %v", e.finding, ErrReplace)
+	}
+	return fmt.Sprintf("%v. %s", e.finding, e.cure)
+}
+
+func (e damageError) Unwrap() []error {
+	if e.cure == "" {
+		return []error{e.finding, ErrReplace}
+	}
+	return []error{e.finding, ErrReplace, ErrRecover}
+}
 
 // withoutAdvice returns only the finding of a damageError, and any other error as it is.
 func withoutAdvice(err error) error {
 	if damage, ok := errors.AsType[damageError](err); ok {
-		return errors.New(damage.finding)
+		return damage.finding
 	}
 	return err
 }
 
 // corrupt returns an error that says which file is damaged and how.
 func corrupt(path string, cause any) error {
-	return damageError{fmt.Sprintf("raft log %s is corrupt: %v", path, cause)}
+	return damaged("raft log %s is corrupt: %v", path, cause)
 }
 
 // corruptAt is corrupt for one entry.
 func corruptAt(path string, index uint64, cause any) error {
-	return damageError{fmt.Sprintf("raft log %s is corrupt at index %d: %v", path, index, cause)}
+	return damageError{finding: entryError{fmt.Errorf("raft log %s is corrupt at index %d: %v", path, index, cause), index}}
+}
+
+// entryError is a finding about the entry at an index.
+type entryError struct {
+	error
+	index uint64
 }

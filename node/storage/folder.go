@@ -16,6 +16,7 @@ import (
 	"dems/internal/stored/durable"
 	"dems/internal/wait"
 	"dems/node/election"
+	"dems/node/internal/rollback"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -33,6 +34,9 @@ type Config struct {
 	ID     cluster.NodeID
 	Cities dems.Cities
 	Logger *slog.Logger
+	// Founders is how many nodes the node was started with, itself included. It decides the advice on damage
+	// where the folder does not tell its members. With 0, the advice is always to replace the node.
+	Founders int
 	// Fail is called with the error when a write has failed or damage was found. The node must then
 	// stop.
 	Fail func(error)
@@ -51,6 +55,7 @@ type Folder struct {
 	Extent    Extent             // of the log when the folder was opened
 	Newest    *raft.SnapshotMeta // the newest snapshot then, nil if there was none
 	marking   *marking
+	config    *Config
 	lock      *os.File // the folder itself
 }
 
@@ -67,6 +72,9 @@ func Open(ctx context.Context, config Config) (*Folder, error) {
 	if config.Writing == nil {
 		config.Writing = func() {}
 	}
+	fail := config.Fail
+	config.Fail = func(err error) { fail(advise(&config, err)) }
+
 	if err := RefuseLegacy(config.Dir); err != nil {
 		return nil, err
 	}
@@ -79,7 +87,7 @@ func Open(ctx context.Context, config Config) (*Folder, error) {
 	}
 	folder, err := openLocked(ctx, config)
 	if err != nil {
-		return nil, errors.Join(err, lock.Close())
+		return nil, errors.Join(advise(&config, err), lock.Close())
 	}
 	folder.lock = lock
 	return folder, nil
@@ -112,11 +120,17 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	if err := marker.check(&config); err != nil {
 		return nil, err
 	}
-	folder := &Folder{Marker: marker, marking: &marking{dir: config.Dir, marker: marker}}
+	folder := &Folder{Marker: marker, marking: &marking{dir: config.Dir, marker: marker}, config: &config}
 	if err := folder.check(ctx, &config, marked); err != nil {
 		return nil, err
 	}
+	if err := folder.checkApplied(&config); err != nil {
+		return nil, err
+	}
 	if folder.Topology, err = readTopology(config.Dir, marked); err != nil {
+		return nil, err
+	}
+	if err := folder.checkAgreement(config.Dir); err != nil {
 		return nil, err
 	}
 	path := filepath.Join(config.Dir, logFile)
@@ -132,6 +146,9 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	if err = folder.begin(&config, marked, restored); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
+	if err := folder.sealAll(config.Dir); err != nil {
+		config.Logger.Warn("some files stay without a checksum", "error", err)
+	}
 	return folder, nil
 }
 
@@ -142,7 +159,8 @@ func (f *Folder) begin(config *Config, marked bool, restored *restoration) (err 
 		err = f.Log.SetUint64([]byte(election.KeyTerm), restoredTerm)
 	}
 	if !marked && err == nil {
-		err = errors.Join(durable.SyncFolder(config.Dir), writeMarker(config.Dir, marker))
+		leftover := filepath.Join(config.Dir, rollback.CommittedFile)
+		err = errors.Join(os.RemoveAll(leftover), durable.SyncFolder(config.Dir), writeMarker(config.Dir, marker))
 	}
 	if restored != nil && err == nil {
 		err = restored.adopt(config.Dir, &marker)
@@ -238,21 +256,25 @@ func (f *Folder) check(ctx context.Context, config *Config, marked bool) error {
 	}
 	switch {
 	case present && !info.Mode().IsRegular():
-		return fmt.Errorf("raft log %s is not a file: %w", path, ErrReplace)
+		return damaged("raft log %s is not a file", path)
 	case marked && !present:
-		return fmt.Errorf("raft log %s is missing, but node %s has been here: put it back or %w", path,
-			config.ID, ErrReplace)
+		return damaged("raft log %s is missing, but node %s has been here (put it back if you can)", path, config.ID)
 	case marked && info.Size() == 0:
-		return fmt.Errorf("raft log %s is empty, but node %s has been here: %w", path, config.ID, ErrReplace)
+		return damaged("raft log %s is empty, but node %s has been here", path, config.ID)
+	case !marked && present && isUnfinished(path, info.Size()):
+		if err := os.Remove(path); err != nil {
+			return WriteError("raft log", config.Dir, err)
+		}
+		present = false
 	}
-	if err := f.checkSnapshots(config); err != nil {
+	if err := f.checkSnapshots(ctx, config); err != nil {
 		return err
 	}
 	after := uint64(0)
 	if f.Newest != nil {
 		after = f.Newest.Index
 	}
-	if present && info.Size() > 0 {
+	if present {
 		if f.Extent, err = checkLog(ctx, path, f.Newest, marked); err != nil {
 			return err
 		}
@@ -262,13 +284,13 @@ func (f *Folder) check(ctx context.Context, config *Config, marked bool) error {
 			config.Dir, f.Marker.Backup)
 	}
 	if !marked && (!f.Fresh() || f.Extent.Term > 0 && !f.isSeed()) {
-		return fmt.Errorf("data folder %s holds a Raft log or snapshots but no %s: put it back or %w",
-			config.Dir, markerFile, ErrReplace)
+		return damaged("data folder %s holds a Raft log or snapshots but no %s (put it back if you can)",
+			config.Dir, markerFile)
 	}
 	return f.checkWhole(path, after, marked)
 }
 
-func (f *Folder) checkSnapshots(config *Config) error {
+func (f *Folder) checkSnapshots(ctx context.Context, config *Config) error {
 	all, err := election.FindSnapshots(config.Dir)
 	if err != nil {
 		return err
@@ -277,7 +299,21 @@ func (f *Folder) checkSnapshots(config *Config) error {
 		return err
 	}
 	f.Newest, err = f.Snapshots.newest(all, config.Logger)
+	if errors.Is(err, ErrReplace) && isNewestSpare(ctx, config.Dir, all) {
+		return damaged("%w (the Raft log has all that it had, so first move that snapshot out of the data folder, "+
+			"and start the node again)", withoutAdvice(err))
+	}
 	return err
+}
+
+// isNewestSpare reports whether the log leads from the state before the newest of all snapshots to that one.
+func isNewestSpare(ctx context.Context, dir string, all []election.SnapshotName) bool {
+	var older election.SnapshotName
+	if len(all) > 1 {
+		older = all[1]
+	}
+	extent, err := checkLog(ctx, filepath.Join(dir, logFile), metaOf(older), true)
+	return err == nil && !extent.stale && extent.First <= older.Index+1 && extent.Last >= all[0].Index
 }
 
 // checkWhole checks that the log continues where the newest snapshot ends, and that nothing was cut
@@ -287,14 +323,13 @@ func (f *Folder) checkWhole(path string, after uint64, marked bool) error {
 	extent := &f.Extent
 	switch {
 	case extent.Last > after && extent.First > after+1:
-		return fmt.Errorf("raft log %s begins at index %d, but the newest snapshot ends at %d: snapshots are missing: "+
-			"put them back or %w", path, extent.First, after, ErrReplace)
+		return damaged("raft log %s begins at index %d, but the newest snapshot ends at %d: snapshots are missing "+
+			"(put them back if you can)", path, extent.First, after)
 	case f.Newest != nil && extent.Term < f.Newest.Term && marked: // a restored folder gets the term first
-		return fmt.Errorf("raft log %s knows term %d, but the newest snapshot is of term %d: "+
-			"it is not this node's log: %w", path, extent.Term, f.Newest.Term, ErrReplace)
+		return damaged("raft log %s knows term %d, but the newest snapshot is of term %d: "+
+			"it is not this node's log", path, extent.Term, f.Newest.Term)
 	case f.Marker.IsFounder() && f.Fresh() && (extent.Term > 1 || extent.voted):
-		return fmt.Errorf("raft log %s is empty, but this node has taken part in term %d: "+
-			"its log is lost: %w", path, extent.Term, ErrReplace)
+		return damaged("raft log %s is empty, but this node has taken part in term %d: its log is lost", path, extent.Term)
 	}
 	return nil
 }

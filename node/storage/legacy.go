@@ -111,6 +111,9 @@ func viewLog(path string, view func(log raft.LogStore, first, last uint64) error
 	case err != nil:
 		return corrupt(path, err)
 	}
+	if _, err := checkStructure(path); err != nil {
+		return err
+	}
 
 	options := boltOptions(true)
 	options.Timeout = time.Nanosecond // 0 waits for ever
@@ -182,7 +185,7 @@ func (l *Legacy) readCities() error {
 		return err
 	}
 	if data == nil {
-		return explainUnmarked(l.dir)
+		return withoutAdvice(explainUnmarked(l.dir))
 	}
 
 	var content struct {
@@ -219,9 +222,6 @@ func (l *Legacy) ReadEntries(ctx context.Context, apply func(*raft.Log) error) e
 }
 
 func (l *Legacy) replay(ctx context.Context, path string, log raft.LogStore, apply func(*raft.Log) error) error {
-	if _, err := checkStructure(path); err != nil {
-		return err
-	}
 	if l.extent.First > l.newest.Index+1 {
 		return fmt.Errorf("raft log %s begins at index %d, and the snapshot before it is missing in %s",
 			path, l.extent.First, filepath.Join(l.dir, snapshotFolder))

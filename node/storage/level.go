@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -79,7 +80,7 @@ func (f *Folder) KeepTopology(topology *cluster.Topology) error {
 	if err := f.marking.raise(topology.Level); err != nil {
 		return err
 	}
-	return replaceFile(f.marking.dir, topologyFile, encodeJSON(topology))
+	return replaceFile(f.marking.dir, topologyFile, seal(encodeJSON(topology)))
 }
 
 // Enter gives an empty folder to a running cluster: to a node that an operator has added, or else
@@ -117,7 +118,7 @@ func readTopology(dir string, marked bool) (topology cluster.Topology, err error
 		return topology, err
 	}
 
-	err = json.Unmarshal(data, &topology)
+	err = cmp.Or(json.Unmarshal(data, &topology), checkSeal(data))
 	if err == nil && (!feature.Has(topology.Level, feature.Topology) || !topology.HasID() || len(topology.Sites) == 0) {
 		err = errors.New("it lacks the level, the cluster or the nodes")
 	}

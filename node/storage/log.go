@@ -54,8 +54,13 @@ func (c checked) GetLog(index uint64, entry *raft.Log) error {
 	if entry.Index != index {
 		return fmt.Errorf("it holds entry %d", entry.Index)
 	}
+	return verify(entry)
+}
+
+// verify checks and removes the checksum of a stored entry.
+func verify(entry *raft.Log) error {
 	if len(entry.Extensions) != 4 || string(entry.Extensions) != string(checksum(entry)) {
-		return errors.New("wrong checksum")
+		return errWrongChecksum
 	}
 	entry.Extensions = nil
 	return nil

@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -84,13 +86,25 @@ func readMarker(dir string) (marker Marker, found bool, err error) {
 	if data == nil {
 		return Marker{}, false, err
 	}
-	if err := checkNotNewer(filepath.Join(dir, markerFile), data); err != nil {
-		return Marker{}, false, err
+	path := filepath.Join(dir, markerFile)
+	if err := checkNotNewer(path, data); err != nil {
+		return Marker{}, false, fmt.Errorf("%w%s", err, formatHint(data))
 	}
-	if err := json.Unmarshal(data, &marker); err != nil {
-		return Marker{}, false, damageError{fmt.Sprintf("%s is damaged (%v)", filepath.Join(dir, markerFile), err)}
+	if err := cmp.Or(json.Unmarshal(data, &marker), checkSeal(data)); err != nil {
+		return Marker{}, false, damaged("%s is damaged (%w)", path, err)
 	}
 	return marker, true, nil
+}
+
+// formatHint returns a further sentence on a marker that seems newer, if its checksum is that of a known format.
+func formatHint(data []byte) string {
+	_, rest, _ := bytes.Cut(data, []byte(","))
+	for format := markerFormat; format <= int(cluster.MaxLevel) && checkSeal(data) != nil; format++ {
+		if checkSeal(fmt.Appendf(nil, "{\n  \"format\": %d,%s", format, rest)) == nil {
+			return fmt.Sprintf(". But its checksum shows that the number was changed: set the format back to %d", format)
+		}
+	}
+	return ""
 }
 
 // check compares the marker with how the node was started.
@@ -103,7 +117,7 @@ func (m *Marker) check(config *Config) error {
 		return fmt.Errorf("data folder %s belongs to node %s, not to %s: give every node a data folder of its own",
 			config.Dir, m.ID, config.ID)
 	case m.Incarnation == 0:
-		return fmt.Errorf("%s is damaged (no incarnation): %w", filepath.Join(config.Dir, markerFile), ErrReplace)
+		return damaged("%s is damaged (no incarnation)", filepath.Join(config.Dir, markerFile))
 	case m.Cities != config.Cities.String() && m.Format == markerFormat: // later the flag only founds
 		return fmt.Errorf("data folder %s was made for the cities %s, but the node was started with %s: "+
 			"the cities of a cluster do not change with --cities; see demsctl city add",
@@ -113,7 +127,7 @@ func (m *Marker) check(config *Config) error {
 }
 
 func writeMarker(dir string, marker Marker) error {
-	return replaceFile(dir, markerFile, encodeJSON(marker))
+	return replaceFile(dir, markerFile, seal(encodeJSON(marker)))
 }
 
 // encodeJSON returns the content of a small file of a data folder.

@@ -155,7 +155,7 @@ func HoldsOperations(ctx context.Context, dir string) bool {
 		found = err == nil && len(decoded.Batch.Commands) > 0
 		return err
 	})
-	return found || err != nil
+	return found || err != nil || folder.loss != nil
 }
 
 // linkData makes a durable folder with the files of a data folder's incarnation, and some more.

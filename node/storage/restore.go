@@ -209,8 +209,10 @@ func (r *Restoration) Lack(lacks Lacks) error {
 // Finish makes the folder one that a node can be started with. After an error a node can start with
 // all of it or with nothing.
 func (r *Restoration) Finish() error {
-	err := errors.Join(syncTree(filepath.Join(r.dir, CityLogFolder)), syncTree(filepath.Join(r.dir, HistoryFolder)),
-		durable.SyncFolder(r.dir))
+	err := durable.SyncFolder(r.dir)
+	for _, name := range restoredFolders {
+		err = errors.Join(err, syncTree(filepath.Join(r.dir, name)))
+	}
 	if err == nil {
 		err = os.Rename(filepath.Join(r.dir, restoringFile), filepath.Join(r.dir, restoredFile))
 	}
@@ -245,8 +247,8 @@ func (r *Restoration) Abort() error {
 // adopt deletes restored.json when node.json says the same. A crash may have come between the two.
 func (r *restoration) adopt(dir string, marker *Marker) error {
 	if marker.Backup != r.Backup || marker.Incarnation != 1 {
-		return fmt.Errorf("data folder %s holds %s, but %s says that it was restored from %s: %w", dir,
-			marker.Backup, restoredFile, r.Backup, ErrReplace)
+		return damaged("data folder %s holds %s, but %s says that it was restored from %s", dir, marker.Backup,
+			restoredFile, r.Backup)
 	}
 	if err := errors.Join(os.Remove(filepath.Join(dir, restoredFile)), durable.SyncFolder(dir)); err != nil {
 		return WriteError("a restored data folder", dir, err)

@@ -95,7 +95,7 @@ func forgetLostHistory(dir string) error {
 	note, isNoted := ownNote(dir)
 	if topology, err := StoredTopology(dir); isNoted && err == nil && topology.Index > note.Differs {
 		topology.Index = note.Differs
-		if err := replaceFile(dir, topologyFile, encodeJSON(&topology)); err != nil {
+		if err := replaceFile(dir, topologyFile, seal(encodeJSON(&topology))); err != nil {
 			return err
 		}
 	}

@@ -24,12 +24,12 @@ import (
 
 const (
 	snapshotFolder  = election.SnapshotFolder
-	retainSnapshots = 2 // the older one costs disk space only and may help an expert
+	retainSnapshots = 2 // the older one stands in if the newest is damaged
 )
 
 // Snapshots keeps the snapshots in DIR/snapshots. It implements raft.SnapshotStore.
 //
-// Raft's store trusts each meta.json, which has no checksum. A damaged one would hide its snapshot, or make it the
+// Raft's store trusts each meta.json. A damaged one would hide its snapshot, or make it the
 // newest for ever. So descriptions are listed from memory, and old snapshots are deleted by their names.
 type Snapshots struct {
 	store   *raft.FileSnapshotStore
@@ -115,6 +115,9 @@ func (s *Snapshots) describe(id string, meta *raft.SnapshotMeta) {
 
 // keep lists a snapshot that was just written, and deletes the oldest ones.
 func (s *Snapshots) keep(id string) error {
+	if err := sealFile(filepath.Join(s.dir, snapshotFolder, id), election.SnapshotMetaFile); err != nil {
+		return err
+	}
 	if err := s.learn(id); err != nil {
 		return err
 	}
@@ -144,6 +147,11 @@ func newestFirst(a, b *raft.SnapshotMeta) int {
 
 // Open implements raft.SnapshotStore. Received knows the reader.
 func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	description, _ := readFile(filepath.Join(s.dir, snapshotFolder, id), election.SnapshotMetaFile) // the store reports it
+	if err := checkSeal(description); err != nil {
+		return nil, nil, fmt.Errorf("its %s has a %w", election.SnapshotMetaFile, err)
+	}
+
 	meta, reader, err := s.store.Open(id)
 	if err != nil {
 		return nil, nil, err
@@ -211,6 +219,10 @@ func (s *snapshotSink) Close() error {
 	if err := s.snapshots.marking.raise(s.head.level()); err != nil {
 		return errors.Join(s.report(err), s.Cancel())
 	}
+	// Raft syncs both files and the folder above, but not the folder that has their names.
+	if err := durable.SyncFolder(filepath.Dir(s.stateFile())); err != nil {
+		return errors.Join(s.report(err), s.Cancel())
+	}
 	if err := s.SnapshotSink.Close(); err != nil {
 		return s.report(err)
 	}
@@ -229,7 +241,7 @@ func (s *snapshotSink) report(err error) error {
 func (s *Snapshots) newest(all []election.SnapshotName, logger *slog.Logger) (*raft.SnapshotMeta, error) {
 	var newest *raft.SnapshotMeta
 	for i, snapshot := range all {
-		meta, reader, err := s.store.Open(snapshot.ID)
+		meta, reader, err := s.Open(snapshot.ID)
 		if err == nil {
 			err = reader.Close()
 		}
@@ -239,7 +251,8 @@ func (s *Snapshots) newest(all []election.SnapshotName, logger *slog.Logger) (*r
 		path := filepath.Join(s.dir, snapshotFolder, snapshot.ID)
 		switch {
 		case err != nil && i == 0:
-			return nil, fmt.Errorf("snapshot %s is damaged: %w: %w", path, err, ErrReplace)
+			return nil, damaged("snapshot %s is damaged, in its %s or %s: %w", path, election.SnapshotStateFile,
+				election.SnapshotMetaFile, err)
 		case err != nil:
 			logger.Warn("an older snapshot is damaged; it is not needed", "path", path, "error", err)
 		case i == 0:
@@ -257,7 +270,8 @@ func (s *Snapshots) newest(all []election.SnapshotName, logger *slog.Logger) (*r
 		}
 	}
 	if known, _ := s.List(); newest != nil && (len(known) == 0 || known[0].ID != newest.ID) {
-		return nil, fmt.Errorf("snapshot %s cannot be listed: %w", newest.ID, ErrReplace)
+		return nil, damaged("snapshot %s cannot be listed: its %s is damaged", filepath.Join(s.dir, snapshotFolder, newest.ID),
+			election.SnapshotMetaFile)
 	}
 	return newest, nil
 }
@@ -271,7 +285,7 @@ func (s *Snapshots) configure(id string, configuration raft.Configuration) error
 		data, err = election.WithConfiguration(data, configuration)
 	}
 	if err == nil {
-		err = replaceFile(dir, election.SnapshotMetaFile, data)
+		err = replaceFile(dir, election.SnapshotMetaFile, seal(data))
 	}
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,9 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/lineage"
 	"dems/node/election"
+	"dems/node/internal/rollback"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -34,6 +37,12 @@ type Stopped struct {
 	all    []election.SnapshotName // the newest first
 	newest election.SnapshotName   // to begin with; zero if there is no snapshot
 	extent Extent
+
+	hasLog    bool // a restored folder gets raft.db at its first start
+	committed lineage.Lineage
+	applied   applied
+	salvaged  *salvage // has the entries, if raft.db is damaged
+	loss      *Loss
 }
 
 // OpenStopped checks a data folder and locks it, so that no node starts with it. It writes nothing.
@@ -56,50 +65,49 @@ func (s *Stopped) Refusals() string { return s.extent.Refusals }
 // Close unlocks the folder.
 func (s *Stopped) Close() error { return s.lock.Close() }
 
-func (s *Stopped) check(ctx context.Context) error {
-	marked, err := s.readCities()
-	if err != nil {
+func (s *Stopped) check(ctx context.Context) (err error) {
+	if s.hasLog, err = s.readCities(); err != nil {
+		return err
+	}
+	if s.all, _, err = election.ListSnapshots(s.dir); err != nil {
 		return err
 	}
 
-	snapshots, _, err := election.ListSnapshots(s.dir)
-	if err != nil {
-		return err
-	}
-	var newest *raft.SnapshotMeta
-	if len(snapshots) > 0 {
-		s.all, s.newest = snapshots, snapshots[0]
-		newest = &raft.SnapshotMeta{ID: s.newest.ID, Index: s.newest.Index, Term: s.newest.Term}
-	}
-
-	path := filepath.Join(s.dir, logFile)
-	if marked { // a restored folder gets node.json before its first entry
-		file, err := os.Open(path) // checkLog would call a file corrupt that this user may not read
-		if err != nil {
-			return fmt.Errorf("raft log: %w", err)
-		}
-		defer file.Close() // only read
-
-		s.extent, err = checkLog(ctx, path, newest, true)
-		if err != nil {
-			return err
-		}
-	}
-
-	folder := filepath.Join(s.dir, snapshotFolder)
-	switch {
-	case newest == nil && s.extent.Last == 0:
-		return fmt.Errorf("data folder %s %w: no entry in %s, no snapshot in %s", s.dir, ErrNoData, path, folder)
-	case s.extent.First > s.newest.Index+1:
-		return fmt.Errorf("raft log %s begins at index %d, and the snapshot before it is missing in %s",
-			path, s.extent.First, folder)
-	}
-	return nil
+	marker, _, _ := readMarker(s.dir) // readCities has reported damage
+	s.committed = rollback.ReadCommitted(s.dir, marker.Incarnation)
+	s.applied = lastApplied(s.dir, s.committed)
+	return s.examine(ctx)
 }
 
-// readCities reads the cities from node.json or else from restored.json. It reports whether there is a
-// node.json.
+// readCities reads the first cities from node.json, restored.json or topology.json. It reports whether a node has
+// opened the folder.
 func (s *Stopped) readCities() (marked bool, err error) {
+	marked, err = s.readOwnCities()
+	topology, unreadable := readTopology(s.dir, true)
+	if unreadable != nil || !topology.HasID() { // a backup does not need it
+		return marked, err
+	}
+
+	path := filepath.Join(s.dir, topologyFile)
+	if errors.Is(err, ErrReplace) {
+		s.Notes = append(s.Notes, fmt.Sprintf("%v; the cities are taken from %s", withoutAdvice(err), path))
+		s.Cities, err = dems.ParseCities(topology.FirstCities)
+		return true, err
+	}
+	if err != nil {
+		return false, err
+	}
+
+	marker, _, _ := readMarker(s.dir) // it was just read
+	if topology.Site(marker.ID).Phase == cluster.Removed {
+		s.Notes = append(s.Notes, fmt.Sprintf("%s says that node %s was removed from its cluster, so the folder "+
+			"lacks all that happened since", path, marker.ID))
+	}
+	return marked, marker.checkCities(s.dir, &topology)
+}
+
+// readOwnCities is readCities without topology.json.
+func (s *Stopped) readOwnCities() (marked bool, err error) {
 	marker, marked, err := readMarker(s.dir)
 	if err != nil {
 		return false, err
@@ -120,15 +128,9 @@ func (s *Stopped) readCities() (marked bool, err error) {
 		path, cities = filepath.Join(s.dir, restoredFile), restored.Cities
 	}
 
-	topology, _ := readTopology(s.dir, true) // a backup does not need it
-	if topology.Site(marker.ID).Phase == cluster.Removed {
-		s.Notes = append(s.Notes, fmt.Sprintf("%s says that node %s was removed from its cluster, so the folder "+
-			"lacks all that happened since", filepath.Join(s.dir, topologyFile), marker.ID))
-	}
-
 	s.Cities, err = dems.ParseCities(cities)
 	if err != nil {
-		return false, fmt.Errorf("%s is damaged (%w)", path, err)
+		return false, damaged("%s is damaged (%w)", path, err)
 	}
 	return marked, nil
 }
@@ -145,7 +147,7 @@ func explainUnmarked(dir string) error {
 	var nodes []string
 	for _, entry := range entries {
 		if entry.Name() == logFile || entry.Name() == snapshotFolder {
-			return fmt.Errorf("%s is missing: it names the cities, without which the data cannot be read", path)
+			return damaged("%s is missing: it names the cities", path)
 		}
 		if exists(filepath.Join(dir, entry.Name(), markerFile)) {
 			nodes = append(nodes, filepath.Join(dir, entry.Name()))
@@ -198,7 +200,7 @@ func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)
 	folder := filepath.Join(s.dir, snapshotFolder, s.newest.ID)
 	state, err := os.Open(filepath.Join(folder, election.SnapshotStateFile))
 	if err != nil {
-		return fmt.Errorf("snapshot: %w", err)
+		return snapshotError{fmt.Errorf("snapshot: %w", err)}
 	}
 	defer state.Close() // only read
 
@@ -208,13 +210,13 @@ func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)
 		return fmt.Errorf("%s: %w", state.Name(), err)
 	}
 	if err != nil {
-		return fmt.Errorf("%s is damaged, or not of the cities in %s: %w", state.Name(), markerFile, err)
+		return snapshotError{fmt.Errorf("%s is damaged, or not of the cities in %s: %w", state.Name(), markerFile, err)}
 	}
 
 	path := filepath.Join(folder, election.SnapshotMetaFile)
 	meta, err := os.ReadFile(path)
 	if err == nil {
-		err = election.CheckSnapshotMeta(meta, s.newest, hash.Sum(nil))
+		err = cmp.Or(checkSeal(meta), election.CheckSnapshotMeta(meta, s.newest, hash.Sum(nil)))
 	}
 	switch {
 	case err == nil:
@@ -223,7 +225,7 @@ func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)
 		s.Notes = append(s.Notes, fmt.Sprintf("%s is damaged (%v); the snapshot is whole without it", path, err))
 		return nil
 	}
-	return fmt.Errorf("%s is damaged, or %s is not its state: %w", path, state.Name(), err)
+	return snapshotError{fmt.Errorf("%s is damaged, or %s is not its state: %w", path, state.Name(), err)}
 }
 
 // ReadEntries calls apply with each entry that continues the newest snapshot, in order. Raft does not
@@ -239,16 +241,20 @@ func (s *Stopped) ReadEntries(ctx context.Context, apply func(*raft.Log) error) 
 	}
 
 	path := filepath.Join(s.dir, logFile)
-	store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(true)})
-	if err != nil {
-		return withoutAdvice(openError(path, err))
+	get := s.salvaged.GetLog
+	if s.salvaged == nil {
+		store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(true)})
+		if err != nil {
+			return withoutAdvice(openError(path, err))
+		}
+		defer store.Close() // only read
+		get = checked{store}.GetLog
 	}
-	defer store.Close() // only read
 
-	log, term := checked{store}, s.newest.Term
+	term := s.newest.Term
 	for index := s.newest.Index + 1; index <= s.extent.Last && ctx.Err() == nil; index++ {
 		var entry raft.Log
-		if err := log.GetLog(index, &entry); err != nil {
+		if err := get(index, &entry); err != nil {
 			return withoutAdvice(corruptAt(path, index, err))
 		}
 

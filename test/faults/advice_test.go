@@ -3,9 +3,12 @@
 package faults
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -60,4 +63,50 @@ func TestAdviceRepairsANode(t *testing.T) {
 	}
 	tr.Verify()
 	tr.ExpectClean()
+}
+
+// TestAdviceRecoversTheOnlyNode damages the entry of the last booking, and runs the command that each step prints.
+func TestAdviceRecoversTheOnlyNode(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, filepath.Join(dir, "data"), 1)}
+	c.StartAll()
+	expectIn := c.SellSeats()
+	c.Demsctl("--user", "TORC:latecomer", "book", "seminar/TORM100519")
+	harness.Eventually(t, harness.StepDeadline, "the city log has the booking", func() error {
+		if !bytes.Contains(c.OrderedRecords("n1", toronto), []byte("latecomer")) {
+			return errors.New("not yet")
+		}
+		return nil
+	})
+	c.Kill("fe1")
+	c.Kill("n1")
+	harness.Damage(t, filepath.Join(c.DataDir, "n1", "raft.db"), func(data []byte) []byte {
+		return bytes.ReplaceAll(data, []byte("latecomer"), []byte("latecomes"))
+	})
+
+	follow := func(said string) harness.Outcome {
+		t.Log(said)
+		command := regexp.MustCompile(`demsd (recover --data-dir|restore --from) .*`).FindString(said)
+		return runScript(t, dir, harness.Programs, strings.Replace(command, " DIR", " data/n1", 1))
+	}
+	got := c.RunToEnd("n1")
+	harness.ExpectRefusal(t, got, 3, "raft.db", "the only one")
+	if strings.Contains(got.Stderr, "replace") {
+		t.Fatal(got)
+	}
+
+	got = follow(got.Stderr)
+	harness.ExpectRefusal(t, got, 1, "raft.db", "TORC:latecomer", "--before")
+	got = follow(got.Stderr)
+	expectAllRecovered(t, got)
+
+	harness.MustSucceed(t, os.Rename(filepath.Join(c.DataDir, "n1"), filepath.Join(dir, "damaged")))
+	if got = follow(got.Stdout); got.Status != 0 {
+		t.Fatal(got)
+	}
+	c.Start("n1")
+	c.Start("fe1")
+	c.WaitHealthy(harness.ReadyDeadline)
+	expectIn(&c.Cluster)
 }

@@ -46,13 +46,14 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 	}
 	defer folder.Close() // only read
 
-	r, err := rebuild(ctx, dir, folder, cmp.Or(before, math.MaxUint64))
+	r, err := rebuildDespiteDamage(ctx, dir, folder, cmp.Or(before, math.MaxUint64))
 	if err == nil && r.breach != nil {
 		r.close()
 		err = findSound(ctx, dir, folder, r.machine.Index(), r.breach)
 	}
 	if obstacle, found := errors.AsType[*Obstacle](err); found && obstacle.Before != 0 {
 		if obstacle.LeftOut, err = describeLeftOut(ctx, folder, obstacle.Before); err == nil {
+			obstacle.LeftOut = append(obstacle.LeftOut, describeLoss(dir, folder.Loss())...)
 			err = obstacle
 		}
 	}
@@ -76,6 +77,12 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 		}
 		for _, line := range lines {
 			notes = append(notes, "left out: "+line)
+		}
+	}
+	if loss := folder.Loss(); loss != nil {
+		notes = append(notes, loss.Finding)
+		for _, line := range describeLoss(dir, loss) {
+			notes = append(notes, "lost: "+line)
 		}
 	}
 	return r.finish(ctx, r.machine.Snapshot(), notes, to)

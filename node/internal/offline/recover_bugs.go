@@ -28,6 +28,7 @@ type Obstacle struct {
 	IsBreach bool
 	MayRecur bool
 	LeftOut  []string
+	IsDamage bool
 }
 
 func (o *Obstacle) Error() string { return o.Cause }

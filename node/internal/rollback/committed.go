@@ -1,6 +1,7 @@
 package rollback
 
 import (
+	"cmp"
 	"encoding/binary"
 	"hash/crc32"
 	"log/slog"
@@ -38,7 +39,15 @@ type Committed struct {
 	incarnation uint64
 	log         raft.LogStore
 	grown       wait.Signal
-	file        *os.File // belongs to Run; nil until the first write, and after one that failed
+	lost        lineage.Span // see Lost
+
+	// IsAlone reports whether no other node has the log. The file is then the only proof of a loss, and is written
+	// before an entry is acknowledged. It may be nil, and is set before the first entry is applied.
+	IsAlone func() bool
+
+	writing chan struct{} // full while the fields below are used
+	file    *os.File      // nil until the first write, and after one that failed
+	written uint64        // the last index in the file
 
 	mu    sync.Mutex
 	spans lineage.Lineage
@@ -57,11 +66,17 @@ func storedFields(c *cluster.Codec, s *stored) {
 
 // OpenCommitted returns what a data folder knows to be committed. Newest is its newest snapshot, or nil.
 func OpenCommitted(dir string, incarnation uint64, log raft.LogStore, newest *raft.SnapshotMeta) *Committed {
-	c := &Committed{path: filepath.Join(dir, CommittedFile), incarnation: incarnation, log: log, grown: wait.NewSignal()}
+	c := &Committed{
+		path: filepath.Join(dir, CommittedFile), incarnation: incarnation, log: log, grown: wait.NewSignal(),
+		writing: make(chan struct{}, 1),
+	}
 
-	if file, ok := readStored(c.path); ok && file.incarnation == incarnation && holds(log, newest, file.spans.End()) {
-		c.spans = file.spans
-	} else {
+	switch spans := ReadCommitted(dir, incarnation); {
+	case holds(log, newest, spans.End()):
+		c.spans = spans
+	case endsBefore(log, newest, spans.End()):
+		c.lost = spans.End()
+	default:
 		_ = os.Remove(c.path) // if it stays, the first write replaces it
 	}
 
@@ -69,6 +84,38 @@ func OpenCommitted(dir string, incarnation uint64, log raft.LogStore, newest *ra
 		c.Add(newest.Index, newest.Term)
 	}
 	return c
+}
+
+// ReadCommitted returns what the file in dir says of an incarnation, or of any if that is 0. It returns nil if the
+// file is missing or damaged.
+func ReadCommitted(dir string, incarnation uint64) lineage.Lineage {
+	file, ok := readStored(filepath.Join(dir, CommittedFile))
+	isOfAnother := incarnation != 0 && file.incarnation != incarnation
+	if !ok || isOfAnother {
+		return nil
+	}
+	return file.spans
+}
+
+// Lost returns the span of the last applied entry if the folder lacked that entry at the start, and else the zero one.
+func (c *Committed) Lost() lineage.Span { return c.lost }
+
+// endsBefore reports whether log and the newest snapshot both end before span does.
+func endsBefore(log raft.LogStore, newest *raft.SnapshotMeta, span lineage.Span) bool {
+	if newest != nil && !isBefore(newest.Term, newest.Index, span) {
+		return false
+	}
+
+	var entry raft.Log
+	if last, err := log.LastIndex(); err == nil {
+		_ = log.GetLog(last, &entry) // an empty log ends before everything
+	}
+	return isBefore(entry.Term, entry.Index, span)
+}
+
+// isBefore compares the end of a log with that of span, as Raft compares those of a candidate and a voter.
+func isBefore(term, index uint64, span lineage.Span) bool {
+	return cmp.Or(cmp.Compare(term, span.Term), cmp.Compare(index, span.Last)) < 0
 }
 
 // holds reports whether a folder has the last entry of a span. The files of a folder that was copied
@@ -104,6 +151,13 @@ func readStored(path string) (file stored, ok bool) {
 
 // Add notes that an entry is committed, and so are all before it.
 func (c *Committed) Add(index, term uint64) {
+	c.extend(index, term)
+	if c.IsAlone != nil && c.IsAlone() {
+		_ = c.write() // Run tries again, and reports a failure
+	}
+}
+
+func (c *Committed) extend(index, term uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -158,7 +212,10 @@ func (c *Committed) Lineage() lineage.Lineage {
 
 // Run writes the file after commits, until ended is closed.
 func (c *Committed) Run(ended <-chan struct{}, logger *slog.Logger) {
-	defer c.close()
+	defer func() {
+		_ = c.write() // an old file says nothing wrong
+		c.close()
+	}()
 
 	var failure error
 	for {
@@ -183,7 +240,16 @@ func (c *Committed) Run(ended <-chan struct{}, logger *slog.Logger) {
 
 // write overwrites the file in place. Some file systems sync a file that is renamed or truncated.
 func (c *Committed) write() error {
-	content := cluster.Append(nil, &stored{c.incarnation, c.Lineage()}, storedFields)
+	c.writing <- struct{}{}
+	defer func() { <-c.writing }()
+
+	spans := c.Lineage()
+	end := spans.End()
+	if end.Last == c.written || isBefore(end.Term, end.Last, c.lost) { // the proof of a loss has to outlast a restart
+		return nil
+	}
+
+	content := cluster.Append(nil, &stored{c.incarnation, spans}, storedFields)
 	writer := cluster.NewWriter(binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(content)))
 	writer.Bytes(&content, maxFileBytes)
 
@@ -198,8 +264,10 @@ func (c *Committed) write() error {
 	_, err := c.file.WriteAt(writer.Data(), 0)
 	if err != nil {
 		c.close()
+		return err
 	}
-	return err
+	c.written = end.Last
+	return nil
 }
 
 // close closes the file, if it is open.

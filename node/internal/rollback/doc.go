@@ -6,5 +6,7 @@
 // it, and compares it with what the peers know. If a majority has another history, the node leaves Raft
 // and asks to be replaced. A Note then travels with its data to replaced/, and keeps it there.
 //
+// If the node's own log has gone back, Guard lets it elect only a leader that has the lost entries.
+//
 // The package deletes no data, and decides no replacement. Its caller runs Committed.Run and Guard.Run.
 package rollback

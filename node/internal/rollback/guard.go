@@ -71,6 +71,10 @@ func NewGuard(config Config) *Guard {
 	if note, found := ReadNote(config.Dir); found && note.IsOf(config.Self.Number) {
 		g.note.Store(&note)
 	}
+	if lost := config.Committed.Lost(); lost.Last > 0 {
+		config.Logger.Warn("raft.db has lost entries that this node has applied, so it waits for a leader that has them; "+
+			"if no node has, see demsd recover --help", "folder", config.Dir, "applied", lost.Last)
+	}
 	return g
 }
 
@@ -81,6 +85,16 @@ func (g *Guard) Note() *Note { return g.note.Load() }
 func (g *Guard) Apart() error {
 	if g.apart.Load() {
 		return errApart
+	}
+	return nil
+}
+
+// CheckCandidate returns an error if a log that ends with term and index lacks entries that this node has applied and
+// lost. The node votes as if it still had them. Otherwise it could elect a leader with a peer that never got them.
+func (g *Guard) CheckCandidate(term, index uint64) error {
+	if lost := g.config.Committed.Lost(); isBefore(term, index, lost) {
+		return fmt.Errorf("the candidate lacks committed entries up to %d, which the raft.db of %s has lost", lost.Last,
+			g.config.Self.Node)
 	}
 	return nil
 }

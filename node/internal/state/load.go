@@ -9,7 +9,6 @@ import (
 	"dems/internal/program/quote"
 	"dems/node/internal/bugs"
 	"dems/node/internal/refusals"
-	"dems/node/storage"
 )
 
 // Load begins with the newest snapshot of the data folder, before anybody else uses the state. It does not need
@@ -29,8 +28,7 @@ func (a *Applier) Load() error {
 				"demsd recover --data-dir %s --to FILE", ErrBug, meta.ID, a.Dir, breach, bugsPage, quote.Shell(a.Dir))
 		}
 		if err != nil {
-			return fmt.Errorf("snapshot %s in %s cannot be restored: %w: %w", meta.ID,
-				a.Dir, err, storage.ErrReplace)
+			return a.Folder.Damaged(fmt.Errorf("snapshot %s in %s cannot be restored: %w", meta.ID, a.Dir, err))
 		}
 		if backup := marker.Backup; a.Folder.Fresh() && machine.BackupID() != backup {
 			return fmt.Errorf("data folder %s was restored from %s, but its state is %s: "+

@@ -1,0 +1,104 @@
+package offline
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"dems/node/storage"
+
+	"github.com/go-json-experiment/json"
+	"github.com/hashicorp/raft"
+)
+
+// maxLost is how many lost operations are named one by one. The operator has to repeat each.
+const maxLost = 10_000
+
+// rebuildDespiteDamage is rebuild from the newest snapshot that is intact. If damage has taken entries that before
+// does not leave out, the error is an Obstacle.
+func rebuildDespiteDamage(ctx context.Context, dir string, folder *storage.Stopped, before uint64) (*recovery, error) {
+	r, err := rebuild(ctx, dir, folder, before)
+	for err != nil {
+		if err := folder.SkipSnapshot(ctx, err); err != nil {
+			return nil, err
+		}
+		r, err = rebuild(ctx, dir, folder, before)
+	}
+
+	if loss := folder.Loss(); loss != nil && loss.IsDamaged && before > loss.First {
+		r.close()
+		return nil, &Obstacle{Before: loss.First, Cause: loss.Finding, IsDamage: true}
+	}
+	return r, nil
+}
+
+// describeLoss returns lines on the operations of loss, which may be nil. The city logs stand in for the entries that
+// cannot be read.
+func describeLoss(dir string, loss *storage.Loss) []string {
+	if loss == nil {
+		return nil
+	}
+
+	lines := []string{fmt.Sprintf("entries %d to %d", loss.First, loss.Last)}
+	if loss.Last < loss.First {
+		lines[0] = fmt.Sprintf("any entries from %d on: no file shows where the log has ended", loss.First)
+	}
+
+	unlisted := 0
+	list := func(index uint64, text string) {
+		if len(lines) <= maxLost {
+			lines = append(lines, fmt.Sprintf("entry %d: %s", index, text))
+		} else {
+			unlisted++
+		}
+	}
+
+	isIntact := make(map[uint64]bool)
+	for _, entry := range loss.Intact {
+		isIntact[entry.Index] = true
+	}
+	logs := filepath.Join(dir, storage.CityLogFolder)
+	readRecords(logs, func(index uint64, record string) {
+		if index >= loss.First && !isIntact[index] {
+			list(index, record)
+		}
+	})
+	for _, entry := range loss.Intact {
+		if entry.Type == raft.LogCommand {
+			describeEntry(entry, func(_ *raft.Log, kind, details string) { list(entry.Index, kind+details) })
+		}
+	}
+
+	if unlisted > 0 {
+		lines = append(lines, fmt.Sprintf("%d more operations: see the city logs in %s from seq %d on", unlisted, logs, loss.First))
+	}
+	return lines
+}
+
+// readRecords calls visit with each record that can be read in the city logs of a folder.
+func readRecords(folder string, visit func(index uint64, record string)) {
+	for _, pattern := range []string{"???.log.old", "???.log"} {
+		names, _ := fs.Glob(os.DirFS(folder), pattern) // the pattern is valid
+		for _, name := range names {
+			file, err := os.Open(filepath.Join(folder, name))
+			if err != nil {
+				continue
+			}
+
+			reader := bufio.NewReader(file)
+			for line, err := reader.ReadBytes('\n'); err == nil; line, err = reader.ReadBytes('\n') {
+				var record struct {
+					Seq uint64 `json:"seq"`
+				}
+				if json.Unmarshal(line, &record) == nil {
+					visit(record.Seq, strings.TrimSpace(string(line)))
+				}
+			}
+			_ = file.Close() // only read
+		}
+	}
+}

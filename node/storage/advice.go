@@ -1,0 +1,96 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"dems/cluster"
+	"dems/internal/program/quote"
+	"dems/node/election"
+
+	"github.com/go-json-experiment/json"
+	"github.com/hashicorp/raft"
+)
+
+// advise gives damage the cure that fits the cluster of the folder. It returns other errors as they are.
+//
+// Only a majority of the other nodes can replace a node. With fewer than three members, an empty folder would stay
+// empty or begin an empty cluster.
+func advise(config *Config, err error) error {
+	damage, isDamage := errors.AsType[damageError](err)
+	if !isDamage || config.Founders == 0 {
+		return err
+	}
+
+	recovery := "This command saves what the folder still has for demsd restore, and lists what is lost: " +
+		"demsd recover --data-dir " + quote.Shell(config.Dir) + " --to recovered.backup"
+	switch members := countMembers(config); {
+	case members == 1:
+		damage.cure = "This node is the only one of its cluster, so keep its data folder. " + recovery
+	case members == 2:
+		damage.cure = "The one other node is no majority, and cannot replace this one. Keep both data folders, stop " +
+			"that node, and make a backup for demsd restore from its folder: demsd recover --data-dir DIR --to FILE"
+	case members == 0 && config.Founders == 1:
+		damage.cure = fmt.Sprintf("Keep the data folder. Only if other nodes of its cluster serve, run demsctl cluster "+
+			"replace %s --wait=false and give this node a new folder. Otherwise recover it. %s", config.ID, recovery)
+	default:
+		return err
+	}
+	return damage
+}
+
+// countMembers returns how many nodes the cluster of a folder has, by the files that are intact, or 0 if none tells.
+// Founders alone do not tell: the cluster may have grown or shrunk since.
+func countMembers(config *Config) int {
+	if marker, marked, _ := readMarker(config.Dir); marked && marker.Format == markerFormat && config.Founders > 1 {
+		return config.Founders // level 1 has no other members
+	}
+
+	topology, err := readTopology(config.Dir, true)
+	if err != nil {
+		topology = cluster.Topology{}
+	}
+	members := len(topology.Nodes(cluster.Joined)) + len(topology.Nodes(cluster.Leaving))
+	if members > 2 || topology.Site(config.ID).Phase == cluster.Joining {
+		return max(members, 3) // the others are a majority without this node
+	}
+
+	configuration, index := lastConfiguration(config.Dir)
+	if index < topology.Index {
+		return members
+	}
+	voters := 0
+	for _, server := range configuration.Servers {
+		if server.Suffrage == raft.Voter {
+			voters++
+		}
+	}
+	return max(members, voters)
+}
+
+// lastConfiguration returns the last intact configuration of Raft in a folder, and its index.
+func lastConfiguration(dir string) (last raft.Configuration, index uint64) {
+	snapshots, _, _ := election.ListSnapshots(dir)
+	for _, snapshot := range snapshots {
+		var meta raft.SnapshotMeta
+		data, _ := readFile(filepath.Join(dir, snapshotFolder, snapshot.ID), election.SnapshotMetaFile)
+		if checkSeal(data) == nil && json.Unmarshal(data, &meta) == nil && meta.ConfigurationIndex > index {
+			last, index = meta.Configuration, meta.ConfigurationIndex
+		}
+	}
+
+	found, err := salvageLog(filepath.Join(dir, logFile), nil)
+	if err != nil {
+		return last, index
+	}
+	for _, entry := range found.from(index + 1) {
+		if entry.Type == raft.LogConfiguration {
+			last, index = raft.DecodeConfiguration(entry.Data), entry.Index
+		}
+	}
+	return last, index
+}
+
+// Damaged returns the error for damage that the caller has found in the folder, with the cure that fits its cluster.
+func (f *Folder) Damaged(finding error) error { return advise(f.config, damaged("%w", finding)) }

@@ -1,0 +1,144 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"dems/node/election"
+
+	"github.com/hashicorp/raft"
+)
+
+// Loss describes the entries that damage has taken from the end of what a stopped node's folder can give.
+type Loss struct {
+	Finding string // names the files
+	// First and Last are the indexes. Last is below First if none is known to be lost, but no file shows where the
+	// log has ended.
+	First, Last uint64
+	Intact      []*raft.Log // those among them that can still be read, in order
+	// IsDamaged is false if all files are valid, and the log is merely older than the others.
+	IsDamaged bool
+}
+
+// Loss returns what ReadEntries cannot give, or nil.
+func (s *Stopped) Loss() *Loss { return s.loss }
+
+// SkipSnapshot gives up the newest snapshot if cause is the error of ReadSnapshot about its damage. Reading then begins
+// with the state before it. Otherwise, or if there is no such state, it returns an error.
+func (s *Stopped) SkipSnapshot(ctx context.Context, cause error) error {
+	_, isDamaged := errors.AsType[snapshotError](cause)
+	if !isDamaged || errors.Is(cause, fs.ErrPermission) || s.newest != s.all[0] {
+		return cause
+	}
+
+	if s.newest.Index > s.applied.index {
+		s.applied = applied{s.newest.Index, filepath.Join(s.dir, snapshotFolder, s.newest.ID)}
+	}
+	s.all = s.all[1:]
+	if err := s.examine(ctx); err != nil {
+		return fmt.Errorf("%w; without it, %s", cause, err.Error())
+	}
+
+	if s.loss != nil {
+		s.loss.Finding, s.loss.IsDamaged = fmt.Sprintf("%v; without it, %s", cause, s.loss.Finding), true
+	}
+	s.Notes = append(s.Notes, fmt.Sprintf("%v; the state before it and the Raft log serve instead", cause))
+	return nil
+}
+
+// snapshotError says that a snapshot cannot be read.
+type snapshotError struct{ error }
+
+func (e snapshotError) Unwrap() error { return e.error }
+
+// examine finds out how far the log continues the newest snapshot, and what is lost.
+func (s *Stopped) examine(ctx context.Context) error {
+	s.newest, s.loss, s.salvaged = election.SnapshotName{}, nil, nil
+	if len(s.all) > 0 {
+		s.newest = s.all[0]
+	}
+
+	path, folder := filepath.Join(s.dir, logFile), filepath.Join(s.dir, snapshotFolder)
+	err := s.readExtent(ctx, path)
+	if _, isDamage := errors.AsType[damageError](err); isDamage {
+		return s.salvage(withoutAdvice(err), true)
+	}
+
+	last := max(s.extent.Last, s.newest.Index)
+	switch {
+	case err != nil:
+		return err
+	case s.extent.First > s.newest.Index+1:
+		return s.salvage(fmt.Errorf("raft log %s begins at index %d, and the snapshot before it is missing in %s",
+			path, s.extent.First, folder), false)
+	case last == 0 && s.applied.index > 0:
+		return errors.New(s.applied.beyond(s.dir, last))
+	case last == 0:
+		return fmt.Errorf("data folder %s %w: no entry in %s, no snapshot in %s", s.dir, ErrNoData, path, folder)
+	case last < s.applied.index:
+		s.loss = &Loss{Finding: s.applied.beyond(s.dir, last), First: last + 1, Last: s.applied.index}
+	}
+	return nil
+}
+
+// readExtent checks the log as a starting node does.
+func (s *Stopped) readExtent(ctx context.Context, path string) error {
+	if !s.hasLog {
+		return nil
+	}
+
+	file, err := os.Open(path) // checkLog would call a file corrupt that this user may not read
+	if errors.Is(err, fs.ErrNotExist) {
+		return damaged("raft log %s is missing", path)
+	}
+	if err != nil {
+		return fmt.Errorf("raft log: %w", err)
+	}
+	defer file.Close() // only read
+
+	s.extent, err = checkLog(ctx, path, metaOf(s.newest), true)
+	return err
+}
+
+// salvage takes the entries from the pages of raft.db. Unless the log mayContinue the snapshot, they are only listed.
+func (s *Stopped) salvage(finding error, mayContinue bool) (err error) {
+	if s.salvaged, err = salvageLog(filepath.Join(s.dir, logFile), s.committed); err != nil {
+		return err
+	}
+
+	reach := s.newest.Index
+	if mayContinue {
+		reach = s.salvaged.reach(s.newest.Index, s.newest.Term)
+	}
+	if reach == 0 {
+		return fmt.Errorf("%w; neither a snapshot nor the first entry is left to begin with", finding)
+	}
+
+	s.extent = Extent{Refusals: s.salvaged.refusals, First: reach + 1, Last: reach}
+	for s.salvaged.entries[s.extent.First-1] != nil {
+		s.extent.First--
+	}
+
+	last := max(s.applied.index, s.salvaged.last)
+	if damage, found := errors.AsType[entryError](finding); found {
+		last = max(last, damage.index)
+	}
+	if reach >= last && len(s.committed) > 0 {
+		s.Notes = append(s.Notes, fmt.Sprintf("%v; all entries that the node is known to have applied were found", finding))
+		return nil
+	}
+	s.loss = &Loss{Finding: finding.Error(), First: reach + 1, Last: last, Intact: s.salvaged.from(reach + 1), IsDamaged: true}
+	return nil
+}
+
+// metaOf returns what the name of a snapshot says, or nil for the zero name.
+func metaOf(name election.SnapshotName) *raft.SnapshotMeta {
+	if name.ID == "" {
+		return nil
+	}
+	return &raft.SnapshotMeta{ID: name.ID, Index: name.Index, Term: name.Term}
+}

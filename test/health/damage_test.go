@@ -1,0 +1,257 @@
+package health_test
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/rest"
+	"dems/node"
+	"dems/node/storage"
+	"dems/test/internal/story"
+	"dems/test/testscale"
+)
+
+var damageSeeds = flag.Int("damage-seeds", testscale.Of(len(fileKinds)*len(harms), 1000),
+	"how many folders TestDamagedFile damages for each size of cluster")
+
+// fileKinds are the patterns of the files in a data folder.
+var fileKinds = []string{
+	"raft.db", "node.json", "topology.json", "committed", "snapshots/*/state.bin", "snapshots/*/meta.json",
+	"history/*.zst", "history/city-logs.cursor", "logs/TOR.log",
+}
+
+// harms return the damaged content of a file, or nil for none.
+var harms = []struct {
+	name  string
+	apply func(random *rand.Rand, data, older []byte) []byte
+}{
+	{"a turned bit", func(random *rand.Rand, data, _ []byte) []byte {
+		at := random.IntN(len(data))
+		for data[at] == 0 { // much of raft.db is unused
+			at = random.IntN(len(data))
+		}
+		data[at] ^= 1 << random.IntN(8)
+		return data
+	}},
+	{"a cut end", func(random *rand.Rand, data, _ []byte) []byte {
+		return data[:random.IntN(len(bytes.TrimRight(data, "\x00")))]
+	}},
+	{"no file", func(*rand.Rand, []byte, []byte) []byte { return nil }},
+	{"an older version", func(_ *rand.Rand, _, older []byte) []byte { return older }},
+}
+
+// TestDamagedFile damages one file of n1. The node serves, or names the file and a cure, which the test follows. Then
+// every acknowledged booking is there, but for those of a single node that the cure has named.
+func TestDamagedFile(t *testing.T) {
+	for seed := range *damageSeeds {
+		for _, nodes := range []int{1, 3} {
+			if nodes == 3 && seed%testscale.Of(len(fileKinds), 1) != 0 && seed >= len(fileKinds) { // they take three times as long
+				continue
+			}
+			t.Run(fmt.Sprintf("nodes=%d/seed=%d", nodes, seed), func(t *testing.T) {
+				simulateNodes(t, nodes, shortLogs, func(h *harness) { h.damageAndCure(seed) })
+			})
+		}
+	}
+}
+
+func (h *harness) damageAndCure(seed int) {
+	random := rand.New(rand.NewPCG(uint64(seed), 1))
+	kind, harm := fileKinds[seed%len(fileKinds)], harms[seed/len(fileKinds)%len(harms)]
+	h.startAlone(h.IDs()...)
+	h.shift = -cluster.SegmentSpan
+	h.write(1)
+	h.seal()
+
+	customers := h.sell(21 + random.IntN(10))
+	_, older := h.newestFile(kind)
+	customers = append(customers, h.sell(10+random.IntN(30))...)
+	customers = append(customers, h.sell(1+random.IntN(8))...)
+	h.kill(h.IDs()...)
+
+	path, data := h.newestFile(kind)
+	h.t.Logf("%s: %s", path, harm.name)
+	h.must(os.Remove(path))
+	if data = harm.apply(random, data, older); data != nil {
+		h.must(os.WriteFile(path, data, 0o600))
+	}
+
+	for _, id := range h.IDs()[1:] {
+		h.StartNode(id)
+	}
+	lost := ""
+	if _, err := h.TryStartNode("n1"); err != nil {
+		h.t.Log(err)
+		h.wantLine(err.Error(), filepath.Base(path))
+		lost = h.cure(err)
+		h.StartNode("n1")
+	}
+	if lost != "" && kind != "raft.db" {
+		h.t.Errorf("the log is whole, and yet:\n%s", lost)
+	}
+	h.wantCustomers(customers, lost)
+}
+
+// sell is book, and returns the customers.
+func (h *harness) sell(seats int) (customers []dems.UserID) {
+	h.book(seats)
+	for number := h.writes - uint32(seats); number < h.writes; number++ {
+		customers = append(customers, dems.UserID{City: toronto, Role: dems.Customer, Number: uint16(number)})
+	}
+	return customers
+}
+
+// newestFile waits for a file of n1 that matches pattern, and returns the last one.
+func (h *harness) newestFile(pattern string) (path string, data []byte) {
+	for range 50 {
+		names, err := fs.Glob(os.DirFS(h.Dir("n1")), pattern)
+		h.must(err)
+		if len(names) > 0 {
+			path = filepath.Join(h.Dir("n1"), names[len(names)-1])
+			return path, []byte(h.read(path))
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	h.t.Fatalf("n1 has no %s", pattern)
+	return "", nil
+}
+
+var (
+	removalAdvice = regexp.MustCompile(`(\S+) is damaged.*(delete it|move that snapshot out)`)
+	formatAdvice  = regexp.MustCompile(`(\S+) has format (\d+) .* set the format back to (\d+)`)
+)
+
+// cure does what the refusal of n1 advises, and returns what it was told is lost.
+func (h *harness) cure(refusal error) (lost string) {
+	said := refusal.Error()
+	if errors.Is(refusal, storage.ErrReplace) && strings.Contains(said, "replace") != (len(h.IDs()) == 3) {
+		h.t.Fatalf("the advice does not fit %d nodes", len(h.IDs()))
+	}
+
+	switch removal, format := removalAdvice.FindStringSubmatch(said), formatAdvice.FindStringSubmatch(said); {
+	case removal != nil:
+		h.must(os.RemoveAll(removal[1]))
+	case format != nil:
+		h.must(os.WriteFile(format[1], []byte(strings.Replace(h.read(format[1]), format[2], format[3], 1)), 0o600))
+	case strings.Contains(said, "demsd recover --data-dir "):
+		return h.recoverInPlace()
+	case strings.HasSuffix(said, "replace this node"):
+		time.Sleep(3 * time.Second) // the others elect a leader
+		h.must(h.core.Replace(h.t.Context(), "n1"))
+		h.must(os.RemoveAll(h.Dir("n1")))
+	default:
+		h.t.Fatal("it names no cure")
+	}
+	return ""
+}
+
+// recoverInPlace recovers and restores the folder of n1, and returns the notes on what is lost.
+func (h *harness) recoverInPlace() (lost string) {
+	var saved bytes.Buffer
+	recovered, err := node.Recover(h.t.Context(), h.Dir("n1"), &saved)
+	if obstacle, found := errors.AsType[*node.Obstacle](err); found {
+		recovered, err = node.RecoverBefore(h.t.Context(), h.Dir("n1"), obstacle.Before, &saved)
+	}
+	h.must(err)
+
+	h.must(os.RemoveAll(h.Dir("n1")))
+	_, err = node.Restore(h.t.Context(), bytes.NewReader(saved.Bytes()), nil, h.Dir("n1"))
+	h.must(err)
+
+	for _, note := range recovered.Notes {
+		if strings.HasPrefix(note, "lost: ") {
+			lost += note + "\n"
+		}
+	}
+	return lost
+}
+
+// wantCustomers checks that exactly those customers have lost their seats whom lost names, and that n1 has that state.
+func (h *harness) wantCustomers(customers []dems.UserID, lost string) {
+	h.WaitReady("n1")
+	h.core = h.RestartCore("fe1")
+	h.handler = rest.NewHandler(h.core, rest.Config{})
+	h.write(1)
+
+	event, _ := dems.ParseEventID("TORM110530")
+	for _, customer := range customers {
+		reply, err := story.Ask(h.core, 10*time.Second, dems.Command{
+			Op: dems.CancelEvent, Time: time.Now(), By: customer, Customer: customer,
+			Event: dems.EventKey{Type: dems.Seminar, ID: event},
+		})
+		h.must(err)
+		if hadSeat := reply.Result.Code == dems.OK; hadSeat == strings.Contains(lost, customer.String()) {
+			h.t.Fatalf("%s cancels with %v, after:\n%s", customer, reply.Result.Code, lost)
+		}
+	}
+
+	leader := h.Status(h.WaitLeader())
+	h.WaitApplied("n1", leader.Applied)
+	if own := h.Status("n1"); own.Applied == leader.Applied && own.Digest != leader.Digest {
+		h.t.Errorf("n1 has another state than %s", leader.ID)
+	}
+}
+
+// n1 has lost bookings that n2 never got. Together they are a majority, and must still wait for n3.
+func TestNodeWithAnOlderLogElectsNobodyWithoutItsEntries(t *testing.T) {
+	simulate(t, nil, func(h *harness) {
+		h.start()
+		customers := h.sell(2)
+		path, older := h.newestFile("raft.db")
+		h.kill("n2")
+		customers = append(customers, h.sell(5)...)
+		h.kill("n1", "n3")
+		h.must(os.WriteFile(path, older, 0o600))
+
+		for range 2 { // the node still knows after a restart
+			h.startAlone(oldPair...)
+			if status := h.Status("n1"); status.Leader != "" || status.Ready {
+				h.t.Fatalf("%+v", status)
+			}
+			h.kill(oldPair...)
+		}
+		h.wantLine(h.Log.Of("n1"), "level=WARN", "raft.db has lost entries")
+
+		h.startAlone(h.IDs()...)
+		h.wantCustomers(customers, "")
+		h.awaitStates(allHealthy)
+	})
+}
+
+func TestEachProofOfALossSuffices(t *testing.T) {
+	for _, other := range []string{"committed", "history/city-logs.cursor"} {
+		t.Run("without "+other, func(t *testing.T) {
+			simulateNodes(t, 1, nil, func(h *harness) {
+				h.startAlone("n1")
+				h.write(1)
+				path, older := h.newestFile("raft.db")
+				h.write(1)
+				if other == "committed" { // only that file is written before the answer
+					time.Sleep(time.Second)
+				}
+
+				committed, atTheAnswer := h.newestFile("committed")
+				h.kill("n1")
+				h.must(os.WriteFile(committed, atTheAnswer, 0o600))
+				h.must(errors.Join(os.WriteFile(path, older, 0o600), os.RemoveAll(filepath.Join(h.Dir("n1"), other))))
+
+				for range 2 {
+					_, err := h.TryStartNode("n1")
+					h.wantLine(fmt.Sprint(err), "are missing", path, "demsd recover")
+				}
+			})
+		})
+	}
+}
