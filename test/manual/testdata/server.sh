@@ -18,10 +18,12 @@ apt() {
 	trap '"$SCRATCH/usr/bin/systemctl" stop dems-frontend dems-node' EXIT
 }
 
+systemctl() { "$SCRATCH/usr/bin/systemctl" "$@"; }
+
 demsd() {
 	if [[ $1 == setup ]]; then
 		command demsd "$@" "${setup_flags[@]}"
 	else
-		command demsd "$@"
+		command demsd "${@/#\/var\/lib/$SCRATCH/var/lib}"
 	fi
 }
