@@ -80,7 +80,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 	})
 
 	record := bugs.OpenRecord(dir, node.Number)
-	if err := state.CheckProgram(dir); err != nil {
+	if err := state.CheckProgram(dir, n.folder, config.Cities, config.Logger); err != nil {
 		return err
 	}
 	if config.RecordCrashes {

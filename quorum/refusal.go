@@ -11,14 +11,17 @@ import (
 // A client is answered when a majority has voted alike. So it is enough that no voter changes sides, except to follow a
 // majority. A voter that may have executed the entry never helps to refuse it, and one that has noted a refusal never
 // executes the command. Later voters are promoted only with the refusals of a majority (SharesRefusals).
+//
+// Any testimony may be false. So a node refuses only what has failed on itself, or what a majority has noted.
 type Trial struct {
 	Entry   cluster.Refusal // Position counts only after a failure
 	Self    cluster.Incarnation
 	Members []cluster.Member // at the entry
 	Peers   int              // how many other nodes the cluster has now
 
-	WasLogged bool // the entry was in the log at the start, so the node may have executed it
-	Failures  int  // how often the command at Position has failed since the start
+	WasLogged bool // the node may have executed the entry before its start
+	Failures  int  // how often the command at Position has failed
+	IsVoter   bool // the node is a voter now, even if it was none at the entry
 }
 
 // Ruling is what a node without a note does with an entry.
@@ -28,7 +31,7 @@ type Ruling uint8
 const (
 	ExecuteEntry  Ruling = iota // after a failure, that is to try again
 	RefuseCommand               // note the refusal durably, and then apply the entry with it
-	AwaitPeers                  // a majority may have refused a command of the entry
+	AwaitPeers                  // a majority may have refused a command, so do not vote on an execution
 )
 
 // MayDecide reports whether the node may help to refuse a command. Only then does it tell its peers of a failure.
@@ -36,61 +39,54 @@ func (t *Trial) MayDecide() bool { return !t.WasLogged && slices.Contains(Voters
 
 // Decide rules on the entry by what some peers have said. With RefuseCommand it returns the refusal.
 func (t *Trial) Decide(heard []cluster.Testimony) (Ruling, cluster.Refusal) {
-	voters := VotersOf(t.Members)
-	if t.Failures > 0 && t.MayDecide() && t.isSupported(t.Entry, heard) {
-		if len(voters) > 1 || t.Failures > 1 { // a sole voter has nobody who would get past a passing fault
-			return RefuseCommand, t.Entry
-		}
+	if t.hasFailedOnMajority(heard) {
+		return RefuseCommand, t.Entry
 	}
 
-	// A node that has come later may know none of the entry's voters. Its present peers have followed their majority.
-	enough, against := voters.Majority(), 1
-	if !slices.Contains(voters, t.Self) {
-		enough, against = min(enough, Majority(t.Peers)), 0
+	// Notes are counted among the present nodes. The entry's voters may be gone, or be a minority by now.
+	voters, witnesses, against := VotersOf(t.Members), max(t.Peers, 1), 0
+	if t.IsVoter || slices.Contains(voters, t.Self) {
+		witnesses, against = witnesses+1, 1
 	}
 
-	var noted []cluster.Refusal
+	copies := map[cluster.Refusal]int{}
 	for i := range heard {
 		peer := &heard[i]
 		switch note, found := t.NoteIn(peer.Notes); {
 		case !peer.IsVoter:
 		case found:
-			noted = append(noted, note)
+			if copies[note]++; copies[note] >= Majority(witnesses) {
+				return RefuseCommand, note
+			}
 		case slices.Contains(voters, peer.Node) || peer.Applied >= t.Entry.Index:
 			against++
 		}
 	}
 
-	copies := map[cluster.Refusal]int{}
-	for _, note := range noted {
-		if copies[note]++; copies[note] >= enough {
-			return RefuseCommand, note
-		}
+	// Voters that are silent, or were emptied, may have had the note as well.
+	if all := max(len(voters), witnesses); len(copies) > 0 && all-against >= Majority(all) {
+		return AwaitPeers, cluster.Refusal{}
 	}
-	if len(noted) == 0 || len(voters)-against < voters.Majority() {
-		return ExecuteEntry, cluster.Refusal{}
-	}
-
-	// A note proves that a majority has failed. So a voter may complete it, also if its own program is repaired.
-	for _, note := range noted {
-		if t.MayDecide() && t.isSupported(note, heard) {
-			return RefuseCommand, note
-		}
-	}
-	return AwaitPeers, cluster.Refusal{}
+	return ExecuteEntry, cluster.Refusal{}
 }
 
-// isSupported reports whether this node and the voters that have failed at a command, or noted it, are a majority.
-func (t *Trial) isSupported(refusal cluster.Refusal, heard []cluster.Testimony) bool {
-	voters, support := VotersOf(t.Members), 1
+// hasFailedOnMajority reports whether the command has failed on a majority of the voters that includes this node.
+func (t *Trial) hasFailedOnMajority(heard []cluster.Testimony) bool {
+	if t.Failures == 0 || !t.MayDecide() {
+		return false
+	}
+
+	voters, failed := VotersOf(t.Members), 1
 	for i := range heard {
 		peer := &heard[i]
-		agrees := peer.Failing == refusal || slices.Contains(peer.Notes, refusal)
+		agrees := peer.Failing == t.Entry || slices.Contains(peer.Notes, t.Entry)
 		if agrees && slices.Contains(voters, peer.Node) {
-			support++
+			failed++
 		}
 	}
-	return support >= voters.Majority()
+
+	isRepeated := failed > 1 || t.Failures > 1 // a sole voter has nobody who would get past a passing fault
+	return isRepeated && failed >= voters.Majority()
 }
 
 // NoteIn returns the refusal that concerns the entry, of some in the order of the log.

@@ -13,7 +13,8 @@ import (
 var refusedX = cluster.Refusal{Index: 7, Term: 2, Position: 1}
 
 // juror is a node in the model of one entry. Any execution may fail or succeed, which covers passing faults and
-// programs that an upgrade repairs or breaks.
+// programs that an upgrade repairs or breaks. A hang is a failure after which the node restarts. It may be false, and the
+// execution may end before the process does.
 type juror uint16
 
 const (
@@ -27,6 +28,8 @@ const (
 	votedRefused
 	isSuccessor
 	isNonvoter
+	isUnvoted // its record says so
+	isLiar    // it votes for both outcomes, and may tell each peer anything
 )
 
 func (j juror) is(bits juror) bool { return j&bits != 0 }
@@ -35,15 +38,18 @@ func (j juror) is(bits juror) bool { return j&bits != 0 }
 type jury struct {
 	size              int
 	nodes             [5]juror
+	isSound           bool // no execution fails
 	failures          int  // of different voters, or of a sole one
 	executed, refused bool // what a client may have been told
 }
 
 // omission leaves a condition out of the rule, by falsifying what the rule is told.
 type omission struct {
-	trial      func(*Trial, []cluster.Testimony) []cluster.Testimony
-	losesNotes bool
-	promotes   bool // without SharesRefusals
+	trial       func(*Trial, []cluster.Testimony) []cluster.Testimony
+	losesNotes  bool
+	promotes    bool // without SharesRefusals
+	keepsRecord bool // when it votes
+	votesLate   bool // on an execution that it has reported as a hang
 }
 
 func (j *jury) name(i int) cluster.Incarnation {
@@ -72,6 +78,7 @@ func (j *jury) testimony(i int) cluster.Testimony {
 func (j *jury) trial(i int) Trial {
 	n := j.nodes[i]
 	t := Trial{Entry: refusedX, Self: j.name(i), Peers: j.size - 1, WasLogged: n.is(wasLogged)}
+	t.IsVoter = !n.is(isNonvoter)
 	for k := range j.size {
 		t.Members = append(t.Members, cluster.Member{ID: j.name(k).Node, Incarnation: 1, Suffrage: cluster.Voter})
 	}
@@ -105,7 +112,14 @@ func (j jury) with(i int, n juror) jury {
 // steps returns what can happen next to a node, and the fault that one of its steps would be.
 func (j jury) steps(i int, without omission) (next []jury, fault string) {
 	n := j.nodes[i]
-	restarted := n&^(failedOnce|failedTwice|hasApplied) | wasLogged
+	if n.is(isLiar) {
+		return nil, ""
+	}
+	if n.is(isUnvoted) { // with its record and the same program
+		next = append(next, j.with(i, n&^hasApplied))
+	}
+
+	restarted := n&^(failedOnce|failedTwice|hasApplied|isUnvoted) | wasLogged
 	if n.is(isNonvoter) { // nobody has counted its vote
 		restarted &^= votedExecuted | votedRefused
 	}
@@ -117,28 +131,40 @@ func (j jury) steps(i int, without omission) (next []jury, fault string) {
 		next = append(next, j.with(i, isSuccessor|isNonvoter))
 	}
 
-	for reached := range 1 << j.size {
-		var heard []cluster.Testimony
-		for k := range j.size {
-			if reached>>k&1 == 1 {
-				heard = append(heard, j.testimony(k))
-			}
-		}
-
+	for _, heard := range j.hearings(i) {
 		switch {
-		case reached>>i&1 == 1:
 		case n.is(hasApplied):
 			if without.promotes || SharesRefusals(new(j.testimony(i)), refusedX.Index, j.voters(0), heard) {
 				next = append(next, j.with(i, n&^isNonvoter))
 			}
 		case n.is(hasNote):
-			next = append(next, j.with(i, n|hasApplied|votedRefused))
+			next = append(next, j.with(i, n&^isUnvoted|hasApplied|votedRefused))
 		default:
 			more, found := j.rule(i, heard, without)
 			next, fault = append(next, more...), cmp.Or(fault, found)
 		}
 	}
 	return next, fault
+}
+
+// hearings returns all that a node may hear when it asks its peers.
+func (j jury) hearings(i int) [][]cluster.Testimony {
+	all := [][]cluster.Testimony{nil}
+	for k, peer := range j.nodes[:j.size] {
+		claims := []juror{peer}
+		if k == i {
+			continue
+		} else if peer.is(isLiar) {
+			claims = []juror{hasApplied, hasReported, hasNote | hasApplied, isNonvoter}
+		}
+
+		for _, heard := range all {
+			for _, j.nodes[k] = range claims {
+				all = append(all, append(slices.Clone(heard), j.testimony(k)))
+			}
+		}
+	}
+	return all
 }
 
 // rule is steps for a node that is at the entry, and has no note.
@@ -148,46 +174,72 @@ func (j jury) rule(i int, heard []cluster.Testimony, without omission) (next []j
 		heard = without.trial(&trial, heard)
 	}
 
-	switch ruling, _ := trial.Decide(heard); {
-	case ruling == AwaitPeers && hearsAll && len(j.voters(isSuccessor)) == 0 && len(j.voters(0)) == j.size:
+	ruling, _ := trial.Decide(heard)
+	liars := len(j.voters(isLiar))
+	switch {
+	case ruling == AwaitPeers && hearsAll && len(j.voters(isSuccessor)) == 0 && len(j.voters(0)) == j.size && !hearsNonvoter(heard):
 		return nil, "a node waits although all voters answer"
-	case ruling == AwaitPeers:
-		return nil, ""
-	case ruling == RefuseCommand && j.failures < max(2, Majority(j.size)):
-		return nil, "a passing fault is made permanent"
+	case ruling == RefuseCommand && j.failures+liars < max(2, Majority(j.size)):
+		return nil, "a passing fault or a lie is made permanent"
 	case ruling == RefuseCommand:
 		return []jury{j.with(i, n&^(failedOnce|failedTwice)|hasNote)}, ""
-	case j.refused && hearsAll:
+	case ruling == ExecuteEntry && j.refused && hearsAll && liars == 0:
 		return nil, "a refused command returns on a node"
 	}
 
-	next = append(next, j.with(i, n&^(failedOnce|failedTwice)|hasApplied|votedExecuted))
+	if voted := n&^(failedOnce|failedTwice) | hasApplied | votedExecuted; ruling == ExecuteEntry {
+		if !without.keepsRecord {
+			voted &^= isUnvoted
+		}
+		next = append(next, j.with(i, voted))
+	}
+	if j.isSound {
+		return next, ""
+	}
+
 	if j.size == 1 || trial.MayDecide() && !n.is(hasReported) {
 		j.failures = min(j.failures+1, max(2, Majority(j.size)))
 	}
 	if trial.MayDecide() {
-		n |= hasReported
+		n |= hasReported | isUnvoted
 	}
 	if n.is(failedOnce) {
 		n |= failedTwice
 	}
+	if without.votesLate {
+		next = append(next, j.with(i, n|failedOnce|hasApplied|votedExecuted))
+	}
 	return append(next, j.with(i, n|failedOnce)), ""
 }
 
-// explore visits every state of the model, up to the first fault.
-func explore(size int, without omission) (states, refusals int, fault string) {
-	queue := []jury{{size: size}}
-	seen := map[jury]jury{queue[0]: {}} // with the state before
+func hearsNonvoter(heard []cluster.Testimony) bool {
+	return slices.ContainsFunc(heard, func(peer cluster.Testimony) bool { return !peer.IsVoter })
+}
+
+// withLiars returns the first state of a cluster in which as many nodes lie as can be outvoted.
+func withLiars(size int, isSound bool) jury {
+	j := jury{size: size, isSound: isSound}
+	for range (size - 1) / 2 {
+		j = j.with(0, isLiar|votedExecuted|votedRefused)
+	}
+	return j
+}
+
+// explore visits every state that follows first, up to the first fault.
+func explore(first jury, without omission) (states, refusals int, fault string) {
+	queue, size := []jury{first}, first.size
+	isOutvoted := first.isSound || len(first.voters(isLiar)) == 0 // liars and a node that fails alone are a majority
+	seen := map[jury]jury{queue[0]: {}}                           // with the state before
 	history := func(j jury) (steps string) {
 		for ; j.size > 0; j = seen[j] {
-			steps = fmt.Sprintf("\n%010b", j.nodes[:size]) + steps
+			steps = fmt.Sprintf("\n%012b", j.nodes[:size]) + steps
 		}
 		return steps
 	}
 
 	for ; len(queue) > 0; queue = queue[1:] {
 		j := queue[0]
-		if j.executed && j.refused {
+		if j.executed && j.refused && isOutvoted {
 			return len(seen), refusals, "clients are told both outcomes" + history(j)
 		}
 		if j.refused {
@@ -211,10 +263,44 @@ func explore(size int, without omission) (states, refusals int, fault string) {
 
 func TestRefusalsAgainstModel(t *testing.T) {
 	for size := 1; size <= testscale.Of(3, 4); size++ {
-		states, refusals, fault := explore(size, omission{})
+		states, refusals, fault := explore(jury{size: size}, omission{})
 		t.Logf("%d nodes: %d states, %d with a refusal", size, states, refusals)
 		if fault != "" || refusals == 0 {
 			t.Errorf("%d nodes: %s", size, fault)
+		}
+	}
+}
+
+func TestFalseTestimonyAgainstModel(t *testing.T) {
+	for _, first := range []jury{withLiars(3, true), withLiars(4, true), withLiars(5, true), withLiars(3, false)} {
+		states, refusals, fault := explore(first, omission{})
+		t.Logf("%d nodes: %d states, %d with a refusal", first.size, states, refusals)
+		if fault != "" || first.isSound != (refusals == 0) {
+			t.Errorf("%d nodes: %s", first.size, fault)
+		}
+	}
+
+	believesOneNote := func(t *Trial, heard []cluster.Testimony) []cluster.Testimony {
+		if slices.ContainsFunc(heard, func(peer cluster.Testimony) bool { return len(peer.Notes) > 0 }) {
+			t.Failures++
+		}
+		return heard
+	}
+	if _, _, fault := explore(withLiars(3, true), omission{trial: believesOneNote}); fault == "" {
+		t.Error("the model finds no fault if a node takes a note for its own failure")
+	}
+}
+
+// A majority of the entry's voters is one node here.
+func TestFalseNoteOnAnEntryFromBeforeTheClusterGrew(t *testing.T) {
+	j := jury{size: 3, nodes: [5]juror{wasLogged | hasApplied, wasLogged | hasApplied, hasNote}}
+	for i := range 2 {
+		trial := j.trial(i)
+		trial.Members = trial.Members[:1]
+		alone, _ := trial.Decide([]cluster.Testimony{j.testimony(2)})
+		contradicted, _ := trial.Decide([]cluster.Testimony{j.testimony(2), j.testimony(1 - i)})
+		if alone != AwaitPeers || contradicted != ExecuteEntry {
+			t.Errorf("node %d rules %d, and then %d", i, alone, contradicted)
 		}
 	}
 }
@@ -254,9 +340,11 @@ func TestEachConditionOfRefusalsAgainstModel(t *testing.T) {
 		"only a majority's note is adopted":         {trial: twice},
 		"a note is durable":                         {losesNotes: true},
 		"a newcomer shares a majority's refusals":   {promotes: true},
+		"a vote ends the record of a failure":       {keepsRecord: true},
+		"a hang that ends late gives no vote":       {votesLate: true},
 	} {
-		_, _, alone := explore(1, without)
-		if _, _, fault := explore(3, without); fault+alone == "" {
+		_, _, alone := explore(jury{size: 1}, without)
+		if _, _, fault := explore(jury{size: 3}, without); fault+alone == "" {
 			t.Errorf("the model finds no fault without the condition that %s", condition)
 		}
 	}
@@ -273,7 +361,9 @@ func TestRulingsOnFailedCommands(t *testing.T) {
 		"a bad upgrade":                       {[]juror{wasLogged | failedOnce, wasLogged, hasReported}, ExecuteEntry},
 		"a passing fault beside a dead node":  {[]juror{failedOnce, hasApplied, dead}, ExecuteEntry},
 		"a repaired node catches up":          {[]juror{wasLogged, hasNote, hasNote}, RefuseCommand},
-		"it completes the majority":           {[]juror{0, hasNote, dead}, RefuseCommand},
+		"one note may be false":               {[]juror{0, hasNote, dead}, AwaitPeers},
+		"one note is false":                   {[]juror{0, hasNote, hasApplied}, ExecuteEntry},
+		"its failure completes the majority":  {[]juror{failedOnce, hasNote, dead}, RefuseCommand},
 		"it may have executed the command":    {[]juror{wasLogged, hasNote, dead}, AwaitPeers},
 		"a note that never got a majority":    {[]juror{wasLogged, hasNote, wasLogged}, ExecuteEntry},
 		"a successor between two that differ": {[]juror{isSuccessor | isNonvoter, hasNote, hasApplied}, AwaitPeers},

@@ -183,3 +183,22 @@ func (v *View) answers(member *cluster.Member) bool {
 	status, answers := v.Statuses[member.ID]
 	return member.ID == v.Self || answers && status.Ready && status.Incarnation == member.Incarnation
 }
+
+// ConfirmsRemoval reports whether a majority of the other voters says that the node id is convicted or leaving. The
+// leader's own state may be wrong, and a node that is removed empties its folder.
+func (v *View) ConfirmsRemoval(id cluster.NodeID) bool {
+	others, confirming := 0, 0
+	for _, voter := range VotersOf(v.Members) {
+		if voter.Node == id {
+			continue
+		}
+
+		others++
+		said := v.Statuses[voter.Node]
+		roster := Roster{MemberStatuses: said.MemberStatuses}
+		if voter.Node == v.Self || roster.IsConvicted(id) || said.Topology.Site(id).Phase == cluster.Leaving {
+			confirming++
+		}
+	}
+	return confirming >= Majority(others)
+}

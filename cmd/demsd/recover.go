@@ -180,7 +180,8 @@ func adviseOnBug(obstacle *node.Obstacle, dataDir, to string) error {
 		warning = `these entries may have been acknowledged, and their seats will be on sale again.
   Prefer a backup with a higher sequence, or the folder of another node, if you have one`
 	case obstacle.IsBreach:
-		warning = "these entries were acknowledged. Their tickets will not be valid, so tell their customers"
+		warning = `these entries were acknowledged. Their tickets will not be valid, so tell their customers.
+  If you have a repaired program, start the nodes with it first: it starts only if it computes the same state`
 	case obstacle.MayRecur:
 		warning += `
 warning: no request has failed, but work such as the expiry of a hold. A restored cluster may stop at that work again.

@@ -122,6 +122,22 @@ func TestReplacement(t *testing.T) {
 	}
 }
 
+func TestLeaderWithAWrongStateRemovesNobody(t *testing.T) {
+	run(t, func(t *testing.T, f *fake) {
+		f.do(func() {
+			f.leader = "n1"
+			f.roster.MemberStatuses = slices.Clone(f.roster.MemberStatuses) // the peers keep theirs
+			f.roster.MemberStatuses[1].Condition = cluster.Convicted
+			f.change = func(step *quorum.Step) error {
+				t.Errorf("the leader does %+v", step)
+				return nil
+			}
+		})
+		f.manager.MembersChanged()
+		pass(time.Second)
+	})
+}
+
 // apply does what the state machine does after a change of the configuration.
 func (f *fake) apply(step *quorum.Step) {
 	f.roster.Configuration++

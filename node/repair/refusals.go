@@ -44,15 +44,23 @@ func (m *Manager) checkRefusals(ctx context.Context, id cluster.NodeID, roster *
 	return errOtherRefusals
 }
 
-// mayAwaitRefusal reports whether a node may only wait to hear of a refusal that this one has. It is cut off from some
-// peers then, and that is no reason to replace it.
-func (m *Manager) mayAwaitRefusal(ctx context.Context, id cluster.NodeID) bool {
+// mayAwaitRefusal reports whether a node may only wait to hear more of a voter's note. It is cut off from some peers
+// then, or the note is false. Neither is a reason to replace it.
+func (m *Manager) mayAwaitRefusal(ctx context.Context, id cluster.NodeID, voters quorum.Voters) bool {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 
 	said := m.testimonyOf(ctx, id)
-	isAwaited := func(note cluster.Refusal) bool { return note.Index == said.Pending }
-	return said.Node.Node != id || slices.ContainsFunc(m.testimonyOf(ctx, m.config.ID).Notes, isAwaited)
+	hasNote := func(ctx context.Context, voter cluster.Incarnation) bool {
+		isAwaited := func(note cluster.Refusal) bool { return note.Index == said.Pending }
+		return slices.ContainsFunc(m.testimonyOf(ctx, voter.Node).Notes, isAwaited)
+	}
+	for _, isNoted := range ask.All(ctx, voters, hasNote) {
+		if isNoted {
+			return true
+		}
+	}
+	return said.Node.Node != id
 }
 
 // testimonyOf returns the testimony of a node, or the zero one if it does not answer.

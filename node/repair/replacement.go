@@ -45,8 +45,7 @@ func (m *Manager) replace(ctx context.Context) {
 				node.ForceElection(ctx, cluster.Suspicion{Leader: leader, Term: term})
 			}
 			if node.IsLeader() && node.IsReady() {
-				step := quorum.Plan(m.view(ctx, &roster))
-				step.Planned = roster.Index
+				step := m.plan(ctx, &roster)
 				if step.Action == quorum.Wait && step.Reason != reason {
 					m.logger.Info("the replacement or change waits", "of", step.Node, "because", step.Reason)
 				}
@@ -60,6 +59,17 @@ func (m *Manager) replace(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// plan returns the next step that follows from roster.
+func (m *Manager) plan(ctx context.Context, roster *quorum.Roster) quorum.Step {
+	view := m.view(ctx, roster)
+	step := quorum.Plan(view)
+	step.Planned = roster.Index
+	if step.Action == quorum.Remove && !view.ConfirmsRemoval(step.Node) {
+		step.Action, step.Reason = quorum.Wait, "too few voters confirm that it has to leave"
+	}
+	return step
 }
 
 func (m *Manager) act(ctx context.Context, step *quorum.Step, roster *quorum.Roster) error {

@@ -24,7 +24,7 @@ func (m *Manager) replaceStuck(ctx context.Context, statuses map[cluster.NodeID]
 		if !isBehind || roster.IsConvicted(member.ID) {
 			continue
 		}
-		if !m.mayAwaitRefusal(ctx, member.ID) && m.isStuck(ctx, member.ID) {
+		if m.isStuck(ctx, member.ID) && !m.mayAwaitRefusal(ctx, member.ID, quorum.VotersOf(roster.Members)) {
 			m.convictStuck(ctx, &roster, &member)
 		}
 	}

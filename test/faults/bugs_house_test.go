@@ -3,6 +3,7 @@
 package faults
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -88,7 +89,12 @@ func sharedBugs() []planted.Edit {
 		after("frontend/internal/feed/history.go", "whole = len(data) - len(reader.Data())", `crash.Strike("feed", fact.Command.OrderID)`),
 
 		planted.Import("fsm/snapshot_check.go", "os"),
-		after("fsm/snapshot_check.go", "CheckInvariants(pause func()) error {", `if os.Getenv("UNCHECKED_SNAPSHOTS") != "" { return nil }`),
+		after("fsm/snapshot_check.go", "CheckInvariants(pause func()) error {", `if os.Getenv("UNCHECKED_SNAPSHOTS") != "" { return nil }
+			for _, o := range s.orders.All() { if o.id == "lawful" { return broken("the check is wrong") } }`),
+
+		planted.Import("node/internal/state/execute.go", "os"),
+		after("node/internal/state/execute.go", "began := time.Now()", `
+			if os.Getenv("SLOW_REBUILD") != "" { a.Logger.Warn("the rebuild is slow"); time.Sleep(time.Hour) }`),
 	}
 }
 
@@ -191,6 +197,18 @@ func (h *house) awaitProblem(code cluster.ProblemCode, texts ...string) {
 			if err := lacking(n.Problems.String(), append(texts, string(code)+":")...); err != nil {
 				return err
 			}
+		}
+		return nil
+	})
+}
+
+// awaitEndOf waits until all nodes are healthy, and none has a problem.
+func (h *house) awaitEndOf(code cluster.ProblemCode) {
+	h.T.Helper()
+	harness.Eventually(h.T, bugDeadline, "the problem ends", func() error {
+		status := h.Try("cluster", "status").String()
+		if strings.Count(status, "healthy") < len(h.Nodes) || strings.Contains(status, string(code)) {
+			return errors.New(status)
 		}
 		return nil
 	})

@@ -3,7 +3,6 @@
 package faults
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -80,16 +79,29 @@ func TestRaisedCategoryOutlastsTheRepair(t *testing.T) {
 		h.awaitProblem(cluster.BrokenState)
 
 		h.Demsctl("--user", "TORM0001", "event", "add", "TORM100531", "seminar", "--categories", "stalls=8000,box=5")
-		harness.Eventually(t, bugDeadline, "the problem ends", func() error {
-			status := h.Try("cluster", "status").String()
-			if strings.Count(status, "healthy") < size || strings.Contains(status, string(cluster.BrokenState)) {
-				return errors.New(status)
-			}
-			return nil
-		})
+		h.awaitEndOf(cluster.BrokenState)
 
 		h.restart(harness.Demsd())
 		h.expectSales()
+	})
+}
+
+func TestRepairedCheckStarts(t *testing.T) {
+	withOneAndThree(t, func(t *testing.T, size int) {
+		h := openHouse(t, size)
+		h.mustOrder("lawful")
+		h.sell(20)
+		h.awaitProblem(cluster.BrokenState)
+
+		harness.MustSucceed(t, h.Stop(syscall.SIGTERM))
+		got := harness.RunProgram(t, harness.Demsd(), "recover", "--data-dir", filepath.Join(h.DataDir, "n1"), "--to", filepath.Join(t.TempDir(), "backup"))
+		if got.Status != 0 || strings.Contains(got.Stdout, "acknowledged orders may be missing") {
+			t.Error(got)
+		}
+
+		h.start(harness.Demsd())
+		h.expectSales()
+		h.awaitEndOf(cluster.BrokenState)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"dems/cluster"
 	"dems/test/internal/harness"
 )
 
@@ -105,4 +106,23 @@ func TestStreamGoesOnPastAFailedLine(t *testing.T) {
 	harness.MustSucceed(t, lacking(string(metrics), "dems_frontend_commands_failed_total 3"))
 	harness.MustSucceed(t, lacking(h.Demsctl("incidents"), "bug", "putOrder of TORM0001"))
 	h.expectSales()
+}
+
+func TestKillDuringTheRebuild(t *testing.T) {
+	withOneAndThree(t, func(t *testing.T, size int) {
+		h := openHouse(t, size, "DEMSD_LEVEL=5", "SLOW_REBUILD=1")
+		h.stream(orderLine("write-panic", "key"))
+		for _, id := range h.Nodes {
+			h.WaitSaid(id, "the rebuild is slow")
+		}
+		h.awaitEndOf(cluster.Unreachable) // they give their status, so no service manager would kill them
+
+		h.PowerLoss()
+		h.environment = nil
+		h.start(h.program)
+		h.expectSales()
+		if got := h.stream(orderLine("write-panic", "key")); got != "409" {
+			t.Error(got)
+		}
+	})
 }

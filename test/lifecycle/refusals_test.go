@@ -29,7 +29,8 @@ type lastSeat struct {
 	mu       sync.Mutex
 	failures map[cluster.NodeID]int // that are left
 
-	isSlow atomic.Bool // n3 takes 100 ms for an entry
+	onFailure atomic.Pointer[func(cluster.NodeID)]
+	isSlow    atomic.Bool // n3 takes 100 ms for an entry
 }
 
 const (
@@ -52,6 +53,9 @@ func sellLastSeat(t *testing.T, nodes int) *lastSeat {
 			defer c.mu.Unlock()
 			if command.Customer.Number == customerX && c.failures[id] > 0 {
 				c.failures[id]--
+				if do := c.onFailure.Load(); do != nil {
+					(*do)(id)
+				}
 				panic("planted")
 			}
 		}
@@ -279,4 +283,93 @@ func TestRepeatingAFailedCommandDoesNoHarm(t *testing.T) {
 		c.expectSoldToY()
 		c.awaitIncarnations(1, 1, 1)
 	})
+}
+
+// falseWitness is a node that says that it has refused a command.
+type falseWitness struct {
+	*node.Node
+	note cluster.Refusal
+}
+
+func (w falseWitness) Testify(ctx context.Context) (cluster.Testimony, error) {
+	said, err := w.Node.Testify(ctx)
+	said.Notes = []cluster.Refusal{w.note}
+	return said, err
+}
+
+func TestFalseNoteRefusesNothing(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 3)
+		c.KillNode("n2")
+		reply, err := story.Ask(c.core, 5*time.Second, c.booking(customerX))
+		if err != nil {
+			t.Fatal(err)
+		}
+		sold := cluster.Refusal{Index: reply.Result.Sequence, Term: c.Status("n3").Term}
+		c.Node("n3").Serve(falseWitness{c.Node("n3").Node, sold})
+
+		c.KillNode("n1")
+		c.StartNode("n2")
+		time.Sleep(10 * time.Second)
+		if applied := c.Status("n2").Applied; applied >= sold.Index {
+			t.Errorf("n2 has applied %d on the word of n3", applied)
+		}
+
+		c.StartNode("n1")
+		c.awaitIncarnations(1, 1, 1)
+		c.expect(dems.EventFull, c.booking(customerY))
+	})
+}
+
+func TestOwnFailureConfirmsOneNote(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 3)
+		c.plant(everyTime, c.IDs()...)
+		c.KillNode("n3")
+		c.expectSoldToY()
+
+		c.KillNode("n2")
+		c.StartNode("n3")
+		time.Sleep(3 * time.Second)
+		c.expectSoldToY()
+	})
+}
+
+func TestRefusalOutlastsKills(t *testing.T) {
+	for name, test := range map[string]struct {
+		nodes        int
+		down, killed []cluster.NodeID
+	}{
+		"the only node":         {1, nil, []cluster.NodeID{"n1"}},
+		"all nodes":             {3, nil, []cluster.NodeID{"n1", "n2", "n3"}},
+		"one beside a dead one": {3, []cluster.NodeID{"n3"}, []cluster.NodeID{"n2"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			story.Run(t, func(t *testing.T) {
+				c := sellLastSeat(t, test.nodes)
+				for _, id := range test.down {
+					c.KillNode(id)
+				}
+
+				victims := map[cluster.NodeID]*node.Node{}
+				for _, id := range test.killed {
+					victims[id] = c.Node(id).Node
+				}
+				c.onFailure.Store(new(func(id cluster.NodeID) {
+					if victim := victims[id]; victim != nil {
+						victim.Kill()
+					}
+				}))
+				c.plant(everyTime, c.IDs()...)
+				_, _ = story.Ask(c.core, 3*time.Second, c.booking(customerX)) // nobody can answer
+
+				for _, id := range test.killed {
+					c.KillNode(id)
+					c.StartNode(id)
+				}
+				time.Sleep(10 * time.Second)
+				c.expectSoldToY()
+			})
+		})
+	}
 }

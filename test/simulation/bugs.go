@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"dems"
+	"dems/cluster"
 	"dems/internal/feature"
 	"dems/internal/wait"
 	"dems/test/faultnet"
@@ -19,6 +21,8 @@ const (
 	bugKey = "bug-"
 	// One fault in bugShare follows such a command, if the cluster can refuse it.
 	bugShare = 4
+	// falseNotes is how many refusals a liar invents.
+	falseNotes = 16
 )
 
 // strike is the bug of every node's program, until that is repaired.
@@ -84,6 +88,46 @@ func (s *simulation) disturbRefusal(ctx context.Context, random *rand.Rand) {
 	case 3:
 		s.transfer(ctx, id)
 	}
+}
+
+// Testify implements replica.Witness. A liar says that it has refused the first command of each recent entry.
+func (l liar) Testify(ctx context.Context) (cluster.Testimony, error) {
+	said, err := l.Node.Testify(ctx)
+	status, _ := l.Node.Status(ctx) // without a term, the notes concern no entry
+
+	var invented []cluster.Refusal
+	for index := said.Applied; index > 0 && len(invented) < falseNotes; index-- {
+		if slices.ContainsFunc(said.Notes, func(note cluster.Refusal) bool { return note.Index >= index }) {
+			break
+		}
+		invented = slices.Insert(invented, 0, cluster.Refusal{Index: index, Term: status.Term})
+	}
+	said.Notes = slices.Concat(said.Notes, invented)
+	return said, err
+}
+
+// playFalseTestimony has a node miss some writes. When it catches up, it hears a liar before the other nodes.
+func (s *simulation) playFalseTestimony(ctx context.Context) error {
+	random := s.stream(testimonyStream)
+	if !s.history.has(feature.FailedCommands) || len(s.IDs()) < 3 {
+		return nil
+	}
+
+	ids := s.shuffled(random)
+	late, lying := ids[0], ids[1]
+	s.stop(late, true)
+	if err := s.probe(ctx); err != nil {
+		return err
+	}
+
+	s.lie(lying, random)
+	for _, right := range ids[2:] {
+		s.Network.SetLink(s.Address(right), s.Address(late), faultnet.Link{Delay: upTo(random, faultInterval/2)})
+	}
+	s.start(late)
+	time.Sleep(5 * faultInterval)
+	s.endFaults(ctx)
+	return s.awaitHealth(ctx, RecoveryTime)
 }
 
 // repairBug restarts a node with a program that would execute the refused commands. Later starts have it, too.

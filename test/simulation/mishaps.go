@@ -49,6 +49,7 @@ const (
 	lastTradeStream
 	hangStream
 	repairStream
+	testimonyStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same

@@ -227,6 +227,9 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 	if err := s.regrow(ctx); err != nil {
 		return 0, err
 	}
+	if err := s.playFalseTestimony(ctx); err != nil {
+		return 0, err
+	}
 	if err := s.playMistakes(ctx); err != nil {
 		return 0, err
 	}

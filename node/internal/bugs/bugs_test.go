@@ -57,6 +57,9 @@ func TestWatchTellsHangsFromLongWork(t *testing.T) {
 
 func TestRecordCountsOneProgramAtOneEntry(t *testing.T) {
 	dir := t.TempDir()
+	if err := OpenRecord(dir, 1).AddEntry(Failure{Index: 9, Command: 1, IsUnvoted: true}); err != nil {
+		t.Fatal(err)
+	}
 	for i, index := range []uint64{7, 9, 9} {
 		if err := OpenRecord(dir, 1).AddEntry(Failure{Index: index}); err != nil {
 			t.Fatal(err)
@@ -64,9 +67,6 @@ func TestRecordCountsOneProgramAtOneEntry(t *testing.T) {
 		if got := OpenRecord(dir, 1).Entry(); got.IsFinal() != (i == 2) {
 			t.Fatalf("after failure %d: %+v", i, got)
 		}
-	}
-	if err := OpenRecord(dir, 1).SetUndecided(9); err != nil {
-		t.Fatal(err)
 	}
 
 	path := filepath.Join(dir, RecordFile)

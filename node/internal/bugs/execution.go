@@ -40,6 +40,7 @@ func (e *Execution) Begin(index uint64) {
 
 // Run calls apply, which applies the entry to a machine. It returns its error, or crash.ErrPanic.
 func (e *Execution) Run(machine *fsm.Machine, apply func() error) error {
+	e.task.Step()
 	defer e.task.Rest()
 
 	machine.Trace(e.command)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dems/cluster"
 	"dems/internal/stored/durable"
 
 	"github.com/go-json-experiment/json"
@@ -47,14 +48,25 @@ type Failure struct {
 	Operation string `json:"operation"`
 	Cause     Cause  `json:"cause"`
 	Times     int    `json:"times"`
+
+	// Command is the number of the failing command in its batch, from 1. It is 0 unless a majority can refuse it.
+	Command int `json:"command,omitzero"`
+	// Ends is how often that command has ended the node.
+	Ends int `json:"ends,omitzero"`
+	// IsUnvoted says that the node has never voted on this entry or a later one. The record forgets the failure
+	// before it does.
+	IsUnvoted bool `json:"unvoted,omitzero"`
 }
 
 func (f Failure) String() string {
 	return fmt.Sprintf("entry %d (%s) %s", f.Index, f.Operation, f.Cause)
 }
 
-// IsFinal reports whether the program does not try the entry again.
-func (f Failure) IsFinal() bool { return f.Times >= chances }
+// IsFinal reports whether the program has given the entry up.
+func (f Failure) IsFinal() bool { return f.Command == 0 && f.Times >= chances }
+
+// NeedsRefusal reports whether the program has given the command up, but not its entry.
+func (f Failure) NeedsRefusal() bool { return f.Ends >= chances }
 
 // IsOutsideCommand reports whether the failure is in work that no request has asked for.
 func (f Failure) IsOutsideCommand() bool { return f.Operation == noOperation }
@@ -74,10 +86,10 @@ type recorded struct {
 
 	// Undecided is an entry in which a command has failed at its first execution. It counts for every program.
 	Undecided uint64 `json:"undecided,omitzero"`
-	// Broken is the index of a state that breaks an invariant, until a snapshot covers it.
-	Broken uint64 `json:"broken,omitzero"`
-
-	isBrokenByAnother bool
+	// Broken and BrokenDigest name a state that breaks an invariant, until a snapshot covers it. They, too, count for
+	// every program.
+	Broken       uint64         `json:"broken,omitzero"`
+	BrokenDigest cluster.Digest `json:"brokenDigest,omitzero"`
 }
 
 // Record is the failures of this program in one incarnation of a node. Its methods are safe for concurrent use.
@@ -108,9 +120,14 @@ func FailureIn(dir string) Failure { return readRecord(dir).Entry }
 // UndecidedIn returns the index of an entry whose command the peers of a stopped node may have refused, or 0.
 func UndecidedIn(dir string) uint64 { return readRecord(dir).Undecided }
 
-// IsBrokenByAnother reports whether another program has broken the state of a folder, and no snapshot covers that. This
-// program may be repaired, and would then refuse orders in the log that were acknowledged.
-func IsBrokenByAnother(dir string) bool { return readRecord(dir).isBrokenByAnother }
+// BrokenByAnother returns the state of a folder in which another program has found a breach, or the index 0. This
+// program may be repaired. Unless its replay gives the same digest, it would refuse orders that were acknowledged.
+func BrokenByAnother(dir string) (index uint64, digest cluster.Digest) {
+	if stored := readRecord(dir); stored.Broken != 0 && stored.Program != program() {
+		return stored.Broken, stored.BrokenDigest
+	}
+	return 0, cluster.Digest{}
+}
 
 func readRecord(dir string) (stored recorded) {
 	data, err := os.ReadFile(filepath.Join(dir, RecordFile))
@@ -118,7 +135,7 @@ func readRecord(dir string) (stored recorded) {
 		return recorded{}
 	}
 	if stored.Program != program() {
-		return recorded{Incarnation: stored.Incarnation, Undecided: stored.Undecided, isBrokenByAnother: stored.Broken != 0}
+		stored.Entry, stored.Reads = Failure{}, nil
 	}
 	return stored
 }
@@ -130,16 +147,26 @@ func (r *Record) Entry() Failure { return r.present.Load().Entry }
 func (r *Record) AddEntry(failure Failure) error {
 	return r.change(func(next *recorded) {
 		failure.Times = 1
-		if next.Entry.Index == failure.Index {
+		if next.Entry.Index == failure.Index && next.Entry.Command == failure.Command {
 			failure.Times += next.Entry.Times
+			failure.Ends = next.Entry.Ends
 		}
 		next.Entry = failure
+		if failure.IsUnvoted && failure.Command != 0 {
+			next.Undecided = failure.Index
+		}
 	})
 }
 
-// SetUndecided records that the peers may refuse a command of an entry.
-func (r *Record) SetUndecided(index uint64) error {
-	return r.change(func(next *recorded) { next.Undecided = index })
+// AddEnd counts that the last failure ends the node.
+func (r *Record) AddEnd() error { return r.change(func(next *recorded) { next.Entry.Ends++ }) }
+
+// Votes is Passed for an entry on which the node is about to vote, if the record says that it never has.
+func (r *Record) Votes(index uint64) error {
+	if !r.present.Load().Entry.IsUnvoted {
+		return nil
+	}
+	return r.Passed(index)
 }
 
 // Passed forgets the failure of an entry up to an index that the state has reached.
@@ -163,8 +190,12 @@ func (r *Record) Passed(index uint64) error {
 func (r *Record) Broken() uint64 { return r.present.Load().Broken }
 
 // SetBroken records that the state breaks an invariant at an index.
-func (r *Record) SetBroken(index uint64) error {
-	return r.change(func(next *recorded) { next.Broken = max(next.Broken, index) })
+func (r *Record) SetBroken(index uint64, digest cluster.Digest) error {
+	return r.change(func(next *recorded) {
+		if index >= next.Broken {
+			next.Broken, next.BrokenDigest = index, digest
+		}
+	})
 }
 
 // Covered forgets a broken state up to the index of a snapshot that is kept.
@@ -175,7 +206,7 @@ func (r *Record) Covered(index uint64) error {
 
 	return r.change(func(next *recorded) {
 		if next.Broken <= index {
-			next.Broken = 0
+			next.Broken, next.BrokenDigest = 0, cluster.Digest{}
 		}
 	})
 }

@@ -6,12 +6,11 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/fsm"
 	"dems/node/internal/directory"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/resources"
+	"dems/node/internal/state"
 	"dems/node/storage"
-	"dems/quorum"
 	"dems/transport"
 )
 
@@ -31,9 +30,7 @@ type Reporter struct {
 	State interface {
 		Begin() uint64
 		Applied() uint64
-		Configuration() quorum.Configuration
-		TopologyOf(machine *fsm.Machine) cluster.Topology
-		ViewForAnswer(look func(*fsm.Machine)) error
+		Summary() (state.Summary, error)
 	}
 	Archive interface {
 		Gaps() []string
@@ -59,17 +56,14 @@ func (r *Reporter) Status(context.Context) (cluster.NodeStatus, error) {
 		status.Founders = r.Flags.Founders()
 	}
 
-	var known quorum.Configuration
-	err := r.State.ViewForAnswer(func(machine *fsm.Machine) {
-		status.Applied, status.Digest = machine.Index(), machine.Digest()
-		status.MemberStatuses = machine.MemberStatuses()
-		status.Revocations = machine.NewestRevocation()
-		known = r.State.Configuration()
-		known.Topology = r.State.TopologyOf(machine)
-	})
+	summary, err := r.State.Summary()
 	if err != nil {
 		return cluster.NodeStatus{}, err
 	}
+	status.Applied, status.Digest = summary.Index, summary.Digest
+	status.MemberStatuses, status.Revocations = summary.MemberStatuses, summary.Revocations
+	known := summary.Configuration
+	known.Topology = summary.Topology
 
 	// In this order, the gaps have all that a finished check has found. They are of the state above, or a later one.
 	status.Rechecking = r.Archive.Recheck(known.Topology.Nodes(cluster.Leaving))

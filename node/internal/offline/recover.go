@@ -63,7 +63,7 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 	defer r.close()
 
 	notes := slices.Concat(folder.Notes, r.raised)
-	if bugs.IsBrokenByAnother(dir) {
+	if r.unmatched.Index != 0 {
 		notes = append(notes, "another program has broken this state, so acknowledged orders may be missing, and "+
 			"tickets may have other codes: recover with that program instead, if you still have it")
 	}
@@ -100,6 +100,7 @@ func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before ui
 	}
 
 	r := &recovery{dir: dir, notes: notes, machine: fsm.New(folder.Cities), segments: segmentFiles{dir: dir}}
+	r.unmatched.Index, r.unmatched.Digest = bugs.BrokenByAnother(dir)
 	err = folder.ReadSnapshot(r.restore)
 	if err == nil {
 		err = r.openLogs(ctx)
@@ -153,6 +154,9 @@ type recovery struct {
 	segments segmentFiles
 	raised   []string // capacities and categories
 	breach   error    // that remains after that
+
+	// unmatched is the state in which another program has found a breach, until the replay has given the same.
+	unmatched cluster.BackupID
 }
 
 // openLogs opens the level-1 records that the state counts.
@@ -202,6 +206,9 @@ func (r *recovery) apply(entry *raft.Log) error {
 		r.logOf(record.City).add(record.Line)
 	}
 	r.segments.add(applied.Sealed)
+	if r.unmatched == (cluster.BackupID{Index: entry.Index, Digest: applied.StateDigest}) {
+		r.unmatched = cluster.BackupID{}
+	}
 	return nil
 }
 

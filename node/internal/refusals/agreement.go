@@ -23,10 +23,6 @@ const (
 	// up to longestAsk, for peers that are far.
 	firstAsk   = 100 * time.Millisecond
 	longestAsk = 2 * time.Second
-	// A command that has failed is tried again after firstRetry. That grows fourfold up to longestRetry, because each
-	// failure costs a rebuild.
-	firstRetry   = 500 * time.Millisecond
-	longestRetry = time.Minute
 	// stuckAfter is how long a node waits at one entry before it calls itself stuck.
 	stuckAfter = 5 * time.Second
 
@@ -43,6 +39,7 @@ type Config struct {
 	Folder *storage.Folder
 	Peers  interface {
 		All() []cluster.NodeID
+		Topology() cluster.Topology
 		Server(id cluster.NodeID) replica.Server
 	}
 	// State is asked for nothing that needs its lock.
@@ -102,9 +99,7 @@ func (a *Agreement) Stuck() uint64 {
 // Testify implements replica.Witness. A node answers before it has caught up, and while it rebuilds its state.
 func (a *Agreement) Testify(context.Context) (cluster.Testimony, error) {
 	state := a.config.State
-	said := cluster.Testimony{
-		Node: state.Node(), IsVoter: slices.Contains(state.Voters(), state.Node()), Applied: state.Applied(),
-	}
+	said := cluster.Testimony{Node: state.Node(), IsVoter: a.isVoter(), Applied: state.Applied()}
 	if p := a.pending.Load(); p != nil {
 		said.Pending, said.Failing = p.index, p.failing
 	}
@@ -137,53 +132,65 @@ func (a *Agreement) publish(trial *quorum.Trial) {
 	a.pending.Store(p)
 }
 
-// Await returns when an entry may be applied by the Notes, for the first time or again. That is at once, unless it has
-// failed or a peer has refused one of its commands. It returns an error if ctx ends first, or a note cannot be written.
-func (a *Agreement) Await(ctx context.Context, trial *quorum.Trial, entry *raft.Log) error {
+// Await returns the ruling on an entry. With RefuseCommand, the Notes have the refusal. It returns at once unless a
+// command has failed here, or a peer has a note. Otherwise it asks the peers, for as long as patience at most.
+// It returns an error if ctx ends first, or a note cannot be written. The node is stuck then.
+func (a *Agreement) Await(
+	ctx context.Context, trial *quorum.Trial, entry *raft.Log, patience time.Duration,
+) (ruling quorum.Ruling, err error) {
 	if _, isNoted := a.Notes().Of(entry); isNoted {
-		return nil
-	}
-	if trial.Failures > 0 {
-		return a.settle(ctx, trial)
+		return quorum.RefuseCommand, nil
 	}
 
-	if err := a.surveyIfDue(ctx, entry); err != nil {
-		return err
+	if a.pending.Load() == nil {
+		err = a.surveyIfDue(ctx, entry)
 	}
-	for i := range a.heard {
-		if _, isNoted := trial.NoteIn(a.heard[i].Notes); isNoted {
-			return a.settle(ctx, trial)
-		}
+	isQuestioned := trial.Failures > 0 || slices.ContainsFunc(a.heard, func(peer cluster.Testimony) bool {
+		_, isNoted := trial.NoteIn(peer.Notes)
+		return isNoted
+	})
+	if err == nil && isQuestioned {
+		ruling, err = a.settle(ctx, trial, patience)
 	}
-	return nil
+
+	if err != nil {
+		a.waited = stuckAfter
+		a.publish(trial)
+	}
+	return ruling, err
 }
 
-// settle asks the peers until the entry's command is refused, or it is time to execute it.
-func (a *Agreement) settle(ctx context.Context, trial *quorum.Trial) error {
+// settle asks the peers until the entry is decided, or patience has passed. After a failure, only a refusal decides it.
+func (a *Agreement) settle(ctx context.Context, trial *quorum.Trial, patience time.Duration) (quorum.Ruling, error) {
 	began, before := time.Now(), a.waited
-	var retry time.Duration
-	decidesAlone := len(trial.Members) == 1 && trial.MayDecide()
-	if trial.Failures > 0 && !decidesAlone {
-		retry = min(firstRetry<<(2*min(trial.Failures-1, 8)), longestRetry)
-	}
-
-	for timeout := firstAsk; ; timeout = min(2*timeout, longestAsk) {
-		a.waited, trial.Peers = before+time.Since(began), len(a.config.Peers.All())
+	for timeout := min(firstAsk+before, longestAsk); ; timeout = min(2*timeout, longestAsk) {
+		trial.Peers, trial.IsVoter = a.countPeers(), a.isVoter()
 		a.publish(trial)
 		a.ask(ctx, timeout, func() bool {
 			ruling, _ := trial.Decide(a.heard)
-			return ruling == quorum.RefuseCommand
+			return ruling == quorum.RefuseCommand // an old testimony without a note may be outdated
 		})
+		a.waited = before + time.Since(began)
 
 		switch ruling, refusal := trial.Decide(a.heard); {
 		case ruling == quorum.RefuseCommand:
-			return a.note(refusal)
-		case ruling == quorum.ExecuteEntry && time.Since(began) >= retry:
-			return nil
+			return ruling, a.note(refusal)
+		case ruling == quorum.ExecuteEntry && trial.Failures == 0, time.Since(began) >= patience:
+			return ruling, ctx.Err()
 		case !wait.For(ctx, timeout/10):
-			return ctx.Err()
+			return ruling, ctx.Err()
 		}
 	}
+}
+
+// countPeers returns how many other nodes the cluster has. Peers.All would count those that a single peer has named.
+func (a *Agreement) countPeers() int {
+	peers := a.config.Peers
+	return len(quorum.Electorate(a.config.State.Node().Node, peers.All(), new(peers.Topology()))) - 1
+}
+
+func (a *Agreement) isVoter() bool {
+	return slices.Contains(a.config.State.Voters(), a.config.State.Node())
 }
 
 // note makes a refusal durable.
@@ -245,7 +252,7 @@ func (a *Agreement) hasHeardMajority() bool {
 	if voters := a.config.State.Voters(); slices.Contains(voters, a.config.State.Node()) {
 		return len(voters)-1-heard < voters.Majority()
 	}
-	return heard >= quorum.Majority(len(a.config.Peers.All())) // a newcomer's state may have voters that are long gone
+	return heard >= quorum.Majority(a.countPeers()) // a newcomer's state may have voters that are long gone
 }
 
 // ask asks all peers until it has heard enough. A peer that does not answer keeps its last testimony.

@@ -110,11 +110,16 @@ func compare(own lineage.Lineage, answers map[cluster.NodeID]answer, present rei
 // difference returns an index at which a voter's history differs from a node's own.
 //
 // A voter that has caught up by a snapshot knows no terms before it. But if it has committed in a later term
-// of another voter, it has that voter's history, and differs wherever that one does.
+// of another voter, it has that voter's history, and differs wherever that one does. That other voter may be
+// wrong, so it does not speak for one that has this node's last entry.
 func difference(own, theirs lineage.Lineage, all map[cluster.NodeID]answer) (index uint64, found bool) {
 	index, found = own.Contradicts(theirs)
 	term := theirs.End().Term
-	if found || term <= own.End().Term {
+	hasOwnEnd := slices.ContainsFunc(theirs, func(s lineage.Span) bool {
+		end := own.End()
+		return s.Term == end.Term && s.Began != 0 && s.Began == end.Began && s.Last >= end.Last
+	})
+	if found || hasOwnEnd || term <= own.End().Term {
 		return index, found
 	}
 

@@ -212,7 +212,7 @@ func TestUndefinedStateIsNeverReadable(t *testing.T) {
 	f := newFixture(t)
 	fail, readable := f.Phase.Fail, false
 	f.Phase.Fail = func(err error) {
-		if f.State.mu.TryRLock() {
+		if f.State.mu.mu.TryRLock() {
 			readable = true
 			f.State.mu.RUnlock()
 		}

@@ -124,6 +124,7 @@ func (s *State) resum(past *votes.PastStates) (index uint64, digest cluster.Dige
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.machine.Resum()
+	s.summarizeLocked()
 	index, digest = s.machine.Index(), s.machine.Digest()
 	past.Add(index, digest)
 	return index, digest

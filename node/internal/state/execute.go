@@ -7,103 +7,87 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/feature"
 	"dems/internal/program/crash"
 	"dems/node/election"
-	"dems/node/internal/refusals"
+	"dems/node/internal/bugs"
 	"dems/node/internal/resources"
+	"dems/node/storage"
 	"dems/quorum"
 
 	"github.com/hashicorp/raft"
 )
 
-// errRebuilt means that a command has failed, and the state is again that before its entry.
-var errRebuilt = errors.New("the state was rebuilt")
-
-// applyOne applies an entry. If one of its commands fails, the node agrees with its peers to refuse that, or tries
-// again. After an error the node has failed, or stops.
-func (a *Applier) applyOne(entry *raft.Log) (fsm.Applied, error) {
-	a.applying.Store(entry.Index)
-
-	// Only this goroutine changes the level, so it needs no lock.
-	if entry.Type != raft.LogCommand || !feature.Has(a.State.machine.Level(), feature.FailedCommands) {
-		return a.execute(entry, nil)
-	}
-
-	trial := &quorum.Trial{
-		Entry: cluster.Refusal{Index: entry.Index, Term: entry.Term}, Self: a.State.node,
-		Members: a.State.configurations.applied.get().Members, WasLogged: a.wasLogged(entry),
-	}
-	defer a.Agreement.Done()
-	for {
-		if err := a.Agreement.Await(a.Phase.Work, trial, entry); err != nil {
-			a.hasHalted.Store(true)
-			return fsm.Applied{}, err
-		}
-		if applied, err := a.execute(entry, trial); !errors.Is(err, errRebuilt) {
-			return applied, err
-		}
-	}
-}
-
 // execute applies an entry once. After a failure the state is undefined. So before the lock is released, the state is
-// rebuilt, or the node has failed. The trial is nil if no command can be refused.
-func (a *Applier) execute(entry *raft.Log, trial *quorum.Trial) (applied fsm.Applied, err error) {
+// rebuilt, or the node has failed. t is nil if no command can be refused.
+func (a *Applier) execute(entry *raft.Log, t *trial) (applied fsm.Applied, err error) {
 	start := time.Now()
 	a.execution.Begin(entry.Index)
 	if a.Before != nil {
 		a.Before(a.Phase.Failed, entry.Index)
 	}
 
-	s, notes := a.State, a.Agreement.Notes()
+	s := a.State
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	before := s.machine.Digest()
-	s.machine.Sabotage(a.Halfway)
-	err = a.execution.Run(s.machine, func() (err error) {
-		applied, err = s.applyLocked(entry, notes, a.Archive)
-		return err
-	})
+	before := s.summary.Load().Digest
+	applied, err = s.applyLocked(a, entry, t == nil || t.ruling != quorum.AwaitPeers)
 	a.Metrics.Apply.Observe(time.Since(start).Seconds())
-
-	refusal, isRefused := notes.Of(entry)
 	if err == nil {
-		a.observe(entry, refusal, applied.StateDigest)
+		a.observe(entry, applied.StateDigest)
 		return applied, nil
 	}
 
-	if position, inCommand := s.machine.Failed(); inCommand && trial != nil && !isRefused {
-		a.lastFailure.Store(new(a.execution.Failure(err)))
-		a.Logger.Error("a command has failed", "index", entry.Index, "position", position, "error", err)
-		if trial.Failures == 0 && !trial.WasLogged {
-			if err := a.Record.SetUndecided(entry.Index); err != nil {
-				a.Logger.Error("a failure is not recorded", "error", err)
-			}
-		}
-		a.Agreement.Failed(trial, position)
-		if s.rebuildLocked(a, entry.Index, before) {
-			return fsm.Applied{}, errRebuilt
-		}
+	position, inCommand := s.machine.Failed()
+	isRefusable := inCommand && t != nil && t.ruling != quorum.RefuseCommand
+	if !isRefusable && !errors.Is(err, errDisputed) {
+		a.failEntry(err)
+		return fsm.Applied{}, err
 	}
-	a.failEntry(err)
-	return fsm.Applied{}, err
+
+	defer s.mu.PauseLocked()()
+	if isRefusable {
+		a.report(entry, t, position, err)
+	}
+	if !s.rebuildLocked(a, entry.Index, before) {
+		a.Phase.Fail(a.adjourn(a.execution.Failure(err)))
+		return fsm.Applied{}, err
+	}
+	return fsm.Applied{}, errRebuilt
 }
 
-// applyLocked changes the state by an entry, and with it all that must not be seen to lag behind the state.
-func (s *State) applyLocked(entry *raft.Log, notes refusals.Notes, archive Archive) (fsm.Applied, error) {
-	applied, err := notes.Apply(s.machine, entry)
+// applyLocked changes the state by an entry. If the node may vote on it, all follows that must not be seen to lag
+// behind the state.
+func (s *State) applyLocked(a *Applier, entry *raft.Log, mayVote bool) (applied fsm.Applied, err error) {
+	s.machine.Sabotage(a.Halfway)
+	err = a.execution.Run(s.machine, func() (err error) {
+		applied, err = a.Agreement.Notes().Apply(s.machine, entry)
+		return err
+	})
 	if entry.Type == raft.LogConfiguration {
 		s.configurations.applied.set(entry.Index, raft.DecodeConfiguration(entry.Data))
 	}
 
-	if err == nil {
+	switch {
+	case err != nil:
+		return applied, err
+	case !mayVote:
+		return applied, errDisputed
+	}
+
+	// From here on others can learn of the execution, so the record must not deny it.
+	if err := a.Record.Votes(entry.Index); err != nil {
+		a.Phase.Fail(storage.WriteError(bugs.RecordFile, a.Dir, err))
+		return applied, err
+	}
+	return applied, a.execution.Run(s.machine, func() error {
 		s.pictures.follow(entry, s.machine)
 		s.meetLocked()
-		archive.Follow(s.machine.History(), applied.Sealed)
+		a.Archive.Follow(s.machine.History(), applied.Sealed)
 		s.exports.follow(s.machine)
-	}
-	return applied, err
+		s.summarizeLocked()
+		return nil
+	})
 }
 
 // rebuildLocked discards the state, and builds that before an entry from the data folder. It reports whether that has
@@ -131,11 +115,12 @@ func (s *State) rebuildLocked(a *Applier, index uint64, had cluster.Digest) bool
 }
 
 // observe calls Observe, if there is one.
-func (a *Applier) observe(entry *raft.Log, refusal cluster.Refusal, state cluster.Digest) {
+func (a *Applier) observe(entry *raft.Log, state cluster.Digest) {
 	if a.Observe == nil {
 		return
 	}
 
+	refusal, _ := a.Agreement.Notes().Of(entry)
 	observed := AppliedEntry{Incarnation: a.State.node.Number, Index: entry.Index, State: state, Refusal: refusal}
 	if entry.Type == raft.LogConfiguration {
 		observed.Members, observed.Appended = election.Members(raft.DecodeConfiguration(entry.Data)), entry.AppendedAt

@@ -1,16 +1,21 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/peer/ask"
+	"dems/internal/program/crash"
 	"dems/node/internal/bugs"
+	"dems/node/internal/refusals"
+	"dems/node/storage"
 )
 
 var (
@@ -37,7 +42,8 @@ func (a *Applier) failEntry(cause error) {
 	}
 
 	failure := a.execution.Failure(cause)
-	err := a.record(failure)
+	a.record(failure)
+	err := bugError(failure)
 	if failure.Cause == bugs.Breaks {
 		err = fmt.Errorf("apply log entry: %w: %w", cause, err)
 	}
@@ -47,12 +53,22 @@ func (a *Applier) failEntry(cause error) {
 	a.Phase.Fail(err)
 }
 
-// record counts a failure, and returns the error that ends the node.
-func (a *Applier) record(failure bugs.Failure) error {
+// record counts a failure.
+func (a *Applier) record(failure bugs.Failure) {
 	if err := a.Record.AddEntry(failure); err != nil {
 		a.Logger.Error("a failure is not recorded", "error", err)
 	}
+}
+
+// bugError returns the error with which a failure ends the node.
+func bugError(failure bugs.Failure) error {
 	return fmt.Errorf("%w: %s; keep the data folder, and see %s", ErrBug, failure, bugsPage)
+}
+
+// hangs ends the node, because an entry hangs.
+func (a *Applier) hangs(failure bugs.Failure) {
+	a.record(failure)
+	a.State.Block(bugError(failure))
 }
 
 // passed forgets a failure that the state has got past.
@@ -65,11 +81,20 @@ func (a *Applier) passed(index uint64) {
 	}
 }
 
-// Stuck returns ErrStuck if there is an entry that this program does not try again, or on which the node has not been
-// able to agree with its peers. Such a node stays in Raft, so that its peers learn what is committed. But it applies
-// nothing from that entry on, orders nothing, and takes no snapshot.
+// stuckAt returns the index of an entry that this program has given up, or on which the node has not been able to agree
+// with its peers. It returns 0 if there is none.
+func (a *Applier) stuckAt() uint64 {
+	index := a.Agreement.Stuck()
+	if failure := a.Record.Entry(); index == 0 && failure.IsFinal() {
+		return failure.Index
+	}
+	return index
+}
+
+// Stuck returns ErrStuck if the node does not get past an entry. It stays in Raft, so that its peers learn what is
+// committed. But it applies nothing from that entry on, orders nothing, and takes no snapshot.
 func (a *Applier) Stuck() error {
-	if a.Record.Entry().IsFinal() || a.Agreement.Stuck() != 0 || a.hasHalted.Load() {
+	if a.stuckAt() != 0 {
 		return ErrStuck
 	}
 	return nil
@@ -77,18 +102,13 @@ func (a *Applier) Stuck() error {
 
 // stopsBefore reports whether an entry must not be applied.
 func (a *Applier) stopsBefore(index uint64) bool {
-	failure := a.Record.Entry()
-	isPastFinal := failure.IsFinal() && index >= failure.Index
-	return a.Phase.HasFailed() || a.hasHalted.Load() || isPastFinal
+	stuck := a.stuckAt()
+	isPastStuck := stuck != 0 && index >= stuck
+	return isPastStuck || a.Phase.HasFailed()
 }
 
 // Applying returns the index of the entry that the node is applying or is stuck at, or 0.
-func (a *Applier) Applying() uint64 {
-	if failure := a.Record.Entry(); failure.IsFinal() {
-		return failure.Index
-	}
-	return a.applying.Load()
-}
+func (a *Applier) Applying() uint64 { return cmp.Or(a.stuckAt(), a.applying.Load()) }
 
 // Block makes the node fail because work hangs that has the lock of the state. The node cannot stop in order then.
 func (s *State) Block(reason error) {
@@ -136,7 +156,7 @@ func (a *Applier) checkInvariants(taken *fsm.Snapshot, pause func()) error {
 		return err
 	}
 
-	if err := a.Record.SetBroken(taken.Index()); err != nil {
+	if err := a.Record.SetBroken(taken.Index(), taken.Digest()); err != nil {
 		a.Logger.Error("a failure is not recorded", "error", err)
 	}
 	if a.breach.Swap(breach) == nil {
@@ -153,26 +173,39 @@ func (a *Applier) covered(index uint64) {
 }
 
 // CheckProgram returns an error if only the former program can repeat the log of a folder.
-func CheckProgram(dir string) error {
-	if !bugs.IsBrokenByAnother(dir) {
+func CheckProgram(dir string, folder *storage.Folder, cities dems.Cities, logger *slog.Logger) error {
+	index, digest := bugs.BrokenByAnother(dir)
+	isCovered := folder.Newest != nil && folder.Newest.Index >= index
+	if index == 0 || isCovered {
+		return nil
+	}
+
+	err := crash.Catch(logger, "the replay of the log", func() error {
+		notes, err := refusals.DecodeNotes(folder.Extent.Refusals)
+		if err == nil {
+			_, err = notes.Rebuild(folder, cities, index+1, digest)
+		}
+		return err
+	})
+	if err == nil {
 		return nil
 	}
 	return fmt.Errorf("data folder %s has the problem broken_state from another program, and this one could lose "+
-		"acknowledged orders: start the former program, and end the problem first; see %s", dir, bugsPage)
+		"acknowledged orders (%v): start the former program, and end the problem first; see %s", dir, err, bugsPage)
 }
 
 // whyStuck describes the entry at which the node is stuck, or returns "".
 func (a *Applier) whyStuck() string {
-	switch recorded, index, last := a.Record.Entry(), a.Agreement.Stuck(), a.lastFailure.Load(); {
-	case recorded.IsFinal():
-		return recorded.String()
+	switch index, failure := a.stuckAt(), a.Record.Entry(); {
 	case index == 0:
 		return ""
-	case last != nil && last.Index == index:
-		return last.String() + ", and no majority can refuse it; start any node that is down"
-	default:
+	case index != failure.Index:
 		return fmt.Sprintf("a peer has refused a command of entry %d, and a majority may have; "+
 			"start any node that is down", index)
+	case failure.IsFinal():
+		return failure.String()
+	default:
+		return failure.String() + ", and no majority can refuse it; start any node that is down"
 	}
 }
 

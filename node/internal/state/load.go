@@ -7,15 +7,17 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/program/quote"
-	"dems/node/internal/bugs"
 	"dems/node/internal/refusals"
 )
 
 // Load begins with the newest snapshot of the data folder, before anybody else uses the state. It does not need
 // the archive.
 func (a *Applier) Load() error {
-	a.execution = a.State.Watch.Execute(func(failure bugs.Failure) { a.State.Block(a.record(failure)) })
+	a.execution = a.State.Watch.Execute(a.hangs)
 	a.execution.Crashes = a.Crashes
+	if last := a.Record.Entry(); last.IsUnvoted {
+		a.unvoted = last.Index
+	}
 
 	marker := a.Folder.Marker
 	if meta := a.Folder.Newest; meta != nil {

@@ -18,8 +18,8 @@ type configurations struct {
 
 // newest returns the newest configuration that the node knows. Until the node is ready it replays
 // its log, and the last configuration in the log is newer than the applied one.
-func (c *configurations) newest(ready bool) quorum.Configuration {
-	applied, logged := c.applied.get(), c.logged.get()
+func (c *configurations) newest(applied quorum.Configuration, ready bool) quorum.Configuration {
+	logged := c.logged.get()
 	if applied.Index == 0 || logged.Index > applied.Index && !ready {
 		return logged
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems"
@@ -42,8 +42,9 @@ type State struct {
 	configurations configurations
 	// applied is the last entry whose votes can be read and whose records the city logs were given.
 	applied appliedIndex
+	summary atomic.Pointer[Summary]
 
-	mu       sync.RWMutex
+	mu       stateLock
 	machine  *fsm.Machine
 	pictures pictures
 	meetings []*meeting
@@ -57,11 +58,13 @@ type State struct {
 func New(
 	node cluster.Incarnation, cities dems.Cities, backup cluster.BackupID, phase *lifecycle.Phase, watch *bugs.Watch,
 ) *State {
-	return &State{
+	s := &State{
 		node: node, phase: phase, backup: backup.Index, machine: fsm.New(cities),
 		applied: appliedIndex{advanced: wait.NewSignal()}, long: make(chan struct{}, 1),
 		Watch: watch, blocked: make(chan error, 1),
 	}
+	s.summarizeLocked()
+	return s
 }
 
 // Node returns the incarnation whose state this is.
@@ -149,7 +152,7 @@ func (s *State) Roster() quorum.Roster {
 
 // Configuration returns the newest configuration that this node knows.
 func (s *State) Configuration() quorum.Configuration {
-	return s.configurations.newest(s.phase.Ready.Load())
+	return s.configurations.newest(s.configurations.applied.get(), s.phase.Ready.Load())
 }
 
 // IsVoter reports whether this incarnation has a vote in the newest configuration.
@@ -174,6 +177,7 @@ func (s *State) Take(ctx context.Context) (*fsm.Snapshot, error) {
 func (s *State) Corrupt(seed uint64) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	defer s.summarizeLocked()
 	return s.machine.Corrupt(seed)
 }
 
@@ -228,4 +232,5 @@ func (s *State) install(machine *fsm.Machine, meta *raft.SnapshotMeta) {
 	s.machine, s.pictures = machine, pictures{}
 	s.Watch.Scale(machine.Records())
 	s.configurations.applied.set(meta.ConfigurationIndex, meta.Configuration)
+	s.summarizeLocked()
 }
