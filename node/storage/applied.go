@@ -97,10 +97,13 @@ func (f *Folder) configuration() raft.Configuration {
 	return f.Extent.Configuration
 }
 
-// checkAgreement compares the files of a folder with each other. That finds an older version of one, and damage to
-// one that has no checksum yet.
+// checkAgreement compares the files of a folder with each other. That finds damage to those that have no checksum yet.
 func (f *Folder) checkAgreement(dir string) error {
-	if f.Fresh() || !f.Topology.HasID() {
+	isChecked := isSealed(dir, markerFile)
+	if f.Newest != nil {
+		isChecked = isChecked && isSealed(filepath.Join(dir, snapshotFolder, f.Newest.ID), election.SnapshotMetaFile)
+	}
+	if isChecked || f.Fresh() || !f.Topology.HasID() {
 		return nil
 	}
 
@@ -117,8 +120,7 @@ func (f *Folder) checkAgreement(dir string) error {
 // checkCities returns an error if a founder's marker has no checksum, and other first cities than topology. With wrong
 // ones, the log would give another state.
 func (m *Marker) checkCities(dir string, topology *cluster.Topology) error {
-	data, _ := readFile(dir, markerFile) // it was just read
-	if hasSeal(data) || !m.IsFounder() || m.Backup != (cluster.BackupID{}) || m.Cities == topology.FirstCities {
+	if isSealed(dir, markerFile) || !m.IsFounder() || m.Backup != (cluster.BackupID{}) || m.Cities == topology.FirstCities {
 		return nil
 	}
 	return damaged("%s has the first cities %s, and %s has %s, so one is damaged (first move the wrong one away)",

@@ -28,19 +28,23 @@ func sealMembers(members []byte) []byte {
 
 // checkSeal returns an error if data has a checksum that is wrong.
 func checkSeal(data []byte) error {
-	members, _, isSealed := bytes.Cut(data, []byte(sealMember))
-	if isSealed && !bytes.Equal(bytes.TrimSpace(sealMembers(members)), bytes.TrimSpace(data)) {
+	members, _, found := bytes.Cut(data, []byte(sealMember))
+	if found && !bytes.Equal(bytes.TrimSpace(sealMembers(members)), bytes.TrimSpace(data)) {
 		return errWrongChecksum
 	}
 	return nil
 }
 
-func hasSeal(data []byte) bool { return bytes.Contains(data, []byte(`"checksum":`)) }
+// isSealed reports whether a file has a checksum, right or wrong.
+func isSealed(dir, name string) bool {
+	data, _ := readFile(dir, name)
+	return bytes.Contains(data, []byte(`"checksum":`))
+}
 
 // sealFile adds the checksum to a file that has none.
 func sealFile(dir, name string) error {
 	data, err := readFile(dir, name)
-	if data == nil || hasSeal(data) {
+	if data == nil || isSealed(dir, name) {
 		return err
 	}
 	return replaceFile(dir, name, seal(data))

@@ -255,3 +255,28 @@ func TestEachProofOfALossSuffices(t *testing.T) {
 		})
 	}
 }
+
+// Earlier programs write no checksums, so only the other files show such damage.
+func TestDamagedMarkerWithoutAChecksum(t *testing.T) {
+	for from, to := range map[string]string{"TOR": "TOS", `"incarnation": 1`: `"incarnation": 3`} {
+		t.Run(to, func(t *testing.T) {
+			simulateNodes(t, 1, nil, func(h *harness) {
+				h.startAlone("n1")
+				customers := h.sell(3)
+				h.kill("n1")
+
+				path, data := h.newestFile("node.json")
+				members, _, _ := strings.Cut(string(data), ",\n  \"checksum\"")
+				h.must(os.WriteFile(path, []byte(strings.Replace(members, from, to, 1)+"}"), 0o600))
+				_, err := h.TryStartNode("n1")
+				h.wantLine(fmt.Sprint(err), path, "is damaged")
+
+				h.must(os.Remove(path))
+				lost := h.recoverInPlace()
+				h.StartNode("n1")
+				h.wantCustomers(customers, "")
+				h.wantNone(lost, "entries")
+			})
+		})
+	}
+}
