@@ -109,7 +109,7 @@ func (f *Folder) checkAgreement(dir string) error {
 
 	self := cluster.Incarnation{Node: f.Marker.ID, Number: f.Marker.Incarnation}
 	isVoter := slices.Contains(quorum.VotersOf(election.Members(f.configuration())), self)
-	isAlone := len(f.Topology.Sites) == 1 && f.Topology.Sites[0].Node == self.Node && len(f.configuration().Servers) <= 1
+	isAlone := len(f.Topology.Sites) == 1 && f.Topology.Sites[0].Node == self.Node && len(f.configuration().Servers) == 1
 	if isAlone && !isVoter {
 		return damaged("%s or the %s of the newest snapshot is damaged: node %s is no voter of its own cluster",
 			filepath.Join(dir, markerFile), election.SnapshotMetaFile, self)
