@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"crypto/ed25519"
+	"crypto/sha256"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -213,6 +214,16 @@ func (v *Verifier) readKeys() (map[string]ed25519.PublicKey, error) {
 		}
 	}
 	return keys, err
+}
+
+// KeysDigest returns a digest of the public keys of the cluster's own tokens. The names of their files do not count.
+func (v *Verifier) KeysDigest() string {
+	var ids []string
+	for _, key := range v.trust.Load().issuers[""].keys {
+		ids = append(ids, key.KeyID)
+	}
+	slices.Sort(ids)
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, slices.Compact(ids))))
 }
 
 // SignIns returns the identity providers at which the console signs people in, as far as they have

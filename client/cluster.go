@@ -33,6 +33,11 @@ func (c *Client) ClusterStatus(ctx context.Context) (*ClusterView, error) {
 	return fetch[ClusterView](ctx, c, &request{method: http.MethodGet, path: "/v1/cluster"})
 }
 
+// Trouble sums up the problems that will soon stop the sale or lose data. Managers may ask, too.
+func (c *Client) Trouble(ctx context.Context) (*TroubleView, error) {
+	return fetch[TroubleView](ctx, c, &request{method: http.MethodGet, path: "/v1/trouble"})
+}
+
 // TransferLeadership hands leadership over to a node; "" is any other than the leader.
 func (c *Client) TransferLeadership(ctx context.Context, to cluster.NodeID) (*Transferred, error) {
 	return fetch[Transferred](ctx, c, &request{method: http.MethodPost, path: "/v1/cluster/leader",

@@ -73,6 +73,12 @@ type ClusterView struct {
 	cluster.Status
 }
 
+// TroubleView is the result of Trouble.
+type TroubleView struct {
+	Reply
+	Trouble string `json:"trouble"` // one sentence; "" if all is well
+}
+
 // Transferred is the result of TransferLeadership.
 type Transferred struct {
 	Reply

@@ -10,7 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// ProblemCode names a kind of problem of a node. Later versions may add codes.
+// ProblemCode names a kind of problem of a node, a front end or the cluster. Later versions may add codes.
 type ProblemCode string
 
 // Problems that keep a node from carrying the cluster.
@@ -41,7 +41,19 @@ const (
 	WrongClock       ProblemCode = "wrong_clock" // its clock differs from the other voters'
 )
 
-// ProblemCodes returns the codes that this version knows.
+// Problems of a front end and its server. It can also be Unreachable, or have CertificateExpired.
+const (
+	BackupFailing     ProblemCode = "backup_failing"     // the last backup, or its copy, has failed
+	BackupOverdue     ProblemCode = "backup_overdue"     // none has succeeded for too long
+	RenewalFailing    ProblemCode = "renewal_failing"    // the authority gives it no certificate for clients
+	CertificateEnding ProblemCode = "certificate_ending" // one from a file should have been replaced by now
+	KeysDiffer        ProblemCode = "keys_differ"        // its token keys or its ACME account are not those of the others
+)
+
+// TwoServers is the problem of a cluster that has two nodes, and stops without either.
+const TwoServers ProblemCode = "two_servers"
+
+// ProblemCodes returns the codes of nodes that this version knows.
 func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
@@ -50,11 +62,11 @@ func ProblemCodes() []ProblemCode {
 	}
 }
 
-// Problem is something that is wrong with a node.
+// Problem is something that is wrong with a server, or with the cluster.
 type Problem struct {
 	Code ProblemCode `json:"code"`
-	// Detail is for people. /readyz shows it to anybody, so it names no address and no path above the
-	// data folder.
+	// Detail is for people. /readyz shows that of a node to anybody, so it names no address and no path above
+	// the data folder.
 	Detail string `json:"detail"`
 }
 

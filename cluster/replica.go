@@ -256,6 +256,9 @@ type Status struct {
 	Level  Level      `json:"level,omitzero"` // 0 while no majority has reported it
 	ID     ID         `json:"id,omitzero"`
 	Nodes  []NodeView `json:"nodes"`
+
+	FrontEnds []FrontEndView `json:"frontEnds,omitempty"` // only those that have problems
+	Problems  Problems       `json:"problems,omitzero"`   // of the cluster as a whole
 }
 
 // NodeView is the status of one node as a front end sees it.

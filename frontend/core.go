@@ -41,6 +41,9 @@ type Config struct {
 	// Revoked gets the revocations for access.Verifier.SetRevocations: nil at once, then those that
 	// a majority has, whenever they change. Default: none.
 	Revoked func(map[string]time.Time)
+	// Bulletin describes this front end's server, for the status of all front ends. It is called concurrently.
+	// Default: the status shows no problems of front ends.
+	Bulletin func() cluster.Bulletin
 	// Logger is required.
 	Logger *slog.Logger
 	// Metrics registers the metrics. Default: there are none.
@@ -143,6 +146,7 @@ func assemble(config Config) *Core {
 		checker: &health.Checker{
 			Members: tracker, Writes: writer, StrikesOf: strikes.StrikesOf, Cities: asker.FirstCities,
 			KnowsVoid: revocations.isInformed, Workers: group, Logger: logger,
+			FrontEnd: config.ID, Bulletin: config.Bulletin, Void: revocations.lastVoid,
 		},
 		rollbacks: &rollbackWatch{
 			members: tracker, acknowledged: acknowledged, cities: asker.FirstCities, recheck: writer.Recheck,
@@ -162,6 +166,9 @@ func (c *Core) Run(ctx context.Context) {
 	c.workers.Start(func(ctx context.Context) { c.reader.Cities(ctx) })
 	if c.revocations.revoked != nil {
 		c.workers.Start(c.revocations.run)
+	}
+	if c.checker.Bulletin != nil {
+		c.workers.Start(c.checker.ExchangeBulletins)
 	}
 	<-ctx.Done()
 	c.workers.Stop()

@@ -16,11 +16,19 @@ type revocationWatch struct {
 	read    func(ctx context.Context) ([]cluster.Revocation, error)
 	revoked func(map[string]time.Time) // Config.Revoked; nil: nobody needs them
 
-	knowsVoid atomic.Bool // a majority has said what is void
+	void atomic.Pointer[map[string]time.Time] // nil until a majority has said what is void
 }
 
 // isInformed reports whether Config.Revoked has what it needs to check tokens.
-func (w *revocationWatch) isInformed() bool { return w.revoked == nil || w.knowsVoid.Load() }
+func (w *revocationWatch) isInformed() bool { return w.revoked == nil || w.void.Load() != nil }
+
+// lastVoid returns the revocations as far as they are known.
+func (w *revocationWatch) lastVoid() map[string]time.Time {
+	if void := w.void.Load(); void != nil {
+		return *void
+	}
+	return nil
+}
 
 // run calls Config.Revoked with what is void, first and whenever that changes. The
 // nodes' statuses say when there is news, and a majority says what it is. While the nodes cannot be
@@ -40,7 +48,7 @@ func (w *revocationWatch) run(ctx context.Context) {
 			continue
 		}
 		w.revoked(cluster.VoidBefore(revocations))
-		w.knowsVoid.Store(true)
+		w.void.Store(new(cluster.VoidBefore(revocations)))
 		known = newest
 	}
 }

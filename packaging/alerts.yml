@@ -125,7 +125,16 @@ groups:
           summary: "{{ $labels.instance }} drops log lines; check what reads its standard error."
 
       - alert: DemsBackupOverdue
-        expr: time() - (dems_backup_success_timestamp_seconds > 0) > 90 * 60
+        expr: >-
+          time() - (dems_backup_success_timestamp_seconds > 0) > 90 * 60
+          or max without (code) (dems_frontend_server_problem{code=~"backup_failing|backup_overdue"}) == 1
         labels: {severity: warning}
         annotations:
           summary: "The hourly backup on {{ $labels.instance }} has failed or has not run; see systemctl status dems-backup."
+
+      - alert: DemsServerProblem
+        expr: dems_frontend_server_problem{code=~"renewal_failing|keys_differ|two_servers"} == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}; see demsctl cluster status."

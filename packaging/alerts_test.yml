@@ -230,3 +230,23 @@ tests:
             exp_annotations:
               summary: "The hourly backup on a has failed or has not run; see systemctl status dems-backup."
       - {alertname: DemsBackupOverdue, eval_time: 125m, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_backup_success_timestamp_seconds{instance="a"}', values: 0x40}
+      - {series: 'dems_frontend_server_problem{instance="a",code="backup_failing"}', values: 1x40}
+      - {series: 'dems_frontend_server_problem{instance="a",code="keys_differ"}', values: 1x40}
+    alert_rule_test:
+      - alertname: DemsBackupOverdue
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "The hourly backup on a has failed or has not run; see systemctl status dems-backup."
+      - {alertname: DemsServerProblem, eval_time: 25m, exp_alerts: []}
+      - alertname: DemsServerProblem
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, code: keys_differ}
+            exp_annotations:
+              summary: "a reports the problem keys_differ; see demsctl cluster status."

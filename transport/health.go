@@ -23,10 +23,7 @@ const (
 var healthRPC = unary("health", nothingFields, healthFields,
 	func(handler replica.Server, ctx context.Context, _ nothing) (cluster.Health, error) {
 		health, err := handler.Health(ctx)
-		health.Problems = slices.Clone(health.Problems)
-		for i, problem := range health.Problems {
-			health.Problems[i].Detail = oneLine(problem.Detail)
-		}
+		health.Problems = asLines(health.Problems)
 		return health, err
 	})
 
@@ -36,12 +33,23 @@ func (r *Replica) Health(ctx context.Context) (cluster.Health, error) {
 }
 
 func healthFields(c *cluster.Codec, health *cluster.Health) {
-	cluster.List(c, &health.Problems, maxProblems, 1, func(c *cluster.Codec, problem *cluster.Problem) {
-		cluster.Text(c, &problem.Code, cluster.MaxNameBytes)
-		cluster.Text(c, &problem.Detail, maxDetailBytes)
-		c.Check(isLine(string(problem.Code)) && isLine(problem.Detail), "a problem that is no line of text")
-	})
+	cluster.List(c, &health.Problems, maxProblems, 1, problemFields)
 	cluster.List(c, &health.Silent, cluster.MaxRegistrations, 1, (*cluster.Codec).Node)
+}
+
+func problemFields(c *cluster.Codec, problem *cluster.Problem) {
+	cluster.Text(c, &problem.Code, cluster.MaxNameBytes)
+	cluster.Text(c, &problem.Detail, maxDetailBytes)
+	c.Check(isLine(string(problem.Code)) && isLine(problem.Detail), "a problem that is no line of text")
+}
+
+// asLines returns a copy of problems that problemFields accepts.
+func asLines(problems []cluster.Problem) []cluster.Problem {
+	problems = slices.Clone(problems)
+	for i := range problems {
+		problems[i].Detail = oneLine(problems[i].Detail)
+	}
+	return problems
 }
 
 // isLine reports whether a text is safe in JSON, in logs and on terminals.

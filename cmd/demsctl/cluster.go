@@ -3,12 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"dems"
 	"dems/client"
 	"dems/cluster"
 	"dems/cmd/demsctl/internal/cli"
@@ -37,9 +39,15 @@ func clusterCommand(p *cli.Program) *cobra.Command {
 	}
 	command.AddCommand(&cobra.Command{
 		Use:     "status",
-		Short:   "Show the leader, the level, and the state and problems of each node",
+		Short:   "Show the leader, the level, and the state and problems of each server",
 		Example: "  demsctl cluster status",
-		RunE: cli.Show(p, (*client.Client).ClusterStatus, func(page io.Writer, view *client.ClusterView) {
+		RunE: cli.Show(p, func(api *client.Client, ctx context.Context) (*client.ClusterView, error) {
+			view, err := api.ClusterStatus(ctx)
+			if errors.Is(err, dems.ForbiddenRole) {
+				noteTrouble(p, ctx, api)
+			}
+			return view, err
+		}, func(page io.Writer, view *client.ClusterView) {
 			writeCluster(page, view)
 			noteUnconfirmed(p, view)
 		}),
@@ -73,13 +81,20 @@ func writeCluster(page io.Writer, view *client.ClusterView) {
 	}
 
 	heading := "\nProblems:\n"
-	for _, node := range view.Nodes {
-		for _, problem := range node.Problems.All() {
-			head := fmt.Sprintf("  %s: %s: ", nodeLabel(&node), problem.Code)
+	list := func(whose string, problems cluster.Problems) {
+		for _, problem := range problems.All() {
+			head := fmt.Sprintf("  %s: %s: ", whose, problem.Code)
 			fmt.Fprintln(page, heading+cli.Fold(head, problem.Detail))
 			heading = ""
 		}
 	}
+	for _, node := range view.Nodes {
+		list(nodeLabel(&node), node.Problems)
+	}
+	for _, frontEnd := range view.FrontEnds {
+		list(frontEnd.ID, frontEnd.Problems)
+	}
+	list("cluster", view.Problems)
 
 	writeLevel(page, view)
 	for _, node := range view.Nodes {

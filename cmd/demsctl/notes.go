@@ -33,6 +33,13 @@ func noteTwoVoters(p *cli.Program, ctx context.Context, api *client.Client, chan
 	}
 }
 
+// noteTrouble tells a manager, who may not see the status, what is wrong.
+func noteTrouble(p *cli.Program, ctx context.Context, api *client.Client) {
+	if view, err := api.Trouble(ctx); err == nil && view.Trouble != "" {
+		p.Note(view.Trouble)
+	}
+}
+
 // noteUnconfirmed names --nodes if the front end reaches no majority of the voters, or knows none.
 func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 	voters, unreachable := 0, 0

@@ -1,10 +1,6 @@
 package main
 
-import (
-	"os"
-
-	"github.com/prometheus/client_golang/prometheus"
-)
+import "github.com/prometheus/client_golang/prometheus"
 
 // backupStamp returns the metric with the time of a file that the job of backups touches. Only that job knows
 // whether a backup has reached the disk and the other machine.
@@ -13,11 +9,5 @@ func backupStamp(path string) prometheus.Collector {
 		Name: "dems_backup_success_timestamp_seconds",
 		Help: "When the last backup on this machine was saved and copied, by --backup-stamp; 0 if there was none.",
 	}
-	return prometheus.NewGaugeFunc(options, func() float64 {
-		stamp, err := os.Stat(path)
-		if err != nil {
-			return 0
-		}
-		return float64(stamp.ModTime().Unix())
-	})
+	return prometheus.NewGaugeFunc(options, func() float64 { return float64(max(touched(path).Unix(), 0)) })
 }

@@ -78,7 +78,7 @@ or --plain-http where a proxy in front has TLS.`,
 	set.StringVar(&flags.pidDir, "pid-dir", "",
 		"a folder to write the process ID to, as a file named pid (default: none)")
 	set.StringVar(&flags.backupStamp, "backup-stamp", "",
-		"a file that is touched after each backup; the metrics show its time (default: none)")
+		"a file that is touched after each hourly backup, as FILE.failed is after a failure (default: none)")
 	set.BoolVar(&flags.serving.EnableFaults, "enable-faults", false,
 		"for drills: serve /v1/faults, by which operators can make nodes misbehave that have the flag, too")
 	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second, "how long a request may wait for a majority")
@@ -214,10 +214,13 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		}
 		defer removePID()
 	}
+	watch := &serverWatch{
+		backupStamp: flags.backupStamp, domain: flags.acme.Domain, started: time.Now(), certificates: certificates,
+	}
 	config := frontend.Config{
 		ID: flags.id, Address: flags.address(listener), Version: programVersion(), Nodes: flags.nodes,
 		Dial:   func(address string) cluster.Replica { return endpoint.Replica(address) },
-		Logger: logger, Metrics: registry, Revoked: endpoint.Revoke,
+		Logger: logger, Metrics: registry, Revoked: endpoint.Revoke, Bulletin: watch.bulletin,
 	}
 	var core *frontend.Core
 	background := append(ports.tasks, certificates.run)
@@ -231,7 +234,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 			endpoint.Revoke(void)
 			verifier.SetRevocations(void)
 		}
-		flags.serving.Verify, flags.serving.SignIns = verifier.Verify, verifier.SignIns
+		flags.serving.Verify, flags.serving.SignIns, watch.verifier = verifier.Verify, verifier.SignIns, verifier
 		background = append(background, verifier.Run)
 	}
 	if core, err = frontend.NewCore(config); err != nil {

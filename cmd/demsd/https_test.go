@@ -118,6 +118,10 @@ func TestACMEWithADomainThatPointsElsewhere(t *testing.T) {
 	startWithACME(t, authority, secure, "--redirect-listen", testport.Address(t))
 	awaitCheck(t, secure, "[-]certificate for clients failed: the authority does not find this server at "+testDomain)
 
+	if _, status, _ := ask(t, "https://"+secure+"/v1/cluster", ""); !strings.Contains(status, `"renewal_failing"`) {
+		t.Errorf("the status is %s", status)
+	}
+
 	authority.Requests.Store(0)
 	status, _, stderr := runDemsd(t, "health", "frontend", "--live", "--listen", secure, "--acme-domain", testDomain)
 	if n := authority.Requests.Load(); status != statusDone || n != 0 {

@@ -126,7 +126,8 @@ Every flag can also be given in the environment: --data-dir as DEMSD_DATA_DIR.`,
   demsd recover --help           # a backup from the one data folder that is left`,
 	}
 	root.PersistentFlags().String("log-level", "info", "how much is logged: debug, info, warn or error")
-	root.AddCommand(newDevCommand(), newNodeCommand(), newFrontEndCommand(), newPKICommand(), newHealthCommand(),
+	root.AddCommand(newDevCommand(), withProfiles(newNodeCommand()), withProfiles(newFrontEndCommand()),
+		newPKICommand(), newHealthCommand(),
 		newSetupCommand(), newRestoreCommand(), newRecoverCommand())
 	supportLegacy(root)
 	commandline.Finish(root, programVersion())

@@ -11,12 +11,14 @@ import {listen} from './common/input.js';
 import {LinkView, takeToken} from './link.js';
 import {mark} from './operator/loom.js';
 import {changed, html, render} from './common/markup.js';
+import {Notices} from './notices.js';
 import {finishSignIn} from './common/provider.js';
 import {Session} from './common/session.js';
 import {tab} from './common/storage.js';
 import {WhoView} from './who.js';
 
 const header = /** @type {HTMLElement} */ (document.getElementById('top'));
+const notices = /** @type {HTMLElement} */ (document.getElementById('notices'));
 const main = /** @type {HTMLElement} */ (document.getElementById('main'));
 
 /** wishKey names the link to an event with which somebody has come who is not signed in yet. */
@@ -39,6 +41,7 @@ class Frame {
    */
   constructor(credentials, problem) {
     this.session = new Session(credentials, (failure) => this.#reject(failure));
+    this.notices = new Notices(this.session);
     this.cluster = new ClusterView(this.session);
     const city = new CityView(this.session);
 
@@ -76,6 +79,7 @@ class Frame {
 
     document.title = `${view.title} · ${this.session.siteName || 'DEMS'}`;
     render(header, this.#header());
+    render(notices, this.notices.render());
     render(main, view.render());
   }
 
@@ -186,6 +190,7 @@ function enter(credentials, problem = '', user = undefined) {
 
   frame = new Frame(credentials, problem);
   frame.session.start();
+  frame.notices.start();
   changed();
 }
 

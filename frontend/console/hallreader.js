@@ -1,9 +1,13 @@
 // Reading the hall of an event without a token, for <dems-hall>.
 
+import {Connection} from './common/connection.js';
 import {hallOf} from './common/hall.js';
 import {deadline, either} from './common/time.js';
 
 /** @typedef {'noEvent' | 'noPlaces' | 'notPublic' | 'notAllowed' | 'down'} Problem */
+
+/** patience is for how many milliseconds an answer may fail to begin. Then the next poll asks again. */
+const patience = 5000;
 
 /** @type {Record<string, Problem>} */
 const problemsByCode = {
@@ -31,6 +35,7 @@ export class HallReader {
    */
   constructor(endpoint, event, signal) {
     this.endpoint = endpoint.replace(/\/+$/, '');
+    this.connection = new Connection(`${this.endpoint}/`);
     this.event = event;
     this.signal = signal;
   }
@@ -81,7 +86,11 @@ export class HallReader {
    * @param {string} path
    */
   #ask(path, method = 'GET') {
-    return fetch(`${this.endpoint}/${path}`, {method, cache: 'no-cache', signal: either(this.signal, deadline())});
+    const silent = new AbortController();
+    const alarm = setTimeout(() => silent.abort(), patience);
+    const signal = either(this.signal, silent.signal, deadline());
+    const answer = this.connection.fetch(`${this.endpoint}/${path}`, {method, cache: 'no-cache', signal});
+    return answer.finally(() => clearTimeout(alarm));
   }
 }
 

@@ -370,6 +370,7 @@ var validCalls = withExamples(map[string]call{
 	"putNode":            {method: "PUT", target: "/v1/cluster/nodes/n2", body: `{"address":"n2.example:7000"}`},
 	"removeNode":         {method: "DELETE", target: "/v1/cluster/nodes/n2"},
 	"putCity":            {method: "PUT", target: "/v1/cities/TOR", body: `{"name":"Old York"}`},
+	"getTrouble":         {method: "GET", target: "/v1/trouble"},
 	"getIncidents":       {method: "GET", target: "/v1/incidents?from=7"},
 	"getRevocations":     {method: "GET", target: "/v1/revocations"},
 	"revoke":             {method: "POST", target: "/v1/revocations", body: `{"subject":"MTLC0001"}`},

@@ -61,6 +61,7 @@ var roleTable = map[string]string{
 	"getTypes": "-✓✓✓✓✓✓", "getSettings": "-✓✓✓✓✓✓", "putSettings": "----✓--",
 	"getCityLog": "--✓✓✓--", "previewImport": "--✓----", "import": "--✓----", "drawQRCodes": "-✓✓--✓-",
 	"scanQRCode": "--✓---✓", "previewPlan": "--✓----",
+	"getTrouble": "--✓✓✓--",
 	"getCluster": "---✓✓--", "watchVotes": "---✓✓--", "getIncidents": "---✓✓--", "metrics": "---✓✓--", "saveSnapshot": "---✓✓--",
 	"upgradeCluster": "----✓--", "putNode": "----✓--", "removeNode": "----✓--", "putCity": "----✓--",
 	"getRevocations": "----✓--", "revoke": "----✓--",

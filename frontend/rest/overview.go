@@ -16,6 +16,8 @@ import (
 type overview struct {
 	cluster   reporter
 	catalogue *knownCatalogue
+
+	lastTrouble lastTrouble
 }
 
 type reporter interface {

@@ -89,6 +89,7 @@ func (h *Handler) otherRoutes() []route {
 			parameters: []string{"city", "eventType", "eventID", "from", "until", "available", "q", "limit", "after"}},
 		{method: http.MethodGet, path: "/v1/registry", may: known, serve: h.overview.registry},
 		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: h.overview.status},
+		{method: http.MethodGet, path: "/v1/trouble", may: managers | readers, serve: h.overview.trouble},
 		{method: http.MethodGet, path: "/v1/votes", may: readers, stream: true, serve: h.watchers.votes,
 			limits: limits{admission.Watchers}},
 		{method: http.MethodPost, path: "/v1/cluster/leader", may: operators, audited: true, body: bodyOf[transferBody],

@@ -298,6 +298,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"one city", testPageOneCity},
 		{"upload of a plan", testPageUploadsPlan},
 		{"links", testPageLinks},
+		{"notices", testPageNotices},
 		{"old browser", testPageOldBrowser},
 		{"manager's slips", testPageManagersSlips},
 		{"visitor's slips", testPageVisitorsSlips},

@@ -2,11 +2,14 @@
 
 import {endsWithChecksum} from './checksum.js';
 import {Clock} from './clock.js';
+import {Connection} from './connection.js';
 import {Failure} from './failure.js';
 import {deadline, either} from './time.js';
 
 /** root is the address of the front end. A proxy may serve it under any path. */
 const root = new URL('../../', import.meta.url);
+
+const connection = new Connection(root.href);
 
 /** fileTimeout is in milliseconds. A front end has received, compared and imported a file by then. */
 const fileTimeout = 110_000;
@@ -116,13 +119,13 @@ export class Api {
   async #send(method, path, proof, {body, file, headers, signal, as}) {
     const takesLong = as === 'backup' || as === 'stream';
     try {
-      return await fetch(new URL(`.${path}`, root), {
+      return await connection.fetch(new URL(`.${path}`, root), {
         method,
         headers: {...proof, ...headers, ...(body && {'Content-Type': 'application/json'})},
         body: file ?? (body && JSON.stringify(body)),
         cache: 'no-store',
         signal: either(this.ended, signal, takesLong ? undefined : deadline(file && fileTimeout)),
-      });
+      }, file !== undefined || as === 'backup');
     } catch {
       throw new Failure('This front end does not answer.');
     }

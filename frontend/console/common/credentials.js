@@ -70,6 +70,16 @@ export class Credentials {
     return Object.keys(this.headers).length === 0;
   }
 
+  /** areFromProvider reports whether the token names an issuer. Those of the cluster itself name none. */
+  get areFromProvider() {
+    try {
+      const claims = this.headers.Authorization.split('.')[1].replaceAll('-', '+').replaceAll('_', '/');
+      return Boolean(JSON.parse(atob(claims)).iss);
+    } catch {
+      return this.grant !== undefined;
+    }
+  }
+
   get areRenewable() {
     return Boolean(this.grant?.refreshToken);
   }

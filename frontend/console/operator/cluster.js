@@ -16,6 +16,7 @@ import {Topology} from './topology.js';
 import {list} from '../common/words.js';
 
 /** @typedef {import('./compare.js').Status} Status */
+/** @typedef {import('./compare.js').Troubled} Troubled */
 /** @typedef {import('../common/types.js').NodeStatus} NodeStatus */
 
 /**
@@ -94,15 +95,16 @@ export class ClusterView {
    * @param {Status} [previous]
    */
   async #loadStatus(signal, previous) {
-    /** @type {{nodes?: NodeStatus[], leader: string, level?: number}} */
-    const {nodes, leader, level} = await this.session.api.get('/v1/cluster', {}, signal);
+    /** @type {{nodes?: NodeStatus[], leader: string, level?: number, frontEnds?: Troubled[]} & Troubled} */
+    const {nodes, leader, level, frontEnds = [], problems: own} = await this.session.api.get('/v1/cluster', {}, signal);
     if (!nodes?.length) {
       throw new Failure('This front end has not reached any node yet.', 503, 'unavailable');
     }
 
     this.controls.follow(nodes, leader);
     document.documentElement.style.setProperty('--nodes', String(nodes.length));
-    return {nodes, leader, level, abreast: abreast(nodes, previous?.abreast)};
+    const others = own ? [...frontEnds, {id: 'Cluster', problems: own}] : frontEnds;
+    return {nodes, leader, level, others, abreast: abreast(nodes, previous?.abreast)};
   }
 
   /**
@@ -139,10 +141,10 @@ export class ClusterView {
 
     const columns = this.columns();
     return html`
-      ${this.#headline(status.nodes, columns)}
+      ${this.#headline(status, columns)}
       <div class="two">
         <div>
-          <div>${this.#stage()}${problems(status.nodes)}${this.topology.reminder(status)}</div>
+          <div>${this.#stage()}${problems(status)}${this.topology.reminder(status)}</div>
           <div>${loom(columns, status.leader, this.tape)}</div>
           ${this.topology.render(status)}
         </div>
@@ -158,11 +160,11 @@ export class ClusterView {
   }
 
   /**
-   * @param {NodeStatus[]} nodes
+   * @param {Status} status
    * @param {import('./compare.js').Column[]} columns
    */
-  #headline(nodes, columns) {
-    const [say, why] = this.#news(nodes) ?? condition(nodes, columns);
+  #headline({nodes, others}, columns) {
+    const [say, why] = this.#news(nodes) ?? condition(nodes, columns, others);
     const {wrong, failed} = this.meter.value ?? {};
     return html`
       <div class="say">
@@ -281,8 +283,9 @@ function membersOf(nodes) {
  * condition returns a headline about the nodes that most need attention, and its explanation.
  * @param {NodeStatus[]} nodes
  * @param {import('./compare.js').Column[]} columns
+ * @param {Troubled[]} others
  */
-function condition(nodes, columns) {
+function condition(nodes, columns, others) {
   const healthy = nodes.filter(({state}) => state === 'healthy');
   const goOn = `${names(healthy)} ${healthy.length === 1 ? 'goes' : 'go'} on.`;
   const rest = healthy.length * 2 > membersOf(nodes).length ? goOn : 'No majority of the nodes is healthy.';
@@ -319,6 +322,10 @@ function condition(nodes, columns) {
     return [`${names(troubled)} ${troubled.length === 1 ? 'needs' : 'need'} attention.`, `${rest} The cause is below.`];
   }
 
+  if (others.length > 0) {
+    return ['The servers need attention.', `${rest} The cause is below.`];
+  }
+
   if (nodes.length === 1) {
     return [`${nodes[0].id} is alone.`, 'No other node checks its answers, or keeps a copy of its data.'];
   }
@@ -329,9 +336,9 @@ function condition(nodes, columns) {
   ];
 }
 
-/** @param {NodeStatus[]} nodes */
-function problems(nodes) {
-  const items = nodes.flatMap((node) => (node.problems ?? []).map(({code, detail}) => html`
+/** @param {Status} status */
+function problems({nodes, others}) {
+  const items = [...nodes, ...others].flatMap((node) => (node.problems ?? []).map(({code, detail}) => html`
     <li><b>${node.id || node.address}</b> <span>${detail} <span class="id">${code}</span></span></li>`));
   return items.length > 0 && html`<ul class="note problems" data-key="problems" aria-label="Problems">${items}</ul>`;
 }

@@ -12,11 +12,14 @@ const verdicts = {ok: '= equal', odd: '≠ differs', guilty: 'Convicted', out: '
 
 /** @typedef {import('../common/types.js').NodeStatus} NodeStatus */
 
+/** @typedef {Pick<NodeStatus, 'id' | 'address' | 'problems'>} Troubled */
+
 /**
  * @typedef {object} Status
  * @property {string} leader
  * @property {number} [level]
  * @property {NodeStatus[]} nodes
+ * @property {Troubled[]} others the front ends that have problems, and the cluster if it has some as a whole
  * @property {NodeStatus[]} abreast the nodes that were at the same entry when all healthy ones last were
  */
 

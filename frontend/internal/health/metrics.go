@@ -13,8 +13,15 @@ var (
 		"1 while a node could carry the cluster if another one died, by node.", []string{"node"}, nil)
 	nodeProblemMetric = prometheus.NewDesc("dems_frontend_node_problem",
 		"1 while a node has a problem, by node and code.", []string{"node", "code"}, nil)
+	serverProblemMetric = prometheus.NewDesc("dems_frontend_server_problem",
+		"1 while this front end or its server has a problem, or the cluster has two servers, by code.", []string{"code"}, nil)
 	readyMetric = prometheus.NewDesc("dems_frontend_ready", "1 while the checks of /readyz pass.", nil, nil)
 )
+
+// serverCodes are the codes of serverProblemMetric. The ends of certificates have a metric of their own.
+var serverCodes = []cluster.ProblemCode{
+	cluster.BackupFailing, cluster.BackupOverdue, cluster.RenewalFailing, cluster.KeysDiffer, cluster.TwoServers,
+}
 
 // healthMetrics asks the nodes when the metrics are read. It implements prometheus.Collector.
 type healthMetrics struct{ checker *Checker }
@@ -25,6 +32,7 @@ func (c *Checker) Metrics() prometheus.Collector { return healthMetrics{c} }
 func (healthMetrics) Describe(to chan<- *prometheus.Desc) {
 	to <- nodeHealthyMetric
 	to <- nodeProblemMetric
+	to <- serverProblemMetric
 	to <- readyMetric
 }
 
@@ -47,6 +55,16 @@ func (m healthMetrics) Collect(to chan<- prometheus.Metric) {
 		for _, code := range cluster.ProblemCodes() {
 			gauge(nodeProblemMetric, node.Problems.Has(code), string(node.ID), string(code))
 		}
+	}
+
+	var own cluster.Problems
+	for _, frontEnd := range status.FrontEnds {
+		if frontEnd.ID == m.checker.FrontEnd {
+			own = frontEnd.Problems
+		}
+	}
+	for _, code := range serverCodes {
+		gauge(serverProblemMetric, own.Has(code) || status.Problems.Has(code), string(code))
 	}
 
 	ready := true

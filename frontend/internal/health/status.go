@@ -17,7 +17,7 @@ import (
 	"dems/quorum"
 )
 
-// Checker finds out how the nodes and this front end are. All its exported fields are required.
+// Checker finds out how the nodes and this front end are. All its exported fields but Bulletin are required.
 type Checker struct {
 	Members *members.Tracker
 	Writes  Prober
@@ -30,7 +30,12 @@ type Checker struct {
 	Workers   *work.Group
 	Logger    *slog.Logger
 
-	probe atomic.Pointer[probe] // under way; nil: none is
+	FrontEnd string // the ID of this one
+	Bulletin func() cluster.Bulletin
+	Void     func() map[string]time.Time // the revocations that are known
+
+	heard atomic.Pointer[[]cluster.Bulletin] // of other front ends, from each node
+	probe atomic.Pointer[probe]              // under way; nil: none is
 }
 
 // Prober knows whether the writes of this front end succeed.
@@ -81,8 +86,10 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 	}
 	if view.HasVoters() {
 		status.Level = max(view.Configuration.Topology.Level, cluster.Level1)
+		status.Problems = clusterProblems(status.Nodes)
 		ready = view.Configuration.Ready(peers)
 	}
+	status.FrontEnds = c.frontEnds()
 	return status, ready
 }
 

@@ -27,6 +27,13 @@ type Server interface {
 	lineage.Peer
 	ResultsAwaiter
 	Witness
+	Board
+}
+
+// Board is a replica by which front ends learn of each other's problems.
+type Board interface {
+	// Post keeps the bulletin of the front end that calls, and returns the latest of each other one.
+	Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bulletin, error)
 }
 
 // Witness is a replica that tells its peers about commands that fail.
@@ -81,6 +88,7 @@ func Complete(r cluster.Replica) Full {
 		Peer:           ability[lineage.Peer](r),
 		ResultsAwaiter: ability[ResultsAwaiter](r),
 		Witness:        ability[Witness](r),
+		Board:          ability[Board](r),
 		expecter:       ability[expecter](r),
 		redialer:       ability[redialer](r),
 		roundTripper:   ability[roundTripper](r),
@@ -104,6 +112,7 @@ type completed struct {
 	lineage.Peer
 	ResultsAwaiter
 	Witness
+	Board
 	expecter
 	redialer
 	roundTripper
@@ -167,6 +176,10 @@ func (unable) AwaitResults(context.Context, uint64, uint64) (cluster.BatchReply,
 
 func (unable) Testify(context.Context) (cluster.Testimony, error) {
 	return cluster.Testimony{}, lack("refuses no commands")
+}
+
+func (unable) Post(context.Context, cluster.Bulletin) ([]cluster.Bulletin, error) {
+	return nil, lack("keeps no bulletins")
 }
 
 func (unable) RoundTrip() (time.Duration, bool) { return 0, false }

@@ -34,6 +34,8 @@ type Gate struct {
 	}
 	// ReplaceFor has a node replaced in somebody's name.
 	ReplaceFor func(ctx context.Context, id cluster.NodeID, by string) error
+
+	board board
 }
 
 var _ replica.Server = (*Gate)(nil)

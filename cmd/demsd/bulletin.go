@@ -1,0 +1,111 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"time"
+
+	"dems/access"
+	"dems/cluster"
+)
+
+const (
+	// backupOverdueAfter is the hour between two backups, and time for one.
+	backupOverdueAfter = 90 * time.Minute
+	// failedSuffix makes of --backup-stamp the file that is touched after a failure.
+	failedSuffix = ".failed"
+	// endingWithin is how long before its end a certificate is a problem. Any renewal should have come earlier.
+	endingWithin = 21 * 24 * time.Hour
+)
+
+// serverWatch finds the problems that only the front end on a server can see.
+type serverWatch struct {
+	backupStamp  string // "" if the server makes no backups
+	domain       string // of certificates.managed
+	started      time.Time
+	certificates *certificates
+	verifier     *access.Verifier // nil without authentication
+}
+
+// bulletin implements frontend.Config.Bulletin.
+func (w *serverWatch) bulletin() cluster.Bulletin {
+	b := cluster.Bulletin{
+		Problems:    append(w.backupProblems(), w.certificateProblems()...),
+		IsPermanent: w.backupStamp != "" || w.domain != "",
+	}
+	if w.verifier != nil {
+		b.TokenKeys = w.verifier.KeysDigest()
+	}
+	if manager := w.certificates.managed; manager != nil {
+		b.Domain, b.Account = w.domain, manager.Thumbprint()
+	}
+	return b
+}
+
+func (w *serverWatch) backupProblems() []cluster.Problem {
+	if w.backupStamp == "" {
+		return nil
+	}
+
+	succeeded := touched(w.backupStamp)
+	since, last := succeeded, "The last good one is from "+succeeded.UTC().Format(time.RFC3339)
+	if succeeded.IsZero() {
+		since, last = w.started, "None has ever succeeded"
+		if tried := touched(filepath.Dir(w.backupStamp)); !tried.IsZero() && tried.Before(since) {
+			since = tried // a restart of the front end must not hide it
+		}
+	}
+
+	switch {
+	case touched(w.backupStamp + failedSuffix).After(succeeded):
+		return []cluster.Problem{cluster.Problemf(cluster.BackupFailing,
+			"The last backup on its server, or the copy of it, has failed. %s; see journalctl -u dems-backup there.", last)}
+	case time.Since(since) > backupOverdueAfter:
+		return []cluster.Problem{cluster.Problemf(cluster.BackupOverdue,
+			"The hourly backup on its server is overdue. %s; see systemctl status 'dems-backup.*' there.", last)}
+	}
+	return nil
+}
+
+// touched returns when a file was last changed, or the zero time.
+func touched(path string) time.Time {
+	info, err := os.Stat(path)
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}
+
+func (w *serverWatch) certificateProblems() (problems []cluster.Problem) {
+	add := func(code cluster.ProblemCode, format string, arguments ...any) {
+		problems = append(problems, cluster.Problemf(code, format, arguments...))
+	}
+
+	for _, each := range w.certificates.all {
+		ends, notice := each.NotAfter(), endingWithin
+		advice := "Run demsd pki renew; after demsd setup, see journalctl -u dems-renew"
+		if web, ok := each.certificate.(*webCertificate); ok {
+			notice = min(notice, ends.Sub(web.current.Load().Leaf.NotBefore)/4) // some last only days
+			advice = "Replace the files of --tls-cert and --tls-key"
+		}
+
+		switch left, at := time.Until(ends), ends.UTC().Format(time.RFC3339); {
+		case left < 0:
+			add(cluster.CertificateExpired, "Its certificate for %s expired at %s. %s.", each.towards, at, advice)
+		case left < notice:
+			add(cluster.CertificateEnding, "Its certificate for %s ends at %s. %s.", each.towards, at, advice)
+		}
+	}
+
+	if manager := w.certificates.managed; manager != nil {
+		switch err, ends := manager.Problem(), manager.NotAfter(); {
+		case err == nil:
+		case time.Now().After(ends):
+			add(cluster.RenewalFailing, "It has no valid certificate for clients: %v.", err)
+		default:
+			add(cluster.RenewalFailing, "Its certificate for clients ends at %s, and does not renew: %v.",
+				ends.UTC().Format(time.RFC3339), err)
+		}
+	}
+	return problems
+}

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/cluster"
+)
+
+func wantProblem(t *testing.T, w *serverWatch, want string) {
+	t.Helper()
+	got := cluster.NewProblems(w.bulletin().Problems...).String()
+	if code, _, _ := strings.Cut(got, ":"); code != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestProblemsOfBackups(t *testing.T) {
+	w := &serverWatch{backupStamp: filepath.Join(t.TempDir(), "stamp"), started: time.Now(), certificates: &certificates{}}
+	touch := func(suffix string, ago time.Duration) {
+		path, at := w.backupStamp+suffix, time.Now().Add(-ago)
+		if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Chtimes(path, at, at)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	wantProblem(t, w, "")
+	w.started = w.started.Add(-2 * time.Hour)
+	wantProblem(t, w, "backup_overdue")
+	touch(failedSuffix, 3*time.Hour)
+	wantProblem(t, w, "backup_failing")
+	touch("", 2*time.Hour)
+	wantProblem(t, w, "backup_overdue")
+	touch("", time.Hour)
+	wantProblem(t, w, "")
+	touch(failedSuffix, 0)
+	wantProblem(t, w, "backup_failing")
+}
+
+func TestProblemsOfCertificates(t *testing.T) {
+	for days, want := range map[int]string{22: "", 20: "certificate_ending", -1: "certificate_expired"} {
+		all := &certificates{logger: slog.New(slog.DiscardHandler), registry: newRegistry()}
+		all.add("servers", &plannedCertificate{expires: time.Now().AddDate(0, 0, days)})
+		wantProblem(t, &serverWatch{certificates: all}, want)
+	}
+}

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/pprof"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dems/internal/program/socket"
+)
+
+// withProfiles gives the command of a server the flag --pprof-socket. A socket needs no token, so it also serves
+// while the server starts or has no majority, and no network reaches it.
+func withProfiles(command *cobra.Command) *cobra.Command {
+	path := command.Flags().String("pprof-socket", "",
+		"serve Go's profiles on a Unix socket at this path, to root and this user only (default: none)")
+
+	serve := command.RunE
+	command.RunE = func(command *cobra.Command, arguments []string) error {
+		if *path != "" {
+			stop, err := startProfiles(*path)
+			if err != nil {
+				return fmt.Errorf("--pprof-socket: %w", err)
+			}
+			defer stop()
+		}
+		return serve(command, arguments)
+	}
+	return command
+}
+
+func startProfiles(path string) (stop func(), err error) {
+	listener, err := socket.Listen(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Chmod(path, 0o600); err != nil { // also refuses an abstract socket, which anybody could use
+		_ = listener.Close() // nothing was served
+		return nil, err
+	}
+
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
+	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
+	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+
+	return startAll([]func(context.Context){func(ctx context.Context) {
+		if err := serveUntil(ctx, server, listener, 0); err != nil {
+			slog.Error("--pprof-socket is no longer served", "error", err)
+		}
+	}}), nil
+}

@@ -1,0 +1,140 @@
+package health
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/internal/wait"
+)
+
+const (
+	// postInterval is how soon the problems of one front end reach the nodes, and from there another front end.
+	postInterval = 2 * time.Second
+	// missedAfter is how long a front end may be silent, as for a restart.
+	missedAfter = 15 * time.Second
+)
+
+// ExchangeBulletins keeps this front end and the others informed of each other, until ctx ends.
+func (c *Checker) ExchangeBulletins(ctx context.Context) {
+	for wait.For(ctx, postInterval) {
+		own := c.Bulletin()
+		post := func(ctx context.Context, n *members.Node) ([]cluster.Bulletin, error) {
+			ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
+			defer cancel()
+			return n.Replica.Post(ctx, own)
+		}
+
+		var heard []cluster.Bulletin
+		for _, got := range members.All(ctx, c.Workers, c.Members.View().Distinct(), post) {
+			if got.Err == nil { // a node that is down has its own problem, and an older one keeps no bulletins
+				heard = append(heard, got.Value...)
+			}
+		}
+		c.heard.Store(&heard)
+	}
+}
+
+// frontEnds returns the front ends that have problems.
+func (c *Checker) frontEnds() []cluster.FrontEndView {
+	if c.Bulletin == nil {
+		return nil
+	}
+	all := []cluster.Bulletin{c.Bulletin()}
+	all[0].FrontEnd = c.FrontEnd
+	if heard := c.heard.Load(); heard != nil {
+		all = append(all, *heard...)
+	}
+	return assessFrontEnds(all, c.Void())
+}
+
+// assessFrontEnds judges each front end by its newest bulletin. Void has the revocations.
+func assessFrontEnds(all []cluster.Bulletin, void map[string]time.Time) (views []cluster.FrontEndView) {
+	newest := map[string]cluster.Bulletin{}
+	for _, b := range all {
+		if known, ok := newest[b.FrontEnd]; !ok || b.Age < known.Age {
+			newest[b.FrontEnd] = b
+		}
+	}
+	running := slices.DeleteFunc(slices.Collect(maps.Values(newest)), isMissed)
+
+	for _, id := range slices.Sorted(maps.Keys(newest)) {
+		b := newest[id]
+		isRetired := time.Since(void["frontend/"+id]) < b.Age+missedAfter // revoked since it was last heard
+
+		var problems []cluster.Problem
+		switch {
+		case !isMissed(b):
+			problems = slices.Concat(b.Problems, keyProblems(b, running))
+		case b.IsPermanent && !isRetired:
+			problems = append(problems, cluster.Problemf(cluster.Unreachable, "No node has heard from this front end for %v. "+
+				"Start it, or take its address out of DNS: until then clients are delayed, and certificates may not renew. "+
+				"If it is gone for good, revoke frontend/%s.", b.Age, id))
+		}
+		if len(problems) > 0 {
+			views = append(views, cluster.FrontEndView{ID: id, Problems: cluster.NewProblems(problems...)})
+		}
+	}
+	return views
+}
+
+func isMissed(b cluster.Bulletin) bool { return b.Age > missedAfter }
+
+// keyProblems compares the keys of own with those of all running front ends.
+func keyProblems(own cluster.Bulletin, running []cluster.Bulletin) (problems []cluster.Problem) {
+	tokenKeys, accounts := map[string]string{}, map[string]string{}
+	for _, b := range running {
+		tokenKeys[b.FrontEnd] = b.TokenKeys
+		if b.Domain == own.Domain {
+			accounts[b.FrontEnd] = b.Account
+		}
+	}
+
+	if others := outvoting(own.TokenKeys, tokenKeys); others != "" {
+		problems = append(problems, cluster.Problemf(cluster.KeysDiffer, "Its token keys differ from those of %s, so a "+
+			"sign-in may work on some servers only. Give every server the same tokens*.pub.", others))
+	}
+	if others := outvoting(own.Account, accounts); others != "" {
+		problems = append(problems, cluster.Problemf(cluster.KeysDiffer, "Its ACME account differs from that of %s, so "+
+			"certificates may not renew. Copy account.key from there into its --acme-dir, and restart it.", others))
+	}
+	return problems
+}
+
+// outvoting lists the front ends whose key is not own, unless most have own. An empty key is not compared.
+func outvoting(own string, keys map[string]string) string {
+	var others []string
+	same := 0
+	for _, id := range slices.Sorted(maps.Keys(keys)) {
+		switch keys[id] {
+		case "":
+		case own:
+			same++
+		default:
+			others = append(others, id)
+		}
+	}
+	if own == "" || same > len(others) {
+		return ""
+	}
+	return strings.Join(others, ", ")
+}
+
+// clusterProblems returns the problems that no single server has. A node that is being replaced still counts.
+func clusterProblems(nodes []cluster.NodeView) cluster.Problems {
+	count := 0
+	for _, node := range nodes {
+		if node.Phase != cluster.Joining {
+			count++
+		}
+	}
+	if count != 2 {
+		return cluster.Problems{}
+	}
+	return cluster.NewProblems(cluster.Problemf(cluster.TwoServers, "Two servers are less safe than one: losing either "+
+		"stops sales. Add a third, with demsd join or demsctl cluster add."))
+}

@@ -1,0 +1,51 @@
+package health
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"dems/cluster"
+)
+
+func TestProblemsOfFrontEnds(t *testing.T) {
+	type b = cluster.Bulletin
+	failing := []cluster.Problem{{Code: cluster.BackupFailing}}
+	void := map[string]time.Time{"frontend/retired": time.Now(), "frontend/reissued": time.Now().AddDate(0, 0, -1)}
+	for want, all := range map[string][]b{
+		"c keys_differ": {{FrontEnd: "a", TokenKeys: "1"}, {FrontEnd: "b", TokenKeys: "1"}, {FrontEnd: "c", TokenKeys: "2"}},
+		"a keys_differ, b keys_differ": {
+			{FrontEnd: "a", Domain: "x", Account: "1"}, {FrontEnd: "b", Domain: "x", Account: "2"},
+			{FrontEnd: "c", Domain: "y", Account: "3"},
+		},
+		"b backup_failing": {
+			{FrontEnd: "a", Age: time.Second, Problems: failing}, {FrontEnd: "a"},
+			{FrontEnd: "b", Problems: failing}, {FrontEnd: "b", Age: time.Hour, IsPermanent: true},
+		},
+		"down unreachable, reissued unreachable": {
+			{FrontEnd: "a", TokenKeys: "1"}, {FrontEnd: "open"}, {FrontEnd: "pod", Age: time.Hour, TokenKeys: "2", Problems: failing},
+			{FrontEnd: "down", Age: time.Hour, IsPermanent: true}, {FrontEnd: "retired", Age: time.Hour, IsPermanent: true},
+			{FrontEnd: "reissued", Age: time.Hour, IsPermanent: true},
+		},
+	} {
+		var got []string
+		for _, view := range assessFrontEnds(all, void) {
+			for _, problem := range view.Problems.All() {
+				got = append(got, view.ID+" "+string(problem.Code))
+			}
+		}
+		if strings.Join(got, ", ") != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestTwoServers(t *testing.T) {
+	nodes := []cluster.NodeView{{Phase: cluster.Joining}}
+	for joined := 1; joined <= 3; joined++ {
+		nodes = append(nodes, cluster.NodeView{Phase: cluster.Joined})
+		if got := clusterProblems(nodes); got.Has(cluster.TwoServers) != (joined == 2) {
+			t.Errorf("%d have joined: %q", joined, got)
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package transport
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/peer/replica"
+)
+
+// maxBulletinProblems is how many problems a front end may report.
+const maxBulletinProblems = 8
+
+var bulletinRPC = unary("bulletin", bulletinFields, bulletinsFields, replica.Server.Post)
+
+// Post leaves a front end's bulletin with the node, and returns those of the other front ends.
+func (r *Replica) Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bulletin, error) {
+	own.Problems = asLines(own.Problems)
+	return bulletinRPC.ask(ctx, r, own)
+}
+
+func bulletinsFields(c *cluster.Codec, all *[]cluster.Bulletin) {
+	cluster.List(c, all, cluster.MaxBulletins, 1, bulletinFields)
+}
+
+func bulletinFields(c *cluster.Codec, b *cluster.Bulletin) {
+	cluster.List(c, &b.Problems, maxBulletinProblems, 1, problemFields)
+	for _, text := range []*string{&b.TokenKeys, &b.Domain, &b.Account, &b.FrontEnd} {
+		cluster.Text(c, text, cluster.MaxNameBytes)
+		c.Check(isLine(*text), "a name that is no line of text")
+	}
+	c.Flag(&b.IsPermanent)
+
+	seconds := int(b.Age / time.Second)
+	cluster.Integer(c, &seconds, math.MaxInt32)
+	if c.Reading() {
+		b.Age = time.Duration(seconds) * time.Second
+	}
+}
