@@ -39,7 +39,8 @@ func (n *Name) startCheck() <-chan struct{} {
 	}
 
 	n.checking, n.restUntil = make(chan struct{}), time.Time{}
-	go n.checkAll(n.address, inUse)
+	address := n.address
+	go n.checkAll(address, inUse)
 	return n.checking
 }
 
