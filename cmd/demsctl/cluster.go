@@ -43,7 +43,7 @@ func clusterCommand(p *cli.Program) *cobra.Command {
 		Example: "  demsctl cluster status",
 		RunE: cli.Show(p, func(api *client.Client, ctx context.Context) (*client.ClusterView, error) {
 			view, err := api.ClusterStatus(ctx)
-			if errors.Is(err, dems.ForbiddenRole) {
+			if errors.Is(err, dems.ForbiddenRole) && strings.Contains(err.Error(), "manager") { // it names the token's role
 				noteTrouble(p, ctx, api)
 			}
 			return view, err

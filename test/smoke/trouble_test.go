@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"dems"
 	"dems/access"
 	"dems/test/internal/harness"
 )
@@ -34,9 +35,13 @@ func TestTroubleOfAnotherServer(t *testing.T) {
 		})
 	}
 
-	var told struct{ Trouble string }
-	c.DecodeAs("TORM0001", "/v1/trouble", &told)
-	if !strings.Contains(told.Trouble, "that backups are not working, and that the servers have different keys, and that two") {
-		t.Errorf("a manager is told %q", told.Trouble)
+	manager, _ := dems.ParseUserID("TORM0001")
+	token, err := c.Tokens()(manager)
+	file := filepath.Join(own, "manager.token")
+	harness.MustSucceed(t, errors.Join(err, os.WriteFile(file, []byte(token), 0o600)))
+	said := harness.RunDemsctl(t, "", "--endpoint", c.URL, "--token-file", file, "cluster", "status").Stderr
+	const want = "that backups are not working, and that the servers have different keys, and that two servers"
+	if !strings.Contains(strings.Join(strings.Fields(said), " "), want) {
+		t.Errorf("a manager is told %q", said)
 	}
 }
