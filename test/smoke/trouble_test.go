@@ -5,6 +5,7 @@ package smoke
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -37,11 +38,12 @@ func TestTroubleOfAnotherServer(t *testing.T) {
 
 	manager, _ := dems.ParseUserID("TORM0001")
 	token, err := c.Tokens()(manager)
-	file := filepath.Join(own, "manager.token")
-	harness.MustSucceed(t, errors.Join(err, os.WriteFile(file, []byte(token), 0o600)))
-	said := harness.RunDemsctl(t, "", "--endpoint", c.URL, "--token-file", file, "cluster", "status").Stderr
+	harness.MustSucceed(t, err)
+	status := exec.CommandContext(t.Context(), harness.Demsctl(), "--endpoint", c.URL, "--log-dir", own, "cluster", "status")
+	status.Env = []string{"DEMS_TOKEN=" + token}
+	said, _ := status.CombinedOutput() // the status itself is refused
 	const want = "that backups are not working, and that the servers have different keys, and that two servers"
-	if !strings.Contains(strings.Join(strings.Fields(said), " "), want) {
+	if !strings.Contains(strings.Join(strings.Fields(string(said)), " "), want) {
 		t.Errorf("a manager is told %q", said)
 	}
 }
