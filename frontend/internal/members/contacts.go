@@ -1,6 +1,7 @@
 package members
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -102,12 +103,15 @@ func (v *View) needs(n *Node, before *cluster.Topology, rumoured []cluster.Site)
 	topology := &v.Configuration.Topology
 	site := topology.Site(n.Name())
 	isThere := func(s cluster.Site) bool { return n.mayBe(s) }
+	isSole := slices.Equal(topology.Nodes(cluster.Joined), []cluster.NodeID{site.Node})
 
 	switch {
 	case site.Phase == cluster.Removed:
 		return false
 	case slices.ContainsFunc(topology.Sites, isThere), slices.ContainsFunc(rumoured, isThere):
 		return true
+	case isSole && isLoopback(n.Address) && !isLoopback(site.Address):
+		return true // a sole server sells on if the address for other servers stops working
 	case n.Name() == "": // it may be another address of a node that is missing
 		return !n.Peer().Hearsay && slices.ContainsFunc(topology.Nodes(cluster.Joined), func(id cluster.NodeID) bool {
 			return !v.reaches(id)
@@ -116,6 +120,11 @@ func (v *View) needs(n *Node, before *cluster.Topology, rumoured []cluster.Site)
 		return false
 	}
 	return n.Peer().Answers || !v.reaches(site.Node)
+}
+
+func isLoopback(address string) bool {
+	parsed, err := netip.ParseAddrPort(address)
+	return err == nil && parsed.Addr().IsLoopback()
 }
 
 // mayBe reports whether the node has the address of a site, and no other ID.
