@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -186,4 +187,19 @@ func TestRenew(t *testing.T) {
 	if status, _, stderr := runDemsd(t, "pki", "renew", "--dir", t.TempDir()); status != statusFailed || !strings.Contains(stderr, "no certificate") {
 		t.Errorf("an empty folder: status %d, said %q", status, stderr)
 	}
+}
+
+func TestRenewOnlyWhatIsDue(t *testing.T) {
+	authority, dir := pkiFolders(t)
+	synctest.Test(t, func(t *testing.T) {
+		makeAll(t, authority, dir)
+		for _, want := range []int{0, 4, 0} {
+			time.Sleep(350 * 24 * time.Hour)
+			status, stdout, stderr := runDemsd(t, "pki", "renew", "--due", "--authority-dir", authority, "--dir", dir)
+			if status != statusDone || strings.Count(stdout, "made a certificate") != want {
+				t.Errorf("want %d renewals: status %d, said %q and %q", want, status, stdout, stderr)
+			}
+		}
+		expectLoadable(t, dir)
+	})
 }

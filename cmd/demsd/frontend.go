@@ -29,7 +29,7 @@ type frontEndFlags struct {
 	id, listen, url, pkiDir, pidDir, issuers, issuersCAFile, tlsCert, tlsKey string
 
 	acme                        acmeFlags
-	backupStamp                 string
+	backupStamp, membersFile    string
 	redirectListen, socket      string
 	nodes                       []string
 	plainHTTP, noAuthentication bool
@@ -57,6 +57,8 @@ or --plain-http where a proxy in front has TLS.`,
 	set.StringVar(&flags.listen, "listen", defaultListen, "HOST:PORT to serve REST on (TCP)")
 	set.StringSliceVar(&flags.nodes, "nodes", nil,
 		"the cluster's nodes as HOST:PORT,…, for first contact; the front end follows later changes (required)")
+	set.StringVar(&flags.membersFile, "members-file", "",
+		"that of the node on this machine; it adds the other members if --nodes names only that node (default: none)")
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "the folder with the cluster's certificates and tokens*.pub")
 	flags.addAdmissionFlags(command)
 	set.StringVar(&flags.issuersCAFile, "issuers-ca-file", "",
@@ -218,7 +220,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		backupStamp: flags.backupStamp, domain: flags.acme.Domain, started: time.Now(), certificates: certificates,
 	}
 	config := frontend.Config{
-		ID: flags.id, Address: flags.address(listener), Version: programVersion(), Nodes: flags.nodes,
+		ID: flags.id, Address: flags.address(listener), Version: programVersion(), Nodes: flags.contacts(),
 		Dial:   func(address string) cluster.Replica { return endpoint.Replica(address) },
 		Logger: logger, Metrics: registry, Revoked: endpoint.Revoke, Bulletin: watch.bulletin,
 	}
@@ -240,7 +242,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	if core, err = frontend.NewCore(config); err != nil {
 		return usageError{err}
 	}
-	logger.Info("front end", "url", flags.address(listener), "nodes", flags.nodes)
+	logger.Info("front end", "url", flags.address(listener), "nodes", config.Nodes)
 	checked := certified{core, certificates}
 	return flags.serveClients(ctx, checked, listener, ports.tls, append(background, core.Run, watchdog(checked.isAlive)))
 }

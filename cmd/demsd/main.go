@@ -119,6 +119,7 @@ request and clients get only what a majority of the nodes answered.
 Every flag can also be given in the environment: --data-dir as DEMSD_DATA_DIR.`,
 		Example: `  demsd dev                      # a whole cluster on this machine
   demsd setup --help             # a box office on one server
+  demsd join --help              # a further server for it
   demsd node --help              # one node of a real cluster
   demsd frontend --help          # a front end of a real cluster
   demsd pki --help               # the certificates that both need
@@ -128,7 +129,7 @@ Every flag can also be given in the environment: --data-dir as DEMSD_DATA_DIR.`,
 	root.PersistentFlags().String("log-level", "info", "how much is logged: debug, info, warn or error")
 	root.AddCommand(newDevCommand(), withProfiles(newNodeCommand()), withProfiles(newFrontEndCommand()),
 		newPKICommand(), newHealthCommand(),
-		newSetupCommand(), newRestoreCommand(), newRecoverCommand())
+		newSetupCommand(), newInviteCommand(), newJoinCommand(), newGoAloneCommand(), newRestoreCommand(), newRecoverCommand())
 	supportLegacy(root)
 	commandline.Finish(root, programVersion())
 	return root

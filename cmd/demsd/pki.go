@@ -93,7 +93,8 @@ other servers stay as they are, and none of them has to be restarted.`,
 }
 
 func newPKIRenewCommand(flags *certificateStore) *cobra.Command {
-	return &cobra.Command{
+	var onlyDue bool
+	renew := &cobra.Command{
 		Use:   "renew",
 		Short: "Renew every certificate in a folder",
 		Long: `renew makes new certificates for the keys of all servers whose certificates are in the folder. The
@@ -102,12 +103,17 @@ keys need not be there. Servers read their certificates again by themselves: not
 		RunE: func(command *cobra.Command, _ []string) error {
 			store := flags.withDefault()
 			servers, err := store.servers()
+			if onlyDue && len(servers) > 0 { // a stray file must not let the servers' certificates expire
+				return errors.Join(store.issue(command.OutOrStdout(), slices.DeleteFunc(servers, store.lastsLong)), err)
+			}
 			if err != nil {
 				return err
 			}
 			return store.issue(command.OutOrStdout(), servers)
 		},
 	}
+	renew.Flags().BoolVar(&onlyDue, "due", false, "renew only the certificates that end within 60 days")
+	return renew
 }
 
 func newPKIAllCommand(flags *certificateStore) *cobra.Command {
@@ -173,7 +179,7 @@ func (s *certificateStore) withDefault() certificateStore {
 	return certificateStore{authorityDir: cmp.Or(s.authorityDir, s.dir), dir: s.dir}
 }
 
-// servers returns the servers whose certificates are in the folder.
+// servers returns the servers whose certificates are in the folder, also beside an error about other files.
 func (s certificateStore) servers() (all []identity, err error) {
 	files, err := fs.Glob(os.DirFS(filepath.Clean(s.dir)), "*.crt")
 	if err != nil {
@@ -187,15 +193,21 @@ func (s certificateStore) servers() (all []identity, err error) {
 		if _, err := transport.Expires(s.dir, who.role, who.id); err != nil {
 			who.role = transport.RoleFrontEnd
 		}
-		if _, err := transport.Expires(s.dir, who.role, who.id); err != nil {
-			return nil, err
+		if _, stray := transport.Expires(s.dir, who.role, who.id); stray != nil {
+			err = errors.Join(err, stray)
+			continue
 		}
 		all = append(all, who)
 	}
-	if len(all) == 0 {
+	if len(all) == 0 && err == nil {
 		return nil, fmt.Errorf("no certificate of a server is in %s", s.dir)
 	}
-	return all, nil
+	return all, err
+}
+
+func (s certificateStore) lastsLong(who identity) bool {
+	expires, err := transport.Expires(s.dir, who.role, who.id)
+	return err == nil && time.Until(expires) >= transport.RenewalPeriod
 }
 
 // issue makes or renews certificates, and says so.

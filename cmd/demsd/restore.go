@@ -19,7 +19,7 @@ import (
 
 func newRestoreCommand() *cobra.Command {
 	var from, dataDir, cities string
-	var inPlace bool
+	var inPlace, othersStopped bool
 	command := &cobra.Command{
 		Use:   "restore",
 		Short: "Make a data folder of a new cluster from a backup",
@@ -36,9 +36,10 @@ Events, bookings, holds, waiting lists, idempotency keys, incidents and the hist
 were. If the backup is without some history, the cluster's begins after that. The new cluster has
 the level of the backup, and its own ID, nodes, front ends and sessions.
 
-On the one server of demsd setup, --in-place does everything: it checks and unpacks the backup, stops
+On a server of demsd setup, --in-place does everything: it checks and unpacks the backup, stops
 the services, sets the former data aside, and starts them. If the backup or the node fails, the
-server keeps the data that it had.`,
+server keeps the data that it had. One of several servers needs --others-stopped, and is a sole one
+afterwards: join the others again.`,
 		Example: `  demsd restore --from tonight.backup --in-place
   demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,
@@ -56,7 +57,7 @@ server keeps the data that it had.`,
 		},
 		RunE: func(command *cobra.Command, _ []string) error {
 			if inPlace {
-				return restoreInPlace(command, from, cities)
+				return restoreInPlace(command, from, cities, othersStopped)
 			}
 			return restore(command.Context(), from, dataDir, cities, command.OutOrStdout())
 		},
@@ -65,6 +66,7 @@ server keeps the data that it had.`,
 	set.StringVar(&from, "from", "", "the backup (required)")
 	set.StringVar(&dataDir, "data-dir", "", "the folder to make (required without --in-place)")
 	set.BoolVar(&inPlace, "in-place", false, "restore the Debian package's node on this machine, and keep its former data")
+	set.BoolVar(&othersStopped, "others-stopped", false, "with --in-place: "+othersStoppedUsage)
 	set.StringVar(&cities, "cities", "",
 		"refuse a backup of a cluster with other cities (default: take those of the backup)")
 	return command

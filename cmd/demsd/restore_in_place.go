@@ -18,12 +18,12 @@ import (
 const restoreTimeout = 5 * time.Minute
 
 // restoreInPlace restores a backup for the node of the Debian package.
-func restoreInPlace(command *cobra.Command, from, cities string) error {
+func restoreInPlace(command *cobra.Command, from, cities string, othersStopped bool) error {
 	ctx, stop := commandline.UntilHangup(command.Context())
 	defer stop()
 
 	var contents backup.Contents
-	restored, err := newHost(command, restoreTimeout).Restore(ctx, func(dir string) (err error) {
+	restored, err := newHost(command, restoreTimeout).Restore(ctx, othersStopped, func(dir string) (err error) {
 		contents, err = restoreFolder(ctx, from, dir, cities)
 		return err
 	})
@@ -35,7 +35,7 @@ func restoreInPlace(command *cobra.Command, from, cities string) error {
 	}
 
 	_, unwritten := fmt.Fprint(command.OutOrStdout(), describeRestored(from, restored.Dir, &contents),
-		describeContents(&contents), describeFormer(restored))
+		describeContents(&contents), describeFormer(restored), describeOthers(restored))
 	return errors.Join(err, unwritten)
 }
 
@@ -63,6 +63,10 @@ func describeFormer(restored *host.Restored) string {
 		fmt.Fprintf(&text, `The former data is kept in %[1]s, and logs/ there lists what happened. To go back to it:
   demsd recover --data-dir %[1]s --to former.backup && demsd restore --in-place --from former.backup
 `, quote.Shell(restored.Former))
+	}
+	if len(restored.Leftovers) > 0 {
+		fmt.Fprintf(&text, "Earlier runs have left these folders. If one was interrupted, the later sales are there:\n  %s\n",
+			strings.Join(restored.Leftovers, "\n  "))
 	}
 	return text.String()
 }

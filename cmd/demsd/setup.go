@@ -16,7 +16,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/term"
 
 	"dems"
 	"dems/cluster"
@@ -27,7 +26,7 @@ import (
 	"dems/transport"
 )
 
-// rootVariable names a folder that stands for the machine, in tests of setup and restore --in-place.
+// rootVariable names a folder that stands for the machine, in tests of the commands that manage it.
 const rootVariable = "DEMSD_TEST_ROOT"
 
 // winterZones are names that people use for a place's time all year, and that the tz database takes literally.
@@ -35,10 +34,10 @@ var winterZones = map[string]string{"GMT": "Europe/London", "EST": "America/New_
 
 type setupFlags struct {
 	host.Options
-	city, manager string
-	timeout       time.Duration
-	frontEnd      frontEndFlags  // the values of passedOn
-	passedOn      *pflag.FlagSet // the flags that become variables of the front end
+	domains, city, manager string
+	timeout                time.Duration
+	frontEnd               frontEndFlags  // the values of passedOn
+	passedOn               *pflag.FlagSet // the flags that become variables of the front end
 }
 
 func newSetupCommand() *cobra.Command {
@@ -53,7 +52,7 @@ a link that signs in a manager. It first checks the disk, the ports and the doma
 The certificate comes from Let's Encrypt if you accept its terms, or from your own files.
 
 You can run it again, also after an interruption. It never overwrites data or keys, and keeps the
-settings that you do not name.`,
+settings that you do not name. demsd invite and demsd join add further servers.`,
 		Example: `  demsd setup --domain tickets.example.org --city BRS=Bristol --zone Europe/London
   demsd setup --domain tickets.example.org --city BRS=Bristol --zone Europe/London --dry-run`,
 		PreRunE: required("domain", "city", "zone"),
@@ -67,12 +66,14 @@ settings that you do not name.`,
 	}
 
 	set := command.Flags()
-	set.StringVar(&flags.Domain, "domain", "", "the name that points to this server (required)")
+	set.StringVar(&flags.domains, "domain", "", "the name that points to this server, and any further ones after commas (required)")
 	set.StringVar(&flags.city, "city", "", "three letters that begin every ID, and a name, as in BRS=Bristol (required)")
 	set.StringVar(&flags.Zone, "zone", "", "the city's time zone, as in Europe/London (required)")
 	set.StringVar(&flags.manager, "manager", "manager", "the name of the manager who gets the link")
 	set.BoolVar(&flags.DryRun, "dry-run", false, "show the steps and the files, and change nothing")
 	set.BoolVar(&flags.StartOver, "start-over", false, "begin without any data on a sole server whose data folder is gone")
+	set.BoolVar(&flags.NewKeys, "new-keys", false,
+		"after a theft: replace the authority, the key of tokens, the ACME account and the certificates of a sole server")
 	set.BoolVar(&flags.AcceptsTerms, "acme-accept-terms", false,
 		"accept the terms of service of the certificate authority (default: ask at a terminal)")
 	set.StringVar(&flags.CAFile, "ca-file", "", "a PEM file with the roots of the certificate, if the system lacks them")
@@ -88,7 +89,7 @@ func (f *setupFlags) addPassedOn(all *pflag.FlagSet) {
 	set.String("how-to-buy", "", "tells guests how to get tickets: a text, an https:// address, or both")
 	set.StringVar(&to.listen, "listen", ":443", "HOST:PORT of HTTPS")
 	set.StringVar(&to.redirectListen, "redirect-listen", ":80", `HOST:PORT that redirects to HTTPS; "" for none`)
-	set.StringVar(&to.tlsCert, "tls-cert", "", "your own certificate with its chain, a PEM file that the user dems can read")
+	set.StringVar(&to.tlsCert, "tls-cert", "", "your own certificate with its chain: certbot's, or a PEM file that the user dems can read")
 	set.StringVar(&to.tlsKey, "tls-key", "", "the key of --tls-cert, likewise")
 	set.StringVar(&to.acme.Email, "acme-email", "", "an address for the authority's notices")
 	set.StringVar(&to.acme.Directory, "acme-directory", acme.LetsEncrypt, "the URL of the authority")
@@ -99,7 +100,7 @@ func (f *setupFlags) addPassedOn(all *pflag.FlagSet) {
 
 // parse completes the options.
 func (f *setupFlags) parse() (err error) {
-	if f.Domain, err = acme.ParseDomain(f.Domain); err != nil {
+	if f.Domains, err = acme.ParseDomains(f.domains); err != nil {
 		return fmt.Errorf("--domain: %w", err)
 	}
 	if err := f.parseVenue(); err != nil {
@@ -128,10 +129,14 @@ func (f *setupFlags) parse() (err error) {
 			err = fmt.Errorf("--%s %q: write one line of text in UTF-8", flag.Name, value)
 		}
 		if flag.Changed {
-			f.FrontEnd["DEMSD_"+strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))] = value
+			f.FrontEnd[variableOf(flag.Name)] = value
 		}
 	})
 	return err
+}
+
+func variableOf(flag string) string {
+	return "DEMSD_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
 func (f *setupFlags) parseVenue() error {
@@ -170,7 +175,7 @@ func (f *setupFlags) checkHTTPS() error {
 
 	switch {
 	case trial.tlsCert == "":
-		trial.acme.Domain, trial.acme.Dir, trial.acme.acceptTerms = f.Domain, "any", true
+		trial.acme.Domain, trial.acme.Dir, trial.acme.acceptTerms = f.domains, "any", true
 	case f.AcceptsTerms || trial.acme.Email != "" || trial.acme.caFile != "":
 		return errors.New("--tls-cert and the flags that begin with --acme contradict each other")
 	}
@@ -179,8 +184,8 @@ func (f *setupFlags) checkHTTPS() error {
 
 // confirm asks a question at a terminal. Without one, the answer is no.
 func confirm(ctx context.Context, command *cobra.Command, question string) bool {
-	terminal, isFile := command.InOrStdin().(*os.File)
-	if !isFile || !term.IsTerminal(int(terminal.Fd())) {
+	terminal := command.InOrStdin()
+	if !isTerminal(terminal) {
 		return false
 	}
 
@@ -203,9 +208,9 @@ func confirm(ctx context.Context, command *cobra.Command, question string) bool 
 func newHost(command *cobra.Command, timeout time.Duration) *host.Host {
 	outliveReaders()
 	return &host.Host{
-		Root: os.Getenv(rootVariable), Out: command.OutOrStdout(), Timeout: timeout,
-		MakeKeys: func(authorityDir, pkiDir string) error {
-			servers := []identity{{transport.RoleNode, "n1"}, {transport.RoleFrontEnd, "fe1"}}
+		Root: os.Getenv(rootVariable), Out: command.OutOrStdout(), Timeout: timeout, Version: programVersion(),
+		MakeKeys: func(authorityDir, pkiDir, node, frontEnd string) error {
+			servers := []identity{{transport.RoleNode, node}, {transport.RoleFrontEnd, frontEnd}}
 			return certificateStore{authorityDir, pkiDir}.complete(io.Discard, servers)
 		},
 		AskNode: func(ctx context.Context, pkiDir, id, listen string) error {

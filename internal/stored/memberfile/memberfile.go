@@ -78,4 +78,4 @@ func (r Record) Others() map[cluster.NodeID]string {
 }
 
 // IsNewcomer reports whether the node has set out to join a cluster, and has not learned that it votes there.
-func (r Record) IsNewcomer() bool { return !r.Cluster.IsZero() && r.Members[r.Node] == "" }
+func (r Record) IsNewcomer() bool { return len(r.Members) > 0 && r.Members[r.Node] == "" }

@@ -45,20 +45,43 @@ if prints later demsctl --user BRSC:2 schedule -o json; then false; fi
 eval "$(grep 'demsd recover' restored)"
 prints later demsctl --user BRSC:2 schedule -o json
 
+# A purge of the package loses no sale, and no link.
+token=$(demsctl token)
+systemctl stop dems-frontend dems-node
+apt purge
+apt install
+prints 'taken its data and keys back' again
+prints 200 answer_to "$token"
+prints later demsctl --user BRSC:2 schedule -o json
+
+# certbot's renewals reach the front end.
+live=/etc/letsencrypt/live/localhost
+mkdir -p $live
+cp "$SCRATCH"/web.{crt,key} $live
+again --tls-cert $live/web.crt --tls-key $live/web.key
+echo >>$live/web.crt
+/etc/letsencrypt/renewal-hooks/deploy/dems
+cmp $live/web.crt "$(sed -n s/^DEMSD_TLS_CERT=//p /etc/dems/frontend.conf)"
+
+# A restore names the folders of two that were killed, before and after their exchange.
+mkdir /var/lib/dems.restore-1
+mv "$(ls -d /var/lib/dems.before-* | head -1)" /var/lib/dems.restore-2
+prints 'restore-1 is left from an interrupted.*restore-2 has the data' demsd restore --in-place --from practice.backup
+
 # Backups and restores need no valid certificate.
 sed -i /^DEMS_CA_FILE/d /etc/dems/demsctl.conf
-"$SCRATCH/usr/bin/systemctl" start dems-backup
+systemctl start dems-backup
 demsd restore --in-place --from "$(ls /var/backups/dems/* | head -1)" | tee restored
 grep -q 'this backup is empty' restored
 
 # A server without its data opens no empty box office, unless it is told to. Then it may have another city.
-"$SCRATCH/usr/bin/systemctl" stop dems-frontend dems-node
+systemctl stop dems-frontend dems-node
 mv /var/lib/dems trial
-"$SCRATCH/usr/bin/systemctl" start dems-node
+systemctl start dems-node
 eventually grep -q 'mount its disk' "$SCRATCH/dems-node.out"
 refused 'add --start-over' again
 again --start-over
-"$SCRATCH/usr/bin/systemctl" stop dems-frontend dems-node
+systemctl stop dems-frontend dems-node
 mv /var/lib/dems second-trial
 again --city PAR=Paris --zone Europe/Paris
 prints Europe/Paris demsctl city list

@@ -2,10 +2,16 @@ package host
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
+	"time"
 
 	"dems/internal/feature"
+	"dems/internal/stored/durable"
 	"dems/node/storage"
 )
 
@@ -15,10 +21,119 @@ func holdsCluster(dir string) bool {
 	return err != nil || feature.Has(level, feature.Topology)
 }
 
-// unmark frees a folder in which a stopped node has only waited, so that another ID or other cities can have it.
-func unmark(ctx context.Context, dir string) error {
-	if holdsCluster(dir) || storage.HoldsOperations(ctx, dir) {
-		return nil
+// holdsData is holdsCluster that also finds the operations of a cluster at level 1, and of a folder without node.json.
+func holdsData(ctx context.Context, dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "raft.db"))
+	return holdsCluster(dir) || err == nil && storage.HoldsOperations(ctx, dir)
+}
+
+// setDataAside leaves a stopped node with a folder that any ID and any cities can have.
+func (h *Host) setDataAside(ctx context.Context, dir string) error {
+	if !holdsData(ctx, dir) {
+		return os.RemoveAll(filepath.Join(dir, "node.json"))
 	}
-	return os.RemoveAll(filepath.Join(dir, "node.json"))
+
+	dir, spare, err := makeSpare(dir)
+	if err != nil {
+		return err
+	}
+	if err := h.stopAndExchange(ctx, dir, spare); err != nil {
+		return errors.Join(err, os.Remove(spare))
+	}
+	fmt.Fprintf(h.Out, "  The former data is kept in %s.\n", keepFormer(dir, spare))
+	return durable.SyncFolder(filepath.Dir(dir))
+}
+
+// makeSpare returns the real path of dir, and a new folder beside it. A restore that was killed may have left the
+// former data under a like name.
+func makeSpare(dir string) (target, spare string, err error) {
+	if isMountPoint(dir) {
+		return "", "", mountPointError(dir)
+	}
+	target = realPath(dir)
+	spare, err = os.MkdirTemp(filepath.Dir(target), filepath.Base(target)+".restore-")
+	return target, spare, err
+}
+
+func realPath(dir string) string {
+	if target, err := filepath.EvalSymlinks(dir); err == nil {
+		return target
+	}
+	return dir
+}
+
+func mountPointError(dir string) error {
+	return fmt.Errorf("%s is a mount point, which cannot be set aside: first move the data into a folder on that disk.\n"+
+		`The commands are under "Data on its own disk" in /usr/share/doc/dems/docs/operating/backup-and-recovery.md`, dir)
+}
+
+// nameBefore returns a new name for what path has held until now.
+func nameBefore(path string) string {
+	first := path + ".before-" + time.Now().UTC().Format("2006-01-02T150405Z")
+	name := first
+	for number := 2; exists(name); number++ {
+		name = fmt.Sprint(first, "-", number)
+	}
+	return name
+}
+
+// keepFormer names the folder with the former data by the time, and returns its path. It removes an empty one.
+func keepFormer(dir, spare string) string {
+	if os.Remove(spare) == nil {
+		return ""
+	}
+
+	// The front end has the node's user, and its unit hides only the node's folder.
+	_ = os.Chown(spare, os.Geteuid(), -1) // no reason to fail a restore that is done
+
+	former := nameBefore(dir)
+	if os.Rename(spare, former) != nil {
+		return spare // the data is as safe there
+	}
+	return former
+}
+
+// setKeysAside moves the ACME account, all certificates and all keys of stopped services into folders for root alone.
+// The authority goes last, so a repetition still finds that the keys are the former ones.
+func (h *Host) setKeysAside(c *config) error {
+	for _, dir := range []string{h.acmeFolder(c), h.Root + pkiDir, h.Root + authorityDir} {
+		entries, err := os.ReadDir(dir)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if len(entries) == 0 {
+			continue
+		}
+
+		former := nameBefore(dir)
+		err = durable.MakeFolder(former)
+		for _, entry := range entries {
+			err = errors.Join(err, os.Rename(filepath.Join(dir, entry.Name()), filepath.Join(former, entry.Name())))
+		}
+		if err := errors.Join(err, durable.SyncFolder(former), durable.SyncFolder(dir)); err != nil {
+			return err
+		}
+		fmt.Fprintf(h.Out, "  Former keys are kept in %s.\n", former)
+	}
+	return nil
+}
+
+// describeLeftovers returns a line for each folder that an earlier restore or join has left beside dir.
+func describeLeftovers(dir string) (lines []string) {
+	entries, _ := os.ReadDir(filepath.Dir(dir)) // the restore itself reports that
+	for _, entry := range entries {
+		path := filepath.Join(filepath.Dir(dir), entry.Name())
+		if !strings.HasPrefix(path, dir+".restore-") && !strings.HasPrefix(path, dir+".before-") {
+			continue
+		}
+
+		log, err := os.Stat(filepath.Join(path, "raft.db"))
+		if err != nil {
+			lines = append(lines, path+" is left from an interrupted restore. It has no log, so no node has served from it.")
+			continue
+		}
+		lines = append(lines, fmt.Sprintf("%s has the data that this server had until %s. It may have sales that no backup has.",
+			path, log.ModTime().UTC().Format(time.RFC3339)))
+	}
+	return lines
 }

@@ -11,11 +11,13 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
+	"dems/internal/peer/ask"
 	"dems/internal/program/quote"
 	"dems/internal/stored/keyfile"
 )
@@ -25,12 +27,10 @@ const leastFreeMiB = 512
 
 // check finds what would make the setup fail, before anything is changed.
 func (s *setup) check(ctx context.Context) error {
-	for _, check := range []func(context.Context) error{s.checkTerms, s.checkFiles, s.checkNode, s.checkFrontEnd} {
-		if err := check(ctx); err != nil {
-			return err
-		}
+	if err := s.wanted.checkPort80(); err != nil && s.isOneOfSeveral() {
+		return err
 	}
-	return nil
+	return firstFailure(ctx, s.checkTerms, s.checkFiles, s.checkNode, s.checkFrontEnd)
 }
 
 // checkTerms makes sure that the operator has accepted the terms of this very authority, now or before.
@@ -62,28 +62,28 @@ func (s *setup) checkFiles(ctx context.Context) error {
 		return fmt.Errorf("--ca-file: %w", err)
 	}
 	if path := s.FrontEnd["DEMSD_TLS_CERT"]; path != "" {
-		if err := checkCertificate(path, s.FrontEnd["DEMSD_TLS_KEY"], s.Domain, roots); err != nil {
+		if err := checkCertificate(path, s.FrontEnd["DEMSD_TLS_KEY"], s.Domains, roots); err != nil {
 			return fmt.Errorf("--tls-cert %s: %w", path, err)
 		}
 	}
 
 	for _, name := range []string{"DEMSD_TLS_CERT", "DEMSD_TLS_KEY", "DEMSD_ACME_CA"} {
 		path := s.FrontEnd[name]
-		if path == "" {
+		if path == "" || path != wanted.Get(name) { // certbot's hook makes a copy
 			continue
 		}
 
 		_, err := s.run(ctx, "systemd-run", "--collect", "--service-type=oneshot", "--uid=dems",
 			"--property=ProtectHome=yes", "--property=PrivateTmp=yes", "test", "-r", path)
 		if err != nil {
-			return fmt.Errorf("the front end runs as the user dems, and cannot read %s. Name a copy:\n"+
-				"  install --group dems --mode 640 %s %s/", path, quote.Shell(path), configDir)
+			return fmt.Errorf("the front end runs as the user dems, and cannot read %s. Name a copy, "+
+				"and have the deploy hook of whatever renews the file repeat this:\n  install --group dems --mode 640 %s %s/", path, quote.Shell(path), configDir)
 		}
 	}
 	return nil
 }
 
-func checkCertificate(path, keyPath, domain string, roots *x509.CertPool) error {
+func checkCertificate(path, keyPath string, domains []string, roots *x509.CertPool) error {
 	chain, err := keyfile.ReadCertificates(path)
 	if err != nil {
 		return err
@@ -100,9 +100,12 @@ func checkCertificate(path, keyPath, domain string, roots *x509.CertPool) error 
 		return err
 	}
 
-	_, err = chain[0].Verify(x509.VerifyOptions{DNSName: domain, Roots: roots, Intermediates: poolOf(chain[1:])})
+	_, err = chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: poolOf(chain[1:])})
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
 		return fmt.Errorf("%w: give the whole chain, or the roots of a private authority in --ca-file", err)
+	}
+	for _, domain := range domains {
+		err = cmp.Or(err, chain[0].VerifyHostname(domain))
 	}
 	return err
 }
@@ -113,13 +116,8 @@ func (s *setup) checkNode(ctx context.Context) error {
 		return nil
 	}
 
-	var disk syscall.Statfs_t
-	dir := s.dataFolder(s.wanted)
-	for syscall.Statfs(dir, &disk) != nil && dir != filepath.Dir(dir) {
-		dir = filepath.Dir(dir)
-	}
-	if free := disk.Bavail * uint64(disk.Bsize) >> 20; free < leastFreeMiB {
-		return fmt.Errorf("the disk of %s is too full: %d MiB are free, and %d are needed", dir, free, leastFreeMiB)
+	if err := checkDisk(s.dataFolder(s.wanted)); err != nil {
+		return err
 	}
 
 	socket, err := net.ListenPacket("udp", s.wanted.node.Get("DEMSD_LISTEN"))
@@ -127,6 +125,17 @@ func (s *setup) checkNode(ctx context.Context) error {
 		return explainPort(err)
 	}
 	return socket.Close()
+}
+
+func checkDisk(dir string) error {
+	var disk syscall.Statfs_t
+	for syscall.Statfs(dir, &disk) != nil && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+	}
+	if free := disk.Bavail * uint64(disk.Bsize) >> 20; free < leastFreeMiB {
+		return fmt.Errorf("the disk of %s is too full: %d MiB are free, and %d are needed", dir, free, leastFreeMiB)
+	}
+	return nil
 }
 
 // checkFrontEnd checks the ports and the domain. A front end that runs has the ports, so it may only get
@@ -145,14 +154,33 @@ func (s *setup) checkFrontEnd(ctx context.Context) error {
 		return nil
 	}
 
-	if address := wanted.Get("DEMSD_REDIRECT_LISTEN"); address != "" {
+	if err := checkPorts(s.wanted); err != nil {
+		return err
+	}
+	for _, domain := range s.Domains {
+		if s.isOneOfSeveral() && slices.Contains(s.found.domains(), domain) {
+			continue // this server may be out of DNS for a while
+		}
+		if err := checkDomain(ctx, domain, wanted.Get("DEMSD_LISTEN")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkPorts checks that the ports of a stopped front end are free.
+func checkPorts(c *config) error {
+	for _, address := range []string{c.frontEnd.Get("DEMSD_REDIRECT_LISTEN"), c.frontEnd.Get("DEMSD_LISTEN")} {
+		if address == "" {
+			continue
+		}
 		listener, err := net.Listen("tcp", address)
 		if err != nil {
 			return explainPort(err)
 		}
 		defer listener.Close()
 	}
-	return checkDomain(ctx, s.Domain, wanted.Get("DEMSD_LISTEN"))
+	return nil
 }
 
 func explainPort(err error) error {
@@ -180,12 +208,17 @@ func checkDomain(ctx context.Context, domain, address string) error {
 		return fmt.Errorf("%s has no address (%w): check its spelling, and give it a DNS record for this server", domain, err)
 	}
 	_, port, _ := net.SplitHostPort(listener.Addr().String())
-	if err := expectGreeting(ctx, net.JoinHostPort(domain, port), greeting); err != nil {
-		return fmt.Errorf("%s points to %s, where port %s does not lead to this server (%w).\n"+
-			"Correct its DNS record, or open the port in the firewall. If your router forwards the port only from outside,\n"+
-			`add the line "127.0.0.1 %[1]s" to /etc/hosts`, domain, strings.Join(addresses, " and "), port, err)
+	call := func(ctx context.Context, ip string) error {
+		return expectGreeting(ctx, net.JoinHostPort(ip, port), greeting)
 	}
-	return nil
+	for _, err = range ask.All(ctx, addresses, call) {
+		if err == nil {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s points to %s, where port %s does not lead to this server (%w).\n"+
+		"Correct its DNS record, or open the port in the firewall. If your router forwards the port only from outside,\n"+
+		`add the line "127.0.0.1 %[1]s" to /etc/hosts`, domain, strings.Join(addresses, " and "), port, err)
 }
 
 // greet sends a text to every caller, until the listener is closed.
@@ -207,6 +240,7 @@ func expectGreeting(ctx context.Context, address, greeting string) error {
 		return err
 	}
 	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	if err := conn.SetDeadline(dialer.Deadline); err != nil {
 		return err
 	}

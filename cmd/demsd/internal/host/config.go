@@ -5,15 +5,26 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net"
+	"net/url"
+	"path/filepath"
 	"strings"
 
-	"dems"
+	"dems/cluster"
 	"dems/internal/program/envfile"
 	"dems/internal/program/input"
+	"dems/internal/stored/durable"
 	"dems/internal/stored/keyfile"
-	"dems/node/storage"
+	"dems/internal/stored/memberfile"
+)
+
+const (
+	// firstNode is the node of a setup.
+	firstNode cluster.NodeID = "n1"
+	// innerFolder has the data where dataDir is a mount point.
+	innerFolder = "data"
 )
 
 // The variables that the package's files have until somebody edits them.
@@ -46,6 +57,35 @@ func (h *Host) readConfig() (*config, error) {
 
 func (c *config) url() string      { return c.frontEnd.Get("DEMSD_URL") }
 func (c *config) hasOneNode() bool { return len(input.List(c.node.Get("DEMSD_PEERS"))) == 1 }
+func (c *config) usesACME() bool   { return c.frontEnd.Get("DEMSD_ACME_DOMAIN") != "" }
+
+func (c *config) nodeID() cluster.NodeID { return cluster.NodeID(c.node.Get("DEMSD_ID")) }
+func (c *config) frontEndID() string {
+	return cmp.Or(c.frontEnd.Get("DEMSD_ID"), frontEndOf(firstNode))
+}
+
+// setURL gives the front end and demsctl the URL of domain, at the front end's port.
+func (c *config) setURL(domain string) {
+	address := "https://" + strings.TrimSuffix(net.JoinHostPort(domain, portOf(c.frontEnd.Get("DEMSD_LISTEN"))), ":443")
+	c.frontEnd = c.frontEnd.With(map[string]string{"DEMSD_URL": address})
+	c.client = c.client.With(map[string]string{"DEMS_ENDPOINTS": address})
+}
+
+// domains returns the names of the box office.
+func (c *config) domains() []string {
+	if parsed, err := url.Parse(c.url()); err == nil && !c.usesACME() {
+		return []string{parsed.Hostname()}
+	}
+	return input.List(c.frontEnd.Get("DEMSD_ACME_DOMAIN"))
+}
+
+// checkPort80 refuses settings with which several servers cannot renew their certificates.
+func (c *config) checkPort80() error {
+	if c.usesACME() && c.frontEnd.Get("DEMSD_REDIRECT_LISTEN") == "" {
+		return errors.New("several servers need port 80 to renew their certificates: give demsd setup --redirect-listen :80")
+	}
+	return nil
+}
 
 // roots returns the authorities that demsctl trusts, nil for those of the system.
 func (c *config) roots() (*x509.CertPool, error) {
@@ -67,6 +107,9 @@ func poolOf(certificates []*x509.Certificate) *x509.CertPool {
 }
 
 func (h *Host) dataFolder(c *config) string {
+	if inner := filepath.Join(h.Root+dataDir, innerFolder); c.node == "" && exists(inner) {
+		return inner // a purge of the package has removed the variable
+	}
 	return cmp.Or(c.node.Get("DEMSD_DATA_DIR"), h.Root+dataDir)
 }
 
@@ -74,101 +117,49 @@ func (h *Host) socket(c *config) string {
 	return cmp.Or(c.frontEnd.Get("DEMSD_SOCKET"), h.Root+socketPath)
 }
 
-// checkFits refuses a machine that has another purpose, or the data of another city.
-func (s *setup) checkFits() error {
-	stored, err := storage.StoredCities(s.dataFolder(s.found))
-	if err != nil {
-		return err
-	}
+func (h *Host) pkiFolder(c *config) string { return cmp.Or(c.node.Get("DEMSD_PKI_DIR"), h.Root+pkiDir) }
 
-	s.isEmpty = !holdsCluster(s.dataFolder(s.found))
-
-	const advice = "setup is only for one server with one node; see docs/operating/deploy.md"
-	node, frontEnd := s.found.node, s.found.frontEnd
-	isLoneN1 := s.found.hasOneNode() && node.Get("DEMSD_ID") == "n1"
-	switch {
-	case node != "" && !isLoneN1:
-		return fmt.Errorf("%s names other nodes than n1: %s", nodeConf, advice)
-	case frontEnd != "" && frontEnd.Get("DEMSD_NODES") != node.Get("DEMSD_LISTEN"):
-		return fmt.Errorf("%s names other nodes than this machine's: %s", frontEndConf, advice)
-	case s.has(pkiDir+"/ca.crt") && !s.has(authorityDir):
-		return fmt.Errorf("%s has certificates whose authority is not in %s: %s", pkiDir, authorityDir, advice)
-	case stored != "" && node == "":
-		return fmt.Errorf("%s has data that was not set up here: move it away, and restore a backup after the setup", dataDir)
-	case s.isEmpty:
-		return s.checkMayFound()
-	}
-
-	cities, err := dems.ParseCities(stored)
-	if err == nil && !cities.Has(s.City.City) {
-		return fmt.Errorf("this server was set up for %s: name that in --city; demsctl city add adds another", stored)
-	}
-	return err
+func (h *Host) acmeFolder(c *config) string {
+	return cmp.Or(c.frontEnd.Get("DEMSD_ACME_DIR"), h.Root+acmeDir)
 }
 
-// checkMayFound refuses to open an empty box office in the place of one whose folder is missing. Other letters show
-// that the operator wants a new one.
-func (s *setup) checkMayFound() error {
-	former, err := dems.ParseCities(s.found.node.Get("DEMSD_CITIES"))
-	hasOtherLetters := err == nil && !former.Has(s.City.City)
-	if !s.has(membersFile) || !s.wasFinished() || s.StartOver || hasOtherLetters {
+func (h *Host) members() memberfile.Record { return memberfile.Read(h.Root + membersFile) }
+
+func newFile(command string) envfile.File {
+	return envfile.File(fmt.Sprintf("# The flags of %[1]s as variables; %[1]s --help has them all.\n", command))
+}
+
+// nodeVariables returns the variables of the node id, which has its data in dir. They name no other node: those are
+// in the record.
+func (h *Host) nodeVariables(id cluster.NodeID, address, listen, dir string) map[string]string {
+	if dir == h.Root+dataDir { // the unit has it
+		dir = ""
+	}
+	return map[string]string{
+		"DEMSD_ID": string(id), "DEMSD_LISTEN": listen, "DEMSD_PEERS": peerOf(id, address), "DEMSD_DATA_DIR": dir,
+	}
+}
+
+func peerOf(id cluster.NodeID, address string) string { return string(id) + "=" + address }
+
+// frontEndVariables returns the variables that tie a front end to the node of its machine.
+func (c *config) frontEndVariables() map[string]string {
+	return map[string]string{"DEMSD_ID": frontEndOf(c.nodeID()), "DEMSD_NODES": localAddress(c.node.Get("DEMSD_LISTEN"))}
+}
+
+// frontEndOf returns the ID of the front end beside a node: fe2 for n2.
+func frontEndOf(id cluster.NodeID) string { return "fe" + strings.TrimPrefix(string(id), "n") }
+
+func (h *Host) write(path string, mode fs.FileMode, found, wanted envfile.File) error {
+	if found == wanted {
 		return nil
 	}
-	return fmt.Errorf("this server was set up before, but its data is not in %s: mount its disk, or put the folder back.\n"+
-		"If it is lost, run demsd restore --in-place with the newest backup. To begin without any data, add --start-over",
-		s.dataFolder(s.found))
+	return durable.Write(h.Root+path, mode, []byte(wanted))
 }
 
-// wantedConfig returns the files as they shall be. Defaults go only into new files, so a repetition keeps what
-// the operator has edited.
-func (s *setup) wantedConfig() *config {
-	const heading = "# The flags of %[1]s as variables; %[1]s --help has them all.\n"
-	c := *s.found
-
-	if c.node == "" {
-		c.node = envfile.File(fmt.Sprintf(heading, "demsd node")).With(map[string]string{
-			"DEMSD_ID": "n1", "DEMSD_LISTEN": s.NodeListen, "DEMSD_PEERS": "n1=" + s.NodeListen,
-		})
-	}
-	if s.isEmpty {
-		c.node = c.node.With(map[string]string{"DEMSD_CITIES": dems.Cities{s.City}.String()})
-	}
-
-	if c.frontEnd == "" {
-		c.frontEnd = envfile.File(fmt.Sprintf(heading, "demsd frontend")).With(map[string]string{
-			"DEMSD_NODES": c.node.Get("DEMSD_LISTEN"), "DEMSD_LISTEN": ":443", "DEMSD_REDIRECT_LISTEN": ":80",
-			"DEMSD_PUBLIC_EVENTS": "true",
-		})
-	}
-	c.frontEnd = c.frontEnd.With(s.certificateVariables()).With(s.FrontEnd)
-	_, port, _ := net.SplitHostPort(c.frontEnd.Get("DEMSD_LISTEN")) // checkFrontEnd refuses a wrong one
-	url := "https://" + strings.TrimSuffix(net.JoinHostPort(s.Domain, port), ":443")
-	c.frontEnd = c.frontEnd.With(map[string]string{"DEMSD_URL": url})
-
-	if c.client == "" {
-		c.client = envfile.File(fmt.Sprintf(heading, "demsctl")).With(map[string]string{"DEMS_KEY": s.Root + tokenKey})
-	}
-	c.client = c.client.With(map[string]string{
-		"DEMS_ENDPOINTS": url, "DEMS_CA_FILE": cmp.Or(s.CAFile, c.client.Get("DEMS_CA_FILE")),
-		"DEMS_SOCKET": s.socket(&c),
-	})
-	return &c
-}
-
-// certificateVariables returns the changes that choose between files and an authority.
-func (s *setup) certificateVariables() map[string]string {
-	found, changes := s.found.frontEnd, map[string]string{}
-	switch {
-	case s.FrontEnd["DEMSD_TLS_CERT"] != "":
-		for name := range found.Values() {
-			if strings.HasPrefix(name, "DEMSD_ACME_") {
-				changes[name] = ""
-			}
-		}
-	case s.AcceptsTerms || found.Get("DEMSD_TLS_CERT") == "":
-		changes["DEMSD_TLS_CERT"], changes["DEMSD_TLS_KEY"] = "", ""
-		changes["DEMSD_ACME_ACCEPT_TERMS"] = "true" // checkTerms comes before any file is written
-		changes["DEMSD_ACME_DOMAIN"] = s.Domain
-	}
-	return changes
+// edit changes one variable of a server, in file and at path.
+func (h *Host) edit(path string, file *envfile.File, name, value string) error {
+	found := *file
+	*file = found.With(map[string]string{name: value})
+	return h.write(path, 0o644, found, *file)
 }

@@ -1,16 +1,18 @@
-// Package host sets up and restores a server that runs one node and one front end from the Debian package.
+// Package host sets up, joins and restores a server that runs one node and one front end from the Debian package.
 //
-// It owns the package's paths and the calls of systemd. It never overwrites a key, and never deletes a data folder
+// It owns the package's paths and the calls of systemd. It never overwrites an authority, and never deletes a data folder
 // that has served. Its goroutines end before its functions return.
 package host
 
 import (
-	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -28,6 +30,7 @@ import (
 const (
 	configDir    = "/etc/dems"
 	authorityDir = configDir + "/authority"
+	authorityKey = authorityDir + "/ca.key"
 	tokenKey     = authorityDir + "/tokens.key"
 	pkiDir       = configDir + "/pki"
 	nodeConf     = configDir + "/node.conf"
@@ -35,14 +38,18 @@ const (
 	clientConf   = configDir + "/demsctl.conf"
 	backupConf   = configDir + "/backup.conf"
 	membersFile  = configDir + "/members/members.json"
+	copiesDir    = configDir + "/copies" // of files that the inviting server has elsewhere
 	dataDir      = "/var/lib/dems"
+	acmeDir      = "/var/lib/dems-frontend"
 	backupDir    = "/var/backups/dems"
+	scratchDir   = "/run/dems-join"
 	socketPath   = "/run/dems-frontend/socket"
 
 	nodeUnit     = "dems-node"
 	frontEndUnit = "dems-frontend"
 	backupUnit   = "dems-backup"
 	renewalUnit  = "dems-renew"
+	relayUnit    = "dems-relay"
 )
 
 const (
@@ -54,20 +61,23 @@ const (
 	mostRestarts = 3
 )
 
+var errInterrupted = errors.New("interrupted")
+
 // Host is this machine.
 type Host struct {
 	Root    string        // stands before every path, also those of systemd's programs; "" but in tests
 	Out     io.Writer     // gets the progress
 	Timeout time.Duration // how long a service may take to start
+	Version string        // of this program
 
-	// MakeKeys makes the keys and certificates of n1 and fe1 that are missing.
-	MakeKeys func(authorityDir, pkiDir string) error
+	// MakeKeys makes the keys and certificates of a node and a front end that are missing.
+	MakeKeys func(authorityDir, pkiDir, node, frontEnd string) error
 	// AskNode returns nil if a node answers and has caught up.
 	AskNode func(ctx context.Context, pkiDir, id, listen string) error
 }
 
 // take checks that the package can be managed, and keeps other commands out until the result is closed.
-func (h *Host) take() (*os.File, error) {
+func (h *Host) take(ctx context.Context) (*os.File, error) {
 	if h.Root == "" && os.Geteuid() != 0 {
 		return nil, errors.New("only root can do this: put sudo before the command")
 	}
@@ -82,14 +92,17 @@ func (h *Host) take() (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, errors.Join(fmt.Errorf("another setup or restore is running: %w", err), folder.Close())
+	lock := func() error { return syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }
+	if err := wait.While(ctx, syscall.EWOULDBLOCK, askTimeout, lock); err != nil {
+		return nil, errors.Join(fmt.Errorf("another setup, invite, join or restore is running on this server: %w", err), folder.Close())
 	}
 	return folder, nil
 }
 
-func (h *Host) has(path string) bool {
-	_, err := os.Stat(h.Root + path)
+func (h *Host) has(path string) bool { return exists(h.Root + path) }
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
 	return err == nil
 }
 
@@ -110,6 +123,19 @@ func (h *Host) systemctl(ctx context.Context, args ...string) error {
 
 func (h *Host) isActive(ctx context.Context, unit string) bool {
 	return h.systemctl(ctx, "is-active", unit) == nil
+}
+
+// pause stops the node and the front end. resume starts those that ran, also after an interruption.
+func (h *Host) pause(ctx context.Context) (resume func() error, err error) {
+	ctx = context.WithoutCancel(ctx)
+	running := slices.DeleteFunc([]string{nodeUnit, frontEndUnit}, func(unit string) bool { return !h.isActive(ctx, unit) })
+	resume = func() (err error) {
+		for _, unit := range running {
+			err = errors.Join(err, h.systemctl(ctx, "start", unit))
+		}
+		return err
+	}
+	return resume, h.systemctl(ctx, "stop", frontEndUnit, nodeUnit)
 }
 
 // restarts returns how often systemd has restarted a unit, or 0 if it does not say.
@@ -156,7 +182,7 @@ func (h *Host) await(ctx context.Context, unit string, ask func(context.Context)
 		case time.Now().After(deadline) || hasFailed():
 			return h.withLog(ctx, unit, fmt.Errorf("%s does not serve: %w", unit, err))
 		case !wait.For(ctx, askInterval):
-			return errors.New("interrupted")
+			return errInterrupted
 		}
 	}
 }
@@ -167,8 +193,7 @@ func (h *Host) startNode(ctx context.Context, c *config) error {
 		return err
 	}
 	return h.await(ctx, nodeUnit, func(ctx context.Context) error {
-		keys := cmp.Or(c.node.Get("DEMSD_PKI_DIR"), h.Root+pkiDir)
-		return h.AskNode(ctx, keys, c.node.Get("DEMSD_ID"), c.node.Get("DEMSD_LISTEN"))
+		return h.AskNode(ctx, h.pkiFolder(c), c.node.Get("DEMSD_ID"), c.node.Get("DEMSD_LISTEN"))
 	})
 }
 
@@ -176,8 +201,9 @@ func (h *Host) startNode(ctx context.Context, c *config) error {
 type route int
 
 const (
-	byDomain route = iota // as guests come, with a checked certificate
-	bySocket              // works while DNS or the certificate does not
+	byDomain  route = iota // as guests come, with a checked certificate
+	byOwnPort              // likewise, but to this one of several servers
+	bySocket               // works while DNS or the certificate does not
 )
 
 // connect returns an operator's client.
@@ -192,7 +218,13 @@ func (h *Host) connect(c *config, way route) (*client.Client, error) {
 	}
 
 	settings := client.Config{Endpoints: []string{c.url()}, Token: tokens, RootCAs: roots, FailFast: true}
-	if way == bySocket {
+	switch way {
+	case byOwnPort:
+		dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, localAddress(c.frontEnd.Get("DEMSD_LISTEN")))
+		}
+		settings.RoundTripper = &http.Transport{DialContext: dial, TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
+	case bySocket:
 		settings.RoundTripper = socket.Transport(h.socket(c), roots)
 	}
 	return client.New(settings)

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"syscall"
-	"time"
 
 	"dems/client"
 	"dems/cluster"
@@ -22,12 +22,15 @@ type Restored struct {
 	Dir     string
 	Former  string   // the folder with the data from before; "" if there was none
 	Revived []string // subjects whose revocation is undone, if the server could still name them
+
+	Leftovers []string         // a sentence on each folder that earlier runs have left
+	Others    []cluster.NodeID // that were members before
 }
 
 // Restore gives the node a new data folder, which fill makes from a backup. The services run on until that folder
 // is complete. If the result is nil, the node has the data that it had. Otherwise an error is about the front end.
-func (h *Host) Restore(ctx context.Context, fill func(dir string) error) (*Restored, error) {
-	lock, err := h.take()
+func (h *Host) Restore(ctx context.Context, othersStopped bool, fill func(dir string) error) (*Restored, error) {
+	lock, err := h.take(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -37,65 +40,57 @@ func (h *Host) Restore(ctx context.Context, fill func(dir string) error) (*Resto
 	if err != nil {
 		return nil, err
 	}
-	dir, err := h.loneFolder(c)
-	if err != nil {
+	if err := h.checkOthersStopped(ctx, c, othersStopped); err != nil {
 		return nil, unchanged(err)
 	}
+	return h.replaceFolder(ctx, c, fill)
+}
 
-	// The name is new, because a restore that was killed may have left the former data under such a name.
-	spare, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+".restore-")
+// replaceFolder is Restore after its checks.
+func (h *Host) replaceFolder(ctx context.Context, c *config, fill func(dir string) error) (*Restored, error) {
+	restored := &Restored{
+		Leftovers: describeLeftovers(realPath(h.dataFolder(c))), Others: slices.Sorted(maps.Keys(h.membership(c).Others())),
+	}
+	dir, spare, err := makeSpare(h.dataFolder(c))
 	if err != nil {
 		return nil, unchanged(err)
 	}
-	if err := fill(spare); err != nil {
+	if err = fill(spare); err == nil {
+		err = h.nameOnlySelf(c)
+	}
+	if err != nil {
 		return nil, unchanged(errors.Join(err, os.RemoveAll(spare)))
 	}
 
-	revoked := h.formerRevocations(ctx, c)
+	var revoked []cluster.Revocation
+	if len(restored.Others) == 0 { // otherwise no majority is left to ask
+		revoked = h.formerRevocations(ctx, c)
+	}
 	if err := h.switchFolder(ctx, c, dir, spare); err != nil {
 		return nil, err
 	}
 
-	restored := &Restored{Dir: dir, Former: keepFormer(dir, spare)}
+	restored.Dir, restored.Former = dir, keepFormer(dir, spare)
 	if err := h.systemctl(context.WithoutCancel(ctx), "start", frontEndUnit); err != nil {
 		return restored, err
 	}
+	if len(restored.Others) > 0 { // the operator may have disabled the services on all servers
+		if err := h.systemctl(ctx, "enable", nodeUnit, frontEndUnit); err != nil {
+			return restored, err
+		}
+	}
 	restored.Revived, err = h.revived(ctx, c, revoked)
 	return restored, err
-}
-
-// loneFolder returns the real path of the data folder, if the cluster has no other node.
-func (h *Host) loneFolder(c *config) (string, error) {
-	if c.node == "" {
-		return "", errors.New("this server is not set up: run demsd setup first")
-	}
-
-	dir := h.dataFolder(c)
-	topology, _ := storage.StoredTopology(dir) // damage is a reason to restore
-	if !c.hasOneNode() || len(topology.Nodes(cluster.Joined)) > 1 {
-		return "", errors.New("this node is one of several, which have to be restored together: " +
-			"see docs/operating/backup-and-recovery.md")
-	}
-
-	if isMountPoint(dir) {
-		return "", fmt.Errorf("%s is a mount point, which cannot be set aside: first move the data into a folder on that disk.\n"+
-			`The commands are under "Data on its own disk" in /usr/share/doc/dems/docs/operating/backup-and-recovery.md`, dir)
-	}
-
-	target, err := filepath.EvalSymlinks(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return dir, nil
-	}
-	return target, err
 }
 
 // switchFolder restarts the node with the data of spare, which gets the former data. If that fails, it goes back.
 // The front end is stopped meanwhile, so going back loses no sale.
 func (h *Host) switchFolder(ctx context.Context, c *config, dir, spare string) error {
 	steady := context.WithoutCancel(ctx) // an interruption must not leave the services stopped
-	running := slices.DeleteFunc([]string{nodeUnit, frontEndUnit}, func(unit string) bool { return !h.isActive(steady, unit) })
-
-	err := h.stopAndExchange(steady, dir, spare)
+	resume, err := h.pause(ctx)
+	if err == nil {
+		err = h.stopAndExchange(steady, dir, spare)
+	}
 	if err == nil {
 		if err = durable.SyncFolder(filepath.Dir(dir)); err == nil {
 			err = h.startNode(ctx, c)
@@ -112,14 +107,11 @@ func (h *Host) switchFolder(ctx context.Context, c *config, dir, spare string) e
 	if durable.SyncFolder(filepath.Dir(dir)) == nil {
 		err = errors.Join(err, os.RemoveAll(spare))
 	}
-	for _, unit := range running {
-		err = errors.Join(err, h.systemctl(steady, "start", unit))
-	}
-	return unchanged(err)
+	return unchanged(errors.Join(err, resume()))
 }
 
 // stopAndExchange stops the services, and swaps two folders or neither. With two renames, a power cut between them
-// would leave no folder, and the node would begin an empty box office.
+// would leave no folder.
 func (h *Host) stopAndExchange(ctx context.Context, dir, spare string) error {
 	if err := h.systemctl(ctx, "stop", frontEndUnit, nodeUnit); err != nil {
 		return err
@@ -159,22 +151,6 @@ func copyOwner(from, to string) error {
 	return fs.WalkDir(tree.FS(), ".", func(path string, _ fs.DirEntry, err error) error {
 		return errors.Join(err, tree.Lchown(path, int(owner.Uid), int(owner.Gid)))
 	})
-}
-
-// keepFormer names the folder with the former data by the time, and returns its path. It removes an empty one.
-func keepFormer(dir, spare string) string {
-	if os.Remove(spare) == nil {
-		return ""
-	}
-
-	// The front end has the node's user, and its unit hides only the node's folder.
-	_ = os.Chown(spare, os.Geteuid(), -1) // no reason to fail a restore that is done
-
-	former := dir + ".before-" + time.Now().UTC().Format("2006-01-02T150405Z")
-	if os.Rename(spare, former) != nil {
-		return spare // the data is as safe there
-	}
-	return former
 }
 
 // formerRevocations returns the revocations of the running cluster, or none if it does not answer.

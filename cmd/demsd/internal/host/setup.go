@@ -2,25 +2,23 @@ package host
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
+	"maps"
 	"os"
-	"path/filepath"
+	"slices"
 	"strings"
-	"syscall"
 
 	"dems"
 	"dems/access"
 	"dems/client"
 	"dems/internal/program/envfile"
 	"dems/internal/program/quote"
-	"dems/internal/stored/durable"
+	"dems/internal/stored/memberfile"
 )
 
 // Options are what the operator asks of a setup.
 type Options struct {
-	Domain       string
+	Domains      []string // the first one is that of links
 	City         dems.NamedCity
 	Zone         string
 	Manager      dems.UserID       // gets the link
@@ -29,6 +27,7 @@ type Options struct {
 	CAFile       string            // the roots of the front end's certificate; "" keeps them as they are
 	AcceptsTerms bool
 	StartOver    bool // begin without data, although the server has had some
+	NewKeys      bool // replace the authority, the key of tokens, the ACME account and all certificates
 	DryRun       bool
 
 	// Confirm asks the operator. It returns false if nobody can be asked.
@@ -40,19 +39,14 @@ type setup struct {
 	*Host
 	Options
 	found, wanted *config
+	record        memberfile.Record
 	isEmpty       bool // the data folder holds no cluster
-}
-
-// step is a part of a setup. It does only what is not done yet, so a setup can be repeated from any point.
-type step struct {
-	title string
-	do    func(context.Context) error
 }
 
 // Setup makes this machine serve a box office, and prints a manager's link.
 func (h *Host) Setup(ctx context.Context, options Options) error {
 	if !options.DryRun {
-		lock, err := h.take()
+		lock, err := h.take(ctx)
 		if err != nil {
 			return err
 		}
@@ -63,7 +57,7 @@ func (h *Host) Setup(ctx context.Context, options Options) error {
 	if err != nil {
 		return err
 	}
-	s := &setup{Host: h, Options: options, found: found}
+	s := &setup{Host: h, Options: options, found: found, record: h.membership(found)}
 	if err := s.checkFits(); err != nil {
 		return unchanged(err)
 	}
@@ -75,25 +69,28 @@ func (h *Host) Setup(ctx context.Context, options Options) error {
 		return unchanged(err)
 	}
 
-	for _, step := range s.steps() {
-		fmt.Fprintln(s.Out, "-", step.title)
-		if err := step.do(ctx); err != nil {
-			return fmt.Errorf("%w\nNothing is lost. Remove the cause, and run demsd setup again", err)
-		}
+	if err := s.perform(ctx, s.steps()); err != nil {
+		return fmt.Errorf("%w\nNothing is lost. Remove the cause, and run demsd setup again", err)
 	}
 	return s.welcome()
 }
 
-func unchanged(cause error) error { return fmt.Errorf("%w\nNothing was changed", cause) }
+func (s *setup) steps() (steps []step) {
+	if s.NewKeys {
+		steps = append(steps, step{"stop the services, and set all keys aside; every link ends", s.retireKeys})
+	}
+	if hook := s.certbotHook(); hook != "" {
+		steps = append(steps, step{"copy certbot's certificate, now and at every renewal, by the deploy hook " + hook, s.installHook})
+	}
 
-func (s *setup) steps() []step {
-	return []step{
-		{"make the keys that are missing in " + authorityDir + " and " + pkiDir, s.makeKeys},
+	makeKeys := func(context.Context) error { return s.makeKeys(s.wanted) }
+	return append(steps, []step{
+		{"make the keys that are missing in " + authorityDir + " and " + pkiDir, makeKeys},
 		{"configure the node and the front end in " + configDir, s.configure},
 		{"start both, now and at every boot", s.start},
 		{"wait for " + s.wanted.url() + "; on a new server, set the zone " + s.Zone + " and no monthly limit", s.prepareCluster},
 		{"save a backup into " + backupDir + ", now and every hour", s.startTimers},
-	}
+	}...)
 }
 
 // describe is the dry run.
@@ -121,31 +118,12 @@ func (s *setup) describe() error {
 	return err
 }
 
-// makeKeys gives the servers' files to the group of their folder, which the package has set.
-func (s *setup) makeKeys(context.Context) error {
-	dir := s.Root + pkiDir
-	if err := s.MakeKeys(s.Root+authorityDir, dir); err != nil {
+// retireKeys stops the services, and sets all their keys aside.
+func (s *setup) retireKeys(ctx context.Context) error {
+	if err := s.systemctl(ctx, "stop", frontEndUnit, nodeUnit); err != nil {
 		return err
 	}
-
-	folder, err := os.Stat(dir)
-	if err != nil {
-		return err
-	}
-	entries, err := os.ReadDir(dir)
-	for _, entry := range entries {
-		if path := filepath.Join(dir, entry.Name()); entry.Type().IsRegular() {
-			err = errors.Join(err, os.Chown(path, -1, int(folder.Sys().(*syscall.Stat_t).Gid)), os.Chmod(path, 0o640))
-		}
-	}
-	return err
-}
-
-func (s *setup) write(path string, mode fs.FileMode, found, wanted envfile.File) error {
-	if found == wanted {
-		return nil
-	}
-	return durable.Write(s.Root+path, mode, []byte(wanted))
+	return s.setKeysAside(s.found)
 }
 
 func (s *setup) configure(ctx context.Context) error {
@@ -183,7 +161,7 @@ func (s *setup) startOver(ctx context.Context) error {
 	if err := s.systemctl(ctx, "stop", frontEndUnit, nodeUnit); err != nil {
 		return err
 	}
-	if err := unmark(ctx, s.dataFolder(s.wanted)); err != nil {
+	if err := s.setDataAside(ctx, s.dataFolder(s.wanted)); err != nil {
 		return err
 	}
 	return os.Remove(s.Root + membersFile)
@@ -191,7 +169,11 @@ func (s *setup) startOver(ctx context.Context) error {
 
 // prepareCluster waits for HTTPS, changes the defaults that do not suit one venue, and lets root's demsctl in.
 func (s *setup) prepareCluster(ctx context.Context) error {
-	api, err := s.connect(s.wanted, byDomain)
+	way := byDomain
+	if s.isOneOfSeveral() {
+		way = byOwnPort
+	}
+	api, err := s.connect(s.wanted, way)
 	if err != nil {
 		return err
 	}
@@ -237,16 +219,6 @@ func (s *setup) changeDefaults(ctx context.Context, api *client.Client) error {
 	return err
 }
 
-func (s *setup) startTimers(ctx context.Context) error {
-	if err := s.systemctl(ctx, "enable", "--now", backupUnit+".timer", renewalUnit+".timer"); err != nil {
-		return err
-	}
-	if err := s.systemctl(ctx, "start", backupUnit); err != nil {
-		return s.withLog(ctx, backupUnit, errors.New("the box office is open, but its backup has failed"))
-	}
-	return nil
-}
-
 // welcome prints the manager's link, and what to do next.
 func (s *setup) welcome() error {
 	signer, err := access.LoadSigner(s.Root + tokenKey)
@@ -263,6 +235,38 @@ This link signs in the manager %[2]s for 90 days. It works for anybody, so pass 
   %[1]s/#token=%[3]s
 Next: have the backups copied to another machine, as %[4]s shows, and add your programme:
   demsctl --user %[2]s import programme.csv --add-types
-`, s.wanted.url(), s.Manager, token, backupConf)
+%[5]s`, s.wanted.url(), s.Manager, token, backupConf, s.notes())
 	return err
+}
+
+func (s *setup) isOneOfSeveral() bool { return len(s.record.Others()) > 0 }
+
+// notes returns a line on the settings that a purge has removed, or that only this one of several servers has now.
+func (s *setup) notes() string {
+	if s.found.node == "" && !s.isEmpty {
+		return "note: this server has taken its data and keys back. Its former settings are gone, and so is the backups' copy.\n"
+	}
+
+	var flags []string
+	if !slices.Equal(s.found.domains(), s.wanted.domains()) {
+		flags = append(flags, "--domain "+strings.Join(s.Domains, ","))
+	}
+	if s.found.usesACME() != s.wanted.usesACME() && s.AcceptsTerms {
+		flags = append(flags, "--acme-accept-terms")
+	}
+	if s.CAFile != "" && s.CAFile != s.found.client.Get("DEMS_CA_FILE") {
+		flags = append(flags, "--ca-file "+quote.Shell(s.CAFile))
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.FrontEnd)) {
+		if s.found.frontEnd.Get(name) != s.wanted.frontEnd.Get(name) {
+			flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, "DEMSD_"), "_", "-"))
+			flags = append(flags, "--"+flag+" "+quote.Shell(s.FrontEnd[name]))
+		}
+	}
+
+	if len(flags) == 0 || !s.isOneOfSeveral() {
+		return ""
+	}
+	return fmt.Sprintf("note: each server has its own settings. Repeat demsd setup on the servers of %v with: %s\n",
+		slices.Sorted(maps.Keys(s.record.Others())), strings.Join(flags, " "))
 }

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dems/cmd/demsd/internal/host"
+	"dems/internal/program/commandline"
+	"dems/node"
+)
+
+const othersStoppedUsage = "confirm that all other servers of the cluster are stopped or lost, and stay so until they join again"
+
+func newGoAloneCommand() *cobra.Command {
+	var othersStopped bool
+	command := &cobra.Command{
+		Use:   "go-alone",
+		Short: "Make this server a sole one again, when the other is lost",
+		Long: `go-alone is for root on the last server of a cluster. It makes a new cluster of this server
+from its own data, as demsd recover and demsd restore --in-place would. Links and tickets stay valid.
+
+If there were two servers, it has every acknowledged order. If there were more, the last orders may
+be missing. While a majority runs, use demsctl cluster remove instead.`,
+		Example: "  demsd go-alone --others-stopped",
+		RunE: func(command *cobra.Command, _ []string) error {
+			ctx, stop := commandline.UntilHangup(command.Context())
+			defer stop()
+
+			var recovered node.Recovered
+			restored, err := newHost(command, restoreTimeout).GoAlone(ctx, othersStopped, func(former, dir string) (err error) {
+				recovered, err = rebuildFolder(ctx, former, dir)
+				return err
+			})
+			if restored == nil {
+				return err
+			}
+			_, unwritten := fmt.Fprint(command.OutOrStdout(), describeAlone(restored, &recovered))
+			return errors.Join(err, unwritten)
+		},
+	}
+	command.Flags().BoolVar(&othersStopped, "others-stopped", false, othersStoppedUsage)
+	return command
+}
+
+// rebuildFolder fills the empty folder dir with a new cluster that has the data of former. The backup between them has
+// no name, so nothing is left of it.
+func rebuildFolder(ctx context.Context, former, dir string) (node.Recovered, error) {
+	file, err := os.CreateTemp(dir, "")
+	if err != nil {
+		return node.Recovered{}, err
+	}
+	defer file.Close()
+	if err := os.Remove(file.Name()); err != nil {
+		return node.Recovered{}, err
+	}
+
+	recovered, err := node.Recover(ctx, former, file)
+	if err != nil {
+		return recovered, fmt.Errorf("%w\nStop the node, and see what demsd recover can save of %s", err, former)
+	}
+	runtime.GC() // the restore builds the state again, and two may not fit into memory
+	_, err = node.RestoreContents(ctx, io.NewSectionReader(file, 0, math.MaxInt64), nil, dir)
+	return recovered, err
+}
+
+func describeAlone(restored *host.Restored, recovered *node.Recovered) string {
+	var text strings.Builder
+	if restored.Former == "" {
+		text.WriteString("alone: this server is a sole one already.\n")
+	} else {
+		fmt.Fprintf(&text, "alone: this server sells by itself. Events: %d. Bookings: %d.\nThe former data is kept in %s.\n",
+			recovered.Events, recovered.Bookings, restored.Former)
+	}
+	for _, note := range slices.Concat(recovered.Notes, restored.Leftovers) {
+		fmt.Fprintln(&text, "note:", note)
+	}
+	if len(restored.Others) > 1 {
+		text.WriteString("warning: the other servers were a majority, so the last orders may be missing.\n")
+	}
+	return text.String() + describeOthers(restored)
+}
+
+// describeOthers says what to do about the servers that a new cluster has left behind.
+func describeOthers(restored *host.Restored) string {
+	if len(restored.Others) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The nodes %v are no longer members. Join their servers again with demsd join --set-aside.\n"+
+		"Take one that is lost out of DNS, and revoke it as docs/operating/servers.md shows.\n", restored.Others)
+}

@@ -1,0 +1,113 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"net"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// nodePort is the UDP port of a node, unless --address names another.
+const nodePort = "7000"
+
+// CheckAddress returns an error unless text is HOST or HOST:PORT, and can name one machine.
+func CheckAddress(text string) error {
+	host, port, _ := net.SplitHostPort(withPort(text, nodePort))
+	number, _ := strconv.Atoi(port)
+
+	ip, err := netip.ParseAddr(host)
+	isHost := err == nil && !ip.IsUnspecified() && !ip.IsMulticast()
+	if err != nil {
+		isHost = hostName.MatchString(host)
+	}
+	if !isHost || number < 1 || number > math.MaxUint16 {
+		return fmt.Errorf("%q: write this server's IP address or its own name, as in 10.0.0.2 or 10.0.0.2:%s", text, nodePort)
+	}
+	return nil
+}
+
+var hostName = regexp.MustCompile(`^[\w.-]*[A-Za-z][\w.-]*$`)
+
+// withPort adds port to an address that has none.
+func withPort(address, port string) string {
+	if _, _, err := net.SplitHostPort(address); err == nil {
+		return address
+	}
+	return net.JoinHostPort(strings.Trim(address, "[]"), port)
+}
+
+func hostOf(address string) string {
+	host, _, _ := net.SplitHostPort(address)
+	return host
+}
+
+func portOf(address string) string {
+	_, port, _ := net.SplitHostPort(address)
+	return port
+}
+
+func isLoopback(address string) bool {
+	return hostOf(address) == "localhost" || net.ParseIP(hostOf(address)).IsLoopback()
+}
+
+// localAddress returns the address at which this machine reaches a server that listens on listen.
+func localAddress(listen string) string {
+	if host := hostOf(listen); host == "" || net.ParseIP(host).IsUnspecified() {
+		return "127.0.0.1:" + portOf(listen)
+	}
+	return listen
+}
+
+// listenAddress returns where a node listens that the others dial at address. That may be a router's.
+func listenAddress(address string) string {
+	if isLoopback(address) {
+		return address
+	}
+	return ":" + portOf(address)
+}
+
+// checkOwnName refuses an address with a name that all servers share.
+func checkOwnName(address string, c *config) error {
+	if !isLoopback(address) && slices.Contains(c.domains(), strings.ToLower(hostOf(address))) {
+		return fmt.Errorf("%s will lead to all servers: give --address this server's IP address", hostOf(address))
+	}
+	return nil
+}
+
+// plainAddress returns the machine's only IPv4 address among all or, if it has none, its only IPv6 address.
+func plainAddress(all []net.Addr) (string, error) {
+	var candidates, ipv6 []string
+	for _, address := range all {
+		switch network, isIP := address.(*net.IPNet); {
+		case !isIP || !network.IP.IsGlobalUnicast():
+		case network.IP.To4() != nil:
+			candidates = append(candidates, network.IP.String())
+		default:
+			ipv6 = append(ipv6, network.IP.String())
+		}
+	}
+	if len(candidates) == 0 {
+		candidates = ipv6
+	}
+
+	if len(candidates) != 1 {
+		return "", fmt.Errorf("this server has the addresses %v: add --address with the one at which the other servers reach it",
+			candidates)
+	}
+	return candidates[0], nil
+}
+
+// addressTowards returns the IP address from which this machine sends to peer. It sends nothing.
+func addressTowards(ctx context.Context, peer string) (string, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "udp", peer)
+	if err != nil {
+		return "", fmt.Errorf("%w: add --address with the address at which the other servers reach this one", err)
+	}
+	defer conn.Close()
+	return hostOf(conn.LocalAddr().String()), nil
+}

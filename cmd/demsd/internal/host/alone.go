@@ -1,0 +1,123 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"dems/cluster"
+	"dems/internal/program/input"
+	"dems/internal/stored/memberfile"
+	"dems/node/storage"
+)
+
+// membership returns what the machine knows of its cluster: the record or, if that names nobody, the data folder's.
+func (h *Host) membership(c *config) memberfile.Record {
+	record := h.members()
+	topology, _ := storage.StoredTopology(h.dataFolder(c)) // a damaged folder knows nothing
+	isNewer := topology.Cluster == record.Cluster && topology.Index > record.Index
+	if topology.HasID() && (len(record.Members) == 0 || isNewer) {
+		return memberfile.Of(cmp.Or(c.nodeID(), record.Node, firstNode), &topology)
+	}
+	return record
+}
+
+// lostFolderError says what to do for one of several servers whose data is not in dir.
+func lostFolderError(record memberfile.Record, dir string) error {
+	cure := fmt.Sprintf("run demsctl cluster replace %s", record.Node)
+	if len(record.Others()) == 1 {
+		cure = "run demsd go-alone on the other server, and join this one again"
+	}
+	return fmt.Errorf("this server is one of several, but its data is not in %s: mount its disk, or put the folder back.\n"+
+		"If it is lost, %s", dir, cure)
+}
+
+// checkOthersStopped returns nil if the node may become a cluster by itself. Silence does not prove that the other
+// servers are stopped, so it takes the operator's word, isSaid, as well.
+func (h *Host) checkOthersStopped(ctx context.Context, c *config, isSaid bool) error {
+	if c.node == "" {
+		return errors.New("this server is not set up: run demsd setup first")
+	}
+	record := h.membership(c)
+	if c.hasOneNode() && len(record.Others()) == 0 {
+		return nil
+	}
+
+	const stop = "systemctl disable --now " + nodeUnit + " " + frontEndUnit
+	if !isSaid {
+		return errors.New("this server is one of several, and two clusters would sell the same seats. On every other server " +
+			"that still exists, run\n  " + stop + "\nThen add --others-stopped here, and join them again: see docs/operating/servers.md")
+	}
+
+	others, err := dialNodes(h.pkiFolder(c), c.nodeID(), cluster.ID{}, record.Others())
+	if err != nil {
+		return err
+	}
+	defer others.endpoint.Close()
+	for id, got := range others.statuses(ctx) {
+		if got.err == nil && !got.Fresh {
+			return fmt.Errorf("%s still runs at %s: first run %s there", id, others.addresses[id], stop)
+		}
+	}
+	return ctx.Err()
+}
+
+// nameOnlySelf takes other nodes out of flags that were edited by hand: a restored node would wait for them. Should
+// the restore fail, the node and the front end find the members in the record.
+func (h *Host) nameOnlySelf(c *config) error {
+	for _, peer := range input.List(c.node.Get("DEMSD_PEERS")) {
+		if id, _, _ := strings.Cut(peer, "="); input.Trim(id) == string(c.nodeID()) {
+			if err := h.edit(nodeConf, &c.node, "DEMSD_PEERS", peer); err != nil {
+				return err
+			}
+		}
+	}
+
+	if len(input.List(c.frontEnd.Get("DEMSD_NODES"))) <= 1 {
+		return nil
+	}
+	return h.edit(frontEndConf, &c.frontEnd, "DEMSD_NODES", localAddress(c.node.Get("DEMSD_LISTEN")))
+}
+
+// GoAlone makes one of several servers a sole one, with the data that it has. rebuild makes the new data folder dir
+// from the stopped node's. The nodes that are left behind are in Restored.Others.
+func (h *Host) GoAlone(ctx context.Context, othersStopped bool, rebuild func(former, dir string) error) (*Restored, error) {
+	lock, err := h.take(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer lock.Close()
+
+	c, err := h.readConfig()
+	if err != nil {
+		return nil, err
+	}
+	if h.membership(c).IsNewcomer() {
+		return nil, unchanged(errors.New("this server has not finished joining, and may lack orders: restore a backup instead"))
+	}
+	if err := h.checkOthersStopped(ctx, c, othersStopped); err != nil {
+		return nil, unchanged(err)
+	}
+
+	// A run that was killed may have done everything but start the services.
+	dir := h.dataFolder(c)
+	topology, err := storage.StoredTopology(dir)
+	if err == nil && holdsCluster(dir) && len(topology.Nodes(cluster.Joined, cluster.Leaving)) <= 1 {
+		if err := h.startNode(ctx, c); err != nil {
+			return nil, err
+		}
+		return &Restored{Dir: dir, Leftovers: describeLeftovers(realPath(dir))}, h.systemctl(ctx, "restart", frontEndUnit)
+	}
+
+	resume, err := h.pause(ctx)
+	if err != nil {
+		return nil, errors.Join(err, resume())
+	}
+	restored, err := h.replaceFolder(ctx, c, func(spare string) error { return rebuild(dir, spare) })
+	if restored == nil {
+		err = errors.Join(err, resume())
+	}
+	return restored, err
+}

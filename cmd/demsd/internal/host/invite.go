@@ -1,0 +1,184 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"time"
+
+	"dems/access"
+	"dems/client"
+	"dems/cluster"
+	"dems/internal/stored/memberfile"
+	"dems/node/storage"
+)
+
+// Invite writes an invitation for a further server. A sole server first opens its node at address, or at the
+// machine's own address if that is "".
+func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
+	lock, err := h.take(ctx)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+
+	c, err := h.readConfig()
+	if err != nil {
+		return err
+	}
+	if err := h.checkMayInvite(ctx, c); err != nil {
+		return err
+	}
+	registry, err := h.registry(ctx, c)
+	if err != nil {
+		return err
+	}
+	topology, err := storage.StoredTopology(h.dataFolder(c))
+	if err != nil {
+		return err
+	}
+
+	record := memberfile.Of(c.nodeID(), &topology)
+	if address, err = chooseAddress(address, c, record); err != nil {
+		return err
+	}
+	if err := h.restartOutdated(ctx, c, registry, len(record.Others()) == 0); err != nil {
+		return err
+	}
+
+	made := &invitation{Version: h.Version, Cluster: record.Cluster, Members: record.Members}
+	for _, frontEnd := range registry.FrontEnds {
+		made.FrontEnds = append(made.FrontEnds, frontEnd.ID)
+	}
+	if err := h.pack(ctx, c, made); err != nil {
+		return err
+	}
+	if err := h.openNode(ctx, c, record, address); err != nil {
+		return err
+	}
+
+	made.Made, made.Members[record.Node] = time.Now(), address
+	return made.write(to)
+}
+
+func (h *Host) checkMayInvite(ctx context.Context, c *config) error {
+	switch {
+	case c.node == "" || c.client == "" || !h.has(authorityDir):
+		return errors.New("this server is not set up: invite on one that has finished demsd setup or demsd join")
+	case !h.isActive(ctx, nodeUnit) || !h.isActive(ctx, frontEndUnit):
+		return fmt.Errorf("this server does not run: invite on another member, or run systemctl start %s %s", nodeUnit, frontEndUnit)
+	}
+	return c.checkPort80()
+}
+
+// registry waits for the front end, and returns what has registered with the cluster.
+func (h *Host) registry(ctx context.Context, c *config) (registry *client.RegistryView, err error) {
+	api, err := h.connect(c, bySocket)
+	if err != nil {
+		return nil, err
+	}
+	defer api.Close()
+
+	err = h.await(ctx, frontEndUnit, func(ctx context.Context) (err error) {
+		registry, err = api.Registry(ctx)
+		return err
+	})
+	return registry, err
+}
+
+// chooseAddress returns the address at which other servers shall dial this node. given is that of the operator, or "".
+func chooseAddress(given string, c *config, record memberfile.Record) (string, error) {
+	present, isSole := record.Members[record.Node], len(record.Others()) == 0
+	if present == "" {
+		return "", fmt.Errorf("%s is not a voter of a cluster that can grow: see demsctl cluster status", record.Node)
+	}
+
+	if given == "" {
+		if !isSole || !isLoopback(present) {
+			return present, nil
+		}
+		all, err := net.InterfaceAddrs()
+		if err != nil {
+			return "", err
+		}
+		if given, err = plainAddress(all); err != nil {
+			return "", err
+		}
+	}
+
+	address := withPort(given, portOf(c.node.Get("DEMSD_LISTEN")))
+	if !isSole && address != present {
+		return "", fmt.Errorf("the other servers reach %s at %s: leave out --address, or use demsctl cluster move",
+			record.Node, present)
+	}
+	return address, checkOwnName(address, c)
+}
+
+// restartOutdated restarts the services that still run the program of a former package. One of several servers is
+// left to the operator, who has to watch the others meanwhile.
+func (h *Host) restartOutdated(ctx context.Context, c *config, registry *client.RegistryView, isSole bool) error {
+	isOutdated := func(r cluster.Registration) bool {
+		isHere := r.ID == string(c.nodeID()) || r.ID == c.frontEndID()
+		return isHere && r.Version != h.Version
+	}
+	if !slices.ContainsFunc(slices.Concat(registry.Nodes, registry.FrontEnds), isOutdated) {
+		return nil
+	}
+	if !isSole {
+		return fmt.Errorf("this server still runs a former version: finish its upgrade with systemctl try-restart %s %s",
+			nodeUnit, frontEndUnit)
+	}
+
+	fmt.Fprintln(h.Out, "- restart the node and the front end, which still run a former version")
+	if err := h.systemctl(context.WithoutCancel(ctx), "try-restart", nodeUnit, frontEndUnit); err != nil {
+		return err
+	}
+	_, err := h.registry(ctx, c)
+	return err
+}
+
+// openNode moves a sole node to address. It listens on all addresses, so the front end keeps its way there. The
+// cluster records only an address at which it has found the node.
+func (h *Host) openNode(ctx context.Context, c *config, record memberfile.Record, address string) error {
+	present := record.Members[record.Node]
+	if address == present {
+		return nil
+	}
+
+	// While the node has a loopback address, an earlier invite may have been killed before the restart.
+	listen := ":" + portOf(c.node.Get("DEMSD_LISTEN"))
+	fmt.Fprintf(h.Out, "- open %s to other servers at %s (UDP)\n", record.Node, address)
+	if listen != c.node.Get("DEMSD_LISTEN") || isLoopback(present) {
+		if err := h.edit(nodeConf, &c.node, "DEMSD_LISTEN", listen); err != nil {
+			return err
+		}
+		if err := h.systemctl(context.WithoutCancel(ctx), "try-restart", nodeUnit); err != nil {
+			return err
+		}
+		if err := h.startNode(ctx, c); err != nil {
+			return err
+		}
+	}
+
+	own, err := dialNodes(h.pkiFolder(c), record.Node, record.Cluster, nil)
+	if err != nil {
+		return err
+	}
+	defer own.endpoint.Close()
+	if own.signer, err = access.LoadSigner(h.Root + tokenKey); err != nil {
+		return err
+	}
+	if err := own.status(ctx, record.Node, address).err; err != nil {
+		return fmt.Errorf("the address %s does not lead to this server (%w).\n"+
+			"Sales go on. Correct --address, or open UDP port %s in the firewall", address, err, portOf(address))
+	}
+
+	move := cluster.Change{Kind: cluster.PutNode, Node: record.Node, Address: address}
+	if err := repeat(ctx, silenceTimeout, func() error { return own.change(ctx, address, move) }); err != nil {
+		return err
+	}
+	return h.edit(nodeConf, &c.node, "DEMSD_PEERS", peerOf(record.Node, address))
+}

@@ -1,0 +1,240 @@
+package host
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"dems/access"
+	"dems/cluster"
+	"dems/internal/stored/memberfile"
+	"dems/transport"
+)
+
+// JoinOptions are what the operator asks of a join.
+type JoinOptions struct {
+	Address  string            // of the node, as CheckAddress takes it; "" finds it
+	FrontEnd map[string]string // variables in which this server differs from the inviting one
+	SetAside bool              // the machine's former data and keys may be set aside
+}
+
+// join is one run of Join.
+type join struct {
+	*Host
+	JoinOptions
+	invitation    *invitation
+	nodes         *nodes
+	topology      cluster.Topology // as the leader has last reported it
+	found, wanted *config
+	record        memberfile.Record // as it was found
+}
+
+// Join reads an invitation, and makes this machine a further server of that cluster.
+func (h *Host) Join(ctx context.Context, from io.Reader, options JoinOptions) error {
+	invitation, err := readInvitation(from, h.Version)
+	if err != nil {
+		return unchanged(err)
+	}
+	lock, err := h.take(ctx)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+
+	j := &join{Host: h, JoinOptions: options, invitation: invitation}
+	if j.found, err = h.readConfig(); err != nil {
+		return err
+	}
+	j.record = h.members()
+	if err := j.dial(); err != nil {
+		return unchanged(err)
+	}
+	defer j.nodes.endpoint.Close()
+
+	fmt.Fprintln(h.Out, "- check the version, the clock, the disk, the ports, and UDP in both directions")
+	steps, err := j.plan(ctx)
+	if err == nil {
+		err = h.perform(ctx, steps)
+	}
+	if err != nil {
+		return fmt.Errorf("%w\nNothing is lost. Remove the cause, and repeat demsd invite and demsd join", err)
+	}
+	return j.welcome()
+}
+
+// dial connects to the cluster under a passing name, because the ID is not chosen yet. The keys for that lie in
+// memory-backed /run for a moment.
+func (j *join) dial() error {
+	if err := checkClock("the inviting server", j.invitation.Made, time.Time{}, time.Now()); err != nil {
+		return err
+	}
+
+	dir := j.Root + scratchDir
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	for _, name := range []string{pkiDir + "/ca.crt", authorityKey, tokenKey} {
+		if err := os.WriteFile(filepath.Join(dir, filepath.Base(name)), j.invitation.Files[name], 0o600); err != nil {
+			return err
+		}
+	}
+
+	signer, err := access.LoadSigner(filepath.Join(dir, filepath.Base(tokenKey)))
+	if err != nil {
+		return err
+	}
+	name := "join-" + strings.ToLower(rand.Text()[:8])
+	if err := transport.Issue(dir, dir, transport.RoleNode, name); err != nil {
+		return fmt.Errorf("check this server's clock: %w", err)
+	}
+	if j.nodes, err = dialNodes(dir, cluster.NodeID(name), j.invitation.Cluster, j.invitation.Members); err != nil {
+		return err
+	}
+	j.nodes.signer = signer
+	return nil
+}
+
+// plan checks the machine and the cluster, and returns the steps that remain.
+func (j *join) plan(ctx context.Context) ([]step, error) {
+	if _, err := j.look(ctx); err != nil {
+		return nil, err
+	}
+	if !j.isMember() {
+		if err := firstFailure(ctx, j.checkVacant, j.checkMembers, j.settle); err != nil {
+			return nil, err
+		}
+	}
+
+	finish := []step{
+		{"start the front end, now and at every boot", j.startFrontEnd},
+		{"save a backup into " + backupDir + ", now and every hour", j.startBackups},
+	}
+	if j.isMember() { // an earlier join has come this far
+		j.Address = j.topology.Site(j.record.Node).Address
+		j.wanted = j.wantedConfig(j.record.Node)
+		return append([]step{{fmt.Sprintf("%s is a member already, and keeps its settings", j.record.Node), j.resume}}, finish...), nil
+	}
+
+	id := freeID(&j.topology, j.invitation.FrontEnds)
+	if err := j.findAddress(ctx); err != nil {
+		return nil, err
+	}
+	j.wanted = j.wantedConfig(id)
+	if err := j.checkMachine(ctx); err != nil {
+		return nil, err
+	}
+	return append([]step{
+		{fmt.Sprintf("store the keys and the settings of %s and %s in %s", id, j.wanted.frontEndID(), configDir), j.install},
+		{fmt.Sprintf("start %s, now and at every boot", id), j.startNewcomer},
+		{fmt.Sprintf("add it at %s, and wait until it has the data and votes", j.Address), j.add},
+	}, finish...), nil
+}
+
+// look updates the topology, and returns the leader's address.
+func (j *join) look(ctx context.Context) (string, error) {
+	leader, err := j.nodes.leader(ctx)
+	if err != nil {
+		return "", err
+	}
+	j.topology = leader.Topology
+	return j.topology.Site(leader.ID).Address, nil
+}
+
+// isMember reports whether this machine's node votes in the cluster. Another machine may have got a newcomer's ID.
+func (j *join) isMember() bool {
+	site := j.topology.Site(j.record.Node)
+	isHere := !j.record.IsNewcomer() || j.found.node.Get("DEMSD_PEERS") == peerOf(site.Node, site.Address)
+	votes := site.Phase == cluster.Joined || site.Phase == cluster.Leaving && !j.record.IsNewcomer()
+	return j.record.Cluster == j.topology.Cluster && votes && isHere
+}
+
+// freeID returns an ID whose number is above that of every node, and that no front end has.
+func freeID(topology *cluster.Topology, frontEnds []string) cluster.NodeID {
+	number := 1
+	for _, site := range topology.Sites {
+		taken, _ := strconv.Atoi(strings.TrimPrefix(string(site.Node), "n")) // 0 for other names
+		number = max(number, taken+1)
+	}
+	for slices.Contains(frontEnds, fmt.Sprint("fe", number)) {
+		number++
+	}
+	return cluster.NodeID(fmt.Sprint("n", number))
+}
+
+func (j *join) findAddress(ctx context.Context) (err error) {
+	member := j.nodes.addresses[j.nodes.ids()[0]]
+	if j.Address == "" {
+		if j.Address, err = addressTowards(ctx, member); err != nil {
+			return err
+		}
+	}
+	j.Address = withPort(j.Address, nodePort)
+	return nil
+}
+
+func (j *join) startFrontEnd(ctx context.Context) error {
+	// The node records its vote a moment after the leader.
+	err := j.await(ctx, nodeUnit, func(context.Context) error {
+		if j.members().IsNewcomer() {
+			return fmt.Errorf("it has not recorded its vote in %s", membersFile)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if err := j.systemctl(ctx, "enable", "--now", nodeUnit, frontEndUnit); err != nil {
+		return err
+	}
+
+	api, err := j.connect(j.wanted, byOwnPort)
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+	return j.await(ctx, frontEndUnit, func(ctx context.Context) error {
+		_, err := api.Registry(ctx)
+		return err
+	})
+}
+
+// startBackups expects the first copy to fail, because its key has not travelled.
+func (j *join) startBackups(ctx context.Context) error {
+	err := j.startTimers(ctx)
+	if errors.Is(err, errBackup) && j.invitation.Settings[backupConf]["DEMSCTL_COPY"] != "" {
+		j.invitation.note("The first backup or its copy has failed: systemctl status %s says why.", backupUnit)
+		return nil
+	}
+	return err
+}
+
+// welcome says what remains to do.
+func (j *join) welcome() error {
+	servers, public := len(j.nodes.addresses), "this server's public address"
+	if ip := net.ParseIP(hostOf(j.Address)); ip.IsGlobalUnicast() && !ip.IsPrivate() {
+		public = ip.String()
+	}
+
+	var text strings.Builder
+	fmt.Fprintf(&text, "joined: %s votes at %s, and %s serves %s. Servers: %d.\n",
+		j.wanted.nodeID(), j.Address, j.wanted.frontEndID(), j.wanted.url(), servers)
+	fmt.Fprintf(&text, "Next: add %s to the DNS records of %s.\n", public, strings.Join(j.wanted.domains(), " and "))
+	for _, note := range j.invitation.Notes {
+		fmt.Fprintln(&text, "note:", note)
+	}
+	if servers == 2 {
+		text.WriteString("warning: two servers are less safe than one, because losing either stops sales. Join a third now.\n")
+	}
+	_, err := fmt.Fprint(j.Out, text.String())
+	return err
+}

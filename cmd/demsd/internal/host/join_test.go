@@ -1,0 +1,87 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/cluster"
+	"dems/transport"
+)
+
+// member answers only for its status.
+type member struct {
+	cluster.Replica
+	version string
+	ahead   time.Duration
+}
+
+func (m member) Status(context.Context) (cluster.NodeStatus, error) {
+	return cluster.NodeStatus{ID: "n1", Version: m.version, Time: time.Now().Add(m.ahead)}, nil
+}
+
+func TestJoinChecksClockAndVersionOfMembers(t *testing.T) {
+	dir := t.TempDir()
+	if err := errors.Join(transport.CreateAuthority(dir), transport.Issue(dir, dir, transport.RoleNode, "n1")); err != nil {
+		t.Fatal(err)
+	}
+	nodes, err := dialNodes(dir, "n1", cluster.ID{}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nodes.endpoint.Close()
+	server, err := nodes.listen("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	nodes.addresses = map[cluster.NodeID]string{"n1": server.Addr().String()}
+
+	j := &join{Host: &Host{Version: "1"}, nodes: nodes}
+	for want, other := range map[string]member{
+		"<nil>":               {version: "1", ahead: time.Second},
+		"behind that of n1":   {version: "1", ahead: time.Minute},
+		"ahead of that of n1": {version: "1", ahead: -time.Minute},
+		`runs version "2"`:    {version: "2"},
+	} {
+		server.Serve(other)
+		if got := fmt.Sprint(j.checkMembers(t.Context())); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestFreeIDIsNew(t *testing.T) {
+	topology := cluster.Topology{Sites: []cluster.Site{{Node: "n10", Phase: cluster.Removed}, {Node: "n2"}, {Node: "north"}}}
+	if id := freeID(&topology, []string{"fe2", "fe11"}); id != "n12" {
+		t.Errorf("got %s", id)
+	}
+}
+
+func TestAddresses(t *testing.T) {
+	for all, want := range map[string]string{
+		"127.0.0.1 ::1 fe80::1 10.0.0.1 2001:db8::1": "10.0.0.1", "127.0.0.1 2001:db8::1": "2001:db8::1",
+		"10.0.0.1 192.0.2.1": "", "127.0.0.1": "",
+	} {
+		var addresses []net.Addr
+		for ip := range strings.FieldsSeq(all) {
+			addresses = append(addresses, &net.IPNet{IP: net.ParseIP(ip)})
+		}
+		if got, err := plainAddress(addresses); got != want || (err != nil) != (want == "") {
+			t.Errorf("%s: %q, %v", all, got, err)
+		}
+	}
+
+	for text, isValid := range map[string]bool{
+		"10.0.0.1": true, "second.example.org:7001": true, "2001:db8::1": true, "[2001:db8::1]": true, "[::1]:7001": true,
+		"0.0.0.0": false, ":7000": false, "10.0.0.256": false, "10.0.0.1/24": false, "root@second": false, "a:0": false,
+	} {
+		if err := CheckAddress(text); (err == nil) != isValid {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}

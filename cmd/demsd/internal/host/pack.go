@@ -1,0 +1,163 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"dems/cmd/demsd/internal/acme"
+	"dems/internal/program/envfile"
+	"dems/internal/program/input"
+)
+
+var (
+	// ownVariables describe one machine, and do not travel.
+	ownVariables = []string{
+		"DEMSD_ID", "DEMSD_PEERS", "DEMSD_NODES", "DEMSD_DATA_DIR", "DEMSD_PKI_DIR", "DEMSD_ACME_DIR", "DEMSD_PID_DIR",
+		"DEMSD_MEMBERS_FILE", "DEMSD_SOCKET", "DEMSD_BACKUP_STAMP", "DEMS_SOCKET", "DEMS_KEY", "DEMS_TOKEN", "DEMS_TOKEN_FILE",
+	}
+	// fileVariables name files, which travel with them.
+	fileVariables = []string{
+		"DEMSD_TLS_CERT", "DEMSD_TLS_KEY", "DEMSD_ACME_CA", "DEMSD_ISSUERS", "DEMSD_ISSUERS_CA_FILE", "DEMS_CA_FILE",
+	}
+)
+
+// pack puts this server's keys, its settings and the files that these name into an invitation.
+func (h *Host) pack(ctx context.Context, c *config, into *invitation) error {
+	into.Settings, into.Files = map[string]map[string]string{}, map[string][]byte{}
+	err := errors.Join(
+		into.packFolder(h.Root+authorityDir, authorityDir, "ca.crt", "ca.key", "tokens*.key"),
+		into.packFolder(h.Root+pkiDir, pkiDir, "ca.crt", "tokens*.pub"))
+	if c.usesACME() {
+		err = errors.Join(err, into.packFolder(h.acmeFolder(c), acmeDir, acme.AccountFile, "*.pem"))
+	}
+
+	for _, conf := range []string{nodeConf, frontEndConf, clientConf, backupConf} {
+		err = errors.Join(err, h.packSettings(conf, into))
+	}
+	if issuers := c.frontEnd.Get("DEMSD_ISSUERS"); issuers != "" && err == nil {
+		err = h.packKeysOfIssuers(issuers, into)
+	}
+
+	if into.Settings[backupConf]["DEMSCTL_COPY"] != "" {
+		into.note("The SSH key for the backups' copy does not travel. Give root here what DEMSCTL_COPY in %s needs, "+
+			"and try it: systemctl start %s", backupConf, backupUnit)
+	}
+	if settings := into.Settings[frontEndConf]; settings["DEMSD_TLS_CERT"] != "" {
+		into.note("The renewal of your certificate does not travel. Copy each new one to %s, and its key to %s.",
+			settings["DEMSD_TLS_CERT"], settings["DEMSD_TLS_KEY"])
+	}
+	if h.isActive(ctx, relayUnit) {
+		into.note("%s does not travel: it runs only on the inviting server.", relayUnit)
+	}
+	return err
+}
+
+func (i *invitation) note(format string, arguments ...any) {
+	i.Notes = append(i.Notes, fmt.Sprintf(format, arguments...))
+}
+
+// packFolder packs the files of dir that match patterns, for the folder target. Each pattern has to match. It follows
+// no link out of dir, which may belong to the servers' user.
+func (i *invitation) packFolder(dir, target string, patterns ...string) error {
+	folder, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+
+	for _, pattern := range patterns {
+		names, _ := fs.Glob(folder.FS(), pattern) // the patterns are valid
+		if len(names) == 0 {
+			return fmt.Errorf("%s has no %s, which every server needs: run demsd setup again", dir, pattern)
+		}
+		for _, name := range names {
+			if i.Files[path.Join(target, name)], err = folder.ReadFile(name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// packFile packs the file name, and returns its path on the new server. That is always in /etc/dems.
+func (h *Host) packFile(name string, into *invitation) (target string, err error) {
+	target = path.Join("/", strings.TrimPrefix(name, h.Root+"/"))
+	if !strings.HasPrefix(target, configDir+"/") {
+		target = copiesDir + target
+	}
+	into.Files[target], err = input.ReadFile(name)
+	return target, err
+}
+
+func (h *Host) packSettings(conf string, into *invitation) error {
+	file, err := envfile.Read(h.Root + conf)
+	if err != nil {
+		return err
+	}
+	values := file.Values()
+	for _, name := range ownVariables {
+		delete(values, name)
+	}
+
+	for name, value := range values {
+		host, port, _ := net.SplitHostPort(value)
+		switch {
+		case !strings.HasSuffix(name, "_LISTEN") || isLoopback(localAddress(value)):
+		case name == "DEMSD_LISTEN" || name == "DEMSD_REDIRECT_LISTEN":
+			values[name] = ":" + port
+		case host != "": // on all addresses, it might be open to the world
+			delete(values, name)
+			into.note("%s names an address of the inviting server, and does not travel. Set it in %s.", name, conf)
+		}
+	}
+
+	for _, name := range fileVariables {
+		if values[name] == "" {
+			continue
+		}
+		if values[name], err = h.packFile(values[name], into); err != nil {
+			return fmt.Errorf("%s in %s: %w", name, conf, err)
+		}
+	}
+	into.Settings[conf] = values
+	return nil
+}
+
+// packKeysOfIssuers packs the key sets that the file issuers names, and has the packed file name their copies.
+func (h *Host) packKeysOfIssuers(issuers string, into *invitation) error {
+	target := into.Settings[frontEndConf]["DEMSD_ISSUERS"]
+	var entries []map[string]any
+	if err := json.Unmarshal(into.Files[target], &entries); err != nil {
+		return fmt.Errorf("%s: %w", issuers, err)
+	}
+
+	for _, entry := range entries {
+		name, _ := entry["keys"].(string)
+		if name = input.Trim(name); name == "" {
+			continue
+		}
+		if !path.IsAbs(name) {
+			name = path.Join(path.Dir(issuers), name)
+		}
+
+		copied, err := h.packFile(name, into)
+		if err != nil {
+			return fmt.Errorf("%s: %w", issuers, err)
+		}
+		entry["keys"], _ = filepath.Rel(path.Dir(target), copied) // both are absolute
+	}
+
+	var err error
+	into.Files[target], err = json.Marshal(entries, json.Deterministic(true), jsontext.WithIndent("  "))
+	return err
+}

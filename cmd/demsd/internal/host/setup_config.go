@@ -1,0 +1,131 @@
+package host
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"dems"
+	"dems/node/storage"
+)
+
+// checkFits refuses a machine that has another purpose, or the data of another city.
+func (s *setup) checkFits() error {
+	stored, err := storage.StoredCities(s.dataFolder(s.found))
+	if err != nil {
+		return err
+	}
+
+	s.isEmpty = !holdsCluster(s.dataFolder(s.found))
+
+	const advice = "setup is only for its own servers and those of demsd join; see docs/operating/deploy.md"
+	node, frontEnd := s.found.node, s.found.frontEnd
+	isMember := s.has(authorityKey) && s.isOneOfSeveral()
+	switch {
+	case s.record.IsNewcomer():
+		return fmt.Errorf("this server has begun to join a cluster: repeat demsd invite and demsd join.\n"+
+			"To give that up, purge the package, and move %s and %s away", configDir, dataDir)
+	case node != "" && !s.found.hasOneNode() && !isMember:
+		return fmt.Errorf("%s names other nodes than this machine's: %s", nodeConf, advice)
+	case frontEnd != "" && !s.found.usesOwnNode() && !isMember:
+		return fmt.Errorf("%s names other nodes than this machine's: %s", frontEndConf, advice)
+	case s.has(pkiDir+"/ca.crt") && !s.has(authorityDir):
+		return fmt.Errorf("%s has certificates whose authority is not in %s: %s", pkiDir, authorityDir, advice)
+	case stored != "" && node == "" && !s.has(authorityKey):
+		return fmt.Errorf("%[1]s has data, but %[2]s has no keys for it. To keep every sale, run\n"+
+			"  demsd recover --data-dir %[1]s --to last.backup\nThen move the folder away, set up, and restore that backup",
+			s.dataFolder(s.found), authorityDir)
+	case s.isOneOfSeveral() && (s.NewKeys || s.StartOver):
+		return errors.New("this server is one of several: --new-keys and --start-over are for a sole one; " +
+			"see docs/operating/servers.md")
+	case s.isOneOfSeveral() && s.isEmpty:
+		return lostFolderError(s.record, s.dataFolder(s.found))
+	case s.isEmpty:
+		return s.checkMayFound()
+	case s.StartOver:
+		return fmt.Errorf("--start-over deletes nothing: first stop the services, and move %s away", s.dataFolder(s.found))
+	}
+
+	cities, err := dems.ParseCities(stored)
+	if err == nil && !cities.Has(s.City.City) {
+		return fmt.Errorf("this server was set up for %s: name that in --city; demsctl city add adds another", stored)
+	}
+	return err
+}
+
+// usesOwnNode reports whether the front end names one node, which may be that of its machine.
+func (c *config) usesOwnNode() bool {
+	named, listen := c.frontEnd.Get("DEMSD_NODES"), c.node.Get("DEMSD_LISTEN")
+	return named == listen || named == localAddress(listen) || listen == ":"+portOf(named)
+}
+
+// checkMayFound refuses to open an empty box office in the place of one whose folder is missing. Other letters show
+// that the operator wants a new one.
+func (s *setup) checkMayFound() error {
+	former, err := dems.ParseCities(s.found.node.Get("DEMSD_CITIES"))
+	hasOtherLetters := err == nil && !former.Has(s.City.City)
+	if !s.has(membersFile) || !s.wasFinished() || s.StartOver || hasOtherLetters {
+		return nil
+	}
+	return fmt.Errorf("this server was set up before, but its data is not in %s: mount its disk, or put the folder back.\n"+
+		"If it is lost, run demsd restore --in-place with the newest backup. To begin without any data, add --start-over",
+		s.dataFolder(s.found))
+}
+
+// wantedConfig returns the files as they shall be. Defaults go only into new files, so a repetition keeps what
+// the operator has edited.
+func (s *setup) wantedConfig() *config {
+	c := *s.found
+
+	if c.node == "" {
+		id, address, listen := firstNode, s.NodeListen, s.NodeListen
+		if former := s.record.Members[s.record.Node]; former != "" { // the package was purged
+			id, address, listen = s.record.Node, former, listenAddress(former)
+		}
+		c.node = newFile("demsd node").With(s.nodeVariables(id, address, listen, s.dataFolder(s.found)))
+	}
+	if s.isEmpty {
+		c.node = c.node.With(map[string]string{"DEMSD_CITIES": dems.Cities{s.City}.String()})
+	}
+
+	if c.frontEnd == "" {
+		c.frontEnd = newFile("demsd frontend").With(c.frontEndVariables()).With(map[string]string{
+			"DEMSD_LISTEN": ":443", "DEMSD_REDIRECT_LISTEN": ":80", "DEMSD_PUBLIC_EVENTS": "true",
+		})
+	}
+	c.frontEnd = c.frontEnd.With(s.certificateVariables()).With(s.FrontEnd)
+	if s.certbotHook() != "" {
+		for name, path := range certbotCopies {
+			c.frontEnd = c.frontEnd.With(map[string]string{name: s.Root + path})
+		}
+	}
+
+	if c.client == "" {
+		c.client = newFile("demsctl").With(map[string]string{"DEMS_KEY": s.Root + tokenKey})
+	}
+	c.client = c.client.With(map[string]string{
+		"DEMS_CA_FILE": cmp.Or(s.CAFile, c.client.Get("DEMS_CA_FILE")),
+		"DEMS_SOCKET":  s.socket(&c),
+	})
+	c.setURL(s.Domains[0])
+	return &c
+}
+
+// certificateVariables returns the changes that choose between files and an authority.
+func (s *setup) certificateVariables() map[string]string {
+	found, changes := s.found.frontEnd, map[string]string{}
+	switch {
+	case s.FrontEnd["DEMSD_TLS_CERT"] != "":
+		for name := range found.Values() {
+			if strings.HasPrefix(name, "DEMSD_ACME_") {
+				changes[name] = ""
+			}
+		}
+	case s.AcceptsTerms || found.Get("DEMSD_TLS_CERT") == "":
+		changes["DEMSD_TLS_CERT"], changes["DEMSD_TLS_KEY"] = "", ""
+		changes["DEMSD_ACME_ACCEPT_TERMS"] = "true" // checkTerms comes before any file is written
+		changes["DEMSD_ACME_DOMAIN"] = strings.Join(s.Domains, ",")
+	}
+	return changes
+}

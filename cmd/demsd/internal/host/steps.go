@@ -1,0 +1,46 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// step is a part of a setup or a join. Both can be repeated after an interruption at any point.
+type step struct {
+	title string
+	do    func(context.Context) error
+}
+
+func (h *Host) perform(ctx context.Context, steps []step) error {
+	for _, step := range steps {
+		fmt.Fprintln(h.Out, "-", step.title)
+		if err := step.do(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func firstFailure(ctx context.Context, checks ...func(context.Context) error) error {
+	for _, check := range checks {
+		if err := check(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func unchanged(cause error) error { return fmt.Errorf("%w\nNothing was changed", cause) }
+
+var errBackup = errors.New("the box office is open, but its backup has failed")
+
+func (h *Host) startTimers(ctx context.Context) error {
+	if err := h.systemctl(ctx, "enable", "--now", backupUnit+".timer", renewalUnit+".timer"); err != nil {
+		return err
+	}
+	if err := h.systemctl(ctx, "start", backupUnit); err != nil {
+		return h.withLog(ctx, backupUnit, errBackup)
+	}
+	return nil
+}

@@ -1,0 +1,31 @@
+# Stand-ins for the machines of docs/operating/servers.md, of which the first has gone live. Each is a folder in $SCRATCH,
+# and has three arguments for its ports 443, 80 and 7000. TestUnderSystemd runs the page on machines with real systemd.
+
+declare -A ports=([first]="${*:1:3}" [second]="${*:4:3}" [third]="${*:7:3}" [fourth]="${*:10:3}")
+source "$CHECKOUT/test/manual/testdata/server.sh" ${ports[first]}
+
+ssh() (
+	enter "$SCRATCH/${1#root@}" ${ports[${1#root@}]}
+	"${@:2}"
+)
+
+lose() { ssh "root@$1" systemctl kill dems-frontend dems-node; }
+
+# sells_on sells a seat on a machine, and expects all earlier ones to be there.
+sold=0
+sells_on() {
+	eventually ssh "root@$1" all_healthy
+	sold=$((sold + 1))
+	ssh "root@$1" demsctl --user BRSM:maria order put seat play/BRS:fair --customer BRSC:$sold
+	for customer in $(seq $sold); do
+		prints BRS:fair ssh "root@$1" demsctl --user BRSC:$customer schedule
+	done
+}
+
+for machine in "${!ports[@]}"; do ssh "root@$machine" apt install; done
+trap 'for machine in "${!ports[@]}"; do lose $machine; done' EXIT
+
+ssh root@first demsd setup --city BRS=Bristol --zone Europe/London
+ssh root@first demsctl --user BRSM:maria type add play
+ssh root@first demsctl --user BRSM:maria event add play/BRS:fair --date 2031-07-01 --capacity 1000
+sells_on first
