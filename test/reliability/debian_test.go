@@ -4,8 +4,7 @@ package reliability
 
 import (
 	"cmp"
-	"context"
-	"errors"
+	"crypto/rand"
 	"flag"
 	"fmt"
 	"net"
@@ -46,49 +45,95 @@ func debianRoot(t *testing.T) string {
 func repeatInPrivateNetwork(t *testing.T, variable string) {
 	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
 	child := exec.CommandContext(t.Context(), "sh", "-c", `ip link set lo up && exec "$@"`, "sh",
-		os.Args[0], "-test.v", "-test.timeout=20m", "-test.run=^"+t.Name()+"$/"+subtests)
-	child.Env = append(os.Environ(), variable)
+		os.Args[0], "-test.v", "-test.timeout=45m", "-test.run=^"+t.Name()+"$/"+subtests)
+	child.Env = append(os.Environ(), variable, "NO_PROXY=*")
 	child.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	child.Stdout, child.Stderr = t.Output(), t.Output()
 	harness.MustSucceed(t, child.Run())
 }
 
-// debian is a container with systemd. It shares the test's private network, so only one runs at a time.
+// debian is a container with systemd.
 type debian struct {
-	t           *testing.T
-	root        string
-	environment []string // of its terminals
-	nspawn      *exec.Cmd
-	systemd     int // its process ID outside; 0 while it is off
+	terminal
+	name, root string
+	number     int      // the end of its own address; with 0 it shares the test's network, so only one such runs at a time
+	groups     []string // its control groups
+	nspawn     *exec.Cmd
+	systemd    int // its process ID outside; 0 while it is off
+}
+
+func expectPrivateNetwork(t *testing.T) {
+	addresses, err := net.InterfaceAddrs()
+	harness.MustSucceed(t, err)
+	for _, address := range addresses {
+		if ip := address.(*net.IPNet).IP; ip.IsGlobalUnicast() {
+			t.Fatalf("the network is not private: it has %s", address)
+		}
+	}
 }
 
 // newDebian boots a new machine, which knows names only from its hosts file. It has these files in /root.
 func newDebian(t *testing.T, files ...string) *debian {
-	addresses, err := net.InterfaceAddrs()
-	harness.MustSucceed(t, err)
-	for _, address := range addresses {
-		if !address.(*net.IPNet).IP.IsLoopback() {
-			t.Fatalf("the network is not private: it has %s", address)
-		}
-	}
-
-	d := &debian{t: t, root: filepath.Join(t.TempDir(), "dems-test")}
-	d.environment = []string{"PATH=/usr/sbin:/usr/bin", "HOME=/root", "USER=root"}
-	harness.RunTool(t, "", "cp", "--archive", debianRoot(t), d.root)
+	expectPrivateNetwork(t)
+	d := copyDebian(t, "dems-test")
 	harness.RunTool(t, "", "cp", append(files, d.root+"/root")...)
 	d.write("/etc/hosts", "127.0.0.1 localhost "+domain+"\n127.0.0.2 elsewhere.test\n")
 	d.write("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n")
 	d.write("/etc/resolv.conf", "")
+	d.boot()
+	return d
+}
+
+// copyDebian returns a new machine that is off.
+func copyDebian(t *testing.T, name string) *debian {
+	d := &debian{name: name, root: filepath.Join(t.TempDir(), name)}
+	d.terminal = terminal{t: t, environment: rootEnvironment(), prelude: "cd\n"}
+	harness.RunTool(t, "", "cp", "--archive", debianRoot(t), d.root)
+	d.groups = newControlGroups(t)
 
 	t.Cleanup(func() {
 		if t.Failed() && d.systemd != 0 {
 			log, _ := d.try("journalctl --lines 60 --unit 'dems-*'")
-			t.Log(log)
+			t.Log(name, log)
 		}
 		d.cutPower()
 	})
-	d.boot()
 	return d
+}
+
+// newControlGroups makes a group below the test's in each hierarchy by which systemd follows its services. Machines
+// that shared one would stop each other's.
+func newControlGroups(t *testing.T) (groups []string) {
+	own, err := os.ReadFile("/proc/self/cgroup")
+	harness.MustSucceed(t, err)
+	name := "dems-" + rand.Text()
+	mounts := map[string][]string{"": {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"}, "name=systemd": {"/sys/fs/cgroup/systemd"}}
+
+	for line := range strings.Lines(string(own)) {
+		fields := strings.SplitN(strings.TrimSpace(line), ":", 3) // number, controllers, path
+		for _, mount := range mounts[fields[1]] {
+			if _, err := os.Stat(mount + "/cgroup.procs"); err != nil {
+				continue
+			}
+			group := filepath.Join(mount, fields[2], name)
+			harness.MustSucceed(t, os.Mkdir(group, 0o755))
+			t.Cleanup(func() { _ = exec.Command("find", group, "-type", "d", "-delete").Run() }) // an empty one does no harm
+			groups = append(groups, group)
+		}
+	}
+	return groups
+}
+
+// fetch makes file the only package in /root.
+func (d *debian) fetch(file string) {
+	d.run("rm -f dems_*.deb")
+	harness.RunTool(d.t, "", "cp", file, d.root+"/root")
+}
+
+// install installs the package file, and expects some texts.
+func (d *debian) install(file string, texts ...string) {
+	d.fetch(file)
+	d.run("dpkg --install dems_*.deb", texts...)
 }
 
 func (d *debian) write(path, text string) {
@@ -97,8 +142,14 @@ func (d *debian) write(path, text string) {
 }
 
 func (d *debian) boot() {
-	d.nspawn = exec.Command("systemd-nspawn", "--quiet", "--boot", "--directory", d.root, "--register=no", "--keep-unit",
+	const inGroups = `for group in $0; do mkdir $group/$$; echo $$ > $group/$$/cgroup.procs; done; exec "$@"`
+	d.nspawn = exec.Command("sh", "-ec", inGroups, strings.Join(d.groups, " "),
+		"systemd-nspawn", "--quiet", "--boot", "--directory", d.root, "--register=no", "--keep-unit",
 		"--link-journal=no", "--resolv-conf=off", "--console=read-only")
+	if d.number != 0 {
+		d.nspawn.Args = append(d.nspawn.Args, "--private-network")
+	}
+	d.nspawn.Env = append(os.Environ(), "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1")
 	d.nspawn.Stderr = d.t.Output()
 	d.nspawn.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	harness.MustSucceed(d.t, d.nspawn.Start())
@@ -108,6 +159,10 @@ func (d *debian) boot() {
 		_, err := fmt.Sscan(string(pid), &d.systemd)
 		return err
 	})
+	d.shell = []string{"nsenter", "--all", "--target", fmt.Sprint(d.systemd), "bash"}
+	if d.number != 0 {
+		d.plugIn()
+	}
 	d.await("systemctl is-active multi-user.target")
 }
 
@@ -124,59 +179,5 @@ func (d *debian) cutPower() {
 		harness.MustSucceed(d.t, syscall.Kill(d.systemd, syscall.SIGKILL))
 		_ = d.nspawn.Wait()
 		d.systemd = 0
-	}
-}
-
-// try runs a script in a new terminal of root, up to its first failure.
-func (d *debian) try(script string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
-	defer cancel()
-	shell := exec.CommandContext(ctx, "nsenter", "--all", "--target", fmt.Sprint(d.systemd),
-		"bash", "-e", "-o", "pipefail", "-c", "cd\n"+script)
-	shell.Env, shell.WaitDelay = d.environment, time.Second
-
-	output, err := shell.CombinedOutput()
-	if err != nil {
-		err = fmt.Errorf("%s\n%w\n%s", script, errors.Join(err, ctx.Err()), output)
-	}
-	return string(output), err
-}
-
-// run expects a script to succeed, and to print some texts.
-func (d *debian) run(script string, texts ...string) string {
-	d.t.Helper()
-	output, err := d.try(script)
-	harness.MustSucceed(d.t, err)
-	for _, text := range texts {
-		if !strings.Contains(output, text) {
-			d.t.Fatalf("%s\nprints no %q:\n%s", script, text, output)
-		}
-	}
-	return output
-}
-
-// fails expects a script to fail, and to name the cause.
-func (d *debian) fails(script, cause string) {
-	d.t.Helper()
-	output, err := d.try(script)
-	if err == nil || !strings.Contains(output, cause) {
-		d.t.Fatalf("%s\nshould fail with %q:\n%s", script, cause, output)
-	}
-	d.t.Log(output)
-}
-
-// await repeats a script until it succeeds.
-func (d *debian) await(script string) {
-	d.t.Helper()
-	d.run("until " + script + "; do sleep 0.5; ((SECONDS < 120)); done")
-}
-
-// keeps expects a script to print the same before and after some work.
-func (d *debian) keeps(script string, work func()) {
-	d.t.Helper()
-	before := d.run(script)
-	work()
-	if after := d.run(script); after != before {
-		d.t.Fatalf("%s\nprinted:\n%s\nand now:\n%s", script, before, after)
 	}
 }

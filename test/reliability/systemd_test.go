@@ -36,23 +36,51 @@ const (
 	lastBackup  = `curl --silent --oauth2-bearer "$(demsctl token)" https://` + domain + "/metrics | grep '^dems_backup.* [1-9]'"
 )
 
-// TestUnderSystemd follows Going live on machines with real systemd, with Pebble as the authority. It needs root,
-// and the Debian packages debootstrap, systemd-container and iproute2.
+// nextVersion is that of a package with today's code, to which servers are upgraded.
+const nextVersion = "99.0.0"
+
+// packages are the paths of Debian packages.
+type packages struct {
+	setUpBy       string // the first release with demsd setup
+	current, next string
+}
+
+// TestUnderSystemd follows Going live and From one server to three on machines with real systemd, with Pebble as the
+// authority. It needs root, and the Debian packages debootstrap, systemd-container, iproute2 and nftables.
 func TestUnderSystemd(t *testing.T) {
 	const variable = "DEMS_TEST_PACKAGES"
-	current, former, isInside := strings.Cut(os.Getenv(variable), ":")
-	if !isInside { // these steps may need the network
+	if os.Getenv(variable) == "" { // these steps may need the network
 		debianRoot(t)
-		harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+harness.Programs)
-		source := harness.ReleasedSource(t, release.Introducing(4))
-		harness.RunTool(t, source, "make", "deb")
-		repeatInPrivateNetwork(t, variable+"="+harness.Programs+":"+source)
+		repeatInPrivateNetwork(t, variable+"="+strings.Join(makePackages(t), ":"))
 		return
 	}
 
-	t.Run("life", func(t *testing.T) { testLifeOfAServer(t, packageIn(t, current)) })
-	t.Run("obstacles", func(t *testing.T) { testObstacles(t, packageIn(t, current)) })
-	t.Run("upgrade", func(t *testing.T) { testUpgradeOfAServer(t, former, packageIn(t, current)) })
+	dirs := filepath.SplitList(os.Getenv(variable))
+	files := packages{setUpBy: packageIn(t, dirs[1]+"/bin"), current: packageIn(t, dirs[2]), next: packageIn(t, dirs[3])}
+	t.Run("life", func(t *testing.T) { testLifeOfAServer(t, files.current) })
+	t.Run("obstacles", func(t *testing.T) { testObstacles(t, files.current) })
+	t.Run("upgrade", func(t *testing.T) { testUpgradeOfAServer(t, dirs[0], files.current) })
+	t.Run("unmounted", func(t *testing.T) { testMissingFolderAfterUpgrade(t, files) })
+	t.Run("three", func(t *testing.T) { testThreeServers(t, files) })
+	t.Run("joining", func(t *testing.T) { testObstaclesToJoining(t, files) })
+}
+
+// makePackages returns the sources of 0.4.0 and 0.5.0 with their packages in bin, and the folders with the current
+// package and the next one.
+func makePackages(t *testing.T) (dirs []string) {
+	for _, level := range []int{4, 5} {
+		source := harness.ReleasedSource(t, release.Introducing(level))
+		harness.RunTool(t, source, "make", "deb")
+		dirs = append(dirs, source)
+	}
+
+	next := t.TempDir()
+	harness.RunTool(t, "../..", "go", "build", "-o", next, "-ldflags", "-w -X main.version="+nextVersion, "./cmd/...")
+	for _, programs := range []string{harness.Programs, next} {
+		harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+programs)
+		dirs = append(dirs, programs)
+	}
+	return dirs
 }
 
 func packageIn(t *testing.T, dir string) string {
@@ -266,7 +294,7 @@ func testUpgradeOfAServer(t *testing.T, formerSource, file string) {
 	d.run(offline + strings.Join(goingLiveBlocks(t, formerSource), ""))
 	harness.RunTool(t, "", "cp", file, d.root+"/root/new.deb")
 
-	d.keeps(listConfig+" | grep -vE '(backup|demsctl).conf'", func() {
+	d.keeps(listConfig+" | grep -vE '(backup|demsctl).conf|members'", func() {
 		// The former programs run on under the new units, and send nothing to the watchdog.
 		d.keeps(listServers, func() { d.run("apt install --yes ./new.deb; sleep 65") })
 		d.run("systemctl try-restart dems-node dems-frontend")

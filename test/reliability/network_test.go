@@ -1,0 +1,113 @@
+//go:build linux
+
+package reliability
+
+import (
+	"fmt"
+	"net"
+	"os/exec"
+	"testing"
+	"time"
+
+	"dems/test/internal/harness"
+	"dems/test/pebble"
+)
+
+const (
+	bridge = "dems-bridge"
+	// subnet begins the addresses of a network. It exists only in the test's private namespace.
+	subnet = "10.65.0."
+	// testAddress is that of the test itself: buyers, the name server and the authority.
+	testAddress = subnet + "254"
+)
+
+// network connects machines that have addresses of their own.
+type network struct {
+	t         *testing.T
+	names     *pebble.Names
+	authority *pebble.Authority
+	machines  map[string]*debian
+}
+
+func newNetwork(t *testing.T) *network {
+	expectPrivateNetwork(t)
+	harness.RunTool(t, "", "ip", "link", "add", bridge, "address", "02:00:00:00:00:fe", "up", "type", "bridge")
+	t.Cleanup(func() { harness.MustSucceed(t, exec.Command("ip", "link", "delete", bridge).Run()) })
+	harness.RunTool(t, "", "ip", "address", "add", testAddress+"/24", "dev", bridge)
+
+	n := &network{t: t, names: pebble.StartNames(t, testAddress+":53"), machines: map[string]*debian{}}
+	n.authority = pebble.Start(t, pebble.Config{
+		HTTP: testAddress + ":80", HTTPS: testAddress + ":443", Lifetime: 90 * 24 * time.Hour, Host: testAddress, Names: n.names,
+	})
+
+	standard := net.DefaultResolver
+	net.DefaultResolver = n.names.Resolver()
+	t.Cleanup(func() { net.DefaultResolver = standard })
+	return n
+}
+
+// add boots a new machine, and installs the package file there.
+func (n *network) add(name, file string) *debian {
+	d := copyDebian(n.t, name)
+	d.number = len(n.machines) + 1
+	n.machines[name] = d
+
+	d.write("/etc/hosts", "127.0.0.1 localhost\n")
+	d.write("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n")
+	d.write("/etc/resolv.conf", "nameserver "+testAddress+"\n")
+	d.boot()
+	d.use(n.authority)
+	d.install(file)
+	return d
+}
+
+// publish makes the domain point to machines.
+func (n *network) publish(machines ...*debian) {
+	var addresses []string
+	for _, d := range machines {
+		addresses = append(addresses, d.address())
+	}
+	n.names.Set(domain, addresses...)
+}
+
+// operator returns a terminal outside the machines, in which ssh enters those that run now.
+func (n *network) operator() *terminal {
+	ssh := "ssh() { case $1 in\n"
+	for name, d := range n.machines {
+		if d.systemd != 0 {
+			ssh += fmt.Sprintf("root@%s) nsenter --all --target %d bash -c \"cd; ${*:2}\" ;;\n", name, d.systemd)
+		}
+	}
+	ssh += "*) return 255 ;; esac }\n"
+
+	return &terminal{t: n.t, environment: rootEnvironment(), shell: []string{"bash"}, prelude: ssh}
+}
+
+func (d *debian) address() string { return fmt.Sprint(subnet, d.number) }
+
+// inNetwork runs a script with the test's programs in the machine's network.
+func (d *debian) inNetwork(script string) {
+	harness.RunTool(d.t, "", "nsenter", "--net", "--target", fmt.Sprint(d.systemd), "sh", "-ec", script)
+}
+
+// plugIn connects a machine that has just booted to the bridge.
+func (d *debian) plugIn() {
+	pid := fmt.Sprint(d.systemd)
+	harness.RunTool(d.t, "", "ip", "link", "add", "dems"+pid, "master", bridge, "up", "type", "veth",
+		"peer", "eth0", "address", fmt.Sprintf("02:00:00:00:00:%02x", d.number), "netns", pid)
+	d.inNetwork("ip address add " + d.address() + "/24 dev eth0; ip link set eth0 up")
+}
+
+// Rules for behindFirewall.
+const (
+	closedUDP = "chain in { type filter hook input priority 0; ct state established accept; iif eth0 udp dport 7000 drop; }"
+	silence   = "chain in { type filter hook input priority 0; iif eth0 drop; }; " +
+		"chain out { type filter hook postrouting priority 0; oif eth0 drop; }"
+)
+
+// behindFirewall gives the machine a firewall with chains during some work.
+func (d *debian) behindFirewall(chains string, work func()) {
+	d.inNetwork("nft 'table inet dems { " + chains + "; }'")
+	work()
+	d.inNetwork("nft delete table inet dems")
+}

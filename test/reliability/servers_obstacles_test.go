@@ -1,0 +1,136 @@
+//go:build linux
+
+package reliability
+
+import (
+	"fmt"
+	"testing"
+
+	"dems/test/internal/harness"
+)
+
+const (
+	invite     = "ssh root@first demsd invite"
+	joinSecond = " | ssh root@second demsd join"
+	joinThird  = " | ssh root@third demsd join"
+
+	// fromTomorrow dates an invitation a day later. Containers share their clock, so none can have a wrong one.
+	fromTomorrow = ` | { read -r begin; echo "$begin"; sed '$d' | base64 -d | gunzip |
+		sed -E "s/(\"made\":\")[^\"]*/\1$(date -Iseconds -d tomorrow)/" | gzip | base64; echo "${begin/BEGIN/END}"; }`
+)
+
+func testObstaclesToJoining(t *testing.T, files packages) {
+	v := newVenue(t, files.current)
+	first, second, third := v.first, v.add("second", files.next), v.add("third", files.current)
+	operator := v.operator()
+
+	first.inNetwork("ip address add 192.168.65.1/32 dev lo")
+	v.sale.during("wrong addresses", func() {
+		operator.fails(invite+joinThird, "add --address")
+		operator.fails(invite+" --address "+domain+joinThird, "will lead to all servers")
+		v.withoutRetries(third, func() {
+			operator.fails(invite+" --address "+subnet+"99"+joinThird, "does not lead to this server")
+			operator.fails(invite+" --address 192.168.65.1"+joinThird, "give demsd invite the right one")
+		})
+		first.inNetwork("ip address delete 192.168.65.1/32 dev lo")
+		operator.fails(invite+" --address "+first.address()+joinThird+" --address "+subnet+"99", "give demsd join the right address")
+	})
+
+	v.sale.during("refused joins", func() {
+		operator.fails(invite+joinSecond, "install the same package")
+		second.install(files.current)
+		first.keeps("demsctl incidents", func() {
+			second.keeps(listConfig, func() {
+				first.behindFirewall(closedUDP, func() { operator.fails(invite+joinSecond, "UDP port 7000 in its firewall") })
+				second.behindFirewall(closedUDP, func() { operator.fails(invite+joinSecond, "UDP port 7000 in this server's") })
+				operator.fails(invite+fromTomorrow+joinSecond, "clock is")
+				operator.fails(invite+" | head -c 1000"+joinSecond, "cut short")
+			})
+		})
+
+		v.names.Set("other.test", third.address())
+		third.run(setUp + "--domain other.test")
+		third.keeps(listServers+";"+listConfig, func() { operator.fails(invite+joinThird, "data of another cluster") })
+	})
+
+	// The second server's data has a disk of its own. Its node passes all checks, and then cannot be reached.
+	v.sale.during("a withdrawn join", func() {
+		const deaf = "/etc/systemd/system/dems-node.service.d/deaf.conf"
+		second.write(deaf, "[Service]\nExecStart=\nExecStart=/usr/bin/demsd node --listen 127.0.0.1:7000\n")
+		second.run("systemctl daemon-reload; mkdir /var/lib/dems; mount --bind /var/lib/dems /var/lib/dems")
+		first.keeps("demsctl cluster status | grep -oE '^n[0-9]+'", func() {
+			operator.fails(invite+joinSecond+" --timeout 5s", "This join is withdrawn")
+		})
+		second.fails(setUp, "has begun to join")
+		second.run("rm " + deaf + "; systemctl daemon-reload")
+		operator.run(invite+joinSecond, "n2 votes")
+	})
+
+	v.sale.during("killed joins", func() { v.killJoins(second) })
+
+	v.sale.during("two joins at once", func() {
+		first.run("demsctl cluster remove $(demsctl cluster status | grep -oE '^n[0-9]+' | grep -vx n1 | sort -u) --yes")
+		lines := []any{invite + joinSecond + " --set-aside", invite + joinThird + " --set-aside"}
+		t.Log(operator.run(fmt.Sprintf("%s & %s & wait", lines...), "joined"))
+		operator.run(fmt.Sprintf("%s; %s", lines...), "Servers: 3")
+		awaitHealthy(first, second, third)
+	})
+
+	v.publish(first, second, third)
+	v.sale.during("a purge", func() {
+		third.run("apt purge --yes dems")
+		third.install(files.current)
+		third.run(setUp, "taken its data and keys back")
+		awaitHealthy(first, second, third)
+	})
+	v.sale.expectSold(v.sale.sold)
+	expectSecrecy(second)
+}
+
+// withoutRetries has a buyer on d order during some work, who gives up at the first failure.
+func (v *venue) withoutRetries(d *debian, work func()) {
+	ended := make(chan error, 1)
+	go func() {
+		_, err := d.try(`until test -e enough; do
+			curl --silent --show-error --fail-with-body --request PUT --oauth2-bearer ` + v.sale.token + ` \
+				--json '{"items":[{"eventType":"seminar","eventID":"BRS:fair","seats":1}]}' \
+				https://` + domain + `/v1/customers/BRSC:plain-$((++count))/orders/fair
+		done; ((count > 10))`)
+		ended <- err
+	}()
+
+	work()
+	d.run("touch enough")
+	harness.MustSucceed(v.t, <-ended)
+}
+
+// killJoins kills a join on d at the beginning of each step, and within each. The next one has to succeed.
+func (v *venue) killJoins(d *debian) {
+	const steps = 6
+	operator := v.operator()
+	d.write("/root/killed.sh", `exec 3< <(exec demsd join --set-aside)
+		for _ in $(seq $1); do while read -ru 3 line || exit; [[ $line != -* ]]; do :; done; done
+		sleep $2; kill -KILL $!; cat <&3`)
+
+	for step := 1; step <= steps; step++ {
+		for _, delay := range []string{"0", "0.3"} {
+			d.run(`if systemctl is-active dems-node; then . /etc/dems/node.conf; demsctl cluster remove $DEMSD_ID --yes; fi`)
+			operator.run(fmt.Sprintf("%s | ssh root@%s bash killed.sh %d %s", invite, d.name, step, delay))
+			operator.run(fmt.Sprintf("%s | ssh root@%s demsd join --set-aside", invite, d.name), "Servers: 2")
+		}
+	}
+}
+
+// testMissingFolderAfterUpgrade starts the new program for the first time when the data folder is missing.
+func testMissingFolderAfterUpgrade(t *testing.T, files packages) {
+	v := newVenue(t, files.setUpBy)
+	v.sale.during("the package's upgrade", func() { v.first.install(files.current) })
+	v.first.run("systemctl stop dems-node; mv /var/lib/dems /var/lib/disk")
+	v.first.reboot()
+	v.first.await("journalctl --unit dems-node | grep 'mount its disk'")
+	v.first.fails(setUp, "mount its disk")
+
+	v.first.run("mount --bind /var/lib/disk /var/lib/dems")
+	awaitHealthy(v.first)
+	v.sale.expectSold(v.sale.sold)
+}
