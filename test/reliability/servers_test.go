@@ -204,6 +204,7 @@ func (v *venue) loseToAThief(stolen *debian, remaining ...*debian) {
 	}
 	v.publish(remaining...)
 	v.sale.signIn(remaining[1])
+	remaining[0].await("! demsctl cluster status -o json | grep unreachable")
 }
 
 // expectSecrecy looks for the machine's keys in its log, in command lines, and in the files that others can read.

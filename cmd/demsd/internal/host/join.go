@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dems/access"
+	"dems/client"
 	"dems/cluster"
 	"dems/internal/stored/memberfile"
 	"dems/transport"
@@ -203,9 +204,26 @@ func (j *join) startFrontEnd(ctx context.Context) error {
 	}
 	defer api.Close()
 	return j.await(ctx, frontEndUnit, func(ctx context.Context) error {
-		_, err := api.Registry(ctx)
-		return err
+		if _, err := api.Registry(ctx); err != nil {
+			return err
+		}
+		return j.revokeFormerIdentity(ctx, api)
 	})
+}
+
+// revokeFormerIdentity revokes the IDs under which this machine was a member before. Otherwise the status would go on
+// missing its former front end.
+func (j *join) revokeFormerIdentity(ctx context.Context, api *client.Client) error {
+	wasMember := j.record.Cluster == j.topology.Cluster && !j.record.IsNewcomer()
+	if !wasMember || j.topology.Site(j.record.Node).Phase != cluster.Removed {
+		return nil
+	}
+
+	_, err := api.Revoke(ctx, "node/"+string(j.record.Node))
+	if err == nil && j.found.frontEnd != "" {
+		_, err = api.Revoke(ctx, "frontend/"+j.found.frontEndID())
+	}
+	return err
 }
 
 // startBackups expects the first copy to fail, because its key has not travelled.

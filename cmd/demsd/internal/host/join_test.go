@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -24,21 +23,30 @@ func (m member) Status(context.Context) (cluster.NodeStatus, error) {
 	return cluster.NodeStatus{ID: "n1", Version: m.version, Time: time.Now().Add(m.ahead)}, nil
 }
 
-func TestJoinChecksClockAndVersionOfMembers(t *testing.T) {
-	dir := t.TempDir()
-	if err := errors.Join(transport.CreateAuthority(dir), transport.Issue(dir, dir, transport.RoleNode, "n1")); err != nil {
+// startNode returns a client and a listener with a new certificate of the authority in dir.
+func startNode(t *testing.T, dir string, id cluster.NodeID) (*nodes, *transport.Endpoint) {
+	if err := transport.Issue(dir, dir, transport.RoleNode, string(id)); err != nil {
 		t.Fatal(err)
 	}
-	nodes, err := dialNodes(dir, "n1", cluster.ID{}, nil)
+	nodes, err := dialNodes(dir, id, cluster.ID{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer nodes.endpoint.Close()
+	t.Cleanup(func() { nodes.endpoint.Close() })
 	server, err := nodes.listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer server.Close()
+	t.Cleanup(func() { server.Close() })
+	return nodes, server
+}
+
+func TestJoinChecksClockAndVersionOfMembers(t *testing.T) {
+	dir := t.TempDir()
+	if err := transport.CreateAuthority(dir); err != nil {
+		t.Fatal(err)
+	}
+	nodes, server := startNode(t, dir, "n1")
 	nodes.addresses = map[cluster.NodeID]string{"n1": server.Addr().String()}
 
 	j := &join{Host: &Host{Version: "1"}, nodes: nodes}
@@ -83,5 +91,27 @@ func TestAddresses(t *testing.T) {
 		if err := CheckAddress(text); (err == nil) != isValid {
 			t.Errorf("%s: %v", text, err)
 		}
+	}
+}
+
+func TestCallBackFindsOnlyTheCaller(t *testing.T) {
+	dir := t.TempDir()
+	if err := transport.CreateAuthority(dir); err != nil {
+		t.Fatal(err)
+	}
+	_, server := startNode(t, dir, "n1")
+	server.Serve(member{})
+	_, other := startNode(t, dir, "n2")
+	nodes, own := startNode(t, dir, "n3")
+	nodes.addresses = map[cluster.NodeID]string{"n1": server.Addr().String()}
+
+	j := &join{nodes: nodes}
+	j.Address = own.Addr().String()
+	if err := repeat(t.Context(), time.Minute, func() error { return j.askToCallBack(t.Context(), "n1") }); err != nil {
+		t.Error(err)
+	}
+	j.Address = other.Addr().String()
+	if err := j.askToCallBack(t.Context(), "n1"); err == nil {
+		t.Error("another node's address passes")
 	}
 }

@@ -41,6 +41,7 @@ type setup struct {
 	found, wanted *config
 	record        memberfile.Record
 	isEmpty       bool // the data folder holds no cluster
+	startsOver    bool // the recorded cluster is given up
 }
 
 // Setup makes this machine serve a box office, and prints a manager's link.
@@ -145,7 +146,7 @@ func (s *setup) configure(ctx context.Context) error {
 func (s *setup) wasFinished() bool { return s.found.client != "" }
 
 func (s *setup) start(ctx context.Context) error {
-	if s.isEmpty && s.has(membersFile) {
+	if s.startsOver {
 		if err := s.startOver(ctx); err != nil {
 			return err
 		}

@@ -65,7 +65,11 @@ func (c *config) usesOwnNode() bool {
 func (s *setup) checkMayFound() error {
 	former, err := dems.ParseCities(s.found.node.Get("DEMSD_CITIES"))
 	hasOtherLetters := err == nil && !former.Has(s.City.City)
-	if !s.has(membersFile) || !s.wasFinished() || s.StartOver || hasOtherLetters {
+	s.startsOver = s.record.Exists && (s.StartOver || hasOtherLetters)
+
+	// The node of a setup that was killed may be founding its cluster just now.
+	isFounding := s.record.Node != "" && len(s.record.Members) == 0
+	if !s.record.Exists || s.startsOver || isFounding {
 		return nil
 	}
 	return fmt.Errorf("this server was set up before, but its data is not in %s: mount its disk, or put the folder back.\n"+
