@@ -237,36 +237,28 @@ func (r *Result) Body(op Op) ResultBody {
 		body.Waits = bodies(r.Waits, func(w *Wait) WaitBody {
 			return WaitBody{Customer: w.Customer, Position: w.Position, Party: w.Party}
 		})
-	case PutOrder, GetOrder, CancelOrder:
-		if r.Order != nil {
-			body.Order = new(r.Order.Body())
-		}
-	case CancelTicket, CheckIn, UndoCheckIn, GetTicket, ReplaceTicket, CheckOut:
-		if len(r.Tickets) > 0 {
-			body.Ticket, body.Again = new(r.Tickets[0].Body()), r.Again
-		} else if op == CheckOut {
-			body.Count = new(r.Count)
-		}
-	case ReseatTicket:
-		r.fillReseated(&body)
-	case PutPlan, RemovePlan:
-		if len(r.Plans) > 0 {
-			body.Plan = &r.Plans[0]
-		}
 	case AddType:
 		body.NamedType = NamedType{Name: r.typeString(), Label: r.Label}
+	}
+
+	switch takes := op.Parameters().Has; {
+	case takes(ParamTicket) && len(r.Tickets) > 0:
+		r.fillTicket(&body, op)
+	case takes(ParamAll):
+		body.Count = new(r.Count)
+	case takes(ParamOrderID) && r.Order != nil:
+		body.Order = new(r.Order.Body())
+	case takes(ParamPlanID) && len(r.Plans) > 0:
+		body.Plan = &r.Plans[0]
 	}
 	return body
 }
 
-// fillReseated adds the tickets of reseatTicket to a body, each with the place that it has left.
-func (r *Result) fillReseated(body *ResultBody) {
-	body.FormerPlaces = r.FormerPlaces
-	if len(r.Tickets) > 0 {
-		body.Ticket = new(r.Tickets[0].Body())
-		body.Ticket.FormerPlaces = r.FormerPlaces
-	}
-	if len(r.Tickets) > 1 {
+// fillTicket adds the ticket of an operation to a body, and one that has made way, each with the place that it has left.
+func (r *Result) fillTicket(body *ResultBody, op Op) {
+	body.Ticket, body.Again = new(r.Tickets[0].Body()), r.Again
+	body.FormerPlaces, body.Ticket.FormerPlaces = r.FormerPlaces, r.FormerPlaces
+	if len(r.Tickets) > 1 && op.Parameters().Has(ParamExchange) {
 		body.Exchanged = new(r.Tickets[1].Body())
 		body.Exchanged.FormerPlaces = PlaceList(body.Ticket.Place)
 	}

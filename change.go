@@ -48,6 +48,65 @@ type Change struct {
 	Exchanged *Ticket
 }
 
+// changeMember is a member of a change in JSON. The type of its field decides how it is written and read.
+type changeMember struct {
+	name    string
+	field   any
+	isShown bool
+}
+
+// members returns what a change shows beside its command, in the order of its JSON. Front ends write a change by this
+// table, and the client reads it so.
+func (c *Change) members() [21]changeMember {
+	isRemoval, isTakeover := c.Op == RemoveEvent, c.Op == PutOrder && len(c.Orders) > 1
+	return [...]changeMember{
+		{"split", &c.Split, c.Split},
+		{"outcome", &c.Outcome, c.Outcome != NoOutcome},
+		{"revision", &c.Revision, c.Revision != 0},
+		{"position", &c.Position, c.Position != 0},
+		{"expires", &c.Expires, !c.Expires.IsZero()},
+		{"checkedIn", &c.CheckedIn, !c.CheckedIn.IsZero()},
+		{"place", (*ticketPlace)(&c.Command), c.isOnTicket()},
+		{"formerPlaces", &c.FormerPlaces, c.FormerPlaces != ""},
+		{"again", &c.Again, c.Again},
+		{"count", &c.Inside, c.All},
+		{"replaced", &c.Replaced, c.Replaced != nil},
+		{"exchanged", &c.Exchanged, c.Exchanged != nil},
+		{"order", &c.Orders, len(c.Orders) == 1 || isTakeover}, // the first one
+		{"orders", &c.Orders, len(c.Orders) > 1},
+		{"dropped", &c.Dropped, len(c.Dropped) > 0},
+		{"before", &c.Before, c.Before != nil},
+		{"holders", &c.Holders, c.Before != nil},
+		{"title", &c.Title, isRemoval},
+		{"date", &c.Date, isRemoval},
+		{"affected", &c.Affected, isRemoval},
+		{"effects", &c.Effects, len(c.Effects) > 0},
+	}
+}
+
+// Member returns a pointer to the field that holds a member of the change's JSON, or nil if there is no such member.
+// Command.Field has the parameters.
+func (c *Change) Member(name string) any {
+	for _, member := range c.members() {
+		if member.name == name {
+			return member.field
+		}
+	}
+	return nil
+}
+
+// ticketPlace is the place of a command's ticket, which the command may also have as a parameter.
+type ticketPlace Command
+
+// UnmarshalText needs the command's operation.
+func (p *ticketPlace) UnmarshalText(text []byte) error {
+	p.Places = NewPlaceList(string(text))
+	if p.Op.Parameters().Has(ParamPlace) {
+		p.Place = string(text)
+	}
+	return nil
+}
+
 // Timed names a change that no request has caused.
 type Timed string
 

@@ -19,38 +19,61 @@ func (c *Change) AppendJSON(dst []byte, spill func([]byte) []byte) []byte {
 	if c.By.Valid() {
 		dst = append(c.By.AppendText(append(dst, `,"by":"`...)), '"')
 	}
-	if c.Key != "" {
-		dst = appendKey(append(dst, `,"key":`...), c.Key)
-	}
+	dst = appendTextMember(dst, "key", c.Key)
 
-	dst = appendSplit(c.AppendMembers(dst, c.parameters()), c.Split)
-	if c.Outcome != NoOutcome {
-		dst = appendWordMember(dst, "outcome", c.Outcome.String())
-	}
-	dst = appendRevision(dst, c.Revision)
-	if c.Position != 0 {
-		dst = appendNumberMember(dst, "position", uint64(c.Position))
-	}
-	dst = appendInstantMember(dst, "expires", c.Expires)
-	dst = appendInstantMember(dst, "checkedIn", c.CheckedIn)
-	if c.isOnTicket() {
-		dst = c.appendTicketMembers(dst)
-	}
-	dst = c.appendOrders(dst)
-
-	if c.Before != nil {
-		dst = c.Before.appendObject(appendMemberName(dst, "before"))
-		dst = appendList(appendMemberName(dst, "holders"), c.Holders, appendHolder, spill)
-	}
-	if c.Op == RemoveEvent {
-		dst = appendTextMember(dst, "title", c.Title)
-		dst = appendTextMember(dst, "date", c.Date.String())
-		dst = appendList(append(dst, `,"affected":`...), c.Affected, c.appendAffected, spill)
-	}
-	if len(c.Effects) > 0 {
-		dst = appendList(append(dst, `,"effects":`...), c.Effects, (*SeatEffect).appendJSON, spill)
+	dst = c.AppendMembers(dst, c.parameters())
+	members := c.members()
+	for i := range members {
+		if members[i].isShown {
+			dst = c.appendMember(dst, members[i], spill)
+		}
 	}
 	return append(dst, '}')
+}
+
+func (c *Change) appendMember(dst []byte, member changeMember, spill func([]byte) []byte) []byte {
+	switch name := member.name; field := member.field.(type) {
+	case *bool:
+		return strconv.AppendBool(appendMemberName(dst, name), *field)
+	case *uint32:
+		return appendNumberMember(dst, name, uint64(*field))
+	case *uint64:
+		return appendNumberMember(dst, name, *field)
+	case *string:
+		return appendTextMember(dst, name, *field)
+	case *time.Time:
+		return appendInstantMember(dst, name, *field)
+	case *Date:
+		return appendTextMember(dst, name, field.String())
+	case *Outcome:
+		return appendWordMember(dst, name, field.String())
+	case *ticketPlace:
+		return appendTextMember(dst, name, cmp.Or(string(field.Places), field.Place))
+	case *PlaceList:
+		return field.appendJSON(appendMemberName(dst, name))
+	case **Details:
+		return (*field).appendObject(appendMemberName(dst, name))
+	case **Ticket:
+		dst = (*field).appendMembers(appendMemberName(dst, name))
+		if c.FormerPlaces != "" { // the command's ticket has moved, so this one has made way
+			dst = appendFormerPlaces(dst, c.Places)
+		}
+		return append(dst, '}')
+	case *[]Order:
+		if name == "order" {
+			return (*field)[0].appendJSON(appendMemberName(dst, name))
+		}
+		return appendList(appendMemberName(dst, name), *field, (*Order).appendJSON, spill)
+	case *[]Item:
+		return appendList(appendMemberName(dst, name), *field, (*Item).appendJSON, spill)
+	case *[]UserID:
+		return appendList(appendMemberName(dst, name), *field, appendHolder, spill)
+	case *[]Affected:
+		return appendList(appendMemberName(dst, name), *field, c.appendAffected, spill)
+	case *[]SeatEffect:
+		return appendList(appendMemberName(dst, name), *field, (*SeatEffect).appendJSON, spill)
+	}
+	panic("dems: Change.appendMember lacks the type of " + member.name)
 }
 
 // parameters returns those that the change shows.
@@ -61,7 +84,7 @@ func (c *Change) parameters() ParameterSet {
 	case c.Event == EventKey{} && c.OrderID == "": // they are another customer's
 		return 0
 	case c.isOnTicket():
-		return seatParameters.With(ParamAll).With(ParamExchange) &^ placeParameters
+		return (seatParameters | c.Op.LoggedParameters()&c.Op.description().Optional) &^ placeParameters
 	case c.Timed != "":
 		return seatParameters
 	case c.Revision != 0: // the capacity that it leaves, whether or not that is a parameter
@@ -76,46 +99,13 @@ func (c *Change) parameters() ParameterSet {
 	if c.Category == "" {
 		set &^= 1 << ParamCategory
 	}
+	if c.If == (Precondition{}) && c.FromOrder == nil {
+		set &^= PreconditionParameters | 1<<ParamFromOrder
+	}
 	return set
 }
 
 func (c *Change) isOnTicket() bool { return c.Op.Parameters().Has(ParamTicket) }
-
-// appendTicketMembers appends what only operations on tickets show.
-func (c *Change) appendTicketMembers(dst []byte) []byte {
-	dst = appendTextMember(dst, "place", cmp.Or(string(c.Places), c.Place))
-	dst = appendFormerPlaces(dst, c.FormerPlaces)
-	if c.Again {
-		dst = append(dst, `,"again":true`...)
-	}
-	if c.All {
-		dst = appendNumberMember(dst, "count", uint64(c.Inside))
-	}
-	if c.Replaced != nil {
-		dst = c.Replaced.appendJSON(appendMemberName(dst, "replaced"))
-	}
-	if c.Exchanged != nil {
-		dst = c.Exchanged.appendMembers(appendMemberName(dst, "exchanged"))
-		dst = append(appendFormerPlaces(dst, c.Places), '}')
-	}
-	return dst
-}
-
-// appendOrders appends the member order, or orders if the operation has changed several. A putOrder has its own
-// as order in any case.
-func (c *Change) appendOrders(dst []byte) []byte {
-	isTakeover := c.Op == PutOrder && len(c.Orders) > 1
-	if len(c.Orders) == 1 || isTakeover {
-		dst = c.Orders[0].appendJSON(appendMemberName(dst, "order"))
-	}
-	if len(c.Orders) > 1 {
-		dst = appendList(appendMemberName(dst, "orders"), c.Orders, (*Order).appendJSON, nil)
-	}
-	if len(c.Dropped) > 0 {
-		dst = appendList(appendMemberName(dst, "dropped"), c.Dropped, (*Item).appendJSON, nil)
-	}
-	return dst
-}
 
 // appendObject appends the details that are set as a JSON object.
 func (d *Details) appendObject(dst []byte) []byte {
@@ -216,18 +206,6 @@ func appendInstantMember(dst []byte, name string, t time.Time) []byte {
 func appendEventMembers(dst []byte, event EventKey) []byte {
 	dst = append(event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
 	return appendWordMember(dst, "eventType", event.TypeString())
-}
-
-// appendKey appends a valid idempotency key as a JSON string.
-func appendKey(dst []byte, key string) []byte {
-	dst = append(dst, '"')
-	for i := range len(key) {
-		if key[i] == '"' || key[i] == '\\' {
-			dst = append(dst, '\\')
-		}
-		dst = append(dst, key[i])
-	}
-	return append(dst, '"')
 }
 
 // MarshalJSON returns the change as the feed shows it. ParseChange of package client is the inverse.

@@ -14,6 +14,7 @@ type Description struct {
 	// except for what Command.Extensions reports.
 	Parameters ParameterSet
 	Optional   ParameterSet // those that a request may leave out
+	ofManagers ParameterSet // the flags that only managers may set
 
 	// Method and Path are the HTTP route. The path names parameters in braces. The other parameters
 	// are in the body of a PUT or a POST, and in the query otherwise; preconditions are headers.
@@ -22,8 +23,13 @@ type Description struct {
 
 	// Lookup is the read that finds what the operation adds or removes.
 	Lookup Op
+	// Creates is the operation whose route is the address of what this one makes of a ticket, such as a check-in.
+	Creates Op
+	// OtherTicket names the member of a change that has the second ticket of the result.
+	OtherTicket string
 
-	rules []Code // the refusals that depend on the state
+	rules  []Code          // the refusals that depend on the state
+	advice map[Code]string // for the refusals that mean something else here than elsewhere
 }
 
 // Effect says what a successful operation does to the size of the state. Front ends decide by it
@@ -202,6 +208,11 @@ var descriptions = [opCount]Description{
 			EventNotFound, UnknownCategory, AlreadyBooked, AlreadyHeld, AlreadyWaiting, SalesClosed, TooManySeats,
 			SeatsAvailable, MonthlyLimit, WaitlistFull,
 		},
+		advice: map[Code]string{
+			TooManySeats: "The party is larger than seatsPerCustomer allows, or than the event could ever seat; ask for fewer, " +
+				"or accept places apart.",
+			AlreadyBooked: "A customer who has seats of an event cannot wait for more; add them to an order once they are free.",
+		},
 	},
 	LeaveWaitlist: {
 		Name:       "leaveWaitlist",
@@ -251,6 +262,9 @@ var descriptions = [opCount]Description{
 			SalesClosed, TooManySeats, EventFull, UnknownPlace, PlaceTaken, NotTogether, MonthlyLimit, TooManyHolds,
 			PreconditionFailed, OrderNotFound,
 		},
+		advice: map[Code]string{
+			OrderNotFound: "fromOrder names no held order; it may have expired, or have been booked or taken over.",
+		},
 	},
 	GetOrder: {
 		Name:       "getOrder",
@@ -293,6 +307,7 @@ var descriptions = [opCount]Description{
 		Optional:   setOf(ParamTicket, ParamCode), // it needs one of them
 		Method:     "POST",
 		Path:       "/v1/events/{eventType}/{eventID}/check-ins",
+		Creates:    UndoCheckIn,
 		rules:      []Code{EventNotFound, UnknownTicket, WrongEvent, AlreadyCheckedIn},
 	},
 	UndoCheckIn: {
@@ -316,15 +331,23 @@ var descriptions = [opCount]Description{
 		rules:      []Code{UnknownTicket},
 	},
 	ReplaceTicket: {
-		Name:       "replaceTicket",
-		Permission: TicketHolder,
-		Effect:     Changes,
-		Level:      4,
-		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamTicket),
-		Optional:   setOf(ParamCustomerID, ParamOrderID),
-		Method:     "POST",
-		Path:       "/v1/tickets/{ticket}/replacements",
-		rules:      []Code{UnknownTicket, AlreadyCheckedIn, AlreadyHeld, TooManySeats, MonthlyLimit},
+		Name:        "replaceTicket",
+		Permission:  TicketHolder,
+		Effect:      Changes,
+		Level:       4,
+		Parameters:  setOf(ParamCustomerID, ParamOrderID, ParamTicket),
+		Optional:    setOf(ParamCustomerID, ParamOrderID),
+		Method:      "POST",
+		Path:        "/v1/tickets/{ticket}/replacements",
+		Creates:     GetTicket,
+		OtherTicket: "replaced",
+		rules:       []Code{UnknownTicket, AlreadyCheckedIn, AlreadyHeld, TooManySeats, MonthlyLimit},
+		advice: map[Code]string{
+			ForbiddenRole:    "A customer can get a new code. Only shops and managers pass a ticket on.",
+			AlreadyCheckedIn: "The ticket has been used, so it cannot be replaced. If that was a mistake, undo its check-in.",
+			AlreadyHeld:      "The receiver holds a seat of this event, or the named order is only held; book or release that first.",
+			TooManySeats:     "The receiver would have more seats than seatsPerCustomer allows, or the named order is full.",
+		},
 	},
 	CheckOut: {
 		Name:       "checkOut",
@@ -335,6 +358,7 @@ var descriptions = [opCount]Description{
 		Optional:   setOf(ParamTicket, ParamCode, ParamAll), // it needs one of them
 		Method:     "POST",
 		Path:       "/v1/events/{eventType}/{eventID}/check-outs",
+		Creates:    UndoCheckIn,
 		rules:      []Code{EventNotFound, UnknownTicket, WrongEvent, NotInside},
 	},
 	PutPlan: {
@@ -359,15 +383,23 @@ var descriptions = [opCount]Description{
 		rules:      []Code{PlanNotFound, PlanInUse},
 	},
 	ReseatTicket: {
-		Name:       "reseatTicket",
-		Permission: TicketHolder,
-		Effect:     Changes,
-		Level:      5,
-		Parameters: setOf(ParamTicket, ParamPlace, ParamExchange),
-		Optional:   setOf(ParamExchange),
-		Method:     "PUT",
-		Path:       "/v1/tickets/{ticket}/place",
-		rules:      []Code{UnknownTicket, ForbiddenCity, UnknownPlace, PlaceTaken},
+		Name:        "reseatTicket",
+		Permission:  TicketHolder,
+		Effect:      Changes,
+		Level:       5,
+		Parameters:  setOf(ParamTicket, ParamPlace, ParamExchange),
+		Optional:    setOf(ParamExchange),
+		ofManagers:  setOf(ParamExchange),
+		Method:      "PUT",
+		Path:        "/v1/tickets/{ticket}/place",
+		OtherTicket: "exchanged",
+		rules:       []Code{UnknownTicket, ForbiddenCity, UnknownPlace, PlaceTaken},
+		advice: map[Code]string{
+			ForbiddenRole: "Only managers exchange places. At a paid event, only shops and managers reseat a ticket.",
+			ForbiddenCity: "Only a manager of the event's city exchanges places.",
+			UnknownPlace:  "The ticket's category has no such place; name one of that category as its plan does, as in Stalls/A/7.",
+			PlaceTaken:    "The place is booked, held or blocked; pick another one. A manager can exchange two booked places.",
+		},
 	},
 }
 

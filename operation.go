@@ -238,8 +238,8 @@ func (c *Command) Advice(code Code) string {
 		return "Only a manager checks guests in or out without their codes."
 	case code == ForbiddenRole && c.FromOrder != nil:
 		return "Only shops and managers take over an order with fromOrder."
-	case ownAdvice[c.Op][code] != "":
-		return ownAdvice[c.Op][code]
+	case c.Op.description().advice[code] != "":
+		return c.Op.description().advice[code]
 	case code == InvalidCapacity && c.Patch != nil && c.Capacity == 0:
 		return "The event does not exist yet, so it needs a capacity from 1 to 1000000."
 	case code == MalformedRequest && c.Op == AddEvent && c.Event.ID.IsOwn():
@@ -268,30 +268,6 @@ func (c *Command) Advice(code Code) string {
 		}
 	}
 	return code.Advice()
-}
-
-// ownAdvice has the refusals that mean something else for one operation.
-var ownAdvice = map[Op]map[Code]string{
-	JoinWaitlist: {
-		TooManySeats: "The party is larger than seatsPerCustomer allows, or than the event could ever seat; ask for fewer, " +
-			"or accept places apart.",
-		AlreadyBooked: "A customer who has seats of an event cannot wait for more; add them to an order once they are free.",
-	},
-	PutOrder: {
-		OrderNotFound: "fromOrder names no held order; it may have expired, or have been booked or taken over.",
-	},
-	ReseatTicket: {
-		ForbiddenRole: "Only managers exchange places. At a paid event, only shops and managers reseat a ticket.",
-		ForbiddenCity: "Only a manager of the event's city exchanges places.",
-		UnknownPlace:  "The ticket's category has no such place; name one of that category as its plan does, as in Stalls/A/7.",
-		PlaceTaken:    "The place is booked, held or blocked; pick another one. A manager can exchange two booked places.",
-	},
-	ReplaceTicket: {
-		ForbiddenRole:    "A customer can get a new code. Only shops and managers pass a ticket on.",
-		AlreadyCheckedIn: "The ticket has been used, so it cannot be replaced. If that was a mistake, undo its check-in.",
-		AlreadyHeld:      "The receiver holds a seat of this event, or the named order is only held; book or release that first.",
-		TooManySeats:     "The receiver would have more seats than seatsPerCustomer allows, or the named order is full.",
-	},
 }
 
 // Request is an operation as a client wrote it. Nothing is checked. It has many fields because each

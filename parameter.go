@@ -8,6 +8,7 @@ import (
 
 	"dems/internal/feature"
 	"dems/internal/field"
+	"dems/internal/seating"
 )
 
 // Parameter is a parameter of operations.
@@ -95,10 +96,10 @@ type parameterDescription struct {
 	json     notation
 	fallback string // stands for empty text
 
-	max      int               // the largest uint32, or the most characters of a string that is written asText
-	valid    func(string) bool // judges a string that is written asWord
-	folded   bool              // a string is stored in lower case
-	nonEmpty bool              // a request may leave a string out, but not give an empty one
+	max      int                 // the largest uint32, or the most characters of a string that is written asText
+	valid    func(string) bool   // judges a string; without it, max does
+	stored   func(string) string // gives a string its canonical spelling
+	nonEmpty bool                // a request may leave a string out, but not give an empty one
 
 	extends feature.Feature // that a cluster needs if Command.Extensions reports the parameter
 	code    Code            // refuses a wrong value; without it, MalformedRequest does
@@ -140,7 +141,7 @@ var parameters = withDetails(parameterTable{
 	ParamItems:        {name: "items", json: asValue, advice: wrongItems},
 	ParamHoldSeconds:  {name: "holdSeconds", json: asNumber, advice: wrongHoldSeconds},
 	ParamSeats:        {name: "seats", json: asNumber, max: MaxSeats, extends: feature.Orders, advice: wrongSeats},
-	ParamCategory:     {name: "category", valid: ValidCategory, folded: true, extends: feature.Orders, advice: wrongCategory},
+	ParamCategory:     {name: "category", valid: ValidCategory, stored: lowered, extends: feature.Orders, advice: wrongCategory},
 	ParamState:        {name: "state", extends: feature.Orders, advice: wrongState},
 	ParamTicket:       {name: "ticket", json: asNumber, extends: feature.Tickets, advice: wrongTicket},
 	ParamCode:         {name: "code", advice: wrongCode},
@@ -150,7 +151,7 @@ var parameters = withDetails(parameterTable{
 	ParamPlanID:       {name: "planID", advice: wrongPlanID},
 	ParamName:         {name: "name", json: asText, max: MaxTitleCharacters, advice: wrongName},
 	ParamRows:         {name: "rows", json: asValue, advice: wrongRows},
-	ParamPlace:        {name: "place", json: asText, advice: "place is one place, as in Stalls/A/7."},
+	ParamPlace:        {name: "place", json: asText, valid: seating.ValidName, stored: canonicalPlace, advice: wrongPlace},
 	ParamExchange:     {name: "exchange", json: asValue, advice: "exchange is true or false."},
 	ParamFromOrder:    {name: "fromOrder", json: asValue, extends: feature.Ushering, advice: wrongFromOrder},
 })
@@ -188,6 +189,7 @@ const (
 		"Give exactly one of them."
 
 	wrongPlaces = `places is a list with a different place for each seat, as in ["Stalls/A/7","Stalls/A/5"].`
+	wrongPlace  = "place is one place, as in Stalls/A/7."
 	wrongApart  = "apart is true or false."
 	wrongPlanID = "planID is a city of this cluster, a colon and 1 to 64 of a-z 0-9 . _ - as in TOR:main."
 	wrongName   = "name is text of at most 200 characters, without line breaks or other control characters."

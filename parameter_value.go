@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"dems/internal/seating"
-
 	"github.com/go-json-experiment/json"
 )
 
@@ -51,9 +49,6 @@ func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 		c.Seats = cmp.Or(c.Seats, uint32(c.Places.Len()))
 		isEmptyChoice := c.Seats == 0 && text != ""
 		ok = ok && !isEmptyChoice
-	case ParamPlace:
-		place, valid := canonicalPlaces([]string{text})
-		c.Place, ok = string(place), valid
 	case ParamFromOrder:
 		var from *OrderKey
 		ok = json.Unmarshal([]byte(cmp.Or(text, "null")), &from, json.RejectUnknownMembers(true)) == nil
@@ -86,14 +81,22 @@ func (row *parameterDescription) parse(field any, text string) (ok bool) {
 		*value, ok = number, err == nil && number != 0
 	case *string:
 		*value = strings.TrimFunc(text, isBlank)
-		if row.folded {
-			*value = strings.Map(lowerASCII, *value)
+		if row.stored != nil {
+			*value = row.stored(*value)
 		}
 		ok = *value != "" || !row.nonEmpty
 	case *bool:
 		*value, ok = parseFlag(cmp.Or(text, "false"))
 	}
 	return ok
+}
+
+func lowered(text string) string { return strings.Map(lowerASCII, text) }
+
+// canonicalPlace returns the whole name of a place, or "" if text is none.
+func canonicalPlace(text string) string {
+	place, _ := canonicalPlaces([]string{text})
+	return string(place)
 }
 
 // parseDetail adds a field to the patch of a command that is being parsed.
@@ -139,8 +142,6 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 		return command.namesGuestsOnce()
 	case ParamPlaces:
 		return command.Places.CanPick(command.Seats)
-	case ParamPlace:
-		return seating.ValidName(command.Place)
 	case ParamFromOrder:
 		return command.FromOrder == nil || c.acceptsSource(command)
 	case ParamPlanID:
@@ -178,7 +179,7 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 
 // allows reports whether a string is valid.
 func (row *parameterDescription) allows(text string) bool {
-	if row.json == asText {
+	if row.valid == nil {
 		return validText(text, row.max, "")
 	}
 	return row.valid(text)

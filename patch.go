@@ -136,6 +136,11 @@ func (p *Patch) appendMember(dst []byte, detail Parameter) []byte {
 
 // appendQuoted appends any text as a JSON string.
 func appendQuoted(dst []byte, text string) []byte {
+	needsCare := func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }
+	if !strings.ContainsFunc(text, needsCare) {
+		return append(append(append(dst, '"'), text...), '"')
+	}
+
 	var quoted bytes.Buffer
 	encoder := json.NewEncoder(&quoted)
 	encoder.SetEscapeHTML(false)

@@ -29,8 +29,10 @@ func (c *Command) Permit() Code {
 	if c.FromOrder != nil && !forAll {
 		return ForbiddenRole
 	}
-	if c.Exchange && !by.IsManager() {
-		return ForbiddenRole
+	for flag := range c.Op.description().ofManagers.All() {
+		if *c.Field(flag).(*bool) && !by.IsManager() {
+			return ForbiddenRole
+		}
 	}
 
 	switch c.Op.description().Permission {

@@ -1,6 +1,7 @@
 package dems
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -213,23 +214,13 @@ func (r *Result) AppendText(dst []byte, command *Command) []byte {
 		return appendSeat(append(dst, "Left the waiting list of "...), command.Event, command.Customer)
 	case ListWaitlist:
 		return append(strconv.AppendInt(dst, int64(len(r.Waits)), 10), " waiting."...)
-	case PutOrder, CancelOrder:
-		return appendOrder(append(append(dst, r.Outcome.Title()...), " order "...), command)
-	case GetOrder:
-		return appendOrder(append(dst, "Found order "...), command)
-	case CancelTicket:
-		return r.appendTicket(append(dst, "Cancelled ticket "...))
 	case CheckIn:
 		return r.appendTicket(append(dst, "Checked in ticket "...))
 	case UndoCheckIn:
 		return r.appendTicket(append(dst, "Undid the check-in of ticket "...))
-	case GetTicket:
-		return r.appendTicket(append(dst, "Found ticket "...))
 	case ReplaceTicket:
 		dst = strconv.AppendUint(append(dst, "Replaced ticket "...), command.Ticket, 10)
 		return r.appendTicket(append(dst, " with ticket "...))
-	case ReseatTicket:
-		return r.appendTicket(append(dst, "Reseated ticket "...))
 	case CheckOut:
 		if command.All {
 			return append(strconv.AppendUint(append(dst, "Checked out "...), uint64(r.Count), 10), " tickets."...)
@@ -242,16 +233,19 @@ func (r *Result) AppendText(dst []byte, command *Command) []byte {
 		dst = append(append(dst, "Type "...), r.typeString()...)
 		return append(append(append(dst, ' '), r.Outcome.String()...), '.')
 	}
+
+	switch done := cmp.Or(r.Outcome.Title(), "Found"); {
+	case command.Op.Parameters().Has(ParamTicket):
+		return r.appendTicket(append(append(dst, done...), " ticket "...))
+	case command.Op.Parameters().Has(ParamOrderID):
+		dst = command.appendValue(append(append(dst, done...), " order "...), ParamOrderID)
+		return append(command.Customer.AppendText(append(dst, " for "...)), '.')
+	}
 	return dst
 }
 
 func (r *Result) typeString() string {
 	return EventKey{Type: r.Type, TypeName: r.TypeName}.TypeString()
-}
-
-func appendOrder(dst []byte, command *Command) []byte {
-	dst = append(command.appendValue(dst, ParamOrderID), " for "...)
-	return append(command.Customer.AppendText(dst), '.')
 }
 
 func (r *Result) appendTicket(dst []byte) []byte {

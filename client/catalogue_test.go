@@ -94,7 +94,7 @@ func TestMistakesInTheCatalogueAreNamedAndNotSent(t *testing.T) {
 
 	for cause, err := range map[string]error{
 		"2 to 32 letters":   failure(api.AddType(ctx, "../x", "")),
-		"A label is text":   failure(api.AddType(ctx, "play", "a\nb")),
+		"label is text":     failure(api.AddType(ctx, "play", "a\nb")),
 		"in the same city":  failure(api.RemoveEventTo(ctx, short, ownKey(t, "play/MTL:a"))),
 		"a type and an ID":  failure(api.RemoveEventTo(ctx, short, dems.EventKey{})),
 		"the day of that":   dated(dems.Details{Date: dems.Date{Year: 31, Month: 5, Day: 11}}),

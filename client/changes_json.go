@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -16,82 +17,182 @@ import (
 	"dems/internal/field"
 )
 
-// changeBody is a change in JSON, without the details of addEvent and removeEvent. A parameter needs a member here
-// only if it is frequent, or if its JSON is not that of its field: takeParameters reads the others.
+// changeBody reads a change. The change names the field of each member, and its command that of each parameter.
 type changeBody struct {
-	ID          dems.Position  `json:"id"`
-	Time        time.Time      `json:"time"`
-	Op          string         `json:"op"`
-	By          dems.UserID    `json:"by"`
-	Key         string         `json:"key"`
-	Customer    dems.UserID    `json:"customerID"`
-	EventID     dems.EventID   `json:"eventID"`
-	EventType   typeName       `json:"eventType"`
-	NewID       dems.EventID   `json:"newEventID"`
-	NewType     typeName       `json:"newEventType"`
-	OldID       dems.EventID   `json:"oldEventID"`
-	OldType     typeName       `json:"oldEventType"`
-	Seconds     uint32         `json:"seconds"`
-	IfMatch     string         `json:"ifMatch"`
-	IfNoneMatch string         `json:"ifNoneMatch"`
-	Outcome     dems.Outcome   `json:"outcome"`
-	Revision    uint64         `json:"revision"`
-	Position    uint32         `json:"position"`
-	Expires     time.Time      `json:"expires"`
-	To          dems.EventKey  `json:"to"`
-	Before      *formerBody    `json:"before"`
-	Holders     []dems.UserID  `json:"holders"`
-	Affected    []affectedBody `json:"affected"`
-	Effects     []effectBody   `json:"effects"`
+	change dems.Change
 
-	dems.Party
-	Items       []itemBody  `json:"items"`
-	HoldSeconds uint32      `json:"holdSeconds"`
-	State       heldState   `json:"state"`
-	CheckedIn   time.Time   `json:"checkedIn"`
-	Order       *orderBody  `json:"order"`
-	Orders      []orderBody `json:"orders"`
-	Dropped     []itemBody  `json:"dropped"`
+	op, ifMatch, ifNoneMatch string
+	eventType, oldType       typeName
+	affected                 []affectedBody // they need eventType
 
-	Place    string      `json:"place"`
-	Again    bool        `json:"again"`
-	Inside   uint32      `json:"count"`
-	Replaced *ticketBody `json:"replaced"`
+	other   otherMembers // those that depend on the operation, or are unknown
+	unknown Unknown      // the unknown members of inner objects
+}
 
-	FormerPlaces dems.PlaceList `json:"formerPlaces"`
-	Exchanged    *ticketBody    `json:"exchanged"`
+// writtenParameters has the parameters of writes by name, but for details and plans.
+var writtenParameters = func() map[string]dems.Parameter {
+	named := map[string]dems.Parameter{}
+	for _, op := range dems.Ops() {
+		for p := range (op.LoggedParameters() &^ field.Parameters &^ dems.PutPlan.Parameters()).All() {
+			if op.Mutates() {
+				named[p.String()] = p
+			}
+		}
+	}
+	return named
+}()
 
-	Other otherMembers `json:",embed"`
+// field returns where a member goes, or nil if that is not known before the operation is.
+func (b *changeBody) field(name string) any {
+	switch name {
+	case "id":
+		return &b.change.ID
+	case "time":
+		return &b.change.Time
+	case "op":
+		return &b.op
+	case "by":
+		return &b.change.By
+	case "key":
+		return &b.change.Key
+	case "eventType", "newEventType":
+		return &b.eventType
+	case "oldEventType":
+		return &b.oldType
+	case "ifMatch":
+		return &b.ifMatch
+	case "ifNoneMatch":
+		return &b.ifNoneMatch
+	case "state":
+		return (*heldState)(&b.change.OnlyHeld)
+	case "title", "date", "place":
+		return nil
+	}
+
+	if p, found := writtenParameters[name]; found {
+		return b.change.Field(p)
+	}
+	return b.change.Member(name)
+}
+
+// UnmarshalJSONFrom reads the members in any order.
+func (b *changeBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
+	token, err := decoder.ReadToken()
+	if err == nil && token.Kind() != '{' {
+		return errors.New("a change is an object")
+	}
+
+	for err == nil {
+		token, err = decoder.ReadToken()
+		if err != nil || token.Kind() == '}' {
+			break
+		}
+		err = b.readMember(decoder, token.String())
+	}
+	return err
+}
+
+func (b *changeBody) readMember(decoder *jsontext.Decoder, name string) (err error) {
+	switch field := b.field(name).(type) {
+	case nil:
+		var value jsontext.Value
+		value, err = decoder.ReadValue()
+		if b.other == nil {
+			b.other = otherMembers{}
+		}
+		b.other[name] = value.Clone()
+	case **dems.Details:
+		*field, err = readObject(decoder, &b.unknown, name, func(former *formerBody) dems.Details { return former.Details })
+	case **dems.Ticket:
+		*field, err = readObject(decoder, &b.unknown, name, (*ticketBody).ticket)
+	case *[]dems.Order:
+		return b.readOrders(decoder, name)
+	case **[]dems.Item:
+		*field = new([]dems.Item)
+		**field, err = readList(decoder, &b.unknown, name, (*itemBody).item)
+		if **field == nil {
+			*field = nil
+		}
+	case *[]dems.Item:
+		*field, err = readList(decoder, &b.unknown, name, (*itemBody).item)
+	case *[]dems.SeatEffect:
+		*field, err = readList(decoder, &b.unknown, name, (*effectBody).effect)
+	case *[]dems.Affected:
+		err = json.UnmarshalDecode(decoder, &b.affected)
+		addOtherMembersOfAll(&b.unknown, "/affected", b.affected)
+	default:
+		err = json.UnmarshalDecode(decoder, field)
+	}
+	return err
+}
+
+// readOrders reads the member orders, or order, which is the first of them.
+func (b *changeBody) readOrders(decoder *jsontext.Decoder, name string) (err error) {
+	if name == "orders" {
+		b.change.Orders, err = readList(decoder, &b.unknown, name, (*orderBody).order)
+		return err
+	}
+
+	first, err := readObject(decoder, &b.unknown, name, (*orderBody).order)
+	if first != nil && b.change.Orders == nil {
+		b.change.Orders = []dems.Order{*first}
+	}
+	return err
+}
+
+// readObject reads the member name as a body, notes its unknown members, and returns what of makes of it.
+func readObject[B extensible, T any](decoder *jsontext.Decoder, unknown *Unknown, name string, of func(*B) T) (*T, error) {
+	var body *B
+	if err := json.UnmarshalDecode(decoder, &body); err != nil || body == nil {
+		return nil, err
+	}
+
+	(*body).addOtherMembers(unknown, jsontext.Pointer("/"+name))
+	return new(of(body)), nil
+}
+
+// readList is readObject for a list.
+func readList[B extensible, T any](decoder *jsontext.Decoder, unknown *Unknown, name string, of func(*B) T) ([]T, error) {
+	var bodies []B
+	err := json.UnmarshalDecode(decoder, &bodies)
+	addOtherMembersOfAll(unknown, jsontext.Pointer("/"+name), bodies)
+	return convert(bodies, of), err
 }
 
 // formerBody has the dates, the times and the venue that an event had before a change.
 type formerBody struct {
 	dems.Details
-	Other otherMembers `json:",embed"`
+	leaf
 }
 
 type affectedBody struct {
-	Customer dems.UserID  `json:"customerID"`
-	Outcome  dems.Outcome `json:"outcome"`
-	ID       dems.EventID `json:"eventID"`
-	Type     typeName     `json:"eventType"` // if the removed event had another
-	dems.Party
-	Tickets  *[]uint64      `json:"tickets"`
-	Cause    dems.Cause     `json:"cause"`
-	Revision uint64         `json:"revision"`
-	Former   dems.PlaceList `json:"formerPlaces"`
-	Other    otherMembers   `json:",embed"`
+	affectedMembers
+	Type typeName `json:"eventType"` // if the removed event had another
+	leaf
+}
+
+// affected returns the booking of a removed event of the type removed.
+func (b *affectedBody) affected(removed typeName) dems.Affected {
+	affected := dems.Affected{
+		Customer: b.Customer, Outcome: b.Outcome, Party: b.Party,
+		Tickets: b.Tickets, Cause: b.Cause, Revision: b.Revision, FormerPlaces: b.FormerPlaces,
+	}
+	if b.Outcome == dems.Rebooked {
+		affected.Event = cmp.Or(b.Type, removed).key(b.ID)
+	}
+	return affected
 }
 
 type effectBody struct {
-	Customer dems.UserID  `json:"customerID"`
-	ID       dems.EventID `json:"eventID"`
-	Type     typeName     `json:"eventType"`
-	Outcome  dems.Outcome `json:"outcome"`
-	Reason   dems.Reason  `json:"reason"`
-	Expires  time.Time    `json:"expires"`
-	dems.Party
-	Other otherMembers `json:",embed"`
+	effectMembers
+	Type typeName `json:"eventType"`
+	leaf
+}
+
+func (b *effectBody) effect() dems.SeatEffect {
+	return dems.SeatEffect{
+		Customer: b.Customer, Event: b.Type.key(b.ID), Outcome: b.Outcome, Reason: b.Reason, Expires: b.Expires, Party: b.Party,
+	}
 }
 
 // ParseChange reads a change in JSON, as the feed and webhooks have it. It leaves out what this version does not
@@ -116,128 +217,53 @@ func ReadChange(data []byte) (dems.Change, Unknown, error) {
 			return dems.Change{}, nil, fmt.Errorf("a change has the %s %.80q", pointer[1:], text)
 		}
 	}
-	if body.Op == "" {
+	if body.op == "" {
 		return dems.Change{}, nil, errors.New("a change names no operation")
 	}
 
-	change := body.change()
-	change.If = dems.Precondition{Exists: body.IfMatch == "*", Absent: body.IfNoneMatch == "*"}
-	change.If.Revision, _ = strconv.ParseUint(body.IfMatch, 10, 64) // 0 for a star, and if there is none
-
-	change.Op, _ = dems.ParseOp(body.Op)
-	if change.Op == 0 {
-		change.Timed = dems.Timed(body.Op)
+	body.complete()
+	if unknown == nil {
+		return body.change, body.unknown, nil
 	}
-	if !slices.Contains([]dems.Timed{"", dems.ExpireHold, dems.CloseSales, dems.OpenSales}, change.Timed) {
-		name, _ := jsontext.AppendQuote(nil, body.Op) // the decoder has refused invalid UTF-8
-		unknown.add("/op", name)
-	}
-
-	if len(body.Other) > 0 {
-		change.Command = takeParameters(body.Other, change.Command)
-	}
-	switch change.Op {
-	case dems.AddEvent:
-		change.Patch = takePatch(body.Other)
-	case dems.PutPlan, dems.RemovePlan:
-		change.Plan = takePlan(body.Other, &unknown)
-	case dems.ReseatTicket:
-		change.Place = body.Place
-	case dems.RemoveEvent:
-		takeMember(body.Other, "title", &change.Title)
-		takeMember(body.Other, "date", &change.Date)
-	}
-	body.addOtherMembers(&unknown)
-	return change, unknown, nil
+	maps.Copy(unknown, body.unknown)
+	return body.change, unknown, nil
 }
 
-func (b *changeBody) addOtherMembers(unknown *Unknown) {
-	unknown.addMembers("", b.Other)
-	if b.Before != nil {
-		unknown.addMembers("/before", b.Before.Other)
+// complete fills in the fields that depend on several members.
+func (b *changeBody) complete() {
+	c := &b.change
+	c.Op, _ = dems.ParseOp(b.op)
+	if c.Op == 0 {
+		c.Timed = dems.Timed(b.op)
 	}
-	for i, a := range b.Affected {
-		if len(a.Other) > 0 {
-			unknown.addMembers(jsontext.Pointer("/affected/"+strconv.Itoa(i)), a.Other)
-		}
-	}
-	for i, e := range b.Effects {
-		if len(e.Other) > 0 {
-			unknown.addMembers(jsontext.Pointer("/effects/"+strconv.Itoa(i)), e.Other)
-		}
+	if !slices.Contains([]dems.Timed{"", dems.ExpireHold, dems.CloseSales, dems.OpenSales}, c.Timed) {
+		name, _ := jsontext.AppendQuote(nil, b.op) // the decoder has refused invalid UTF-8
+		b.unknown.add("/op", name)
 	}
 
-	if b.Order != nil {
-		b.Order.addOtherMembers(unknown, "/order")
+	c.Event, c.OldEvent = b.eventType.key(c.Event.ID), b.oldType.key(c.OldEvent.ID)
+	c.Affected = convert(b.affected, func(a *affectedBody) dems.Affected { return a.affected(b.eventType) })
+	c.If = dems.Precondition{Exists: b.ifMatch == "*", Absent: b.ifNoneMatch == "*"}
+	if b.ifMatch != "" {
+		c.If.Revision, _ = strconv.ParseUint(b.ifMatch, 10, 64) // 0 for a star
 	}
-	if b.Replaced != nil {
-		b.Replaced.addOtherMembers(unknown, "/replaced")
-	}
-	if b.Exchanged != nil {
-		b.Exchanged.addOtherMembers(unknown, "/exchanged")
-	}
-	addOtherMembersOfAll(unknown, "/orders", b.Orders)
-	addOtherMembersOfAll(unknown, "/items", b.Items)
-	addOtherMembersOfAll(unknown, "/dropped", b.Dropped)
-}
-
-// change returns the members that need no parsing.
-func (b *changeBody) change() dems.Change {
-	c := dems.Change{
-		ID: b.ID, Outcome: b.Outcome, Revision: b.Revision, Position: b.Position, Expires: b.Expires,
-		Command: dems.Command{
-			Time: b.Time, By: b.By, Key: b.Key, Customer: b.Customer,
-			Seconds: cmp.Or(b.Seconds, b.HoldSeconds),
-			Event:   b.EventType.key(b.EventID), OldEvent: b.OldType.key(b.OldID),
-			To: b.To, Party: b.Party, OnlyHeld: bool(b.State),
-		},
-		CheckedIn: b.CheckedIn, Again: b.Again, Inside: b.Inside, FormerPlaces: b.FormerPlaces,
-		Orders: convert(b.Orders, (*orderBody).order), Dropped: convert(b.Dropped, (*itemBody).item),
-	}
-	if b.NewType != "" || b.NewID != (dems.EventID{}) {
-		c.Event = b.NewType.key(b.NewID)
+	if len(c.Holders) == 0 {
+		c.Holders = nil
 	}
 
-	if b.Place != "" {
-		c.Places = dems.NewPlaceList(b.Place)
+	switch takes := c.Op.Parameters().Has; {
+	case takes(dems.ParamTitle):
+		c.Patch = takePatch(b.other)
+	case takes(dems.ParamPlanID):
+		c.Plan = takePlan(b.other, &b.unknown)
+	case c.Op == dems.RemoveEvent:
+		takeMember(b.other, "title", &c.Title)
+		takeMember(b.other, "date", &c.Date)
 	}
-	if b.Replaced != nil {
-		c.Replaced = new(b.Replaced.ticket())
+	if b.other != nil {
+		takeMember(b.other, "place", c.Member("place"))
 	}
-	if b.Exchanged != nil {
-		c.Exchanged = new(b.Exchanged.ticket())
-	}
-	if len(b.Items) > 0 {
-		c.Items = new(convert(b.Items, (*itemBody).item))
-	}
-	if b.Order != nil && len(c.Orders) == 0 {
-		c.Orders = append(c.Orders, b.Order.order())
-	}
-
-	if b.Before != nil {
-		c.Before = &b.Before.Details
-	}
-	if len(b.Holders) > 0 {
-		c.Holders = b.Holders
-	}
-
-	for _, a := range b.Affected {
-		affected := dems.Affected{
-			Customer: a.Customer, Outcome: a.Outcome, Party: a.Party,
-			Tickets: a.Tickets, Cause: a.Cause, Revision: a.Revision, FormerPlaces: a.Former,
-		}
-		if a.Outcome == dems.Rebooked {
-			affected.Event = cmp.Or(a.Type, b.EventType).key(a.ID)
-		}
-		c.Affected = append(c.Affected, affected)
-	}
-	for _, e := range b.Effects {
-		c.Effects = append(c.Effects, dems.SeatEffect{
-			Customer: e.Customer, Event: e.Type.key(e.ID), Outcome: e.Outcome,
-			Reason: e.Reason, Expires: e.Expires, Party: e.Party,
-		})
-	}
-	return c
+	b.unknown.addMembers("", b.other)
 }
 
 // takeMember removes a member from the others, if it can read it.
@@ -245,21 +271,6 @@ func takeMember(members otherMembers, name string, target any) {
 	if value, found := members[name]; found && json.Unmarshal(value, target) == nil {
 		delete(members, name)
 	}
-}
-
-// takeParameters moves the parameters of writes from the members of a change to its command, but for details and plans.
-func takeParameters(members otherMembers, command dems.Command) dems.Command {
-	var shown dems.ParameterSet
-	for _, op := range dems.Ops() {
-		if op.Mutates() {
-			shown |= op.LoggedParameters()
-		}
-	}
-
-	for p := range (shown &^ field.Parameters &^ dems.PutPlan.Parameters()).All() {
-		takeMember(members, p.String(), command.Field(p))
-	}
-	return command
 }
 
 // takePatch removes the details that it can read from the members of addEvent, null ones included. It returns nil

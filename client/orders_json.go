@@ -10,15 +10,18 @@ import (
 	"dems"
 )
 
+// The objects in a change have the members of those in answers. These types drop the methods that would read them.
+type (
+	itemMembers     dems.ItemBody
+	affectedMembers dems.AffectedBody
+	effectMembers   dems.EffectBody
+)
+
 // orderBody is an order in a change.
 type orderBody struct {
-	ID       string       `json:"orderID"`
-	Customer dems.UserID  `json:"customerID"`
-	State    dems.Outcome `json:"state"`
-	Expires  time.Time    `json:"expires"`
-	Items    []itemBody   `json:"items"`
-	Revision uint64       `json:"revision"`
-	Other    otherMembers `json:",embed"`
+	dems.OrderBody
+	Items []itemBody   `json:"items"`
+	Other otherMembers `json:",embed"`
 }
 
 func (b *orderBody) order() dems.Order {
@@ -35,16 +38,11 @@ func (b orderBody) addOtherMembers(unknown *Unknown, at jsontext.Pointer) {
 
 // itemBody is an item in a change.
 type itemBody struct {
-	Type     typeName       `json:"eventType"`
-	ID       dems.EventID   `json:"eventID"`
-	Seats    uint32         `json:"seats"`
-	Category string         `json:"category"`
-	Tickets  []ticketBody   `json:"tickets"`
-	Places   dems.PlaceList `json:"places"`
-	Apart    bool           `json:"apart"`
-	Split    bool           `json:"split"`
-	Former   dems.PlaceList `json:"formerPlaces"`
-	Other    otherMembers   `json:",embed"`
+	itemMembers
+	Type    typeName     `json:"eventType"`
+	Tickets []ticketBody `json:"tickets"`
+	Apart   bool         `json:"apart"`
+	Other   otherMembers `json:",embed"`
 }
 
 func (b *itemBody) item() dems.Item {
@@ -53,7 +51,7 @@ func (b *itemBody) item() dems.Item {
 
 func (b *itemBody) orderItem() dems.OrderItem {
 	return dems.OrderItem{
-		Item: b.item(), Tickets: convert(b.Tickets, (*ticketBody).ticket), Split: b.Split, FormerPlaces: b.Former,
+		Item: b.item(), Tickets: convert(b.Tickets, (*ticketBody).ticket), Split: b.Split, FormerPlaces: b.FormerPlaces,
 	}
 }
 
@@ -71,7 +69,7 @@ type ticketBody struct {
 	Customer  dems.UserID    `json:"customerID"`
 	OrderID   string         `json:"orderID"`
 	Former    dems.PlaceList `json:"formerPlaces"` // follows from the change
-	Other     otherMembers   `json:",embed"`
+	leaf
 }
 
 func (b *ticketBody) ticket() dems.Ticket {
@@ -81,7 +79,12 @@ func (b *ticketBody) ticket() dems.Ticket {
 	}
 }
 
-func (b ticketBody) addOtherMembers(unknown *Unknown, at jsontext.Pointer) {
+// leaf is the end of a body that has no objects inside.
+type leaf struct {
+	Other otherMembers `json:",embed"`
+}
+
+func (b leaf) addOtherMembers(unknown *Unknown, at jsontext.Pointer) {
 	unknown.addMembers(at, b.Other)
 }
 

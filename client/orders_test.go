@@ -63,14 +63,15 @@ func TestMalformedOrdersAreExplained(t *testing.T) {
 		return err
 	}
 
+	const wrongList = `100 seats at most in all, as in [{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}].`
 	for _, test := range []struct {
 		err  error
 		want string
 	}{
 		{put("..", 0, good), "not only dots."},
-		{put("o", dems.MaxShopHoldSeconds+1, good), "1209600 by shops and managers."},
-		{put("o", 0), "category once."},
-		{put("o", 0, good, dems.Item{Event: gala, Seats: 41, Category: "a"}), "category once."},
+		{put("o", dems.MaxShopHoldSeconds+1, good), "1209600 for shops and managers; without it the order is booked."},
+		{put("o", 0), wrongList},
+		{put("o", 0, good, dems.Item{Event: gala, Seats: 41, Category: "a"}), wrongList},
 		{put("o", 0, good, good), "category once. (items[1])"},
 		{put("o", 0, good, dems.Item{Event: gala, Category: "a"}), "from 1 to 100. (items[1])"},
 		{put("o", 0, dems.Item{Event: gala, Seats: 1, Category: `"`}), "a-z 0-9 . _ - (items[0])"},

@@ -151,8 +151,8 @@ func (f *Fact) AppendCities(dst []dems.City) []dems.City {
 			dst = appendDistinct(dst, start, effect.Event.ID.City)
 		}
 	}
-	namesOnlyTicket := command.Op == dems.CancelTicket || command.Op == dems.ReplaceTicket || command.Op == dems.ReseatTicket
-	if namesOnlyTicket && f.Result.Code == dems.OK && len(f.Result.Tickets) > 0 {
+	changesTicket := command.Op.Mutates() && command.Op.Parameters().Has(dems.ParamTicket)
+	if changesTicket && f.Result.Code == dems.OK && len(f.Result.Tickets) > 0 {
 		dst = appendDistinct(dst, start, f.Result.Tickets[0].Event.ID.City)
 	}
 	return dst

@@ -196,12 +196,12 @@ func (f *Fact) Change() (dems.Change, bool) {
 		ticket := &result.Tickets[0]
 		change.Event, change.Customer, change.CheckedIn = ticket.Event, ticket.Customer, ticket.CheckedIn
 		change.Again, change.FormerPlaces = result.Again, result.FormerPlaces
-		if op == dems.ReseatTicket && len(result.Tickets) > 1 {
-			change.Exchanged = new(result.Tickets[1])
-			change.Exchanged.Event, change.Exchanged.Category = dems.EventKey{}, ""
-		}
-		if op == dems.ReplaceTicket {
-			change.Replaced = &result.Tickets[len(result.Tickets)-1]
+		if len(result.Tickets) > 1 {
+			other := result.Tickets[1]
+			other.Event, other.Category = dems.EventKey{}, "" // the change has them
+			if member, named := change.Member(op.Describe().OtherTicket).(**dems.Ticket); named {
+				*member = &other
+			}
 		}
 	}
 	return change, true

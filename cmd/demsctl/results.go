@@ -80,18 +80,19 @@ func writeResult(p *cli.Program, page io.Writer, asked *dems.Command, result *cl
 			customer := unknown.Text(cli.Element("waits", i)+"/customerID", wait.Customer)
 			fmt.Fprintf(page, "%6d  %s\t%s\n", wait.Position, customer, cli.DescribeParty(wait.Party))
 		}
-	case dems.PutOrder, dems.GetOrder, dems.CancelOrder:
-		writeOrder(page, asked, result)
-	case dems.GetTicket, dems.ReplaceTicket, dems.CancelTicket, dems.CheckIn, dems.CheckOut, dems.UndoCheckIn,
-		dems.ReseatTicket:
-		writeTicket(page, asked, result)
+	default:
+		if takes := asked.Op.Parameters().Has; takes(dems.ParamTicket) {
+			writeTicket(page, asked, result)
+		} else if takes(dems.ParamOrderID) {
+			writeOrder(page, asked, result)
+		}
 	}
 
+	reprint := "%s would need a new ticket: %s\n"
 	if asked.Op.Mutates() {
-		writeReprints(page, result, "needs")
-	} else {
-		writeReprints(page, result, "would need")
+		reprint = "%s needs a new ticket: %s\n"
 	}
+	cli.WriteMoves(page, reprint, &result.ResultBody)
 }
 
 // writeRemoval prints what a removal does to bookings, holds and waits.

@@ -59,33 +59,6 @@ its paper shows the former place. Shops and managers may, and its customer unles
 	return command
 }
 
-// writeReprints says which tickets show a place on paper that they no longer have.
-func writeReprints(page io.Writer, result *client.Result, needs string) {
-	write := func(customer dems.UserID, numbers []uint64, former, now dems.PlaceList) {
-		for _, move := range cli.DescribeMoves(numbers, former, now) {
-			fmt.Fprintf(page, "%s %s a new ticket: %s\n", customer, needs, move)
-		}
-	}
-
-	for _, t := range []*dems.TicketBody{result.Ticket, result.Exchanged} {
-		if t != nil {
-			write(t.Customer, []uint64{t.Number}, t.FormerPlaces, dems.PlaceList(t.Place))
-		}
-	}
-	for _, a := range result.Affected {
-		if a.Tickets != nil {
-			write(a.Customer, *a.Tickets, a.FormerPlaces, a.Places)
-		}
-	}
-	for _, item := range cmp.Or(result.Order, new(dems.OrderBody)).Items {
-		var numbers []uint64
-		for _, t := range item.Tickets {
-			numbers = append(numbers, t.Number)
-		}
-		write(result.Order.Customer, numbers, item.FormerPlaces, item.Places)
-	}
-}
-
 func ticketTransferCommand(p *cli.Program) *cobra.Command {
 	var command *cobra.Command
 	command = operation(p, dems.ReplaceTicket, "transfer TICKET [CUSTOMER]", "Pass a ticket to another customer", `
@@ -136,11 +109,10 @@ func writeTicket(page io.Writer, asked *dems.Command, result *client.Result) {
 	}
 
 	heads := map[dems.Op]string{
-		dems.GetTicket: "Booked:", dems.CancelTicket: "Cancelled:", dems.ReseatTicket: "Reseated:",
-		dems.ReplaceTicket: fmt.Sprintf("Replaced: ticket %d by", asked.Ticket),
-		dems.CheckIn:       "Checked in:", dems.CheckOut: "Checked out:", dems.UndoCheckIn: "No longer checked in:",
+		dems.GetTicket: "Booked:", dems.ReplaceTicket: fmt.Sprintf("Replaced: ticket %d by", asked.Ticket),
+		dems.CheckIn: "Checked in:", dems.CheckOut: "Checked out:", dems.UndoCheckIn: "No longer checked in:",
 	}
-	fmt.Fprintln(page, heads[asked.Op], describeTicket(result))
+	fmt.Fprintln(page, cmp.Or(heads[asked.Op], result.Outcome.Title()+":"), describeTicket(result))
 
 	if ticket := result.Ticket; ticket != nil && ticket.Code != (dems.TicketCode{}) {
 		fmt.Fprintf(page, "  code %s\n", cli.JoinParts(ticket.Code.String(), describeUse(ticket)))

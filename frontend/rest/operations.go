@@ -106,12 +106,14 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 		x.header.Set("Location", locationOf(command, result))
 		x.status = http.StatusCreated
 	}
-	isTagged := result.Order != nil || command.Op == dems.AddEvent || command.Op == dems.GetEvent
+	isRevised := result.Outcome == dems.Created || result.Outcome == dems.Updated
+	isTagged := result.Order != nil || isRevised || command.Op == dems.GetEvent
 	if revision := revisionOf(result); isTagged && revision != 0 {
 		x.header["Etag"] = []string{dems.ETag(revision)}
 	}
-	if result.Order != nil || command.Op == dems.ReplaceTicket || command.Op == dems.ReseatTicket {
-		x.header.Set("Cache-Control", "no-store") // it has codes; the other answers with codes are those to GET
+	hasCode := func(t dems.Ticket) bool { return t.Code != dems.TicketCode{} }
+	if result.Order != nil || slices.ContainsFunc(result.Tickets, hasCode) {
+		x.header["Cache-Control"] = noStore
 	}
 	if api.IsFrequent(command.Op, result) {
 		x.header.Set("Content-Type", jsonType)
@@ -153,7 +155,7 @@ func (o *operations) showEvent(x *exchange, result *dems.Result) error {
 
 // locationOf returns the address of what a command has made.
 func locationOf(command *dems.Command, result *dems.Result) string {
-	lookup := command.Lookup()
+	lookup, creates := command.Lookup(), command.Op.Describe().Creates
 	switch {
 	case command.Op == dems.AddType:
 		return typesPath
@@ -161,11 +163,8 @@ func locationOf(command *dems.Command, result *dems.Result) string {
 		return command.Target()
 	case command.All:
 		lookup.Op = dems.GetEvent
-	case len(result.Tickets) == 0:
-	case command.Op == dems.ReplaceTicket:
-		lookup.Op, lookup.Ticket = dems.GetTicket, result.Tickets[0].Number
-	case command.Op == dems.CheckIn, command.Op == dems.CheckOut:
-		lookup.Op, lookup.Ticket = dems.UndoCheckIn, result.Tickets[0].Number
+	case creates != 0 && len(result.Tickets) > 0:
+		lookup.Op, lookup.Ticket = creates, result.Tickets[0].Number
 	}
 
 	return strings.ReplaceAll(lookup.Target(), "|", "%7C") // the only character of an ID that a URL cannot have

@@ -1,12 +1,14 @@
 package rest
 
 import (
+	"context"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"dems"
+	"dems/frontend"
 	"dems/test/draw"
 )
 
@@ -24,6 +26,34 @@ func TestEveryOperationArrivesAsDescribed(t *testing.T) {
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s %s arrives as %+v, want %+v", c.method, c.target, got, want)
 		}
+	}
+}
+
+func TestNoAnswerWithACodeIsStored(t *testing.T) {
+	withCodes := func(_ context.Context, command dems.Command) (frontend.Reply, error) {
+		reply := agreed(command)
+		for i := range reply.Result.Tickets {
+			reply.Result.Tickets[i].Code = dems.TicketCode{1}
+		}
+		return reply, nil
+	}
+
+	h, writes := newRESTTest(&restFake{answer: withCodes}), 0
+	for _, op := range dems.Ops() {
+		response, body := send(t, h, validCalls[op.String()])
+		if response.StatusCode >= 300 || !strings.Contains(body, `"code":`) {
+			continue
+		}
+
+		if op.Mutates() {
+			writes++
+		}
+		if got := response.Header.Get("Cache-Control"); got != "no-store" {
+			t.Errorf("%s answers a ticket's code with Cache-Control %q", op, got)
+		}
+	}
+	if writes < 3 {
+		t.Errorf("only %d writes answer a code, want at least an order, a replacement and a reseating", writes)
 	}
 }
 

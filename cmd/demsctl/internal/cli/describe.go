@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -68,19 +69,52 @@ func DescribePlaces(places dems.PlaceList) string {
 	return Prefixed("place ", string(places))
 }
 
-// DescribeMoves returns a text for each of some tickets whose place is not its former one.
-func DescribeMoves(numbers []uint64, former, now dems.PlaceList) (moves []string) {
-	before, after := slices.Collect(former.All()), slices.Collect(now.All())
-	for i, number := range numbers[:min(len(numbers), len(before))] {
-		place := "a seat without a number"
-		if i < len(after) {
-			place = after[i]
-		}
-		if place != before[i] {
-			moves = append(moves, fmt.Sprintf("ticket %d moves from %s to %s", number, before[i], place))
+// WriteMoves prints the customer and the move, by format, of each ticket that an answer gives another place.
+func WriteMoves(page io.Writer, format string, answer *dems.ResultBody) {
+	write := func(customer dems.UserID, former, now dems.PlaceList, tickets ...uint64) {
+		before, after := slices.Collect(former.All()), slices.Collect(now.All())
+		for i, number := range tickets[:min(len(tickets), len(before))] {
+			place := "a seat without a number"
+			if i < len(after) {
+				place = after[i]
+			}
+			if place != before[i] {
+				fmt.Fprintf(page, format, customer, fmt.Sprintf("ticket %d moves from %s to %s", number, before[i], place))
+			}
 		}
 	}
-	return moves
+
+	if t := answer.Ticket; t != nil {
+		write(t.Customer, t.FormerPlaces, dems.PlaceList(t.Place), t.Number)
+		if other := answer.Exchanged; other != nil {
+			write(other.Customer, dems.PlaceList(t.Place), t.FormerPlaces, other.Number)
+		}
+	}
+	for _, a := range answer.Affected {
+		if a.Tickets != nil {
+			write(a.Customer, a.FormerPlaces, a.Places, *a.Tickets...)
+		}
+	}
+	for _, item := range cmp.Or(answer.Order, new(dems.OrderBody)).Items {
+		var numbers []uint64
+		for _, t := range item.Tickets {
+			numbers = append(numbers, t.Number)
+		}
+		write(answer.Order.Customer, item.FormerPlaces, item.Places, numbers...)
+	}
+}
+
+// WriteMovesOfChange is WriteMoves for the answer that a change has had.
+func WriteMovesOfChange(page io.Writer, format string, c *dems.Change) {
+	result := dems.Result{Affected: c.Affected, FormerPlaces: c.FormerPlaces}
+	result.Tickets = []dems.Ticket{{Number: c.Ticket, Customer: c.Customer, Place: string(c.Places)}}
+	if c.Exchanged != nil {
+		result.Tickets = append(result.Tickets, *c.Exchanged)
+	}
+	if len(c.Orders) > 0 {
+		result.Order = &c.Orders[0]
+	}
+	WriteMoves(page, format, new(result.Body(c.Op)))
 }
 
 // DescribeTickets returns the numbers of some tickets, as in tickets 3 4. It returns "" for nil.

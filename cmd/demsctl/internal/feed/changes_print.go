@@ -107,38 +107,10 @@ func writeChange(text *strings.Builder, c *dems.Change) {
 			cli.DescribeTickets(affected.Tickets), cli.DescribeCause(affected.Cause, c.Bookings))))
 	}
 
-	writeMoves(text, c)
+	cli.WriteMovesOfChange(text, "  %s: %s\n", c)
 	for _, effect := range c.Effects {
 		fmt.Fprintf(text, "  %s %s %s%s%s (%s)\n", effect.Customer, effect.Outcome, effect.Event,
 			cli.Until(effect.Expires), cli.WithParty(effect.Party), effect.Reason)
-	}
-}
-
-// writeMoves prints a line for each ticket that has got another place.
-func writeMoves(text *strings.Builder, c *dems.Change) {
-	write := func(customer dems.UserID, numbers []uint64, former, now dems.PlaceList) {
-		for _, move := range cli.DescribeMoves(numbers, former, now) {
-			fmt.Fprintf(text, "  %s: %s\n", customer, move)
-		}
-	}
-
-	write(c.Customer, []uint64{c.Ticket}, c.FormerPlaces, c.Places)
-	if other := c.Exchanged; other != nil {
-		write(other.Customer, []uint64{other.Number}, c.Places, c.FormerPlaces)
-	}
-	for _, a := range c.Affected {
-		if a.Tickets != nil {
-			write(a.Customer, *a.Tickets, a.FormerPlaces, a.Places)
-		}
-	}
-	for _, order := range c.Orders {
-		for _, item := range order.Items {
-			var numbers []uint64
-			for _, t := range item.Tickets {
-				numbers = append(numbers, t.Number)
-			}
-			write(order.Customer, numbers, item.FormerPlaces, item.Places)
-		}
 	}
 }
 

@@ -86,11 +86,8 @@ func Created(op dems.Op, result *dems.Result) bool {
 
 // AlwaysCreates reports whether every success of an operation makes something new.
 func AlwaysCreates(op dems.Op) bool {
-	switch op {
-	case dems.CheckIn, dems.CheckOut, dems.ReplaceTicket:
-		return true
-	}
-	return op.Describe().Effect == dems.Adds && !MayUpdate(op)
+	row := op.Describe()
+	return row.Effect == dems.Adds || row.Creates != 0
 }
 
 // MayUpdate reports whether an operation that makes something new updates it if it exists.
