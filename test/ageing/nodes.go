@@ -19,6 +19,7 @@ import (
 	"dems/cluster"
 	"dems/internal/wait"
 	"dems/node/election"
+	"dems/test/internal/launch"
 	"dems/transport"
 )
 
@@ -35,7 +36,7 @@ var ids = []cluster.NodeID{"n1", "n2", "n3"}
 type nodes struct {
 	program, dir string
 	addresses    map[cluster.NodeID]string
-	processes    map[cluster.NodeID]*exec.Cmd
+	processes    map[cluster.NodeID]*launch.Process
 	endpoint     *transport.Endpoint
 	clients      map[cluster.NodeID]*transport.Replica
 	leader       cluster.NodeID
@@ -46,7 +47,7 @@ type nodes struct {
 func startCluster(ctx context.Context, program, dir string) (*nodes, error) {
 	c := &nodes{
 		program: program, dir: dir, addresses: make(map[cluster.NodeID]string),
-		processes: make(map[cluster.NodeID]*exec.Cmd), clients: make(map[cluster.NodeID]*transport.Replica),
+		processes: make(map[cluster.NodeID]*launch.Process), clients: make(map[cluster.NodeID]*transport.Replica),
 	}
 	if err := c.connect(); err != nil {
 		return c, err
@@ -100,17 +101,11 @@ func (c *nodes) start(id cluster.NodeID) error {
 		peers = append(peers, string(peer)+"="+c.addresses[peer])
 	}
 
-	log, err := os.OpenFile(filepath.Join(c.dir, string(id)+".log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	if err != nil {
-		return err
-	}
-	defer log.Close()
-
-	process := exec.Command(c.program, "node", "--id", string(id), "--data-dir", c.folder(id), "--listen",
+	command := exec.Command(c.program, "node", "--id", string(id), "--data-dir", c.folder(id), "--listen",
 		c.addresses[id], "--peers", strings.Join(peers, ","), "--pki-dir", filepath.Join(c.dir, "pki"))
-	process.Stderr = log
-	process.Env = append(os.Environ(), "GOGC=") // the node's own setting
-	if err := process.Start(); err != nil {
+	command.Env = append(os.Environ(), "GOGC=") // the node's own setting
+	process, err := launch.Logged(command, filepath.Join(c.dir, string(id)+".log"))
+	if err != nil {
 		return err
 	}
 
@@ -120,7 +115,7 @@ func (c *nodes) start(id cluster.NodeID) error {
 
 func (c *nodes) stop(id cluster.NodeID, signal syscall.Signal) {
 	if process := c.processes[id]; process != nil {
-		_, _, _ = c.clients[id].Close(), process.Process.Signal(signal), process.Wait() // it is gone either way
+		_, _ = c.clients[id].Close(), process.End(signal) // it is gone either way
 		delete(c.processes, id)
 	}
 }
@@ -228,7 +223,7 @@ func (c *nodes) replace(ctx context.Context) (time.Duration, error) {
 func (c *nodes) medianMemory() (int64, error) {
 	var all []int64
 	for _, process := range c.processes {
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", process.Process.Pid))
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", process.Command.Process.Pid))
 		if err != nil {
 			return 0, err
 		}

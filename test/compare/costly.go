@@ -9,11 +9,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
-	"dems/test/compare/internal/child"
 	"dems/test/compare/internal/costly"
+	"dems/test/internal/launch"
 )
 
 const (
@@ -167,15 +166,11 @@ func (b *costlyBench) measure(ctx context.Context, role costly.Role, c costly.Ca
 // whileBusy has so many processes spin during some work.
 func whileBusy(processes int, work func() error) error {
 	for range processes {
-		spin := exec.Command("sh", "-c", "while :; do :; done")
-		spin.SysProcAttr = child.EndedBy(syscall.SIGKILL)
-		if err := spin.Start(); err != nil {
+		spin, err := launch.Start(exec.Command("sh", "-c", "while :; do :; done"))
+		if err != nil {
 			return err
 		}
-		defer func() {
-			_ = spin.Process.Kill() // fails if an interrupt has ended it
-			_ = spin.Wait()
-		}()
+		defer spin.Kill()
 	}
 	return work()
 }

@@ -272,10 +272,8 @@ func (t *traffic) kill(ctx context.Context, cluster *cluster, stderr io.Writer) 
 		return 0, err
 	}
 	begin := time.Now()
-	if err := leader.kill(); err != nil {
-		return 0, err
-	}
-	if err := leader.restart(ctx, stderr); err != nil {
+	leader.process.Kill()
+	if err := leader.start(ctx, stderr); err != nil {
 		return 0, err
 	}
 	if err := poll(ctx, "three healthy members", func() bool { return cluster.leader(ctx, client) != nil }); err != nil {

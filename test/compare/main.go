@@ -40,7 +40,7 @@ func main() {
 
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) (err error) {
 	if len(args) > 0 && args[0] == memberCommand {
-		return runMember(ctx, args[1:], stdin, stdout)
+		return runMember(ctx, args[1:], stdout)
 	}
 	if len(args) > 0 && args[0] == restCommand {
 		return runREST(ctx, stdin, stdout)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"flag"
@@ -17,6 +16,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
+	"golang.org/x/sync/errgroup"
+
+	"dems/test/internal/launch"
 )
 
 // memberCommand is the first argument of a process that is an etcd member.
@@ -26,12 +28,10 @@ const (
 	members      = 3
 	startTimeout = 30 * time.Second
 	stopTimeout  = 10 * time.Second
-	readyLine    = "ready"
 )
 
-// runMember is one etcd member. It prints a line when it is ready and runs until its standard input
-// ends, which it does when the process that started it is gone.
-func runMember(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) error {
+// runMember is one etcd member. It prints a line when it is ready and runs until ctx ends.
+func runMember(ctx context.Context, args []string, stdout io.Writer) error {
 	var name, dir, client, peer, advertised, cluster string
 	flags := flag.NewFlagSet(memberCommand, flag.ContinueOnError)
 	flags.StringVar(&name, "name", "", "")
@@ -61,15 +61,9 @@ func runMember(ctx context.Context, args []string, stdin io.Reader, stdout io.Wr
 	case <-time.After(startTimeout):
 		return errors.New("not ready in time")
 	}
-	fmt.Fprintln(stdout, readyLine)
-	orphaned := make(chan struct{})
-	go func() {
-		defer close(orphaned) // the process ends with it or before it
-		_, _ = io.Copy(io.Discard, stdin)
-	}()
+	fmt.Fprintln(stdout, "ready:", client)
 	select {
 	case <-ctx.Done():
-	case <-orphaned:
 	case err := <-etcd.Err():
 		return err
 	}
@@ -81,9 +75,7 @@ type member struct {
 	name, client, peer string
 	advertised         string // where the other members call it: peer, or a proxy
 	dir, peers         string
-	command            *exec.Cmd
-	stdin              io.Closer
-	stdout             *bufio.Reader
+	process            *launch.Process
 }
 
 // cluster is three members.
@@ -94,10 +86,6 @@ type cluster struct {
 
 // startCluster starts the members and waits until every one is ready. A delay is that of each way between two.
 func startCluster(ctx context.Context, dir string, delay time.Duration, stderr io.Writer) (*cluster, error) {
-	executable, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
 	addresses, err := freeAddresses(3 * members)
 	if err != nil {
 		return nil, err
@@ -120,85 +108,42 @@ func startCluster(ctx context.Context, dir string, delay time.Duration, stderr i
 		c.members = append(c.members, m)
 		peers = append(peers, m.name+"=http://"+m.advertised)
 	}
+
+	var starting errgroup.Group // no member is ready alone
 	for _, m := range c.members {
 		m.peers = strings.Join(peers, ",")
-		if err := m.start(executable, stderr); err != nil {
-			return nil, errors.Join(err, c.stop())
-		}
+		starting.Go(func() error { return m.start(ctx, stderr) })
 	}
-	for _, m := range c.members {
-		if err := m.waitReady(ctx); err != nil {
-			return nil, errors.Join(fmt.Errorf("%s: %w", m.name, err), c.stop())
-		}
+	if err := starting.Wait(); err != nil {
+		return nil, errors.Join(err, c.stop())
 	}
 	return c, nil
 }
 
-func (m *member) start(executable string, stderr io.Writer) error {
-	m.command = exec.Command(executable, memberCommand,
-		"-name", m.name, "-dir", m.dir, "-client", m.client, "-peer", m.peer, "-advertised", m.advertised,
-		"-cluster", m.peers)
-	m.command.Stderr = stderr
-	stdin, err := m.command.StdinPipe()
-	if err != nil {
-		return err
-	}
-	stdout, err := m.command.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	m.stdin, m.stdout = stdin, bufio.NewReader(stdout)
-	return m.command.Start()
-}
-
-// waitReady waits for the ready line. Should the context end first, the member is ended, which ends
-// the waiting.
-func (m *member) waitReady(ctx context.Context) error {
-	defer context.AfterFunc(ctx, func() { _ = m.stdin.Close() })()
-	line, err := m.stdout.ReadString('\n')
-	if err == nil && strings.TrimSpace(line) != readyLine {
-		err = fmt.Errorf("unexpected %q", line)
-	}
-	return errors.Join(err, ctx.Err())
-}
-
-// kill ends a member as a crash would.
-func (m *member) kill() error {
-	if err := m.command.Process.Kill(); err != nil {
-		return err
-	}
-	_ = m.command.Wait() // it says that the member was killed, and closes what leads to it
-	return nil
-}
-
-// restart starts a member that was killed, with the data that it has, and waits until it is ready.
-func (m *member) restart(ctx context.Context, stderr io.Writer) error {
+// start starts a member with the data that it has, and waits until it is ready.
+func (m *member) start(ctx context.Context, stderr io.Writer) error {
 	executable, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	if err := m.start(executable, stderr); err != nil {
-		return err
-	}
-	return m.waitReady(ctx)
+
+	command := exec.Command(executable, memberCommand,
+		"-name", m.name, "-dir", m.dir, "-client", m.client, "-peer", m.peer, "-advertised", m.advertised,
+		"-cluster", m.peers)
+	command.Stderr = stderr
+	m.process, _, err = launch.Ready(ctx, command)
+	return err
 }
 
 // stop ends every member that was started, and waits for it.
 func (c *cluster) stop() error {
-	var failed error
+	var stopping errgroup.Group
 	for _, m := range c.members {
-		if m.stdin != nil {
-			_ = m.stdin.Close() // a member that is gone has closed it
+		if m.process != nil {
+			stopping.Go(m.process.Stop)
 		}
 	}
-	for _, m := range c.members {
-		if m.command == nil || m.command.Process == nil {
-			continue
-		}
-		timer := time.AfterFunc(stopTimeout, func() { _ = m.command.Process.Kill() })
-		failed = errors.Join(failed, m.command.Wait())
-		timer.Stop()
-	}
+	failed := stopping.Wait()
 	for _, p := range c.proxies {
 		p.stop()
 	}

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bufio"
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"encoding/json"
@@ -22,6 +22,7 @@ import (
 	"dems/test/compare/internal/peer"
 	"dems/test/compare/internal/postgres"
 	"dems/test/compare/internal/redis"
+	"dems/test/internal/launch"
 )
 
 // restCommand is the first argument of a process that is the front end of a peer.
@@ -94,35 +95,26 @@ func withREST(ctx context.Context, name string, cluster peerCluster, stderr io.W
 		return err
 	}
 
-	rest := exec.CommandContext(ctx, executable, restCommand)
-	rest.Stderr = stderr
-	input, err := rest.StdinPipe()
+	settings, err := json.Marshal(restSettings{name, cluster.Address(), public})
 	if err != nil {
 		return err
 	}
-	output, err := rest.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := rest.Start(); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, input.Close(), rest.Wait()) }()
 
-	if err := json.NewEncoder(input).Encode(restSettings{name, cluster.Address(), public}); err != nil {
+	rest := exec.Command(executable, restCommand)
+	rest.Stdin, rest.Stderr = bytes.NewReader(settings), stderr
+	process, url, err := launch.Ready(ctx, rest)
+	if err != nil {
 		return err
 	}
-	url, err := bufio.NewReader(output).ReadString('\n')
-	if err != nil {
-		return fmt.Errorf("the front end has ended before it was ready: %w", err)
-	}
+	defer func() { err = errors.Join(err, process.Stop()) }()
+
 	return use(service{
-		url: strings.TrimSpace(url), signer: caller.Signer{Key: private},
+		url: url, signer: caller.Signer{Key: private},
 		frontEnd: []int{rest.Process.Pid}, nodes: withChildren(cluster.Processes()),
 	})
 }
 
-// runREST is a peer's front end. It prints its URL when it is ready, and runs until its standard input ends.
+// runREST is a peer's front end. It prints its URL when it is ready, and runs until ctx ends.
 func runREST(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 	var s restSettings
 	if err := json.NewDecoder(stdin).Decode(&s); err != nil {
@@ -143,11 +135,8 @@ func runREST(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 	}
 
 	server := &http.Server{Handler: peer.NewHandler(store, s.Key)}
-	go func() { // the process ends with it or before it
-		_, _ = io.Copy(io.Discard, stdin)
-		_ = server.Close()
-	}()
-	fmt.Fprintf(stdout, "http://%s\n", listener.Addr())
+	context.AfterFunc(ctx, func() { _ = server.Close() })
+	fmt.Fprintf(stdout, "ready: http://%s\n", listener.Addr())
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -15,9 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
-	"dems/test/compare/internal/child"
+	"dems/test/internal/launch"
 )
 
 const (
@@ -97,36 +95,17 @@ func nodeNames(nodes int) []string {
 func (p *programs) withDEMS(
 	ctx context.Context, dataDir string, nodes int, use func(url string) error, flags ...string,
 ) (err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-
-	dev := exec.CommandContext(ctx, filepath.Join(p.folder, "demsd"), "dev", "--listen", "127.0.0.1:0",
+	dev := exec.Command(filepath.Join(p.folder, "demsd"), "dev", "--listen", "127.0.0.1:0",
 		"--data-dir", dataDir, "--nodes", strconv.Itoa(nodes), "--log-level", "warn")
 	dev.Args = append(dev.Args, flags...)
-	dev.Stderr, dev.SysProcAttr = p.stderr, child.EndedBy(syscall.SIGTERM)
-	dev.Cancel = func() error { return dev.Process.Signal(syscall.SIGTERM) }
-	dev.WaitDelay = 30 * time.Second
-	output, err := dev.StdoutPipe()
+	dev.Stderr, dev.SysProcAttr = p.stderr, launch.EndedBy(syscall.SIGTERM)
+	process, url, err := launch.Ready(ctx, dev)
 	if err != nil {
 		return err
 	}
-	if err := dev.Start(); err != nil {
-		return err
-	}
 
-	line, err := bufio.NewReader(output).ReadString('\n')
-	if err == nil {
-		err = use(strings.TrimSpace(strings.TrimPrefix(line, "ready: ")))
-	} else {
-		err = fmt.Errorf("demsd dev has ended before it was ready: %w", err)
-	}
-	err = cmp.Or(ctx.Err(), err) // an interrupted load reports a part as if it were all
-
-	cancel()
-	if waited := dev.Wait(); waited != nil && !errors.Is(waited, context.Canceled) {
-		err = errors.Join(err, fmt.Errorf("demsd dev: %w", waited))
-	}
-	return err
+	err = use(url)
+	return errors.Join(cmp.Or(ctx.Err(), err), process.Stop()) // an interrupted load reports a part as if it were all
 }
 
 // demsctl runs a command at a front end and decodes its output into answer, unless that is nil.

@@ -9,13 +9,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"dems"
 	"dems/internal/importing/sheet"
 	"dems/test/internal/harness"
+	"dems/test/internal/launch"
 )
 
 var importRows = flag.Int("import-rows", 1_000_000, "rows of the large tables of BenchmarkImport")
@@ -73,27 +73,11 @@ func measureImport(b *testing.B, kind dems.ExportKind, format sheet.Format, rows
 
 func startDevForBenchmark(b *testing.B) (url string, stop func()) {
 	dev := exec.Command(harness.Demsd(), "dev", "--data-dir", b.TempDir(), "--listen", "127.0.0.1:0")
-	stdout, err := dev.StdoutPipe()
-	if err == nil {
-		err = dev.Start()
-	}
+	process, url, err := launch.Ready(b.Context(), dev)
 	if err != nil {
 		b.Fatal(err)
 	}
-
-	stop = func() {
-		_ = dev.Process.Signal(syscall.SIGTERM)
-		_ = dev.Wait()
-	}
-	ready := make(chan string, 1)
-	go harness.ReadReadyLine(stdout, ready) // it ends with the process
-
-	url = <-ready
-	if url == "" {
-		stop()
-		b.Fatal("demsd dev has not started")
-	}
-	return url, stop
+	return url, func() { _ = process.Stop() }
 }
 
 // numberedEvent returns one of Toronto's events.

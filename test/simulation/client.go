@@ -9,6 +9,7 @@ import (
 	"dems"
 	"dems/frontend"
 	"dems/internal/feature"
+	"dems/test/draw"
 )
 
 const (
@@ -82,27 +83,16 @@ func (c *client) ask(ctx context.Context, command *dems.Command, floor uint64) e
 }
 
 // command draws a command.
-func (c *client) command() dems.Command {
-	event, customer := testEvent(c.random.IntN(eventCount)), testCustomer(c.random.IntN(customerCount))
-	manager := managerOf(event)
-	switch c.random.IntN(10) {
-	case 0, 1:
-		return dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: uint32(1 + c.random.IntN(3))}
-	case 2:
-		return dems.Command{Op: dems.RemoveEvent, By: manager, Event: event}
-	case 3, 4:
-		return dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: event}
-	case 5:
-		return dems.Command{Op: dems.CancelEvent, By: customer, Customer: customer, Event: event}
-	case 6:
-		old := testEvent(c.random.IntN(eventCount))
-		return dems.Command{Op: dems.SwapEvent, By: customer, Customer: customer, Event: event, OldEvent: old}
-	case 7:
-		return dems.Command{Op: dems.GetBookingSchedule, By: customer, Customer: customer}
-	case 8:
-		return dems.Command{Op: dems.GetEvent, By: manager, Event: event}
-	}
-	return dems.Command{Op: dems.ListEventAvailability, By: manager, Event: dems.EventKey{Type: event.Type}}
+func (c *client) command() dems.Command { return contest.Next(c.random) }
+
+var contest = draw.Contest{
+	Ops: []dems.Op{
+		dems.AddEvent, dems.AddEvent, dems.RemoveEvent, dems.BookEvent, dems.BookEvent, dems.CancelEvent, dems.SwapEvent,
+		dems.GetBookingSchedule, dems.GetEvent, dems.ListEventAvailability,
+	},
+	Events:    []dems.EventKey{testEvent(0), testEvent(1), testEvent(2), testEvent(eventCount - 1)},
+	Customers: []dems.UserID{testCustomer(0), testCustomer(1), testCustomer(customerCount - 1)},
+	Seats:     3,
 }
 
 func testEvent(number int) dems.EventKey {

@@ -3,20 +3,20 @@
 package harness
 
 import (
-	"bufio"
-	"io"
+	"context"
 	"os"
 	"os/exec"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"dems/test/internal/launch"
 )
 
 const (
 	ReadyDeadline = 60 * time.Second
-	StopDeadline  = 30 * time.Second
+	StopDeadline  = launch.StopDeadline
 )
 
 // DevCluster is a running `demsd dev` with its children.
@@ -50,33 +50,16 @@ func StartDevWith(t *testing.T, program string, size int, dataDir string, enviro
 	MustSucceed(t, err)
 	defer stderr.Close()
 	c.stderr, command.Stderr = stderr.Name(), stderr
-	stdout, err := command.StdoutPipe()
-	MustSucceed(t, err)
-	ready := make(chan string, 1)
-	c.parent = startChild(t, command)
-	go ReadReadyLine(stdout, ready) // ends when the process does
-	t.Cleanup(c.Close)
-	select {
-	case c.URL = <-ready:
-	case <-time.After(ReadyDeadline):
-	}
-	if c.URL == "" {
-		t.Fatalf("no ready line; the process wrote:\n%s", c.Errors())
-	}
-	return c
-}
 
-// ReadReadyLine sends the URL of the ready line, "" if there is none, and reads on to the end.
-func ReadReadyLine(stdout io.Reader, ready chan<- string) {
-	lines := bufio.NewScanner(stdout)
-	for lines.Scan() {
-		if url, found := strings.CutPrefix(lines.Text(), "ready: "); found {
-			ready <- url
-			break
-		}
+	ctx, cancel := context.WithTimeout(t.Context(), ReadyDeadline)
+	defer cancel()
+	c.parent, c.URL, err = launch.Ready(ctx, command)
+	if err != nil {
+		c.ShowLogs()
+		t.Fatalf("%v; the process wrote:\n%s", err, c.Errors())
 	}
-	close(ready)
-	_, _ = io.Copy(io.Discard, stdout)
+	t.Cleanup(c.Close)
+	return c
 }
 
 // Stop stops the cluster with a signal and returns the exit error.
@@ -88,7 +71,7 @@ func (c *DevCluster) Stop(signal syscall.Signal) error {
 	case <-time.After(StopDeadline):
 		c.T.Fatalf("still running %v after %v:\n%s", StopDeadline, signal, c.Errors())
 	}
-	return c.parent.status
+	return c.parent.Status
 }
 
 // PowerLoss kills every process at once. It suspends the parent first, so that the parent cannot
@@ -101,21 +84,14 @@ func (c *DevCluster) PowerLoss() {
 			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended by itself
 		}
 	}
-	MustSucceed(c.T, c.parent.Command.Process.Kill())
-	<-c.parent.Ended
+	c.parent.Kill()
 	c.ExpectNothingRuns()
 }
 
 // Close ends the processes that still run, and prints all logs if the test failed.
 func (c *DevCluster) Close() {
-	if !c.parent.HasEnded() {
-		_ = c.parent.Command.Process.Signal(syscall.SIGTERM)
-		select {
-		case <-c.parent.Ended:
-		case <-time.After(StopDeadline):
-			c.T.Errorf("still running %v after SIGTERM", StopDeadline)
-			c.PowerLoss()
-		}
+	if err := c.parent.End(syscall.SIGTERM); err != nil {
+		c.T.Error(err)
 	}
 	if !c.T.Failed() {
 		return

@@ -5,12 +5,10 @@ package harness
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -19,73 +17,23 @@ import (
 	"time"
 
 	"dems/access"
+	"dems/test/internal/launch"
 	"dems/test/testport"
 	"dems/transport"
 )
 
 // Child is a process of demsd that the tests started.
-type Child struct {
-	Command *exec.Cmd
-	Ended   chan struct{}
-	status  error // valid once Ended is closed
-}
+type Child = launch.Process
 
 // StartChild starts demsd, or a command that turns into it. Its output goes to the file log in a folder.
 func StartChild(t *testing.T, folder string, environment []string, arguments ...string) *Child {
 	t.Helper()
 	MustSucceed(t, os.MkdirAll(folder, 0o700))
-	log, err := os.OpenFile(filepath.Join(folder, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	MustSucceed(t, err)
-	defer log.Close()
 	command := exec.Command(arguments[0], arguments[1:]...)
 	command.Env = append(os.Environ(), environment...)
-	command.Stdout, command.Stderr = log, log
-	return startChild(t, command)
-}
-
-// startChild runs a process. Its thread lives as long as the process, because the kernel kills the
-// process when the thread that started it ends. So no process remains when the tests are killed.
-func startChild(t *testing.T, command *exec.Cmd) *Child {
-	t.Helper()
-	p := &Child{Command: command, Ended: make(chan struct{})}
-	p.Command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	started := make(chan error, 1)
-	go func() {
-		defer close(p.Ended)
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		err := p.Command.Start()
-		started <- err
-		if err == nil {
-			p.status = p.Command.Wait() // often SIGKILL; the test checks what matters
-		}
-	}()
-	MustSucceed(t, <-started)
-	return p
-}
-
-// HasEnded reports whether the process has ended.
-func (p *Child) HasEnded() bool {
-	select {
-	case <-p.Ended:
-		return true
-	default:
-		return false
-	}
-}
-
-// End sends a signal and waits until the process has ended.
-func (p *Child) End(signal syscall.Signal) error {
-	_ = p.Command.Process.Signal(syscall.SIGCONT) // it may be stopped; it may have ended
-	_ = p.Command.Process.Signal(signal)
-	select {
-	case <-p.Ended:
-		return nil
-	case <-time.After(StopDeadline):
-		_ = p.Command.Process.Kill()
-		<-p.Ended
-		return fmt.Errorf("still running %v after %v", StopDeadline, signal)
-	}
+	child, err := launch.Logged(command, filepath.Join(folder, "log"))
+	MustSucceed(t, err)
+	return child
 }
 
 // ProcessCluster is a cluster whose processes the test starts one by one. They stay dead when they

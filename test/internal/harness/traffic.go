@@ -5,20 +5,24 @@ package harness
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	random "math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"dems"
 	"dems/frontend/rest"
 	"dems/internal/wait"
 	"dems/test/conformance"
+	"dems/test/draw"
 	"dems/test/fakecluster"
 	"dems/test/testscale"
 )
@@ -97,16 +101,15 @@ func (p *problems) ExpectNone(t *testing.T, what string) {
 
 // writer is one client of the traffic.
 type writer struct {
-	traffic   *Traffic
-	number    int
-	target    int // index of the front end in use
-	random    *random.Rand
-	model     conformance.REST        // one state machine
-	events    []conformance.Operation // eventID and eventType
-	customers []string
-	sent      int
-	open      *exchange // with the model's answer, until the cluster has given one
-	gaveUp    error     // the last request has no answer, so later ones cannot be checked
+	traffic *Traffic
+	number  int
+	target  int // index of the front end in use
+	random  *random.Rand
+	model   conformance.REST // one state machine
+	contest draw.Contest
+	sent    int
+	open    *exchange // with the model's answer, until the cluster has given one
+	gaveUp  error     // the last request has no answer, so later ones cannot be checked
 
 	mu      sync.Mutex
 	samples []sample
@@ -151,21 +154,22 @@ func (tr *Traffic) Prepare(first, writers int) *Traffic {
 	t.Helper()
 	for number := first; number < first+writers; number++ {
 		w := &writer{traffic: tr, number: number, random: random.New(random.NewPCG(uint64(number), 1)), model: newModel(t)}
-		cities := []string{"TOR", "MTL", "OTW"}
+		w.contest = draw.Contest{Ops: trafficMix, Seats: 4}
+		date := dems.Date{Day: uint8(1 + number%28), Month: uint8(1 + number/28%12), Year: uint8(40 + number/336)}
 		for i := range 9 { // in one month, so that the monthly limit is met
-			id := fmt.Sprintf("%s%c%02d%02d%02d", cities[i%3], "MAE"[i/3], 1+number%28, 1+number/28%12, 40+number/336)
-			w.events = append(w.events, conformance.Operation{
-				"eventID": id, "eventType": []string{"seminar", "conference", "tradeshow"}[(number+i)%3],
-			})
+			id := dems.EventID{City: draw.Cities[i%3].City, Slot: dems.Morning + dems.Slot(i/3), Date: date}
+			w.contest.Events = append(w.contest.Events, dems.EventKey{Type: dems.EventTypes[(number+i)%3], ID: id})
 		}
 		for i := range 6 {
-			w.customers = append(w.customers, fmt.Sprintf("%sC%04d", cities[i%3], FirstWritersCustomer+2*number+i/3))
+			w.contest.Customers = append(w.contest.Customers, dems.UserID{
+				City: draw.Cities[i%3].City, Role: dems.Customer, Number: uint16(FirstWritersCustomer + 2*number + i/3),
+			})
 		}
 		tr.Writers = append(tr.Writers, w)
 	}
 	tr.each(func(w *writer) {
-		for _, event := range w.events {
-			w.ask(w.changeCapacity(event))
+		for _, event := range w.contest.Events {
+			w.ask(operationOf(w.contest.Command(dems.AddEvent, event, dems.UserID{}, w.random)))
 		}
 	})
 	if tr.Wrong.number()+tr.Failed.number()+tr.broken.number() > 0 {
@@ -248,11 +252,11 @@ func (tr *Traffic) ExpectClean() {
 func (tr *Traffic) Verify() {
 	tr.T.Helper()
 	tr.each(func(w *writer) {
-		for _, customer := range w.customers {
-			w.ask(customer, ScheduleOf(customer))
+		for _, customer := range w.contest.Customers {
+			w.ask(customer.String(), ScheduleOf(customer.String()))
 		}
-		for _, event := range w.events {
-			w.ask(w.readEvent(event))
+		for _, event := range w.contest.Events {
+			w.ask(operationOf(w.contest.Command(dems.GetEvent, event, dems.UserID{}, w.random)))
 		}
 	})
 	for _, w := range tr.Writers {
@@ -271,7 +275,7 @@ func (w *writer) run(ctx context.Context) {
 		due = ticker.C
 	}
 	for ctx.Err() == nil && w.gaveUp == nil && w.traffic.begun.Add(1) <= maxRequests {
-		w.ask(w.choose())
+		w.ask(operationOf(w.contest.Next(w.random)))
 		if w.open != nil {
 			return
 		}
@@ -284,44 +288,24 @@ func (w *writer) run(ctx context.Context) {
 	}
 }
 
-// choose returns the next operation and its user. There are so few events, seats and customers that
-// all refusals occur, too.
-func (w *writer) choose() (as string, operation conformance.Operation) {
-	event, other := w.events[w.random.IntN(len(w.events))], w.events[w.random.IntN(len(w.events))]
-	customer := w.customers[w.random.IntN(len(w.customers))]
-	switch number := w.random.IntN(100); {
-	case number < 35:
-		return customer, With(event, conformance.Operation{"op": "bookEvent", "customerID": customer})
-	case number < 60:
-		return customer, With(event, conformance.Operation{"op": "cancelEvent", "customerID": customer})
-	case number < 70:
-		return customer, conformance.Operation{"op": "swapEvent", "customerID": customer, "newEventID": event["eventID"],
-			"newEventType": event["eventType"], "oldEventID": other["eventID"], "oldEventType": other["eventType"]}
-	case number < 75:
-		return w.changeCapacity(event)
-	case number < 90:
-		return customer, ScheduleOf(customer)
-	default:
-		return w.readEvent(event)
-	}
-}
+// trafficMix has no removal, which would move bookings to the events of other writers.
+var trafficMix = slices.Concat(
+	slices.Repeat([]dems.Op{dems.BookEvent}, 7), slices.Repeat([]dems.Op{dems.CancelEvent}, 5),
+	slices.Repeat([]dems.Op{dems.GetBookingSchedule}, 3),
+	[]dems.Op{dems.SwapEvent, dems.SwapEvent, dems.GetEvent, dems.GetEvent, dems.AddEvent},
+)
 
-// changeCapacity adds an event or changes its capacity.
-func (w *writer) changeCapacity(event conformance.Operation) (as string, operation conformance.Operation) {
-	return managerOf(event), With(event, conformance.Operation{"op": "addEvent", "capacity": 1 + w.random.IntN(4)})
-}
-
-// look reads an event.
-func (w *writer) readEvent(event conformance.Operation) (as string, operation conformance.Operation) {
-	return managerOf(event), With(event, conformance.Operation{"op": "getEvent"})
+// operationOf returns a command as a user and an operation.
+func operationOf(command dems.Command) (as string, operation conformance.Operation) {
+	object := command.AppendMembers(fmt.Appendf(nil, `{"op":%q`, command.Op), command.Op.Parameters())
+	_ = json.Unmarshal(append(object, '}'), &operation) // the model refuses an empty operation
+	return command.By.String(), operation
 }
 
 // ScheduleOf returns the operation that reads a customer's bookings.
 func ScheduleOf(customer string) conformance.Operation {
 	return conformance.Operation{"op": "getBookingSchedule", "customerID": customer}
 }
-
-func managerOf(event conformance.Operation) string { return event.Text("eventID")[:3] + "M0001" }
 
 // With returns an operation with an event's parameters added.
 func With(event, operation conformance.Operation) conformance.Operation {

@@ -24,7 +24,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"dems/test/compare/internal/child"
+	"dems/test/internal/launch"
 )
 
 //go:embed schema.sql
@@ -34,7 +34,6 @@ const (
 	primary      = "primary"
 	superuser    = "compare"
 	startTimeout = 3 * time.Minute
-	stopTimeout  = time.Minute
 	pollInterval = 50 * time.Millisecond
 	// spareConnections is room for connections that are closed, but whose processes have not ended yet.
 	spareConnections = 100
@@ -66,8 +65,7 @@ type Cluster struct {
 // server is a process of postgres.
 type server struct {
 	name, port string
-	process    *os.Process
-	ended      chan struct{}
+	process    *launch.Process
 }
 
 // Start makes a cluster for so many connections, in a new folder below parent. PostgreSQL refuses to run as root,
@@ -139,7 +137,7 @@ func (c *Cluster) chooseOwner(context.Context) error {
 func (c *Cluster) command(name string, args ...string) *exec.Cmd {
 	command := exec.Command(filepath.Join(c.programs, name), args...)
 	command.Dir, command.Env = c.dir, []string{"PGPASSWORD=" + c.password}
-	command.SysProcAttr = child.EndedBy(syscall.SIGQUIT)
+	command.SysProcAttr = launch.EndedBy(syscall.SIGQUIT)
 	command.SysProcAttr.Credential = c.owner
 	return command
 }
@@ -207,28 +205,17 @@ func (c *Cluster) startServer(name string) error {
 	if err != nil {
 		return err
 	}
-	log, err := os.Create(c.logFile(name))
-	if err != nil {
-		return err
-	}
-	defer log.Close()
 
 	command := c.command("postgres", "-D", name, "-p", port, "-N", strconv.Itoa(c.connections+spareConnections),
 		"-c", "cluster_name="+name)
 	for _, setting := range configuration {
 		command.Args = append(command.Args, "-c", setting)
 	}
-	command.Stderr = log
-	if err := command.Start(); err != nil {
+	process, err := launch.Logged(command, c.logFile(name))
+	if err != nil {
 		return err
 	}
-
-	s := &server{name: name, port: port, process: command.Process, ended: make(chan struct{})}
-	go func() {
-		defer close(s.ended)
-		_ = command.Wait() // its log says why it has ended
-	}()
-	c.servers = append(c.servers, s)
+	c.servers = append(c.servers, &server{name: name, port: port, process: process})
 	return nil
 }
 
@@ -255,11 +242,9 @@ func (c *Cluster) await(ctx context.Context, query string) error {
 		}
 
 		for _, s := range c.servers {
-			select {
-			case <-s.ended:
+			if s.process.HasEnded() {
 				log, err := os.ReadFile(c.logFile(s.name))
 				return errors.Join(fmt.Errorf("%s has ended:\n%s", s.name, log), err)
-			default:
 			}
 		}
 		select {
@@ -296,7 +281,7 @@ func (c *Cluster) Address() string {
 // Processes returns the process IDs of the servers, without those that they have started.
 func (c *Cluster) Processes() (pids []int) {
 	for _, s := range c.servers {
-		pids = append(pids, s.process.Pid)
+		pids = append(pids, s.process.Command.Process.Pid)
 	}
 	return pids
 }
@@ -304,14 +289,7 @@ func (c *Cluster) Processes() (pids []int) {
 // Stop ends the servers without a checkpoint, waits for them, and removes their folder.
 func (c *Cluster) Stop() error {
 	for _, s := range c.servers {
-		s.stop()
+		_ = s.process.End(syscall.SIGQUIT) // it is gone either way
 	}
 	return os.RemoveAll(c.dir)
-}
-
-func (s *server) stop() {
-	_ = s.process.Signal(syscall.SIGQUIT) // fails if it has ended
-	timer := time.AfterFunc(stopTimeout, func() { _ = s.process.Kill() })
-	defer timer.Stop()
-	<-s.ended
 }

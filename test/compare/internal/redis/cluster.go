@@ -15,12 +15,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"dems/test/compare/internal/child"
+	"dems/test/internal/launch"
 )
 
 const (
@@ -44,8 +43,8 @@ logfile log
 // Cluster is three servers.
 type Cluster struct {
 	dir, password string
-	port          int         // of the primary
-	servers       []*exec.Cmd // the primary first
+	port          int               // of the primary
+	servers       []*launch.Process // the primary first
 }
 
 // CheckInstalled fails if Redis is missing.
@@ -97,9 +96,10 @@ func (c *Cluster) startServer() error {
 		settings += fmt.Sprintf("replicaof 127.0.0.1 %d\n", c.port)
 	}
 
-	server := exec.Command(program, "-")
-	server.Dir, server.Stdin, server.SysProcAttr = dir, strings.NewReader(settings), child.EndedBy(syscall.SIGKILL)
-	if err := server.Start(); err != nil {
+	command := exec.Command(program, "-")
+	command.Dir, command.Stdin = dir, strings.NewReader(settings)
+	server, err := launch.Start(command)
+	if err != nil {
 		return err
 	}
 	c.servers = append(c.servers, server)
@@ -119,7 +119,7 @@ func (c *Cluster) awaitReplicas(ctx context.Context, count int) error {
 
 		select {
 		case <-ctx.Done():
-			log, _ := os.ReadFile(filepath.Join(c.servers[count].Dir, "log")) // there may be none
+			log, _ := os.ReadFile(filepath.Join(c.servers[count].Command.Dir, "log")) // there may be none
 			return fmt.Errorf("%w: %w\n%s", ctx.Err(), err, log)
 		case <-time.After(pollInterval):
 		}
@@ -155,7 +155,7 @@ func (c *Cluster) Address() string {
 // Processes returns the process IDs of the servers.
 func (c *Cluster) Processes() (pids []int) {
 	for _, server := range c.servers {
-		pids = append(pids, server.Process.Pid)
+		pids = append(pids, server.Command.Process.Pid)
 	}
 	return pids
 }
@@ -163,8 +163,7 @@ func (c *Cluster) Processes() (pids []int) {
 // Stop kills the servers, waits for them, and removes their folder.
 func (c *Cluster) Stop() error {
 	for _, server := range c.servers {
-		_ = server.Process.Kill() // fails if it has ended
-		_ = server.Wait()
+		server.Kill()
 	}
 	return os.RemoveAll(c.dir)
 }
