@@ -211,14 +211,16 @@ func (c *compaction) reachBack() {
 	isAlone := running != nil && len(quorum.VotersOf(Members(running.GetConfiguration().Configuration()))) == 1
 	isDiskLow := c.config.IsDiskLow != nil && c.config.IsDiskLow()
 
-	switch all, _ := c.snapshots.List(); {
-	case !isAlone || isDiskLow || c.cuts.Load():
-		c.kept.Store(0)
-	case len(all) > 1:
-		c.kept.Store(all[1].Index + 1)
-	default:
-		c.kept.Store(1)
+	kept := uint64(0)
+	if store, keepsOlder := c.snapshots.(olderSnapshots); keepsOlder && isAlone && !isDiskLow && !c.cuts.Load() {
+		kept = store.OlderIndex() + 1
 	}
+	c.kept.Store(kept)
+}
+
+// olderSnapshots is a snapshot store that keeps the snapshot before the newest.
+type olderSnapshots interface {
+	OlderIndex() uint64
 }
 
 // reachingLog spares the entries of reachBack. TrailingLogs cannot do that, because it counts from an end that moves.

@@ -72,6 +72,14 @@ func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return slices.Clone(s.known), nil
 }
 
+// OlderIndex returns the index of the snapshot before the newest, or 0 if there is none.
+func (s *Snapshots) OlderIndex() uint64 {
+	if known, _ := s.List(); len(known) > 1 {
+		return known[1].Index
+	}
+	return 0
+}
+
 // Bytes returns how much of the disk the snapshots take, unfinished ones too.
 func (s *Snapshots) Bytes() (total uint64) {
 	dir := filepath.Join(s.dir, snapshotFolder)
