@@ -105,6 +105,12 @@ token: ## a token for that cluster: make token WHO='--user MTLC0001', else for a
 down: ## stop that cluster; its data stays in volumes
 	$(COMPOSE) --profile second --profile n4 --profile n5 down
 
+.PHONY: drill
+DRILL := leader-kill --rounds 3
+drill: build ## a drill in containers of its own, which it removes afterwards: make drill DRILL='all --rounds 1'
+	$(MAKE) --no-print-directory image DEMS_IMAGE=$(DEMS_IMAGE)-drill
+	DEMS_IMAGE=$(DEMS_IMAGE)-drill COMPOSE='$(COMPOSE)' sh packaging/drill.sh $(DRILL)
+
 .PHONY: tools
 tools: ## check that the programs for make test-full are there, and say what to install
 	@.ci/tools

@@ -4,9 +4,11 @@ package machine
 
 import (
 	"encoding/json"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"dems/drill/report"
@@ -27,14 +29,37 @@ func TestComposeDrill(t *testing.T) {
 	for _, test := range []struct {
 		scenario string
 		rounds   int
-	}{{"leader-kill", testscale.Of(1, 20)}, {"partition", testscale.Of(1, 5)}, {"shared-bug", 1}, {"wrong-results", 2}} {
+	}{{"partition", testscale.Of(1, 5)}, {"shared-bug", 1}, {"wrong-results", 2}} {
 		t.Run(test.scenario, func(t *testing.T) {
 			within := *c
 			within.T = t
 			within.drill(test.scenario, test.rounds)
 		})
 	}
+	c.makeDrill()
 	c.WaitEqual(harness.ReadyDeadline)
+}
+
+// makeDrill runs make drill beside the cluster and with its variables, and expects it to leave nothing behind.
+func (c *composeCluster) makeDrill() {
+	imageMutex.Lock()
+	defer imageMutex.Unlock()
+	defer c.try("docker", "rmi", c.image+"-drill")
+
+	list := func() string {
+		return c.run("docker", "volume", "ls", "--quiet", "--filter", "name=dems-drill-") + c.compose("ps", "-q")
+	}
+	before, temporary := list(), c.T.TempDir()
+	output := c.run("make", "drill", "TMPDIR="+temporary,
+		fmt.Sprintf("DRILL=leader-kill --rounds %d --keep %s -o json", testscale.Of(1, 20), c.T.TempDir()))
+	c.expectPassed("leader-kill", testscale.Of(1, 20), output[strings.Index(output, "\n{")+1:])
+
+	if after := list(); after != before {
+		c.T.Errorf("the volumes of drills and the cluster's containers were\n%s\nand are\n%s", before, after)
+	}
+	if keys, _ := filepath.Glob(filepath.Join(temporary, "*", "*.key")); keys != nil {
+		c.T.Errorf("%v is left behind", keys)
+	}
 }
 
 // drill runs a drill that has to pass.
@@ -42,8 +67,14 @@ func (c *composeCluster) drill(scenario string, rounds int) {
 	c.T.Helper()
 	output := c.run(harness.Demsctl(), "drill", scenario, "--compose", c.project, "--endpoint", c.URL, "--rounds", strconv.Itoa(rounds),
 		"--keep", filepath.Join(c.DataDir, scenario), "-o", "json")
+	c.expectPassed(scenario, rounds, output)
+}
+
+// expectPassed checks the report with which output begins.
+func (c *composeCluster) expectPassed(scenario string, rounds int, output string) {
+	c.T.Helper()
 	var r report.Report
-	if err := json.Unmarshal([]byte(output), &r); err != nil {
+	if err := json.NewDecoder(strings.NewReader(output)).Decode(&r); err != nil {
 		c.T.Fatalf("%v: %s", err, output)
 	}
 	if !r.Passed || len(r.Rounds) != rounds || r.Operations.Acknowledged == 0 || r.Operations.Failed+r.Operations.Unknown != 0 {
