@@ -138,11 +138,14 @@ func TestMetricsAreRegistered(t *testing.T) {
 				t.Errorf("%s: %v", name, family.Metric)
 			}
 			byLabels := []int{1, 3, 3 * len(cluster.ProblemCodes())} // nodes or kinds of reports; nodes and codes
+			if family.GetName() == "dems_frontend_server_problem" {
+				byLabels[1] = 5 // codes
+			}
 			if len(family.Metric) != byLabels[len(family.Metric[0].GetLabel())] {
 				t.Errorf("%s: %v", family.GetName(), family.Metric)
 			}
 		}
-		if len(families) != 20 { // three of them under their former names, too
+		if len(families) != 21 { // three of them under their former names, too
 			t.Errorf("%d metrics", len(families))
 		}
 	}, func(c *Config) { c.Metrics = registry })

@@ -27,23 +27,46 @@ func collectorPercent(live, scanned uint64) int {
 	return int(min(garbagePercent, 100*room/max(1, live)))
 }
 
-// tuneCollector adjusts the garbage collector after each collection from now on, unless GOGC is set.
-var tuneCollector = sync.OnceFunc(func() {
+func nodePercent(m memory) int { return collectorPercent(m.live, m.scanned) }
+
+// A front end collects as Go would, until a crowd's connections take most of frontEndBytes. Unlike GOMEMLIMIT, that
+// bound gives way, so a front end that needs more does not spend all its time collecting.
+const (
+	frontEndBytes        = 640 << 20
+	leastFrontEndPercent = 15
+)
+
+// frontEndPercent returns the GOGC with which heap and stacks stay within frontEndBytes.
+func frontEndPercent(m memory) int {
+	used := max(1, m.live+m.stacks)
+	room := frontEndBytes - min(used, frontEndBytes)
+	return int(min(max(100*room/used, leastFrontEndPercent), 100))
+}
+
+// memory is what a collection has left, in bytes.
+type memory struct{ live, scanned, stacks uint64 }
+
+var tuning sync.Once
+
+// tuneCollector has choose set GOGC after each collection from now on, unless the environment sets it.
+func tuneCollector(choose func(memory) int) {
 	if os.Getenv("GOGC") == "" {
-		adjustCollector(0)
+		tuning.Do(func() { adjustCollector(choose, 0) })
 	}
-})
+}
 
 // adjustCollector replaces the present GOGC, and has itself called after the next collection.
-func adjustCollector(present int) {
-	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
+func adjustCollector(choose func(memory) int, present int) {
+	heap := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"},
+	}
 	metrics.Read(heap)
 
-	percent := collectorPercent(heap[0].Value.Uint64(), heap[1].Value.Uint64())
+	percent := choose(memory{heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64()})
 	if percent != present { // setting it stops all goroutines for a moment
 		debug.SetGCPercent(percent)
 	}
 
 	// The object is garbage at once. It has a pointer, so that it shares its memory with no other.
-	runtime.AddCleanup(new(*byte), adjustCollector, percent)
+	runtime.AddCleanup(new(*byte), func(percent int) { adjustCollector(choose, percent) }, percent)
 }

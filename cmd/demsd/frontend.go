@@ -189,6 +189,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	if err := flags.check(); err != nil {
 		return usageError{err}
 	}
+	tuneCollector(frontEndPercent)
 	logger, registry := slog.With("frontend", flags.id), newRegistry()
 	flags.serving.Logger, flags.serving.Registry = logger, registry
 	registry.MustRegister(backupStamp(flags.backupStamp))
@@ -258,7 +259,6 @@ func (f *frontEndFlags) serveClients(
 	handler := rest.NewHandler(core, f.serving)
 	defer handler.Flush()
 	server := rest.NewServer(handler, f.serving)
-	server.TLSConfig = secure
 	if f.noAuthentication {
 		if err := asOperator(server, f.pkiDir); err != nil {
 			return err
@@ -270,7 +270,12 @@ func (f *frontEndFlags) serveClients(
 		background = append(background, func(ctx context.Context) { f.serveSocket(ctx, local) })
 	}
 	defer startAll(background)()
-	return serveUntil(ctx, server, directtcp.Listener(listener), f.serving.Deadline+time.Second)
+
+	listener = directtcp.Listener(listener)
+	if secure != nil {
+		listener = handler.ListenTLS(server, listener, secure)
+	}
+	return serveUntil(ctx, server, listener, f.serving.Deadline+time.Second)
 }
 
 // serveSocket serves --socket. A failure does not close the box office, because its clients also know the URL.

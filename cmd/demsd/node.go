@@ -195,7 +195,7 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	if err := flags.parse(); err != nil {
 		return usageError{err}
 	}
-	tuneCollector()
+	tuneCollector(nodePercent)
 	registry := newRegistry()
 	flags.Version, flags.Logger, flags.Metrics = programVersion(), slog.With("node", flags.ID), registry
 	credentials, err := transport.LoadCredentials(flags.pkiDir, transport.RoleNode, string(flags.ID))
@@ -330,12 +330,7 @@ func serveUntil(ctx context.Context, server *http.Server, listener net.Listener,
 			_ = server.Close() // cuts off requests that are still in progress
 		}
 	})
-	var err error
-	if server.TLSConfig != nil {
-		err = server.ServeTLS(listener, "", "")
-	} else {
-		err = server.Serve(listener)
-	}
+	err := server.Serve(listener)
 	if stop() { // not stopped by the context: Serve itself failed
 		return err
 	}

@@ -144,6 +144,7 @@ func NewServer(handler http.Handler, config Config) *http.Server {
 
 	if h, ok := handler.(*Handler); ok {
 		server.RegisterOnShutdown(h.stop)
+		server.ConnState = connlimit.EnforceWith(limits, config.Logger, h.arrivals.hooks())
 	}
 	return server
 }

@@ -4,7 +4,7 @@
 //
 // Handler (handler.go) assembles the parts and takes each request through its checks. The table of
 // routes (routes.go) names the part that serves each. A part gets only the methods of the cluster that it
-// calls. Batch streams, the limits on requests and the cache of pages are packages in internal.
+// calls. Batch streams, the limits on requests, TLS handshakes and the cache of pages are packages in internal.
 //
 // Besides those of net/http, one goroutine writes the audit trail, and three work on each batch stream.
 // Timers drop old pages and cut off clients that do not read.

@@ -39,6 +39,7 @@ type Handler struct {
 	stop    context.CancelFunc // tells long requests that the server begins to shut down
 
 	// These see every request.
+	arrivals      *arrivals
 	origins       *originPolicy
 	authenticator *authenticator
 	public        *publicAccess
@@ -98,6 +99,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 			named: config.Origins, protection: protection, authenticates: config.Verify != nil,
 		},
 		authenticator: callers, public: newPublicAccess(&config, gate), gate: gate, adviser: advice,
+		arrivals: newArrivals(config, gate.Gauge(admission.Requests)),
 
 		operations: &operations{cluster: c.Cluster, schedules: c, catalogue: names, adviser: advice},
 		browser:    &browser{pages: pages.NewCache(c, config.Deadline), catalogue: names, authenticator: callers},

@@ -3,7 +3,8 @@
 // in one transaction, take a seat and write the booking if nothing changed in between. It is a
 // module of its own, so that etcd stays out of DEMS. It also compares two versions of DEMS, plots
 // latency against throughput, measures DEMS with many bookings stored, orders beside PostgreSQL,
-// the rush of a sale beside PostgreSQL and Redis, and what one caller costs the others.
+// the rush of a sale beside PostgreSQL and Redis, its first second over TLS beside nginx,
+// and what one caller costs the others.
 //
 // It owns the processes that it starts and the data folder that it makes, and ends and removes
 // them. Every goroutine ends before its function returns.
@@ -62,6 +63,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 
 	switch {
+	case s.arrivals != nil:
+		return runArrivals(ctx, s, dir, stdout, stderr)
 	case s.rush:
 		return runRush(ctx, s, dir, stdout, stderr)
 	case s.costly:

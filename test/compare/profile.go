@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// withProfiles has perf record the front end and the nodes during some work, unless folder is empty. The servers
-// have no profiler of their own, and perf sees the kernel, too.
+// withProfiles has perf record the front end and the nodes during some work, unless folder is empty. Unlike
+// Go's profiler, perf sees the kernel, too.
 func withProfiles(folder, name string, running service, work func() error) error {
 	if folder == "" {
 		return work()

@@ -61,7 +61,7 @@ type service struct {
 	url             string
 	signer          caller.Signer
 	frontEnd, nodes []int  // process IDs
-	dataDir         string // of DEMS
+	dataDir, demsd  string // of DEMS
 }
 
 // system is a version of DEMS, or a peer.
@@ -94,7 +94,7 @@ func (p *programs) system(name, dir string, flags []string) system {
 	dataDir := filepath.Join(dir, "cluster")
 	return system{name, func(ctx context.Context, use func(service) error) error {
 		err := p.withDEMS(ctx, dataDir, members, func(url string) error {
-			running := service{url: url, dataDir: dataDir}
+			running := service{url: url, dataDir: dataDir, demsd: filepath.Join(p.folder, "demsd")}
 			var errs [3]error
 			running.signer, errs[0] = caller.LoadSigner(filepath.Join(dataDir, "pki", "tokens.key"))
 			running.frontEnd, errs[1] = serverIDs(dataDir, "fe*")

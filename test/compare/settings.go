@@ -42,6 +42,10 @@ type settings struct {
 	peers   []string
 	profile string
 
+	arrivals  counts // of buyers
+	entrances []string
+	silent    int
+
 	costly bool
 	roles  []costly.Role // with the chosen cases
 	busy   int
@@ -57,7 +61,7 @@ type settings struct {
 }
 
 func parseSettings(args []string, stderr io.Writer) (settings, error) {
-	s := settings{points: counts{1, 4, 16, 64, 400}, sizes: counts{1_000_000, 10_000_000}}
+	s := settings{points: counts{1, 4, 16, 64, 400}, sizes: counts{1_000_000, 10_000_000}, entrances: entranceKinds}
 	s.shapes = shapes{{Clients: 64}, {Clients: 3000}, {Clients: 8000}, {Clients: 3000, Shop: true}}
 	flags := s.flags()
 	flags.SetOutput(stderr)
@@ -96,7 +100,7 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 	case s.rounds != 0:
 	case s.costly, s.stored && s.against != "":
 		s.rounds = 1
-	case s.orders || s.places || s.rush || s.against != "":
+	case s.orders || s.places || s.rush || s.arrivals != nil || s.against != "":
 		s.rounds = 3
 	case s.curves:
 		s.rounds = 2
@@ -119,12 +123,12 @@ func (s *settings) flags() *flag.FlagSet {
 	flags.BoolVar(&s.json, "json", false, "print JSON instead of a table")
 	flags.IntVar(&s.rounds, "rounds", 0,
 		"measure DEMS and etcd in turn, so often, and report medians and ratios; "+
-			"with -against, -orders, -places or -rush 3, with -curves 2, with -costly or -stored -against 1")
+			"with -against, -arrivals, -orders, -places or -rush 3, with -curves 2, with -costly or -stored -against 1")
 	flags.IntVar(&s.kills, "kills", 0,
 		"kill the leader of DEMS and of etcd so often, under the same load, and report the pauses; with -against 3")
 
 	flags.StringVar(&s.against, "against", "",
-		"a `commit`: -rounds, -kills, -costly, -rush and -stored compare the working tree with it, not with etcd")
+		"a `commit`: -rounds, -kills, -arrivals, -costly, -rush and -stored compare the working tree with it, not with etcd")
 	flags.StringVar(&s.againstBin, "against-bin", "",
 		"a `folder` with demsd and demsctl of that commit, to use instead of building them")
 	flags.Func("only", "the `parts` that -against measures, of "+strings.Join(parts, ",")+" (default all)", s.setOnly)
@@ -137,7 +141,12 @@ func (s *settings) flags() *flag.FlagSet {
 		"and those of map3000 poll the map of a hall")
 	flags.Func("peers", "the `stores` beside which -rush measures, of postgres,redis (default none)", s.setPeers)
 	flags.StringVar(&s.profile, "profile", "",
-		"a `folder` for profiles of the servers during -rush, -costly or -places; needs perf")
+		"a `folder` for profiles of the servers during -rush, -arrivals, -costly or -places; needs perf")
+
+	flags.Var(&s.arrivals, "arrivals", "measure the first second of a sale over HTTPS, with these `numbers` of buyers")
+	flags.Func("entrances", "`what` serves TLS during -arrivals: one front end, three, or nginx (default one,three,nginx)",
+		s.setEntrances)
+	flags.IntVar(&s.silent, "silent", 0, "so many `connections` send nothing during -arrivals")
 
 	flags.BoolVar(&s.costly, "costly", false, "measure orders and pages beside one caller who asks for costly things")
 	flags.Func("cases", "the `cases` of -costly, as in customer/schedule,door,search (default all)", func(list string) (err error) {
@@ -176,7 +185,7 @@ func (s *settings) measures(part string) bool { return s.only == nil || slices.C
 
 func (s *settings) validate() error {
 	modes := 0
-	for _, chosen := range []bool{s.curves, s.plot, s.orders, s.places, s.rush, s.costly, s.stored} {
+	for _, chosen := range []bool{s.curves, s.plot, s.orders, s.places, s.rush, s.costly, s.stored, s.arrivals != nil} {
 		if chosen {
 			modes++
 		}
@@ -185,16 +194,18 @@ func (s *settings) validate() error {
 	takesNoCommit := s.curves || s.plot || s.orders || s.places
 	switch {
 	case modes > 1, s.against != "" && takesNoCommit:
-		return errors.New("choose one of -against, -costly, -curves, -orders, -places, -plot, -rush and -stored; " +
-			"-against also goes with -costly, -rush and -stored")
+		return errors.New("choose one of -against, -arrivals, -costly, -curves, -orders, -places, -plot, -rush and -stored; " +
+			"-against also goes with -arrivals, -costly, -rush and -stored")
 	case s.only != nil && (s.against == "" || modes > 0):
 		return errors.New("-only needs -against, without -costly, -rush and -stored")
 	case s.peers != nil && !s.rush:
 		return errors.New("-peers needs -rush")
 	case s.peers != nil && slices.ContainsFunc(s.shapes, func(shape rush.Shape) bool { return shape.Map }):
 		return errors.New("the peers have no map: leave it out of -shapes")
-	case s.profile != "" && !s.rush && !s.costly && !s.places:
-		return errors.New("-profile needs -rush, -costly or -places")
+	case s.profile != "" && !s.rush && !s.costly && !s.places && s.arrivals == nil:
+		return errors.New("-profile needs -rush, -arrivals, -costly or -places")
+	case s.silent < 0, s.silent > 0 && s.arrivals == nil:
+		return errors.New("-silent needs -arrivals, and cannot be negative")
 	case (s.roles != nil || s.busy != 0) && !s.costly:
 		return errors.New("-cases and -busy need -costly")
 	case s.duration <= 0 || s.connections < 1 || s.events < 1:

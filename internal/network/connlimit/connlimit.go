@@ -13,8 +13,12 @@ import (
 	"time"
 )
 
-// warningPeriod is the least time between two warnings that a limit is reached.
-const warningPeriod = time.Minute
+const (
+	// warningPeriod is the least time between two warnings that a limit is reached.
+	warningPeriod = time.Minute
+	// inUseFor is how long after a request a connection keeps its place in a crowd.
+	inUseFor = 5 * time.Second
+)
 
 // Limits are the limits of one server.
 type Limits struct {
@@ -28,28 +32,44 @@ type Limits struct {
 // Enforce returns the http.Server.ConnState that enforces limits. The server calls it before it accepts
 // the next connection, so it never has more than one descriptor beyond the total.
 func Enforce(limits Limits, logger *slog.Logger) func(net.Conn, http.ConnState) {
+	return EnforceWith(limits, logger, Hooks{IsCrowded: func() bool { return false }, TurnedAway: func() {}})
+}
+
+// Hooks tie the limits to the rest of a server. Both are required.
+type Hooks struct {
+	// IsCrowded reports whether new connections have to wait. Then none takes the place of one that is in use.
+	IsCrowded func() bool
+	// TurnedAway is called for each connection that is closed before it has said anything.
+	TurnedAway func()
+}
+
+// EnforceWith is Enforce with hooks. A listener may report a connection before the server does.
+func EnforceWith(limits Limits, logger *slog.Logger, hooks Hooks) func(net.Conn, http.ConnState) {
 	c := &connections{
-		limits: limits, logger: logger, open: map[net.Conn]*connection{}, addresses: map[netip.Prefix]int{},
-		warned: map[string]time.Time{},
+		limits: limits, hooks: hooks, warnings: &Warnings{Logger: logger},
+		open: map[net.Conn]*connection{}, addresses: map[netip.Prefix]int{},
 	}
 	return c.note
 }
 
 // connections are the open connections of a server.
 type connections struct {
-	limits Limits
-	logger *slog.Logger
+	limits   Limits
+	hooks    Hooks
+	warnings *Warnings
 
 	mu        sync.Mutex
 	open      map[net.Conn]*connection
 	idle      list.List // of net.Conn without a request, the longest idle first
+	mute      list.List // those of them that have said nothing yet
 	addresses map[netip.Prefix]int
-	warned    map[string]time.Time // when each warning was last logged
 }
 
 type connection struct {
 	address netip.Prefix  // the zero Prefix is not counted
 	idle    *list.Element // nil: a request is arriving or in progress
+	mute    *list.Element
+	since   time.Time // it is idle
 }
 
 // note is an http.Server.ConnState.
@@ -58,65 +78,79 @@ func (c *connections) note(conn net.Conn, state http.ConnState) {
 	defer c.mu.Unlock()
 	known := c.open[conn]
 	switch {
-	case state == http.StateNew:
+	case known == nil && state == http.StateNew:
 		c.addLocked(conn)
 	case known == nil: // was refused
-	case state == http.StateIdle:
+	case state == http.StateIdle, state == http.StateNew:
 		if known.idle == nil { // HTTP/2 may say so twice
-			known.idle = c.idle.PushBack(conn)
+			known.idle, known.since = c.idle.PushBack(conn), time.Now()
 		}
+	case state == http.StateActive:
+		c.wakeLocked(known)
 	default:
-		if known.idle != nil {
-			c.idle.Remove(known.idle)
-			known.idle = nil
-		}
-		if state != http.StateActive {
-			c.removeLocked(conn, known)
-		}
+		c.removeLocked(conn, known)
 	}
 }
 
 // addLocked adds a new connection, which is idle until its first request.
 func (c *connections) addLocked(conn net.Conn) {
+	refuse := func(message string, attributes ...any) {
+		c.warnings.Log(warningPeriod, message, attributes...)
+		c.hooks.TurnedAway()
+		closeNow(conn)
+	}
+
 	address := c.addressOf(conn)
 	if address.IsValid() && c.addresses[address] >= c.limits.OfAddress {
-		c.warnLocked("an address has too many connections: its new ones are closed",
-			"address", address, "limit", c.limits.OfAddress)
-		closeNow(conn)
+		refuse("an address has too many connections: its new ones are closed", "address", address, "limit", c.limits.OfAddress)
 		return
 	}
-	if len(c.open) >= c.limits.Total {
-		longest := c.idle.Front()
-		if longest == nil {
-			c.warnLocked("the limit on connections is reached, and none is idle: new ones are closed",
-				"limit", c.limits.Total)
-			closeNow(conn)
-			return
-		}
-
-		c.warnLocked("the limit on connections is reached: idle ones are closed for new ones", "limit", c.limits.Total)
-		other := c.idle.Remove(longest).(net.Conn)
-		c.removeLocked(other, c.open[other])
-		closeNow(other)
+	if len(c.open) >= c.limits.Total && !c.makeRoomLocked() {
+		refuse("the limit on connections is reached, and none is idle: new ones are closed", "limit", c.limits.Total)
+		return
 	}
-	c.open[conn] = &connection{address, c.idle.PushBack(conn)}
+
+	c.open[conn] = &connection{address, c.idle.PushBack(conn), c.mute.PushBack(conn), time.Now()}
 	if address.IsValid() {
 		c.addresses[address]++
 	}
 }
 
-// warnLocked logs a warning, unless it has just been logged.
-func (c *connections) warnLocked(message string, attributes ...any) {
-	if time.Since(c.warned[message]) < warningPeriod {
-		return
+// makeRoomLocked closes an idle connection, and reports whether there was one to spare.
+func (c *connections) makeRoomLocked() bool {
+	spare := c.idle.Front()
+	if spare != nil && time.Since(c.open[spare.Value.(net.Conn)].since) < inUseFor && c.hooks.IsCrowded() {
+		spare = c.mute.Front() // a buyer is idle between the page and the order, too
+	}
+	if spare == nil {
+		return false
 	}
 
-	c.warned[message] = time.Now()
-	c.logger.Warn(message, attributes...)
+	c.warnings.Log(warningPeriod, "the limit on connections is reached: idle ones are closed for new ones",
+		"limit", c.limits.Total)
+	conn := spare.Value.(net.Conn)
+	if c.open[conn].mute != nil {
+		c.hooks.TurnedAway()
+	}
+	c.removeLocked(conn, c.open[conn])
+	closeNow(conn)
+	return true
+}
+
+// wakeLocked ends the idleness of a connection.
+func (c *connections) wakeLocked(known *connection) {
+	if known.idle != nil {
+		c.idle.Remove(known.idle)
+	}
+	if known.mute != nil {
+		c.mute.Remove(known.mute)
+	}
+	known.idle, known.mute = nil, nil
 }
 
 // removeLocked forgets a connection.
 func (c *connections) removeLocked(conn net.Conn, known *connection) {
+	c.wakeLocked(known)
 	delete(c.open, conn)
 	if !known.address.IsValid() {
 		return

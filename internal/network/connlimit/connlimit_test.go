@@ -66,3 +66,39 @@ func TestFailureToAcceptIsLogged(t *testing.T) {
 		t.Error(log.String())
 	}
 }
+
+func TestACrowdTakesNoPlaceThatIsInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		turnedAway := 0
+		hooks := Hooks{IsCrowded: func() bool { return true }, TurnedAway: func() { turnedAway++ }}
+		note := EnforceWith(Limits{Total: 4}, slog.New(slog.DiscardHandler), hooks)
+		open := map[string]net.Conn{}
+		connect := func(name string, states ...http.ConnState) (closed string) {
+			open[name], _ = net.Pipe()
+			for _, state := range append([]http.ConnState{http.StateNew}, states...) {
+				note(open[name], state)
+			}
+			for name, conn := range open {
+				if conn.SetDeadline(time.Time{}) != nil {
+					closed += name
+					delete(open, name)
+				}
+			}
+			return closed
+		}
+
+		connect("served long ago", http.StateActive, http.StateIdle)
+		connect("waiting", http.StateActive)
+		time.Sleep(inUseFor)
+		connect("door", http.StateActive, http.StateIdle)
+		connect("silent")
+		for _, step := range [][2]string{{"first", "served long ago"}, {"second", "silent"}, {"third", "third"}} {
+			if closed := connect(step[0], http.StateActive); closed != step[1] {
+				t.Errorf("for the %s, %q was closed, want %q", step[0], closed, step[1])
+			}
+		}
+		if turnedAway != 2 {
+			t.Errorf("%d were counted", turnedAway)
+		}
+	})
+}

@@ -120,6 +120,8 @@ func TestManualHasTheTable(t *testing.T) {
 		switch {
 		case limit == Frames:
 			all = "1 for every 4 processors"
+		case limit == Handshakes:
+			all = "32 for each processor"
 		case row.Reserved > 0:
 			all += "; " + cell(row.All-row.Reserved) + " of users"
 		}

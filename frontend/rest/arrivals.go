@@ -1,0 +1,78 @@
+package rest
+
+import (
+	"crypto/tls"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"dems/frontend/rest/internal/admission"
+	"dems/frontend/rest/internal/handshakes"
+	"dems/internal/network/connlimit"
+)
+
+const (
+	// backlog is from how many requests in progress on new connections are held back. So many fill the batches, and
+	// more would only make each order and scan wait longer.
+	backlog = 512
+	// slowWarningPeriod is long, because on the internet somebody is always connecting without a word.
+	slowWarningPeriod = 24 * time.Hour
+)
+
+// arrivals admits new connections, and counts those that it turns away.
+type arrivals struct {
+	turns                        *handshakes.Turns
+	beyondLimit, noTurn, tooSlow func()
+}
+
+// newArrivals registers the metrics; inFlight returns how many requests are in progress.
+func newArrivals(config Config, inFlight func() float64) *arrivals {
+	row := admission.Limits[admission.Handshakes]
+	turns := &handshakes.Turns{
+		Size: row.All, Patience: row.Patience,
+		HasIdled: new(handshakes.Processors).HasIdled, IsBacklogged: func() bool { return inFlight() >= backlog },
+	}
+
+	with := promauto.With(config.Registry)
+	with.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "dems_frontend_handshakes_waiting", Help: "New connections that wait for their TLS handshake.",
+	}, func() float64 { return float64(turns.Waiting()) })
+	turnedAway := with.NewCounterVec(prometheus.CounterOpts{
+		Name: "dems_frontend_connections_turned_away_total",
+		Help: "Connections closed before their first request, by reason: limit, no_turn or too_slow.",
+	}, []string{"reason"})
+
+	warnings := &connlimit.Warnings{Logger: config.Logger}
+	logged := func(reason string, period time.Duration, message string) func() {
+		count := turnedAway.WithLabelValues(reason)
+		return func() {
+			count.Inc()
+			warnings.Log(period, message)
+		}
+	}
+	return &arrivals{
+		turns: turns, beyondLimit: turnedAway.WithLabelValues("limit").Inc, // connlimit logs those
+		noTurn:  logged("no_turn", time.Minute, "new connections wait too long for their TLS handshake, and are closed"),
+		tooSlow: logged("too_slow", slowWarningPeriod, "connections that stall in their TLS handshake are closed"),
+	}
+}
+
+func (a *arrivals) hooks() connlimit.Hooks {
+	return connlimit.Hooks{IsCrowded: func() bool { return a.turns.Waiting() > 0 }, TurnedAway: a.beyondLimit}
+}
+
+// ListenTLS returns a listener with TLS for server.Serve, where server is from NewServer for this handler. Unlike with
+// server.ServeTLS, handshakes take turns, and the wait for a turn counts against no timeout.
+func (h *Handler) ListenTLS(server *http.Server, inner net.Listener, config *tls.Config) net.Listener {
+	config = config.Clone()
+	if config.NextProtos == nil {
+		config.NextProtos = []string{"h2", "http/1.1"}
+	}
+	return handshakes.Listen(inner, handshakes.Config{
+		TLS: config, Turns: h.arrivals.turns, Timeout: headerTimeout, Note: server.ConnState,
+		NoTurn: h.arrivals.noTurn, TooSlow: h.arrivals.tooSlow,
+	})
+}

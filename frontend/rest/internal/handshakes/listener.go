@@ -1,0 +1,163 @@
+// Package handshakes lets new TLS connections in, in the order of their arrival.
+//
+// A handshake costs more than an order. If a crowd's handshakes all advanced together, the first buyer would wait as long
+// as the last, and requests on open connections would wait behind all of them. So a connection waits for a turn between
+// its ClientHello and the answer to it. The package never reads a request.
+//
+// One goroutine accepts, and each handshake has one. That ends before the server's begins, so the large stack that
+// cryptography needs does not stay with the connection.
+package handshakes
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// crowdFactor lengthens Config.Timeout in a crowd, whose packets are lost and sent again more often.
+const crowdFactor = 4
+
+// Config configures a listener. All fields are required.
+type Config struct {
+	TLS   *tls.Config
+	Turns *Turns
+	// Timeout is how long a client may take for its ClientHello, and again for the rest of its handshake.
+	Timeout time.Duration
+	// Note is the server's ConnState. It learns of a connection when it arrives, and as active from its ClientHello on.
+	Note func(net.Conn, http.ConnState)
+	// NoTurn and TooSlow are called for each connection that is closed for that reason.
+	NoTurn, TooSlow func()
+}
+
+var errNoTurn = errors.New("no turn for a handshake")
+
+type listener struct {
+	net.Listener
+	config  Config
+	secure  *tls.Config
+	results chan result
+	pending atomic.Int64 // connections that have not finished their handshake
+
+	open    context.Context
+	close   context.CancelFunc
+	running sync.WaitGroup
+}
+
+// result is what Accept returns.
+type result struct {
+	conn net.Conn
+	err  error
+}
+
+// arrival is one connection during its handshake. It is in the handshake's context.
+type arrival struct {
+	conn *tls.Conn
+	turn *turn // nil until it has one
+}
+
+type arrivalKey struct{}
+
+// Listen returns a listener whose connections are of type *tls.Conn, and past their handshake.
+func Listen(inner net.Listener, config Config) net.Listener {
+	l := &listener{Listener: inner, config: config, secure: config.TLS.Clone(), results: make(chan result)}
+	l.secure.GetConfigForClient = l.awaitTurn
+	l.open, l.close = context.WithCancel(context.Background())
+	l.running.Go(l.acceptAll)
+	return l
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	select {
+	case next := <-l.results:
+		return next.conn, next.err
+	case <-l.open.Done():
+		return nil, net.ErrClosed
+	}
+}
+
+// Close also ends the handshakes. None of their requests has been read.
+func (l *listener) Close() error {
+	defer l.running.Wait()
+	l.close()
+	return l.Listener.Close()
+}
+
+func (l *listener) acceptAll() {
+	for l.open.Err() == nil {
+		plain, err := l.Listener.Accept()
+		if err != nil {
+			l.deliver(result{err: err}) // the server pauses, or closes the listener
+			continue
+		}
+
+		conn := tls.Server(plain, l.secure)
+		l.config.Note(conn, http.StateNew)
+		l.pending.Add(1)
+		l.running.Go(func() { l.admit(conn) })
+	}
+}
+
+// deliver reports whether Accept has taken next.
+func (l *listener) deliver(next result) bool {
+	select {
+	case l.results <- next:
+		return true
+	case <-l.open.Done():
+		return false
+	}
+}
+
+// admit shakes hands, and then passes conn to the server or closes it.
+func (l *listener) admit(conn *tls.Conn) {
+	defer l.pending.Add(-1)
+	a := &arrival{conn: conn}
+	defer func() { l.config.Turns.end(a.turn) }()
+
+	l.startTimeout(conn)
+	err := conn.HandshakeContext(context.WithValue(l.open, arrivalKey{}, a))
+
+	_, isNoTLS := errors.AsType[tls.RecordHeaderError](err) // the server tells a client that speaks plain HTTP
+	switch {
+	case err == nil, isNoTLS:
+		_ = conn.SetDeadline(time.Time{}) // the server notices if it is closed
+		if l.deliver(result{conn: conn}) {
+			return
+		}
+	case errors.Is(err, errNoTurn):
+		l.config.NoTurn()
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		l.config.TooSlow()
+	}
+	_ = conn.NetConn().Close() // it may be closed already
+	l.config.Note(conn, http.StateClosed)
+}
+
+// awaitTurn is a tls.Config.GetConfigForClient. That is called with a whole ClientHello, before any costly work. So a
+// client that sends nothing, or only a part, never has a turn.
+func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	a := hello.Context().Value(arrivalKey{}).(*arrival)
+	l.config.Note(a.conn, http.StateActive)
+
+	var err error
+	a.turn, err = l.config.Turns.await(l.open)
+	l.startTimeout(a.conn)
+
+	if own := l.config.TLS.GetConfigForClient; own != nil && err == nil {
+		return own(hello)
+	}
+	return nil, err
+}
+
+func (l *listener) startTimeout(conn net.Conn) {
+	timeout := l.config.Timeout
+	if l.pending.Load() > int64(l.config.Turns.Size) {
+		timeout *= crowdFactor
+	}
+	_ = conn.SetDeadline(time.Now().Add(timeout)) // the handshake notices if it is closed
+}

@@ -1,0 +1,135 @@
+package arrivals
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+)
+
+const (
+	// patience is how long a connection lasts at most. It is above the front end's wait for a turn.
+	patience = 2 * time.Minute
+	// windowBytes is more than all answers on one connection, so the window never has to be opened again.
+	windowBytes = 1 << 30
+)
+
+// browserTLS offers Go's key exchanges, which are those of browsers. Checking the chain would only cost the load time.
+var browserTLS = &tls.Config{InsecureSkipVerify: true, ServerName: "localhost", NextProtos: []string{http2.NextProtoTLS}}
+
+// lateConn connects at its first write. So a client makes its keys before the measurement, as if on its own machine.
+type lateConn struct {
+	net.Conn
+	dial func() (net.Conn, error)
+}
+
+func (c *lateConn) Write(data []byte) (_ int, err error) {
+	if c.Conn == nil {
+		if c.Conn, err = c.dial(); err != nil {
+			return 0, err
+		}
+	}
+	return c.Conn.Write(data)
+}
+
+// dial returns a connection that ends with ctx.
+func dial(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{Timeout: patience, KeepAlive: -1}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() {
+		_ = conn.(*net.TCPConn).SetLinger(0) // the next round needs the port
+		_ = conn.Close()
+	})
+	return conn, conn.SetDeadline(time.Now().Add(patience))
+}
+
+// conn speaks HTTP/2 over TLS, one request at a time and without a goroutine. It repeats nothing.
+type conn struct {
+	secure  *tls.Conn
+	frames  *http2.Framer // writes into output, which does not fail
+	output  bytes.Buffer
+	encoder *hpack.Encoder // writes into head
+	head    bytes.Buffer
+	next    uint32 // the ID of the next stream
+}
+
+// connect shakes hands. It calls await when it is ready to send its first bytes.
+func connect(ctx context.Context, address string, await func()) (*conn, error) {
+	c := &conn{next: 1, secure: tls.Client(&lateConn{dial: func() (net.Conn, error) {
+		await()
+		return dial(ctx, address)
+	}}, browserTLS)}
+	if err := c.secure.Handshake(); err != nil {
+		return nil, err
+	}
+
+	c.frames, c.encoder = http2.NewFramer(&c.output, c.secure), hpack.NewEncoder(&c.head)
+	c.frames.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
+	c.output.WriteString(http2.ClientPreface)
+	return c, errors.Join(c.frames.WriteSettings(), c.frames.WriteWindowUpdate(0, windowBytes))
+}
+
+// ask returns the body of a success. Any other answer is an error.
+func (c *conn) ask(method, path, token, body string) ([]byte, error) {
+	fields := [][2]string{
+		{":method", method}, {":scheme", "https"}, {":authority", "localhost"}, {":path", path}, {"authorization", "Bearer " + token},
+	}
+	if body != "" {
+		fields = append(fields, [][2]string{
+			{"content-type", "application/json"}, {"content-length", strconv.Itoa(len(body))},
+			{"idempotency-key", fmt.Sprint(c.next)},
+		}...)
+	}
+	c.head.Reset()
+	for _, field := range fields {
+		_ = c.encoder.WriteField(hpack.HeaderField{Name: field[0], Value: field[1]})
+	}
+
+	_ = c.frames.WriteHeaders(http2.HeadersFrameParam{
+		StreamID: c.next, BlockFragment: c.head.Bytes(), EndHeaders: true, EndStream: body == "",
+	})
+	if body != "" {
+		_ = c.frames.WriteData(c.next, true, []byte(body))
+	}
+	c.next += 2
+	if _, err := c.output.WriteTo(c.secure); err != nil {
+		return nil, err
+	}
+	return c.answer()
+}
+
+func (c *conn) answer() (body []byte, err error) {
+	status := ""
+	for hasEnded := false; !hasEnded; {
+		frame, err := c.frames.ReadFrame()
+		if err != nil {
+			return nil, err
+		}
+		switch frame := frame.(type) {
+		case *http2.MetaHeadersFrame:
+			status, hasEnded = frame.PseudoValue("status"), frame.StreamEnded()
+		case *http2.DataFrame:
+			body, hasEnded = append(body, frame.Data()...), frame.StreamEnded()
+		case *http2.SettingsFrame:
+			if !frame.IsAck() {
+				_ = c.frames.WriteSettingsAck() // goes with the next request
+			}
+		case *http2.RSTStreamFrame:
+			return nil, fmt.Errorf("the request was reset: %v", frame.ErrCode)
+		}
+	}
+
+	if status != "200" && status != "201" {
+		return nil, fmt.Errorf("status %s: %s", status, body)
+	}
+	return body, nil
+}
