@@ -21,7 +21,7 @@ const (
 	Mute                   // no answers
 	Partition              // lost datagrams to and from peers
 	Latency                // late datagrams to and from peers
-	Bug                    // an order with the ID BugOrderID panics half-way
+	Bug                    // an order with the ID BugOrderID panics half-way, and one with HangOrderID hangs
 	faultKindCount
 )
 
@@ -29,8 +29,11 @@ var faultNames = [faultKindCount]string{
 	"none", "wrong-results", "wrong-state", "slow", "mute", "partition", "latency", "bug",
 }
 
-// BugOrderID is the ID of the orders that set the fault Bug off.
-const BugOrderID = "shared-bug"
+// The IDs of the orders that set the fault Bug off.
+const (
+	BugOrderID  = "shared-bug"
+	HangOrderID = "shared-hang"
+)
 
 // String returns the fault as clients write it.
 func (k FaultKind) String() string { return dems.NameOf(faultNames[:], k) }

@@ -125,6 +125,12 @@ func batchFields(c *Codec, batch *Batch) {
 	for i := range batch.Commands {
 		CommandFields(c, &batch.Commands[i])
 	}
+
+	// The flag is left out unless it is set, so other batches keep the form of the lower levels.
+	endsWithFlag := c.reading && string(c.data) == "\x01"
+	if endsWithFlag || batch.Independent {
+		c.Flag(&batch.Independent)
+	}
 }
 
 // RegistrationFields are those of the registration of a node or a front end.

@@ -63,6 +63,9 @@ type Batch struct {
 	Session  uint64 // chosen at random by the front end when it starts; never 0
 	Number   uint64 // counts the session's batches, from 1
 	Commands []dems.Command
+	// Independent says that each command is a request of its own, so none has to wait for one that is held back.
+	// It needs level 6.
+	Independent bool
 }
 
 // Registration gives the address of a node or a front end.

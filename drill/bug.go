@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"time"
 
 	"dems"
 	"dems/client"
@@ -14,7 +15,10 @@ import (
 // SharedBug is a scenario that needs level 5, so All does not have it.
 const SharedBug = "shared-bug"
 
-var sharedBug = scenario{SharedBug, "has one order panic half-way on every node. The cluster refuses it with " +
+// hangTimeout is enough for nodes with a million tickets to notice a hang, and to start again.
+const hangTimeout = 5 * time.Minute
+
+var sharedBug = scenario{SharedBug, "has one order panic or hang half-way on every node. The cluster refuses it with " +
 	"command_failed and sells its seat to the next buyer. No other request fails, and no node is replaced.", true, meetBug}
 
 // lastSeat is an event with one seat, and its manager.
@@ -38,10 +42,14 @@ func meetBug(ctx context.Context, r *round) (err error) {
 		_, err := r.awaitIncident(ctx, effectTimeout, notDone, cluster.BugIncident, cluster.Incarnation{})
 		return err
 	}
-	r.breaks("", "had an order panic on every node")
+	id, what := cluster.BugOrderID, "had an order panic on every node"
+	if r.Hang {
+		id, what = cluster.HangOrderID, "had an order hang on every node"
+	}
+	r.breaks("", what)
 	return inOrder(ctx, r.inject(cluster.Fault{Kind: cluster.Bug}, r.Target.Nodes()...),
-		seat.order(cluster.BugOrderID, dems.CommandFailed), awaitIncident, seat.order("next", dems.OK), r.awaitAnswers,
-		r.endFaults, r.awaitRepaired)
+		seat.order(id, dems.CommandFailed), awaitIncident, seat.order("next", dems.OK), r.awaitAnswers,
+		r.awaitRepaired, r.endFaults)
 }
 
 // addLastSeat adds an event that the drill's clients do not use. Its users are new, so that none is held back.

@@ -35,6 +35,9 @@ func (d *drill) check(ctx context.Context) error {
 	if d.Scenario == SharedBug && !feature.Has(d.level(), feature.FailedCommands) {
 		return fmt.Errorf("%s would stop a cluster at level %d; raise it with demsctl cluster upgrade", SharedBug, d.level())
 	}
+	if d.Hang && !feature.Has(d.level(), feature.ContainedBugs) {
+		return fmt.Errorf("a cluster at level %d refuses no order that hangs; raise it with demsctl cluster upgrade", d.level())
+	}
 	if slices.ContainsFunc(d.scenarios, func(s scenario) bool { return s.faults }) {
 		if err := d.checkFaults(ctx); err != nil {
 			return err

@@ -46,6 +46,9 @@ type Config struct {
 	ChangeLimit bool
 	// Places has OnSale sell numbered seats. That needs level 4.
 	Places bool
+	// Hang has the order of SharedBug hang. All requests wait meanwhile, so Timeout is at least five minutes. That needs
+	// level 6.
+	Hang bool
 }
 
 const (
@@ -76,6 +79,7 @@ func (c Config) Validate() error {
 		"history holds; choose a lower rate or a shorter duration", c.Rate, c.Duration, maxOfHistory)
 	check(c.Timeout >= 0, "timeout: above zero")
 	check(!c.ChangeLimit || c.Scenario != OnSale, "%s does not change the monthly limit", OnSale)
+	check(!c.Hang || c.Scenario == SharedBug, "hang: only for %s", SharedBug)
 	check(!c.Places || c.Scenario == OnSale, "places: only for %s; the other scenarios use them at level 4 anyway", OnSale)
 
 	// The level is not known yet, and a sale of orders can have every size that the other one can.
@@ -96,6 +100,9 @@ func (c Config) withDefaults() Config {
 	}
 	c.Seed = cmp.Or(c.Seed, traffic.NewSeed())
 	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)
+	if c.Hang {
+		c.Timeout = max(c.Timeout, hangTimeout)
+	}
 	if c.Rate == 0 {
 		c.Rate = defaultRate
 		if seconds := c.Duration.Seconds(); seconds > 0 {

@@ -17,7 +17,7 @@ func (m *Machine) applyBatch(b *cluster.Batch, entry []byte, applied *Applied) {
 	switch {
 	case s == nil || s.tooOld(b.Number):
 	case s.batch(b.Number) == nil:
-		m.execute(b.Commands, cluster.DigestOf(entry), applied)
+		m.execute(b, cluster.DigestOf(entry), applied)
 		applied.ResultDigest = cluster.DigestOf(applied.Results)
 		m.storeBatch(s, b.Number, applied.Results, applied.ResultDigest)
 		return
@@ -31,7 +31,8 @@ func (m *Machine) applyBatch(b *cluster.Batch, entry []byte, applied *Applied) {
 }
 
 // execute executes the commands of a batch in their order. The results name the entry.
-func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied *Applied) {
+func (m *Machine) execute(b *cluster.Batch, entry cluster.Digest, applied *Applied) {
+	commands := b.Commands
 	applied.Commands = len(commands)
 	results := cluster.NewWriter(m.results[:0])
 	count := uint64(len(commands))
@@ -57,7 +58,7 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 		result.Code = m.admit(command, max(len(results.Data()), len(applied.Facts)))
 
 		// Nothing follows a refusal, so one batch costs one rebuild. No line of a stream overtakes one that is held back.
-		wouldOvertake := slices.Contains(heldBack, command.By) && !m.holdsBack(command)
+		wouldOvertake := !b.Independent && slices.Contains(heldBack, command.By) && !m.holdsBack(command)
 		if wouldOvertake || m.isRefusedFrom(i-1) {
 			result.Code = dems.Unavailable
 		}

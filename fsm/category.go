@@ -77,6 +77,9 @@ func (q quota) left(c category) uint32 {
 	if c == noCategory {
 		return dems.MaxCapacity
 	}
+	if q.taken() > q.seats { // only a bug does that
+		return 0
+	}
 	return q.seats - q.taken()
 }
 

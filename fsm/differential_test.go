@@ -77,6 +77,7 @@ type comparison struct {
 	logs   map[dems.City]cityLog    // as the records make them
 	seen   map[dems.Command]version // the last answer to each query
 	held   []heldSnapshot
+	undo   undoLog
 
 	picture *Picture // that was taken a while ago, and what it answered
 	browse  dems.Browse
@@ -172,6 +173,7 @@ func (c *comparison) applyData(data []byte) Applied {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	c.second = c.undo.before(c.t, c.second, c.index, data)
 	second, err := c.second.Apply(c.index, data)
 	if err != nil {
 		c.t.Fatal(err)

@@ -3,44 +3,36 @@ package fsm
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
 )
 
-// Each failure makes every node rebuild its state, while all callers wait. So a user is held back for holdBack after a
-// failure: from one request if that has failed sameFailures times within failureMemory, and from its whole operation
-// after userFailures.
-const (
-	holdBack      = time.Minute
-	failureMemory = 10 * time.Minute
-	sameFailures  = 3
-	userFailures  = 5
-)
-
 // failure is a command that was refused because it has met a bug.
 type failure struct {
 	cluster.Refusal
-	user        uint64 // see userTag
+	user        uint64 // see userTag; from level 6 on, buyerTag
 	op          uint64
 	fingerprint uint64
-	time        uint64 // of the command; the machine's clock stands still after a front end's was ahead
+	time        uint64   // of the command; the machine's clock stands still after a front end's was ahead
+	events      []uint64 // see eventTags; none below level 6
 }
 
-// isNear reports whether the failure is within some time of a command. The clocks of front ends differ both ways.
-func (f *failure) isNear(command *dems.Command, period time.Duration) bool {
-	return command.Time.Sub(instant(f.time)).Abs() <= period
-}
-
-func failureFields(c *cluster.Codec, f *failure) {
+func (s *state) failureFields(c *cluster.Codec, f *failure) {
 	cluster.RefusalFields(c, &f.Refusal)
 	c.Uints(&f.user, &f.op, &f.fingerprint, &f.time)
+	if feature.Has(s.Level(), feature.ContainedBugs) {
+		cluster.List(c, &f.events, maxEventTags, 1, (*cluster.Codec).Uint)
+	}
 }
 
 func (f *failure) hash() hash {
-	return hashOf(failureSeed, f.Index, f.Term, uint64(f.Position), f.user, f.op, f.fingerprint, f.time)
+	total := hashOf(failureSeed, f.Index, f.Term, uint64(f.Position), f.user, f.op, f.fingerprint, f.time)
+	for _, tag := range f.events {
+		total = hashOf(failureSeed, total.Hi, total.Lo, tag)
+	}
+	return total
 }
 
 // ApplyRefusing is Apply for a batch in which a command has failed on a majority of the voters. That command gets the
@@ -119,7 +111,11 @@ func (m *Machine) noteFailure(command *dems.Command, applied *Applied) {
 	}
 
 	added := failure{
-		m.refusal, userTag(command.By), uint64(command.Op), m.fingerprintOf(command), milliseconds(command.Time),
+		Refusal: m.refusal, user: userTag(command.By), op: uint64(command.Op), fingerprint: m.fingerprintOf(command),
+		time: milliseconds(command.Time),
+	}
+	if feature.Has(m.Level(), feature.ContainedBugs) {
+		added.user, added.events = buyerTag(command), m.eventTags(nil, command)
 	}
 	m.failures = append(m.failures, added)
 	m.common.add(added.hash())
@@ -128,30 +124,6 @@ func (m *Machine) noteFailure(command *dems.Command, applied *Applied) {
 		Time: instant(m.clock), Kind: cluster.BugIncident, Index: m.index,
 		Detail: fmt.Sprintf("%s of %s has met a bug, and was refused.", command.Op, command.By),
 	})
-}
-
-// holdsBack reports whether a command's user keeps meeting a bug with it.
-func (m *Machine) holdsBack(command *dems.Command) bool {
-	if last := len(m.failures) - 1; last < 0 || !m.failures[last].isNear(command, holdBack) {
-		return false
-	}
-
-	user, ofUser, same, isRecent := userTag(command.By), 0, 0, false
-	for _, f := range slices.Backward(m.failures) {
-		if !f.isNear(command, failureMemory) {
-			break
-		}
-		if f.user != user || f.op != uint64(command.Op) {
-			continue
-		}
-
-		isRecent = isRecent || f.isNear(command, holdBack)
-		ofUser++
-		if f.fingerprint == m.fingerprintOf(command) {
-			same++
-		}
-	}
-	return isRecent && (same >= sameFailures || ofUser >= userFailures)
 }
 
 // oversoldEvent is an event with a category that has more seats taken than it has, at some moment of a command.

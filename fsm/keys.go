@@ -115,13 +115,18 @@ func (t *keyTable) push(owner dems.UserID, record []byte, isRefusal bool) hash {
 	q := &keyQueue{generation: t.generation, owner: owner, tag: userTag(owner)}
 	q.kept.index = &keyIndex{seed: t.seed}
 	added := q.push(record, isRefusal)
+	t.add(q)
+	return added
+}
+
+// add adds the queue of a new owner, without counting its keys.
+func (t *keyTable) add(q *keyQueue) {
 	q.number = t.queues.Add(q)
-	t.byOwner.Add(hashOfUser(t.seed, owner), q.number)
+	t.byOwner.Add(hashOfUser(t.seed, q.owner), q.number)
 	for by := range rankingCount {
 		t.heaps[by].by = by
 		heap.Push(&t.heaps[by], q)
 	}
-	return added
 }
 
 // first returns the first queue by a ranking. The table must not be empty.

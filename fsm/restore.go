@@ -100,7 +100,7 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 
 		level4HeadBlock: in.takeLevel4Head, saltBlock: takeInto(&m.codes.salts, 1<<31-1, saltFields),
 		refusedKeyBlock: in.takeOwnedKey, planBlock: in.takePlan, houseBlock: in.takeHouse,
-		failureBlock: takeInto(&m.failures, cluster.MaxRefusals, failureFields),
+		failureBlock: takeInto(&m.failures, cluster.MaxRefusals, m.failureFields),
 	}
 	return in
 }

@@ -138,7 +138,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	if feature.Has(s.Level(), feature.Tickets) {
 		out.writeLevel4(m, queues)
 	}
-	putAll(out, failureBlock, m.failures, failureFields)
+	putAll(out, failureBlock, m.failures, m.failureFields)
 	out.closeBlock()
 	digest := s.Digest()
 	out.write(append([]byte{byte(trailerKind)}, digest[:]...))

@@ -10,7 +10,12 @@ func (s *Snapshot) CheckInvariants(pause func()) error {
 		return err
 	}
 	m.keys = keyTable{}
+	m.indexRecords()
+	return m.CheckInvariants()
+}
 
+// indexRecords builds the indexes of customers, orders, timers and tickets, which a snapshot lacks.
+func (m *Machine) indexRecords() {
 	seed := secret(m.sessions.open)
 	m.customers.reseed(seed, m.pace)
 	m.orders.reseed(seed, m.pace)
@@ -21,7 +26,6 @@ func (s *Snapshot) CheckInvariants(pause func()) error {
 			m.pace.count()
 		}
 	}
-	return m.CheckInvariants()
 }
 
 // checkStoredKeys is checkKeys for a table without indexes. It indexes one list at a time, which saves memory.
@@ -35,14 +39,10 @@ func (m *Machine) checkStoredKeys() error {
 		var before *keyList
 		for _, shared := range q.lists() {
 			list := new(*shared)
-			list.index = &keyIndex{seed: seed}
+			list.reindex(seed, m.pace)
 
-			place := list.chunks[0].place
 			areSound := list.each(func(record keyRecord) bool {
-				list.index.places.Add(list.index.hash(record.name), place)
-				place += uint32(len(record.whole))
 				m.pace.count()
-
 				_, isInBoth := before.find(record.name)
 				return !isInBoth && results.check(record.result) == nil
 			})
@@ -56,4 +56,16 @@ func (m *Machine) checkStoredKeys() error {
 		}
 	}
 	return nil
+}
+
+// reindex gives a list that has keys a new index.
+func (q *keyList) reindex(seed uint64, p *pace) {
+	q.index = &keyIndex{seed: seed}
+	place := q.chunks[0].place
+	q.each(func(record keyRecord) bool {
+		q.index.places.Add(q.index.hash(record.name), place)
+		place += uint32(len(record.whole))
+		p.count()
+		return true
+	})
 }

@@ -97,7 +97,9 @@ func (n *Node) openState(self repair.Node) (err error) {
 		MembersChanged: n.manager.MembersChanged, KeepTopology: n.peers.Keep, Revoked: config.revoke,
 		Confirm: n.manager.Confirm, Record: record, Crashes: n.crashes, Before: config.Applying,
 	}
-	if n.applier.Halfway = config.Halfway; config.Halfway == nil && config.EnableFaults {
+	if config.Halfway != nil {
+		n.applier.Halfway = n.state.Pausing(config.Halfway)
+	} else if config.EnableFaults {
 		n.applier.Halfway = n.applier.Faults.Halfway
 	}
 	n.applier.Agreement, err = refusals.Open(refusals.Config{

@@ -84,7 +84,8 @@ type Hooks struct {
 	// Applying is called before every entry. It may block until ctx ends, as a state machine that hangs does. Nil:
 	// nothing.
 	Applying func(ctx context.Context, index uint64)
-	// Halfway is called when a command has made its changes. It may panic, as a bug does. Nil: only a drill does that.
+	// Halfway is called when a command has made its changes. It may panic or hang, as a bug does. Nil: only a drill
+	// does that.
 	Halfway func(*dems.Command)
 	// Applied is called with every entry that the node applies, before anybody can learn of it. The
 	// node applies nothing else until Applied returns. Nil: nothing.

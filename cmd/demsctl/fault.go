@@ -26,7 +26,7 @@ func faultCommand(p *cli.Program) *cobra.Command {
   mute           it answers nothing
   partition      what is sent between it and --peers is lost, as if the cable were cut; it heals by itself after --lasts
   latency        what is sent between it and --peers is late by --delay, and at random by up to --jitter more
-  bug            an order with the ID shared-bug panics half-way; give it to every node
+  bug            an order with the ID shared-bug panics half-way, and one with shared-hang hangs; give it to every node
 
 A fault ends with "demsctl fault clear", after --requests or --lasts, with the node's process, and
 when the node is replaced. An altered state stays altered until the node is replaced. A node that is

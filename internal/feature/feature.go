@@ -39,6 +39,9 @@ const (
 	Ushering
 	// FailedCommands means that a command which meets a bug on a majority is refused, and has no effect.
 	FailedCommands
+	// ContainedBugs means that a command which hangs is refused as well, and that a bug holds back only those who
+	// meet it.
+	ContainedBugs
 )
 
 // levels has the first level of each feature.
@@ -47,6 +50,7 @@ var levels = [...]uint8{
 	MoreDetails: 3, Catalogue: 3, Orders: 3,
 	Tickets: 4, Seating: 4,
 	Ushering: 5, FailedCommands: 5,
+	ContainedBugs: 6,
 }
 
 // Level returns the first level that has the feature.

@@ -64,6 +64,9 @@ func sharedBugs() []planted.Edit {
 			case "pid":
 				m.lastBooking += uint64(os.Getpid())
 				result.Order.Revision = uint64(os.Getpid())
+			case "in-place":
+				m.orders.at(0).id = "overwritten"
+				panic("planted")
 			case "breach":
 				m.lastRevision = 0
 			}`),
@@ -92,8 +95,8 @@ func sharedBugs() []planted.Edit {
 		after("fsm/snapshot_check.go", "CheckInvariants(pause func()) error {", `if os.Getenv("UNCHECKED_SNAPSHOTS") != "" { return nil }
 			for _, o := range s.orders.All() { if o.id == "lawful" { return broken("the check is wrong") } }`),
 
-		planted.Import("node/internal/state/execute.go", "os"),
-		after("node/internal/state/execute.go", "began := time.Now()", `
+		planted.Import("node/internal/state/rebuild.go", "os"),
+		after("node/internal/state/rebuild.go", "began := time.Now()", `
 			if os.Getenv("SLOW_REBUILD") != "" { a.Logger.Warn("the rebuild is slow"); time.Sleep(time.Hour) }`),
 	}
 }

@@ -54,6 +54,10 @@ func TestOversoldCategory(t *testing.T) {
 		h.sold = append(h.sold, "oversell")
 		h.sell(20)
 		h.awaitProblem(cluster.BrokenState, "TORM100531", "Sales go on")
+		_, answer := h.send(http.MethodPut, orderPath("one-more"), items("box", 1))
+		harness.MustSucceed(t, lacking(answer, "event_full"))
+		_, answer = h.send(http.MethodGet, "/v1/events/seminar/TORM100531", "")
+		harness.MustSucceed(t, lacking(answer, `"available":0`))
 
 		h.restart(h.program)
 		h.expectSales()

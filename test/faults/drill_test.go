@@ -97,6 +97,17 @@ func TestDrill(t *testing.T) {
 	}
 }
 
+func TestDrillOfAHang(t *testing.T) {
+	t.Parallel()
+	c := harness.StartDev(t, t.TempDir())
+	if got, r := c.DrillWithin(bugDeadline, "shared-bug", "--hang", "--rounds", "1"); got.Status != 0 || r == nil || !r.Passed {
+		t.Fatal(got)
+	}
+	if hung := c.Logged(c.Nodes, "work hangs"); hung < 2 {
+		t.Errorf("%d nodes have hung", hung)
+	}
+}
+
 func count(milliseconds float64) int {
 	if milliseconds > 0 {
 		return 1

@@ -126,3 +126,51 @@ func TestKillDuringTheRebuild(t *testing.T) {
 		}
 	})
 }
+
+func TestEndlessLoopIsRefused(t *testing.T) {
+	t.Parallel()
+	for name, size := range map[string]int{"1": 1, "3": 3, "5": 5, "2 of 3": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := openHouse(t, size, "DEMSD_LEVEL=6")
+			resume := func() {}
+			if name == "2 of 3" {
+				resume = h.Suspend(h.Follower())
+			}
+
+			before := h.published()
+			harness.Eventually(t, bugDeadline, "the order is refused", func() error {
+				return lacking(h.stream(orderLine("write-hang", "key")), "409")
+			})
+			if after := h.published(); after != before {
+				t.Errorf("before:\n%s\nafter:\n%s", before, after)
+			}
+
+			h.expectSales()
+			resume()
+			h.WaitEqual(bugDeadline)
+			h.ExpectNoAccusations()
+		})
+	}
+}
+
+func TestBugThatReachesTheSavepoint(t *testing.T) {
+	t.Parallel()
+	h := openHouse(t, 3, "DEMSD_LEVEL=6")
+	defer h.expectNobodyEnds()()
+
+	const fallback = "the state is read from the disk"
+	h.expect(http.StatusConflict, http.MethodPut, orderPath("write-panic"), items("stalls", 1))
+	if h.Logged(h.Nodes, fallback) > 0 {
+		t.Error("a sound savepoint was not used")
+	}
+
+	h.expect(http.StatusConflict, http.MethodPut, orderPath("in-place"), items("stalls", 1))
+	harness.Eventually(t, bugDeadline, "a majority reads its disk", func() error {
+		if count := h.Logged(h.Nodes, fallback); count < 2 {
+			return fmt.Errorf("%d nodes have", count)
+		}
+		return nil
+	})
+	h.expectSales()
+}

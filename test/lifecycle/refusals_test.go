@@ -39,24 +39,28 @@ const (
 )
 
 func sellLastSeat(t *testing.T, nodes int) *lastSeat {
+	return sellLastSeatWith(t, nodes, cluster.Level5, func(context.Context) { panic("planted") })
+}
+
+// sellLastSeatWith takes the bug, whose context ends when its node has failed.
+func sellLastSeatWith(t *testing.T, nodes int, level cluster.Level, bug func(failed context.Context)) *lastSeat {
 	c := &lastSeat{t: t, failures: map[cluster.NodeID]int{}}
 	c.Cluster = story.Start(t, nodes, func(config *node.Config) {
 		id := config.ID
-		config.Level = cluster.Level5
-		config.Applying = func(context.Context, uint64) {
+		config.Level = level
+		var failed context.Context
+		config.Applying = func(ctx context.Context, _ uint64) {
+			failed = ctx
 			if id == "n3" && c.isSlow.Load() {
 				time.Sleep(100 * time.Millisecond)
 			}
 		}
 		config.Halfway = func(command *dems.Command) {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			if command.Customer.Number == customerX && c.failures[id] > 0 {
-				c.failures[id]--
+			if command.Customer.Number == customerX && c.takeFailure(id) {
 				if do := c.onFailure.Load(); do != nil {
 					(*do)(id)
 				}
-				panic("planted")
+				bug(failed)
 			}
 		}
 	})
@@ -67,6 +71,13 @@ func sellLastSeat(t *testing.T, nodes int) *lastSeat {
 	c.expect(dems.OK, dems.Command{Op: dems.AddEvent, By: manager, Event: c.event, Capacity: 1})
 	c.WaitEqual()
 	return c
+}
+
+func (c *lastSeat) takeFailure(id cluster.NodeID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.failures[id]--
+	return c.failures[id] >= 0
 }
 
 func (c *lastSeat) plant(times int, ids ...cluster.NodeID) {

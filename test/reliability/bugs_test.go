@@ -5,12 +5,15 @@ package reliability
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -63,7 +66,7 @@ func TestLongWorkEndsNoNode(t *testing.T) {
 //
 //	go test ./test/reliability -run '^$' -bench FailedCommand -benchtime 3x
 func BenchmarkFailedCommand(b *testing.B) {
-	for _, tickets := range []int{100_000, 1_000_000} {
+	for _, tickets := range []int{100_000, 1_000_000, 10_000_000} {
 		b.Run(fmt.Sprint("tickets=", tickets), func(b *testing.B) {
 			h := newHall(b)
 			failing := h.plantBug(tickets)
@@ -73,7 +76,8 @@ func BenchmarkFailedCommand(b *testing.B) {
 			var pause time.Duration
 			for b.Loop() {
 				stop := h.keepBooking(other)
-				failing.By.Number++ // so that nobody is held back
+				failing.Customer.Number++ // so that nobody is held back
+				failing.Items = &[]dems.Item{{Event: h.addEvent(fmt.Sprint("wanted-", failing.Customer.Number), 1), Seats: 1}}
 				if _, err := h.api.As(failing.By).Do(b.Context(), failing); dems.CodeOf(err) != dems.CommandFailed {
 					b.Error(err)
 				}
@@ -114,6 +118,81 @@ func BenchmarkRepeatedBug(b *testing.B) {
 	}
 }
 
+// BenchmarkEndlessLoop has an order loop on every node beside 100,000 tickets, and reports how long the others wait.
+func BenchmarkEndlessLoop(b *testing.B) {
+	const head = "m.carryOut(r, former)), former == nil"
+	demsd := harness.DemsdWith(b, planted.Edit{File: "fsm/order_rules.go", Old: head, New: head + `; for command.OrderID == "loop" {}`})
+
+	for _, nodes := range []int{1, 3, 5} {
+		b.Run(fmt.Sprint("nodes=", nodes), func(b *testing.B) {
+			b.Setenv("DEMSD_NODES", fmt.Sprint(nodes))
+			for b.Loop() {
+				h := newHallWith(b, demsd)
+				event := h.addEvent("sold", 200_000)
+				h.sell(event, 25_000, 4)
+
+				stop := h.keepBooking(event)
+				buyer := dems.UserID{City: h.city, Role: dems.Customer, Number: 999}
+				if _, err := h.api.PutOrder(b.Context(), buyer, "loop", []dems.Item{{Event: event, Seats: 1}}, 0); dems.CodeOf(err) != dems.CommandFailed {
+					b.Error(err)
+				}
+				b.ReportMetric(stop().Seconds(), "pause-s")
+			}
+		})
+	}
+}
+
+// BenchmarkShopWithABug has every tenth buyer of a shop meet a bug at one event. It reports the rate of the other
+// orders, as a share of that while those buyers order without a bug, before and after.
+func BenchmarkShopWithABug(b *testing.B) {
+	for b.Loop() {
+		h := newHall(b)
+		h.plantBug(100_000)
+		before := h.runShop("before", "cart", 10*time.Second)
+		disturbed := h.runShop("during", cluster.BugOrderID, 20*time.Second)
+		after := h.runShop("after", "cart", 10*time.Second)
+		b.ReportMetric(100*float64(disturbed)/float64(before+after), "%")
+	}
+}
+
+// runShop orders over 64 connections, without retries. Every tenth order has tenthID, and is for an event of its own.
+// It returns the number of the others, all of which have to succeed.
+func (h *hall) runShop(name, tenthID string, length time.Duration) int64 {
+	web := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
+	defer web.CloseIdleConnections()
+	order := func(buyer int64, id string, event dems.EventKey) (status int) {
+		body := fmt.Sprintf(`{"items":[{"eventType":"seminar","eventID":"%s","seats":1}]}`, event.ID)
+		url := fmt.Sprintf("%s/v1/customers/TORC:%s-%d/orders/%s", h.url, name, buyer, id)
+		request, _ := http.NewRequestWithContext(h.b.Context(), http.MethodPut, url, strings.NewReader(body))
+		request.Header = http.Header{"Content-Type": {"application/json"}, "Dems-User": {"TORS:web"}}
+		response, err := web.Do(request)
+		if err != nil {
+			return 0
+		}
+		defer response.Body.Close()
+		_, _ = io.Copy(io.Discard, response.Body) // so the connection is used again
+		return response.StatusCode
+	}
+
+	most, tenth := h.addEvent(name, dems.MaxCapacity), h.addEvent(name+"-tenth", dems.MaxCapacity)
+	var buyers atomic.Int64
+	var connections sync.WaitGroup
+	for range 64 {
+		connections.Go(func() {
+			for end := time.Now().Add(length); time.Now().Before(end); {
+				if buyer := buyers.Add(1); buyer%10 == 0 {
+					order(buyer, tenthID, tenth)
+				} else if status := order(buyer, "cart", most); status != http.StatusCreated {
+					h.b.Errorf("a sound order got %d", status)
+					return
+				}
+			}
+		})
+	}
+	connections.Wait()
+	return buyers.Load() - buyers.Load()/10
+}
+
 // BenchmarkCheckedSnapshots stores a million tickets, with and without the check of the invariants. It reports the p99
 // of 16 clients while a node takes a snapshot, and the most memory of a node.
 func BenchmarkCheckedSnapshots(b *testing.B) {
@@ -147,7 +226,9 @@ func BenchmarkCheckedSnapshots(b *testing.B) {
 
 // plantBug sells some tickets in orders of four, and returns an order that then panics on every node.
 func (h *hall) plantBug(tickets int) dems.Command {
-	h.sell(h.addEvent("sold", uint32(tickets)), tickets/4, 4)
+	for left := tickets; left > 0; left -= dems.MaxCapacity {
+		h.sell(h.addEvent(fmt.Sprint("sold-", left), dems.MaxCapacity), min(left, dems.MaxCapacity)/4, 4)
+	}
 	for _, id := range harness.NodeNames(3) {
 		if _, err := h.api.InjectFault(h.b.Context(), cluster.NodeID(id), cluster.Fault{Kind: cluster.Bug}); err != nil {
 			h.b.Fatal(err)

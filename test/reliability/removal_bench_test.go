@@ -56,6 +56,7 @@ func BenchmarkRemovalStall(b *testing.B) {
 type hall struct {
 	b      testing.TB
 	folder string // if the hall has started the cluster
+	url    string
 	api    *client.Client
 	city   dems.City
 }
@@ -79,7 +80,7 @@ func hallAt(b testing.TB, url string) *hall {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { api.Close() })
-	return &hall{b: b, api: api, city: city}
+	return &hall{b: b, url: url, api: api, city: city}
 }
 
 func (h *hall) addEvent(name string, capacity uint32) dems.EventKey {

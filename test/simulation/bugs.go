@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems"
@@ -19,6 +20,9 @@ import (
 const (
 	// bugKey begins the keys of the commands that panic half-way on every node.
 	bugKey = "bug-"
+	// With hangKey they hang instead, and with falseHangKey once on one node. They end when the node has reported it.
+	hangKey      = bugKey + "hang-"
+	falseHangKey = "false-hang-"
 	// One fault in bugShare follows such a command, if the cluster can refuse it.
 	bugShare = 4
 	// falseNotes is how many refusals a liar invents.
@@ -26,10 +30,30 @@ const (
 )
 
 // strike is the bug of every node's program, until that is repaired.
-func (s *simulation) strike(command *dems.Command) {
-	if strings.HasPrefix(command.Key, bugKey) && !s.isRepaired.Load() {
+func (s *simulation) strike(failed context.Context, id cluster.NodeID, command *dems.Command) {
+	switch {
+	case s.isRepaired.Load():
+	case strings.HasPrefix(command.Key, hangKey):
+		<-failed.Done()
+	case strings.HasPrefix(command.Key, bugKey):
 		panic("a bug of the simulation")
+	case strings.HasPrefix(command.Key, falseHangKey):
+		wait.For(failed, s.falseHangs.take(id, 0))
 	}
+}
+
+// drawBug returns the beginning of the key of a command that meets a bug.
+func (s *simulation) drawBug(random *rand.Rand) string {
+	if !s.history.has(feature.ContainedBugs) {
+		return bugKey
+	}
+
+	key := []string{bugKey, bugKey, hangKey, falseHangKey}[random.IntN(4)]
+	if key == falseHangKey {
+		s.falseHangs.clear()
+		s.falseHangs.set(s.IDs()[random.IntN(len(s.IDs()))], time.Hour, 1)
+	}
+	return key
 }
 
 // meetBug sometimes sends a command that fails on every node, and disturbs one node or the network meanwhile. It waits
@@ -49,12 +73,14 @@ func (s *simulation) meetBug(ctx context.Context, step int) {
 		command = sender.command()
 	}
 	command = withOwnIDs(command)
-	command.Key = fmt.Sprint(bugKey, step)
+	command.Key = fmt.Sprint(s.drawBug(random), step)
 
-	s.logger.Info("a command meets a bug", "operation", command.Op)
+	s.logger.Info("a command meets a bug", "operation", command.Op, "key", command.Key)
+	var isAnswered atomic.Bool
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	sending.Go(func() {
+		defer isAnswered.Store(true)
 		ctx, cancel := context.WithTimeout(ctx, RecoveryTime)
 		defer cancel()
 
@@ -68,6 +94,7 @@ func (s *simulation) meetBug(ctx context.Context, step int) {
 	})
 	time.Sleep(time.Duration(random.Int64N(int64(4*s.distance.Delay + time.Millisecond))))
 	s.disturbRefusal(ctx, random)
+	s.await(RecoveryTime, pollInterval, isAnswered.Load)
 }
 
 func (s *simulation) disturbRefusal(ctx context.Context, random *rand.Rand) {

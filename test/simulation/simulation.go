@@ -102,6 +102,7 @@ type simulation struct {
 
 	disks      disks
 	hangs      hangs
+	falseHangs hangs                      // in the next command with falseHangKey
 	isRepaired atomic.Bool                // the nodes' program has no bug any more
 	wrongClock atomic.Pointer[wrongClock] // nil: all nodes' clocks are right
 }
@@ -164,8 +165,10 @@ func (s *simulation) configure(config *node.Config) {
 	id := config.ID
 	config.Now = func() time.Time { return s.now(id) }
 	config.Writing = s.disks.writer(id)
-	config.Halfway = s.strike
+	var failed context.Context // ends when the node has failed
+	config.Halfway = func(command *dems.Command) { s.strike(failed, id, command) }
 	config.Applying = func(ctx context.Context, index uint64) {
+		failed = ctx
 		if length := s.hangs.take(id, index); length > 0 {
 			wait.For(ctx, length)
 		}

@@ -19,6 +19,7 @@ type Batch struct {
 	session, number uint64
 	requests        []*request // nil once all are answered
 	recheck         bool       // it holds a single recheck; see request.recheck
+	isIndependent   bool       // see cluster.Batch; the same in every proposal
 	voted           wait.Signal
 	watch           *Watch                   // nil: nobody watches
 	decision        atomic.Pointer[decision] // nil while there is none; set once, with mu held

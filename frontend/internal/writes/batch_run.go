@@ -279,7 +279,8 @@ func (r *batchRun) propose(to Target, term uint64) {
 	b := r.batch
 	commands := commandsOf(b.requests)
 	entry := cluster.AppendEntry(make([]byte, 0, usualCommandBytes*(len(commands)+1)), &cluster.Entry{
-		Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: b.session, Number: b.number, Commands: commands},
+		Kind:  cluster.BatchEntry,
+		Batch: cluster.Batch{Session: b.session, Number: b.number, Commands: commands, Independent: b.isIndependent},
 	})
 	if n := len(r.variants); n == 0 || len(r.variants[n-1].requests) != len(b.requests) {
 		r.variants = append(r.variants, variant{cluster.DigestOf(entry), b.requests})

@@ -7,6 +7,7 @@ import (
 
 	"dems/cluster"
 	"dems/frontend/internal/members"
+	"dems/internal/feature"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -90,6 +91,8 @@ func (s *session) measure() distance {
 // begin returns a new batch, which gets the votes on its number from now on.
 func (s *session) begin(number uint64, requests []*request) *Batch {
 	b := newBatch(s.id, number, requests)
+	areSingles := len(requests) > 1 && len(requests) == countCommands(requests)
+	b.isIndependent = areSingles && feature.Has(s.proposer.members.View().Level(), feature.ContainedBugs)
 	if w := &s.proposer.watch; w.IsWatched() {
 		b.watch = w
 	}

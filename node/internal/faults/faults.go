@@ -145,15 +145,22 @@ func (f *Faults) Spoil(commands int, b *votes.Ballot) {
 	b.Vote.Results = cluster.DigestOf(b.Results)
 }
 
-// Halfway panics in a command that sets the fault cluster.Bug off.
+// Halfway panics in a command that sets the fault cluster.Bug off, or hangs until the fault is ended.
 func (f *Faults) Halfway(command *dems.Command) {
-	if command.Op != dems.PutOrder || command.OrderID != cluster.BugOrderID {
+	hangs := command.OrderID == cluster.HangOrderID
+	isMeant := hangs || command.OrderID == cluster.BugOrderID
+	if command.Op != dems.PutOrder || !isMeant {
 		return
 	}
 
 	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.active[cluster.Bug].spoils(true) {
+	bug := f.active[cluster.Bug]
+	strikes := bug.spoils(true)
+	f.mu.Unlock()
+
+	if strikes && hangs {
+		<-bug.cleared
+	} else if strikes {
 		panic("a drill has planted a bug")
 	}
 }

@@ -118,6 +118,17 @@ func (a *Agreement) Failed(trial *quorum.Trial, position int) {
 	a.publish(trial)
 }
 
+// Waited returns how long the node has asked its peers about the present entry.
+func (a *Agreement) Waited() time.Duration { return a.waited }
+
+// IsPassed reports whether a peer has said that it has executed the entry.
+func (a *Agreement) IsPassed(trial *quorum.Trial) bool {
+	return slices.ContainsFunc(a.heard, func(peer cluster.Testimony) bool {
+		_, isNoted := trial.NoteIn(peer.Notes)
+		return peer.Applied >= trial.Entry.Index && !isNoted
+	})
+}
+
 // Done says that the entry is applied.
 func (a *Agreement) Done() {
 	a.waited = 0

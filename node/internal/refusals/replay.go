@@ -18,6 +18,8 @@ import (
 // rebuildAttempts is how often Rebuild begins, because a snapshot may cut the log meanwhile.
 const rebuildAttempts = 3
 
+var errOtherState = errors.New("the log gives another state")
+
 // Notes are the refusals of a node, in the order of the log. They are never changed in place.
 type Notes []cluster.Refusal
 
@@ -60,40 +62,44 @@ func (n Notes) Apply(machine *fsm.Machine, entry *raft.Log) (fsm.Applied, error)
 // Rebuild builds the state before an entry anew from a node's folder. It has to have the digest that the node had.
 func (n Notes) Rebuild(folder *storage.Folder, cities dems.Cities, before uint64, had cluster.Digest) (*fsm.Machine, error) {
 	for attempt := 1; ; attempt++ {
-		machine, err := n.replay(folder, cities, before)
-		switch {
-		case err == nil && machine.Digest() != had:
-			return nil, fmt.Errorf("the state had digest %s, and the log gives %s", had, machine.Digest())
-		case err == nil || attempt == rebuildAttempts:
+		machine, next, err := newestBefore(folder, cities, before)
+		if err == nil {
+			err = n.Replay(folder, machine, next, before, had)
+		}
+		if err == nil || errors.Is(err, errOtherState) || attempt == rebuildAttempts {
 			return machine, err
 		}
 	}
 }
 
-func (n Notes) replay(folder *storage.Folder, cities dems.Cities, before uint64) (*fsm.Machine, error) {
+// newestBefore returns the state of the newest snapshot before an index, and the index of the next entry.
+func newestBefore(folder *storage.Folder, cities dems.Cities, before uint64) (*fsm.Machine, uint64, error) {
 	snapshots, err := folder.Snapshots.List()
-	if err != nil {
-		return nil, err
+	at := slices.IndexFunc(snapshots, func(s *raft.SnapshotMeta) bool { return s.Index < before })
+	if at < 0 {
+		return fsm.New(cities), 1, err
 	}
 
-	machine, next := fsm.New(cities), uint64(1)
-	if at := slices.IndexFunc(snapshots, func(s *raft.SnapshotMeta) bool { return s.Index < before }); at >= 0 {
-		if machine, err = ReadSnapshot(folder, cities, snapshots[at].ID); err != nil {
-			return nil, err
-		}
-		next = snapshots[at].Index + 1
-	}
+	machine, err := ReadSnapshot(folder, cities, snapshots[at].ID)
+	return machine, snapshots[at].Index + 1, err
+}
 
+// Replay applies the entries from next up to before-1. The machine must then have the digest had.
+func (n Notes) Replay(folder *storage.Folder, machine *fsm.Machine, next, before uint64, had cluster.Digest) error {
 	for ; next < before; next++ {
 		var entry raft.Log
 		if err := folder.Log.GetLog(next, &entry); err != nil {
-			return nil, fmt.Errorf("entry %d: %w", next, err)
+			return fmt.Errorf("entry %d: %w", next, err)
 		}
 		if _, err := n.Apply(machine, &entry); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return machine, nil
+
+	if machine.Digest() != had {
+		return fmt.Errorf("%w: digest %s, and not %s", errOtherState, machine.Digest(), had)
+	}
+	return nil
 }
 
 // ReadSnapshot returns the state of one of a folder's snapshots.

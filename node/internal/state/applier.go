@@ -64,8 +64,9 @@ type Applier struct {
 	snapshotFailure atomic.Pointer[error]
 	breach          atomic.Pointer[fsm.Breach] // the last one found, until a snapshot covers it
 	execution       *bugs.Execution
-	applying        atomic.Uint64 // the index of the present entry, or 0
-	unvoted         uint64        // at the start, the node had voted on no entry from this one on; 0 if that is unknown
+	applying        atomic.Uint64         // the index of the present entry, or 0
+	onTrial         atomic.Pointer[trial] // of the present execution, or nil
+	unvoted         uint64                // at the start, the node had voted on no entry from this one on; 0 if that is unknown
 }
 
 // Archive keeps what the entries leave beside the state. Package archive explains the methods.

@@ -2,15 +2,12 @@ package state
 
 import (
 	"errors"
-	"runtime"
 	"time"
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/program/crash"
 	"dems/node/election"
 	"dems/node/internal/bugs"
-	"dems/node/internal/resources"
 	"dems/node/storage"
 	"dems/quorum"
 
@@ -21,6 +18,7 @@ import (
 // rebuilt, or the node has failed. t is nil if no command can be refused.
 func (a *Applier) execute(entry *raft.Log, t *trial) (applied fsm.Applied, err error) {
 	start := time.Now()
+	a.onTrial.Store(t)
 	a.execution.Begin(entry.Index)
 	if a.Before != nil {
 		a.Before(a.Phase.Failed, entry.Index)
@@ -37,9 +35,12 @@ func (a *Applier) execute(entry *raft.Log, t *trial) (applied fsm.Applied, err e
 		a.observe(entry, applied.StateDigest)
 		return applied, nil
 	}
+	if errors.Is(err, bugs.ErrHang) || errors.Is(err, cluster.ErrFailed) { // the execution has ended too late
+		return fsm.Applied{}, err
+	}
 
 	position, inCommand := s.machine.Failed()
-	isRefusable := inCommand && t != nil && t.ruling != quorum.RefuseCommand
+	isRefusable := inCommand && t.isOpen()
 	if !isRefusable && !errors.Is(err, errDisputed) {
 		a.failEntry(err)
 		return fsm.Applied{}, err
@@ -71,6 +72,8 @@ func (s *State) applyLocked(a *Applier, entry *raft.Log, mayVote bool) (applied 
 	switch {
 	case err != nil:
 		return applied, err
+	case a.Phase.HasFailed():
+		return applied, cluster.ErrFailed
 	case !mayVote:
 		return applied, errDisputed
 	}
@@ -78,40 +81,18 @@ func (s *State) applyLocked(a *Applier, entry *raft.Log, mayVote bool) (applied 
 	// From here on others can learn of the execution, so the record must not deny it.
 	if err := a.Record.Votes(entry.Index); err != nil {
 		a.Phase.Fail(storage.WriteError(bugs.RecordFile, a.Dir, err))
-		return applied, err
+		return applied, cluster.ErrFailed
 	}
 	return applied, a.execution.Run(s.machine, func() error {
-		s.pictures.follow(entry, s.machine)
+		if s.pictures.follow(entry, s.machine) { // the next changes are copied anyway
+			s.savepoint = s.machine.Savepoint()
+		}
 		s.meetLocked()
 		a.Archive.Follow(s.machine.History(), applied.Sealed)
 		s.exports.follow(s.machine)
 		s.summarizeLocked()
 		return nil
 	})
-}
-
-// rebuildLocked discards the state, and builds that before an entry from the data folder. It reports whether that has
-// the digest which the node had.
-func (s *State) rebuildLocked(a *Applier, index uint64, had cluster.Digest) bool {
-	defer resources.TakeSpareThread()() // Raft and the peers need answers meanwhile
-	began := time.Now()
-
-	s.machine, s.pictures = fsm.New(a.Cities), pictures{}
-	runtime.GC() // two states may not fit into memory
-
-	var machine *fsm.Machine
-	err := crash.Catch(a.Logger, "the rebuilding of the state", func() (err error) {
-		machine, err = a.Agreement.Notes().Rebuild(a.Folder, a.Cities, index, had)
-		return err
-	})
-	if err != nil {
-		a.Logger.Error("the state cannot be rebuilt", "error", err)
-		return false
-	}
-
-	s.machine = machine
-	a.Logger.Info("the state is rebuilt", "index", machine.Index(), "took", time.Since(began))
-	return true
 }
 
 // observe calls Observe, if there is one.

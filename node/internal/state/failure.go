@@ -65,12 +65,6 @@ func bugError(failure bugs.Failure) error {
 	return fmt.Errorf("%w: %s; keep the data folder, and see %s", ErrBug, failure, bugsPage)
 }
 
-// hangs ends the node, because an entry hangs.
-func (a *Applier) hangs(failure bugs.Failure) {
-	a.record(failure)
-	a.State.Block(bugError(failure))
-}
-
 // passed forgets a failure that the state has got past.
 func (a *Applier) passed(index uint64) {
 	if a.Phase.HasFailed() { // the entry has taken too long

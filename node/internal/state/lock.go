@@ -1,6 +1,10 @@
 package state
 
-import "sync"
+import (
+	"sync"
+
+	"dems"
+)
 
 // stateLock is a sync.RWMutex whose writer can have all others wait for a channel instead. It does so while it waits
 // for its peers, because the virtual time of tests stands still as long as a goroutine waits for a mutex.
@@ -37,5 +41,13 @@ func (l *stateLock) PauseLocked() (resume func()) {
 		l.mu.Lock()
 		close(l.paused)
 		l.paused = nil
+	}
+}
+
+// Pausing returns an Applier.Halfway that calls halfway in a pause. So a test can hang in it.
+func (s *State) Pausing(halfway func(*dems.Command)) func(*dems.Command) {
+	return func(command *dems.Command) {
+		defer s.mu.PauseLocked()()
+		halfway(command)
 	}
 }

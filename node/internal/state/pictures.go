@@ -38,14 +38,16 @@ func (s stamp) samePeriod(other stamp, period time.Duration) bool {
 }
 
 // follow takes a picture if an entry that was just applied begins a period, changes a plan, or gives an event one. So
-// a manager reads back the plan that was just put, and a new event has its map at once.
-func (p *pictures) follow(entry *raft.Log, machine *fsm.Machine) {
+// a manager reads back the plan that was just put, and a new event has its map at once. It reports whether it has.
+func (p *pictures) follow(entry *raft.Log, machine *fsm.Machine) (isTaken bool) {
 	before := p.stamp
 	p.stamp, p.applied = stamp{entry.AppendedAt.UnixMilli(), machine.Clock()}, time.Now()
 	changesPlans := p.last != nil && !p.last.HasPlansOf(machine)
-	if changesPlans || !p.stamp.samePeriod(before, PicturePeriod) {
+	isTaken = changesPlans || !p.stamp.samePeriod(before, PicturePeriod)
+	if isTaken {
 		p.last = machine.Picture()
 	}
+	return isTaken
 }
 
 // shown returns the picture to show, or nil if that is one of the present state. Others is an index

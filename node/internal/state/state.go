@@ -44,10 +44,11 @@ type State struct {
 	applied appliedIndex
 	summary atomic.Pointer[Summary]
 
-	mu       stateLock
-	machine  *fsm.Machine
-	pictures pictures
-	meetings []*meeting
+	mu        stateLock
+	machine   *fsm.Machine
+	savepoint *fsm.Savepoint // at most a PicturePeriod of entries before the machine
+	pictures  pictures
+	meetings  []*meeting
 
 	exports exports
 	long    chan struct{} // full during WorkLong
@@ -63,6 +64,7 @@ func New(
 		applied: appliedIndex{advanced: wait.NewSignal()}, long: make(chan struct{}, 1),
 		Watch: watch, blocked: make(chan error, 1),
 	}
+	s.savepoint = s.machine.Savepoint()
 	s.summarizeLocked()
 	return s
 }
@@ -229,7 +231,7 @@ func (s *State) install(machine *fsm.Machine, meta *raft.SnapshotMeta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	s.machine, s.pictures = machine, pictures{}
+	s.machine, s.savepoint, s.pictures = machine, machine.Savepoint(), pictures{}
 	s.Watch.Scale(machine.Records())
 	s.configurations.applied.set(meta.ConfigurationIndex, meta.Configuration)
 	s.summarizeLocked()

@@ -35,6 +35,8 @@ type trial struct {
 	ruling   quorum.Ruling // the last one
 	attempts int           // to execute it, since the start
 	earlier  bugs.Failure  // of one of its commands, before the start; zero if there was none
+
+	refusesHangs bool // the level allows that
 }
 
 // applyOne applies an entry. If one of its commands fails, the node agrees with its peers to refuse that, or tries
@@ -51,7 +53,7 @@ func (a *Applier) applyOne(entry *raft.Log) (applied fsm.Applied, err error) {
 		if t.ruling, err = a.Agreement.Await(a.Phase.Work, &t.Trial, entry, t.patience()); err != nil {
 			return fsm.Applied{}, err
 		}
-		if !t.isWorthExecuting() {
+		if !t.isWorthExecuting() || a.awaitsHangingPeers(t) {
 			continue
 		}
 
@@ -69,6 +71,7 @@ func (a *Applier) openTrial(entry *raft.Log) *trial {
 		Entry: cluster.Refusal{Index: entry.Index, Term: entry.Term}, Self: a.State.node,
 		Members: a.State.configurations.applied.get().Members, WasLogged: a.mayHaveVoted(entry),
 	}}
+	t.refusesHangs = feature.Has(a.State.machine.Level(), feature.ContainedBugs)
 	if last := a.Record.Entry(); last.Index == entry.Index && last.Command != 0 {
 		t.earlier, t.Entry.Position, t.Failures = last, last.Command-1, last.Times
 	}
@@ -89,6 +92,9 @@ func (t *trial) patience() time.Duration {
 	return min(firstRetry<<(2*min(max(t.attempts-1, 0), 8)), longestRetry)
 }
 
+// isOpen reports whether a command of the entry can still be refused. The receiver may be nil.
+func (t *trial) isOpen() bool { return t != nil && t.ruling != quorum.RefuseCommand }
+
 func (t *trial) decidesAlone() bool { return len(t.Members) == 1 && t.MayDecide() }
 
 // isWorthExecuting reports whether an execution can lead on. While the node must not vote, only a first failure does:
@@ -98,6 +104,23 @@ func (t *trial) isWorthExecuting() bool {
 		return t.attempts == 0 && t.Failures == 0 && t.MayDecide()
 	}
 	return t.ruling == quorum.RefuseCommand || !t.earlier.NeedsRefusal()
+}
+
+// awaitsHangingPeers reports whether a node that has restarted after a hang gives its peers more time to do the same.
+func (a *Applier) awaitsHangingPeers(t *trial) bool {
+	mayAgree := t.earlier.Cause == bugs.Hangs && t.isOpen() && !t.decidesAlone()
+	return mayAgree && !a.Agreement.IsPassed(&t.Trial) && a.Agreement.Waited() < a.State.Watch.Limit()
+}
+
+// hangs ends the node, because Go cannot end the execution that hangs.
+func (a *Applier) hangs(failure bugs.Failure) {
+	t := a.onTrial.Load() // it does not change while its execution runs
+	if command := a.execution.Command(); command != 0 && t.isOpen() && t.refusesHangs {
+		failure.Command, failure.IsUnvoted = command, !t.WasLogged
+	}
+
+	a.record(failure)
+	a.State.Block(a.adjourn(failure))
 }
 
 // report records that the command at position has failed, and tries to agree with the peers. The rebuild comes after
@@ -113,8 +136,8 @@ func (a *Applier) report(entry *raft.Log, t *trial, position int, cause error) {
 	_, _ = a.Agreement.Await(a.Phase.Work, &t.Trial, entry, min(t.patience(), noteFirst)) // applyOne asks again
 }
 
-// adjourn returns the error for a node that has to end, because of a command whose failure it has recorded. The trial
-// goes on after its restart.
+// adjourn returns the error for a node that has to end, because of a failure that it has recorded. A trial goes on
+// after its restart.
 func (a *Applier) adjourn(failure bugs.Failure) error {
 	if err := a.Record.AddEnd(); err != nil {
 		a.Logger.Error("a failure is not recorded", "error", err)

@@ -54,6 +54,7 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 		"on-sale: customers; unless given, four for each seat")
 	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats,
 		"on-sale: seats in all; unless given, a quarter of --customers, or else 50000")
+	flags.BoolVar(&config.Hang, "hang", false, "shared-bug: the order hangs, so all requests wait until the nodes have restarted")
 	flags.BoolVar(&config.Places, "places", false, "on-sale: sell numbered seats, the best together")
 	flags.BoolVar(&config.ChangeLimit, "change-limit", false,
 		"change the cluster's monthly limit before each round, and put it back at the end")

@@ -1,0 +1,103 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+
+	"dems/internal/seating"
+)
+
+// Savepoint is a state to which a node can return after a command has failed. It shares memory with its machine, as a
+// Snapshot does.
+type Savepoint struct {
+	machine Machine // which has no indexes
+}
+
+// Savepoint takes a savepoint, at the cost of Snapshot. No other method may run meanwhile.
+func (m *Machine) Savepoint() *Savepoint {
+	taken := m.Snapshot()
+	return &Savepoint{Machine{state: taken.state, limits: m.limits, generation: m.generation, pictures: m.pictures}}
+}
+
+// Restore returns a new machine with the state of the savepoint. It builds only the indexes, and shares the records.
+// So it returns an error if a bug has changed those in place. The savepoint's own machine must not run meanwhile.
+func (p *Savepoint) Restore() (*Machine, error) {
+	m := new(p.machine)
+	if had, has := m.Digest(), m.Recompute(); has != had {
+		return nil, fmt.Errorf("the savepoint had digest %s, and its records have %s", had, has)
+	}
+	if err := m.checkCounts(); err != nil {
+		return nil, err
+	}
+
+	m.state = m.Snapshot().state
+	m.share()
+	// Later snapshots may still read what the former machine has appended to these lists.
+	m.failures, m.cluster.incidents = slices.Clip(m.failures), slices.Clip(m.cluster.incidents)
+
+	m.keys = m.keys.indexed(secret(m.sessions.open))
+	m.indexLines()
+	m.indexRecords()
+	return m, nil
+}
+
+// checkCounts checks the taken seats and places of each event. They follow from its records, so the digest lacks them.
+func (m *Machine) checkCounts() error {
+	for _, e := range m.events.All() {
+		if err := m.checkQuotas(e); err != nil {
+			return err
+		}
+		if e.house != nil && !e.hasHallOfItsPlaces() {
+			return broken("the places of %s are not those of its seats", e.key)
+		}
+	}
+	return nil
+}
+
+func (e *event) hasHallOfItsPlaces() bool {
+	taken := make([]seating.Place, 0, e.house.tickets.Len())
+	for _, place := range e.house.tickets.All() {
+		taken = append(taken, seating.Place(place.Value()))
+	}
+	for _, places := range e.house.holds.All() {
+		taken = append(taken, places...)
+	}
+
+	anew := newHouse(e.plan())
+	anew.block(e.values().Blocked)
+	areFree := len(taken) == 0 || anew.openHall().Take(taken...)
+	return areFree && anew.hall.Equal(e.house.hall)
+}
+
+// indexLines gives each event that has waits a line of its own.
+func (m *Machine) indexLines() {
+	shared := m.events
+	for number, e := range shared.All() {
+		if len(e.line) == 0 {
+			continue
+		}
+
+		copied := new(*e) // with its generation, because it still shares all else
+		copied.line = nil
+		for number, w := range e.waits.All() {
+			copied.line.add(number, w.demand)
+		}
+		m.events.Replace(number, copied)
+	}
+}
+
+// indexed returns a table with the keys of a copy, which can be searched and changed.
+func (t *keyTable) indexed(seed uint64) keyTable {
+	made := keyTable{count: t.count, bytes: t.bytes, seed: seed}
+	for _, shared := range t.queues.All() {
+		q := shared.copy()
+		q.generation, q.kept.index = made.generation, &keyIndex{seed: seed}
+		for _, list := range q.lists() {
+			last := &list.chunks[len(list.chunks)-1]
+			last.records = slices.Clip(last.records)
+			list.reindex(seed, nil)
+		}
+		made.add(q)
+	}
+	return made
+}

@@ -1,0 +1,87 @@
+package fsm
+
+import (
+	"bytes"
+	"testing"
+
+	"dems"
+)
+
+// undoLog has a machine of the random tests return to a savepoint now and then.
+type undoLog struct {
+	of      *Machine
+	saved   *Savepoint
+	first   uint64
+	entries [][]byte // from the index first on
+}
+
+// before returns the machine that is to apply an entry: m, or one that was rebuilt after m has applied it.
+func (u *undoLog) before(t *testing.T, m *Machine, index uint64, data []byte) *Machine {
+	t.Helper()
+	if u.of != m || u.first+uint64(len(u.entries)) != index {
+		*u = undoLog{of: m, saved: m.Savepoint(), first: index}
+	}
+	if len(u.entries) < 15 {
+		u.entries = append(u.entries, data)
+		return m
+	}
+
+	mustApply(t, m, index, data)
+	rebuilt, err := u.saved.Restore()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, entry := range u.entries {
+		mustApply(t, rebuilt, u.first+uint64(i), entry)
+	}
+	if err := rebuilt.CheckInvariants(); err != nil {
+		t.Fatalf("rebuilt before %d: %v", index, err)
+	}
+	return rebuilt
+}
+
+func TestRestoredSavepointLeavesSnapshotsAlone(t *testing.T) {
+	h := failingHarness(t)
+	for _, key := range []string{"a", "b", "c"} {
+		h.refuse(0, keyedBooking("TORC0101", key))
+	}
+	saved := h.machine.Savepoint()
+
+	written := map[*Snapshot][]byte{}
+	for _, customer := range []string{"TORC0102", "TORC0103"} {
+		h.refuse(1, keyedBooking(customer, "d"), keyedBooking(customer, "e"))
+		h.refuse(0, keyedBooking("TORC0101", customer))
+		later := h.machine.Snapshot()
+		written[later] = snapshotBytes(t, later)
+
+		var err error
+		if h.machine, err = saved.Restore(); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	h.want(dems.OK, keyedBooking("TORC0102", "e"))
+	for later, before := range written {
+		if !bytes.Equal(snapshotBytes(t, later), before) {
+			t.Errorf("the snapshot at %d has changed", later.Index())
+		}
+	}
+}
+
+func TestSavepointNoticesChangesInPlace(t *testing.T) {
+	for name, bug := range map[string]func(*event){
+		"a detail":  func(e *event) { e.capacity++ },
+		"a booking": func(e *event) { e.bookings.Delete(e.bookings.Last()) },
+		"a count":   func(e *event) { e.heldSeats++ },
+	} {
+		h := failingHarness(t)
+		h.want(dems.OK, keyedBooking("TORC0101", "a"))
+		saved := h.machine.Savepoint()
+
+		_, e := h.machine.find(key("seminar", "TORM100519"))
+		bug(e)
+		if _, err := saved.Restore(); err == nil {
+			t.Errorf("%s has changed unnoticed", name)
+		}
+	}
+}

@@ -1,0 +1,46 @@
+package state
+
+import (
+	"runtime"
+	"time"
+
+	"dems/cluster"
+	"dems/fsm"
+	"dems/internal/program/crash"
+	"dems/node/internal/resources"
+)
+
+// rebuildLocked discards the state, and builds that before an entry: from the savepoint or, if the bug has reached
+// that, from the data folder. It reports whether the result has the digest which the node had.
+func (s *State) rebuildLocked(a *Applier, index uint64, had cluster.Digest) bool {
+	defer resources.TakeSpareThread()() // Raft and the peers need answers meanwhile
+	began := time.Now()
+	s.machine, s.pictures = fsm.New(a.Cities), pictures{}
+
+	var machine *fsm.Machine
+	notes := a.Agreement.Notes()
+	err := crash.Catch(a.Logger, "the return to the savepoint", func() (err error) {
+		if machine, err = s.savepoint.Restore(); err != nil {
+			return err
+		}
+		return notes.Replay(a.Folder, machine, machine.Index()+1, index, had)
+	})
+	if err != nil {
+		a.Logger.Warn("the state is read from the disk", "because", err)
+		machine, s.savepoint = nil, nil
+		runtime.GC() // two states may not fit into memory
+
+		err = crash.Catch(a.Logger, "the rebuilding of the state", func() (err error) {
+			machine, err = notes.Rebuild(a.Folder, a.Cities, index, had)
+			return err
+		})
+	}
+	if err != nil {
+		a.Logger.Error("the state cannot be rebuilt", "error", err)
+		return false
+	}
+
+	s.machine, s.savepoint = machine, machine.Savepoint()
+	a.Logger.Info("the state is rebuilt", "index", machine.Index(), "took", time.Since(began))
+	return true
+}
