@@ -115,7 +115,7 @@ func New(config Config) (*Client, error) {
 	config.Logger = cmp.Or(config.Logger, defaults.Logger)
 	shared := &connection{endpoints: newEndpoints(config.Endpoints)}
 	if config.RoundTripper == nil {
-		config.RoundTripper = newTransport(config.RootCAs)
+		config.RoundTripper = newTransport(config)
 		shared.names = namesOf(shared.endpoints.all, config)
 	}
 	shared.config = config
@@ -139,12 +139,16 @@ func (c *Client) Close() error {
 	return nil
 }
 
-func newTransport(roots *x509.CertPool) *http.Transport {
+func newTransport(config Config) *http.Transport {
+	handshakeTimeout := 5 * time.Second
+	if len(config.Endpoints) == 1 { // in a crowd, giving up would only lose the place in the line
+		handshakeTimeout = max(handshakeTimeout, config.Timeout)
+	}
 	return &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
 		DialContext:            machines.Dial,
-		TLSClientConfig:        &tls.Config{RootCAs: roots},
-		TLSHandshakeTimeout:    5 * time.Second,
+		TLSClientConfig:        &tls.Config{RootCAs: config.RootCAs},
+		TLSHandshakeTimeout:    handshakeTimeout,
 		MaxIdleConns:           0,    // no limit in all: idle connections are few unless operations are many
 		MaxIdleConnsPerHost:    4096, // as many as a front end serves at once
 		IdleConnTimeout:        time.Minute,

@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/tls"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -145,4 +146,24 @@ func TestRedirectWithCertificateFiles(t *testing.T) {
 	if status != statusFailed || !strings.Contains(stderr, plain) || !strings.Contains(stderr, "another program has the port") {
 		t.Errorf("a taken port: status %d, said %q", status, stderr)
 	}
+}
+
+func TestConnectionsWithoutAHandshake(t *testing.T) {
+	dir := t.TempDir()
+	makeAll(t, dir, dir)
+	address := startFrontEnd(t, "--pki-dir", dir, "--no-authentication",
+		"--tls-cert", filepath.Join(dir, "n1.crt"), "--tls-key", filepath.Join(dir, "n1.key"))
+	if status, body, _ := ask(t, "http://"+address+"/livez", ""); status != http.StatusBadRequest {
+		t.Errorf("plain HTTP gets %d %s", status, body)
+	}
+
+	silent, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	await(t, "the silent connection is counted", func() bool {
+		_, metrics, _ := ask(t, "https://"+address+"/metrics", "")
+		return strings.Contains(metrics, `dems_frontend_connections_turned_away_total{reason="too_slow"} 1`)
+	})
 }

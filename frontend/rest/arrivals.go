@@ -33,7 +33,7 @@ func newArrivals(config Config, inFlight func() float64) *arrivals {
 	row := admission.Limits[admission.Handshakes]
 	turns := &handshakes.Turns{
 		Size: row.All, Patience: row.Patience,
-		HasIdled: new(handshakes.Processors).HasIdled, IsBacklogged: func() bool { return inFlight() >= backlog },
+		Load: new(handshakes.Processors).Load, IsBacklogged: func() bool { return inFlight() >= backlog },
 	}
 
 	with := promauto.With(config.Registry)
@@ -73,6 +73,6 @@ func (h *Handler) ListenTLS(server *http.Server, inner net.Listener, config *tls
 	}
 	return handshakes.Listen(inner, handshakes.Config{
 		TLS: config, Turns: h.arrivals.turns, Timeout: headerTimeout, Note: server.ConnState,
-		NoTurn: h.arrivals.noTurn, TooSlow: h.arrivals.tooSlow,
+		NoTurn: h.arrivals.noTurn, TooSlow: h.arrivals.tooSlow, Logger: h.config.Logger,
 	})
 }

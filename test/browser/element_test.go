@@ -129,4 +129,9 @@ func testElementProblems(_ *testing.T, p *consoleProxy) {
 	p.put(concert, eventFields{"plan": "TOR:main"})
 	p.admitStrangers(open)
 	w.hallSays("hall", "Pick your places")
+
+	p.delay("/") // a request that is never answered
+	w.hallSays("hall", "does not answer")
+	p.admitStrangers(open)
+	w.hallSays("hall", "Pick your places")
 }

@@ -12,9 +12,11 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,6 +35,7 @@ type Config struct {
 	Note func(net.Conn, http.ConnState)
 	// NoTurn and TooSlow are called for each connection that is closed for that reason.
 	NoTurn, TooSlow func()
+	Logger          *slog.Logger
 }
 
 var errNoTurn = errors.New("no turn for a handshake")
@@ -119,9 +122,7 @@ func (l *listener) admit(conn *tls.Conn) {
 	a := &arrival{conn: conn}
 	defer func() { l.config.Turns.end(a.turn) }()
 
-	l.startTimeout(conn)
-	err := conn.HandshakeContext(context.WithValue(l.open, arrivalKey{}, a))
-
+	err := l.shake(a)
 	_, isNoTLS := errors.AsType[tls.RecordHeaderError](err) // the server tells a client that speaks plain HTTP
 	switch {
 	case err == nil, isNoTLS:
@@ -134,8 +135,21 @@ func (l *listener) admit(conn *tls.Conn) {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		l.config.TooSlow()
 	}
+	l.config.Logger.Debug("a TLS handshake has failed", "address", conn.RemoteAddr(), "error", err)
 	_ = conn.NetConn().Close() // it may be closed already
 	l.config.Note(conn, http.StateClosed)
+}
+
+// shake does the handshake. As in net/http, a panic ends only its connection.
+func (l *listener) shake(a *arrival) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			l.config.Logger.Error("a TLS handshake has met a bug", "panic", cause, "stack", string(debug.Stack()))
+			err = errors.New("it has met a bug")
+		}
+	}()
+	l.startTimeout(a.conn)
+	return a.conn.HandshakeContext(context.WithValue(l.open, arrivalKey{}, a))
 }
 
 // awaitTurn is a tls.Config.GetConfigForClient. That is called with a whole ClientHello, before any costly work. So a

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"log/slog"
 	"net"
 	"net/http"
 	"slices"
@@ -39,7 +40,7 @@ type lab struct {
 	noTurn, tooSlow atomic.Int32
 }
 
-func startLab(t *testing.T, isIdle, isBacklogged bool) *lab {
+func startLab(t *testing.T, load Load, isBacklogged bool) *lab {
 	public, key, _ := ed25519.GenerateKey(nil)
 	certificate, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, public, key)
 	if err != nil {
@@ -48,12 +49,12 @@ func startLab(t *testing.T, isIdle, isBacklogged bool) *lab {
 
 	l := &lab{pipes: pipes{arriving: make(chan net.Conn)}, turns: &Turns{
 		Size: 2, Patience: 900 * time.Millisecond,
-		HasIdled: func() bool { return isIdle }, IsBacklogged: func() bool { return isBacklogged },
+		Load: func() Load { return load }, IsBacklogged: func() bool { return isBacklogged },
 	}}
 	listener := Listen(l.pipes, Config{
 		TLS:   &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}},
 		Turns: l.turns, Timeout: testTimeout, Note: func(net.Conn, http.ConnState) {},
-		NoTurn: func() { l.noTurn.Add(1) }, TooSlow: func() { l.tooSlow.Add(1) },
+		NoTurn: func() { l.noTurn.Add(1) }, TooSlow: func() { l.tooSlow.Add(1) }, Logger: slog.New(slog.DiscardHandler),
 	})
 	t.Cleanup(func() { _ = listener.Close() })
 	go func() {
@@ -98,7 +99,7 @@ func (l *lab) waits(clients int) []int64 {
 // The later ones wait for longer than any timeout of a slow client.
 func TestArrivalsAreServedInTurnBehindRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, true, true)
+		l := startLab(t, Idle, true)
 		got := l.waits(11)
 		synctest.Wait()
 		if want := []int64{0, 0, 200, 200, 400, 400, 600, 600, 800, 800, -1}; !slices.Equal(got, want) {
@@ -112,7 +113,7 @@ func TestArrivalsAreServedInTurnBehindRequests(t *testing.T) {
 
 func TestSilentClientsHaveNoTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, false, false)
+		l := startLab(t, Busy, false)
 		for range 10 {
 			l.connect()
 			_, _ = l.connect().Write([]byte{22, 3, 1, 1, 0, 1}) // the beginning of a ClientHello
@@ -129,10 +130,10 @@ func TestSilentClientsHaveNoTurn(t *testing.T) {
 }
 
 func TestStalledClientsLoseTheirTurns(t *testing.T) {
-	for isIdle, want := range map[bool]time.Duration{true: lookInterval, false: longestTurn} {
+	for load, want := range map[Load]time.Duration{Idle: lookInterval, Busy: busyTurn, Behind: crowdFactor * testTimeout} {
 		synctest.Test(t, func(t *testing.T) {
-			l := startLab(t, isIdle, false)
-			for range 3 { // a crowd, so that no timeout comes first
+			l := startLab(t, load, false)
+			for range 3 { // a crowd, which has the longer timeout
 				l.connect()
 			}
 			for range l.turns.Size {
@@ -140,7 +141,7 @@ func TestStalledClientsLoseTheirTurns(t *testing.T) {
 			}
 			synctest.Wait()
 			if got := l.waits(3); slices.Min(got) != want.Milliseconds() || slices.Max(got) != want.Milliseconds() {
-				t.Errorf("idle %v: waited %v, want %v", isIdle, got, want)
+				t.Errorf("load %v: waited %v, want %v", load, got, want)
 			}
 		})
 	}

@@ -10,8 +10,11 @@ import (
 const (
 	// lookInterval is how often turns are taken back while connections wait.
 	lookInterval = 10 * time.Millisecond
-	// longestTurn bounds a turn on a busy machine. So some connections get in whatever else goes on.
-	longestTurn = 200 * time.Millisecond
+	// busyTurn bounds a turn on a busy machine. So some connections get in whatever else goes on.
+	busyTurn = 200 * time.Millisecond
+	// overrunTurn replaces it while the process is behind, as during a garbage collection. The client is not to blame then,
+	// and more handshakes would make it worse.
+	overrunTurn = time.Second
 )
 
 // Turns bounds the handshakes that advance at once. It is safe for concurrent use.
@@ -22,9 +25,9 @@ const (
 type Turns struct {
 	Size     int
 	Patience time.Duration // how long a connection waits
-	// HasIdled reports whether processors have had nothing to do since the call before.
-	HasIdled func() bool
-	// IsBacklogged reports whether requests pile up. Then each turn lasts for longestTurn.
+	// Load returns that since the call before.
+	Load func() Load
+	// IsBacklogged reports whether requests pile up. Then each turn lasts for busyTurn.
 	IsBacklogged func() bool
 
 	mu        sync.Mutex
@@ -91,9 +94,13 @@ func (t *Turns) grantLocked() {
 
 // look takes turns back, and refuses the connections that have waited for too long.
 func (t *Turns) look() {
-	limit := longestTurn
-	if t.HasIdled() && !t.IsBacklogged() {
+	limit := busyTurn
+	switch load := t.Load(); {
+	case t.IsBacklogged():
+	case load == Idle:
 		limit = 0
+	case load == Behind:
+		limit = overrunTurn
 	}
 
 	t.mu.Lock()

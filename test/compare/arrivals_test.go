@@ -1,0 +1,20 @@
+package main
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+func TestEveryArrivalGetsASeat(t *testing.T) {
+	if _, err := exec.LookPath("nginx"); err != nil {
+		t.Skip("it needs Debian's package nginx-light")
+	}
+	var table, log strings.Builder
+	err := run(t.Context(), []string{"-arrivals", "300", "-silent", "100", "-rounds", "1", "-dir", t.TempDir()}, nil, &table, &log)
+	for _, row := range []figure{unseated, interruptions} {
+		if err != nil || !strings.Contains(table.String(), string(row)+" | 0 (0) | 0 (0) | 0 (0) |") {
+			t.Fatalf("%v\n%s\n%s", err, &table, &log)
+		}
+	}
+}
