@@ -83,6 +83,8 @@ type EventBody struct {
 	CheckedIn  uint32      `json:"checkedIn"`
 	ByCategory *ByCategory `json:"byCategory,omitzero"`
 	Inside     uint32      `json:"inside"` // checked in, and not checked out since
+
+	CapacityFollows bool `json:"capacityFollows,omitzero"` // the plan and the categories; else it is stated
 }
 
 // Key returns what identifies the event.
@@ -115,7 +117,8 @@ func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
 	list := make([]TicketBody, len(tickets))
 	var places []string
 	for i, t := range tickets {
-		t.Event = EventKey{}
+		b.Split = b.Split || t.Split
+		t.Event, t.Split = EventKey{}, false
 		list[i] = t.Body()
 		if t.Place != "" {
 			places = append(places, t.Place)
@@ -308,7 +311,7 @@ func (e *EventView) body() EventBody {
 		ID: e.Key.ID, Type: e.Key.Type, TypeName: e.Key.TypeName, City: e.Key.ID.City,
 		Capacity: e.Capacity, Booked: e.Booked, Available: e.Available(),
 		Held: e.Held, Waiting: e.Waiting, Revision: e.Revision, CheckedIn: e.CheckedIn, ByCategory: e.ByCategory,
-		Inside: e.CheckedIn - e.Outside,
+		Inside: e.CheckedIn - e.Outside, CapacityFollows: e.CapacityFollows,
 	}
 	if e.Details != nil {
 		body.Details = *e.Details

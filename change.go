@@ -57,10 +57,11 @@ type changeMember struct {
 
 // members returns what a change shows beside its command, in the order of its JSON. Front ends write a change by this
 // table, and the client reads it so.
-func (c *Change) members() [21]changeMember {
+func (c *Change) members() [22]changeMember {
 	isRemoval, isTakeover := c.Op == RemoveEvent, c.Op == PutOrder && len(c.Orders) > 1
 	return [...]changeMember{
 		{"split", &c.Split, c.Split},
+		{"capacityFollows", &c.CapacityFollows, c.CapacityFollows},
 		{"outcome", &c.Outcome, c.Outcome != NoOutcome},
 		{"revision", &c.Revision, c.Revision != 0},
 		{"position", &c.Position, c.Position != 0},
@@ -166,7 +167,7 @@ func (c *Change) showExchange(seen *Change, customer UserID) {
 	if t := c.Exchanged; t.Customer == customer {
 		seen.By, seen.Customer, seen.Event, seen.CheckedIn = c.By, customer, c.Event, t.CheckedIn
 		seen.Party = Party{Seats: 1, Category: c.Category, OrderID: t.OrderID, Ticket: t.Number, Places: c.FormerPlaces}
-		seen.Place, seen.Exchange, seen.FormerPlaces = t.Place, true, c.Places
+		seen.Place, seen.Exchange, seen.FormerPlaces, seen.Split = t.Place, true, c.Places, t.Split
 	}
 }
 

@@ -95,6 +95,7 @@ func (l *ExportLine) AppendJSON(dst []byte) []byte {
 
 func (e *EventView) appendExported(dst []byte) []byte {
 	dst = appendNumberMember(dst, "capacity", uint64(e.Capacity))
+	dst = appendIf(dst, e.CapacityFollows, `,"capacityFollows":true`)
 	if e.Details != nil {
 		command := Command{Patch: NewPatch(*e.Details)}
 		dst = command.AppendMembers(dst, allDetails)

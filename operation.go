@@ -135,6 +135,10 @@ type Command struct {
 	Place     string    `json:"place,omitzero"`     // reseatTicket
 	Exchange  bool      `json:"exchange,omitzero"`  // reseatTicket: the ticket that has the place gets the former one
 	FromOrder *OrderKey `json:"fromOrder,omitzero"` // putOrder: the held order that it takes over. It is never changed
+
+	// CapacityFollows is the capacity null of addEvent, with Capacity 0: from now on the capacity follows the plan and
+	// the categories. In a Change it says that the Capacity does so.
+	CapacityFollows bool `json:"capacityFollows,omitzero"`
 }
 
 // Extensions returns the details, the preconditions and the other parameters that the command uses and
@@ -170,6 +174,9 @@ func (c *Command) Extensions() ParameterSet {
 	}
 	if c.Apart {
 		set = set.With(ParamApart)
+	}
+	if c.CapacityFollows {
+		set = set.With(ParamCapacity)
 	}
 	if c.FromOrder != nil {
 		set = set.With(ParamFromOrder)
@@ -240,7 +247,7 @@ func (c *Command) Advice(code Code) string {
 		return "Only shops and managers take over an order with fromOrder."
 	case c.Op.description().advice[code] != "":
 		return c.Op.description().advice[code]
-	case code == InvalidCapacity && c.Patch != nil && c.Capacity == 0:
+	case code == InvalidCapacity && (c.keepsCapacity() || c.CapacityFollows):
 		return "The event does not exist yet, so it needs a capacity from 1 to 1000000."
 	case code == MalformedRequest && c.Op == AddEvent && c.Event.ID.IsOwn():
 		return c.Patch.adviceForOwnEvent()
@@ -279,7 +286,7 @@ type Request struct {
 	EventID, EventType       string
 	NewEventID, NewEventType string
 	OldEventID, OldEventType string
-	Capacity                 string // as a JSON number
+	Capacity                 string // as a JSON number, or null
 	Bookings                 string
 	City, From, Until        string
 	Available, Limit, After  string

@@ -128,7 +128,7 @@ var parameters = withDetails(parameterTable{
 	ParamNewEventType: {name: "newEventType", code: InvalidEventType},
 	ParamOldEventID:   {name: "oldEventID", code: InvalidEventID},
 	ParamOldEventType: {name: "oldEventType", code: InvalidEventType},
-	ParamCapacity:     {name: "capacity", json: asNumber, max: MaxCapacity, code: InvalidCapacity},
+	ParamCapacity:     {name: "capacity", json: asNumber, max: MaxCapacity, code: InvalidCapacity, extends: feature.StatedCapacity},
 	ParamBookings:     {name: "bookings", advice: "bookings is rebook, cancel or refuse."},
 	ParamLimit:        {name: "limit", json: asNumber, fallback: strconv.Itoa(DefaultPage), advice: wrongLimit},
 	ParamAfter:        {name: "after", advice: wrongAfter},

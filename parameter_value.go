@@ -22,6 +22,9 @@ func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 	}
 
 	switch p {
+	case ParamCapacity:
+		c.CapacityFollows = text == "null"
+		ok = c.CapacityFollows || parameters[p].parse(field, text)
 	case ParamBookings:
 		c.Bookings, ok = ParseBookingPolicy(text)
 	case ParamLimit:
@@ -123,6 +126,9 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 
 	switch p {
 	case ParamCapacity:
+		if command.CapacityFollows {
+			return command.Capacity == 0
+		}
 		if command.Capacity == 0 {
 			return command.keepsCapacity()
 		}
@@ -245,6 +251,9 @@ func (c *Command) plan() Plan {
 func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 	switch p {
 	case ParamCapacity:
+		if c.CapacityFollows && c.Capacity == 0 {
+			return append(dst, "null"...)
+		}
 		if !c.keepsCapacity() {
 			return strconv.AppendUint(dst, uint64(c.Capacity), 10)
 		}

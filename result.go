@@ -68,6 +68,8 @@ type EventView struct {
 
 	Outside  uint32 `json:"outside,omitzero"`  // of those that are checked in: checked out since
 	Withheld uint32 `json:"withheld,omitzero"` // seats of the capacity that are blocked, or that its plan lacks
+
+	CapacityFollows bool `json:"capacityFollows,omitzero"` // the plan and the categories; else it is stated
 }
 
 // Available returns the number of free seats.

@@ -22,6 +22,8 @@ type Ticket struct {
 	Outside   bool      `json:"outside,omitzero"`   // it has been checked out since
 
 	Place string `json:"place,omitzero"` // if the seat is numbered
+	// Split says that the places of its party are not all neighbours. Schedules, bookings and a change of its place have it.
+	Split bool `json:"split,omitzero"`
 }
 
 // TicketCode is the secret that lets the holder of a ticket in. It belongs in no log. The zero TicketCode
@@ -102,6 +104,7 @@ type TicketBody struct {
 	Place     string     `json:"place,omitzero"`
 
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"` // reseatTicket: the one that it has left
+	Split        bool      `json:"split,omitzero"`        // its party is, after that
 }
 
 // Body returns the ticket as clients see it.
@@ -109,7 +112,7 @@ func (t *Ticket) Body() TicketBody {
 	return TicketBody{
 		Number: t.Number, Code: t.Code, Customer: t.Customer, ID: t.Event.ID, Type: t.Event.Type,
 		TypeName: t.Event.TypeName, Category: t.Category, OrderID: t.OrderID, CheckedIn: t.CheckedIn, By: t.By,
-		Outside: t.Outside, Place: t.Place,
+		Outside: t.Outside, Place: t.Place, Split: t.Split,
 	}
 }
 
@@ -139,5 +142,5 @@ func (t *Ticket) appendMembers(dst []byte) []byte {
 	if t.Place != "" {
 		dst = appendPlace(appendMemberName(dst, "place"), t.Place)
 	}
-	return dst
+	return appendSplit(dst, t.Split)
 }

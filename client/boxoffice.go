@@ -6,6 +6,11 @@ import (
 	"dems"
 )
 
+// FollowCapacity lets the capacity of an event follow its plan and its categories, until a request states one again.
+func (c *Client) FollowCapacity(ctx context.Context, event dems.EventKey) (*Result, error) {
+	return c.Do(ctx, dems.Command{Op: dems.AddEvent, Event: event, CapacityFollows: true})
+}
+
 // PutEvent makes or changes an event, if it meets the condition. A capacity of 0 keeps that of an
 // event that exists, and so does a nil patch with the details; dems.NewPatch makes one. To keep a
 // colleague's change from being overwritten, give the Revision that was read as the condition.

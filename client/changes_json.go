@@ -327,6 +327,7 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 		Tickets   []ticketBody `json:"tickets"`
 		CheckedIn uint32       `json:"checkedIn"`
 		Outside   uint32       `json:"outside"`
+		Follows   bool         `json:"capacityFollows"`
 
 		Other otherMembers `json:",embed"`
 	}
@@ -352,6 +353,7 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 		Event: dems.EventView{
 			Key: body.Type.key(body.ID), Capacity: body.Capacity, Booked: body.Booked, Held: body.Held,
 			Waiting: body.Waiting, Revision: body.Revision, CheckedIn: body.CheckedIn, Outside: body.Outside,
+			CapacityFollows: body.Follows,
 		},
 	}
 	if body.OrderID != "" { // the revision is the order's

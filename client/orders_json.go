@@ -69,13 +69,14 @@ type ticketBody struct {
 	Customer  dems.UserID    `json:"customerID"`
 	OrderID   string         `json:"orderID"`
 	Former    dems.PlaceList `json:"formerPlaces"` // follows from the change
+	Split     bool           `json:"split"`
 	leaf
 }
 
 func (b *ticketBody) ticket() dems.Ticket {
 	return dems.Ticket{
 		Number: b.Number, CheckedIn: b.CheckedIn, Outside: b.Outside, Place: b.Place,
-		Customer: b.Customer, OrderID: b.OrderID,
+		Customer: b.Customer, OrderID: b.OrderID, Split: b.Split,
 	}
 }
 

@@ -31,6 +31,8 @@ func CommandFields(c *Codec, command *dems.Command) {
 	}
 	if first&extendedOp != 0 {
 		extensionFields(c, command)
+	} else {
+		c.Check(!command.CapacityFollows, "an extension that is not announced")
 	}
 }
 
@@ -47,6 +49,10 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	case *int:
 		Integer(c, value, largest(p))
 	case *uint32:
+		if p == dems.ParamCapacity {
+			CapacityFields(c, value, &command.CapacityFollows)
+			return
+		}
 		Integer(c, value, largest(p))
 	case *uint64:
 		if isExtension := p == dems.ParamTicket && command.Op == dems.CheckIn; !isExtension {
@@ -71,11 +77,17 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	}
 }
 
+// CapacityFields are a capacity, and whether it follows. One that does not has the bytes of level 1.
+func CapacityFields(c *Codec, capacity *uint32, follows *bool) {
+	if markFields(c, splitMark, *follows) && c.reading {
+		*follows = true
+	}
+	Integer(c, capacity, dems.MaxCapacity)
+}
+
 // largest returns the limit of a number in the stored format. Cities.Check may have a lower one.
 func largest(p dems.Parameter) int {
 	switch p {
-	case dems.ParamCapacity:
-		return dems.MaxCapacity
 	case dems.ParamLimit:
 		return dems.MaxPage
 	case dems.ParamSeconds, dems.ParamHoldSeconds:

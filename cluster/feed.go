@@ -185,7 +185,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 		change.Title, change.Date = result.Event.Body().Title, result.Event.Place().Date
 	case result.Outcome == dems.Created || result.Outcome == dems.Updated:
 		change.Capacity, change.Revision = result.Event.Capacity, result.Event.Revision
-		change.Patch = f.patch()
+		change.Patch, change.CapacityFollows = f.patch(), result.Event.CapacityFollows
 	case op == dems.CancelEvent:
 		change.Event = result.Booking
 	case op == dems.HoldSeat && len(result.Holds) > 0:
@@ -239,7 +239,7 @@ func (f *Fact) party() dems.Party {
 		ticket := &result.Tickets[0]
 		return dems.Party{
 			Seats: 1, Category: ticket.Category, OrderID: ticket.OrderID, Ticket: ticket.Number,
-			Places: dems.PlaceList(ticket.Place),
+			Places: dems.PlaceList(ticket.Place), Split: ticket.Split,
 		}
 	case len(result.Holds) > 0:
 		return result.Holds[0].Party

@@ -22,8 +22,8 @@ func byteAndPartyFields[T ~uint8](c *Codec, value *T, party *dems.Party) {
 	}
 }
 
-// splitMark announces what level 5 adds to a party or an item. It stands where a number would, and is a longer form of
-// 0 than any encoder writes.
+// splitMark announces what level 5 adds to a party or an item, and level 6 to a ticket or a capacity. It stands where
+// a number would, and is a longer form of 0 than any encoder writes.
 var splitMark = []byte{0x80, 0x00}
 
 // partyFields are those of a party that is not zero.
@@ -134,6 +134,9 @@ func ticketFields(c *Codec, t *dems.Ticket) {
 		flags = ticketFlags(t)
 	}
 
+	if markFields(c, splitMark, t.Split) && c.reading {
+		t.Split = true
+	}
 	c.Uint(&t.Number)
 	Byte(c, &flags)
 

@@ -231,7 +231,7 @@ func pointee[T any](c *Codec, field **T) *T {
 
 func viewFields(c *Codec, e *dems.EventView, flags uint64) {
 	c.Event(&e.Key)
-	Integer(c, &e.Capacity, dems.MaxCapacity)
+	CapacityFields(c, &e.Capacity, &e.CapacityFollows)
 	Integer(c, &e.Booked, int(e.Capacity))
 
 	if flags&hasExtendedViews != 0 {

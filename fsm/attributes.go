@@ -13,6 +13,7 @@ import (
 // for a field that one of its functions leaves out.
 type attributes struct {
 	capacity uint32   // seats
+	follows  bool     // the capacity follows the plan and the categories; else it is stated
 	revision uint64   // 0 at level 1
 	details  *details // nil if none is set
 }
@@ -64,8 +65,9 @@ func (a *attributes) values() dems.Details {
 // zero attributes.
 func (a attributes) with(command *dems.Command) attributes {
 	if command.Capacity != 0 {
-		a.capacity = command.Capacity
+		a.capacity, a.follows = command.Capacity, false
 	}
+	a.follows = a.follows || command.CapacityFollows
 	if command.Patch != nil {
 		values := command.Patch.Apply(a.values())
 		if !command.Event.ID.IsOwn() {
@@ -195,7 +197,7 @@ func (e *event) edges() (edges []timer) {
 
 // attributeFields are the attributes of level 1, as snapshots have them.
 func attributeFields(c *cluster.Codec, a *attributes) {
-	cluster.Integer(c, &a.capacity, dems.MaxCapacity)
+	cluster.CapacityFields(c, &a.capacity, &a.follows)
 }
 
 // revisionFields are the attributes that level 2 adds.
@@ -211,6 +213,9 @@ func revisionFields(c *cluster.Codec, a *attributes) {
 // hash covers all of the event but its details and the elements of its lists.
 func (e *event) hash() hash {
 	seats := uint64(e.capacity)<<32 | uint64(e.booked())
+	if e.follows {
+		seats |= 1 << 63
+	}
 	if e.revision == 0 {
 		return hashOf(eventSeed, e.tag, seats, e.version)
 	}
@@ -234,7 +239,7 @@ func (e *event) view() dems.EventView {
 	view := dems.EventView{
 		Key: e.key, Capacity: e.capacity, Booked: e.booked(), Held: e.held(), Waiting: e.waiting(),
 		Revision: e.revision, Details: e.shown(), CheckedIn: uint32(e.checkIns.Len()), ByCategory: e.byCategory(),
-		Outside: e.outside,
+		Outside: e.outside, CapacityFollows: e.follows,
 	}
 	if e.house != nil {
 		view.Withheld = e.free() - e.available()

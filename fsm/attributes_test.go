@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"dems"
+	"dems/cluster"
 	"dems/test/draw"
 )
 
@@ -13,7 +14,9 @@ import (
 func TestAttributes(t *testing.T) {
 	h, command := boxOfficeHarness(t), draw.Example(t, dems.AddEvent)
 	command.Patch = dems.NewPatch(dems.Details{Title: "Jazz"})
+	h.raiseTo(cluster.MaxLevel, 1)
 	h.want(dems.OK, command)
+	h.want(dems.OK, dems.Command{Op: dems.AddEvent, By: command.By, Event: command.Event, CapacityFollows: true})
 	_, added := h.machine.find(command.Event)
 
 	// A change after a snapshot works on a copy of the event.

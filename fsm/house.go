@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"dems"
 	"dems/fsm/internal/packed"
 	"dems/internal/feature"
@@ -124,7 +126,25 @@ func (s *state) splitVersion(e *event, seats uint32, places dems.PlaceList) uint
 	if seats < 2 || places == "" || !s.ushers() {
 		return 0
 	}
+	if feature.Has(s.Level(), feature.SplitParties) {
+		return e.captioned
+	}
 	return e.version
+}
+
+// markSplit notes on some tickets of a customer at e whether their parties are split.
+func (s *state) markSplit(c *customer, e *event, tickets []dems.Ticket) {
+	if e.house == nil || !feature.Has(s.Level(), feature.SplitParties) {
+		return
+	}
+
+	for _, l := range c.bookedLots(e) {
+		if places := l.places(); len(places) > 1 && !e.plan().layout.SideBySide(places) {
+			for i := range tickets {
+				tickets[i].Split = tickets[i].Split || slices.Contains(l.tickets, tickets[i].Number)
+			}
+		}
+	}
 }
 
 func ticketPlaceHash(e *event, number uint64, place seating.Place) hash {

@@ -5,13 +5,14 @@ import (
 	"strconv"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/seating"
 )
 
 // This file has what addEvent does about plans and blocked places.
 
-// planFor returns the plan that an event's next attributes name, or nil. It completes them with the categories and the
-// capacity that follow from the plan.
+// planFor returns the plan that an event's next attributes name, or nil. It completes them with the categories
+// that follow from the plan.
 func (s *state) planFor(command *dems.Command, former *event, next *attributes) (*plan, dems.Code) {
 	values, patch := next.values(), command.Patch
 	p := s.findPlan(values.Plan)
@@ -35,21 +36,7 @@ func (s *state) planFor(command *dems.Command, former *event, next *attributes) 
 		values.Blocked = ""
 	}
 	next.details = newDetails(values)
-
-	if p != nil && command.Capacity == 0 && s.followsPlan(former, patch) {
-		next.capacity = p.layout.SeatsWithin(values.Categories.All())
-	}
 	return p, dems.OK
-}
-
-// followsPlan reports whether the capacity of an event becomes the sum of its seats. One that was set apart from the sum
-// stays until a request names a plan. From level 5 on, one below the sum is a limit, and stays even then.
-func (s *state) followsPlan(former *event, patch *dems.Patch) bool {
-	layout, categories := former.plan().layoutOrNil(), former.categories().All()
-	if !patch.Changes(dems.ParamPlan) {
-		return former.capacity == layout.SeatsWithin(categories)
-	}
-	return !s.ushers() || former.capacity >= layout.SeatsWith(categories)
 }
 
 // withCategoriesOf returns some categories with those of a plan, and without those of the plan that it replaces. Both
@@ -177,6 +164,9 @@ func (m *Machine) setHouse(state *cityState, e *event, next *house) {
 
 	if next != e.house {
 		m.planChanges++
+		if feature.Has(m.Level(), feature.SplitParties) {
+			e.captioned = m.index
+		}
 	}
 	state.sum.removeSum(e.placesSum(nil))
 	e.house = next

@@ -28,7 +28,7 @@ const usualAnswerBytes = 64
 //   - a read of level 2: at least the raise
 //   - a read of level 3: at least the last change of the catalogue, which begins with the raise
 //   - a read that shows tickets or parties: at least the last change of the keys of codes, which begin with
-//     the raise to level 3 and are touched by those to levels 4 and 5
+//     the raise to level 3 and are touched by those to levels 4 to 6
 //
 // Answers with equal versions are equal, because whatever changes an answer raises its version.
 //
@@ -101,17 +101,27 @@ func (m *Machine) read(command *dems.Command, result *dems.Result) uint64 {
 	case dems.GetOrder:
 		return max(m.readOrder(command, result), m.codes.version)
 	case dems.GetBooking:
-		c := m.customer(command.Customer)
-		e, code := m.findBooked(c, command.Event)
-		if result.Code = code; code == dems.OK {
-			result.Booking, result.Customer, result.Tickets = e.key, command.Customer, m.shownTickets(c, e)
-		}
-		return max(m.customerVersion(command.Customer, c), m.codes.version)
+		return max(m.readBooking(command, result), m.codes.version)
 	case dems.GetEvent, dems.ListBookings, dems.ListWaitlist, dems.PreviewRemoval:
 		return m.readEvent(command, result)
 	}
 	result.Code = dems.MalformedRequest
 	return 0
+}
+
+func (m *Machine) readBooking(command *dems.Command, result *dems.Result) uint64 {
+	c := m.customer(command.Customer)
+	version := m.customerVersion(command.Customer, c)
+	e, code := m.findBooked(c, command.Event)
+	if result.Code = code; code != dems.OK {
+		return version
+	}
+
+	result.Booking, result.Customer, result.Tickets = e.key, command.Customer, m.shownTickets(c, e)
+	if feature.Has(m.Level(), feature.SplitParties) {
+		version = max(version, e.captioned)
+	}
+	return version
 }
 
 func (m *Machine) readEvent(command *dems.Command, result *dems.Result) uint64 {

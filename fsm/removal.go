@@ -131,7 +131,11 @@ func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *
 	if lots > m.limits.removedLots {
 		return removal{}, dems.HasBookings
 	}
-	plan.moves = m.chooseTargets(plan.booked, later)
+	plan.moves = make([]move, len(plan.booked))
+	m.chooseTargets(plan.booked, plan.moves, later)
+	if len(later.carts) > 0 && feature.Has(m.Level(), feature.SecondTry) { // their seats may take those who were cancelled
+		m.chooseTargets(plan.booked, plan.moves, later)
+	}
 	plan.held = append(plan.held, later.carts...)
 	plan.choosePlaces(m.ushers())
 	affected, released := m.affected(&plan), m.released(&plan, removed)
@@ -172,13 +176,16 @@ func (s *state) heldWith(e *event) (lots []lot) {
 	return lots
 }
 
-// chooseTargets returns the target of each lot. A customer's seats move together, when the turn of the
-// oldest comes.
-func (s *state) chooseTargets(lots []lot, later *targets) []move {
-	chosen := make([]move, len(lots))
+// chooseTargets fills in the move of each lot that has no target yet. A customer's seats move together, when the turn of
+// the oldest comes. A lot that is cancelled again keeps its first cause.
+func (s *state) chooseTargets(lots []lot, chosen []move, later *targets) {
 	var together packed.Map[move] // by customer, for those with several lots
 
 	for i := range lots {
+		if chosen[i].target != nil {
+			continue
+		}
+
 		c := s.customers.at(s.customerOf(lots[i].seat))
 		target, isChosen := together.Get(uint64(c.number))
 
@@ -190,9 +197,10 @@ func (s *state) chooseTargets(lots []lot, later *targets) []move {
 			target = later.take(c, c.bookedLots(lots[i].event))
 			together.Set(uint64(c.number), target)
 		}
-		chosen[i] = target
+		if target.target != nil || chosen[i].cause == "" {
+			chosen[i] = target
+		}
 	}
-	return chosen
 }
 
 func (s *state) affected(plan *removal) []dems.Affected {

@@ -83,6 +83,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 	next := former.with(command)
 	plan, code := m.planFor(command, former, &next)
 	if code == dems.OK {
+		m.settleCapacity(command, former, plan, &next)
 		code = next.check(command.Event.ID)
 	}
 	if code != dems.OK {

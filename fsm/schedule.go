@@ -125,6 +125,7 @@ func (s *state) shownTickets(c *customer, events ...*event) (tickets []dems.Tick
 	tickets = slices.Grow(tickets, len(events))
 	var numbers [dems.MaxSeats]uint64
 	for _, e := range events {
+		first := len(tickets)
 		for _, number := range c.ticketsIn(numbers[:], e) {
 			booking, _ := e.bookings.Get(number)
 			party := s.party(e, booking, 1)
@@ -133,6 +134,7 @@ func (s *state) shownTickets(c *customer, events ...*event) (tickets []dems.Tick
 			ticket.Place = e.placeName(number)
 			tickets = append(tickets, ticket)
 		}
+		s.markSplit(c, e, tickets[first:])
 	}
 
 	s.codes.fillIn(tickets)

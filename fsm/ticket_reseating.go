@@ -71,6 +71,7 @@ func (m *Machine) reviseReseated(lots []lot) (tickets []dems.Ticket) {
 		var shown dems.Result
 		l.event = m.current(l.event)
 		m.showTicket(&shown, &l)
+		m.markSplit(m.customers.at(m.customerOf(l.seat)), l.event, shown.Tickets)
 		tickets = append(tickets, shown.Tickets...)
 	}
 	return tickets

@@ -160,7 +160,7 @@ func (m *Machine) beginFeatures(from, to cluster.Level, raise *cluster.Change) {
 	if feature.Begins(from, to, feature.Tickets) {
 		m.beginTickets(raise)
 	}
-	if feature.Begins(from, to, feature.Ushering) {
+	if feature.Begins(from, to, feature.Ushering) || feature.Begins(from, to, feature.SplitParties) {
 		m.touchCodes()
 	}
 }

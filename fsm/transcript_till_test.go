@@ -123,6 +123,7 @@ func (s *transcript) answerText(r dems.Result) string {
 	if event := r.Event.Body(); event.Plan != "" && r.Outcome == dems.Updated {
 		say(true, strings.TrimSpace(fmt.Sprint(event.Available, " of ", event.Capacity, " available ", event.Categories)))
 	}
+	say(r.Event.CapacityFollows, "follows")
 	say(r.FormerPlaces != "", "from ", r.FormerPlaces)
 	say(r.Party.Seats > 0, s.partyText(r.Booking, r.Party))
 	say(r.Party.Seats == 0 && r.Party.Places != "", r.Party.Places)
@@ -136,6 +137,7 @@ func (s *transcript) answerText(r dems.Result) string {
 	for _, t := range r.Tickets {
 		say(true, s.ticketsText([]dems.Ticket{t}), " of ", t.Customer.Name, strings.TrimSuffix(" in order "+t.OrderID, " in order "),
 			placesText(dems.PlaceList(t.Place)))
+		say(t.Split, "split")
 	}
 	return strings.Join(words, ", ")
 }

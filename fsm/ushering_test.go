@@ -13,12 +13,12 @@ import (
 )
 
 // TestUsheringAgainstModel is TestPlacesAgainstModel for clusters that are raised from level 4 to 5 with their places.
-// It also checks the promises of level 5 on exports and changes alone.
+// Every second one goes on to level 6. It also checks the promises of those levels on exports and changes alone.
 func TestUsheringAgainstModel(t *testing.T) {
 	reached := &orderCoverage{happened: map[string]int{}}
 	t.Cleanup(func() {
 		if !t.Failed() && reached.clusters >= coveringClusters {
-			reached.require(t, []string{"a limit stays", "a party is split", "a cart changes its owner"}, map[string][]string{
+			reached.require(t, []string{"a limit stays", "a capacity follows", "a party is split", "a cart changes its owner"}, map[string][]string{
 				"a ticket moves by": {"putOrder", "removeEvent", "reseatTicket"},
 				"reseatTicket":      {"unknown_ticket", "forbidden_role", "forbidden_city", "unknown_place", "place_taken"},
 				"putOrder":          {"order_not_found"},
@@ -38,6 +38,11 @@ func TestUsheringAgainstModel(t *testing.T) {
 			c.compareVersions()
 
 			c.steps(100)
+			if seed%2 == 1 {
+				c.orderRaise(cluster.Level6)
+				c.compareVersions()
+				c.steps(40)
+			}
 			c.restore()
 			for range 60 {
 				c.steps(1)
@@ -75,6 +80,9 @@ func (c *comparison) atLevel5(command dems.Command) dems.Command {
 		if command.Exchange = c.oneIn(2); command.Exchange {
 			command.By = c.managerOf(t.Event)
 		}
+
+	case command.Op == dems.AddEvent && c.first.Level() >= cluster.Level6 && c.oneIn(6):
+		command.Capacity, command.CapacityFollows = 0, true
 
 	case command.Op == dems.AddEvent && command.Capacity == 20:
 		command.Capacity = anyOf(c, []uint32{7, 20})
@@ -204,11 +212,34 @@ func (c *comparison) auditLimits(command *dems.Command, before, after halls) {
 			c.t.Fatalf("at %d the categories %s become %s", c.index, was.Categories, is.Categories)
 		}
 	}
-	if was.Capacity < sum && command.Capacity == 0 {
+	if is.CapacityFollows {
+		c.auditFollowing(&is, after)
+	}
+
+	isStated := c.first.Level() >= cluster.Level6 && was.Capacity > 0 && !was.CapacityFollows
+	isLimit := was.Capacity < sum || isStated && (is.Plan == was.Plan || is.Plan == "")
+	if isLimit && command.Capacity == 0 && !command.CapacityFollows {
 		c.happened["a limit stays"]++
 		if is.Capacity != was.Capacity {
 			c.t.Fatalf("at %d the limit of %+v becomes %d", c.index, was, is.Capacity)
 		}
+	}
+}
+
+// auditFollowing checks that a capacity which follows is that of the seats on sale, or of those that are taken.
+func (c *comparison) auditFollowing(event *dems.EventBody, in halls) {
+	c.t.Helper()
+	onSale := uint32(0)
+	for _, seats := range event.Categories.All() {
+		onSale += seats
+	}
+	if plan := in.plans[event.Plan]; plan.Numbers("") {
+		onSale += uint32(len(plan))
+	}
+
+	c.happened["a capacity follows"]++
+	if onSale > 0 && event.Capacity != max(onSale, event.Booked+event.Held) {
+		c.t.Fatalf("at %d the capacity of %+v does not follow %d seats", c.index, event, onSale)
 	}
 }
 
@@ -255,7 +286,7 @@ func (c *comparison) auditSplits(change *dems.Change, after halls) {
 		}
 	}
 
-	if change.Op != dems.CancelEvent {
+	if change.Op != dems.CancelEvent && change.Op != dems.ReseatTicket { // which has one place of its party
 		check(change.Event, change.Places, change.Split)
 	}
 	for _, effect := range change.Effects {

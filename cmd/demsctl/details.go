@@ -15,6 +15,7 @@ import (
 	"dems"
 	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/field"
+	"dems/internal/importing/sheet"
 	"dems/internal/program/commandline"
 	"dems/internal/program/input"
 )
@@ -43,13 +44,13 @@ everybody keeps the seat. An event with a short ID has the date of that ID.
 
 --categories replaces all categories, so name those that stay, too. --paid=false ends --paid.
 
-With --plan the event has numbered seats, and its capacity follows from the plan. A capacity below the
-sum of the categories or places is a limit, and stays. --blocked replaces all blocked places.
+With --plan the event has numbered seats. Its capacity follows the plan and the categories, unless you
+have stated one; --capacity auto lets it follow again. --blocked replaces all blocked places.
 
 event show prints the revision. With --if-revision, a colleague's change since then is not overwritten.`
 
 	flags := command.Flags()
-	flags.String("capacity", "", "seats, from 1 to 1000000")
+	flags.String("capacity", "", "seats, from 1 to 1000000, or auto")
 	for _, detail := range field.Table {
 		addDetailFlag(flags, &detail)
 	}
@@ -127,6 +128,10 @@ func readAddition(c *dems.Command, flags *pflag.FlagSet) (err error) {
 
 	capacity, isGiven := given(flags, "capacity")
 	if !isGiven && c.Patch != nil {
+		return nil
+	}
+	if strings.EqualFold(capacity, sheet.Following) {
+		c.CapacityFollows = true
 		return nil
 	}
 	if capacity == "" {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/go-json-experiment/json"
 
@@ -17,7 +18,7 @@ import (
 
 // keepLimit sends the capacity along with a plan if it is a limit. Below level 5 the plan would lift it.
 func keepLimit(ctx context.Context, api *client.Client, asked *dems.Command) error {
-	if asked.Patch == nil || asked.Patch.Details.Plan == "" || asked.Capacity != 0 {
+	if asked.Patch == nil || asked.Patch.Details.Plan == "" || asked.Capacity != 0 || asked.CapacityFollows {
 		return nil
 	}
 
@@ -62,11 +63,13 @@ func layoutOf(ctx context.Context, api *client.Client, id dems.PlanID) (*seating
 }
 
 // noteCountedCategories names the categories of an event that its plan lacks. They are sold on top of the places.
+// It also says if the capacity leaves places unsold.
 func noteCountedCategories(
 	ctx context.Context, p *cli.Program, api *client.Client, asked *dems.Command, event *dems.EventBody,
 ) {
-	isWanted := asked.Op == dems.GetEvent || asked.Patch.Changes(dems.ParamPlan) || asked.Patch.Changes(dems.ParamCategories)
-	if !isWanted || event.Plan == "" || event.Categories == "" {
+	isWanted := asked.Op == dems.GetEvent || asked.Capacity != 0 ||
+		asked.Patch.Changes(dems.ParamPlan) || asked.Patch.Changes(dems.ParamCategories)
+	if !isWanted || event.Plan == "" {
 		return
 	}
 
@@ -77,5 +80,16 @@ func noteCountedCategories(
 
 	if note := importer.CountedNote(event.Plan, layout, event.Categories); note != "" {
 		p.Note(note)
+	}
+
+	places := layout.SeatsWithin(event.Categories.All())
+	for name, seats := range event.Categories.All() {
+		if _, isNumbered := layout.Category(name); !isNumbered {
+			places -= seats
+		}
+	}
+	if event.Capacity < places {
+		p.Note(fmt.Sprintf("The stated capacity of %d leaves %d of %d places unsold; --capacity auto lets it follow the plan.",
+			event.Capacity, places-event.Capacity, places))
 	}
 }

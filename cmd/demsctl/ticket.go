@@ -114,6 +114,11 @@ func writeTicket(page io.Writer, asked *dems.Command, result *client.Result) {
 	}
 	fmt.Fprintln(page, cmp.Or(heads[asked.Op], result.Outcome.Title()+":"), describeTicket(result))
 
+	for _, moved := range []*dems.TicketBody{result.Ticket, result.Exchanged} {
+		if moved != nil && moved.Split {
+			fmt.Fprintf(page, "  the party of ticket %d is not side by side\n", moved.Number)
+		}
+	}
 	if ticket := result.Ticket; ticket != nil && ticket.Code != (dems.TicketCode{}) {
 		fmt.Fprintf(page, "  code %s\n", cli.JoinParts(ticket.Code.String(), describeUse(ticket)))
 	}

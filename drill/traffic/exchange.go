@@ -67,7 +67,7 @@ func sameBody(want, got dems.ResultBody) bool {
 func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 	view := func(e dems.EventBody) dems.EventView {
 		v := dems.EventView{
-			Key: e.Key(), Capacity: e.Capacity, Booked: e.Booked,
+			Key: e.Key(), Capacity: e.Capacity, CapacityFollows: e.CapacityFollows, Booked: e.Booked,
 			Held: e.Held, Waiting: e.Waiting, Revision: e.Revision, CheckedIn: e.CheckedIn, ByCategory: e.ByCategory,
 			Outside: e.CheckedIn - e.Inside,
 		}

@@ -93,7 +93,7 @@ func TestWrongDetailsAndPreconditionsAreNamed(t *testing.T) {
 		{putting(`{"title":"a","title":null}`), `"title" twice`},
 		{putting(`{"offerSeconds":"3"}`), `"offerSeconds" must be a JSON number`},
 		{putting(`{"offerSeconds":604801}`), "offerSeconds is a whole number"},
-		{putting(`{"title":"a","capacity":null}`), `"capacity" is null`},
+		{putting(`{"title":"a","capacity":"null"}`), `"capacity" must be a JSON number`},
 		{putting(`{"title":"a","capacity":0}`), `"0" is not valid`},
 		{putting(`{"title":"a\u001b[2J"}`), "title is text"},
 		{putting(`{"venue":"` + strings.Repeat("é", 201) + `"}`), "venue is text"},

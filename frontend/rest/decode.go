@@ -14,7 +14,7 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// refuseNull refuses null, which the library takes for a field that was left out. Only details may be null.
+// refuseNull refuses null, which the library takes for a field that was left out. Only details and the capacity may be null.
 var refuseNull = json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, field any) error {
 	if _, isDetail := field.(clearable); d.PeekKind() == 'n' && !isDetail {
 		return nullError{reflect.TypeOf(field).Elem()}

@@ -84,7 +84,6 @@ func TestDecodeBodyRefuses(t *testing.T) {
 		{`{"":"x"}`, `The body has an unknown field "";`},
 		{`{"` + strings.Repeat("x", 100) + `":1}`, `unknown field "` + strings.Repeat("x", 64) + `…";`},
 		{`{"eventID":null}`, `The field "eventID" is null; it must be a JSON string.`},
-		{`{"capacity":null}`, `The field "capacity" is null; it must be a JSON number`},
 		{`{"eventID":1}`, `The field "eventID" must be a JSON string.`},
 		{`{"eventID":["x"]}`, `The field "eventID" must be a JSON string.`},
 		{`{"eventID":{"eventID":"x"}}`, `The field "eventID" must be a JSON string.`},

@@ -149,6 +149,9 @@ func (o *operations) showEvent(x *exchange, result *dems.Result) error {
 	if api.IsLevel3Client(x.request) {
 		body = api.WithoutInside(body)
 	}
+	if result.Event.CapacityFollows && api.IsClientBeforeLevel6(x.request) {
+		body = api.AllStated(body)
+	}
 	x.showShared(body)
 	return nil
 }

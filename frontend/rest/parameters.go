@@ -53,7 +53,7 @@ func fieldType(p dems.Parameter) reflect.Type {
 	isDetail := field.Of(p) != nil
 
 	switch {
-	case isDetail && p.IsNumber():
+	case isDetail && p.IsNumber(), p == dems.ParamCapacity:
 		return reflect.TypeFor[detail[number]]()
 	case isDetail && p.IsValue():
 		return reflect.TypeFor[detail[value]]()
@@ -116,6 +116,9 @@ func readFields(request *dems.Request, body any, set dems.ParameterSet) {
 			*request.Field(p) = member.text
 		case clearable:
 			if text, given := member.content(); given {
+				if p == dems.ParamCapacity && text == "" {
+					text = "null"
+				}
 				request.Give(p, text)
 			}
 		}

@@ -42,6 +42,10 @@ func (f *feeds) readableExport(ctx context.Context, x *exchange, city dems.City)
 		mayFail bool
 		err     error
 	)
+	if api.IsClientBeforeLevel6(x.request) {
+		lines.to = api.StatedLines{To: lines.to}
+	}
+
 	switch {
 	case api.IsReleasedClient(x.request):
 		lines.check = checkShortLines

@@ -42,6 +42,12 @@ const (
 	// ContainedBugs means that a command which hangs is refused as well, and that a bug holds back only those who
 	// meet it.
 	ContainedBugs
+	// StatedCapacity means that an event knows whether its capacity was sent, or follows its plan and its categories.
+	StatedCapacity
+	// SplitParties means that schedules, bookings and a change of places say whether a party is split.
+	SplitParties
+	// SecondTry means that a removal which ends a cart tries the guests whom it has cancelled once more.
+	SecondTry
 )
 
 // levels has the first level of each feature.
@@ -51,6 +57,7 @@ var levels = [...]uint8{
 	Tickets: 4, Seating: 4,
 	Ushering: 5, FailedCommands: 5,
 	ContainedBugs: 6,
+	StatedCapacity: 6, SplitParties: 6, SecondTry: 6,
 }
 
 // Level returns the first level that has the feature.

@@ -61,7 +61,7 @@ func changeOneField(ctx context.Context, url string) error {
 		func() (any, error) { return withText(fullEvent) },
 		func() (any, error) { return withOAPI(oapi.Capacity{Capacity: new(10)}) },
 		func() (any, error) { return withOAPI(oapi.Capacity{Title: new("Macbeth")}) },
-		func() (any, error) { return withOgen(ogen.Capacity{Capacity: ogen.NewOptInt(11)}) },
+		func() (any, error) { return withOgen(ogen.Capacity{Capacity: ogen.NewOptNilInt(11)}) },
 		func() (any, error) { return withOgen(ogen.Capacity{Venue: ogen.OptNilString{Set: true, Null: true}}) },
 		func() (any, error) { return withText(`{"closes":null}`) }, // a nil pointer of oapi-codegen is left out
 		func() (any, error) { return withOAPI(oapi.Capacity{Paid: new(false)}) },

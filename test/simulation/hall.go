@@ -39,6 +39,9 @@ func (s *stall) atLevel4(c dems.Command, random *rand.Rand) dems.Command {
 		details := c.Patch.Details
 		details.Plan, details.Blocked = shopPlan.ID, stalls(random.Perm(stallsPlaces)[:choice%2]...)
 		c.Patch = dems.NewPatch(details, dems.ParamBlocked, dems.ParamPaid, dems.ParamOfferSeconds)
+		if choice == 7 {
+			c.Capacity = 0 // it stays if it is stated, and else follows
+		}
 	case c.Op == dems.JoinWaitlist, c.Op == dems.BookEvent, c.Op == dems.HoldSeat, c.Op == dems.SwapEvent:
 		c.Apart = choice < 2
 

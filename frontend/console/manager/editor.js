@@ -116,6 +116,7 @@ export class Editor {
     const {base, edits} = this;
     const capacity = Number(edits.capacity ?? (base ?? shown).capacity);
     const hasDetails = namedIn(edits).length > 0;
+    const keepsFollowing = (base ?? shown).capacityFollows && edits.capacity === undefined;
     const postpones = this.step === 'postpone';
     const name = nameOf(view.session, shown);
     await view.send({
@@ -123,7 +124,7 @@ export class Editor {
       method: 'PUT',
       path,
       headers: base && {'If-Match': `"${base.revision}"`},
-      body: hasDetails ? membersOf(edits) : {capacity},
+      body: hasDetails ? membersOf(edits) : {capacity: keepsFollowing ? null : capacity},
       done: async ({outcome, event}) => {
         await this.panel.details.refresh();
         this.#saved(event, edits);

@@ -50,6 +50,7 @@ export class PlacesPanel {
         this.#wanted = select.value;
       },
       usePlan: () => this.#usePlan(),
+      follow: () => this.#save('Changing the number of seats', 'The seats follow the hall.', {capacity: null}),
       block: () => this.#block([...this.#blocked(), ...this.#chosen]),
       unblock: () => this.#block([...this.#blocked()].filter((name) => !this.#chosen.has(name))),
     };
@@ -130,7 +131,7 @@ export class PlacesPanel {
         <p class="fact"><b><bdi>${headingOf(this.view.session, shown)}</bdi></b><span>${appointment(shown)}</span></p>
         ${loaded(this.current, 'the event', ({event}) => [
           loaded(this.plans, 'the halls', (plans) => this.#halls(event, plans)),
-          event.plan && this.occupancy.render(() => [this.#unplaced(event), this.#blocking()]),
+          event.plan && this.occupancy.render(() => [this.#unplaced(event), this.#unsold(event), this.#blocking()]),
         ])}
       </div>`;
   }
@@ -163,6 +164,22 @@ export class PlacesPanel {
       title: `This hall has no places for ${list(names)}.`,
       text: 'Such seats are only counted, as for standing, and their tickets name no place.',
     });
+  }
+
+  /** @param {Event} event */
+  #unsold({capacity, categories = {}}) {
+    const plan = this.occupancy.plan.value;
+    const planned = [...new Set(plan?.rows.map(({category}) => category))];
+    const places = planned.reduce((sum, name) => sum + (name ? categories[name] : plan?.places ?? 0), 0);
+    const canFollow = (this.view.session.registry.value?.level ?? 0) >= 6;
+    return capacity < places && [
+      note({
+        key: 'unsold',
+        title: `${count(places - capacity, 'place')} will stay unsold.`,
+        text: `The event is limited to ${count(capacity, 'seat')}.`,
+      }),
+      canFollow && html`<p data-key="follow"><button data-do="follow">Sell all places</button></p>`,
+    ];
   }
 
   #blocking() {

@@ -1,10 +1,9 @@
 package importer
 
 import (
-	"strconv"
-
 	"dems"
 	"dems/internal/field"
+	"dems/internal/importing/sheet"
 )
 
 // Change is a value of an event that a step sets. An empty text stands for no value.
@@ -22,8 +21,9 @@ func (s *Step) Changes() (changes []Change) {
 		}
 	}
 
-	if s.Command.Capacity != 0 {
-		add(dems.ParamCapacity, spellCapacity(s.Present.Capacity), spellCapacity(s.Command.Capacity))
+	if s.changesCapacity() {
+		add(dems.ParamCapacity, sheet.SpellCapacity(s.Present.Capacity, s.Present.CapacityFollows),
+			sheet.SpellCapacity(s.Command.Capacity, s.Command.CapacityFollows))
 	}
 
 	if s.Command.Patch == nil {
@@ -40,9 +40,10 @@ func (s *Step) Changes() (changes []Change) {
 // After returns the details that the step's event has afterwards, as far as they are known.
 func (s *Step) After() dems.Details { return s.Command.Patch.Apply(s.Present.Body().Details) }
 
-func spellCapacity(seats uint32) string {
-	if seats == 0 {
-		return ""
+// changesCapacity reports whether the step gives its event another capacity, states it, or lets it follow.
+func (s *Step) changesCapacity() bool {
+	if s.Command.Capacity == 0 {
+		return s.Command.CapacityFollows && !s.Present.CapacityFollows
 	}
-	return strconv.FormatUint(uint64(seats), 10)
+	return s.Command.Capacity != s.Present.Capacity || s.Present.CapacityFollows
 }

@@ -53,7 +53,7 @@ func targetOf(row *sheet.Row) target {
 	key := row.Command.Event
 	return target{
 		index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
-		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0,
+		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0 || row.Command.CapacityFollows,
 		hasPlan:      row.Details.Plan != "",
 		changesSeats: row.Details.Categories != "" || row.Details.Plan != "" || row.Details.Blocked != "",
 	}

@@ -26,6 +26,7 @@ type ledger struct {
 // stock is the seats of an event.
 type stock struct {
 	capacity, taken int
+	follows         bool           // the capacity is not stated
 	takenIn         map[string]int // by category
 	rules           rules
 
@@ -70,7 +71,8 @@ func (r rules) quota(category string) (seats int, sold bool) {
 func newStock(view dems.EventView) *stock {
 	s := &stock{
 		capacity: int(view.Capacity), taken: int(view.Booked + view.Held), takenIn: make(map[string]int),
-		rules: rulesOf(view.Key.ID, new(view.Body().Details)),
+		follows: view.CapacityFollows,
+		rules:   rulesOf(view.Key.ID, new(view.Body().Details)),
 	}
 	if view.ByCategory != nil {
 		for _, category := range *view.ByCategory {
@@ -163,8 +165,14 @@ func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 	if code != dems.OK {
 		return code, places
 	}
+	if feature.Has(p.options.Level, feature.StatedCapacity) {
+		s.follow(&next, command)
+	}
 	if next.capacity = cmp.Or(int(command.Capacity), next.capacity); next.capacity < s.taken {
 		return dems.CapacityBelowBooked, ""
+	}
+	if next.follows && (next.capacity == 0 || next.capacity > dems.MaxCapacity) {
+		return dems.InvalidCapacity, ""
 	}
 	for category, taken := range s.takenIn {
 		if seats, sold := next.rules.quota(category); category != "" && taken > 0 && (!sold || seats < taken) {

@@ -45,6 +45,18 @@ func (s *stock) withLayout(
 	return next, dems.OK, ""
 }
 
+// follow gives the next stock the capacity that it has without one in the command, from level 6 on.
+func (s *stock) follow(next *stock, command *dems.Command) {
+	onSale := func(of *stock) int { return int(of.layout.plan().SeatsWithin(of.rules.categories.All())) }
+	isLifted := next.layout != nil && next.layout != s.layout && s.capacity >= onSale(s)
+
+	next.capacity = s.capacity
+	next.follows = command.Capacity == 0 && (command.CapacityFollows || s.follows || isLifted)
+	if hasSeats := next.layout != nil || next.rules.categories != ""; next.follows && hasSeats {
+		next.capacity = max(onSale(next), s.taken, 1)
+	}
+}
+
 // countPlaces gives the next stock the categories and the capacity that follow from its layout.
 func (s *stock) countPlaces(next *stock, command *dems.Command, ushers bool) dems.Code {
 	l, replaced := next.layout, s.layout

@@ -13,6 +13,7 @@ import (
 type packedEvent struct {
 	key                             dems.EventKey
 	capacity, booked, held, waiting uint32
+	follows                         bool
 	details                         string // for each that is set: its parameter, the length of its value, and the value
 }
 
@@ -28,7 +29,7 @@ func pack(view dems.EventView) *packedEvent {
 			packed = append(packed, value...)
 		}
 	}
-	return &packedEvent{view.Key, view.Capacity, view.Booked, view.Held, view.Waiting, string(packed)}
+	return &packedEvent{view.Key, view.Capacity, view.Booked, view.Held, view.Waiting, view.CapacityFollows, string(packed)}
 }
 
 func (e *packedEvent) eventKey() dems.EventKey { return e.key }
@@ -45,7 +46,10 @@ func (e *packedEvent) view() dems.EventView {
 		unpackValue(target, rest[:length])
 		rest = rest[length:]
 	}
-	return dems.EventView{Key: e.key, Capacity: e.capacity, Booked: e.booked, Held: e.held, Waiting: e.waiting, Details: details}
+	return dems.EventView{
+		Key: e.key, Capacity: e.capacity, CapacityFollows: e.follows, Booked: e.booked, Held: e.held, Waiting: e.waiting,
+		Details: details,
+	}
 }
 
 // event unpacks the event to compare rows with it.

@@ -40,6 +40,7 @@ type Answer struct {
 
 	Event struct {
 		Capacity   uint32           `json:"capacity"`
+		Follows    bool             `json:"capacityFollows"`
 		Booked     uint32           `json:"booked"`
 		Held       uint32           `json:"held"`
 		Waiting    uint32           `json:"waiting"`
@@ -131,7 +132,8 @@ func (p *Plan) noteAnswer(question *dems.Command, answer *Answer) {
 	case dems.GetEvent:
 		p.ledger.open(dems.EventView{
 			Key: question.Event, Capacity: e.Capacity, Booked: e.Booked, Held: e.Held, Waiting: e.Waiting,
-			Details: &e.Details, ByCategory: e.ByCategory,
+			CapacityFollows: e.Follows,
+			Details:         &e.Details, ByCategory: e.ByCategory,
 		})
 		if e.Plan != "" {
 			p.halls.current[question.Event] = e.Plan

@@ -245,19 +245,19 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 
 	if !exists {
 		step.Expected = dems.Created
-		if details.Plan == "" {
+		if details.Plan == "" && !command.CapacityFollows {
 			command.Capacity = cmp.Or(command.Capacity, p.options.Capacity)
 		}
 		command.If.Absent = !named && p.options.HasCatalogue() // somebody may take the ID meanwhile
 		return
 	}
 
-	if details.Plan != "" && !p.ushers() { // the plan would lift a limit
+	if details.Plan != "" && !p.ushers() && !command.CapacityFollows { // the plan would lift a limit
 		command.Capacity = cmp.Or(command.Capacity, p.limitOf(present))
 	}
 
 	after := command.Patch.Apply(*present.Details)
-	step.Expected, step.Unchanged = dems.Updated, command.Capacity == 0 || command.Capacity == present.Capacity
+	step.Expected, step.Unchanged = dems.Updated, !step.changesCapacity()
 	for parameter := range dems.ParameterSet(field.Parameters).All() {
 		step.Unchanged = step.Unchanged && after.Text(parameter) == present.Details.Text(parameter)
 	}

@@ -114,7 +114,7 @@ func decodeParameter(request *dems.Request, p dems.Parameter, value jsontext.Val
 	switch kind := value.Kind(); {
 	case kind == 'n' && field.Of(p) != nil: // it clears the detail
 		return nil
-	case p.IsValue(), kind == '0' && p.IsNumber():
+	case p.IsValue(), kind == '0' && p.IsNumber(), kind == 'n' && p == dems.ParamCapacity:
 		*request.Field(p) = string(value)
 		return nil
 	case kind == '"' && !p.IsNumber():

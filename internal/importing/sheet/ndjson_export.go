@@ -29,6 +29,12 @@ func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (t
 			delete(members, name)
 		}
 
+		hasSeats := members["plan"] != nil || members["categories"] != nil // else the number is all that there is
+		if members["capacityFollows"].Kind() == 't' && hasSeats {
+			members["capacity"] = jsontext.Value("null")
+		}
+		delete(members, "capacityFollows")
+
 		if op == dems.HoldSeat && json.Unmarshal(members["expires"], &taken.expires) == nil {
 			delete(members, "expires")
 		}

@@ -20,6 +20,20 @@ var (
 	scientific   = regexp.MustCompile(`^\+?\d(?:[.,]\d+)?[eE]\+?\d{1,2}$`)
 )
 
+// Following stands for a capacity that follows the plan and the categories, in a cell or a flag.
+const Following = "auto"
+
+// SpellCapacity returns a capacity as a cell has it.
+func SpellCapacity(seats uint32, follows bool) string {
+	switch {
+	case follows:
+		return Following
+	case seats == 0:
+		return ""
+	}
+	return strconv.FormatUint(uint64(seats), 10)
+}
+
 // ParseCapacity parses a number of seats as a cell may have it.
 func ParseCapacity(text string) (uint32, error) { return parseCount(text, 1, dems.MaxCapacity, false) }
 

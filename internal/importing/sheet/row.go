@@ -301,6 +301,9 @@ func (p *rowParser) capacity() uint32 {
 		return p.options.Capacity
 	case text == "":
 		return 0
+	case strings.EqualFold(text, Following):
+		p.row.Command.CapacityFollows = true
+		return 0
 	}
 
 	capacity, err := parseCount(text, 1, dems.MaxCapacity, p.separator == ';')

@@ -153,6 +153,10 @@ func commandFor(line *dems.ExportLine) *dems.Command {
 	command := &dems.Command{Op: line.Kind.Op(), Event: line.Event.Key, Customer: line.Customer, Label: line.Label, Plan: line.Plan}
 	if line.Kind == dems.ExportEvent {
 		command.Capacity, command.Patch = line.Event.Capacity, dems.NewPatch(line.Event.Body().Details)
+		hasSeats := command.Patch.Changes(dems.ParamPlan) || command.Patch.Changes(dems.ParamCategories)
+		if line.Event.CapacityFollows && hasSeats {
+			command.Capacity, command.CapacityFollows = 0, true
+		}
 	}
 
 	isPlainSeat := line.Count() == 1 && line.Category == "" && line.OrderID == "" && line.Places == ""
@@ -242,7 +246,7 @@ func cellText(command *dems.Command, p dems.Parameter) string {
 	case dems.ParamEventType:
 		return command.Event.TypeString()
 	case dems.ParamCapacity:
-		return strconv.FormatUint(uint64(command.Capacity), 10)
+		return SpellCapacity(command.Capacity, command.CapacityFollows)
 	case dems.ParamSeats:
 		return strconv.FormatUint(uint64(command.Count()), 10)
 	case dems.ParamCategory:

@@ -11,6 +11,7 @@ import (
 type event struct {
 	key        dems.EventKey
 	capacity   uint32
+	follows    bool // the capacity is not stated
 	details    dems.Details
 	categories map[string]int // their seats, as the details have them
 

@@ -22,7 +22,7 @@ func (l *Ledger) load(line *dems.ExportLine) {
 		l.labels[key.TypeString()] = line.Label
 	case dems.ExportEvent:
 		e := l.create(key)
-		e.capacity, l.revisions[key] = line.Event.Capacity, line.Event.Revision
+		e.capacity, e.follows, l.revisions[key] = line.Event.Capacity, line.Event.CapacityFollows, line.Event.Revision
 		l.describe(e, line.Event.Body().Details)
 	case dems.ExportBooking:
 		for i, t := range ticketsOf(line) {
@@ -52,7 +52,7 @@ func (l *Ledger) Event(key dems.EventKey) dems.EventView {
 	}
 
 	view := dems.EventView{
-		Key: key, Capacity: e.capacity, Booked: uint32(e.booked), Held: uint32(e.held),
+		Key: key, Capacity: e.capacity, CapacityFollows: e.follows, Booked: uint32(e.booked), Held: uint32(e.held),
 		Waiting: uint32(len(e.waits)), Revision: l.revisions[key], CheckedIn: uint32(e.checkedIn),
 		Outside: uint32(e.outside), Withheld: e.withheld(),
 	}

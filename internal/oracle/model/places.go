@@ -79,7 +79,27 @@ func (s State) furnish(e, former *event, c *dems.Command) bool {
 	if details != (dems.Details{}) {
 		e.details = &details
 	}
+	if s.has(feature.StatedCapacity) {
+		e.state(former, c)
+	}
 	return true
+}
+
+// state gives an event the capacity of level 6, which is either stated or follows.
+func (e *event) state(former *event, c *dems.Command) {
+	hasMoved := e.plan != nil && valueOf(e.details).Plan != valueOf(former.details).Plan
+	isLifted := hasMoved && former.capacity >= former.planned().OnSale()
+
+	e.capacity = cmp.Or(c.Capacity, former.capacity)
+	e.follows = c.Capacity == 0 && (c.CapacityFollows || former.follows || isLifted)
+	if hasSeats := e.plan != nil || e.categories() != ""; e.follows && hasSeats {
+		e.capacity = max(1, e.planned().OnSale(), uint32(e.taken(anySeat)))
+	}
+}
+
+// isInSplitParty reports whether a ticket says that its party's places are not all neighbours.
+func (s State) isInSplitParty(e *event, t ticket) bool {
+	return t.place != "" && s.has(feature.SplitParties) && e.plan.AreApart(placesOf(e.tickets(ofSeat(t.seat))))
 }
 
 func (e *event) planned() naive.Event {
@@ -276,6 +296,9 @@ func (s State) reseatTicket(c *dems.Command) (State, dems.Result) {
 		changed.bookings[at].place = []string{c.Place, t.place}[i]
 		result.Tickets = append(result.Tickets, changed.bookings[at].answer(e.key, dems.NoOutcome).Tickets...)
 		result.Tickets[i].By = dems.UserID{}
+	}
+	for i, one := range moved {
+		result.Tickets[i].Split = s.isInSplitParty(&changed, one)
 	}
 	return s.with(changed).tidy(moved...).settle(e.key), result
 }

@@ -18,14 +18,15 @@ func (s State) getBooking(c *dems.Command) (State, dems.Result) {
 	if code != dems.OK {
 		return s, refused(code)
 	}
-	return s, dems.Result{Booking: e.key, Customer: c.Customer, Tickets: e.wallet(c.Customer)}
+	return s, dems.Result{Booking: e.key, Customer: c.Customer, Tickets: s.wallet(e, c.Customer)}
 }
 
 // wallet returns the tickets of a customer as its schedule has them.
-func (e *event) wallet(customer dems.UserID) (tickets []dems.Ticket) {
+func (s State) wallet(e *event, customer dems.UserID) (tickets []dems.Ticket) {
 	for _, t := range e.ticketsOf(customer) {
 		shown := t.brief()
 		shown.Event, shown.Category, shown.OrderID = e.key, t.category, t.order
+		shown.Split = s.isInSplitParty(e, t)
 		tickets = append(tickets, shown)
 	}
 	return tickets
@@ -66,7 +67,7 @@ func (s State) schedule(c *dems.Command) (State, dems.Result) {
 
 		if e.bookedBy(customer) {
 			result.Bookings = append(result.Bookings, e.key)
-			result.Tickets = append(result.Tickets, e.wallet(customer)...)
+			result.Tickets = append(result.Tickets, s.wallet(e, customer)...)
 		}
 		for _, h := range e.holds {
 			if h.customer == customer {
@@ -85,7 +86,7 @@ func (e *event) view() dems.EventView {
 	view := dems.EventView{
 		Key: e.key, Capacity: e.capacity, Booked: uint32(len(e.bookings)), Held: uint32(e.held(anySeat)),
 		Waiting: uint32(len(e.waits)), Details: e.details, ByCategory: e.byCategory(), Withheld: e.withheld(),
-		Revision: e.revision.known(),
+		Revision: e.revision.known(), CapacityFollows: e.follows,
 	}
 	for _, t := range e.bookings {
 		if t.isCheckedIn() {

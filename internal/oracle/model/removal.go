@@ -35,8 +35,9 @@ func (s State) remove(c *dems.Command) (State, dems.Result) {
 		judged = s
 	}
 
-	result.Affected = judged.moves(removed, c)
-	for _, a := range result.Affected {
+	decided := judged.decide(removed, c)
+	result.Affected = judged.moves(removed, decided)
+	for _, a := range decided {
 		var carts []dems.SeatEffect
 		s, carts = s.withoutCarts(a.Customer, a.Event)
 		result.Released = slices.Insert(result.Released, len(result.Released)-len(removed.waits), carts...)
@@ -147,18 +148,42 @@ func (e *event) parties() (parties []party) {
 	return parties
 }
 
-// moves returns where the bookings of a removed event go, with their former places. The state does not have that event.
-func (s State) moves(removed *event, c *dems.Command) (all []dems.Affected) {
+// decide returns where each customer of a removed event goes, in the order in which that is settled. From level 6 on,
+// those who are cancelled get a second turn. The state does not have that event.
+func (s State) decide(removed *event, c *dems.Command) (decided []dems.Affected) {
 	s.observer = nil
-	parties, decided := removed.parties(), make(map[dems.UserID]dems.Affected)
-	for _, p := range parties {
-		affected, isDecided := decided[p.customer]
-		if !isDecided {
-			s, affected = s.target(removed, without(parties, func(other party) bool { return other.customer != p.customer }), c)
-			decided[p.customer] = affected
-		}
+	parties := removed.parties()
+	try := func(customer dems.UserID) (fate dems.Affected) {
+		s, fate = s.target(removed, without(parties, func(other party) bool { return other.customer != customer }), c)
+		fate.Customer = customer
+		return fate
+	}
 
-		affected.Customer, affected.Party = p.customer, p.shown()
+	for _, p := range parties {
+		if !slices.ContainsFunc(decided, concerning(p.customer)) {
+			decided = append(decided, try(p.customer))
+		}
+	}
+	for _, first := range slices.Clone(decided) {
+		if first.Outcome == dems.Rebooked || !s.has(feature.SecondTry) {
+			continue
+		}
+		if second := try(first.Customer); second.Outcome == dems.Rebooked {
+			decided = append(without(decided, concerning(first.Customer)), second)
+		}
+	}
+	return decided
+}
+
+func concerning(customer dems.UserID) func(dems.Affected) bool {
+	return func(a dems.Affected) bool { return a.Customer == customer }
+}
+
+// moves returns the bookings of a removed event, with their former places and what is decided for their customers.
+func (s State) moves(removed *event, decided []dems.Affected) (all []dems.Affected) {
+	for _, p := range removed.parties() {
+		affected := decided[slices.IndexFunc(decided, concerning(p.customer))]
+		affected.Party = p.shown()
 		if s.has(feature.Tickets) {
 			affected.Tickets = new([]uint64)
 			for _, t := range removed.tickets(ofSeat(p.seat)) {

@@ -28,6 +28,7 @@ type State struct {
 type event struct {
 	key      dems.EventKey
 	capacity uint32
+	follows  bool          // the capacity is not stated
 	bookings []ticket      // in booking order
 	holds    []hold        // by number, customer, order and category
 	waits    []party       // the first is next
@@ -78,7 +79,7 @@ func (s State) Equal(other State) bool {
 	return slices.EqualFunc(s.events, other.events, func(a, b *event) bool {
 		return a == b || a.key == b.key && a.capacity == b.capacity && slices.Equal(a.bookings, b.bookings) &&
 			slices.Equal(a.holds, b.holds) && slices.Equal(a.waits, b.waits) &&
-			valueOf(a.details) == valueOf(b.details) && a.revision == b.revision
+			valueOf(a.details) == valueOf(b.details) && a.revision == b.revision && a.follows == b.follows
 	})
 }
 

@@ -151,6 +151,13 @@ func (e Event) seats() map[string]uint32 {
 	return seats
 }
 
+// OnSale returns the seats of all categories, or the places. Here the details overrule the plan.
+func (e Event) OnSale() uint32 {
+	limited := e.seats()
+	maps.Insert(limited, e.Details.Categories.All())
+	return sum(limited)
+}
+
 func sum(seats map[string]uint32) (total uint32) {
 	for _, count := range seats {
 		total += count
@@ -190,9 +197,7 @@ func (e Event) Completed(former Event, c *dems.Command, keepsLimits bool) (dems.
 		e.Details.Blocked = ""
 	}
 
-	limited := former.seats()
-	maps.Insert(limited, former.Details.Categories.All())
-	followsSum := former.Capacity == sum(limited)
+	followsSum := former.Capacity == former.OnSale()
 	if c.Patch.Changes(dems.ParamPlan) {
 		followsSum = !keepsLimits || former.Capacity >= sum(former.seats())
 	}

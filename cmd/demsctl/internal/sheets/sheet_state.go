@@ -146,6 +146,7 @@ func eventLine(event dems.EventBody) dems.ExportLine {
 
 	return dems.ExportLine{Kind: dems.ExportEvent, Event: dems.EventView{
 		Key: event.Key(), Capacity: event.Capacity, Booked: event.Booked, Held: event.Held, Details: &event.Details,
+		CapacityFollows: event.CapacityFollows,
 	}}
 }
 

@@ -89,8 +89,10 @@ func appendScheduled(dst []byte, event dems.EventKey, caption *dems.Caption, tic
 // tickets have the same.
 func appendTickets(dst []byte, tickets []dems.Ticket) []byte {
 	var places []string
+	isSplit := false
 	category, order := tickets[0].Category, tickets[0].OrderID
 	for i := range tickets {
+		isSplit = isSplit || tickets[i].Split
 		if tickets[i].Place != "" {
 			places = append(places, tickets[i].Place)
 		}
@@ -103,7 +105,7 @@ func appendTickets(dst []byte, tickets []dems.Ticket) []byte {
 	}
 	dst = strconv.AppendInt(append(dst, `,"seats":`...), int64(len(tickets)), 10)
 	dst = appendWord(appendWord(dst, `,"category":"`, category), `,"orderID":"`, order)
-	dst = appendPlaces(dst, dems.NewPlaceList(places...))
+	dst = appendFlag(appendPlaces(dst, dems.NewPlaceList(places...)), `,"split":true`, isSplit)
 
 	dst = append(dst, `,"tickets":[`...)
 	for i := range tickets {

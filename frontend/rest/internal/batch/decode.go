@@ -164,6 +164,8 @@ func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 	case p == 0:
 		return d.unknown(m)
 	case m.kind == 'n' && field.Of(p) != nil:
+	case m.kind == 'n' && p == dems.ParamCapacity:
+		m.text = "null"
 	case m.kind == '0' && p == dems.ParamIfMatch: // a revision, as events show it
 	case p.IsValue():
 		m.text = api.ValueText(m.kind, m.text)

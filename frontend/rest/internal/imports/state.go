@@ -196,6 +196,7 @@ func (r *exportReader) pass(text []byte) error {
 		ID       dems.EventID    `json:"eventID"`
 		Customer dems.UserID     `json:"customerID"`
 		Capacity uint32          `json:"capacity"`
+		Follows  bool            `json:"capacityFollows"`
 		Booked   uint32          `json:"booked"`
 		Held     uint32          `json:"held"`
 		Waiting  uint32          `json:"waiting"`
@@ -218,7 +219,8 @@ func (r *exportReader) pass(text []byte) error {
 		Kind: line.Kind, Customer: line.Customer, Party: line.Party,
 		Event: dems.EventView{
 			Key: dems.KeyOf(line.Type, line.ID), Capacity: line.Capacity, Booked: line.Booked, Held: line.Held,
-			Waiting: line.Waiting, Details: new(line.Details),
+			CapacityFollows: line.Follows,
+			Waiting:         line.Waiting, Details: new(line.Details),
 		},
 	})
 }

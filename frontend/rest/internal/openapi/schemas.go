@@ -75,7 +75,7 @@ func (g *generator) addBody(r *Route, name string) {
 		switch {
 		case !r.Op.Describe().Optional.Has(p):
 			required = append(required, p.String())
-		case field.Of(p) != nil:
+		case field.Of(p) != nil, p == dems.ParamCapacity:
 			// Null clears the field. Without this, oapi-codegen sends null for each field that is not set.
 			value = value.with("x-omitempty", true)
 		}
