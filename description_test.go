@@ -223,7 +223,9 @@ func mustParse(t *testing.T, request dems.Request) dems.Command {
 
 func TestEveryFieldOfACommandIsAParameter(t *testing.T) {
 	set := map[string]bool{"Time": true, "Key": true}
-	for _, request := range extendedRequests() {
+	following := draw.ExampleRequest(dems.AddEvent)
+	following.Capacity = "null"
+	for _, request := range append(extendedRequests(), following) {
 		parsed := mustParse(t, request)
 		for _, command := range []dems.Command{draw.Example(t, parsed.Op), parsed} {
 			for field, value := range reflect.ValueOf(command).Fields() {
