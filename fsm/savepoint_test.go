@@ -2,9 +2,11 @@ package fsm
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 
 	"dems"
+	"dems/cluster"
 )
 
 // undoLog has a machine of the random tests return to a savepoint now and then.
@@ -83,5 +85,30 @@ func TestSavepointNoticesChangesInPlace(t *testing.T) {
 		if _, err := saved.Restore(); err == nil {
 			t.Errorf("%s has changed unnoticed", name)
 		}
+	}
+}
+
+// BenchmarkSavepoint measures the return to a savepoint with a million tickets, in orders of four with keys.
+func BenchmarkSavepoint(b *testing.B) {
+	const events, seats = 25, 40_000
+	for name, plan := range map[string]dems.PlanID{"counted": "", "numbered": "TOR:arena"} {
+		b.Run(name, func(b *testing.B) {
+			m, w := arena(b, cluster.Level6, seats)
+			for event := range events {
+				commands := []dems.Command{till{}.event(fmt.Sprint(event), seats, dems.Details{Plan: plan})}
+				for i := event * seats / 4; i < (event+1)*seats/4; i++ {
+					commands = append(commands, withKey(sale(i, 0, dems.Item{Event: commands[0].Event, Seats: 4}), fmt.Sprint(i)))
+				}
+				w.apply(b, m, commands...)
+			}
+
+			saved := m.Savepoint()
+			b.ReportAllocs()
+			for b.Loop() {
+				if restored, err := saved.Restore(); err != nil || restored.tickets.events.Len() != events*seats {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
 }
