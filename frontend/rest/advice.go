@@ -66,8 +66,8 @@ func (a *adviser) AdviceFor(command *dems.Command, code dems.Code) string {
 }
 
 // adviceAfterBugs is for a command that the nodes hold back.
-const adviceAfterBugs = "Your requests of this kind keep meeting a bug, so they are held back for a minute after the " +
-	"last one. This one has changed nothing; tell the operator."
+const adviceAfterBugs = "Requests like this one keep meeting a bug, so they are held back for a minute or more. " +
+	"This one has changed nothing; tell the operator."
 
 // isForParty reports whether a refusal may be about more than one seat without a category.
 func isForParty(command *dems.Command, code dems.Code) bool {

@@ -31,14 +31,20 @@ const (
 
 // strike is the bug of every node's program, until that is repaired.
 func (s *simulation) strike(failed context.Context, id cluster.NodeID, command *dems.Command) {
+	hang := func(length time.Duration) {
+		s.hanging.Add(1)
+		defer s.hanging.Add(-1)
+		wait.For(failed, length)
+	}
+
 	switch {
 	case s.isRepaired.Load():
 	case strings.HasPrefix(command.Key, hangKey):
-		<-failed.Done()
+		hang(time.Hour)
 	case strings.HasPrefix(command.Key, bugKey):
 		panic("a bug of the simulation")
 	case strings.HasPrefix(command.Key, falseHangKey):
-		wait.For(failed, s.falseHangs.take(id, 0))
+		hang(s.falseHangs.take(id, 0))
 	}
 }
 
@@ -63,7 +69,7 @@ func (s *simulation) meetBug(ctx context.Context, step int) {
 	random := s.stream(bugStreams + uint64(step))
 	isWhole := len(s.running()) == len(s.IDs()) && s.apart == nil && len(s.spared(ctx)) == 0 && s.unfinishedChange() == ""
 	isDue := step == 0 || random.IntN(bugShare) == 0
-	if !isDue || !isWhole || !s.history.has(feature.FailedCommands) {
+	if !isDue || !isWhole || s.hanging.Load() > 0 || !s.history.has(feature.FailedCommands) {
 		return
 	}
 

@@ -103,6 +103,7 @@ type simulation struct {
 	disks      disks
 	hangs      hangs
 	falseHangs hangs                      // in the next command with falseHangKey
+	hanging    atomic.Int32               // nodes that hang in a command, and so are about to restart
 	isRepaired atomic.Bool                // the nodes' program has no bug any more
 	wrongClock atomic.Pointer[wrongClock] // nil: all nodes' clocks are right
 }
