@@ -4,7 +4,7 @@ import "dems/internal/network/connlimit"
 
 const (
 	// maxConnections is how many connections a server keeps if it has the file descriptors. Each takes
-	// one, and about 20 KiB.
+	// one, and about 20 KiB, or 40 KiB with TLS and HTTP/2.
 	maxConnections = 16384
 	// maxOfAddress is how many connections one address may have.
 	maxOfAddress = 1024

@@ -100,8 +100,8 @@ var Limits = [limitCount]Row{
 	FrameRate:  {What: "camera frames a second", One: 20, advice: "send fewer, or give each door its own ID"},
 	PublicRate: {What: "requests a second without a token", One: 50},
 
-	// So many take a processor about 10 ms, for which a request may have to wait. Package handshakes gives the turns.
-	Handshakes: {What: "TLS handshakes", All: 32 * runtime.GOMAXPROCS(0), Patience: time.Minute},
+	// So many take a processor about 5 ms, for which a request may have to wait. Package handshakes gives the turns.
+	Handshakes: {What: "TLS handshakes", All: 16 * runtime.GOMAXPROCS(0), Patience: time.Minute},
 }
 
 const importAdvice = "send this one again later, or use demsctl import"

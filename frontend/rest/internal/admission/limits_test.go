@@ -121,7 +121,7 @@ func TestManualHasTheTable(t *testing.T) {
 		case limit == Frames:
 			all = "1 for every 4 processors"
 		case limit == Handshakes:
-			all = "32 for each processor"
+			all = "16 for each processor"
 		case row.Reserved > 0:
 			all += "; " + cell(row.All-row.Reserved) + " of users"
 		}
