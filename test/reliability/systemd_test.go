@@ -270,10 +270,16 @@ func testObstacles(t *testing.T, file string) {
 	d.keeps(lastBackup, func() {
 		d.fails("echo DEMSCTL_COPY=false >> /etc/dems/backup.conf;"+backUp, "the command that copies it has failed")
 	})
+	d.await("demsctl cluster status -o json | grep backup_failing")
+	d.run("sed -i /=false/d /etc/dems/backup.conf")
+
+	d.run("echo 127.0.0.1 www." + domain + " >> /etc/hosts; systemctl stop dems-frontend")
+	d.run(setUp + "--domain " + domain + ",www." + domain)
+	d.await("curl --silent --fail https://www." + domain + "/v1/events")
 
 	// The domain is gone.
 	d.write("/etc/hosts", "")
-	d.run("sed -i /=false/d /etc/dems/backup.conf;" + backUp)
+	d.run(backUp)
 	d.run("demsd restore --in-place --from $(ls /var/backups/dems/* | tail -1); demsctl --user BRSM:a event list", "Hamlet")
 	d.fails("runuser -u dems ls /var/lib/dems/data.before-*", "Permission denied")
 }
