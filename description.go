@@ -367,7 +367,7 @@ var descriptions = [opCount]Description{
 		Effect:     AddsOrChanges, // without a Lookup it always counts as adding: another plan may be larger
 		Level:      4,
 		Parameters: planParameters,
-		Optional:   setOf(ParamName),
+		Optional:   setOf(ParamName, ParamDrawing),
 		Method:     "PUT",
 		Path:       "/v1/plans/{planID}",
 		rules:      []Code{PlanInUse, TooManyPlans},

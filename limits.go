@@ -58,6 +58,12 @@ const (
 	// MaxPlaces is how many places a plan has at most, and MaxPlanBytes how large its JSON may be.
 	MaxPlaces    = seating.MaxPlaces
 	MaxPlanBytes = 1 << 20
+	// MaxShapes is how many shapes a drawing has at most, and MaxShapePoints how many points one of them. A phone
+	// draws them all at once.
+	MaxShapes      = 1000
+	MaxShapePoints = 1000
+	// MaxCoordinate bounds the numbers of a drawing in both directions. It is a kilometre in millimetres.
+	MaxCoordinate = 1_000_000
 	// MaxPlans is how many plans a cluster may have. Their list has no pages.
 	MaxPlans = 4096
 	// MaxWaiting is how many customers a waiting list has at most.

@@ -181,6 +181,9 @@ func (c *Command) Extensions() ParameterSet {
 	if c.FromOrder != nil {
 		set = set.With(ParamFromOrder)
 	}
+	if c.Plan != nil && c.Plan.Drawing != nil {
+		set = set.With(ParamDrawing)
+	}
 	return set
 }
 
@@ -239,6 +242,9 @@ func (c *Command) Advice(code Code) string {
 		return "The event's plan lacks a place that is blocked, or the ranges overlap too much; correct blocked."
 	case code == PreconditionFailed && c.OrderID != "":
 		return "The order is not as the request expects, and nothing was changed; read it again."
+	case code == PlanInUse && c.Extensions().Has(ParamDrawing):
+		return "An event uses the plan, so only its drawing can change, and this one has another name or other rows. " +
+			"Put it under a new ID, and give that plan to the events."
 	case code == ForbiddenCity && c.Plan != nil:
 		return "Managers put and remove the plans of their own city only."
 	case code == ForbiddenRole && c.isScanWithoutCode():
@@ -312,6 +318,7 @@ type Request struct {
 	Place     string
 	Exchange  string // true or false
 	FromOrder string // as a JSON object
+	Drawing   string // as a JSON object, or null
 
 	// later has the details after the first eight. Field and Give reach them.
 	later [field.Later]struct {
@@ -376,6 +383,12 @@ func (c *Catalogue) Parse(r Request) (Command, error) {
 			return Command{}, refusal
 		}
 		command.Items = &items
+	}
+	if isDrawn := r.Drawing != "" || r.gives(ParamDrawing); isDrawn && op == PutPlan {
+		var err error
+		if command.Plan.Drawing, err = ParseDrawing(r.Drawing); err != nil {
+			return Command{}, err
+		}
 	}
 	if op.Parameters().Has(ParamRows) {
 		if err := command.Plan.parseRows(r.Rows); err != nil {

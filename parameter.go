@@ -58,6 +58,7 @@ const (
 	ParamPlace
 	ParamExchange
 	ParamFromOrder
+	ParamDrawing
 )
 
 // The details after the first eight.
@@ -86,7 +87,7 @@ const (
 	// placeParameters say where a party sits.
 	placeParameters ParameterSet = 1<<ParamPlaces | 1<<ParamApart
 	// planParameters are the fields of a Plan.
-	planParameters ParameterSet = 1<<ParamPlanID | 1<<ParamName | 1<<ParamRows
+	planParameters ParameterSet = 1<<ParamPlanID | 1<<ParamName | 1<<ParamRows | 1<<ParamDrawing
 )
 
 // parameterDescription is a row of the table. Together with the type of the parameter's field in Command, it decides
@@ -154,6 +155,7 @@ var parameters = withDetails(parameterTable{
 	ParamPlace:        {name: "place", json: asText, valid: seating.ValidName, stored: canonicalPlace, advice: wrongPlace},
 	ParamExchange:     {name: "exchange", json: asValue, advice: "exchange is true or false."},
 	ParamFromOrder:    {name: "fromOrder", json: asValue, extends: feature.Ushering, advice: wrongFromOrder},
+	ParamDrawing:      {name: "drawing", json: asValue, extends: feature.Drawings, advice: wrongDrawing},
 })
 
 // withDetails adds a row for each field of events.
@@ -340,6 +342,8 @@ func (p Parameter) fields(r *Request, c *Command) (text *string, value any) {
 		return &r.Name, &c.Plan
 	case ParamRows:
 		return &r.Rows, &c.Plan
+	case ParamDrawing:
+		return &r.Drawing, &c.Plan
 	case ParamPlace:
 		return &r.Place, &c.Place
 	case ParamExchange:
@@ -395,5 +399,7 @@ func (r *Request) gives(p Parameter) bool {
 	return r.later[p-field.LaterParameter].given
 }
 
-// LoggedParameters returns those that logs show: all but the code of a ticket and the rows of a plan.
-func (o Op) LoggedParameters() ParameterSet { return o.Parameters() &^ (1<<ParamCode | 1<<ParamRows) }
+// LoggedParameters returns those that logs show: all but the code of a ticket, and the rows and the drawing of a plan.
+func (o Op) LoggedParameters() ParameterSet {
+	return o.Parameters() &^ (1<<ParamCode | 1<<ParamRows | 1<<ParamDrawing)
+}

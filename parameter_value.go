@@ -39,7 +39,7 @@ func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 		ok = c.If.parseNoneMatch(text)
 	case ParamTo:
 		ok = c.To.UnmarshalText([]byte(text)) == nil && c.To.Valid()
-	case ParamItems, ParamRows: // Catalogue.Parse reads them last, and names the element that is wrong
+	case ParamItems, ParamRows, ParamDrawing: // Catalogue.Parse reads them last, and names the element that is wrong
 		ok = true
 	case ParamState:
 		c.OnlyHeld = text == Held.String()
@@ -157,6 +157,8 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 		return parameters[p].allows(command.plan().Name)
 	case ParamRows:
 		return checkRows(command.plan().Rows) == nil
+	case ParamDrawing:
+		return command.plan().checkDrawing() == nil
 	}
 
 	var isValid, isAbsent bool
@@ -295,6 +297,8 @@ func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 		if len(c.plan().Rows) > 0 {
 			return appendList(dst, c.Plan.Rows, (*PlanRow).appendJSON, nil)
 		}
+	case ParamDrawing:
+		return c.plan().Drawing.appendJSON(dst)
 	default:
 		return p.description().append(dst, c.Field(p))
 	}

@@ -40,6 +40,10 @@ type Plan struct {
 	Name   string    `json:"name,omitzero"`
 	Places uint32    `json:"places"`        // their number; only answers have it
 	Rows   []PlanRow `json:"rows,omitzero"` // from front to back; lists of plans leave them out
+
+	// Drawing needs level 6, and lists of plans leave it out. In a put, nil keeps the drawing if the places are
+	// unchanged, and an empty one removes it.
+	Drawing *Drawing `json:"drawing,omitzero"`
 }
 
 // PlanRow is one line of a plan. A further line of the same section and row continues that row.
@@ -57,25 +61,35 @@ type PlaceMap struct {
 	State string `json:"state"` // a letter for each place, line by line: . free, x taken, # blocked
 }
 
-// Validate returns an *Error that names the first mistake in the rows of the plan.
+// Validate returns an *Error that names the first mistake in the rows or the drawing of the plan.
 func (p *Plan) Validate() error {
 	if refusal := checkRows(p.Rows); refusal != nil {
 		return refusal
 	}
 
-	if _, err := seating.Compile(p.Rows); err != nil {
+	layout, err := seating.Compile(p.Rows)
+	if err != nil {
 		return newError(MalformedRequest, err.Error())
 	}
-	return nil
+
+	if !p.Drawing.IsEmpty() && len(p.Drawing.Positions) != layout.Len() {
+		return Errorf(MalformedRequest, "The drawing has %d positions, and the rows have %d places; give one for each place.",
+			len(p.Drawing.Positions), layout.Len())
+	}
+	return p.checkDrawing()
+}
+
+// rowsBytes returns the least size of rows in JSON.
+func rowsBytes(rows []PlanRow) (size int) {
+	for _, row := range rows {
+		size += len(`{"places":""},`) + len(row.Section) + len(row.Row) + len(row.Category) + len(row.Places)
+	}
+	return size
 }
 
 // checkRows checks what package seating does not: the size of a plan, and the names of its categories.
 func checkRows(rows []PlanRow) *Error {
-	const lineBytes = len(`{"places":""},`)
-
-	size := 0
 	for i, row := range rows {
-		size += lineBytes + len(row.Section) + len(row.Row) + len(row.Category) + len(row.Places)
 		if row.Category != "" && !ValidCategory(row.Category) {
 			return newError(MalformedRequest, fmt.Sprintf("Line %d of rows: %s", i+1, wrongCategory))
 		}
@@ -84,13 +98,13 @@ func checkRows(rows []PlanRow) *Error {
 		}
 	}
 
-	if len(rows) == 0 || size > MaxPlanBytes {
+	if len(rows) == 0 || rowsBytes(rows) > MaxPlanBytes {
 		return newError(MalformedRequest, wrongRows)
 	}
 	return nil
 }
 
-// parseRows gives the plan the rows of a JSON list, and checks them.
+// parseRows gives the plan the rows of a JSON list, and checks the whole plan.
 func (p *Plan) parseRows(text string) error {
 	if err := json.Unmarshal([]byte(text), &p.Rows, json.RejectUnknownMembers(true)); err != nil {
 		return explainRows(err)

@@ -53,7 +53,7 @@ func TestEveryOperationIsSentAndLoggedAsDescribed(t *testing.T) {
 				want = "[Stalls/A/1-2 Stalls/A/3]"
 			case dems.ParamPlaces:
 				want = "[Stalls/A/1 Stalls/A/2]"
-			case dems.ParamCode, dems.ParamRows:
+			case dems.ParamCode, dems.ParamRows, dems.ParamDrawing:
 				want = "<nil>"
 			case dems.ParamItems:
 				want = "[map[category:stalls eventID:TORM100519 eventType:seminar seats:2]]"

@@ -17,6 +17,7 @@ type PlanFile struct {
 	Category    string   // of lines without one
 	Shorten     bool     // makes sections and rows fit into the names of places
 	SkipInvalid bool     // leaves out lines that have problems, and places that come again
+	Front       string   // of a drawing that does not show it: top, bottom, left, right or middle
 }
 
 // PlanPreview says how a file is read as a plan.
@@ -43,6 +44,9 @@ func (c *Client) PreviewPlan(ctx context.Context, file *PlanFile) (*PlanPreview,
 	query := table.query()
 	if file.Category != "" {
 		query.Set("category", file.Category)
+	}
+	if file.Front != "" {
+		query.Set("front", file.Front)
 	}
 	return upload[PlanPreview](ctx, c, &request{path: "/v1/import/plan?" + query.Encode(), harmless: true}, table)
 }

@@ -39,7 +39,8 @@ type PlacesView struct {
 	dems.PlaceMap
 }
 
-// PutPlan makes or replaces a plan. While an event uses the plan, one that differs is refused with PlanInUse.
+// PutPlan makes or replaces a plan. While an event uses the plan, only its drawing can change: another name or other
+// rows are refused with PlanInUse.
 func (c *Client) PutPlan(ctx context.Context, plan dems.Plan) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.PutPlan, Plan: &plan})
 }
@@ -49,7 +50,7 @@ func (c *Client) RemovePlan(ctx context.Context, id dems.PlanID) (*Result, error
 	return c.Do(ctx, dems.Command{Op: dems.RemovePlan, Plan: &dems.Plan{ID: id}})
 }
 
-// GetPlan returns a plan with its rows. Every role may ask.
+// GetPlan returns a plan with its rows and its drawing. Every role may ask.
 func (c *Client) GetPlan(ctx context.Context, id dems.PlanID) (*PlanView, error) {
 	if !id.Valid() {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongPlanID}

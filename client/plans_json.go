@@ -3,6 +3,7 @@ package client
 import (
 	"dems"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 )
 
@@ -27,6 +28,16 @@ func takePlan(members otherMembers, unknown *Unknown) *dems.Plan {
 	takeMember(members, "planID", &plan.ID)
 	takeMember(members, "name", &plan.Name)
 	takeMember(members, "rows", &rows)
+
+	// A drawing with a member of a later version stays among the unknown ones, too. Null gives an empty one.
+	if value, found := members["drawing"]; found {
+		plan.Drawing = new(dems.Drawing)
+		if json.Unmarshal(value, plan.Drawing, json.RejectUnknownMembers(true)) == nil {
+			delete(members, "drawing")
+		} else if json.Unmarshal(value, plan.Drawing) != nil {
+			plan.Drawing = nil
+		}
+	}
 
 	addOtherMembersOfAll(unknown, "/rows", rows)
 	plan.Rows = convert(rows, (*rowBody).row)

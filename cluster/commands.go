@@ -103,7 +103,7 @@ const extendedOp = 0x80
 // extensionParameters are those that only an extended command has.
 const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
 	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart |
-	1<<dems.ParamFromOrder
+	1<<dems.ParamFromOrder | 1<<dems.ParamDrawing
 
 // The flags in the first byte of an extension. Level 2 has only the first.
 const (
@@ -187,6 +187,9 @@ func extensionFields(c *Codec, command *dems.Command) {
 		from := pointee(c, &command.FromOrder)
 		c.User(&from.Customer)
 		orderIDFields(c, &from.ID)
+	}
+	if command.Op == dems.PutPlan && command.Plan != nil { // it has no other extension, so it needs no flag
+		wrappedDrawingFields(c, &command.Plan.Drawing)
 	}
 
 	c.Check(command.Extensions() != 0, "an empty extension")

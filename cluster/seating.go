@@ -19,12 +19,28 @@ const (
 	minRowBytes  = 5
 )
 
-// PlanFields are those of a plan in results and snapshots.
+// PlanFields are those of a plan in results and snapshots. A number of places above the limit says that a drawing
+// follows, so a plan without one has the bytes of level 4.
 func PlanFields(c *Codec, p *dems.Plan) {
 	planIDFields(c, &p.ID)
 	labelFields(c, &p.Name)
-	Integer(c, &p.Places, dems.MaxPlaces)
+
+	const drawn = dems.MaxPlaces + 1
+	c.Check(p.Places < drawn, "too large")
+	number := p.Places
+	if p.Drawing != nil {
+		number += drawn
+	}
+	Integer(c, &number, drawn+dems.MaxPlaces)
+	if c.reading {
+		p.Places = number % drawn
+	}
+
 	rowsFields(c, &p.Rows)
+	if number >= drawn {
+		wrappedDrawingFields(c, &p.Drawing)
+		c.Check(!p.Drawing.IsEmpty(), "an empty drawing")
+	}
 }
 
 // rowsFields are a List of lines. List itself would move the codec of every command to the heap.
@@ -71,6 +87,9 @@ func planBytes(plan *dems.Plan) int {
 	const line = 13 // the rank, and the lengths of the texts
 
 	size := len(plan.ID) + len(plan.Name)
+	if plan.Drawing != nil {
+		size += len(Append(nil, plan.Drawing, drawingFields))
+	}
 	for _, row := range plan.Rows {
 		size += line + len(row.Section) + len(row.Row) + len(row.Category) + len(row.Places)
 	}

@@ -121,7 +121,7 @@ func (c *comparison) expectFact(place int, command *dems.Command, result dems.Re
 			fact.Result.Tickets[i].Code = dems.TicketCode{}
 		}
 		if command.Plan != nil && result.Code != dems.OK {
-			fact.Command.Plan.Rows = nil
+			fact.Command.Plan.Rows, fact.Command.Plan.Drawing = nil, nil
 		}
 		fact.Captioned = c.model.has(feature.Catalogue) && command.Op == dems.RemoveEvent && result.Code == dems.OK
 		c.expect(fact)

@@ -25,7 +25,7 @@ func (s *state) export(city dems.City) iter.Seq[dems.ExportLine] {
 		}
 
 		for _, p := range s.plansOf(city) {
-			if !yield(dems.ExportLine{Kind: dems.ExportPlan, Plan: &p.Plan}) {
+			if !yield(dems.ExportLine{Kind: dems.ExportPlan, Plan: p.whole()}) {
 				return
 			}
 		}

@@ -172,7 +172,7 @@ func TestTooManyPlans(t *testing.T) {
 
 	s.machine.limits = defaultLimits()
 	for i := range dems.MaxPlans - 2 {
-		s.machine.addPlan(newPlan(dems.Plan{ID: dems.PlanID(fmt.Sprint("TOR:", i)), Rows: []dems.PlanRow{{Places: "1"}}}))
+		s.machine.addPlan(drawnPlan{plan: newPlan(dems.Plan{ID: dems.PlanID(fmt.Sprint("TOR:", i)), Rows: []dems.PlanRow{{Places: "1"}}})})
 	}
 	s.want(dems.OK, s.plan("TOR:b", dems.PlanRow{Places: "1"}))
 	s.want(dems.TooManyPlans, s.plan("TOR:c", dems.PlanRow{Places: "1"}))

@@ -8,7 +8,7 @@ import (
 	"dems/internal/seating"
 )
 
-// plan is a plan as a manager has put it, with what follows from its rows. It never changes.
+// plan is a plan as a manager has put it, with what follows from its rows. It never changes, and has no drawing.
 type plan struct {
 	dems.Plan
 	layout *seating.Plan
@@ -22,11 +22,50 @@ func newPlan(put dems.Plan) *plan {
 		return nil
 	}
 
-	put.Places = uint32(layout.Len())
+	put.Places, put.Drawing = uint32(layout.Len()), nil
 	return &plan{Plan: put, layout: layout, empty: seating.NewHall(layout)}
 }
 
-func (p *plan) hash() hash { return hashFields(planSeed, &p.Plan, cluster.PlanFields) }
+// drawnPlan is a plan as the state lists it. Events point to the plan alone, so no rule can read the drawing, and
+// another drawing touches no event.
+type drawnPlan struct {
+	*plan
+	drawing *dems.Drawing // may be nil
+}
+
+// whole returns the plan with its rows and its drawing.
+func (p drawnPlan) whole() *dems.Plan {
+	whole := p.Plan
+	whole.Drawing = p.drawing
+	return &whole
+}
+
+func (p drawnPlan) hash() hash { return hashFields(planSeed, p.whole(), cluster.PlanFields) }
+
+// fits reports whether the plan has no drawing, or could be put with the one that it has.
+func (p drawnPlan) fits() bool {
+	if p.drawing == nil {
+		return true
+	}
+	putting := dems.Command{Op: dems.PutPlan, Plan: p.whole()}
+	return len(p.drawing.Positions) == p.layout.Len() && dems.Cities(nil).CheckParameters(&putting) == dems.OK
+}
+
+// hasPlacesOf reports whether two plans have the same places in the same order.
+func (p *plan) hasPlacesOf(other *plan) bool {
+	if p.Places != other.Places {
+		return false
+	}
+
+	var own, others []byte
+	for place := range seating.Place(p.Places) {
+		own, others = p.layout.AppendName(own[:0], place), other.layout.AppendName(others[:0], place)
+		if !slices.Equal(own, others) {
+			return false
+		}
+	}
+	return true
+}
 
 // summary returns the plan without its rows.
 func (p *plan) summary() dems.Plan { return dems.Plan{ID: p.ID, Name: p.Name, Places: p.Places} }
@@ -71,15 +110,18 @@ func (p *plan) names(places []seating.Place) dems.PlaceList {
 }
 
 func (s *state) searchPlan(id dems.PlanID) (at int, found bool) {
-	return search(s.plans, id, func(p *plan) dems.PlanID { return p.ID })
+	return search(s.plans, id, func(p drawnPlan) dems.PlanID { return p.ID })
 }
 
 // findPlan returns a plan, or nil.
-func (s *state) findPlan(id dems.PlanID) *plan {
+func (s *state) findPlan(id dems.PlanID) *plan { return s.findDrawn(id).plan }
+
+// findDrawn returns a plan with its drawing, or the zero value.
+func (s *state) findDrawn(id dems.PlanID) drawnPlan {
 	if at, found := s.searchPlan(id); found {
 		return s.plans[at]
 	}
-	return nil
+	return drawnPlan{}
 }
 
 // isUsed reports whether an event has a plan. It visits every event, and only managers who change a plan ask.
@@ -92,32 +134,43 @@ func (s *state) isUsed(p *plan) bool {
 	return false
 }
 
-// operatePutPlan accepts the same plan again even while it is in use, so a setup can be repeated. Reading the rows
-// takes long, so that comes after the checks that do without.
+// operatePutPlan accepts the same name and rows even while the plan is in use, so a setup can be repeated and a drawing
+// replaced. Reading the rows takes long, so that comes after the checks that do without.
 func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dems.Code {
-	put, former := command.Plan, m.findPlan(command.Plan.ID)
+	put, former := command.Plan, m.findDrawn(command.Plan.ID)
+	exists := former.plan != nil
+	isSame := exists && former.Name == put.Name && slices.Equal(former.Rows, put.Rows)
+	next := drawnPlan{plan: former.plan}
 	switch {
-	case former == nil && len(m.plans) >= dems.MaxPlans:
+	case !exists && len(m.plans) >= dems.MaxPlans:
 		return dems.TooManyPlans
-	case former == nil:
-	case former.Name == put.Name && slices.Equal(former.Rows, put.Rows):
+	case isSame && put.Drawing == nil:
 		result.Outcome, result.Plans = dems.Updated, []dems.Plan{former.summary()}
 		return dems.OK
-	case m.isUsed(former):
+	case isSame:
+	case exists && m.isUsed(former.plan):
 		return dems.PlanInUse
+	default:
+		next.plan = newPlan(*put)
 	}
 
-	next := newPlan(*put)
 	switch {
-	case next == nil:
+	case next.plan == nil:
 		return dems.MalformedRequest
-	case m.placesBeside(former)+int(next.Places) > m.limits.places:
+	case m.placesBeside(former.plan)+int(next.Places) > m.limits.places:
 		return dems.TooManyPlans
+	case !put.Drawing.IsEmpty():
+		next.drawing = put.Drawing
+	case put.Drawing == nil && former.drawing != nil && next.hasPlacesOf(former.plan):
+		next.drawing = former.drawing
+	}
+	if !next.fits() {
+		return dems.MalformedRequest
 	}
 
 	result.Outcome, result.Plans = dems.Created, []dems.Plan{next.summary()}
-	if former != nil {
-		m.dropPlan(former)
+	if exists {
+		m.dropPlan(former.plan)
 		result.Outcome = dems.Updated
 	}
 	m.addPlan(next)
@@ -127,7 +180,7 @@ func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dem
 // placesBeside returns how many places all plans but one have together. That one may be nil.
 func (s *state) placesBeside(one *plan) (places int) {
 	for _, p := range s.plans {
-		if p != one {
+		if p.plan != one {
 			places += int(p.Places)
 		}
 	}
@@ -148,23 +201,23 @@ func (m *Machine) operateRemovePlan(command *dems.Command, result *dems.Result) 
 	return dems.OK
 }
 
-func (m *Machine) addPlan(p *plan) {
+func (m *Machine) addPlan(p drawnPlan) {
 	at, _ := m.searchPlan(p.ID)
-	m.plans = slices.Concat(m.plans[:at], []*plan{p}, m.plans[at:])
+	m.plans = slices.Concat(m.plans[:at], []drawnPlan{p}, m.plans[at:])
 	m.planChanges++
 	m.common.add(p.hash())
 }
 
 func (m *Machine) dropPlan(p *plan) {
 	at, _ := m.searchPlan(p.ID)
+	m.common.remove(m.plans[at].hash())
 	m.plans = slices.Concat(m.plans[:at], m.plans[at+1:])
 	m.planChanges++
-	m.common.remove(p.hash())
 }
 
 // plansOf returns the plans of a city, or all for the zero City.
-func (s *state) plansOf(city dems.City) []*plan {
-	isOthers := func(p *plan) bool { return city != dems.City{} && p.ID.City() != city }
+func (s *state) plansOf(city dems.City) []drawnPlan {
+	isOthers := func(p drawnPlan) bool { return city != dems.City{} && p.ID.City() != city }
 	return slices.DeleteFunc(slices.Clone(s.plans), isOthers)
 }
 
@@ -184,12 +237,19 @@ func (s *state) browseSeating(b *dems.Browse, steps int, result *dems.Result) bo
 		return true
 	}
 
-	p := s.findPlan(b.Plan)
-	if p == nil {
+	p := s.findDrawn(b.Plan)
+	if p.plan == nil {
 		result.Code = dems.PlanNotFound
 		return true
 	}
-	result.Plans = []dems.Plan{p.Plan}
+	result.Plans = []dems.Plan{*p.whole()}
+	if p.drawing != nil {
+		points := len(p.drawing.Positions)
+		for _, shape := range p.drawing.Shapes {
+			points += 1 + len(shape.Points)
+		}
+		steps -= points / skippedPerStep
+	}
 	return len(p.Rows)/skippedPerStep+p.layout.Len()/placesPerStep <= steps
 }
 

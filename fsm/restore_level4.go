@@ -20,12 +20,14 @@ func (in *snapshotReader) takePlan(c *cluster.Codec) error {
 	var read dems.Plan
 	cluster.PlanFields(c, &read)
 
-	m, p := in.machine, newPlan(read)
+	m, p := in.machine, drawnPlan{newPlan(read), read.Drawing}
 	at, _ := m.searchPlan(read.ID)
 	putting := dems.Command{Op: dems.PutPlan, Plan: &read}
 	switch {
-	case p == nil || p.Places != read.Places || m.cities.CheckParameters(&putting) != dems.OK:
+	case p.plan == nil || p.Places != read.Places || m.cities.CheckParameters(&putting) != dems.OK:
 		return bad("plan %q is impossible", read.ID)
+	case !p.fits() || putting.Level() > uint8(in.level):
+		return bad("the drawing of plan %s is impossible", read.ID)
 	case at < len(m.plans) || at == dems.MaxPlans:
 		return bad("plan %s is out of order, or one too many", read.ID)
 	}

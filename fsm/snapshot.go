@@ -357,7 +357,7 @@ func (o *snapshotWriter) writeLevel4(m *state, queues []*keyQueue) {
 	}
 
 	for _, p := range m.plans {
-		o.record(planBlock, func(c *cluster.Codec) { cluster.PlanFields(c, &p.Plan) })
+		o.record(planBlock, func(c *cluster.Codec) { cluster.PlanFields(c, p.whole()) })
 	}
 	for _, e := range m.allEvents() {
 		if e.house != nil {

@@ -22,7 +22,7 @@ type state struct {
 	orders      orderTable
 	codes       codeKeys
 	catalogue   catalogue
-	plans       []*plan // by ID; shared with snapshots and pictures, so never changed in place
+	plans       []drawnPlan // by ID; shared with snapshots and pictures, so never changed in place
 	registry    registry
 	sessions    sessionTable
 	keys        keyTable

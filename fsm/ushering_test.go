@@ -84,6 +84,13 @@ func (c *comparison) atLevel5(command dems.Command) dems.Command {
 	case command.Op == dems.AddEvent && c.first.Level() >= cluster.Level6 && c.oneIn(6):
 		command.Capacity, command.CapacityFollows = 0, true
 
+	case command.Op == dems.PutPlan && c.first.Level() >= cluster.Level6 && !c.oneIn(3):
+		places := len(naive.Parse(command.Plan.Rows))
+		command.Plan.Drawing = new(dems.Drawing)
+		for range anyOf(c, []int{places, places, places, places + 1, 0}) {
+			command.Plan.Drawing.Positions = append(command.Plan.Drawing.Positions, dems.Point{c.random.Int32N(999), -7})
+		}
+
 	case command.Op == dems.AddEvent && command.Capacity == 20:
 		command.Capacity = anyOf(c, []uint32{7, 20})
 

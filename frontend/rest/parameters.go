@@ -55,7 +55,7 @@ func fieldType(p dems.Parameter) reflect.Type {
 	switch {
 	case isDetail && p.IsNumber(), p == dems.ParamCapacity:
 		return reflect.TypeFor[detail[number]]()
-	case isDetail && p.IsValue():
+	case isDetail && p.IsValue(), p == dems.ParamDrawing:
 		return reflect.TypeFor[detail[value]]()
 	case isDetail:
 		return reflect.TypeFor[detail[string]]()

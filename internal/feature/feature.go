@@ -42,6 +42,8 @@ const (
 	// ContainedBugs means that a command which hangs is refused as well, and that a bug holds back only those who
 	// meet it.
 	ContainedBugs
+	// Drawings means that a plan can have a drawing.
+	Drawings
 	// StatedCapacity means that an event knows whether its capacity was sent, or follows its plan and its categories.
 	StatedCapacity
 	// SplitParties means that schedules, bookings and a change of places say whether a party is split.
@@ -56,7 +58,7 @@ var levels = [...]uint8{
 	MoreDetails: 3, Catalogue: 3, Orders: 3,
 	Tickets: 4, Seating: 4,
 	Ushering: 5, FailedCommands: 5,
-	ContainedBugs: 6,
+	ContainedBugs: 6, Drawings: 6,
 	StatedCapacity: 6, SplitParties: 6, SecondTry: 6,
 }
 

@@ -134,6 +134,11 @@ func Command(t *rapid.T) dems.Command {
 			c.Plan.Name = Plan(t).Name
 		case dems.ParamRows:
 			c.Plan.Rows = Plan(t).Rows
+		case dems.ParamDrawing:
+			if own(t) {
+				example, _ := Cities.Parse(ExtendedRequest(op))
+				c.Plan.Rows, c.Plan.Drawing = example.Plan.Rows, rapid.SampledFrom([]*dems.Drawing{example.Plan.Drawing, {}}).Draw(t, "drawing")
+			}
 		default: // it has the value of the example
 			if field.Of(p) == nil {
 				example, _ := Cities.Parse(ExtendedRequest(op))

@@ -51,6 +51,9 @@ func ExtendedRequest(op dems.Op) dems.Request {
 	r.Bookings, r.To = "rebook", "conference/TORA110519"
 	r.Places, r.Apart = `["Stalls/A/1","Stalls/A/2"]`, "true"
 	r.FromOrder = `{"customerID":"MTLC0003","orderID":"guest-cart"}`
+	r.Drawing = `{"positions":[[-25,0],[0,3],[25,0]],"shapes":[{"kind":"text","at":[0,-50],"height":16,"rotation":-5,"text":"<Stage>"},` +
+		`{"kind":"polygon","at":[1,2],"points":[[0,0],[9,9]],"border":"#000000"},` +
+		`{"kind":"ellipse","at":[0,0],"width":4,"height":2,"color":"#ffeedd"}],"categories":{"stalls":{"label":"Stalls","color":"#112233"}}}`
 
 	for n, row := range field.Table[field.First:] {
 		*r.Field(dems.Parameter(row.Parameter)) = map[field.Kind]string{

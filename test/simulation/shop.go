@@ -117,6 +117,10 @@ func (o *office) trade(ctx context.Context, random *rand.Rand) {
 	core, skew := o.frontEnd(random)
 	if s.hasPlaces && !o.history.hasPlan.Load() { // a plan is a batch of its own
 		put := dems.Command{Op: dems.PutPlan, By: managerOf(shopEvent(0)), Plan: shopPlan}
+		if o.history.has(feature.Drawings) {
+			put.Plan = new(*shopPlan)
+			put.Plan.Drawing = &dems.Drawing{Positions: slices.Repeat([]dems.Point{{int32(round), -1}}, stallsPlaces)}
+		}
 		o.sendAtOnce(ctx, core, skew, fmt.Sprint("plan-", round), []dems.Command{put})
 	}
 	o.sendAtOnce(ctx, core, skew, fmt.Sprint("shop-", round), lines)

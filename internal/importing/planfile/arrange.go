@@ -36,12 +36,17 @@ func (b *builder) arrange() {
 	}
 }
 
-// sortSections has the rows of each section sorted among themselves.
-func (b *builder) sortSections(sort func([]*hallRow)) {
+func (b *builder) sections() map[string][]*hallRow {
 	sections := make(map[string][]*hallRow)
 	for _, r := range b.rows {
 		sections[r.section] = append(sections[r.section], r)
 	}
+	return sections
+}
+
+// sortSections has the rows of each section sorted among themselves.
+func (b *builder) sortSections(sort func([]*hallRow)) {
+	sections := b.sections()
 	for _, rows := range sections {
 		sort(rows)
 	}

@@ -71,6 +71,7 @@ type seat struct {
 	position        point
 	aisle           bool // on its left
 	line            *sheet.TextRow
+	listed          int // how many seats of its row the file has before it
 }
 
 func newBuilder(t *table) *builder {
@@ -187,7 +188,7 @@ func (b *builder) addPlaces(r *hallRow, e *entry, line *sheet.TextRow) (problem 
 			r.aisle, r.statesAisles = true, true
 		case first == nil:
 			b.places[placeName{r, label}] = line
-			r.seats = append(r.seats, seat{label, e.category, e.stem, e.rank, e.position, r.aisle, line})
+			r.seats = append(r.seats, seat{label, e.category, e.stem, e.rank, e.position, r.aisle, line, len(r.seats)})
 			r.aisle, b.hasRepeated = false, false
 		default:
 			// One place that comes again is a slip. Several are another row, under the same name.

@@ -87,11 +87,37 @@ func plainPlaces(text string) (string, error) {
 		return "", errMadeDate
 	}
 
-	text = typedComma.ReplaceAllString(typedRange.ReplaceAllString(text, "$1-$2"), "$1,")
+	hasDots := strings.Contains(text, "..") || strings.Contains(text, "…")
+	text = typedComma.ReplaceAllString(typedRange.ReplaceAllString(text, "$1"+typedDash+"$2"), "$1,")
+	if isSeries(text, hasDots) {
+		return "", errSeries
+	}
+
+	text = strings.ReplaceAll(text, typedDash, "-")
 	if spacedList.MatchString(text) {
 		text = strings.ReplaceAll(text, " ", ",")
 	}
 	return everyOther.ReplaceAllStringFunc(text, listEveryOther), nil
+}
+
+// typedDash stands for the words or dots of a range while a list is read. No label has it.
+const typedDash = "\x00"
+
+var (
+	errSeries   = errors.New("this may mean every number or only some: list all places, or write 1-15 or 1-15 odd")
+	seriesStart = regexp.MustCompile(`(?:^|[,| ])(\w+)[, ]+(\w+)` + typedDash)
+	looseDots   = regexp.MustCompile(`(?i)(?:\.\.|…) ?(?:,|$)|,.*(?:\.\.|…)|\b(?:etc|usw)\b`)
+)
+
+// isSeries reports whether a list leaves its reader to go on, as 1,3,5...15 does.
+func isSeries(list string, hasDots bool) bool {
+	for _, match := range seriesStart.FindAllStringSubmatch(list, -1) {
+		step := stepBetween(match[1], match[2])
+		if isWider := hasDots && step > 2; step == 2 || isWider {
+			return true
+		}
+	}
+	return looseDots.MatchString(list)
 }
 
 func listEveryOther(text string) string {

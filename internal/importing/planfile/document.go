@@ -25,7 +25,7 @@ func (r *Reading) readDocument() error {
 		return r.readPretix()
 	}
 	if r.options.anyGiven {
-		return fmt.Errorf("--%s are for tables, and this is JSON: leave them out", strings.Join(Flags, ", --"))
+		return fmt.Errorf("--%s are for tables and pretix's files, and this is JSON of a plan: leave them out", strings.Join(Flags, ", --"))
 	}
 
 	text := r.texts.Document
@@ -36,13 +36,17 @@ func (r *Reading) readDocument() error {
 		return errTooManyPlaces
 	}
 
-	var document struct {
+	type plan struct {
 		dems.Plan
-		Wrapped *dems.Plan `json:"plan"`
-		Kind    string     `json:"kind"`
-		Op      string     `json:"op"`
+		Drawing jsontext.Value `json:"drawing"`
 	}
-	document.Wrapped = &document.Plan
+	var document struct {
+		plan
+		Wrapped *plan  `json:"plan"`
+		Kind    string `json:"kind"`
+		Op      string `json:"op"`
+	}
+	document.Wrapped = &document.plan
 	var target any = &document
 	if jsontext.Value(text).Kind() == '[' {
 		target = &document.Rows
@@ -58,7 +62,16 @@ func (r *Reading) readDocument() error {
 	for i, line := range r.Plan.Rows {
 		r.Plan.Rows[i].Category = strings.ToLower(strings.TrimSpace(line.Category))
 	}
-	return checkDocument(r.Plan.Rows, int(document.Places))
+	if err := checkDocument(r.Plan.Rows, int(document.Places)); err != nil || document.Drawing == nil {
+		return err
+	}
+
+	drawing, err := dems.ParseDrawing(string(document.Drawing))
+	if refusal, invalid := errors.AsType[*dems.Error](err); invalid {
+		return errors.New(refusal.Detail)
+	}
+	r.Plan.Drawing = drawing
+	return nil
 }
 
 // checkDocument compares rows with the count of places that their JSON states. Without one, it asks about labels that

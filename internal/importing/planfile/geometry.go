@@ -14,6 +14,26 @@ type point struct {
 
 func (p point) plus(q point) point { return point{p.X + q.X, p.Y + q.Y} }
 
+func (p point) minus(q point) point { return point{p.X - q.X, p.Y - q.Y} }
+
+func (p point) times(factor float64) point { return point{p.X * factor, p.Y * factor} }
+
+func (p point) dot(q point) float64 { return p.X*q.X + p.Y*q.Y }
+
+func (p point) cross(q point) float64 { return p.X*q.Y - p.Y*q.X }
+
+// angleTo returns how far q is turned clockwise from p, from -π to π.
+func (p point) angleTo(q point) float64 { return math.Atan2(p.cross(q), p.dot(q)) }
+
+// unit returns p with the length 1, unless it has none.
+func (p point) unit() point { return p.times(1 / cmp.Or(math.Hypot(p.X, p.Y), 1)) }
+
+// tiny is more than the errors of arithmetic, and less than anything that is drawn.
+const tiny = 1e-6
+
+// rounded makes lengths equal that differ only by such errors.
+func rounded(length float64) float64 { return math.Round(length / tiny) }
+
 func (p point) distanceTo(q point) float64 { return math.Hypot(p.X-q.X, p.Y-q.Y) }
 
 // isAboveOrBelow reports whether the way to another point is rather vertical.
@@ -64,7 +84,7 @@ func measure(rows []*hallRow) {
 			usual = around
 		}
 		for at, step := range steps[i] {
-			r.seats[at+1].aisle = step > aisleWidth*usual
+			r.seats[at+1].aisle = step > aisleWidth*usual+tiny
 		}
 	}
 }
@@ -135,7 +155,7 @@ func shortLinks(seats []seat) []link {
 				if a == b+1 || b == a+1 {
 					length *= listed
 				}
-				links = append(links, link{int32(a), int32(b), length})
+				links = append(links, link{int32(min(a, b)), int32(max(a, b)), rounded(length)})
 			}
 		}
 	}

@@ -14,8 +14,11 @@ import (
 // FlagCategory names the category of the lines that have none.
 const FlagCategory = "category"
 
+// FlagFront names the side of a drawing that the guests face.
+const FlagFront = "front"
+
 // Flags has the names of all flags that Options.Set takes.
-var Flags = []string{sheet.FlagColumn, sheet.FlagSet, sheet.FlagOnly, FlagCategory, sheet.FlagShorten, importer.FlagSkipInvalid}
+var Flags = []string{sheet.FlagColumn, sheet.FlagSet, sheet.FlagOnly, FlagCategory, sheet.FlagShorten, importer.FlagSkipInvalid, FlagFront}
 
 // Options say what a table does not say itself.
 type Options struct {
@@ -23,6 +26,7 @@ type Options struct {
 	mappings []mapping
 	values   [meaningCount]string
 	category string
+	front    string // a key of fronts, or ""
 	anyGiven bool
 }
 
@@ -41,6 +45,11 @@ func (o *Options) Set(flag sheet.Flag) (err error) {
 		err = o.setValue(flag.Value)
 	case FlagCategory:
 		o.category = input.Trim(flag.Value)
+	case FlagFront:
+		o.front = strings.ToLower(input.Trim(flag.Value))
+		if _, known := fronts[o.front]; !known {
+			err = errors.New("write top, bottom, left, right or middle")
+		}
 	default:
 		return o.shared.Set(flag)
 	}

@@ -20,13 +20,15 @@ import (
 // the part around it.
 type (
 	pretixPlan struct {
-		Name  string       `json:"name"`
-		Zones []pretixZone `json:"zones"`
+		Name       string           `json:"name"`
+		Zones      []pretixZone     `json:"zones"`
+		Categories []pretixCategory `json:"categories"`
 	}
 	pretixZone struct {
-		Name     string      `json:"name"`
-		Position point       `json:"position"`
-		Rows     []pretixRow `json:"rows"`
+		Name     string       `json:"name"`
+		Position point        `json:"position"`
+		Rows     []pretixRow  `json:"rows"`
+		Areas    []pretixArea `json:"areas"`
 	}
 	pretixRow struct {
 		Number   string       `json:"row_number"`
@@ -60,10 +62,10 @@ func isPretix(text []byte) bool {
 	return false
 }
 
-// decodePretix stops at the first zone, row or seat that is too many for a plan.
+// decodePretix stops at the first zone, row, seat or shape that is too many for a plan.
 func (r *Reading) decodePretix() (plan pretixPlan, err error) {
 	text, line, offset := r.texts.Document, 1, int64(0)
-	var zones, rows, seats int
+	var zones, rows, seats, drawn int
 	var stop error
 	admit := func(count *int) error {
 		stop = r.texts.Proceed()
@@ -73,9 +75,25 @@ func (r *Reading) decodePretix() (plan pretixPlan, err error) {
 		return cmp.Or(stop, errors.ErrUnsupported) // which leaves the value to the decoder
 	}
 
+	admitDrawn := func() error {
+		if drawn++; drawn > dems.MaxPlaces {
+			stop = fmt.Errorf("the file has too many shapes, points or categories: a drawing has at most %d shapes", dems.MaxShapes)
+		}
+		return cmp.Or(stop, errors.ErrUnsupported)
+	}
+
 	err = json.Unmarshal(text, &plan, json.WithUnmarshalers(json.JoinUnmarshalers(
 		json.UnmarshalFromFunc(func(*jsontext.Decoder, *pretixZone) error { return admit(&zones) }),
 		json.UnmarshalFromFunc(func(*jsontext.Decoder, *pretixRow) error { return admit(&rows) }),
+		json.UnmarshalFromFunc(func(*jsontext.Decoder, *pretixArea) error { return admitDrawn() }),
+		json.UnmarshalFromFunc(func(*jsontext.Decoder, *pretixCorner) error { return admitDrawn() }),
+		json.UnmarshalFromFunc(func(*jsontext.Decoder, *pretixCategory) error { return admitDrawn() }),
+		json.UnmarshalFromFunc(func(decoder *jsontext.Decoder, t *pretixText) error {
+			if decoder.PeekKind() == '"' { // as the first version of the format has it
+				return json.UnmarshalDecode(decoder, &t.Text)
+			}
+			return errors.ErrUnsupported
+		}),
 		json.UnmarshalFromFunc(func(decoder *jsontext.Decoder, s *pretixSeat) error {
 			start := int64(len(text) - len(bytes.TrimLeft(text[decoder.InputOffset():], ", \t\r\n")))
 			line += bytes.Count(text[offset:start], []byte("\n"))
@@ -97,6 +115,8 @@ type converter struct {
 	*builder
 	originals map[spelling]string // of the names of sections and rows
 	renamed   [meaningCount]int
+	areas     []pretixArea       // with their positions in the hall
+	stages    map[string][]point // by section
 }
 
 // readPretix reads the JSON of pretix's seating editor.
@@ -109,7 +129,9 @@ func (r *Reading) readPretix() error {
 		return err
 	}
 
-	c := &converter{builder: newBuilder(&table{Reading: r, texts: r.texts}), originals: make(map[spelling]string)}
+	c := &converter{
+		builder: newBuilder(&table{Reading: r, texts: r.texts}), originals: make(map[spelling]string), stages: make(map[string][]point),
+	}
 	for _, zone := range plan.Zones {
 		if err := c.addZone(zone); err != nil {
 			return err
@@ -125,9 +147,12 @@ func (r *Reading) readPretix() error {
 		}
 	}
 	measure(c.rows)
-	c.sortSections(frontFirst)
+	if !c.face() {
+		return nil
+	}
 	r.Plan.Name = strings.Join(strings.Fields(plan.Name), " ")
 	c.writeRows()
+	c.draw(plan.Categories)
 	return nil
 }
 
@@ -135,6 +160,14 @@ func (c *converter) addZone(zone pretixZone) error {
 	sectionName, err := c.rename(section, zone.Name)
 	if err != nil {
 		return err
+	}
+
+	for _, area := range zone.Areas {
+		area.Position = area.Position.plus(zone.Position)
+		c.areas = append(c.areas, area)
+		if likeStage.MatchString(sheet.Fold(area.Text.Text)) {
+			c.stages[sectionName] = append(c.stages[sectionName], area.locate(area.Text.Position))
+		}
 	}
 
 	// Rows with one number are the fragments of one row, unless their labels tell them apart.
@@ -258,35 +291,4 @@ func (c *converter) checkCategories() bool {
 		}
 	}
 	return c.Problems.Rows == before
-}
-
-// frontFirst sorts the rows of a section by name, or else by position. A drawing may have its stage on any side, so
-// the front is where the names begin.
-func frontFirst(rows []*hallRow) {
-	if sortByName(rows) {
-		return
-	}
-
-	vertical := 0
-	for _, r := range rows {
-		if r.seats[0].position.isAboveOrBelow(r.seats[len(r.seats)-1].position) {
-			vertical++
-		}
-	}
-	order := topFirst
-	if 2*vertical > len(rows) {
-		order = leftFirst
-	}
-	middle := func(r *hallRow) point { return r.seats[len(r.seats)/2].position }
-	slices.SortStableFunc(rows, func(a, b *hallRow) int { return order(middle(a), middle(b)) })
-
-	rising := 0
-	for i, r := range rows[1:] {
-		if before := rows[i].number(); before >= 0 && r.number() >= 0 {
-			rising += cmp.Compare(r.number(), before)
-		}
-	}
-	if rising < 0 {
-		slices.Reverse(rows)
-	}
 }

@@ -14,7 +14,7 @@ import (
 func (t *table) ask() {
 	for _, question := range []func(){
 		t.askAboutShape, t.askForPlaces, t.askAboutCounts, t.askAboutRows, t.askAboutSpaces,
-		t.askAboutRepeats, t.askAboutLabels, t.askAboutCategories,
+		t.askAboutNames, t.askAboutRepeats, t.askAboutLabels, t.askAboutCategories,
 	} {
 		if len(t.Problems.Headers) == 0 && t.texts.Proceed() == nil {
 			question()
@@ -255,6 +255,38 @@ func (t *table) askAboutSpaces() {
 		if (hasSeats || isOfKinds) && !t.mapped[i] && slices.ContainsFunc(t.lines, func(line *sheet.TextRow) bool { return isSpace(line.Cell(i)) }) {
 			seats := slices.DeleteFunc(slices.Clone(samples), isSpace)
 			t.refuse(i, t.texts.ChoiceFlag(i, seats, "makes aisles of the other lines"), "says that some lines are no seats")
+			return
+		}
+	}
+}
+
+var likeCell = regexp.MustCompile(`col|index`)
+
+// askAboutNames refuses to choose between two columns that number the places differently, such as a name CCC-102 and
+// the cell of a grid.
+func (t *table) askAboutNames() {
+	places := t.columns[place]
+	if len(places) == 0 || t.mapped[places[0]] || t.has(count) || t.has(lastPlace) || !t.mostly(places[0], isNumber) {
+		return
+	}
+
+	isCell := likeCell.MatchString(sheet.Fold(t.texts.Headings[places[0]]))
+	for _, i := range t.candidates() {
+		named, differs := 0, false
+		for _, line := range t.lines {
+			stem, number := splitLabel(line.Cell(i))
+			if name := t.cell(line, row); name != "" && strings.HasSuffix(stem, name) {
+				named++
+			}
+			differs = differs || strings.TrimLeft(number, "0") != strings.TrimLeft(t.cell(line, place), "0")
+		}
+
+		hasRows := 2*named > len(t.lines) && 2*t.changes(i) >= len(t.lines)
+		isKey := t.distinct(i) == len(t.lines) && t.mostly(i, isNumber)
+		isRival := isCell && t.known[i].meaning == place && !isKey
+		if mayName := hasRows || isRival; mayName && differs {
+			t.refuse(i, t.flag(i, place, "puts these names on the tickets; write ignore if the seats do not have them"),
+				"numbers the places otherwise than "+sheet.Excerpt(t.texts.Headings[places[0]]))
 			return
 		}
 	}

@@ -28,6 +28,10 @@ type table struct {
 }
 
 func (r *Reading) readTable() (err error) {
+	if r.options.front != "" {
+		return errors.New("--front is for drawings from pretix's editor, and this is a table: leave it out")
+	}
+
 	t := &table{Reading: r, texts: r.texts, down: -1, mapped: make(map[int]bool)}
 	if t.unmet, err = r.texts.Chooser(r.options.shared.Choices); err != nil {
 		return fmt.Errorf("--only: %w", err)

@@ -28,7 +28,7 @@ func (f *File) readTable(source grid, t *table, foreign bool) error {
 	}
 
 	if len(rows) > 0 && isPlansHeader(rows[0].cells) && f.isHeading == nil {
-		return f.readPlans(source, rows[1:])
+		return f.readPlans(source, rows[1:], len(rows[0].cells))
 	}
 
 	at, err := f.headerAmong(rows, foreign)

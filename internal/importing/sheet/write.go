@@ -110,7 +110,7 @@ func NewWriter(target io.Writer, format Format, kind dems.ExportKind) (*Writer, 
 	case dems.ExportBooking:
 		w.title, w.columns, w.widths = "Bookings", columnsFor(bookingColumns), bookingWidths
 	case dems.ExportPlan:
-		w.title, w.columns, w.widths = "Plans", planColumns, []int{len(planColumns)}
+		w.title, w.columns, w.widths = "Plans", planColumns, planWidths
 	default:
 		w.title, w.columns, w.widths = "Events", columnsFor(eventColumns), eventWidths
 	}

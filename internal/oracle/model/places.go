@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 
 	"dems"
@@ -19,7 +20,9 @@ func (s State) plan(id dems.PlanID) *dems.Plan {
 	return nil
 }
 
-func samePlan(a, b *dems.Plan) bool {
+func samePlan(a, b *dems.Plan) bool { return sameHall(a, b) && reflect.DeepEqual(a.Drawing, b.Drawing) }
+
+func sameHall(a, b *dems.Plan) bool {
 	return a.ID == b.ID && a.Name == b.Name && slices.Equal(a.Rows, b.Rows)
 }
 
@@ -38,10 +41,19 @@ func (s State) putPlan(c *dems.Command) (State, dems.Result) {
 	former, outcome := s.plan(put.ID), dems.Updated
 	if former == nil {
 		outcome = dems.Created
-	} else if s.uses(put.ID) && !samePlan(former, put) {
+	} else if s.uses(put.ID) && !sameHall(former, put) {
 		return s, refused(dems.PlanInUse)
 	}
-	if put.Places == 0 {
+
+	sameName := func(a, b naive.Place) bool { return a.Name == b.Name }
+	if put.Drawing == nil && former != nil && slices.EqualFunc(naive.Parse(put.Rows), naive.Parse(former.Rows), sameName) {
+		put.Drawing = former.Drawing
+	}
+	if put.Drawing.IsEmpty() {
+		put.Drawing = nil
+	}
+	isMisdrawn := put.Drawing != nil && len(put.Drawing.Positions) != int(put.Places)
+	if put.Places == 0 || isMisdrawn {
 		return s, refused(dems.MalformedRequest)
 	}
 

@@ -73,7 +73,8 @@ func (s State) Do(c *dems.Command) (State, dems.Result) {
 	switch {
 	case !isKnown:
 		return s, refused(dems.MalformedRequest)
-	case s.level < r.level, isConditionalOrder && !s.has(feature.Tickets), c.FromOrder != nil && !s.has(feature.Ushering):
+	case s.level < r.level, isConditionalOrder && !s.has(feature.Tickets), c.FromOrder != nil && !s.has(feature.Ushering),
+		c.Plan != nil && c.Plan.Drawing != nil && !s.has(feature.Drawings):
 		return s, refused(dems.UpgradeRequired)
 	}
 

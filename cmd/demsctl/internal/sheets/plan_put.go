@@ -39,7 +39,7 @@ A table has a line for each place, range or row, and the columns section, row, p
 Only place is needed. It has labels and ranges from left to right, and | for an aisle, as in
 "9,7,5 | 1-4". Rows stand from front to back. Neighbours are as the file lists them, but a jump
 in the numbers from one line to the next is an aisle. JSON is that of plan show, or that of
-pretix's seating editor.
+pretix's seating editor. Its drawing is kept, and can be replaced while events use the plan.
 
 If the file cannot be read, nothing is sent, and the command with all flags that it needs is shown:
 status 2.`,
@@ -56,6 +56,7 @@ status 2.`,
 	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet, "`column=value` for all lines, as in section=Stalls; repeatable")
 	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses lines, as in 'Screen=1'; repeatable")
 	flags.String(planfile.FlagCategory, "", "the `category` of lines without one")
+	flags.String(planfile.FlagFront, "", "the `side` of a drawing that the guests face: top, bottom, left, right or middle")
 	flags.Bool(sheet.FlagShorten, false, "cut sections and rows that are too long, and make spaces of characters that they cannot have")
 	flags.Bool(importer.FlagSkipInvalid, false, "leave out lines that have problems and places that come again: status 1")
 	flags.StringVar(&j.sheet, "sheet", "", "the sheet of a workbook (default: every visible one with a header)")
@@ -122,7 +123,12 @@ func (j *planJob) read(ctx context.Context, p *cli.Program) (reading *planfile.R
 }
 
 func (j *planJob) put(ctx context.Context, p *cli.Program, reading *planfile.Reading) error {
-	result, err := send(ctx, p, dems.Command{Op: dems.PutPlan, Plan: &reading.Plan, Key: *j.key})
+	command := dems.Command{Op: dems.PutPlan, Plan: &reading.Plan, Key: *j.key}
+	result, err := send(ctx, p, command)
+	if reading.Plan.Drawing != nil && lacksDrawings(err) { // such a refusal does not use up the key
+		p.Note(reading.DropDrawing())
+		result, err = send(ctx, p, command)
+	}
 	if err != nil {
 		return err
 	}
@@ -134,6 +140,13 @@ func (j *planJob) put(ctx context.Context, p *cli.Program, reading *planfile.Rea
 	return p.EmitText(result.Body, func(page io.Writer) {
 		fmt.Fprintf(page, "%s: plan %s, %s\n", verb, j.id, planfile.Summary(reading.Layout))
 	})
+}
+
+// lacksDrawings reports whether a put was refused for the cluster's level, or by a front end that knows no drawings.
+func lacksDrawings(err error) bool {
+	code := dems.CodeOf(err)
+	isUnknownField := code == dems.MalformedRequest && strings.Contains(err.Error(), `"drawing"`)
+	return code == dems.UpgradeRequired || isUnknownField
 }
 
 // explain returns the error of a file that gives no plan: its problems, and the command that settles them.

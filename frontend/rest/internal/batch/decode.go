@@ -163,7 +163,7 @@ func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 	switch {
 	case p == 0:
 		return d.unknown(m)
-	case m.kind == 'n' && field.Of(p) != nil:
+	case m.kind == 'n' && field.Of(p) != nil, m.kind == 'n' && p == dems.ParamDrawing:
 	case m.kind == 'n' && p == dems.ParamCapacity:
 		m.text = "null"
 	case m.kind == '0' && p == dems.ParamIfMatch: // a revision, as events show it

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/importing/planfile"
 	"dems/internal/importing/sheet"
 )
@@ -19,8 +20,9 @@ type HallPreview struct {
 
 // HallPlan is the body that puts a plan.
 type HallPlan struct {
-	Name string         `json:"name,omitzero"`
-	Rows []dems.PlanRow `json:"rows"`
+	Name    string         `json:"name,omitzero"`
+	Rows    []dems.PlanRow `json:"rows"`
+	Drawing *dems.Drawing  `json:"drawing,omitzero"`
 }
 
 // HallCategory counts the places of a category.
@@ -29,7 +31,7 @@ type HallCategory struct {
 	Places int    `json:"places"`
 }
 
-// PreviewHall makes a plan of a file. It asks nothing of the cluster.
+// PreviewHall makes a plan of a file. It asks the cluster only for its level, if the file has a drawing.
 func (s *Server) PreviewHall(ctx context.Context, request Request) (preview *HallPreview, err error) {
 	var options planfile.Options
 	if err := parseOptions(request.Query, HallParameters, options.Set); err != nil {
@@ -39,7 +41,7 @@ func (s *Server) PreviewHall(ctx context.Context, request Request) (preview *Hal
 	err = s.inTurn(ctx, &request, func(ctx context.Context, limits sheet.Limits) error {
 		texts, err := limits.OpenTexts(ctx, request.File, request.Query.Get(sheetParameter), options.IsHeading)
 		if err == nil {
-			preview, err = describeHall(texts, options)
+			preview, err = describeHall(texts, options, func() bool { return s.lacksDrawings(ctx) })
 		}
 		if err != nil {
 			return fileError{err}
@@ -49,7 +51,16 @@ func (s *Server) PreviewHall(ctx context.Context, request Request) (preview *Hal
 	return preview, err
 }
 
-func describeHall(texts *sheet.Texts, options planfile.Options) (*HallPreview, error) {
+// lacksDrawings reports whether the cluster is known to be below the level of drawings.
+func (s *Server) lacksDrawings(ctx context.Context) bool {
+	timely, cancel := context.WithTimeout(ctx, s.config.Deadline)
+	defer cancel()
+
+	_, level, err := s.config.Describe(timely)
+	return err == nil && !feature.Has(level, feature.Drawings)
+}
+
+func describeHall(texts *sheet.Texts, options planfile.Options, lacksDrawings func() bool) (*HallPreview, error) {
 	reading, err := planfile.Read(texts, options)
 	if err != nil {
 		return nil, err
@@ -60,6 +71,9 @@ func describeHall(texts *sheet.Texts, options planfile.Options) (*HallPreview, e
 	}
 
 	notes := reading.Notes
+	if reading.Plan.Drawing != nil && lacksDrawings() {
+		notes = append(notes, reading.DropDrawing())
+	}
 	if !reading.Blocked() {
 		notes = append(planfile.Review(reading.Layout), notes...)
 	}
@@ -70,7 +84,7 @@ func describeHall(texts *sheet.Texts, options planfile.Options) (*HallPreview, e
 		return preview, nil
 	}
 
-	preview.Plan, preview.Places = &HallPlan{reading.Plan.Name, reading.Plan.Rows}, reading.Plan.Places
+	preview.Plan, preview.Places = &HallPlan{reading.Plan.Name, reading.Plan.Rows, reading.Plan.Drawing}, reading.Plan.Places
 	for _, category := range reading.Layout.Categories() {
 		if category.Name != "" {
 			preview.Categories = append(preview.Categories, HallCategory{category.Name, category.Places})

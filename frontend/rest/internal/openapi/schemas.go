@@ -114,7 +114,7 @@ func (g *generator) changeParameters() object {
 	var all dems.ParameterSet
 	for _, op := range dems.Ops() {
 		if op.Mutates() {
-			all |= op.LoggedParameters().With(dems.ParamRows) // only logs leave them out
+			all |= op.LoggedParameters().With(dems.ParamRows).With(dems.ParamDrawing) // only logs leave them out
 		}
 	}
 

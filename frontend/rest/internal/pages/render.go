@@ -16,7 +16,7 @@ func newPage(reply *frontend.Reply, browse *dems.Browse, expands bool) (*Page, e
 	if err != nil {
 		return nil, err
 	}
-	body, err := json.Marshal(content)
+	body, err := json.Marshal(content, json.Deterministic(true)) // a drawing has a map, and equal pages need equal tags
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,210 @@
+package dems
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// Drawing says how the hall of a plan looks. No rule reads it. Its lengths have any one unit, and its colours are
+// written as #rrggbb. It is shared, so it must not be changed.
+type Drawing struct {
+	Positions  []Point                  `json:"positions"`            // of the middle of each place, line by line
+	Shapes     []Shape                  `json:"shapes,omitempty"`     // later ones cover earlier ones
+	Categories map[string]CategoryStyle `json:"categories,omitempty"` // by name
+}
+
+// Point is x, which grows to the right, and y, which grows downwards.
+type Point [2]int32
+
+// Shape is a part of a drawing that is no place, such as the stage.
+type Shape struct {
+	Kind     string  `json:"kind"`              // rectangle, ellipse, polygon or text
+	At       Point   `json:"at"`                // its middle; the points of a polygon count from here
+	Width    int32   `json:"width,omitzero"`    // of a rectangle or an ellipse
+	Height   int32   `json:"height,omitzero"`   // of those, and of the letters of a text
+	Rotation int32   `json:"rotation,omitzero"` // in degrees, clockwise around At
+	Points   []Point `json:"points,omitempty"`
+	Text     string  `json:"text,omitzero"`
+	Color    string  `json:"color,omitzero"`
+	Border   string  `json:"border,omitzero"` // a colour
+}
+
+// CategoryStyle is how a map shows a category.
+type CategoryStyle struct {
+	Label string `json:"label,omitzero"`
+	Color string `json:"color,omitzero"`
+}
+
+// IsEmpty reports whether the drawing is nil or has nothing.
+func (d *Drawing) IsEmpty() bool {
+	return d == nil || len(d.Positions)+len(d.Shapes)+len(d.Categories) == 0
+}
+
+const (
+	wrongDrawing = `drawing is null, or has a position for each place, as in {"positions":[[0,0],[25,0]]}, ` +
+		"and fits into 1 MiB with the rows."
+	wrongCoordinate = "coordinates and lengths are whole numbers from -1000000 to 1000000."
+	wrongColor      = "a colour is written as #rrggbb."
+	wrongShownText  = "a text has at most 200 characters, without line breaks or other control characters."
+)
+
+// checkDrawing checks all but the number of positions, which only the compiled rows tell.
+func (p Plan) checkDrawing() error {
+	d := p.Drawing
+	if d == nil {
+		return nil
+	}
+	if len(d.Shapes) > MaxShapes || len(d.Categories) > MaxCategories {
+		return tooManyShapes()
+	}
+	if len(d.Positions) > MaxPlaces {
+		return Errorf(MalformedRequest, "The drawing has %d positions, and a plan at most %d places.", len(d.Positions), MaxPlaces)
+	}
+
+	if at := slices.IndexFunc(d.Positions, Point.isFar); at >= 0 {
+		return Errorf(MalformedRequest, "Position %d of the drawing is out of range: %s", at+1, wrongCoordinate)
+	}
+	size := rowsBytes(p.Rows) + pointsBytes(d.Positions)
+	for i, shape := range d.Shapes {
+		if mistake := shape.mistake(); mistake != "" {
+			return Errorf(MalformedRequest, "Shape %d of the drawing: %s", i+1, mistake)
+		}
+		size += len(`{"kind":"","at":[0,0],"height":1},`) + len(shape.Text+shape.Color+shape.Border) + pointsBytes(shape.Points)
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.Categories)) {
+		if mistake := d.Categories[name].mistake(name); mistake != "" {
+			return Errorf(MalformedRequest, "Category %.64q of the drawing: %s", name, mistake)
+		}
+		size += len(name) + len(d.Categories[name].Label)
+	}
+
+	if size > MaxPlanBytes {
+		return newError(MalformedRequest, "The rows and the drawing have more than 1 MiB together.")
+	}
+	return nil
+}
+
+func tooManyShapes() error {
+	return Errorf(MalformedRequest, "A drawing has at most %d shapes and %d categories.", MaxShapes, MaxCategories)
+}
+
+func (p Point) isFar() bool {
+	return min(p[0], p[1]) < -MaxCoordinate || max(p[0], p[1]) > MaxCoordinate
+}
+
+// pointsBytes returns the size of points in JSON.
+func pointsBytes(points []Point) (size int) {
+	var buffer [24]byte
+	for _, p := range points {
+		size += len("[,],") + len(strconv.AppendInt(strconv.AppendInt(buffer[:0], int64(p[0]), 10), int64(p[1]), 10))
+	}
+	return size
+}
+
+// mistake returns a sentence, or "" for a valid shape.
+func (s *Shape) mistake() string {
+	switch {
+	case s.At.isFar(), Point{s.Width, s.Height}.isFar(), slices.ContainsFunc(s.Points, Point.isFar):
+		return wrongCoordinate
+	case s.Rotation < -360 || s.Rotation > 360:
+		return "rotation is a whole number of degrees from -360 to 360."
+	case !validColor(s.Color), !validColor(s.Border):
+		return wrongColor
+	case !validText(s.Text, MaxTitleCharacters, ""):
+		return wrongShownText
+	}
+
+	switch s.Kind {
+	case "rectangle", "ellipse":
+		if s.Width < 1 || s.Height < 1 || len(s.Points) > 0 || s.Text != "" {
+			return "a rectangle or an ellipse has a width and a height above 0, and neither points nor text."
+		}
+	case "polygon":
+		if len(s.Points) < 2 || len(s.Points) > MaxShapePoints || s.Text != "" {
+			return fmt.Sprintf("a polygon has 2 to %d points, and no text.", MaxShapePoints)
+		}
+	case "text":
+		if s.Text == "" || s.Height < 1 || len(s.Points) > 0 {
+			return "a text has a text and a height above 0, and no points."
+		}
+	default:
+		return "kind is rectangle, ellipse, polygon or text."
+	}
+	return ""
+}
+
+func (s CategoryStyle) mistake(name string) string {
+	switch {
+	case !ValidCategory(name):
+		return wrongCategory
+	case !validColor(s.Color):
+		return wrongColor
+	case !validText(s.Label, MaxTitleCharacters, ""):
+		return wrongShownText
+	}
+	return ""
+}
+
+func validColor(text string) bool {
+	return text == "" || len(text) == len("#rrggbb") && strings.TrimRight(text, "0123456789abcdefABCDEF") == "#"
+}
+
+// ParseDrawing reads a JSON object, or null as an empty drawing. The error is an *Error. Plan.Validate checks the values.
+func ParseDrawing(text string) (*Drawing, error) {
+	drawing := new(Drawing)
+	if text == "" || text == "null" {
+		return drawing, nil
+	}
+	if err := screenDrawing(text); err != nil {
+		return nil, err
+	}
+
+	err := json.Unmarshal([]byte(text), drawing, json.RejectUnknownMembers(true))
+	wrong, hasPath := errors.AsType[*json.SemanticError](err)
+	switch {
+	case hasPath && errors.Is(err, json.ErrUnknownName):
+		return nil, Errorf(MalformedRequest, "The drawing has an unknown field at %.80q.", wrong.JSONPointer)
+	case hasPath && wrong.JSONPointer != "":
+		return nil, wrongValueAt(wrong.JSONPointer)
+	case err != nil, drawing.IsEmpty():
+		return nil, newError(MalformedRequest, wrongDrawing)
+	}
+	return drawing, nil
+}
+
+// screenDrawing refuses a flood of objects before each takes the memory of a shape. It also refuses null, which
+// JavaScript writes for a number that is not finite, and which would be decoded as 0.
+func screenDrawing(text string) error {
+	decoder := jsontext.NewDecoder(strings.NewReader(text))
+	for objects := 0; objects <= 2*MaxShapes; {
+		switch token, err := decoder.ReadToken(); {
+		case err != nil: // the end, or a mistake that decoding finds again
+			return nil
+		case token.Kind() == 'n':
+			return wrongValueAt(decoder.StackPointer())
+		case token.Kind() == '{':
+			objects++
+		}
+	}
+	return tooManyShapes()
+}
+
+func wrongValueAt(path jsontext.Pointer) error {
+	return Errorf(MalformedRequest, "The drawing has a wrong value at %.80q. A position is [x,y], and %s", path, wrongCoordinate)
+}
+
+// appendJSON appends nothing for nil, and null for an empty drawing.
+func (d *Drawing) appendJSON(dst []byte) []byte {
+	if d.IsEmpty() {
+		return appendIf(dst, d != nil, "null")
+	}
+	text, _ := json.Marshal(d, json.Deterministic(true), jsontext.AllowInvalidUTF8(true)) // no value can fail
+	return append(dst, text...)
+}

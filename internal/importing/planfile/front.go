@@ -1,0 +1,182 @@
+package planfile
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+
+	"dems/internal/importing/sheet"
+)
+
+// A drawing may have its stage on any side. So the order of rows, and their left and right, follow from a focus: the
+// point that the guests of a section look at. Nothing here depends on the axes of the drawing.
+
+// fronts has the direction of the focus for each value of FlagFront.
+var fronts = map[string]point{"top": {0, -1}, "bottom": {0, 1}, "left": {-1, 0}, "right": {1, 0}, "middle": {}}
+
+// likeStage matches the folded texts that name a focus.
+var likeStage = regexp.MustCompile(`^(?:the|main)?(?:stage|screen|court|pitch|field|podium|altar|bue?hne|leinwand|spielfeld|` +
+	`scen[ae]?|ecran|escenario|pantalla|cancha|palco(?:scenico)?|schermo|toneel|sahne|panggung|lapangan|сцена|舞台)$`)
+
+// alike is the cosine of the largest angle between directions that count as one.
+const alike = 0.75
+
+// face orders the rows of each section from the front, and their seats from the guests' left. It reports false if it
+// has to ask where the front is.
+func (c *converter) face() bool {
+	foci, unclear := c.findFoci()
+	hasSides := slices.ContainsFunc(c.rows, func(r *hallRow) bool { return len(r.seats) > 1 })
+	hasDepth := len(c.rows) > len(c.sections())
+	if unclear != nil && hasDepth && hasSides {
+		c.askForFront(unclear)
+		return false
+	}
+	if unclear != nil {
+		c.note("the drawing shows no front, so its places stand as the file lists them; --%s says where it is", FlagFront)
+	}
+
+	c.sortSections(func(rows []*hallRow) {
+		focus, isKnown := foci[rows[0].section]
+		for _, r := range rows {
+			if r.seats[0].listed > r.seats[len(r.seats)-1].listed {
+				r.reverse()
+			}
+			if isKnown && r.sweep(focus) > tiny {
+				r.reverse()
+			}
+		}
+		if isKnown {
+			frontFirst(rows, focus)
+		}
+	})
+	return true
+}
+
+// findFoci takes the focus of each section from the flag, else from the stage, else from the names of rows. It also
+// returns a row of the first section that has none.
+func (c *converter) findFoci() (foci map[string]point, unclear *hallRow) {
+	sections, named := c.sections(), make(map[string]point)
+	var directions []point
+	for _, name := range slices.Sorted(maps.Keys(sections)) {
+		if direction, found := frontByNames(sections[name]); found {
+			named[name], directions = direction, append(directions, direction)
+		}
+	}
+	common, isCommon := agree(directions)
+	stages := slices.Concat(slices.Collect(maps.Values(c.stages))...)
+	middle := beyond(c.rows, point{})
+	flagged, shared := beyond(c.rows, fronts[c.options.front]), beyond(c.rows, common)
+
+	foci = make(map[string]point)
+	for name, rows := range sections {
+		switch direction, isNamed := named[name]; {
+		case c.options.front != "":
+			foci[name] = flagged
+		case len(c.stages[name]) == 1:
+			foci[name] = c.stages[name][0]
+		case len(stages) == 1:
+			foci[name] = stages[0]
+		case isNamed:
+			foci[name] = beyond(rows, direction)
+		case isCommon && lieAcross(rows, common) && beyond(rows, point{}).minus(middle).dot(common) <= 0:
+			foci[name] = shared // it stands behind the others
+		}
+	}
+
+	for _, r := range c.rows {
+		if _, found := foci[r.section]; !found {
+			return foci, r
+		}
+	}
+	return foci, nil
+}
+
+func (c *converter) askForFront(unclear *hallRow) {
+	fix := &sheet.Flag{Name: FlagFront, Value: "top", Why: "only an example: write where the guests look in the drawing"}
+	if !lieAcross(c.rows, fronts["top"]) {
+		fix.Value = "middle"
+	}
+	c.Problems.Headers = append(c.Problems.Headers, &sheet.Problem{Place: unclear.seats[0].line.Place, Fix: fix,
+		Cause: fmt.Sprintf("the drawing does not show where the front of the zone %s is: draw one shape with the text Stage, "+
+			"or give --%s with top, bottom, left, right or middle", sheet.Excerpt(unclear.section), FlagFront)})
+}
+
+// frontByNames returns the direction from row B to row A, if most rows have such names and all agree on it.
+func frontByNames(rows []*hallRow) (point, bool) {
+	sorted := slices.SortedFunc(slices.Values(rows), compareNames)
+	var directions []point
+	telling := make(map[*hallRow]bool)
+	for i, r := range sorted[1:] {
+		before := sorted[i]
+		if before.row == "" || stepBetween(before.row, r.row) == 0 {
+			continue
+		}
+
+		// From the nearest seat and back, so that rows of different lengths meet where both have seats.
+		ahead := before.nearest(r.seats[0].position.plus(r.seats[len(r.seats)-1].position).times(0.5))
+		step, along := ahead.minus(r.nearest(ahead)).unit(), r.chord()
+		if isBeside := math.Abs(step.dot(along)) > 0.95; !isBeside {
+			directions = append(directions, step.minus(along.times(step.dot(along))).unit())
+			telling[before], telling[r] = true, true
+		}
+	}
+
+	direction, agreed := agree(directions)
+	return direction, agreed && 2*len(telling) > len(rows) && lieAcross(rows, direction)
+}
+
+func compareNames(a, b *hallRow) int { return cmp.Or(len(a.row)-len(b.row), cmp.Compare(a.row, b.row)) }
+
+// agree returns the mean of directions, and reports whether there are some and all are like it.
+func agree(directions []point) (mean point, agreed bool) {
+	for _, d := range directions {
+		mean = mean.plus(d)
+	}
+	mean = mean.unit()
+	return mean, directions != nil && !slices.ContainsFunc(directions, func(d point) bool { return d.dot(mean) < alike })
+}
+
+func lieAcross(rows []*hallRow, direction point) bool {
+	return !slices.ContainsFunc(rows, func(r *hallRow) bool { return math.Abs(r.chord().dot(direction)) > alike })
+}
+
+// beyond returns a point outside rows in a direction, or their middle without one.
+func beyond(rows []*hallRow, direction point) point {
+	least, most := rows[0].seats[0].position, rows[0].seats[0].position
+	for _, r := range rows {
+		for _, s := range r.seats {
+			least = point{min(least.X, s.position.X), min(least.Y, s.position.Y)}
+			most = point{max(most.X, s.position.X), max(most.Y, s.position.Y)}
+		}
+	}
+	return least.plus(most).times(0.5).plus(direction.times(least.distanceTo(most)))
+}
+
+// chord returns the direction from the first seat to the last.
+func (r *hallRow) chord() point {
+	return r.seats[len(r.seats)-1].position.minus(r.seats[0].position).unit()
+}
+
+func (r *hallRow) nearest(to point) point {
+	return slices.MinFunc(r.seats, func(a, b seat) int {
+		return cmp.Or(cmp.Compare(rounded(a.position.distanceTo(to)), rounded(b.position.distanceTo(to))), a.listed-b.listed)
+	}).position
+}
+
+// sweep returns the angle that the row covers around focus. It is negative if the row begins at its guests' left.
+func (r *hallRow) sweep(focus point) (angle float64) {
+	for i, s := range r.seats[1:] {
+		angle += r.seats[i].position.minus(focus).angleTo(s.position.minus(focus))
+	}
+	return angle
+}
+
+func (r *hallRow) reverse() {
+	slices.Reverse(r.seats)
+	for i := len(r.seats) - 1; i > 0; i-- {
+		r.seats[i].aisle = r.seats[i-1].aisle
+	}
+}

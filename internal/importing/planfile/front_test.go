@@ -1,0 +1,106 @@
+package planfile
+
+import (
+	"fmt"
+	"math"
+	"reflect"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"dems"
+)
+
+// turned returns p after some quarter turns around the origin.
+func turned(p point, quarters int) point {
+	for range quarters {
+		p = point{-p.Y, p.X}
+	}
+	return p
+}
+
+// standOf returns rows that face the origin from below, and are then turned. Each has 1-3 | 4-7 from its guests' left.
+func standOf(t *rapid.T, quarters int, names ...string) (rows []string) {
+	bend := rapid.SampledFrom([]float64{0, 0.002}).Draw(t, "bend")
+	for depth, name := range names {
+		var seats []string
+		for i, x := range []float64{-100, -75, -50, 25, 50, 75, 100} {
+			at := turned(point{x, math.Round(200 + 30*float64(depth) - bend*x*x)}, quarters)
+			seats = append(seats, fmt.Sprint(i+1, at.X, at.Y))
+		}
+		rows = append(rows, rowOf(fmt.Sprintf("%q", name), rapid.Permutation(seats).Draw(t, "seats")...))
+	}
+	return rapid.Permutation(rows).Draw(t, "rows")
+}
+
+func withAreas(file, areas string) string { return strings.Replace(file, `{"shape":"text"}`, areas, 1) }
+
+func TestHallIsTheSameInAnyDirection(outer *testing.T) {
+	const stage = `{"shape":"text","text":{"text":"B Ü H N E"}}`
+	hall := func(names ...string) string { return "Pit/" + strings.Join(names, "/1-3 | 4-7; Pit/") + "/1-3 | 4-7" }
+
+	rapid.Check(outer, func(t *rapid.T) {
+		for quarters, side := range []string{"top", "right", "bottom", "left"} {
+			expectHall(outer, pitOf(standOf(t, quarters, "9", "10", "11")...), hall("9", "10", "11"))
+			expectHall(outer, withAreas(pitOf(standOf(t, quarters, "C", "B", "A")...), stage), hall("C", "B", "A"))
+
+			nameless := pitOf(standOf(t, quarters, "Oak", "Ash", "Yew")...)
+			expectHall(outer, nameless, hall("Oak", "Ash", "Yew"), "front="+side)
+			if advice, err := advised(nameless); err != nil || len(advice.Flags) != 1 || advice.Flags[0].Name != FlagFront {
+				t.Fatalf("nothing shows the front, and the advice is %v, %v", advice, err)
+			}
+
+			var stands []string
+			for i, names := range [][]string{{"AA", "BB"}, {"A", "B"}, {"AAA", "BBB"}} {
+				stands = append(stands, standOf(t, quarters+i, names...)...)
+			}
+			court := hall("A", "AA", "AAA", "B", "BB", "BBB")
+			expectHall(outer, withAreas(pitOf(stands...), stage), court)
+			expectHall(outer, pitOf(stands...), "--front middle; "+court)
+		}
+	})
+}
+
+func TestDrawingOfPretix(t *testing.T) {
+	const stage = `{"shape":"rectangle","color":"#EEE","border_color":"url(x)","rotation":90,"position":{"x":20,"y":100},
+		"rectangle":{"width":40,"height":10},"text":{"text":"Stage","position":{"x":20,"y":5}}}`
+	plain := planOf(zoneOf("Pit", point{1000, 0}, rowOf(`"A"`, "1 0 0 Front <b>", "2 25.4 0 Front <b>")))
+	plain = strings.Replace(plain, `"categories":[]`, `"categories":[{"name":"Front <b>","color":"#F00"},{"name":"Unused"}]`, 1)
+
+	advice, err := advised(withAreas(plain, stage+`,{"shape":"circle","circle":{"radius":4}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := &dems.Drawing{
+		Positions: []dems.Point{{1025, 0}, {1000, 0}},
+		Shapes: []dems.Shape{
+			{Kind: "rectangle", At: dems.Point{1015, 120}, Width: 40, Height: 10, Rotation: 90, Color: "#eeeeee"},
+			{Kind: "text", At: dems.Point{1015, 120}, Height: 16, Rotation: 90, Text: "Stage"},
+			{Kind: "ellipse", At: dems.Point{1000, 0}, Width: 8, Height: 8},
+		},
+		Categories: map[string]dems.CategoryStyle{"front-b": {Label: "Front <b>", Color: "#ff0000"}},
+	}
+	if got := advice.Trial.Plan.Drawing; !reflect.DeepEqual(got, want) {
+		t.Errorf("the drawing is %+v", got)
+	}
+
+	crowded := withAreas(plain, strings.Repeat(stage+",", dems.MaxShapes)+stage)
+	expectWords(t, crowded, "at most 1000 shapes")
+	expectHall(t, crowded, "--skip-invalid; Pit/A/1,2 front-b")
+	expectWords(t, withAreas(pretixOf(`"A"`, "1 0 0", "2 1e308 0", "3 -1e308 1e308"), stage), "out of range")
+}
+
+func TestTwoNumberingsAreAQuestion(t *testing.T) {
+	const grid = "seat_id,seat_row,seat_col\nCCC-101,CCC,7\nCCC-102,CCC,8\nCCC-103,CCC,9"
+	expectHall(t, grid, "--column 'seat_id=place'; /CCC/CCC-101,CCC-102,CCC-103")
+	expectHall(t, grid, "/CCC/7-9", "column=seat_id=ignore")
+	expectHall(t, "seat_id,row,col\nA-01,A,1\nA-02,A,2\nA-03,A,3", "/A/1-3")
+}
+
+func TestSeriesIsNotTakenForARange(t *testing.T) {
+	for _, list := range []string{"1,3,5...15", "2 4 6 … 16", "1, 3, ..., 15", "15;13 to 1", "1,4,7..19", "A,C...K", "W1,W3...W9", "1,3,5 etc."} {
+		expectWords(t, "row,seats\nA,1-4\nB,\""+list+`"`, errSeries.Error())
+	}
+	expectHall(t, "row,seats\nA,\"1,2,3...9\"\nB,\"1..4, 6..9\"", "/A/1-9; /B/1-4,6-9")
+}

@@ -1,0 +1,193 @@
+package planfile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"strings"
+	"unicode"
+
+	"github.com/go-json-experiment/json"
+
+	"dems"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/sheet"
+)
+
+// These are the parts of pretix's seating plan that say how it looks. An area is turned around its position.
+type (
+	pretixCategory struct {
+		Name  string `json:"name"`
+		Color string `json:"color"`
+	}
+	pretixArea struct {
+		Shape     string  `json:"shape"`
+		Color     string  `json:"color"`
+		Border    string  `json:"border_color"`
+		Position  point   `json:"position"`
+		Rotation  float64 `json:"rotation"`
+		Rectangle struct {
+			Width  float64 `json:"width"`
+			Height float64 `json:"height"`
+		} `json:"rectangle"`
+		Circle struct {
+			Radius float64 `json:"radius"`
+		} `json:"circle"`
+		Ellipse struct {
+			Radius point `json:"radius"`
+		} `json:"ellipse"`
+		Polygon struct {
+			Points []pretixCorner `json:"points"`
+		} `json:"polygon"`
+		Text pretixText `json:"text"`
+	}
+	pretixCorner point
+	pretixText   struct {
+		Text     string  `json:"text"`
+		Color    string  `json:"color"`
+		Size     float64 `json:"size"`
+		Position point   `json:"position"`
+	}
+)
+
+// locate returns where a point of the area lies in the hall.
+func (a *pretixArea) locate(p point) point {
+	sin, cos := math.Sincos(a.Rotation * math.Pi / 180)
+	return a.Position.plus(point{p.X*cos - p.Y*sin, p.X*sin + p.Y*cos})
+}
+
+// scale turns the lengths of a file into the whole numbers of a drawing.
+type scale float64
+
+// scaleFor enlarges a hall whose places are so close that rounding would show, as in one that is drawn in metres.
+func scaleFor(rows []*hallRow) scale {
+	const leastStep = 16
+
+	var steps []float64
+	for _, r := range rows {
+		if len(r.seats) > 1 {
+			steps = append(steps, r.seats[0].position.distanceTo(r.seats[1].position))
+		}
+	}
+	return scale(max(1, math.Ceil(leastStep/cmp.Or(median(steps), leastStep))))
+}
+
+// length leaves a number that is out of range so, and does not let it wrap around.
+func (s scale) length(number float64) int32 {
+	if scaled := math.Round(number * float64(s)); math.Abs(scaled) <= dems.MaxCoordinate {
+		return int32(scaled)
+	}
+	return math.MaxInt32
+}
+
+func (s scale) point(p point) dems.Point { return dems.Point{s.length(p.X), s.length(p.Y)} }
+
+// shapes returns the outline of an area and its text, as far as it has them.
+func (a *pretixArea) shapes(s scale) (shapes []dems.Shape) {
+	const usualLetters = 16
+
+	rotation := int32(math.Round(math.Mod(a.Rotation, 360)))
+	outline := dems.Shape{Kind: a.Shape, At: s.point(a.Position), Rotation: rotation, Color: hexColor(a.Color), Border: hexColor(a.Border)}
+	var size point
+	switch a.Shape {
+	case "rectangle":
+		size = point{a.Rectangle.Width, a.Rectangle.Height}
+		outline.At = s.point(a.locate(size.times(0.5)))
+	case "circle":
+		outline.Kind, size = "ellipse", point{2, 2}.times(a.Circle.Radius)
+	case "ellipse":
+		size = a.Ellipse.Radius.times(2)
+	case "polygon":
+		for _, corner := range a.Polygon.Points {
+			outline.Points = append(outline.Points, s.point(point(corner)))
+		}
+	}
+	if size != (point{}) {
+		outline.Width, outline.Height = max(s.length(math.Abs(size.X)), 1), max(s.length(math.Abs(size.Y)), 1)
+	}
+	if outline.Width > 0 || len(outline.Points) > 1 {
+		shapes = append(shapes, outline)
+	}
+
+	if text := shownText(a.Text.Text); text != "" {
+		shapes = append(shapes, dems.Shape{
+			Kind: "text", At: s.point(a.locate(a.Text.Position)), Rotation: rotation, Text: text, Color: hexColor(a.Text.Color),
+			Height: cmp.Or(s.length(math.Abs(a.Text.Size)), usualLetters),
+		})
+	}
+	return shapes
+}
+
+// shownText makes one line of a text, and cuts it to the length that a drawing takes.
+func shownText(text string) string {
+	words := strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || unicode.IsControl(r) })
+	return fmt.Sprintf("%.*s", dems.MaxTitleCharacters, strings.Join(words, " "))
+}
+
+var (
+	shortColor = regexp.MustCompile(`^#(\w)(\w)(\w)$`)
+	longColor  = regexp.MustCompile(`^#[0-9a-f]{6}$`)
+	likeUUID   = regexp.MustCompile(`^[0-9a-f]{8}(?:-?[0-9a-f]{4}){6}$`)
+)
+
+// hexColor returns #rrggbb, or "" for anything but that and #rgb.
+func hexColor(text string) string {
+	return longColor.FindString(shortColor.ReplaceAllString(strings.ToLower(strings.TrimSpace(text)), "#$1$1$2$2$3$3"))
+}
+
+// draw gives the plan its drawing, once it has its rows.
+func (c *converter) draw(categories []pretixCategory) {
+	drawing, s := &dems.Drawing{Categories: make(map[string]dems.CategoryStyle)}, scaleFor(c.rows)
+	for _, r := range c.rows {
+		for _, seat := range r.seats {
+			drawing.Positions = append(drawing.Positions, s.point(seat.position))
+		}
+	}
+	for _, area := range c.areas {
+		drawing.Shapes = append(drawing.Shapes, area.shapes(s)...)
+	}
+
+	for _, category := range categories {
+		name, isUsed := c.categories[strings.ToLower(strings.TrimSpace(category.Name))]
+		style := dems.CategoryStyle{Label: shownText(category.Name), Color: hexColor(category.Color)}
+		if isUsed && likeUUID.MatchString(name) {
+			style.Label = ""
+			c.note("some categories have IDs for names, so maps show them by number; name them in the editor")
+		}
+		if isUsed {
+			drawing.Categories[name] = style
+		}
+	}
+	c.admit(drawing)
+}
+
+// admit leaves out a drawing that is too large for a plan. One with a mistake is a problem.
+func (c *converter) admit(drawing *dems.Drawing) {
+	const nameBytes = 1 << 10 // the plan may yet get another name
+
+	drawn := c.Plan
+	drawn.Drawing = drawing
+	if text, _ := json.Marshal(drawn); len(text) > dems.MaxPlanBytes-nameBytes && len(drawing.Shapes) <= dems.MaxShapes {
+		c.note("the drawing is left out: with it the plan has %d KiB, and the limit is %d KiB", len(text)>>10, dems.MaxPlanBytes>>10)
+		return
+	}
+
+	refusal, invalid := errors.AsType[*dems.Error](drawn.Validate())
+	if !invalid || c.Plan.Validate() != nil { // Read reports a mistake of the rows
+		c.Plan = drawn
+		return
+	}
+	c.Problems.Add(&sheet.Problem{Place: sheet.Place{Line: 1}, Cause: strings.TrimSuffix(refusal.Detail, "."),
+		Fix: &sheet.Flag{Name: importer.FlagSkipInvalid, Why: "leaves out the drawing"}})
+	if c.isSpoiled() {
+		c.Plan.Rows = nil
+	}
+}
+
+// DropDrawing leaves out the drawing for a cluster that cannot store one, and returns a note that says so.
+func (r *Reading) DropDrawing() string {
+	r.Plan.Drawing = nil
+	return "the drawing is left out, because it needs a cluster of level 6; put the file again after the upgrade"
+}
