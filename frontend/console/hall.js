@@ -2,6 +2,7 @@
 
 import {Choice} from './common/choice.js';
 import {placeWords, statesIn} from './common/hall.js';
+import {HallCart} from './hallcart.js';
 import {HallMap} from './common/hallmap.js';
 import {HallReader} from './hallreader.js';
 import styles from './hallstyles.js';
@@ -16,8 +17,8 @@ import {eventOf, keyOf} from './common/words.js';
 /** mostSeats is the cluster's limit for one order. */
 const mostSeats = 100;
 
-/** mapAge is after how many milliseconds a map shows a hold, even through a cache. */
-const mapAge = 3000;
+/** expiryLag is for how many milliseconds a map may still show a hold that has expired. */
+const expiryLag = 3000;
 
 const defaultWords = {
   ...hallWords,
@@ -25,6 +26,12 @@ const defaultWords = {
   loading: 'Loading the hall.',
   noEvent: 'There is no such event.',
   noPlaces: 'This event has no numbered seats.',
+  notOpen: 'Sales open on {time}.',
+  closed: 'Sales are closed.',
+  soldOut: 'This event is sold out.',
+  noMore: 'No more seats are on sale in: {categories}.',
+  noMoreAtAll: 'No more seats are on sale.',
+  otherEvent: 'This is another event, so pick your places again.',
   down: 'The box office does not answer. Trying again.',
   notPublic: 'This hall is not public. Start the front end with --public-events.',
   notAllowed: 'This page may not show the hall. Start the front end with --cors-origins {origin}.',
@@ -48,9 +55,11 @@ class HallElement extends HTMLElement {
   #words = defaultWords;
   /** @type {Item[]} the cart as the shop has set it */
   #given = [];
-  #givenAt = 0;
-  /** @type {Set<string>} the places of that cart. The map has them as taken, but not by somebody else. */
-  #held = new Set();
+  #cart = new HallCart();
+  /** @type {Item[] | undefined} what the form has sent when the buyer left the page */
+  #sent = undefined;
+  /** wasCleared is true from when another event has cleared the choice until the next one. */
+  #wasCleared = false;
   /** @type {HallReader | undefined} while the element is in a page */
   #reader = undefined;
   #stopped = new AbortController();
@@ -84,12 +93,12 @@ class HallElement extends HTMLElement {
 
     // JSON also copies a framework's proxies. A booked item has tickets, which no request takes.
     this.#given = JSON.parse(JSON.stringify(items?.map((item) => ({...item, tickets: undefined})) ?? []));
-    this.#givenAt = performance.now();
     const {lost} = this.#choice;
     const here = this.#given.filter((item) => this.#isHere(item));
     this.#choice.set(here.flatMap(({places, category}) => places?.map((name) => ({name, category})) ?? []));
-    this.#held = new Set(this.#choice.chosen.keys());
-    this.#choice.lost = lost.filter((name) => !this.#held.has(name)); // a shop may answer each change with new items
+    const {chosen} = this.#choice;
+    this.#cart.claim([...chosen.keys()]);
+    this.#choice.lost = lost.filter((name) => !chosen.has(name)); // a shop may answer each change with new items
     this.#draw();
   }
 
@@ -169,6 +178,10 @@ class HallElement extends HTMLElement {
     }
 
     const isSetEarly = Object.hasOwn(this, 'items');
+    const hadPicks = this.#choice.chosen.size > 0;
+    if (name === 'event') {
+      this.#cart = new HallCart();
+    }
     if (name === 'labels') {
       this.#map.labels = new Map(textsOf(this.#parsed(name)));
     } else if (name === 'words') {
@@ -181,7 +194,13 @@ class HallElement extends HTMLElement {
     if (this.#reader && ['event', 'endpoint'].includes(name)) {
       this.#start();
     }
+
+    const clears = name === 'event' && hadPicks;
+    this.#wasCleared ||= clears;
     this.#draw();
+    if (clears) {
+      this.#announce();
+    }
   }
 
   formResetCallback() {
@@ -218,8 +237,27 @@ class HallElement extends HTMLElement {
     this.#choice.lost = [];
     this.#map.reset();
     this.#map.watch(signal);
+    this.#watchForm(signal);
     this.#draw();
     repeat(1000, signal, () => isShown(this.#root.firstElementChild) && this.#poll(reader));
+  }
+
+  /**
+   * watchForm keeps the cart of a buyer who comes back to a page that the browser has kept. The shop holds what the
+   * form has sent, and could not tell this page.
+   * @param {AbortSignal} signal
+   */
+  #watchForm(signal) {
+    addEventListener('submit', ({target, defaultPrevented}) => {
+      this.#sent = target === this.form && !defaultPrevented ? this.items : undefined;
+    }, {signal});
+    addEventListener('pageshow', () => {
+      if (this.#sent) {
+        this.#cart = new HallCart();
+        this.items = this.#sent;
+        this.#sent = undefined;
+      }
+    }, {signal});
   }
 
   /** @param {HallReader} reader */
@@ -230,10 +268,9 @@ class HallElement extends HTMLElement {
       return;
     }
 
-    // A place of the cart that is free is no longer held, so whoever takes it next is somebody else.
-    const {hall, letters, problem} = reader;
-    if (!problem && asked - this.#givenAt > mapAge) {
-      this.#held = new Set([...this.#held].filter((name) => letters[hall?.byName.get(name)?.index ?? -1] === 'x'));
+    const {hall, problem} = reader;
+    if (!problem) {
+      this.#cart.follow((name) => this.#isTaken(name), asked);
     }
 
     const stateOf = this.#states();
@@ -247,11 +284,66 @@ class HallElement extends HTMLElement {
   /** @returns {(place: Place) => import('./common/hallmap.js').State} */
   #states() {
     const inHall = statesIn(this.#reader?.letters);
-    return (place) => this.#held.has(place.name) ? 'free' : inHall(place);
+    const hasExpired = this.#now > Date.parse(this.getAttribute('expires') ?? '') + expiryLag;
+    return (place) => !hasExpired && this.#cart.has(place.name) ? 'free' : inHall(place);
+  }
+
+  get #now() {
+    return this.#reader?.clock.now() ?? Date.now();
+  }
+
+  /** @param {string} name */
+  #isTaken(name) {
+    const {hall, letters = ''} = this.#reader ?? {};
+    return letters[hall?.byName.get(name)?.index ?? -1] === 'x';
+  }
+
+  /**
+   * room returns how many more seats the buyer can get. Those of her cart are not available, but she can have them.
+   * @param {string} [category] by default all
+   */
+  #room(category) {
+    const {hall, sales} = this.#reader ?? {};
+    const counts = (/** @type {{category?: string} | undefined} */ one) => !category || one?.category === category;
+    const {available = Infinity} = (category ? sales?.byCategory?.[category] : sales) ?? {};
+    if (category && available === sales?.available) {
+      return Infinity; // that is the limit of the event, in which other categories count, too
+    }
+
+    const held = this.#cart.names.filter((name) => this.#isTaken(name) && counts(hall?.byName.get(name)));
+    const counted = this.#given.filter((item) => this.#isHere(item) && !item.places?.length && counts(item));
+    const own = counted.reduce((sum, {seats = 1}) => sum + seats, held.length);
+    const picked = this.#most === 1 ? [] : [...this.#choice.chosen.values()].filter(counts); // one replaces another
+    return available + own - picked.length;
+  }
+
+  /** obstacle returns the categories whose free places cannot be picked, and why. */
+  #obstacle() {
+    const words = this.#words;
+    const {hall, letters = '', sales: {opens = '', closes = ''} = {}} = this.#reader ?? {};
+    const all = [...hall?.categories.keys() ?? []];
+    if (this.#now < Date.parse(opens)) {
+      const time = new Date(opens).toLocaleString(undefined, {dateStyle: 'medium', timeStyle: 'short'});
+      return {barred: all, why: fill(words.notOpen, {time})};
+    }
+    if (this.#now >= Date.parse(closes)) {
+      return {barred: all, why: words.closed};
+    }
+    if (this.#room() <= 0) {
+      return {barred: all, why: this.#choice.chosen.size > 0 ? words.noMoreAtAll : words.soldOut};
+    }
+
+    // A category without a free place needs no words.
+    const barred = all.filter((name) => {
+      return this.#room(name) <= 0 && hall?.places.some(({category}, i) => category === name && letters[i] === '.');
+    });
+    const categories = barred.map((name) => this.#map.nameOf(name)).join(', ');
+    return {barred, why: categories && fill(words.noMore, {categories})};
   }
 
   /** @param {Place} place */
   #press(place) {
+    this.#wasCleared = false;
     this.#choice.toggle(place, this.#most);
     this.#draw();
     if (!this.#choice.wasTooMany) {
@@ -279,17 +371,23 @@ class HallElement extends HTMLElement {
     const {chosen, lost, parties, wasTooMany} = this.#choice;
     const inHall = this.#states();
     const pressable = this.matches(':disabled') ? [] : ['free', 'chosen'];
+    const {barred, why} = this.#obstacle();
 
     const map = hall && this.#map.render({
       stateOf: (place) => chosen.has(place.name) ? 'chosen' : inHall(place),
-      mayPress: (state) => pressable.includes(state),
+      mayPress: (state, {category = ''}) => {
+        return pressable.includes(state) && (state === 'chosen' || !barred.includes(category));
+      },
     });
     const alerts = [
       problem && fill(words[problem], {origin: location.origin}),
       lost.length > 0 && fill(words.lost, {places: placeWords(lost, words)}),
+      this.#wasCleared && chosen.size === 0 && words.otherEvent,
+      hall && why,
       wasTooMany && fill(words.most, {max: this.#most}),
     ];
-    const choice = chosen.size > 0 ? html`<b>${this.#map.describe(parties)}.</b>` : words.pick;
+    const invitation = barred.length !== hall?.categories.size && words.pick;
+    const choice = chosen.size > 0 ? html`<b>${this.#map.describe(parties)}.</b>` : invitation;
 
     return html`
       <div class="frame">

@@ -1,10 +1,22 @@
 // Reading the hall of an event without a token, for <dems-hall>.
 
+import {Clock} from './common/clock.js';
 import {Connection} from './common/connection.js';
 import {hallOf} from './common/hall.js';
 import {deadline, either} from './common/time.js';
 
 /** @typedef {'noEvent' | 'noPlaces' | 'notPublic' | 'notAllowed' | 'down'} Problem */
+
+/**
+ * @typedef {object} Sales The part of an event that says what can be bought.
+ * @property {string} [opens]
+ * @property {string} [closes]
+ * @property {number} [available]
+ * @property {Record<string, {available: number}>} [byCategory]
+ */
+
+/** salesAge is after how many milliseconds the event is read again. */
+const salesAge = 5000;
 
 /** patience is for how many milliseconds an answer may fail to begin. Then the next poll asks again. */
 const patience = 5000;
@@ -26,6 +38,10 @@ export class HallReader {
   letters = '';
   /** @type {Problem | undefined} */
   problem = undefined;
+  /** @type {Sales} empty while it is unknown, as behind a proxy that passes only maps and plans */
+  sales = {};
+  clock = new Clock();
+  #salesAt = -Infinity;
   #plan = '';
 
   /**
@@ -59,6 +75,7 @@ export class HallReader {
     }
 
     const {plan, state} = await places.json();
+    const sales = this.#readSales().catch(() => ({}));
     if (plan !== this.#plan || state.length !== this.hall?.places.length) {
       const answer = await this.#ask(`v1/plans/${plan}`);
       if (!answer.ok) {
@@ -68,7 +85,21 @@ export class HallReader {
       this.#plan = plan;
     }
     this.letters = state;
+    this.sales = await sales;
     return undefined;
+  }
+
+  /** @returns {Promise<Sales>} */
+  async #readSales() {
+    if (performance.now() - this.#salesAt < salesAge) {
+      return this.sales;
+    }
+
+    this.#salesAt = performance.now();
+    const [eventType, eventID] = this.event.split('/');
+    const answer = await this.#ask(`v1/events?eventType=${eventType}&eventID=${eventID}`);
+    this.clock.learn(answer.headers.get('Date'), this.#salesAt);
+    return (await answer.json()).events?.[0] ?? {};
   }
 
   /**

@@ -85,7 +85,7 @@ func guideImports(w *window) {
 	w.illustrate("box-office/day.png", 1120, 540)
 
 	w.pressNamed("Halls")
-	w.uploadFile("../../examples/harbour-hall.csv")
+	w.uploadFile("../../examples/harbour-hall.json")
 	w.pressNamed("Save 300 places")
 	w.shows("is saved.")
 	w.pressNamed("Close")
@@ -103,7 +103,7 @@ func guideSells(w *window) {
 	w.pressFirst("form button", `control.innerText.trim() === 'Add to order'`)
 	w.has(1, ".order li")
 	w.pressOn(fmt.Sprintf(`.ev [value=%q]`, guideHamlet))
-	w.click("Stalls, row G, place 10, free")
+	w.pressOn(`[aria-label="Stalls, row G, place 10, free"]`)
 	w.pressNamed("Add a seat to the order")
 	w.pressNamed("Book 3 seats")
 	w.has(3, ".qr")
@@ -142,7 +142,7 @@ func illustrateHall(p *consoleProxy, w *window) {
 	w.has(1, ".ev")
 	w.pressNamed("Choose seats")
 	for place := 9; place <= 11; place++ {
-		w.click(fmt.Sprintf("Stalls, row J, place %d, free", place))
+		w.pressOn(fmt.Sprintf(`[aria-label="Stalls, row J, place %d, free"]`, place))
 	}
 	evaluate[bool](w, `document.activeElement.blur(), true`)
 	w.illustrate("box-office.png", 1280, 1000)

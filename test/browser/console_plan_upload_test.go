@@ -32,6 +32,7 @@ func testPageUploadsPlans(t *testing.T, p *consoleProxy) {
 	upload("club.json", `{"name":"Club","zones":[{"name":"Pit","rows":[{"row_number":"1","seats":[
 		{"seat_number":"1-1","position":{"x":0,"y":0}},{"seat_number":"1-2","position":{"x":25,"y":0}}]}]}]}`)
 	w.shows(`The place "1-2" is called 1.2.`)
+	w.shows("The drawing is left out")
 	w.click("Save 2 places")
 	w.shows("The plan TOR:club is saved.")
 
@@ -44,4 +45,11 @@ func testPageUploadsPlans(t *testing.T, p *consoleProxy) {
 	w.has(1, `[aria-label="Pit, row 1, place 2, side-seats, free"]`)
 	w.click("Save 2 places")
 	w.shows("The plan TOR:barn is saved.")
+
+	const seats = `"seats":[{"seat_number":"1","position":{"x":0,"y":0}},{"seat_number":"2","position":{"x":25,"y":0}}]`
+	upload("tent.json", `{"zones":[{"rows":[{"row_number":"Oak",`+seats+`},{"row_number":"Ash","position":{"y":30},`+seats+`}]}]}`)
+	w.shows("Where in the drawing do the guests look?")
+	w.lacks("--")
+	w.click("Bottom")
+	w.until(`document.querySelector('[data-do=place]').ariaLabel === 'row Ash, place 2, free'`)
 }

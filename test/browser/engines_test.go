@@ -122,4 +122,5 @@ func (e engine) pickInShop(p *consoleProxy) {
 	e.typeKeys(downKey, " ")
 	e.until(`new FormData(document.forms[0]).get('items').includes('["Stalls/D/1"]')`)
 	e.until(placeIn(hall, "Stalls, row D, place 1") + `.offsetHeight >= 26`)
+	e.pickInDrawing(p)
 }

@@ -5,7 +5,7 @@ import {hallWords} from './hallwords.js';
 import {groupBy} from './seats.js';
 
 /** mostDrawn is how many places are drawn at once. A larger hall has parts. */
-const mostDrawn = 1200;
+export const mostDrawn = 1200;
 
 /** mostStacked is how many rows of several sections are drawn below each other. More need too much scrolling. */
 const mostStacked = 40;
@@ -17,7 +17,7 @@ const longestRow = 120;
 const mostSections = 400;
 
 /** @typedef {{section?: string, row?: string, category?: string, places: string}} Line */
-/** @typedef {{name?: string, rows: Line[]}} Plan */
+/** @typedef {{name?: string, places?: number, rows: Line[], drawing?: import('./drawing.js').Drawing}} Plan */
 
 /**
  * @typedef {object} Place
@@ -32,7 +32,17 @@ const mostSections = 400;
 
 /** @typedef {{section: string, name: string, places: Place[]}} Row */
 /** @typedef {{isCut: boolean, rows: Row[]}} Part A section, unless that is cut into several. */
-/** @typedef {{places: Place[], byName: Map<string, Place>, parts: Part[]}} Hall */
+/** @typedef {{number: number, first: Place, label?: string, color?: string}} Category */
+
+/**
+ * @typedef {object} Hall
+ * @property {Place[]} places
+ * @property {Map<string, Place>} byName
+ * @property {Row[]} rows
+ * @property {Part[]} parts
+ * @property {Map<string, Category>} categories by name. A plan without any has one without a name
+ * @property {Plan['drawing']} drawing
+ */
 
 /** @type {Record<string, import('./hallmap.js').State>} */
 const statesByLetter = {'.': 'free', 'x': 'taken', '#': 'blocked'};
@@ -98,7 +108,17 @@ function layOut(plan) {
   const isLarge = places.length > mostDrawn || rows.size > mostStacked;
   const goesBySection = isLarge && sections.length <= mostSections;
   const byName = new Map(places.map((place) => [place.name, place]));
-  return {places, byName, parts: (goesBySection ? sections : [sections.flat()]).flatMap(partsOf)};
+  const parts = (goesBySection ? sections : [sections.flat()]).flatMap(partsOf);
+
+  const {drawing} = plan;
+  const categories = new Map();
+  for (const first of places) {
+    const {category = ''} = first;
+    if (!categories.has(category)) {
+      categories.set(category, {...drawing?.categories?.[category], number: categories.size, first});
+    }
+  }
+  return {places, byName, rows: [...rows.values()], parts, categories, drawing};
 }
 
 /**

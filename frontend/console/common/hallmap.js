@@ -1,6 +1,8 @@
-// The drawing of a hall. Each state of a place has a shape and a word, so none depends on colour.
+// The map of a hall, from its drawing or else from its rows.
+// Each state of a place has a shape and a word, so none depends on colour.
 
 import {isolated} from './bidi.js';
+import {DrawnFloor} from './drawnfloor.js';
 import {placeWords} from './hall.js';
 import {fill, hallWords} from './hallwords.js';
 import {changed, html} from './markup.js';
@@ -15,7 +17,7 @@ import {Zoom} from './zoom.js';
 /**
  * @typedef {object} Use The meaning of the places on a map.
  * @property {(place: Place) => State} stateOf
- * @property {(state: State) => boolean} mayPress
+ * @property {(state: State, place: Place) => boolean} mayPress
  */
 
 /**
@@ -27,6 +29,9 @@ import {Zoom} from './zoom.js';
 
 /** mostTiles is how many sections have room for their counts on a phone. */
 const mostTiles = 9;
+
+/** likeID matches a category that a program has named. */
+const likeID = /^[\da-f]{8}(-?[\da-f]{4}){6}$/;
 
 const cursorPlace = '.hall [tabindex="0"]';
 
@@ -44,19 +49,30 @@ export class HallMap {
   #part = -1;
   /** cursor is the index of the place that Tab leads to. */
   #cursor = -1;
+  /** @type {DrawnFloor | undefined} */
+  #lastDrawn = undefined;
+  /** listsParts is true while a hall with a drawing shows the list of its parts instead. */
+  #listsParts = false;
 
   /** @type {import('./types.js').Handlers} */
   handlers = {
     section: (button) => {
       this.#part = Number(button.value);
+      if (this.#drawn) {
+        this.#listsParts = false;
+        this.#cursor = middleOf(this.#drawn.hall.parts[this.#part].rows[0]).index;
+        this.stage.draw();
+        this.#zoom.approach(this.#cursorPoint);
+      }
       this.#focusOn(cursorPlace);
     },
     sections: () => {
-      const opener = `.hall [data-do=section][value="${this.#part}"]`;
+      const opener = `.hall [data-do=section][value="${Math.max(this.#part, 0)}"]`;
       this.#part = -1;
-      this.#focusOn(opener);
+      this.#listsParts = !this.#listsParts;
+      this.#focusOn(this.#shown ? '.hall [data-do=sections]' : opener);
     },
-    zoom: () => this.#zoom.toggle(),
+    zoom: () => this.#zoom.toggle(this.#cursorPoint),
     place: (button) => {
       this.#cursor = Number(button.value);
       const {rows, y, x} = this.#position(this.#cursor);
@@ -80,8 +96,43 @@ export class HallMap {
     const {root, drawn} = this.stage;
     root.addEventListener('keydown', (event) => this.#move(/** @type {KeyboardEvent} */ (event)), {signal});
     root.addEventListener('click', (event) => this.#tap(/** @type {MouseEvent} */ (event)), {signal, capture: true});
-    drawn.addEventListener('draw', () => this.#zoom.fit(root.querySelector('.hall .floor')), {signal});
+    drawn.addEventListener('draw', () => this.#fit(), {signal});
+    root.addEventListener('scroll', () => this.#follow(), {signal, capture: true});
     signal.addEventListener('abort', () => this.#zoom.fit(null));
+  }
+
+  get #floorElement() {
+    return /** @type {HTMLElement | null} */ (this.stage.root.querySelector('.hall .floor'));
+  }
+
+  /** drawn is undefined for a hall without a drawing. */
+  get #drawn() {
+    const hall = this.hall();
+    if (hall !== this.#lastDrawn?.hall) {
+      this.#lastDrawn = hall?.drawing && new DrawnFloor(hall, hall.drawing);
+    }
+    return this.#lastDrawn;
+  }
+
+  /** cursorPoint is where to zoom into a drawing, whose front may be anywhere. */
+  get #cursorPoint() {
+    return this.#drawn && this.stage.root.querySelector(cursorPlace)?.getBoundingClientRect();
+  }
+
+  #fit() {
+    const floor = this.#floorElement;
+    if (floor) {
+      this.#drawn?.style(floor);
+    }
+    this.#zoom.fit(floor);
+    this.#follow();
+  }
+
+  #follow() {
+    const floor = this.#floorElement;
+    if (floor && this.#drawn?.follow(floor)) {
+      this.stage.draw();
+    }
   }
 
   /**
@@ -94,7 +145,7 @@ export class HallMap {
     this.#hasJustZoomed = zooms;
     if (zooms || isSecond) {
       event.stopPropagation();
-      this.#zoom.approach(event);
+      this.#zoom.approach(event, !isSecond);
     }
   }
 
@@ -109,10 +160,15 @@ export class HallMap {
   reset() {
     this.#part = -1;
     this.#cursor = -1;
+    this.#listsParts = false;
   }
 
   /** @returns {import('./hall.js').Part | undefined} */
   get #shown() {
+    if (this.#drawn) {
+      return this.#listsParts ? undefined : {isCut: false, rows: this.#drawn.hall.rows};
+    }
+
     const parts = this.hall()?.parts ?? [];
     return parts[parts.length === 1 ? 0 : this.#part];
   }
@@ -140,10 +196,11 @@ export class HallMap {
     const {rows, y, x} = this.#position(Number(button.getAttribute('value')));
     const row = rows[y + step[0]] ?? rows[y];
     const wanted = x + step[1] + Math.trunc((row.length - rows[y].length) / 2);
-    this.#cursor = row[Math.min(Math.max(wanted, 0), row.length - 1)].index;
+    const next = this.#drawn?.next({rows, y, x}, step) ?? row[Math.min(Math.max(wanted, 0), row.length - 1)];
+    this.#cursor = next.index;
 
     event.preventDefault();
-    this.#zoom.approach();
+    this.#zoom.approach(this.#cursorPoint);
     this.#focusOn(cursorPlace);
   }
 
@@ -169,7 +226,9 @@ export class HallMap {
           <ul class="sections ${parts.length > mostTiles && 'many'}" data-key="sections" tabindex="-1"
             aria-label="${this.words.sections}">
             ${parts.map((part, index) => this.#section(part, index, use))}
-          </ul>`}
+          </ul>
+          ${this.#drawn && html`
+            <p data-key="whole"><button type="button" data-do="sections">${this.words.whole}</button></p>`}`}
       </div>`;
   }
 
@@ -205,14 +264,51 @@ export class HallMap {
    * @param {Use} use
    */
   #floor(rows, use) {
-    const places = rows.flatMap((row) => row.places);
-    const cursor = places.find(({index}) => index === this.#cursor) ?? places[Math.floor(rows[0].places.length / 2)];
-    const present = new Set(places.map(use.stateOf));
-    const captions = rows.map((row) => this.#captionOf(row));
+    const drawn = this.#drawn;
+    const places = drawn?.hall.places ?? rows.flatMap((row) => row.places);
+    const cursor = places.find(({index}) => index === this.#cursor) ?? middleOf(rows[0]);
+    const present = places.map(use.stateOf);
     const {words} = this;
-    const {state: zoom} = this.#zoom;
+    const {state: zoom, magnified} = this.#zoom;
 
-    const lines = rows.map((row, y) => {
+    const content = drawn?.render(cursor, present, (place, row) => {
+      return this.#place(place, {row, usual: place.category, cursor}, use);
+    }) ?? html`<p class="front">${words.front}</p>${this.#lines(rows, cursor, use)}`;
+    const kinds = [...drawn?.hall.categories ?? []].filter(([name]) => name).map(([name, {first}]) => html`
+      <span data-key="${name}">
+        <i class="spot is-free" data-like="${first.index}"></i><bdi>${this.#categoryBeside('', name)}</bdi>
+      </span>`);
+    const isExplained = (/** @type {State} */ state) => state === 'free' ? kinds.length === 0 : present.includes(state);
+    const legend = states.filter(isExplained).map((state) => html`
+      <span><i class="spot is-${state}"></i>${words[state]}</span>`);
+
+    const back = (drawn?.isLarge ?? this.hall()?.parts.length !== 1) && html`
+      <button type="button" data-key="back" data-do="sections">${words.sections}</button>`;
+    const lens = ['far', 'near'].includes(zoom) && html`
+      <button type="button" data-key="zoom" data-do="zoom"
+        >${zoom === 'far' && !magnified ? words.zoomIn : words.zoomOut}</button>`;
+
+    // Without a tabindex, Firefox makes a floor that scrolls a stop of its own.
+    return html`
+      <div class="floor ${zoom} ${drawn && 'drawn'}" data-key="floor ${drawn ? 'drawn' : this.#part}" role="toolbar"
+        aria-label="${words.map}" tabindex="-1">
+        <div>${content}</div>
+      </div>
+      <div class="below" data-key="below">
+        ${back}${lens}<p class="signs small" data-key="signs" aria-hidden="true">${kinds}${legend}</p>
+      </div>`;
+  }
+
+  /**
+   * lines shows rows that have no drawing, between captions.
+   * @param {Row[]} rows
+   * @param {Place} cursor
+   * @param {Use} use
+   */
+  #lines(rows, cursor, use) {
+    const {words} = this;
+    const captions = rows.map((row) => this.#captionOf(row));
+    return rows.map((row, y) => {
       const [usual] = categoriesOf(row);
       const spots = row.places.map((place) => this.#place(place, {row, usual, cursor}, use));
       const {title, rest} = captions[y];
@@ -223,22 +319,6 @@ export class HallMap {
         ${rest && isNewRest && html`<p class="tier rest"><bdi>${words.underlined}: ${rest}</bdi></p>`}
         <div class="rank"><b aria-hidden="true"><bdi>${row.name}</bdi></b><span>${spots}</span></div>`;
     });
-    const legend = states.filter((state) => state === 'free' || present.has(state)).map((state) => html`
-      <span><i class="spot is-${state}"></i>${words[state]}</span>`);
-
-    const back = this.hall()?.parts.length !== 1 && html`
-      <button type="button" data-key="back" data-do="sections">${words.sections}</button>`;
-    const lens = ['far', 'near'].includes(zoom) && html`
-      <button type="button" data-key="zoom" data-do="zoom">${zoom === 'far' ? words.zoomIn : words.zoomOut}</button>`;
-
-    // Without a tabindex, Firefox makes a floor that scrolls a stop of its own.
-    return html`
-      <div class="floor ${zoom}" data-key="floor ${this.#part}" role="toolbar" aria-label="${words.map}" tabindex="-1">
-        <div><p class="front">${words.front}</p>${lines}</div>
-      </div>
-      <div class="below" data-key="below">
-        ${back}${lens}<p class="signs small" data-key="signs" aria-hidden="true">${legend}</p>
-      </div>`;
   }
 
   /**
@@ -254,9 +334,19 @@ export class HallMap {
     const isOther = category !== usual;
 
     return html`<button type="button" class="spot is-${state} ${followsAisle && 'aisle'} ${isOther && 'other'}"
+      ${this.#lastDrawn && html`data-key="${index}" data-like="${index}"`}
       data-do="place" value="${index}" tabindex="${place === cursor ? 0 : -1}" aria-label="${words}" title="${words}"
-      aria-pressed="${String(state === 'chosen')}" ${!use.mayPress(state) && html`aria-disabled="true"`}><span
+      aria-pressed="${String(state === 'chosen')}" ${!use.mayPress(state, place) && html`aria-disabled="true"`}><span
       >${label}</span></button>`;
+  }
+
+  /**
+   * nameOf returns what people read for a category.
+   * @param {string} category
+   */
+  nameOf(category) {
+    const {label, number = 0} = this.hall()?.categories.get(category) ?? {};
+    return label ?? (likeID.test(category) ? fill(this.words.category, {number: number + 1}) : category);
   }
 
   /**
@@ -264,7 +354,8 @@ export class HallMap {
    * @param {string} section
    */
   #categoryBeside(section, category = '') {
-    const name = category !== section.toLowerCase() && category;
+    const shown = this.nameOf(category);
+    const name = shown.toLowerCase() !== section.toLowerCase() && isolated(shown);
     return [name, isolated(this.labels.get(category))].filter(Boolean).join(' ');
   }
 
@@ -277,6 +368,11 @@ export class HallMap {
     const title = [row.section, this.#categoryBeside(row.section, usual)].filter(Boolean).join(' · ');
     return {title, rest: others.map((category) => this.#categoryBeside('', category)).join(', ')};
   }
+}
+
+/** @param {Row} row */
+function middleOf({places}) {
+  return places[Math.floor(places.length / 2)];
 }
 
 /**

@@ -189,6 +189,8 @@ export class ImportFile {
         this.asked.set(`set-${value.split('=')[0]}`, '');
       } else if (name === 'only') {
         this.choices.set(value, why);
+      } else if (name === 'front') {
+        this.asked.set(name, '');
       }
     }
   }

@@ -38,6 +38,8 @@ export function questions(file, preview, session) {
       </datalist>
       <p class="soft small">${session.hasCatalogue ? 'Choose one, or write a new one.' : 'Choose one.'}</p>`),
     'category': () => form.field('category', 'Category of the places that have none', ''),
+    'front': () => form.pick('front', 'Where in the drawing do the guests look?',
+      {top: 'Top', bottom: 'Bottom', left: 'Left', right: 'Right', middle: 'Middle'}),
     'add-types': () => form.tick('add-types', 'Add the new types', 'A type cannot be removed later.'),
     'capacity': () => form.field('capacity', 'Seats of the events that have none', numberFrom(1, 1_000_000)),
     'year': () => form.field('year', 'Year of the dates that have none', numberFrom(2000, 2099),

@@ -76,6 +76,8 @@ const flag = '--(?:type|capacity|date-order|year|column|add-types|shorten|simila
 
 /** @type {[RegExp, string][]} They take out what is written for the command line. The form has those choices. */
 const rewordings = [
+  [/give --front with .*/, 'answer the question above'],
+  [/; --front says where it is/, ''],
   [/^The option --\S+ /, ''],
   [/ only with --column .*/, ' only if it is read as the ID of the event'],
   [/ with --date-order \w+/, ' in that order of day and month'],

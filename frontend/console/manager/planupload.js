@@ -95,7 +95,7 @@ export class PlanUpload {
       what: `Saving the plan ${planID}`,
       method: 'PUT',
       path: `/v1/plans/${planID}`,
-      body: {rows: this.plan?.rows, name: name.trim() || undefined},
+      body: {rows: this.plan?.rows, drawing: this.plan?.drawing, name: name.trim() || undefined},
       done: async () => {
         await this.panel.plans.refresh();
         this.file = undefined;

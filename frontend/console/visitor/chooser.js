@@ -234,9 +234,10 @@ export class Chooser {
   /** @param {Event} event */
   #categoryField(event) {
     const {category} = this.#party(event);
+    const room = (/** @type {number} */ available) => available > 0 ? `${available.toLocaleString('en')} free` : 'full';
     const options = categoriesOf(event).map(([name, available]) => html`
       <option data-key="is ${name}" value="${name}" ${name === category && html`selected`}
-        >${name || 'numbered'}, ${available > 0 ? `${available.toLocaleString('en')} free` : 'full'}</option>`);
+        >${this.picks.map.nameOf(name) || 'numbered'}, ${room(available)}</option>`);
 
     return options.length > 0 && html`
       <div data-key="category">

@@ -1,0 +1,129 @@
+//go:build linux
+
+package browser
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+	"github.com/go-json-experiment/json"
+
+	"dems"
+	"dems/frontend/rest"
+)
+
+// drawHall gives an event a square hall whose stage is at the bottom, so that place 1 is on the right.
+func (p *consoleProxy) drawHall(event string, side int32) {
+	p.t.Helper()
+	var rows []dems.PlanRow
+	drawing := dems.Drawing{
+		Shapes:     []dems.Shape{{Kind: "text", At: dems.Point{-12 * side, 60}, Height: 20, Text: "<b>Stage"}},
+		Categories: map[string]dems.CategoryStyle{"stalls": {Label: "<i>Best", Color: "#ff0000"}},
+	}
+	for y := range side {
+		rows = append(rows, dems.PlanRow{Section: "Stalls", Row: fmt.Sprint(y + 1), Category: "stalls", Places: fmt.Sprint("1-", side)})
+		for x := range side {
+			drawing.Positions = append(drawing.Positions, dems.Point{-25 * x, -30 * y})
+		}
+	}
+
+	body, err := json.Marshal(map[string]any{"rows": rows, "drawing": drawing})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.must("TORM0002", http.MethodPut, "/v1/plans/TOR:drawn", string(body))
+	p.put(event, eventFields{"title": "Drawn", "date": "2033-05-15", "seatsPerCustomer": 6, "plan": "TOR:drawn"})
+}
+
+// openDrawnHall shows the concert in the form of a shop.
+func (p *consoleProxy) openDrawnHall(side int32, width int64) *window {
+	p.raise()
+	p.drawHall(concert, side)
+	origin := p.serveShopPage(`<form><dems-hall id="hall" name="items" event="` + concert + `"></dems-hall></form>`)
+	p.admitStrangers(rest.Config{PublicEvents: true, Origins: []string{origin}})
+
+	w := openWindow(p.t, p.browser, origin, width, p.url)
+	w.hallSays("hall", "<i>Best")
+	return w
+}
+
+// testElementDrawsStadium picks one of 40,000 places with three taps, and goes on by keyboard.
+func testElementDrawsStadium(_ *testing.T, p *consoleProxy) {
+	w := p.openDrawnHall(200, phone)
+	w.until(`hall.shadowRoot.querySelector('text').textContent === '<b>Stage'`)
+
+	// The floor has a margin of 1.75 places, and the rows are 1.2 apart.
+	const aim = `(({x, y, width}) => ({X: x + 21.75 * width / 202.5, Y: y + 61.75 * width / 202.5}))
+		(hall.shadowRoot.querySelector('canvas').getBoundingClientRect())`
+	for range 3 {
+		at := evaluate[struct{ X, Y float64 }](w, aim)
+		w.do(chromedp.MouseClickXY(at.X, at.Y))
+	}
+	w.hallSays("hall", "Stalls, row 150, place 180 (<i>Best)")
+
+	w.typeKeys(kb.ArrowRight, kb.ArrowDown, " ")
+	w.until(`hall.items[0].places.join() === 'Stalls/150/180,Stalls/149/179'`)
+	w.until(`hall.shadowRoot.querySelectorAll('button').length < 1200`)
+}
+
+// testElementSaysWhyNot has free places that are not on sale.
+func testElementSaysWhyNot(_ *testing.T, p *consoleProxy) {
+	w := p.openDrawnHall(4, desk)
+	p.takePlace("Stalls/1/1")
+	for text, fields := range map[string]eventFields{
+		"Sales open on":           {"capacity": 16, "opens": "2093-01-01T00:00:00Z", "closes": nil},
+		"Sales are closed.":       {"capacity": 16, "opens": nil, "closes": "2020-01-01T00:00:00Z"},
+		"This event is sold out.": {"capacity": 1, "opens": nil, "closes": nil},
+	} {
+		p.put(concert, fields)
+		w.until(`hall.parentNode.append(hall), true`) // it then asks at once
+		w.hallSays("hall", text)
+		w.until(`!hall.shadowRoot.querySelector('[data-do=place]:not([aria-disabled])')`)
+	}
+}
+
+// testElementKnowsItsCart tells the buyer's own hold from that of a rival.
+func testElementKnowsItsCart(_ *testing.T, p *consoleProxy) {
+	const item = `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls","places":["Stalls/1/1","Stalls/1/2"]}`
+	w := p.openDrawnHall(4, desk)
+	first, second := placeIn("hall", "Stalls, row 1, place 1"), placeIn("hall", "Stalls, row 1, place 2")
+
+	// She sends the form, and comes back to the same page. The second place shows when the map has the hold.
+	w.clickAt(first)
+	w.until(`window.stale = hall.items, hall.form.dispatchEvent(new Event('submit', {bubbles: true}))`)
+	w.until(`dispatchEvent(new Event('pageshow'))`)
+	p.order(visitor, "cart", 600, item)
+	w.until(second + `.matches('.is-taken') && ` + first + `.matches('.is-chosen')`)
+
+	p.must(visitor, http.MethodDelete, "/v1/customers/"+visitor+"/orders/cart", "")
+	w.until(second + `.matches('.is-free')`)
+	p.takePlace("Stalls/1/1")
+	w.hallSays("hall", "No longer free")
+	evaluate[int](w, `hall.items = stale, hall.onchange = () => changes++, window.changes = 0`)
+	w.until(`changes === 1 && hall.items.length === 0`)
+
+	// A new page has not seen the hold end, and goes by its time.
+	w.until(`hall.setAttribute('expires', '2020-01-01T00:00:00Z'), hall.form.append(window.fresh = hall.cloneNode()),
+		fresh.id = '', fresh.items = stale, true`)
+	w.hallSays("fresh", "No longer free")
+
+	w.clickAt(second)
+	w.until(`hall.setAttribute('event', 'seminar/TOR:other'), changes === 3 && hall.items.every(({places}) => !places.includes('Stalls/1/2'))`)
+	w.hallSays("hall", "pick your places again")
+}
+
+// pickInDrawing follows pickInShop.
+func (e engine) pickInDrawing(p *consoleProxy) {
+	const hall, event = `document.querySelector('dems-hall')`, "seminar/TOR:drawn"
+	p.drawHall(event, 40)
+	e.until(hall + `.setAttribute('event', '` + event + `'), true`)
+
+	from, to := placeIn(hall, "Stalls, row 1, place 21"), placeIn(hall, "Stalls, row 2, place 22")
+	e.until(from + `.focus(), true`)
+	e.typeKeys(downKey, " ")
+	e.until(hall + `.value.includes('["Stalls/1/21"]')`)
+	e.until(fmt.Sprintf(`%[1]s.offsetLeft - %[2]s.offsetLeft >= 26 && %[1]s.offsetTop - %[2]s.offsetTop >= 26`, from, to))
+}
