@@ -24,7 +24,9 @@ type hall struct {
 }
 
 func (l *Ledger) putPlan(put *dems.Plan) {
-	if former := l.plans[put.ID]; former != nil && former.Name == put.Name && slices.Equal(former.Rows, put.Rows) {
+	former := l.plans[put.ID]
+	if former != nil && former.Name == put.Name && slices.Equal(former.Rows, put.Rows) {
+		former.Drawing = former.drawingAfter(put, former.layout)
 		return
 	}
 	l.removePlan(put.ID)
@@ -36,6 +38,7 @@ func (l *Ledger) putPlan(put *dems.Plan) {
 	}
 
 	p := &plan{Plan: *put, layout: layout, runs: make(map[string][][]seating.Place)}
+	p.Drawing = former.drawingAfter(put, layout)
 	for _, row := range layout.Rows() {
 		first := 0
 		for i, place := range row.Places {
@@ -46,6 +49,23 @@ func (l *Ledger) putPlan(put *dems.Plan) {
 		}
 	}
 	l.plans[put.ID] = p
+}
+
+// drawingAfter returns the drawing that put leaves, given the layout of its rows. The receiver may be nil.
+func (p *plan) drawingAfter(put *dems.Plan, layout *seating.Plan) *dems.Drawing {
+	if !put.Drawing.IsEmpty() {
+		return put.Drawing
+	}
+	if put.Drawing != nil || p == nil || p.layout.Len() != layout.Len() {
+		return nil
+	}
+
+	for place := range seating.Place(layout.Len()) {
+		if p.layout.Name(place) != layout.Name(place) {
+			return nil
+		}
+	}
+	return p.Drawing
 }
 
 func (l *Ledger) removePlan(id dems.PlanID) {
