@@ -122,6 +122,9 @@ func Stranger(err error) string {
 	return ""
 }
 
+// IsRejection reports whether the error of a call shows a server that runs, although one side does not accept the other.
+func IsRejection(err error) bool { return refused(err) || Stranger(err) != "" }
+
 var changeRPC = unary("change", cluster.ChangeFields, changedFields,
 	func(handler replica.Server, ctx context.Context, change cluster.Change) (cluster.Changed, error) {
 		changed, err := handler.Change(ctx, change)

@@ -17,6 +17,13 @@ head -c 500 invitation | refused 'cut short' ssh root@second demsd join
 test ! -e "$SCRATCH/second/etc/dems/authority"
 sells_on first
 
+# A newcomer that is lost may have a vote already, so going alone leaves it behind.
+ssh root@first demsctl cluster add n2 127.0.0.1:7009 --wait=false
+prints 'sells by itself' ssh root@first demsd go-alone --others-stopped
+prints 'sole one already' ssh root@first demsd go-alone --others-stopped
+sells_on first
+invite >invitation
+
 # A machine with another cluster's data sells on.
 again third
 refused 'data of another cluster' ssh root@third demsd join <invitation
@@ -51,6 +58,11 @@ for machine in second third; do ssh root@$machine systemctl start dems-node dems
 eventually ssh root@first demsctl cluster replace n1 --wait=false
 ssh root@first systemctl start dems-node
 sells_on first
+
+# A server that was given up returns. The others turn it away, which shows that they run.
+lose first
+eventually ssh root@second demsctl revoke node/n1
+refused 'does not accept this one' ssh root@first demsd go-alone --others-stopped
 
 # No key is in a log, or in a file that others can read.
 if grep -e 'PRIVATE KEY' -e "$(sed -n 3p invitation)" -e "$(sed -n 2p "$SCRATCH/web.key")" "$SCRATCH"/*.out >found; then false; fi

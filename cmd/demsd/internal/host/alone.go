@@ -11,6 +11,7 @@ import (
 	"dems/internal/program/input"
 	"dems/internal/stored/memberfile"
 	"dems/node/storage"
+	"dems/transport"
 )
 
 // membership returns what the machine knows of its cluster: the record or, if that names nobody, the data folder's.
@@ -60,6 +61,11 @@ func (h *Host) checkOthersStopped(ctx context.Context, c *config, isSaid bool) e
 		if got.err == nil && !got.Fresh {
 			return fmt.Errorf("%s still runs at %s: first run %s there", id, others.addresses[id], stop)
 		}
+		if transport.IsRejection(got.err) {
+			return fmt.Errorf("a server still runs at %s, the address of %s, and does not accept this one (%w).\n"+
+				"If it sells, join it with demsd join --set-aside. Otherwise first run %s there.\n"+
+				"If that address is no longer yours, block it in this server's firewall", others.addresses[id], id, got.err, stop)
+		}
 	}
 	return ctx.Err()
 }
@@ -95,16 +101,22 @@ func (h *Host) GoAlone(ctx context.Context, othersStopped bool, rebuild func(for
 		return nil, err
 	}
 	if h.membership(c).IsNewcomer() {
-		return nil, unchanged(errors.New("this server has not finished joining, and may lack orders: restore a backup instead"))
+		return nil, unchanged(errors.New("this server was removed or has not finished joining, so it may lack orders: " +
+			"join it again, or restore a backup"))
 	}
 	if err := h.checkOthersStopped(ctx, c, othersStopped); err != nil {
 		return nil, unchanged(err)
 	}
 
-	// A run that was killed may have done everything but start the services.
 	dir := h.dataFolder(c)
 	topology, err := storage.StoredTopology(dir)
-	if err == nil && holdsCluster(dir) && len(topology.Nodes(cluster.Joined, cluster.Leaving)) <= 1 {
+	voters := topology.Nodes(cluster.Joined, cluster.Leaving)
+	if othersStopped { // a newcomer may have been lost just when it got its vote
+		voters = append(voters, topology.Nodes(cluster.Joining)...)
+	}
+
+	// A run that was killed may have done everything but start the services.
+	if err == nil && holdsCluster(dir) && len(voters) <= 1 {
 		if err := h.startNode(ctx, c); err != nil {
 			return nil, err
 		}
