@@ -99,6 +99,25 @@ func TestRecoverGivesTheClustersBackup(t *testing.T) {
 	})
 }
 
+func TestRecoverWithoutMarkerReportsNoLoss(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, _, _, _ := eventful(t)
+		want := expectOwnBackups(t, c)
+		err := errors.Join(os.Remove(filepath.Join(c.Dir("n1"), "node.json")), os.Truncate(filepath.Join(c.Dir("n3"), "node.json"), 9))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for _, id := range []cluster.NodeID{"n1", "n3"} {
+			got, data, err := recoverUnchanged(t, c.Dir(id))
+			if err != nil || !bytes.Equal(data, want) || len(got.Notes) != 1 || !strings.Contains(got.Notes[0], "node.json") {
+				t.Errorf("%s: %+v, %v; want the whole backup, and only a note on node.json", id, got, err)
+			}
+		}
+	})
+}
+
 // survivorFolder returns a folder of level 1 with two snapshots and a log tail, and its backup. Most records of
 // Montreal lie before the newest snapshot, all of Toronto after it.
 func survivorFolder(t *testing.T) (dir string, want []byte) {

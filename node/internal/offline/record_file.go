@@ -68,9 +68,11 @@ func level1Path(dir string, city dems.City) string {
 		return moved
 	}
 
-	level, _ := storage.StoredLevel(dir) // the folder has been checked
-	_, err := os.Stat(filepath.Join(dir, storage.CityLogFolder, city.String()+".index"))
-	if feature.Has(level, feature.History) && err != nil {
+	// Without an intact node.json, only a folder with a topology is read at all, and that has a history.
+	level, err := storage.StoredLevel(dir)
+	hasHistory := err != nil || level == 0 || feature.Has(level, feature.History)
+	_, err = os.Stat(filepath.Join(dir, storage.CityLogFolder, city.String()+".index"))
+	if hasHistory && err != nil {
 		return moved
 	}
 	return cityLogPath(dir, city)
