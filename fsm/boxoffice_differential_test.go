@@ -40,7 +40,9 @@ func TestLevel2AgainstModel(t *testing.T) {
 			for c.operations < 6000 {
 				c.step()
 			}
-			c.enoughOfLevel2()
+			if seed < completeSeeds {
+				c.enoughOfLevel2()
+			}
 		})
 	}
 }

@@ -42,7 +42,9 @@ func TestCatalogueAgainstModel(t *testing.T) {
 
 			c.script = c.manyTypes()
 			c.steps(3)
-			c.enoughOfCatalogue()
+			if seed < completeSeeds {
+				c.enoughOfCatalogue()
+			}
 		})
 	}
 }

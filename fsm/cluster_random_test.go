@@ -28,6 +28,9 @@ func TestMembershipAgainstModel(t *testing.T) {
 			for range entries / 4 {
 				c.step()
 			}
+			if seed >= completeSeeds {
+				return
+			}
 			for _, kind := range cluster.IncidentKinds()[:cluster.NoMajorityIncident] { // those of level 1
 				if c.incidents[kind.String()] < entries/4/2000 {
 					t.Errorf("%s happened only %d times", kind, c.incidents[kind.String()])

@@ -34,7 +34,9 @@ func TestAgainstModel(t *testing.T) {
 			for c.codes[dems.InvalidCapacity] == 0 && c.operations < operations {
 				c.step()
 			}
-			c.enough()
+			if seed < completeSeeds {
+				c.enough()
+			}
 		})
 	}
 }

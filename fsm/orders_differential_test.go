@@ -19,6 +19,10 @@ import (
 var orderSeeds = flag.Uint64("order-seeds", testscale.Of[uint64](1, 12),
 	"clusters of each test against a model, as in 400")
 
+// completeSeeds is how many seeds of the lower levels have to reach every situation, each by itself. Among hundreds,
+// some miss a rare one.
+const completeSeeds = 4
+
 // coveringClusters is how many clusters have to reach every situation together.
 const coveringClusters = 12
 

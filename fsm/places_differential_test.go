@@ -47,7 +47,7 @@ func TestPlacesAgainstModel(t *testing.T) {
 			c.follower.compare(c.first.Picture())
 			reached.add(c)
 			for _, op := range dems.Ops() {
-				if !c.succeeded[op] && op.Describe().Level == 4 {
+				if !c.succeeded[op] && op.Describe().Level == 4 && seed < coveringClusters {
 					t.Errorf("%s is never compared with the model: draw it in atLevel4 or watchTickets", op)
 				}
 			}

@@ -111,6 +111,8 @@ func TestReseatingNamesWhoNeedsANewTicket(t *testing.T) {
 	h.says(cli.ExitRefused, "ticket reseat 1 --place 東/A/5", "place_taken")
 	h.want(cli.ExitDone, "ticket reseat 1 東/A/5 --exchange", `
 Reseated: ticket 1 of seminar/TORE100531 for TORC:ann, place 東/A/5, order a
+  the party of ticket 1 is not side by side
+  the party of ticket 3 is not side by side
   code CODE
 TORC:ann needs a new ticket: ticket 1 moves from 東/A/1 to 東/A/5
 TORC:bob needs a new ticket: ticket 3 moves from 東/A/5 to 東/A/1

@@ -223,7 +223,8 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 		add(field.name+" without a value", put(`"`+field.name+`"`), dems.MalformedRequest)
 		for _, value := range []string{"null", "true", "[]", "{}", `["x"]`, `{"x":1}`, "NaN", "'x'", "x", "", "01", "1.", ".1", "+1", "1e", "--1",
 			`"\ud800"`, `"\udc00\ud800"`, "\"\xff\"", "\"\xed\xa0\x80\"", "\"\n\"", `"\x"`, `"\u12"`, `"x`, strings.Repeat("[", 10_000)} {
-			if field.list && value == `["x"]` || field.name == "monthlyLimit" && value == "null" {
+			mayBeNull := field.name == "monthlyLimit" || field.name == "capacity"
+			if field.list && value == `["x"]` || mayBeNull && value == "null" {
 				continue
 			}
 			add(field.name+" "+value, put(`"`+field.name+`":`+value), dems.MalformedRequest)
