@@ -63,7 +63,7 @@ func (h *Host) checkOthersStopped(ctx context.Context, c *config, isSaid bool) e
 		}
 		if transport.IsRejection(got.err) {
 			return fmt.Errorf("a server still runs at %s, the address of %s, and does not accept this one (%w).\n"+
-				"If it sells, join it with demsd join --set-aside. Otherwise first run %s there.\n"+
+				"If it sells, invite there, and run demsd join --set-aside here. Otherwise first run %s there.\n"+
 				"If that address is no longer yours, block it in this server's firewall", others.addresses[id], id, got.err, stop)
 		}
 	}
