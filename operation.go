@@ -253,7 +253,10 @@ func (c *Command) Advice(code Code) string {
 		return "Only shops and managers take over an order with fromOrder."
 	case c.Op.description().advice[code] != "":
 		return c.Op.description().advice[code]
-	case code == InvalidCapacity && (c.keepsCapacity() || c.CapacityFollows):
+	case code == InvalidCapacity && (c.CapacityFollows || c.keepsCapacity() && c.Patch.Changes(ParamCategories)):
+		return "A new event needs a capacity from 1 to 1000000. " +
+			"A capacity that follows needs a plan or categories with that many seats in all."
+	case code == InvalidCapacity && c.keepsCapacity():
 		return "The event does not exist yet, so it needs a capacity from 1 to 1000000."
 	case code == MalformedRequest && c.Op == AddEvent && c.Event.ID.IsOwn():
 		return c.Patch.adviceForOwnEvent()
