@@ -136,5 +136,5 @@ func clusterProblems(nodes []cluster.NodeView) cluster.Problems {
 		return cluster.Problems{}
 	}
 	return cluster.NewProblems(cluster.Problemf(cluster.TwoServers, "Two servers are less safe than one: losing either "+
-		"stops sales. Add a third, with demsd join or demsctl cluster add."))
+		"stops sales. Add a third, with demsd join or demsctl cluster add. If one is lost for good, see demsd go-alone --help."))
 }

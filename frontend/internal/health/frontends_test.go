@@ -1,6 +1,7 @@
 package health
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -47,5 +48,11 @@ func TestTwoServers(t *testing.T) {
 		if got := clusterProblems(nodes); got.Has(cluster.TwoServers) != (joined == 2) {
 			t.Errorf("%d have joined: %q", joined, got)
 		}
+	}
+}
+
+func TestTwoServersNameTheWayOut(t *testing.T) {
+	if got := fmt.Sprint(clusterProblems(make([]cluster.NodeView, 2))); !strings.Contains(got, "demsd go-alone --help.") {
+		t.Error(got)
 	}
 }
