@@ -6,7 +6,7 @@ import {DrawnFloor} from './drawnfloor.js';
 import {placeWords} from './hall.js';
 import {fill, hallWords} from './hallwords.js';
 import {changed, html} from './markup.js';
-import {groupBy} from './seats.js';
+import {groupBy, legible} from './seats.js';
 import {Zoom} from './zoom.js';
 
 /** @typedef {import('./hall.js').Hall} Hall */
@@ -29,9 +29,6 @@ import {Zoom} from './zoom.js';
 
 /** mostTiles is how many sections have room for their counts on a phone. */
 const mostTiles = 9;
-
-/** likeID matches a category that a program has named. */
-const likeID = /^[\da-f]{8}(-?[\da-f]{4}){6}$/;
 
 const cursorPlace = '.hall [tabindex="0"]';
 
@@ -346,7 +343,7 @@ export class HallMap {
    */
   nameOf(category) {
     const {label, number = 0} = this.hall()?.categories.get(category) ?? {};
-    return label ?? (likeID.test(category) ? fill(this.words.category, {number: number + 1}) : category);
+    return label ?? (category && !legible(category) ? fill(this.words.category, {number: number + 1}) : category);
   }
 
   /**

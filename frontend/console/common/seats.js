@@ -10,12 +10,18 @@ export function seatsIn(parties) {
   return parties.reduce((sum, {seats = 1}) => sum + seats, 0);
 }
 
+/** legible returns the name of a category, unless that is a UUID, which tells a guest nothing. */
+export function legible(category = '') {
+  return /^[\da-f]{8}(-?[\da-f]{4}){6}$/.test(category) ? '' : category;
+}
+
 /**
  * partyOf says what is special about some seats: 2 seats, stalls, order 1042. One plain seat needs no words.
  * @param {Party} party
  */
 export function partyOf({seats = 1, category, orderID}) {
-  return [seats > 1 && count(seats, 'seat'), category, orderID && `order ${orderID}`].filter(Boolean).join(', ');
+  const parts = [seats > 1 && count(seats, 'seat'), legible(category), orderID && `order ${orderID}`];
+  return parts.filter(Boolean).join(', ');
 }
 
 /**

@@ -208,9 +208,13 @@ type spelling struct {
 	folded string
 }
 
+func spellingOf(of meaning, name string) spelling {
+	return spelling{of, strings.TrimSuffix(strings.ToLower(norm.NFKC.String(name)), ".")}
+}
+
 // firstSpelling returns a name as the file first spelled it, so that Stalls and STALLS are one section.
 func (b *builder) firstSpelling(of meaning, name string) string {
-	key := spelling{of, strings.TrimSuffix(strings.ToLower(norm.NFKC.String(name)), ".")}
+	key := spellingOf(of, name)
 	first, seen := b.spellings[key]
 	if !seen || name == "" {
 		b.spellings[key] = name

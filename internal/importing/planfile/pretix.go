@@ -26,7 +26,7 @@ type (
 	}
 	pretixZone struct {
 		Name     string       `json:"name"`
-		Position point        `json:"position"`
+		Position origin       `json:"position"`
 		Rows     []pretixRow  `json:"rows"`
 		Areas    []pretixArea `json:"areas"`
 	}
@@ -34,7 +34,7 @@ type (
 		Number   string       `json:"row_number"`
 		Label    string       `json:"row_label"`
 		Count    int          `json:"number_of_seats"`
-		Position point        `json:"position"`
+		Position origin       `json:"position"`
 		Seats    []pretixSeat `json:"seats"`
 	}
 	pretixSeat struct {
@@ -48,6 +48,24 @@ type (
 		line int // of the file
 	}
 )
+
+// origin is the position of a zone or a row.
+type origin struct{ point }
+
+// UnmarshalJSON refuses a coordinate of null, which would move seats as if it were 0.
+func (o *origin) UnmarshalJSON(text []byte) error {
+	read := struct {
+		X *float64 `json:"x"`
+		Y *float64 `json:"y"`
+	}{&o.X, &o.Y}
+	if string(text) == "null" {
+		return nil
+	}
+	if json.Unmarshal(text, &read) != nil || read.X == nil || read.Y == nil {
+		return errors.New("not two numbers")
+	}
+	return nil
+}
 
 // isPretix reports whether a document is an object with zones.
 func isPretix(text []byte) bool {
@@ -163,7 +181,7 @@ func (c *converter) addZone(zone pretixZone) error {
 	}
 
 	for _, area := range zone.Areas {
-		area.Position = area.Position.plus(zone.Position)
+		area.Position = area.Position.plus(zone.Position.point)
 		c.areas = append(c.areas, area)
 		if likeStage.MatchString(sheet.Fold(area.Text.Text)) {
 			c.stages[sectionName] = append(c.stages[sectionName], area.locate(area.Text.Position))
@@ -186,7 +204,7 @@ func (c *converter) addZone(zone pretixZone) error {
 		}
 		name, err := c.rename(row, r.Number)
 		if err == nil {
-			r.Position = r.Position.plus(zone.Position)
+			r.Position.point = r.Position.plus(zone.Position.point)
 			err = c.addRow(rowName{sectionName, name}, r, occupied)
 		}
 		if err != nil {
@@ -260,10 +278,20 @@ func (c *converter) rename(of meaning, text string) (string, error) {
 	case !seen:
 		c.originals[spelling{of, name}] = text
 		c.noteRename(of, text, name)
+		c.noteLookalike(of, name)
 	case original != text:
 		return "", fmt.Errorf("the %ss %s and %s would both be called %q; rename one", of, sheet.Excerpt(original), sheet.Excerpt(text), name)
 	}
 	return name, nil
+}
+
+// noteLookalike warns of a name that differs from an earlier one only in its spelling. The rows a and A may be two.
+func (c *converter) noteLookalike(of meaning, name string) {
+	key := spellingOf(of, name)
+	if first, seen := c.spellings[key]; seen {
+		c.note("warning: %+q and %+q are two %ss; if they are one, spell them alike", first, name, of)
+	}
+	c.spellings[key] = name
 }
 
 // shownRenames is how many changed names of each kind get a note.

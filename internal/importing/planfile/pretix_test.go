@@ -67,6 +67,8 @@ func TestPretixPlans(t *testing.T) {
 		{pitOf(rowOf(`"A/B"`, "1 0 0"), rowOf(`"A,B"`, "2 0 30")), "would both be called"},
 		{pitOf(`{"seats":[` + strings.Repeat("null,", dems.MaxPlaces+1)), "a plan has at most 100000"},
 		{pretixOf(`"A"`, "1 null 0"), "or its position"},
+		{pretixOf(`"A","position":{"x":null,"y":0}`, "1 0 0"), `"position" has a value of the wrong kind`},
+		{pitOf(rowOf(`"A"`, "1 0 0"), rowOf(`"a."`, "2 25 0")), `"A" and "a." are two rows`},
 		{pitOf(), "no rows with seats"},
 	} {
 		expectWords(t, e[0], e[1])
