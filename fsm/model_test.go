@@ -70,6 +70,9 @@ func (m *modelMachine) apply(index uint64, command dems.Command) dems.Result {
 
 	request := command
 	request.Key, request.Time = "", time.Time{}
+	if request.Op != dems.SwapEvent { // a spoilt command can have one, and no log entry carries it
+		request.OldEvent = dems.EventKey{}
+	}
 	if changes && command.Key != "" {
 		for _, known := range m.keys {
 			if known.user == command.By && known.key == command.Key {
