@@ -118,7 +118,7 @@ func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
 	var places []string
 	for i, t := range tickets {
 		b.Split = b.Split || t.Split
-		t.Event, t.Split = EventKey{}, false
+		t.Event = EventKey{}
 		list[i] = t.Body()
 		if t.Place != "" {
 			places = append(places, t.Place)

@@ -104,7 +104,7 @@ type TicketBody struct {
 	Place     string     `json:"place,omitzero"`
 
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"` // reseatTicket: the one that it has left
-	Split        bool      `json:"split,omitzero"`        // its party is, after that
+	Split        bool      `json:"split,omitzero"`        // see Ticket
 }
 
 // Body returns the ticket as clients see it.

@@ -90,7 +90,7 @@ func ticketOf(b dems.TicketBody) dems.Ticket {
 	return dems.Ticket{
 		Number: b.Number, Code: b.Code, Event: dems.EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID},
 		Customer: b.Customer, Category: b.Category, OrderID: b.OrderID, CheckedIn: b.CheckedIn, By: b.By,
-		Outside: b.Outside, Place: b.Place,
+		Outside: b.Outside, Place: b.Place, Split: b.Split,
 	}
 }
 

@@ -18,6 +18,7 @@ func TestShop(t *testing.T) {
 	t.Run("level 3", func(t *testing.T) { testShop(t, cluster.Level3, shopCases) })
 	t.Run("level 4", func(t *testing.T) { testShop(t, cluster.Level4, hallCases) })
 	t.Run("level 5", func(t *testing.T) { testShop(t, cluster.Level5, reseatingCases) })
+	t.Run("level 6", func(t *testing.T) { testShop(t, cluster.Level6, reseatingCases) })
 }
 
 func testShop(t *testing.T, level cluster.Level, cases []string) {

@@ -85,7 +85,8 @@ func appendTicket(dst []byte, ticket *dems.Ticket, category, order string) []byt
 	dst = appendWord(appendWord(dst, `,"category":"`, category), `,"orderID":"`, order)
 	dst = appendInstant(dst, `,"checkedIn":"`, ticket.CheckedIn)
 	dst = appendFlag(dst, `,"outside":true`, ticket.Outside)
-	return append(appendText(dst, `,"place":`, ticket.Place), '}')
+	dst = appendText(dst, `,"place":`, ticket.Place)
+	return append(appendFlag(dst, `,"split":true`, ticket.Split), '}')
 }
 
 // appendPlaces appends the member places, unless there are none.
