@@ -4,7 +4,6 @@ package browser
 
 import (
 	"fmt"
-	"net/http"
 	"testing"
 	"time"
 
@@ -20,10 +19,6 @@ const (
 // testPageGuide follows docs/box-office/guide.md, from a spreadsheet to the door.
 func testPageGuide(_ *testing.T, p *consoleProxy) {
 	p.raise()
-	p.on("/v1/trouble", func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { // those of the fake would be in the pictures
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, "{}")
-	})
 	w := p.open("", 1400)
 	w.shows("Who are you?")
 	w.advance(time.Date(2031, 5, 15, 0, 0, 0, 0, time.UTC).Sub(time.Date(2033, 5, 15, 0, 0, 0, 0, time.UTC)))

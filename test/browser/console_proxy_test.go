@@ -65,7 +65,9 @@ func startConsoleProxy(t *testing.T, browser context.Context, config rest.Config
 
 	cluster := levelledCluster{fake}
 	p := &consoleProxy{t: t, browser: browser, cluster: cluster, frontEnd: rest.NewHandler(cluster, config)}
-	p.faults = map[string]proxyFault{}
+	p.faults = map[string]proxyFault{
+		"GET /v1/trouble": answerWith(http.StatusOK, "application/json", "{}"), // one node of the fake is always down
+	}
 	server := httptest.NewUnstartedServer(http.StripPrefix(consolePrefix, p))
 	server.Config.SetKeepAlivesEnabled(false) // else the browser itself repeats a request whose connection is cut
 	server.Start()
@@ -89,6 +91,9 @@ func (p *consoleProxy) record(r *http.Request) proxyFault {
 		p.changes = append(p.changes, r.Header.Get("Idempotency-Key"))
 	}
 
+	if r.URL.Path == "/v1/trouble" { // whatever wider pattern there is
+		return p.faults["GET /v1/trouble"]
+	}
 	for pattern, fault := range p.faults {
 		if regexp.MustCompile(pattern).MatchString(r.Method + " " + r.URL.RequestURI()) {
 			return fault
