@@ -39,7 +39,8 @@
  */
 /** @typedef {{booked: number, available: number, held?: number}} Counts They count seats. */
 /**
- * @typedef {Counts & {capacity: number, capacityFollows?: boolean, waiting?: number, checkedIn?: number, inside?: number,
+ * @typedef {Counts & {capacity: number, capacityFollows?: boolean, waiting?: number, checkedIn?: number,
+ *   inside?: number,
  *   byCategory?: Record<string, Counts>}} Seats
  */
 /** @typedef {Captioned & Seats & {city: string, revision?: number}} Event It has a revision from level 2 on. */
