@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -262,7 +263,7 @@ func testStandbys(t *testing.T, c *Cluster) {
 	conn := open(t, c)
 	addSmall(t, conn, "2050-01-01", "s")
 
-	c.servers[1].stop()
+	_ = c.servers[1].process.End(syscall.SIGQUIT)
 	if got := send(t, conn, newOrder("s1", "TORC:s", "s stalls 1")); got.Outcome != "booked" {
 		t.Errorf("with one standby: %+v", got)
 	}
@@ -271,7 +272,7 @@ func testStandbys(t *testing.T, c *Cluster) {
 		t.Errorf("a sale with one standby: %v", err)
 	}
 
-	c.servers[2].stop()
+	_ = c.servers[2].process.End(syscall.SIGQUIT)
 	c.servers = c.servers[:1]
 	waiting, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()

@@ -28,10 +28,10 @@ func TestOrderWaitsForOneReplica(t *testing.T) {
 		return err
 	}
 	must(store.AddEvent(t.Context(), "e", peer.Event{Capacity: 9, SeatsPerCustomer: 9, Categories: map[string]int{"c": 9}}))
-	must(c.servers[1].Process.Signal(syscall.SIGSTOP))
+	must(c.servers[1].Command.Process.Signal(syscall.SIGSTOP))
 	must(put("a"))
 
-	must(c.servers[2].Process.Signal(syscall.SIGSTOP))
+	must(c.servers[2].Command.Process.Signal(syscall.SIGSTOP))
 	for _, attempt := range []string{"first", "repeated"} {
 		if err := put("b"); !errors.Is(err, errNoReplica) {
 			t.Errorf("the %s order without a replica: %v", attempt, err)
