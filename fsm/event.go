@@ -181,6 +181,7 @@ func (m *Machine) openEvent(state *cityState, e *event) *event {
 	opened.checkIns.Share()
 	opened.holds.Share()
 	opened.waits.Share()
+	opened.line = e.line.share()
 	opened.house = e.house.copy()
 	m.events.Replace(e.number, opened)
 	return opened

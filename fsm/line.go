@@ -9,8 +9,7 @@ import (
 // line finds the first wait of an event that fits. It has a queue for each category and number of seats
 // that somebody waits for, so a search looks at no more than their heads, however long the list is.
 //
-// It is not part of the state: it follows from the waits. Snapshots and pictures do not read it, so it
-// changes in place although they share the event.
+// It is not part of the state: it follows from the waits. The check of a snapshot reads it.
 type line []queue
 
 // queue is the numbers of the waits that ask for the same. It is never empty.
@@ -25,6 +24,15 @@ type demand struct {
 	category category
 	seats    uint8
 	apart    bool
+}
+
+// share returns a copy whose changes leave l as it is.
+func (l line) share() line {
+	copied := slices.Clone(l)
+	for i := range copied {
+		copied[i].numbers.Share()
+	}
+	return copied
 }
 
 func (l line) search(d demand) int {
