@@ -83,8 +83,8 @@ func (j *join) install(ctx context.Context) error {
 	return j.writeConfig()
 }
 
-// removeFormerIdentity deletes the certificates of the machine's former IDs, which would be renewed for ever, and
-// the public keys of tokens, which the cluster may no longer trust.
+// removeFormerIdentity deletes the machine's former certificates and public token keys.
+// The certificates would otherwise be renewed for ever. The cluster may no longer trust the keys.
 func (j *join) removeFormerIdentity() error {
 	names, err := fs.Glob(os.DirFS(j.Root+pkiDir), "tokens*.pub")
 	for _, id := range []string{string(j.record.Node), frontEndOf(j.record.Node)} {
