@@ -129,7 +129,7 @@ func TestPlanFromPretixIsSold(t *testing.T) {
 	const rows = `"rows":[{"row_number":"1","seats":[{"seat_number":"1-1","position":{"x":0,"y":0}},
 		{"seat_number":"1-2","position":{"x":0,"y":80}},{"seat_number":"1-3","position":{"x":0,"y":105}}]}]`
 	b := newRealBoxOffice(t)
-	_, notes := b.run(cli.ExitDone, "plan put TOR:club -", `{"zones":[{"name":"Pit",`+rows+`},{"name":"Box",`+rows+`}]}`)
+	_, notes := b.run(cli.ExitDone, "plan put TOR:club - --front right", `{"zones":[{"name":"Pit",`+rows+`},{"name":"Box",`+rows+`}]}`)
 	wantText(t, notes, "Places by section: Pit (3), Box (3).")
 
 	b.run(cli.ExitDone, "import -", "event,plan,seatsPerCustomer\nseminar/TORE040331,club,2\n")

@@ -31,9 +31,17 @@ func (b *builder) arrange() {
 		if hasRanges := len(b.places) > len(b.lines); hasRanges { // their positions show no aisle
 			b.partAtJumps()
 		}
+		if needsFront := len(b.rows) > 1 || b.options.front != ""; needsFront && b.hasPoints() {
+			b.face(nil)
+		}
 	default:
 		b.followLines()
 	}
+}
+
+// hasPoints reports whether a table has a line for each place, with its x and its y.
+func (b *builder) hasPoints() bool {
+	return b.isDownNumeric && len(b.places) > 0 && len(b.places) <= len(b.lines)
 }
 
 func (b *builder) sections() map[string][]*hallRow {

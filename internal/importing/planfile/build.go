@@ -94,6 +94,9 @@ func (b *builder) build() error {
 		return nil
 	}
 
+	if b.options.front != "" && !b.hasPoints() {
+		return fmt.Errorf("--%s needs the x and y of each place, as --column x=position reads them; else leave it out", FlagFront)
+	}
 	b.arrange()
 	if len(b.Problems.Headers) > 0 {
 		return nil

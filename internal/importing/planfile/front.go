@@ -25,20 +25,18 @@ var likeStage = regexp.MustCompile(`^(?:the|main)?(?:stage|screen|court|pitch|fi
 const alike = 0.75
 
 // face orders the rows of each section from the front, and their seats from the guests' left. It reports false if it
-// has to ask where the front is.
-func (c *converter) face() bool {
-	foci, unclear := c.findFoci()
-	hasSides := slices.ContainsFunc(c.rows, func(r *hallRow) bool { return len(r.seats) > 1 })
-	hasDepth := len(c.rows) > len(c.sections())
-	if unclear != nil && hasDepth && hasSides {
-		c.askForFront(unclear)
+// has to ask where the front is. stages has the positions of those that are drawn, by section.
+func (b *builder) face(stages map[string][]point) bool {
+	foci, unclear := b.findFoci(stages)
+	if unclear != nil && len(b.rows) > 1 {
+		b.askForFront(unclear)
 		return false
 	}
 	if unclear != nil {
-		c.note("the drawing shows no front, so its places stand as the file lists them; --%s says where it is", FlagFront)
+		b.note("a single row shows no front, so its places stand as the file lists them; --%s says where it is", FlagFront)
 	}
 
-	c.sortSections(func(rows []*hallRow) {
+	b.sortSections(func(rows []*hallRow) {
 		focus, isKnown := foci[rows[0].section]
 		for _, r := range rows {
 			if r.seats[0].listed > r.seats[len(r.seats)-1].listed {
@@ -57,28 +55,30 @@ func (c *converter) face() bool {
 
 // findFoci takes the focus of each section from the flag, else from the stage, else from the names of rows. It also
 // returns a row of the first section that has none.
-func (c *converter) findFoci() (foci map[string]point, unclear *hallRow) {
-	sections, named := c.sections(), make(map[string]point)
+func (b *builder) findFoci(stages map[string][]point) (foci map[string]point, unclear *hallRow) {
+	sections, named := b.sections(), make(map[string]point)
 	var directions []point
 	for _, name := range slices.Sorted(maps.Keys(sections)) {
-		if direction, found := frontByNames(sections[name]); found {
+		direction, found := frontByNames(sections[name])
+		mayBeMirrored := b.isTable() && direction.dot(fronts["top"]) < alike // its y may grow upwards
+		if found && !mayBeMirrored {
 			named[name], directions = direction, append(directions, direction)
 		}
 	}
 	common, isCommon := agree(directions)
-	stages := slices.Concat(slices.Collect(maps.Values(c.stages))...)
-	middle := beyond(c.rows, point{})
-	flagged, shared := beyond(c.rows, fronts[c.options.front]), beyond(c.rows, common)
+	all := slices.Concat(slices.Collect(maps.Values(stages))...)
+	middle := beyond(b.rows, point{})
+	flagged, shared := beyond(b.rows, fronts[b.options.front]), beyond(b.rows, common)
 
 	foci = make(map[string]point)
 	for name, rows := range sections {
 		switch direction, isNamed := named[name]; {
-		case c.options.front != "":
+		case b.options.front != "":
 			foci[name] = flagged
-		case len(c.stages[name]) == 1:
-			foci[name] = c.stages[name][0]
-		case len(stages) == 1:
-			foci[name] = stages[0]
+		case len(stages[name]) == 1:
+			foci[name] = stages[name][0]
+		case len(all) == 1:
+			foci[name] = all[0]
 		case isNamed:
 			foci[name] = beyond(rows, direction)
 		case isCommon && lieAcross(rows, common) && beyond(rows, point{}).minus(middle).dot(common) <= 0:
@@ -86,7 +86,7 @@ func (c *converter) findFoci() (foci map[string]point, unclear *hallRow) {
 		}
 	}
 
-	for _, r := range c.rows {
+	for _, r := range b.rows {
 		if _, found := foci[r.section]; !found {
 			return foci, r
 		}
@@ -94,14 +94,31 @@ func (c *converter) findFoci() (foci map[string]point, unclear *hallRow) {
 	return foci, nil
 }
 
-func (c *converter) askForFront(unclear *hallRow) {
+func (b *builder) isTable() bool { return b.texts.Format != sheet.JSON }
+
+func (b *builder) askForFront(unclear *hallRow) {
 	fix := &sheet.Flag{Name: FlagFront, Value: "top", Why: "only an example: write where the guests look in the drawing"}
-	if !lieAcross(c.rows, fronts["top"]) {
+	if !lieAcross(b.rows, fronts["top"]) {
 		fix.Value = "middle"
 	}
-	c.Problems.Headers = append(c.Problems.Headers, &sheet.Problem{Place: unclear.seats[0].line.Place, Fix: fix,
-		Cause: fmt.Sprintf("the drawing does not show where the front of the zone %s is: draw one shape with the text Stage, "+
-			"or give --%s with top, bottom, left, right or middle", sheet.Excerpt(unclear.section), FlagFront)})
+	if named, found := frontByNames(b.sections()[unclear.section]); found {
+		for side, direction := range fronts {
+			if named.dot(direction) >= alike && lieAcross(b.rows, direction) {
+				fix.Value = side
+			}
+		}
+	}
+
+	unknown, otherWay := "the front", "draw one shape with the text Stage"
+	if unclear.section != "" {
+		unknown += " of " + sheet.Excerpt(unclear.section)
+	}
+	if b.isTable() {
+		otherWay = "ignore the column " + sheet.Excerpt(b.texts.Headings[b.down]) + " if it grows upwards"
+	}
+	b.Problems.Headers = append(b.Problems.Headers, &sheet.Problem{Place: unclear.seats[0].line.Place, Fix: fix,
+		Cause: fmt.Sprintf("the positions do not show where %s is: %s, or give --%s with top, bottom, left, right or middle",
+			unknown, otherWay, FlagFront)})
 }
 
 // frontByNames returns the direction from row B to row A, if most rows have such names and all agree on it.

@@ -47,8 +47,11 @@ func TestHallIsTheSameInAnyDirection(outer *testing.T) {
 
 			nameless := pitOf(standOf(t, quarters, "Oak", "Ash", "Yew")...)
 			expectHall(outer, nameless, hall("Oak", "Ash", "Yew"), "front="+side)
-			if advice, err := advised(nameless); err != nil || len(advice.Flags) != 1 || advice.Flags[0].Name != FlagFront {
-				t.Fatalf("nothing shows the front, and the advice is %v, %v", advice, err)
+
+			tiers := planOf(zoneOf("Pit", point{}, standOf(t, quarters, "A")...), zoneOf("Box", turned(point{0, 90}, quarters), standOf(t, quarters, "A")...))
+			expectHall(outer, tiers, hall("A")+"; Box/A/1-3 | 4-7", "front="+side)
+			for _, file := range []string{nameless, tiers} {
+				expectFrontAsked(outer, file)
 			}
 
 			var stands []string
@@ -60,6 +63,44 @@ func TestHallIsTheSameInAnyDirection(outer *testing.T) {
 			expectHall(outer, pitOf(stands...), "--front middle; "+court)
 		}
 	})
+}
+
+func expectFrontAsked(t *testing.T, file string, flags ...string) {
+	t.Helper()
+	if advice, err := advised(file, flags...); err != nil || len(advice.Flags) != 1 || advice.Flags[0].Name != FlagFront {
+		t.Errorf("nothing shows the front of %.200q, and the advice is %v, %v", file, advice, err)
+	}
+}
+
+func TestTableIsTheSameInAnyDirection(t *testing.T) {
+	const hall, measured = "/A/1-3 | 4,5; /B/1-3 | 4,5", "column=x=position"
+	table := func(move func(point) point) string {
+		file := "row,seat,x,y"
+		for y, row := range []string{"A", "B"} {
+			for i, x := range []float64{0, 1, 2, 5, 6} {
+				at := move(point{x, float64(y)}).plus(point{20, 20})
+				file += fmt.Sprintf("\n%s,%d,%v,%v", row, i+1, at.X, at.Y)
+			}
+		}
+		return file
+	}
+
+	for quarters, side := range []string{"top", "right", "bottom", "left"} {
+		file := table(func(p point) point { return turned(p, quarters) })
+		expectHall(t, file, hall, measured, "front="+side)
+		if side == "top" {
+			expectHall(t, file, hall, measured)
+		} else {
+			expectHall(t, file, "--front "+side+"; "+hall, measured)
+		}
+	}
+
+	upwards := table(func(p point) point { return point{p.X, -p.Y} })
+	expectFrontAsked(t, upwards, measured)
+	expectHall(t, upwards, hall, measured, "column=y=ignore")
+	expectWords(t, "row,seat,x,y\nA,1,1,50\nA,2,2,\nA,3,3,50", "a number that grows downwards", measured)
+	expectHall(t, "row,seat,x,y\nA,1,2,A\nA,2,1,A\nB,1,1,B", "/A/2,1; /B/1", measured)
+	expectWords(t, "row,seat\nA,1", "--front needs the x and y", "front=top")
 }
 
 func TestDrawingOfPretix(t *testing.T) {

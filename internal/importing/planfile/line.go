@@ -128,7 +128,16 @@ func (t *table) readNumbers(line *sheet.TextRow, e *entry) *sheet.Problem {
 	if !valid {
 		return t.blame(line, position, "write a number that grows from left to right")
 	}
+	if t.isDownNumeric && !isCoordinate(line.Cell(t.down)) {
+		return &sheet.Problem{Place: line.Place, Column: t.texts.Headings[t.down], Value: line.Cell(t.down),
+			Cause: "write a number that grows downwards"}
+	}
 	return nil
+}
+
+func isCoordinate(text string) bool {
+	_, valid := parseNumber(text)
+	return valid
 }
 
 // pointIn reads a position, given its x and the column of its y. That is -1 if there is none.

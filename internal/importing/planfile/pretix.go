@@ -165,7 +165,7 @@ func (r *Reading) readPretix() error {
 		}
 	}
 	measure(c.rows)
-	if !c.face() {
+	if !c.face(c.stages) {
 		return nil
 	}
 	r.Plan.Name = strings.Join(strings.Fields(plan.Name), " ")

@@ -50,7 +50,7 @@ func TestPretixPlans(t *testing.T) {
 		{pretixOf(`"T"`, "1 0 0", "2 60 0", "3 0 25", "4 60 25", "5 0 50", "6 60 50"), "Pit/T/5,3,1 | 2,4,6"},
 		{pitOf(rowOf(`"10"`, "1 0 0", "2 90 0"), rowOf(`"9"`, "1 0 30", "2 25 30", "3 50 30"), rowOf(`"8"`)), "Pit/9/3-1; Pit/10/2 | 1"},
 		{pitOf(rowOf(`"B"`, "1 0 0"), rowOf(`"AA"`, "1 0 60"), rowOf(`"A"`, "1 0 30")), "Pit/AA/1; Pit/A/1; Pit/B/1"},
-		{pitOf(rowOf(`"1","row_label":"Left %s"`, "1 0 0"), rowOf(`"1","row_label":null`, "1 90 0")), "Pit/Left 1/1; Pit/1/1"},
+		{pitOf(rowOf(`"1","row_label":"Left %s"`, "1 0 0"), rowOf(`"1","row_label":null`, "1 90 0")), "--front top; Pit/1/1; Pit/Left 1/1"},
 		{pretixOf(`"A"`, "1 0 0 a", "2 25 0"), "--category standard; Pit/A/1 a; Pit/A/2 standard"},
 		{pretixOf(`"A","uuid":"`+strings.Repeat("a", 2<<20)+`"`, "1 0 0"), "Pit/A/1"},
 	} {

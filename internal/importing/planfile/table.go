@@ -16,6 +16,7 @@ type table struct {
 	*Reading
 	texts            *sheet.Texts // those of the reading, or a copy that is filled down
 	down             int          // the column that has the y beside the position's x, or -1
+	isDownNumeric    bool         // else it has the letters of rows, or nothing
 	mayGuessCategory bool         // its empty cells do not look like merged ones
 
 	columns [meaningCount][]int // the cells of several are joined
@@ -28,10 +29,6 @@ type table struct {
 }
 
 func (r *Reading) readTable() (err error) {
-	if r.options.front != "" {
-		return errors.New("--front is for drawings from pretix's editor, and this is a table: leave it out")
-	}
-
 	t := &table{Reading: r, texts: r.texts, down: -1, mapped: make(map[int]bool)}
 	if t.unmet, err = r.texts.Chooser(r.options.shared.Choices); err != nil {
 		return fmt.Errorf("--only: %w", err)
@@ -100,6 +97,7 @@ func (t *table) findColumns() error {
 	} else if len(across) == 1 {
 		t.down = t.columnDown(across[0])
 	}
+	t.isDownNumeric = t.down >= 0 && slices.ContainsFunc(t.texts.Samples(t.down), isCoordinate)
 	return nil
 }
 
