@@ -350,6 +350,22 @@ func testPageHallCounter(_ *testing.T, p *consoleProxy) {
 	w.shows("TORC:Lee waits for 8 seats, at position 1.")
 }
 
+// testPageUnsoldPlaces lets a stated capacity follow the hall.
+func testPageUnsoldPlaces(_ *testing.T, p *consoleProxy) {
+	p.raise()
+	p.drawHall(concert, 4)
+	p.put(concert, eventFields{"capacity": 10})
+
+	w := p.open("TORM0001", desk)
+	w.clickOn(".entry")
+	w.click("Places")
+	w.shows("6 places will stay unsold.")
+	w.click("Sell all places")
+	w.shows("The seats follow the hall.")
+	w.lacks("will stay unsold")
+	p.expectEvent(concert, `"capacityFollows":true`)
+}
+
 // testPageHallOnPhone sees all corners of a hall first, and zooms in on one.
 func testPageHallOnPhone(_ *testing.T, p *consoleProxy) {
 	const last = "Balcony, row A, place 20, free"

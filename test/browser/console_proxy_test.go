@@ -294,6 +294,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"reseating", testPageReseats},
 		{"added seats", testPageAddsSeats},
 		{"counter of a hall", testPageHallCounter},
+		{"unsold places", testPageUnsoldPlaces},
 		{"hall on a phone", testPageHallOnPhone},
 		{"counter before its hall", testPageCounterBeforeHall},
 		{"visitor before the hall", testPageVisitorBeforeHall},
