@@ -10,7 +10,7 @@ import (
 type Party struct {
 	Seats    uint32 `json:"seats,omitzero"`
 	Apart    bool   `json:"apart,omitzero"` // the party accepts places that are not side by side; in Affected, it gets such
-	Split    bool   `json:"split,omitzero"` // its places are not all neighbours; never in requests, Affected and exports
+	Split    bool   `json:"split,omitzero"` // its places are not all neighbours; never in requests and Affected
 	Category string `json:"category,omitzero"`
 	OrderID  string `json:"orderID,omitzero"`
 	// Ticket is the number of one ticket. Where seats have just been booked it is that of the first, and

@@ -45,7 +45,7 @@ func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
 
 	put := func(of seat, line dems.ExportLine) bool {
 		line.Event.Key, line.Customer, line.Revision = e.key, s.userOf(of), s.revisionOf(s.orderOf(of))
-		line.Split = false // it follows from the plan
+		line.Split = line.Split && feature.Has(s.Level(), feature.SplitParties)
 		return yield(line)
 	}
 

@@ -202,7 +202,8 @@ func (m *modelMachine) export() (lines []dems.ExportLine) {
 	for _, e := range m.all().Events {
 		lines = append(lines, dems.ExportLine{Kind: dems.ExportEvent, Event: e})
 		put := func(customer dems.UserID, line dems.ExportLine) {
-			line.Event.Key, line.Customer, line.Split = e.Key, customer, false
+			line.Event.Key, line.Customer = e.Key, customer
+			line.Split = m.has(feature.SplitParties) && line.Places != "" && m.state.Hall(e.Key).AreApart(slices.Collect(line.Places.All()))
 			line.Revision = orderIn(m.state, customer, line.OrderID).Revision
 			if !m.has(feature.Orders) {
 				line.Party, line.Tickets = dems.Party{}, nil

@@ -23,7 +23,7 @@ const (
 	newerOrder = `{"id":"1.0", "time":"2031-05-01T09:00:00Z","op":"putQuote","by":"TORX:shop","outcome":"ordered",` +
 		`"items":[{"eventID":"TOR#hamlet"}],"effects":[{"customerID":"TORC#alice","reason":"lottery"}]}`
 	newerExport = `{"kind":"order","name":"play"}
-{"kind":"event","op":"addEvent","eventID":"TORM100531","eventType":"seminar","capacity":3,"sold":true,"booked":2}
+{"kind":"event","op":"addEvent","eventID":"TORM100531","eventType":"seminar","capacity":3,"capacityFollows":true,"sold":true,"booked":2}
 {"kind":"booking","op":"bookEvent","customerID":"TORC0001","eventID":"TORM100531","eventType":"seminar"}
 {"kind":"booking","op":"bookEvent","customerID":"TORC#alice","eventID":"TOR#hamlet","eventType":"play"}
 {"kind":"booking","op":"bookEvent","customerID":"TORC#bob","eventID":"MTL#lear","eventType":"play"}
@@ -86,7 +86,7 @@ func TestNewerAnswersAreShown(t *testing.T) {
 
 		{"export events", 0, []string{"TORM100531", "the kinds order;", "the fields sold;"}},
 		{"export events seminar/TORM100531", 0, []string{"TORM100531", "the fields sold;"}},
-		{"export events -o json", 0, []string{`"eventType":"seminar","op":"addEvent","sold":true}`}},
+		{"export events -o json", 0, []string{`{"capacity":3,"eventID":"TORM100531","eventType":"seminar","op":"addEvent","sold":true}`}},
 		{"export bookings", cli.ExitUsage, []string{"TORC0001", "lacks 1 of 2 rows", "TOR#hamlet"}},
 		{"export bookings seminar/TORM100531", cli.ExitUsage, []string{"lacks 1 of 1 rows", "TORC#alice"}},
 		{"export bookings -o json", 0, []string{`"seminar"}` + "\n" + `{"customerID":"TORC#alice","eventID":"TOR#hamlet"`}},

@@ -11,8 +11,22 @@ import (
 	"dems/internal/feature"
 )
 
-// CountedMembers are the members of exported lines that the cluster works out, so that no operation takes them.
-var CountedMembers = []string{"booked", "held", "waiting", "checkedIn", "outside", "revision", "tickets", "position", "offer"}
+// countedMembers are the members of exported lines that the cluster works out, so that no operation takes them.
+var countedMembers = []string{"booked", "held", "waiting", "checkedIn", "outside", "revision", "tickets", "position", "offer", "split"}
+
+// KeepParameters turns the members of an exported line into those of its operation.
+func KeepParameters(members map[string]jsontext.Value) {
+	delete(members, "kind")
+	for _, name := range countedMembers {
+		delete(members, name)
+	}
+
+	hasSeats := members["plan"] != nil || members["categories"] != nil // else the number is all that there is
+	if members["capacityFollows"].Kind() == 't' && hasSeats {
+		members["capacity"] = jsontext.Value("null")
+	}
+	delete(members, "capacityFollows")
+}
 
 // exportedMembers are what import reads of a line of an export, beside the parameters of its operation.
 type exportedMembers struct {
@@ -24,17 +38,7 @@ type exportedMembers struct {
 func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (taken exportedMembers, err error) {
 	var kind dems.ExportKind
 	if json.Unmarshal(members["kind"], &kind) == nil && kind.Op() == op {
-		delete(members, "kind")
-		for _, name := range CountedMembers {
-			delete(members, name)
-		}
-
-		hasSeats := members["plan"] != nil || members["categories"] != nil // else the number is all that there is
-		if members["capacityFollows"].Kind() == 't' && hasSeats {
-			members["capacity"] = jsontext.Value("null")
-		}
-		delete(members, "capacityFollows")
-
+		KeepParameters(members)
 		if op == dems.HoldSeat && json.Unmarshal(members["expires"], &taken.expires) == nil {
 			delete(members, "expires")
 		}

@@ -148,6 +148,7 @@ func (l *Ledger) comparable(export []dems.ExportLine) []dems.ExportLine {
 	export = slices.Clone(export)
 	for i := range export {
 		line := &export[i]
+		line.Split = false // it follows from the places and the level, and no change tells the level
 		if line.Customer != (dems.UserID{}) {
 			line.Seats = line.Count()
 		}

@@ -16,12 +16,8 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-var (
-	// viewMembers are those of an event's view that its line in an export lacks.
-	viewMembers = []string{"city", "slot", "available", "byCategory", "inside"}
-	// derivedMembers are the members of an exported line that are no parameters of its operation.
-	derivedMembers = slices.Concat([]string{"kind"}, viewMembers, sheet.CountedMembers)
-)
+// viewMembers are those of an event's view that its line in an export lacks.
+var viewMembers = []string{"city", "slot", "available", "byCategory", "inside"}
 
 // exportTableWriter writes the lines of one kind, and keeps count of what a table cannot show of a newer cluster.
 type exportTableWriter struct {
@@ -83,7 +79,8 @@ func (t *exportTableWriter) passOn(line []byte) error {
 	if err := json.Unmarshal(line, &members); err != nil {
 		return err
 	}
-	for _, name := range derivedMembers {
+	sheet.KeepParameters(members)
+	for _, name := range viewMembers {
 		delete(members, name)
 	}
 
