@@ -74,8 +74,9 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 // its cluster exists.
 func noteSoleFounder(p *cli.Program, before *client.ClusterView) {
 	if before != nil && len(before.Nodes) == 1 {
-		p.Note(fmt.Sprintf("put all members into --peers of %s and into --nodes of the front ends. A node that names "+
-			"only itself founds a new, empty cluster if it loses its folder.", before.Nodes[0].ID))
+		p.Note(fmt.Sprintf("put all members into --peers of %s and into --nodes of the front ends, unless they have "+
+			"--members-file, as in the Debian package. Without it, a node that names only itself founds a new, empty cluster "+
+			"if it loses its folder.", before.Nodes[0].ID))
 	}
 }
 

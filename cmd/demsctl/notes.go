@@ -40,7 +40,7 @@ func noteTrouble(p *cli.Program, ctx context.Context, api *client.Client) {
 	}
 }
 
-// noteUnconfirmed names --nodes if the front end reaches no majority of the voters, or knows none.
+// noteUnconfirmed says what to do if the front end reaches no majority of the voters, or knows none.
 func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 	voters, unreachable := 0, 0
 	for _, node := range view.Nodes {
@@ -58,8 +58,9 @@ func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 	}
 
 	if 2*unreachable >= voters {
-		p.Note("no majority confirms the members. " +
-			"If the cluster's nodes have changed, start the front end with the present ones in --nodes.")
+		p.Note("no majority confirms the members. Start the nodes that are down. " +
+			"If servers of demsd setup or demsd join are lost for good, see demsd go-alone --help. " +
+			"If the nodes of a cluster by hand have changed, start the front end with the present ones in --nodes.")
 	}
 }
 

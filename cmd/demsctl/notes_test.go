@@ -70,7 +70,7 @@ func TestUnconfirmedMembersAreNoted(t *testing.T) {
 		t.Cleanup(server.Close)
 
 		said := notesOf(t, "cluster", "status", "--endpoint", server.URL)
-		if strings.Contains(said, "--nodes") != noted {
+		if strings.Contains(said, "--nodes") != noted || strings.Contains(said, "go-alone") != noted {
 			t.Errorf("%s: %q", nodes, said)
 		}
 	}
