@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -139,7 +138,7 @@ func (j *join) resume(ctx context.Context) error {
 		cmp.Or(j.found.node, j.wanted.node), cmp.Or(j.found.frontEnd, j.wanted.frontEnd), cmp.Or(j.found.client, j.wanted.client),
 	}
 	if j.topology.Site(j.record.Node).Phase == cluster.Leaving {
-		return fmt.Errorf("%s is being removed: wait until demsctl cluster status no longer shows it", j.record.Node)
+		return leavingError(j.record.Node)
 	}
 	if dir := j.dataFolder(j.wanted); !holdsCluster(dir) {
 		return lostFolderError(j.record, dir)

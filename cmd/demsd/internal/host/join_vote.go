@@ -37,10 +37,14 @@ func (j *join) settle(ctx context.Context) error {
 	return repeat(ctx, withdrawalTimeout, func() error {
 		_, err := j.look(ctx)
 		if leaving := j.topology.Nodes(cluster.Leaving); err == nil && len(leaving) > 0 {
-			return fmt.Errorf("%s is being removed: wait until demsctl cluster status no longer shows it", leaving[0])
+			return leavingError(leaving[0])
 		}
 		return err
 	})
+}
+
+func leavingError(id cluster.NodeID) error {
+	return fmt.Errorf("%s is being removed: wait until demsctl cluster status no longer shows it", id)
 }
 
 // startNewcomer starts the node before it is added. The cluster then gives its ID to no other machine, and a reboot

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"path"
 	"path/filepath"
@@ -110,12 +109,11 @@ func (h *Host) packSettings(conf string, into *invitation) error {
 	}
 
 	for name, value := range values {
-		host, port, _ := net.SplitHostPort(value)
 		switch {
 		case !strings.HasSuffix(name, "_LISTEN") || isLoopback(localAddress(value)):
 		case name == "DEMSD_LISTEN" || name == "DEMSD_REDIRECT_LISTEN":
-			values[name] = ":" + port
-		case host != "": // on all addresses, it might be open to the world
+			values[name] = ":" + portOf(value)
+		default: // on all addresses, it might be open to the world
 			delete(values, name)
 			into.note("%s names an address of the inviting server, and does not travel. Set it in %s.", name, conf)
 		}

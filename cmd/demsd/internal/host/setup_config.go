@@ -24,7 +24,7 @@ func (s *setup) checkFits() error {
 	isMember := s.has(authorityKey) && s.isOneOfSeveral()
 	switch {
 	case s.record.IsNewcomer():
-		return fmt.Errorf("this server has begun to join a cluster: repeat demsd invite and demsd join.\n"+
+		return fmt.Errorf("this server was removed, or has begun to join a cluster: run demsd invite and demsd join.\n"+
 			"To give that up, purge the package, and move %s and %s away", configDir, dataDir)
 	case node != "" && !s.found.hasOneNode() && !isMember:
 		return fmt.Errorf("%s names other nodes than this machine's: %s", nodeConf, advice)
