@@ -39,7 +39,7 @@ func TestUsheringAgainstModel(t *testing.T) {
 
 			c.steps(100)
 			if seed%2 == 1 {
-				c.orderRaise(cluster.Level6)
+				c.orderRaise(cluster.MaxLevel)
 				c.compareVersions()
 				c.steps(40)
 			}
@@ -59,7 +59,7 @@ func TestUsheringAgainstModel(t *testing.T) {
 			c.follower.compare(c.first.Picture())
 			reached.add(c)
 			for _, op := range dems.Ops() {
-				if !c.succeeded[op] && op.Describe().Level > 4 {
+				if level := op.Describe().Level; !c.succeeded[op] && level > 4 && level <= uint8(c.first.Level()) {
 					t.Errorf("%s is never compared with the model: draw it in atLevel5", op)
 				}
 			}

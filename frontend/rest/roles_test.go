@@ -6,6 +6,7 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/cluster"
 	"dems/frontend/rest"
 )
 
@@ -38,7 +39,7 @@ func TestRolesOfOperations(t *testing.T) {
 		dems.PutPlan:      ofCity, dems.RemovePlan: ofCity,
 	}
 
-	s := newSite(t, 5).withTokens()
+	s := newSite(t, int(cluster.MaxLevel)).withTokens()
 	for _, op := range dems.Ops() {
 		row := rows[op]
 		if op.ForCustomer() {
