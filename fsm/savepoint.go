@@ -36,7 +36,6 @@ func (p *Savepoint) Restore() (*Machine, error) {
 	m.failures, m.cluster.incidents = slices.Clip(m.failures), slices.Clip(m.cluster.incidents)
 
 	m.keys = m.keys.indexed(secret(m.sessions.open))
-	m.indexLines()
 	m.indexRecords()
 	return m, nil
 }
@@ -67,23 +66,6 @@ func (e *event) hasHallOfItsPlaces() bool {
 	anew.block(e.values().Blocked)
 	areFree := len(taken) == 0 || anew.openHall().Take(taken...)
 	return areFree && anew.hall.Equal(e.house.hall)
-}
-
-// indexLines gives each event that has waits a line of its own.
-func (m *Machine) indexLines() {
-	shared := m.events
-	for number, e := range shared.All() {
-		if len(e.line) == 0 {
-			continue
-		}
-
-		copied := new(*e) // with its generation, because it still shares all else
-		copied.line = nil
-		for number, w := range e.waits.All() {
-			copied.line.add(number, w.demand)
-		}
-		m.events.Replace(number, copied)
-	}
 }
 
 // indexed returns a table with the keys of a copy, which can be searched and changed.

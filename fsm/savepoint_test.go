@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 
 	"dems"
@@ -66,6 +67,27 @@ func TestRestoredSavepointLeavesSnapshotsAlone(t *testing.T) {
 	for later, before := range written {
 		if !bytes.Equal(snapshotBytes(t, later), before) {
 			t.Errorf("the snapshot at %d has changed", later.Index())
+		}
+	}
+}
+
+func TestLaterWaitsLeaveASnapshotSound(t *testing.T) {
+	s := &transcript{till: newTill(t), codes: map[string]string{}}
+	s.raiseTo(cluster.MaxLevel, 1)
+
+	var taken []*Snapshot
+	for line := range strings.Lines(`manager addEvent lear capacity=1
+		ann putOrder orderID=o lear*1
+		bob joinWaitlist lear*1
+		cat joinWaitlist lear*1
+		bob leaveWaitlist lear`) {
+		s.stepOfTill(strings.Fields(line))
+		taken = append(taken, s.machine.Snapshot())
+	}
+
+	for i, waiting := range []uint32{0, 0, 1, 2, 1} {
+		if err := taken[i].CheckInvariants(func() {}); err != nil || taken[i].events.at(0).waiting() != waiting {
+			t.Errorf("snapshot %d, in which %d should wait: %v", i, waiting, err)
 		}
 	}
 }
