@@ -24,6 +24,7 @@ type fake struct {
 	roster   quorum.Roster
 	statuses map[cluster.NodeID]cluster.NodeStatus // no status: the node does not answer
 	states   map[cluster.NodeID]cluster.Digest
+	said     map[cluster.NodeID]cluster.Testimony // a node with a pending entry is stuck
 	votes    []cluster.Vote
 	health   cluster.Incident // the last incident
 	failures []error          // of the next proposals, in turn; nil succeeds
@@ -129,6 +130,19 @@ func (r replica) StateAt(context.Context, uint64) (cluster.Digest, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.states[r.id], nil
+}
+
+func (r replica) Testify(context.Context) (said cluster.Testimony, _ error) {
+	r.do(func() { said = r.said[r.id] })
+	said.Node = cluster.Incarnation{Node: r.id, Number: 1}
+	return said, nil
+}
+
+func (r replica) Health(ctx context.Context) (health cluster.Health, _ error) {
+	if said, _ := r.Testify(ctx); said.Pending != 0 {
+		health.Problems = []cluster.Problem{cluster.Problemf(cluster.Stuck, "It waits.")}
+	}
+	return health, nil
 }
 
 func (r replica) Votes(ctx context.Context, _ uint64, send func([]cluster.Vote) error) error {

@@ -138,6 +138,22 @@ func TestLeaderWithAWrongStateRemovesNobody(t *testing.T) {
 	})
 }
 
+// n2 is stuck at entry 7. Only n3 has a note, which may be false.
+func TestNodeThatWaitsBecauseOfANoteIsNotReplaced(t *testing.T) {
+	for noted, want := range map[uint64]bool{7: false, 6: true} {
+		run(t, func(t *testing.T, f *fake) {
+			f.do(func() {
+				f.leader = "n1"
+				f.said = map[cluster.NodeID]cluster.Testimony{"n2": {Pending: 7}, "n3": {Notes: []cluster.Refusal{{Index: noted}}}}
+			})
+			pass(3 * healthInterval)
+			if got := f.proposed(cluster.ReplacementEntry); (len(got) > 0) != want {
+				t.Errorf("with a note of entry %d, the leader proposes %d replacements", noted, len(got))
+			}
+		})
+	}
+}
+
 // apply does what the state machine does after a change of the configuration.
 func (f *fake) apply(step *quorum.Step) {
 	f.roster.Configuration++

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"dems/cluster"
+	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 
@@ -35,5 +36,28 @@ func TestSurveyNeedsOneNodeOfEachMajority(t *testing.T) {
 		if len(a.heard) != want {
 			t.Errorf("one of %d voters waits for %d peers", voters, len(a.heard))
 		}
+	}
+}
+
+// rumours are the peers of n1 in a cluster of three, after one of them has named two more.
+type rumours struct{}
+
+func (rumours) All() []cluster.NodeID                { return []cluster.NodeID{"n2", "n3", "n4", "n5"} }
+func (rumours) Server(cluster.NodeID) replica.Server { return nil }
+func (rumours) Topology() cluster.Topology {
+	return cluster.Topology{Cluster: cluster.ID{1}, Sites: []cluster.Site{
+		{Node: "n1", Phase: cluster.Joined}, {Node: "n2", Phase: cluster.Joined}, {Node: "n3", Phase: cluster.Joined},
+	}}
+}
+
+func TestNodesThatOnePeerHasNamedCountForNoMajority(t *testing.T) {
+	voters, note := firstOf{{Node: "n1"}, {Node: "n2"}, {Node: "n3"}}, cluster.Refusal{Index: 7, Term: 1}
+	a := Agreement{config: Config{State: voters, Peers: rumours{}}, heard: []cluster.Testimony{
+		{Node: voters[1], IsVoter: true, Applied: 7},
+		{Node: voters[2], IsVoter: true, Applied: 7, Notes: []cluster.Refusal{note}},
+	}}
+
+	if ruling, err := a.settle(t.Context(), &quorum.Trial{Entry: note, Self: voters[0]}, 0); ruling != quorum.ExecuteEntry {
+		t.Errorf("the ruling on a note that two of three lack is %d, %v", ruling, err)
 	}
 }
