@@ -9,7 +9,7 @@
 //   - state applies the log; votes and archive keep what follows from it.
 //   - membership founds or joins the cluster; directory knows its nodes, and clock their time.
 //   - twin and rollback guard against copies of data folders; offline restores and recovers them.
-//   - lifecycle, resources, slots and faults serve the others.
+//   - lifecycle, resources, slots, seal and faults serve the others.
 //
 // A node does not answer before it has caught up with what it knew before a restart, nor ever again
 // after a write failed or an entry could not be applied. The package never decides what a command

@@ -8,6 +8,7 @@ import (
 	"dems/cluster"
 	"dems/internal/program/quote"
 	"dems/node/election"
+	"dems/node/internal/seal"
 
 	"github.com/go-json-experiment/json"
 	"github.com/hashicorp/raft"
@@ -76,7 +77,7 @@ func lastConfiguration(dir string) (last raft.Configuration, index uint64) {
 	for _, snapshot := range snapshots {
 		var meta raft.SnapshotMeta
 		data, _ := readFile(filepath.Join(dir, snapshotFolder, snapshot.ID), election.SnapshotMetaFile)
-		if checkSeal(data) == nil && json.Unmarshal(data, &meta) == nil && meta.ConfigurationIndex > index {
+		if seal.Check(data) == nil && json.Unmarshal(data, &meta) == nil && meta.ConfigurationIndex > index {
 			last, index = meta.Configuration, meta.ConfigurationIndex
 		}
 	}

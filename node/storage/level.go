@@ -12,6 +12,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/feature"
+	"dems/node/internal/seal"
 
 	"github.com/go-json-experiment/json"
 )
@@ -80,7 +81,7 @@ func (f *Folder) KeepTopology(topology *cluster.Topology) error {
 	if err := f.marking.raise(topology.Level); err != nil {
 		return err
 	}
-	return replaceFile(f.marking.dir, topologyFile, seal(encodeJSON(topology)))
+	return replaceFile(f.marking.dir, topologyFile, seal.Add(encodeJSON(topology)))
 }
 
 // Enter gives an empty folder to a running cluster: to a node that an operator has added, or else
@@ -118,7 +119,7 @@ func readTopology(dir string, marked bool) (topology cluster.Topology, err error
 		return topology, err
 	}
 
-	err = cmp.Or(json.Unmarshal(data, &topology), checkSeal(data))
+	err = cmp.Or(json.Unmarshal(data, &topology), seal.Check(data))
 	if err == nil && (!feature.Has(topology.Level, feature.Topology) || !topology.HasID() || len(topology.Sites) == 0) {
 		err = errors.New("it lacks the level, the cluster or the nodes")
 	}

@@ -60,7 +60,7 @@ func (c checked) GetLog(index uint64, entry *raft.Log) error {
 // verify checks and removes the checksum of a stored entry.
 func verify(entry *raft.Log) error {
 	if len(entry.Extensions) != 4 || string(entry.Extensions) != string(checksum(entry)) {
-		return errWrongChecksum
+		return errors.New("wrong checksum")
 	}
 	entry.Extensions = nil
 	return nil

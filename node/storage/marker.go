@@ -14,6 +14,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/stored/durable"
+	"dems/node/internal/seal"
 )
 
 const (
@@ -90,7 +91,7 @@ func readMarker(dir string) (marker Marker, found bool, err error) {
 	if err := checkNotNewer(path, data); err != nil {
 		return Marker{}, false, fmt.Errorf("%w%s", err, formatHint(data))
 	}
-	if err := cmp.Or(json.Unmarshal(data, &marker), checkSeal(data)); err != nil {
+	if err := cmp.Or(json.Unmarshal(data, &marker), seal.Check(data)); err != nil {
 		return Marker{}, false, damaged("%s is damaged (%w)", path, err)
 	}
 	return marker, true, nil
@@ -99,8 +100,8 @@ func readMarker(dir string) (marker Marker, found bool, err error) {
 // formatHint returns a further sentence on a marker that seems newer, if its checksum is that of a known format.
 func formatHint(data []byte) string {
 	_, rest, _ := bytes.Cut(data, []byte(","))
-	for format := markerFormat; format <= int(cluster.MaxLevel) && checkSeal(data) != nil; format++ {
-		if checkSeal(fmt.Appendf(nil, "{\n  \"format\": %d,%s", format, rest)) == nil {
+	for format := markerFormat; format <= int(cluster.MaxLevel) && seal.Check(data) != nil; format++ {
+		if seal.Check(fmt.Appendf(nil, "{\n  \"format\": %d,%s", format, rest)) == nil {
 			return fmt.Sprintf(". But its checksum shows that the number was changed: set the format back to %d", format)
 		}
 	}
@@ -127,7 +128,7 @@ func (m *Marker) check(config *Config) error {
 }
 
 func writeMarker(dir string, marker Marker) error {
-	return replaceFile(dir, markerFile, seal(encodeJSON(marker)))
+	return replaceFile(dir, markerFile, seal.Add(encodeJSON(marker)))
 }
 
 // encodeJSON returns the content of a small file of a data folder.

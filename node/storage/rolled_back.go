@@ -9,6 +9,7 @@ import (
 
 	"dems/internal/stored/durable"
 	"dems/node/internal/rollback"
+	"dems/node/internal/seal"
 )
 
 // earlierPrefix begins the name of a ReplacedFolder that has made room for data with a rollback.Note.
@@ -95,7 +96,7 @@ func forgetLostHistory(dir string) error {
 	note, isNoted := ownNote(dir)
 	if topology, err := StoredTopology(dir); isNoted && err == nil && topology.Index > note.Differs {
 		topology.Index = note.Differs
-		if err := replaceFile(dir, topologyFile, seal(encodeJSON(&topology))); err != nil {
+		if err := replaceFile(dir, topologyFile, seal.Add(encodeJSON(&topology))); err != nil {
 			return err
 		}
 	}

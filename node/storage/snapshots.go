@@ -18,6 +18,7 @@ import (
 	"dems/internal/stored/durable"
 	"dems/node/election"
 	"dems/node/internal/resources"
+	"dems/node/internal/seal"
 
 	"github.com/hashicorp/raft"
 )
@@ -63,7 +64,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 		s.fail(WriteError("snapshot", s.dir, err))
 		return nil, err
 	}
-	return &snapshotSink{SnapshotSink: sink, snapshots: s}, nil
+	return &snapshotSink{SnapshotSink: sink, snapshots: s, sync: durable.SyncFolder}, nil
 }
 
 func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
@@ -156,7 +157,7 @@ func newestFirst(a, b *raft.SnapshotMeta) int {
 // Open implements raft.SnapshotStore. Received knows the reader.
 func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	description, _ := readFile(filepath.Join(s.dir, snapshotFolder, id), election.SnapshotMetaFile) // the store reports it
-	if err := checkSeal(description); err != nil {
+	if err := seal.Check(description); err != nil {
 		return nil, nil, fmt.Errorf("its %s has a %w", election.SnapshotMetaFile, err)
 	}
 
@@ -187,6 +188,7 @@ func (s *Snapshots) Remove(id string) error {
 type snapshotSink struct {
 	raft.SnapshotSink
 	snapshots *Snapshots
+	sync      func(path string) error
 	head      snapshotHead
 	unsynced  int  // bytes
 	isClosed  bool // Raft closes a sink again after the state machine has
@@ -207,7 +209,7 @@ func (s *snapshotSink) Write(data []byte) (int, error) {
 	s.unsynced += n
 	if err == nil && s.unsynced >= syncedBytes {
 		s.unsynced = 0
-		err = durable.SyncFolder(s.stateFile())
+		err = s.sync(s.stateFile())
 	}
 	return n, s.report(err)
 }
@@ -228,7 +230,7 @@ func (s *snapshotSink) Close() error {
 		return errors.Join(s.report(err), s.Cancel())
 	}
 	// Raft syncs both files and the folder above, but not the folder that has their names.
-	if err := durable.SyncFolder(filepath.Dir(s.stateFile())); err != nil {
+	if err := s.sync(filepath.Dir(s.stateFile())); err != nil {
 		return errors.Join(s.report(err), s.Cancel())
 	}
 	if err := s.SnapshotSink.Close(); err != nil {
@@ -293,7 +295,7 @@ func (s *Snapshots) configure(id string, configuration raft.Configuration) error
 		data, err = election.WithConfiguration(data, configuration)
 	}
 	if err == nil {
-		err = replaceFile(dir, election.SnapshotMetaFile, seal(data))
+		err = replaceFile(dir, election.SnapshotMetaFile, seal.Add(data))
 	}
 	if err != nil {
 		return err

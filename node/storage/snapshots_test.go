@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"os"
 	"slices"
 	"testing"
+
+	"dems/node/election"
 
 	"github.com/hashicorp/raft"
 )
@@ -39,5 +42,31 @@ func TestLargeSnapshotIsSyncedInPieces(t *testing.T) {
 	stored, err := io.ReadAll(reader)
 	if err := errors.Join(err, reader.Close()); err != nil || !bytes.Equal(stored, state) {
 		t.Errorf("%d of %d bytes, %v", len(stored), len(state), err)
+	}
+}
+
+// On some file systems, the sync of a file does not keep its name.
+func TestSnapshotGetsItsNameAfterThoseOfItsFilesAreSynced(t *testing.T) {
+	folder := mustOpen(t, config(t.TempDir()))
+	defer mustClose(t, folder)
+
+	sink, err := folder.Snapshots.Create(1, 31, 2, raft.Configuration{}, 1, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var synced []string
+	sink.(*snapshotSink).sync = func(path string) error {
+		if named, _ := folder.Snapshots.store.List(); len(named) > 0 {
+			t.Errorf("%s is synced too late", path)
+		}
+		files, err := os.ReadDir(path)
+		for _, file := range files {
+			synced = append(synced, file.Name())
+		}
+		return err
+	}
+	if err := sink.Close(); err != nil || !slices.Equal(synced, []string{election.SnapshotMetaFile, election.SnapshotStateFile}) {
+		t.Errorf("%q are synced, %v", synced, err)
 	}
 }

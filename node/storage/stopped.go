@@ -15,6 +15,7 @@ import (
 	"dems/internal/lineage"
 	"dems/node/election"
 	"dems/node/internal/rollback"
+	"dems/node/internal/seal"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -216,7 +217,7 @@ func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)
 	path := filepath.Join(folder, election.SnapshotMetaFile)
 	meta, err := os.ReadFile(path)
 	if err == nil {
-		err = cmp.Or(checkSeal(meta), election.CheckSnapshotMeta(meta, s.newest, hash.Sum(nil)))
+		err = cmp.Or(seal.Check(meta), election.CheckSnapshotMeta(meta, s.newest, hash.Sum(nil)))
 	}
 	switch {
 	case err == nil:

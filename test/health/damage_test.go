@@ -2,6 +2,7 @@ package health_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -10,7 +11,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,7 +32,7 @@ var damageSeeds = flag.Int("damage-seeds", testscale.Of(len(fileKinds)*len(harms
 // fileKinds are the patterns of the files in a data folder.
 var fileKinds = []string{
 	"raft.db", "node.json", "topology.json", "committed", "snapshots/*/state.bin", "snapshots/*/meta.json",
-	"history/*.zst", "history/city-logs.cursor", "logs/TOR.log",
+	"history/*.zst", "history/city-logs.cursor", "logs/TOR.log", "failures.json", "rollback.json",
 }
 
 // harms return the damaged content of a file, or nil for none.
@@ -61,13 +64,14 @@ func TestDamagedFile(t *testing.T) {
 				continue
 			}
 			t.Run(fmt.Sprintf("nodes=%d/seed=%d", nodes, seed), func(t *testing.T) {
-				simulateNodes(t, nodes, shortLogs, func(h *harness) { h.damageAndCure(seed) })
+				var bug hang
+				simulateNodes(t, nodes, bug.plant, func(h *harness) { h.damageAndCure(seed, &bug) })
 			})
 		}
 	}
 }
 
-func (h *harness) damageAndCure(seed int) {
+func (h *harness) damageAndCure(seed int, bug *hang) {
 	random := rand.New(rand.NewPCG(uint64(seed), 1))
 	kind, harm := fileKinds[seed%len(fileKinds)], harms[seed/len(fileKinds)%len(harms)]
 	h.startAlone(h.IDs()...)
@@ -76,10 +80,15 @@ func (h *harness) damageAndCure(seed int) {
 	h.seal()
 
 	customers := h.sell(21 + random.IntN(10))
+	h.provoke(kind, bug, 1)
 	_, older := h.newestFile(kind)
+	if h.Node("n1") == nil {
+		h.startAlone("n1")
+	}
 	customers = append(customers, h.sell(10+random.IntN(30))...)
 	customers = append(customers, h.sell(1+random.IntN(8))...)
-	h.kill(h.IDs()...)
+	h.provoke(kind, bug, 2)
+	h.kill(slices.DeleteFunc(slices.Clone(h.IDs()), func(id cluster.NodeID) bool { return h.Node(id) == nil })...)
 
 	path, data := h.newestFile(kind)
 	h.t.Logf("%s: %s", path, harm.name)
@@ -102,6 +111,64 @@ func (h *harness) damageAndCure(seed int) {
 		h.t.Errorf("the log is whole, and yet:\n%s", lost)
 	}
 	h.wantCustomers(customers, lost)
+}
+
+// hang is a bug of n1. While it is set, the command with its key hangs until the node has failed.
+type hang struct{ key atomic.Pointer[string] }
+
+// plant is shortLogs with the bug.
+func (b *hang) plant(config *node.Config) {
+	shortLogs(config)
+	if config.ID != "n1" {
+		return
+	}
+
+	var failed context.Context
+	config.Applying = func(ctx context.Context, _ uint64) { failed = ctx }
+	config.Halfway = func(command *dems.Command) {
+		if key := b.key.Load(); key != nil && command.Key == *key {
+			<-failed.Done()
+		}
+	}
+}
+
+// provoke gives n1 the first or second version of a kind of file that a healthy node lacks. That may end the node.
+func (h *harness) provoke(kind string, bug *hang, version int) {
+	switch kind {
+	case "rollback.json":
+		note := fmt.Appendf(nil, `{"incarnation":1,"differs":%d,"committed":%d}`, version, h.Status("n1").Applied)
+		h.must(os.WriteFile(filepath.Join(h.Dir("n1"), kind), note, 0o600))
+
+	case "failures.json":
+		by, _ := dems.ParseUserID("TORM0001")
+		event, _ := dems.ParseEventID("TORM120530")
+		command := dems.Command{
+			Op: dems.AddEvent, By: by, Event: dems.EventKey{Type: dems.Seminar, ID: event}, Capacity: 1,
+			Key: fmt.Sprint("hang-", version),
+		}
+		bug.key.Store(&command.Key)
+		defer bug.key.Store(nil)
+
+		_, _ = story.Ask(h.core, time.Second, command) // a single node does not answer
+
+		if version == 2 && len(h.IDs()) == 1 { // after two hangs, the file alone makes it refuse the command
+			h.awaitBug()
+			h.StartNode("n1")
+		}
+		h.awaitBug()
+	}
+}
+
+// awaitBug waits until a bug has ended n1.
+func (h *harness) awaitBug() {
+	select {
+	case <-h.Node("n1").Done():
+	case <-time.After(20 * time.Second):
+		h.t.Fatal("n1 still runs")
+	}
+	if err := h.DropNode("n1"); !errors.Is(err, node.ErrBug) {
+		h.t.Fatalf("n1 has ended with %v", err)
+	}
 }
 
 // sell is book, and returns the customers.
@@ -279,4 +346,63 @@ func TestDamagedMarkerWithoutAChecksum(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDamagedFailureRefusesNoOtherCommand(t *testing.T) {
+	var bug hang
+	simulateNodes(t, 1, bug.plant, func(h *harness) {
+		h.startAlone("n1")
+		customers := h.sell(3)
+		booked := fmt.Sprint(`"index":`, h.Status("n1").Applied)
+		h.provoke("failures.json", &bug, 2)
+
+		path, data := h.newestFile("failures.json")
+		h.must(os.WriteFile(path, regexp.MustCompile(`"index":\d+`).ReplaceAll(data, []byte(booked)), 0o600))
+		h.StartNode("n1")
+		h.wantCustomers(customers, "")
+	})
+}
+
+// The record of a passing hang returns after a snapshot has covered its entry. It says that the node has not voted since.
+func TestOlderFailureRefusesNoAcknowledgedCommand(t *testing.T) {
+	var bug hang
+	simulateNodes(t, 1, bug.plant, func(h *harness) {
+		h.startAlone("n1")
+		h.write(1)
+		h.provoke("failures.json", &bug, 1)
+		path, older := h.newestFile("failures.json")
+		h.startAlone("n1")
+		h.sell(25)
+		h.sell(1)
+		h.kill("n1")
+		h.must(os.WriteFile(path, older, 0o600))
+
+		bug.key.Store(new(fmt.Sprint("key-", h.writes)))
+		for range 2 {
+			h.StartNode("n1")
+			h.awaitBug()
+		}
+		h.startAlone("n1")
+		time.Sleep(10 * time.Second)
+		h.wantLine(h.states(), "stuck")
+	})
+}
+
+func TestKillsBetweenTwoHangsDoNotEndTheTrial(t *testing.T) {
+	var bug hang
+	simulateNodes(t, 1, bug.plant, func(h *harness) {
+		h.startAlone("n1")
+		customers := h.sell(3)
+		h.provoke("failures.json", &bug, 1)
+
+		bug.key.Store(new("hang-1"))
+		for range 2 {
+			h.startAlone("n1")
+			h.kill("n1")
+		}
+		h.StartNode("n1")
+		h.awaitBug()
+		h.StartNode("n1")
+		h.wantCustomers(customers, "")
+	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/stored/durable"
+	"dems/node/internal/seal"
 
 	"github.com/go-json-experiment/json"
 	"github.com/zeebo/xxh3"
@@ -131,7 +132,7 @@ func BrokenByAnother(dir string) (index uint64, digest cluster.Digest) {
 
 func readRecord(dir string) (stored recorded) {
 	data, err := os.ReadFile(filepath.Join(dir, RecordFile))
-	if err != nil || json.Unmarshal(data, &stored) != nil {
+	if err != nil || seal.Check(data) != nil || json.Unmarshal(data, &stored) != nil {
 		return recorded{}
 	}
 	if stored.Program != program() {
@@ -246,7 +247,7 @@ func (r *Record) change(edit func(next *recorded)) error {
 
 	data, err := json.Marshal(&next)
 	if err == nil {
-		err = durable.Write(filepath.Join(r.dir, RecordFile), 0o600, append(data, '\n'))
+		err = durable.Write(filepath.Join(r.dir, RecordFile), 0o600, seal.Add(data))
 	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", RecordFile, err)

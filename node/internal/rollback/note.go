@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dems/internal/stored/durable"
+	"dems/node/internal/seal"
 
 	"github.com/go-json-experiment/json"
 )
@@ -23,14 +24,14 @@ type Note struct {
 	Committed   uint64    `json:"committed"` // the last index that the node knew to be committed
 }
 
-// ReadNote returns the note of a folder, and reports whether it has one. A note that cannot be read is
+// ReadNote returns the note of a folder, and reports whether it has one. A note that is damaged is
 // the zero Note: it protects the data all the same.
 func ReadNote(dir string) (note Note, found bool) {
 	data, err := os.ReadFile(filepath.Join(dir, NoteFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return Note{}, false
 	}
-	if err != nil || json.Unmarshal(data, &note) != nil {
+	if err != nil || seal.Check(data) != nil || json.Unmarshal(data, &note) != nil {
 		return Note{}, true
 	}
 	return note, true
@@ -45,7 +46,7 @@ func writeNote(dir string, note Note) error {
 	if err != nil {
 		return err
 	}
-	return durable.Write(filepath.Join(dir, NoteFile), 0o600, append(data, '\n'))
+	return durable.Write(filepath.Join(dir, NoteFile), 0o600, seal.Add(data))
 }
 
 // RemoveNote removes the note of a folder, if it has one.

@@ -15,9 +15,6 @@ import (
 func (a *Applier) Load() error {
 	a.execution = a.State.Watch.Execute(a.hangs)
 	a.execution.Crashes = a.Crashes
-	if last := a.Record.Entry(); last.IsUnvoted {
-		a.unvoted = last.Index
-	}
 
 	marker := a.Folder.Marker
 	if meta := a.Folder.Newest; meta != nil {
@@ -42,6 +39,9 @@ func (a *Applier) Load() error {
 		a.Agreement.Restored(machine.Index(), machine.Refusals())
 		a.passed(machine.Index())
 		a.State.applied.advance(machine.Index())
+	}
+	if last := a.Record.Entry(); last.IsUnvoted { // only now, because the snapshot may have shown it to be outdated
+		a.unvoted = last.Index
 	}
 	a.revoke()
 	a.followTopology()

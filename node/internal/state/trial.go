@@ -108,7 +108,7 @@ func (t *trial) isWorthExecuting() bool {
 
 // awaitsHangingPeers reports whether a node that has restarted after a hang gives its peers more time to do the same.
 func (a *Applier) awaitsHangingPeers(t *trial) bool {
-	mayAgree := t.earlier.Cause == bugs.Hangs && t.isOpen() && !t.decidesAlone()
+	mayAgree := t.earlier.Cause == bugs.Hangs && t.isOpen() && t.Peers > 0 && !t.decidesAlone()
 	return mayAgree && !a.Agreement.IsPassed(&t.Trial) && a.Agreement.Waited() < a.State.Watch.Limit()
 }
 
