@@ -88,3 +88,24 @@ func TestSettingsTravelWithTheirFiles(t *testing.T) {
 		t.Errorf("notes %q", notes)
 	}
 }
+
+func TestOnlyAddressesOfEveryMachineTravel(t *testing.T) {
+	h := &Host{Root: t.TempDir()}
+	if err := os.MkdirAll(h.Root+configDir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+
+	for address, want := range map[string]string{
+		":9100": ":9100", "0.0.0.0:9100": "0.0.0.0:9100", "[::]:9100": "[::]:9100", "localhost:9100": "localhost:9100",
+		"10.0.0.1:9100": "", "first:9100": "",
+	} {
+		made := invitation{Settings: map[string]map[string]string{}}
+		err := os.WriteFile(h.Root+nodeConf, []byte("DEMSD_METRICS_LISTEN="+address+"\n"), 0o600)
+		if err := errors.Join(err, h.packSettings(nodeConf, &made)); err != nil {
+			t.Fatal(err)
+		}
+		if got := made.Settings[nodeConf]["DEMSD_METRICS_LISTEN"]; got != want || (len(made.Notes) > 0) != (want == "") {
+			t.Errorf("%s arrives as %q, with the notes %q", address, got, made.Notes)
+		}
+	}
+}

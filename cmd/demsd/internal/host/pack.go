@@ -110,10 +110,10 @@ func (h *Host) packSettings(conf string, into *invitation) error {
 
 	for name, value := range values {
 		switch {
-		case !strings.HasSuffix(name, "_LISTEN") || isLoopback(localAddress(value)):
+		case !strings.HasSuffix(name, "_LISTEN") || isLoopback(localAddress(value)): // as with :9100, it suits any machine
 		case name == "DEMSD_LISTEN" || name == "DEMSD_REDIRECT_LISTEN":
 			values[name] = ":" + portOf(value)
-		default: // on all addresses, it might be open to the world
+		default: // without its host, it might be open to the world
 			delete(values, name)
 			into.note("%s names an address of the inviting server, and does not travel. Set it in %s.", name, conf)
 		}
