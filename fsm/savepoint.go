@@ -40,10 +40,14 @@ func (p *Savepoint) Restore() (*Machine, error) {
 	return m, nil
 }
 
-// checkCounts checks the taken seats and places of each event. They follow from its records, so the digest lacks them.
+// checkCounts checks the taken seats and places of each event, and its line. They follow from its records, so the
+// digest lacks them.
 func (m *Machine) checkCounts() error {
 	for _, e := range m.events.All() {
 		if err := m.checkQuotas(e); err != nil {
+			return err
+		}
+		if err := m.checkLine(e); err != nil {
 			return err
 		}
 		if e.house != nil && !e.hasHallOfItsPlaces() {
