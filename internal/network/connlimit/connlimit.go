@@ -126,12 +126,12 @@ func (c *connections) makeRoomLocked() bool {
 		return false
 	}
 
-	c.warnings.Log(warningPeriod, "the limit on connections is reached: idle ones are closed for new ones",
-		"limit", c.limits.Total)
-	conn := spare.Value.(net.Conn)
+	conn, message := spare.Value.(net.Conn), "the limit on connections is reached: idle ones are closed for new ones"
 	if c.open[conn].mute != nil {
+		message += ", also before their first request"
 		c.hooks.TurnedAway()
 	}
+	c.warnings.Log(warningPeriod, message, "limit", c.limits.Total)
 	c.removeLocked(conn, c.open[conn])
 	closeNow(conn)
 	return true

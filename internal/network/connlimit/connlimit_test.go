@@ -71,7 +71,8 @@ func TestACrowdTakesNoPlaceThatIsInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turnedAway := 0
 		hooks := Hooks{IsCrowded: func() bool { return true }, TurnedAway: func() { turnedAway++ }}
-		note := EnforceWith(Limits{Total: 4}, slog.New(slog.DiscardHandler), hooks)
+		var log strings.Builder
+		note := EnforceWith(Limits{Total: 4}, slog.New(slog.NewTextHandler(&log, nil)), hooks)
 		open := map[string]net.Conn{}
 		connect := func(name string, states ...http.ConnState) (closed string) {
 			open[name], _ = net.Pipe()
@@ -99,6 +100,9 @@ func TestACrowdTakesNoPlaceThatIsInUse(t *testing.T) {
 		}
 		if turnedAway != 2 {
 			t.Errorf("%d were counted", turnedAway)
+		}
+		if strings.Count(log.String(), "before their first request") != 1 {
+			t.Errorf("the log does not say once that a newcomer was closed:\n%s", &log)
 		}
 	})
 }
