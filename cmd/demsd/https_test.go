@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"dems/internal/program/socket"
 	"dems/test/pebble"
 	"dems/test/testport"
 )
@@ -116,8 +117,22 @@ func TestACMEWithADomainThatPointsElsewhere(t *testing.T) {
 	defer other.Close()
 	secure, elsewhere := testport.Address(t), other.Listener.Addr().String()
 	authority := pebble.Start(t, pebble.Config{HTTPS: elsewhere, HTTP: elsewhere, Lifetime: time.Hour})
-	startWithACME(t, authority, secure, "--redirect-listen", testport.Address(t))
+	plain, path := testport.Address(t), filepath.Join(t.TempDir(), "socket")
+	startWithACME(t, authority, secure, "--redirect-listen", plain, "--socket", path)
 	awaitCheck(t, secure, "[-]certificate for clients failed: the authority does not find this server at "+testDomain)
+
+	// Without a certificate, it still serves challenges and its socket.
+	token := strings.Repeat("a", 43)
+	if _, proof, _ := ask(t, "http://"+plain+"/.well-known/acme-challenge/"+token, ""); !strings.HasPrefix(proof, token+".") {
+		t.Errorf("a challenge gets %q", proof)
+	}
+	local := &http.Client{Transport: socket.Transport(path, nil)}
+	defer local.CloseIdleConnections()
+	response, err := local.Get("https://" + secure + "/livez")
+	if err != nil || response.StatusCode != http.StatusOK {
+		t.Fatalf("the socket answers %v, %v", response, err)
+	}
+	response.Body.Close()
 
 	if _, status, _ := ask(t, "https://"+secure+"/v1/cluster", ""); !strings.Contains(status, `"renewal_failing"`) {
 		t.Errorf("the status is %s", status)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/stored/memberfile"
 	"dems/transport"
 )
 
@@ -59,6 +60,19 @@ func TestJoinChecksClockAndVersionOfMembers(t *testing.T) {
 		server.Serve(other)
 		if got := fmt.Sprint(j.checkMembers(t.Context())); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestSeveralServersNeedPort80(t *testing.T) {
+	c := &config{frontEnd: "DEMSD_ACME_DOMAIN=tickets.test\n"}
+	members := map[cluster.NodeID]string{"n1": "a:1", "n2": "b:1"}
+	newcomer := &join{Host: &Host{Root: t.TempDir()}, wanted: c}
+	member := &setup{wanted: c, record: memberfile.Record{Node: "n1", Members: members}}
+
+	for _, check := range []func(context.Context) error{newcomer.checkMachine, member.check} {
+		if err := check(t.Context()); err == nil || !strings.Contains(err.Error(), "--redirect-listen :80") {
+			t.Errorf("got %v", err)
 		}
 	}
 }
