@@ -18,11 +18,13 @@ import (
 	"dems/cluster"
 	"dems/internal/program/quote"
 	"dems/internal/wait"
+	"dems/node/storage"
 	"dems/quorum"
 )
 
 const (
-	// readyTimeout is how long a development cluster may take until a majority answers.
+	// readyTimeout is how long a development cluster may take until a majority answers. Replaying the log does not
+	// count: a node notices by itself if that hangs, which takes the longer the larger its state is.
 	readyTimeout = time.Minute
 	// lateTimeout is how much longer than a majority the other nodes may take to be healthy.
 	lateTimeout = 10 * time.Second
@@ -127,15 +129,12 @@ func (s *startup) noMajorityLocked(what string) error {
 	text := &strings.Builder{}
 	text.WriteString(what)
 	for _, name := range slices.Sorted(maps.Keys(s.fails)) {
-		fmt.Fprintf(text, "\n  %s: %s", name, s.fails[name].said)
+		fmt.Fprintf(text, "\n  %s: %s", name, s.fails[name].cause())
 	}
 	if slices.ContainsFunc(slices.Collect(maps.Values(s.fails)), func(f failure) bool { return f.status == statusBug }) {
 		return errors.New(text.String()) // the nodes have said what to do
 	}
-	fmt.Fprintf(text, "\nWithout a majority no node can be replaced. Mend the cause (the logs are in %s),\n"+
-		"save what a folder still has (demsd recover), restore a backup (demsd restore), or begin anew with another --data-dir",
-		filepath.Join(s.dev.dataDir, "*", "log"))
-	return errors.New(text.String())
+	return errors.New(text.String() + "\n" + s.withoutMajority())
 }
 
 // announce waits until the cluster is ready. It returns an error if no majority is healthy in time.
@@ -149,17 +148,30 @@ func (s *startup) announce(ctx context.Context) error {
 		return err
 	}
 	defer api.Close()
+
+	return s.await(ctx, func() (status cluster.Status, serves bool) {
+		if view, err := api.ClusterStatus(ctx); err == nil {
+			status = view.Status
+		}
+		return status, hasHealthyMajority(status) && s.isSettled(ctx, api, status)
+	})
+}
+
+// await is announce, with a function that returns the status of the cluster and reports whether it serves.
+func (s *startup) await(ctx context.Context, look func() (cluster.Status, bool)) error {
 	var majority time.Time // since when there is one
 	for began := time.Now(); ; {
-		status := s.status(ctx, api)
-		if !hasHealthyMajority(status) {
+		status, serves := look()
+		if !serves {
 			majority = time.Time{}
 		} else if majority.IsZero() {
 			majority = time.Now()
 		}
 		switch {
-		case majority.IsZero() && s.reportStuck(ctx, api): // the servers stay up, so that the status can be read
+		case majority.IsZero() && s.reportStuck(status): // the servers stay up, so that the status can be read
 			return nil
+		case majority.IsZero() && slices.ContainsFunc(status.Nodes, isReplaying):
+			began = time.Now()
 		case majority.IsZero() && time.Since(began) > readyTimeout:
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -175,22 +187,22 @@ func (s *startup) announce(ctx context.Context) error {
 	}
 }
 
-// reportStuck prints the problem of a cluster of which a majority is stuck, and reports whether it has that problem.
-func (s *startup) reportStuck(ctx context.Context, api *client.Client) bool {
-	view, err := api.ClusterStatus(ctx)
-	if err != nil {
-		return false
-	}
+// isReplaying reports whether a node needs nothing but time to apply its log.
+func isReplaying(n cluster.NodeView) bool {
+	return n.Problems.Has(cluster.CatchingUp) && !n.Problems.Has(cluster.NoLeader)
+}
 
+// reportStuck prints the problem of a cluster of which a majority is stuck, and reports whether it has that problem.
+func (s *startup) reportStuck(status cluster.Status) bool {
 	var lines []string
-	for _, n := range view.Nodes {
+	for _, n := range status.Nodes {
 		for _, problem := range n.Problems.All() {
 			if problem.Code == cluster.Stuck {
 				lines = append(lines, fmt.Sprintf("%s is stuck. %s", n.ID, problem.Detail))
 			}
 		}
 	}
-	if len(lines) < quorum.Majority(len(view.Nodes)) {
+	if len(lines) < quorum.Majority(len(status.Nodes)) {
 		return false
 	}
 
@@ -198,21 +210,19 @@ func (s *startup) reportStuck(ctx context.Context, api *client.Client) bool {
 	return true
 }
 
-// status returns the status of the cluster. It is empty until every front end is ready, the level is
-// known, and the cluster has the addresses of dev's nodes.
-func (s *startup) status(ctx context.Context, api *client.Client) cluster.Status {
+// isSettled reports whether every front end is ready, the level is known, and the cluster has the addresses of dev's
+// nodes.
+func (s *startup) isSettled(ctx context.Context, api *client.Client, status cluster.Status) bool {
 	for _, url := range s.urls {
 		if _, err := askFrontEnd(ctx, url); err != nil {
-			return cluster.Status{}
+			return false
 		}
 	}
-
-	view, err := api.ClusterStatus(ctx)
-	if err != nil || view.Level == 0 {
-		return cluster.Status{}
+	if status.Level == 0 {
+		return false
 	}
 
-	for _, n := range view.Nodes {
+	for _, n := range status.Nodes {
 		address := s.layout.addresses[n.ID]
 		hasMoved := n.Phase == cluster.Joined && n.State == cluster.Healthy && n.Address != address
 		if !hasMoved || !slices.Contains(s.layout.own, n.ID) {
@@ -222,10 +232,10 @@ func (s *startup) status(ctx context.Context, api *client.Client) cluster.Status
 		// Its port was taken. Nodes that dev does not run learn the new one only from the cluster.
 		if _, err := api.PutNode(ctx, n.ID, address); err != nil {
 			slog.Warn("the new address of a node is not recorded yet", "node", n.ID, "error", err)
-			return cluster.Status{}
+			return false
 		}
 	}
-	return view.Status
+	return true
 }
 
 func hasHealthyMajority(status cluster.Status) bool {
@@ -299,18 +309,46 @@ func (s *startup) adviseLocked(f failure) error {
 		return err
 	}
 
-	remedy := s.remedy(f)
+	remedy := "The other nodes serve without it. " + s.remedy(f)
+	if !s.hasMajorityLocked() {
+		remedy = s.withoutMajority() + "\n"
+	}
 	if s.advised[f.process] == remedy {
 		return nil
 	}
 	s.advised[f.process] = remedy
-	cause, _, _ := strings.Cut(f.said, replaceLead) // the remedy has the command with this cluster's endpoint
-	_, err := fmt.Fprintf(s.dev.stderr, "%s does not start: %s\nThe other nodes serve without it. %s",
-		f.process, cause, remedy)
+	_, err := fmt.Fprintf(s.dev.stderr, "%s does not start: %s\n%s", f.process, f.cause(), remedy)
 	return err
 }
 
-// remedy returns what to do about a node that does not start.
+// cause returns what a node has said, without the command to replace it. Only dev knows whether that can work, and with
+// which endpoint.
+func (f failure) cause() string {
+	cause, _, _ := strings.Cut(f.said, replaceLead)
+	return strings.TrimSuffix(cause, ": "+storage.ErrReplace.Error())
+}
+
+// hasMajorityLocked reports whether the present members that have not failed are a majority.
+func (s *startup) hasMajorityLocked() bool {
+	topology := s.dev.storedTopology()
+	members := topology.Nodes(cluster.Joined, cluster.Leaving)
+	needed := quorum.Majority(len(members))
+
+	running := slices.DeleteFunc(members, func(id cluster.NodeID) bool {
+		_, hasFailed := s.fails[string(id)]
+		return hasFailed
+	})
+	return len(running) >= needed
+}
+
+// withoutMajority returns what to do if too many nodes do not start. Each folder may be the last copy then.
+func (s *startup) withoutMajority() string {
+	return fmt.Sprintf("Without a majority no node can be replaced, so keep every folder. Mend the cause (the logs are in %s),\n"+
+		"save what a folder still has (demsd recover), restore a backup (demsd restore), or begin anew with another --data-dir",
+		filepath.Join(s.dev.dataDir, "*", "log"))
+}
+
+// remedy returns what to do about a node that does not start, while a majority serves.
 func (s *startup) remedy(f failure) string {
 	folder := filepath.Join(s.dev.dataDir, f.process)
 	replace := fmt.Sprintf("  demsctl --endpoint %s cluster replace %s\n", s.urls[0], f.process)

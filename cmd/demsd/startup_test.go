@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems/cluster"
@@ -110,6 +112,65 @@ func TestAdvice(t *testing.T) {
 		if got := stderr.String(); !strings.Contains(got, test.want) || test.want == "" && got != "" {
 			t.Errorf("%s: it says %q, want %q", test.said, got, test.want)
 		}
+	}
+}
+
+// TestAdviceWithoutAMajority damages the folders of a cluster that has served, one after the other.
+func TestAdviceWithoutAMajority(t *testing.T) {
+	const said = "raft.db is corrupt: replace this node" + replaceLead + " start it with an empty folder"
+	for nodes, spare := range map[int]int{1: 0, 2: 0, 3: 1, 4: 1, 5: 2} {
+		for _, status := range []int{statusDamaged, statusLostData, statusFailed} {
+			d, stderr := newTestDev(t), &bytes.Buffer{}
+			d.nodes, d.stderr = nodes, stderr
+			s := newStartup(d, arrange(t, d), []string{defaultListen})
+			s.ready = true
+
+			for i := range nodes {
+				stderr.Reset()
+				if err := s.nodeFailed(failure{d.nodeID(i), said, status, chances}); err != nil {
+					t.Fatal(err)
+				}
+
+				got := stderr.String()
+				replaces := regexp.MustCompile(`cluster replace|replace this|empty|mv |nodes serve`).MatchString(got)
+				keeps := strings.Contains(got, "keep every folder")
+				if replaces != (i < spare) || keeps == replaces || !strings.Contains(got, "raft.db is corrupt") {
+					t.Errorf("%d of %d nodes fail with status %d:\n%s", i+1, nodes, status, got)
+				}
+			}
+		}
+	}
+}
+
+// TestReplayDoesNotTimeOut shows that dev waits for a node that needs long to notice a hang, but not for a leader.
+func TestReplayDoesNotTimeOut(t *testing.T) {
+	const replay = 10 * readyTimeout
+	catchingUp, noLeader := cluster.Problem{Code: cluster.CatchingUp}, cluster.Problem{Code: cluster.NoLeader}
+	for name, test := range map[string]struct {
+		problems cluster.Problems
+		ready    bool
+	}{
+		"a replay":  {cluster.NewProblems(catchingUp), true},
+		"no leader": {cluster.NewProblems(catchingUp, noLeader), false},
+		"no answer": {cluster.NewProblems(cluster.Problem{Code: cluster.Unreachable}), false},
+	} {
+		s, _, _ := newTestStartup(t)
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			err := s.await(t.Context(), func() (cluster.Status, bool) {
+				if time.Since(began) > replay {
+					return states("healthy", "healthy", "healthy"), true
+				}
+				status := states("down", "down", "down")
+				for i := range status.Nodes {
+					status.Nodes[i].Problems = test.problems
+				}
+				return status, false
+			})
+			if s.ready != test.ready || (err == nil) != test.ready {
+				t.Errorf("%s: ready is %t after %v: %v", name, s.ready, time.Since(began), err)
+			}
+		})
 	}
 }
 
