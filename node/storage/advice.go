@@ -33,7 +33,7 @@ func advise(config *Config, err error) error {
 		damage.cure = "The one other node is no majority, and cannot replace this one. Keep both data folders, stop " +
 			"that node, and make a backup for demsd restore from its folder: demsd recover --data-dir DIR --to FILE. " +
 			"On servers of demsd setup, stop this one and run this on the other instead: demsd go-alone --others-stopped"
-	case members == 0 && config.Founders == 1:
+	case members == 0 && config.Founders <= 2:
 		damage.cure = fmt.Sprintf("Keep the data folder. Only if other nodes of its cluster serve, run demsctl cluster "+
 			"replace %s --wait=false and give this node a new folder. Otherwise recover it. %s", config.ID, recovery)
 	default:

@@ -60,6 +60,18 @@ func lastRendered(dir string) (index uint64) {
 	return index
 }
 
+// HasExecuted reports whether the files of dir show that its node has got past the entry at index.
+func HasExecuted(dir string, index uint64) bool {
+	if lastRendered(dir) >= index {
+		return true
+	}
+
+	// A follower also counts an entry as committed that it is still executing, when it meets a new leader.
+	marker, _, _ := readMarker(dir) // without it, any incarnation counts
+	committed := rollback.ReadCommitted(dir, marker.Incarnation)
+	return committed.End().Last >= index && countMembers(&Config{Dir: dir, ID: marker.ID}) == 1
+}
+
 // beyond returns the finding that the data of dir ends at index last, which is too early.
 func (a applied) beyond(dir string, last uint64) string {
 	return fmt.Sprintf("entries %d to %d are missing: raft log %s and the snapshots in %s end before them, but %s shows "+

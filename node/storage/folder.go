@@ -279,9 +279,17 @@ func (f *Folder) check(ctx context.Context, config *Config, marked bool) error {
 			return err
 		}
 	}
-	if !marked && f.Marker.Backup != (cluster.BackupID{}) && !f.isSeed() {
-		return fmt.Errorf("data folder %s holds something else than %s: empty it and restore the backup again",
-			config.Dir, f.Marker.Backup)
+
+	// Only the snapshot of a restored folder has no members, until the node founds its cluster.
+	hasOwnData := f.Extent.Last > 0 || f.Newest != nil && len(f.Newest.Configuration.Servers) > 0
+	switch isNamed := f.Marker.Backup != (cluster.BackupID{}); {
+	case marked || hasOwnData:
+	case isNamed && !f.isSeed():
+		return fmt.Errorf("data folder %s holds something else than %s, which its %s names: %s",
+			config.Dir, f.Marker.Backup, restoredFile, restoreAgain)
+	case !isNamed && !present && f.Newest != nil:
+		return fmt.Errorf("data folder %s holds a restored state, but neither %s nor %s: %s",
+			config.Dir, restoringFile, restoredFile, restoreAgain)
 	}
 	if !marked && (!f.Fresh() || f.Extent.Term > 0 && !f.isSeed()) {
 		return damaged("data folder %s holds a Raft log or snapshots but no %s (put it back if you can)",

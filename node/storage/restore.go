@@ -54,25 +54,48 @@ type Lacks struct {
 // readRestoration reads restored.json, nil if there is none. A folder that was not filled to its
 // end is an error.
 func readRestoration(dir string) (*restoration, error) {
-	if _, err := os.Lstat(filepath.Join(dir, restoringFile)); err == nil {
-		return nil, fmt.Errorf("data folder %s: restoring a backup into it was interrupted: restore it again", dir)
+	unusable := func(path string, cause error) error {
+		if exists(filepath.Join(dir, markerFile)) { // it may have orders that the backup lacks
+			return fmt.Errorf("%s is damaged or left over, and a node has used the folder since the restoration: "+
+				"delete it, and keep all other files", path)
+		}
+		return fmt.Errorf("%s: %w: %s", path, cause, restoreAgain)
+	}
+
+	path := filepath.Join(dir, restoringFile)
+	if _, err := os.Lstat(path); err == nil {
+		return nil, unusable(path, errors.New("restoring a backup was interrupted"))
 	}
 	data, err := readFile(dir, restoredFile)
 	if data == nil {
 		return nil, err
 	}
+
 	path, r := filepath.Join(dir, restoredFile), new(restoration)
 	if err := checkNotNewer(path, data); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w. If that was this one, %v", err, unusable(path, errors.New("it is damaged")))
 	}
 	if err := json.Unmarshal(data, r); err != nil {
-		return nil, fmt.Errorf("%s is damaged (%w): empty the folder and restore the backup again", path, err)
+		return nil, unusable(path, fmt.Errorf("it is damaged (%w)", err))
 	}
-	if !bytes.Equal(encodeJSON(r), data) || r.Format < restorationFormat || r.Backup.Index == 0 {
-		return nil, fmt.Errorf("%s is damaged, or another version wrote it: empty the folder and restore the backup "+
-			"again", path)
+	_, err = dems.ParseCities(r.Cities)
+	if err != nil || !bytes.Equal(encodeJSON(r), data) || r.Format < restorationFormat || r.Backup.Index == 0 {
+		return nil, unusable(path, errors.New("it is damaged, or another version wrote it"))
 	}
 	return r, nil
+}
+
+// restoreAgain is the cure only for a restored folder that has never been part of a cluster.
+const restoreAgain = "move the folder away, and restore the backup again"
+
+// CheckRestored returns an error if a folder that has only a restored state names another backup or other cities than
+// that state does. restored.json has no checksum.
+func (f *Folder) CheckRestored(backup cluster.BackupID, cities dems.Cities) error {
+	if !f.isSeed() || backup == f.Marker.Backup && cities.String() == f.Marker.Cities {
+		return nil
+	}
+	return fmt.Errorf("data folder %s was restored from %s with the cities %s, says its %s, but its state is %s with %s: %s",
+		f.config.Dir, f.Marker.Backup, f.Marker.Cities, restoredFile, backup, cities, restoreAgain)
 }
 
 // Restoration is a data folder that is being filled from a backup. It is not safe for concurrent

@@ -214,7 +214,7 @@ func TestRestorationIsWholeOrNothing(t *testing.T) {
 	if err := r.lock.Close(); err != nil { // as the end of the process does
 		t.Fatal(err)
 	}
-	expect(t, config(dir), "was interrupted: restore it again")
+	expect(t, config(dir), "was interrupted: "+restoreAgain)
 	write(t, filepath.Join(dir, CityLogFolder, "OTW.log"), "half of it")
 	if err := os.Mkdir(filepath.Join(dir, HistoryFolder), 0o700); err != nil {
 		t.Fatal(err)
@@ -338,14 +338,14 @@ func TestRestoredFolderThatCannotBeUsed(t *testing.T) {
 		"an index of 0":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, "812", "0") }, "is damaged"},
 		"half a digest":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, "0100", "01") }, "is damaged"},
 		"other cities":     {func(t *testing.T, dir string) { replaceIn(t, dir, text, "Toronto", "York") }, "was made for the cities"},
-		"without its mark": {func(t *testing.T, dir string) { remove(t, filepath.Join(dir, restoredFile)) }, "but no node.json"},
+		"without its mark": {func(t *testing.T, dir string) { remove(t, filepath.Join(dir, restoredFile)) }, restoreAgain},
 		"another's log": {func(t *testing.T, dir string) {
 			other := t.TempDir()
 			folder := mustOpen(t, config(other))
 			fill(t, folder, 1, 3)
 			mustClose(t, folder)
 			copyFile(t, other, dir, logFile)
-		}, "holds something else than"},
+		}, "but no node.json"},
 		"another's mark": {func(t *testing.T, dir string) {
 			copyFile(t, taken, dir, logFile)
 			copyFile(t, taken, dir, markerFile)

@@ -139,7 +139,7 @@ func TestEveryBitOfASealedFile(t *testing.T) {
 	}
 }
 
-// The node was always started alone, so only the folder tells how far the cluster has grown.
+// The node was always started with one peer at most, so only the folder tells how far the cluster has grown.
 func TestAdviceFitsTheMembers(t *testing.T) {
 	for members, want := range []string{"Only if other nodes", "the only one", "is no majority", "replace this node"} {
 		alone := config(t.TempDir())
@@ -153,6 +153,8 @@ func TestAdviceFitsTheMembers(t *testing.T) {
 		mustClose(t, folder)
 
 		write(t, filepath.Join(alone.Dir, markerFile), "{")
+		expect(t, alone, want)
+		alone.Founders = 2
 		expect(t, alone, want)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -33,7 +34,11 @@ var damageSeeds = flag.Int("damage-seeds", testscale.Of(len(fileKinds)*len(harms
 var fileKinds = []string{
 	"raft.db", "node.json", "topology.json", "committed", "snapshots/*/state.bin", "snapshots/*/meta.json",
 	"history/*.zst", "history/city-logs.cursor", "logs/TOR.log", "failures.json", "rollback.json",
+	levelOneKind, "logs/TOR.reads.log", "crash.txt", "restoring.json", "restored.json", "removal.json",
 }
+
+// levelOneKind is a file that only a cluster of level 1 has in that place.
+const levelOneKind = "logs/TOR.index"
 
 // harms return the damaged content of a file, or nil for none.
 var harms = []struct {
@@ -60,35 +65,49 @@ var harms = []struct {
 func TestDamagedFile(t *testing.T) {
 	for seed := range *damageSeeds {
 		for _, nodes := range []int{1, 3} {
-			if nodes == 3 && seed%testscale.Of(len(fileKinds), 1) != 0 && seed >= len(fileKinds) { // they take three times as long
+			// Three nodes take three times as long, so they get fewer seeds. But only they can replace a node.
+			isRare := seed%testscale.Of(len(fileKinds), 1) == 0 || seed < len(fileKinds)
+			kind := fileKinds[seed%len(fileKinds)]
+			needsPeers := kind == "removal.json"
+			if nodes == 1 && needsPeers || nodes == 3 && !needsPeers && !isRare {
 				continue
 			}
 			t.Run(fmt.Sprintf("nodes=%d/seed=%d", nodes, seed), func(t *testing.T) {
 				var bug hang
-				simulateNodes(t, nodes, bug.plant, func(h *harness) { h.damageAndCure(seed, &bug) })
+				var passing passingFiles
+				configure := func(config *node.Config) {
+					bug.plant(config)
+					passing.watch(config)
+					if kind == levelOneKind {
+						config.Level = cluster.Level1
+					}
+				}
+				simulateNodes(t, nodes, configure, func(h *harness) { h.damageAndCure(seed, &bug, &passing) })
 			})
 		}
 	}
 }
 
-func (h *harness) damageAndCure(seed int, bug *hang) {
+func (h *harness) damageAndCure(seed int, bug *hang, passing *passingFiles) {
 	random := rand.New(rand.NewPCG(uint64(seed), 1))
 	kind, harm := fileKinds[seed%len(fileKinds)], harms[seed/len(fileKinds)%len(harms)]
 	h.startAlone(h.IDs()...)
-	h.shift = -cluster.SegmentSpan
-	h.write(1)
-	h.seal()
+	if kind != levelOneKind {
+		h.shift = -cluster.SegmentSpan
+		h.write(1)
+		h.seal()
+	}
 
 	customers := h.sell(21 + random.IntN(10))
 	h.provoke(kind, bug, 1)
+	h.interrupt(kind, passing)
 	_, older := h.newestFile(kind)
-	if h.Node("n1") == nil {
-		h.startAlone("n1")
-	}
+	h.resume(kind)
 	customers = append(customers, h.sell(10+random.IntN(30))...)
 	customers = append(customers, h.sell(1+random.IntN(8))...)
 	h.provoke(kind, bug, 2)
-	h.kill(slices.DeleteFunc(slices.Clone(h.IDs()), func(id cluster.NodeID) bool { return h.Node(id) == nil })...)
+	h.interrupt(kind, passing)
+	h.killAll()
 
 	path, data := h.newestFile(kind)
 	h.t.Logf("%s: %s", path, harm.name)
@@ -104,7 +123,7 @@ func (h *harness) damageAndCure(seed int, bug *hang) {
 	if _, err := h.TryStartNode("n1"); err != nil {
 		h.t.Log(err)
 		h.wantLine(err.Error(), filepath.Base(path))
-		lost = h.cure(err)
+		lost = h.cure(err, passing.backup)
 		h.StartNode("n1")
 	}
 	if lost != "" && kind != "raft.db" {
@@ -139,6 +158,12 @@ func (h *harness) provoke(kind string, bug *hang, version int) {
 		note := fmt.Appendf(nil, `{"incarnation":1,"differs":%d,"committed":%d}`, version, h.Status("n1").Applied)
 		h.must(os.WriteFile(filepath.Join(h.Dir("n1"), kind), note, 0o600))
 
+	case "logs/TOR.reads.log":
+		by, _ := dems.ParseUserID("TORC0001")
+		_, err := story.Ask(h.core, 10*time.Second, dems.Command{Op: dems.GetBookingSchedule, Time: time.Now(), By: by, Customer: by})
+		h.must(err)
+		time.Sleep(time.Second)
+
 	case "failures.json":
 		by, _ := dems.ParseUserID("TORM0001")
 		event, _ := dems.ParseEventID("TORM120530")
@@ -157,6 +182,93 @@ func (h *harness) provoke(kind string, bug *hang, version int) {
 		}
 		h.awaitBug()
 	}
+}
+
+// passingFiles catches the files of n1 that are gone again unless the node is interrupted.
+type passingFiles struct {
+	recordsCrashes bool
+	last           atomic.Pointer[[]byte] // the content of removal.json, or of crash.txt during an entry
+	backup         []byte                 // that was restored last
+}
+
+func (p *passingFiles) watch(config *node.Config) {
+	if config.ID != "n1" {
+		return
+	}
+
+	catch := func(name string) {
+		if data, _ := os.ReadFile(filepath.Join(config.DataDir, name)); len(bytes.TrimSpace(data)) > 0 {
+			p.last.Store(&data)
+		}
+	}
+	config.Failpoint = func(string) { catch("removal.json") }
+	if config.RecordCrashes = p.recordsCrashes; p.recordsCrashes {
+		config.Applying = func(context.Context, uint64) { catch("crash.txt") }
+	}
+}
+
+// interrupt stops n1 with a kind of file that only a crash or a restoration leaves. It does nothing for other kinds.
+func (h *harness) interrupt(kind string, passing *passingFiles) {
+	const report = "fatal error: stack overflow\n"
+	path := filepath.Join(h.Dir("n1"), kind)
+	passing.last.Store(nil)
+
+	switch kind {
+	case "crash.txt": // after one crash, the node marks each entry that it replays
+		passing.recordsCrashes = true
+		for tries := 0; passing.last.Load() == nil && tries < 3; tries++ { // a snapshot may leave nothing to replay
+			h.write(1)
+			h.kill("n1")
+			h.must(os.WriteFile(path, []byte("\n"+report), 0o600))
+			h.startAlone("n1")
+		}
+		h.kill("n1")
+		h.must(os.WriteFile(path, append(*passing.last.Load(), report...), 0o600))
+
+	case "removal.json":
+		h.must(h.core.Replace(h.t.Context(), "n1"))
+		time.Sleep(3 * time.Second)
+		h.awaitStates(allHealthy)
+		h.kill("n1")
+		h.must(os.WriteFile(path, *passing.last.Load(), 0o600))
+
+	case "restoring.json", "restored.json":
+		h.killAll()
+		var saved bytes.Buffer
+		_, err := node.Recover(h.t.Context(), h.Dir("n1"), &saved)
+		h.must(err)
+		passing.backup = saved.Bytes()
+		for _, id := range h.IDs() {
+			h.restore(id, passing.backup)
+		}
+		h.must(os.Rename(filepath.Join(h.Dir("n1"), "restored.json"), path))
+	}
+}
+
+// resume starts the nodes that provoke or interrupt have stopped.
+func (h *harness) resume(kind string) {
+	if kind == "restoring.json" {
+		h.must(os.Rename(filepath.Join(h.Dir("n1"), kind), filepath.Join(h.Dir("n1"), "restored.json")))
+	}
+
+	stopped := slices.DeleteFunc(slices.Clone(h.IDs()), func(id cluster.NodeID) bool { return h.Node(id) != nil })
+	if len(stopped) > 0 {
+		h.startAlone(stopped...)
+	}
+	if strings.HasPrefix(kind, "restor") { // that is another cluster
+		h.core = h.RestartCore("fe1")
+	}
+}
+
+func (h *harness) killAll() {
+	h.kill(slices.DeleteFunc(slices.Clone(h.IDs()), func(id cluster.NodeID) bool { return h.Node(id) == nil })...)
+}
+
+// restore gives a node a new folder from backup.
+func (h *harness) restore(id cluster.NodeID, backup []byte) {
+	h.must(os.RemoveAll(h.Dir(id)))
+	_, err := node.Restore(h.t.Context(), bytes.NewReader(backup), nil, h.Dir(id))
+	h.must(err)
 }
 
 // awaitBug waits until a bug has ended n1.
@@ -196,12 +308,12 @@ func (h *harness) newestFile(pattern string) (path string, data []byte) {
 }
 
 var (
-	removalAdvice = regexp.MustCompile(`(\S+) is damaged.*(delete it|move that snapshot out)`)
+	removalAdvice = regexp.MustCompile(`(\S+) (is damaged|does not belong).*(delete it|move that snapshot out|move the file away)`)
 	formatAdvice  = regexp.MustCompile(`(\S+) has format (\d+) .* set the format back to (\d+)`)
 )
 
 // cure does what the refusal of n1 advises, and returns what it was told is lost.
-func (h *harness) cure(refusal error) (lost string) {
+func (h *harness) cure(refusal error, backup []byte) (lost string) {
 	said := refusal.Error()
 	if errors.Is(refusal, storage.ErrReplace) && strings.Contains(said, "replace") != (len(h.IDs()) == 3) {
 		h.t.Fatalf("the advice does not fit %d nodes", len(h.IDs()))
@@ -212,6 +324,8 @@ func (h *harness) cure(refusal error) (lost string) {
 		h.must(os.RemoveAll(removal[1]))
 	case format != nil:
 		h.must(os.WriteFile(format[1], []byte(strings.Replace(h.read(format[1]), format[2], format[3], 1)), 0o600))
+	case strings.HasSuffix(said, "restore the backup again"):
+		h.restore("n1", backup)
 	case strings.Contains(said, "demsd recover --data-dir "):
 		return h.recoverInPlace()
 	case strings.HasSuffix(said, "replace this node"):
@@ -233,9 +347,7 @@ func (h *harness) recoverInPlace() (lost string) {
 	}
 	h.must(err)
 
-	h.must(os.RemoveAll(h.Dir("n1")))
-	_, err = node.Restore(h.t.Context(), bytes.NewReader(saved.Bytes()), nil, h.Dir("n1"))
-	h.must(err)
+	h.restore("n1", saved.Bytes())
 
 	for _, note := range recovered.Notes {
 		if strings.HasPrefix(note, "lost: ") {
@@ -348,6 +460,30 @@ func TestDamagedMarkerWithoutAChecksum(t *testing.T) {
 	}
 }
 
+// The backup lacks the orders since, so the cure must not be to restore it again.
+func TestFileOfARestorationReturns(t *testing.T) {
+	for name, content := range map[string]string{"restoring.json": "{}", "restored.json": "{"} {
+		t.Run(name, func(t *testing.T) {
+			simulateNodes(t, 1, nil, func(h *harness) {
+				var passing passingFiles
+				h.startAlone("n1")
+				customers := h.sell(2)
+				h.interrupt(name, &passing)
+				h.resume(name)
+				customers = append(customers, h.sell(2)...)
+				h.kill("n1")
+				h.must(os.WriteFile(filepath.Join(h.Dir("n1"), name), []byte(content), 0o600))
+
+				_, err := h.TryStartNode("n1")
+				h.wantLine(fmt.Sprint(err), name)
+				h.cure(err, passing.backup)
+				h.StartNode("n1")
+				h.wantCustomers(customers, "")
+			})
+		})
+	}
+}
+
 func TestDamagedFailureRefusesNoOtherCommand(t *testing.T) {
 	var bug hang
 	simulateNodes(t, 1, bug.plant, func(h *harness) {
@@ -363,29 +499,58 @@ func TestDamagedFailureRefusesNoOtherCommand(t *testing.T) {
 	})
 }
 
-// The record of a passing hang returns after a snapshot has covered its entry. It says that the node has not voted since.
+// The record of a passing hang returns, and says that the node has not voted since. One other file shows that it has.
 func TestOlderFailureRefusesNoAcknowledgedCommand(t *testing.T) {
+	const cursor = "history/city-logs.cursor"
+	for proof, test := range map[string]struct {
+		seats   int
+		without []string
+	}{
+		"a snapshot": {25, []string{"committed", cursor}},
+		"committed":  {1, []string{cursor}},
+		"the cursor": {1, []string{"committed"}},
+	} {
+		t.Run(proof, func(t *testing.T) {
+			var bug hang
+			simulateNodes(t, 1, bug.plant, func(h *harness) {
+				h.sellAfterFailure(&bug, test.seats)
+				for _, name := range test.without {
+					h.must(os.Remove(filepath.Join(h.Dir("n1"), name)))
+				}
+
+				bug.key.Store(new(fmt.Sprint("key-", h.writes)))
+				for range 2 {
+					h.StartNode("n1")
+					h.awaitBug()
+				}
+				h.startAlone("n1")
+				time.Sleep(10 * time.Second)
+				h.wantLine(h.states(), "stuck")
+			})
+		})
+	}
+}
+
+func TestOlderFailureStopsNoRecovery(t *testing.T) {
 	var bug hang
 	simulateNodes(t, 1, bug.plant, func(h *harness) {
-		h.startAlone("n1")
-		h.write(1)
-		h.provoke("failures.json", &bug, 1)
-		path, older := h.newestFile("failures.json")
-		h.startAlone("n1")
-		h.sell(25)
-		h.sell(1)
-		h.kill("n1")
-		h.must(os.WriteFile(path, older, 0o600))
-
-		bug.key.Store(new(fmt.Sprint("key-", h.writes)))
-		for range 2 {
-			h.StartNode("n1")
-			h.awaitBug()
-		}
-		h.startAlone("n1")
-		time.Sleep(10 * time.Second)
-		h.wantLine(h.states(), "stuck")
+		h.sellAfterFailure(&bug, 1)
+		_, err := node.Recover(h.t.Context(), h.Dir("n1"), io.Discard)
+		h.must(err)
 	})
+}
+
+// sellAfterFailure has a single node get past a hang, and sell. It kills the node, and puts the record of the hang back.
+func (h *harness) sellAfterFailure(bug *hang, seats int) {
+	h.startAlone("n1")
+	h.write(1)
+	h.provoke("failures.json", bug, 1)
+	path, older := h.newestFile("failures.json")
+	h.startAlone("n1")
+	h.sell(seats)
+	h.sell(1)
+	h.kill("n1")
+	h.must(os.WriteFile(path, older, 0o600))
 }
 
 func TestKillsBetweenTwoHangsDoNotEndTheTrial(t *testing.T) {

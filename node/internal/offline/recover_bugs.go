@@ -52,6 +52,10 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 	watching.Go(func() { watch.Run(ctx) })
 
 	known, undecided := bugs.FailureIn(r.dir), bugs.UndecidedIn(r.dir)
+	if undecided != 0 && storage.HasExecuted(r.dir, undecided) { // the record is an older one
+		undecided = 0
+	}
+
 	apply := func(entry *raft.Log) error {
 		switch {
 		case entry.Index >= before:

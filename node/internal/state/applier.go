@@ -118,6 +118,7 @@ func (a *Applier) ApplyBatch(entries []*raft.Log) []any {
 	responses := make([]any, len(entries))
 	ballots := make([]votes.Ballot, 0, len(entries))
 	var records []fsm.Record
+	var last *raft.Log // that was applied
 	for i, entry := range entries {
 		if a.stopsBefore(entry.Index) {
 			responses[i] = cluster.ErrFailed
@@ -130,7 +131,7 @@ func (a *Applier) ApplyBatch(entries []*raft.Log) []any {
 		}
 		b := a.ballot(entry, &applied)
 		responses[i] = &Response{Ballot: b, term: entry.Term, Refused: applied.Refused}
-		ballots = append(ballots, b)
+		ballots, last = append(ballots, b), entry
 		records = append(records, applied.Records...)
 		a.recordReads(entry, applied.Reads)
 		a.notify(entry, &applied)
@@ -141,7 +142,6 @@ func (a *Applier) ApplyBatch(entries []*raft.Log) []any {
 		}
 	}
 	if len(ballots) > 0 && !a.Phase.HasFailed() {
-		last := entries[len(entries)-1]
 		a.Committed.Add(last.Index, last.Term)
 		a.Recent.Publish(ballots)
 		a.Archive.Append(records)

@@ -206,6 +206,18 @@ func TestNothingIsAppliedAfterAFailure(t *testing.T) {
 	}
 }
 
+// Otherwise the next start would take the record of a failure for an older one.
+func TestCommittedEndsAtTheLastAppliedEntry(t *testing.T) {
+	f := newFixture(t)
+	for range 2 {
+		f.record(bugs.Failure{Index: 3})
+	}
+	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(3, 1)})
+	if got := f.Committed.End().Last; got != 2 {
+		t.Errorf("it ends at %d", got)
+	}
+}
+
 // TestUndefinedStateIsNeverReadable shows that the node has failed before anybody can read the
 // state that an entry has left which could not be applied.
 func TestUndefinedStateIsNeverReadable(t *testing.T) {

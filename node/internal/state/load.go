@@ -8,6 +8,7 @@ import (
 	"dems/fsm"
 	"dems/internal/program/quote"
 	"dems/node/internal/refusals"
+	"dems/node/storage"
 )
 
 // Load begins with the newest snapshot of the data folder, before anybody else uses the state. It does not need
@@ -16,7 +17,6 @@ func (a *Applier) Load() error {
 	a.execution = a.State.Watch.Execute(a.hangs)
 	a.execution.Crashes = a.Crashes
 
-	marker := a.Folder.Marker
 	if meta := a.Folder.Newest; meta != nil {
 		machine, err := refusals.ReadSnapshot(a.Folder, a.Cities, meta.ID)
 		if errors.Is(err, cluster.ErrNewer) {
@@ -29,9 +29,8 @@ func (a *Applier) Load() error {
 		if err != nil {
 			return a.Folder.Damaged(fmt.Errorf("snapshot %s in %s cannot be restored: %w", meta.ID, a.Dir, err))
 		}
-		if backup := marker.Backup; a.Folder.Fresh() && machine.BackupID() != backup {
-			return fmt.Errorf("data folder %s was restored from %s, but its state is %s: "+
-				"empty it and restore the backup again", a.Dir, backup, machine.BackupID())
+		if err := a.Folder.CheckRestored(machine.BackupID(), machine.Cities()); err != nil {
+			return err
 		}
 		a.State.begin = machine.Index()
 		a.State.install(machine, meta)
@@ -40,9 +39,15 @@ func (a *Applier) Load() error {
 		a.passed(machine.Index())
 		a.State.applied.advance(machine.Index())
 	}
-	if last := a.Record.Entry(); last.IsUnvoted { // only now, because the snapshot may have shown it to be outdated
+
+	// An older record is a valid file. Only the snapshot and the other files show that the node has voted since.
+	switch last := a.Record.Entry(); {
+	case last.IsUnvoted && storage.HasExecuted(a.Dir, last.Index):
+		a.passed(last.Index)
+	case last.IsUnvoted:
 		a.unvoted = last.Index
 	}
+
 	a.revoke()
 	a.followTopology()
 	if extent := a.Folder.Extent; extent.ConfigurationIndex > 0 {
