@@ -139,8 +139,8 @@ func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
 // body returns the seat as a line of a guest list.
 func (s *Seat) body() BookingBody {
 	body := BookingBody{
-		Customer: s.Customer, Party: Party{Category: s.Category, OrderID: s.OrderID}, CheckedIn: s.CheckedIn,
-		Expires: s.Expires, Outside: s.Outside, Place: s.Place,
+		Customer: s.Customer, Party: Party{Category: s.Category, OrderID: s.OrderID, Split: s.Split},
+		CheckedIn: s.CheckedIn, Expires: s.Expires, Outside: s.Outside, Place: s.Place,
 	}
 	if s.Expires.IsZero() {
 		body.Ticket = s.Number

@@ -111,6 +111,7 @@ type Seat struct {
 	Expires   time.Time `json:"expires,omitzero"` // of a held seat, whose Number only orders the list
 	Outside   bool      `json:"outside,omitzero"`
 	Place     string    `json:"place,omitzero"`
+	Split     bool      `json:"split,omitzero"` // the places of its party are not all neighbours; from level 6 on
 }
 
 // Result is the answer to one command. The operation decides which fields are set. A refusal has

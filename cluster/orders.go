@@ -22,8 +22,8 @@ func byteAndPartyFields[T ~uint8](c *Codec, value *T, party *dems.Party) {
 	}
 }
 
-// splitMark announces what level 5 adds to a party or an item, and level 6 to a ticket or a capacity. It stands where
-// a number would, and is a longer form of 0 than any encoder writes.
+// splitMark announces what level 5 adds to a party or an item, and level 6 to a ticket, a seat or a capacity. It
+// stands where a number would, and is a longer form of 0 than any encoder writes.
 var splitMark = []byte{0x80, 0x00}
 
 // partyFields are those of a party that is not zero.

@@ -259,6 +259,9 @@ func affectedFields(c *Codec, a *dems.Affected) {
 }
 
 func seatFields(c *Codec, s *dems.Seat) {
+	if markFields(c, splitMark, s.Split) && c.reading {
+		s.Split = true
+	}
 	c.Uint(&s.Number)
 	c.User(&s.Customer)
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"iter"
+	"slices"
 
 	"dems"
 )
@@ -24,11 +25,19 @@ func pageOf[T any](list iter.Seq2[uint64, T], after uint64, limit int) (page []T
 // guests returns the booked seats of an event, from a number on.
 func (s *state) guests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 	return func(yield func(uint64, dems.Seat) bool) {
+		var party lot // of the ticket before, which is mostly that of the next one
+		var isSplit bool
 		for number, booking := range e.bookings.From(from) {
+			if (party.event == nil || party.seat != booking) && s.showsSplits(e) {
+				lots := s.customers.at(s.customerOf(booking)).bookedLots(e)
+				party = lots[slices.IndexFunc(lots, func(l lot) bool { return l.seat == booking })]
+				isSplit = party.isSplit()
+			}
+
 			guest := s.guest(e, booking)
 			ticket := e.ticketView(number)
 			guest.Number, guest.CheckedIn, guest.Outside = number, ticket.CheckedIn, ticket.Outside
-			guest.Place = e.placeName(number)
+			guest.Place, guest.Split = e.placeName(number), isSplit
 			if !yield(number, guest) {
 				return
 			}
@@ -45,6 +54,7 @@ func (s *state) heldGuests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 		for number, h := range e.holds.From(from / heldSeatsApart) {
 			guest, held := s.guest(e, h.seat), h.lot(e)
 			places := held.places()
+			guest.Split = s.showsSplits(e) && held.isSplit()
 			for i := range uint64(h.seats) {
 				guest.Number, guest.Expires = number*heldSeatsApart+i, instant(h.expires)
 				if places != nil {

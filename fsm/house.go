@@ -132,14 +132,26 @@ func (s *state) splitVersion(e *event, seats uint32, places dems.PlaceList) uint
 	return e.version
 }
 
+// showsSplits reports whether the tickets and the guest list of e say which parties are split.
+func (s *state) showsSplits(e *event) bool {
+	return e.house != nil && feature.Has(s.Level(), feature.SplitParties)
+}
+
+// isSplit reports whether the places of the lot are not all neighbours.
+func (l *lot) isSplit() bool {
+	var memory [usualTickets]seating.Place
+	places := l.placesIn(memory[:])
+	return len(places) > 1 && !l.event.plan().layout.SideBySide(places)
+}
+
 // markSplit notes on some tickets of a customer at e whether their parties are split.
 func (s *state) markSplit(c *customer, e *event, tickets []dems.Ticket) {
-	if e.house == nil || !feature.Has(s.Level(), feature.SplitParties) {
+	if !s.showsSplits(e) {
 		return
 	}
 
 	for _, l := range c.bookedLots(e) {
-		if places := l.places(); len(places) > 1 && !e.plan().layout.SideBySide(places) {
+		if l.isSplit() {
 			for i := range tickets {
 				tickets[i].Split = tickets[i].Split || slices.Contains(l.tickets, tickets[i].Number)
 			}

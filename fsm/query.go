@@ -144,6 +144,9 @@ func (m *Machine) readEvent(command *dems.Command, result *dems.Result) uint64 {
 	case command.Op == dems.ListBookings:
 		result.Seats, result.Next = pageOf(m.guests(e, after), after, command.Limit)
 	}
+	if command.Op == dems.ListBookings && m.showsSplits(e) {
+		return max(e.version, m.codes.version) // which is at least the index of the raise that has added split
+	}
 	return e.version
 }
 

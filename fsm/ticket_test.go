@@ -88,6 +88,48 @@ func TestGuestListHasALineASeat(t *testing.T) {
 	}
 }
 
+func TestGuestListSaysWhichPartiesAreSplit(t *testing.T) {
+	s := newHallTill(t)
+	s.raiseTo(cluster.Level5, 1)
+	s.ok(s.plan("TOR:main", dems.PlanRow{Places: "1-9"}), s.plan("TOR:aisle", dems.PlanRow{Places: "1-4 | 5-9"}))
+	s.ok(s.event("a", 9, dems.Details{Plan: "TOR:main"}))
+	order := func(name string, holdSeconds uint32, places ...string) dems.Command {
+		put := s.order(name, holdSeconds, fmt.Sprint("a*", len(places)))
+		(*put.Items)[0].Places = dems.NewPlaceList(places...)
+		return put
+	}
+	bob := s.seats(dems.BookEvent, "bob", "a*2")
+	bob.Places = dems.NewPlaceList("//4", "//5")
+	s.ok(order("ann/o", 0, "//1", "//3"), order("ann/p", 0, "//2"), bob, order("ann/q", 60, "//7", "//9"))
+
+	var last uint64
+	expect := func(want string) {
+		t.Helper()
+		var split []string
+		before := last
+		for _, held := range []bool{false, true} {
+			list := dems.Command{Op: dems.ListBookings, By: user(tillManager), Event: s.item("a").Event, Limit: 1, OnlyHeld: held}
+			for more := true; more; more = list.After != 0 {
+				page, version := s.query(dems.OK, list)
+				if page.Seats[0].Split {
+					split = append(split, page.Seats[0].Place)
+				}
+				if version <= before {
+					t.Errorf("the version is %d after %d", version, before)
+				}
+				list.After, last = page.Next, version
+			}
+		}
+		s.wantText(strings.Join(split, " "), want)
+	}
+
+	expect("")
+	s.raiseTo(cluster.Level6, 1)
+	expect("//1 //3 //7 //9")
+	s.ok(s.event("a", 9, dems.Details{Plan: "TOR:aisle"}))
+	expect("//1 //3 //4 //5 //7 //9")
+}
+
 func TestOnlyAManagerCancelsATicketThatIsCheckedIn(t *testing.T) {
 	for name, end := range map[string]func(till) dems.Command{
 		"ticket": func(s till) dems.Command { return s.ticket(dems.CancelTicket, "ann", 1) },

@@ -142,7 +142,16 @@ func addTicketsFlag(p *cli.Program, command *cobra.Command) {
 // ticketCells returns a ticket as cells of a table. It has a cell for the code only if there is one.
 func ticketCells(ticket *dems.TicketBody) string {
 	return fmt.Sprintf("ticket %d%s\t%s", ticket.Number, cli.Prefixed("\t", ticket.Code.String()),
-		cli.JoinParts(describeSeat(ticket), describeUse(ticket)))
+		describeListed(ticket))
+}
+
+// describeListed returns the seat and the use of a ticket in a list, and says whether its party is split.
+func describeListed(ticket *dems.TicketBody) string {
+	split := ""
+	if ticket.Split {
+		split = "not side by side"
+	}
+	return cli.JoinParts(describeSeat(ticket), split, describeUse(ticket))
 }
 
 // describeSeat returns the category, the place and the order of a ticket.
@@ -199,13 +208,13 @@ func writeGuests(p *cli.Program, page io.Writer, result *client.Result) {
 	for i, seat := range result.Bookings {
 		ticket := &dems.TicketBody{
 			Number: seat.Ticket, Category: seat.Category, Place: seat.Place, OrderID: seat.OrderID,
-			CheckedIn: seat.CheckedIn, Outside: seat.Outside,
+			CheckedIn: seat.CheckedIn, Outside: seat.Outside, Split: seat.Split,
 		}
 		fmt.Fprint(page, result.Unknown.Text(cli.Element("bookings", i)+"/customerID", seat.Customer))
 
 		switch {
 		case !seat.Expires.IsZero():
-			fmt.Fprintf(page, "\theld%s\t%s", cli.Until(seat.Expires), describeSeat(ticket))
+			fmt.Fprintf(page, "\theld%s\t%s", cli.Until(seat.Expires), describeListed(ticket))
 		case seat.Ticket != 0 && (isTicketed || p.AllTickets):
 			fmt.Fprint(page, "\t", ticketCells(ticket))
 		}

@@ -117,6 +117,7 @@ Reseated: ticket 1 of seminar/TORE100531 for TORC:ann, place 東/A/5, order a
 TORC:ann needs a new ticket: ticket 1 moves from 東/A/1 to 東/A/5
 TORC:bob needs a new ticket: ticket 3 moves from 東/A/5 to 東/A/1
 `)
+	h.says(cli.ExitDone, "event bookings seminar/TORE100531", "place 東/A/5, order a, not side by side")
 	h.says(cli.ExitDone, "changes", "order cart is released", "TORC:bob: ticket 3 moves from 東/A/5 to 東/A/1")
 	h.says(cli.ExitDone, "event remove seminar/TORE100531 --to seminar/TORM100531 --dry-run",
 		"TORC:ann would need a new ticket: ticket 2 moves from 東/A/2 to a seat without a number")

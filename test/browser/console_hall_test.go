@@ -396,6 +396,11 @@ func testPageReseats(t *testing.T, p *consoleProxy) {
 
 	w := p.open("TORM0001", desk)
 	w.clickOn(".entry")
+	w.find("order", "1")
+	w.shows("Stalls, row B, places 1, 3 (not together)")
+	w.click("Print the guest list")
+	w.shows("Stalls, row B, place 3 (not together)")
+	w.click("Back")
 	w.click("Places")
 	w.click("Stalls, row B, place 3, taken")
 	w.shows("The party: Stalls, row B, places 1, 3 (not together).")

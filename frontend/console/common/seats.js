@@ -62,7 +62,8 @@ export function merged(parties, keyFor) {
     const places = group.flatMap((party) => party.places ?? party.place ?? []);
     const former = group.flatMap(({formerPlaces = []}) => formerPlaces);
     const orNone = (/** @type {string[]} */ names) => names.length > 0 ? names : undefined;
-    return {...group[0], seats: seatsIn(group), places: orNone(places), formerPlaces: orNone(former)};
+    const split = group.some((party) => party.split) || undefined;
+    return {...group[0], seats: seatsIn(group), places: orNone(places), formerPlaces: orNone(former), split};
   });
 }
 

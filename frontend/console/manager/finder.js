@@ -2,7 +2,7 @@
 
 import {pageSize} from '../common/browse.js';
 import {customerIn, resembles} from '../common/customer.js';
-import {placeWords} from '../common/hall.js';
+import {seatingOf} from '../common/hall.js';
 import {isOwn} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
@@ -190,7 +190,7 @@ export function seatList(seats, kind) {
   const parties = merged(seats.slice(0, mostFound), ({customerID, category}) => `${customerID} ${category}`);
   const rows = parties.map((party) => {
     const state = [party.expires && 'held', party.position && 'waiting'];
-    const facts = [kind === 'ticket' && `ticket ${party.ticket}`, placeWords(party.places), partyOf(party), ...state];
+    const facts = [kind === 'ticket' && `ticket ${party.ticket}`, seatingOf(party), partyOf(party), ...state];
     return html`<li>${guestLine(party.customerID, facts)}</li>`;
   });
   return html`

@@ -3,7 +3,7 @@
 import {appointment, headingOf, moment} from '../common/captions.js';
 import {readGuests} from './doorlist.js';
 import {byName} from './entry.js';
-import {placeWords} from '../common/hall.js';
+import {seatingOf} from '../common/hall.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
@@ -57,7 +57,7 @@ export class GuestListPanel {
     const table = this.sheet.render(`guests-${this.former.shown.eventID}`, seats, {
       'Customer': ({customerID}) => customerID,
       'Ticket': ({ticket}) => ticket,
-      'Place': ({place, category}) => placeWords([place]) || category,
+      'Place': ({place, split, category}) => seatingOf({places: [place], split}) || category,
       'Order': ({orderID}) => orderID,
       'Checked in': ({checkedIn, outside}) => checkedIn ? `${moment(checkedIn)}${outside ? ', stepped out' : ''}` : '☐',
     });

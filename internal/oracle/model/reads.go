@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 func (s State) getEvent(c *dems.Command) (State, dems.Result) {
@@ -42,10 +43,27 @@ func (s State) guestList(c *dems.Command) (State, dems.Result) {
 	result := dems.Result{Event: e.view()}
 	for _, seat := range e.takenSeats() {
 		if isHeld := !seat.Expires.IsZero(); isHeld == c.OnlyHeld {
+			seat.Split = s.isSplitGuest(e, seat)
 			result.Seats = append(result.Seats, seat)
 		}
 	}
 	return s, result
+}
+
+// isSplitGuest reports whether a line of a guest list says that its party's places are not all neighbours.
+func (s State) isSplitGuest(e *event, guest dems.Seat) bool {
+	if guest.Place == "" || !s.has(feature.SplitParties) {
+		return false
+	}
+
+	var places []string
+	for _, other := range e.takenSeats() {
+		if other.Customer == guest.Customer && other.OrderID == guest.OrderID && other.Category == guest.Category &&
+			other.Expires.IsZero() == guest.Expires.IsZero() {
+			places = append(places, other.Place)
+		}
+	}
+	return e.plan.AreApart(places)
 }
 
 func (s State) list(c *dems.Command) (State, dems.Result) {
