@@ -101,6 +101,7 @@ func (l *Ledger) appendSeats(lines []dems.ExportLine, e *event) []dems.ExportLin
 		line.Event.Key, line.Customer = e.key, customer
 		line.Party = dems.Party{Seats: party.Count(), Category: party.Category, OrderID: party.OrderID}
 		line.Places, line.Apart = party.Places, party.Apart && line.Kind == dems.ExportWait
+		line.Split = e.hall.splits(party.Places)
 		line.Revision = l.orderRevisions[orderKey{customer, party.OrderID}]
 		lines = append(lines, line)
 	}
@@ -126,8 +127,16 @@ func (l *Ledger) appendSeats(lines []dems.ExportLine, e *event) []dems.ExportLin
 // Differences compares the ledger with an export, and describes each line that only one of them has.
 // The order of each event's bookings counts.
 func (l *Ledger) Differences(export []dems.ExportLine) []string {
+	// Exports have split from level 6 on. No change tells the level, so the export has to show it.
+	lines := l.lines()
+	if !slices.ContainsFunc(export, func(line dems.ExportLine) bool { return line.Split || line.Event.CapacityFollows }) {
+		for i := range lines {
+			lines[i].Split = false
+		}
+	}
+
 	surplus := make(map[string]int)
-	l.tally(surplus, l.lines(), 1)
+	l.tally(surplus, lines, 1)
 	l.tally(surplus, l.comparable(export), -1)
 	maps.DeleteFunc(surplus, func(_ string, count int) bool { return count == 0 })
 
@@ -148,7 +157,6 @@ func (l *Ledger) comparable(export []dems.ExportLine) []dems.ExportLine {
 	export = slices.Clone(export)
 	for i := range export {
 		line := &export[i]
-		line.Split = false // it follows from the places and the level, and no change tells the level
 		if line.Customer != (dems.UserID{}) {
 			line.Seats = line.Count()
 		}

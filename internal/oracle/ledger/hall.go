@@ -170,6 +170,15 @@ func (l *Ledger) occupy(e *event, party dems.Party, takers int) {
 	}
 }
 
+// splits reports whether the named places are not all neighbours. The receiver may be nil.
+func (h *hall) splits(names dems.PlaceList) bool {
+	if h == nil || names.Len() < 2 {
+		return false
+	}
+	places, unknown := h.layout.ExpandAll(names.All())
+	return unknown == nil && !h.layout.SideBySide(places) // occupy objects to unknown places
+}
+
 // longestGap returns how many can sit together in a category.
 func (h *hall) longestGap(category string) int {
 	longest, isKnown := h.longest[category]

@@ -80,6 +80,27 @@ func TestBrokenPromisesOfLevel4(t *testing.T) {
 	}
 }
 
+func TestExportHasToSayWhichPartiesAreSplit(t *testing.T) {
+	for _, places := range []dems.PlaceList{dems.NewPlaceList("//1", "//2"), dems.NewPlaceList("//5", "//6")} {
+		changes := evening()[:annSeated+1]
+		changes[houseAdded].CapacityFollows = true // so it is level 6
+		changes[annSeated].Seats, changes[annSeated].Places = 2, places
+		l, err := follow(changes)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for _, saysSplit := range []bool{false, true} {
+			export := l.lines()
+			export[len(export)-1].Split = saysSplit
+			isRight := saysSplit == strings.Contains(string(places), "6")
+			if differences := l.Differences(export); (differences == nil) != isRight {
+				t.Errorf("%s with split %t: %q", places, saysSplit, differences)
+			}
+		}
+	}
+}
+
 func TestBrokenPromisesOfReseating(t *testing.T) {
 	exchange := func(alter func(*dems.Change)) error {
 		changes := evening()
