@@ -17,8 +17,11 @@ import {eventOf, keyOf} from './common/words.js';
 /** mostSeats is the cluster's limit for one order. */
 const mostSeats = 100;
 
+/** pollInterval is in milliseconds. With the reads of the event, it makes at most one request a second. */
+const pollInterval = 1250;
+
 /** expiryLag is for how many milliseconds a map may still show a hold that has expired. */
-const expiryLag = 3000;
+const expiryLag = pollInterval + 2000;
 
 const defaultWords = {
   ...hallWords,
@@ -239,7 +242,7 @@ class HallElement extends HTMLElement {
     this.#map.watch(signal);
     this.#watchForm(signal);
     this.#draw();
-    repeat(1000, signal, () => isShown(this.#root.firstElementChild) && this.#poll(reader));
+    repeat(pollInterval, signal, () => isShown(this.#root.firstElementChild) && this.#poll(reader));
   }
 
   /**
@@ -344,6 +347,7 @@ class HallElement extends HTMLElement {
   /** @param {Place} place */
   #press(place) {
     this.#wasCleared = false;
+    this.#reader?.hurry();
     this.#choice.toggle(place, this.#most);
     this.#draw();
     if (!this.#choice.wasTooMany) {

@@ -302,6 +302,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"element", testElement},
 		{"element with a stadium", testElementDrawsStadium},
 		{"element without sales", testElementSaysWhyNot},
+		{"element's polls", testElementPollsLittle},
 		{"element's cart", testElementKnowsItsCart},
 		{"element's problems", testElementProblems},
 		{"one city", testPageOneCity},

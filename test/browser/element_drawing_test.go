@@ -4,15 +4,22 @@ package browser
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/frontend/rest"
+	"dems/test/internal/harness"
 )
 
 // drawHall gives an event a square hall whose stage is at the bottom, so that place 1 is on the right.
@@ -38,6 +45,12 @@ func (p *consoleProxy) drawHall(event string, side int32) {
 	p.put(event, eventFields{"title": "Drawn", "date": "2033-05-15", "seatsPerCustomer": 6, "plan": "TOR:drawn"})
 }
 
+// openingWatch sets the variable opened to the milliseconds from asking for the page until its hall has been painted.
+const openingWatch = `requestAnimationFrame(function look() {
+  const isThere = window.hall?.shadowRoot?.querySelector('canvas');
+  requestAnimationFrame(isThere ? () => setTimeout(() => { window.opened = performance.now(); }) : look);
+})`
+
 // openDrawnHall shows the concert in the form of a shop.
 func (p *consoleProxy) openDrawnHall(side int32, width int64) *window {
 	p.raise()
@@ -45,15 +58,24 @@ func (p *consoleProxy) openDrawnHall(side int32, width int64) *window {
 	origin := p.serveShopPage(`<form><dems-hall id="hall" name="items" event="` + concert + `"></dems-hall></form>`)
 	p.admitStrangers(rest.Config{PublicEvents: true, Origins: []string{origin}})
 
-	w := openWindow(p.t, p.browser, origin, width, p.url)
+	w := blankWindow(p.t, p.browser, []string{origin, p.url})
+	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: openingWatch}
+	if _, err := chromedp.Call(w.page, page.AddScriptToEvaluateOnNewDocument, script); err != nil {
+		p.t.Fatal(err)
+	}
+	w.do(chromedp.EmulateViewport(width, 1000), chromedp.Navigate(origin))
 	w.hallSays("hall", "<i>Best")
 	return w
 }
 
 // testElementDrawsStadium picks one of 40,000 places with three taps, and goes on by keyboard.
-func testElementDrawsStadium(_ *testing.T, p *consoleProxy) {
+// It logs how long the hall takes to open in a browser with an empty cache.
+func testElementDrawsStadium(t *testing.T, p *consoleProxy) {
 	w := p.openDrawnHall(200, phone)
 	w.until(`hall.shadowRoot.querySelector('text').textContent === '<b>Stage'`)
+	w.until(`window.opened > 0`)
+	opened := time.Duration(evaluate[float64](w, `opened`) * float64(time.Millisecond))
+	harness.ExpectWithin(t, "opening 40,000 drawn places", opened, time.Second)
 
 	// The floor has a margin of 1.75 places, and the rows are 1.2 apart.
 	const aim = `(({x, y, width}) => ({X: x + 21.75 * width / 202.5, Y: y + 61.75 * width / 202.5}))
@@ -83,6 +105,43 @@ func testElementSaysWhyNot(_ *testing.T, p *consoleProxy) {
 		w.hallSays("hall", text)
 		w.until(`!hall.shadowRoot.querySelector('[data-do=place]:not([aria-disabled])')`)
 	}
+}
+
+// testElementPollsLittle makes no more traffic than a conditional request for the map each second.
+func testElementPollsLittle(t *testing.T, p *consoleProxy) {
+	w := p.openDrawnHall(4, desk)
+	var bodies atomic.Int32 // a page cannot see a 304 from another origin
+	guarded := p.record(httptest.NewRequest(http.MethodGet, "/", nil))
+	p.on("/", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		answer := httptest.NewRecorder()
+		if guarded(answer, r, frontEnd); answer.Code != http.StatusNotModified {
+			bodies.Add(1)
+		}
+		maps.Copy(w.Header(), answer.Header())
+		w.WriteHeader(answer.Code)
+		_, _ = answer.Body.WriteTo(w) // the browser may have gone
+	})
+
+	w.until(`window.asked = (part) => performance.getEntriesByType('resource').filter(({name}) => name.includes(part)), true`)
+	w.until(`window.rate = (all) => 1000 * (all.length - 1) / (all.at(-1).startTime - all[0].startTime), true`)
+	w.until(`asked('/events?').length === 2`)
+	if rate := evaluate[float64](w, `rate(asked('/places')) + rate(asked('/events?'))`); rate > 1.05 {
+		t.Errorf("the element makes %.2f requests a second", rate)
+	}
+	if count := bodies.Load(); count > 0 {
+		t.Errorf("%d polls of an unchanged event had a body", count)
+	}
+
+	// The event becomes much larger than the map, so its next read waits for a pick.
+	p.put(concert, eventFields{"description": strings.Repeat("Long. ", 300) + "End.", "capacity": 1})
+	w.until(`asked('/events?').length === 3 && (window.polls = asked('/places').length) > 0`)
+	w.until(`asked('/places').length > polls + 5`)
+	if reads := evaluate[int](w, `asked('/events?').length`); reads != 3 {
+		t.Errorf("the large event was read again: %d reads", reads)
+	}
+	w.clickAt(placeIn("hall", "Stalls, row 1, place 1"))
+	w.until(`asked('/events?').length === 4 && asked('/plans/').length === 1`)
+	w.hallSays("hall", "No more seats are on sale.")
 }
 
 // testElementKnowsItsCart tells the buyer's own hold from that of a rival.
