@@ -553,6 +553,25 @@ func (h *harness) sellAfterFailure(bug *hang, seats int) {
 	h.must(os.WriteFile(path, older, 0o600))
 }
 
+// demsd dev waits for such a node, however long it takes to notice the hang.
+func TestNodeThatHangsInItsReplayIsCatchingUp(t *testing.T) {
+	var bug hang
+	simulateNodes(t, 1, bug.plant, func(h *harness) {
+		h.startAlone("n1")
+		h.write(1)
+		h.provoke("failures.json", &bug, 1)
+
+		bug.key.Store(new("hang-1"))
+		h.startAlone("n1")
+		h.handler = rest.NewHandler(h.RestartCore("fe1"), rest.Config{})
+		time.Sleep(8 * time.Second)
+		if states := h.states(); states != "down catching_up" {
+			h.t.Error(states)
+		}
+		h.awaitBug()
+	})
+}
+
 func TestKillsBetweenTwoHangsDoNotEndTheTrial(t *testing.T) {
 	var bug hang
 	simulateNodes(t, 1, bug.plant, func(h *harness) {
