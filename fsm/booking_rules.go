@@ -188,6 +188,7 @@ func (m *Machine) operateCancelEvent(command *dems.Command, result *dems.Result)
 	if e.house != nil {
 		all := lot{event: e, tickets: c.ticketsOf(e)}
 		result.Party.Places = all.placeNames()
+		result.Party.Split = m.showsSplits(e) && slices.ContainsFunc(lots, func(l lot) bool { return l.isSplit() })
 	}
 	m.cancel(lots)
 	return dems.OK

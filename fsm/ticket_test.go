@@ -88,7 +88,7 @@ func TestGuestListHasALineASeat(t *testing.T) {
 	}
 }
 
-func TestGuestListSaysWhichPartiesAreSplit(t *testing.T) {
+func TestGuestListAndCancellationSayWhichPartiesAreSplit(t *testing.T) {
 	s := newHallTill(t)
 	s.raiseTo(cluster.Level5, 1)
 	s.ok(s.plan("TOR:main", dems.PlanRow{Places: "1-9"}), s.plan("TOR:aisle", dems.PlanRow{Places: "1-4 | 5-9"}))
@@ -128,6 +128,10 @@ func TestGuestListSaysWhichPartiesAreSplit(t *testing.T) {
 	expect("//1 //3 //7 //9")
 	s.ok(s.event("a", 9, dems.Details{Plan: "TOR:aisle"}))
 	expect("//1 //3 //4 //5 //7 //9")
+
+	if cancelled := s.ok(s.seats(dems.CancelEvent, "bob", "a")); !cancelled.Party.Split {
+		t.Errorf("the cancellation shows %+v", cancelled.Party)
+	}
 }
 
 func TestOnlyAManagerCancelsATicketThatIsCheckedIn(t *testing.T) {

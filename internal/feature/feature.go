@@ -46,7 +46,7 @@ const (
 	Drawings
 	// StatedCapacity means that an event knows whether its capacity was sent, or follows its plan and its categories.
 	StatedCapacity
-	// SplitParties means that schedules, bookings, guest lists, exports and a change of places say whether a party is split.
+	// SplitParties means that every answer with the places of a party says whether it is split.
 	SplitParties
 	// SecondTry means that a removal which ends a cart tries the guests whom it has cancelled once more.
 	SecondTry

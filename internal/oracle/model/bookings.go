@@ -38,6 +38,7 @@ func (s State) cancel(c *dems.Command) (State, dems.Result) {
 	}
 
 	result := dems.Result{Outcome: dems.Cancelled, Booking: e.key, Customer: c.Customer, Party: commonParty(tickets)}
+	result.Party.Split = slices.ContainsFunc(tickets, func(t ticket) bool { return s.isInSplitParty(e, t) })
 	return s.unbook(e.key, ofCustomer(c.Customer)).tidy(tickets...).settle(e.key), result
 }
 
