@@ -48,52 +48,52 @@ type Change struct {
 	Exchanged *Ticket
 }
 
-// changeMember is a member of a change in JSON. The type of its field decides how it is written and read.
-type changeMember struct {
-	name    string
-	field   any
-	isShown bool
-}
-
-// members returns what a change shows beside its command, in the order of its JSON. Front ends write a change by this
-// table, and the client reads it so.
-func (c *Change) members() [22]changeMember {
-	isRemoval, isTakeover := c.Op == RemoveEvent, c.Op == PutOrder && len(c.Orders) > 1
-	return [...]changeMember{
-		{"split", &c.Split, c.Split},
-		{"capacityFollows", &c.CapacityFollows, c.CapacityFollows},
-		{"outcome", &c.Outcome, c.Outcome != NoOutcome},
-		{"revision", &c.Revision, c.Revision != 0},
-		{"position", &c.Position, c.Position != 0},
-		{"expires", &c.Expires, !c.Expires.IsZero()},
-		{"checkedIn", &c.CheckedIn, !c.CheckedIn.IsZero()},
-		{"place", (*ticketPlace)(&c.Command), c.isOnTicket()},
-		{"formerPlaces", &c.FormerPlaces, c.FormerPlaces != ""},
-		{"again", &c.Again, c.Again},
-		{"count", &c.Inside, c.All},
-		{"replaced", &c.Replaced, c.Replaced != nil},
-		{"exchanged", &c.Exchanged, c.Exchanged != nil},
-		{"order", &c.Orders, len(c.Orders) == 1 || isTakeover}, // the first one
-		{"orders", &c.Orders, len(c.Orders) > 1},
-		{"dropped", &c.Dropped, len(c.Dropped) > 0},
-		{"before", &c.Before, c.Before != nil},
-		{"holders", &c.Holders, c.Before != nil},
-		{"title", &c.Title, isRemoval},
-		{"date", &c.Date, isRemoval},
-		{"affected", &c.Affected, isRemoval},
-		{"effects", &c.Effects, len(c.Effects) > 0},
+// members lists what a change shows beside its command, in the order of its JSON. Front ends write a change by this
+// list, and the client reads it so. The type of a field decides how.
+//
+// It appends the members to dst. With isWanted, it returns the field of that member instead. A function that got the
+// fields would move every change to the heap.
+func (c *Change) members(dst []byte, spill func([]byte) []byte, isWanted func(name string) bool) (_ []byte, wanted any) {
+	member := func(name string, field any, isShown bool) {
+		switch {
+		case isWanted == nil && isShown:
+			dst = c.appendMember(dst, name, field, spill)
+		case isWanted != nil && isWanted(name):
+			wanted = field
+		}
 	}
+	isRemoval, isTakeover := c.Op == RemoveEvent, c.Op == PutOrder && len(c.Orders) > 1
+
+	member("split", &c.Split, c.Split)
+	member("capacityFollows", &c.CapacityFollows, c.CapacityFollows)
+	member("outcome", &c.Outcome, c.Outcome != NoOutcome)
+	member("revision", &c.Revision, c.Revision != 0)
+	member("position", &c.Position, c.Position != 0)
+	member("expires", &c.Expires, !c.Expires.IsZero())
+	member("checkedIn", &c.CheckedIn, !c.CheckedIn.IsZero())
+	member("place", (*ticketPlace)(&c.Command), c.isOnTicket())
+	member("formerPlaces", &c.FormerPlaces, c.FormerPlaces != "")
+	member("again", &c.Again, c.Again)
+	member("count", &c.Inside, c.All)
+	member("replaced", &c.Replaced, c.Replaced != nil)
+	member("exchanged", &c.Exchanged, c.Exchanged != nil)
+	member("order", &c.Orders, len(c.Orders) == 1 || isTakeover) // the first one
+	member("orders", &c.Orders, len(c.Orders) > 1)
+	member("dropped", &c.Dropped, len(c.Dropped) > 0)
+	member("before", &c.Before, c.Before != nil)
+	member("holders", &c.Holders, c.Before != nil)
+	member("title", &c.Title, isRemoval)
+	member("date", &c.Date, isRemoval)
+	member("affected", &c.Affected, isRemoval)
+	member("effects", &c.Effects, len(c.Effects) > 0)
+	return dst, wanted
 }
 
 // Member returns a pointer to the field that holds a member of the change's JSON, or nil if there is no such member.
 // Command.Field has the parameters.
 func (c *Change) Member(name string) any {
-	for _, member := range c.members() {
-		if member.name == name {
-			return member.field
-		}
-	}
-	return nil
+	_, field := c.members(nil, nil, func(member string) bool { return member == name })
+	return field
 }
 
 // ticketPlace is the place of a command's ticket, which the command may also have as a parameter.

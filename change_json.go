@@ -21,18 +21,12 @@ func (c *Change) AppendJSON(dst []byte, spill func([]byte) []byte) []byte {
 	}
 	dst = appendTextMember(dst, "key", c.Key)
 
-	dst = c.AppendMembers(dst, c.parameters())
-	members := c.members()
-	for i := range members {
-		if members[i].isShown {
-			dst = c.appendMember(dst, members[i], spill)
-		}
-	}
+	dst, _ = c.members(c.AppendMembers(dst, c.parameters()), spill, nil)
 	return append(dst, '}')
 }
 
-func (c *Change) appendMember(dst []byte, member changeMember, spill func([]byte) []byte) []byte {
-	switch name := member.name; field := member.field.(type) {
+func (c *Change) appendMember(dst []byte, name string, field any, spill func([]byte) []byte) []byte {
+	switch field := field.(type) {
 	case *bool:
 		return strconv.AppendBool(appendMemberName(dst, name), *field)
 	case *uint32:
@@ -73,7 +67,7 @@ func (c *Change) appendMember(dst []byte, member changeMember, spill func([]byte
 	case *[]SeatEffect:
 		return appendList(appendMemberName(dst, name), *field, (*SeatEffect).appendJSON, spill)
 	}
-	panic("dems: Change.appendMember lacks the type of " + member.name)
+	panic("dems: Change.appendMember lacks the type of " + name)
 }
 
 // parameters returns those that the change shows.
