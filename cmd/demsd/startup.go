@@ -49,11 +49,13 @@ type startup struct {
 	left    map[cluster.NodeID]bool // removed since the start
 	fails   map[string]failure      // why nodes do not start, by name
 	advised map[string]string       // the last advice for each of them
+	failed  map[string]time.Time    // when each of them has last failed
 }
 
 func newStartup(d *dev, l *layout, frontEnds []string) *startup {
 	s := &startup{
 		dev: d, layout: l, left: map[cluster.NodeID]bool{}, fails: map[string]failure{}, advised: map[string]string{},
+		failed: map[string]time.Time{},
 	}
 	for _, address := range frontEnds {
 		s.urls = append(s.urls, "http://"+address)
@@ -85,7 +87,7 @@ func (s *startup) nodeFailed(f failure) error {
 		delete(s.advised, f.process)
 		return nil
 	}
-	s.fails[f.process] = f
+	s.fails[f.process], s.failed[f.process] = f, time.Now()
 	nodes := len(s.layout.addresses)
 	if !s.ready && len(s.fails) > nodes-quorum.Majority(nodes) {
 		return s.noMajorityLocked("no majority of the nodes starts")
@@ -328,7 +330,8 @@ func (f failure) cause() string {
 	return strings.TrimSuffix(cause, ": "+storage.ErrReplace.Error())
 }
 
-// hasMajorityLocked reports whether the present members that have not failed are a majority.
+// hasMajorityLocked reports whether the present members that do not keep failing are a majority. A node that has stayed
+// up since its restart is repaired.
 func (s *startup) hasMajorityLocked() bool {
 	topology := s.dev.storedTopology()
 	members := topology.Nodes(cluster.Joined, cluster.Leaving)
@@ -336,7 +339,7 @@ func (s *startup) hasMajorityLocked() bool {
 
 	running := slices.DeleteFunc(members, func(id cluster.NodeID) bool {
 		_, hasFailed := s.fails[string(id)]
-		return hasFailed
+		return hasFailed && time.Since(s.failed[string(id)]) < maxRestartPause+minUptimeAfterFailure
 	})
 	return len(running) >= needed
 }

@@ -142,6 +142,26 @@ func TestAdviceWithoutAMajority(t *testing.T) {
 	}
 }
 
+func TestAdviceCountsARepairedNode(t *testing.T) {
+	d, stderr := newTestDev(t), &bytes.Buffer{}
+	d.nodes, d.stderr = 3, stderr
+	s := newStartup(d, arrange(t, d), []string{defaultListen})
+	s.ready = true
+
+	synctest.Test(t, func(t *testing.T) {
+		for i := range 2 {
+			stderr.Reset()
+			if err := s.nodeFailed(failure{d.nodeID(i), "raft.db is corrupt", statusDamaged, chances}); err != nil {
+				t.Fatal(err)
+			}
+			if !strings.Contains(stderr.String(), "cluster replace "+d.nodeID(i)) {
+				t.Errorf("failure %d, while two nodes serve:\n%s", i+1, stderr)
+			}
+			time.Sleep(time.Minute)
+		}
+	})
+}
+
 // TestReplayDoesNotTimeOut shows that dev waits for a node that needs long to notice a hang, but not for a leader.
 func TestReplayDoesNotTimeOut(t *testing.T) {
 	const replay = 10 * readyTimeout
