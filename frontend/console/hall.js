@@ -347,7 +347,6 @@ class HallElement extends HTMLElement {
   /** @param {Place} place */
   #press(place) {
     this.#wasCleared = false;
-    this.#reader?.hurry();
     this.#choice.toggle(place, this.#most);
     this.#draw();
     if (!this.#choice.wasTooMany) {

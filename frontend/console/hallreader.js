@@ -15,11 +15,8 @@ import {deadline, either} from './common/time.js';
  * @property {Record<string, {available: number}>} [byCategory]
  */
 
-/** salesAge is the least time between two reads of the event, in milliseconds. */
+/** salesAge is after how many milliseconds the event is read again. */
 const salesAge = 5000;
-
-/** headerBytes is about what a request and its answer take beside the body. */
-const headerBytes = 500;
 
 /** patience is for how many milliseconds an answer may fail to begin. Then the next poll asks again. */
 const patience = 5000;
@@ -45,9 +42,6 @@ export class HallReader {
   sales = {};
   clock = new Clock();
   #salesAt = -Infinity;
-  #salesText = '';
-  /** salesCost is how many polls of the map the last read of the event was worth, and at least 1. */
-  #salesCost = 1;
   #plan = '';
 
   /**
@@ -69,11 +63,6 @@ export class HallReader {
     }
   }
 
-  /** hurry makes the event due after salesAge, whatever it costs. */
-  hurry() {
-    this.#salesCost = 1;
-  }
-
   /** @returns {Promise<Problem | undefined>} */
   async #read() {
     if (!/^\w[\w.-]*\/\w[\w.:-]*$/.test(this.event)) {
@@ -86,7 +75,7 @@ export class HallReader {
     }
 
     const {plan, state} = await places.json();
-    const sales = this.#readSales(bytesOf(state, this.letters)).catch(() => ({}));
+    const sales = this.#readSales().catch(() => ({}));
     if (plan !== this.#plan || state.length !== this.hall?.places.length) {
       const answer = await this.#ask(`v1/plans/${plan}`);
       if (!answer.ok) {
@@ -100,13 +89,9 @@ export class HallReader {
     return undefined;
   }
 
-  /**
-   * readSales reads the event if it is due. An event that is larger than the map is read that much less often.
-   * @param {number} mapBytes of the last poll
-   * @returns {Promise<Sales>}
-   */
-  async #readSales(mapBytes) {
-    if (performance.now() - this.#salesAt < salesAge * this.#salesCost) {
+  /** @returns {Promise<Sales>} */
+  async #readSales() {
+    if (performance.now() - this.#salesAt < salesAge) {
       return this.sales;
     }
 
@@ -114,10 +99,7 @@ export class HallReader {
     const [eventType, eventID] = this.event.split('/');
     const answer = await this.#ask(`v1/events?eventType=${eventType}&eventID=${eventID}`);
     this.clock.learn(answer.headers.get('Date'), this.#salesAt);
-    const text = await answer.text();
-    this.#salesCost = Math.max(1, bytesOf(text, this.#salesText || text) / mapBytes); // the first read is no poll
-    this.#salesText = text;
-    return JSON.parse(text).events?.[0] ?? {};
+    return (await answer.json()).events?.[0] ?? {};
   }
 
   /**
@@ -141,15 +123,6 @@ export class HallReader {
     const answer = this.connection.fetch(`${this.endpoint}/${path}`, {method, cache: 'no-cache', signal});
     return answer.finally(() => clearTimeout(alarm));
   }
-}
-
-/**
- * bytesOf estimates the traffic of a conditional request. The browser does not show whether the answer was a 304.
- * @param {string} body
- * @param {string} former the body of the answer before
- */
-function bytesOf(body, former) {
-  return headerBytes + (body === former ? 0 : body.length);
 }
 
 /**

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -131,17 +130,9 @@ func testElementPollsLittle(t *testing.T, p *consoleProxy) {
 	if count := bodies.Load(); count > 0 {
 		t.Errorf("%d polls of an unchanged event had a body", count)
 	}
-
-	// The event becomes much larger than the map, so its next read waits for a pick.
-	p.put(concert, eventFields{"description": strings.Repeat("Long. ", 300) + "End.", "capacity": 1})
-	w.until(`asked('/events?').length === 3 && (window.polls = asked('/places').length) > 0`)
-	w.until(`asked('/places').length > polls + 5`)
-	if reads := evaluate[int](w, `asked('/events?').length`); reads != 3 {
-		t.Errorf("the large event was read again: %d reads", reads)
+	if plans := evaluate[int](w, `asked('/plans/').length`); plans != 1 {
+		t.Errorf("the plan was fetched %d times", plans)
 	}
-	w.clickAt(placeIn("hall", "Stalls, row 1, place 1"))
-	w.until(`asked('/events?').length === 4 && asked('/plans/').length === 1`)
-	w.hallSays("hall", "No more seats are on sale.")
 }
 
 // testElementKnowsItsCart tells the buyer's own hold from that of a rival.
