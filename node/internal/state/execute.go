@@ -84,7 +84,7 @@ func (s *State) applyLocked(a *Applier, entry *raft.Log, mayVote bool) (applied 
 		return applied, cluster.ErrFailed
 	}
 	return applied, a.execution.Run(s.machine, func() error {
-		if s.pictures.follow(entry, s.machine) { // the next changes are copied anyway
+		if s.pictures.follow(entry, s.machine) { // the next changes of events are copied anyway
 			s.savepoint = s.machine.Savepoint()
 		}
 		s.meetLocked()
