@@ -25,12 +25,17 @@ REST clients keep working, with these exceptions:
 
 	if feature.Has(level, feature.Catalogue) {
 		caveats += `
-  - old Go clients and demsctl miss own IDs and types in lists and exports, and old relays stop at them`
+  - Go clients and demsctl before 0.3.0 miss own IDs and types in lists and exports, and their relays stop at them`
 	}
 	if feature.Has(level, feature.Seating) {
 		caveats += `
   - Go clients and demsctl of version 0.3.0 show no places, and get no export with a plan above 64 KiB
-  - tickets that a removal moves keep their numbers, so these need not follow the first one in a change`
+  - from level 4 on, tickets that a removal moves keep their numbers, so these need not follow the first one in a change`
+	}
+	if feature.Has(level, feature.StatedCapacity) {
+		caveats += `
+  - from level 6 on, a capacity from before the raise no longer follows the categories; event add --capacity auto lets it
+Check the plans that version 0.5.0 has read from pretix's editor: they may be mirrored.`
 	}
 	return caveats
 }
