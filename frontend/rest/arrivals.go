@@ -42,7 +42,7 @@ func newArrivals(config Config, inFlight func() float64) *arrivals {
 	}, func() float64 { return float64(turns.Waiting()) })
 	turnedAway := with.NewCounterVec(prometheus.CounterOpts{
 		Name: "dems_frontend_connections_turned_away_total",
-		Help: "Connections closed before their first request, by reason: limit, no_turn or too_slow.",
+		Help: "New connections that were turned away, by reason: limit, no_turn or too_slow.",
 	}, []string{"reason"})
 
 	warnings := &connlimit.Warnings{Logger: config.Logger}

@@ -128,7 +128,7 @@ func (c *connections) makeRoomLocked() bool {
 
 	conn, message := spare.Value.(net.Conn), "the limit on connections is reached: idle ones are closed for new ones"
 	if c.open[conn].mute != nil {
-		message += ", also before their first request"
+		message += ", so clients are turned away before their first request"
 		c.hooks.TurnedAway()
 	}
 	c.warnings.Log(warningPeriod, message, "limit", c.limits.Total)
