@@ -311,8 +311,12 @@ func (s *startup) adviseLocked(f failure) error {
 		return err
 	}
 
-	remedy := "The other nodes serve without it. " + s.remedy(f)
-	if !s.hasMajorityLocked() {
+	remedy := s.remedy(f)
+	switch {
+	case f.status == -1: // the other nodes may crash next, and no folder is to blame
+	case s.hasMajorityLocked():
+		remedy = "The other nodes serve without it. " + remedy
+	default:
 		remedy = s.withoutMajority() + "\n"
 	}
 	if s.advised[f.process] == remedy {
@@ -351,7 +355,7 @@ func (s *startup) withoutMajority() string {
 		filepath.Join(s.dev.dataDir, "*", "log"))
 }
 
-// remedy returns what to do about a node that does not start, while a majority serves.
+// remedy returns what to do about a node that does not start. Except after a crash, that needs a majority.
 func (s *startup) remedy(f failure) string {
 	folder := filepath.Join(s.dev.dataDir, f.process)
 	replace := fmt.Sprintf("  demsctl --endpoint %s cluster replace %s\n", s.urls[0], f.process)
