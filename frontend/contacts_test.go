@@ -1,21 +1,18 @@
 package frontend
 
 import (
+	"bytes"
 	"log/slog"
-	"regexp"
 	"sync/atomic"
 	"testing"
 	"time"
 )
 
-// hint advises --nodes, but not for servers of the package.
-var hint = regexp.MustCompile(`by hand[^.]*--nodes`)
-
-// hintCounter counts the lines of a log that have the hint.
+// hintCounter counts the lines of a log that name --nodes.
 type hintCounter struct{ atomic.Int64 }
 
 func (c *hintCounter) Write(line []byte) (int, error) {
-	c.Add(int64(len(hint.FindAll(line, -1))))
+	c.Add(int64(bytes.Count(line, []byte("--nodes"))))
 	return len(line), nil
 }
 
