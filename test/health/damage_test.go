@@ -35,10 +35,15 @@ var fileKinds = []string{
 	"raft.db", "node.json", "topology.json", "committed", "snapshots/*/state.bin", "snapshots/*/meta.json",
 	"history/*.zst", "history/city-logs.cursor", "logs/TOR.log", "failures.json", "rollback.json",
 	levelOneKind, "logs/TOR.reads.log", "crash.txt", "restoring.json", "restored.json", "removal.json",
+	raisedKind, rotatedKind, replacedKind,
 }
 
-// levelOneKind is a file that only a cluster of level 1 has in that place.
-const levelOneKind = "logs/TOR.index"
+const (
+	levelOneKind = "logs/TOR.index"         // only a cluster of level 1 has it in that place
+	raisedKind   = "history/level1/TOR.log" // only a cluster that began at level 1 has it
+	rotatedKind  = "logs/TOR.log.old"
+	replacedKind = "replaced/raft.db"
+)
 
 // harms return the damaged content of a file, or nil for none.
 var harms = []struct {
@@ -68,7 +73,7 @@ func TestDamagedFile(t *testing.T) {
 			// Three nodes take three times as long, so they get fewer seeds. But only they can replace a node.
 			isRare := seed%testscale.Of(len(fileKinds), 1) == 0 || seed < len(fileKinds)
 			kind := fileKinds[seed%len(fileKinds)]
-			needsPeers := kind == "removal.json"
+			needsPeers := kind == "removal.json" || kind == replacedKind
 			if nodes == 1 && needsPeers || nodes == 3 && !needsPeers && !isRare {
 				continue
 			}
@@ -78,8 +83,11 @@ func TestDamagedFile(t *testing.T) {
 				configure := func(config *node.Config) {
 					bug.plant(config)
 					passing.watch(config)
-					if kind == levelOneKind {
+					switch kind {
+					case levelOneKind, raisedKind:
 						config.Level = cluster.Level1
+					case rotatedKind:
+						config.CityLogBytes = node.MinCityLogBytes
 					}
 				}
 				simulateNodes(t, nodes, configure, func(h *harness) { h.damageAndCure(seed, &bug, &passing) })
@@ -92,6 +100,10 @@ func (h *harness) damageAndCure(seed int, bug *hang, passing *passingFiles) {
 	random := rand.New(rand.NewPCG(uint64(seed), 1))
 	kind, harm := fileKinds[seed%len(fileKinds)], harms[seed/len(fileKinds)%len(harms)]
 	h.startAlone(h.IDs()...)
+	if kind == raisedKind {
+		h.write(3)
+		h.change(cluster.Change{Kind: cluster.Raise})
+	}
 	if kind != levelOneKind {
 		h.shift = -cluster.SegmentSpan
 		h.write(1)
@@ -157,6 +169,10 @@ func (h *harness) provoke(kind string, bug *hang, version int) {
 	case "rollback.json":
 		note := fmt.Appendf(nil, `{"incarnation":1,"differs":%d,"committed":%d}`, version, h.Status("n1").Applied)
 		h.must(os.WriteFile(filepath.Join(h.Dir("n1"), kind), note, 0o600))
+
+	case replacedKind:
+		h.replace("n1")
+		h.awaitStates(allHealthy)
 
 	case "logs/TOR.reads.log":
 		by, _ := dems.ParseUserID("TORC0001")
