@@ -233,9 +233,10 @@ func (r *batchRun) on(e event) bool {
 }
 
 // proposeIfDue proposes the batch if the state asks for it. It reports false if all requests have
-// been abandoned, so that nothing is left to propose.
+// been abandoned, so that nothing is left to propose. After the stop it proposes nothing, because
+// that would leave the outcome of the requests unknown.
 func (r *batchRun) proposeIfDue(v *members.View) bool {
-	if v.Leader == nil {
+	if v.Leader == nil || r.ctx.Err() != nil {
 		return true
 	}
 	to := r.proposer.targets.Choose(v)

@@ -47,6 +47,8 @@ func TestBatchStates(t *testing.T) {
 				[...]runState{proposed, proposed, applied, backingOff}, 0},
 			"there is no leader": {func(r *batchRun) { r.proposeIfDue(&none) },
 				[...]runState{idle, proposed, applied, backingOff}, 0},
+			"the front end has stopped": {func(r *batchRun) { r.cancel(); r.proposeIfDue(&view) },
+				[...]runState{idle, proposed, applied, backingOff}, 0},
 			"the node answers":      {ends(nil), [...]runState{idle, applied, applied, backingOff}, 1},
 			"the connection breaks": {ends(errors.New("the node is gone")), [...]runState{idle, backingOff, applied, backingOff}, 1},
 			"the node refuses": {ends(&cluster.ReplicaError{Kind: cluster.NotLeader}),
@@ -63,7 +65,7 @@ func TestBatchStates(t *testing.T) {
 			for from, want := range test.next {
 				ctx, cancel := context.WithCancel(context.Background())
 				r := &batchRun{
-					session: newSession(p, 1, direct), proposer: p, ctx: ctx,
+					session: newSession(p, 1, direct), proposer: p, ctx: ctx, cancel: cancel,
 					batch: newBatch(1, 1, []*request{requestOf(getEvent(1))}),
 					state: runState(from), since: time.Now().Add(-2 * LeaderTimeout), timeout: LeaderTimeout,
 					timer: time.NewTimer(time.Hour),

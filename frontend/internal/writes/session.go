@@ -63,10 +63,6 @@ func (s *session) run(ctx context.Context) {
 	for number := uint64(1); ; number++ {
 		found := s.measure()
 		s.window.awaitRoom(open, found.depth())
-		if ctx.Err() != nil { // a batch can end with ctx, and make room, before open has ended
-			break
-		}
-
 		requests := s.collect(open)
 		if requests == nil {
 			break
