@@ -33,6 +33,8 @@ const (
 	// chances is how many failures in a row mean that a node does not start. Some failures are gone
 	// at the next start.
 	chances = 2
+	// crashAdvice is for nodes that have ended without an exit status.
+	crashAdvice = "If a node crashes, see docs/operating/bugs.md."
 )
 
 // startup is the start of a development cluster. It prints the ready line when every node is
@@ -47,15 +49,24 @@ type startup struct {
 	mu      sync.Mutex
 	ready   bool
 	left    map[cluster.NodeID]bool // removed since the start
-	fails   map[string]failure      // why nodes do not start, by name
+	fails   map[string]outage       // why nodes do not start, by name
 	advised map[string]string       // the last advice for each of them
-	failed  map[string]time.Time    // when each of them has last failed
+}
+
+// outage is the last failure of a node that does not start.
+type outage struct {
+	failure
+	at time.Time // when the node ended; zero if it runs, but is late
+}
+
+// isOver reports whether the node has stayed up since its restart.
+func (o outage) isOver() bool {
+	return !o.at.IsZero() && time.Since(o.at) >= maxRestartPause+minUptimeAfterFailure
 }
 
 func newStartup(d *dev, l *layout, frontEnds []string) *startup {
 	s := &startup{
-		dev: d, layout: l, left: map[cluster.NodeID]bool{}, fails: map[string]failure{}, advised: map[string]string{},
-		failed: map[string]time.Time{},
+		dev: d, layout: l, left: map[cluster.NodeID]bool{}, fails: map[string]outage{}, advised: map[string]string{},
 	}
 	for _, address := range frontEnds {
 		s.urls = append(s.urls, "http://"+address)
@@ -87,7 +98,7 @@ func (s *startup) nodeFailed(f failure) error {
 		delete(s.advised, f.process)
 		return nil
 	}
-	s.fails[f.process], s.failed[f.process] = f, time.Now()
+	s.fails[f.process] = outage{f, time.Now()}
 	nodes := len(s.layout.addresses)
 	if !s.ready && len(s.fails) > nodes-quorum.Majority(nodes) {
 		return s.noMajorityLocked("no majority of the nodes starts")
@@ -133,10 +144,19 @@ func (s *startup) noMajorityLocked(what string) error {
 	for _, name := range slices.Sorted(maps.Keys(s.fails)) {
 		fmt.Fprintf(text, "\n  %s: %s", name, s.fails[name].cause())
 	}
-	if slices.ContainsFunc(slices.Collect(maps.Values(s.fails)), func(f failure) bool { return f.status == statusBug }) {
-		return errors.New(text.String()) // the nodes have said what to do
+
+	statuses := map[int]bool{}
+	for _, o := range s.fails {
+		statuses[o.status] = true
 	}
-	return errors.New(text.String() + "\n" + s.withoutMajority())
+	switch {
+	case statuses[statusBug]: // the nodes have said what to do
+	case statuses[-1]:
+		fmt.Fprintf(text, "\nKeep every folder. The logs are in %s\n%s", filepath.Join(s.dev.dataDir, "*", "log"), crashAdvice)
+	default:
+		text.WriteString("\n" + s.withoutMajority())
+	}
+	return errors.New(text.String())
 }
 
 // announce waits until the cluster is ready. It returns an error if no majority is healthy in time.
@@ -274,12 +294,12 @@ func (s *startup) begin(status cluster.Status, late bool) (ready bool, err error
 		case !late:
 			return false, nil
 		default:
-			s.fails[name] = failure{process: name, said: fmt.Sprintf("%v after a majority was healthy, it is %s",
-				lateTimeout, cmp.Or(states[name], "unknown"))}
+			said := fmt.Sprintf("%v after a majority was healthy, it is %s", lateTimeout, cmp.Or(states[name], "unknown"))
+			s.fails[name] = outage{failure: failure{process: name, said: said}}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.fails)) {
-		if err := s.adviseLocked(s.fails[name]); err != nil {
+		if err := s.adviseLocked(s.fails[name].failure); err != nil {
 			return false, err
 		}
 	}
@@ -334,16 +354,15 @@ func (f failure) cause() string {
 	return strings.TrimSuffix(cause, ": "+storage.ErrReplace.Error())
 }
 
-// hasMajorityLocked reports whether the present members that do not keep failing are a majority. A node that has stayed
-// up since its restart is repaired.
+// hasMajorityLocked reports whether the present members that do not keep failing are a majority.
 func (s *startup) hasMajorityLocked() bool {
 	topology := s.dev.storedTopology()
 	members := topology.Nodes(cluster.Joined, cluster.Leaving)
 	needed := quorum.Majority(len(members))
 
 	running := slices.DeleteFunc(members, func(id cluster.NodeID) bool {
-		_, hasFailed := s.fails[string(id)]
-		return hasFailed && time.Since(s.failed[string(id)]) < maxRestartPause+minUptimeAfterFailure
+		last, hasFailed := s.fails[string(id)]
+		return hasFailed && !last.isOver()
 	})
 	return len(running) >= needed
 }
@@ -361,8 +380,7 @@ func (s *startup) remedy(f failure) string {
 	replace := fmt.Sprintf("  demsctl --endpoint %s cluster replace %s\n", s.urls[0], f.process)
 	switch f.status {
 	case -1:
-		return fmt.Sprintf("It is started again; its log is %s\nIf it crashes, see docs/operating/bugs.md.\n",
-			filepath.Join(folder, "log"))
+		return fmt.Sprintf("It is started again; its log is %s\n%s\n", filepath.Join(folder, "log"), crashAdvice)
 	case statusLostData:
 		return "To have it replaced, in another terminal:\n" + replace
 	case statusDamaged:

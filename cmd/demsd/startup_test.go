@@ -162,6 +162,41 @@ func TestAdviceCountsARepairedNode(t *testing.T) {
 	})
 }
 
+func TestAdviceDoesNotCountALateNode(t *testing.T) {
+	s, _, stderr := newTestStartup(t)
+	synctest.Test(t, func(t *testing.T) {
+		if ready, err := s.begin(states("healthy", "healthy", "down"), true); !ready || err != nil {
+			t.Fatalf("ready: %t, %v", ready, err)
+		}
+		time.Sleep(time.Hour)
+
+		stderr.Reset()
+		if err := s.nodeFailed(failure{"n2", "raft.db is corrupt", statusDamaged, chances}); err != nil {
+			t.Fatal(err)
+		}
+		if got := stderr.String(); !strings.Contains(got, "keep every folder") || strings.Contains(got, "mv ") {
+			t.Errorf("while only n1 serves:\n%s", got)
+		}
+	})
+}
+
+func TestAdviceAfterCrashesBlamesNoFolder(t *testing.T) {
+	for _, ready := range []bool{false, true} {
+		s, _, stderr := newTestStartup(t)
+		s.ready = ready
+		for _, name := range []string{"n1", "n2"} {
+			if err := s.nodeFailed(failure{name, "fatal error: stack overflow", -1, chances}); err != nil {
+				stderr.WriteString(err.Error())
+			}
+		}
+
+		got := stderr.String()
+		if !strings.Contains(got, "bugs.md") || regexp.MustCompile(`replace|restore|nodes serve`).MatchString(got) {
+			t.Errorf("ready is %t:\n%s", ready, got)
+		}
+	}
+}
+
 // TestReplayDoesNotTimeOut shows that dev waits for a node that needs long to notice a hang, but not for a leader.
 func TestReplayDoesNotTimeOut(t *testing.T) {
 	const replay = 10 * readyTimeout
