@@ -34,7 +34,7 @@ REST clients keep working, with these exceptions:
 	}
 	if feature.Has(level, feature.StatedCapacity) {
 		caveats += `
-  - from level 6 on, a capacity from before the raise no longer follows the categories; event add --capacity auto lets it
+  - from level 6 on, a capacity from before the raise no longer follows the categories; event add --capacity auto changes that
 Check the plans that version 0.5.0 has read from pretix's editor: they may be mirrored.`
 	}
 	return caveats
