@@ -104,6 +104,12 @@ func testElementSaysWhyNot(_ *testing.T, p *consoleProxy) {
 		w.hallSays("hall", text)
 		w.until(`!hall.shadowRoot.querySelector('[data-do=place]:not([aria-disabled])')`)
 	}
+
+	// The element learns by itself that one more seat is on sale.
+	p.put(concert, eventFields{"capacity": 2, "opens": nil, "closes": nil})
+	w.until(`!!hall.shadowRoot.querySelector('[data-do=place]:not([aria-disabled])')`)
+	w.clickAt(placeIn("hall", "Stalls, row 1, place 2"))
+	w.hallSays("hall", "No more seats are on sale.")
 }
 
 // testElementPollsLittle makes no more traffic than a conditional request for the map each second.
