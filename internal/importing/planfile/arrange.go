@@ -32,7 +32,7 @@ func (b *builder) arrange() {
 			b.partAtJumps()
 		}
 		if needsFront := len(b.rows) > 1 || b.options.front != ""; needsFront && b.hasPoints() {
-			b.face(nil)
+			b.face(signs{})
 		}
 	default:
 		b.followLines()

@@ -230,9 +230,12 @@ func (b *builder) firstSpelling(of meaning, name string) string {
 	return first
 }
 
+// categoryKey is the same for the spellings of one category.
+func categoryKey(text string) string { return strings.ToLower(norm.NFC.String(text)) }
+
 // categoryName returns a valid name for a category of the file. Different categories never get the same.
 func (b *builder) categoryName(text string) string {
-	lower := strings.ToLower(text)
+	lower := categoryKey(text)
 	if name, seen := b.categories[lower]; seen || text == "" {
 		return name
 	}

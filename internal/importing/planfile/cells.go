@@ -106,7 +106,7 @@ const typedDash = "\x00"
 var (
 	errSeries   = errors.New("this may mean every number or only some: list all places, or write 1-15 or 1-15 odd")
 	seriesStart = regexp.MustCompile(`(?:^|[,| ])(\w+)[, ]+(\w+)` + typedDash)
-	looseDots   = regexp.MustCompile(`(?i)(?:\.\.|…) ?(?:,|$)|,.*(?:\.\.|…)|\b(?:etc|usw)\b`)
+	looseDots   = regexp.MustCompile(`(?i)(?:\.\.|…) ?(?:,|$)|,.*(?:\.\.|…)|, ?[-–.][-–. ]*,|\b(?:etc|usw)\b`)
 )
 
 // isSeries reports whether a list leaves its reader to go on, as 1,3,5...15 does.

@@ -21,9 +21,9 @@ func frontFirst(rows []*hallRow, focus point) {
 	var depthOf func(*hallRow) int
 	depthOf = func(r *hallRow) int {
 		if depths[r] == 0 {
-			depths[r] = 1 // rows that cross are ahead of each other
+			depths[r] = 1 // rows that cross may be ahead of each other in a circle
 			slices.SortFunc(ahead[r], compareNames)
-			for _, other := range slices.Compact(ahead[r]) {
+			for _, other := range ahead[r] {
 				depths[r] = max(depths[r], depthOf(other)+1)
 			}
 		}
@@ -48,7 +48,8 @@ type crossing struct {
 	row      *hallRow
 }
 
-// rowsAhead returns for each row those that are next before it on some line of sight.
+// rowsAhead returns for each row those that are next before it on more lines of sight than behind it. From outside a
+// horseshoe, a few lines meet the tips of the outer rows first.
 func rowsAhead(rows []*hallRow, focus point) map[*hallRow][]*hallRow {
 	var all []crossing
 	room := 4 * rays
@@ -58,10 +59,18 @@ func rowsAhead(rows []*hallRow, focus point) map[*hallRow][]*hallRow {
 	}
 	slices.SortStableFunc(all, func(a, b crossing) int { return cmp.Or(a.ray-b.ray, cmp.Compare(a.distance, b.distance)) })
 
-	ahead := make(map[*hallRow][]*hallRow)
+	type pair struct{ near, far *hallRow }
+	lines := make(map[pair]int)
 	for i, c := range all[1:] {
-		if before := all[i]; before.ray == c.ray && before.row != c.row {
-			ahead[c.row] = append(ahead[c.row], before.row)
+		if before := all[i]; before.ray == c.ray {
+			lines[pair{before.row, c.row}]++
+		}
+	}
+
+	ahead := make(map[*hallRow][]*hallRow)
+	for p, count := range lines {
+		if count > lines[pair{p.far, p.near}] {
+			ahead[p.far] = append(ahead[p.far], p.near)
 		}
 	}
 	return ahead

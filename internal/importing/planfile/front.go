@@ -7,6 +7,8 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"strings"
+	"unicode"
 
 	"dems/internal/importing/sheet"
 )
@@ -24,12 +26,39 @@ var likeStage = regexp.MustCompile(`^(?:the|main)?(?:stage|screen|court|pitch|fi
 // alike is the cosine of the largest angle between directions that count as one.
 const alike = 0.75
 
+// signs are the positions of the texts that may show the front.
+type signs struct {
+	stages   map[string][]point // by section
+	mentions []point            // those, and texts such as "Stage area" or "Stage door"
+}
+
+func (s *signs) add(section, text string, at point) {
+	namesStage := func(text string) bool { return likeStage.MatchString(sheet.Fold(text)) }
+	isBreak := func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Mark) }
+
+	if namesStage(text) {
+		s.stages[section] = append(s.stages[section], at)
+	}
+	if namesStage(text) || slices.ContainsFunc(strings.FieldsFunc(text, isBreak), namesStage) {
+		s.mentions = append(s.mentions, at)
+	}
+}
+
+// allow reports whether no text mentions a stage behind a row whose guests look in a direction.
+func (s *signs) allow(rows []*hallRow, direction point) bool {
+	if s.mentions == nil {
+		return true
+	}
+	hindmost := slices.MinFunc(s.mentions, func(p, q point) int { return cmp.Compare(p.dot(direction), q.dot(direction)) })
+	return !slices.ContainsFunc(rows, func(r *hallRow) bool { return hindmost.minus(r.middle()).dot(direction) < -tiny })
+}
+
 // face orders the rows of each section from the front, and their seats from the guests' left. It reports false if it
-// has to ask where the front is. stages has the positions of those that are drawn, by section.
-func (b *builder) face(stages map[string][]point) bool {
-	foci, unclear := b.findFoci(stages)
+// has to ask where the front is.
+func (b *builder) face(drawn signs) bool {
+	foci, unclear := b.findFoci(drawn)
 	if unclear != nil && len(b.rows) > 1 {
-		b.askForFront(unclear)
+		b.askForFront(unclear, drawn)
 		return false
 	}
 	if unclear != nil {
@@ -55,18 +84,18 @@ func (b *builder) face(stages map[string][]point) bool {
 
 // findFoci takes the focus of each section from the flag, else from the stage, else from the names of rows. It also
 // returns a row of the first section that has none.
-func (b *builder) findFoci(stages map[string][]point) (foci map[string]point, unclear *hallRow) {
+func (b *builder) findFoci(drawn signs) (foci map[string]point, unclear *hallRow) {
 	sections, named := b.sections(), make(map[string]point)
 	var directions []point
 	for _, name := range slices.Sorted(maps.Keys(sections)) {
 		direction, found := frontByNames(sections[name])
 		mayBeMirrored := b.isTable() && direction.dot(fronts["top"]) < alike // its y may grow upwards
-		if found && !mayBeMirrored {
+		if found && !mayBeMirrored && drawn.allow(sections[name], direction) {
 			named[name], directions = direction, append(directions, direction)
 		}
 	}
 	common, isCommon := agree(directions)
-	all := slices.Concat(slices.Collect(maps.Values(stages))...)
+	all := slices.Concat(slices.Collect(maps.Values(drawn.stages))...)
 	middle := beyond(b.rows, point{})
 	flagged, shared := beyond(b.rows, fronts[b.options.front]), beyond(b.rows, common)
 
@@ -75,12 +104,13 @@ func (b *builder) findFoci(stages map[string][]point) (foci map[string]point, un
 		switch direction, isNamed := named[name]; {
 		case b.options.front != "":
 			foci[name] = flagged
-		case len(stages[name]) == 1:
-			foci[name] = stages[name][0]
+		case len(drawn.stages[name]) == 1:
+			foci[name] = drawn.stages[name][0]
 		case len(all) == 1:
 			foci[name] = all[0]
 		case isNamed:
 			foci[name] = beyond(rows, direction)
+			b.note("the positions show no single stage, so row 1 or A is the front; if it is not, give --%s", FlagFront)
 		case isCommon && lieAcross(rows, common) && beyond(rows, point{}).minus(middle).dot(common) <= 0:
 			foci[name] = shared // it stands behind the others
 		}
@@ -96,12 +126,16 @@ func (b *builder) findFoci(stages map[string][]point) (foci map[string]point, un
 
 func (b *builder) isTable() bool { return b.texts.Format != sheet.JSON }
 
-func (b *builder) askForFront(unclear *hallRow) {
+func (b *builder) askForFront(unclear *hallRow, drawn signs) {
 	fix := &sheet.Flag{Name: FlagFront, Value: "top", Why: "only an example: write where the guests look in the drawing"}
 	if !lieAcross(b.rows, fronts["top"]) {
 		fix.Value = "middle"
 	}
-	if named, found := frontByNames(b.sections()[unclear.section]); found {
+	rows := b.sections()[unclear.section]
+	if named, found := frontByNames(rows); found {
+		if !drawn.allow(rows, named) {
+			named = named.times(-1)
+		}
 		for side, direction := range fronts {
 			if named.dot(direction) >= alike && lieAcross(b.rows, direction) {
 				fix.Value = side
@@ -133,7 +167,7 @@ func frontByNames(rows []*hallRow) (point, bool) {
 		}
 
 		// From the nearest seat and back, so that rows of different lengths meet where both have seats.
-		ahead := before.nearest(r.seats[0].position.plus(r.seats[len(r.seats)-1].position).times(0.5))
+		ahead := before.nearest(r.middle())
 		step, along := ahead.minus(r.nearest(ahead)).unit(), r.chord()
 		if isBeside := math.Abs(step.dot(along)) > 0.95; !isBeside {
 			directions = append(directions, step.minus(along.times(step.dot(along))).unit())
@@ -175,6 +209,11 @@ func beyond(rows []*hallRow, direction point) point {
 // chord returns the direction from the first seat to the last.
 func (r *hallRow) chord() point {
 	return r.seats[len(r.seats)-1].position.minus(r.seats[0].position).unit()
+}
+
+// middle returns the position of the middle seat, or the point between the two.
+func (r *hallRow) middle() point {
+	return r.seats[(len(r.seats)-1)/2].position.plus(r.seats[len(r.seats)/2].position).times(0.5)
 }
 
 func (r *hallRow) nearest(to point) point {

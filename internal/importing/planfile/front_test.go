@@ -65,6 +65,68 @@ func TestHallIsTheSameInAnyDirection(outer *testing.T) {
 	})
 }
 
+// TestRowAlongThreeWalls has corners at which a whole side lies between two neighbours, from the left and from the top.
+func TestRowAlongThreeWalls(outer *testing.T) {
+	rapid.Check(outer, func(t *rapid.T) {
+		side, back := rapid.IntRange(2, 40).Draw(t, "side"), rapid.IntRange(2, 40).Draw(t, "back")
+		var along []point
+		for i := range side {
+			along = append(along, point{-17, -17 - 25*float64(side-1-i)})
+		}
+		for i := range back {
+			along = append(along, point{25 * float64(i), 0})
+		}
+		for i := range side {
+			along = append(along, point{25*float64(back-1) + 17, -17 - 25*float64(i)})
+		}
+
+		for quarters, front := range []string{"top", "right", "bottom", "left"} {
+			var seats []string
+			for i, at := range along {
+				seats = append(seats, fmt.Sprint(i+1, turned(at, quarters).X, turned(at, quarters).Y))
+			}
+			file := pretixOf(`"A"`, rapid.Permutation(seats).Draw(t, "seats")...)
+			expectHall(outer, file, fmt.Sprint("Pit/A/1-", len(along)), "front="+front)
+		}
+	})
+}
+
+func TestHorseshoeWithoutAStage(t *testing.T) {
+	const hall = "Pit/A/1-20; Pit/B/1-20; Pit/C/1-20"
+	for _, degrees := range []float64{120, 180, 190, 220, 300} {
+		for quarters, front := range []string{"top", "right", "bottom", "left"} {
+			var rows []string
+			for depth, name := range []string{`"A"`, `"B"`, `"C"`} {
+				var seats []string
+				for i := range 20 {
+					x, y := math.Sincos((float64(i)/19 - 0.5) * degrees * math.Pi / 180)
+					at := turned(point{x, y}.times(150+30*float64(depth)), quarters)
+					seats = append(seats, fmt.Sprint(i+1, at.X, at.Y))
+				}
+				rows = append(rows, rowOf(name, seats...))
+			}
+
+			expectHall(t, pitOf(rows...), hall)
+			expectHall(t, pitOf(rows...), hall, "front="+front)
+		}
+	}
+}
+
+func TestStageBehindRowOneIsAQuestion(t *testing.T) {
+	plain := pitOf(rowOf(`"1"`, "1 0 0", "2 25 0", "3 50 0"), rowOf(`"2"`, "1 0 30", "2 25 30", "3 50 30"))
+	textAt := func(y int, text string) string {
+		return fmt.Sprintf(`{"shape":"text","position":{"x":25,"y":%d},"text":{"text":%q}}`, y, text)
+	}
+
+	for _, text := range []string{"Stage area", "Bühne / Stage", "Bühne 8 x 4 m", "La scène", "▼ STAGE ▼"} {
+		expectHall(t, withAreas(plain, textAt(100, text)), "--front bottom; Pit/2/3-1; Pit/1/3-1")
+		expectHall(t, withAreas(plain, textAt(-100, text)), "Pit/1/1-3; Pit/2/1-3")
+	}
+	expectFrontAsked(t, withAreas(plain, textAt(100, "Stage")+","+textAt(130, "Screen")))
+	expectHall(t, withAreas(plain, textAt(100, "Stage door")+","+textAt(-100, "Stage")), "Pit/1/1-3; Pit/2/1-3")
+	expectWords(t, withAreas(plain, textAt(100, "Backstage")), "row 1 or A is the front")
+}
+
 func expectFrontAsked(t *testing.T, file string, flags ...string) {
 	t.Helper()
 	if advice, err := advised(file, flags...); err != nil || len(advice.Flags) != 1 || advice.Flags[0].Name != FlagFront {
@@ -100,6 +162,7 @@ func TestTableIsTheSameInAnyDirection(t *testing.T) {
 	expectHall(t, upwards, hall, measured, "column=y=ignore")
 	expectWords(t, "row,seat,x,y\nA,1,1,50\nA,2,2,\nA,3,3,50", "a number that grows downwards", measured)
 	expectHall(t, "row,seat,x,y\nA,1,2,A\nA,2,1,A\nB,1,1,B", "/A/2,1; /B/1", measured)
+	expectHall(t, "row,seats,x,y\nA,1-9,0,0\nA,10-18,9,1", "/A/1-18", measured)
 	expectWords(t, "row,seat\nA,1", "--front needs the x and y", "front=top")
 }
 
@@ -130,6 +193,12 @@ func TestDrawingOfPretix(t *testing.T) {
 	expectWords(t, crowded, "at most 1000 shapes")
 	expectHall(t, crowded, "--skip-invalid; Pit/A/1,2 front-b")
 	expectWords(t, withAreas(pretixOf(`"A"`, "1 0 0", "2 1e308 0", "3 -1e308 1e308"), stage), "out of range")
+
+	for _, number := range []string{`"y":100`, `"y":5`, `"width":40`} {
+		name, _, _ := strings.Cut(number, ":")
+		expectWords(t, withAreas(plain, strings.Replace(stage, number, name+":null", 1)), name+" has a value of the wrong kind")
+	}
+	expectHall(t, withAreas(plain, strings.Replace(stage, `"rotation":90`, `"rotation":null`, 1)), "Pit/A/2,1 front-b")
 }
 
 func TestTwoNumberingsAreAQuestion(t *testing.T) {
@@ -140,7 +209,10 @@ func TestTwoNumberingsAreAQuestion(t *testing.T) {
 }
 
 func TestSeriesIsNotTakenForARange(t *testing.T) {
-	for _, list := range []string{"1,3,5...15", "2 4 6 … 16", "1, 3, ..., 15", "15;13 to 1", "1,4,7..19", "A,C...K", "W1,W3...W9", "1,3,5 etc."} {
+	for _, list := range []string{
+		"1,3,5...15", "2 4 6 … 16", "1, 3, ..., 15", "15;13 to 1", "1,4,7..19", "A,C...K", "W1,W3...W9", "1,3,5 etc.",
+		"1,3,5,. . .,15", "1,3,5,-,15",
+	} {
 		expectWords(t, "row,seats\nA,1-4\nB,\""+list+`"`, errSeries.Error())
 	}
 	expectHall(t, "row,seats\nA,\"1,2,3...9\"\nB,\"1..4, 6..9\"", "/A/1-9; /B/1-4,6-9")

@@ -100,37 +100,49 @@ func lineUp(seats []seat) []seat {
 		return seats
 	}
 
-	// Each seat begins as a chain. The shortest links join the ends of different chains.
-	beside, otherEnd := make([][]int, len(seats)), make([]int, len(seats))
-	for i := range otherEnd {
-		otherEnd[i] = i
-	}
-	for _, l := range shortLinks(seats) {
-		a, b := int(l.a), int(l.b)
-		if farA, farB := otherEnd[a], otherEnd[b]; len(beside[a]) < 2 && len(beside[b]) < 2 && farA != b {
-			beside[a], beside[b] = append(beside[a], b), append(beside[b], a)
-			otherEnd[farA], otherEnd[farB] = farB, farA
-		}
+	beside, ends := chain(seats)
+	slices.SortFunc(ends, func(a, b int) int { return leftFirst(seats[a].position, seats[b].position) })
+	at := ends[0]
+	if near, far := seats[at].position, seats[ends[1]].position; near.isAboveOrBelow(far) && far.Y < near.Y {
+		at = ends[1]
 	}
 
 	lined, isLined := make([]seat, 0, len(seats)), make([]bool, len(seats))
-	for _, at := range indexesBy(seats, leftFirst) {
-		if len(beside[at]) == 2 {
-			continue
-		}
-		if near, far := seats[at].position, seats[otherEnd[at]].position; near.isAboveOrBelow(far) && far.Y < near.Y {
-			at = otherEnd[at]
-		}
-		for !isLined[at] {
-			lined, isLined[at] = append(lined, seats[at]), true
-			for _, next := range beside[at] {
-				if !isLined[next] {
-					at = next
-				}
+	for !isLined[at] {
+		lined, isLined[at] = append(lined, seats[at]), true
+		for _, next := range beside[at] {
+			if !isLined[next] {
+				at = next
 			}
 		}
 	}
 	return lined
+}
+
+// chain returns the neighbours of each seat, and the two seats that have only one.
+//
+// Each seat begins as a chain, and the shortest links join the ends of different chains. A round only halves the number
+// of chains: around a corner, shortLinks may see a neighbour only when the seats of a side are no ends any more.
+func chain(seats []seat) (beside [][]int, ends []int) {
+	beside, ends = make([][]int, len(seats)), make([]int, len(seats))
+	for i := range ends {
+		ends[i] = i
+	}
+	otherEnd := slices.Clone(ends)
+	isInside := func(at int) bool { return len(beside[at]) == 2 }
+
+	for chains := len(seats); chains > 1; ends = slices.DeleteFunc(ends, isInside) {
+		half := chains / 2
+		for _, l := range shortLinks(seats, ends) {
+			a, b := int(l.a), int(l.b)
+			if farA, farB := otherEnd[a], otherEnd[b]; chains > half && !isInside(a) && !isInside(b) && farA != b {
+				beside[a], beside[b] = append(beside[a], b), append(beside[b], a)
+				otherEnd[farA], otherEnd[farB] = farB, farA
+				chains--
+			}
+		}
+	}
+	return beside, ends
 }
 
 // link is a pair of seats, by their indexes.
@@ -139,18 +151,19 @@ type link struct {
 	length float64
 }
 
-// shortLinks returns the pairs that may be neighbours, the nearest first. Neighbours follow each other closely from the
-// left or from the top, so a few pairs for each seat are enough.
-func shortLinks(seats []seat) []link {
+// shortLinks returns the pairs of ends that may be neighbours, the nearest first. Most neighbours follow each other
+// closely from the left or from the top, so a few pairs for each end are enough.
+func shortLinks(seats []seat, ends []int) []link {
 	const (
 		reach  = 6
 		listed = 0.95 // favours the order of the file, so that a round table opens after its last seat
 	)
 
-	links := make([]link, 0, 2*reach*len(seats))
-	for _, sorted := range [][]int{indexesBy(seats, leftFirst), indexesBy(seats, topFirst)} {
-		for i, a := range sorted {
-			for _, b := range sorted[max(i-reach, 0):i] {
+	links := make([]link, 0, 2*reach*len(ends))
+	for _, order := range []func(p, q point) int{leftFirst, topFirst} {
+		slices.SortFunc(ends, func(a, b int) int { return cmp.Or(order(seats[a].position, seats[b].position), a-b) })
+		for i, a := range ends {
+			for _, b := range ends[max(i-reach, 0):i] {
 				length := seats[a].position.distanceTo(seats[b].position)
 				if a == b+1 || b == a+1 {
 					length *= listed
@@ -160,15 +173,9 @@ func shortLinks(seats []seat) []link {
 		}
 	}
 
-	slices.SortFunc(links, func(l, m link) int { return cmp.Or(cmp.Compare(l.length, m.length), int(l.a-m.a), int(l.b-m.b)) })
+	// The places of a range have one position, and keep the order of the file.
+	slices.SortFunc(links, func(l, m link) int {
+		return cmp.Or(cmp.Compare(l.length, m.length), cmp.Compare(l.b-l.a, m.b-m.a), cmp.Compare(l.a, m.a))
+	})
 	return links
-}
-
-func indexesBy(seats []seat, order func(p, q point) int) []int {
-	indexes := make([]int, len(seats))
-	for i := range indexes {
-		indexes[i] = i
-	}
-	slices.SortFunc(indexes, func(a, b int) int { return cmp.Or(order(seats[a].position, seats[b].position), a-b) })
-	return indexes
 }

@@ -26,7 +26,7 @@ type (
 	}
 	pretixZone struct {
 		Name     string       `json:"name"`
-		Position origin       `json:"position"`
+		Position point        `json:"position"`
 		Rows     []pretixRow  `json:"rows"`
 		Areas    []pretixArea `json:"areas"`
 	}
@@ -34,7 +34,7 @@ type (
 		Number   string       `json:"row_number"`
 		Label    string       `json:"row_label"`
 		Count    int          `json:"number_of_seats"`
-		Position origin       `json:"position"`
+		Position point        `json:"position"`
 		Seats    []pretixSeat `json:"seats"`
 	}
 	pretixSeat struct {
@@ -48,24 +48,6 @@ type (
 		line int // of the file
 	}
 )
-
-// origin is the position of a zone or a row.
-type origin struct{ point }
-
-// UnmarshalJSON refuses a coordinate of null, which would move seats as if it were 0.
-func (o *origin) UnmarshalJSON(text []byte) error {
-	read := struct {
-		X *float64 `json:"x"`
-		Y *float64 `json:"y"`
-	}{&o.X, &o.Y}
-	if string(text) == "null" {
-		return nil
-	}
-	if json.Unmarshal(text, &read) != nil || read.X == nil || read.Y == nil {
-		return errors.New("not two numbers")
-	}
-	return nil
-}
 
 // isPretix reports whether a document is an object with zones.
 func isPretix(text []byte) bool {
@@ -106,6 +88,7 @@ func (r *Reading) decodePretix() (plan pretixPlan, err error) {
 		json.UnmarshalFromFunc(func(*jsontext.Decoder, *pretixArea) error { return admitDrawn() }),
 		json.UnmarshalFromFunc(func(*jsontext.Decoder, *pretixCorner) error { return admitDrawn() }),
 		json.UnmarshalFromFunc(func(*jsontext.Decoder, *pretixCategory) error { return admitDrawn() }),
+		json.UnmarshalFromFunc(refuseNull),
 		json.UnmarshalFromFunc(func(decoder *jsontext.Decoder, t *pretixText) error {
 			if decoder.PeekKind() == '"' { // as the first version of the format has it
 				return json.UnmarshalDecode(decoder, &t.Text)
@@ -128,13 +111,21 @@ func (r *Reading) decodePretix() (plan pretixPlan, err error) {
 	return plan, nil
 }
 
+// refuseNull refuses null for a number. JavaScript writes it for one that is not finite, and it would be read as 0.
+func refuseNull(decoder *jsontext.Decoder, _ *float64) error {
+	if decoder.PeekKind() == 'n' {
+		return errors.New("not a number")
+	}
+	return errors.ErrUnsupported
+}
+
 // converter gathers the seats of a pretix plan in rows.
 type converter struct {
 	*builder
 	originals map[spelling]string // of the names of sections and rows
 	renamed   [meaningCount]int
-	areas     []pretixArea       // with their positions in the hall
-	stages    map[string][]point // by section
+	areas     []pretixArea // with their positions in the hall
+	signs     signs
 }
 
 // readPretix reads the JSON of pretix's seating editor.
@@ -148,7 +139,8 @@ func (r *Reading) readPretix() error {
 	}
 
 	c := &converter{
-		builder: newBuilder(&table{Reading: r, texts: r.texts}), originals: make(map[spelling]string), stages: make(map[string][]point),
+		builder: newBuilder(&table{Reading: r, texts: r.texts}), originals: make(map[spelling]string),
+		signs: signs{stages: make(map[string][]point)},
 	}
 	for _, zone := range plan.Zones {
 		if err := c.addZone(zone); err != nil {
@@ -165,7 +157,7 @@ func (r *Reading) readPretix() error {
 		}
 	}
 	measure(c.rows)
-	if !c.face(c.stages) {
+	if !c.face(c.signs) {
 		return nil
 	}
 	r.Plan.Name = strings.Join(strings.Fields(plan.Name), " ")
@@ -181,11 +173,9 @@ func (c *converter) addZone(zone pretixZone) error {
 	}
 
 	for _, area := range zone.Areas {
-		area.Position = area.Position.plus(zone.Position.point)
+		area.Position = area.Position.plus(zone.Position)
 		c.areas = append(c.areas, area)
-		if likeStage.MatchString(sheet.Fold(area.Text.Text)) {
-			c.stages[sectionName] = append(c.stages[sectionName], area.locate(area.Text.Position))
-		}
+		c.signs.add(sectionName, area.Text.Text, area.locate(area.Text.Position))
 	}
 
 	// Rows with one number are the fragments of one row, unless their labels tell them apart.
@@ -204,7 +194,7 @@ func (c *converter) addZone(zone pretixZone) error {
 		}
 		name, err := c.rename(row, r.Number)
 		if err == nil {
-			r.Position.point = r.Position.plus(zone.Position.point)
+			r.Position = r.Position.plus(zone.Position)
 			err = c.addRow(rowName{sectionName, name}, r, occupied)
 		}
 		if err != nil {

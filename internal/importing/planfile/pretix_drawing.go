@@ -23,11 +23,11 @@ type (
 		Color string `json:"color"`
 	}
 	pretixArea struct {
-		Shape     string  `json:"shape"`
-		Color     string  `json:"color"`
-		Border    string  `json:"border_color"`
-		Position  point   `json:"position"`
-		Rotation  float64 `json:"rotation"`
+		Shape     string `json:"shape"`
+		Color     string `json:"color"`
+		Border    string `json:"border_color"`
+		Position  point  `json:"position"`
+		Rotation  option `json:"rotation"`
 		Rectangle struct {
 			Width  float64 `json:"width"`
 			Height float64 `json:"height"`
@@ -43,18 +43,19 @@ type (
 		} `json:"polygon"`
 		Text pretixText `json:"text"`
 	}
+	option       float64 // may be null, which is the default
 	pretixCorner point
 	pretixText   struct {
-		Text     string  `json:"text"`
-		Color    string  `json:"color"`
-		Size     float64 `json:"size"`
-		Position point   `json:"position"`
+		Text     string `json:"text"`
+		Color    string `json:"color"`
+		Size     option `json:"size"`
+		Position point  `json:"position"`
 	}
 )
 
 // locate returns where a point of the area lies in the hall.
 func (a *pretixArea) locate(p point) point {
-	sin, cos := math.Sincos(a.Rotation * math.Pi / 180)
+	sin, cos := math.Sincos(float64(a.Rotation) * math.Pi / 180)
 	return a.Position.plus(point{p.X*cos - p.Y*sin, p.X*sin + p.Y*cos})
 }
 
@@ -88,7 +89,7 @@ func (s scale) point(p point) dems.Point { return dems.Point{s.length(p.X), s.le
 func (a *pretixArea) shapes(s scale) (shapes []dems.Shape) {
 	const usualLetters = 16
 
-	rotation := int32(math.Round(math.Mod(a.Rotation, 360)))
+	rotation := int32(math.Round(math.Mod(float64(a.Rotation), 360)))
 	outline := dems.Shape{Kind: a.Shape, At: s.point(a.Position), Rotation: rotation, Color: hexColor(a.Color), Border: hexColor(a.Border)}
 	var size point
 	switch a.Shape {
@@ -114,7 +115,7 @@ func (a *pretixArea) shapes(s scale) (shapes []dems.Shape) {
 	if text := shownText(a.Text.Text); text != "" {
 		shapes = append(shapes, dems.Shape{
 			Kind: "text", At: s.point(a.locate(a.Text.Position)), Rotation: rotation, Text: text, Color: hexColor(a.Text.Color),
-			Height: cmp.Or(s.length(math.Abs(a.Text.Size)), usualLetters),
+			Height: cmp.Or(s.length(math.Abs(float64(a.Text.Size))), usualLetters),
 		})
 	}
 	return shapes
@@ -150,7 +151,7 @@ func (c *converter) draw(categories []pretixCategory) {
 	}
 
 	for _, category := range categories {
-		name, isUsed := c.categories[strings.ToLower(strings.TrimSpace(category.Name))]
+		name, isUsed := c.categories[categoryKey(strings.TrimSpace(category.Name))]
 		style := dems.CategoryStyle{Label: shownText(category.Name), Color: hexColor(category.Color)}
 		if isUsed && likeUUID.MatchString(name) {
 			style.Label = ""

@@ -46,6 +46,7 @@ func TestPretixPlans(t *testing.T) {
 	for _, e := range [][2]string{
 		{renamed, "Pit/1 2/1.2,A-1 front-stalls"},
 		{pretixOf(`"1"`, "1-9 0 0", "1-10 25 0", "1-11 50 0"), "Pit/1/1.9-1.11"},
+		{pretixOf(`"A"`, "1 0 0 Süß", "2 25 0 Su\u0308ß"), "Pit/A/1,2 suss"},
 		{pretixOf(`"T"`, circleOf(8)...), "Pit/T/1-8"},
 		{pretixOf(`"T"`, "1 0 0", "2 60 0", "3 0 25", "4 60 25", "5 0 50", "6 60 50"), "Pit/T/5,3,1 | 2,4,6"},
 		{pitOf(rowOf(`"10"`, "1 0 0", "2 90 0"), rowOf(`"9"`, "1 0 30", "2 25 30", "3 50 30"), rowOf(`"8"`)), "Pit/9/3-1; Pit/10/2 | 1"},
@@ -67,7 +68,7 @@ func TestPretixPlans(t *testing.T) {
 		{pitOf(rowOf(`"A/B"`, "1 0 0"), rowOf(`"A,B"`, "2 0 30")), "would both be called"},
 		{pitOf(`{"seats":[` + strings.Repeat("null,", dems.MaxPlaces+1)), "a plan has at most 100000"},
 		{pretixOf(`"A"`, "1 null 0"), "or its position"},
-		{pretixOf(`"A","position":{"x":null,"y":0}`, "1 0 0"), `"position" has a value of the wrong kind`},
+		{pretixOf(`"A","position":{"x":null,"y":0}`, "1 0 0"), `"x" has a value of the wrong kind`},
 		{pitOf(rowOf(`"A"`, "1 0 0"), rowOf(`"a."`, "2 25 0")), `"A" and "a." are two rows`},
 		{pitOf(), "no rows with seats"},
 	} {
