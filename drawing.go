@@ -197,7 +197,8 @@ func screenDrawing(text string) error {
 }
 
 func wrongValueAt(path jsontext.Pointer) error {
-	return Errorf(MalformedRequest, "The drawing has a wrong value at %.80q. A position is [x,y], and %s", path, wrongCoordinate)
+	return Errorf(MalformedRequest, "The drawing has a wrong value at %.80q. Texts and colours are strings, a position is [x,y], and %s",
+		path, wrongCoordinate)
 }
 
 // appendJSON appends nothing for nil, and null for an empty drawing.

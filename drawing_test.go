@@ -24,7 +24,7 @@ func TestMistakesOfADrawingAreNamed(t *testing.T) {
 		{ending(",[1e999,0]"), `"/positions/2/0"`},
 		{ending(`,["NaN",0]`), `"/positions/2/0"`},
 		{ending(",[0.5,0]"), "whole numbers"},
-		{ending(",[1]"), "A position is [x,y]"},
+		{ending(",[1]"), "a position is [x,y]"},
 		{ending(",[0,-1000001]"), "Position 3 of the drawing is out of range"},
 		{`{}`, "a position for each place"},
 		{`[]`, "a position for each place"},

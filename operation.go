@@ -254,8 +254,8 @@ func (c *Command) Advice(code Code) string {
 	case c.Op.description().advice[code] != "":
 		return c.Op.description().advice[code]
 	case code == InvalidCapacity && (c.CapacityFollows || c.keepsCapacity() && c.Patch.Changes(ParamCategories)):
-		return "A new event needs a capacity from 1 to 1000000. " +
-			"A capacity that follows needs a plan or categories with that many seats in all."
+		return "A new event needs a plan, a capacity from 1 to 1000000, or categories with a capacity of null (auto). " +
+			"A capacity that follows needs a plan or categories with 1 to 1000000 seats in all."
 	case code == InvalidCapacity && c.keepsCapacity():
 		return "The event does not exist yet, so it needs a capacity from 1 to 1000000."
 	case code == MalformedRequest && c.Op == AddEvent && c.Event.ID.IsOwn():
