@@ -48,7 +48,7 @@ func (d *drill) check(ctx context.Context) error {
 
 func (d *drill) checkSize() error {
 	if nodes := len(d.Target.Nodes()); nodes < 3 {
-		return fmt.Errorf("a drill needs a cluster of at least 3 nodes, and %s has %d", d.Target.Description(), nodes)
+		return fmt.Errorf("a drill needs a cluster of at least 3 nodes, and this one has %d (%s)", nodes, d.Target.Description())
 	}
 	return nil
 }
