@@ -39,7 +39,8 @@ type Stopped struct {
 	newest election.SnapshotName   // to begin with; zero if there is no snapshot
 	extent Extent
 
-	hasLog    bool // a restored folder gets raft.db at its first start
+	hasLog    bool             // a restored folder gets raft.db at its first start
+	backup    cluster.BackupID // from which the cluster was restored
 	committed lineage.Lineage
 	applied   applied
 	salvaged  *salvage // has the entries, if raft.db is damaged
@@ -75,6 +76,7 @@ func (s *Stopped) check(ctx context.Context) (err error) {
 	}
 
 	marker, _, _ := readMarker(s.dir) // readCities has reported damage
+	s.backup = marker.Backup
 	s.committed = rollback.ReadCommitted(s.dir, marker.Incarnation)
 	s.applied = lastApplied(s.dir, s.committed)
 	return s.examine(ctx)

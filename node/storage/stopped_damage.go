@@ -114,6 +114,10 @@ func (s *Stopped) salvage(finding error, mayContinue bool) (err error) {
 	if mayContinue {
 		reach = s.salvaged.reach(s.newest.Index, s.newest.Term)
 	}
+	if first := s.salvaged.entries[s.backup.Index+1]; reach == 0 && s.backup.Index > 0 && first != nil {
+		return fmt.Errorf("%w; the log continues the backup with the sequence %d: restore that into a spare folder, copy "+
+			"its %s/ into this one, and run recover again", finding, s.backup.Index, snapshotFolder)
+	}
 	if reach == 0 {
 		return fmt.Errorf("%w; neither a snapshot nor the first entry is left to begin with", finding)
 	}

@@ -500,6 +500,50 @@ func TestFileOfARestorationReturns(t *testing.T) {
 	}
 }
 
+// The operator books the lost operations again, so an intact entry must show its outcome, too.
+func TestLostOperationsShowTheirOutcomes(t *testing.T) {
+	simulateNodes(t, 1, nil, func(h *harness) {
+		h.startAlone("n1")
+		customers := h.sell(3)
+		time.Sleep(time.Second)
+		h.kill("n1")
+
+		path, data := h.newestFile("raft.db")
+		h.must(os.WriteFile(path, bytes.ReplaceAll(data, []byte("key-2"), []byte("key-x")), 0o600))
+		lost := h.recoverInPlace()
+		for _, customer := range customers {
+			h.wantLine(lost, customer.String(), `"outcome":"booked"`)
+		}
+		h.wantNone(lost, "outcome unknown")
+	})
+}
+
+func TestOnlySnapshotOfARestoredNodeIsDamaged(t *testing.T) {
+	simulateNodes(t, 1, nil, func(h *harness) {
+		var passing passingFiles
+		h.startAlone("n1")
+		customers := h.sell(2)
+		h.interrupt("restored.json", &passing)
+		h.resume("restored.json")
+		customers = append(customers, h.sell(2)...)
+		h.kill("n1")
+
+		path, data := h.newestFile("snapshots/*/state.bin")
+		h.must(os.WriteFile(path, data[:len(data)-1], 0o600))
+		_, err := node.Recover(h.t.Context(), h.Dir("n1"), io.Discard)
+		h.wantLine(fmt.Sprint(err), path, "restore that into a spare folder, copy its snapshots/ into this one")
+
+		spare := h.t.TempDir()
+		_, err = node.Restore(h.t.Context(), bytes.NewReader(passing.backup), nil, spare)
+		h.must(err)
+		h.must(os.CopyFS(filepath.Join(h.Dir("n1"), "snapshots"), os.DirFS(filepath.Join(spare, "snapshots"))))
+		lost := h.recoverInPlace()
+		h.StartNode("n1")
+		h.wantCustomers(customers, lost)
+		h.wantNone(lost, "entries")
+	})
+}
+
 func TestDamagedFailureRefusesNoOtherCommand(t *testing.T) {
 	var bug hang
 	simulateNodes(t, 1, bug.plant, func(h *harness) {

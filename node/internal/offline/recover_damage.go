@@ -36,8 +36,8 @@ func rebuildDespiteDamage(ctx context.Context, dir string, folder *storage.Stopp
 	return r, nil
 }
 
-// describeLoss returns lines on the operations of loss, which may be nil. The city logs stand in for the entries that
-// cannot be read.
+// describeLoss returns lines on the operations of loss, which may be nil. It prefers the records of the city logs, which
+// also show seats and outcomes. They may lack the last moments, so the entries that can be read fill in.
 func describeLoss(dir string, loss *storage.Loss) []string {
 	if loss == nil {
 		return nil
@@ -57,19 +57,23 @@ func describeLoss(dir string, loss *storage.Loss) []string {
 		}
 	}
 
-	isIntact := make(map[uint64]bool)
-	for _, entry := range loss.Intact {
-		isIntact[entry.Index] = true
-	}
-	logs := filepath.Join(dir, storage.CityLogFolder)
+	logs, records := filepath.Join(dir, storage.CityLogFolder), make(map[uint64]int)
 	readRecords(logs, func(index uint64, record string) {
-		if index >= loss.First && !isIntact[index] {
+		if index >= loss.First {
 			list(index, record)
+			records[index]++
 		}
 	})
 	for _, entry := range loss.Intact {
+		var requests []string
 		if entry.Type == raft.LogCommand {
-			describeEntry(entry, func(_ *raft.Log, kind, details string) { list(entry.Index, kind+details) })
+			describeEntry(entry, func(_ *raft.Log, kind, details string) { requests = append(requests, kind+details) })
+		}
+		if len(requests) <= records[entry.Index] {
+			continue
+		}
+		for _, request := range requests {
+			list(entry.Index, "outcome unknown: "+request)
 		}
 	}
 
