@@ -103,7 +103,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 		n.applier.Halfway = n.applier.Faults.Halfway
 	}
 	n.applier.Agreement, err = refusals.Open(refusals.Config{
-		Logger: config.Logger, Folder: n.folder, Peers: n.peers, State: n.state,
+		Logger: config.Logger, Folder: n.folder, Record: record, Peers: n.peers, State: n.state,
 	})
 	if err != nil {
 		return err

@@ -1,10 +1,13 @@
 package lifecycle
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -214,6 +217,108 @@ func TestRecoverDoesNotGuessWhetherACommandWasRefused(t *testing.T) {
 		if got, err := node.Recover(t.Context(), c.Dir("n3"), io.Discard); err != nil || got.Bookings != 1 {
 			t.Errorf("afterwards: %d bookings, %v", got.Bookings, err)
 		}
+	})
+}
+
+func TestRecoverStopsWhereItsNodeWaitsForPeers(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 3)
+		c.KillNode("n3")
+		c.plant(everyTime, "n1", "n2")
+		c.expectSoldToY()
+
+		c.KillNode("n1")
+		c.StartNode("n3")
+		time.Sleep(10 * time.Second)
+		c.KillNode("n3")
+		_, err := node.Recover(t.Context(), c.Dir("n3"), io.Discard)
+		if _, isNamed := errors.AsType[*node.Obstacle](err); !isNamed {
+			t.Errorf("recover does not stop at the refused command: %v", err)
+		}
+	})
+}
+
+// keepLog copies the raft.db of a node. The function that it returns puts the copy back, once the node is stopped.
+func (c *lastSeat) keepLog(id cluster.NodeID) (putBack func()) {
+	c.KillNode(id)
+	path := filepath.Join(c.Dir(id), "raft.db")
+	older, err := os.ReadFile(path)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.StartNode(id)
+	time.Sleep(3 * time.Second)
+
+	return func() {
+		if err := os.WriteFile(path, older, 0o600); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
+
+func TestRefusalOutlastsAnOlderLog(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 3)
+		putBack := c.keepLog("n1")
+		c.KillNode("n3")
+		c.plant(everyTime, "n1", "n2")
+		c.expectSoldToY()
+		time.Sleep(time.Second)
+
+		c.plant(0, "n1", "n2")
+		c.KillNode("n1")
+		c.KillNode("n2")
+		putBack()
+		for _, id := range c.IDs() {
+			c.StartNode(id)
+		}
+		c.awaitIncarnations(1, 1, 1)
+		c.expectSoldToY()
+	})
+}
+
+func TestRecoverKnowsARefusalThatTheLogHasLost(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 1)
+		c.plant(everyTime, "n1")
+		c.expectSoldToY()
+		had := c.Status("n1").Digest
+		c.KillNode("n1")
+
+		path := filepath.Join(c.Dir("n1"), "raft.db")
+		data, err := os.ReadFile(path)
+		damaged := bytes.ReplaceAll(data, []byte("Refusals"), []byte("Refusalr"))
+		if err = errors.Join(err, os.WriteFile(path, damaged, 0o600)); err != nil || bytes.Equal(data, damaged) {
+			t.Fatalf("raft.db is not damaged: %v", err)
+		}
+		if got, err := node.Recover(t.Context(), c.Dir("n1"), io.Discard); err != nil || got.Head.ID.Digest != had {
+			t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, had)
+		}
+	})
+}
+
+// n1 and n2 both get the entry after their start, but n1 has voted on it before.
+func TestOlderLogHelpsToRefuseNothing(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 3)
+		putBack := c.keepLog("n1")
+		c.KillNode("n2")
+		c.expect(dems.OK, c.booking(customerX))
+		time.Sleep(time.Second)
+
+		c.plant(everyTime, c.IDs()...)
+		c.KillNode("n1")
+		c.KillNode("n3")
+		putBack()
+		for _, id := range c.IDs() {
+			c.StartNode(id)
+		}
+		time.Sleep(20 * time.Second)
+
+		c.plant(0, c.IDs()...)
+		c.restartAll()
+		c.awaitIncarnations(1, 1, 1)
+		c.expect(dems.EventFull, c.booking(customerY))
 	})
 }
 

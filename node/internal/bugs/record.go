@@ -85,8 +85,11 @@ type recorded struct {
 	Entry       Failure    `json:"entry,omitzero"`
 	Reads       []heldRead `json:"reads,omitempty"`
 
-	// Undecided is an entry in which a command has failed at its first execution. It counts for every program.
+	// Undecided is an entry in which a command has failed at its first execution, or of which a peer says so. It counts
+	// for every program.
 	Undecided uint64 `json:"undecided,omitzero"`
+	// Refusals is a copy of the notes in raft.db. A log that is cut or older must not bring a refused command back.
+	Refusals []byte `json:"refusals,omitempty"`
 	// Broken and BrokenDigest name a state that breaks an invariant, until a snapshot covers it. They, too, count for
 	// every program.
 	Broken       uint64         `json:"broken,omitzero"`
@@ -120,6 +123,9 @@ func FailureIn(dir string) Failure { return readRecord(dir).Entry }
 
 // UndecidedIn returns the index of an entry whose command the peers of a stopped node may have refused, or 0.
 func UndecidedIn(dir string) uint64 { return readRecord(dir).Undecided }
+
+// RefusalsIn returns what SetRefusals has stored last in a data folder, or "".
+func RefusalsIn(dir string) string { return string(readRecord(dir).Refusals) }
 
 // BrokenByAnother returns the state of a folder in which another program has found a breach, or the index 0. This
 // program may be repaired. Unless its replay gives the same digest, it would refuse orders that were acknowledged.
@@ -157,6 +163,22 @@ func (r *Record) AddEntry(failure Failure) error {
 			next.Undecided = failure.Index
 		}
 	})
+}
+
+// SetUndecided records that a majority may have refused a command of an entry.
+func (r *Record) SetUndecided(index uint64) error {
+	if index <= r.present.Load().Undecided {
+		return nil
+	}
+	return r.change(func(next *recorded) { next.Undecided = index })
+}
+
+// Refusals returns what SetRefusals has stored last, or "".
+func (r *Record) Refusals() string { return string(r.present.Load().Refusals) }
+
+// SetRefusals stores a copy of the node's encoded refusals.
+func (r *Record) SetRefusals(encoded []byte) error {
+	return r.change(func(next *recorded) { next.Refusals = encoded })
 }
 
 // AddEnd counts that the last failure ends the node.

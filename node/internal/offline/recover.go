@@ -84,6 +84,7 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 		for _, line := range describeLoss(dir, loss) {
 			notes = append(notes, "lost: "+line)
 		}
+		notes = append(notes, "prefer a backup with a higher sequence, or the folder of another node, if you have one")
 	}
 	return r.finish(ctx, r.machine.Snapshot(), notes, to)
 }
@@ -94,7 +95,7 @@ func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before ui
 		return nil, fmt.Errorf("data folder %s %w before entry %d any more", dir, storage.ErrNoData, before)
 	}
 
-	notes, err := refusals.DecodeNotes(folder.Refusals())
+	notes, err := refusals.DecodeNotes(folder.Refusals(), bugs.RefusalsIn(dir))
 	if err != nil {
 		return nil, err
 	}

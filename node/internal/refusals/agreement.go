@@ -12,6 +12,7 @@ import (
 	"dems/internal/peer/ask"
 	"dems/internal/peer/replica"
 	"dems/internal/wait"
+	"dems/node/internal/bugs"
 	"dems/node/storage"
 	"dems/quorum"
 
@@ -37,6 +38,7 @@ const (
 type Config struct {
 	Logger *slog.Logger
 	Folder *storage.Folder
+	Record *bugs.Record
 	Peers  interface {
 		All() []cluster.NodeID
 		Topology() cluster.Topology
@@ -73,9 +75,17 @@ type pending struct {
 
 // Open returns the agreement with the notes of a data folder.
 func Open(config Config) (*Agreement, error) {
-	notes, err := DecodeNotes(config.Folder.Extent.Refusals)
+	logged, recorded := config.Folder.Extent.Refusals, config.Record.Refusals()
+	notes, err := DecodeNotes(logged, recorded)
+	if err != nil {
+		return nil, err
+	}
+
 	a := &Agreement{config: config}
 	a.notes.Store(&notes)
+	if logged != recorded {
+		err = a.store(notes)
+	}
 	return a, err
 }
 
@@ -209,13 +219,24 @@ func (a *Agreement) note(refusal cluster.Refusal) error {
 	notes := slices.Concat(a.Notes(), Notes{refusal})
 	slices.SortStableFunc(notes, func(a, b cluster.Refusal) int { return cmp.Compare(a.Index, b.Index) })
 
-	stored := cluster.Append(nil, (*[]cluster.Refusal)(&notes), cluster.RefusalsFields)
-	if err := a.config.Folder.Log.SetRefusals(stored); err != nil {
+	if err := a.store(notes); err != nil {
 		return err
 	}
 	a.notes.Store(&notes)
 	a.config.Logger.Warn("a command has failed on a majority, and is refused", "index", refusal.Index,
 		"position", refusal.Position)
+	return nil
+}
+
+// store writes notes into the Raft log, and a copy into the record of failures.
+func (a *Agreement) store(notes Notes) error {
+	encoded := cluster.Append(nil, (*[]cluster.Refusal)(&notes), cluster.RefusalsFields)
+	if err := a.config.Folder.Log.SetRefusals(encoded); err != nil {
+		return err
+	}
+	if err := a.config.Record.SetRefusals(encoded); err != nil {
+		a.config.Logger.Warn("only raft.db has the refused commands, until the next start", "error", err)
+	}
 	return nil
 }
 

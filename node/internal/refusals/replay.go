@@ -23,19 +23,31 @@ var errOtherState = errors.New("the log gives another state")
 // Notes are the refusals of a node, in the order of the log. They are never changed in place.
 type Notes []cluster.Refusal
 
-// DecodeNotes decodes the notes of a data folder.
-func DecodeNotes(stored string) (Notes, error) {
-	if stored == "" {
-		return nil, nil
-	}
+// DecodeNotes decodes the notes of a data folder, which has them in the Raft log and in its record of failures. Either
+// may be older or lost, so those count that reach further.
+func DecodeNotes(logged, recorded string) (furthest Notes, err error) {
+	for _, stored := range []string{logged, recorded} {
+		if stored == "" {
+			continue
+		}
 
-	var notes []cluster.Refusal
-	c := cluster.NewReader([]byte(stored))
-	cluster.RefusalsFields(c, &notes)
-	if err := c.Finish(); err != nil {
-		return nil, fmt.Errorf("the refusals in the Raft log: %w", err)
+		notes, err := cluster.Decode([]byte(stored), "the stored refusals", cluster.RefusalsFields)
+		if err != nil {
+			return nil, err
+		}
+		if Notes(notes).reach() > furthest.reach() {
+			furthest = notes
+		}
 	}
-	return notes, nil
+	return furthest, nil
+}
+
+// reach returns the index of the last refusal, or 0.
+func (n Notes) reach() uint64 {
+	if len(n) == 0 {
+		return 0
+	}
+	return n[len(n)-1].Index
 }
 
 // Of returns the refusal that concerns an entry.

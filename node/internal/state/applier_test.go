@@ -61,7 +61,7 @@ func newFixture(t *testing.T) *fixture {
 		},
 	}}
 	f.answering(nil)
-	if f.Agreement, err = refusals.Open(refusals.Config{Logger: quiet, Folder: folder, Peers: noPeers{}, State: f.State}); err != nil {
+	if f.Agreement, err = refusals.Open(refusals.Config{Logger: quiet, Folder: folder, Record: f.Record, Peers: noPeers{}, State: f.State}); err != nil {
 		t.Fatal(err)
 	}
 	if err := f.Load(); err != nil {

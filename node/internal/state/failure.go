@@ -175,7 +175,7 @@ func CheckProgram(dir string, folder *storage.Folder, cities dems.Cities, logger
 	}
 
 	err := crash.Catch(logger, "the replay of the log", func() error {
-		notes, err := refusals.DecodeNotes(folder.Extent.Refusals)
+		notes, err := refusals.DecodeNotes(folder.Extent.Refusals, bugs.RefusalsIn(dir))
 		if err == nil {
 			_, err = notes.Rebuild(folder, cities, index+1, digest)
 		}
@@ -207,7 +207,7 @@ func (a *Applier) whyStuck() string {
 func (a *Applier) Problems() (problems []cluster.Problem) {
 	if failure := a.whyStuck(); failure != "" {
 		problems = append(problems, cluster.Problemf(cluster.Stuck, "It takes no more entries, because %s. "+
-			"Keep its data folder. After an upgrade, start the former program. Otherwise, if a majority is stuck, "+
+			"Keep its data folder. After an upgrade, start the former program. Otherwise, if a majority is stuck or lost, "+
 			"see %s, stop all nodes, and run %s", failure, bugsPage, recoverCommand))
 	}
 

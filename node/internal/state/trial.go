@@ -53,6 +53,9 @@ func (a *Applier) applyOne(entry *raft.Log) (applied fsm.Applied, err error) {
 		if t.ruling, err = a.Agreement.Await(a.Phase.Work, &t.Trial, entry, t.patience()); err != nil {
 			return fsm.Applied{}, err
 		}
+		if t.ruling == quorum.AwaitPeers {
+			a.recordDoubt(entry)
+		}
 		if !t.isWorthExecuting() || a.awaitsHangingPeers(t) {
 			continue
 		}
@@ -81,7 +84,15 @@ func (a *Applier) openTrial(entry *raft.Log) *trial {
 // mayHaveVoted reports whether the node may have voted on an entry before its start.
 func (a *Applier) mayHaveVoted(entry *raft.Log) bool {
 	isUnvoted := a.unvoted != 0 && entry.Index >= a.unvoted
-	return a.wasLogged(entry) && !isUnvoted
+	isLost := entry.Index <= a.Committed.Lost().Last // by an older raft.db
+	return (a.wasLogged(entry) || isLost) && !isUnvoted
+}
+
+// recordDoubt keeps recover, which has no peers to ask, from executing an entry at which the node waits for its peers.
+func (a *Applier) recordDoubt(entry *raft.Log) {
+	if err := a.Record.SetUndecided(entry.Index); err != nil {
+		a.Logger.Error("a failure is not recorded", "error", err)
+	}
 }
 
 // patience returns how long the node waits for its peers before it executes the entry.
