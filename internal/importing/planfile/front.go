@@ -5,10 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
-	"strings"
-	"unicode"
 
 	"dems/internal/importing/sheet"
 )
@@ -19,39 +16,8 @@ import (
 // fronts has the direction of the focus for each value of FlagFront.
 var fronts = map[string]point{"top": {0, -1}, "bottom": {0, 1}, "left": {-1, 0}, "right": {1, 0}, "middle": {}}
 
-// likeStage matches the folded texts that name a focus.
-var likeStage = regexp.MustCompile(`^(?:the|main)?(?:stage|screen|court|pitch|field|podium|altar|bue?hne|leinwand|spielfeld|` +
-	`scen[ae]?|ecran|escenario|pantalla|cancha|palco(?:scenico)?|schermo|toneel|sahne|panggung|lapangan|сцена|舞台)$`)
-
 // alike is the cosine of the largest angle between directions that count as one.
 const alike = 0.75
-
-// signs are the positions of the texts that may show the front.
-type signs struct {
-	stages   map[string][]point // by section
-	mentions []point            // those, and texts such as "Stage area" or "Stage door"
-}
-
-func (s *signs) add(section, text string, at point) {
-	namesStage := func(text string) bool { return likeStage.MatchString(sheet.Fold(text)) }
-	isBreak := func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Mark) }
-
-	if namesStage(text) {
-		s.stages[section] = append(s.stages[section], at)
-	}
-	if namesStage(text) || slices.ContainsFunc(strings.FieldsFunc(text, isBreak), namesStage) {
-		s.mentions = append(s.mentions, at)
-	}
-}
-
-// allow reports whether no text mentions a stage behind a row whose guests look in a direction.
-func (s *signs) allow(rows []*hallRow, direction point) bool {
-	if s.mentions == nil {
-		return true
-	}
-	hindmost := slices.MinFunc(s.mentions, func(p, q point) int { return cmp.Compare(p.dot(direction), q.dot(direction)) })
-	return !slices.ContainsFunc(rows, func(r *hallRow) bool { return hindmost.minus(r.middle()).dot(direction) < -tiny })
-}
 
 // face orders the rows of each section from the front, and their seats from the guests' left. It reports false if it
 // has to ask where the front is.
@@ -90,7 +56,7 @@ func (b *builder) findFoci(drawn signs) (foci map[string]point, unclear *hallRow
 	for _, name := range slices.Sorted(maps.Keys(sections)) {
 		direction, found := frontByNames(sections[name])
 		mayBeMirrored := b.isTable() && direction.dot(fronts["top"]) < alike // its y may grow upwards
-		if found && !mayBeMirrored && drawn.allow(sections[name], direction) {
+		if found && !mayBeMirrored && drawn.against(sections[name], direction) == "" {
 			named[name], directions = direction, append(directions, direction)
 		}
 	}
@@ -131,10 +97,10 @@ func (b *builder) askForFront(unclear *hallRow, drawn signs) {
 	if !lieAcross(b.rows, fronts["top"]) {
 		fix.Value = "middle"
 	}
-	rows := b.sections()[unclear.section]
+	rows, doubt := b.sections()[unclear.section], ""
 	if named, found := frontByNames(rows); found {
-		if !drawn.allow(rows, named) {
-			named = named.times(-1)
+		if text := drawn.against(rows, named); text != "" {
+			named, doubt = named.times(-1), fmt.Sprintf(", since %s stands behind the first row", sheet.Excerpt(text))
 		}
 		for side, direction := range fronts {
 			if named.dot(direction) >= alike && lieAcross(b.rows, direction) {
@@ -151,8 +117,8 @@ func (b *builder) askForFront(unclear *hallRow, drawn signs) {
 		otherWay = "ignore the column " + sheet.Excerpt(b.texts.Headings[b.down]) + " if it grows upwards"
 	}
 	b.Problems.Headers = append(b.Problems.Headers, &sheet.Problem{Place: unclear.seats[0].line.Place, Fix: fix,
-		Cause: fmt.Sprintf("the positions do not show where %s is: %s, or give --%s with top, bottom, left, right or middle",
-			unknown, otherWay, FlagFront)})
+		Cause: fmt.Sprintf("the positions do not show where %s is%s: %s, or give --%s with top, bottom, left, right or middle",
+			unknown, doubt, otherWay, FlagFront)})
 }
 
 // frontByNames returns the direction from row B to row A, if most rows have such names and all agree on it.

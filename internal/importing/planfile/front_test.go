@@ -123,8 +123,20 @@ func TestStageBehindRowOneIsAQuestion(t *testing.T) {
 		expectHall(t, withAreas(plain, textAt(-100, text)), "Pit/1/1-3; Pit/2/1-3")
 	}
 	expectFrontAsked(t, withAreas(plain, textAt(100, "Stage")+","+textAt(130, "Screen")))
-	expectHall(t, withAreas(plain, textAt(100, "Stage door")+","+textAt(-100, "Stage")), "Pit/1/1-3; Pit/2/1-3")
+	for _, areas := range []string{
+		textAt(100, "Stage door"), textAt(100, "Food court"), textAt(100, "Field Street") + "," + textAt(-100, "Stage area"),
+	} {
+		expectHall(t, withAreas(plain, areas), "Pit/1/1-3; Pit/2/1-3")
+	}
 	expectWords(t, withAreas(plain, textAt(100, "Backstage")), "row 1 or A is the front")
+
+	reading, err := readFile(withAreas(plain, textAt(100, "Stage area")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if question := fmt.Sprint(reading.Problems.Lines(nil)); !strings.Contains(question, `"Stage area" stands behind the first row`) {
+		t.Errorf("the question does not name the text: %s", question)
+	}
 }
 
 func expectFrontAsked(t *testing.T, file string, flags ...string) {

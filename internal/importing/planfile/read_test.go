@@ -17,8 +17,8 @@ import (
 	"dems/internal/seating"
 )
 
-// advised reads a file, and follows the advice if it needs any. The flags are written as name=value.
-func advised(file string, flags ...string) (*Advice, error) {
+// readFile takes flags that are written as name=value.
+func readFile(file string, flags ...string) (*Reading, error) {
 	var options Options
 	for _, flag := range flags {
 		name, value, _ := strings.Cut(flag, "=")
@@ -31,7 +31,12 @@ func advised(file string, flags ...string) (*Advice, error) {
 	if err != nil {
 		return nil, err
 	}
-	reading, err := Read(texts, options)
+	return Read(texts, options)
+}
+
+// advised reads a file, and follows the advice if it needs any.
+func advised(file string, flags ...string) (*Advice, error) {
+	reading, err := readFile(file, flags...)
 	if err != nil {
 		return nil, err
 	}
