@@ -16,7 +16,7 @@ import (
 const (
 	// warningPeriod is the least time between two warnings that a limit is reached.
 	warningPeriod = time.Minute
-	// inUseFor is how long after a request a connection keeps its place in a crowd.
+	// inUseFor is how long after a request a connection keeps its place against silent ones, and in a crowd.
 	inUseFor = 5 * time.Second
 )
 
@@ -39,7 +39,7 @@ func Enforce(limits Limits, logger *slog.Logger) func(net.Conn, http.ConnState) 
 type Hooks struct {
 	// IsCrowded reports whether new connections have to wait. Then none takes the place of one that is in use.
 	IsCrowded func() bool
-	// TurnedAway is called for each connection that is closed before it has said anything.
+	// TurnedAway is called for each connection that is closed before it was served.
 	TurnedAway func()
 }
 
@@ -70,6 +70,7 @@ type connection struct {
 	idle    *list.Element // nil: a request is arriving or in progress
 	mute    *list.Element
 	since   time.Time // it is idle
+	served  bool      // it has had an answer
 }
 
 // note is an http.Server.ConnState.
@@ -82,6 +83,7 @@ func (c *connections) note(conn net.Conn, state http.ConnState) {
 		c.addLocked(conn)
 	case known == nil: // was refused
 	case state == http.StateIdle, state == http.StateNew:
+		known.served = known.served || state == http.StateIdle
 		if known.idle == nil { // HTTP/2 may say so twice
 			known.idle, known.since = c.idle.PushBack(conn), time.Now()
 		}
@@ -110,7 +112,7 @@ func (c *connections) addLocked(conn net.Conn) {
 		return
 	}
 
-	c.open[conn] = &connection{address, c.idle.PushBack(conn), c.mute.PushBack(conn), time.Now()}
+	c.open[conn] = &connection{address: address, idle: c.idle.PushBack(conn), mute: c.mute.PushBack(conn), since: time.Now()}
 	if address.IsValid() {
 		c.addresses[address]++
 	}
@@ -119,7 +121,8 @@ func (c *connections) addLocked(conn net.Conn) {
 // makeRoomLocked closes an idle connection, and reports whether there was one to spare.
 func (c *connections) makeRoomLocked() bool {
 	spare := c.idle.Front()
-	if spare != nil && time.Since(c.open[spare.Value.(net.Conn)].since) < inUseFor && c.hooks.IsCrowded() {
+	isInUse := spare != nil && time.Since(c.open[spare.Value.(net.Conn)].since) < inUseFor
+	if isInUse && (c.mute.Len() > 0 || c.hooks.IsCrowded()) {
 		spare = c.mute.Front() // a buyer is idle between the page and the order, too
 	}
 	if spare == nil {
@@ -127,7 +130,7 @@ func (c *connections) makeRoomLocked() bool {
 	}
 
 	conn, message := spare.Value.(net.Conn), "the limit on connections is reached: idle ones are closed for new ones"
-	if c.open[conn].mute != nil {
+	if !c.open[conn].served {
 		message += ", so clients are turned away before their first request"
 		c.hooks.TurnedAway()
 	}

@@ -2,6 +2,7 @@ package connlimit
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -67,42 +68,75 @@ func TestFailureToAcceptIsLogged(t *testing.T) {
 	}
 }
 
+// lobby has named connections under a limit.
+type lobby struct {
+	note       func(net.Conn, http.ConnState)
+	open       map[string]net.Conn
+	turnedAway int
+	log        strings.Builder
+}
+
+func newLobby(total int, isCrowded bool) *lobby {
+	l := &lobby{open: map[string]net.Conn{}}
+	hooks := Hooks{IsCrowded: func() bool { return isCrowded }, TurnedAway: func() { l.turnedAway++ }}
+	l.note = EnforceWith(Limits{Total: total}, slog.New(slog.NewTextHandler(&l.log, nil)), hooks)
+	return l
+}
+
+// connect opens a connection that goes through some states, and returns the name of the one that was closed for it.
+func (l *lobby) connect(name string, states ...http.ConnState) (closed string) {
+	l.open[name], _ = net.Pipe()
+	for _, state := range append([]http.ConnState{http.StateNew}, states...) {
+		l.note(l.open[name], state)
+	}
+	for name, conn := range l.open {
+		if conn.SetDeadline(time.Time{}) != nil {
+			closed += name
+			delete(l.open, name)
+		}
+	}
+	return closed
+}
+
+// expect makes some active connections, and compares the names of those that are closed for them.
+func (l *lobby) expect(t *testing.T, closed ...string) {
+	t.Helper()
+	for i, want := range closed {
+		if got := l.connect(fmt.Sprint("newcomer ", i+1), http.StateActive); got != want {
+			t.Errorf("for newcomer %d, %q was closed, want %q", i+1, got, want)
+		}
+	}
+}
+
 func TestACrowdTakesNoPlaceThatIsInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turnedAway := 0
-		hooks := Hooks{IsCrowded: func() bool { return true }, TurnedAway: func() { turnedAway++ }}
-		var log strings.Builder
-		note := EnforceWith(Limits{Total: 4}, slog.New(slog.NewTextHandler(&log, nil)), hooks)
-		open := map[string]net.Conn{}
-		connect := func(name string, states ...http.ConnState) (closed string) {
-			open[name], _ = net.Pipe()
-			for _, state := range append([]http.ConnState{http.StateNew}, states...) {
-				note(open[name], state)
-			}
-			for name, conn := range open {
-				if conn.SetDeadline(time.Time{}) != nil {
-					closed += name
-					delete(open, name)
-				}
-			}
-			return closed
-		}
-
-		connect("served long ago", http.StateActive, http.StateIdle)
-		connect("waiting", http.StateActive)
+		l := newLobby(4, true)
+		l.connect("served long ago", http.StateActive, http.StateIdle)
+		l.connect("waiting", http.StateActive)
 		time.Sleep(inUseFor)
-		connect("door", http.StateActive, http.StateIdle)
-		connect("silent")
-		for _, step := range [][2]string{{"first", "served long ago"}, {"second", "silent"}, {"third", "third"}} {
-			if closed := connect(step[0], http.StateActive); closed != step[1] {
-				t.Errorf("for the %s, %q was closed, want %q", step[0], closed, step[1])
-			}
+		l.connect("door", http.StateActive, http.StateIdle)
+		l.connect("silent")
+
+		l.expect(t, "served long ago", "silent", "newcomer 3")
+		if l.turnedAway != 2 {
+			t.Errorf("%d were counted", l.turnedAway)
 		}
-		if turnedAway != 2 {
-			t.Errorf("%d were counted", turnedAway)
+		if strings.Count(l.log.String(), "before their first request") != 1 {
+			t.Errorf("the log does not say once that a newcomer was closed:\n%s", &l.log)
 		}
-		if strings.Count(log.String(), "before their first request") != 1 {
-			t.Errorf("the log does not say once that a newcomer was closed:\n%s", &log)
+	})
+}
+
+func TestSilentConnectionsGoBeforeThoseInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLobby(3, false)
+		l.connect("buyer", http.StateActive, http.StateIdle)
+		l.connect("stalled in its handshake", http.StateActive, http.StateNew)
+		l.connect("silent")
+
+		l.expect(t, "silent", "buyer", "stalled in its handshake")
+		if l.turnedAway != 2 {
+			t.Errorf("%d were counted", l.turnedAway)
 		}
 	})
 }

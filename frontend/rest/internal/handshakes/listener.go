@@ -31,7 +31,7 @@ type Config struct {
 	Turns *Turns
 	// Timeout is how long a client may take for its ClientHello, and again for the rest of its handshake.
 	Timeout time.Duration
-	// Note is the server's ConnState. It learns of a connection when it arrives, and as active from its ClientHello on.
+	// Note is the server's ConnState. It learns of a connection when it arrives, and as active while it waits for its turn.
 	Note func(net.Conn, http.ConnState)
 	// NoTurn and TooSlow are called for each connection that is closed for that reason.
 	NoTurn, TooSlow func()
@@ -161,6 +161,7 @@ func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	var err error
 	a.turn, err = l.config.Turns.await(l.open)
 	l.startTimeout(a.conn)
+	l.config.Note(a.conn, http.StateNew) // if it stalls now, it can give way at the limit
 
 	if own := l.config.TLS.GetConfigForClient; own != nil && err == nil {
 		return own(hello)

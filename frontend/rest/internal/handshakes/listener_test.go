@@ -38,6 +38,7 @@ type lab struct {
 	pipes
 	turns           *Turns
 	noTurn, tooSlow atomic.Int32
+	state           atomic.Int32 // the last one that was noted
 }
 
 func startLab(t *testing.T, load Load, isBacklogged bool) *lab {
@@ -53,7 +54,7 @@ func startLab(t *testing.T, load Load, isBacklogged bool) *lab {
 	}}
 	listener := Listen(l.pipes, Config{
 		TLS:   &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}},
-		Turns: l.turns, Timeout: testTimeout, Note: func(net.Conn, http.ConnState) {},
+		Turns: l.turns, Timeout: testTimeout, Note: func(_ net.Conn, state http.ConnState) { l.state.Store(int32(state)) },
 		NoTurn: func() { l.noTurn.Add(1) }, TooSlow: func() { l.tooSlow.Add(1) }, Logger: slog.New(slog.DiscardHandler),
 	})
 	t.Cleanup(func() { _ = listener.Close() })
@@ -125,6 +126,20 @@ func TestSilentClientsHaveNoTurn(t *testing.T) {
 		time.Sleep(crowdFactor*testTimeout + 1)
 		if l.tooSlow.Load() != 20 {
 			t.Errorf("%d of 20 were closed", l.tooSlow.Load())
+		}
+	})
+}
+
+// An active connection keeps its place at the limit on connections.
+func TestOnlyWaitingClientsAreActive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startLab(t, Busy, false)
+		for i, want := range []http.ConnState{http.StateNew, http.StateNew, http.StateActive} {
+			_ = shake(deaf{l.connect()})
+			synctest.Wait()
+			if got := http.ConnState(l.state.Load()); got != want {
+				t.Errorf("client %d is %v, want %v", i+1, got, want)
+			}
 		}
 	})
 }
