@@ -25,8 +25,19 @@ import (
 
 const (
 	redirectTimeout     = 5 * time.Second // for a request to --redirect-listen, and for its answer
-	redirectConnections = 128             // few, so that they leave the descriptors to HTTPS
+	redirectConnections = 128
 )
+
+// redirectLimit returns how many connections --redirect-listen keeps. If HTTPS can take all descriptors but its spare
+// ones, most of those have to stay free.
+func redirectLimit(descriptors int) int {
+	const plenty = 1 << 15 // twice the connections of HTTPS
+
+	if descriptors < plenty {
+		return redirectConnections / 8
+	}
+	return redirectConnections
+}
 
 // acmeFlags ask an authority for the certificate that a front end shows to clients.
 type acmeFlags struct {
@@ -202,7 +213,7 @@ func (f *frontEndFlags) serveRedirects(ctx context.Context, listener net.Listene
 		ErrorLog: connlimit.ErrorLog(f.serving.Logger),
 	}
 	server.SetKeepAlivesEnabled(false)
-	if err := serveUntil(ctx, server, netutil.LimitListener(listener, redirectConnections), time.Second); err != nil {
+	if err := serveUntil(ctx, server, netutil.LimitListener(listener, redirectLimit(connlimit.Descriptors())), time.Second); err != nil {
 		f.serving.Logger.Error("--redirect-listen is no longer served", "error", err)
 	}
 }

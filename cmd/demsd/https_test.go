@@ -182,3 +182,12 @@ func TestConnectionsWithoutAHandshake(t *testing.T) {
 		return strings.Contains(metrics, `dems_frontend_connections_turned_away_total{reason="too_slow"} 1`)
 	})
 }
+
+// HTTPS keeps up to 16,384 connections, and leaves 64 descriptors free.
+func TestRedirectsLeaveDescriptorsFree(t *testing.T) {
+	for _, descriptors := range []int{256, 1024, 16448, 1 << 15, 1 << 20} {
+		if free, taken := max(64, descriptors-16384), redirectLimit(descriptors); 2*taken > free {
+			t.Errorf("of %d descriptors, redirects take %d of the %d that are free", descriptors, taken, free)
+		}
+	}
+}
