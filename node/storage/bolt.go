@@ -17,7 +17,7 @@ import (
 // stableKeys are all keys of the stable store.
 var stableKeys = []string{election.KeyTerm, election.KeyVoteTerm, election.KeyVote, keyRefusals}
 
-// keyRefusals has the commands of the log that are not executed. It is in raft.db, so no log is ever without it.
+// keyRefusals has the commands of the log that are not executed. bugs.Record keeps a copy.
 const keyRefusals = "Refusals"
 
 // structure is what the keys of raft.db show.

@@ -12,6 +12,7 @@ import (
 	"dems/cluster"
 	"dems/internal/stored/durable"
 	"dems/node/election"
+	"dems/node/internal/bugs"
 
 	"github.com/hashicorp/raft"
 )
@@ -163,7 +164,8 @@ func linkData(dir, to string, more ...string) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
 		return err
 	}
-	for _, name := range append(more, markerFile, topologyFile, logFile, snapshotFolder, HistoryFolder, CityLogFolder) {
+	names := []string{markerFile, topologyFile, logFile, bugs.RecordFile, snapshotFolder, HistoryFolder, CityLogFolder}
+	for _, name := range append(more, names...) {
 		if err := linkTree(filepath.Join(dir, name), filepath.Join(to, name)); err != nil {
 			return err
 		}

@@ -510,11 +510,16 @@ func TestLostOperationsShowTheirOutcomes(t *testing.T) {
 
 		path, data := h.newestFile("raft.db")
 		h.must(os.WriteFile(path, bytes.ReplaceAll(data, []byte("key-2"), []byte("key-x")), 0o600))
+		path, data = h.newestFile("logs/TOR.log")
+		h.must(os.Truncate(path, int64(len(data)-10)))
+
 		lost := h.recoverInPlace()
-		for _, customer := range customers {
-			h.wantLine(lost, customer.String(), `"outcome":"booked"`)
+		h.wantLine(lost, customers[0].String(), `"outcome":"booked"`)
+		h.wantLine(lost, customers[1].String(), `"outcome":"booked"`)
+		h.wantLine(lost, customers[2].String(), "outcome unknown")
+		if count := strings.Count(lost, "lost: entry "); count != len(customers) {
+			h.t.Errorf("%d operations are listed:\n%s", count, lost)
 		}
-		h.wantNone(lost, "outcome unknown")
 	})
 }
 

@@ -297,6 +297,28 @@ func TestRecoverKnowsARefusalThatTheLogHasLost(t *testing.T) {
 	})
 }
 
+// The node cannot notice that its log has gone back. Its next entries may get the indexes and terms of the lost ones.
+func TestSingleNodeDropsTheNoteOfALostEntry(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 1)
+		putBack := c.keepLog("n1")
+		c.plant(everyTime, "n1")
+		c.expect(dems.CommandFailed, c.booking(customerX))
+
+		c.KillNode("n1")
+		putBack()
+		for _, name := range []string{"committed", "history", "logs"} {
+			if err := os.RemoveAll(filepath.Join(c.Dir("n1"), name)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.StartNode("n1")
+		if said, err := c.Node("n1").Testify(t.Context()); err != nil || len(said.Notes) > 0 {
+			t.Errorf("the node has the notes %v, %v", said.Notes, err)
+		}
+	})
+}
+
 // n1 and n2 both get the entry after their start, but n1 has voted on it before.
 func TestOlderLogHelpsToRefuseNothing(t *testing.T) {
 	story.Run(t, func(t *testing.T) {

@@ -73,7 +73,7 @@ func describeLoss(dir string, loss *storage.Loss) []string {
 			continue
 		}
 		for _, request := range requests {
-			list(entry.Index, "outcome unknown: "+request)
+			list(entry.Index, "outcome unknown, unless it stands above: "+request)
 		}
 	}
 

@@ -81,6 +81,11 @@ func Open(config Config) (*Agreement, error) {
 		return nil, err
 	}
 
+	// Without peers no lost entry comes back, and a new one may get its index and term.
+	if len(config.Peers.All()) == 0 {
+		notes = slices.DeleteFunc(notes, func(note cluster.Refusal) bool { return note.Index > config.Folder.LastIndex() })
+	}
+
 	a := &Agreement{config: config}
 	a.notes.Store(&notes)
 	if logged != recorded {
