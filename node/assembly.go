@@ -104,6 +104,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 	}
 	n.applier.Agreement, err = refusals.Open(refusals.Config{
 		Logger: config.Logger, Folder: n.folder, Record: record, Peers: n.peers, State: n.state,
+		IsLogOlder: committed.Lost().Last > 0,
 	})
 	if err != nil {
 		return err

@@ -79,18 +79,14 @@ func (a applied) beyond(dir string, last uint64) string {
 		filepath.Join(dir, snapshotFolder), a.file)
 }
 
-// LastIndex returns where the log or the newest snapshot ended when the folder was opened.
-func (f *Folder) LastIndex() uint64 {
-	if f.Newest != nil {
-		return max(f.Extent.Last, f.Newest.Index)
-	}
-	return f.Extent.Last
-}
-
 // checkApplied returns an error if the folder has lost applied entries, and the node would go on without asking a
 // peer. Any other node gets them from its leader; see rollback.Guard.CheckCandidate.
 func (f *Folder) checkApplied(config *Config) error {
-	last := f.LastIndex()
+	last := f.Extent.Last
+	if f.Newest != nil {
+		last = max(last, f.Newest.Index)
+	}
+
 	known := lastApplied(config.Dir, rollback.ReadCommitted(config.Dir, f.Marker.Incarnation))
 	if known.index <= last {
 		return nil

@@ -297,25 +297,25 @@ func TestRecoverKnowsARefusalThatTheLogHasLost(t *testing.T) {
 	})
 }
 
-// The node cannot notice that its log has gone back. Its next entries may get the indexes and terms of the lost ones.
-func TestSingleNodeDropsTheNoteOfALostEntry(t *testing.T) {
+// Indexes and terms repeat in another cluster, as they do after a restoration.
+func TestRefusalsOfAnotherFolderCountForNothing(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 1)
-		putBack := c.keepLog("n1")
-		c.plant(everyTime, "n1")
-		c.expect(dems.CommandFailed, c.booking(customerX))
-
+		other, c := sellLastSeat(t, 1), sellLastSeat(t, 1)
+		other.plant(everyTime, "n1")
+		other.expectSoldToY()
+		c.expect(dems.OK, c.booking(customerX))
+		had := c.Status("n1").Digest
 		c.KillNode("n1")
-		putBack()
-		for _, name := range []string{"committed", "history", "logs"} {
-			if err := os.RemoveAll(filepath.Join(c.Dir("n1"), name)); err != nil {
-				t.Fatal(err)
-			}
+		if err := os.Link(filepath.Join(other.Dir("n1"), "failures.json"), filepath.Join(c.Dir("n1"), "failures.json")); err != nil {
+			t.Fatal(err)
+		}
+
+		if got, err := node.Recover(t.Context(), c.Dir("n1"), io.Discard); err != nil || got.Head.ID.Digest != had {
+			t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, had)
 		}
 		c.StartNode("n1")
-		if said, err := c.Node("n1").Testify(t.Context()); err != nil || len(said.Notes) > 0 {
-			t.Errorf("the node has the notes %v, %v", said.Notes, err)
-		}
+		time.Sleep(3 * time.Second)
+		c.expect(dems.EventFull, c.booking(customerY))
 	})
 }
 

@@ -95,7 +95,10 @@ func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before ui
 		return nil, fmt.Errorf("data folder %s %w before entry %d any more", dir, storage.ErrNoData, before)
 	}
 
-	notes, err := refusals.DecodeNotes(folder.Refusals(), bugs.RefusalsIn(dir))
+	notes, err := refusals.DecodeNotes(folder.Refusals())
+	if err == nil && folder.IsLogDamaged() {
+		notes, err = notes.OrFurther(bugs.RefusalsIn(dir))
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -67,8 +67,8 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 		execution.Begin(entry.Index)
 		err := execution.Run(r.machine, func() error { return r.apply(entry) })
 		if _, isNoted := r.notes.Of(entry); err == nil && entry.Index == undecided && !isNoted {
-			return &Obstacle{Before: entry.Index, Cause: fmt.Sprintf("the other nodes may have refused a command of "+
-				"entry %d, so try their folders first; to execute it all the same, move %s out of the folder",
+			return &Obstacle{Before: entry.Index, Cause: fmt.Sprintf("a command of entry %d may have been refused, "+
+				"so first try the folders of any other nodes; to execute it all the same, move %s out of the folder",
 				entry.Index, bugs.RecordFile)}
 		}
 		if err == nil || errors.Is(err, cluster.ErrNewer) {

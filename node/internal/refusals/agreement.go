@@ -50,6 +50,8 @@ type Config struct {
 		Applied() uint64
 		Voters() quorum.Voters
 	}
+	// IsLogOlder says that raft.db lacks entries which the node has applied.
+	IsLogOlder bool
 }
 
 // Agreement is a node's part in refusing commands. Notes, Stuck and Testify are safe for concurrent use. The other
@@ -75,20 +77,18 @@ type pending struct {
 
 // Open returns the agreement with the notes of a data folder.
 func Open(config Config) (*Agreement, error) {
-	logged, recorded := config.Folder.Extent.Refusals, config.Record.Refusals()
-	notes, err := DecodeNotes(logged, recorded)
+	logged, copied := config.Folder.Extent.Refusals, config.Record.Refusals()
+	notes, err := DecodeNotes(logged)
+	if err == nil && config.IsLogOlder {
+		notes, err = notes.OrFurther(copied)
+	}
 	if err != nil {
 		return nil, err
 	}
 
-	// Without peers no lost entry comes back, and a new one may get its index and term.
-	if len(config.Peers.All()) == 0 {
-		notes = slices.DeleteFunc(notes, func(note cluster.Refusal) bool { return note.Index > config.Folder.LastIndex() })
-	}
-
 	a := &Agreement{config: config}
 	a.notes.Store(&notes)
-	if logged != recorded {
+	if logged != copied {
 		err = a.store(notes)
 	}
 	return a, err

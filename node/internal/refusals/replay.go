@@ -23,23 +23,22 @@ var errOtherState = errors.New("the log gives another state")
 // Notes are the refusals of a node, in the order of the log. They are never changed in place.
 type Notes []cluster.Refusal
 
-// DecodeNotes decodes the notes of a data folder, which has them in the Raft log and in its record of failures. Either
-// may be older or lost, so those count that reach further.
-func DecodeNotes(logged, recorded string) (furthest Notes, err error) {
-	for _, stored := range []string{logged, recorded} {
-		if stored == "" {
-			continue
-		}
-
-		notes, err := cluster.Decode([]byte(stored), "the stored refusals", cluster.RefusalsFields)
-		if err != nil {
-			return nil, err
-		}
-		if Notes(notes).reach() > furthest.reach() {
-			furthest = notes
-		}
+// DecodeNotes decodes the notes of a data folder.
+func DecodeNotes(stored string) (Notes, error) {
+	if stored == "" {
+		return nil, nil
 	}
-	return furthest, nil
+	return cluster.Decode([]byte(stored), "the stored refusals", cluster.RefusalsFields)
+}
+
+// OrFurther returns the notes of a copy if they reach further. It is only for a log that is damaged or older: beside a
+// sound one the copy may be the wrong file, such as one from before a restoration.
+func (n Notes) OrFurther(copied string) (Notes, error) {
+	other, err := DecodeNotes(copied)
+	if other.reach() > n.reach() {
+		return other, nil
+	}
+	return n, err
 }
 
 // reach returns the index of the last refusal, or 0.

@@ -175,7 +175,7 @@ func CheckProgram(dir string, folder *storage.Folder, cities dems.Cities, logger
 	}
 
 	err := crash.Catch(logger, "the replay of the log", func() error {
-		notes, err := refusals.DecodeNotes(folder.Extent.Refusals, bugs.RefusalsIn(dir))
+		notes, err := refusals.DecodeNotes(folder.Extent.Refusals)
 		if err == nil {
 			_, err = notes.Rebuild(folder, cities, index+1, digest)
 		}
