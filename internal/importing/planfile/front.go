@@ -56,7 +56,7 @@ func (b *builder) findFoci(drawn signs) (foci map[string]point, unclear *hallRow
 	for _, name := range slices.Sorted(maps.Keys(sections)) {
 		direction, found := frontByNames(sections[name])
 		mayBeMirrored := b.isTable() && direction.dot(fronts["top"]) < alike // its y may grow upwards
-		if found && !mayBeMirrored && drawn.against(sections[name], direction) == "" {
+		if found && !mayBeMirrored && drawn.behind(sections[name], direction) == nil {
 			named[name], directions = direction, append(directions, direction)
 		}
 	}
@@ -99,8 +99,11 @@ func (b *builder) askForFront(unclear *hallRow, drawn signs) {
 	}
 	rows, doubt := b.sections()[unclear.section], ""
 	if named, found := frontByNames(rows); found {
-		if text := drawn.against(rows, named); text != "" {
-			named, doubt = named.times(-1), fmt.Sprintf(", since %s stands behind the first row", sheet.Excerpt(text))
+		if texts := drawn.behind(rows, named); texts != nil {
+			doubt = fmt.Sprintf(", since %s stands behind the first row", sheet.Excerpt(texts[0]))
+			if len(texts) == len(drawn.mentions) {
+				named = named.times(-1)
+			}
 		}
 		for side, direction := range fronts {
 			if named.dot(direction) >= alike && lieAcross(b.rows, direction) {

@@ -123,10 +123,9 @@ func TestStageBehindRowOneIsAQuestion(t *testing.T) {
 		expectHall(t, withAreas(plain, textAt(-100, text)), "Pit/1/1-3; Pit/2/1-3")
 	}
 	expectFrontAsked(t, withAreas(plain, textAt(100, "Stage")+","+textAt(130, "Screen")))
-	for _, areas := range []string{
-		textAt(100, "Stage door"), textAt(100, "Food court"), textAt(100, "Field Street") + "," + textAt(-100, "Stage area"),
-	} {
-		expectHall(t, withAreas(plain, areas), "Pit/1/1-3; Pit/2/1-3")
+	expectHall(t, withAreas(plain, textAt(100, "Field Street")+","+textAt(-100, "Stage area")), "--front top; Pit/1/1-3; Pit/2/1-3")
+	for _, text := range []string{"Stage doors", "Food court"} {
+		expectHall(t, withAreas(plain, textAt(100, text)), "Pit/1/1-3; Pit/2/1-3")
 	}
 	expectWords(t, withAreas(plain, textAt(100, "Backstage")), "row 1 or A is the front")
 

@@ -1,7 +1,7 @@
 package planfile
 
 import (
-	"cmp"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,7 +15,7 @@ var likeStage = regexp.MustCompile(`^(?:the|main)?(?:stage|screen|court|pitch|fi
 	`scen[ae]?|ecran|escenario|pantalla|cancha|palco(?:scenico)?|schermo|toneel|sahne|panggung|lapangan|сцена|舞台)$`)
 
 // besideStage matches texts such as "Stage door", which mention a stage and name something else.
-var besideStage = regexp.MustCompile(`(?i)\b(?:door|exit|entrance|left|right|food)\b`)
+var besideStage = regexp.MustCompile(`(?i)\b(?:door|exit|entrance|left|right|food)s?\b`)
 
 // signs are the texts of a drawing that may show the front.
 type signs struct {
@@ -40,16 +40,17 @@ func (s *signs) add(section, text string, at point) {
 	}
 }
 
-// against returns a text that mentions a stage, if none of them stands before rows whose guests look in a direction.
-// Otherwise it returns "".
-func (s *signs) against(rows []*hallRow, direction point) string {
-	if s.mentions == nil {
-		return ""
+// behind returns the texts that mention a stage behind one of the rows, whose guests look in a direction.
+func (s *signs) behind(rows []*hallRow, direction point) (texts []string) {
+	front := math.Inf(-1)
+	for _, r := range rows {
+		front = max(front, r.middle().dot(direction))
 	}
 
-	foremost := slices.MaxFunc(s.mentions, func(a, b sign) int { return cmp.Compare(a.at.dot(direction), b.at.dot(direction)) })
-	if slices.ContainsFunc(rows, func(r *hallRow) bool { return foremost.at.minus(r.middle()).dot(direction) < -tiny }) {
-		return foremost.text
+	for _, mention := range s.mentions {
+		if mention.at.dot(direction) < front-tiny {
+			texts = append(texts, mention.text)
+		}
 	}
-	return ""
+	return texts
 }
