@@ -28,15 +28,11 @@ const (
 	redirectConnections = 128
 )
 
-// redirectLimit returns how many connections --redirect-listen keeps. If HTTPS can take all descriptors but its spare
-// ones, most of those have to stay free.
+// redirectLimit returns how many connections --redirect-listen keeps. It leaves most of the descriptors free that
+// HTTPS cannot take.
 func redirectLimit(descriptors int) int {
-	const plenty = 1 << 15 // twice the connections of HTTPS
-
-	if descriptors < plenty {
-		return redirectConnections / 8
-	}
-	return redirectConnections
+	const fewest, ofHTTPS = 16, 16384
+	return min(max((descriptors-ofHTTPS)/4, fewest), redirectConnections)
 }
 
 // acmeFlags ask an authority for the certificate that a front end shows to clients.

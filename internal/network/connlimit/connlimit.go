@@ -18,6 +18,8 @@ const (
 	warningPeriod = time.Minute
 	// inUseFor is how long after a request a connection keeps its place against silent ones, and in a crowd.
 	inUseFor = 5 * time.Second
+	// One in muteShare connections may be silent without going first, because each newcomer is for a moment.
+	muteShare = 64
 )
 
 // Limits are the limits of one server.
@@ -39,7 +41,7 @@ func Enforce(limits Limits, logger *slog.Logger) func(net.Conn, http.ConnState) 
 type Hooks struct {
 	// IsCrowded reports whether new connections have to wait. Then none takes the place of one that is in use.
 	IsCrowded func() bool
-	// TurnedAway is called for each connection that is closed before it was served.
+	// TurnedAway is called for each connection that is closed before its first request, or the preface of HTTP/2.
 	TurnedAway func()
 }
 
@@ -70,7 +72,7 @@ type connection struct {
 	idle    *list.Element // nil: a request is arriving or in progress
 	mute    *list.Element
 	since   time.Time // it is idle
-	served  bool      // it has had an answer
+	served  bool      // it has had an answer, or has begun HTTP/2
 }
 
 // note is an http.Server.ConnState.
@@ -122,7 +124,7 @@ func (c *connections) addLocked(conn net.Conn) {
 func (c *connections) makeRoomLocked() bool {
 	spare := c.idle.Front()
 	isInUse := spare != nil && time.Since(c.open[spare.Value.(net.Conn)].since) < inUseFor
-	if isInUse && (c.mute.Len() > 0 || c.hooks.IsCrowded()) {
+	if isInUse && (c.mute.Len() > c.limits.Total/muteShare || c.hooks.IsCrowded()) {
 		spare = c.mute.Front() // a buyer is idle between the page and the order, too
 	}
 	if spare == nil {

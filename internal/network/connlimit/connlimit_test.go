@@ -140,3 +140,14 @@ func TestSilentConnectionsGoBeforeThoseInUse(t *testing.T) {
 		}
 	})
 }
+
+func TestNewcomersDoNotPushEachOtherOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLobby(muteShare, false)
+		for i := range muteShare - 1 {
+			l.connect(fmt.Sprint("pooled ", i), http.StateActive, http.StateIdle)
+		}
+		l.connect("about to ask")
+		l.expect(t, "pooled 0")
+	})
+}
