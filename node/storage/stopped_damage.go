@@ -27,8 +27,8 @@ type Loss struct {
 // Loss returns what ReadEntries cannot give, or nil.
 func (s *Stopped) Loss() *Loss { return s.loss }
 
-// IsLogDamaged reports whether the entries and refusals were searched for in the pages of raft.db.
-func (s *Stopped) IsLogDamaged() bool { return s.salvaged != nil }
+// IsLogDamaged reports whether raft.db is corrupt, or older than the other files.
+func (s *Stopped) IsLogDamaged() bool { return s.salvaged != nil || s.loss != nil }
 
 // SkipSnapshot gives up the newest snapshot if cause is the error of ReadSnapshot about its damage. Reading then begins
 // with the state before it. Otherwise, or if there is no such state, it returns an error.

@@ -297,13 +297,39 @@ func TestRecoverKnowsARefusalThatTheLogHasLost(t *testing.T) {
 	})
 }
 
+func TestRecoverKnowsARefusalThatAnOlderLogLacks(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := sellLastSeat(t, 1)
+		path := filepath.Join(c.Dir("n1"), "raft.db")
+		var older atomic.Pointer[[]byte] // has the entry, but not its note
+		c.onFailure.Store(new(func(cluster.NodeID) {
+			data, _ := os.ReadFile(path)
+			older.CompareAndSwap(nil, &data)
+		}))
+		c.plant(everyTime, "n1")
+		c.expectSoldToY()
+		c.KillNode("n1")
+
+		if err := os.WriteFile(path, *older.Load(), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := node.Recover(t.Context(), c.Dir("n1"), io.Discard); err != nil || got.Bookings != 0 {
+			t.Errorf("%d bookings, %v", got.Bookings, err)
+		}
+	})
+}
+
 // Indexes and terms repeat in another cluster, as they do after a restoration.
 func TestRefusalsOfAnotherFolderCountForNothing(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
 		other, c := sellLastSeat(t, 1), sellLastSeat(t, 1)
 		other.plant(everyTime, "n1")
-		other.expectSoldToY()
+		other.expect(dems.CommandFailed, c.booking(customerX))
 		c.expect(dems.OK, c.booking(customerX))
+		if a, b := other.Status("n1"), c.Status("n1"); a.Applied != b.Applied || a.Term != b.Term {
+			t.Fatalf("the bookings are in different entries: %+v, %+v", a, b)
+		}
+
 		had := c.Status("n1").Digest
 		c.KillNode("n1")
 		if err := os.Link(filepath.Join(other.Dir("n1"), "failures.json"), filepath.Join(c.Dir("n1"), "failures.json")); err != nil {
