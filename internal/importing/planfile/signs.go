@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"dems"
 	"dems/internal/importing/sheet"
 )
 
@@ -35,7 +36,8 @@ func (s *signs) add(section, text string, at point) {
 	if namesStage(text) {
 		s.stages[section] = append(s.stages[section], at)
 	}
-	if namesStage(text) || slices.ContainsFunc(words, namesStage) && !besideStage.MatchString(text) {
+	isMention := namesStage(text) || slices.ContainsFunc(words, namesStage) && !besideStage.MatchString(text)
+	if isMention && len(s.mentions) < dems.MaxShapes { // each section looks at all, and no drawing has more
 		s.mentions = append(s.mentions, sign{text, at})
 	}
 }
