@@ -19,9 +19,10 @@ const (
 	Level4 Level = 4 // numbered seats, and tickets that can be moved and replaced
 	Level5 Level = 5 // parties stay together, tickets change places, and a command that meets a bug is refused
 	Level6 Level = 6 // a command that hangs is refused, capacities are stated or follow, and plans have drawings
+	Level7 Level = 7 // events that are over can be archived, and are not for sale
 
 	// MaxLevel is the highest level that this program knows.
-	MaxLevel = Level6
+	MaxLevel = Level7
 )
 
 // ID tells clusters apart that have the same names and certificates. It is random. The zero ID is

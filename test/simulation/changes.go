@@ -39,7 +39,7 @@ func (s *simulation) firstStop() cluster.Level {
 	random := s.stream(stopStream)
 	level := []cluster.Level{cluster.Level2, cluster.Level3, cluster.MaxLevel}[random.IntN(3)]
 	if level == cluster.MaxLevel && random.IntN(3) == 0 {
-		return []cluster.Level{cluster.Level4, cluster.Level5}[random.IntN(2)]
+		return []cluster.Level{cluster.Level4, cluster.Level5, cluster.Level6}[random.IntN(3)]
 	}
 	return level
 }
