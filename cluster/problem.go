@@ -48,10 +48,15 @@ const (
 	RenewalFailing    ProblemCode = "renewal_failing"    // the authority gives it no certificate for clients
 	CertificateEnding ProblemCode = "certificate_ending" // one from a file should have been replaced by now
 	KeysDiffer        ProblemCode = "keys_differ"        // its token keys or its ACME account are not those of the others
+	BackupsShort      ProblemCode = "backups_short"      // for lack of room, its backups reach back less far than promised
+	TokenEnding       ProblemCode = "token_ending"       // a shop or a monitor uses a token that is in its last two weeks
 )
 
-// TwoServers is the problem of a cluster that has two nodes, and stops without either.
-const TwoServers ProblemCode = "two_servers"
+// Problems of the cluster.
+const (
+	TwoServers  ProblemCode = "two_servers"  // it has two nodes, and stops without either
+	TwoClusters ProblemCode = "two_clusters" // servers that were given up have returned, and sell under the same name
+)
 
 // ProblemCodes returns the codes of nodes that this version knows.
 func ProblemCodes() []ProblemCode {

@@ -133,7 +133,7 @@ groups:
           summary: "The hourly backup on {{ $labels.instance }} has failed or has not run; see systemctl status dems-backup."
 
       - alert: DemsServerProblem
-        expr: dems_frontend_server_problem{code=~"renewal_failing|keys_differ|two_servers"} == 1
+        expr: dems_frontend_server_problem{code=~"renewal_failing|keys_differ|two_servers|two_clusters|backups_short|token_ending"} == 1
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -19,6 +19,7 @@ var troubles = []struct {
 	words string
 	codes []cluster.ProblemCode
 }{
+	{"two sets of servers may be selling the same seats", []cluster.ProblemCode{cluster.TwoClusters}},
 	{"data has been lost or damaged", []cluster.ProblemCode{cluster.RolledBack, cluster.HistoryLost, cluster.BrokenState}},
 	{"a server is down", []cluster.ProblemCode{
 		cluster.Unreachable, cluster.Stuck, cluster.Survivor, cluster.NoProgress, cluster.CutOff,
@@ -26,6 +27,8 @@ var troubles = []struct {
 	{"a disk is filling up", []cluster.ProblemCode{cluster.LowDisk, cluster.SnapshotsFailing}},
 	{"a server is short of memory", []cluster.ProblemCode{cluster.LowMemory}},
 	{"backups are not working", []cluster.ProblemCode{cluster.BackupFailing, cluster.BackupOverdue}},
+	{"there is too little room for backups", []cluster.ProblemCode{cluster.BackupsShort}},
+	{"the token of a shop or a monitor is about to end", []cluster.ProblemCode{cluster.TokenEnding}},
 	{"a certificate is not being renewed", []cluster.ProblemCode{
 		cluster.RenewalFailing, cluster.CertificateEnding, cluster.CertificateExpired,
 	}},

@@ -21,6 +21,7 @@ var (
 // serverCodes are the codes of serverProblemMetric. The ends of certificates have a metric of their own.
 var serverCodes = []cluster.ProblemCode{
 	cluster.BackupFailing, cluster.BackupOverdue, cluster.RenewalFailing, cluster.KeysDiffer, cluster.TwoServers,
+	cluster.BackupsShort, cluster.TokenEnding, cluster.TwoClusters,
 }
 
 // healthMetrics asks the nodes when the metrics are read. It implements prometheus.Collector.
