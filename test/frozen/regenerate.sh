@@ -178,10 +178,12 @@ level4_pages() {
 
 ballet=play/VAN:ballet
 
-# meet_bug has the cluster refuse an order of a customer. The fault ends with the nodes, so later ones have no bug.
+# meet_bug has the cluster refuse an order of a customer: shared-bug, unless another ID follows. The fault ends with the
+# nodes, so later ones have no bug.
 meet_bug() {
 	for node in "${nodes[@]}"; do demsctl fault "$node" bug; done
-	{ shop order put shared-bug $ballet --customer "VANC:$1" --idempotency-key "bug-$1" 2>&1 || true; } | grep command_failed
+	{ shop order put "${2:-shared-bug}" $ballet --customer "VANC:$1" --idempotency-key "bug-$1" --timeout 2m 2>&1 || true; } |
+		grep command_failed
 }
 
 # level5_snapshots makes what the snapshots have of level 5: a limit, a party that is split, a cart, and a refused command.
@@ -204,6 +206,38 @@ level5_pages() {
 	page VANS:web /v1/customers/VANC:hal/orders/taken-1
 	page VANS:web /v1/customers/VANC:jo/bookings
 	page VANS:web /v1/events/$ballet/places
+}
+
+recital=play/VAN:recital
+
+# draw puts the plan of the recital with a drawing that has a text.
+draw() {
+	jq -n --arg text "$1" '{rows: [{row: "A", category: "pit", places: "1-2 | 3-4"}], drawing: {
+		positions: [[-40, 0], [-20, 0], [20, 0], [40, 0]], shapes: [{kind: "text", at: [0, -30], height: 10, $text}]}}' >drawn.json
+	demsctl --user VANM:eve plan put VAN:drawn drawn.json
+}
+
+# level6_snapshots makes what the snapshots have of level 6: a drawing, a capacity that follows, and a split party.
+level6_snapshots() {
+	draw Stage
+	demsctl --user VANM:eve event add $recital --date 2031-06-01 --seats-per-customer 4 --plan VAN:drawn
+	demsctl --user VANC:kim book $recital --category pit --seats 2 --places A/2,A/3
+}
+
+# level6_tails makes what the tails of the logs have of level 6. The nodes end after the hang, and dev starts them again.
+level6_tails() {
+	meet_bug lou shared-hang
+	await all_equal
+	draw Scène
+	demsctl --user VANM:eve event add $recital --capacity 3
+	demsctl --user VANM:eve event add $recital --capacity auto --categories pit=4,standing=2
+}
+
+level6_pages() {
+	page VANS:web /v1/plans/VAN:drawn
+	page VANS:web /v1/events/$recital
+	page VANM:eve /v1/events/$recital/bookings
+	page VANS:web /v1/customers/VANC:lou/bookings
 }
 
 cd "$work"
@@ -234,6 +268,7 @@ demsctl cluster replace n3
 ((level < 3)) || level3_snapshots
 ((level < 4)) || level4_snapshots
 ((level < 5)) || level5_snapshots
+((level < 6)) || level6_snapshots
 for node in "${nodes[@]}"; do await has_snapshot "$node"; done
 stop
 unset DEMSD_SNAPSHOT_INTERVAL DEMSD_SNAPSHOT_THRESHOLD DEMSD_TRAILING_LOGS
@@ -247,10 +282,12 @@ demsctl --user MTLC0002 schedule
 ((level < 3)) || level3_tails
 ((level < 4)) || level4_tails
 ((level < 5)) || level5_tails
+((level < 6)) || level6_tails
 ((level < 2)) || level2_tails
 ((level < 3)) || level3_pages >>"$out/pages.ndjson"
 ((level < 4)) || level4_pages >>"$out/pages.ndjson"
 ((level < 5)) || level5_pages >>"$out/pages.ndjson"
+((level < 6)) || level6_pages >>"$out/pages.ndjson"
 demsctl -o json snapshot save cluster.backup >"$out/backup.json"
 install -m 644 cluster.backup "$out"
 await all_equal

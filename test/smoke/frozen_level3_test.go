@@ -21,6 +21,19 @@ func expectReleasedTickets(c *harness.Cluster, r release.Release) {
 	if r.Level >= 5 {
 		expectReleasedRefusals(c)
 	}
+	if r.Level >= 6 {
+		expectReleasedRecital(c)
+	}
+}
+
+// expectReleasedRecital checks that the order which hung stays refused, and that the recital's capacity still follows its
+// categories.
+func expectReleasedRecital(c *harness.Cluster) {
+	harness.ExpectRefusal(c.T, c.Try("--user", "VANC:lou", "order", "show", "shared-hang"), 1, "order_not_found")
+	changed := c.Demsctl("--user", "VANM:eve", "-o", "json", "event", "add", "play/VAN:recital", "--categories", "pit=4,standing=5")
+	if !strings.Contains(changed, `"capacity":9`) {
+		c.T.Errorf("want a capacity of 9:\n%s", changed)
+	}
 }
 
 // expectReleasedRefusals checks that the two orders which met a bug stay refused, although this program has no bug. So
