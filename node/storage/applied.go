@@ -1,75 +1,63 @@
 package storage
 
 import (
-	"bytes"
 	"fmt"
-	"hash/crc32"
 	"path/filepath"
 	"slices"
 
-	"dems"
 	"dems/cluster"
-	"dems/internal/lineage"
 	"dems/node/election"
+	"dems/node/internal/rendered"
 	"dems/node/internal/rollback"
 	"dems/quorum"
 
-	"github.com/go-json-experiment/json"
 	"github.com/hashicorp/raft"
 )
 
 // An older raft.db is a valid file. Only the other files of the folder show that it lacks entries.
 
-// cursorFile says how far the city logs are rendered.
-const cursorFile = HistoryFolder + "/city-logs.cursor"
-
-// applied is the last entry that a file shows the node to have applied. An entry is durable before it is applied, so
+// applied is how far the files beside the log show that a node has got. An entry is durable before it is applied, so
 // no crash leaves such a file ahead of the log.
 type applied struct {
-	index uint64
-	file  string
+	index    uint64 // the last entry that the node has begun
+	file     string // which shows that
+	rendered uint64 // the last entry in the city logs
 }
 
-// lastApplied returns the later of the end of committed and the last entry in the city logs of dir.
-func lastApplied(dir string, committed lineage.Lineage) applied {
-	if rendered := lastRendered(dir); rendered > committed.End().Last {
-		return applied{rendered, filepath.Join(dir, cursorFile)}
+// lastApplied reads the evidence of dir: the file of committed entries, and the cursor of the city logs.
+func lastApplied(dir string, marker *Marker) applied {
+	cursor := filepath.Join(dir, HistoryFolder, rendered.File)
+	a := applied{
+		index: rollback.ReadCommitted(dir, marker.Incarnation).End().Last, file: filepath.Join(dir, rollback.CommittedFile),
+		rendered: rendered.Read(cursor).LastIndex(),
 	}
-	return applied{committed.End().Last, filepath.Join(dir, rollback.CommittedFile)}
+	if a.rendered > a.index {
+		a.index, a.file = a.rendered, cursor
+	}
+	return a
 }
 
-// lastRendered returns the last entry of which a city log has got a record, or 0 if the cursor is not intact.
-func lastRendered(dir string) (index uint64) {
-	data, _ := readFile(dir, cursorFile)
-	line, _, _ := bytes.Cut(data, []byte("\n"))
-	sum, encoded, _ := bytes.Cut(line, []byte(" "))
+// LastExecuted returns the last entry that the files of dir show its node to have got past, or 0.
+func LastExecuted(dir string) uint64 {
+	marker, _, _ := readMarker(dir) // without it, any incarnation counts
+	last := lastApplied(dir, &marker)
 
-	var cities map[string]struct {
-		Next struct {
-			From dems.Position `json:"from"`
-		} `json:"next"`
+	// A follower also counts an entry as committed that it is still executing, when it meets a new leader.
+	if last.index > last.rendered && countMembers(&Config{Dir: dir, ID: marker.ID}) != 1 {
+		return last.rendered
 	}
-	if string(sum) != fmt.Sprintf("%08x", crc32.ChecksumIEEE(encoded)) || json.Unmarshal(encoded, &cities) != nil {
-		return 0
-	}
-	for _, city := range cities {
-		if next := city.Next.From; next.Place > 0 {
-			index = max(index, next.Index)
-		}
-	}
-	return index
+	return last.index
 }
 
 // HasExecuted reports whether the files of dir show that its node has got past the entry at index.
-func HasExecuted(dir string, index uint64) bool {
-	if lastRendered(dir) >= index {
-		return true
-	}
+func HasExecuted(dir string, index uint64) bool { return index <= LastExecuted(dir) }
 
-	// A follower also counts an entry as committed that it is still executing, when it meets a new leader.
-	marker, _, _ := readMarker(dir) // without it, any incarnation counts
-	committed := rollback.ReadCommitted(dir, marker.Incarnation)
-	return committed.End().Last >= index && countMembers(&Config{Dir: dir, ID: marker.ID}) == 1
+// MayHaveExecuted reports whether the node may have executed entry before the folder was opened. It is the counterpart
+// of HasExecuted: the log had the entry then, or another file shows that it once had.
+func (f *Folder) MayHaveExecuted(entry *raft.Log) bool {
+	// An entry of a later term may have taken the place of one that was never committed.
+	wasLogged := entry.Index <= f.Extent.LastCommand && entry.Term <= f.Extent.Term
+	return wasLogged || entry.Index <= f.applied.index
 }
 
 // beyond returns the finding that the data of dir ends at index last, which is too early.
@@ -87,8 +75,7 @@ func (f *Folder) checkApplied(config *Config) error {
 		last = max(last, f.Newest.Index)
 	}
 
-	known := lastApplied(config.Dir, rollback.ReadCommitted(config.Dir, f.Marker.Incarnation))
-	if known.index <= last {
+	if f.applied.index <= last {
 		return nil
 	}
 
@@ -96,7 +83,7 @@ func (f *Folder) checkApplied(config *Config) error {
 	electsItself := slices.Equal(quorum.VotersOf(election.Members(f.configuration())), quorum.Voters{self})
 	foundsAnew := f.Fresh() && f.Marker.IsFounder() && config.Founders == 1
 	if electsItself || foundsAnew || countMembers(config) == 1 {
-		return damaged("%s", known.beyond(config.Dir, last))
+		return damaged("%s", f.applied.beyond(config.Dir, last))
 	}
 	return nil
 }

@@ -54,6 +54,7 @@ type Folder struct {
 	Snapshots *Snapshots
 	Extent    Extent             // of the log when the folder was opened
 	Newest    *raft.SnapshotMeta // the newest snapshot then, nil if there was none
+	applied   applied            // then
 	marking   *marking
 	config    *Config
 	lock      *os.File // the folder itself
@@ -121,6 +122,7 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 		return nil, err
 	}
 	folder := &Folder{Marker: marker, marking: &marking{dir: config.Dir, marker: marker}, config: &config}
+	folder.applied = lastApplied(config.Dir, &marker)
 	if err := folder.check(ctx, &config, marked); err != nil {
 		return nil, err
 	}

@@ -78,7 +78,7 @@ func (s *Stopped) check(ctx context.Context) (err error) {
 	marker, _, _ := readMarker(s.dir) // readCities has reported damage
 	s.backup = marker.Backup
 	s.committed = rollback.ReadCommitted(s.dir, marker.Incarnation)
-	s.applied = lastApplied(s.dir, s.committed)
+	s.applied = lastApplied(s.dir, &marker)
 	return s.examine(ctx)
 }
 

@@ -39,7 +39,7 @@ func (s *Stopped) SkipSnapshot(ctx context.Context, cause error) error {
 	}
 
 	if s.newest.Index > s.applied.index {
-		s.applied = applied{s.newest.Index, filepath.Join(s.dir, snapshotFolder, s.newest.ID)}
+		s.applied.index, s.applied.file = s.newest.Index, filepath.Join(s.dir, snapshotFolder, s.newest.ID)
 	}
 	s.all = s.all[1:]
 	if err := s.examine(ctx); err != nil {

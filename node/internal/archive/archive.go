@@ -17,12 +17,9 @@ import (
 	"dems/node/internal/history"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/render"
+	"dems/node/internal/rendered"
 	"dems/node/storage"
 )
-
-// cursorFile says how far the city logs are rendered. It lies beside the history, because logs/ may
-// be deleted.
-const cursorFile = "city-logs.cursor"
 
 // Config says whose entries an archive keeps.
 type Config struct {
@@ -89,7 +86,7 @@ func Open(config Config) (_ *Archive, err error) {
 	}
 
 	// The state may be from before the raise, which Raft then replays. The folder knows better.
-	cursor := filepath.Join(dir, storage.HistoryFolder, cursorFile)
+	cursor := filepath.Join(dir, storage.HistoryFolder, rendered.File)
 	_, err = os.Stat(cursor)
 	wasRaised := err == nil || state.HasBegun() || feature.Has(config.Folder.Topology.Level, feature.History)
 

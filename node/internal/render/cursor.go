@@ -1,75 +1,34 @@
 package render
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
-	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
 
 	"dems"
 	"dems/internal/stored/durable"
-
-	"github.com/go-json-experiment/json"
+	"dems/node/internal/rendered"
 )
 
-// mark says which fact a log gets next: the first from a position on, after some records of that entry.
-// A line names its entry but not its place in it, so a file tells only the number of these records.
-type mark struct {
-	From dems.Position `json:"from"`
-	Skip int           `json:"skip,omitzero"`
-}
+type (
+	mark     = rendered.Mark
+	progress = rendered.Progress
+)
 
 // after returns the mark behind a fact.
 func after(place dems.Position) mark {
 	return mark{From: dems.Position{Index: place.Index, Place: place.Place + 1}}
 }
 
-// stage says how far a log is with the records of level 1, which come first.
-//
-//	unknown → copying    the log has no record
-//	unknown → following  it has one, so only the cursor was lost
-//	copying → following  all are written; after a crash before that, they are written anew
-type stage string
-
-const (
-	unknown   stage = ""
-	copying   stage = "copying"
-	following stage = "following"
-)
-
-// progress is what the cursor keeps of a log.
-type progress struct {
-	Stage stage `json:"stage"`
-	First mark  `json:"first"` // at the beginning of the present file
-	Next  mark  `json:"next"`  // behind the last line that was written
-}
-
-// cursor is the progress of all logs. Its file has one line: a CRC-32 and JSON. It is overwritten in
-// place, which is cheap enough to follow every write.
+// cursor is the progress of all logs. Its file is overwritten in place, which is cheap enough to follow every write.
 type cursor struct {
 	path   string
-	cities map[string]*progress
+	cities rendered.Cursor
 }
 
 // readCursor returns an empty cursor if the file is missing or damaged. The logs then tell where they are.
-func readCursor(path string) *cursor {
-	data, _ := os.ReadFile(path)
-	line, _, _ := bytes.Cut(data, []byte{'\n'})
-	_, encoded, _ := bytes.Cut(line, []byte{' '})
-
-	c := &cursor{path: path}
-	if !bytes.HasPrefix(data, seal(encoded)) || json.Unmarshal(encoded, &c.cities) != nil || c.cities == nil {
-		c.cities = make(map[string]*progress)
-	}
-	return c
-}
-
-func seal(encoded []byte) []byte {
-	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(encoded), encoded)
-}
+func readCursor(path string) *cursor { return &cursor{path: path, cities: rendered.Read(path)} }
 
 // of returns the progress of a city's log.
 func (c *cursor) of(city string) *progress {
@@ -81,7 +40,7 @@ func (c *cursor) of(city string) *progress {
 
 // save writes the cursor. That survives the end of the process, but not a loss of power.
 func (c *cursor) save() error {
-	encoded, err := json.Marshal(c.cities, json.Deterministic(true))
+	encoded, err := c.cities.Encode()
 	if err != nil {
 		return err
 	}
@@ -90,7 +49,7 @@ func (c *cursor) save() error {
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(seal(encoded))
+	_, err = file.Write(encoded)
 	return errors.Join(err, file.Close())
 }
 

@@ -12,6 +12,7 @@ import (
 	"dems/cluster"
 	"dems/node/citylog"
 	"dems/node/internal/history"
+	"dems/node/internal/rendered"
 )
 
 // Level1 has the records from before the raise. *citylog.Logs implements it.
@@ -32,8 +33,8 @@ func (r *Renderer) begin(ctx context.Context, l *log, view *history.View) error 
 		return err
 	}
 
-	if first < end || l.Stage == copying {
-		l.Stage = copying
+	if first < end || l.Stage == rendered.Copying {
+		l.Stage = rendered.Copying
 		if err := errors.Join(r.cursor.sync(), l.clear()); err != nil {
 			return err
 		}
@@ -42,7 +43,7 @@ func (r *Renderer) begin(ctx context.Context, l *log, view *history.View) error 
 		}
 	}
 
-	l.Stage = following
+	l.Stage = rendered.Following
 	return nil
 }
 

@@ -16,6 +16,7 @@ import (
 	"dems/node/citylog"
 	"dems/node/internal/bugs"
 	"dems/node/internal/history"
+	"dems/node/internal/rendered"
 )
 
 const (
@@ -192,7 +193,7 @@ func (r *Renderer) activate(ctx context.Context, l *log, view *history.View) {
 
 	passed := l.Next.From // the cursor may be further than the last line of a quiet city
 	err := l.resume(max(r.config.Logged, view.Version))
-	if err == nil && l.Stage != following {
+	if err == nil && l.Stage != rendered.Following {
 		err = r.begin(ctx, l, view)
 	}
 	if err == nil && wasTrimmed(passed, view) && wasTrimmed(l.Next.From, view) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"dems"
+	"dems/node/internal/rendered"
 )
 
 // The end of a file is read in a window that grows until it has all lines of the last entry.
@@ -39,8 +40,8 @@ func (l *log) resume(newest uint64) error {
 	default:
 		l.Next = mark{From: dems.Position{Index: found.index}, Skip: found.lines}
 	}
-	if hasRecord && l.Stage == unknown {
-		l.Stage = following
+	if hasRecord && l.Stage == rendered.Unknown {
+		l.Stage = rendered.Following
 	}
 
 	l.size, l.buffer, l.buffered = found.size, nil, l.Next
