@@ -19,19 +19,20 @@ type fake struct {
 	manager *Manager
 	changed chan struct{} // closed and replaced when votes come
 
-	mu       sync.Mutex
-	leader   cluster.NodeID
-	roster   quorum.Roster
-	statuses map[cluster.NodeID]cluster.NodeStatus // no status: the node does not answer
-	states   map[cluster.NodeID]cluster.Digest
-	said     map[cluster.NodeID]cluster.Testimony // a node with a pending entry is stuck
-	votes    []cluster.Vote
-	health   cluster.Incident // the last incident
-	failures []error          // of the next proposals, in turn; nil succeeds
-	entries  []cluster.Entry  // proposed successfully
-	steps    []string         // failpoints
-	change   func(step *quorum.Step) error
-	stopped  error
+	mu         sync.Mutex
+	leader     cluster.NodeID
+	roster     quorum.Roster
+	statuses   map[cluster.NodeID]cluster.NodeStatus // no status: the node does not answer
+	states     map[cluster.NodeID]cluster.Digest
+	said       map[cluster.NodeID]cluster.Testimony // a node with a pending entry is stuck
+	testifying func(cluster.NodeID)                 // is called before each testimony; may be nil
+	votes      []cluster.Vote
+	health     cluster.Incident // the last incident
+	failures   []error          // of the next proposals, in turn; nil succeeds
+	entries    []cluster.Entry  // proposed successfully
+	steps      []string         // failpoints
+	change     func(step *quorum.Step) error
+	stopped    error
 }
 
 // pass lets time pass, until every goroutine waits.
@@ -133,7 +134,12 @@ func (r replica) StateAt(context.Context, uint64) (cluster.Digest, error) {
 }
 
 func (r replica) Testify(context.Context) (said cluster.Testimony, _ error) {
-	r.do(func() { said = r.said[r.id] })
+	r.do(func() {
+		if r.testifying != nil {
+			r.testifying(r.id)
+		}
+		said = r.said[r.id]
+	})
 	said.Node = cluster.Incarnation{Node: r.id, Number: 1}
 	return said, nil
 }

@@ -146,9 +146,33 @@ func TestNodeThatWaitsBecauseOfANoteIsNotReplaced(t *testing.T) {
 				f.leader = "n1"
 				f.said = map[cluster.NodeID]cluster.Testimony{"n2": {Pending: 7}, "n3": {Notes: []cluster.Refusal{{Index: noted}}}}
 			})
-			pass(3 * healthInterval)
+			pass((stuckRounds + 3) * healthInterval)
 			if got := f.proposed(cluster.ReplacementEntry); (len(got) > 0) != want {
 				t.Errorf("with a note of entry %d, the leader proposes %d replacements", noted, len(got))
+			}
+		})
+	}
+}
+
+// n2 has waited for the note of entry 7, and adopts it while the leader asks its questions.
+func TestNodeIsConvictedOnlyWhileItIsStuck(t *testing.T) {
+	for asked := range 3 * stuckRounds {
+		run(t, func(t *testing.T, f *fake) {
+			f.do(func() {
+				f.leader = "n1"
+				f.said = map[cluster.NodeID]cluster.Testimony{"n2": {Pending: 7}, "n3": {Notes: []cluster.Refusal{{Index: 7}}}}
+				f.testifying = func(id cluster.NodeID) {
+					if id != "n2" {
+						return
+					}
+					if asked--; asked < 0 {
+						f.said["n2"] = cluster.Testimony{}
+					}
+				}
+			})
+			pass(5 * stuckRounds * healthInterval)
+			if got := f.proposed(cluster.ReplacementEntry); len(got) > 0 || asked >= 0 {
+				t.Errorf("the leader proposes %d replacements, with %d questions to go", len(got), asked)
 			}
 		})
 	}

@@ -12,22 +12,35 @@ type compactor interface {
 	Compact() error
 }
 
+// stuckRounds is in how many rounds in a row a member has to be stuck alone. Nodes that have waited for the same
+// thing, such as a slow entry or a note, do not get past it at the same moment.
+const stuckRounds = 8
+
 // replaceStuck convicts the members that cannot get past an entry, if the others can do without them. The conviction
 // follows that entry in the log. So only nodes that have got past it apply the conviction, and confirm the removal.
 //
-// It asks only those that have not reached an index which this node had a while ago.
-func (m *Manager) replaceStuck(ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus, reached uint64) {
-	roster := m.config.Node.Roster()
+// It asks only those that are behind reached, an index which this node had a while ago. It takes the number of rounds
+// for which each has been stuck, and returns those numbers after this one.
+func (m *Manager) replaceStuck(
+	ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus, reached uint64, before map[cluster.NodeID]int,
+) map[cluster.NodeID]int {
+	roster, rounds := m.config.Node.Roster(), map[cluster.NodeID]int{}
 	for _, member := range roster.Members {
 		status, answers := statuses[member.ID]
 		isBehind := answers && status.Applied < reached && status.Incarnation == member.Incarnation
 		if !isBehind || roster.IsConvicted(member.ID) {
 			continue
 		}
-		if m.isStuck(ctx, member.ID) && !m.mayAwaitRefusal(ctx, member.ID, quorum.VotersOf(roster.Members)) {
+
+		// In this order, a node that adopts a refusal between the two questions is no longer stuck at the second.
+		if m.mayAwaitRefusal(ctx, member.ID, quorum.VotersOf(roster.Members)) || !m.isStuck(ctx, member.ID) {
+			continue
+		}
+		if rounds[member.ID] = before[member.ID] + 1; rounds[member.ID] >= stuckRounds {
 			m.convictStuck(ctx, &roster, &member)
 		}
 	}
+	return rounds
 }
 
 func (m *Manager) isStuck(ctx context.Context, id cluster.NodeID) bool {
@@ -52,6 +65,10 @@ func (m *Manager) convictStuck(ctx context.Context, roster *quorum.Roster, membe
 		if err := log.Compact(); err != nil {
 			m.logger.Info("the log keeps the entry at which a node is stuck", "of", member.ID, "error", err)
 		}
+	}
+
+	if !m.isStuck(ctx, member.ID) { // a snapshot takes time
+		return
 	}
 
 	err := m.record(ctx, cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
