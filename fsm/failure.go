@@ -75,6 +75,7 @@ func (m *Machine) attempt(command *dems.Command, result *dems.Result) {
 	}
 
 	m.oversold = nil
+	m.announceReach(command)
 	m.operate(command, result)
 	m.checkOversold()
 	if m.halfway != nil {

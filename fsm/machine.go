@@ -24,6 +24,7 @@ type Machine struct {
 	timers     timers
 	tickets    ticketIndex
 	trace      func(dems.Op)       // see Trace; may be nil
+	traceReach func(records int)   // see TraceReach; may be nil
 	pace       *pace               // of the check of a snapshot; else nil
 	halfway    func(*dems.Command) // see Sabotage; may be nil
 	isSalvaged bool                // it was read with a breach, so an oversold event is not the fault of an entry
@@ -120,7 +121,7 @@ func (m *Machine) begin(number int, op dems.Op) {
 	}
 }
 
-// Records returns about how many records one command can visit.
+// Records returns about how many records an entry can visit outside its commands, as the raise of a level does.
 func (m *Machine) Records() int {
 	return m.events.Len() + m.timers.ends.Len() + max(m.tickets.events.Len(), m.customers.Len())
 }

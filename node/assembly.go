@@ -13,6 +13,7 @@ import (
 	"dems/node/internal/handover"
 	"dems/node/internal/health"
 	"dems/node/internal/membership"
+	"dems/node/internal/offline"
 	"dems/node/internal/ordering"
 	"dems/node/internal/reads"
 	"dems/node/internal/refusals"
@@ -80,7 +81,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 	})
 
 	record := bugs.OpenRecord(dir, node.Number)
-	if err := state.CheckProgram(dir, n.folder, config.Cities, config.Logger); err != nil {
+	if err := offline.CheckProgram(dir, n.folder, config.Cities, config.Logger); err != nil {
 		return err
 	}
 	if config.RecordCrashes {
@@ -91,7 +92,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 
 	n.applier = &state.Applier{
 		Dir: dir, Cities: config.Cities, AuditInterval: config.AuditInterval, Logger: config.Logger,
-		Metrics: n.metrics.applying, State: n.state, Phase: phase, Folder: n.folder, Committed: committed,
+		Metrics: n.metrics.applying, State: n.state, Phase: phase, Folder: n.folder, Committed: committed, Peers: n.peers,
 		Recent: votes.NewRecent(), Past: votes.NewPastStates(votes.MaxPastStates),
 		Faults:         faults.New(config.EnableFaults, n.state.Corrupt, config.Endpoint),
 		MembersChanged: n.manager.MembersChanged, KeepTopology: n.peers.Keep, Revoked: config.revoke,

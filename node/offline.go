@@ -45,6 +45,9 @@ type Obstacle struct {
 	MayRecur bool     // it fails outside a command, so a later entry may do the same work
 	LeftOut  []string // describes the writes from that index on
 	IsDamage bool     // no bug is the cause: a damaged file has lost the entry
+
+	IsHang       bool // the entry takes too long, which a slow machine can cause, too
+	IsUnanswered bool // the folder proves that its node has answered for no entry from Before on
 }
 
 func (o *Obstacle) Error() string { return o.Cause }

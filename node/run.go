@@ -38,6 +38,9 @@ func (n *Node) Run(ctx context.Context) error {
 		case <-ended:
 		case <-time.After(blockedTimeout):
 		}
+		if ctx.Err() != nil && errors.Is(err, ErrBug) && n.applier.IsTryingSlowEntry() {
+			return nil // the node was asked to stop, and has met no new failure
+		}
 		return err
 	}
 }

@@ -171,8 +171,18 @@ func adviseOnBug(obstacle *node.Obstacle, dataDir, to string) error {
 		leftOut = strings.Join(obstacle.LeftOut, "\n  ")
 	}
 
-	warning := `if this began with an upgrade, these entries were acknowledged. Then leave nothing out:
-  start the nodes with the former program`
+	warning := `assume that these entries were acknowledged, because nothing in this folder disproves it.
+  Their tickets would not be valid, and their seats would be on sale again.`
+	if obstacle.IsUnanswered {
+		warning = `this node has not answered for these entries, but a majority of any other nodes may have acknowledged them.`
+	}
+	warning += `
+  If this began with an upgrade, leave nothing out: start the nodes with the former program`
+	if obstacle.IsHang {
+		warning += `
+warning: a slow machine looks like a hang. First start the nodes, which keep trying with more time,
+  or run this command on a faster machine`
+	}
 	page := "docs/operating/bugs.md"
 	switch {
 	case obstacle.IsDamage:

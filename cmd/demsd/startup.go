@@ -182,6 +182,7 @@ func (s *startup) announce(ctx context.Context) error {
 // await is announce, with a function that returns the status of the cluster and reports whether it serves.
 func (s *startup) await(ctx context.Context, look func() (cluster.Status, bool)) error {
 	var majority time.Time // since when there is one
+	isStuck := false       // a majority is, and that has been reported
 	for began := time.Now(); ; {
 		status, serves := look()
 		if !serves {
@@ -189,9 +190,10 @@ func (s *startup) await(ctx context.Context, look func() (cluster.Status, bool))
 		} else if majority.IsZero() {
 			majority = time.Now()
 		}
+		isStuck = !serves && (isStuck || s.reportStuck(status))
 		switch {
-		case majority.IsZero() && s.reportStuck(status): // the servers stay up, so that the status can be read
-			return nil
+		case isStuck: // the servers stay up, so that the status can be read, and slow nodes may still get through
+			began = time.Now()
 		case majority.IsZero() && slices.ContainsFunc(status.Nodes, isReplaying):
 			began = time.Now()
 		case majority.IsZero() && time.Since(began) > readyTimeout:

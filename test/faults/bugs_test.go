@@ -3,8 +3,11 @@
 package faults
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -40,7 +43,7 @@ func TestBugByTheManual(t *testing.T) {
 					t.Errorf("the advice would cost the data:\n%s", advice)
 				}
 
-				h.recoverByTheManual("(putOrder) "+cause, `order "write-`+bug, "the former program")
+				h.recoverByTheManual("(putOrder) "+cause, `order "write-`+bug, "the former program", "assume that these entries were acknowledged")
 				h.expectSales()
 			})
 		})
@@ -107,6 +110,65 @@ func TestRepairedCheckStarts(t *testing.T) {
 		h.expectSales()
 		h.awaitEndOf(cluster.BrokenState)
 	})
+}
+
+// Version 0.5.0 has noted a broken state without its digest, so the history is the only evidence.
+func TestNoteWithoutADigest(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		order       string
+		environment []string
+		refusal     string
+	}{
+		"false alarm":                   {"lawful", nil, ""},
+		"false alarm without city logs": {"lawful", []string{"DEMSD_NO_CITY_LOGS=true"}, ""},
+		"oversold":                      {"oversell", nil, "another record than the city logs have"},
+		"oversold without city logs":    {"oversell", []string{"DEMSD_NO_CITY_LOGS=true"}, "it refuses a write"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := openHouse(t, 1, test.environment...)
+			if test.environment == nil { // a refusal that has a record is no reason for doubt
+				h.expect(http.StatusConflict, http.MethodPut, orderPath("too-many"), items("box", 3))
+			}
+			h.expect(http.StatusCreated, http.MethodPut, orderPath(test.order), items("box", map[string]int{"lawful": 1, "oversell": 5}[test.order]))
+			h.sold = append(h.sold, test.order)
+			h.sell(3)
+			h.awaitProblem(cluster.BrokenState)
+			harness.MustSucceed(t, h.Stop(syscall.SIGTERM))
+
+			folder := filepath.Join(h.DataDir, "n1")
+			dropDigest(t, filepath.Join(folder, "failures.json"))
+			got := harness.RunProgram(t, harness.Demsd(), "recover", "--data-dir", folder, "--to", filepath.Join(t.TempDir(), "backup"))
+			if warns := strings.Contains(got.Stdout, "acknowledged orders may be missing"); got.Status != 0 || warns != (test.refusal != "") {
+				t.Error(got)
+			}
+
+			if test.refusal != "" {
+				got := harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", h.DataDir, "--listen", "127.0.0.1:0", "--nodes", "1")
+				harness.MustSucceed(t, lacking(got.Stderr, test.refusal, "start the former program"))
+				return
+			}
+			h.start(harness.Demsd())
+			h.expectSales()
+			h.awaitEndOf(cluster.BrokenState)
+		})
+	}
+}
+
+// dropDigest writes a record of failures again without the digest of its broken state, and without a checksum.
+func dropDigest(t *testing.T, path string) {
+	var record map[string]any
+	data, err := os.ReadFile(path)
+	harness.MustSucceed(t, errors.Join(err, json.Unmarshal(data, &record)))
+	if record["brokenDigest"] == nil {
+		t.Fatalf("no digest in %s", data)
+	}
+
+	delete(record, "brokenDigest")
+	delete(record, "checksum")
+	data, err = json.Marshal(record)
+	harness.MustSucceed(t, errors.Join(err, os.WriteFile(path, data, 0o600)))
 }
 
 func TestResultThatDependsOnTheProcess(t *testing.T) {

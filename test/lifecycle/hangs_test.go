@@ -51,7 +51,7 @@ func TestCommandThatHangs(t *testing.T) {
 				c.plant(test.times, c.IDs()[:test.hanging]...)
 
 				_, _ = story.Ask(c.core, 5*time.Second, c.booking(customerX)) // its key has the outcome
-				c.supervise(40*time.Second, running...)
+				c.supervise(time.Minute, running...)
 				c.expect(test.want, c.booking(customerX))
 				for _, id := range dead {
 					c.StartNode(id)

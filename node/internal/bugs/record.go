@@ -22,8 +22,8 @@ import (
 const RecordFile = "failures.json"
 
 const (
-	// chances is how often one program tries an entry.
-	chances = 2
+	// Chances is how often one program tries an entry before its node is stuck.
+	Chances = 2
 	// A read that has ended the node is held back for firstHold, because the machine may have been at fault. If it
 	// does so again, it is held back for laterHold.
 	firstHold = 10 * time.Minute
@@ -52,7 +52,7 @@ type Failure struct {
 
 	// Command is the number of the failing command in its batch, from 1. It is 0 unless a majority can refuse it.
 	Command int `json:"command,omitzero"`
-	// Ends is how often that command has ended the node.
+	// Ends is how often the entry has ended the node. A hang also counts those of other entries in the same replay.
 	Ends int `json:"ends,omitzero"`
 	// IsUnvoted says that the node has never voted on this entry or a later one. The record forgets the failure
 	// before it does.
@@ -63,11 +63,14 @@ func (f Failure) String() string {
 	return fmt.Sprintf("entry %d (%s) %s", f.Index, f.Operation, f.Cause)
 }
 
-// IsFinal reports whether the program has given the entry up.
-func (f Failure) IsFinal() bool { return f.Command == 0 && f.Times >= chances }
+// IsFinal reports whether the program has given the entry up. It never gives one up that hangs.
+func (f Failure) IsFinal() bool { return f.Cause != Hangs && f.Command == 0 && f.Times >= Chances }
 
 // NeedsRefusal reports whether the program has given the command up, but not its entry.
-func (f Failure) NeedsRefusal() bool { return f.Ends >= chances }
+func (f Failure) NeedsRefusal() bool { return f.Cause != Hangs && f.Ends >= Chances }
+
+// IsSlow reports whether the entry has hung so often that it gets more time, and its node is stuck meanwhile.
+func (f Failure) IsSlow() bool { return f.Cause == Hangs && f.Ends >= Chances }
 
 // IsOutsideCommand reports whether the failure is in work that no request has asked for.
 func (f Failure) IsOutsideCommand() bool { return f.Operation == noOperation }
@@ -128,7 +131,8 @@ func UndecidedIn(dir string) uint64 { return readRecord(dir).Undecided }
 func RefusalsIn(dir string) string { return string(readRecord(dir).Refusals) }
 
 // BrokenByAnother returns the state of a folder in which another program has found a breach, or the index 0. This
-// program may be repaired. Unless its replay gives the same digest, it would refuse orders that were acknowledged.
+// program may be repaired. Unless its replay gives the same, it would refuse orders that were acknowledged. The digest
+// is zero if that program has noted none.
 func BrokenByAnother(dir string) (index uint64, digest cluster.Digest) {
 	if stored := readRecord(dir); stored.Broken != 0 && stored.Program != program() {
 		return stored.Broken, stored.BrokenDigest

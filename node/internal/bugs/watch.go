@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// A step may take stepLimit, and recordLimit more for each record of the state. The longest lawful step, the
+	// A step may take StepLimit, and recordLimit more for each record that it can visit. The longest lawful step, the
 	// removal of an event, takes some microseconds for each of its tickets.
-	stepLimit   = 15 * time.Second
+	StepLimit   = 15 * time.Second
 	recordLimit = 200 * time.Microsecond
 
 	// The watch looks once in idleTick, and once in closeTick while a task stands still. A tick counts for longestTick
@@ -63,8 +63,8 @@ func NewWatch(logger *slog.Logger) *Watch {
 // Scale takes the number of records of the state.
 func (w *Watch) Scale(records int) { w.records.Store(int64(records)) }
 
-// Limit returns how long a step may take that can visit the whole state.
-func (w *Watch) Limit() time.Duration { return stepLimit + time.Duration(w.records.Load())*recordLimit }
+// limitFor returns how long a step may take that can visit so many records.
+func limitFor(records int64) time.Duration { return StepLimit + time.Duration(records)*recordLimit }
 
 // Hanging returns the names of the steps that hang now. The caller must not change them.
 func (w *Watch) Hanging() []string { return *w.hanging.Load() }
@@ -186,7 +186,7 @@ type workApart struct {
 }
 
 func (a *workApart) Name() string         { return a.name }
-func (a *workApart) Limit() time.Duration { return a.watch.Limit() }
+func (a *workApart) Limit() time.Duration { return limitFor(a.watch.records.Load()) }
 func (a *workApart) Hangs()               { a.hung.Set() }
 
 // IsFailure reports whether an error is that of a panic or a hang.

@@ -61,6 +61,16 @@ func ReadFile(dataDir string, of cluster.Segment) (packed, facts []byte, err err
 	return packed, facts, nil
 }
 
+// HasFiles reports whether a data folder has a file for the segment of, and one for other facts under its number.
+func HasFiles(dataDir string, of cluster.Segment) (same, other bool) {
+	names, _ := listFiles(dataDir) // a folder that cannot be read shows neither
+	for name := range names {
+		number, isSegment := numberOf(name)
+		other = other || isSegment && number == of.Number && !strings.HasPrefix(name, Name(of))
+	}
+	return names[Name(of)], other
+}
+
 // WriteFile stores a packed segment in a data folder, durably. The caller has verified it.
 func WriteFile(dataDir string, of cluster.Segment, packed []byte) error {
 	path := Path(dataDir, of)

@@ -63,7 +63,7 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 	defer r.close()
 
 	notes := slices.Concat(folder.Notes, r.raised)
-	if r.unmatched.Index != 0 {
+	if r.former.check() != nil {
 		notes = append(notes, "another program has broken this state, so acknowledged orders may be missing, and "+
 			"tickets may have other codes: recover with that program instead, if you still have it")
 	}
@@ -77,6 +77,9 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 		}
 		for _, line := range lines {
 			notes = append(notes, "left out: "+line)
+		}
+		if len(lines) > 0 && !isUnanswered(dir, r.machine.Index()+1) {
+			notes = append(notes, "assume that what is left out was acknowledged, and tell those customers")
 		}
 	}
 	if loss := folder.Loss(); loss != nil {
@@ -104,9 +107,9 @@ func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before ui
 	}
 
 	r := &recovery{dir: dir, notes: notes, machine: fsm.New(folder.Cities), segments: segmentFiles{dir: dir}}
-	r.unmatched.Index, r.unmatched.Digest = bugs.BrokenByAnother(dir)
 	err = folder.ReadSnapshot(r.restore)
 	if err == nil {
+		r.former = formerRunIn(dir, r.machine.Index())
 		err = r.openLogs(ctx)
 	}
 	if err == nil {
@@ -156,11 +159,9 @@ type recovery struct {
 	notes    refusals.Notes
 	logs     []*recordFile // of level 1, in the order of the cities
 	segments segmentFiles
-	raised   []string // capacities and categories
-	breach   error    // that remains after that
-
-	// unmatched is the state in which another program has found a breach, until the replay has given the same.
-	unmatched cluster.BackupID
+	raised   []string   // capacities and categories
+	breach   error      // that remains after that
+	former   *formerRun // may be nil
 }
 
 // openLogs opens the level-1 records that the state counts.
@@ -210,9 +211,7 @@ func (r *recovery) apply(entry *raft.Log) error {
 		r.logOf(record.City).add(record.Line)
 	}
 	r.segments.add(applied.Sealed)
-	if r.unmatched == (cluster.BackupID{Index: entry.Index, Digest: applied.StateDigest}) {
-		r.unmatched = cluster.BackupID{}
-	}
+	r.former.compare(entry.Index, &applied)
 	return nil
 }
 

@@ -29,6 +29,9 @@ type Obstacle struct {
 	MayRecur bool
 	LeftOut  []string
 	IsDamage bool
+
+	IsHang       bool
+	IsUnanswered bool
 }
 
 func (o *Obstacle) Error() string { return o.Cause }
@@ -45,15 +48,26 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 	defer end(nil)
 
 	obstacle := func(failure bugs.Failure) *Obstacle {
-		return &Obstacle{Before: failure.Index, Cause: failure.String(), MayRecur: failure.IsOutsideCommand()}
+		return &Obstacle{
+			Before: failure.Index, Cause: failure.String(), MayRecur: failure.IsOutsideCommand(),
+			IsHang: failure.Cause == bugs.Hangs, IsUnanswered: isUnanswered(r.dir, failure.Index),
+		}
 	}
 	watch := bugs.NewWatch(slog.Default())
 	execution := watch.Execute(func(failure bugs.Failure) { end(obstacle(failure)) })
 	watching.Go(func() { watch.Run(ctx) })
 
-	known, undecided := bugs.FailureIn(r.dir), bugs.UndecidedIn(r.dir)
-	if undecided != 0 && storage.HasExecuted(r.dir, undecided) { // the record is an older one
+	known, undecided, executed := bugs.FailureIn(r.dir), bugs.UndecidedIn(r.dir), storage.LastExecuted(r.dir)
+	if undecided <= executed { // the record is an older one
 		undecided = 0
+	}
+
+	// An entry that the node has executed gets the time of a third try, because this machine may be slower.
+	hangsBefore := func(entry *raft.Log) int {
+		if entry.Index <= executed {
+			return bugs.Chances
+		}
+		return 0
 	}
 
 	apply := func(entry *raft.Log) error {
@@ -64,7 +78,7 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 			return obstacle(known)
 		}
 
-		execution.Begin(entry.Index)
+		execution.Begin(entry.Index, hangsBefore(entry))
 		err := execution.Run(r.machine, func() error { return r.apply(entry) })
 		if _, isNoted := r.notes.Of(entry); err == nil && entry.Index == undecided && !isNoted {
 			return &Obstacle{Before: entry.Index, Cause: fmt.Sprintf("a command of entry %d may have been refused, "+
@@ -93,6 +107,13 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+}
+
+// isUnanswered reports whether the folder in dir proves that its node has voted on no entry from index on. Without
+// that proof, they count as acknowledged.
+func isUnanswered(dir string, index uint64) bool {
+	known := bugs.FailureIn(dir)
+	return known.IsUnvoted && known.Index <= index && storage.LastExecuted(dir) < known.Index
 }
 
 // findSound returns the Obstacle of a breach that the state has at an index. It bisects the log, because a check visits

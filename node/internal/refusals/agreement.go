@@ -3,6 +3,7 @@ package refusals
 import (
 	"cmp"
 	"context"
+	"iter"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -54,8 +55,8 @@ type Config struct {
 	IsLogOlder bool
 }
 
-// Agreement is a node's part in refusing commands. Notes, Stuck and Testify are safe for concurrent use. The other
-// methods belong to the goroutine that applies the log.
+// Agreement is a node's part in refusing commands. Notes, Stuck, Testify and WouldRefuse are safe for concurrent use.
+// The other methods belong to the goroutine that applies the log.
 type Agreement struct {
 	config  Config
 	notes   atomic.Pointer[Notes]
@@ -209,6 +210,16 @@ func (a *Agreement) settle(ctx context.Context, trial *quorum.Trial, patience ti
 	}
 }
 
+// WouldRefuse asks the peers once, and reports whether Await would now refuse a command of trial.
+func (a *Agreement) WouldRefuse(ctx context.Context, trial quorum.Trial) bool {
+	ctx, cancel := context.WithTimeout(ctx, longestAsk)
+	defer cancel()
+
+	trial.Peers, trial.IsVoter = a.countPeers(), a.isVoter()
+	ruling, _ := trial.Decide(slices.Collect(a.testimonies(ctx)))
+	return ruling == quorum.RefuseCommand
+}
+
 // countPeers returns how many other nodes the cluster has. Peers.All would count those that a single peer has named.
 func (a *Agreement) countPeers() int {
 	peers := a.config.Peers
@@ -300,20 +311,27 @@ func (a *Agreement) ask(ctx context.Context, timeout time.Duration, isEnough fun
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
+	for said := range a.testimonies(ctx) {
+		a.heard = slices.DeleteFunc(a.heard, func(old cluster.Testimony) bool { return old.Node.Node == said.Node.Node })
+		if a.heard = append(a.heard, said); isEnough() {
+			return
+		}
+	}
+}
+
+// testimonies asks all peers, and yields the answers as they arrive.
+func (a *Agreement) testimonies(ctx context.Context) iter.Seq[cluster.Testimony] {
 	question := func(ctx context.Context, id cluster.NodeID) (said cluster.Testimony) {
 		if peer := a.config.Peers.Server(id); peer != nil {
 			said, _ = peer.Testify(ctx) // without a node after an error
 		}
 		return said
 	}
-	for id, said := range ask.All(ctx, a.config.Peers.All(), question) {
-		if said.Node.Node != id {
-			continue
-		}
-
-		a.heard = slices.DeleteFunc(a.heard, func(old cluster.Testimony) bool { return old.Node.Node == id })
-		if a.heard = append(a.heard, said); isEnough() {
-			return
+	return func(yield func(cluster.Testimony) bool) {
+		for id, said := range ask.All(ctx, a.config.Peers.All(), question) {
+			if said.Node.Node == id && !yield(said) {
+				return
+			}
 		}
 	}
 }

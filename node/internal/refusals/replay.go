@@ -73,7 +73,7 @@ func (n Notes) Apply(machine *fsm.Machine, entry *raft.Log) (fsm.Applied, error)
 // Rebuild builds the state before an entry anew from a node's folder. It has to have the digest that the node had.
 func (n Notes) Rebuild(folder *storage.Folder, cities dems.Cities, before uint64, had cluster.Digest) (*fsm.Machine, error) {
 	for attempt := 1; ; attempt++ {
-		machine, next, err := newestBefore(folder, cities, before)
+		machine, next, err := NewestBefore(folder, cities, before)
 		if err == nil {
 			err = n.Replay(folder, machine, next, before, had)
 		}
@@ -83,8 +83,8 @@ func (n Notes) Rebuild(folder *storage.Folder, cities dems.Cities, before uint64
 	}
 }
 
-// newestBefore returns the state of the newest snapshot before an index, and the index of the next entry.
-func newestBefore(folder *storage.Folder, cities dems.Cities, before uint64) (*fsm.Machine, uint64, error) {
+// NewestBefore returns the state of the newest snapshot before an index, and the index of the next entry.
+func NewestBefore(folder *storage.Folder, cities dems.Cities, before uint64) (*fsm.Machine, uint64, error) {
 	snapshots, err := folder.Snapshots.List()
 	at := slices.IndexFunc(snapshots, func(s *raft.SnapshotMeta) bool { return s.Index < before })
 	if at < 0 {

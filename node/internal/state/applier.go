@@ -37,6 +37,7 @@ type Applier struct {
 	Recent    *votes.Recent
 	Past      *votes.PastStates
 	Faults    *faults.Faults
+	Peers     cluster.Directory
 	Agreement *refusals.Agreement
 	Record    *bugs.Record
 	Crashes   *bugs.CrashWatch // may be nil
@@ -66,6 +67,8 @@ type Applier struct {
 	execution       *bugs.Execution
 	applying        atomic.Uint64         // the index of the present entry, or 0
 	onTrial         atomic.Pointer[trial] // of the present execution, or nil
+	slowAt          atomic.Uint64         // the present entry if the node is stuck at it, and keeps trying; else 0
+	hung            bugs.Failure          // the hang that was recorded at the start, or zero
 	unvoted         uint64                // at the start, the node had voted on no entry from this one on; 0 if that is unknown
 }
 
@@ -184,16 +187,10 @@ func (a *Applier) notify(entry *raft.Log, applied *fsm.Applied) {
 	}
 }
 
-// isReplayed reports whether an entry belongs to the past: it was in the log at the start, or this
+// isReplayed reports whether an entry belongs to the past: the node may have executed it before its start, or this
 // incarnation replaces another one and is still catching up.
 func (a *Applier) isReplayed(entry *raft.Log) bool {
-	return a.wasLogged(entry) || !a.Folder.Marker.IsFounder() && !a.State.IsVoter()
-}
-
-// wasLogged reports whether an entry may have been in the log at the start.
-func (a *Applier) wasLogged(entry *raft.Log) bool {
-	// An entry of a later term may have taken the place of one that was never committed.
-	return entry.Index <= a.Folder.Extent.LastCommand && entry.Term <= a.Folder.Extent.Term
+	return a.Folder.MayHaveExecuted(entry) || !a.Folder.Marker.IsFounder() && !a.State.IsVoter()
 }
 
 // ballot makes this node's vote for an entry. A front end's registration counts as batch 0 of its

@@ -19,7 +19,10 @@ import (
 func (a *Applier) execute(entry *raft.Log, t *trial) (applied fsm.Applied, err error) {
 	start := time.Now()
 	a.onTrial.Store(t)
-	a.execution.Begin(entry.Index)
+	if a.isSlow(entry, t) {
+		defer a.superviseTry(entry, t)()
+	}
+	a.execution.Begin(entry.Index, a.hangsBefore(entry))
 	if a.Before != nil {
 		a.Before(a.Phase.Failed, entry.Index)
 	}

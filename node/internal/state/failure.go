@@ -5,17 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/peer/ask"
-	"dems/internal/program/crash"
 	"dems/node/internal/bugs"
-	"dems/node/internal/refusals"
-	"dems/node/storage"
 )
 
 var (
@@ -75,10 +71,10 @@ func (a *Applier) passed(index uint64) {
 	}
 }
 
-// stuckAt returns the index of an entry that this program has given up, or on which the node has not been able to agree
-// with its peers. It returns 0 if there is none.
+// stuckAt returns the index of an entry that this program has given up, that is slow, or on which the node has not been
+// able to agree with its peers. It returns 0 if there is none.
 func (a *Applier) stuckAt() uint64 {
-	index := a.Agreement.Stuck()
+	index := cmp.Or(a.Agreement.Stuck(), a.slowAt.Load())
 	if failure := a.Record.Entry(); index == 0 && failure.IsFinal() {
 		return failure.Index
 	}
@@ -166,28 +162,6 @@ func (a *Applier) covered(index uint64) {
 	}
 }
 
-// CheckProgram returns an error if only the former program can repeat the log of a folder.
-func CheckProgram(dir string, folder *storage.Folder, cities dems.Cities, logger *slog.Logger) error {
-	index, digest := bugs.BrokenByAnother(dir)
-	isCovered := folder.Newest != nil && folder.Newest.Index >= index
-	if index == 0 || isCovered {
-		return nil
-	}
-
-	err := crash.Catch(logger, "the replay of the log", func() error {
-		notes, err := refusals.DecodeNotes(folder.Extent.Refusals)
-		if err == nil {
-			_, err = notes.Rebuild(folder, cities, index+1, digest)
-		}
-		return err
-	})
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("data folder %s has the problem broken_state from another program, and this one could lose "+
-		"acknowledged orders (%v): start the former program, and end the problem first; see %s", dir, err, bugsPage)
-}
-
 // whyStuck describes the entry at which the node is stuck, or returns "".
 func (a *Applier) whyStuck() string {
 	switch index, failure := a.stuckAt(), a.Record.Entry(); {
@@ -198,6 +172,9 @@ func (a *Applier) whyStuck() string {
 			"start any node that is down", index)
 	case failure.IsFinal():
 		return failure.String()
+	case failure.IsSlow():
+		return failure.String() + "; it keeps trying with more time, so give a slow machine more processor time, and " +
+			"start any node that is down"
 	default:
 		return failure.String() + ", and no majority can refuse it; start any node that is down"
 	}

@@ -7,6 +7,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/program/quote"
+	"dems/node/internal/bugs"
 	"dems/node/internal/refusals"
 	"dems/node/storage"
 )
@@ -46,6 +47,10 @@ func (a *Applier) Load() error {
 		a.passed(last.Index)
 	case last.IsUnvoted:
 		a.unvoted = last.Index
+	}
+
+	if last := a.Record.Entry(); last.Cause == bugs.Hangs {
+		a.hung = last
 	}
 
 	a.revoke()

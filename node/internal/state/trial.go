@@ -84,8 +84,7 @@ func (a *Applier) openTrial(entry *raft.Log) *trial {
 // mayHaveVoted reports whether the node may have voted on an entry before its start.
 func (a *Applier) mayHaveVoted(entry *raft.Log) bool {
 	isUnvoted := a.unvoted != 0 && entry.Index >= a.unvoted
-	isLost := entry.Index <= a.Committed.Lost().Last // by an older raft.db
-	return (a.wasLogged(entry) || isLost) && !isUnvoted
+	return a.Folder.MayHaveExecuted(entry) && !isUnvoted
 }
 
 // recordDoubt keeps recover, which has no peers to ask, from executing an entry at which the node waits for its peers.
@@ -119,19 +118,9 @@ func (t *trial) isWorthExecuting() bool {
 
 // awaitsHangingPeers reports whether a node that has restarted after a hang gives its peers more time to do the same.
 func (a *Applier) awaitsHangingPeers(t *trial) bool {
-	mayAgree := t.earlier.Cause == bugs.Hangs && t.isOpen() && t.Peers > 0 && !t.decidesAlone()
-	return mayAgree && !a.Agreement.IsPassed(&t.Trial) && a.Agreement.Waited() < a.State.Watch.Limit()
-}
-
-// hangs ends the node, because Go cannot end the execution that hangs.
-func (a *Applier) hangs(failure bugs.Failure) {
-	t := a.onTrial.Load() // it does not change while its execution runs
-	if command := a.execution.Command(); command != 0 && t.isOpen() && t.refusesHangs {
-		failure.Command, failure.IsUnvoted = command, !t.WasLogged
-	}
-
-	a.record(failure)
-	a.State.Block(a.adjourn(failure))
+	hasHungOnce := t.earlier.Cause == bugs.Hangs && !t.earlier.IsSlow()
+	mayAgree := hasHungOnce && t.isOpen() && t.Peers > 0 && !t.decidesAlone()
+	return mayAgree && !a.Agreement.IsPassed(&t.Trial) && a.Agreement.Waited() < bugs.StepLimit
 }
 
 // report records that the command at position has failed, and tries to agree with the peers. The rebuild comes after
