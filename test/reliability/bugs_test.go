@@ -14,7 +14,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -23,43 +22,6 @@ import (
 	"dems/test/internal/harness"
 	"dems/test/planted"
 )
-
-// Removing a large event on a tenth of a processor is no hang, nor is a pause of a minute in the middle of it.
-func TestLongWorkEndsNoNode(t *testing.T) {
-	c := harness.StartDev(t, t.TempDir())
-	h := hallAt(t, c.URL)
-	remove := dems.Command{Op: dems.RemoveEvent, Event: h.addEvent("removed", 100_000), To: h.addEvent("target", 100_000)}
-	h.sell(remove.Event, 100_000, 1)
-
-	before, nodes := c.Running(), []int{c.PID("n1"), c.PID("n2"), c.PID("n3")}
-	pause := func(length time.Duration) {
-		for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGCONT} {
-			for _, pid := range nodes {
-				_ = syscall.Kill(pid, signal) // a node that has ended is found below
-			}
-			time.Sleep(length)
-			length = 10 * time.Millisecond
-		}
-	}
-
-	removed := make(chan error, 1)
-	go func() {
-		_, err := h.api.Do(t.Context(), remove)
-		removed <- err
-	}()
-	for slice := 0; len(removed) == 0; slice++ {
-		pause(90 * time.Millisecond)
-		if slice == 10 {
-			pause(time.Minute)
-		}
-	}
-
-	harness.MustSucceed(t, <-removed)
-	c.WaitEqual(harness.ReadyDeadline)
-	if after := c.Running(); !slices.Equal(before, after) || c.Logged(c.Nodes, "work hangs") > 0 {
-		t.Errorf("the processes were %v, and are %v", before, after)
-	}
-}
 
 // BenchmarkFailedCommand has an order panic on every node, while a customer books and cancels without a pause. It
 // reports the slowest of those requests, and the most memory of a node before and meanwhile.
@@ -118,28 +80,47 @@ func BenchmarkRepeatedBug(b *testing.B) {
 	}
 }
 
-// BenchmarkEndlessLoop has an order loop on every node beside 100,000 tickets, and reports how long the others wait.
+// BenchmarkEndlessLoop has an order loop on every node, and reports how long the others wait: until all nodes have
+// noticed it, and until they have loaded their state again and refused the order.
 func BenchmarkEndlessLoop(b *testing.B) {
 	const head = "m.carryOut(r, former)), former == nil"
 	demsd := harness.DemsdWith(b, planted.Edit{File: "fsm/order_rules.go", Old: head, New: head + `; for command.OrderID == "loop" {}`})
 
-	for _, nodes := range []int{1, 3, 5} {
-		b.Run(fmt.Sprint("nodes=", nodes), func(b *testing.B) {
-			b.Setenv("DEMSD_NODES", fmt.Sprint(nodes))
+	for _, size := range []struct{ nodes, tickets int }{{1, 100_000}, {3, 100_000}, {5, 100_000}, {3, 2_000_000}} {
+		b.Run(fmt.Sprintf("nodes=%d/tickets=%d", size.nodes, size.tickets), func(b *testing.B) {
+			b.Setenv("DEMSD_NODES", fmt.Sprint(size.nodes))
 			for b.Loop() {
 				h := newHallWith(b, demsd)
-				event := h.addEvent("sold", 200_000)
-				h.sell(event, 25_000, 4)
+				h.store(size.tickets)
+				event := h.addEvent("wanted", 2)
 
-				stop := h.keepBooking(event)
+				stop, began := h.keepBooking(event), time.Now()
 				buyer := dems.UserID{City: h.city, Role: dems.Customer, Number: 999}
-				if _, err := h.api.PutOrder(b.Context(), buyer, "loop", []dems.Item{{Event: event, Seats: 1}}, 0); dems.CodeOf(err) != dems.CommandFailed {
+				refused := make(chan error, 1)
+				go func() {
+					_, err := h.api.PutOrder(b.Context(), buyer, "loop", []dems.Item{{Event: event, Seats: 1}}, 0)
+					refused <- err
+				}()
+
+				for !h.hasNoticedHang(size.nodes) && len(refused) == 0 {
+					time.Sleep(50 * time.Millisecond)
+				}
+				b.ReportMetric(time.Since(began).Seconds(), "noticed-s")
+				if err := <-refused; dems.CodeOf(err) != dems.CommandFailed {
 					b.Error(err)
 				}
 				b.ReportMetric(stop().Seconds(), "pause-s")
 			}
 		})
 	}
+}
+
+// hasNoticedHang reports whether so many nodes have recorded a hang.
+func (h *hall) hasNoticedHang(nodes int) bool {
+	return !slices.ContainsFunc(harness.NodeNames(nodes), func(id string) bool {
+		record, _ := os.ReadFile(filepath.Join(h.folder, id, "failures.json"))
+		return !strings.Contains(string(record), "hangs")
+	})
 }
 
 // BenchmarkShopWithABug has every tenth buyer of a shop meet a bug at one event. It reports the rate of the other
@@ -224,11 +205,16 @@ func BenchmarkCheckedSnapshots(b *testing.B) {
 	}
 }
 
-// plantBug sells some tickets in orders of four, and returns an order that then panics on every node.
-func (h *hall) plantBug(tickets int) dems.Command {
+// store sells so many tickets in orders of four.
+func (h *hall) store(tickets int) {
 	for left := tickets; left > 0; left -= dems.MaxCapacity {
 		h.sell(h.addEvent(fmt.Sprint("sold-", left), dems.MaxCapacity), min(left, dems.MaxCapacity)/4, 4)
 	}
+}
+
+// plantBug stores some tickets, and returns an order that then panics on every node.
+func (h *hall) plantBug(tickets int) dems.Command {
+	h.store(tickets)
 	for _, id := range harness.NodeNames(3) {
 		if _, err := h.api.InjectFault(h.b.Context(), cluster.NodeID(id), cluster.Fault{Kind: cluster.Bug}); err != nil {
 			h.b.Fatal(err)

@@ -3,10 +3,12 @@
 package reliability
 
 import (
+	"context"
 	"fmt"
 	random "math/rand/v2"
 	"net/http"
 	"slices"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -79,6 +81,49 @@ var diskFailures = []failure{
 		c.waitAnswers()
 		thaw()
 	}},
+}
+
+// longFailures last longer than a command may take before it counts as a hang.
+var longFailures = []failure{
+	{"on a tenth of a processor", func(c *chaos, victim string) {
+		restore := throttle([]int{c.Child(victim).Command.Process.Pid})
+		time.Sleep(longFailure)
+		restore()
+	}},
+	{"paused for long", func(c *chaos, victim string) {
+		resume := c.Suspend(victim)
+		time.Sleep(longFailure)
+		resume()
+	}},
+}
+
+const longFailure = 20 * time.Second
+
+// throttle lets some processes run for a tenth of the time, until restore is called.
+func throttle(pids []int) (restore func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var throttling sync.WaitGroup
+	throttling.Go(func() {
+		for ctx.Err() == nil {
+			pause(pids, 90*time.Millisecond)
+			time.Sleep(10 * time.Millisecond)
+		}
+	})
+	return func() {
+		cancel()
+		throttling.Wait()
+	}
+}
+
+// pause stops some processes for a while. It ignores those that have ended.
+func pause(pids []int, length time.Duration) {
+	for _, pid := range pids {
+		_ = syscall.Kill(pid, syscall.SIGSTOP)
+	}
+	time.Sleep(length)
+	for _, pid := range pids {
+		_ = syscall.Kill(pid, syscall.SIGCONT)
+	}
 }
 
 // longestFailure bounds each failure, so that no request waits longer than a front end waits for a

@@ -71,11 +71,14 @@ func newHallWith(b *testing.B, demsd string) *hall {
 	return h
 }
 
-func hallAt(b testing.TB, url string) *hall {
+func hallAt(b testing.TB, url string) *hall { return hallWith(b, url, nil) }
+
+// hallWith takes the tokens that the cluster demands, or nil.
+func hallWith(b testing.TB, url string, token func(dems.UserID) (string, error)) *hall {
 	city := dems.City{'T', 'O', 'R'}
 	manager := dems.UserID{City: city, Role: dems.Manager, Number: 1}
 
-	api, err := client.New(client.Config{Endpoints: []string{url}, User: manager, Timeout: 5 * time.Minute})
+	api, err := client.New(client.Config{Endpoints: []string{url}, User: manager, Token: token, Timeout: 5 * time.Minute})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -84,8 +87,12 @@ func hallAt(b testing.TB, url string) *hall {
 }
 
 func (h *hall) addEvent(name string, capacity uint32) dems.EventKey {
+	return h.addEventWith(name, capacity, "")
+}
+
+func (h *hall) addEventWith(name string, capacity uint32, plan dems.PlanID) dems.EventKey {
 	event := dems.KeyOf("seminar", dems.EventID{City: h.city, Name: name})
-	details := dems.Details{Date: dems.Date{Year: 50, Month: 1, Day: 1}, SeatsPerCustomer: dems.MaxSeats}
+	details := dems.Details{Date: dems.Date{Year: 50, Month: 1, Day: 1}, SeatsPerCustomer: dems.MaxSeats, Plan: plan}
 
 	add := dems.Command{Op: dems.AddEvent, Event: event, Capacity: capacity, Patch: dems.NewPatch(details)}
 	if _, err := h.api.Do(h.b.Context(), add); err != nil {

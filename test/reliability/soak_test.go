@@ -77,21 +77,30 @@ func TestSoak(t *testing.T) {
 	steady, others := c.Nodes[0], c.Nodes[1:]
 	away := func(c *chaos, victim string) { c.away(victim, trailing) }
 	kinds := append(failures[:len(failures):len(failures)], failure{"killed and away until it needs a snapshot", away})
+	if duration >= longSoak {
+		kinds = append(kinds, longFailures...)
+	}
 	growth := watchGrowth(c.ProcessCluster, steady, "fe1")
 	c.traffic.Start()
 	competing := harness.StartHistories(&c.Cluster, seed)
 	c.WaitHealthy(60 * time.Second)
 	away(c, others[1]) // at least once, whatever the seed
-	wrong := 0
+	wrong, replaced := 0, map[string]uint64{}
+	var order []int
 	begin := time.Now()
 	for (time.Since(begin) < duration || wrong == 0) && !t.Failed() {
 		c.WaitHealthy(60 * time.Second)
 		if due := wrongDue(time.Since(begin), duration); wrong < due {
 			c.makeWrong(others[wrong%len(others)], []string{"wrong-state", "wrong-results"}[wrong/2%2])
+			replaced[others[wrong%len(others)]]++
 			wrong++
 			continue
 		}
-		happens := kinds[c.random.IntN(len(kinds))]
+		if len(order) == 0 { // every kind has its turn
+			order = c.random.Perm(len(kinds))
+		}
+		happens := kinds[order[0]]
+		order = order[1:]
 		victim := others[c.random.IntN(len(others))]
 		if happens.keepsProcess() && c.random.IntN(3) == 0 {
 			victim = steady
@@ -111,7 +120,14 @@ func TestSoak(t *testing.T) {
 	c.traffic.Finish()
 	c.traffic.Verify()
 	c.traffic.ExpectClean()
-	c.WaitEqual(30 * time.Second)
+	for _, n := range c.WaitEqual(30 * time.Second).Nodes {
+		if wrong := replaced[string(n.ID)]; n.Incarnation != 1+wrong {
+			t.Errorf("%s was made wrong %d times, and has incarnation %d", n.ID, wrong, n.Incarnation)
+		}
+	}
+	if hangs := c.Logged(c.Nodes, "work hangs"); hangs > 0 {
+		t.Errorf("lawful work was taken for a hang %d times", hangs)
+	}
 	c.ExpectEqualCityLogs()
 	installed := c.Logged(others, "installed a snapshot from the leader")
 	t.Logf("%d answers as the model has them, %d operations in %d linearizable histories, %v, %d nodes made wrong and replaced, %d snapshots taken, "+
@@ -121,6 +137,11 @@ func TestSoak(t *testing.T) {
 	}
 	if duration >= longSoak {
 		growth.expectLevel(t)
+		for _, kind := range kinds {
+			if c.counts[kind.name] == 0 {
+				t.Errorf("no node was %s", kind.name)
+			}
+		}
 	}
 }
 
