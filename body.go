@@ -40,6 +40,9 @@ type ResultBody struct {
 
 	FormerPlaces PlaceList   `json:"formerPlaces,omitzero"` // reseatTicket: the one that has been left, if any
 	Exchanged    *TicketBody `json:"exchanged,omitzero"`    // reseatTicket: the ticket that has that place now
+
+	Archived *Archived `json:"archived,omitzero"` // removeEvent, previewRemoval: with the policy Archive
+	Version  uint64    `json:"version,omitzero"`  // listBookings, from level 7 on; see Result
 }
 
 // PageBody is a page of events in JSON.
@@ -173,6 +176,7 @@ type AffectedBody struct {
 	Revision uint64    `json:"revision,omitzero"`
 
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
+	Used         *uint32   `json:"used,omitzero"` // from level 7 on
 }
 
 // affectedBodies returns the bookings of a removed event, each with the title of its new event.
@@ -184,6 +188,7 @@ func (r *Result) affectedBodies() []AffectedBody {
 		body := AffectedBody{
 			Customer: a.Customer, Outcome: a.Outcome, ID: a.Event.ID, Title: caption.Title, Date: caption.Date,
 			Party: a.Party, Tickets: a.Tickets, Cause: a.Cause, Revision: a.Revision, FormerPlaces: a.FormerPlaces,
+			Used: a.Used,
 		}
 		if !a.Event.SameType(r.Event.Key) {
 			body.Type, body.TypeName = a.Event.Type, a.Event.TypeName
@@ -208,9 +213,10 @@ func (r *Result) Body(op Op) ResultBody {
 		body.Event = r.Event.body()
 	case ListBookings:
 		body.Event, body.Bookings, body.Next = r.Event.body(), bodies(r.Seats, (*Seat).body), r.Next
+		body.Version = r.Version
 	case RemoveEvent, PreviewRemoval:
 		body.Event, body.Affected = r.Event.body(), r.affectedBodies()
-		body.Released = bodies(r.Released, (*SeatEffect).Body)
+		body.Released, body.Archived = bodies(r.Released, (*SeatEffect).Body), r.Archived
 	case ListEventAvailability:
 		body.Type, body.TypeName, body.Events = r.Type, r.TypeName, make([]EventBody, len(r.Events))
 		for i := range r.Events {

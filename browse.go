@@ -28,6 +28,8 @@ type Browse struct {
 	// The rest needs level 4.
 	Subject BrowseSubject
 	Plan    PlanID
+
+	OnSale bool // only events that are inside their sales window, and not over; it needs level 7
 }
 
 // BrowseSubject says what a Browse asks for.
@@ -43,6 +45,8 @@ const (
 // Level returns the level that a cluster needs for the request.
 func (b *Browse) Level() uint8 {
 	switch {
+	case b.OnSale:
+		return feature.Seasons.Level()
 	case b.Subject != BrowseEvents:
 		return feature.Seating.Level()
 	case b.Type == OwnType, b.ID != EventID{}, b.ShortOnly, !b.After.IsShort():
@@ -82,6 +86,9 @@ func (c *Catalogue) ParseBrowse(r Request) (b Browse, _ error) {
 	}
 	if b.Available, known = parseFlag(r.Available); r.Available != "" && !known {
 		return Browse{}, newError(MalformedRequest, "available is true or false.")
+	}
+	if b.OnSale, known = parseFlag(r.OnSale); r.OnSale != "" && !known {
+		return Browse{}, newError(MalformedRequest, "onSale is true or false.")
 	}
 	if err := b.After.UnmarshalText([]byte(r.After)); r.After != "" && (err != nil || !isCursor(b.After)) {
 		return Browse{}, newError(MalformedRequest, wrongAfter)

@@ -42,7 +42,13 @@ type Settings struct {
 	// MonthlyLimit is in how many events of one calendar month outside the home city a customer may have
 	// seats: 0 to MaxMonthlyLimit, or nil for no limit.
 	MonthlyLimit *int `json:"monthlyLimit"`
+	// CloseWhenOver puts an event that is over outside its sales window. It is nil below level 7, and in a change
+	// that keeps it.
+	CloseWhenOver *bool `json:"closeWhenOver,omitzero"`
 }
+
+// ClosesWhenOver reports whether CloseWhenOver is on.
+func (s Settings) ClosesWhenOver() bool { return s.CloseWhenOver != nil && *s.CloseWhenOver }
 
 // DefaultSettings returns those with which a cluster begins.
 func DefaultSettings() Settings { return Settings{MonthlyLimit: new(MaxForeignBookingsPerMonth)} }

@@ -31,7 +31,8 @@ type Change struct {
 	Date  Date   // removeEvent: that of the event
 
 	// Orders are those that the operation or the expiry has changed, as they are afterwards and without codes.
-	// Dropped are the seats that they have lost. A removal has neither: Affected and Effects name the orders.
+	// Dropped are the seats that they have lost. A removal has neither: Affected, Archived and Effects name
+	// the orders.
 	// An order that putOrder takes over follows its own, and its seats are in Effects.
 	Orders    []Order
 	Dropped   []Item
@@ -46,6 +47,8 @@ type Change struct {
 	FormerPlaces PlaceList // reseatTicket: the one that the ticket has left, if any
 	// Exchanged has the number, the customer, the order, the check-in and the new place of the ticket that has made way.
 	Exchanged *Ticket
+
+	Archived *Archived // removeEvent with the policy Archive, which has no Affected
 }
 
 // members lists what a change shows beside its command, in the order of its JSON. Front ends write a change by this
@@ -85,6 +88,7 @@ func (c *Change) members(dst []byte, spill func([]byte) []byte, isWanted func(na
 	member("title", &c.Title, isRemoval)
 	member("date", &c.Date, isRemoval)
 	member("affected", &c.Affected, isRemoval)
+	member("archived", &c.Archived, c.Archived != nil)
 	member("effects", &c.Effects, len(c.Effects) > 0)
 	return dst, wanted
 }
@@ -150,6 +154,10 @@ func (c *Change) SeenBy(customer UserID) Change {
 	seen.Affected = kept(c.Affected, func(a Affected) bool { return a.Customer == customer })
 	seen.Effects = kept(c.Effects, func(e SeatEffect) bool { return e.Customer == customer })
 	seen.Holders = kept(c.Holders, func(holder UserID) bool { return holder == customer })
+	if c.Archived != nil {
+		seen.Archived = new(*c.Archived)
+		seen.Archived.Orders = kept(c.Archived.Orders, func(o ShortenedOrder) bool { return o.Customer == customer })
+	}
 	return seen
 }
 
@@ -215,6 +223,11 @@ func (f *ChangeFilter) Matches(c *Change) bool {
 
 	isItem := func(item Item) bool { return f.selects(c.Customer, item.Event) }
 	if slices.ContainsFunc(c.OrderItems(), isItem) || slices.ContainsFunc(c.Dropped, isItem) {
+		return true
+	}
+
+	isShortened := func(o ShortenedOrder) bool { return f.selects(o.Customer, c.Event) }
+	if c.Archived != nil && slices.ContainsFunc(c.Archived.Orders, isShortened) {
 		return true
 	}
 

@@ -64,6 +64,8 @@ func (c *Change) appendMember(dst []byte, name string, field any, spill func([]b
 		return appendList(appendMemberName(dst, name), *field, appendHolder, spill)
 	case *[]Affected:
 		return appendList(appendMemberName(dst, name), *field, c.appendAffected, spill)
+	case **Archived:
+		return (*field).appendJSON(appendMemberName(dst, name), spill)
 	case *[]SeatEffect:
 		return appendList(appendMemberName(dst, name), *field, (*SeatEffect).appendJSON, spill)
 	}
@@ -132,7 +134,20 @@ func (c *Change) appendAffected(a *Affected, dst []byte) []byte {
 	if a.Cause != "" {
 		dst = appendWordMember(dst, "cause", string(a.Cause))
 	}
+	if a.Used != nil {
+		dst = appendNumberMember(dst, "used", uint64(*a.Used))
+	}
 	return append(appendRevision(dst, a.Revision), '}')
+}
+
+func (a *Archived) appendJSON(dst []byte, spill func([]byte) []byte) []byte {
+	dst = strconv.AppendUint(append(dst, `{"tickets":`...), uint64(a.Tickets), 10)
+	dst = appendNumberMember(dst, "used", uint64(a.Used))
+	return append(appendList(appendMemberName(dst, "orders"), a.Orders, (*ShortenedOrder).appendJSON, spill), '}')
+}
+
+func (o *ShortenedOrder) appendJSON(dst []byte) []byte {
+	return append(appendRevision(o.appendMembers(dst), o.Revision), '}')
 }
 
 func appendNumber(number *uint64, dst []byte) []byte { return strconv.AppendUint(dst, *number, 10) }

@@ -74,6 +74,7 @@ const (
 	PlaceTaken
 	NotTogether
 	CommandFailed
+	NotOver
 	codeCount
 )
 
@@ -155,7 +156,7 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	PreconditionFailed: {"precondition_failed", "Precondition failed",
 		"The event is not as the request expects, and nothing was changed; read it again."},
 	SalesClosed: {"sales_closed", "Sales closed",
-		"The event is not on sale now; its opens and closes say when it is."},
+		"The event is not on sale now; it is outside its opens and closes, or it is over."},
 	AlreadyHeld: {"already_held", "Already held",
 		"The customer holds a seat of this event already; book it or release it."},
 	TooManyHolds: {"too_many_holds", "Too many holds",
@@ -209,6 +210,8 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"Enough places are free, but not side by side; accept places apart, pick places, or ask for fewer."},
 	CommandFailed: {"command_failed", "Command failed",
 		"The request has met a bug in DEMS and has changed nothing; do not repeat it, and tell the cluster's operator."},
+	NotOver: {"not_over", "Event not over",
+		"An event can be archived from 12:00 UTC on the day after its last date; to call it off, use bookings=cancel."},
 }
 
 // Valid reports whether the code exists.

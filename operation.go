@@ -83,15 +83,16 @@ const (
 	Rebook         BookingPolicy = iota // move each to the next later event of the type in the city, or cancel it
 	CancelBookings                      // cancel all
 	Refuse                              // do not remove an event with bookings
+	Archive                             // forget them; the event has to be over. It needs level 7
 	policyCount
 )
 
-var policyNames = [policyCount]string{"rebook", "cancel", "refuse"}
+var policyNames = [policyCount]string{"rebook", "cancel", "refuse", "archive"}
 
 // Valid reports whether the policy exists.
 func (p BookingPolicy) Valid() bool { return p < policyCount }
 
-// String returns rebook, cancel or refuse.
+// String returns rebook, cancel, refuse or archive.
 func (p BookingPolicy) String() string { return NameOf(policyNames[:], p) }
 
 func (p BookingPolicy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
@@ -139,6 +140,9 @@ type Command struct {
 	// CapacityFollows is the capacity null of addEvent, with Capacity 0: from now on the capacity follows the plan and
 	// the categories. In a Change it says that the Capacity does so.
 	CapacityFollows bool `json:"capacityFollows,omitzero"`
+
+	// Version makes removeEvent go ahead only if the event's guest list still has this Result.Version.
+	Version uint64 `json:"version,omitzero"`
 }
 
 // Extensions returns the details, the preconditions and the other parameters that the command uses and
@@ -184,6 +188,9 @@ func (c *Command) Extensions() ParameterSet {
 	if c.Plan != nil && c.Plan.Drawing != nil {
 		set = set.With(ParamDrawing)
 	}
+	if c.Version != 0 {
+		set = set.With(ParamVersion)
+	}
 	return set
 }
 
@@ -207,6 +214,9 @@ func (c *Command) Level() uint8 {
 	}
 	if c.asksForPlaces() {
 		level = max(level, feature.Seating.Level())
+	}
+	if c.Bookings == Archive {
+		level = max(level, feature.Seasons.Level())
 	}
 	return level
 }
@@ -242,6 +252,8 @@ func (c *Command) Advice(code Code) string {
 		return "The event's plan lacks a place that is blocked, or the ranges overlap too much; correct blocked."
 	case code == PreconditionFailed && c.OrderID != "":
 		return "The order is not as the request expects, and nothing was changed; read it again."
+	case code == PreconditionFailed && c.Version != 0:
+		return "The event or its guest list has changed since that version, and nothing was removed; read the list again."
 	case code == PlanInUse && c.Extensions().Has(ParamDrawing):
 		return "An event uses the plan, so only its drawing can change, and this one has another name or other rows. " +
 			"Put it under a new ID, and give that plan to the events."
@@ -322,6 +334,9 @@ type Request struct {
 	Exchange  string // true or false
 	FromOrder string // as a JSON object
 	Drawing   string // as a JSON object, or null
+
+	Version string // as a JSON number
+	OnSale  string // of browseEvents: true or false
 
 	// later has the details after the first eight. Field and Give reach them.
 	later [field.Later]struct {

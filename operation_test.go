@@ -69,7 +69,7 @@ func TestBookingPolicies(t *testing.T) {
 			t.Errorf("%q is %s", name, got)
 		}
 	}
-	if dems.BookingPolicy(3).String() != "unknown" {
+	if dems.BookingPolicy(4).String() != "unknown" {
 		t.Error("an invalid policy has a name")
 	}
 }
@@ -317,7 +317,7 @@ func TestCheckRefuses(t *testing.T) {
 		"no old type":           {swap, func(c *dems.Command) { c.OldEvent.Type = 0 }, dems.InvalidEventType},
 		"capacity 0":            {add, func(c *dems.Command) { c.Capacity = 0 }, dems.InvalidCapacity},
 		"capacity 1000001":      {add, func(c *dems.Command) { c.Capacity = 1000001 }, dems.InvalidCapacity},
-		"policy 3":              {add, func(c *dems.Command) { c.Bookings = 3 }, dems.MalformedRequest},
+		"policy 4":              {add, func(c *dems.Command) { c.Bookings = 4 }, dems.MalformedRequest},
 		"key with a space":      {add, func(c *dems.Command) { c.Key = "a b" }, dems.InvalidIdempotencyKey},
 		"key of 129 bytes":      {add, func(c *dems.Command) { c.Key = strings.Repeat("k", 129) }, dems.InvalidIdempotencyKey},
 		"user before event": {swap, func(c *dems.Command) {

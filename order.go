@@ -67,9 +67,12 @@ func (k *OrderKey) valid() bool {
 	return k != nil && k.Customer.Valid() && k.Customer.IsCustomer() && ValidOrderID(k.ID)
 }
 
-func (k *OrderKey) appendJSON(dst []byte) []byte {
+func (k *OrderKey) appendJSON(dst []byte) []byte { return append(k.appendMembers(dst), '}') }
+
+// appendMembers appends the key as a JSON object that is still open.
+func (k *OrderKey) appendMembers(dst []byte) []byte {
 	dst = append(k.Customer.AppendText(append(dst, `{"customerID":"`...)), '"')
-	return append(appendWordMember(dst, "orderID", k.ID), '}')
+	return appendWordMember(dst, "orderID", k.ID)
 }
 
 // ValidOrderID reports whether an order can have an ID: 1 to 64 of the characters of an own user ID, and

@@ -59,6 +59,7 @@ const (
 	ParamExchange
 	ParamFromOrder
 	ParamDrawing
+	ParamVersion
 )
 
 // The details after the first eight.
@@ -130,7 +131,7 @@ var parameters = withDetails(parameterTable{
 	ParamOldEventID:   {name: "oldEventID", code: InvalidEventID},
 	ParamOldEventType: {name: "oldEventType", code: InvalidEventType},
 	ParamCapacity:     {name: "capacity", json: asNumber, max: MaxCapacity, code: InvalidCapacity, extends: feature.StatedCapacity},
-	ParamBookings:     {name: "bookings", advice: "bookings is rebook, cancel or refuse."},
+	ParamBookings:     {name: "bookings", advice: "bookings is rebook, cancel, refuse or archive."},
 	ParamLimit:        {name: "limit", json: asNumber, fallback: strconv.Itoa(DefaultPage), advice: wrongLimit},
 	ParamAfter:        {name: "after", advice: wrongAfter},
 	ParamIfMatch:      {name: "ifMatch", extends: feature.BoxOffice, advice: wrongIfMatch},
@@ -156,6 +157,7 @@ var parameters = withDetails(parameterTable{
 	ParamExchange:     {name: "exchange", json: asValue, advice: "exchange is true or false."},
 	ParamFromOrder:    {name: "fromOrder", json: asValue, extends: feature.Ushering, advice: wrongFromOrder},
 	ParamDrawing:      {name: "drawing", json: asValue, extends: feature.Drawings, advice: wrongDrawing},
+	ParamVersion:      {name: "version", json: asNumber, extends: feature.Seasons, advice: wrongVersion},
 })
 
 // withDetails adds a row for each field of events.
@@ -200,6 +202,7 @@ const (
 		`[{"section":"Stalls","row":"A","category":"stalls","places":"1-16","rank":1}].`
 
 	wrongFromOrder = `fromOrder names another order, as in {"customerID":"TORC:guest-7","orderID":"cart"}.`
+	wrongVersion   = "version is the number that the event's guest list has as version."
 )
 
 func (p Parameter) description() *parameterDescription {
@@ -350,6 +353,8 @@ func (p Parameter) fields(r *Request, c *Command) (text *string, value any) {
 		return &r.Exchange, &c.Exchange
 	case ParamFromOrder:
 		return &r.FromOrder, &c.FromOrder
+	case ParamVersion:
+		return &r.Version, &c.Version
 	}
 
 	if !p.isDetail() {

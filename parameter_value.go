@@ -33,6 +33,9 @@ func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 	case ParamAfter:
 		after, err := strconv.ParseUint(text, 10, 64)
 		c.After, ok = after, err == nil || text == ""
+	case ParamVersion:
+		version, err := strconv.ParseUint(text, 10, 64)
+		c.Version, ok = version, err == nil && version != 0
 	case ParamIfMatch:
 		ok = c.If.parseMatch(text)
 	case ParamIfNoneMatch:

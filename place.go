@@ -76,6 +76,20 @@ func (e EventView) Place() Place { return PlaceOf(e.Key.ID, e.Details) }
 // LastDay returns the last day that the event touches.
 func (e EventView) LastDay() Date { return LastDayOf(e.Key.ID, e.Details) }
 
+// FirstDayNotOver returns the earliest last day of the events that are not over at the time now. An event is over from
+// 12:00 UTC on the day after its last day, because that day has then ended in every time zone. The result is the zero
+// Date before 2000, and lies in 2100 for all later times.
+func FirstDayNotOver(now time.Time) Date {
+	year, month, day := now.UTC().Add(-12 * time.Hour).Date()
+	if year < 2000 {
+		return Date{}
+	}
+	return Date{Year: uint8(min(year-2000, 100)), Month: uint8(month), Day: uint8(day)}
+}
+
+// IsOver reports whether the event is over at the time now. Only the cluster's confirmed time decides a request.
+func (e EventView) IsOver(now time.Time) bool { return e.LastDay().Compare(FirstDayNotOver(now)) < 0 }
+
 // Compare orders events chronologically: date, slot, start time, city, type, ID.
 func (e EventView) Compare(other EventView) int { return e.Cursor().Compare(other.Cursor()) }
 

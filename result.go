@@ -92,6 +92,22 @@ type Affected struct {
 
 	// FormerPlaces has the place that each ticket had, if one that is rebooked gets another or none. It needs level 5.
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
+
+	Used *uint32 `json:"used,omitzero"` // how many of the tickets were checked in; nil below level 7
+}
+
+// Archived is what a removal with the policy Archive has forgotten.
+type Archived struct {
+	Tickets uint32 `json:"tickets"`
+	Used    uint32 `json:"used"` // of these, the ones that were checked in
+	// Orders are those that go on with their other events: the booked ones in booking order, then the held ones.
+	Orders []ShortenedOrder `json:"orders"`
+}
+
+// ShortenedOrder is an order that has lost the items of an archived event, and keeps the others.
+type ShortenedOrder struct {
+	OrderKey
+	Revision uint64 `json:"revision,omitzero"` // the new one; previews have none
 }
 
 // Cause says why a removal cancels a booking: NoTarget, or the name of the Code with which the last target refused.
@@ -168,6 +184,11 @@ type Result struct {
 	Map   *PlaceMap `json:"map,omitzero"`   // BrowsePlaces
 
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"` // reseatTicket: the one that the ticket has left, if any
+
+	Archived *Archived `json:"archived,omitzero"` // removeEvent and previewRemoval with the policy Archive
+	// Version is that of the guest list of listBookings, from level 7 on. It grows with every change of the event or of
+	// its seats. A list that is read in the middle of a log entry which changes it has none.
+	Version uint64 `json:"version,omitzero"`
 }
 
 // Text returns a sentence for people: what happened, or what to do about a refusal. It depends only
@@ -179,6 +200,10 @@ func (r *Result) AppendText(dst []byte, command *Command) []byte {
 	if r.Code != OK {
 		return append(dst, command.Advice(r.Code)...)
 	}
+	if r.Archived != nil {
+		return r.appendArchived(dst)
+	}
+
 	switch command.Op {
 	case AddEvent:
 		dst = append(r.Event.Key.AppendText(dst), ' ')
@@ -245,6 +270,17 @@ func (r *Result) AppendText(dst []byte, command *Command) []byte {
 		return append(command.Customer.AppendText(append(dst, " for "...)), '.')
 	}
 	return dst
+}
+
+func (r *Result) appendArchived(dst []byte) []byte {
+	verb := " archived with "
+	if r.Outcome == NoOutcome {
+		verb = " would be archived with "
+	}
+
+	dst = append(r.Event.Key.AppendText(dst), verb...)
+	dst = append(strconv.AppendUint(dst, uint64(r.Archived.Tickets), 10), " tickets, "...)
+	return append(strconv.AppendUint(dst, uint64(r.Archived.Used), 10), " of them used."...)
 }
 
 func (r *Result) typeString() string {

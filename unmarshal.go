@@ -78,7 +78,7 @@ func (o *Op) UnmarshalText(text []byte) error {
 }
 
 func (p *BookingPolicy) UnmarshalText(text []byte) error {
-	return unmarshal(p, text, ParseBookingPolicy, newError(MalformedRequest, "bookings is rebook, cancel or refuse."))
+	return unmarshal(p, text, ParseBookingPolicy, newError(MalformedRequest, "bookings is rebook, cancel, refuse or archive."))
 }
 
 func (o *Outcome) UnmarshalText(text []byte) error {

@@ -50,6 +50,10 @@ func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, er
 		query.Set("available", "true")
 		asked = append(asked, `,"available":true`...)
 	}
+	if browse.OnSale {
+		query.Set("onSale", "true")
+		asked = append(asked, `,"onSale":true`...)
+	}
 	if browse.After != (dems.EventKey{}) {
 		query.Set("after", browse.After.String())
 	}

@@ -68,10 +68,19 @@ func (c *Client) Settings(ctx context.Context) (*SettingsView, error) {
 	return view, explainOlder(err, dems.UpgradeRequired)
 }
 
-// PutSettings replaces all settings, so a nil MonthlyLimit removes the limit. No seat is taken away. It is
-// for operators, and safe to repeat.
+// PutSettings replaces the settings. A nil MonthlyLimit removes the limit, and a nil CloseWhenOver keeps that setting.
+// No seat is taken away. It is for operators, and safe to repeat.
 func (c *Client) PutSettings(ctx context.Context, settings dems.Settings) (*SettingsView, error) {
-	view, err := fetch[SettingsView](ctx, c, &request{method: http.MethodPut, path: "/v1/settings", body: settings})
+	return c.putSettings(ctx, settings)
+}
+
+// PutCloseWhenOver is PutSettings for CloseWhenOver alone. It keeps the monthly limit.
+func (c *Client) PutCloseWhenOver(ctx context.Context, closes bool) (*SettingsView, error) {
+	return c.putSettings(ctx, map[string]bool{"closeWhenOver": closes})
+}
+
+func (c *Client) putSettings(ctx context.Context, body any) (*SettingsView, error) {
+	view, err := fetch[SettingsView](ctx, c, &request{method: http.MethodPut, path: "/v1/settings", body: body})
 	return view, explainOlder(err, dems.UpgradeRequired)
 }
 

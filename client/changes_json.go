@@ -105,6 +105,8 @@ func (b *changeBody) readMember(decoder *jsontext.Decoder, name string) (err err
 		*field, err = readObject(decoder, &b.unknown, name, func(former *formerBody) dems.Details { return former.Details })
 	case **dems.Ticket:
 		*field, err = readObject(decoder, &b.unknown, name, (*ticketBody).ticket)
+	case **dems.Archived:
+		*field, err = readObject(decoder, &b.unknown, name, (*archivedBody).archived)
 	case *[]dems.Order:
 		return b.readOrders(decoder, name)
 	case **[]dems.Item:
@@ -175,12 +177,34 @@ type affectedBody struct {
 func (b *affectedBody) affected(removed typeName) dems.Affected {
 	affected := dems.Affected{
 		Customer: b.Customer, Outcome: b.Outcome, Party: b.Party,
-		Tickets: b.Tickets, Cause: b.Cause, Revision: b.Revision, FormerPlaces: b.FormerPlaces,
+		Tickets: b.Tickets, Cause: b.Cause, Revision: b.Revision, FormerPlaces: b.FormerPlaces, Used: b.Used,
 	}
 	if b.Outcome == dems.Rebooked {
 		affected.Event = cmp.Or(b.Type, removed).key(b.ID)
 	}
 	return affected
+}
+
+type archivedBody struct {
+	dems.Archived
+	Orders []shortenedBody `json:"orders"`
+	Other  otherMembers    `json:",embed"`
+}
+
+type shortenedBody struct {
+	dems.ShortenedOrder
+	leaf
+}
+
+func (b *archivedBody) archived() dems.Archived {
+	archived := b.Archived
+	archived.Orders = convert(b.Orders, func(o *shortenedBody) dems.ShortenedOrder { return o.ShortenedOrder })
+	return archived
+}
+
+func (b archivedBody) addOtherMembers(unknown *Unknown, at jsontext.Pointer) {
+	unknown.addMembers(at, b.Other)
+	addOtherMembersOfAll(unknown, at+"/orders", b.Orders)
 }
 
 type effectBody struct {

@@ -24,6 +24,13 @@ func (c *Client) RemoveEvent(ctx context.Context, event dems.EventKey, policy de
 	return c.Do(ctx, dems.Command{Op: dems.RemoveEvent, Event: event, Bookings: policy})
 }
 
+// ArchiveEvent forgets an event that is over, with its tickets. Nobody is moved or cancelled. version is that of the
+// guest list which the caller has saved, from ListBookings; if the list has changed since, the error is
+// PreconditionFailed. With 0 the event is archived as it is.
+func (c *Client) ArchiveEvent(ctx context.Context, event dems.EventKey, version uint64) (*Result, error) {
+	return c.Do(ctx, dems.Command{Op: dems.RemoveEvent, Event: event, Bookings: dems.Archive, Version: version})
+}
+
 // RemoveEventTo removes an event and moves its bookings to another one of the same city. Those that do not
 // fit are cancelled.
 func (c *Client) RemoveEventTo(ctx context.Context, event, target dems.EventKey) (*Result, error) {

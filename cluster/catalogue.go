@@ -36,15 +36,23 @@ func cityZoneFields(c *Codec, zone *dems.CityZone) {
 	nameFields(c, &zone.Zone, dems.MaxZoneBytes)
 }
 
-// settingsFields are 0 for no monthly limit, else the limit plus 1.
+// settingsFields are closeWhenOver after a mark, if it is set, and the monthly limit.
 func settingsFields(c *Codec, settings *dems.Settings) {
-	number := 0
-	if settings.MonthlyLimit != nil {
-		number = *settings.MonthlyLimit + 1
+	if markFields(c, splitMark, settings.CloseWhenOver != nil) {
+		c.Flag(pointee(c, &settings.CloseWhenOver))
+	}
+	optionalIntegerFields(c, &settings.MonthlyLimit, dems.MaxMonthlyLimit)
+}
+
+// optionalIntegerFields are 0 for nil, else the value plus 1.
+func optionalIntegerFields[T int | uint32](c *Codec, value **T, limit int) {
+	var number T
+	if *value != nil {
+		number = **value + 1
 	}
 
-	Integer(c, &number, dems.MaxMonthlyLimit+1)
+	Integer(c, &number, limit+1)
 	if c.reading && number > 0 {
-		settings.MonthlyLimit = new(number - 1)
+		*value = new(number - 1)
 	}
 }

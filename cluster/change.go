@@ -44,6 +44,8 @@ type Change struct {
 
 	Zone     string        // PutZone: its name in the tz database
 	Settings dems.Settings // PutSettings
+	// KeepsLimit makes PutSettings change only Settings.CloseWhenOver.
+	KeepsLimit bool
 
 	// The leader fills in the rest, but for the Level that an operator asks for.
 
@@ -102,6 +104,9 @@ func (c *Change) Check() error {
 	case PutZone:
 		return checkZone(c.City, c.Zone)
 	case PutSettings:
+		if c.KeepsLimit && c.Settings.CloseWhenOver == nil {
+			return errors.New("a change of the settings names monthlyLimit or closeWhenOver")
+		}
 		return c.Settings.Validate()
 	}
 	return fmt.Errorf("a change of the unknown kind %d", c.Kind)
@@ -109,6 +114,9 @@ func (c *Change) Check() error {
 
 // Needs returns the level that a program has to know to apply the change.
 func (c *Change) Needs() Level {
+	if c.Kind == PutSettings && c.Settings.CloseWhenOver != nil {
+		return Level(feature.Seasons.Level())
+	}
 	if c.Kind == PutZone || c.Kind == PutSettings {
 		return Level(feature.Catalogue.Level())
 	}
@@ -205,6 +213,9 @@ func ChangeFields(c *Codec, change *Change) {
 		Text(c, &change.Zone, dems.MaxZoneBytes)
 	case PutSettings:
 		settingsFields(c, &change.Settings)
+		if change.Settings.CloseWhenOver != nil {
+			c.Flag(&change.KeepsLimit)
+		}
 	default:
 		c.Check(false, "unknown kind of change")
 	}

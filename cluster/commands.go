@@ -103,7 +103,7 @@ const extendedOp = 0x80
 // extensionParameters are those that only an extended command has.
 const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
 	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart |
-	1<<dems.ParamFromOrder | 1<<dems.ParamDrawing
+	1<<dems.ParamFromOrder | 1<<dems.ParamDrawing | 1<<dems.ParamVersion
 
 // The flags in the first byte of an extension. Level 2 has only the first.
 const (
@@ -114,7 +114,7 @@ const (
 	hasTicket
 	hasPlaces
 	hasFromOrder
-	extensionFlagsEnd
+	hasVersion
 )
 
 // CommandBytes returns an upper bound for the encoded size of a command.
@@ -158,8 +158,10 @@ func extensionFields(c *Codec, command *dems.Command) {
 	if command.FromOrder != nil {
 		flags |= hasFromOrder
 	}
+	if command.Version != 0 {
+		flags |= hasVersion
+	}
 	Byte(c, &flags)
-	c.Check(flags < extensionFlagsEnd, "an unknown extension")
 	if c.reading {
 		command.If.Exists, command.OnlyHeld = flags&mustExist != 0, flags&onlyHeld != 0
 	}
@@ -187,6 +189,10 @@ func extensionFields(c *Codec, command *dems.Command) {
 		from := pointee(c, &command.FromOrder)
 		c.User(&from.Customer)
 		orderIDFields(c, &from.ID)
+	}
+	if flags&hasVersion != 0 {
+		c.Uint(&command.Version)
+		c.Check(command.Version != 0, "an empty version")
 	}
 	if command.Op == dems.PutPlan && command.Plan != nil { // it has no other extension, so it needs no flag
 		wrappedDrawingFields(c, &command.Plan.Drawing)

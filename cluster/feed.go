@@ -167,7 +167,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 	change := dems.Change{
 		ID: f.ID, Command: f.Command, Timed: f.Timed, Outcome: result.Outcome,
 		Affected: result.Affected, Effects: f.Effects, Before: f.Before, Holders: f.Holders,
-		Orders: f.Orders, Dropped: f.Dropped,
+		Orders: f.Orders, Dropped: f.Dropped, Archived: result.Archived,
 	}
 	change.Party, change.Code = f.party(), dems.TicketCode{}
 

@@ -156,6 +156,8 @@ func drawChange(t *rapid.T) cluster.Change {
 		change.City, change.Zone = dems.NamedCity{City: draw.City(t), Name: drawName(t)}, drawName(t)
 	case cluster.PutSettings:
 		change.Settings.MonthlyLimit = rapid.Ptr(rapid.IntRange(0, dems.MaxMonthlyLimit), true).Draw(t, "limit")
+		change.Settings.CloseWhenOver = rapid.Ptr(rapid.Bool(), true).Draw(t, "closes")
+		change.KeepsLimit = change.Settings.CloseWhenOver != nil && rapid.Bool().Draw(t, "keeps")
 	}
 	return change
 }

@@ -77,6 +77,9 @@ const (
 	hasPlans
 	hasMap
 	hasFormerPlaces // the result and every affected booking have them
+	hasUsed         // every affected booking has the number
+	hasArchived
+	hasListVersion
 )
 
 func flagsOf(r *dems.Result) (flags uint64) {
@@ -88,6 +91,7 @@ func flagsOf(r *dems.Result) (flags uint64) {
 		r.Item != nil, anyView(r, hasTicketing), slices.ContainsFunc(r.Seats, isDetailedSeat),
 		anyView(r, hasSeating), slices.ContainsFunc(r.Seats, isPlacedSeat), slices.ContainsFunc(r.Affected, isNumbered),
 		r.Again, r.Count != 0, len(r.Plans) > 0, r.Map != nil, hasMovedTickets(r),
+		slices.ContainsFunc(r.Affected, countsUsed), r.Archived != nil, r.Version != 0,
 	} {
 		if there {
 			flags |= 1 << i
@@ -219,6 +223,29 @@ func flaggedFields(c *Codec, r *dems.Result, flags uint64) {
 			placeListFields(c, &r.Affected[i].FormerPlaces)
 		}
 	}
+	if flags&hasUsed != 0 {
+		for i := range r.Affected {
+			optionalIntegerFields(c, &r.Affected[i].Used, dems.MaxSeats)
+		}
+	}
+	if flags&hasArchived != 0 {
+		archivedFields(c, pointee(c, &r.Archived))
+	}
+	if flags&hasListVersion != 0 {
+		c.Uint(&r.Version)
+	}
+}
+
+func countsUsed(a dems.Affected) bool { return a.Used != nil }
+
+func archivedFields(c *Codec, a *dems.Archived) {
+	Integer(c, &a.Tickets, dems.MaxCapacity)
+	Integer(c, &a.Used, int(a.Tickets))
+	List(c, &a.Orders, dems.MaxCapacity, 8, func(c *Codec, o *dems.ShortenedOrder) {
+		c.User(&o.Customer)
+		orderIDFields(c, &o.ID)
+		c.Uint(&o.Revision)
+	})
 }
 
 // pointee returns the value that a field points to. A reader makes it first.

@@ -86,6 +86,9 @@ func (c *comparison) orderRaise(level cluster.Level) {
 		c.t.Fatalf("the level is %d after a raise to %d", c.first.Level(), level)
 	}
 	c.model.step(c.model.state.Raised(uint8(level)))
+	if c.model.has(feature.Seasons) {
+		c.model.catalogue.closes = new(false)
+	}
 }
 
 func (c *comparison) raise(level cluster.Level) {
@@ -161,7 +164,9 @@ func (c *comparison) compareFacts(applied Applied) {
 		return
 	}
 
+	c.follower.setTime(c.model.AtLeast, c.model.catalogue.answer().Settings.ClosesWhenOver())
 	for i := range got {
+		c.noteSeasonCoverage(&got[i])
 		c.follower.follow(&got[i])
 		c.noteCoverage(&got[i])
 		if c.drawsOrders {

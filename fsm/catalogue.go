@@ -205,21 +205,46 @@ func (m *Machine) putZone(city dems.NamedCity, zone string) (done, refused strin
 	return fmt.Sprintf("The time zone of %s is %s.", city.City, zone), ""
 }
 
-// putSettings takes no seat away and gives none: whoever the limit has barred is on no waiting list.
-func (m *Machine) putSettings(settings dems.Settings) (done string) {
-	former, wasLimited := m.catalogue.monthlyLimit()
-	next := catalogue{settings: settings}
-	limit, limited := next.monthlyLimit()
-	if limit == former && limited == wasLimited {
+// putSettings takes no seat away and gives none: whoever the limit has barred is on no waiting list, and lists that
+// have rested wait for the next confirmed time.
+func (m *Machine) putSettings(change *cluster.Change) (done string) {
+	former := &m.catalogue
+	next := catalogue{settings: change.Settings}
+	next.settings.CloseWhenOver = cmp.Or(next.settings.CloseWhenOver, former.settings.CloseWhenOver)
+	if change.KeepsLimit {
+		next.settings.MonthlyLimit = former.settings.MonthlyLimit
+	}
+
+	isNewLimit := next.describeLimit() != former.describeLimit()
+	isNewClosing := next.describeClosing() != former.describeClosing()
+	switch {
+	case isNewLimit && isNewClosing:
+		done = next.describeLimit() + " " + next.describeClosing()
+	case isNewLimit:
+		done = next.describeLimit()
+	case isNewClosing:
+		done = next.describeClosing()
+	default:
 		return ""
 	}
 
-	m.changeCatalogue(func(c *catalogue) { c.settings = settings })
+	m.changeCatalogue(func(c *catalogue) { c.settings = next.settings })
 	m.setTopology(m.topology) // as for a zone
-	if !limited {
-		return "There is no monthly limit."
+	return done
+}
+
+func (c *catalogue) describeLimit() string {
+	if limit, limited := c.monthlyLimit(); limited {
+		return fmt.Sprintf("The monthly limit is %d.", limit)
 	}
-	return fmt.Sprintf("The monthly limit is %d.", limit)
+	return "There is no monthly limit."
+}
+
+func (c *catalogue) describeClosing() string {
+	if c.settings.ClosesWhenOver() {
+		return "Sales end when an event is over."
+	}
+	return "Sales go on when an event is over."
 }
 
 // check returns the refusal of a command for its syntax, or OK. That includes types that the cluster

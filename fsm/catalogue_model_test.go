@@ -17,6 +17,7 @@ type modelCatalogue struct {
 	labels map[string]string // of all types, by name
 	zones  map[string]string // by city
 	limit  *int              // nil: there is none
+	closes *bool             // when an event is over; nil below level 7
 }
 
 func newModelCatalogue() modelCatalogue {
@@ -39,7 +40,7 @@ func inTypeOrder(a, b string) int { return strings.Compare(typeOrder(a), typeOrd
 
 // answer returns what the query for the catalogue gives.
 func (c *modelCatalogue) answer() dems.Catalogue {
-	answer := dems.Catalogue{Settings: dems.Settings{MonthlyLimit: c.limit}}
+	answer := dems.Catalogue{Settings: dems.Settings{MonthlyLimit: c.limit, CloseWhenOver: c.closes}}
 	for _, name := range slices.SortedFunc(maps.Keys(c.labels), inTypeOrder) {
 		answer.Types = append(answer.Types, dems.NamedType{Name: name, Label: c.labels[name]})
 	}

@@ -268,6 +268,7 @@ func (c *comparison) compareResults(commands []dems.Command, encoded []byte) {
 	timed := len(c.facts)
 	for i := range commands {
 		c.learnCodes(&results[i])
+		results[i].Version = 0 // the model has none; see TestGuestListVersion
 
 		var want dems.Result
 		if code := c.first.Cities().Check(&commands[i]); code != dems.OK {

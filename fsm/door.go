@@ -33,6 +33,16 @@ func (e *event) isCheckedIn(number uint64) bool {
 	return found
 }
 
+// used returns how many tickets of the lot are checked in.
+func (l *lot) used() (count uint32) {
+	for _, number := range l.tickets {
+		if l.event.isCheckedIn(number) {
+			count++
+		}
+	}
+	return count
+}
+
 // scannedTicket returns the ticket that is shown at a door. It checks in this order: existence of the event, of the
 // ticket, its event.
 func (m *Machine) scannedTicket(command *dems.Command, result *dems.Result) (lot, dems.Code) {

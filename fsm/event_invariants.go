@@ -188,7 +188,7 @@ func (m *Machine) checkCatalogue() error {
 		}
 	}
 
-	if c.settings.Validate() != nil {
+	if c.settings.Validate() != nil || (c.settings.CloseWhenOver != nil) != feature.Has(m.Level(), feature.Seasons) {
 		return broken("the settings are impossible")
 	}
 	return nil

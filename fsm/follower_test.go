@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"dems"
 	"dems/cluster"
@@ -39,6 +40,11 @@ func (f *follower) setLimit(limit *int) {
 	f.limit = limit
 	f.whole.SetMonthlyLimit(limit)
 	f.recent.SetMonthlyLimit(limit)
+}
+
+func (f *follower) setTime(now time.Time, closesWhenOver bool) {
+	f.whole.SetTime(now, closesWhenOver)
+	f.recent.SetTime(now, closesWhenOver)
 }
 
 func (f *follower) follow(fact *cluster.Fact) {

@@ -163,7 +163,7 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 		m.useSalt(entry.Salt)
 	}
 	if !entry.Time.IsZero() && feature.Has(m.Level(), feature.BoxOffice) {
-		before := m.now.atLeast
+		before := m.now
 		m.confirm(entry.Time)
 		m.openSales(before, &applied)
 	}

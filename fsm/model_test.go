@@ -209,8 +209,11 @@ func clearParties(r *dems.Result) {
 	}
 }
 
-// stamp takes the time of an entry. The tests keep stamps within seconds of each other.
+// stamp takes the time of an entry. Only one that is more than ten seconds behind takes the time back.
 func (m *modelMachine) stamp(atLeast, atMost time.Time) {
+	if m.AtLeast.Sub(atMost) > 10*time.Second {
+		m.AtLeast = atLeast
+	}
 	m.AtLeast = later(m.AtLeast, atLeast)
 	m.AtMost = later(m.AtLeast, atMost)
 }

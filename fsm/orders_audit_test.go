@@ -59,7 +59,10 @@ func (c *comparison) auditSeats() {
 	}
 
 	for _, line := range c.exported {
-		if r := rooms[line.Event.Key]; line.Kind == dems.ExportWait && r.fits(line.Party) && c.goesByCounts(&line) {
+		if line.Kind != dems.ExportWait || c.mayRest(line.Event.Key) {
+			continue
+		}
+		if r := rooms[line.Event.Key]; r.fits(line.Party) && c.goesByCounts(&line) {
 			c.t.Fatalf("at %d %+v waits, and the free seats are %v", c.index, line, r)
 		}
 	}

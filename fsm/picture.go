@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"dems"
@@ -10,7 +11,7 @@ import (
 // Picture is the events at one index. It shares memory with the machine, copy on write. Its methods
 // only read and may run concurrently with everything.
 type Picture struct {
-	machine Machine // which has nothing but the level, the catalogue, plans, events, orders, and the IDs of customers
+	machine Machine // which has nothing but the level, the time, the catalogue, plans, events, orders, and the IDs of customers
 	last    dems.Position
 }
 
@@ -21,7 +22,7 @@ func (m *Machine) Picture() *Picture {
 		cities: m.cities, index: m.index, states: slices.Clone(m.states), events: m.events,
 		customers: customerTable{Table: m.customers.Table}, orders: orderTable{Table: m.orders.Table},
 		catalogue: m.catalogue.copy(), topology: m.topology, history: cluster.History{Raised: m.history.Raised},
-		plans: m.plans,
+		plans: m.plans, boxOffice: m.boxOffice,
 	}}}
 	p.machine.planChanges = m.planChanges
 	m.share()
@@ -37,7 +38,7 @@ type Frozen struct{ machine *Machine }
 // method may run meanwhile.
 func (m *Machine) Freeze(queries []cluster.Query) Frozen {
 	frozen := &m.Picture().machine
-	frozen.limits, frozen.codes, frozen.boxOffice = m.limits, m.codes, m.boxOffice
+	frozen.limits, frozen.codes = m.limits, m.codes
 	frozen.customers.seed = m.customers.seed
 
 	for i := range queries {
@@ -120,9 +121,15 @@ func (s *state) browseEvents(b *dems.Browse, budget int, result *dems.Result) bo
 		after: position{b.After, placeOf(b.After.Place())},
 	}
 
+	if b.OnSale { // past years cost nothing. An event that goes on may have begun before until
+		first := s.now.firstDayNotOver()
+		wanted.from = max(wanted.from, min(first, cmp.Or(wanted.until, first)))
+	}
+
 	query := fold(b.Query)
 	for e := range s.selected(wanted) {
-		if (!b.Available || e.available() > 0) && e.matches(query) {
+		hasRoom, isOffered := !b.Available || e.available() > 0, !b.OnSale || s.isOffered(e)
+		if hasRoom && isOffered && e.matches(query) {
 			result.Events = append(result.Events, e.browsedView())
 			budget -= skippedPerStep
 		} else {

@@ -28,7 +28,7 @@ const usualAnswerBytes = 64
 //   - a read of level 2: at least the raise
 //   - a read of level 3: at least the last change of the catalogue, which begins with the raise
 //   - a read that shows tickets or parties: at least the last change of the keys of codes, which begin with
-//     the raise to level 3 and are touched by those to levels 4 to 6
+//     the raise to level 3 and are touched by those to levels 4 to 7
 //
 // Answers with equal versions are equal, because whatever changes an answer raises its version.
 //
@@ -144,8 +144,23 @@ func (m *Machine) readEvent(command *dems.Command, result *dems.Result) uint64 {
 	case command.Op == dems.ListBookings:
 		result.Seats, result.Next = pageOf(m.guests(e, after), after, command.Limit)
 	}
-	if command.Op == dems.ListBookings && m.showsSplits(e) {
-		return max(e.version, m.codes.version) // which is at least the index of the raise that has added split
+	if command.Op != dems.ListBookings {
+		return e.version
+	}
+
+	result.Version = m.listVersion(e)
+	if m.showsSplits(e) || feature.Has(m.Level(), feature.Seasons) {
+		return max(e.version, m.codes.version) // which is at least the index of the raise that has added to the list
+	}
+	return e.version
+}
+
+// listVersion returns the version that the guest list of e shows, or 0. A read that is a command of the entry which
+// has changed e gets none, because a later command of that entry could change the list under the same version.
+func (m *Machine) listVersion(e *event) uint64 {
+	isChanging := m.executing != 0 && e.version == m.index
+	if isChanging || !feature.Has(m.Level(), feature.Seasons) {
+		return 0
 	}
 	return e.version
 }

@@ -144,6 +144,7 @@ func (m *modelMachine) browse(b dems.Browse, after dems.EventView) []dems.EventV
 		case b.ID != (dems.EventID{}) && b.ID != e.Key.ID, b.ShortOnly && !isShort:
 		case max(firstDay(e), b.From.String()) > min(lastDay(e), cmp.Or(b.Until.String(), "9999")): // no day in common
 		case !mentions(shownDetails(e), b.Query), model.Compare(e, after) <= 0:
+		case b.OnSale && !m.state.IsOffered(e.Key, m.AtLeast):
 		case !b.Available || hasSeats(e):
 			page = append(page, listed(e, true))
 		}

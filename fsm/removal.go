@@ -14,6 +14,9 @@ type removal struct {
 	booked []lot  // in the order of their oldest tickets
 	moves  []move // of each of these
 	held   []lot  // the holds of the event, then those of its guests in their targets, each with its whole order
+
+	// An archive has no moves, and held has only the holds of the event. These orders go on without the event.
+	shortened []uint32
 }
 
 // move says where a booking of a removed event goes.
@@ -26,7 +29,7 @@ type move struct {
 
 func (m *Machine) operateRemoveEvent(command *dems.Command, result *dems.Result) dems.Code {
 	state, removed := m.find(command.Event)
-	if !removed.meets(command.If) {
+	if !removed.meets(command.If) || !removed.hasVersion(command.Version) {
 		return dems.PreconditionFailed
 	}
 	if removed == nil {
@@ -44,9 +47,16 @@ func (m *Machine) operateRemoveEvent(command *dems.Command, result *dems.Result)
 		m.releaseForRemoval(state, removed, &plan.held[i])
 	}
 	for i := range plan.booked {
-		m.rebook(state, &plan.booked[i], &plan.moves[i], &result.Affected[i])
+		if result.Archived != nil || plan.moves[i].target == nil {
+			m.forgetLot(state, &plan.booked[i])
+		} else {
+			m.rebook(state, &plan.booked[i], &plan.moves[i], &result.Affected[i])
+		}
 	}
 	m.reviseAffected(plan.booked, result.Affected)
+	for i, number := range plan.shortened {
+		result.Archived.Orders[i].Revision = m.revisionOf(m.revise(m.orders.at(number)))
+	}
 	m.dropEvent(state, removed)
 
 	for i := range plan.held {
@@ -70,16 +80,18 @@ func (m *Machine) releaseForRemoval(state *cityState, removed *event, l *lot) {
 	}
 }
 
-// rebook moves a lot of a removed event to a target, with its order and its category. Without one it cancels it.
+// forgetLot ends a booking of a removed event.
+func (m *Machine) forgetLot(state *cityState, l *lot) {
+	m.forgetTickets(state, l.event, l)
+	if l.inOrder {
+		m.replaceItem(l)
+	}
+}
+
+// rebook moves a lot of a removed event to its target, with its order and its category.
 // From level 4 on, the tickets keep their numbers, and so their codes.
 func (m *Machine) rebook(state *cityState, l *lot, to *move, affected *dems.Affected) {
 	m.forgetTickets(state, l.event, l)
-	if to.target == nil {
-		if l.inOrder {
-			m.replaceItem(l)
-		}
-		return
-	}
 
 	target := m.events.at(to.target.event.number)
 	moved := l.seat.in(target.categoryNamed(affected.Category))
@@ -102,7 +114,7 @@ func (m *Machine) reviseAffected(lots []lot, affected []dems.Affected) {
 	}
 
 	before := m.lastOrderRevision
-	for i := range lots {
+	for i := range affected {
 		if !lots[i].inOrder {
 			continue
 		}
@@ -117,6 +129,10 @@ func (m *Machine) reviseAffected(lots []lot, affected []dems.Affected) {
 // previewRemoval fills in what the removal of an event would do, and changes nothing. It checks in this
 // order: same event, existence of the target, bookings, size.
 func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *dems.Result) (removal, dems.Code) {
+	if command.Bookings == dems.Archive {
+		return m.previewArchive(removed, result)
+	}
+
 	held := m.heldWith(removed)
 	later, code := m.targetsOf(command, removed, held)
 	if code != dems.OK {
@@ -138,7 +154,7 @@ func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *
 	}
 	plan.held = append(plan.held, later.carts...)
 	plan.choosePlaces(m.ushers())
-	affected, released := m.affected(&plan), m.released(&plan, removed)
+	affected, released := m.affected(&plan), m.released(plan.held, removed)
 	if lots+len(later.carts)+placesAsLots(affected, released) > m.limits.removedLots {
 		return removal{}, dems.HasBookings
 	}
@@ -147,6 +163,45 @@ func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *
 	if feature.Has(m.Level(), feature.Catalogue) {
 		result.Captions = captionsOf(later.taken)
 	}
+	return plan, dems.OK
+}
+
+// previewArchive is previewRemoval for an event whose seats are forgotten. It names no booking, and no more holds and
+// waits than the event has, so its result is never too large.
+func (s *state) previewArchive(removed *event, result *dems.Result) (removal, dems.Code) {
+	if !s.isOver(removed) {
+		return removal{}, dems.NotOver
+	}
+
+	plan := removal{booked: s.lots(removed)}
+	archived := &dems.Archived{Tickets: removed.booked(), Used: uint32(removed.checkIns.Len())}
+
+	var listed packed.Map[struct{}]
+	isOther := func(i item) bool { return i.event != removed.number }
+	shorten := func(of seat) (goesOn bool) {
+		o := s.orderOf(of)
+		goesOn = o != nil && slices.ContainsFunc(o.items, isOther)
+		if goesOn && !listed.Set(uint64(o.number), struct{}{}) {
+			key := dems.OrderKey{Customer: s.userOf(of), ID: o.id}
+			archived.Orders = append(archived.Orders, dems.ShortenedOrder{OrderKey: key})
+			plan.shortened = append(plan.shortened, o.number)
+		}
+		return goesOn
+	}
+	for i := range plan.booked {
+		shorten(plan.booked[i].seat)
+	}
+
+	// A held order that goes on is not among the released ones, because consumers take that for the end of all of it.
+	var ending []lot
+	for _, h := range removed.holds.All() {
+		plan.held = append(plan.held, h.lot(removed))
+		if !shorten(h.seat) {
+			ending = append(ending, h.lot(removed))
+		}
+	}
+
+	result.Event, result.Archived, result.Released = removed.view(), archived, s.released(ending, removed)
 	return plan, dems.OK
 }
 
@@ -221,14 +276,17 @@ func (s *state) affected(plan *removal) []dems.Affected {
 		if feature.Has(s.Level(), feature.Tickets) {
 			a.Tickets, a.Cause = &l.tickets, to.cause
 		}
+		if feature.Has(s.Level(), feature.Seasons) {
+			a.Used = new(l.used())
+		}
 	}
 	return affected
 }
 
 // released returns the holds and then the waits that end when an event is removed.
-func (s *state) released(plan *removal, removed *event) (effects []dems.SeatEffect) {
-	for i := range plan.held {
-		effects = append(effects, s.release(&plan.held[i], dems.ReasonEventRemoved))
+func (s *state) released(held []lot, removed *event) (effects []dems.SeatEffect) {
+	for i := range held {
+		effects = append(effects, s.release(&held[i], dems.ReasonEventRemoved))
 	}
 	for _, w := range removed.waits.All() {
 		effects = append(effects, s.waitEffect(removed, w, dems.Left, dems.ReasonEventRemoved))

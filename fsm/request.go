@@ -151,7 +151,7 @@ func (s *state) addWant(r *seatRequest, w *want) dems.Code {
 
 	isBoundByWindow := !r.command.By.IsManager() && added > 0
 	switch {
-	case isBoundByWindow && !e.onSale(s.now.atLeast):
+	case isBoundByWindow && !s.isOnSale(e):
 		return dems.SalesClosed
 	case t.after > int(e.seatsPerCustomer()):
 		return dems.TooManySeats

@@ -69,6 +69,12 @@ func (e *event) meets(p dems.Precondition) bool {
 	return p.Holds(e.revision)
 }
 
+// hasVersion reports whether the guest list of an event has the version that a command names. 0 names none. The receiver
+// is nil if there is no event.
+func (e *event) hasVersion(version uint64) bool {
+	return version == 0 || e != nil && e.version == version
+}
+
 func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) dems.Code {
 	state, e := m.find(command.Event)
 	if !e.meets(command.If) {

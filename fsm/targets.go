@@ -139,7 +139,7 @@ func (t *targets) extend() bool {
 	for e := range t.state.listed(t.shelf, t.next) {
 		isOfSeries := !t.removed.key.ID.IsOwn() || e.title() == t.removed.title()
 		wouldBeGivenAway := t.keepsTickets() && e.isPaid() && !t.removed.isPaid()
-		if isOfSeries && !wouldBeGivenAway && e.onSale(t.state.now.atLeast) {
+		if isOfSeries && !wouldBeGivenAway && t.state.isOnSale(e) {
 			t.add(e)
 		}
 

@@ -31,11 +31,17 @@ func instant(milliseconds uint64) time.Time { return time.UnixMilli(int64(millis
 
 // confirm takes over the stamp of the entry that is being applied.
 func (m *Machine) confirm(stamp cluster.Time) {
+	m.now = m.now.after(stamp)
+	m.now.version = m.index
+}
+
+// after returns the time that follows from a stamp, without a version.
+func (t confirmedTime) after(stamp cluster.Time) confirmedTime {
 	atLeast, atMost := milliseconds(stamp.AtLeast), milliseconds(stamp.AtMost)
-	if m.now.atLeast <= atMost+stampDisorder {
-		atLeast = max(atLeast, m.now.atLeast)
+	if t.atLeast <= atMost+stampDisorder {
+		atLeast = max(atLeast, t.atLeast)
 	}
-	m.now = confirmedTime{atLeast: atLeast, atMost: max(atLeast, atMost), version: m.index}
+	return confirmedTime{atLeast: atLeast, atMost: max(atLeast, atMost)}
 }
 
 // timer is a moment at which something is due.
@@ -106,10 +112,10 @@ func (t *timers) removeList(e *event) {
 	}
 }
 
-// NeedsTime reports whether some event has a sales window, a hold or a waiting list. Then any command
-// may depend on the time, so the leader stamps every batch.
+// NeedsTime reports whether some event has a sales window, a hold or a waiting list, or whether sales end
+// with their events. Then any command may depend on the time, so the leader stamps every batch.
 func (m *Machine) NeedsTime() bool {
-	return m.timers.lists > 0 || m.timers.ends.Len() > 0 || m.timers.edges.Len() > 0
+	return m.timers.lists > 0 || m.timers.ends.Len() > 0 || m.timers.edges.Len() > 0 || m.needsDay()
 }
 
 // NextDue returns the time from which a TimeEntry has something to do, if there is one: a hold or a
@@ -161,27 +167,27 @@ func (m *Machine) timedFact(e *event) cluster.Fact {
 	return fact
 }
 
-// openSales serves the lists of the events whose sales have opened since a time. It comes first in the entry that
-// brings the time, so no command overtakes those who wait.
-func (m *Machine) openSales(since uint64, applied *Applied) {
+// openSales serves the lists of the events whose sales have opened since a time, or have opened again. It comes first in
+// the entry that brings the time, so no command overtakes those who wait.
+func (m *Machine) openSales(since confirmedTime, applied *Applied) {
 	if m.timers.lists == 0 || !feature.Has(m.Level(), feature.Tickets) {
 		return
 	}
 
-	var opened []*event
-	m.timers.edges.Ascend(timer{time: since + 1}, func(edge timer) bool {
+	opened := m.woken(since)
+	m.timers.edges.Ascend(timer{time: since.atLeast + 1}, func(edge timer) bool {
 		if edge.time > m.now.atLeast {
 			return false
 		}
 		e := m.events.at(edge.event)
-		if opens, _ := e.opens(); opens == edge.time && e.firstThatFits() != 0 {
+		if opens, _ := e.opens(); opens == edge.time && m.canServe(e) {
 			opened = append(opened, e)
 		}
 		return true
 	})
 
 	slices.SortFunc(opened, compareEvents)
-	for _, e := range opened {
+	for _, e := range slices.Compact(opened) {
 		fact := m.timedFact(e)
 		fact.Timed = dems.OpenSales
 		m.serve(e)

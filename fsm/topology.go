@@ -66,6 +66,10 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 		return "the cluster has not begun level 3"
 	}
 
+	if change.Kind == cluster.PutSettings && change.Needs() > m.Level() {
+		return fmt.Sprintf("the cluster has not begun level %d", change.Needs())
+	}
+
 	var done, refused string
 	switch change.Kind {
 	case cluster.Raise:
@@ -84,7 +88,7 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 	case cluster.PutZone:
 		done, refused = m.putZone(change.City, change.Zone)
 	case cluster.PutSettings:
-		done = m.putSettings(change.Settings)
+		done = m.putSettings(change)
 	}
 
 	if done != "" && change.By != "" {
@@ -162,6 +166,9 @@ func (m *Machine) beginFeatures(from, to cluster.Level, raise *cluster.Change) {
 	}
 	if feature.Begins(from, to, feature.Ushering) || feature.Begins(from, to, feature.SplitParties) {
 		m.touchCodes()
+	}
+	if feature.Begins(from, to, feature.Seasons) {
+		m.beginSeasons()
 	}
 }
 

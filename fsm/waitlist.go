@@ -87,7 +87,7 @@ func (m *Machine) joinable(e *event, wanted demand, user dems.UserID, c *custome
 	switch {
 	case waiting:
 		return dems.AlreadyWaiting
-	case !e.onSale(m.now.atLeast):
+	case !m.isOnSale(e):
 		return dems.SalesClosed
 	case uint32(wanted.seats) > e.seatsPerCustomer():
 		return dems.TooManySeats
@@ -162,11 +162,15 @@ func (m *Machine) settle(e *event) {
 	m.serve(e)
 }
 
-// awaitsOpening reports whether the list of an event is not served yet. openSales serves it.
+// awaitsOpening reports whether the list of an event is not served yet, or rests. openSales serves it.
 func (s *state) awaitsOpening(e *event) bool {
 	opens, _ := e.opens()
-	return s.now.atLeast < opens && feature.Has(s.Level(), feature.Tickets)
+	isEarly := s.now.atLeast < opens && feature.Has(s.Level(), feature.Tickets)
+	return isEarly || s.rests(e)
 }
+
+// canServe reports whether the list of an event has a party that can get its seats now.
+func (s *state) canServe(e *event) bool { return e.firstThatFits() != 0 && !s.awaitsOpening(e) }
 
 // serve gives the free seats of an event to the first in line who fit.
 func (m *Machine) serve(e *event) {

@@ -24,6 +24,9 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 		return v.checkRaise(cmp.Or(change.Level, cluster.MaxLevel))
 	case !v.Topology.HasID(), isOfCatalogue(change.Kind) && !feature.Has(v.Topology.Level, feature.Catalogue):
 		return UpgradeRequiredFor(change.Kind)
+	case change.Kind == cluster.PutSettings && change.Needs() > v.Topology.Level:
+		return cluster.Refusef(dems.UpgradeRequired,
+			"This setting needs level %d, and the cluster is below it; run demsctl cluster upgrade --yes.", change.Needs())
 	case change.Kind == cluster.TrimHistory, change.Kind == cluster.PutSettings:
 		return cluster.Changed{}
 	case change.Kind == cluster.PutNode:

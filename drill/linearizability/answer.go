@@ -82,7 +82,7 @@ func sameSeats(a, b *dems.Result) bool {
 	}
 
 	sameAffected := func(a, b dems.Affected) bool {
-		a.Tickets, a.Revision = b.Tickets, b.Revision
+		a.Tickets, a.Revision, a.Used = b.Tickets, b.Revision, b.Used
 		a.Party, b.Party = predicted(a.Party), predicted(b.Party)
 		return a == b
 	}

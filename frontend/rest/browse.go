@@ -25,7 +25,7 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 	browse, err := b.catalogue.parseBrowse(ctx, &dems.Request{
 		City: x.parameter("city"), EventType: x.parameter("eventType"), EventID: x.parameter("eventID"),
 		From: x.parameter("from"), Until: x.parameter("until"), Available: x.parameter("available"),
-		Limit: x.parameter("limit"), After: x.parameter("after"), Query: x.parameter("q"),
+		Limit: x.parameter("limit"), After: x.parameter("after"), Query: x.parameter("q"), OnSale: x.parameter("onSale"),
 	})
 	if err != nil {
 		return err

@@ -234,10 +234,23 @@ func TestSettings(t *testing.T) {
 		s.expect(400, "PUT /v1/settings", body, "malformed_request")
 	}
 
+	s.expect(409, "PUT /v1/settings", `{"closeWhenOver":true}`, "upgrade_required")
+
 	s = s.through(&watchedCluster{Cluster: s.cluster, level: cluster.Level3})
 	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":2}`)
 	s.expect(409, "POST /v1/customers/MTLC0001/bookings", `{"eventType":"seminar","eventID":"TORM100131"}`,
 		"monthly_limit", "!three")
+}
+
+func TestAPutKeepsTheSettingsThatItOmits(t *testing.T) {
+	s := newSite(t, 7)
+	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3,"closeWhenOver":false}`)
+	s.expect(200, "PUT /v1/settings", `{"closeWhenOver":true}`, `{"monthlyLimit":3,"closeWhenOver":true}`)
+	s.expect(200, "PUT /v1/settings", `{"monthlyLimit":null}`, `{"monthlyLimit":null,"closeWhenOver":true}`)
+	s.expect(200, "PUT /v1/settings", `{"monthlyLimit":5,"closeWhenOver":false}`, `{"monthlyLimit":5,"closeWhenOver":false}`)
+	for _, body := range []string{`{"closeWhenOver":null}`, `{"closeWhenOver":"true"}`, `{"closeWhenOver":true,"monthlyLimit":""}`} {
+		s.expect(400, "PUT /v1/settings", body, "malformed_request")
+	}
 }
 
 func TestZones(t *testing.T) {

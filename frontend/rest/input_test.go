@@ -118,7 +118,7 @@ func badQueries(name string, r *route, valid call) (bad []badCall) {
 			})
 		}
 		for _, value := range values {
-			isFlag := parameter == "available" || parameter == "history" || parameter == "expand"
+			isFlag := parameter == "available" || parameter == "onSale" || parameter == "history" || parameter == "expand"
 			if parameter == "verbose" && value == "" || isFlag && value == "+1" { // a space and 1
 				continue
 			}

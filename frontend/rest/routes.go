@@ -86,7 +86,7 @@ func (h *Handler) otherRoutes() []route {
 	return []route{
 		{method: http.MethodGet, path: "/v1/events", may: known, public: true, serve: h.browser.browse,
 			join:       h.browser.join,
-			parameters: []string{"city", "eventType", "eventID", "from", "until", "available", "q", "limit", "after"}},
+			parameters: []string{"city", "eventType", "eventID", "from", "until", "available", "onSale", "q", "limit", "after"}},
 		{method: http.MethodGet, path: "/v1/registry", may: known, serve: h.overview.registry},
 		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: h.overview.status},
 		{method: http.MethodGet, path: "/v1/trouble", may: managers | readers, serve: h.overview.trouble},

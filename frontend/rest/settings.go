@@ -62,40 +62,52 @@ func (c *catalogueRoutes) settings(ctx context.Context, x *exchange) error {
 	return x.answer(state.Settings, err)
 }
 
-// putSettings changes the settings, and answers with the new ones.
+// putSettings changes the settings that the body names, and answers with all of them.
 func (c *catalogueRoutes) putSettings(ctx context.Context, x *exchange) error {
-	settings, err := x.body.(*settingsBody).settings()
+	change, err := x.body.(*settingsBody).change()
 	if err != nil {
 		return err
 	}
 
-	x.asked = []any{"monthlyLimit", "none"}
-	if settings.MonthlyLimit != nil {
-		x.asked = []any{"monthlyLimit", *settings.MonthlyLimit}
+	switch limit := change.Settings.MonthlyLimit; {
+	case limit != nil:
+		x.asked = []any{"monthlyLimit", *limit}
+	case !change.KeepsLimit:
+		x.asked = []any{"monthlyLimit", "none"}
+	}
+	if change.Settings.CloseWhenOver != nil {
+		x.asked = append(x.asked, "closeWhenOver", *change.Settings.CloseWhenOver)
 	}
 
-	_, err = c.admin.change(ctx, x, cluster.Change{Kind: cluster.PutSettings, Settings: settings})
-	return x.answer(settings, err)
+	if _, err := c.admin.change(ctx, x, change); err != nil {
+		return err
+	}
+	state, err := c.catalogue.fresh(ctx)
+	return x.answer(state.Settings, err)
 }
 
 // settingsBody is the body of PUT /v1/settings.
 type settingsBody struct {
-	MonthlyLimit detail[number] `json:"monthlyLimit"`
+	MonthlyLimit  detail[number] `json:"monthlyLimit"`
+	CloseWhenOver *bool          `json:"closeWhenOver"`
 }
 
-// settings returns what the body asks for. A limit that is left out is refused, so that no mistake lifts it.
-func (b *settingsBody) settings() (dems.Settings, error) {
+// change returns what the body asks for. A body that names no setting is a mistake.
+func (b *settingsBody) change() (cluster.Change, error) {
 	text, given := b.MonthlyLimit.content()
-	if given && text == "" {
-		return dems.Settings{}, nil
+	change := cluster.Change{
+		Kind: cluster.PutSettings, Settings: dems.Settings{CloseWhenOver: b.CloseWhenOver}, KeepsLimit: !given,
+	}
+	if text == "" && (given || b.CloseWhenOver != nil) {
+		return change, nil
 	}
 
 	limit, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
-		return dems.Settings{}, api.Malformed(
-			"The body needs monthlyLimit: a whole number from 0 to %d, or null for no limit.", dems.MaxMonthlyLimit)
+		return change, api.Malformed("The body needs monthlyLimit: a whole number from 0 to %d, or null for no limit. "+
+			"It may have closeWhenOver instead or as well: true or false.", dems.MaxMonthlyLimit)
 	}
 
-	settings := dems.Settings{MonthlyLimit: new(int(limit))}
-	return settings, settings.Validate()
+	change.Settings.MonthlyLimit = new(int(limit))
+	return change, change.Settings.Validate()
 }

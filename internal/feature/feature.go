@@ -50,6 +50,9 @@ const (
 	SplitParties
 	// SecondTry means that a removal which ends a cart tries the guests whom it has cancelled once more.
 	SecondTry
+	// Seasons means that an event is over after its last day. It can then be archived, and its sales can end by
+	// themselves. It includes the version of a guest list, and the used tickets of a removal.
+	Seasons
 )
 
 // levels has the first level of each feature.
@@ -60,6 +63,7 @@ var levels = [...]uint8{
 	Ushering: 5, FailedCommands: 5,
 	ContainedBugs: 6, Drawings: 6,
 	StatedCapacity: 6, SplitParties: 6, SecondTry: 6,
+	Seasons: 7,
 }
 
 // Level returns the first level that has the feature.

@@ -215,6 +215,8 @@ func Result(t *rapid.T) dems.Result {
 		Type:     ofType.Type,
 		TypeName: ofType.TypeName,
 		Label:    Maybe(t, "label", Text),
+		Archived: Maybe(t, "archived", Archived),
+		Version:  Maybe(t, "version", func(t *rapid.T) uint64 { return rapid.Uint64().Draw(t, "version") }),
 		Affected: List(t, "affected", Affected),
 		Events:   List(t, "events", EventView),
 		Bookings: List(t, "bookings", Event),

@@ -91,3 +91,15 @@ func addTicketing(t *rapid.T, view *dems.EventView) {
 		view.ByCategory = &dems.ByCategory{{Name: Category(t), Booked: view.Booked, Available: view.Available()}}
 	}
 }
+
+// Archived draws what an archive has forgotten.
+func Archived(t *rapid.T) *dems.Archived {
+	tickets := rapid.Uint32Range(0, dems.MaxCapacity).Draw(t, "tickets")
+	return &dems.Archived{
+		Tickets: tickets, Used: rapid.Uint32Range(0, tickets).Draw(t, "used"),
+		Orders: List(t, "orders", func(t *rapid.T) dems.ShortenedOrder {
+			order := Order(t)
+			return dems.ShortenedOrder{OrderKey: dems.OrderKey{Customer: order.Customer, ID: order.ID}, Revision: order.Revision}
+		}),
+	}
+}

@@ -24,7 +24,8 @@ import (
 //   - Former places are those that the tickets had. An order that is taken over ends as a whole.
 //   - A revision is higher than all former ones of its event or order.
 //   - A change of dates, times or venue has the former values, and names everybody who has a seat.
-//   - A removal moves bookings only to the events that it may move them to.
+//   - A removal moves bookings only to the events that it may move them to, and counts the used tickets.
+//   - An archive moves and cancels nobody, and lists exactly the orders that go on.
 //
 // The ledger goes on after an error, but later errors may be its consequences.
 func (l *Ledger) Apply(c *dems.Change) error {
@@ -126,7 +127,7 @@ func (l *Ledger) inspect(e *event, before *baseline) {
 	if e.free() < 0 {
 		l.objectf("%s has %d bookings and %d holds for %d seats", e.key, e.booked, e.held, e.capacity)
 	}
-	if e.free() > 0 && !e.mayAwaitOpening && e.firstThatFits() != nil {
+	if e.free() > 0 && !l.mayRest(e) && e.firstThatFits() != nil {
 		l.objectf("%s has %d free seats while %d wait", e.key, e.free(), len(e.waits))
 	}
 

@@ -114,11 +114,16 @@ func (l *Ledger) describe(e *event, details dems.Details) {
 	}
 }
 
-// displace moves or cancels the bookings of an event that is removed.
+// displace moves, cancels or forgets the bookings of an event that is removed.
 func (l *Ledger) displace(e *event, c *dems.Change) {
 	isCaptioned := c.Date != dems.Date{} || !e.key.IsShort() // as from level 3 on
 	if isCaptioned && (c.Title != e.details.Title || c.Date != e.place().Date) {
 		l.objectf("%s has another title or date", e.key)
+	}
+
+	if c.Archived != nil {
+		l.archive(e, c)
+		return
 	}
 
 	bookings := e.bookings()
@@ -149,6 +154,9 @@ func (l *Ledger) displace(e *event, c *dems.Change) {
 		}
 		if !b.hasNumbers(one.Tickets) {
 			l.objectf("%s has other tickets at %s than %v", one.Customer, e.key, *one.Tickets)
+		}
+		if one.Used != nil && *one.Used != countUsed(b.tickets) {
+			l.objectf("%s has not used %d tickets at %s", one.Customer, *one.Used, e.key)
 		}
 		if target, moved := targets[one.Customer]; moved && target != one.Event {
 			l.objectf("the seats of %s do not stay together", one.Customer)

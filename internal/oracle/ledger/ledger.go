@@ -5,6 +5,7 @@ package ledger
 
 import (
 	"fmt"
+	"time"
 
 	"dems"
 	"dems/internal/seating"
@@ -19,6 +20,9 @@ type Ledger struct {
 	orders    map[orderKey]map[stock]int // the seats of each
 	abroad    map[month]int              // events outside the home city with booked or held seats
 	limit     limitRange
+
+	now            time.Time // see SetTime
+	closesWhenOver bool
 
 	plans          map[dems.PlanID]*plan
 	orderRevisions map[orderKey]uint64 // the last one of each order, also of those that have ended

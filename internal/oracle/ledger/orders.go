@@ -162,6 +162,11 @@ func (l *Ledger) reviseOrders(c *dems.Change) {
 	for _, one := range c.Affected {
 		given[orderKey{one.Customer, one.OrderID}] = one.Revision
 	}
+	if c.Archived != nil {
+		for _, order := range c.Archived.Orders {
+			given[orderKey{order.Customer, order.ID}] = order.Revision
+		}
+	}
 
 	for key, revision := range given {
 		switch former := l.orderRevisions[key]; {

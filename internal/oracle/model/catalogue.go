@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"dems"
 	"dems/internal/feature"
@@ -14,11 +15,16 @@ import (
 type settings struct {
 	isNamed      bool
 	monthlyLimit int // math.MaxInt for none
+
+	closesWhenOver bool
 }
 
 // WithSettings returns the state in which an operator has set the settings.
 func (s State) WithSettings(named *dems.Settings) State {
-	s.settings = settings{isNamed: true, monthlyLimit: *cmp.Or(named.MonthlyLimit, new(math.MaxInt))}
+	s.settings = settings{
+		isNamed: true, monthlyLimit: *cmp.Or(named.MonthlyLimit, new(math.MaxInt)),
+		closesWhenOver: *cmp.Or(named.CloseWhenOver, &s.settings.closesWhenOver),
+	}
 	return s
 }
 
@@ -49,6 +55,27 @@ func dayNumber(d dems.Date) int { return 10_000*int(d.Year) + 100*int(d.Month) +
 func (e *event) isMisdated() bool {
 	first, last := dayNumber(e.date()), dayNumber(valueOf(e.details).EndDate)
 	return first == 0 || last != 0 && last < first
+}
+
+// isOver reports whether it is noon in UTC on the day after the event's last one, or later. An own event without an
+// endDate lasts into the next day if it ends after midnight.
+func (e *event) isOver(now instant) bool {
+	d, daysAfter := valueOf(e.details), 1
+	last := cmp.Or(d.EndDate, e.date())
+	endsAfterMidnight := d.EndTime > dems.NewTimeOfDay(0, 0) && d.EndTime < d.StartTime
+	if e.isOwn() && endsAfterMidnight && d.EndDate == (dems.Date{}) {
+		daysAfter++
+	}
+	return now >= instantOf(time.Date(2000+int(last.Year), time.Month(last.Month), int(last.Day)+daysAfter, 12, 0, 0, 0, time.UTC))
+}
+
+// hasEnded reports whether the sales of an event have ended because it is over.
+func (s State) hasEnded(e *event) bool { return s.settings.closesWhenOver && e.isOver(s.now) }
+
+// IsOffered reports whether an event is among those that are listed as on sale at a time.
+func (s State) IsOffered(key dems.EventKey, now time.Time) bool {
+	s, e := s.at(now), s.find(key)
+	return s.isOnSale(e) && !e.isOver(s.now)
 }
 
 // start returns the slot and the start time that count for the order. A short ID has no start time.
@@ -102,5 +129,5 @@ func (s State) replaces(e, removed *event, c *dems.Command) bool {
 	}
 
 	isBeside := sameType(e.key, removed.key) && e.key.ID.City == removed.key.ID.City
-	return isAlike && isBeside && compareEvents(e, removed) > 0 && e.isOnSale(s.now)
+	return isAlike && isBeside && compareEvents(e, removed) > 0 && s.isOnSale(e)
 }

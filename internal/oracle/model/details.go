@@ -111,8 +111,9 @@ func (e *event) hasClosed(now instant) bool {
 	return e.details != nil && !e.details.Closes.IsZero() && now >= instantOf(e.details.Closes)
 }
 
-func (e *event) isOnSale(now instant) bool {
-	return e.details == nil || now >= instantOf(e.details.Opens) && !e.hasClosed(now)
+func (s State) isOnSale(e *event) bool {
+	hasOpened := e.details == nil || s.now >= instantOf(e.details.Opens)
+	return hasOpened && !e.hasClosed(s.now) && !s.hasEnded(e)
 }
 
 func (e *event) isPaid() bool { return e.details != nil && e.details.Paid }

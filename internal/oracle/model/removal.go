@@ -20,6 +20,8 @@ func (s State) remove(c *dems.Command) (State, dems.Result) {
 		return s, refused(dems.SameEvent)
 	case c.Bookings == dems.Refuse && removed.taken(anySeat) > 0:
 		return s, refused(dems.HasBookings)
+	case c.Bookings == dems.Archive:
+		return s.archive(removed)
 	}
 
 	ended := without(s.orders, func(o *order) bool { return !o.isHeld || !slices.Contains(o.events(), removed.key) })
@@ -68,6 +70,43 @@ func (s State) remove(c *dems.Command) (State, dems.Result) {
 	return s.settle(freed...), result
 }
 
+// archive forgets an event that is over. The orders that have other events go on without it, and are not released.
+func (s State) archive(removed *event) (State, dems.Result) {
+	if !removed.isOver(s.now) {
+		return s, refused(dems.NotOver)
+	}
+
+	view := removed.view()
+	result := dems.Result{Outcome: dems.Removed, Event: view, Archived: &dems.Archived{Tickets: view.Booked, Used: view.CheckedIn}}
+	seats := oldestFirst(removed.bookings)
+	for _, h := range removed.holds {
+		seats = append(seats, ticket{seat: h.seat})
+	}
+
+	next := s.without(removed.key).tidy(seats...)
+	for _, t := range seats {
+		if o := next.order(t.customer, t.order); o != nil {
+			listed := dems.ShortenedOrder{OrderKey: dems.OrderKey{Customer: o.customer, ID: o.id}, Revision: o.revision.known()}
+			if !slices.Contains(result.Archived.Orders, listed) {
+				result.Archived.Orders = append(result.Archived.Orders, listed)
+			}
+		}
+	}
+
+	for _, h := range removed.holds {
+		if next.order(h.customer, h.order) == nil {
+			effect := h.effect(removed.key, dems.Released, dems.ReasonEventRemoved)
+			effect.Split = s.isSplit(removed.key, effect.Places)
+			result.Released = append(result.Released, effect)
+		}
+	}
+	for _, p := range removed.waits {
+		result.Released = append(result.Released, p.effect(removed.key, dems.Left, dems.ReasonEventRemoved))
+	}
+	s.note(result.Released...)
+	return next, result
+}
+
 // withoutCarts ends the holds that a customer has of an event, with their orders, from level 5 on. The event need not
 // exist. Nobody is served yet.
 func (s State) withoutCarts(customer dems.UserID, key dems.EventKey) (_ State, effects []dems.SeatEffect) {
@@ -92,6 +131,9 @@ func (s State) preview(c *dems.Command) (State, dems.Result) {
 	result.Outcome = dems.NoOutcome
 	for i := range result.Affected {
 		result.Affected[i].Ticket, result.Affected[i].Revision = 0, 0
+	}
+	for i := range cmp.Or(result.Archived, new(dems.Archived)).Orders {
+		result.Archived.Orders[i].Revision = 0
 	}
 	return s, result
 }
@@ -191,6 +233,10 @@ func (s State) moves(removed *event, decided []dems.Affected) (all []dems.Affect
 			}
 		} else {
 			affected.Cause = ""
+		}
+		if s.has(feature.Seasons) {
+			unused := func(t ticket) bool { return !t.isCheckedIn() }
+			affected.Used = new(uint32(len(without(removed.tickets(ofSeat(p.seat)), unused))))
 		}
 		all = append(all, affected)
 	}

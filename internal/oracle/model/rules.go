@@ -5,7 +5,8 @@
 // Ticket numbers, revisions and times depend on the whole cluster. A state with an [Observer] foresees them. A drill
 // sees only some events and has its own clock, so its states leave them open and [State.Learn] them from answers.
 //
-// The model has no idempotency keys, no catalogue of types and no ticket codes. A scan has the number of the ticket.
+// The model has no idempotency keys, no catalogue of types, no versions of guest lists and no ticket codes.
+// A scan has the number of the ticket.
 package model
 
 import (
@@ -74,7 +75,8 @@ func (s State) Do(c *dems.Command) (State, dems.Result) {
 	case !isKnown:
 		return s, refused(dems.MalformedRequest)
 	case s.level < r.level, isConditionalOrder && !s.has(feature.Tickets), c.FromOrder != nil && !s.has(feature.Ushering),
-		c.Plan != nil && c.Plan.Drawing != nil && !s.has(feature.Drawings):
+		c.Plan != nil && c.Plan.Drawing != nil && !s.has(feature.Drawings),
+		c.Bookings == dems.Archive && !s.has(feature.Seasons):
 		return s, refused(dems.UpgradeRequired)
 	}
 

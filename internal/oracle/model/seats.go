@@ -237,7 +237,7 @@ func (s State) judge(c *dems.Command, claims []claim) (code dems.Code, at int) {
 		refusals[i] = s.choose(&claims[i], c)
 		switch {
 		case !one.isNew() && one.received == 0:
-		case one.isNew() && c.By.Role != dems.Manager && !e.isOnSale(s.now):
+		case one.isNew() && c.By.Role != dems.Manager && !s.isOnSale(e):
 			refusals[i] = dems.SalesClosed
 		case e.seatsOf(one.customer) > e.seatsPerCustomer():
 			refusals[i] = dems.TooManySeats

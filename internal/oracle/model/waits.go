@@ -20,7 +20,7 @@ func (s State) join(c *dems.Command) (State, dems.Result) {
 		return s, refused(e.duplicate(c.Customer))
 	case e.awaitedBy(c.Customer):
 		return s, refused(dems.AlreadyWaiting)
-	case !e.isOnSale(s.now):
+	case !s.isOnSale(e):
 		return s, refused(dems.SalesClosed)
 	case wanted.seats > e.seatsPerCustomer(), s.has(feature.Tickets) && !e.couldFit(wanted):
 		return s, refused(dems.TooManySeats)
@@ -96,14 +96,14 @@ func (s State) settle(keys ...dems.EventKey) State {
 }
 
 // Serve gives the free seats of an event to the first in line who fit. A customer whom the monthly limit bars
-// leaves the list. From level 4 on, nobody is served before sales open.
+// leaves the list. From level 4 on, nobody is served before sales open, or after they have ended with the event.
 func (s State) Serve(key dems.EventKey, now time.Time) State {
 	s = s.at(now)
 	for {
 		e := s.find(key)
 		at := slices.IndexFunc(e.waits, e.fits)
 		isEarly := s.has(feature.Tickets) && e.details != nil && s.now < instantOf(e.details.Opens)
-		if at < 0 || isEarly {
+		if at < 0 || isEarly || s.hasEnded(e) {
 			return s
 		}
 

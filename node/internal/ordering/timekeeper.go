@@ -21,8 +21,12 @@ import (
 // shorter, so the leader knows of each before its end.
 const duePeriod = 250 * time.Millisecond
 
+// ownClockDoubt is how far the corrected clock of a node may be behind: Clock.Now corrects by whole minutes.
+const ownClockDoubt = 2 * time.Minute
+
 // Timekeeper is the leader's part in holds and sales windows. It stamps batches with the confirmed
-// time, and orders the end of what is due. A cluster that uses neither pays for nothing.
+// time, and orders the end of what is due. A cluster that uses neither pays for one entry a day, which tells the
+// state which events are over.
 type Timekeeper struct {
 	Raft  *lifecycle.Raft
 	Clock *clock.Clock
@@ -30,6 +34,7 @@ type Timekeeper struct {
 		Voters() quorum.Voters
 		NeedsTime() (level cluster.Level, needsTime bool)
 		NextDue() (due time.Time, found bool)
+		IsOutdated(now cluster.Time) bool
 	}
 
 	// The state says whether batches need a time, but only for the entries that it has applied.
@@ -153,12 +158,15 @@ func (k *Timekeeper) Run(ctx context.Context) {
 	}
 }
 
-// endDue orders one entry if something is due. It returns how long to wait before the next look.
+// endDue orders one entry if something is due, or the state's time is outdated. It
+// returns how long to wait before the next look.
 func (k *Timekeeper) endDue(ctx context.Context, member *election.Member) time.Duration {
 	k.Clock.KeepFresh(ctx, k.voters())
 
+	// The node's own clock only decides whether the voters are asked.
+	latest := k.Clock.Now().Add(ownClockDoubt)
 	due, found := k.State.NextDue()
-	if !found {
+	if !found && !k.State.IsOutdated(cluster.Time{AtLeast: latest, AtMost: latest}) {
 		return duePeriod
 	}
 
@@ -166,7 +174,11 @@ func (k *Timekeeper) endDue(ctx context.Context, member *election.Member) time.D
 	if err != nil {
 		return duePeriod
 	}
-	if now.AtLeast.Before(due) {
+	switch {
+	case k.State.IsOutdated(now):
+	case !found:
+		return duePeriod
+	case now.AtLeast.Before(due):
 		return min(duePeriod, due.Sub(now.AtLeast))
 	}
 

@@ -91,7 +91,8 @@ func IsShortChange(c *dems.Change) bool {
 	changesType := slices.ContainsFunc(c.Affected, func(a dems.Affected) bool {
 		return a.Outcome == dems.Rebooked && !a.Event.SameType(c.Event)
 	})
-	laterOp := feature.Has(c.Op.Describe().Level, feature.Catalogue) || c.Timed == dems.OpenSales
+	laterOp := feature.Has(c.Op.Describe().Level, feature.Catalogue) || c.Timed == dems.OpenSales ||
+		c.Archived != nil
 	return !laterOp && !ownUser && !ownEvent && !ownOthers && !changesType && hasOnlySingleSeats(c)
 }
 

@@ -201,18 +201,19 @@ func (d *lineDecoder) setBrowse(m *member) error {
 	r := &d.request
 	fields := map[string]*string{
 		"city": &r.City, "eventType": &r.EventType, "eventID": &r.EventID, "from": &r.From, "until": &r.Until,
-		"available": &r.Available, "limit": &r.Limit, "after": &r.After, "q": &r.Query,
+		"available": &r.Available, "limit": &r.Limit, "after": &r.After, "q": &r.Query, "onSale": &r.OnSale,
 	}
 
 	field := fields[m.name]
+	isFlag := field == &r.Available || field == &r.OnSale
 	switch {
 	case field == nil:
 		return d.unknown(m)
-	case field == &r.Available && m.kind != 't' && m.kind != 'f':
+	case isFlag && m.kind != 't' && m.kind != 'f':
 		return wrongKind(m, "true or false")
 	case field == &r.Limit && m.kind != '0':
 		return wrongKind(m, "a JSON number")
-	case field != &r.Available && field != &r.Limit && m.kind != '"':
+	case !isFlag && field != &r.Limit && m.kind != '"':
 		return wrongKind(m, "a JSON string")
 	case m.text == "":
 		m.text = " " // as an empty query parameter of a single request

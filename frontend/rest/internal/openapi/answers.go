@@ -21,6 +21,7 @@ const (
 var answers = map[string]any{
 	"Result": dems.ResultBody{}, "Problem": dems.Problem{}, "Event": dems.EventBody{}, "Booking": dems.BookingBody{},
 	"Affected": dems.AffectedBody{}, "Hold": dems.HoldBody{}, "Wait": dems.WaitBody{}, "Effect": dems.EffectBody{},
+	"Archived": dems.Archived{}, "ShortenedOrder": dems.ShortenedOrder{},
 	"Order": dems.OrderBody{}, "Item": dems.ItemBody{}, "Ticket": dems.TicketBody{}, "Type": dems.NamedType{},
 	"Plan": dems.Plan{}, "PlanRow": dems.PlanRow{}, "PlaceMap": dems.PlaceMap{}, "ByCategory": dems.ByCategory{},
 	"OrderKey": dems.OrderKey{},

@@ -1,0 +1,81 @@
+package fsm
+
+import (
+	"dems"
+	"dems/cluster"
+	"dems/internal/feature"
+)
+
+// From level 7 on, an event is over after its last day. That is not stored: it follows from the event's dates and the
+// confirmed time, so a new date or a corrected clock takes it back.
+
+// beginSeasons prepares the state for level 7. The settings, guest lists and previews show more from now on, so they get
+// new versions.
+func (m *Machine) beginSeasons() {
+	m.changeCatalogue(func(c *catalogue) { c.settings.CloseWhenOver = new(false) })
+	m.touchCodes()
+}
+
+// firstDayNotOver returns the earliest last day of the events that are not over.
+func (t confirmedTime) firstDayNotOver() dayNumber {
+	return dayOf(dems.FirstDayNotOver(instant(t.atLeast)))
+}
+
+func (s *state) isOver(e *event) bool { return e.lastDay() < s.now.firstDayNotOver() }
+
+// isOnSale reports whether e is inside its sales window.
+func (s *state) isOnSale(e *event) bool {
+	hasEnded := s.catalogue.settings.ClosesWhenOver() && s.isOver(e)
+	return !hasEnded && e.onSale(s.now.atLeast)
+}
+
+// isOffered reports whether e is listed as on sale. One that is over never is, whatever the settings say.
+func (s *state) isOffered(e *event) bool { return e.onSale(s.now.atLeast) && !s.isOver(e) }
+
+// rests reports whether the waiting list of e is not served, because e is over.
+func (s *state) rests(e *event) bool {
+	mayRest := s.catalogue.settings.ClosesWhenOver() || s.awaitsTime(s.now)
+	return mayRest && s.isOver(e)
+}
+
+// awaitsTime reports whether closeWhenOver may have been turned off since a time was confirmed. The lists then rest
+// until the next one: an operator's change has no time, so the offers that it made could have expired already.
+func (s *state) awaitsTime(last confirmedTime) bool {
+	return last.version < s.catalogue.version && feature.Has(s.Level(), feature.Seasons)
+}
+
+// woken returns the events whose lists have rested at the time before, and can be served now. It visits every event, but
+// only after a change of the catalogue or a correction of the clocks.
+func (m *Machine) woken(before confirmedTime) (events []*event) {
+	wentBack := m.now.atLeast < before.atLeast && m.catalogue.settings.ClosesWhenOver()
+	if !wentBack && !m.awaitsTime(before) {
+		return nil
+	}
+
+	for _, e := range m.events.All() {
+		if m.canServe(e) {
+			events = append(events, e)
+		}
+	}
+	return events
+}
+
+// IsOutdated reports whether a TimeEntry with the stamp now is needed although nothing is due: other events would be
+// over, the clocks were set back, or waiting lists may rest for no reason. So an idle cluster has one such entry a day.
+func (m *Machine) IsOutdated(now cluster.Time) bool {
+	if !feature.Has(m.Level(), feature.Seasons) || m.events.Len() == 0 {
+		return false
+	}
+
+	next := m.now.after(now)
+	isOtherDay := next.firstDayNotOver() != m.now.firstDayNotOver()
+	listsAwaitTime := m.timers.lists > 0 && m.awaitsTime(m.now)
+	return isOtherDay || next.atLeast < m.now.atLeast || listsAwaitTime
+}
+
+// needsDay reports whether batches need a time for the events that are over. Without closeWhenOver, only the batch with
+// the first event does. IsOutdated keeps the day right from then on.
+func (m *Machine) needsDay() bool {
+	isFirst := m.events.Len() == 0 && feature.Has(m.Level(), feature.Seasons)
+	return isFirst || m.catalogue.settings.ClosesWhenOver()
+}
