@@ -116,6 +116,7 @@ const (
 	searchQuery    = cluster.ListQuery + 1      // it has a text to search for
 	ownBrowseQuery = cluster.CatalogueQuery + 1 // it needs feature.Catalogue
 	seatingQuery   = ownBrowseQuery + 1         // it needs feature.Seating
+	onSaleQuery    = seatingQuery + 1           // it has OnSale, which needs no field
 )
 
 // kindSent returns the kind with which a query is sent.
@@ -123,6 +124,8 @@ func kindSent(query *cluster.Query) cluster.QueryKind {
 	switch {
 	case query.Kind != cluster.BrowseQuery:
 		return query.Kind
+	case query.Browse.OnSale:
+		return onSaleQuery
 	case feature.Has(query.Browse.Level(), feature.Seating):
 		return seatingQuery
 	case feature.Has(query.Browse.Level(), feature.Catalogue):
@@ -135,7 +138,7 @@ func kindSent(query *cluster.Query) cluster.QueryKind {
 
 func queryFields(c *cluster.Codec, query *cluster.Query) {
 	sent := kindSent(query)
-	cluster.Integer(c, &sent, int(seatingQuery))
+	cluster.Integer(c, &sent, int(onSaleQuery))
 
 	kind := sent
 	if sent == searchQuery || sent >= ownBrowseQuery {
@@ -143,7 +146,7 @@ func queryFields(c *cluster.Codec, query *cluster.Query) {
 		kind = cluster.BrowseQuery
 	}
 	if c.Reading() {
-		query.Kind = kind
+		query.Kind, query.Browse.OnSale = kind, sent == onSaleQuery
 	}
 
 	c.Flag(&query.Log)
@@ -160,7 +163,7 @@ func queryFields(c *cluster.Codec, query *cluster.Query) {
 		if sent >= ownBrowseQuery {
 			ownBrowseFields(c, &query.Browse)
 		}
-		if sent == seatingQuery {
+		if sent >= seatingQuery {
 			seatingBrowseFields(c, &query.Browse)
 		}
 		c.Check(sent == kindSent(query), "a page that is asked for with the kind of another level")
