@@ -121,13 +121,18 @@ var laterRefusals = map[string]string{
 
 // isOfLevel2 reports whether the state machine of level 2 can answer an operation with one of its refusals.
 func isOfLevel2(op dems.Op, code dems.Code) bool {
-	if isOfLevel4(op, code) || isOfLevel5(op, code) {
+	if isOfLevel4(op, code) || isAboveLevel4(op, code) {
 		return false
 	}
 
 	// No entry can hold a malformed policy, so only front ends refuse it.
 	isOfFrontEnds := code == dems.MalformedRequest && op.Parameters().Has(dems.ParamBookings)
 	return !isOfFrontEnds && !slices.Contains(strings.Fields(laterRefusals[op.String()]), code.String())
+}
+
+// isAboveLevel4 reports whether a level from 5 on has added a refusal to an older operation. not_over is of level 7.
+func isAboveLevel4(op dems.Op, code dems.Code) bool {
+	return isOfLevel5(op, code) || code.String() == "not_over"
 }
 
 // isOfLevel5 reports whether level 5 has added a refusal to an older operation.

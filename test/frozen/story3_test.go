@@ -64,7 +64,7 @@ func level3Contents(expect func(format string, arguments ...any)) {
 
 		expect("result %s ok\n", op)
 		for _, code := range op.Refusals() {
-			if code != impossibleRefusals[op] && !isOfLevel4(op, code) && !isOfLevel5(op, code) {
+			if code != impossibleRefusals[op] && !isOfLevel4(op, code) && !isAboveLevel4(op, code) {
 				expect("result %s %s\n", op, code)
 			}
 		}

@@ -55,7 +55,7 @@ func level4Contents(expect func(format string, arguments ...any)) {
 
 		expect("result %s ok\n", op)
 		for _, code := range op.Refusals() {
-			if code != impossibleRefusals[op] && !isOfLevel5(op, code) {
+			if code != impossibleRefusals[op] && !isAboveLevel4(op, code) {
 				expect("result %s %s\n", op, code)
 			}
 		}
