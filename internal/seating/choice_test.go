@@ -133,6 +133,26 @@ func BenchmarkDivide(b *testing.B) {
 	}
 }
 
+// BenchmarkDivideAmongSmallGaps seats one party after another in a hall whose gaps are all too small.
+func BenchmarkDivideAmongSmallGaps(b *testing.B) {
+	for _, party := range []struct{ size, gap int }{{2, 1}, {3, 1}, {3, 2}, {10, 1}, {MaxParty, 1}} {
+		b.Run(fmt.Sprintf("party=%d/gap=%d", party.size, party.gap), func(b *testing.B) {
+			start := NewHall(compiled(b, rowsOf(200, "1-300")...))
+			for place := 0; place < start.Plan().Len(); place += party.gap + 1 {
+				start.Take(Place(place))
+			}
+
+			hall := start.Clone()
+			for b.Loop() {
+				if hall.Free("") < party.size {
+					hall = start.Clone()
+				}
+				hall.Take(Usher{hall}.Best("", party.size, true)...)
+			}
+		})
+	}
+}
+
 // BenchmarkGrow finds two more places for a guest in the first row of a section that is sold up to its last rows.
 func BenchmarkGrow(b *testing.B) {
 	for _, rows := range []int{100, 1_000} {

@@ -76,14 +76,15 @@ func (u Usher) divide(z *zone, size int) []Place {
 
 	// A division into as few groups has a gap that holds its share of the party, so those are tried first.
 	share, tried := (size+len(ideal.runs)-1)/len(ideal.runs), 0
-	around := vicinity{hall: h, zone: z, wanted: atLeast(1), reach: reachedPlaces}
+	around := vicinity{hall: h, zone: z, wanted: atLeast(1), bySize: true, reach: reachedPlaces}
+	var next division
 	for g := range h.gapsBy(z, atLeast(share), share-1) {
-		next := gather(&around, p.runOf(z, g), size)
+		next.gather(&around, p.runOf(z, g), size)
+		tried += len(next.runs)
 		if next.places >= size && next.compare(&best, size) < 0 {
-			best = next
+			best, next = next, division{}
 		}
 
-		tried += len(next.runs)
 		if tried >= triedGroups || best.compare(&ideal, size) == 0 {
 			break
 		}
@@ -91,9 +92,10 @@ func (u Usher) divide(z *zone, size int) []Place {
 	return best.seat(p, size)
 }
 
-// gather returns the division that begins with a gap. It may have too few places. It grows by the largest gap in its rows
+// gather makes d the division that begins with a gap. It may have too few places. It grows by the largest gap in its rows
 // or next to them, and among those that are large enough by the nearest.
-func gather(around *vicinity, first []Place, size int) (d division) {
+func (d *division) gather(around *vicinity, first []Place, size int) {
+	*d = division{runs: d.runs[:0]}
 	around.begin(first)
 	taken := around.take(slices.IndexFunc(around.gaps, func(n nearby) bool { return n.run[0] == first[0] }))
 	d.add(first)
@@ -109,7 +111,7 @@ func gather(around *vicinity, first []Place, size int) (d division) {
 		}
 		for ; len(around.gaps) == 0; d.skips++ {
 			if d.skips == skippedRows {
-				return d
+				return
 			}
 			front, back = front-1, back+1
 			around.look(front)
@@ -120,5 +122,4 @@ func gather(around *vicinity, first []Place, size int) (d division) {
 		d.add(taken.run)
 		d.sideways += taken.sideways
 	}
-	return d
 }

@@ -1,6 +1,9 @@
 package seating
 
-import "math/bits"
+import (
+	"iter"
+	"math/bits"
+)
 
 // A gap is a run of free neighbours of one category that cannot be extended. Each zone has a tree that
 // finds gaps by their size. A leaf stands for a word, and has the sizes of the gaps that start in it. Any
@@ -35,6 +38,20 @@ func atLeast(size int) sizes {
 
 func (s sizes) or(other sizes) sizes { return sizes{s.low | other.low, s.high | other.high} }
 
+func (s sizes) and(other sizes) sizes { return sizes{s.low & other.low, s.high & other.high} }
+
+func (s sizes) all() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i, word := range [...]uint64{s.low, s.high} {
+			for ; word != 0; word &= word - 1 {
+				if !yield(i*wordBits + bits.TrailingZeros64(word)) {
+					return
+				}
+			}
+		}
+	}
+}
+
 func (s sizes) meets(other sizes) bool { return s.low&other.low|s.high&other.high != 0 }
 
 func (h *Hall) nodes(z *zone, height int) []sizes {
@@ -42,6 +59,14 @@ func (h *Hall) nodes(z *zone, height int) []sizes {
 }
 
 func (h *Hall) root(z *zone) sizes { return h.nodes(z, len(z.levels)-1)[0] }
+
+// sizesNear returns the sizes of the gaps that start in the words of the slots from first to end.
+func (h *Hall) sizesNear(z *zone, first, end int) (found sizes) {
+	for _, leaf := range h.nodes(z, 0)[first/wordBits : (end-1)/wordBits+1] {
+		found = found.or(leaf)
+	}
+	return found
+}
 
 // gapBits divides the free slots of a word into those that start a gap and those that continue one.
 func (h *Hall) gapBits(z *zone, at int) (starts, continues uint64) {

@@ -15,6 +15,8 @@ type model struct {
 	lines []Line
 	seats []*seat // in the plan's order
 	rows  [][]*seat
+
+	choices int // how often a party could grow to both sides
 }
 
 type seat struct {
@@ -156,6 +158,7 @@ func (m *model) beside(own []Place, more int) []Place {
 		toRight := right+1 < len(row) && row[right+1].free() && adjoin(row[right], row[right+1])
 		if toLeft && toRight {
 			toLeft = m.fromMiddle(row[left-1]) <= m.fromMiddle(row[right+1])
+			m.choices++
 		}
 		switch {
 		case toLeft:
@@ -234,6 +237,15 @@ func (m *model) sell(t *testing.T, random *rand.Rand, hall *Hall) {
 	if more := 1 + random.IntN(5); together && !slices.Equal(hall.Beside(want, more), m.beside(want, more)) {
 		t.Fatalf("%v grow by %v, want %v", want, hall.Beside(want, more), m.beside(want, more))
 	}
+
+	// The best places are at the end of a gap. A picked one can have free neighbours on both sides.
+	picked, more := []Place{Place(random.IntN(len(m.seats)))}, 1+random.IntN(5)
+	if hall.Take(picked...) {
+		m.mark(picked, true)
+		if got, want := hall.Beside(picked, more), m.beside(picked, more); !slices.Equal(got, want) {
+			t.Fatalf("%v grows by %v, want %v", picked, got, want)
+		}
+	}
 }
 
 // compare checks the hall against the model, and against a hall that has the same places and no history.
@@ -276,6 +288,7 @@ func (m *model) compare(t *testing.T, hall *Hall) {
 }
 
 func TestAgainstNaiveSearch(t *testing.T) {
+	choices := 0
 	for seed := range uint64(100) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
@@ -295,6 +308,10 @@ func TestAgainstNaiveSearch(t *testing.T) {
 				}
 				m.compare(t, hall)
 			}
+			choices += m.choices
 		})
+	}
+	if choices == 0 {
+		t.Error("no party could grow to both sides")
 	}
 }

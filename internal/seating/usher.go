@@ -116,14 +116,13 @@ func (u Usher) Near(party []Place, category string, size, least int) (places []P
 	around := vicinity{hall: u.Hall, zone: z, wanted: atLeast(least), reach: MaxPlaces}
 	around.begin(group)
 	for rows := 1; len(places) < size; {
-		slices.SortFunc(around.gaps, nearby.compare)
-		around.gaps = around.gaps[:min(len(around.gaps), size)]
+		nearest := around.largest(1)
 		if len(around.gaps) == 0 {
 			rows = around.skipFullRows(rows)
 		}
 
 		// A gap is the nearest once the rows that are left are farther.
-		if len(around.gaps) == 0 || around.gaps[0].distance() > rows*rowDistance {
+		if len(around.gaps) == 0 || around.gaps[nearest].distance() > rows*rowDistance {
 			if inFront, behind := around.look(-rows), around.look(rows); inFront || behind {
 				rows++
 				continue
@@ -133,7 +132,7 @@ func (u Usher) Near(party []Place, category string, size, least int) (places []P
 			return nil
 		}
 
-		run := around.take(0).run
+		run := around.take(nearest).run
 		places = append(places, p.partOf(run, min(len(run), size-len(places)), around.middle(), 0)...)
 	}
 	return places

@@ -75,6 +75,7 @@ func randomRows(random *rand.Rand) (rows []dems.PlanRow) {
 }
 
 func TestUsherAgainstNaiveRules(t *testing.T) {
+	happened := map[string]int{}
 	for seed := range testscale.Of[uint64](150, 3000) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		rows := randomRows(random)
@@ -105,6 +106,7 @@ func TestUsherAgainstNaiveRules(t *testing.T) {
 			if plan.SideBySide(got) == model.AreApart(names(got)) {
 				t.Fatalf("seed %d: it is wrong about whether %v are neighbours", seed, names(got))
 			}
+			happened[what+[]string{" gets nothing", " sits together", " is divided"}[min(len(plan.Runs(got)), 2)]]++
 		}
 
 		compare("a new party", usher.Best("a", size, apart), naive.Want{}, size)
@@ -112,5 +114,9 @@ func TestUsherAgainstNaiveRules(t *testing.T) {
 			compare("the held party", usher.BestInstead(own, "a", size, apart, false), naive.Want{Own: names(own)}, size)
 			compare("the booked party", usher.Added(own, "a", size, apart), naive.Want{Own: names(own), Booked: len(own)}, len(own)+size)
 		}
+	}
+
+	if parties, outcomes := 3, 3; len(happened) < parties*outcomes {
+		t.Errorf("only these happened: %v", happened)
 	}
 }

@@ -5,30 +5,42 @@ import (
 	"slices"
 )
 
-// A vicinity collects the gaps around a run, row by row.
+// A vicinity finds the gaps around a run, row by row. It lists only the nearest on each side, and take replaces one with
+// the next. So a row of many small gaps costs no more than any other.
 type vicinity struct {
 	hall *Hall
 	zone *zone
 	row  *Row
 	extent
 	wanted sizes
-	reach  int // how many places to either side of the run a gap may begin
+	bySize bool // it lists the nearest of each size, so that the largest are among them
+	reach  int  // how many places to either side of the run a gap may begin
 	gaps   []nearby
 }
 
 // nearby is a gap in a vicinity.
 type nearby struct {
 	run      []Place
-	behind   int // in rows; negative in front
 	sideways int
+	side     // which has the farther ones
 }
 
-func (n nearby) rows() int { return max(n.behind, -n.behind) }
+// A side is some slots of one row, all to the left of a vicinity's run or all from there on.
+type side struct {
+	behind    int // in rows; negative in front
+	from, end int
+	isLeft    bool
+}
 
-func (n nearby) distance() int { return n.sideways + rowDistance*n.rows() }
+func (n *nearby) rows() int { return max(n.behind, -n.behind) }
 
-func (n nearby) compare(other nearby) int {
-	return cmp.Or(n.distance()-other.distance(), n.rows()-other.rows(), cmp.Compare(n.run[0], other.run[0]))
+func (n *nearby) distance() int { return n.sideways + rowDistance*n.rows() }
+
+func (n *nearby) isNearer(other *nearby) bool {
+	if own, others := n.distance(), other.distance(); own != others {
+		return own < others
+	}
+	return cmp.Or(n.rows()-other.rows(), cmp.Compare(n.run[0], other.run[0])) < 0
 }
 
 // begin makes it the vicinity of a run, with the gaps of that row.
@@ -39,34 +51,71 @@ func (v *vicinity) begin(run []Place) {
 
 // look adds the gaps of the row that is some rows behind, and reports whether the section has that row.
 func (v *vicinity) look(behind int) bool {
-	h, p := v.hall, v.hall.plan
+	p := v.hall.plan
 	row := p.rowBehind(v.row, behind)
 	if row == nil {
 		return false
 	}
 
-	end := min(row.column(v.right+1)+v.reach, len(row.Places))
-	for column := max(row.column(v.left)-v.reach, 0); column < end; {
+	pivot, end := row.column(v.left), min(row.column(v.right+1)+v.reach, len(row.Places))
+	for column := max(pivot-v.reach, 0); column < end; {
 		place := row.Places[column]
-		count := min(int(p.lineOf(place).end-place), end-column)
-		column += count
-
 		z, slot := p.locate(place)
-		if z != v.zone {
-			continue
+		count := min(int(p.lineOf(place).end-place), end-column)
+		if most := end - column; count < most && z.isStretch(slot, most) { // the row goes on in other lines
+			count = most
 		}
-		for g := h.firstGap(z, slot, slot+count, v.wanted); g.exists(); g = h.firstGap(z, g.last()+1, slot+count, v.wanted) {
-			run := p.runOf(z, g)
-			v.gaps = append(v.gaps, nearby{run, behind, v.distance(p.extentOf(run))})
+
+		if z == v.zone {
+			v.addAround(behind, slot, slot+min(max(pivot-column, 0), count), slot+count)
 		}
+		column += count
 	}
 	return true
 }
 
+// addAround adds the nearest gaps that begin at the slots from first to end, on either side of pivot.
+func (v *vicinity) addAround(behind, first, pivot, end int) {
+	left, right := side{behind, first, pivot, true}, side{behind, pivot, end, false}
+	if !v.bySize {
+		v.add(left, v.wanted)
+		v.add(right, v.wanted)
+		return
+	}
+
+	for size := range v.hall.sizesNear(v.zone, first, end).and(v.wanted).all() {
+		v.add(left, exactly(size))
+		v.add(right, exactly(size))
+	}
+}
+
+// add adds the nearest gap of a wanted size that begins in s, if there is one.
+func (v *vicinity) add(s side, wanted sizes) {
+	var g gap
+	if s.isLeft {
+		g = v.hall.lastGap(v.zone, s.from, s.end, wanted)
+		s.end = g.first
+	} else {
+		g = v.hall.firstGap(v.zone, s.from, s.end, wanted)
+		s.from = g.last() + 1
+	}
+
+	if g.exists() {
+		left := int(v.zone.slots[g.first].offset)
+		v.gaps = append(v.gaps, nearby{v.hall.plan.runOf(v.zone, g), v.distance(extent{left, left + 2*(g.size-1)}), s})
+	}
+}
+
 // take removes one of the gaps, and returns it.
 func (v *vicinity) take(at int) nearby {
-	taken := v.gaps[at]
-	v.gaps = slices.Delete(v.gaps, at, at+1)
+	taken, last := v.gaps[at], len(v.gaps)-1
+	v.gaps[at], v.gaps = v.gaps[last], v.gaps[:last]
+
+	wanted := v.wanted
+	if v.bySize {
+		wanted = exactly(len(taken.run))
+	}
+	v.add(taken.side, wanted)
 	return taken
 }
 
@@ -99,7 +148,7 @@ func (v *vicinity) largest(enough int) (best int) {
 	most := 0
 	for at := range v.gaps {
 		switch size := min(len(v.gaps[at].run), enough); {
-		case size > most, size == most && v.gaps[at].compare(v.gaps[best]) < 0:
+		case size > most, size == most && v.gaps[at].isNearer(&v.gaps[best]):
 			best, most = at, size
 		}
 	}

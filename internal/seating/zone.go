@@ -35,6 +35,12 @@ func (z *zone) joins(slot int) bool {
 
 func (z *zone) stripOf(slot int) strip { return z.strips[z.slots[slot].strip] }
 
+// isStretch reports whether count slots from first on are consecutive places of one row, with or without aisles.
+func (z *zone) isStretch(first, count int) bool {
+	last := first + count - 1
+	return last < z.stripOf(first).end && int(z.slots[last].offset-z.slots[first].offset) == 2*(count-1)
+}
+
 // fromMiddle returns the distance of a slot from the middle of its row.
 func (z *zone) fromMiddle(slot int) int32 { return max(z.slots[slot].offset, -z.slots[slot].offset) }
 
