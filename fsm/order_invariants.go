@@ -166,9 +166,10 @@ func (m *Machine) checkLine(e *event) error {
 		q := &e.line[i]
 		seats := uint32(q.seats)
 		isSold := e.sells(q.category) && e.quota(q.category).number == q.category
+		isInOrder := i == 0 || e.line[i-1].rank() < q.rank()
 
 		switch {
-		case q.numbers.Len() == 0 || q.numbers.Rank(q.head+1) != 1 || e.line.search(q.demand) != i:
+		case q.numbers.Len() == 0 || q.numbers.Rank(q.head+1) != 1 || !isInOrder:
 			return broken("the line of %s is out of order", e.key)
 		case !isSold || seats == 0 || seats > e.seatsPerCustomer():
 			return broken("somebody waits for %d seats that %s does not sell", seats, e.key)

@@ -40,3 +40,31 @@ func (m *Machine) guestsOf(key dems.EventKey) int {
 	}
 	return int(e.booked() + e.held() + e.waiting())
 }
+
+// These work out how many records take as long as some other work. BenchmarkWorstCase checks them.
+const (
+	// The search for the places of a party that no gap holds looks at many gaps, and at the lines of the plan near them.
+	recordsPerPlace = 5
+	linesPerRecord  = 500
+
+	// A guest of a removed event may be tried in every target so far.
+	targetsPerRecord         = 64
+	reservedTargetsPerRecord = 8
+)
+
+// reachOfSeating returns the reach of giving a party some seats of e.
+func (e *event) reachOfSeating(seats uint32) int {
+	if e.house == nil {
+		return int(seats)
+	}
+	return int(seats) * (recordsPerPlace + len(e.plan().Rows)/linesPerRecord)
+}
+
+// reachOfMove returns the reach of finding chosen as the target of l, and of seating l there. chosen may be nil.
+func (t *targets) reachOfMove(l *lot, chosen *target) int {
+	records := len(t.found)/targetsPerRecord + len(t.reserved)/reservedTargetsPerRecord
+	if chosen != nil && chosen.event.house != nil {
+		records += chosen.event.reachOfSeating(l.size())
+	}
+	return records
+}

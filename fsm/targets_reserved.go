@@ -9,8 +9,10 @@ import (
 // This file has the room that a target has for one customer alone: its own carts, and the blocked places that it keeps.
 
 // mayHaveReserved reports whether a customer holds seats anywhere, or has a blocked place in some lots.
-func mayHaveReserved(c *customer, lots []lot) bool {
-	return c.holds().Len() > 0 || slices.ContainsFunc(lots, func(l lot) bool {
+func mayHaveReserved(c *customer, lots []lot) bool { return c.holds().Len() > 0 || hasBlocked(lots) }
+
+func hasBlocked(lots []lot) bool {
+	return slices.ContainsFunc(lots, func(l lot) bool {
 		return l.event.house != nil && slices.ContainsFunc(l.places(), l.event.house.hall.IsBlocked)
 	})
 }
@@ -19,12 +21,14 @@ func mayHaveReserved(c *customer, lots []lot) bool {
 // usual is the first that takes it without such room. Both may be nil. A cart ends only if the booking would otherwise,
 // because its customer may be paying for it.
 func (t *targets) claimReserved(usual *target, c *customer, lots []lot, wanted *shape, seats uint32) *target {
-	chosen := usual
+	chosen, mayKeepPlaces := usual, hasBlocked(lots)
 	for _, one := range t.reserved {
 		if usual != nil && one.turn > usual.turn {
 			break
 		}
-		if one.left+uint32(c.seatsOf(one.event)) < seats {
+		own := uint32(c.seatsOf(one.event))
+		mayHaveRoom := own > 0 || mayKeepPlaces || one.hasRoom(wanted, seats)
+		if one.left+own < seats || !mayHaveRoom {
 			continue
 		}
 

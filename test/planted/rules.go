@@ -81,6 +81,6 @@ var judgeByMonths = before("fsm/seat_key.go", "return s.customers.counts.hasAtMo
 
 // serveBy makes a bug choose the wait to serve by a loop over all waits, oldest first.
 func serveBy(body string) Edit {
-	return after("fsm/line.go", "firstThatFits() (first uint64) {",
+	return after("fsm/line.go", "next(e *event) (first uint64) {",
 		"if !e.full() { for number, w := range e.waits.All() {"+body+"} }; return first")
 }

@@ -1,0 +1,209 @@
+//go:build unix
+
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+)
+
+// A node takes a step for a hang after stepLimit, and recordLimit more for each record that the machine has announced.
+// The limits of node/internal/bugs are at least these. Lawful work has to stay leastMargin times below them.
+const (
+	stepLimit   = 10 * time.Second
+	recordLimit = 200 * time.Microsecond
+	leastMargin = 30
+)
+
+// A scene is a state in which some steps take as long as they lawfully can.
+type scene struct {
+	name  string
+	level cluster.Level // 0 stands for the highest
+	build func(s *stage)
+	steps []worstStep
+}
+
+// A worstStep is one entry: a command, a change, or else the time an hour later.
+type worstStep struct {
+	name    string
+	before  []dems.Command // these are not measured
+	command dems.Command
+	change  cluster.Change
+	guests  int // how many its facts and its result name at least, which shows that it has done the work
+}
+
+// stage applies entries to a machine.
+type stage struct {
+	b   *testing.B
+	m   *Machine
+	w   workload
+	now time.Time
+}
+
+// prepare encodes the next entry, and returns the function that applies it.
+func (s *stage) prepare(entry cluster.Entry) func() Applied {
+	s.w.index++
+	if s.m.Level() > cluster.Level1 {
+		entry.Time = cluster.Time{AtLeast: s.now, AtMost: s.now}
+	}
+	index, data := s.w.index, cluster.AppendEntry(nil, &entry)
+	return func() Applied { return mustApply(s.b, s.m, index, data) }
+}
+
+func (s *stage) batch(commands ...dems.Command) cluster.Entry {
+	s.w.number++
+	batch := cluster.Batch{Session: workloadSession, Number: s.w.number, Commands: commands}
+	return cluster.Entry{Kind: cluster.BatchEntry, Batch: batch}
+}
+
+// ok applies commands that succeed.
+func (s *stage) ok(commands ...dems.Command) {
+	for some := range slices.Chunk(commands, cluster.MaxBatchCommands) {
+		s.guestsOf(s.prepare(s.batch(some...))())
+	}
+}
+
+// each is ok for the commands with the numbers below count.
+func (s *stage) each(count int, command func(i int) dems.Command) {
+	commands := make([]dems.Command, count)
+	for i := range commands {
+		commands[i] = command(i)
+	}
+	s.ok(commands...)
+}
+
+// guestsOf checks that an entry has succeeded, and returns how many guests and events it names.
+func (s *stage) guestsOf(applied Applied) (count int) {
+	if applied.Refused != "" {
+		s.b.Fatal(applied.Refused)
+	}
+	for _, fact := range factsOf(s.b, applied.Facts) {
+		count += len(fact.Effects) + len(fact.Holders)
+	}
+	if applied.Kind != cluster.BatchEntry {
+		return count
+	}
+
+	results, err := cluster.DecodeResults(applied.Results)
+	if err != nil {
+		s.b.Fatal(err)
+	}
+	for i, r := range results {
+		if r.Code != dems.OK {
+			s.b.Fatalf("command %d of entry %d: %s", i, s.w.index, r.Code)
+		}
+		count += len(r.Affected) + len(r.Seats) + len(r.Tickets) + len(r.Waits) + len(r.Events) + int(r.Count)
+	}
+	return count
+}
+
+// measure applies a step. It returns its processor time, that of the garbage collector included, and its limit.
+func (s *stage) measure(step worstStep) (took, limit time.Duration) {
+	s.ok(step.before...)
+
+	var entry cluster.Entry
+	records := 0
+	switch {
+	case step.command.Op != 0:
+		entry = s.batch(step.command)
+	case step.change.Kind != 0:
+		entry, records = cluster.Entry{Kind: cluster.ChangeEntry, Change: step.change}, s.m.Records()
+	default:
+		entry, records, s.now = cluster.Entry{Kind: cluster.TimeEntry}, s.m.Records(), s.now.Add(time.Hour)
+	}
+	s.m.TraceReach(func(more int) { records += more })
+	s.m.Picture() // as a node takes them
+	apply := s.prepare(entry)
+	runtime.GC()
+
+	before := processorTime()
+	applied := apply()
+	took = processorTime() - before
+
+	if guests := s.guestsOf(applied); guests < step.guests {
+		s.b.Fatalf("it names %d guests, want %d", guests, step.guests)
+	}
+	return took, stepLimit + time.Duration(records)*recordLimit
+}
+
+func processorTime() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for a wrong argument
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
+// BenchmarkWorstCase measures the longest steps, and how many times each fits into its limit.
+func BenchmarkWorstCase(b *testing.B) {
+	for _, scene := range worstScenes() {
+		b.Run(scene.name, func(b *testing.B) {
+			built := scene.stage(b)
+			saved := built.m.Savepoint()
+			for _, step := range scene.steps {
+				b.Run(step.title(), func(b *testing.B) {
+					var all, limit time.Duration
+					for range b.N {
+						s := built
+						m, err := saved.Restore()
+						if s.b, s.m = b, m; err != nil {
+							b.Fatal(err)
+						}
+
+						took, allowed := s.measure(step)
+						all, limit = all+took, allowed
+					}
+					reportMargin(b, all/time.Duration(b.N), limit)
+				})
+			}
+		})
+	}
+}
+
+func (sc scene) stage(b *testing.B) stage {
+	s := stage{b: b, m: New(dems.DefaultCities()), w: *newWorkload(false), now: testTime}
+	s.w.open(b, s.m, 0)
+	if sc.level != cluster.Level1 {
+		raise := raiseToCatalogue()
+		raise.Level = cmp.Or(sc.level, cluster.MaxLevel)
+		s.w.change(b, s.m, raise)
+	}
+	sc.build(&s)
+	return s
+}
+
+func (step worstStep) title() string {
+	if step.command.Op == 0 {
+		return step.name
+	}
+	return strings.TrimSpace(fmt.Sprint(step.command.Op, " ", step.name))
+}
+
+func reportMargin(b *testing.B, took, limit time.Duration) {
+	margin := limit.Seconds() / max(took, time.Microsecond).Seconds()
+	b.ReportMetric(float64(took), "ns/op")
+	b.ReportMetric(limit.Seconds(), "limit-s")
+	b.ReportMetric(margin, "margin")
+	if margin < leastMargin {
+		b.Errorf("%v is more than 1/%d of its limit, %v", took, leastMargin, limit)
+	}
+}
+
+func TestEveryOperationHasAWorstCase(t *testing.T) {
+	missing := dems.Ops()
+	for _, scene := range worstScenes() {
+		for _, step := range scene.steps {
+			missing = slices.DeleteFunc(slices.Clone(missing), func(op dems.Op) bool { return op == step.command.Op })
+		}
+	}
+	if len(missing) > 0 {
+		t.Errorf("worstScenes has no step of %v", missing)
+	}
+}
