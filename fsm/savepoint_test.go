@@ -12,20 +12,32 @@ import (
 
 // undoLog has a machine of the random tests return to a savepoint now and then.
 type undoLog struct {
-	of      *Machine
-	saved   *Savepoint
-	first   uint64
-	entries [][]byte // from the index first on
+	of       *Machine
+	saved    *Savepoint
+	entries  []loggedEntry // since then
+	restores int
+}
+
+type loggedEntry struct {
+	index uint64
+	data  []byte
 }
 
 // before returns the machine that is to apply an entry: m, or one that was rebuilt after m has applied it.
 func (u *undoLog) before(t *testing.T, m *Machine, index uint64, data []byte) *Machine {
 	t.Helper()
-	if u.of != m || u.first+uint64(len(u.entries)) != index {
-		*u = undoLog{of: m, saved: m.Savepoint(), first: index}
+	if u.of == nil {
+		t.Cleanup(func() {
+			if u.restores == 0 && !t.Failed() {
+				t.Error("no savepoint was restored")
+			}
+		})
+	}
+	if u.of != m || u.entries[len(u.entries)-1].index != m.Index() { // it is new, or has applied something else
+		u.of, u.saved, u.entries = m, m.Savepoint(), nil
 	}
 	if len(u.entries) < 15 {
-		u.entries = append(u.entries, data)
+		u.entries = append(u.entries, loggedEntry{index, data})
 		return m
 	}
 
@@ -34,12 +46,13 @@ func (u *undoLog) before(t *testing.T, m *Machine, index uint64, data []byte) *M
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, entry := range u.entries {
-		mustApply(t, rebuilt, u.first+uint64(i), entry)
+	for _, entry := range u.entries {
+		mustApply(t, rebuilt, entry.index, entry.data)
 	}
 	if err := rebuilt.CheckInvariants(); err != nil {
 		t.Fatalf("rebuilt before %d: %v", index, err)
 	}
+	u.restores++
 	return rebuilt
 }
 

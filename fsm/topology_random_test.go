@@ -32,7 +32,7 @@ func TestTopologyAgainstModel(t *testing.T) {
 		"leaving>removed", "leaving>joined", "leaving>joining", ">leaving", "removed>leaving",
 		"booked in CAL", "booked in NYC", "booked in VAN", "level 0>2", "level 0>3", "level 2>3",
 	} {
-		if seen[what] == 0 && testscale.Full {
+		if seen[what] == 0 {
 			t.Errorf("%q never happened", what)
 		}
 	}

@@ -89,26 +89,26 @@ func playHall(t *testing.T, seed uint64) []history.Operation {
 
 // TestPlacesAgainstStateMachine shows that the model explains the real state machine with places, and across raises.
 func TestPlacesAgainstStateMachine(t *testing.T) {
-	happened := map[string]int{}
-	for seed := range testscale.Of[uint64](3, 60) {
+	missing := []string{
+		"putOrder place_taken", "putOrder unknown_place", "putOrder not_together", "putOrder precondition_failed",
+		"addEvent place_in_use", "addEvent unknown_plan", "removePlan plan_in_use", "removePlan removed",
+		"replaceTicket replaced", "replaceTicket already_checked_in", "checkOut checkedOut", "checkOut not_inside",
+	}
+
+	const mostSeeds = 60
+	for seed := uint64(0); seed < testscale.Of[uint64](3, mostSeeds) || len(missing) > 0; seed++ {
+		if seed == mostSeeds {
+			t.Fatalf("%q never happened", missing)
+		}
+
 		operations := playHall(t, seed)
 		if got := Check(t.Context(), operations, Options{}); got.Violations != nil || got.Undecided != nil {
 			t.Fatalf("seed %d: %v %v", seed, got.Violations, got.Undecided)
 		}
 
 		for _, o := range operations {
-			happened[fmt.Sprint(o.Command.Op, " ", o.Result.Code)]++
-			happened[fmt.Sprint(o.Command.Op, " ", o.Result.Outcome)]++
-		}
-	}
-
-	for _, what := range []string{
-		"putOrder place_taken", "putOrder unknown_place", "putOrder not_together", "putOrder precondition_failed",
-		"addEvent place_in_use", "addEvent unknown_plan", "removePlan plan_in_use", "removePlan removed",
-		"replaceTicket replaced", "replaceTicket already_checked_in", "checkOut checkedOut", "checkOut not_inside",
-	} {
-		if happened[what] == 0 && testscale.Full {
-			t.Errorf("%q never happened, but %v", what, happened)
+			code, outcome := fmt.Sprint(o.Command.Op, " ", o.Result.Code), fmt.Sprint(o.Command.Op, " ", o.Result.Outcome)
+			missing = slices.DeleteFunc(missing, func(what string) bool { return what == code || what == outcome })
 		}
 	}
 }
