@@ -233,7 +233,7 @@ func (s *state) heldWith(e *event) (lots []lot) {
 
 // chooseTargets fills in the move of each lot that has no target yet. A customer's seats move together, when the turn of
 // the oldest comes. A lot that is cancelled again keeps its first cause.
-func (s *state) chooseTargets(lots []lot, chosen []move, later *targets) {
+func (m *Machine) chooseTargets(lots []lot, chosen []move, later *targets) {
 	var together packed.Map[move] // by customer, for those with several lots
 
 	for i := range lots {
@@ -241,7 +241,7 @@ func (s *state) chooseTargets(lots []lot, chosen []move, later *targets) {
 			continue
 		}
 
-		c := s.customers.at(s.customerOf(lots[i].seat))
+		c := m.customers.at(m.customerOf(lots[i].seat))
 		target, isChosen := together.Get(uint64(c.number))
 
 		switch {
@@ -255,6 +255,7 @@ func (s *state) chooseTargets(lots []lot, chosen []move, later *targets) {
 		if target.target != nil || chosen[i].cause == "" {
 			chosen[i] = target
 		}
+		m.reaches(later.reachOfMove(&lots[i], target.target))
 	}
 }
 

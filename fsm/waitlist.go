@@ -174,13 +174,18 @@ func (s *state) canServe(e *event) bool { return e.firstThatFits() != 0 && !s.aw
 
 // serve gives the free seats of an event to the first in line who fit.
 func (m *Machine) serve(e *event) {
-	for m.failure == nil {
-		e = m.current(e)
-		number := e.firstThatFits()
-		if number == 0 || m.awaitsOpening(e) {
+	e = m.current(e)
+	turns := e.turns()
+	for range e.waiting() {
+		number := turns.next(e)
+		if number == 0 || m.awaitsOpening(e) || m.failure != nil {
 			return
 		}
-		m.effects = append(m.effects, m.seatParty(e, m.unwait(e, number)))
+
+		w := m.unwait(e, number)
+		m.reaches(e.reachOfSeating(uint32(w.seats)))
+		m.effects = append(m.effects, m.seatParty(e, w))
+		e = m.current(e)
 	}
 }
 
