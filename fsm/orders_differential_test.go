@@ -3,16 +3,12 @@ package fsm
 import (
 	"bytes"
 	"flag"
-	"fmt"
-	"maps"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
 	"dems"
 	"dems/cluster"
-	"dems/test/race"
 	"dems/test/testscale"
 )
 
@@ -23,38 +19,24 @@ var orderSeeds = flag.Uint64("order-seeds", testscale.Of[uint64](1, 12),
 // some miss a rare one.
 const completeSeeds = 4
 
-// coveringClusters is how many clusters have to reach every situation together.
-const coveringClusters = 12
-
 // TestOrdersAgainstModel is TestCatalogueAgainstModel with parties, categories, orders, tickets, shops and doors.
 // Of four clusters, two come from level 2 with their holds and waits, one from level 1, and one begins at level 3.
 // Each is restored from a backup twice.
 func TestOrdersAgainstModel(t *testing.T) {
-	seeds := max(1, *orderSeeds/race.Slowdown)
-	reached := &orderCoverage{happened: map[string]int{}}
-	t.Cleanup(func() {
-		if !t.Failed() && reached.clusters >= coveringClusters {
-			reached.check(t)
-		}
-	})
+	playClusters(t, 1, orderSituations(), func(t *testing.T, seed uint64) *comparison {
+		c := newComparison(t, seed)
+		c.reachOrders(seed)
 
-	for seed := range seeds {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			t.Parallel()
-			c := newComparison(t, seed)
-			c.reachOrders(seed)
-
-			c.script = c.rush()
+		c.script = c.rush()
+		c.steps(120)
+		for range 2 {
+			c.restore()
 			c.steps(120)
-			for range 2 {
-				c.restore()
-				c.steps(120)
-			}
+		}
 
-			c.follower.compare(c.first.Picture())
-			reached.add(c)
-		})
-	}
+		c.follower.compare(c.first.Picture())
+		return c
+	})
 }
 
 // reachOrders takes the cluster to level 3 in one of three ways.
@@ -185,28 +167,8 @@ func (c *comparison) noteOrderCoverage(fact *cluster.Fact) {
 	}
 }
 
-// orderCoverage is what has happened in all clusters together.
-type orderCoverage struct {
-	sync.Mutex
-	clusters int
-	happened map[string]int
-}
-
-func (o *orderCoverage) add(c *comparison) {
-	o.Lock()
-	defer o.Unlock()
-
-	o.clusters++
-	for what, count := range c.happened {
-		o.happened[what] += count
-	}
-	for op := range c.succeeded {
-		o.happened[op.String()+" succeeds"]++
-	}
-}
-
-// check reports every outcome, refusal, effect and situation of orders that was not reached.
-func (o *orderCoverage) check(t *testing.T) {
+// orderSituations returns every outcome, refusal, effect and situation of orders.
+func orderSituations() []string {
 	wanted := []string{
 		"released order", "left order", "left too_many_seats", "left unknown_category", "left monthly_limit",
 		"booked waitlist", "held waitlist", "a party is served", "a party is overtaken", "a paid event offers a day",
@@ -215,17 +177,12 @@ func (o *orderCoverage) check(t *testing.T) {
 		"an order is cancelled", "a category is rebooked", "a removal releases another event",
 		"an order that exists takes over a hold",
 	}
-	for _, op := range dems.Ops() {
-		if op.Describe().Level <= 3 {
-			wanted = append(wanted, op.String()+" succeeds")
-		}
-	}
 
 	newSeats := []string{
 		"forbidden_role", "event_not_found", "unknown_category", "sales_closed", "too_many_seats", "monthly_limit",
 	}
 	duplicates := []string{"already_booked", "already_held"}
-	o.require(t, wanted, map[string][]string{
+	return situations(wanted, 1, 3, map[string][]string{
 		"addEvent":     {"capacity_below_booked", "forbidden_role"},
 		"bookEvent":    slices.Concat(newSeats, duplicates, []string{"event_full"}),
 		"holdSeat":     slices.Concat(newSeats, duplicates, []string{"event_full", "too_many_holds"}),
@@ -246,22 +203,4 @@ func (o *orderCoverage) check(t *testing.T) {
 		},
 		"undoCheckIn": {"undone", "forbidden_role", "forbidden_city", "not_checked_in"},
 	})
-}
-
-// require reports the situations, and the answers of each operation, that were not reached.
-func (o *orderCoverage) require(t *testing.T, wanted []string, answersOf map[string][]string) {
-	for op, answers := range answersOf {
-		for _, answer := range answers {
-			wanted = append(wanted, op+" "+answer)
-		}
-	}
-
-	for _, what := range wanted {
-		if o.happened[what] == 0 {
-			t.Errorf("%q never happened", what)
-		}
-	}
-	for _, what := range slices.Sorted(maps.Keys(o.happened)) {
-		t.Logf("%6d %s", o.happened[what], what)
-	}
 }

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 	"testing"
@@ -9,50 +8,34 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
-	"dems/test/race"
 )
 
 // TestPlacesAgainstModel is TestOrdersAgainstModel at level 4: with plans, places, revisions of orders, replacements and
 // check-outs. Three of four clusters are raised from level 3 with their orders and tickets, and one begins at level 4.
 func TestPlacesAgainstModel(t *testing.T) {
-	reached := &orderCoverage{happened: map[string]int{}}
-	t.Cleanup(func() {
-		if !t.Failed() && reached.clusters >= coveringClusters {
-			reached.checkLevel4(t)
+	playClusters(t, 2, placeSituations(), func(t *testing.T, seed uint64) *comparison {
+		c := newComparison(t, seed)
+		if seed%4 == 3 {
+			c.raise(cluster.Level4)
+		} else {
+			c.reachOrders(seed)
+			c.steps(30)
+			c.watchTickets()
+			c.orderRaise(cluster.Level4)
+			c.compareVersions()
+			c.compareExport()
 		}
+
+		c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
+		c.script = c.allPlans()
+		c.steps(200)
+		c.restore()
+		c.steps(200)
+		c.propose(c.removalToHeldTarget())
+
+		c.follower.compare(c.first.Picture())
+		return c
 	})
-
-	for seed := range max(2, *orderSeeds/race.Slowdown) {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			t.Parallel()
-			c := newComparison(t, seed)
-			if seed%4 == 3 {
-				c.raise(cluster.Level4)
-			} else {
-				c.reachOrders(seed)
-				c.steps(30)
-				c.watchTickets()
-				c.orderRaise(cluster.Level4)
-				c.compareVersions()
-				c.compareExport()
-			}
-
-			c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
-			c.script = c.allPlans()
-			c.steps(200)
-			c.restore()
-			c.steps(200)
-			c.propose(c.removalToHeldTarget())
-
-			c.follower.compare(c.first.Picture())
-			reached.add(c)
-			for _, op := range dems.Ops() {
-				if !c.succeeded[op] && op.Describe().Level == 4 && seed < coveringClusters {
-					t.Errorf("%s is never compared with the model: draw it in atLevel4 or watchTickets", op)
-				}
-			}
-		})
-	}
 }
 
 // watchTickets has the version of a ticket watched. At level 4 it also compares the ticket with the model.
@@ -129,8 +112,8 @@ func (c *comparison) notePlaceCoverage(fact *cluster.Fact) {
 	}
 }
 
-// checkLevel4 is check for level 4.
-func (o *orderCoverage) checkLevel4(t *testing.T) {
+// placeSituations is orderSituations for level 4.
+func placeSituations() []string {
 	wanted := []string{
 		"a guest returns", "all are checked out", "a transfer ends a wait", "a transfer changes two orders",
 		"an event with seats is given a plan", "a party gets places", "unblocked places are served", "openSales",
@@ -138,7 +121,7 @@ func (o *orderCoverage) checkLevel4(t *testing.T) {
 	}
 
 	places := []string{"unknown_place", "place_taken", "not_together"}
-	o.require(t, wanted, map[string][]string{
+	return situations(wanted, 4, 4, map[string][]string{
 		"cause":       {"no_target", "unknown_category", "already_booked", "already_held", "event_full", "monthly_limit"},
 		"addEvent":    {"unknown_plan", "place_in_use", "unknown_place"},
 		"putPlan":     {"created", "updated", "plan_in_use", "malformed_request", "forbidden_city", "forbidden_role"},

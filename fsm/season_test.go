@@ -9,45 +9,36 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
-	"dems/test/race"
 )
 
 // TestSeasonsAgainstModel is TestUsheringAgainstModel for clusters that are raised to level 7. Their time jumps back and
 // forth between the moments at which their events are over, closeWhenOver goes on and off, and events are archived.
 func TestSeasonsAgainstModel(t *testing.T) {
-	reached := &orderCoverage{happened: map[string]int{}}
-	t.Cleanup(func() {
-		if !t.Failed() && race.Slowdown == 1 {
-			reached.require(t, []string{
-				"tickets are archived", "used tickets are archived", "a booked order goes on", "a held order goes on",
-				"an archive ends a hold", "an archive ends a wait", "not over", "used tickets are affected", "a list rests",
-				"a setting wakes a list", "a corrected clock wakes a list", "a new date wakes a list",
-			}, nil)
-		}
-	})
-
-	for seed := range max(3, *orderSeeds/race.Slowdown) {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			t.Parallel()
-			c := newComparison(t, seed)
-			c.raise(cluster.Level6)
-			c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
-			c.script = c.allPlans()
-			c.steps(30)
-			c.compareQuery(c.archival(dems.PreviewRemoval))
-			c.orderRaise(cluster.Level7)
-			c.compareVersions()
-
-			for round := range 120 {
-				c.stepThroughSeasons()
-				if round%8 == 0 {
-					c.restAndWake(round / 8)
-				}
-			}
-			c.follower.compare(c.first.Picture())
-			reached.add(c)
-		})
+	wanted := []string{
+		"tickets are archived", "used tickets are archived", "a booked order goes on", "a held order goes on",
+		"an archive ends a hold", "an archive ends a wait", "not over", "used tickets are affected", "a list rests",
+		"a setting wakes a list", "a corrected clock wakes a list", "a new date wakes a list",
 	}
+
+	playClusters(t, 3, wanted, func(t *testing.T, seed uint64) *comparison {
+		c := newComparison(t, seed)
+		c.raise(cluster.Level6)
+		c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
+		c.script = c.allPlans()
+		c.steps(30)
+		c.compareQuery(c.archival(dems.PreviewRemoval))
+		c.orderRaise(cluster.Level7)
+		c.compareVersions()
+
+		for round := range 120 {
+			c.stepThroughSeasons()
+			if round%8 == 0 {
+				c.restAndWake(round / 8)
+			}
+		}
+		c.follower.compare(c.first.Picture())
+		return c
+	})
 }
 
 // noonAfter returns when the events of a day are over.

@@ -9,62 +9,55 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/oracle/naive"
-	"dems/test/race"
 )
 
 // TestUsheringAgainstModel is TestPlacesAgainstModel for clusters that are raised from level 4 to 5 with their places.
 // Every second one goes on to level 6. It also checks the promises of those levels on exports and changes alone.
 func TestUsheringAgainstModel(t *testing.T) {
-	reached := &orderCoverage{happened: map[string]int{}}
-	t.Cleanup(func() {
-		if !t.Failed() && reached.clusters >= coveringClusters {
-			reached.require(t, []string{"a limit stays", "a capacity follows", "a party is split", "a cart changes its owner"}, map[string][]string{
-				"a ticket moves by": {"putOrder", "removeEvent", "reseatTicket"},
-				"reseatTicket":      {"unknown_ticket", "forbidden_role", "forbidden_city", "unknown_place", "place_taken"},
-				"putOrder":          {"order_not_found"},
-			})
-		}
-	})
+	playClusters(t, 2, usheringSituations(), func(t *testing.T, seed uint64) *comparison {
+		c := newComparison(t, seed)
+		c.raise(cluster.Level4)
+		c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
+		c.script = c.allPlans()
+		c.steps(60)
+		c.orderRaise(cluster.Level5)
+		c.compareVersions()
 
-	for seed := range max(2, *orderSeeds/race.Slowdown) {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			t.Parallel()
-			c := newComparison(t, seed)
-			c.raise(cluster.Level4)
-			c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
-			c.script = c.allPlans()
-			c.steps(60)
-			c.orderRaise(cluster.Level5)
+		c.steps(100)
+		if seed%2 == 1 {
+			c.orderRaise(cluster.MaxLevel)
 			c.compareVersions()
+			c.steps(40)
+		}
+		c.restore()
+		for range 60 {
+			c.steps(1)
+			for range 8 {
+				c.auditPlaces(c.command())
+			}
+		}
+		for range 15 {
+			for _, command := range c.movedEvening() {
+				c.auditPlaces(command)
+			}
+		}
 
-			c.steps(100)
-			if seed%2 == 1 {
-				c.orderRaise(cluster.MaxLevel)
-				c.compareVersions()
-				c.steps(40)
-			}
-			c.restore()
-			for range 60 {
-				c.steps(1)
-				for range 8 {
-					c.auditPlaces(c.command())
-				}
-			}
-			for range 15 {
-				for _, command := range c.movedEvening() {
-					c.auditPlaces(command)
-				}
-			}
+		c.follower.compare(c.first.Picture())
+		return c
+	})
+}
 
-			c.follower.compare(c.first.Picture())
-			reached.add(c)
-			for _, op := range dems.Ops() {
-				if level := op.Describe().Level; !c.succeeded[op] && level > 4 && level <= uint8(c.first.Level()) {
-					t.Errorf("%s is never compared with the model: draw it in atLevel5", op)
-				}
-			}
-		})
+// usheringSituations is orderSituations for the levels from 5 on.
+func usheringSituations() []string {
+	wanted := []string{
+		"a limit stays", "a capacity follows", "a capacity follows a plan without categories", "a party is split",
+		"a cart changes its owner",
 	}
+	return situations(wanted, 5, cluster.MaxLevel, map[string][]string{
+		"a ticket moves by": {"putOrder", "removeEvent", "reseatTicket"},
+		"reseatTicket":      {"unknown_ticket", "forbidden_role", "forbidden_city", "unknown_place", "place_taken"},
+		"putOrder":          {"order_not_found"},
+	})
 }
 
 // atLevel5 returns an operation of level 5, or a command of a lower level with what level 5 adds to it.
@@ -242,6 +235,7 @@ func (c *comparison) auditFollowing(event *dems.EventBody, in halls) {
 	}
 	if plan := in.plans[event.Plan]; plan.Numbers("") {
 		onSale += uint32(len(plan))
+		c.happened["a capacity follows a plan without categories"]++
 	}
 
 	c.happened["a capacity follows"]++
