@@ -59,7 +59,7 @@ func values(p *cli.Program, command *cobra.Command, name string) ([]string, cobr
 	case "TYPE", "type":
 		known = typeNames(p, command.Context())
 	case "bookings":
-		known = cli.Names([]dems.BookingPolicy{dems.Rebook, dems.CancelBookings, dems.Refuse})
+		known = cli.Names([]dems.BookingPolicy{dems.Rebook, dems.CancelBookings, dems.Refuse, dems.Archive})
 	case "monthly-limit":
 		known = []string{noLimit}
 	case "clear":

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"dems"
+	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
 )
 
@@ -27,12 +28,14 @@ func eventRemoveCommand(p *cli.Program) *cobra.Command {
 	command.Long = `Remove an event. Its bookings move to later events of its type and city: from a short ID to short
 IDs, and from an own ID to events with the same title. With --to they move to that one event instead.
 A booking that fits nowhere is cancelled. --dry-run shows where each would go, with that event's title.
-Tickets that move keep their numbers and codes.`
+Tickets that move keep their numbers and codes. On a terminal it asks first if tickets were used.
+To clear out past events, use event archive, which saves their lists and moves or cancels nobody.`
 
 	flags := command.Flags()
-	flags.String("bookings", "rebook", "rebook (to later events, or to --to), cancel, or refuse (to remove it)")
+	flags.String("bookings", "rebook", "rebook (to later events, or to --to), cancel, refuse (to remove it), or archive (if it is over)")
 	flags.String("to", "", "the one `event` of the same city to rebook to; without a type it has the same")
 	flags.Bool("dry-run", false, "show what would happen to each booking, and change nothing")
+	flags.Bool("yes", false, "do not ask on a terminal before moving or cancelling used tickets")
 	addIfRevision(flags, "event")
 	return command
 }
@@ -50,7 +53,7 @@ func readRemoval(c *dems.Command, flags *pflag.FlagSet) (err error) {
 	bookings, _ := given(flags, "bookings")
 	policy, known := dems.ParseBookingPolicy(bookings)
 	if !known || bookings == "" {
-		return fmt.Errorf("--bookings %q: write rebook, cancel or refuse", bookings)
+		return fmt.Errorf("--bookings %q: write rebook, cancel or refuse, or archive if the event is over", bookings)
 	}
 	c.Bookings = policy
 
@@ -58,6 +61,31 @@ func readRemoval(c *dems.Command, flags *pflag.FlagSet) (err error) {
 		return readTarget(c, target)
 	}
 	return nil
+}
+
+// confirmRemoval asks on a terminal before a removal moves or cancels tickets that were used. A moved one would admit its
+// guest again, and a shop refunds a cancelled one.
+func confirmRemoval(p *cli.Program, command *cobra.Command, api *client.Client, asked *dems.Command) error {
+	yes, _ := command.Flags().GetBool("yes")
+	touchesTickets := asked.Op == dems.RemoveEvent && (asked.Bookings == dems.Rebook || asked.Bookings == dems.CancelBookings)
+	if !touchesTickets || yes || !cli.IsTerminal(p.Stdin) {
+		return nil
+	}
+
+	found, err := api.GetEvent(command.Context(), asked.Event)
+	switch {
+	case errors.Is(err, dems.EventNotFound): // the removal says so itself, or repeats its first answer
+		return nil
+	case err != nil || found.Event.CheckedIn == 0:
+		return err
+	}
+
+	fate := "Those that move admit their guests again, and a shop refunds the others."
+	if asked.Bookings == dems.CancelBookings {
+		fate = "A shop refunds cancelled tickets."
+	}
+	return p.Confirm(command.Context(), fmt.Sprintf("%s has %s. %s For a past event, use demsctl event archive.\nRemove it anyway?",
+		found.Event.Key(), cli.Count(int(found.Event.CheckedIn), "used ticket"), fate))
 }
 
 // readTarget parses --to.

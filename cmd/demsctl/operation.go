@@ -13,6 +13,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/demsctl/internal/sheets"
 	"dems/internal/program/commandline"
 )
 
@@ -83,9 +84,9 @@ func bookingOperation(p *cli.Program, op dems.Op, use, short, example string) *c
 func eventCommand(p *cli.Program) *cobra.Command {
 	show := operation(p, dems.GetEvent, "show EVENT", "Show one event", `
   demsctl --user TORM2345 event show TORM100519 seminar`, cli.ReadEvent)
-	command := &cobra.Command{Use: "event", Short: "Look at events; managers add and remove them",
+	command := &cobra.Command{Use: "event", Short: "Look at events; managers add, remove and archive them",
 		Example: "  demsctl --user MTLC0001 event list"}
-	command.AddCommand(addCommand(p), eventRemoveCommand(p), show, listCommand(p), bookingsCommand(p))
+	command.AddCommand(addCommand(p), eventRemoveCommand(p), sheets.ArchiveCommand(p), show, listCommand(p), bookingsCommand(p))
 	return command
 }
 
@@ -125,6 +126,7 @@ out when the output goes to a pipe or a file.`
 	flags.TextVar(&wanted.From, "from", wanted.From, "only from this `day` on, as in 2019-05-01")
 	flags.TextVar(&wanted.Until, "until", wanted.Until, "only up to this `day`")
 	flags.BoolVar(&wanted.Available, "available", false, "only with a free seat")
+	flags.BoolVar(&wanted.OnSale, "on-sale", false, "only inside their sales window, and not over")
 	flags.StringVarP(&wanted.Query, "search", "q", "", "only with this `text` in title or venue, in any letter case")
 	commandline.KeepQuotes(flags.Lookup("search"))
 	availability := command.RunE
@@ -205,6 +207,9 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 			}
 		}
 		if err := keepLimit(command.Context(), api, &asked); err != nil {
+			return err
+		}
+		if err := confirmRemoval(p, command, api, &asked); err != nil {
 			return err
 		}
 		return perform(p, command.Context(), api, asked)

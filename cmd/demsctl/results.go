@@ -31,11 +31,7 @@ func writeResult(p *cli.Program, page io.Writer, asked *dems.Command, result *cl
 		fmt.Fprintln(page, describe(result.Event))
 		writeDetails(page, &result.Event)
 		writeCategories(page, &result.Event)
-	case dems.RemoveEvent:
-		fmt.Fprintf(page, "Removed: %s\n", describe(result.Event))
-		writeRemoval(page, asked, result)
-	case dems.PreviewRemoval:
-		fmt.Fprintf(page, "Would remove: %s\n", describe(result.Event))
+	case dems.RemoveEvent, dems.PreviewRemoval:
 		writeRemoval(page, asked, result)
 	case dems.ListBookings:
 		if asked.After == 0 {
@@ -97,9 +93,20 @@ func writeResult(p *cli.Program, page io.Writer, asked *dems.Command, result *cl
 
 // writeRemoval prints what a removal does to bookings, holds and waits.
 func writeRemoval(page io.Writer, asked *dems.Command, result *client.Result) {
-	be, hold, wait := "", "hold released", "wait ended"
+	removed, archived := "Removed", "Archived"
+	be, hold, wait, goesOn := "", "hold released", "wait ended", "goes on"
 	if asked.Op == dems.PreviewRemoval {
-		be, hold, wait = "would be ", "hold would be released", "wait would end"
+		removed, archived = "Would remove", "Would archive"
+		be, hold, wait, goesOn = "would be ", "hold would be released", "wait would end", "would go on"
+	}
+
+	if result.Archived == nil {
+		fmt.Fprintf(page, "%s: %s\n", removed, describe(result.Event))
+	} else {
+		fmt.Fprintf(page, "%s: %s, %s\n", archived, result.Event.Key(), cli.DescribeArchived(result.Archived))
+		for _, order := range result.Archived.Orders {
+			fmt.Fprintf(page, "%s\torder %s %s without it\n", order.Customer, order.ID, goesOn)
+		}
 	}
 
 	text := result.Unknown.Text
@@ -107,7 +114,7 @@ func writeRemoval(page io.Writer, asked *dems.Command, result *client.Result) {
 		at := cli.Element("affected", i)
 		fmt.Fprintf(page, "%s\t%s%s\t%s\t%s\n", text(at+"/customerID", affected.Customer), be,
 			text(at+"/outcome", affected.Outcome), describeTarget(result.Unknown, at, &affected),
-			cli.JoinParts(cli.DescribeParty(affected.Party), cli.DescribeTickets(affected.Tickets),
+			cli.JoinParts(cli.DescribeParty(affected.Party), cli.DescribeTickets(affected.Tickets), cli.DescribeUsed(affected.Used),
 				cli.DescribeCause(affected.Cause, asked.Bookings)))
 	}
 	for i, ended := range result.Released {

@@ -20,30 +20,45 @@ const noLimit = "none"
 func settingsCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "settings",
-		Short: "Show the monthly limit; operators change it",
-		Long: `Show the settings of the cluster or, with a flag, change one. Changes are for operators.
+		Short: "Show the settings; operators change them",
+		Long: `Show the settings of the cluster or, with flags, change them. Changes are for operators, and keep the
+settings that they do not name.
 
 The monthly limit is in how many events of one calendar month outside the home city a customer may
-have seats. It is checked when a seat is taken, so a lower limit takes no seat away.`,
+have seats. It is checked when a seat is taken, so a lower limit takes no seat away.
+
+With --close-when-over, only managers sell an event from 12:00 UTC on the day after its last date.`,
 		Example: `  demsctl settings
   demsctl settings --monthly-limit 5
-  demsctl settings --monthly-limit none`,
+  demsctl settings --monthly-limit none
+  demsctl settings --close-when-over
+  demsctl settings --close-when-over=false`,
 	}
-	command.Flags().String("monthly-limit", "", "set the monthly limit to a `number` from 0 to 1000, or to none")
+	flags := command.Flags()
+	flags.String("monthly-limit", "", "set the monthly limit to a `number` from 0 to 1000, or to none")
+	closes := flags.Bool("close-when-over", false, "end the sales of events that are over")
 
-	command.RunE = func(command *cobra.Command, arguments []string) error {
-		text, isGiven := given(command.Flags(), "monthly-limit")
-		if !isGiven {
-			return cli.Show(p, (*client.Client).Settings, writeSettings)(command, arguments)
+	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
+		var settings dems.Settings
+		if flags.Changed("close-when-over") {
+			settings.CloseWhenOver = closes
 		}
 
-		limit, err := parseMonthlyLimit(text)
-		if err != nil {
-			return fmt.Errorf("--monthly-limit %q: %w, or %s", text, err, noLimit)
+		text, setsLimit := given(flags, "monthly-limit")
+		if setsLimit {
+			if settings.MonthlyLimit, err = parseMonthlyLimit(text); err != nil {
+				return fmt.Errorf("--monthly-limit %q: %w, or %s", text, err, noLimit)
+			}
 		}
 
 		return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.SettingsView, error) {
-			return api.PutSettings(ctx, dems.Settings{MonthlyLimit: limit})
+			switch {
+			case setsLimit:
+				return api.PutSettings(ctx, settings)
+			case settings.CloseWhenOver != nil:
+				return api.PutCloseWhenOver(ctx, *closes)
+			}
+			return api.Settings(ctx)
 		}, writeSettings)(command, arguments)
 	}
 	return command
@@ -65,4 +80,11 @@ func writeSettings(page io.Writer, view *client.SettingsView) {
 		limit = strconv.Itoa(*view.MonthlyLimit)
 	}
 	fmt.Fprintf(page, "Monthly limit: %s\n", limit)
+
+	switch {
+	case view.ClosesWhenOver():
+		fmt.Fprintln(page, "Close when over: yes")
+	case view.CloseWhenOver != nil:
+		fmt.Fprintln(page, "Close when over: no")
+	}
 }

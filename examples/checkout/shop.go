@@ -36,6 +36,21 @@ type shop struct {
 	event dems.EventBody
 }
 
+var errNotOnSale = errors.New("the event is not on sale")
+
+// checkOnSale refuses an event that is outside its sales window, or over. DEMS itself goes on selling one that is over,
+// unless the setting closeWhenOver is on.
+func (s *shop) checkOnSale(ctx context.Context) error {
+	page, err := s.api.Browse(ctx, dems.Browse{ID: s.event.ID, Type: s.event.Type, TypeName: s.event.TypeName, OnSale: true})
+	switch {
+	case errors.Is(err, dems.UpgradeRequired): // below level 7 no event is over
+		return nil
+	case err == nil && len(page.Events) == 0:
+		return errNotOnSale
+	}
+	return err
+}
+
 // advance takes the form of a cart's step.
 func (s *shop) advance(ctx context.Context, c *cart, form url.Values) error {
 	switch {
@@ -68,6 +83,9 @@ func (s *shop) pick(ctx context.Context, c *cart, value string) error {
 			return errors.New("this shop does not sell that event")
 		}
 		items = append(items, item.Item())
+	}
+	if err := s.checkOnSale(ctx); err != nil {
+		return err
 	}
 	return s.holdFor(ctx, c, "guest-"+rand.Text(), items, signingIn)
 }

@@ -46,6 +46,7 @@ func serve(address string, endpoints []string, seller dems.UserID, event dems.Ev
 		if event, err = addPlay(ctx, endpoints); err != nil {
 			return fmt.Errorf("adding a play, since there is no -event: %w", err)
 		}
+		time.Sleep(time.Second) // lists of events are up to that old
 	}
 
 	api, err := connect(endpoints, cmp.Or(seller, dems.UserID{City: event.ID.City, Role: dems.Shop, Name: "webshop"}))
@@ -115,8 +116,11 @@ func (s *site) show(w http.ResponseWriter, r *http.Request) {
 	held, _ := json.Marshal(items) // DEMS has accepted them
 
 	var tickets []ticket
-	if v.cart.step == served {
+	switch {
+	case v.cart.step == served:
 		tickets, v.problem = s.tickets(r.Context(), v.cart.order)
+	case v.cart.step == picking && v.problem == nil:
+		v.problem = s.checkOnSale(r.Context())
 	}
 
 	w.Header().Set("Cache-Control", "no-store")
@@ -139,6 +143,8 @@ func explain(problem error) string {
 		return ""
 	case errors.Is(problem, errRefund):
 		return "Your places were no longer held, so you get your money back."
+	case errors.Is(problem, errNotOnSale):
+		return "Tickets for this event are not on sale."
 	case errors.Is(problem, dems.PlaceTaken):
 		return "Somebody else has just taken one of these places. Pick again."
 	case errors.Is(problem, dems.TooManySeats):

@@ -189,7 +189,7 @@ func (c *consumer) write(ctx context.Context, change *dems.Change, after string)
 		}
 		return output[:0]
 	}
-	c.x.output = spill(append(c.seen(change).AppendJSON(c.x.output, spill), after...))
+	c.x.output = spill(append(api.AppendChange(c.x.output, c.x.request, c.seen(change), spill), after...))
 	return c.broken
 }
 

@@ -44,7 +44,7 @@ type target struct {
 	named bool          // the row itself says which ID
 
 	city                 dems.City
-	date                 dems.Date
+	date, lastDay        dems.Date
 	hasCapacity, hasPlan bool
 	changesSeats         bool // it has categories, a plan or blocked places
 }
@@ -54,7 +54,7 @@ func targetOf(row *sheet.Row) target {
 	return target{
 		index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
 		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0 || row.Command.CapacityFollows,
-		hasPlan:      row.Details.Plan != "",
+		lastDay: lastDayOf(row), hasPlan: row.Details.Plan != "",
 		changesSeats: row.Details.Categories != "" || row.Details.Plan != "" || row.Details.Blocked != "",
 	}
 }

@@ -40,6 +40,7 @@ type rules struct {
 	categories    dems.Categories
 	month         int
 	opens, closes time.Time
+	lastDay       dems.Date
 }
 
 type customerMonth struct {
@@ -51,11 +52,15 @@ func rulesOf(id dems.EventID, details *dems.Details) rules {
 	return rules{
 		perCustomer: int(max(details.SeatsPerCustomer, 1)), categories: details.Categories,
 		month: cmp.Or(id.Date, details.Date).MonthNumber(), opens: details.Opens, closes: details.Closes,
+		lastDay: dems.LastDayOf(id, details),
 	}
 }
 
-func (r rules) isOnSale(now time.Time) bool {
-	return !now.Before(r.opens) && (r.closes.IsZero() || now.Before(r.closes))
+func (p *Plan) isOnSale(r rules) bool {
+	now := p.options.Today
+	hasClosed := !r.closes.IsZero() && !now.Before(r.closes)
+	hasEnded := p.options.Catalogue.Settings.ClosesWhenOver() && p.isOver(r.lastDay)
+	return !now.Before(r.opens) && !hasClosed && !hasEnded
 }
 
 // quota returns the seats of a category, and whether the event sells it. One with categories sells no seat without.
@@ -309,7 +314,7 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 		return dems.AlreadyHeld
 	case isKept:
 		return dems.OK
-	case !p.options.User.IsManager() && !s.rules.isOnSale(p.options.Today):
+	case !p.options.User.IsManager() && !p.isOnSale(s.rules):
 		return dems.SalesClosed
 	case booked+held+seats > s.rules.perCustomer:
 		return dems.TooManySeats

@@ -78,6 +78,7 @@ type Plan struct {
 	parties map[partyKey]*party
 	orders  bool // some rows are items of orders
 	early   earlyRows
+	past    pastEvents
 
 	halls  halls
 	ledger *ledger // nil unless it is a dry run of a table
@@ -124,6 +125,9 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 	p.checkNewEvents()
+	if err := p.countPastLines(ctx, cluster); err != nil {
+		return nil, err
+	}
 	if err := p.matchBookings(); err != nil {
 		return nil, err
 	}
@@ -141,7 +145,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 
 // Notes name what is left out or assumed, beside the notes of the file.
 func (p *Plan) Notes() []string {
-	notes := slices.Concat(p.reading.Notes, p.notes)
+	notes := slices.Concat(p.past.notes(), p.reading.Notes, p.notes)
 	if doubt := p.Doubt(); doubt != "" {
 		return slices.Insert(notes, 0, doubt)
 	}
@@ -201,6 +205,7 @@ func (p *Plan) collect() error {
 			}
 		case p.file.Format == sheet.NDJSON:
 			p.usedTypes[command.Event.TypeName] = true
+			p.seeLine(row)
 		case command.Op == dems.BookEvent && command.Event.ID.Valid():
 			if isForeignList && p.hasAnswered(command) {
 				p.note("%s has the guest of an earlier row, and adds no seat", row.Place)
@@ -385,7 +390,8 @@ func (d Days) with(date dems.Date) Days {
 	return d
 }
 
-// checkNewEvents refuses the rows whose events are new and lack what a new event needs.
+// checkNewEvents refuses the rows whose events are new and lack what a new event needs. It counts the new events
+// that are over.
 func (p *Plan) checkNewEvents() {
 	for t := range p.validTargets() {
 		var problems []*sheet.Problem
@@ -405,8 +411,14 @@ func (p *Plan) checkNewEvents() {
 
 		if len(problems) > 0 {
 			p.reject(t.index, problems...)
-		} else if p.manages(t.city) {
+			continue
+		}
+
+		if p.manages(t.city) {
 			p.usedTypes[t.key.TypeName] = true
+		}
+		if isNew && t.key.ID.IsOwn() && p.isOver(t.lastDay) {
+			p.past.add(t.place, t.key)
 		}
 	}
 }

@@ -58,3 +58,32 @@ func MakeFolder(dir string) error {
 	}
 	return SyncFolder(filepath.Dir(dir))
 }
+
+// UnfinishedPattern matches the names of the files that a Create leaves behind if it is killed.
+const UnfinishedPattern = ".dems-*.tmp"
+
+// Create makes a file that only its owner can read. It never replaces one: the error is then fs.ErrExist.
+func Create(path string, data []byte) error {
+	file, err := os.CreateTemp(filepath.Dir(path), UnfinishedPattern)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name()) // a link has the content by then, or nobody needs it
+
+	_, err = file.Write(data)
+	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
+		return err
+	}
+
+	err = os.Link(file.Name(), path)
+	if err == nil {
+		return SyncFolder(filepath.Dir(path))
+	}
+
+	// Some file systems have no links, such as that of a memory stick. An empty file reserves the name there.
+	reserved, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(reserved.Close(), Rename(file.Name(), path))
+}

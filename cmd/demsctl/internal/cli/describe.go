@@ -178,3 +178,24 @@ func JoinParts(parts ...string) (text string) {
 	}
 	return strings.TrimPrefix(text, ", ")
 }
+
+// DescribeUsed returns how many tickets of a removed booking were checked in, or "" if none was.
+func DescribeUsed(used *uint32) string {
+	if used == nil || *used == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d used", *used)
+}
+
+// DescribeArchived returns the tickets that were forgotten with an event.
+func DescribeArchived(archived *dems.Archived) string {
+	return fmt.Sprintf("%s, %d used", Count(int(archived.Tickets), "ticket"), archived.Used)
+}
+
+// Count returns a number with a noun whose plural ends in s.
+func Count(number int, noun string) string {
+	if number == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", number, noun)
+}

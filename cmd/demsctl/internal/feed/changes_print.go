@@ -98,13 +98,19 @@ func writeChange(text *strings.Builder, c *dems.Change) {
 		fmt.Fprintf(text, "  dropped %s\n", cli.ItemText(item))
 	}
 
+	if c.Archived != nil {
+		fmt.Fprintf(text, "  archived with %s\n", cli.DescribeArchived(c.Archived))
+		for _, order := range c.Archived.Orders {
+			fmt.Fprintf(text, "  order %s of %s goes on without it\n", order.ID, order.Customer)
+		}
+	}
 	for _, affected := range c.Affected {
 		fmt.Fprintf(text, "  %s %s", affected.Customer, affected.Outcome)
 		if affected.Outcome == dems.Rebooked {
 			fmt.Fprintf(text, " to %s", affected.Event)
 		}
 		fmt.Fprintln(text, cli.Prefixed(", ", cli.JoinParts(cli.DescribeParty(affected.Party),
-			cli.DescribeTickets(affected.Tickets), cli.DescribeCause(affected.Cause, c.Bookings))))
+			cli.DescribeTickets(affected.Tickets), cli.DescribeUsed(affected.Used), cli.DescribeCause(affected.Cause, c.Bookings))))
 	}
 
 	cli.WriteMovesOfChange(text, "  %s: %s\n", c)

@@ -17,7 +17,7 @@ const (
 )
 
 // dividedLists are the members of a change that can be long.
-var dividedLists = []string{"affected", "effects", "holders"}
+var dividedLists = []string{"affected", "effects", "holders", "archived.orders"}
 
 // partsSent says how far a change has got that is sent in parts. With the same size it has the same parts.
 type partsSent struct {

@@ -94,6 +94,7 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 	flags.StringVar(&job.rejects, "rejects", "", "write the rows that are not imported to this `file`, with their causes")
 	flags.StringVar(&job.sheet, "sheet", "", "the sheet of a workbook (default: every visible one with a header)")
 	flags.BoolVar(&job.dryRun, "dry-run", false, "show what would be created and changed, and send nothing")
+	flags.BoolVar(&job.yes, "yes", false, "do not ask on a terminal before creating events that are over")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		given := givenFlags(command.Flags(), repeated)
@@ -115,7 +116,7 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 // importJob is the import of one file by one user.
 type importJob struct {
 	path, sheet, rejects string
-	dryRun               bool
+	dryRun, yes          bool
 	commandLine          []string
 
 	meter   *meter
@@ -152,6 +153,12 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 	}
 	if j.plan.Blocked() {
 		return errors.Join(j.explain(ctx), j.writeRejects())
+	}
+
+	if over := j.plan.Over(); over > 0 && !j.dryRun && !j.yes && cli.IsTerminal(p.Stdin) {
+		if err := p.Confirm(ctx, fmt.Sprintf("Import the file with %s of the past?", cli.Count(over, "new event"))); err != nil {
+			return err
+		}
 	}
 
 	j.report = newImportReport(p, j)

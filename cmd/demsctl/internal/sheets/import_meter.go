@@ -3,6 +3,7 @@ package sheets
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"dems/cmd/demsctl/internal/cli"
@@ -32,6 +33,15 @@ func (m *meter) show(format string, arguments ...any) {
 func (m *meter) update(done, all int) {
 	if m.terminal && (done == all || time.Since(m.shownAt) >= cli.ProgressInterval) {
 		m.show("%d of %d rows (%d%%)", done, all, 100*done/all)
+	}
+}
+
+// bar shows how many things are done, but not more often than people can read.
+func (m *meter) bar(done, all int, what string) {
+	const width = 20
+
+	if m.width == 0 || time.Since(m.shownAt) >= cli.ProgressInterval {
+		m.show("[%-*s] %d of %d %s", width, strings.Repeat("#", width*done/all), done, all, what)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -12,7 +13,8 @@ import (
 
 // Split divides a JSON object into parts of at most size bytes. Each part has all members of the object, the
 // members "part", from 1, and "parts", and the next elements of the lists with the given names. A part has at
-// least one element, whatever its size. Split returns nil if the object would be a single part.
+// least one element, whatever its size. A name such as "a.b" stands for the list b of the object a.
+// Split returns nil if the object would be a single part.
 //
 // No part is larger than the first, unless one element makes it so. A receiver that takes the first therefore
 // takes them all.
@@ -70,8 +72,10 @@ func ListsOver(object []byte, size int) (names []string) {
 
 // list is a member whose elements are divided among the parts.
 type list struct {
-	name   string
-	values []jsontext.Value
+	// opening and closing stand around the list: its name, and the rest of an object that has it.
+	opening []byte
+	closing string
+	values  []jsontext.Value
 }
 
 type element struct {
@@ -109,7 +113,7 @@ func takeApart(object []byte, names []string) (fixed []byte, lists []list, err e
 			if err != nil {
 				return nil, nil, err
 			}
-			lists = append(lists, list{name: name, values: values})
+			lists = append(lists, list{opening: appendName(nil, name), values: values})
 			continue
 		}
 
@@ -117,9 +121,29 @@ func takeApart(object []byte, names []string) (fixed []byte, lists []list, err e
 		if err != nil {
 			return nil, nil, err
 		}
+		if inner, found := innerList(name, value, names); found {
+			lists = append(lists, inner)
+			continue
+		}
 		fixed = append(append(appendName(fixed, name), value...), ',')
 	}
 	return fixed, lists, nil
+}
+
+// innerList returns the list that one of the names names within a member's value.
+func innerList(member string, value jsontext.Value, names []string) (_ list, found bool) {
+	for _, name := range names {
+		inner, isWithin := strings.CutPrefix(name, member+".")
+		if !isWithin {
+			continue
+		}
+
+		if rest, lists, err := takeApart(value, []string{inner}); err == nil && len(lists) == 1 {
+			opening := slices.Concat(appendName(nil, member), []byte{'{'}, rest, lists[0].opening)
+			return list{opening: opening, closing: "}", values: lists[0].values}, true
+		}
+	}
+	return list{}, false
 }
 
 func readList(decoder *jsontext.Decoder) (values []jsontext.Value, err error) {
@@ -144,12 +168,13 @@ func assemble(fixed []byte, lists []list, elements []element, number, total int)
 	part := fmt.Appendf(nil, `{%s"part":%d,"parts":%d`, fixed, number, total)
 
 	for i := range lists {
-		part = append(appendName(append(part, ','), lists[i].name), '[')
+		part = append(append(append(part, ','), lists[i].opening...), '[')
 		for len(elements) > 0 && elements[0].list == i {
 			part = append(append(part, elements[0].value...), ',')
 			elements = elements[1:]
 		}
 		part = append(bytes.TrimSuffix(part, []byte{','}), ']')
+		part = append(part, lists[i].closing...)
 	}
 	return append(part, '}')
 }

@@ -1,0 +1,295 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/creack/pty"
+
+	"dems/cmd/demsctl/internal/cli"
+)
+
+const (
+	galaFile = "2025-05-10_seminar_TOR-gala.csv"
+	galaList = `eventType,eventID,date,title,customerID,orderID,category,place,ticket,checkedIn,capacity,seatsPerCustomer
+seminar,TOR:gala,2025-05-10,"'=Gala, ""live""",TORC:ann,abo,,,1,TIME,9,4
+seminar,TOR:gala,2025-05-10,"'=Gala, ""live""",TORC:ann,abo,,,2,,,
+`
+	talkFile = "2025-06-01_seminar_TORM010625.csv"
+	talkList = `eventType,eventID,date,title,customerID,orderID,category,place,ticket,checkedIn,capacity
+seminar,TORM010625,2025-06-01,,TORC0007,,,,4,,2
+`
+)
+
+// pastSeason is a cluster with two events that are over and one that is not, and a folder for their lists.
+type pastSeason struct {
+	*theatre
+	folder string
+}
+
+func newPastSeason(t *testing.T) pastSeason {
+	t.Helper()
+	s := pastSeason{theatre: &theatre{t: t, frontEnd: newFrontEnd(t)}, folder: filepath.Join(t.TempDir(), "lists")}
+	s.getenv = environment(t, s.frontEnd, "DEMS_USER", "TORM0001")
+
+	for _, line := range []string{
+		"cluster upgrade --yes",
+		`event add seminar/TOR:gala --date 2025-05-10 --capacity 9 --seats-per-customer 4 --title '=Gala, "live"'`,
+		"event add seminar/TORM010625 --capacity 2",
+		"event add seminar/TOR:next --date 2098-01-01 --capacity 9",
+		"order put abo seminar/TOR:gala=2 seminar/TOR:next=1 --customer TORC:ann",
+		"book seminar/TORM010625 --customer TORC0007",
+		"check-in seminar/TOR:gala --ticket 1",
+	} {
+		s.do(cli.ExitDone, line)
+	}
+	return s
+}
+
+func (s pastSeason) archiving(more ...string) []string {
+	return append([]string{"event", "archive", "--before", "2099-01-01", "--to", s.folder}, more...)
+}
+
+// files returns the content of the folder, with TIME for instants.
+func (s pastSeason) files() map[string]string {
+	entries, _ := os.ReadDir(s.folder) // it need not exist
+	files := make(map[string]string)
+	for _, entry := range entries {
+		content, err := os.ReadFile(filepath.Join(s.folder, entry.Name()))
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		files[entry.Name()] = exactInstantPattern.ReplaceAllString(string(content), "TIME")
+	}
+	return files
+}
+
+var exactInstantPattern = regexp.MustCompile(`20\d\d-\d\d-\d\dT[\d:.]+Z`)
+
+func (s pastSeason) wantFiles(want map[string]string) {
+	s.t.Helper()
+	if got := s.files(); !maps.Equal(got, want) {
+		s.t.Errorf("the folder has\n%q\nwant\n%q", got, want)
+	}
+}
+
+func (s pastSeason) has(id string) bool {
+	return strings.Contains(s.do(cli.ExitDone, "event list seminar"), id)
+}
+
+// run runs a command line with some input, and returns all its output.
+func (s pastSeason) run(status int, stdin io.Reader, arguments ...string) string {
+	s.t.Helper()
+	var output strings.Builder
+	if got := run(s.t.Context(), arguments, stdin, &output, &output, s.getenv); got != status {
+		s.t.Fatalf("%s: exit status %d, want %d\n%s", arguments, got, status, &output)
+	}
+	return output.String()
+}
+
+// through returns the URL of a proxy that lets a function handle each request.
+func (s pastSeason) through(handle func(request *http.Request, serve func())) string {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handle(r, func() { s.frontEnd.ServeHTTP(w, r) })
+	}))
+	s.t.Cleanup(proxy.Close)
+	return proxy.URL
+}
+
+func wantAll(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is missing in\n%s", part, text)
+		}
+	}
+}
+
+func TestArchiveAsksAndSaves(t *testing.T) {
+	t.Parallel()
+	s := newPastSeason(t)
+
+	wantAll(t, s.run(cli.ExitDone, nil, s.archiving("--dry-run")...),
+		`Would archive: seminar/TOR:gala (2025-05-10, =Gala, "live"): 2 tickets, 1 used`, "seminar/TOR:next is not over yet",
+		"seminar/TORM010625 (2025-06-01): 1 ticket, 0 used; with no check-in", "2 events with 3 tickets")
+	wantAll(t, s.run(cli.ExitUsage, strings.NewReader(""), s.archiving()...), "with no check-in", "--yes")
+	wantAll(t, s.run(cli.ExitRefused, strings.NewReader("no\n"), s.archiving()...), "nothing was changed")
+	s.wantFiles(nil)
+
+	wantAll(t, s.run(cli.ExitDone, strings.NewReader("y\n"), s.archiving()...), "Archived: seminar/TOR:gala", galaFile)
+	s.wantFiles(map[string]string{galaFile: galaList, talkFile: talkList})
+	wantAll(t, s.do(cli.ExitDone, "order show abo --customer TORC:ann"), "TOR:next")
+	wantAll(t, s.do(cli.ExitDone, "changes"), "archived with 2 tickets, 1 used", "order abo of TORC:ann goes on without it")
+
+	s.do(cli.ExitDone, "event add seminar/TORM010625 --capacity 5")
+	s.run(cli.ExitDone, nil, s.archiving("--yes")...)
+	header, _, _ := strings.Cut(talkList, "\n")
+	s.wantFiles(map[string]string{
+		galaFile: galaList, talkFile: talkList,
+		"2025-06-01_seminar_TORM010625.2.csv": header + "\nseminar,TORM010625,2025-06-01,,,,,,,,5\n",
+	})
+}
+
+func TestArchiveLeavesWhatHasChanged(t *testing.T) {
+	t.Parallel()
+	s := newPastSeason(t)
+	url := s.through(func(request *http.Request, serve func()) {
+		if request.Method == http.MethodDelete && strings.Contains(request.URL.Path, "gala") {
+			s.do(cli.ExitDone, "check-in seminar/TOR:gala --ticket 2")
+		}
+		serve()
+	})
+
+	wantAll(t, s.run(cli.ExitRefused, nil, s.archiving("--yes", "--endpoint", url)...), "not archived: seminar/TOR:gala")
+	if !s.has("TOR:gala") || s.has("TORM010625") {
+		t.Error("the event with the late scan has to stay, and no other")
+	}
+
+	s.run(cli.ExitDone, nil, s.archiving("--yes")...)
+	s.wantFiles(map[string]string{
+		galaFile: galaList, talkFile: talkList,
+		"2025-05-10_seminar_TOR-gala.2.csv": strings.Replace(galaList, ",2,,,", ",2,TIME,,", 1),
+	})
+}
+
+func TestArchiveNeedsItsFolder(t *testing.T) {
+	t.Parallel()
+	s := newPastSeason(t)
+	if err := os.WriteFile(s.folder, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	wantAll(t, s.run(cli.ExitUsage, nil, s.archiving("--yes")...), "nothing was archived")
+	if !s.has("TOR:gala") {
+		t.Error("an event is archived without its list")
+	}
+}
+
+// TestKilledArchiveLosesNoList kills the process before and after each request that reads a list or archives an event.
+func TestKilledArchiveLosesNoList(t *testing.T) {
+	t.Parallel()
+	for step := range int32(8) {
+		t.Run(fmt.Sprint(step), func(t *testing.T) {
+			t.Parallel()
+			s := newPastSeason(t)
+			started := make(chan *os.Process, 1)
+
+			var steps atomic.Int32
+			pass := func() (isAlive bool) {
+				if steps.Add(1)-1 == step {
+					_ = (<-started).Kill() // Wait tells
+				}
+				return steps.Load() <= step
+			}
+			url := s.through(func(request *http.Request, serve func()) {
+				isStep := request.Method == http.MethodDelete || strings.HasSuffix(request.URL.Path, "/bookings")
+				switch {
+				case !isStep:
+					serve()
+				case pass():
+					serve() // the answer is sent when the handler returns
+					pass()
+				}
+			})
+
+			command := exec.Command("demsctl", s.archiving("--yes", "--endpoint", url, "--user", "TORM0001", "--log-dir", "none")...)
+			if err := command.Start(); err != nil {
+				t.Fatal(err)
+			}
+			started <- command.Process
+			if err := command.Wait(); err == nil || command.ProcessState.Exited() {
+				t.Fatalf("it was not killed: %v", err)
+			}
+
+			files := s.files()
+			if !s.has("TOR:gala") && files[galaFile] != galaList || !s.has("TORM010625") && files[talkFile] != talkList {
+				t.Errorf("an event is gone, and the folder has %q", slices.Sorted(maps.Keys(files)))
+			}
+
+			if step < 7 { // something is left to do
+				if err := os.WriteFile(filepath.Join(s.folder, ".dems-1.tmp"), []byte("half a li"), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			s.run(cli.ExitDone, nil, s.archiving("--yes")...)
+			s.wantFiles(map[string]string{galaFile: galaList, talkFile: talkList})
+		})
+	}
+}
+
+// typing returns a terminal at which somebody has typed a line.
+func typing(t *testing.T, line string) *os.File {
+	t.Helper()
+	control, terminal, err := pty.Open()
+	if err == nil {
+		_, err = control.WriteString(line + "\n")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	t.Cleanup(func() { _, _ = control.Close(), terminal.Close() })
+	return terminal
+}
+
+func TestRemovalAsksAboutUsedTickets(t *testing.T) {
+	t.Parallel()
+	s := newPastSeason(t)
+	remove := splitWords("event remove seminar/TOR:gala --bookings cancel")
+
+	wantAll(t, s.run(cli.ExitRefused, typing(t, ""), remove...), "has 1 used ticket", "nothing was changed")
+	wantAll(t, s.run(cli.ExitDone, typing(t, "yes"), remove...), "cancelled", "1 used")
+	if unused := s.run(cli.ExitDone, typing(t, "no"), "event", "remove", "seminar/TORM010625"); strings.Contains(unused, "[y/N]") {
+		t.Errorf("it asks without a used ticket:\n%s", unused)
+	}
+}
+
+func TestImportWarnsOfEventsThatAreOver(t *testing.T) {
+	t.Parallel()
+	for name, content := range map[string]string{
+		"old.csv": "eventID,eventType,date,capacity\nTOR:gala,seminar,2025-05-10,9\nTOR:old,seminar,2025-05-11,9\n" +
+			"TOR:new,seminar,2098-05-11,9\nTORM020625,seminar,,9\n",
+		"old.ndjson": `{"op":"addEvent","eventType":"seminar","eventID":"TOR:gala","date":"2025-05-10","capacity":9}
+{"op":"addEvent","eventType":"seminar","eventID":"TOR:old","date":"2025-05-11","capacity":9}
+{"op":"addEvent","eventType":"seminar","eventID":"TOR:new","date":"2098-05-11","capacity":9}
+`,
+	} {
+		s, path := newPastSeason(t), filepath.Join(t.TempDir(), name)
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		const warning = "the new event seminar/TOR:old in "
+		wantAll(t, s.run(cli.ExitRefused, typing(t, "n"), "import", path), warning, "[y/N]")
+		if s.has("TOR:new") {
+			t.Errorf("%s is imported against the answer", name)
+		}
+		wantAll(t, s.run(cli.ExitDone, strings.NewReader(""), "import", path), warning, "Imported")
+	}
+}
+
+func TestSalesEndWithTheEvent(t *testing.T) {
+	t.Parallel()
+	s := newPastSeason(t)
+
+	s.want(cli.ExitDone, "settings --close-when-over", "Monthly limit: 3\nClose when over: yes\n")
+	s.want(cli.ExitDone, "settings --monthly-limit none", "Monthly limit: none\nClose when over: yes\n")
+	wantAll(t, s.run(cli.ExitRefused, nil, "book", "seminar/TOR:gala", "--user", "TORC:bob"), "sales_closed")
+	s.do(cli.ExitDone, "book seminar/TOR:gala --customer TORC:bob")
+
+	s.want(cli.ExitDone, "settings --close-when-over=false", "Monthly limit: none\nClose when over: no\n")
+	if listed := s.do(cli.ExitDone, "event list --on-sale"); !strings.Contains(listed, "TOR:next") || strings.Contains(listed, "TOR:gala") {
+		t.Errorf("on sale are:\n%s", listed)
+	}
+}

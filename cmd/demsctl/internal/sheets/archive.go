@@ -1,0 +1,289 @@
+package sheets
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/importing/importer"
+	"dems/internal/importing/sheet"
+	"dems/internal/wait"
+)
+
+// ArchiveCommand returns event archive.
+func ArchiveCommand(p *cli.Program) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "archive --before DATE --to FOLDER",
+		Short: "Save the guest lists of past events, and forget the events",
+		Long: `Archive the events of the manager's city whose last date is before DATE, and that are over: from
+12:00 UTC on the day after that date. Nobody is moved or cancelled, and the tickets never admit again.
+
+Each event is first saved in FOLDER as CSV, with its guests, tickets, places and check-ins. No file is
+ever replaced. An event that changes after it was saved, by a late sale or scan, stays: status 1.
+The command can be interrupted, and given again.
+
+It asks first, and names the events that have tickets but no check-in. If one of those was postponed,
+answer no, and give it its new date. With -o json every event is one line.`,
+		Example: `  demsctl --user TORM2345 event archive --before 2020-01-01 --dry-run
+  demsctl --user TORM2345 event archive --before 2020-01-01 --to lists --yes`,
+	}
+
+	job, flags := &archiveJob{program: p}, command.Flags()
+	flags.TextVar(&job.before, "before", job.before, "only events that end before this `day`, as in 2031-08-01")
+	flags.StringVar(&job.folder, "to", "", "the `folder` for the lists; it is made if it does not exist")
+	flags.BoolVar(&job.dryRun, "dry-run", false, "show what would be archived, and change nothing")
+	flags.BoolVar(&job.yes, "yes", false, "do not ask")
+
+	command.RunE = func(command *cobra.Command, _ []string) error {
+		switch {
+		case !job.before.Valid():
+			return errors.New("name the first day that stays, as in --before 2031-08-01")
+		case job.folder == "" && !job.dryRun:
+			return errors.New("name a folder for the guest lists, as in --to lists")
+		}
+
+		err := job.run(command.Context())
+		if err != nil && command.Context().Err() != nil {
+			return cli.Failuref(dems.Unavailable, "Interrupted. No list is lost; the same command does the rest.")
+		}
+		return err
+	}
+	return command
+}
+
+// archiveJob is one run of event archive.
+type archiveJob struct {
+	before      dems.Date
+	folder      string
+	dryRun, yes bool
+
+	program *cli.Program
+	api     *client.Client
+	meter   *meter
+}
+
+// pastEvent is an event that is archived, or would be. It is a line of the output.
+type pastEvent struct {
+	key dems.EventKey
+
+	Type    string       `json:"eventType"`
+	ID      dems.EventID `json:"eventID"`
+	Date    dems.Date    `json:"date"`
+	Title   string       `json:"title,omitzero"`
+	Tickets uint32       `json:"tickets"`
+	Used    uint32       `json:"used"`
+	File    string       `json:"file,omitzero"` // a dry run has none
+}
+
+func pastEventOf(answer *client.Result) pastEvent {
+	e := &answer.Event
+	return pastEvent{
+		key: e.Key(), Type: e.Key().TypeString(), ID: e.ID, Date: dems.PlaceOf(e.ID, &e.Details).Date, Title: e.Title,
+		Tickets: e.Booked, Used: e.CheckedIn,
+	}
+}
+
+func (e *pastEvent) String() string {
+	tickets := cli.DescribeArchived(&dems.Archived{Tickets: e.Tickets, Used: e.Used})
+	return fmt.Sprintf("%s (%s): %s", e.key, cli.JoinParts(e.Date.String(), e.Title), tickets)
+}
+
+func (j *archiveJob) run(ctx context.Context) (err error) {
+	j.meter = newMeter(j.program)
+	defer j.meter.clear()
+
+	if j.api, err = j.program.ConnectUser(ctx); err != nil {
+		return err
+	}
+	if !j.api.User().IsManager() {
+		return cli.Failuref(dems.ForbiddenRole, "Only managers archive events, those of their own city.")
+	}
+
+	events, err := j.survey(ctx)
+	if err != nil {
+		return err
+	}
+	if len(events) == 0 {
+		j.program.Note(fmt.Sprintf("%s has no event before %s that is over", j.api.User().City, j.before))
+		return nil
+	}
+
+	if j.dryRun {
+		for i := range events {
+			if err := j.print("Would archive", &events[i]); err != nil {
+				return err
+			}
+		}
+	}
+	if err := j.confirm(ctx, events); err != nil || j.dryRun {
+		return err
+	}
+	return j.archiveAll(ctx, events)
+}
+
+// isWanted reports whether an event ends before the day that was given.
+func (j *archiveJob) isWanted(event *dems.EventBody) bool {
+	return dems.LastDayOf(event.ID, &event.Details).Compare(j.before) < 0
+}
+
+// survey returns the events to archive. The cluster says which are over, since this machine's clock may be wrong.
+func (j *archiveJob) survey(ctx context.Context) (events []pastEvent, _ error) {
+	keys, err := j.candidates(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	defer j.meter.clear()
+	for i, key := range keys {
+		j.meter.bar(i, len(keys), "events checked")
+		preview, err := j.api.PreviewRemoval(ctx, key, dems.Archive)
+		switch dems.CodeOf(err) {
+		case dems.OK:
+			events = append(events, pastEventOf(preview))
+		case dems.EventNotFound: // it is gone since the page was made
+		case dems.NotOver:
+			j.note("%s is not over yet, and stays", key)
+		default:
+			return nil, err
+		}
+	}
+	return events, nil
+}
+
+// candidates returns the events of the manager's city that end before the day.
+func (j *archiveJob) candidates(ctx context.Context) (keys []dems.EventKey, _ error) {
+	wait.For(ctx, importer.MaxPageAge) // pages then have all that came before the command
+
+	wanted := dems.Browse{City: j.api.User().City, Until: j.before, Limit: dems.MaxPage}
+	for more := true; more; more = wanted.After != (dems.EventKey{}) {
+		page, err := j.api.Browse(ctx, wanted)
+		if err != nil {
+			return nil, err
+		}
+		for i := range page.Events {
+			if j.isWanted(&page.Events[i]) {
+				keys = append(keys, page.Events[i].Key())
+			}
+		}
+		wanted.After = page.Next
+	}
+	return keys, nil
+}
+
+// confirm names the events that may not have taken place, and asks unless it need not.
+func (j *archiveJob) confirm(ctx context.Context, events []pastEvent) error {
+	tickets := 0
+	for i := range events {
+		e := &events[i]
+		tickets += int(e.Tickets)
+		if e.Tickets > 0 && e.Used == 0 {
+			j.note("%s; with no check-in, it may only be waiting for a new date", e)
+		}
+	}
+
+	all := fmt.Sprintf("%s with %s", cli.Count(len(events), "event"), cli.Count(tickets, "ticket"))
+	switch {
+	case j.dryRun:
+		j.note("dry run, nothing was changed; it would archive %s", all)
+		return nil
+	case j.yes:
+		return nil
+	}
+	return j.program.Confirm(ctx, fmt.Sprintf("Save %s in %s, and forget them? This cannot be undone.", all, j.folder))
+}
+
+// archiveAll archives the events one by one. It goes on after those that have changed, and after no other failure.
+func (j *archiveJob) archiveAll(ctx context.Context, events []pastEvent) error {
+	if err := prepareFolder(j.folder); err != nil {
+		return fmt.Errorf("--to: %w; nothing was archived", err)
+	}
+
+	var changed []string
+	for i := range events {
+		j.meter.bar(i, len(events), "events archived")
+		archived, err := j.archive(ctx, events[i].key)
+		switch {
+		case err == nil:
+			err = j.print("Archived", &archived)
+		case errors.Is(err, dems.PreconditionFailed), errors.Is(err, dems.NotOver):
+			changed, err = append(changed, events[i].key.String()), nil
+		case errors.Is(err, dems.EventNotFound):
+			j.note("%s was removed meanwhile", events[i].key)
+			err = nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+
+	if changed != nil {
+		return cli.Failuref(dems.PreconditionFailed, "These events have changed meanwhile, and are not archived: %s. "+
+			"The same command saves them as they are now.", cli.SomeOf(changed))
+	}
+	return nil
+}
+
+// archive saves the list of an event, and then has the cluster forget the event if it still is as saved.
+func (j *archiveJob) archive(ctx context.Context, key dems.EventKey) (pastEvent, error) {
+	first, content, err := j.readList(ctx, key)
+	if err != nil {
+		return pastEvent{}, err
+	}
+
+	event := pastEventOf(first)
+	name := strings.Join([]string{event.Date.String(), event.Type, strings.ReplaceAll(key.ID.String(), ":", "-")}, "_")
+	if event.File, err = saveOnce(j.folder, name, content); err != nil {
+		return event, fmt.Errorf("%s is not archived, because its list cannot be saved: %w", key, err)
+	}
+
+	_, err = j.api.ArchiveEvent(ctx, key, first.Version)
+	if failed, ok := errors.AsType[*client.Error](err); ok {
+		failed.Key = "" // the command is repeated without one
+	}
+	return event, err
+}
+
+// readList returns the first page of an event's guest list, and all pages as a file. They have the same version.
+func (j *archiveJob) readList(ctx context.Context, key dems.EventKey) (first *client.Result, content []byte, err error) {
+	var list *sheet.ArchivedList
+	for after, more := uint64(0), true; more; more = after != 0 {
+		page, err := j.api.ListBookings(ctx, key, after, dems.MaxPage)
+		if err != nil {
+			return nil, nil, err
+		}
+		if first == nil {
+			first, list = page, sheet.NewArchivedList(&page.Event)
+		}
+
+		switch {
+		case page.Unknown != nil:
+			return nil, nil, fmt.Errorf("%s is not archived, because this demsctl cannot read all of its list: use a newer one", key)
+		case page.Version == 0, page.Version != first.Version, !j.isWanted(&page.Event):
+			return nil, nil, dems.PreconditionFailed
+		}
+		for i := range page.Bookings {
+			list.Add(&page.Bookings[i])
+		}
+		after = page.Next
+	}
+	return first, list.Finish(), nil
+}
+
+func (j *archiveJob) print(verb string, event *pastEvent) error {
+	j.meter.clear()
+	return j.program.EmitValue(event, func(page io.Writer) {
+		fmt.Fprintf(page, "%s: %s%s\n", verb, event, cli.Prefixed(", saved in ", event.File))
+	})
+}
+
+func (j *archiveJob) note(format string, arguments ...any) {
+	j.meter.clear()
+	j.program.Note(fmt.Sprintf(format, arguments...))
+}
