@@ -23,6 +23,7 @@ type Preview struct {
 	Changes   []Change  `json:"changes"`
 	FirstDate dems.Date `json:"firstDate,omitzero"` // of the events that rows would change
 	LastDate  dems.Date `json:"lastDate,omitzero"`
+	Over      int       `json:"over,omitzero"` // new events with own IDs that are over
 }
 
 // FileReport says how a file is read.
@@ -197,6 +198,7 @@ func describeFile(file *sheet.File, plan *importer.Plan) *Preview {
 	notes := slices.Concat(file.Notes, plan.Notes())
 	preview := &Preview{FileReport: reportOn(file.Sheets, notes, &plan.Problems), Summary: Summary{Counts: plan.Skipped()}}
 	preview.Format, preview.Rows, preview.Tables = file.Format, file.Rows, plan.Tables()
+	preview.Over = plan.Over()
 	return preview
 }
 
