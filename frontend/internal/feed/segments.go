@@ -103,6 +103,9 @@ func attachedBytes(change *dems.Change) int {
 		}
 	}
 
+	if change.Archived != nil {
+		size += bytesOf(change.Archived.Orders)
+	}
 	if change.Patch != nil {
 		size += int(unsafe.Sizeof(*change.Patch))
 	}
