@@ -89,7 +89,7 @@ func (s *setup) steps() (steps []step) {
 		{"make the keys that are missing in " + authorityDir + " and " + pkiDir, makeKeys},
 		{"configure the node and the front end in " + configDir, s.configure},
 		{"start both, now and at every boot", s.start},
-		{"wait for " + s.wanted.url() + "; on a new server, set the zone " + s.Zone + " and no monthly limit", s.prepareCluster},
+		{"wait for " + s.wanted.url() + "; on a new server, set the zone " + s.Zone + " and no monthly limit, and end sales with their events", s.prepareCluster},
 		{"save a backup into " + backupDir + ", now and every hour", s.startTimers},
 	}...)
 }
@@ -207,7 +207,7 @@ func (s *setup) prepareCluster(ctx context.Context) error {
 	return s.write(clientConf, 0o600, s.found.client, s.wanted.client)
 }
 
-// changeDefaults sets the zone, and turns off the monthly limit unless an operator has chosen one.
+// changeDefaults sets the zone, turns off the monthly limit unless an operator has chosen one, and turns on closeWhenOver.
 func (s *setup) changeDefaults(ctx context.Context, api *client.Client) error {
 	if _, err := api.PutCityZone(ctx, s.City.City, "", s.Zone); err != nil {
 		return err
@@ -216,6 +216,9 @@ func (s *setup) changeDefaults(ctx context.Context, api *client.Client) error {
 	settings, err := api.Settings(ctx)
 	if err == nil && settings.MonthlyLimit != nil && *settings.MonthlyLimit == *dems.DefaultSettings().MonthlyLimit {
 		_, err = api.PutSettings(ctx, dems.Settings{})
+	}
+	if err == nil && settings.CloseWhenOver != nil { // the cluster's level has it
+		_, err = api.PutCloseWhenOver(ctx, true)
 	}
 	return err
 }
