@@ -67,6 +67,7 @@ var events = []string{
 	"an own customer is at the monthly limit", `monthlyLimit\":0}" error=<nil>`, `monthlyLimit\":null}" error=<nil>`,
 	shopIsOpen, "reason=order outcome=left", "reason=too_many_seats", "reason=unknown_category",
 	takenPlace, seatedParty, passedOn, guestReturns, movedPlaces, openedList, codesAfterReturn, exchangedPlaces, passedCart,
+	archivedTickets, shortenedOrder, notOver, endedSales,
 }
 
 // TestSeeds plays many seeds, or the one that is given.
