@@ -12,9 +12,11 @@ import (
 // InspectAny is Inspect for a program that only keeps the backup. It accepts one whose format or state is
 // newer than this program if it is whole, and sets Contents.Newer. docs/internals/formats.md says what
 // later formats keep for that.
+//
+// It checks the state's digest as the records pass, and so needs little memory. It does not check the invariants.
 func InspectAny(from io.Reader) (Contents, error) {
 	r := newReader(from)
-	contents, err := r.inspect()
+	contents, err := r.inspect(outlineState)
 	if !errors.Is(err, cluster.ErrNewer) {
 		return contents, err
 	}

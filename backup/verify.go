@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 
+	"dems"
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/feature"
@@ -34,13 +35,32 @@ func Verify(from io.Reader) (Head, int64, error) {
 }
 
 // Inspect is Verify with a description of the history, which it reads one segment at a time.
-func Inspect(from io.Reader) (Contents, error) { return newReader(from).inspect() }
+func Inspect(from io.Reader) (Contents, error) { return newReader(from).inspect(buildState) }
 
-func (r *Reader) inspect() (Contents, error) {
+// checkedState is a state whose records have its digest.
+type checkedState interface {
+	State
+	BackupID() cluster.BackupID
+	Cities() dems.Cities
+	Counts() (events, bookings int)
+}
+
+// stateCheck is buildState or outlineState.
+type stateCheck func(io.Reader, dems.Cities) (checkedState, error)
+
+func buildState(from io.Reader, cities dems.Cities) (checkedState, error) {
+	return fsm.Restore(from, cities)
+}
+
+func outlineState(from io.Reader, cities dems.Cities) (checkedState, error) {
+	return fsm.ReadOutline(from, cities)
+}
+
+func (r *Reader) inspect(check stateCheck) (Contents, error) {
 	if err := r.readHead(); err != nil {
 		return Contents{}, err
 	}
-	machine, err := r.checkState()
+	machine, err := r.checkState(check)
 	if err != nil {
 		return Contents{}, err
 	}
@@ -56,13 +76,13 @@ func (r *Reader) inspect() (Contents, error) {
 	return contents, nil
 }
 
-// checkState builds the state and compares it with the head.
-func (r *Reader) checkState() (*fsm.Machine, error) {
+// checkState reads the state and compares it with the head.
+func (r *Reader) checkState(check stateCheck) (checkedState, error) {
 	state := bufio.NewReader(r.State())
 	start, _ := state.Peek(fsm.SnapshotHeadBytes) // r.err has the error
 	level := fsm.LevelOfSnapshot(start)
 
-	machine, err := fsm.Restore(state, r.head.Cities)
+	machine, err := check(state, r.head.Cities)
 	switch {
 	case r.err != nil:
 		return nil, r.err // the more precise error

@@ -37,7 +37,7 @@ type SaveOptions struct {
 	NoHistory bool
 }
 
-// BackupView describes a backup. All of it was checked, unless it is Newer.
+// BackupView describes a backup. All its digests were checked, unless it is Newer.
 type BackupView struct {
 	ID       cluster.BackupID
 	Cities   dems.Cities
@@ -59,7 +59,7 @@ type BackupView struct {
 // SaveBackup saves a backup in a file: the state and the history, with everything that was
 // acknowledged before the call. The file appears when the backup is complete, has the digest that a
 // majority of the nodes confirmed, and is on the disk. If anything fails before, or ctx ends,
-// nothing is left. It takes as much memory as the state. Config.Timeout bounds how long nothing may
+// nothing is left. It takes about a tenth of the memory of the state. Config.Timeout bounds how long nothing may
 // arrive. It is for auditors and operators. It also keeps a backup that is newer than this client: see
 // BackupView.Newer.
 //

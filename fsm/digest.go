@@ -106,8 +106,10 @@ func hashOf(seed uint64, numbers ...uint64) hash {
 	return xxh3.Hash128Seed(record, seed)
 }
 
-func (c *customer) hash() hash {
-	return hashOf(customerSeed, c.tag, uint64(c.bookings.Len()), c.version)
+func (c *customer) hash() hash { return c.hashWith(c.bookings.Len()) }
+
+func (c *customer) hashWith(bookings int) hash {
+	return hashOf(customerSeed, c.tag, uint64(bookings), c.version)
 }
 
 // seatHash hashes a booking or a wait. Each is hashed once more, with another seed, as the customer has

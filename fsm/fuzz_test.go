@@ -31,6 +31,7 @@ func FuzzRestore(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for range 2 {
+			expectOutline(t, data, dems.DefaultCities())
 			m, err := Restore(bytes.NewReader(data), dems.DefaultCities())
 			switch {
 			case err != nil && !errors.Is(err, ErrSnapshot):

@@ -268,8 +268,12 @@ func (in *snapshotReader) readTrailer() (digest cluster.Digest, err error) {
 
 func (in *snapshotReader) checkDigest(digest cluster.Digest) error {
 	in.machine.resum()
-	if computed := in.machine.Digest(); computed != digest {
-		return bad("its records have digest %s, but it was taken of a state with digest %s", computed, digest)
+	return matchDigests(in.machine.Digest(), digest)
+}
+
+func matchDigests(computed, carried cluster.Digest) error {
+	if computed != carried {
+		return bad("its records have digest %s, but it was taken of a state with digest %s", computed, carried)
 	}
 	return nil
 }

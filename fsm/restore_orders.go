@@ -4,6 +4,8 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
+
+	"github.com/zeebo/xxh3"
 )
 
 // Seats name their categories and orders before the records that describe those. So the first seat makes
@@ -22,16 +24,22 @@ func (in *snapshotReader) takeParty(c *cluster.Codec, e *event, holder *customer
 		of = in.order(holder, party.OrderID).seat(noCategory)
 	}
 
-	of.category = e.categoryNamed(party.Category)
-	if of.category == unknownCategory && len(e.quotas) < dems.MaxCategories {
-		of.category = unusedCategory(e.quotas)
-		e.quotas = append(e.quotas, quota{name: party.Category, number: of.category})
+	of.category, err = e.readCategory(party)
+	return of, uint8(party.Seats), err
+}
+
+// readCategory returns the category of a party that was read, and adds it to the event if it is new.
+func (e *event) readCategory(party dems.Party) (category, error) {
+	c := e.categoryNamed(party.Category)
+	if c == unknownCategory && len(e.quotas) < dems.MaxCategories {
+		c = unusedCategory(e.quotas)
+		e.quotas = append(e.quotas, quota{name: party.Category, tag: xxh3.HashString(party.Category), number: c})
 	}
 
-	if party.Seats == 0 || of.category == unknownCategory {
-		return seat{}, 0, bad("a party of %s without seats, or a category too many", e.key)
+	if party.Seats == 0 || c == unknownCategory {
+		return 0, bad("a party of %s without seats, or a category too many", e.key)
 	}
-	return of, uint8(party.Seats), nil
+	return c, nil
 }
 
 // order returns an order to change.
@@ -57,20 +65,25 @@ func (in *snapshotReader) takeCodeKeys(c *cluster.Codec) error {
 	return nil
 }
 
-func (in *snapshotReader) takeCheckIn(c *cluster.Codec) error {
-	key, number, scan := dems.EventKey{}, uint64(0), checkIn{}
+func (in *snapshotReader) readCheckIn(c *cluster.Codec) (e *event, number uint64, scan checkIn, err error) {
+	var key dems.EventKey
 	checkInFields(c, &key, &number, &scan)
 	if feature.Has(in.level, feature.Tickets) {
 		c.Flag(&scan.outside)
 	}
 
-	e, err := in.nextEvent(key, true)
+	e, err = in.nextEvent(key, true)
+	return e, number, scan, err
+}
+
+func (in *snapshotReader) takeCheckIn(c *cluster.Codec) error {
+	e, number, scan, err := in.readCheckIn(c)
 	if err != nil {
 		return err
 	}
 
 	if _, isTicket := e.bookings.Get(number); !isTicket || number <= e.checkIns.Last() {
-		return bad("a check-in of no ticket of %s, or one out of order", key)
+		return bad("a check-in of no ticket of %s, or one out of order", e.key)
 	}
 	e.addCheckIn(number, scan)
 	return nil

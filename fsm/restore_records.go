@@ -52,31 +52,34 @@ func (in *snapshotReader) takeCity(c *cluster.Codec) error {
 
 func (in *snapshotReader) takeKey(c *cluster.Codec) error { return in.takeKeyOf(nobody, c) }
 
-func (in *snapshotReader) takeKeyOf(owner dems.UserID, c *cluster.Codec) error {
-	m, data := in.machine, c.Data()
-	var name keyName
+// readKeyRecord is parseKeyRecord for data that may be malformed. It leaves out the fingerprint.
+func readKeyRecord(c *cluster.Codec) (record keyRecord) {
+	data := c.Data()
 	var fingerprint [8]byte
-	var time uint64
-	var result []byte
-	c.Fixed(name[:])
+	c.Fixed(record.name[:])
 	c.Fixed(fingerprint[:])
-	c.Uint(&time)
-	c.Bytes(&result, maxBlockBytes)
+	c.Uint(&record.time)
+	c.Bytes(&record.result, maxBlockBytes)
+	record.whole = data[:len(data)-len(c.Data())]
+	return record
+}
+
+func (in *snapshotReader) takeKeyOf(owner dems.UserID, c *cluster.Codec) error {
+	m, record := in.machine, readKeyRecord(c)
 	if c.Err() != nil {
 		return nil
 	}
-	if err := in.results.check(result); err != nil {
+	if err := in.results.check(record.result); err != nil {
 		return bad("an idempotency key: %v", err)
 	}
-	_, found := m.keys.find(owner, name)
+	_, found := m.keys.find(owner, record.name)
 	if found || m.keys.count == m.limits.keys || m.keys.bytes > m.limits.keyBytes {
 		return bad("an idempotency key too many")
 	}
-	record := data[:len(data)-len(c.Data())]
 	if m.keys.count == 0 {
 		m.keys.prepare(in.hasher.Sum64()) // which covers the sessions
 	}
-	m.keys.push(owner, record, in.kind == refusedKeyBlock)
+	m.keys.push(owner, record.whole, in.kind == refusedKeyBlock)
 	return nil
 }
 

@@ -28,6 +28,7 @@ func snapshotBytes(t testing.TB, s *Snapshot) []byte {
 	if err != nil || count != int64(out.Len()) {
 		t.Fatalf("write %d of %d bytes: %v", count, out.Len(), err)
 	}
+	expectOutline(t, out.Bytes(), s.Cities())
 	return out.Bytes()
 }
 

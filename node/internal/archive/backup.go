@@ -32,7 +32,7 @@ type Backups struct {
 	View      func(context.Context) *quorum.View // asks the peers what they have
 }
 
-// Backup implements cluster.Replica. The node only compares the state with its digest and the
+// Backup implements cluster.Replica. The node only checks the state's digest and invariants, and compares the
 // history with the state. The caller has to ask other nodes whether they have the same state at
 // that index.
 func (b *Backups) Backup(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
@@ -76,6 +76,9 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 	err = b.Archive.Check(ctx, taken, noPause)
 	if errors.Is(err, citylog.ErrGap) && b.areGapsLost(ctx) && taken.Recompute() == taken.Digest() {
 		head.Parts, err = true, nil
+	}
+	if err == nil {
+		err = taken.CheckInvariants(noPause) // nobody could restore a broken state, and the client does not build it
 	}
 	if err != nil {
 		return cluster.NewReplicaError(cluster.NotReady, err)

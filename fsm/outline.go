@@ -1,0 +1,382 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm/internal/packed"
+	"dems/internal/feature"
+	"dems/internal/seating"
+
+	"github.com/zeebo/xxh3"
+)
+
+// Outline describes a snapshot whose state was not built.
+type Outline struct {
+	rest             *state // without events, customers, orders, plans and keys
+	id               cluster.BackupID
+	events, bookings int
+}
+
+// ReadOutline reads a snapshot to its end, as Restore does, and checks that its records have the digest that it carries.
+// It hashes the records as they pass, and keeps only about 20 bytes of a ticket. So it cannot check the invariants.
+func ReadOutline(r io.Reader, cities dems.Cities) (*Outline, error) {
+	in := newOutlineReader(r, cities)
+	digest, err := in.readAll()
+	if err != nil {
+		return nil, fmt.Errorf("read outline: %w", err)
+	}
+
+	m := in.machine
+	outline := &Outline{rest: &m.state, id: cluster.BackupID{Index: m.index, Digest: digest}}
+	outline.events, outline.bookings = m.Counts()
+	if err := matchDigests(in.finish(), digest); err != nil {
+		return nil, fmt.Errorf("read outline: %w", err)
+	}
+	return outline, nil
+}
+
+// BackupID returns the ID that a backup of the state has.
+func (o *Outline) BackupID() cluster.BackupID { return o.id }
+
+// Cities returns the cities of the state. The caller must not change them.
+func (o *Outline) Cities() dems.Cities { return o.rest.cities }
+
+// Level returns the level of the state.
+func (o *Outline) Level() cluster.Level { return o.rest.Level() }
+
+// Logs describes the level-1 records of the city logs, in the order of the cities.
+func (o *Outline) Logs() []CityLog { return o.rest.Logs() }
+
+// History returns the history of the state.
+func (o *Outline) History() cluster.History { return o.rest.History() }
+
+// Counts returns the numbers of events and of bookings in all cities.
+func (o *Outline) Counts() (events, bookings int) { return o.events, o.bookings }
+
+// outlineReader is a snapshotReader that adds the numerous kinds of record to a sum, in place of keeping them. Every
+// other kind reaches the machine as in Restore, so a new kind needs no code here.
+//
+// Events stay until the end, because their hashes count their holds and waits. They keep the numbers and categories of
+// their seats, which the records of places leave out.
+type outlineReader struct {
+	*snapshotReader
+	passed sum
+
+	// The machine's only customer and only order stand for those of the present record.
+	holder *customer
+	order  *order
+
+	byKey  packed.Index  // the numbers of the events, by their tags
+	planOf []dems.PlanID // by the number of the event
+	plans  []planOutline // by ID
+
+	// holders has a mark of the customer for each booking, because the hash of a customer counts its bookings. It is
+	// sorted before the first customer.
+	holders []uint64
+	seed    uint64 // of the marks
+}
+
+// planOutline has the categories for which a plan has places.
+type planOutline struct {
+	id         dems.PlanID
+	categories []seating.Category
+}
+
+func newOutlineReader(r io.Reader, cities dems.Cities) *outlineReader {
+	in := &outlineReader{snapshotReader: newSnapshotReader(r, cities), holder: new(customer), order: new(order)}
+	in.indexed = true // nothing is searched
+	in.holder.number = in.machine.customers.Add(in.holder)
+	in.order.customer, in.order.number = in.holder.number, in.machine.orders.Add(in.order)
+
+	take := &in.take
+	take[eventBlock], take[revisionBlock], take[customerBlock] = in.passEventOrBooking, in.passRevision, in.passCustomer
+	take[holdBlock], take[waitBlock], take[batchBlock] = in.passHold, in.passWait, in.passBatch
+	take[keyBlock], take[ownedKeyBlock], take[refusedKeyBlock] = in.passKey, in.passKey, in.passKey
+	take[checkInBlock], take[orderBlock] = in.passCheckIn, in.passOrder
+	take[planBlock], take[houseBlock] = in.passPlan, in.passHouse
+	return in
+}
+
+// finish returns the digest of all records.
+func (in *outlineReader) finish() cluster.Digest {
+	m := in.machine
+	for _, e := range m.events.All() {
+		in.passed.add(e.hash())
+	}
+	m.events, m.orders, m.customers = eventTable{}, orderTable{}, customerTable{departures: m.customers.departures}
+
+	m.resum()
+	m.common.addSum(in.passed)
+	return m.Digest()
+}
+
+func (in *outlineReader) passEventOrBooking(c *cluster.Codec) error {
+	if in.bookings > 0 {
+		return in.passBooking(c)
+	}
+	if err := in.takeEventOrBooking(c); err != nil {
+		return err
+	}
+
+	in.byKey.Add(packed.Hash(0, in.event.tag, ""), in.event.number)
+	in.planOf = append(in.planOf, "")
+	in.passDetails(in.event)
+	return nil
+}
+
+func (in *outlineReader) passRevision(c *cluster.Codec) error {
+	if err := in.takeRevision(c); err != nil {
+		return err
+	}
+	in.passDetails(in.machine.events.at(in.named - 1))
+	return nil
+}
+
+func (in *outlineReader) passDetails(e *event) {
+	in.planOf[e.number] = e.values().Plan
+	in.passed.add(e.detailsHash())
+	e.details = nil
+}
+
+func (in *outlineReader) passBooking(c *cluster.Codec) error {
+	e, step, user := in.event, uint64(0), dems.UserID{}
+	bookingFields(c, &step, &user)
+	number := in.number + step
+	if number <= in.number || number > packed.Max48 {
+		return bad("a booking of %s with an impossible number", e.key)
+	}
+	in.number = number
+	in.bookings--
+
+	booking, _, err := in.passParty(c, e, user)
+	if err != nil {
+		return err
+	}
+
+	if len(in.holders) == 0 {
+		in.seed = in.hasher.Sum64() // nobody knew it when the names were chosen
+	}
+	in.holders = append(in.holders, in.markOf(user))
+	e.bookings.Set(number, booking)
+	in.passed.add(in.machine.bookingHash(e, number, booking, in.holder))
+	in.passed.add(seatHash(indexSeed, e, number, in.holder))
+	return nil
+}
+
+// markOf is like userTag, but nobody can choose two names with one mark. If chance does, the next backup has another seed.
+func (in *outlineReader) markOf(user dems.UserID) uint64 {
+	var buffer [128]byte
+	return xxh3.HashSeed(user.AppendText(buffer[:0]), in.seed)
+}
+
+// passParty is takeParty with the stand-ins for the customer and the order.
+func (in *outlineReader) passParty(c *cluster.Codec, e *event, user dems.UserID) (of seat, seats uint8, err error) {
+	in.holder.id, in.holder.tag = user, userTag(user)
+	of = seatOf(in.holder.number)
+	if !feature.Has(in.level, feature.Orders) {
+		return of, 1, nil
+	}
+
+	var party dems.Party
+	partyFields(c, &party)
+	if party.OrderID != "" {
+		in.order.tag, of = orderTag(in.holder, party.OrderID), in.order.seat(noCategory)
+	}
+	of.category, err = e.readCategory(party)
+	return of, uint8(party.Seats), err
+}
+
+func (in *outlineReader) passCustomer(c *cluster.Codec) error {
+	if in.lastCustomer == nil {
+		slices.Sort(in.holders)
+	}
+
+	read := new(customer)
+	customerFields(c, &read.id, &read.version)
+	read.tag = userTag(read.id)
+	if last := in.lastCustomer; last != nil && compareCustomers(last.tagged(), read.tagged()) >= 0 {
+		return bad("%s is out of order", read.id)
+	}
+	in.lastCustomer = read
+
+	mark := in.markOf(read.id)
+	first, _ := slices.BinarySearch(in.holders, mark)
+	end := first
+	for end < len(in.holders) && in.holders[end] == mark {
+		end++
+	}
+	in.passed.add(read.hashWith(end - first))
+	return nil
+}
+
+func (in *outlineReader) passHold(c *cluster.Codec) error {
+	key, h, user := dems.EventKey{}, hold{}, dems.UserID{}
+	holdFields(c, &key, &h, &user)
+	e, err := in.nextEvent(key, true)
+	if err != nil {
+		return err
+	}
+	if !in.isNextClaim(user, h.number, e.holds.Last()) {
+		return bad("an impossible hold of %s", key)
+	}
+	if h.seat, h.seats, err = in.passParty(c, e, user); err != nil {
+		return err
+	}
+
+	e.holds.Set(h.number, h)
+	e.count(h.category, 0, int(h.seats))
+	in.passed.add(in.machine.holdHash(holdSeed, e, h, in.holder))
+	in.passed.add(in.machine.holdHash(holdIndexSeed, e, h, in.holder))
+	return nil
+}
+
+func (in *outlineReader) passWait(c *cluster.Codec) error {
+	key, number, user := dems.EventKey{}, uint64(0), dems.UserID{}
+	waitFields(c, &key, &number, &user)
+	e, err := in.nextEvent(key, true)
+	if err != nil {
+		return err
+	}
+	if !in.isNextClaim(user, number, e.waits.Last()) {
+		return bad("an impossible wait for %s", key)
+	}
+	wanted, seats, err := in.passParty(c, e, user)
+	if err != nil {
+		return err
+	}
+
+	w := wait{wanted.owner, demand{category: wanted.category, seats: seats}}
+	if feature.Has(in.level, feature.Seating) {
+		c.Flag(&w.apart)
+	}
+	e.waits.Set(number, w)
+	in.passed.add(in.machine.waitHash(e, number, w, in.holder))
+	in.passed.add(seatHash(waitIndexSeed, e, number, in.holder))
+	return nil
+}
+
+func (in *outlineReader) passBatch(c *cluster.Codec) error {
+	session, b := uint64(0), batch{}
+	batchFields(c, &session, &b)
+	if len(b.results) == 0 {
+		b.results = nil
+	} else {
+		b.digest = cluster.DigestOf(b.results)
+	}
+	in.passed.add(b.hash(session))
+	return nil
+}
+
+func (in *outlineReader) passKey(c *cluster.Codec) error {
+	owner, seed := nobody, keySeed
+	if in.kind != keyBlock {
+		c.User(&owner)
+	}
+	if in.kind == refusedKeyBlock {
+		seed = refusedKeySeed
+	}
+	in.passed.add(keyHash(seed, userTag(owner), readKeyRecord(c).whole))
+	return nil
+}
+
+func (in *outlineReader) passCheckIn(c *cluster.Codec) error {
+	e, number, scan, err := in.readCheckIn(c)
+	if err == nil {
+		in.passed.add(scan.hash(e, number))
+	}
+	return err
+}
+
+func (in *outlineReader) passOrder(c *cluster.Codec) error {
+	var read orderRecord
+	orderFields(c, &read)
+
+	o := in.order
+	in.holder.id, in.holder.tag = read.customer, userTag(read.customer)
+	o.id, o.began, o.expires, o.items = read.id, read.began, read.expires, o.items[:0]
+	if feature.Has(in.level, feature.Tickets) {
+		orderRevisionFields(c, o)
+	}
+
+	for _, i := range read.items {
+		e := in.find(i.Event)
+		if e == nil {
+			return bad("an order of %s, which does not exist", i.Event)
+		}
+		o.items = append(o.items, item{e.number, e.categoryNamed(i.Category)})
+	}
+	in.passed.add(in.machine.orderHash(o))
+	return nil
+}
+
+// find returns the event with a key, or nil.
+func (in *outlineReader) find(key dems.EventKey) *event {
+	for number := range in.byKey.Candidates(packed.Hash(0, eventTag(key), "")) {
+		if e := in.machine.events.at(number); e.key == key {
+			return e
+		}
+	}
+	return nil
+}
+
+func (in *outlineReader) searchPlan(id dems.PlanID) (at int, found bool) {
+	return slices.BinarySearchFunc(in.plans, id, func(p planOutline, id dems.PlanID) int { return cmp.Compare(p.id, id) })
+}
+
+func (in *outlineReader) passPlan(c *cluster.Codec) error {
+	if err := in.takePlan(c); err != nil {
+		return err
+	}
+
+	p := in.machine.plans[0]
+	at, _ := in.searchPlan(p.ID)
+	in.machine.plans, in.plans = nil, slices.Insert(in.plans, at, planOutline{p.ID, p.layout.Categories()})
+	in.passed.add(p.hash())
+	return nil
+}
+
+func (in *outlineReader) passHouse(c *cluster.Codec) error {
+	var key dems.EventKey
+	c.Event(&key)
+	e, err := in.nextEvent(key, false)
+	if err != nil {
+		return err
+	}
+
+	at, found := in.searchPlan(in.planOf[e.number])
+	if !found {
+		return bad("%s has places, and no plan", key)
+	}
+
+	numbered := in.plans[at].categories
+	isNumbered := func(of seat) bool {
+		name := e.quota(of.category).name
+		return slices.ContainsFunc(numbered, func(c seating.Category) bool { return c.Name == name })
+	}
+	nextPlace := func() (place seating.Place) {
+		cluster.Integer(c, &place, dems.MaxPlaces)
+		return place
+	}
+
+	for number, booking := range e.bookings.All() {
+		if isNumbered(booking) {
+			in.passed.add(ticketPlaceHash(e, number, nextPlace()))
+		}
+	}
+	for number, h := range e.holds.All() {
+		if !isNumbered(h.seat) {
+			continue
+		}
+		places := make([]seating.Place, h.seats)
+		for i := range places {
+			places[i] = nextPlace()
+		}
+		in.passed.addSum(holdPlacesSum(e, number, places))
+	}
+	return nil
+}
