@@ -151,33 +151,62 @@ func (f *Follower) beforeRecent(
 		return history.end, nil
 	}
 
-	changes, scanned := history.changes, uint64(0)
-	for earlier := history.sealed; ; earlier = earlier[:len(earlier)-1] {
+	// after returns the position before the wanted changes, if they begin after the first of changes.
+	after := func(changes []dems.Change) (_ dems.Position, found bool) {
 		for i := range slices.Backward(changes) {
 			if wanted == 0 {
-				return changes[i].ID, nil
+				return changes[i].ID, true
 			}
 			if filter.Matches(&changes[i]) {
 				wanted--
 			}
 		}
-		if len(earlier) == 0 {
-			return history.floor(), nil
-		}
+		return dems.Position{}, false
+	}
 
-		segment := &earlier[len(earlier)-1]
+	at, found := after(history.changes)
+	scanned := uint64(0)
+	for i := len(history.sealed) - 1; i >= 0 && !found; i-- {
+		segment := &history.sealed[i]
 		scanned += segment.Records
 		if wanted == 0 || scanned >= maxScanned {
 			return segment.LastChange, nil
 		}
 
-		cached, err := f.segments.get(ctx, segment)
+		_, err := f.visit(ctx, segment, filter, func(changes []dems.Change) { at, found = after(changes) })
 		if err != nil {
 			return dems.Position{}, err
 		}
-		defer f.segments.release(cached) // the loop ends within maxScanned facts
-		changes = cached.changes
 	}
+	if !found {
+		return history.floor(), nil
+	}
+	return at, nil
+}
+
+// visit calls look with the changes of a sealed segment. If none can match filter, it returns their mentions instead.
+func (f *Follower) visit(
+	ctx context.Context, segment *cluster.Segment, filter *dems.ChangeFilter, look func([]dems.Change),
+) (passed *mentions, err error) {
+	if !filter.IsZero() {
+		known, err := f.segments.mentionsOf(ctx, segment)
+		if err != nil || !known.mayMatch(filter) {
+			return known, err
+		}
+	}
+
+	in := streamed
+	if filter.Customer != (dems.UserID{}) { // visitors are many, and each wants a few changes of other segments
+		in = visited
+	}
+	cached, err := f.segments.get(ctx, segment, in)
+	if err != nil {
+		return nil, err
+	}
+	defer f.segments.release(cached)
+
+	look(cached.changes)
+	return nil, nil
 }
 
 // scan is a search for the changes of a page.
@@ -206,14 +235,15 @@ func (f *Follower) scan(ctx context.Context, history *knownHistory, s *scan) err
 			return nil
 		}
 
-		cached, err := f.segments.get(ctx, &sealed[0])
+		passed, err := f.visit(ctx, &sealed[0], &s.filter, s.look)
 		if err != nil {
 			return f.whyMissing(ctx, s.at, err)
 		}
 
 		s.scanned += sealed[0].Records
-		s.look(cached.changes)
-		f.segments.release(cached)
+		if passed != nil {
+			s.at, s.atTime, s.moved = passed.last, passed.lastTime, true
+		}
 	}
 
 	s.look(history.changes)

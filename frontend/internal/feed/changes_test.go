@@ -13,7 +13,8 @@ import (
 
 // loaded returns a segment with some changes, as the cache holds it.
 func loaded(changes []dems.Change) *cachedSegment {
-	cached := &cachedSegment{ready: make(chan struct{}), changes: changes}
+	cached := &cachedSegment{ready: make(chan struct{}), changes: changes, pool: streamed}
+	cached.mentions = func() *mentions { return mentionsOf(changes) }
 	close(cached.ready)
 	return cached
 }
@@ -39,9 +40,11 @@ func drawFollower(t *rapid.T) (f *Follower, all []dems.Change) {
 		}
 
 		described := cluster.Segment{Number: uint64(number), Records: maxScanned / 4, LastChange: history.end}
+		described.Digest[0] = byte(number)
 		history.sealed = append(history.sealed, described)
 		if count > 0 {
 			f.segments.held[described.Number] = loaded(all[first:])
+			f.segments.held[described.Number].digest = described.Digest
 		}
 	}
 
@@ -96,22 +99,22 @@ func TestCacheDropsTheSegmentThatWasUsedLongestAgo(t *testing.T) {
 	cache := newSegmentCache(nil, work.NewGroup(), nil)
 	add := func(number uint64) {
 		cache.held[number] = loaded(nil)
-		cache.held[number].size = segmentCacheBytes / 4
+		cache.held[number].size = streamedBytes / 4
 		cache.keep(number, cache.held[number])
 	}
 
 	for number := range uint64(4) {
 		add(number)
 	}
-	cache.find(&cluster.Segment{Number: 0})
+	cache.find(&cluster.Segment{Number: 0}, streamed)
 	add(4)
 	if len(cache.held) != 4 || cache.held[1] != nil {
 		t.Errorf("the cache has %d segments; segment 1: %v", len(cache.held), cache.held[1] != nil)
 	}
 
 	cache.clear()
-	if len(cache.held) != 0 || cache.bytes != 0 {
-		t.Errorf("a cleared cache has %d segments and %d bytes", len(cache.held), cache.bytes)
+	if len(cache.held) != 0 || cache.pools[streamed].bytes != 0 {
+		t.Errorf("a cleared cache has %d segments and %d bytes", len(cache.held), cache.pools[streamed].bytes)
 	}
 }
 
@@ -120,10 +123,10 @@ func TestChangesThatAreBeingReadAreNotOverwritten(t *testing.T) {
 		cache := newSegmentCache(nil, work.NewGroup(), nil)
 		for number := range uint64(2) {
 			cache.held[number] = loaded(make([]dems.Change, 1))
-			cache.held[number].size = segmentCacheBytes
+			cache.held[number].size = streamedBytes
 			cache.keep(number, cache.held[number])
 
-			cached, err := cache.get(t.Context(), &cluster.Segment{Number: number})
+			cached, err := cache.get(t.Context(), &cluster.Segment{Number: number}, streamed)
 			if err == nil && isReleased {
 				cache.release(cached)
 			}
@@ -153,10 +156,10 @@ func TestNextSegmentIsFetchedAheadOnlyIfThatIsCheap(t *testing.T) {
 		for range c.loads {
 			cache.loads <- struct{}{}
 		}
-		cache.find(&cluster.Segment{Number: 0})
+		cache.find(&cluster.Segment{Number: 0}, streamed)
 
 		cache.prefetch(&cluster.Segment{Number: 0}, &cluster.Segment{Number: 1, Bytes: c.bytes})
-		if isWanted := cache.used.Back().Value == uint64(1); isWanted != c.wantLoad || cache.held[1].readers != 0 {
+		if isWanted := cache.pools[streamed].used.Back().Value == uint64(1); isWanted != c.wantLoad || cache.held[1].readers != 0 {
 			t.Errorf("%s: the next segment was asked for: %v, and has %d readers", name, isWanted, cache.held[1].readers)
 		}
 	}

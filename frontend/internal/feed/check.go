@@ -39,7 +39,7 @@ func (f *Follower) verify(
 
 	changes := history.changes
 	if segment := history.segmentOf(at); segment != nil {
-		cached, err := f.segments.get(ctx, segment)
+		cached, err := f.segments.get(ctx, segment, visited)
 		switch {
 		case err == nil:
 			defer f.segments.release(cached)

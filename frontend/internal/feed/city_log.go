@@ -111,7 +111,7 @@ func (f *Follower) renderedRecords(ctx context.Context, log *cityHistory, first 
 			continue
 		}
 
-		cached, err := f.segments.get(ctx, &sealed[i])
+		cached, err := f.segments.get(ctx, &sealed[i], streamed)
 		switch {
 		case err == nil:
 		case len(page.Records) > 0: // the next page gets the error

@@ -5,7 +5,8 @@
 //
 //   - Follower.Changes (changes.go) waits for the next refresh (follower.go), which asks the voters what
 //     follows the history that is known (history.go).
-//   - Sealed segments come from one node, and are checked by their confirmed digests (segments.go).
+//   - Sealed segments come from one node, and are checked by their confirmed digests (segments.go). A filter
+//     passes over those that do not mention what it asks for (mentions.go).
 //   - Follower.Export (export.go) does the same with the parts of an export.
 //
 // Follower.Run follows the history. A goroutine of a work.Group fetches each segment, and an export waits for

@@ -23,9 +23,13 @@ import (
 )
 
 const (
-	// segmentCacheBytes bounds the sealed segments that a front end keeps, with their changes. That is more
-	// than one filtered request looks at.
-	segmentCacheBytes = 104 << 20
+	// streamedBytes bounds the sealed segments that a front end keeps, with their changes, for consumers that read on.
+	// Each needs two, and would fetch them again and again if they were dropped.
+	streamedBytes = 64 << 20
+	// visitedBytes bounds those in which somebody has only looked something up, such as one customer's news.
+	visitedBytes = 6 << 20
+	// mentionsBytes bounds the mentions of segments. That is several times what one filtered request looks at.
+	mentionsBytes = 4 << 20
 	// maxSegmentLoads is how many old segments are fetched at once. More wait, so consumers that catch up
 	// cannot take all processors or the connections to the nodes.
 	maxSegmentLoads = 4
@@ -48,13 +52,29 @@ type segmentCache struct {
 	open    atomic.Uint64 // number of the open segment
 	failing atomic.Uint64 // number of the segment whose failure was logged last, until it is fetched
 
-	mu    sync.Mutex
-	held  map[uint64]*cachedSegment // by number
-	used  list.List                 // of the numbers of loaded segments, the longest unused first
-	bytes int
+	mu           sync.Mutex
+	held         map[uint64]*cachedSegment // by number
+	pools        [poolCount]segmentPool
+	mentions     map[cluster.Digest]*mentions // they outlast their segments
+	mentionBytes int
 	// spare is the memory for changes of a segment that was dropped. Fresh memory for each segment would take a quarter
 	// of the time of a consumer that catches up.
 	spare []dems.Change
+}
+
+// pool says why a segment is kept. Segments compete only with those of their pool.
+type pool uint8
+
+const (
+	visited pool = iota
+	streamed
+	poolCount
+)
+
+// segmentPool is some loaded segments.
+type segmentPool struct {
+	used        list.List // of their numbers, the longest unused first
+	bytes, most int
 }
 
 // cachedSegment is a segment that has its contents, or an error, once ready is closed.
@@ -63,10 +83,13 @@ type cachedSegment struct {
 	digest  cluster.Digest // after a history has gone back, a number can mean another segment
 	facts   []byte
 	changes []dems.Change
-	size    int // about how much memory facts and changes take
-	err     error
-	use     *list.Element // nil until it is loaded; the cache's lock guards it
-	readers int           // that have got it and not released it; likewise
+	// mentions searches the changes once, for all who have asked meanwhile.
+	mentions func() *mentions
+	size     int // about how much memory facts and changes take
+	err      error
+	use      *list.Element // nil until it is loaded; the cache's lock guards it
+	pool     pool          // the last in their order for which somebody has asked; likewise
+	readers  int           // that have got it and not released it; likewise
 }
 
 // decode fills in the changes and the size. It reuses the memory of the changes if that fits. Keys, names and texts
@@ -88,6 +111,7 @@ func (s *cachedSegment) decode(records uint64) error {
 	}
 
 	clear(s.changes[len(s.changes):cap(s.changes)]) // former changes would keep what they point to
+	s.mentions = sync.OnceValue(func() *mentions { return mentionsOf(s.changes) })
 	return nil
 }
 
@@ -120,13 +144,14 @@ func bytesOf[T any](list []T) int { return cap(list) * int(unsafe.Sizeof(list[0]
 func newSegmentCache(tracker *members.Tracker, group *work.Group, logger *slog.Logger) *segmentCache {
 	return &segmentCache{
 		members: tracker, workers: group, logger: logger, loads: make(chan struct{}, maxSegmentLoads),
-		held: map[uint64]*cachedSegment{},
+		held: map[uint64]*cachedSegment{}, mentions: map[cluster.Digest]*mentions{},
+		pools: [...]segmentPool{visited: {most: visitedBytes}, streamed: {most: streamedBytes}},
 	}
 }
 
 // get returns the segment that a majority has described. Its changes stay valid until the caller releases it.
-func (c *segmentCache) get(ctx context.Context, described *cluster.Segment) (*cachedSegment, error) {
-	cached := c.find(described)
+func (c *segmentCache) get(ctx context.Context, described *cluster.Segment, in pool) (*cachedSegment, error) {
+	cached := c.find(described, in)
 	select {
 	case <-cached.ready:
 		return cached, cached.err
@@ -137,11 +162,41 @@ func (c *segmentCache) get(ctx context.Context, described *cluster.Segment) (*ca
 	}
 }
 
+// mentionsOf returns the mentions of a segment. It gets the segment only if they are not known.
+func (c *segmentCache) mentionsOf(ctx context.Context, described *cluster.Segment) (*mentions, error) {
+	const entryBytes = 128
+
+	c.mu.Lock()
+	known := c.mentions[described.Digest]
+	c.mu.Unlock()
+	if known != nil {
+		return known, nil
+	}
+
+	cached, err := c.get(ctx, described, visited)
+	if err != nil {
+		return nil, err
+	}
+	known = cached.mentions()
+	c.release(cached)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mentions[described.Digest] == nil {
+		size := entryBytes + bytesOf(known.terms)
+		if c.mentionBytes += size; c.mentionBytes > mentionsBytes { // most are of segments that nobody looks at any more
+			c.mentions, c.mentionBytes = map[cluster.Digest]*mentions{}, size
+		}
+		c.mentions[described.Digest] = known
+	}
+	return known, nil
+}
+
 // prefetch begins to load the next segment while a consumer reads the current one. It does nothing if it sees that old
 // segments are being fetched, or if one of the two is so large that it could push the other out of the cache.
 func (c *segmentCache) prefetch(current, next *cluster.Segment) {
 	if len(c.loads) == 0 && max(current.Bytes, next.Bytes) <= maxPrefetchBytes {
-		c.release(c.find(next))
+		c.release(c.find(next, streamed))
 	}
 }
 
@@ -154,23 +209,28 @@ func (c *segmentCache) release(cached *cachedSegment) {
 }
 
 // find returns the entry of a segment. It has a new one loaded, also if the caller leaves.
-func (c *segmentCache) find(described *cluster.Segment) *cachedSegment {
+func (c *segmentCache) find(described *cluster.Segment, in pool) *cachedSegment {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	cached := c.held[described.Number]
 	if cached != nil && cached.digest == described.Digest {
-		if cached.use != nil {
-			c.used.MoveToBack(cached.use)
-		}
 		cached.readers++
+		isLoaded := cached.use != nil
+		if isLoaded {
+			c.leaveLocked(cached)
+		}
+		cached.pool = max(cached.pool, in)
+		if isLoaded {
+			c.enterLocked(described.Number, cached)
+		}
 		return cached
 	}
 	if cached != nil && cached.use != nil {
-		c.dropLocked(cached.use)
+		c.dropLocked(described.Number)
 	}
 
-	cached = &cachedSegment{ready: make(chan struct{}), digest: described.Digest, changes: c.spare[:0], readers: 1}
+	cached = &cachedSegment{ready: make(chan struct{}), digest: described.Digest, changes: c.spare[:0], pool: in, readers: 1}
 	c.spare = nil
 	c.held[described.Number] = cached
 	c.workers.Start(func(ctx context.Context) {
@@ -181,7 +241,7 @@ func (c *segmentCache) find(described *cluster.Segment) *cachedSegment {
 	return cached
 }
 
-// keep adds a segment that was loaded, and drops others until the rest fits. A failure is not kept.
+// keep adds a segment that was loaded. A failure is not kept.
 func (c *segmentCache) keep(number uint64, cached *cachedSegment) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -193,30 +253,42 @@ func (c *segmentCache) keep(number uint64, cached *cachedSegment) {
 		delete(c.held, number)
 		return
 	}
+	c.enterLocked(number, cached)
+}
 
-	c.shrinkLocked(segmentCacheBytes - cached.size)
-	cached.use = c.used.PushBack(number)
-	c.bytes += cached.size
+// enterLocked makes a segment the newest of its pool, and drops others until it fits.
+func (c *segmentCache) enterLocked(number uint64, cached *cachedSegment) {
+	p := &c.pools[cached.pool]
+	c.shrinkLocked(p, p.most-cached.size)
+	cached.use = p.used.PushBack(number)
+	p.bytes += cached.size
+}
+
+func (c *segmentCache) leaveLocked(cached *cachedSegment) {
+	p := &c.pools[cached.pool]
+	p.used.Remove(cached.use)
+	p.bytes -= cached.size
 }
 
 // clear drops all segments that are loaded.
 func (c *segmentCache) clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.shrinkLocked(0)
+	for i := range c.pools {
+		c.shrinkLocked(&c.pools[i], 0)
+	}
 	c.spare = nil
 }
 
-func (c *segmentCache) shrinkLocked(bytes int) {
-	for c.bytes > bytes && c.used.Len() > 0 {
-		c.dropLocked(c.used.Front())
+func (c *segmentCache) shrinkLocked(p *segmentPool, bytes int) {
+	for p.bytes > bytes && p.used.Len() > 0 {
+		c.dropLocked(p.used.Front().Value.(uint64))
 	}
 }
 
-func (c *segmentCache) dropLocked(use *list.Element) {
-	number := c.used.Remove(use).(uint64)
+func (c *segmentCache) dropLocked(number uint64) {
 	dropped := c.held[number]
-	c.bytes -= dropped.size
+	c.leaveLocked(dropped)
 	delete(c.held, number)
 
 	if dropped.readers == 0 {

@@ -2,7 +2,9 @@ package feed
 
 import (
 	"fmt"
+	"maps"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -70,11 +72,64 @@ func TestCacheCountsTheMemoryOfLists(t *testing.T) {
 	}
 }
 
-func TestCacheHoldsWhatAFilteredRequestLooksAt(t *testing.T) {
-	for _, own := range []bool{false, true} {
-		cached, _ := segmentOf(t, factOf(dems.BookEvent, 0, own))
-		if segments := maxScanned/len(cached.changes) + 2; segments*cached.size > segmentCacheBytes {
-			t.Errorf("own IDs %t: %d segments of %d bytes do not fit", own, segments, cached.size)
+func TestCacheHoldsTheMentionsThatAFilteredRequestLooksAt(t *testing.T) {
+	changes := make([]dems.Change, maxScanned)
+	for i := range changes {
+		changes[i].Customer, changes[i].Event = customerNumbered(i, true), dems.KeyOf("seminar", dems.EventID{Name: fmt.Sprint(i)})
+	}
+	if size := bytesOf(mentionsOf(changes).terms); size < maxScanned || size > mentionsBytes/4 {
+		t.Errorf("the mentions of %d customers and events take %d bytes", maxScanned, size)
+	}
+}
+
+func TestMentionsRuleOutOnlyWhatCannotMatch(t *testing.T) {
+	tor, mtl := dems.City{'T', 'O', 'R'}, dems.City{'M', 'T', 'L'}
+	anna, play := customerNumbered(1, true), dems.KeyOf("play", dems.EventID{City: tor, Name: "hamlet"})
+	ofAnna, ofPlay := dems.ChangeFilter{Customer: anna}, dems.ChangeFilter{City: tor, ID: play.ID, Type: play.Type, TypeName: "play"}
+
+	for name, test := range map[string]struct {
+		change dems.Change
+		filter dems.ChangeFilter
+	}{
+		"customer": {dems.Change{Command: dems.Command{Customer: anna}}, ofAnna},
+		"holder":   {dems.Change{Holders: []dems.UserID{customerNumbered(2, false), anna}}, ofAnna},
+		"affected": {dems.Change{Affected: []dems.Affected{{Customer: anna}}}, ofAnna},
+		"replaced": {dems.Change{Replaced: &dems.Ticket{Customer: anna}}, ofAnna},
+		"effect":   {dems.Change{Effects: []dems.SeatEffect{{Event: play}}}, ofPlay},
+		"item":     {dems.Change{Command: dems.Command{Op: dems.PutOrder, Items: &[]dems.Item{{Event: play}}}}, ofPlay},
+		"plan":     {dems.Change{Command: dems.Command{Plan: &dems.Plan{ID: "MTL:main"}}}, dems.ChangeFilter{City: mtl}},
+		"type": {
+			dems.Change{Command: dems.Command{Op: dems.AddType, Event: play.WithID(dems.EventID{})}},
+			dems.ChangeFilter{City: mtl, Type: play.Type, TypeName: "play"},
+		},
+	} {
+		m := mentionsOf([]dems.Change{{}, test.change})
+		if !test.filter.Matches(&test.change) || !m.mayMatch(&test.filter) {
+			t.Errorf("%s: the change is not found", name)
 		}
+		for _, other := range []dems.ChangeFilter{{Customer: customerNumbered(3, true)}, {Type: dems.Seminar}} {
+			if m.mayMatch(&other) {
+				t.Errorf("%s: %+v is not ruled out", name, other)
+			}
+		}
+	}
+}
+
+func TestVisitsDisplaceNoSegmentOfAStream(t *testing.T) {
+	c := newSegmentCache(nil, nil, nil)
+	load := func(number uint64, in pool) {
+		c.held[number] = &cachedSegment{size: visitedBytes / 2, pool: in}
+		c.keep(number, c.held[number])
+	}
+
+	load(1, streamed)
+	load(2, visited)
+	c.find(&cluster.Segment{Number: 2}, streamed)
+	c.find(&cluster.Segment{Number: 1}, visited)
+	for number := range uint64(100) {
+		load(3+number, visited)
+	}
+	if kept := slices.Sorted(maps.Keys(c.held)); !slices.Equal(kept, []uint64{1, 2, 101, 102}) {
+		t.Errorf("the cache has the segments %v", kept)
 	}
 }
