@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os/exec"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,7 @@ import (
 	"dems/cmd/demsctl/internal/cli"
 	"dems/cmd/demsctl/internal/rotation"
 	"dems/internal/program/commandline"
+	"dems/internal/stored/shortage"
 )
 
 func snapshotRotateCommand(p *cli.Program) *cobra.Command {
@@ -22,44 +24,59 @@ The timer dems-backup of the Debian package runs this every hour.
 
 Of this cluster's backups in FOLDER, it keeps the newest 48, and the last one of each of 30 days and
 12 months. Only days and months with a backup count. It deletes no other file, and none at all if
-the new backup fails, lacks history or is newer than this demsctl, or if the cluster is at level 1.
-A backup that lacks history is saved and copied, and then the command fails.`,
+the cluster is at level 1, or does not tell its ID.
+
+It also leaves room for a node on the same disk, before the backup and after it, even if it fails.
+For that it deletes hourly backups first, then daily and then monthly ones, but only if that makes
+enough room. Today and the seven days before keep one each. If no backup fits, the command fails.
+
+A backup that lacks history, may have a broken state or is newer than this demsctl takes the place
+of no sound one. It is saved and copied. In the first two cases the command then fails.`,
 		Example: `  demsctl snapshot rotate backups
   demsctl snapshot rotate backups --copy 'cp "$1" newest.backup'`,
 	}
 	script := command.Flags().String("copy", "",
 		"a shell `command` that copies the new backup off this machine, such as rsync; $1 is its path")
 	commandline.KeepQuotes(command.Flag("copy"))
+	stamp := command.Flags().String("stamp", "",
+		"the `file` that a front end on this machine has as --backup-stamp; its status then shows a lack of room")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		api, err := connectForBackup(p, command)
 		if err != nil {
 			return err
 		}
-		saved, err := rotation.Save(command.Context(), api, arguments[0])
-		if err != nil {
+
+		r := &rotation.Rotation{Source: api, Dir: arguments[0], Shortage: shortage.Read(*stamp)}
+		err = r.Run(command.Context())
+		if failure := shortage.Write(*stamp, r.Shortage); failure != nil {
+			fmt.Fprintf(p.Stderr, "demsctl: warning: the status cannot show a lack of room: %v\n", failure)
+		}
+		if r.Path == "" {
 			return err
 		}
 
-		if !saved.MayThin() {
-			fmt.Fprintf(p.Stderr, "demsctl: warning: older backups are not thinned out; see '%s --help'\n",
-				command.CommandPath())
+		if r.Shortage != "" {
+			fmt.Fprintf(p.Stderr, "demsctl: warning: %s\n", r.Shortage)
 		}
-		// A copy that keeps failing must not fill the disk, so the folder is thinned out in any case.
-		return errors.Join(emitBackup(p, saved.Path, saved.View), saved.Thin(),
-			copyBackup(command.Context(), p, *script, saved.Path), checkHistory(saved))
+		return errors.Join(err, emitBackup(p, r.Path, r.View), copyBackup(command.Context(), p, *script, r.Path),
+			reportDoubt(p, r))
 	}
 	return command
 }
 
-// checkHistory returns an error if saved lacks history. Nobody reads the warnings of a timer, and the folder would grow
-// until the disk is full.
-func checkHistory(saved *rotation.Saved) error {
-	if saved.View.Newer || saved.View.History.IsWhole() {
+// reportDoubt returns an error if the cluster has given a doubtful backup. Nobody reads the warnings of a timer.
+func reportDoubt(p *cli.Program, r *rotation.Rotation) error {
+	if r.Doubt == "" {
 		return nil
 	}
-	return fmt.Errorf("%s is saved, but it lacks history, so older backups are not thinned out: "+
-		"demsctl cluster status names the lost file and the cure", saved.Path)
+
+	text := fmt.Sprintf("%s is saved, but %s, so older backups are not thinned out", r.Path, r.Doubt)
+	if r.View.Newer {
+		fmt.Fprintf(p.Stderr, "demsctl: warning: %s\n", text)
+		return nil
+	}
+	return fmt.Errorf("%s: demsctl cluster status names the cause and the cure", text)
 }
 
 // copyBackup runs the value of --copy.
@@ -74,4 +91,29 @@ func copyBackup(ctx context.Context, p *cli.Program, script, path string) error 
 		return fmt.Errorf("%s is saved, but the command that copies it has failed: %w", path, err)
 	}
 	return nil
+}
+
+func snapshotThinCommand(p *cli.Program) *cobra.Command {
+	return &cobra.Command{
+		Use:   "thin FOLDER",
+		Short: "Thin out copies of backups, without a cluster",
+		Long: `Thin out the copies that rotate has made, on the machine that keeps them. It keeps the newest 48,
+and the last one of each of 30 days and 12 months. It asks no front end, and needs no token.
+
+It deletes only backups of the cluster that has the newest one, so those from before a restore stay.
+It first checks each of them. One that is damaged or lacks history gets a warning, and takes the
+place of no sound one.`,
+		Example: `  demsctl snapshot thin backups`,
+		RunE: func(_ *cobra.Command, arguments []string) error {
+			warn := func(err error) { fmt.Fprintf(p.Stderr, "demsctl: warning: %v\n", err) }
+			kept, deleted, err := rotation.ThinCopies(arguments[0], warn)
+			if err != nil {
+				return err
+			}
+
+			return p.EmitValue(map[string]int{"kept": kept, "deleted": deleted}, func(page io.Writer) {
+				fmt.Fprintf(page, "KEPT\t%d\nDELETED\t%d\n", kept, deleted)
+			})
+		},
+	}
 }

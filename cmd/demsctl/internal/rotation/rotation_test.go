@@ -1,72 +1,148 @@
 package rotation
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"dems"
+	"dems/backup"
 	"dems/client"
 	"dems/cluster"
+	"dems/fsm"
 )
 
-// source saves empty files. It calls meanwhile during a backup.
-type source struct {
+const (
+	mebibyte = 1 << 20
+	day      = 24 * time.Hour
+)
+
+// server is a cluster and a disk of 20 GiB. Its backups are sparse files. It calls meanwhile during each.
+type server struct {
+	t         *testing.T
+	dir       string
 	status    client.ClusterView
 	view      client.BackupView
-	meanwhile func()
+	meanwhile func() error
+	others    uint64 // bytes on the disk that are not in the folder
+	isUnsized bool   // the disk does not tell its size
+	shortage  string
 }
 
-func newSource(id byte) *source {
-	s := &source{meanwhile: func() {}}
-	s.status.ID = cluster.ID{id}
+func newServer(t *testing.T, id byte) *server {
+	s := &server{t: t, dir: t.TempDir(), meanwhile: func() error { return nil }}
+	s.status.ID, s.view.Bytes = cluster.ID{id}, 100*mebibyte
 	return s
 }
 
-func (s *source) ClusterStatus(context.Context) (*client.ClusterView, error) {
+func (s *server) ClusterStatus(context.Context) (*client.ClusterView, error) {
 	return new(s.status), nil
 }
 
-func (s *source) SaveBackup(_ context.Context, path string, _ client.SaveOptions) (*client.BackupView, error) {
-	s.meanwhile()
-	return &s.view, os.WriteFile(path, nil, 0o600)
+func (s *server) SaveBackup(ctx context.Context, path string, options client.SaveOptions) (*client.BackupView, error) {
+	err := os.WriteFile(path, nil, 0o600)
+	for size := int64(0); err == nil && size < s.view.Bytes; {
+		size = min(s.view.Bytes, size+100*mebibyte)
+		options.Progress(size)
+		err = errors.Join(ctx.Err(), os.Truncate(path, size))
+	}
+	if err = errors.Join(err, s.meanwhile()); err != nil {
+		return nil, errors.Join(err, os.Remove(path))
+	}
+	return new(s.view), nil
+}
+
+func (s *server) space(string) space {
+	if s.isUnsized {
+		return space{}
+	}
+
+	used := s.others
+	entries, _ := os.ReadDir(s.dir)
+	for _, entry := range entries {
+		info, _ := entry.Info()
+		used += uint64(info.Size())
+	}
+	const all = 20 << 30
+	return space{all - min(all, used), all}
+}
+
+// leave fills the disk until so many bytes are free.
+func (s *server) leave(free uint64) { s.others += s.space("").free - free }
+
+// wanted is what the node should have.
+func (s *server) wanted() uint64 { return s.space("").wantedFor(uint64(s.view.Bytes)) }
+
+func (s *server) names() []string {
+	names, _ := fs.Glob(os.DirFS(s.dir), "dems-*")
+	return names
+}
+
+func (s *server) try() error {
+	r := &Rotation{Source: s, Dir: s.dir, Shortage: s.shortage, space: s.space}
+	err := r.Run(s.t.Context())
+	s.shortage = r.Shortage
+	return err
 }
 
 // rotate saves and thins some times, with a pause after each, and returns the names in the folder.
-func (s *source) rotate(t *testing.T, dir string, times int, pause time.Duration) []string {
-	t.Helper()
+func (s *server) rotate(times int, pause time.Duration) []string {
+	s.t.Helper()
 	for range times {
-		saved, err := Save(t.Context(), s, dir)
-		if err == nil {
-			err = saved.Thin()
-		}
-		if err != nil {
-			t.Fatal(err)
+		if err := s.try(); err != nil {
+			s.t.Fatal(err)
 		}
 		time.Sleep(pause)
 	}
+	return s.names()
+}
 
-	names, _ := fs.Glob(os.DirFS(dir), "*")
-	return names
+// fillYear leaves backups of all ages.
+func (s *server) fillYear() []string {
+	s.t.Helper()
+	s.rotate(13, 30*day)
+	s.rotate(32, day)
+	return s.rotate(2*24, time.Hour)
+}
+
+func (s *server) wantKept(before []string) {
+	s.t.Helper()
+	after := s.names()
+	if gone := slices.DeleteFunc(slices.Clone(before), func(name string) bool { return slices.Contains(after, name) }); len(gone) > 0 {
+		s.t.Errorf("these are gone: %q", gone)
+	}
+}
+
+func daysOf(names []string) (days []string) {
+	for _, name := range names {
+		days = append(days, name[len("dems-"):len("dems-2000-01-01")])
+	}
+	return slices.Compact(days)
 }
 
 func TestRule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // begins on 1 January 2000
-		dir, s := t.TempDir(), newSource(1)
-		s.rotate(t, dir, 366+28, 24*time.Hour)
-		names := s.rotate(t, dir, 3*24, time.Hour)
+		s := newServer(t, 1)
+		s.isUnsized = true
+		s.rotate(366+28, day)
+		names := s.rotate(3*24, time.Hour)
 
-		if len(names) != 11+28+48 {
-			t.Fatalf("%d backups are kept: %q", len(names), names)
+		if len(names) != 11+28+48 || s.shortage != "" {
+			t.Fatalf("%d backups are kept: %q; %s", len(names), names, s.shortage)
 		}
 		for i, hour := range map[int]string{
 			0: "2000-02-29T00", 10: "2000-12-31T00", 11: "2001-01-02T00", 38: "2001-01-29T23", 39: "2001-01-30T00",
 		} {
-			if want := "dems-" + hour + "0000Z" + suffix(s.status.ID); names[i] != want {
+			if want := "dems-" + hour + "0000Z-" + s.status.ID.String() + ".backup"; names[i] != want {
 				t.Errorf("backup %d is %s, want %s", i, names[i], want)
 			}
 		}
@@ -74,13 +150,15 @@ func TestRule(t *testing.T) {
 }
 
 func TestBackupsOfAClockThatWasAheadDisplaceNone(t *testing.T) {
-	dir, s := t.TempDir(), newSource(1)
+	s := newServer(t, 1)
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(365 * 24 * time.Hour)
-		s.rotate(t, dir, 48, time.Hour)
+		s.t = t
+		time.Sleep(365 * day)
+		s.rotate(48, time.Hour)
 	})
 	synctest.Test(t, func(t *testing.T) {
-		if names := s.rotate(t, dir, 50, time.Minute); len(names) != 48+48 {
+		s.t = t
+		if names := s.rotate(50, time.Minute); len(names) != 48+48 {
 			t.Errorf("%d backups are kept: %q", len(names), names)
 		}
 	})
@@ -89,40 +167,211 @@ func TestBackupsOfAClockThatWasAheadDisplaceNone(t *testing.T) {
 // An empty box office that was started by mistake has another ID.
 func TestAnotherClustersBackupsStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dir := t.TempDir()
-		before := newSource(1).rotate(t, dir, 5, 0)
-		after := newSource(2).rotate(t, dir, 60, time.Second)
-		isGone := func(name string) bool { return !slices.Contains(after, name) }
-		if len(after) != 5+48 || slices.ContainsFunc(before, isGone) {
+		s := newServer(t, 1)
+		before := s.rotate(5, 0)
+		s.status.ID = cluster.ID{2}
+		if after := s.rotate(60, time.Second); len(after) != 5+48 {
 			t.Errorf("before: %q\nafter: %q", before, after)
+		}
+
+		s.leave(0)
+		s.rotate(1, 0)
+		s.wantKept(before)
+	})
+}
+
+func TestBackupsWithoutIDThinNothing(t *testing.T) {
+	if kept := len(newServer(t, 0).rotate(50, 0)); kept != 50 {
+		t.Errorf("%d of 50 are kept", kept)
+	}
+}
+
+func TestDoubtfulBackupsDisplaceNoSoundOne(t *testing.T) {
+	broken := []cluster.NodeView{{}, {Problems: cluster.NewProblems(cluster.Problem{Code: cluster.BrokenState})}}
+	for name, spoil := range map[string]func(*server){
+		"gap":    func(s *server) { s.view.History.Missing = 1 },
+		"newer":  func(s *server) { s.view.Newer = true },
+		"broken": func(s *server) { s.status.Nodes = broken },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newServer(t, 1)
+				sound, status, view := s.rotate(10, time.Hour), s.status, s.view
+				s.leave(s.wanted())
+				spoil(s)
+				if names := s.rotate(30, time.Hour); len(names) != 10+1 {
+					t.Errorf("a full disk has %q", names)
+				}
+				s.wantKept(sound)
+
+				s.others = 0
+				s.rotate(60, time.Hour)
+				s.status, s.view = status, view
+				s.rotate(1, time.Hour)
+				s.wantKept(sound)
+
+				s.rotate(48, time.Hour)
+				s.wantKept(sound[9:]) // the last sound one of its day
+				s.rotate(40, day)
+				if marks, _ := fs.Glob(os.DirFS(s.dir), ".*"); len(marks) > 0 {
+					t.Errorf("doubtful ones are left: %q", marks)
+				}
+			})
+		})
+	}
+}
+
+// The node and its backups grow for a year, and a fifth of the backups fail.
+func TestASmallDiskServesForAYear(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, random := newServer(t, 1), rand.New(rand.NewPCG(1, 2))
+		failure, failed := errors.New("no majority"), 0
+		s.meanwhile = func() error {
+			s.others += random.Uint64N(24 * mebibyte)
+			if random.IntN(5) == 0 && time.Now().Hour() != 0 {
+				failed++
+				return failure
+			}
+			return nil
+		}
+
+		for run := range 2 * 365 {
+			s.view.Bytes = int64(run+1) * 400 * mebibyte / (2 * 365)
+			if err := s.try(); err != nil && !errors.Is(err, failure) {
+				t.Fatal(err)
+			}
+
+			if free := s.space("").free; free+4*mebibyte < s.wanted() {
+				t.Fatalf("after %d runs the node has %d of %d bytes", run, free, s.wanted())
+			}
+			days := daysOf(s.names())
+			if week := time.Now().Add(-7 * day).UTC().Format(time.DateOnly); run > 2*7 && days[len(days)-8] != week {
+				t.Fatalf("after %d runs there are backups of %q", run, days)
+			}
+			time.Sleep(12 * time.Hour)
+		}
+
+		if names := s.names(); failed == 0 || len(names) > 30 || !strings.Contains(s.shortage, "back to 2000-01-31") {
+			t.Errorf("%d have failed, and %q are kept: %s", failed, names, s.shortage)
 		}
 	})
 }
 
-func TestDoubtfulBackupsThinNothing(t *testing.T) {
-	partial, newer := newSource(1), newSource(1)
-	partial.view.History.Missing, newer.view.Newer = 1, true
-	for name, s := range map[string]*source{"no ID": newSource(0), "partial": partial, "newer": newer} {
-		if kept := len(s.rotate(t, t.TempDir(), 50, 0)); kept != 50 {
-			t.Errorf("%s: %d of 50 are kept", name, kept)
+func TestNothingIsDeletedInVain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, 1)
+		s.view.Bytes = mebibyte
+		before := s.fillYear()
+
+		s.leave(200 * mebibyte)
+		if err := s.try(); !errors.Is(err, errNoRoom) || !strings.HasPrefix(s.shortage, "No new backup fits") {
+			t.Errorf("%v: %s", err, s.shortage)
 		}
-	}
+		s.wantKept(before)
+
+		// No backup fits, but ten fewer let the node sell again.
+		least := s.space("").leastFor(mebibyte)
+		s.leave(least - 10*mebibyte)
+		if err := s.try(); !errors.Is(err, errNoRoom) || s.space("").free != least {
+			t.Errorf("%v: %d of %d are kept", err, len(s.names()), len(before))
+		}
+	})
+}
+
+func TestShortageLastsUntilAllFit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, 1)
+		s.fillYear()
+		s.leave(s.wanted() - 1000*mebibyte)
+		for _, step := range []struct {
+			freed   uint64
+			isShort bool
+		}{{0, true}, {300 * mebibyte, true}, {2000 * mebibyte, false}} {
+			s.others -= step.freed
+			if s.rotate(1, time.Hour); (s.shortage != "") != step.isShort {
+				t.Errorf("after %d more bytes: %q", step.freed, s.shortage)
+			}
+		}
+	})
+}
+
+func TestABackupThatIsLargerThanExpectedStopsNoSale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, 1)
+		s.fillYear()
+		s.leave(s.wanted())
+		s.meanwhile = func() error {
+			if disk := s.space(""); disk.free < disk.leastFor(0) {
+				t.Errorf("the node has %d bytes", disk.free)
+			}
+			return nil
+		}
+
+		s.view.Bytes = 1500 * mebibyte
+		s.rotate(1, time.Hour)
+		s.view.Bytes = 30_000 * mebibyte
+		if err := s.try(); !errors.Is(err, errNoRoom) || len(daysOf(s.names())) < essentialDays {
+			t.Errorf("%v: %q are kept", err, s.names())
+		}
+	})
 }
 
 func TestDisturbedBackupsLeaveNothing(t *testing.T) {
-	dir, s := t.TempDir(), newSource(1)
-	if err := os.WriteFile(filepath.Join(dir, unfinished+".123.tmp"), nil, 0o600); err != nil {
+	s := newServer(t, 1)
+	if err := os.WriteFile(filepath.Join(s.dir, unfinished+".123.tmp"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s.meanwhile = func() {
-		if _, err := Save(t.Context(), newSource(1), dir); err == nil {
+	s.meanwhile = func() error {
+		if err := s.try(); err == nil {
 			t.Error("two backups are saved at once")
 		}
 		s.status.ID = cluster.ID{2}
+		return nil
 	}
 
-	_, err := Save(t.Context(), s, dir)
-	if left, _ := os.ReadDir(dir); err == nil || len(left) > 0 {
+	err := s.try()
+	if left, _ := os.ReadDir(s.dir); err == nil || len(left) > 0 {
 		t.Errorf("a backup beside a restore ends with %v, and leaves %v", err, left)
+	}
+}
+
+func smallBackup(t *testing.T) []byte {
+	m := fsm.New(dems.DefaultCities())
+	_, err := m.ApplyConfiguration(1, time.Now(), []cluster.Member{{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}})
+	var data bytes.Buffer
+	w, beginning := backup.NewWriter(&data, backup.HeadOf(m.Snapshot()))
+	_, writing := m.Snapshot().WriteTo(w.State())
+	if err := errors.Join(err, beginning, writing, w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return data.Bytes()
+}
+
+func TestCopiesAreThinnedByTheRule(t *testing.T) {
+	s, whole := newServer(t, 1), smallBackup(t)
+	put := func(hour int, id byte, data []byte) string {
+		name := nameOf(time.Date(2020, 1, 1, hour, 0, 0, 0, time.UTC), cluster.ID{id})
+		if err := os.WriteFile(filepath.Join(s.dir, name), data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+
+	var wanted []string
+	for hour := -60; hour < 0; hour++ {
+		wanted = append(wanted, put(hour, 2, whole)) // from before a restore
+	}
+	for hour := range 4 * 24 {
+		if name := put(hour, 1, whole); hour == 22 || hour >= 47 {
+			wanted = append(wanted, name)
+		}
+	}
+	wanted = append(wanted, put(23, 1, whole[:len(whole)-1])) // the last of its day has broken off
+	slices.Sort(wanted)
+
+	warnings := 0
+	kept, removed, err := ThinCopies(s.dir, func(error) { warnings++ })
+	if err != nil || kept != 51 || removed != 45 || warnings != 1 || !slices.Equal(s.names(), wanted) {
+		t.Errorf("%d kept, %d removed, %d warnings, %v: %q", kept, removed, warnings, err, s.names())
 	}
 }

@@ -1,0 +1,57 @@
+package rotation
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"dems/backup"
+)
+
+// ThinCopies applies the rule to a folder of copies, without a cluster. It thins out those of the cluster that has the
+// newest one, and returns how many of them it has kept and deleted.
+//
+// A copy may have broken off, so it checks each, and calls warn for those that are not sound.
+func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
+	files, err := list(dir, time.Now())
+	if err != nil {
+		return 0, 0, err
+	}
+	if len(files) > 0 {
+		files = ofCluster(files, files[len(files)-1].cluster)
+	}
+	if len(files) == 0 {
+		return 0, 0, fmt.Errorf("%s has no backup to thin out: snapshot rotate names them, from level 2 on", dir)
+	}
+
+	for _, f := range files {
+		if err := checkCopy(f.path); err != nil {
+			f.isDoubtful = true
+			warn(fmt.Errorf("%s takes the place of no other backup: %w", f.path, err))
+		}
+	}
+
+	removed, err = removeSurplus(files)
+	return len(files) - removed, removed, err
+}
+
+func checkCopy(path string) error {
+	source, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer source.Close() // only read
+
+	contents, err := backup.InspectAny(bufio.NewReaderSize(source, 1<<20))
+	switch {
+	case err != nil:
+		return err
+	case contents.Newer:
+		return errors.New("it is newer than this demsctl")
+	case !contents.Coverage.IsWhole():
+		return errors.New(contents.Coverage.Lack())
+	}
+	return nil
+}

@@ -1,0 +1,54 @@
+package rotation
+
+import (
+	"cmp"
+	"slices"
+	"syscall"
+)
+
+// space is the bytes of a file system. Some on the network do not know them, and have zeros.
+type space struct{ free, all uint64 }
+
+func spaceOf(dir string) space {
+	var disk syscall.Statfs_t
+	if syscall.Statfs(dir, &disk) != nil {
+		return space{}
+	}
+	return space{uint64(disk.Bavail) * uint64(disk.Bsize), disk.Blocks * uint64(disk.Bsize)}
+}
+
+// share is a twentieth of the disk, up to 512 MiB.
+func (s space) share() uint64 { return min(s.all/20, 512<<20) }
+
+// leastFor returns the free bytes below which a node on this disk stops selling, if its backups have size bytes. That is
+// its reserve, and room for its next snapshot, which is smaller than a backup.
+func (s space) leastFor(size uint64) uint64 { return max(s.share(), min(s.all/3, 64<<20)) + size }
+
+// wantedFor returns the free bytes that backups leave to that node. It may keep two more snapshots, and it has to grow
+// until the next rotation. A backup that is being saved may borrow its own size from them.
+func (s space) wantedFor(size uint64) uint64 { return s.leastFor(size) + 2*size + s.share() }
+
+// victims returns the backups of one cluster that have to go for missing bytes, or false if all that may go are too few.
+func victims(files []*file, missing uint64) (chosen []*file, areEnough bool) {
+	weigh(files)
+	candidates := slices.DeleteFunc(slices.Clone(files), func(f *file) bool {
+		return f == files[len(files)-1] || f.worth == essential && !f.isDoubtful
+	})
+	slices.SortStableFunc(candidates, func(a, b *file) int { return cmp.Compare(a.rank(), b.rank()) })
+
+	for _, f := range candidates {
+		if missing == 0 {
+			break
+		}
+		chosen, missing = append(chosen, f), missing-min(missing, f.bytes)
+	}
+	return chosen, missing == 0
+}
+
+// rank orders the backups that a full disk loses: all doubtful ones go before the first sound one that the rule keeps.
+func (f *file) rank() worth {
+	if f.isDoubtful || f.worth == surplus {
+		return f.worth
+	}
+	return essential + f.worth
+}
