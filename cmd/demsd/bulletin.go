@@ -3,10 +3,12 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"dems/access"
 	"dems/cluster"
+	"dems/internal/stored/shortage"
 )
 
 const (
@@ -25,16 +27,20 @@ type serverWatch struct {
 	started      time.Time
 	certificates *certificates
 	verifier     *access.Verifier // nil without authentication
+	tokens       *endingTokens    // likewise
 }
 
 // bulletin implements frontend.Config.Bulletin.
 func (w *serverWatch) bulletin() cluster.Bulletin {
 	b := cluster.Bulletin{
-		Problems:    append(w.backupProblems(), w.certificateProblems()...),
+		Problems:    slices.Concat(w.backupProblems(), w.roomProblems(), w.certificateProblems()),
 		IsPermanent: w.backupStamp != "" || w.domain != "",
 	}
 	if w.verifier != nil {
 		b.TokenKeys = w.verifier.KeysDigest()
+	}
+	if w.tokens != nil {
+		b.Problems = append(b.Problems, w.tokens.problems()...)
 	}
 	if manager := w.certificates.managed; manager != nil {
 		b.Domain, b.Account = w.domain, manager.Thumbprint()
@@ -65,6 +71,15 @@ func (w *serverWatch) backupProblems() []cluster.Problem {
 			"The hourly backup on its server is overdue. %s; see systemctl status 'dems-backup.*' there.", last)}
 	}
 	return nil
+}
+
+func (w *serverWatch) roomProblems() []cluster.Problem {
+	sentence := shortage.Read(w.backupStamp)
+	if sentence == "" {
+		return nil
+	}
+	return []cluster.Problem{cluster.Problemf(cluster.BackupsShort, "%s Enlarge the disk of its server, or move away the "+
+		"backups from before a restore. demsctl event archive and demsctl history trim make backups smaller.", sentence)}
 }
 
 // touched returns when a file was last changed, or the zero time.

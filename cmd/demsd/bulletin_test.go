@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/stored/shortage"
 )
 
 func wantProblem(t *testing.T, w *serverWatch, want string) {
@@ -40,6 +41,22 @@ func TestProblemsOfBackups(t *testing.T) {
 	wantProblem(t, w, "")
 	touch(failedSuffix, 0)
 	wantProblem(t, w, "backup_failing")
+}
+
+func TestProblemOfShortBackups(t *testing.T) {
+	w := &serverWatch{backupStamp: filepath.Join(t.TempDir(), "stamp"), started: time.Now(), certificates: &certificates{}}
+	for _, step := range [][2]string{{"No new backup fits.", "backups_short"}, {"", ""}} {
+		if err := shortage.Write(w.backupStamp, step[0]); err != nil {
+			t.Fatal(err)
+		}
+		wantProblem(t, w, step[1])
+	}
+
+	// The disk was too full for the sentence.
+	if err := os.WriteFile(w.backupStamp+".short", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wantProblem(t, w, "backups_short")
 }
 
 func TestProblemsOfCertificates(t *testing.T) {

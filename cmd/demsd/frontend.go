@@ -237,7 +237,8 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 			endpoint.Revoke(void)
 			verifier.SetRevocations(void)
 		}
-		flags.serving.Verify, flags.serving.SignIns, watch.verifier = verifier.Verify, verifier.SignIns, verifier
+		watch.verifier, watch.tokens = verifier, newEndingTokens(verifier.Verify)
+		flags.serving.Verify, flags.serving.SignIns = watch.tokens.verify, verifier.SignIns
 		background = append(background, verifier.Run)
 	}
 	if core, err = frontend.NewCore(config); err != nil {
