@@ -154,7 +154,7 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 	case "disk", cluster.LogDisk:
 		add(cluster.LowDisk, "It has nearly no %s left, besides the room that its snapshots need.", status.Short)
 	case "memory":
-		add(cluster.LowMemory, "It has nearly no memory left.")
+		add(cluster.LowMemory, "It has nearly no memory left. Free that of past events with demsctl event archive, or add memory.")
 	}
 	return problems
 }

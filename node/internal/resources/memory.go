@@ -93,10 +93,16 @@ func groupFolders(group, top, mountPoint string) (folders []string) {
 }
 
 // isScarce reports whether the machine or one of the groups has nearly no memory left.
-func (m *memory) isScarce() bool {
+func (m *memory) isScarce() bool { return m.hasLessThan(1) }
+
+// IsMemoryTight reports whether this process has less than twice its reserve of memory left.
+func IsMemoryTight() bool { return ownMemory().hasLessThan(2) }
+
+// hasLessThan reports whether the machine or one of the groups has less memory left than so many reserves.
+func (m *memory) hasLessThan(reserves uint64) bool {
 	machine := m.read("proc/meminfo")
 	total := figure(machine, "MemTotal:") << 10
-	if figure(machine, "MemAvailable:")<<10 < reserve(total, memoryFloor) {
+	if figure(machine, "MemAvailable:")<<10 < reserves*reserve(total, memoryFloor) {
 		return true
 	}
 
@@ -113,7 +119,7 @@ func (m *memory) isScarce() bool {
 		for _, name := range m.files.reclaimable {
 			used -= min(used, figure(stat, name))
 		}
-		if used+reserve(limit, memoryFloor) > limit {
+		if used+reserves*reserve(limit, memoryFloor) > limit {
 			return true
 		}
 	}

@@ -1,7 +1,10 @@
 package resources
 
 import (
+	"fmt"
+	"log/slog"
 	"maps"
+	"strings"
 	"testing"
 	"testing/fstest"
 )
@@ -72,6 +75,23 @@ func TestMemoryIsScarce(t *testing.T) {
 
 		if got := findMemory(root).isScarce(); got != test.want {
 			t.Errorf("%s: scarce is %v", test.name, got)
+		}
+	}
+}
+
+func TestMemoryIsAnnouncedBeforeItIsScarce(t *testing.T) {
+	for mebibytes, want := range map[int]struct{ warns, isShort bool }{300: {}, 200: {warns: true}, 100: {isShort: true}} {
+		meminfo := fmt.Appendf(nil, "MemTotal: 1000000 kB\nMemAvailable: %d kB\n", mebibytes<<10)
+		m := findMemory(fstest.MapFS{"proc/meminfo": {Data: meminfo}})
+		s := &Shortage{
+			Look:          func() string { return map[bool]string{true: "memory"}[m.isScarce()] },
+			IsMemoryTight: func() bool { return m.hasLessThan(2) }, Logger: slog.New(slog.DiscardHandler),
+		}
+
+		s.Note()
+		warns := strings.Contains(fmt.Sprint(s.Warnings()), "demsctl event archive")
+		if warns != want.warns || (s.Last() != "") != want.isShort {
+			t.Errorf("with %d MiB left: %v, short of %q", mebibytes, s.Warnings(), s.Last())
 		}
 	}
 }

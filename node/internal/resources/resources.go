@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dems/cluster"
 	"dems/internal/wait"
 )
 
@@ -25,16 +26,19 @@ const (
 // Shortage remembers what is nearly used up. The status says it, so front ends refuse what makes the state grow.
 // Its methods are safe for concurrent use.
 type Shortage struct {
-	Look   func() string // returns what is nearly used up now, as ShortOf does
-	Logger *slog.Logger
+	Look          func() string // returns what is nearly used up now, as ShortOf does
+	IsMemoryTight func() bool   // nil: it never is
+	Logger        *slog.Logger
 
-	last atomic.Pointer[string]
+	last    atomic.Pointer[string]
+	isTight atomic.Bool
 }
 
 // Note looks again.
 func (s *Shortage) Note() {
 	before, short := s.Last(), s.Look()
 	s.last.Store(&short)
+	s.isTight.Store(short != "memory" && s.IsMemoryTight != nil && s.IsMemoryTight())
 	if short != before {
 		s.Logger.Warn("resource shortage changed", "short", short, "before", before)
 	}
@@ -46,6 +50,15 @@ func (s *Shortage) Last() string {
 		return *last
 	}
 	return ""
+}
+
+// Warnings returns the problem of a node whose memory is about to run short. It stops no sale.
+func (s *Shortage) Warnings() []cluster.Problem {
+	if !s.isTight.Load() {
+		return nil
+	}
+	return []cluster.Problem{cluster.Problemf(cluster.LowMemory, "Its memory is filling up, and sales stop when it is "+
+		"nearly full. Free that of past events with demsctl event archive, or add memory.")}
 }
 
 // Run keeps looking until ctx ends. Size estimates the bytes of the state.
