@@ -159,12 +159,12 @@ type stalling struct {
 	released chan struct{}
 }
 
-func (s stalling) Export(ctx context.Context, city dems.City, begin func(frontend.Export) (io.Writer, error)) error {
+func (s stalling) Read(ctx context.Context, command dems.Command) (frontend.Reply, error) {
 	select {
 	case <-s.released:
-		return s.Cluster.Export(ctx, city, begin)
+		return s.Cluster.Read(ctx, command)
 	case <-ctx.Done():
-		return &dems.Error{Code: dems.Unavailable}
+		return frontend.Reply{}, &dems.Error{Code: dems.Unavailable}
 	}
 }
 
@@ -183,7 +183,7 @@ func startUploads(t *testing.T, http2 bool) *uploads {
 	}
 
 	u := &uploads{t: t, released: make(chan struct{}), answers: make(chan string, 100)}
-	u.client = rest.ServeInBubble(t, rest.NewHandler(stalling{cluster, u.released}, rest.Config{}), http2)
+	u.client = rest.ServeInBubble(t, rest.NewHandler(stalling{cluster, u.released}, rest.Config{Deadline: time.Minute}), http2)
 	return u
 }
 

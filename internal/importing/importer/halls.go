@@ -57,12 +57,21 @@ func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
 	}
 
 	own, foreign := p.findHalls()
-	if len(p.halls.layouts) > 0 {
-		if err := p.read(ctx, cluster, own, p.noteHallLine); err != nil {
+	for _, id := range slices.Collect(maps.Keys(p.halls.layouts)) {
+		if !p.manages(id.City()) {
+			continue
+		}
+		if err := p.readLayout(ctx, cluster, id); err != nil {
 			return err
 		}
-		p.noteCountedCategories()
 	}
+	p.noteCountedCategories()
+	if p.ledger != nil {
+		if err := p.readListed(ctx, cluster, own, p.noteHallLine); err != nil {
+			return err
+		}
+	}
+
 	hasPlan := func(key dems.EventKey) bool { return p.halls.current[key] != "" }
 	if p.ledger != nil && slices.ContainsFunc(foreign, hasPlan) {
 		wait.For(ctx, MaxPageAge) // a dry run must see every place that was taken before it
@@ -116,7 +125,7 @@ func CountedNote(id dems.PlanID, plan *seating.Plan, categories dems.Categories)
 		id, strings.Join(counted, ", "))
 }
 
-// findHalls enters the layouts of the manager's city that are wanted, and returns the query for them. It also returns the
+// findHalls enters the layouts of the manager's city that are wanted, and returns the query for their events. It also returns the
 // events of other cities that may have one.
 func (p *Plan) findHalls() (own Query, foreign []dems.EventKey) {
 	var keys []dems.EventKey
@@ -133,7 +142,7 @@ func (p *Plan) findHalls() (own Query, foreign []dems.EventKey) {
 		}
 	}
 
-	own = Query{Events: make(map[dems.EventKey]bool), AllEvents: true}
+	own = Query{Events: make(map[dems.EventKey]bool), Holds: true}
 	for _, key := range keys {
 		switch present := p.events.get(key); {
 		case !p.manages(key.ID.City):
@@ -149,15 +158,8 @@ func (p *Plan) findHalls() (own Query, foreign []dems.EventKey) {
 	return own, foreign
 }
 
-// noteHallLine takes a line of the export, which unlike a map is never out of date. Plans come before their events.
+// noteHallLine takes an event or some of its seats, which unlike a map are never out of date.
 func (p *Plan) noteHallLine(line dems.ExportLine) error {
-	if line.Kind == dems.ExportPlan {
-		if _, wanted := p.halls.layouts[line.Plan.ID]; wanted && p.manages(line.Plan.ID.City()) {
-			return p.keepLayout(line.Plan)
-		}
-		return nil
-	}
-
 	s := p.seatedStock(line.Event.Key)
 	switch {
 	case s == nil:
@@ -170,9 +172,14 @@ func (p *Plan) noteHallLine(line dems.ExportLine) error {
 	return p.checkKept()
 }
 
-func (p *Plan) keepLayout(plan *dems.Plan) error {
+// readLayout keeps a layout, if the cluster has it.
+func (p *Plan) readLayout(ctx context.Context, cluster Cluster, id dems.PlanID) error {
 	const bytesOfPlace, bytesOfLine = 150, 250 // with the index of loose names
 
+	plan, err := cluster.Plan(ctx, id)
+	if err != nil || plan == nil {
+		return err
+	}
 	compiled, err := seating.Compile(plan.Rows)
 	if err != nil {
 		return err
@@ -206,11 +213,7 @@ func (p *Plan) readForeignHall(ctx context.Context, cluster Cluster, key dems.Ev
 
 	p.halls.current[key] = places.Plan
 	if p.halls.layouts[places.Plan] == nil {
-		plan, err := cluster.Plan(ctx, places.Plan)
-		if err != nil || plan == nil {
-			return err
-		}
-		if err := p.keepLayout(plan); err != nil {
+		if err := p.readLayout(ctx, cluster, places.Plan); err != nil {
 			return err
 		}
 	}

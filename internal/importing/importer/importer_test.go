@@ -8,7 +8,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -33,11 +36,26 @@ func (m *model) keys() []dems.EventKey {
 	return slices.SortedFunc(maps.Keys(m.events), func(a, b dems.EventKey) int { return m.events[a].Compare(m.events[b]) })
 }
 
-func (m *model) Read(_ context.Context, _ Query, each func(dems.ExportLine) error) (err error) {
-	for _, key := range m.keys() {
-		err = cmp.Or(err, each(dems.ExportLine{Kind: dems.ExportEvent, Event: m.events[key]}))
+// Read passes on no more than query asks for.
+func (m *model) Read(_ context.Context, query Query, each func(dems.ExportLine) error) (err error) {
+	keys := slices.Collect(maps.Keys(query.Events))
+	if query.AllEvents || len(query.Days) > 0 {
+		keys = m.keys()
+	}
+
+	for _, key := range keys {
+		event, exists := m.events[key]
+		days, date := query.Days[key.ID.City], event.Place().Date
+		isOnOtherDay := len(query.Days) > 0 && (date.Compare(days.From) < 0 || date.Compare(days.Until) > 0)
+		if !exists || isOnOtherDay {
+			continue
+		}
+
+		err = cmp.Or(err, each(dems.ExportLine{Kind: dems.ExportEvent, Event: event}))
 		for _, guest := range m.guests[key] {
-			err = cmp.Or(err, each(dems.ExportLine{Kind: dems.ExportBooking, Event: m.events[key], Customer: guest}))
+			if query.Events[key] {
+				err = cmp.Or(err, each(dems.ExportLine{Kind: dems.ExportBooking, Event: event, Customer: guest}))
+			}
 		}
 	}
 	return err
@@ -327,15 +345,59 @@ func checkNotReplaced(t *rapid.T, before, after dems.EventView, asked bool) {
 	}
 }
 
-// queryRecorder is a model that keeps its last query.
+// queryRecorder is a model that counts the lines that it passes on, and its exports.
 type queryRecorder struct {
 	*model
-	query Query
+	lines, exports atomic.Int64
 }
 
 func (r *queryRecorder) Read(ctx context.Context, query Query, each func(dems.ExportLine) error) error {
-	r.query = query
-	return r.model.Read(ctx, query, each)
+	if query.AllEvents {
+		r.exports.Add(1)
+	}
+	return r.model.Read(ctx, query, func(line dems.ExportLine) error {
+		r.lines.Add(1)
+		return each(line)
+	})
+}
+
+func TestShortTableReadsOnlyWhatItTouches(t *testing.T) {
+	cluster, season := &queryRecorder{model: newModel(t, 3)}, "date,time,title\n"
+	for day := range 300 {
+		season += time.Date(2031, 1, 1+day, 0, 0, 0, 0, time.UTC).Format(time.DateOnly) + ",19:30,Hamlet\n"
+	}
+	cluster.run(season)
+	cluster.bookAll()
+
+	for table, want := range map[string]int64{
+		"date,time,title\n2031-03-04,19:30,Hamlet\n": 2, // on its page, and by its key
+		"date,time,title\n2032-03-04,19:30,Hamlet\n": 0,
+		"eventID,title\nTORE040331,Macbeth\n":        1,
+		"eventID,customerID\nTORE040331,TORC0007\n":  2, // the event and its guest
+	} {
+		_, err := cluster.plan(table, "type=seminar").with(t.Context(), nil, false, cluster)
+		cluster.must(err)
+		if got := cluster.lines.Swap(0); got != want || cluster.exports.Load() > 0 {
+			t.Errorf("%q has read %d lines, want %d", table, got, want)
+		}
+	}
+}
+
+func TestAwaitPage(t *testing.T) {
+	for catchesUp, want := range map[time.Duration]time.Duration{0: 0, 4 * pagePause: 4 * pagePause, time.Hour: MaxPageAge} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			err := AwaitPage(t.Context(), 8, func() (uint64, error) {
+				if time.Since(began) < catchesUp {
+					return 7, nil
+				}
+				return 8, nil
+			})
+			if took := time.Since(began); err != nil || took != want {
+				t.Errorf("it took %v, want %v: %v", took, want, err)
+			}
+		})
+	}
 }
 
 func TestLongTableAsksForAllEvents(t *testing.T) {
@@ -351,8 +413,8 @@ func TestLongTableAsksForAllEvents(t *testing.T) {
 		plan, err := plan.with(t.Context(), nil, false, cluster)
 		cluster.must(err)
 
-		if got := cluster.query; got.AllEvents != wantsAll || len(got.Events) != maxListed {
-			t.Errorf("%d rows: the query lists %d events, and AllEvents is %t", rows, len(got.Events), got.AllEvents)
+		if got := cluster.exports.Load(); (got > 0) != wantsAll {
+			t.Errorf("%d rows take %d exports", rows, got)
 		}
 		if got := strings.Count(cluster.do(plan), "unchanged"); got != rows {
 			t.Errorf("%d of %d rows are unchanged", got, rows)

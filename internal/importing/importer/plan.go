@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,39 +13,14 @@ import (
 // Cluster is what a plan needs to know of the present state.
 type Cluster interface {
 	// Read passes on at least the events and bookings that a query asks for, each event before its bookings.
+	// Several calls may run at once.
 	Read(ctx context.Context, query Query, each func(dems.ExportLine) error) error
 	// Ask answers commands that read, and passes on the bodies of those that find something.
 	Ask(ctx context.Context, questions []dems.Command, found func(*dems.Command, *Answer)) error
-	// Plan and Places return the plan of a hall and the map of an event, or nil. They may be a second old.
+	// Plan and Places return the plan of a hall and the map of an event, or nil. The map may be a second old.
 	Plan(ctx context.Context, id dems.PlanID) (*dems.Plan, error)
 	Places(ctx context.Context, event dems.EventKey) (*dems.PlaceMap, error)
 }
-
-// Query asks for a part of the state.
-type Query struct {
-	// Events are of the manager's city. The value says whether their bookings are wanted, too.
-	Events map[dems.EventKey]bool
-	// AllEvents asks for every event of the manager's city, also those that Events does not list. The city's
-	// plans come before them, and holds with the bookings.
-	AllEvents bool
-	// Days asks for all events that begin on some days, in any city.
-	Days map[dems.City]Days
-}
-
-// maxListed is how many events a query lists before it asks for all instead.
-const maxListed = 1000
-
-// addEvent asks for an event without its bookings.
-func (q *Query) addEvent(key dems.EventKey) {
-	if len(q.Events) < maxListed {
-		q.Events[key] = false
-	} else {
-		q.AllEvents = true
-	}
-}
-
-// Days are the days from one to another.
-type Days struct{ From, Until dems.Date }
 
 // Plan is a file that was read and compared with a cluster.
 type Plan struct {
@@ -281,69 +255,6 @@ func (p *Plan) canRead(key dems.EventKey) bool {
 	return canExist && p.manages(key.ID.City)
 }
 
-// readEvents asks for the events that rows name, and for those of the days of the other rows. Rows about events of
-// another city are refused, so nothing is asked for them.
-func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
-	query := Query{Events: make(map[dems.EventKey]bool), Days: make(map[dems.City]Days)}
-
-	// The keys that rows name, and those that rows would make, as hashes to save memory. A collision only keeps one
-	// event more.
-	named, stems := make(map[uint64]bool), make(map[uint64]bool)
-	askByKey := func(t *target) {
-		if t.named && p.canRead(t.key) {
-			named[hashOf(t.key)] = true
-			query.addEvent(t.key)
-		}
-	}
-
-	for _, t := range p.targets {
-		askByKey(t)
-	}
-	for _, w := range p.wishes {
-		switch {
-		case w == nil:
-		case w.named && w.books():
-			askByKey(&w.target)
-		case !w.named && (w.books() || p.manages(w.city)):
-			p.days[w.day()], stems[hashOf(w.ownKey(1))] = nil, true
-			query.Days[w.city] = query.Days[w.city].with(w.date)
-		}
-	}
-	if len(query.Events) == 0 && len(query.Days) == 0 {
-		return nil
-	}
-
-	return p.read(ctx, cluster, query, func(line dems.ExportLine) error {
-		if line.Kind != dems.ExportEvent {
-			return nil
-		}
-
-		key, d := line.Event.Key, dayOf(line.Event)
-		others, isOnDay := p.days[d]
-
-		// An event that a row has once made may have moved to another day, and keeps its ID.
-		mayMatter := isOnDay || named[hashOf(key)] || stems[hashOf(stemOf(key))]
-		if !mayMatter || p.events.get(key) != nil {
-			return nil
-		}
-
-		e := pack(line.Event)
-		if isOnDay {
-			p.days[d] = append(others, e)
-		}
-
-		if most := p.options.MaxEvents; most != 0 && len(p.events) >= most {
-			return sheet.Beyond("the days of the file have too many events: the limit is %d; split the file", most)
-		}
-		return p.keepEvent(e)
-	})
-}
-
-// read is Cluster.Read as a part of the work on the file.
-func (p *Plan) read(ctx context.Context, cluster Cluster, query Query, each func(dems.ExportLine) error) error {
-	return cluster.Read(ctx, query, func(line dems.ExportLine) error { return cmp.Or(each(line), p.file.Proceed()) })
-}
-
 func (p *Plan) keepEvent(e *packedEvent) error {
 	p.events.put(e)
 	p.keptBytes += len(e.details)
@@ -380,6 +291,7 @@ func (p *Plan) checkDays() error {
 	return nil
 }
 
+<<<<<<< Updated upstream
 func (d Days) with(date dems.Date) Days {
 	if !d.From.Valid() || date.Compare(d.From) < 0 {
 		d.From = date
@@ -392,6 +304,9 @@ func (d Days) with(date dems.Date) Days {
 
 // checkNewEvents refuses the rows whose events are new and lack what a new event needs. It counts the new events
 // that are over.
+=======
+// checkNewEvents refuses the rows whose events are new and lack what a new event needs.
+>>>>>>> Stashed changes
 func (p *Plan) checkNewEvents() {
 	for t := range p.validTargets() {
 		var problems []*sheet.Problem

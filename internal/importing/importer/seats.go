@@ -100,11 +100,8 @@ func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
 	if err := p.ask(ctx, cluster, questions); err != nil {
 		return err
 	}
-	if len(query.Events) == 0 {
-		return nil
-	}
 
-	return p.read(ctx, cluster, query, func(line dems.ExportLine) error {
+	return p.readListed(ctx, cluster, query, func(line dems.ExportLine) error {
 		switch key := line.Event.Key; {
 		case p.booked[key] == nil:
 		case line.Kind == dems.ExportEvent && p.events.get(key) == nil:

@@ -199,7 +199,7 @@ func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind,
 // browseAll passes on all events. It serves auditors and operators at level 1.
 func browseAll(ctx context.Context, api *client.Client, each func(client.ExportedLine) error) error {
 	wait.For(ctx, importer.MaxPageAge) // an export must have all that came before it
-	return browsePages(ctx, api, dems.Browse{}, each)
+	return browsePages(ctx, api, dems.Browse{}, 0, each)
 }
 
 // exportOutput counts what is written. It writes the byte order mark with the first bytes, so that

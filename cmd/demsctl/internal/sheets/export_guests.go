@@ -79,3 +79,23 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 	}
 	return nil
 }
+
+// readHeldSeats passes on a line for each held seat of an event.
+func readHeldSeats(ctx context.Context, api *client.Client, event dems.EventKey, each func(dems.ExportLine) error) error {
+	for after, more := uint64(0), true; more; more = after != 0 {
+		result, err := api.ListHolds(ctx, event, after, dems.MaxPage)
+		if err != nil {
+			return err
+		}
+		after = result.Next
+
+		for _, seat := range result.Bookings {
+			line := dems.ExportLine{Kind: dems.ExportHold, Event: dems.EventView{Key: event}, Customer: seat.Customer}
+			line.Party = dems.Party{Category: seat.Category, OrderID: seat.OrderID, Places: dems.NewPlaceList(seat.Place)}
+			if err := each(line); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -15,9 +15,6 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// fewEvents is the number of events up to which asking for each is quicker than an export of the city.
-const fewEvents = 32
-
 // importCluster shows a plan the cluster, as far as the user may see it.
 type importCluster struct{ api *client.Client }
 
@@ -114,33 +111,51 @@ func (c importCluster) tryOwnID(ctx context.Context) error {
 	return err
 }
 
-// Read exports the manager's city, unless only a few of its events are wanted. Other cities can only be browsed.
+// Read implements importer.Cluster.
 func (c importCluster) Read(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
-	user := c.api.User()
-	whole := query.AllEvents || len(query.Events) > fewEvents
+	wanted := func(event dems.EventKey) bool { return query.Events[event] }
+	if query.AllEvents {
+		return readState(ctx, c.api, wanted, each)
+	}
 
 	for city, days := range query.Days {
-		if user.IsManager() && user.City == city {
-			whole = true
-			continue
+		since, err := c.lastChangeIn(ctx, city)
+		switch {
+		case lacksExport(err): // the feed came with it
+			err = readLists(ctx, c.api, wanted, knownOnly(each))
+		case err == nil:
+			err = browsePages(ctx, c.api, dems.Browse{City: city, From: days.From, Until: days.Until}, since, knownOnly(each))
 		}
-
-		wanted := dems.Browse{City: city, From: days.From, Until: days.Until}
-		if err := browsePages(ctx, c.api, wanted, knownOnly(each)); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 
-	if whole {
-		return readState(ctx, c.api, func(event dems.EventKey) bool { return query.Events[event] }, each)
-	}
 	for event, bookings := range query.Events {
 		err := readOneEvent(ctx, c.api, event, bookings, each)
+		if err == nil && bookings && query.Holds {
+			err = readHeldSeats(ctx, c.api, event, each)
+		}
 		if err != nil && dems.CodeOf(err) != dems.EventNotFound {
 			return err
 		}
 	}
 	return nil
+}
+
+// lastChangeIn returns the index of a change that pages of city have to show. It is 0 unless the user manages the city.
+func (c importCluster) lastChangeIn(ctx context.Context, city dems.City) (uint64, error) {
+	if user := c.api.User(); !user.IsManager() || user.City != city {
+		return 0, nil
+	}
+
+	for page, err := range c.api.ChangePages(ctx, client.ChangesQuery{FromNow: true, Limit: 1}) {
+		if err != nil {
+			return 0, err
+		}
+		return page.Position.Index, nil
+	}
+	return 0, nil
 }
 
 // Ask reads what the user cannot list.

@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/internal/importing/importer"
 )
 
 // readState passes on the events that the caller may export, each before its bookings. A manager
@@ -150,11 +151,19 @@ func eventLine(event dems.EventBody) dems.ExportLine {
 	}}
 }
 
-// browsePages passes on the events of all pages. Each page is of its own moment, up to a second ago.
-func browsePages(ctx context.Context, api *client.Client, wanted dems.Browse, each func(client.ExportedLine) error) error {
+// browsePages passes on the events of all pages. Each page is of its own moment, up to a second ago, and has the
+// change at the index since.
+func browsePages(ctx context.Context, api *client.Client, wanted dems.Browse, since uint64,
+	each func(client.ExportedLine) error) error {
 	wanted.Limit = dems.MaxPage
 	for {
-		page, err := api.Browse(ctx, wanted)
+		var page *client.EventPage
+		err := importer.AwaitPage(ctx, since, func() (_ uint64, err error) {
+			if page, err = api.Browse(ctx, wanted); err != nil {
+				return 0, err
+			}
+			return page.Reply.Sequence, nil
+		})
 		if err != nil {
 			return err
 		}

@@ -15,23 +15,34 @@ import (
 	"dems/internal/importing/importer"
 )
 
-// Read implements importer.Cluster. It exports the manager's city. Other cities can only be browsed.
+// Read implements importer.Cluster.
 func (s *session) Read(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
-	wantsOwn := query.AllEvents || len(query.Events) > 0
-	for city, days := range query.Days {
-		if city == s.user.City {
-			wantsOwn = true
-			continue
-		}
+	if query.AllEvents {
+		return s.export(ctx, query, each)
+	}
 
-		if err := s.browse(ctx, dems.Browse{City: city, From: days.From, Until: days.Until}, each); err != nil {
+	for city, days := range query.Days {
+		since, err := s.lastChangeIn(ctx, city)
+		switch {
+		case dems.CodeOf(err) == dems.UpgradeRequired:
+			err = s.readLists(ctx, query, each)
+		case err == nil:
+			err = s.browse(ctx, dems.Browse{City: city, From: days.From, Until: days.Until}, since, each)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	if !wantsOwn {
-		return nil
-	}
 
+	for event, bookings := range query.Events {
+		if err := s.readEvent(ctx, event, bookings, query.Holds, each); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *session) export(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
 	lines := &exportReader{each: each}
 	err := s.config.Cluster.Export(ctx, s.user.City, func(frontend.Export) (io.Writer, error) { return lines, nil })
 	if dems.CodeOf(err) == dems.UpgradeRequired {
@@ -40,29 +51,60 @@ func (s *session) Read(ctx context.Context, query importer.Query, each func(dems
 	return err
 }
 
-// browse passes on the events of all pages.
-func (s *session) browse(ctx context.Context, wanted dems.Browse, each func(dems.ExportLine) error) error {
+// lastChangeIn returns the index of a change that pages of city have to show. It is 0 unless the city is the manager's.
+func (s *session) lastChangeIn(ctx context.Context, city dems.City) (uint64, error) {
+	if city != s.user.City {
+		return 0, nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, s.config.Deadline)
+	defer cancel()
+	page, err := s.config.Cluster.Changes(ctx, frontend.ChangesQuery{Start: frontend.StartRecent, Limit: 1})
+	return page.End.Index, err
+}
+
+// browse passes on the events of all pages. Each page has the change at the index since.
+func (s *session) browse(ctx context.Context, wanted dems.Browse, since uint64, each func(dems.ExportLine) error) error {
 	wanted.Limit = dems.MaxPage
 	for {
-		timely, cancel := context.WithTimeout(ctx, s.config.Deadline)
-		reply, err := s.config.Cluster.Browse(timely, wanted)
-		cancel()
+		var page dems.Result
+		err := importer.AwaitPage(ctx, since, func() (_ uint64, err error) {
+			page, err = s.lookAt(ctx, wanted)
+			return page.Sequence, err
+		})
 		if err != nil {
 			return err
 		}
 
-		events := reply.Result.Events
-		for _, event := range events[:min(len(events), wanted.Limit)] {
+		for _, event := range page.Events[:min(len(page.Events), wanted.Limit)] {
 			if err := each(dems.ExportLine{Kind: dems.ExportEvent, Event: event}); err != nil {
 				return err
 			}
 		}
 
-		wanted.After = reply.Result.PageBody(wanted.Limit).Next
+		wanted.After = page.PageBody(wanted.Limit).Next
 		if wanted.After == (dems.EventKey{}) {
 			return nil
 		}
 	}
+}
+
+// readEvent passes on an event if it exists. With bookings it passes on those, too, and then the holds if they are wanted.
+func (s *session) readEvent(ctx context.Context, key dems.EventKey, bookings, holds bool,
+	each func(dems.ExportLine) error) error {
+	found, err := s.read(ctx, dems.Command{Op: dems.GetEvent, Event: key})
+	if err != nil || found.Code != dems.OK {
+		return err
+	}
+
+	err = each(dems.ExportLine{Kind: dems.ExportEvent, Event: found.Event})
+	if err == nil && bookings && found.Event.Booked > 0 {
+		err = s.readSeats(ctx, key, dems.ExportBooking, each)
+	}
+	if err == nil && bookings && holds && found.Event.Held > 0 {
+		err = s.readSeats(ctx, key, dems.ExportHold, each)
+	}
+	return err
 }
 
 // Plan implements importer.Cluster.
@@ -88,7 +130,7 @@ func (s *session) lookAt(ctx context.Context, wanted dems.Browse) (dems.Result, 
 	return reply.Result, err
 }
 
-// readLists is Read at level 1, which has no export.
+// readLists is export at level 1, which has no export.
 func (s *session) readLists(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
 	for _, eventType := range dems.EventTypes {
 		list, err := s.read(ctx, dems.Command{Op: dems.ListEventAvailability, Event: dems.EventKey{Type: eventType}})
@@ -100,7 +142,7 @@ func (s *session) readLists(ctx context.Context, query importer.Query, each func
 		for _, event := range slices.DeleteFunc(slices.Clone(list.Events), isForeign) {
 			err := each(dems.ExportLine{Kind: dems.ExportEvent, Event: event})
 			if err == nil && event.Booked > 0 && query.Events[event.Key] {
-				err = s.readBookings(ctx, event.Key, each)
+				err = s.readSeats(ctx, event.Key, dems.ExportBooking, each)
 			}
 			if err != nil {
 				return err
@@ -110,8 +152,10 @@ func (s *session) readLists(ctx context.Context, query importer.Query, each func
 	return nil
 }
 
-func (s *session) readBookings(ctx context.Context, event dems.EventKey, each func(dems.ExportLine) error) error {
-	command := dems.Command{Op: dems.ListBookings, Event: event, Limit: dems.MaxPage}
+// readSeats passes on a line for each booked or for each held seat of an event.
+func (s *session) readSeats(ctx context.Context, event dems.EventKey, kind dems.ExportKind,
+	each func(dems.ExportLine) error) error {
+	command := dems.Command{Op: dems.ListBookings, Event: event, Limit: dems.MaxPage, OnlyHeld: kind == dems.ExportHold}
 	for {
 		page, err := s.read(ctx, command) // of an event that was removed meanwhile, it is empty
 		if err != nil {
@@ -119,7 +163,8 @@ func (s *session) readBookings(ctx context.Context, event dems.EventKey, each fu
 		}
 
 		for _, seat := range page.Seats {
-			line := dems.ExportLine{Kind: dems.ExportBooking, Event: dems.EventView{Key: event}, Customer: seat.Customer}
+			line := dems.ExportLine{Kind: kind, Event: dems.EventView{Key: event}, Customer: seat.Customer}
+			line.Party = dems.Party{Category: seat.Category, OrderID: seat.OrderID, Places: dems.NewPlaceList(seat.Place)}
 			if err := each(line); err != nil {
 				return err
 			}
@@ -168,7 +213,7 @@ func (s *session) Ask(ctx context.Context, questions []dems.Command, found func(
 	return nil
 }
 
-// exportReader passes on the plans, events, bookings and holds of the export that is written to it.
+// exportReader passes on the events, bookings and holds of the export that is written to it.
 type exportReader struct {
 	each func(dems.ExportLine) error
 	rest []byte // of a line that is not complete
@@ -200,16 +245,11 @@ func (r *exportReader) pass(text []byte) error {
 		Booked   uint32          `json:"booked"`
 		Held     uint32          `json:"held"`
 		Waiting  uint32          `json:"waiting"`
-		PlanID   dems.PlanID     `json:"planID"`
-		Rows     []dems.PlanRow  `json:"rows"`
 		dems.Details
 		dems.Party
 	}
 	if err := json.Unmarshal(text, &line); err != nil {
 		return fmt.Errorf("read a line of the export: %w", err)
-	}
-	if line.Kind == dems.ExportPlan {
-		return r.each(dems.ExportLine{Kind: line.Kind, Plan: &dems.Plan{ID: line.PlanID, Rows: line.Rows}})
 	}
 	if line.Kind != dems.ExportEvent && line.Kind != dems.ExportBooking && line.Kind != dems.ExportHold {
 		return nil

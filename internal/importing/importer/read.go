@@ -1,0 +1,250 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"dems"
+	"dems/internal/importing/sheet"
+	"dems/internal/wait"
+)
+
+// A plan asks for each event that its rows are about, so a small file costs the same in a large city as in a small one.
+// Only a large file has the city exported.
+const (
+	// maxListed is how many events a plan asks for one by one, and how many rows a small file has.
+	maxListed = 1000
+	// fewEvents is that number of events for a large file.
+	fewEvents = 32
+	// readsAtOnce is how many events are asked for side by side, for a cluster that is far away.
+	readsAtOnce = 8
+	// pagePause is the time between two requests for a page that lacks a change.
+	pagePause = 50 * time.Millisecond
+)
+
+// Query asks for a part of the state.
+type Query struct {
+	// Events are of the manager's city. The value says whether their bookings are wanted, too.
+	Events map[dems.EventKey]bool
+	// Holds asks for the holds wherever bookings are wanted.
+	Holds bool
+	// AllEvents asks for every event of the manager's city, also those that Events does not list.
+	AllEvents bool
+	// Days asks for all events that begin on some days, in any city, without their blocked places. In the manager's
+	// city, none may be missing that was acknowledged before; see AwaitPage.
+	Days map[dems.City]Days
+}
+
+// Days are the days from one to another.
+type Days struct{ From, Until dems.Date }
+
+func (d Days) with(date dems.Date) Days {
+	if !d.From.Valid() || date.Compare(d.From) < 0 {
+		d.From = date
+	}
+	if date.Compare(d.Until) > 0 {
+		d.Until = date
+	}
+	return d
+}
+
+// AwaitPage calls ask until it has got a page of events that has the change at index. ask returns the page's sequence.
+func AwaitPage(ctx context.Context, index uint64, ask func() (sequence uint64, err error)) error {
+	for began := time.Now(); ; wait.For(ctx, pagePause) {
+		isLateEnough := time.Since(began) >= MaxPageAge
+		sequence, err := ask()
+		if err != nil || sequence >= index || isLateEnough {
+			return err
+		}
+	}
+}
+
+// exportsFor reports whether an export is the cheaper way to so many events.
+func (p *Plan) exportsFor(events int) bool {
+	return events > maxListed || events > fewEvents && p.file.Rows > maxListed
+}
+
+// read is Cluster.Read as a part of the work on the file.
+func (p *Plan) read(ctx context.Context, cluster Cluster, query Query, each func(dems.ExportLine) error) error {
+	return cluster.Read(ctx, query, func(line dems.ExportLine) error { return cmp.Or(each(line), p.file.Proceed()) })
+}
+
+// readListed is read for a query that lists events. The lines of several events may come mixed, but one at a time.
+func (p *Plan) readListed(ctx context.Context, cluster Cluster, query Query, each func(dems.ExportLine) error) error {
+	if p.exportsFor(len(query.Events)) {
+		query.AllEvents = true
+		return p.read(ctx, cluster, query, each)
+	}
+
+	var mu sync.Mutex
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(readsAtOnce)
+	for key, bookings := range query.Events {
+		one := Query{Events: map[dems.EventKey]bool{key: bookings}, Holds: query.Holds}
+		group.Go(func() error {
+			return cluster.Read(ctx, one, func(line dems.ExportLine) error {
+				if line.Event.Key != key {
+					return nil
+				}
+
+				mu.Lock()
+				defer mu.Unlock()
+				return cmp.Or(each(line), p.file.Proceed())
+			})
+		})
+	}
+	return group.Wait()
+}
+
+// eventSearch finds the events that the rows of a file may be about.
+type eventSearch struct {
+	*Plan
+	cluster Cluster
+
+	// The keys that rows name, and those that rows would make, as hashes to save memory. A collision only keeps one
+	// event more.
+	named, stems map[uint64]bool
+
+	listed  map[dems.EventKey]bool // those to ask for, until they are too many
+	unnamed []*wish                // of the manager's city
+	foreign map[dems.City]Days     // of the other rows without an ID
+}
+
+// readEvents asks for the events that rows name, and for those of the days of the other rows. Rows about events of
+// another city are refused, so nothing is asked for them.
+func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
+	s := &eventSearch{
+		Plan: p, cluster: cluster, named: make(map[uint64]bool), stems: make(map[uint64]bool),
+		listed: make(map[dems.EventKey]bool), foreign: make(map[dems.City]Days),
+	}
+	for _, t := range p.targets {
+		s.addNamed(t)
+	}
+	for _, w := range p.wishes {
+		switch {
+		case w == nil:
+		case w.named && w.books():
+			s.addNamed(&w.target)
+		case !w.named && (w.books() || p.manages(w.city)):
+			s.addUnnamed(w)
+		}
+	}
+
+	if len(s.foreign) > 0 {
+		if err := p.read(ctx, cluster, Query{Days: s.foreign}, s.keep); err != nil {
+			return err
+		}
+	}
+	if p.exportsFor(len(s.listed) + len(s.unnamed)) {
+		return p.read(ctx, cluster, Query{AllEvents: true}, s.keep)
+	}
+	return s.readOwn(ctx)
+}
+
+func (s *eventSearch) addNamed(t *target) {
+	if !t.named || !s.canRead(t.key) {
+		return
+	}
+
+	s.named[hashOf(t.key)] = true
+	if len(s.listed) <= maxListed {
+		s.listed[t.key] = false
+	}
+}
+
+func (s *eventSearch) addUnnamed(w *wish) {
+	s.days[w.day()], s.stems[hashOf(w.ownKey(1))] = nil, true
+	if s.manages(w.city) {
+		s.unnamed = append(s.unnamed, w)
+	} else {
+		s.foreign[w.city] = s.foreign[w.city].with(w.date)
+	}
+}
+
+// readOwn reads the events of the manager's city one by one.
+func (s *eventSearch) readOwn(ctx context.Context) error {
+	ranks, err := s.listDays(ctx)
+	if err != nil {
+		return err
+	}
+
+	// An event that a row has once made may have moved to another day, and keeps its ID. So each row asks for its
+	// keys in turn, up to one that is free for it.
+	tried := make(map[dems.EventKey]int) // attempts, by stem
+	for open := s.unnamed; len(open)+len(s.listed) > 0; clear(s.listed) {
+		keys := make(map[*wish]dems.EventKey)
+		for _, w := range open {
+			if stem := w.ownKey(1); s.canRead(stem) {
+				tried[stem]++
+				keys[w] = w.ownKey(tried[stem])
+				s.listed[keys[w]] = false
+			}
+		}
+
+		maps.DeleteFunc(s.listed, func(key dems.EventKey, _ bool) bool { return s.events.get(key) != nil })
+		if err := s.readListed(ctx, s.cluster, Query{Events: s.listed}, s.keep); err != nil {
+			return err
+		}
+		maps.DeleteFunc(keys, func(_ *wish, key dems.EventKey) bool { return s.events.get(key) == nil && !s.named[hashOf(key)] })
+		open = slices.Collect(maps.Keys(keys))
+	}
+
+	for _, events := range s.days {
+		slices.SortStableFunc(events, func(a, b *packedEvent) int { return ranks[a.key] - ranks[b.key] })
+	}
+	return nil
+}
+
+// listDays lists the events on the days of the manager's rows without an ID. It returns their chronological order.
+func (s *eventSearch) listDays(ctx context.Context) (ranks map[dems.EventKey]int, err error) {
+	if len(s.unnamed) == 0 {
+		return nil, nil
+	}
+
+	var days Days
+	for _, w := range s.unnamed {
+		days = days.with(w.date)
+	}
+
+	ranks = make(map[dems.EventKey]int)
+	query := Query{Days: map[dems.City]Days{s.options.User.City: days}}
+	return ranks, s.read(ctx, s.cluster, query, func(line dems.ExportLine) error {
+		if line.Kind != dems.ExportEvent || !s.manages(line.Event.Key.ID.City) || len(ranks) > maxListed {
+			return nil
+		}
+		if _, isOnDay := s.days[dayOf(line.Event)]; isOnDay {
+			ranks[line.Event.Key], s.listed[line.Event.Key] = len(ranks)+1, false
+		}
+		return nil
+	})
+}
+
+// keep keeps the event of a line if a row may be about it.
+func (s *eventSearch) keep(line dems.ExportLine) error {
+	if line.Kind != dems.ExportEvent {
+		return nil
+	}
+
+	key, d := line.Event.Key, dayOf(line.Event)
+	others, isOnDay := s.days[d]
+	mayMatter := isOnDay || s.named[hashOf(key)] || s.stems[hashOf(stemOf(key))]
+	if !mayMatter || s.events.get(key) != nil {
+		return nil
+	}
+
+	e := pack(line.Event)
+	if isOnDay {
+		s.days[d] = append(others, e)
+	}
+
+	if most := s.options.MaxEvents; most != 0 && len(s.events) >= most {
+		return sheet.Beyond("the days of the file have too many events: the limit is %d; split the file", most)
+	}
+	return s.keepEvent(e)
+}
