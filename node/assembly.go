@@ -158,7 +158,7 @@ func (n *Node) assembleChanges(orderer *ordering.Orderer) {
 
 func (n *Node) assembleHealth() *health.Reporter {
 	config := n.config
-	shortage := &resources.Shortage{Look: config.ShortOf, Logger: config.Logger}
+	shortage := &resources.Shortage{Look: config.ShortOf, IsMemoryTight: resources.IsMemoryTight, Logger: config.Logger}
 
 	n.former = &archive.Former{
 		Self: config.ID, Dir: config.DataDir, Logger: config.Logger, Archive: n.archive, Phase: n.phase,

@@ -90,6 +90,7 @@ func (w *Watch) localProblems() []cluster.Problem {
 	if wrong := w.WrongClock(); wrong != nil {
 		problems = append(problems, *wrong)
 	}
+	problems = append(problems, w.Shortage.Warnings()...)
 	problems = append(problems, w.Bugs()...)
 	problems = append(problems, w.rollbackProblems()...)
 	problems = append(problems, w.Archive.Problems()...)
