@@ -11,6 +11,7 @@ import (
 	"dems/cluster"
 	"dems/node/citylog"
 	"dems/node/election"
+	"dems/quorum"
 )
 
 // Run first makes sure that the node is no copy of one that runs. It serves until ctx ends or the
@@ -171,7 +172,8 @@ func (n *Node) startRaft() error {
 		Settings: n.config.Settings, Node: n.state.Node(), Directory: n.peers, MaxCalls: n.config.MaxProposals,
 		Logger: n.config.Logger, Work: n.phase.Work, Applied: n.state.Advanced(), Guard: n.guard,
 		IsConvicted: func(id cluster.NodeID) bool {
-			roster := n.state.Roster()
+			summary, _ := n.state.Summary() // an election must not wait for a slow entry
+			roster := quorum.Roster{MemberStatuses: summary.MemberStatuses, Members: summary.Configuration.Members}
 			return roster.IsConvicted(id)
 		},
 		Leads: n.manager.NoteLeader, Replaces: n.manager.NoteSilentLeader, IsDiskLow: n.disk.IsLow,

@@ -26,6 +26,7 @@ type fake struct {
 	states     map[cluster.NodeID]cluster.Digest
 	said       map[cluster.NodeID]cluster.Testimony // a node with a pending entry is stuck
 	testifying func(cluster.NodeID)                 // is called before each testimony; may be nil
+	compacting func()                               // is called when the log is cut; may be nil
 	votes      []cluster.Vote
 	health     cluster.Incident // the last incident
 	failures   []error          // of the next proposals, in turn; nil succeeds
@@ -224,4 +225,13 @@ func (o own) Change(_ context.Context, step *quorum.Step, configuration uint64) 
 		}
 	})
 	return err
+}
+
+func (f *fake) Compact() error {
+	f.do(func() {
+		if f.compacting != nil {
+			f.compacting()
+		}
+	})
+	return nil
 }

@@ -112,7 +112,7 @@ func (m *Manager) recordIncidents(ctx context.Context) {
 // answering and which answer again, and has those replaced that are stuck.
 func (m *Manager) watchHealth(ctx context.Context) {
 	missed := make(map[cluster.Incarnation]int) // answers in a row, of those that missed any
-	var stuck map[cluster.NodeID]int            // rounds in a row
+	lags := make(map[cluster.NodeID]lag)
 	for reached := uint64(0); wait.For(ctx, healthInterval); reached = m.config.Node.Applied() {
 		statuses := m.statuses(ctx)
 		m.hear(statuses)
@@ -120,10 +120,10 @@ func (m *Manager) watchHealth(ctx context.Context) {
 		m.config.Clock.Compare(statuses, quorum.VotersOf(members))
 		if !m.config.Node.IsLeader() || !m.config.Node.IsReady() {
 			clear(missed)
-			clear(stuck)
+			clear(lags)
 			continue
 		}
-		stuck = m.replaceStuck(ctx, statuses, reached, stuck)
+		m.replaceStuck(ctx, statuses, reached, lags)
 
 		before := missed
 		missed = make(map[cluster.Incarnation]int)

@@ -178,6 +178,32 @@ func TestNodeIsConvictedOnlyWhileItIsStuck(t *testing.T) {
 	}
 }
 
+// n2 is stuck alone, and gets past its entry after some rounds, or while the leader cuts its log.
+func TestNodeThatGetsThroughIsNotReplaced(t *testing.T) {
+	for name, want := range map[string]bool{"early": false, "during the snapshot": false, "never": true} {
+		run(t, func(t *testing.T, f *fake) {
+			cuts := 0
+			f.do(func() {
+				f.leader, f.said = "n1", map[cluster.NodeID]cluster.Testimony{"n2": {Pending: 7}}
+				f.compacting = func() {
+					if cuts++; name == "during the snapshot" {
+						clear(f.said)
+					}
+				}
+			})
+			pass(stuckRounds / 2 * healthInterval)
+			if name == "early" {
+				f.do(func() { clear(f.said) })
+			}
+
+			pass(3 * stuckRounds * healthInterval)
+			if got := f.proposed(cluster.ReplacementEntry); (len(got) > 0) != want || (cuts == 1) == (name == "early") {
+				t.Errorf("%s: the leader proposes %d replacements, after %d snapshots", name, len(got), cuts)
+			}
+		})
+	}
+}
+
 // apply does what the state machine does after a change of the configuration.
 func (f *fake) apply(step *quorum.Step) {
 	f.roster.Configuration++

@@ -12,23 +12,31 @@ type compactor interface {
 	Compact() error
 }
 
-// stuckRounds is in how many rounds in a row a member has to be stuck alone. Nodes that have waited for the same
-// thing, such as a slow entry or a note, do not get past it at the same moment.
+// stuckRounds is in how many rounds a member has to be stuck alone. Nodes that have waited for the same thing, such as
+// a slow entry or a note, do not get past it at the same moment.
 const stuckRounds = 8
+
+// lag is what the leader knows of a member until that has caught up. It outlasts the member's restarts.
+type lag struct {
+	rounds int  // in which the member was stuck
+	isCut  bool // the leader has cut its log since
+}
 
 // replaceStuck convicts the members that cannot get past an entry, if the others can do without them. The conviction
 // follows that entry in the log. So only nodes that have got past it apply the conviction, and confirm the removal.
 //
-// It asks only those that are behind reached, an index which this node had a while ago. It takes the number of rounds
-// for which each has been stuck, and returns those numbers after this one.
+// It asks only those that are behind reached, an index which this node had a while ago. It keeps lags current.
 func (m *Manager) replaceStuck(
-	ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus, reached uint64, before map[cluster.NodeID]int,
-) map[cluster.NodeID]int {
-	roster, rounds := m.config.Node.Roster(), map[cluster.NodeID]int{}
+	ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus, reached uint64, lags map[cluster.NodeID]lag,
+) {
+	roster := m.config.Node.Roster()
 	for _, member := range roster.Members {
 		status, answers := statuses[member.ID]
-		isBehind := answers && status.Applied < reached && status.Incarnation == member.Incarnation
-		if !isBehind || roster.IsConvicted(member.ID) {
+		if !answers {
+			continue
+		}
+		if status.Applied >= reached || status.Incarnation != member.Incarnation || roster.IsConvicted(member.ID) {
+			delete(lags, member.ID)
 			continue
 		}
 
@@ -36,11 +44,19 @@ func (m *Manager) replaceStuck(
 		if m.mayAwaitRefusal(ctx, member.ID, quorum.VotersOf(roster.Members)) || !m.isStuck(ctx, member.ID) {
 			continue
 		}
-		if rounds[member.ID] = before[member.ID] + 1; rounds[member.ID] >= stuckRounds {
-			m.convictStuck(ctx, &roster, &member)
+
+		known := lags[member.ID]
+		known.rounds++
+		switch {
+		case known.rounds < stuckRounds || m.view(ctx, &roster).CannotSpare(member.ID, false) != "":
+		case !known.isCut: // that takes time, so the next round asks the member again
+			m.cutLog(member.ID)
+			known.isCut = true
+		default:
+			m.convictStuck(ctx, &member)
 		}
+		lags[member.ID] = known
 	}
-	return rounds
 }
 
 func (m *Manager) isStuck(ctx context.Context, id cluster.NodeID) bool {
@@ -55,22 +71,16 @@ func (m *Manager) isStuck(ctx context.Context, id cluster.NodeID) bool {
 	return cluster.NewProblems(health.Problems...).Has(cluster.Stuck)
 }
 
-func (m *Manager) convictStuck(ctx context.Context, roster *quorum.Roster, member *cluster.Member) {
-	if m.view(ctx, roster).CannotSpare(member.ID, false) != "" {
-		return
-	}
-
-	// The next incarnation must get a snapshot, or it would meet the entry again.
+// cutLog has the next incarnation of the node id get a snapshot. It would meet the entry again otherwise.
+func (m *Manager) cutLog(id cluster.NodeID) {
 	if log, ok := m.config.Node.(compactor); ok {
 		if err := log.Compact(); err != nil {
-			m.logger.Info("the log keeps the entry at which a node is stuck", "of", member.ID, "error", err)
+			m.logger.Info("the log keeps the entry at which a node is stuck", "of", id, "error", err)
 		}
 	}
+}
 
-	if !m.isStuck(ctx, member.ID) { // a snapshot takes time
-		return
-	}
-
+func (m *Manager) convictStuck(ctx context.Context, member *cluster.Member) {
 	err := m.record(ctx, cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
 		Node: member.ID, Incarnation: member.Incarnation, By: string(m.config.ID), Automatic: true, Time: m.Now(),
 		Cause: "it is stuck at an entry that the majority has applied",

@@ -118,17 +118,19 @@ func TestNoteWithoutADigest(t *testing.T) {
 	for name, test := range map[string]struct {
 		order       string
 		environment []string
+		wasFull     bool // an order was refused before
 		refusal     string
 	}{
-		"false alarm":                   {"lawful", nil, ""},
-		"false alarm without city logs": {"lawful", []string{"DEMSD_NO_CITY_LOGS=true"}, ""},
-		"oversold":                      {"oversell", nil, "another record than the city logs have"},
-		"oversold without city logs":    {"oversell", []string{"DEMSD_NO_CITY_LOGS=true"}, "it refuses a write"},
+		"false alarm":                   {"lawful", nil, true, ""},
+		"false alarm without city logs": {"lawful", []string{"DEMSD_NO_CITY_LOGS=true"}, false, ""},
+		"a refusal without city logs":   {"lawful", []string{"DEMSD_NO_CITY_LOGS=true"}, true, "it refuses a write"},
+		"oversold":                      {"oversell", nil, true, "another record than the city logs have"},
+		"oversold without city logs":    {"oversell", []string{"DEMSD_NO_CITY_LOGS=true"}, false, "it refuses a write"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h := openHouse(t, 1, test.environment...)
-			if test.environment == nil { // a refusal that has a record is no reason for doubt
+			if test.wasFull {
 				h.expect(http.StatusConflict, http.MethodPut, orderPath("too-many"), items("box", 3))
 			}
 			h.expect(http.StatusCreated, http.MethodPut, orderPath(test.order), items("box", map[string]int{"lawful": 1, "oversell": 5}[test.order]))
@@ -139,6 +141,10 @@ func TestNoteWithoutADigest(t *testing.T) {
 
 			folder := filepath.Join(h.DataDir, "n1")
 			dropDigest(t, filepath.Join(folder, "failures.json"))
+			if records, err := os.ReadFile(filepath.Join(folder, "logs", "TOR.log")); err == nil {
+				reworded := strings.ReplaceAll(string(records), `"text":"`, `"text":"In former words: `)
+				harness.MustSucceed(t, os.WriteFile(filepath.Join(folder, "logs", "TOR.log"), []byte(reworded), 0o600))
+			}
 			got := harness.RunProgram(t, harness.Demsd(), "recover", "--data-dir", folder, "--to", filepath.Join(t.TempDir(), "backup"))
 			if warns := strings.Contains(got.Stdout, "acknowledged orders may be missing"); got.Status != 0 || warns != (test.refusal != "") {
 				t.Error(got)

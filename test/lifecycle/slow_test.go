@@ -10,6 +10,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/wait"
+	"dems/test/faultnet"
 	"dems/test/internal/story"
 )
 
@@ -96,8 +97,11 @@ func TestLongTryEndsForARefusal(t *testing.T) {
 		c.superviseUntilStuck("n1", "n2")
 		c.supervise(7*time.Minute, "n1", "n2")
 
+		for _, near := range []cluster.NodeID{"n1", "n2"} { // too far for a hasty question
+			c.Network.SetLink(c.Address("n3"), c.Address(near), faultnet.Link{Delay: 300 * time.Millisecond})
+		}
 		c.StartNode("n3")
-		c.supervise(45*time.Second, c.IDs()...)
+		c.supervise(time.Minute, c.IDs()...)
 		c.expectSoldToY()
 		c.awaitIncarnations(1, 1, 1)
 	})

@@ -51,11 +51,19 @@ func formerRunIn(dir string, begin uint64) *formerRun {
 	if !f.hasDigest() {
 		readRecords(filepath.Join(dir, storage.CityLogFolder), func(index uint64, record string) {
 			if index > begin {
-				f.records[xxh3.HashString(record)] = index
+				f.records[hashRecord(record)] = index
 			}
 		})
 	}
 	return f
+}
+
+// hashRecord hashes a record of a city log without its sentence, which another version may word otherwise.
+func hashRecord(record string) uint64 {
+	if text := strings.LastIndex(record, `"text":"`); text >= 0 {
+		record = record[:text]
+	}
+	return xxh3.HashString(strings.TrimSpace(record))
 }
 
 func (f *formerRun) hasDigest() bool { return f.noted.Digest != cluster.Digest{} }
@@ -78,7 +86,7 @@ func (f *formerRun) compare(index uint64, applied *fsm.Applied) {
 
 func (f *formerRun) compareRecords(index uint64, applied *fsm.Applied) {
 	take := func(line []byte) (wasRecorded bool) {
-		hash := xxh3.HashString(strings.TrimSpace(string(line)))
+		hash := hashRecord(string(line))
 		_, wasRecorded = f.records[hash]
 		if wasRecorded {
 			f.records[hash] = 0 // two commands may give the same record

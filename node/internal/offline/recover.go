@@ -78,7 +78,11 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 		for _, line := range lines {
 			notes = append(notes, "left out: "+line)
 		}
-		if len(lines) > 0 && !isUnanswered(dir, r.machine.Index()+1) {
+		switch {
+		case len(lines) == 0:
+		case isUnanswered(dir, r.machine.Index()+1):
+			notes = append(notes, "this node has not answered for what is left out, but other nodes may have acknowledged it")
+		default:
 			notes = append(notes, "assume that what is left out was acknowledged, and tell those customers")
 		}
 	}

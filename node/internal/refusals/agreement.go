@@ -25,6 +25,8 @@ const (
 	// up to longestAsk, for peers that are far.
 	firstAsk   = 100 * time.Millisecond
 	longestAsk = 2 * time.Second
+	// FarPeers is the patience with which Await hears every peer that WouldRefuse does.
+	FarPeers = 2 * longestAsk
 	// stuckAfter is how long a node waits at one entry before it calls itself stuck.
 	stuckAfter = 5 * time.Second
 

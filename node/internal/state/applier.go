@@ -65,11 +65,11 @@ type Applier struct {
 	snapshotFailure atomic.Pointer[error]
 	breach          atomic.Pointer[fsm.Breach] // the last one found, until a snapshot covers it
 	execution       *bugs.Execution
-	applying        atomic.Uint64         // the index of the present entry, or 0
-	onTrial         atomic.Pointer[trial] // of the present execution, or nil
-	slowAt          atomic.Uint64         // the present entry if the node is stuck at it, and keeps trying; else 0
-	hung            bugs.Failure          // the hang that was recorded at the start, or zero
-	unvoted         uint64                // at the start, the node had voted on no entry from this one on; 0 if that is unknown
+	applying        atomic.Uint64                // the index of the present entry, or 0
+	onTrial         atomic.Pointer[trial]        // of the present execution, or nil
+	slow            atomic.Pointer[bugs.Failure] // the present entry if the node is stuck at it, and keeps trying; else nil
+	hung            bugs.Failure                 // the hang that was recorded at the start, or zero
+	unvoted         uint64                       // at the start, the node had voted on no entry from this one on; 0 if that is unknown
 }
 
 // Archive keeps what the entries leave beside the state. Package archive explains the methods.

@@ -19,10 +19,11 @@ import (
 func (a *Applier) execute(entry *raft.Log, t *trial) (applied fsm.Applied, err error) {
 	start := time.Now()
 	a.onTrial.Store(t)
-	if a.isSlow(entry, t) {
+	hung := a.hangsBefore(entry)
+	if hung >= bugs.Chances {
 		defer a.superviseTry(entry, t)()
 	}
-	a.execution.Begin(entry.Index, a.hangsBefore(entry))
+	a.execution.Begin(entry.Index, hung)
 	if a.Before != nil {
 		a.Before(a.Phase.Failed, entry.Index)
 	}

@@ -74,7 +74,11 @@ func (a *Applier) passed(index uint64) {
 // stuckAt returns the index of an entry that this program has given up, that is slow, or on which the node has not been
 // able to agree with its peers. It returns 0 if there is none.
 func (a *Applier) stuckAt() uint64 {
-	index := cmp.Or(a.Agreement.Stuck(), a.slowAt.Load())
+	if slow := a.slow.Load(); slow != nil {
+		return slow.Index
+	}
+
+	index := a.Agreement.Stuck()
 	if failure := a.Record.Entry(); index == 0 && failure.IsFinal() {
 		return failure.Index
 	}
@@ -164,6 +168,11 @@ func (a *Applier) covered(index uint64) {
 
 // whyStuck describes the entry at which the node is stuck, or returns "".
 func (a *Applier) whyStuck() string {
+	if slow := a.slow.Load(); slow != nil {
+		return slow.String() + "; it keeps trying with more time, so give a slow machine more processor time, and " +
+			"start any node that is down"
+	}
+
 	switch index, failure := a.stuckAt(), a.Record.Entry(); {
 	case index == 0:
 		return ""
@@ -172,9 +181,6 @@ func (a *Applier) whyStuck() string {
 			"start any node that is down", index)
 	case failure.IsFinal():
 		return failure.String()
-	case failure.IsSlow():
-		return failure.String() + "; it keeps trying with more time, so give a slow machine more processor time, and " +
-			"start any node that is down"
 	default:
 		return failure.String() + ", and no majority can refuse it; start any node that is down"
 	}

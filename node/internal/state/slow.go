@@ -3,7 +3,6 @@ package state
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -25,10 +24,8 @@ const (
 	outrunFor = 20 * time.Second
 )
 
-var errTryEnded = errors.New("the try has ended")
-
 // IsTryingSlowEntry reports whether the node is stuck at an entry that it keeps trying.
-func (a *Applier) IsTryingSlowEntry() bool { return a.slowAt.Load() != 0 }
+func (a *Applier) IsTryingSlowEntry() bool { return a.slow.Load() != nil }
 
 // hangsBefore returns how many hangs earn entry more time. Those of one entry count for the whole replay. Otherwise two
 // slow entries would take turns to end the node.
@@ -39,39 +36,52 @@ func (a *Applier) hangsBefore(entry *raft.Log) int {
 	return 0
 }
 
-// isSlow reports whether the next execution of entry is a further try after two hangs. t may be nil.
-func (a *Applier) isSlow(entry *raft.Log, t *trial) bool {
-	lacksHangingCommand := t != nil && !t.isOpen() && a.hung.Command != 0
-	return entry.Index == a.hung.Index && a.hung.IsSlow() && !lacksHangingCommand
-}
-
-// superviseTry shows the node as stuck during the execution of a slow entry. It ends the node if that is to stop, or if
-// its peers have decided without it. The caller calls done after the execution. t may be nil.
+// superviseTry follows an execution of entry that has more time than usual. It shows the node as stuck, and ends it if
+// it is to stop, or if its peers have decided without it. The caller calls done after the execution. t may be nil.
 func (a *Applier) superviseTry(entry *raft.Log, t *trial) (done func()) {
 	var open quorum.Trial // a copy, because t changes if the execution fails
 	if t.isOpen() {
 		open = t.Trial
 	}
-	a.slowAt.Store(entry.Index)
+	lacksHangingCommand := t != nil && !t.isOpen() && a.hung.Command != 0
+	isKnown := entry.Index == a.hung.Index && !lacksHangingCommand
 
-	ctx, cancel := context.WithCancelCause(a.Phase.Work)
+	running, end := context.WithCancel(context.Background())
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for wait.For(ctx, lookInterval) && !a.Agreement.WouldRefuse(ctx, open) {
-			if a.State.IsOutrun(ctx, a.Peers, entry.Index) {
-				wait.For(ctx, outrunFor)
-				break
+		slow := a.hung
+		if !isKnown { // it is one of the other entries of the replay, most of which are quick
+			if !wait.For(running, bugs.StepLimit) {
+				return
 			}
+			slow = a.execution.Failure(bugs.ErrHang)
 		}
-		if context.Cause(ctx) != errTryEnded {
-			a.State.Block(cmp.Or(context.Cause(a.Phase.Failed), bugError(a.hung)))
+
+		a.slow.Store(&slow)
+		a.awaitDecision(running, entry, open)
+		if running.Err() == nil {
+			a.State.Block(cmp.Or(context.Cause(a.Phase.Failed), bugError(slow)))
 		}
 	})
 	return func() {
-		cancel(errTryEnded)
+		end()
 		watching.Wait()
 		if !a.Phase.HasFailed() {
-			a.slowAt.Store(0)
+			a.slow.Store(nil)
+		}
+	}
+}
+
+// awaitDecision returns when a try of entry is needless, the node is to stop, or ctx ends.
+func (a *Applier) awaitDecision(ctx context.Context, entry *raft.Log, open quorum.Trial) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(a.Phase.Work, cancel)()
+
+	for wait.For(ctx, lookInterval) && !a.Agreement.WouldRefuse(ctx, open) {
+		if a.State.IsOutrun(ctx, a.Peers, entry.Index) {
+			wait.For(ctx, outrunFor)
+			return
 		}
 	}
 }

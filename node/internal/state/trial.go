@@ -8,6 +8,7 @@ import (
 	"dems/fsm"
 	"dems/internal/feature"
 	"dems/node/internal/bugs"
+	"dems/node/internal/refusals"
 	"dems/quorum"
 
 	"github.com/hashicorp/raft"
@@ -99,7 +100,12 @@ func (t *trial) patience() time.Duration {
 	if t.Failures > 0 && t.decidesAlone() && t.isWorthExecuting() {
 		return 0
 	}
-	return min(firstRetry<<(2*min(max(t.attempts-1, 0), 8)), longestRetry)
+
+	patience := min(firstRetry<<(2*min(max(t.attempts-1, 0), 8)), longestRetry)
+	if t.earlier.IsSlow() { // the last try may have ended for a refusal that only far peers complete
+		return max(patience, refusals.FarPeers)
+	}
+	return patience
 }
 
 // isOpen reports whether a command of the entry can still be refused. The receiver may be nil.
