@@ -76,18 +76,16 @@ func (p *Plan) countPastLines(ctx context.Context, cluster Cluster) error {
 	query := Query{Events: make(map[dems.EventKey]bool)}
 	for key := range p.past.lines {
 		if p.canRead(key) {
-			query.addEvent(key)
+			query.Events[key] = false
 		}
 	}
 
-	if len(query.Events) > 0 {
-		err := p.read(ctx, cluster, query, func(line dems.ExportLine) error {
-			delete(p.past.lines, line.Event.Key)
-			return nil
-		})
-		if err != nil {
-			return err
-		}
+	err := p.readListed(ctx, cluster, query, func(line dems.ExportLine) error {
+		delete(p.past.lines, line.Event.Key)
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 
 	byLine := func(a, b dems.EventKey) int { return p.past.lines[a].Line - p.past.lines[b].Line }

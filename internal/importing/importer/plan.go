@@ -291,22 +291,8 @@ func (p *Plan) checkDays() error {
 	return nil
 }
 
-<<<<<<< Updated upstream
-func (d Days) with(date dems.Date) Days {
-	if !d.From.Valid() || date.Compare(d.From) < 0 {
-		d.From = date
-	}
-	if date.Compare(d.Until) > 0 {
-		d.Until = date
-	}
-	return d
-}
-
 // checkNewEvents refuses the rows whose events are new and lack what a new event needs. It counts the new events
 // that are over.
-=======
-// checkNewEvents refuses the rows whose events are new and lack what a new event needs.
->>>>>>> Stashed changes
 func (p *Plan) checkNewEvents() {
 	for t := range p.validTargets() {
 		var problems []*sheet.Problem
