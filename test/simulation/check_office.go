@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,6 +21,8 @@ type books struct {
 	lines    map[dems.EventKey][]dems.UserID // who waits, for the trace
 	streamed int                             // mutations of streams that were executed
 	broken   error                           // the first promise; errors of the cluster itself explain more, and come first
+
+	closesWhenOver bool
 }
 
 // seat is what a hold is known by: its event, or its order.
@@ -59,7 +62,8 @@ func (r *replay) checkFacts(e *entry, applied *fsm.Applied) (err error) {
 		return err
 	}
 
-	r.followLimit(e, applied)
+	r.followSettings(e, applied)
+	r.ledger.SetTime(e.at, r.closesWhenOver) // the confirmed time is never ahead of the true one
 	for fact, err := range cluster.Facts(applied.Facts) {
 		if err == nil {
 			err = r.checkFact(fact, e.at)
@@ -71,8 +75,8 @@ func (r *replay) checkFacts(e *entry, applied *fsm.Applied) (err error) {
 	return nil
 }
 
-// followLimit tells the ledger of an entry that sets the monthly limit, because that is no change of the feed.
-func (r *replay) followLimit(e *entry, applied *fsm.Applied) {
+// followSettings notes an entry that changes the settings, because that is no change of the feed.
+func (r *replay) followSettings(e *entry, applied *fsm.Applied) {
 	if applied.Commands > 0 || applied.Refused != "" {
 		return
 	}
@@ -80,6 +84,7 @@ func (r *replay) followLimit(e *entry, applied *fsm.Applied) {
 	decoded, err := cluster.DecodeEntry(e.Data) // a configuration has no data
 	if err == nil && decoded.Kind == cluster.ChangeEntry && decoded.Change.Kind == cluster.PutSettings {
 		r.ledger.SetMonthlyLimit(decoded.Change.Settings.MonthlyLimit)
+		r.closesWhenOver = *cmp.Or(decoded.Change.Settings.CloseWhenOver, &r.closesWhenOver)
 	}
 }
 
@@ -88,9 +93,10 @@ func (r *replay) checkFact(fact *cluster.Fact, now time.Time) error {
 	op, event := fact.Command.Op, refusedItem(fact).Event
 	window := r.ledger.Event(event).Body().Details
 	hasClosed := !window.Closes.IsZero() && !now.Before(window.Closes)
+	hasEnded := r.closesWhenOver && r.ledger.Event(event).IsOver(now)
 	isAlone := len(fact.Command.OrderItems()) <= 1 // else the other items count towards the limit, too
 	switch code := fact.Result.Code; {
-	case code == dems.SalesClosed && window.Opens.IsZero() && !hasClosed:
+	case code == dems.SalesClosed && window.Opens.IsZero() && !hasClosed && !hasEnded:
 		return fmt.Errorf("the sales of %s close early", event)
 	case code == dems.OK && (op == dems.HoldSeat || op == dems.JoinWaitlist) && now.Before(window.Opens):
 		return fmt.Errorf("the sales of %s open early", event)

@@ -25,6 +25,7 @@ func (h *history) renderLocked(applied *fsm.Applied) {
 		}
 
 		h.traceLocked(fact)
+		h.traceSeasonLocked(fact)
 		if fact.Command.Op == dems.AddType {
 			h.hasOwnType.Store(true)
 		}

@@ -129,7 +129,7 @@ func withOwnIDs(command dems.Command) dems.Command {
 	return command
 }
 
-// runProgramme has an operator change the monthly limit at any front end, and sends a rush after each change,
+// runProgramme has an operator change the settings at any front end, and sends a rush after each change,
 // until ctx ends. Nobody asks again for what stays unanswered.
 func (o *office) runProgramme(ctx context.Context) {
 	random := o.stream(programmeStream)
@@ -140,11 +140,18 @@ func (o *office) runProgramme(ctx context.Context) {
 
 		core, skew := o.frontEnd(random)
 		settings := dems.Settings{MonthlyLimit: monthlyLimits[random.IntN(len(monthlyLimits))]}
+		hasSeasons := o.history.has(feature.Seasons)
+		if hasSeasons && random.IntN(2) == 0 {
+			settings.CloseWhenOver = new(random.IntN(3) > 0)
+		}
 		o.operate(ctx, "set "+jsonOf(settings), func(ctx context.Context) error {
 			_, err := core.Change(ctx, cluster.Change{Kind: cluster.PutSettings, Settings: settings})
 			return err
 		})
 
 		o.sendAtOnce(ctx, core, skew, fmt.Sprint("rush-", round), rush(random))
+		if hasSeasons {
+			o.sendAtOnce(ctx, core, skew, fmt.Sprint("season-", round), seasonRush(random))
+		}
 	}
 }

@@ -112,6 +112,7 @@ type simulation struct {
 func Run(t *testing.T, options Options) Outcome {
 	var outcome Outcome
 	synctest.Test(t, func(t *testing.T) {
+		awaitSeason(options.Seed)
 		trace, handler := newTrace(options.Level)
 		s := newSimulation(t, options, handler)
 		recovery, err := s.play(t.Context())
