@@ -13,6 +13,7 @@ import (
 type caller struct {
 	role   Role
 	name   string
+	from   string        // its address
 	issued time.Time     // the certificate
 	level  cluster.Level // the highest that both ends know
 	called *Endpoint     // set in the context of a call
@@ -37,6 +38,6 @@ func callerOf(connection *quic.Conn) (who caller) {
 		who.role, who.name, _ = identity(certificates[0])
 		who.issued = issued(certificates[0])
 	}
-	who.level = protocolOf(connection)
+	who.from, who.level = connection.RemoteAddr().String(), protocolOf(connection)
 	return who
 }

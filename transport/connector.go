@@ -84,6 +84,7 @@ type connector struct {
 	address  func() ([]string, error)
 	ctx      context.Context // the connection ends with it
 	cancel   context.CancelFunc
+	isVisit  bool // see Endpoint.Visit
 
 	mu      sync.Mutex
 	current *connection
@@ -169,9 +170,12 @@ func (c *connector) openStream(ctx context.Context) (*quic.Stream, *connection, 
 
 // dial makes a connection and holds it. After a dial that has failed, it also tries a detour.
 func (c *connector) dial(next *connection, hasFailed bool) {
-	if hasFailed {
+	switch {
+	case c.isVisit:
+		next.finish(c.attempt(c.ctx, c.endpoint.transport))
+	case hasFailed:
 		next.finish(c.connectOrDetour())
-	} else {
+	default:
 		next.finish(c.connect(c.ctx))
 	}
 	c.hold(next)
@@ -261,6 +265,9 @@ func (c *connector) open(ctx context.Context, via *quic.Transport, remotes []net
 	if c.endpoint.track(dialled, caller{}) != nil {
 		closeConnection(dialled)
 		return nil, errClosed
+	}
+	if c.isVisit { // the handshake has shown that the authority has certified it
+		return dialled, nil
 	}
 	if err := c.endpoint.check(dialled, connectionClosed); err != nil {
 		return nil, err

@@ -35,6 +35,8 @@ type Endpoint struct {
 	claim      atomic.Pointer[func() cluster.ID] // see Claim
 	network    *faulty.Network                   // nil: it has no faults
 	mark       mark
+	introduced atomic.Pointer[introduction]
+	strangers  strangers
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -63,6 +65,7 @@ func Listen(config Config) (*Endpoint, error) {
 		outdated:    make(map[string]time.Time),
 	}
 	e.membership.Store(&membership{})
+	e.strangers.alarms = make(map[string]Alarm)
 	_, _ = rand.Read(e.mark[:]) // never fails
 	if config.Faulty {
 		e.network = faulty.New(socket)
@@ -195,6 +198,7 @@ func (e *Endpoint) accept() {
 			continue
 		}
 		if e.check(connection, connectionRefused) != nil { // after track: review ends the connections that it knows
+			e.strangers.noteCaller(who)
 			continue
 		}
 		if who.role == RoleNode && e.network.Evades(cluster.NodeID(who.name), connection.RemoteAddr()) {

@@ -54,7 +54,7 @@ func (e *Endpoint) nodes() []cluster.NodeID {
 func (e *Endpoint) resolve(id cluster.NodeID) ([]string, error) {
 	known := e.membership.Load().nodes
 	if len(known[id]) > 0 {
-		return known[id], nil
+		return slices.Concat(known[id], e.introducedAddresses(id)), nil
 	}
 	if address, ok := e.config.Resolve(id); ok && known == nil {
 		return []string{address}, nil
@@ -77,7 +77,13 @@ func (r *Replica) clusterID() cluster.ID {
 // its cluster yet passes: it is new, or has not applied the raise. It opens no Raft stream, though:
 // no member without the raise can lead, and a stranger would overwrite the log.
 func (e *Endpoint) admit(who caller, called *call) error {
-	own := e.clusterID()
+	present := e.membership.Load()
+	own := present.cluster
+	isStranger := called.cluster != own || present.nodes[cluster.NodeID(who.name)] == nil
+	if who.role == RoleNode && !called.cluster.IsZero() && isStranger {
+		e.strangers.noteCaller(who)
+	}
+
 	switch {
 	case called.padding == e.mark:
 		return cluster.NewReplicaError(cluster.BadRequest, ErrItself)

@@ -113,6 +113,24 @@ func command[Q any](
 	return unary(name, request, nothingFields, do)
 }
 
+// unhandled are the names of the procedures that the endpoint answers by itself, also while its node is starting.
+var unhandled = make(map[string]bool)
+
+// betweenNodes declares a procedure with one reply that only nodes may call, and that needs no handler.
+func betweenNodes[Q, A any](
+	name string, request func(*cluster.Codec, *Q), reply func(*cluster.Codec, *A),
+	answer func(ctx context.Context, who caller, request Q) (A, error),
+) *procedure[Q, A] {
+	unhandled[name] = true
+	return unary(name, request, reply, func(_ replica.Server, ctx context.Context, request Q) (none A, err error) {
+		who, _ := ctx.Value(callerKey{}).(caller)
+		if who.role != RoleNode {
+			return none, badRequest("%s: only a node may ask", name)
+		}
+		return answer(ctx, who, request)
+	})
+}
+
 // newFrame returns a codec that writes a frame.
 func newFrame(start ...byte) *cluster.Codec {
 	return cluster.NewWriter(append(make([]byte, lengthBytes, 256), start...))
@@ -238,6 +256,9 @@ func (e *Endpoint) perform(
 		return badRequest("this version knows no procedure %.64q", called.procedure)
 	}
 	handler := e.handler.Load()
+	if unhandled[called.procedure] {
+		handler = &service{}
+	}
 	if handler == nil {
 		return cluster.NewReplicaError(cluster.NotReady, cluster.ErrStarting)
 	}
