@@ -60,6 +60,7 @@ type Node struct {
 	joiner     *membership.Joiner
 	founders   *membership.Founders
 	contact    *membership.Contact
+	split      *membership.Split
 	followers  *handover.Followers
 	changer    *changes.Changer
 	timekeeper *ordering.Timekeeper

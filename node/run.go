@@ -148,6 +148,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.former.Expire(n.phase.Work) })
 	background.Go(func() { n.contact.Keep(n.phase.Work) })
 	background.Go(func() { n.contact.WatchCallers(n.phase.Work) })
+	background.Go(func() { n.split.Watch(n.phase.Work) })
 	background.Go(func() { n.founders.Finish(n.phase.Work, n.changer.Order) })
 	background.Go(func() { n.followers.Relieve(n.phase.Work, n.config.Logger) })
 	background.Go(func() { n.clock.Survey(n.phase.Work, n.state.Voters) })

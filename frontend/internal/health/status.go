@@ -67,10 +67,15 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 		}
 	}
 
+	var shared []cluster.Problem // of the cluster as a whole
 	for i, health := range c.Members.Assess(view, peers, reports) {
 		if !peers[i].Answers {
-			health.Problems = append(health.Problems, whyNoAnswer(failures[nodes[i]]))
+			health.Problems = append(health.Problems, whyNoAnswer(failures[nodes[i]], view.HasLeader()))
 		}
+		if at := slices.IndexFunc(health.Problems, isTwoClusters); at >= 0 && shared == nil {
+			shared = append(shared, health.Problems[at])
+		}
+		health.Problems = slices.DeleteFunc(health.Problems, isTwoClusters) // /readyz would show its addresses to anybody
 		status.Nodes = append(status.Nodes, c.nodeView(view, nodes[i], &peers[i], health))
 	}
 
@@ -86,15 +91,17 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 	}
 	if view.HasVoters() {
 		status.Level = max(view.Configuration.Topology.Level, cluster.Level1)
-		status.Problems = clusterProblems(status.Nodes)
+		shared = append(shared, clusterProblems(status.Nodes).All()...)
 		ready = view.Configuration.Ready(peers)
 	}
-	status.FrontEnds = c.frontEnds()
+	status.Problems, status.FrontEnds = cluster.NewProblems(shared...), c.frontEnds()
 	return status, ready
 }
 
+func isTwoClusters(problem cluster.Problem) bool { return problem.Code == cluster.TwoClusters }
+
 // whyNoAnswer returns the problem of a node that has not given its status. The error may be nil.
-func whyNoAnswer(err error) cluster.Problem {
+func whyNoAnswer(err error, hasLeader bool) cluster.Problem {
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	if ok && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter) {
 		return cluster.Problemf(cluster.CertificateExpired, "Its certificate expired at %s, so it cannot be reached.",
@@ -105,7 +112,12 @@ func whyNoAnswer(err error) cluster.Problem {
 		_, reason := members.Refusal(err)
 		return cluster.Problemf(cluster.Unreachable, "It gives no status: %.200q.", reason)
 	}
-	return cluster.Problemf(cluster.Unreachable, "It does not answer this front end.")
+
+	cure := `If servers have new addresses, see "demsd move --help".`
+	if hasLeader {
+		cure = `If it has a new address, record that with "demsctl cluster move ID HOST:PORT".`
+	}
+	return cluster.Problemf(cluster.Unreachable, "It does not answer this front end. %s", cure)
 }
 
 // nodeView describes a node by its last status.

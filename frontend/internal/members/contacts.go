@@ -103,15 +103,14 @@ func (v *View) needs(n *Node, before *cluster.Topology, rumoured []cluster.Site)
 	topology := &v.Configuration.Topology
 	site := topology.Site(n.Name())
 	isThere := func(s cluster.Site) bool { return n.mayBe(s) }
-	isSole := slices.Equal(topology.Nodes(cluster.Joined), []cluster.NodeID{site.Node})
 
 	switch {
 	case site.Phase == cluster.Removed:
 		return false
 	case slices.ContainsFunc(topology.Sites, isThere), slices.ContainsFunc(rumoured, isThere):
 		return true
-	case isSole && isLoopback(n.Address) && !isLoopback(site.Address):
-		return true // a sole server sells on if the address for other servers stops working
+	case site.Phase == cluster.Joined && isLoopback(n.Address) && !isLoopback(site.Address):
+		return true // the node of this machine stays within reach if its address for other servers stops working
 	case n.Name() == "": // it may be another address of a node that is missing
 		return !n.Peer().Hearsay && slices.ContainsFunc(topology.Nodes(cluster.Joined), func(id cluster.NodeID) bool {
 			return !v.reaches(id)

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -24,6 +26,15 @@ type Record struct {
 	Cluster cluster.ID                `json:"cluster,omitzero"`
 	Index   uint64                    `json:"index,omitzero"` // of the topology
 	Members map[cluster.NodeID]string `json:"members"`        // the nodes that have joined, with their addresses
+	Former  Former                    `json:"former,omitzero"`
+}
+
+// Former has the members that were given up when the cluster was made from the data of another one.
+type Former struct {
+	Cluster   cluster.ID `json:"cluster"`
+	Addresses []string   `json:"addresses"`
+	Own       string     `json:"own,omitzero"` // where this server's node was, if it was among them
+	Left      time.Time  `json:"left"`
 }
 
 // Of returns the record of the node self, which knows topology.
@@ -68,6 +79,24 @@ func (r Record) Write(path string) error {
 		return err
 	}
 	return durable.Write(path, 0o644, data)
+}
+
+// After returns r as the successor of previous at the time now. If previous is of another cluster, its other members
+// become the former ones. Those that have joined again are left out.
+func (r Record) After(previous Record, now time.Time) Record {
+	r.Former = previous.Former
+	if others := previous.Others(); previous.Node == r.Node && previous.Cluster != r.Cluster && len(others) > 0 {
+		r.Former = Former{previous.Cluster, slices.Sorted(maps.Values(others)), previous.Members[r.Node], now.UTC().Truncate(time.Second)}
+	}
+
+	present := slices.Collect(maps.Values(r.Members))
+	r.Former.Addresses = slices.DeleteFunc(slices.Clone(r.Former.Addresses), func(address string) bool {
+		return slices.Contains(present, address)
+	})
+	if len(r.Former.Addresses) == 0 {
+		r.Former = Former{}
+	}
+	return r
 }
 
 // Others returns the members besides this server's node.

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -100,6 +101,9 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 	}
 	view := c.settledView(ctx)
 	looking.Wait()
+	if c.isBehindRouter(&change, &found) {
+		found.Status = view.Own
+	}
 
 	changed := quorum.CheckChange(view, &change, &found)
 	if changed.Code != dems.OK {
@@ -166,6 +170,15 @@ func (c *Changer) lookAt(ctx context.Context, address string) quorum.Sighting {
 
 	status, err := c.Peers.StatusAt(ctx, "", address)
 	return quorum.Sighting{Status: status, Stranger: transport.Stranger(err)}
+}
+
+// isBehindRouter reports whether change moves a sole node to the address that it was started with, and nobody answers
+// there. A router may forward only from outside, and no other node can look.
+func (c *Changer) isBehindRouter(change *cluster.Change, found *quorum.Sighting) bool {
+	topology := c.Peers.Topology()
+	isSole := slices.Equal(topology.Nodes(cluster.Joined, cluster.Leaving), []cluster.NodeID{change.Node})
+	isSilent := found.Status.ID == "" && found.Stranger == ""
+	return change.Kind == cluster.PutNode && isSole && isSilent && change.Address == c.Flags.Peers[c.Flags.Self]
 }
 
 // Order completes a change and has it appended. A raise gets the addresses of this node's flags.

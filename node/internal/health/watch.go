@@ -49,6 +49,7 @@ type Watch struct {
 	Bugs              func() []cluster.Problem
 	SnapshotFailure   func() error
 	WrongClock        func() *cluster.Problem // nil if it is right
+	TwoClusters       func() *cluster.Problem // nil if no second one is known
 	Contradiction     func() *rollback.Note   // of entries that this node has committed; nil if there is none
 	RolledBack        func() []string         // the folders of former data with entries that the cluster has lost
 
@@ -91,6 +92,9 @@ func (w *Watch) localProblems() []cluster.Problem {
 		problems = append(problems, *wrong)
 	}
 	problems = append(problems, w.Shortage.Warnings()...)
+	if split := w.TwoClusters(); split != nil {
+		problems = append(problems, *split)
+	}
 	problems = append(problems, w.Bugs()...)
 	problems = append(problems, w.rollbackProblems()...)
 	problems = append(problems, w.Archive.Problems()...)
@@ -132,7 +136,7 @@ func (w *Watch) Run(ctx context.Context) {
 				w.Logger.Warn("the node has a problem", "code", problem.Code, "detail", problem.Detail)
 			}
 		}
-		for _, code := range cluster.ProblemCodes() {
+		for _, code := range append(cluster.ProblemCodes(), cluster.TwoClusters) {
 			if before.Has(code) && !now.Has(code) {
 				w.Logger.Info("a problem has ended", "code", code)
 			}

@@ -5,11 +5,16 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
+	"time"
 
 	"dems/cluster"
 	"dems/internal/stored/memberfile"
 	"dems/node/storage"
 )
+
+// formerLifetime is how long a node looks for the members that were given up. Later it notices only those that dial it.
+const formerLifetime = 90 * 24 * time.Hour
 
 // Record is what a node remembers of its cluster outside the data folder. Without a Path it remembers nothing.
 type Record struct {
@@ -18,7 +23,8 @@ type Record struct {
 	Dir    string
 	Logger *slog.Logger
 
-	found memberfile.Record
+	found   memberfile.Record
+	writing sync.Mutex // held from reading the file until it is written
 }
 
 // Load reads the record. For an empty folder, it adds the recorded members to peers. It refuses a folder with which
@@ -52,9 +58,30 @@ func (r *Record) Keep(topology *cluster.Topology) {
 		return
 	}
 
-	if err := memberfile.Of(r.Self, topology).Write(r.Path); err != nil {
+	r.update(func(stored *memberfile.Record) { *stored = memberfile.Of(r.Self, topology).After(*stored, time.Now()) })
+}
+
+func (r *Record) update(change func(*memberfile.Record)) {
+	r.writing.Lock()
+	defer r.writing.Unlock()
+
+	stored := memberfile.Read(r.Path)
+	change(&stored)
+	if err := stored.Write(r.Path); err != nil {
 		r.Logger.Error("the members cannot be recorded", "error", err)
 	}
+}
+
+// former returns the members that were given up, unless that is long ago.
+func (r *Record) former() memberfile.Former {
+	if former := memberfile.Read(r.Path).Former; time.Since(former.Left) < formerLifetime {
+		return former
+	}
+	return memberfile.Former{}
+}
+
+func (r *Record) forgetFormer() {
+	r.update(func(stored *memberfile.Record) { stored.Former = memberfile.Former{} })
 }
 
 // checkNew returns an error if an empty cluster would take the place of one that exists.

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"dems/cluster"
 	"dems/node/storage"
@@ -41,6 +44,28 @@ func TestRecordRefusesAFolderThatWouldServeAlone(t *testing.T) {
 	if err := record.Load(&storage.Folder{}, peers); err != nil || len(peers) != 3 || peers["n1"] != "own:7000" {
 		t.Errorf("an empty folder has the peers %v, %v", peers, err)
 	}
+}
+
+func TestRecordKeepsTheMembersThatWereGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		record := Record{Path: filepath.Join(t.TempDir(), "members.json"), Self: "n1"}
+		expect := func(topology cluster.Topology, want ...string) {
+			t.Helper()
+			record.Keep(&topology)
+			if got := record.former(); !slices.Equal(got.Addresses, want) {
+				t.Errorf("after %v: %+v, want %v", topology.Sites, got, want)
+			}
+		}
+
+		expect(topologyOf(1, 20, "n1", "n2", "n3", "n4"))
+		expect(topologyOf(1, 30, "n1", "n2", "n3")) // a removed node knows that it is out
+		expect(cluster.Topology{}, "n2:7000", "n3:7000")
+		expect(topologyOf(2, 40, "n1"), "n2:7000", "n3:7000")
+		expect(topologyOf(3, 40, "n1"), "n2:7000", "n3:7000")
+		expect(topologyOf(3, 50, "n1", "n2"), "n3:7000")
+		time.Sleep(formerLifetime)
+		expect(topologyOf(3, 50, "n1", "n2"))
+	})
 }
 
 func TestAnyRecordForbidsFounding(t *testing.T) {

@@ -1,0 +1,198 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/peer/ask"
+	"dems/internal/stored/memberfile"
+	"dems/internal/wait"
+	"dems/node/internal/lifecycle"
+	"dems/transport"
+)
+
+const (
+	// splitInterval is the time between two looks for a second cluster.
+	splitInterval = 5 * time.Second
+	// formerRounds is how many looks pass between two visits of the former members. Their addresses may be other
+	// people's by now.
+	formerRounds = 6
+	// visitTimeout bounds one visit, with its alarm.
+	visitTimeout = 3 * time.Second
+)
+
+// Split notices a rival: a second cluster that has a leader, and sells the seats of this one. Servers that were given
+// up become one if a majority of them returns.
+//
+// A node visits the strangers that dial it, and the former members of its record. It tells a rival what it has found,
+// because a revoked server cannot ask. Nothing is ever stopped, since a single node could lie.
+type Split struct {
+	Self     cluster.NodeID
+	Backup   cluster.BackupID // that the cluster was restored from
+	Record   *Record
+	Endpoint *transport.Endpoint
+	Raft     *lifecycle.Raft
+	Peers    interface{ Topology() cluster.Topology }
+	// Heard returns the last status of each peer, and the peers that are silent.
+	Heard func() (statuses map[cluster.NodeID]cluster.NodeStatus, silent []cluster.NodeID)
+
+	confirmed atomic.Pointer[rivals]
+}
+
+// rivals has the addresses of a rival's nodes, each with the alarm that it means for this node.
+type rivals map[string]transport.Alarm
+
+// Watch looks for a rival until ctx ends. It believes what two looks in a row have found: the statuses of one cluster
+// can contradict each other for a moment.
+func (s *Split) Watch(ctx context.Context) {
+	var suspected rivals
+	for round := 0; wait.For(ctx, splitInterval); round++ {
+		addresses := slices.AppendSeq(s.Endpoint.TakeStrangers(), maps.Keys(suspected))
+		found := s.look(ctx, addresses, round%formerRounds == 0)
+
+		confirmed := maps.Clone(found)
+		maps.DeleteFunc(confirmed, func(address string, _ transport.Alarm) bool {
+			_, wasFound := suspected[address]
+			return !wasFound
+		})
+		s.confirmed.Store(&confirmed)
+		s.tell(ctx, confirmed)
+		suspected = found
+	}
+}
+
+// look returns the rivals at addresses and, if withFormer is true, among the former members.
+func (s *Split) look(ctx context.Context, addresses []string, withFormer bool) rivals {
+	own := side{s.Peers.Topology(), s.Raft.Member().Leader(), s.Backup}
+	if own.leader == "" {
+		return nil
+	}
+
+	var former memberfile.Former
+	if withFormer {
+		former = s.Record.former()
+	}
+	if s.isCopy(ctx, &former) {
+		s.Record.forgetFormer()
+		return nil
+	}
+
+	found := rivals{}
+	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(addresses, former.Addresses))))
+	for address, status := range ask.All(ctx, all, s.visit) {
+		isConcerned := slices.Contains(addresses, address) || status.Topology.Cluster == former.Cluster
+		if alarm, isRival := own.compare(side{status.Topology, status.Leader, status.Backup}); isRival && isConcerned {
+			found[address] = alarm
+		}
+	}
+	return found
+}
+
+// isCopy reports whether this node still runs in the former cluster, too. Then it has given nobody up, and is a rehearsal.
+func (s *Split) isCopy(ctx context.Context, former *memberfile.Former) bool {
+	if former.Own == "" {
+		return false
+	}
+	status := s.visit(ctx, former.Own)
+	return status.ID == s.Self && status.Topology.Cluster == former.Cluster
+}
+
+// visit returns the status of the node at address, or the zero status.
+func (s *Split) visit(ctx context.Context, address string) cluster.NodeStatus {
+	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
+	defer cancel()
+	visited := s.Endpoint.Visit(address)
+	defer visited.Close()
+
+	status, _ := visited.Status(ctx)
+	return status
+}
+
+// tell leaves an alarm with each of found.
+func (s *Split) tell(ctx context.Context, found rivals) {
+	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
+	defer cancel()
+
+	send := func(ctx context.Context, address string) error {
+		visited := s.Endpoint.Visit(address)
+		defer visited.Close()
+		return visited.Alarm(ctx, transport.Alarm{IsGivenUp: !found[address].IsGivenUp, Since: found[address].Since})
+	}
+	for range ask.All(ctx, slices.Collect(maps.Keys(found)), send) { // the next look repeats it; 0.6.0 takes none
+	}
+}
+
+// side is a cluster as one of its nodes knows it.
+type side struct {
+	topology cluster.Topology
+	leader   cluster.NodeID
+	backup   cluster.BackupID
+}
+
+// compare reports whether other, which counts or has counted this node as a member, is a rival. It returns the alarm
+// for this side.
+func (s side) compare(other side) (alarm transport.Alarm, isRival bool) {
+	if other.leader == "" || !other.topology.HasID() || !s.topology.HasID() {
+		return alarm, false
+	}
+	if other.topology.Cluster != s.topology.Cluster {
+		return transport.Alarm{Since: s.backup.Index}, s.backup != cluster.BackupID{}
+	}
+
+	// One side has gone back to before a change of the members. A topology never loses the site of a voter.
+	age := cmp.Or(cmp.Compare(len(s.topology.Sites), len(other.topology.Sites)), cmp.Compare(s.topology.Index, other.topology.Index))
+	couldAgree := s.hasVoter(other.leader) && other.hasVoter(s.leader)
+	return transport.Alarm{IsGivenUp: age < 0}, other.leader != s.leader && !couldAgree
+}
+
+func (s side) hasVoter(id cluster.NodeID) bool {
+	phase := s.topology.Site(id).Phase
+	return phase != "" && phase != cluster.Removed
+}
+
+// Problem returns the problem TwoClusters, or nil. Its detail names addresses.
+func (s *Split) Problem() *cluster.Problem {
+	leader := s.Raft.Member().Leader()
+	all := s.Endpoint.Alarms()
+	if confirmed := s.confirmed.Load(); confirmed != nil {
+		maps.Copy(all, *confirmed)
+	}
+	if leader == "" || len(all) == 0 {
+		return nil
+	}
+
+	addresses := slices.Sorted(maps.Keys(all))
+	alarm, theirs := all[addresses[0]], strings.Join(addresses[:min(len(addresses), cluster.MaxNodes)], " and ")
+	lines := "the last lines"
+	if alarm.Since > 0 {
+		lines = fmt.Sprint("the lines with a seq above ", alarm.Since)
+	}
+
+	cause := fmt.Sprintf("The servers at %s were given up or have gone back in time, and sell the same seats as this cluster.", theirs)
+	if alarm.IsGivenUp {
+		cause = fmt.Sprintf("The servers at %s were given up or have gone back in time, and sell the same seats as the cluster at %s, "+
+			"which says so. Check that there.", strings.Join(s.following(leader), " and "), theirs)
+	}
+	return new(cluster.Problemf(cluster.TwoClusters, `%s Take those servers out of DNS, and run "systemctl disable --now dems-node `+
+		`dems-frontend" on each, as root. What they have sold is in logs/ of their data folders: %s. Then they can return `+
+		`with "demsd join --set-aside".`, cause, lines))
+}
+
+// following returns the addresses of this node and of the peers that follow leader, too.
+func (s *Split) following(leader cluster.NodeID) (addresses []string) {
+	statuses, silent := s.Heard()
+	for _, site := range s.Peers.Topology().Sites {
+		follows := statuses[site.Node].Leader == leader && !slices.Contains(silent, site.Node)
+		if site.Node == s.Self || follows {
+			addresses = append(addresses, site.Address)
+		}
+	}
+	return addresses
+}
