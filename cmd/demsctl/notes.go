@@ -59,7 +59,8 @@ func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 
 	if 2*unreachable >= voters {
 		p.Note("no majority confirms the members. Start the nodes that are down. " +
-			"If servers of demsd setup or demsd join are lost for good, see demsd go-alone --help. " +
+			"If servers of demsd setup or demsd join have new addresses, run demsd move with those on any of them. " +
+			"Only if they are lost for good, see demsd go-alone --help. " +
 			"If the nodes of a cluster by hand have changed, start the front end with the present ones in --nodes.")
 	}
 }

@@ -162,6 +162,8 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 	}
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 		fmt.Fprintln(p.Stderr, "demsctl: the front end's certificate is not trusted; --ca-file names its authority")
+	} else if p.LacksRoot && !p.HasCredentials() && !command.Flags().Changed("endpoint") {
+		fmt.Fprintln(p.Stderr, "demsctl: only root can use the box office of this server: put sudo before the command")
 	} else if ok && failed.Code == dems.Unavailable && failed.Status == 0 && !p.Wait {
 		fmt.Fprintln(p.Stderr, "demsctl: --wait keeps trying; demsd dev starts a cluster on this machine")
 	}

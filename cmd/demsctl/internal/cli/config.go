@@ -22,6 +22,7 @@ func (p *Program) ReadConfig() error {
 	file, err := envfile.Read(path)
 	switch {
 	case path == MachineConfig && errors.Is(err, fs.ErrPermission):
+		p.LacksRoot = true
 		return nil
 	case err != nil:
 		return err

@@ -138,10 +138,13 @@ func Legible(text string) string {
 	}, text)
 }
 
+// foldedWord matches what Fold keeps on one line: a word, or a short quotation, which may be a command to copy.
+var foldedWord = regexp.MustCompile(`"[^"\pC]{1,60}"\S*|\S+`)
+
 // Fold returns a text after its head, in lines that fit and all begin where the first one does.
 func Fold(head, text string) string {
 	line, folded := head, ""
-	for word := range strings.FieldsSeq(text) {
+	for _, word := range foldedWord.FindAllString(text, -1) {
 		if line != head && utf8.RuneCountInString(line+word) > lineWidth {
 			folded += strings.TrimRight(line, " ") + "\n"
 			head = strings.Repeat(" ", utf8.RuneCountInString(head))

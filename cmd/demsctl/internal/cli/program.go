@@ -33,6 +33,7 @@ type Program struct {
 
 	Roots     *x509.CertPool    // of --ca-file, once ClientConfig has read it
 	Socket    string            // of the front end that the file in DEMS_CONFIG names
+	LacksRoot bool              // this machine has such a file, but only root may read it
 	Place     string            // in a script, the line that is being done, as errors begin with it
 	Shared    *client.Client    // in a shell, the client of all lines
 	Transport http.RoundTripper // nil: the network
