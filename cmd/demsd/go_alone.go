@@ -18,7 +18,7 @@ import (
 	"dems/node"
 )
 
-const othersStoppedUsage = "confirm that all other servers of the cluster are stopped or lost, and stay so until they join again"
+const othersStoppedUsage = "confirm that all other servers of the cluster are out of DNS and stopped or lost, and stay so until they join again"
 
 func newGoAloneCommand() *cobra.Command {
 	var othersStopped bool
@@ -29,7 +29,10 @@ func newGoAloneCommand() *cobra.Command {
 from its own data, as demsd recover and demsd restore --in-place would. Links and tickets stay valid.
 
 If there were two servers, it has every acknowledged order. If there were more, the last orders may
-be missing. While a majority runs, use demsctl cluster remove instead.`,
+be missing. While a majority runs, use demsctl cluster remove instead.
+
+First take the other servers out of DNS. If a majority of them comes back, it sells the same seats
+until you stop it, and the status shows the problem two_clusters.`,
 		Example: "  demsd go-alone --others-stopped",
 		RunE: func(command *cobra.Command, _ []string) error {
 			ctx, stop := commandline.UntilHangup(command.Context())
@@ -94,6 +97,11 @@ func describeOthers(restored *host.Restored) string {
 	if len(restored.Others) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The nodes %v are no longer members. Join their servers again with demsd join --set-aside.\n"+
-		"Take one that is lost out of DNS, and revoke it as docs/operating/servers.md shows.\n", restored.Others)
+	text := fmt.Sprintf("The nodes %v are no longer members. Keep their servers out of DNS until they have joined again, with\n"+
+		"demsd join --set-aside. Revoke one that is lost, as docs/operating/servers.md shows.\n", restored.Others)
+	if len(restored.Published) > 0 {
+		text += fmt.Sprintf("warning: DNS still leads to %s. Take all but this server out now: if the others come back, they may sell "+
+			"the same seats.\n", strings.Join(restored.Published, " and "))
+	}
+	return text
 }

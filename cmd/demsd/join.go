@@ -61,7 +61,11 @@ starts a node, a front end and the backups, waits until the node votes, and says
 Sales go on meanwhile. Two servers are less safe than one, so go on to the third at once.
 
 You can run it again, also after an interruption. It never overwrites data. A join that fails before
-its node votes is withdrawn, at the latest by the next one.`,
+its node votes is withdrawn, at the latest by the next one.
+
+It refuses a clone of a member, and a server that has gone back to a snapshot from before the joins.
+With --set-aside, such a machine joins as a new server. Its former node is removed unless it still
+runs elsewhere.`,
 		Example: "  " + joinLine + "\n  " + joinLine + " --set-aside",
 		RunE: func(command *cobra.Command, _ []string) error {
 			if isTerminal(command.InOrStdin()) {

@@ -128,8 +128,13 @@ Every flag can also be given in the environment: --data-dir as DEMSD_DATA_DIR.`,
 	}
 	root.PersistentFlags().String("log-level", "info", "how much is logged: debug, info, warn or error")
 	root.AddCommand(newDevCommand(), withProfiles(newNodeCommand()), withProfiles(newFrontEndCommand()),
-		newPKICommand(), newHealthCommand(),
-		newSetupCommand(), newInviteCommand(), newJoinCommand(), newGoAloneCommand(), newRestoreCommand(), newRecoverCommand())
+		newPKICommand(), newHealthCommand())
+	for _, command := range []*cobra.Command{
+		newSetupCommand(), newInviteCommand(), newJoinCommand(), newMoveCommand(), newGoAloneCommand(), newRestoreCommand(),
+		newRecoverCommand(),
+	} {
+		root.AddCommand(withSudoHints(command))
+	}
 	supportLegacy(root)
 	commandline.Finish(root, programVersion())
 	return root

@@ -39,7 +39,7 @@ the level of the backup, and its own ID, nodes, front ends and sessions.
 On a server of demsd setup, --in-place does everything: it checks and unpacks the backup, stops
 the services, sets the former data aside, and starts them. If the backup or the node fails, the
 server keeps the data that it had. One of several servers needs --others-stopped, and is a sole one
-afterwards: join the others again.`,
+afterwards. Take the others out of DNS first, and join them again.`,
 		Example: `  demsd restore --from tonight.backup --in-place
   demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,

@@ -73,7 +73,8 @@ settings that you do not name. demsd invite and demsd join add further servers.`
 	set.BoolVar(&flags.DryRun, "dry-run", false, "show the steps and the files, and change nothing")
 	set.BoolVar(&flags.StartOver, "start-over", false, "begin without any data on a sole server whose data folder is gone")
 	set.BoolVar(&flags.NewKeys, "new-keys", false,
-		"after a theft: replace the authority, the key of tokens, the ACME account and the certificates of a sole server")
+		"after a theft: replace the authority, the key of tokens, the ACME account and the certificates of a sole server, "+
+			"and deactivate the former account")
 	set.BoolVar(&flags.AcceptsTerms, "acme-accept-terms", false,
 		"accept the terms of service of the certificate authority (default: ask at a terminal)")
 	set.StringVar(&flags.CAFile, "ca-file", "", "a PEM file with the roots of the certificate, if the system lacks them")

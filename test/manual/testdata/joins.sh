@@ -2,13 +2,6 @@ exec &>"$SCRATCH/joins.out"
 invite() { ssh root@first demsd invite "$@"; }
 again() { ssh "root@$1" demsd setup --city BRS=Bristol --zone Europe/London "${@:2}"; }
 
-# refused CAUSE COMMAND... expects a command to fail, and to name the cause.
-refused() {
-	if "${@:2}" 2>said; then return 1; fi
-	cat said
-	grep -q -e "$1" said
-}
-
 # Wrong addresses and invitations leave the first server selling, and the second one empty.
 refused 'not set up' ssh root@second demsd invite
 refused 'does not lead to this server' invite --address 127.0.0.1:7009

@@ -8,7 +8,7 @@ enter() {
 	node_address=$4
 }
 
-unset DEMSD_LISTEN DEMS_ENDPOINTS
+unset DEMSD_LISTEN DEMS_ENDPOINTS SUDO_USER
 enter "$SCRATCH" "$@"
 trap 'systemctl stop dems-frontend dems-node' EXIT
 

@@ -11,6 +11,13 @@ ssh() (
 
 lose() { ssh "root@$1" systemctl kill dems-frontend dems-node; }
 
+# refused CAUSE COMMAND... expects a command to fail, and to name the cause.
+refused() {
+	if "${@:2}" 2>said; then return 1; fi
+	cat said
+	grep -q -e "$1" said
+}
+
 # sells_on sells a seat on a machine, and expects all earlier ones to be there.
 sold=0
 sells_on() {

@@ -2,6 +2,7 @@ package acme
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"net"
@@ -117,6 +118,26 @@ func TestRefusalsAreRetriedSlowly(t *testing.T) {
 		if pause = nextPause(pause, err); pause != minutes*time.Minute {
 			t.Errorf("a pause of %v, want %d minutes", pause, minutes)
 		}
+	}
+}
+
+func TestDeactivatedAccountGetsNoCertificate(t *testing.T) {
+	m, authority := newManager(t, func(*Config) {})
+	key, err := StoredAccountKey(m.config.Dir, authority.Directory)
+	must(t, err)
+	deactivate := func(roots *x509.CertPool) error { return Deactivate(t.Context(), authority.Directory, roots, key) }
+	if err := deactivate(authority.Roots); err == nil || !strings.Contains(err.Error(), "knows no account") {
+		t.Errorf("before its first use: %v", err)
+	}
+
+	must(t, m.maintain(t.Context()))
+	if deactivate(x509.NewCertPool()) == nil {
+		t.Error("an authority that is not trusted has deactivated it")
+	}
+	must(t, deactivate(authority.Roots))
+	must(t, deactivate(authority.Roots))
+	if _, _, err := m.order(t.Context()); err == nil || !strings.Contains(err.Error(), "deactivated") {
+		t.Errorf("an order: %v", err)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 
 	"dems/cluster"
@@ -46,10 +48,12 @@ func (h *Host) checkOthersStopped(ctx context.Context, c *config, isSaid bool) e
 		return nil
 	}
 
-	const stop = "systemctl disable --now " + nodeUnit + " " + frontEndUnit
 	if !isSaid {
-		return errors.New("this server is one of several, and two clusters would sell the same seats. On every other server " +
-			"that still exists, run\n  " + stop + "\nThen add --others-stopped here, and join them again: see docs/operating/servers.md")
+		return errors.New("this server is one of several, and two clusters would sell the same seats.\n" +
+			"First take all other servers out of DNS, also those that are lost: they may come back, and sell.\n" +
+			"On every other server that still exists, run\n  " + stopServices + "\n" +
+			"If they only have new addresses, use demsd move instead.\n" +
+			"Then add --others-stopped here, and join them again: see docs/operating/servers.md")
 	}
 
 	others, err := dialNodes(h.pkiFolder(c), c.nodeID(), cluster.ID{}, record.Others())
@@ -59,23 +63,25 @@ func (h *Host) checkOthersStopped(ctx context.Context, c *config, isSaid bool) e
 	defer others.endpoint.Close()
 	for id, got := range others.statuses(ctx) {
 		if got.err == nil && !got.Fresh {
-			return fmt.Errorf("%s still runs at %s: first run %s there", id, others.addresses[id], stop)
+			return fmt.Errorf("%s still runs at %s: first run %s there", id, others.addresses[id], stopServices)
 		}
 		if transport.IsRejection(got.err) {
 			return fmt.Errorf("a server still runs at %s, the address of %s, and does not accept this one (%w).\n"+
 				"If it sells, invite there, and run demsd join --set-aside here. Otherwise first run %s there.\n"+
-				"If that address is no longer yours, block it in this server's firewall", others.addresses[id], id, got.err, stop)
+				"If that address is no longer yours, block it in this server's firewall", others.addresses[id], id, got.err, stopServices)
 		}
 	}
 	return ctx.Err()
 }
 
-// nameOnlySelf takes other nodes out of flags that were edited by hand: a restored node would wait for them. Should
-// the restore fail, the node and the front end find the members in the record.
+// nameOnlySelf takes other nodes out of flags that were edited by hand: a restored node would wait for them. The node
+// gets its recorded address, because it may have moved. Should the restore fail, the node and the front end find the
+// members in the record.
 func (h *Host) nameOnlySelf(c *config) error {
+	recorded := h.membership(c).Members[c.nodeID()]
 	for _, peer := range input.List(c.node.Get("DEMSD_PEERS")) {
-		if id, _, _ := strings.Cut(peer, "="); input.Trim(id) == string(c.nodeID()) {
-			if err := h.edit(nodeConf, &c.node, "DEMSD_PEERS", peer); err != nil {
+		if id, address, _ := strings.Cut(peer, "="); input.Trim(id) == string(c.nodeID()) {
+			if err := h.edit(nodeConf, &c.node, "DEMSD_PEERS", peerOf(c.nodeID(), cmp.Or(recorded, input.Trim(address)))); err != nil {
 				return err
 			}
 		}
@@ -85,6 +91,32 @@ func (h *Host) nameOnlySelf(c *config) error {
 		return nil
 	}
 	return h.edit(frontEndConf, &c.frontEnd, "DEMSD_NODES", localAddress(c.node.Get("DEMSD_LISTEN")))
+}
+
+// publishedWithOthers returns the addresses of the domain if some of them seem to be those of other servers. DNS may have
+// public ones where others has private ones, so a second address of one kind counts, too.
+func publishedWithOthers(ctx context.Context, c *config, others map[cluster.NodeID]string) []string {
+	domains := c.domains()
+	if len(domains) == 0 || len(others) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	published, _ := net.DefaultResolver.LookupHost(ctx, domains[0]) // without an answer, the general advice has to do
+
+	ipv6, hasOther := 0, false
+	for _, ip := range published {
+		if strings.Contains(ip, ":") {
+			ipv6++
+		}
+		for _, address := range others {
+			hasOther = hasOther || hostOf(address) == ip
+		}
+	}
+	if hasOther || ipv6 > 1 || len(published)-ipv6 > 1 {
+		return slices.Sorted(slices.Values(published))
+	}
+	return nil
 }
 
 // GoAlone makes one of several servers a sole one, with the data that it has. rebuild makes the new data folder dir

@@ -27,21 +27,23 @@ func holdsData(ctx context.Context, dir string) bool {
 	return holdsCluster(dir) || err == nil && storage.HoldsOperations(ctx, dir)
 }
 
-// setDataAside leaves a stopped node with a folder that any ID and any cities can have.
-func (h *Host) setDataAside(ctx context.Context, dir string) error {
+// setDataAside leaves a stopped node with a folder that any ID and any cities can have. It returns where the former
+// data is, or "".
+func (h *Host) setDataAside(ctx context.Context, dir string) (former string, err error) {
 	if !holdsData(ctx, dir) {
-		return os.RemoveAll(filepath.Join(dir, "node.json"))
+		return "", os.RemoveAll(filepath.Join(dir, "node.json"))
 	}
 
 	dir, spare, err := makeSpare(dir)
 	if err != nil {
-		return err
+		return "", err
 	}
 	if err := h.stopAndExchange(ctx, dir, spare); err != nil {
-		return errors.Join(err, os.Remove(spare))
+		return "", errors.Join(err, os.Remove(spare))
 	}
-	fmt.Fprintf(h.Out, "  The former data is kept in %s.\n", keepFormer(dir, spare))
-	return durable.SyncFolder(filepath.Dir(dir))
+	former = keepFormer(dir, spare)
+	fmt.Fprintf(h.Out, "  The former data is kept in %s.\n", former)
+	return former, durable.SyncFolder(filepath.Dir(dir))
 }
 
 // makeSpare returns the real path of dir, and a new folder beside it. A restore that was killed may have left the

@@ -38,7 +38,8 @@ const (
 	clientConf   = configDir + "/demsctl.conf"
 	backupConf   = configDir + "/backup.conf"
 	membersFile  = configDir + "/members/members.json"
-	copiesDir    = configDir + "/copies" // of files that the inviting server has elsewhere
+	copiesDir    = configDir + "/copies"       // of files that the inviting server has elsewhere
+	accountFiles = configDir + "/acme-account" // begins the names of the files of retired accounts
 	dataDir      = "/var/lib/dems"
 	acmeDir      = "/var/lib/dems-frontend"
 	backupDir    = "/var/backups/dems"
@@ -57,6 +58,8 @@ const (
 	askTimeout = 10 * time.Second
 	// askInterval is the pause between two questions to a server that is starting.
 	askInterval = 250 * time.Millisecond
+	// lookupTimeout bounds a question to DNS that only gives advice.
+	lookupTimeout = 3 * time.Second
 	// mostRestarts is how often a server may crash while it is waited for. systemd would restart it for ever.
 	mostRestarts = 3
 )
@@ -94,7 +97,7 @@ func (h *Host) take(ctx context.Context) (*os.File, error) {
 	}
 	lock := func() error { return syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }
 	if err := wait.While(ctx, syscall.EWOULDBLOCK, askTimeout, lock); err != nil {
-		return nil, errors.Join(fmt.Errorf("another setup, invite, join or restore is running on this server: %w", err), folder.Close())
+		return nil, errors.Join(fmt.Errorf("another setup, invite, join, move or restore is running on this server: %w", err), folder.Close())
 	}
 	return folder, nil
 }

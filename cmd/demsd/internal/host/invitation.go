@@ -14,6 +14,8 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"dems/cluster"
+	"dems/internal/stored/memberfile"
+	"dems/transport"
 )
 
 const (
@@ -28,13 +30,15 @@ type invitation struct {
 	Made      time.Time                    `json:"made"`
 	Cluster   cluster.ID                   `json:"cluster"`
 	Members   map[cluster.NodeID]string    `json:"members"`
+	Inviter   transport.Process            `json:"inviter"`
+	Former    memberfile.Former            `json:"former,omitzero"`
 	FrontEnds []string                     `json:"frontEnds"` // the IDs that are taken
 	Settings  map[string]map[string]string `json:"settings"`  // the variables of each .conf file
 	Files     map[string][]byte            `json:"files"`     // by their paths on the new server
 	Notes     []string                     `json:"notes"`     // on what cannot travel
 }
 
-// write writes the invitation as PEM, which survives the greetings of a shell. gzip adds a checksum.
+// write writes the invitation as PEM, which can be found among other output. gzip adds a checksum.
 func (i *invitation) write(to io.Writer) error {
 	var packed bytes.Buffer
 	packer := gzip.NewWriter(&packed)
@@ -50,12 +54,15 @@ func readInvitation(from io.Reader, version string) (*invitation, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the invitation: %w", err)
 	}
-	if len(bytes.TrimSpace(text)) == 0 {
+
+	// A shell's greeting may come first, also without a line feed. So may the password that was meant for sudo.
+	start := bytes.Index(text, []byte("-----BEGIN "+invitationLabel))
+	if start < 0 {
 		return nil, errors.New("no invitation has arrived: if demsd invite has failed, its message says why")
 	}
 
 	damaged := errors.New("the invitation is cut short or damaged: pipe all output of demsd invite into this command")
-	block, _ := pem.Decode(text)
+	block, _ := pem.Decode(text[start:])
 	if block == nil || block.Type != invitationLabel {
 		return nil, damaged
 	}

@@ -29,6 +29,12 @@ func TestInvitationArrivesWholeOrNotAtAll(t *testing.T) {
 		t.Fatalf("after a greeting: %v, %v", whole, err)
 	}
 
+	for _, before := range []string{"no line feed", "\x1b[0m", "password\n", "-----BEGIN OTHER-----\nAAAA\n-----END OTHER-----\n"} {
+		if got, err := readInvitation(strings.NewReader(before+text+"bye"), "1"); err != nil || !reflect.DeepEqual(got, whole) {
+			t.Errorf("after %q: %v", before, err)
+		}
+	}
+
 	for i := range len(text) - 1 {
 		if _, err := readInvitation(strings.NewReader(text[:i]), "1"); err == nil {
 			t.Errorf("the first %d bytes are accepted", i)

@@ -14,6 +14,7 @@ import (
 	"dems/cluster"
 	"dems/internal/stored/memberfile"
 	"dems/node/storage"
+	"dems/transport"
 )
 
 // Invite writes an invitation for a further server. A sole server first opens its node at address, or at the
@@ -56,10 +57,25 @@ func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
 	if err := h.pack(ctx, c, made); err != nil {
 		return err
 	}
-	if err := h.openNode(ctx, c, record, address); err != nil {
+
+	own, err := dialNodes(h.pkiFolder(c), record.Node, record.Cluster, nil)
+	if err != nil {
 		return err
 	}
+	defer own.endpoint.Close()
+	if err := h.openNode(ctx, c, own, record, address); err != nil {
+		return err
+	}
+	err = repeat(ctx, silenceTimeout, func() (err error) {
+		made.Inviter, err = own.identify(ctx, localAddress(c.node.Get("DEMSD_LISTEN")))
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("this server's node does not answer: %w", err)
+	}
 
+	made.Former = h.members().Former
+	made.Former.Own = ""
 	made.Made, made.Members[record.Node] = time.Now(), address
 	return made.write(to)
 }
@@ -111,7 +127,7 @@ func chooseAddress(given string, c *config, record memberfile.Record) (string, e
 
 	address := withPort(given, portOf(c.node.Get("DEMSD_LISTEN")))
 	if !isSole && address != present {
-		return "", fmt.Errorf("the other servers reach %s at %s: leave out --address, or use demsctl cluster move",
+		return "", fmt.Errorf("the other servers reach %s at %s: leave out --address, or record a new one with demsd move",
 			record.Node, present)
 	}
 	return address, checkOwnName(address, c)
@@ -140,9 +156,8 @@ func (h *Host) restartOutdated(ctx context.Context, c *config, registry *client.
 	return err
 }
 
-// openNode moves a sole node to address. It listens on all addresses, so the front end keeps its way there. The
-// cluster records only an address at which it has found the node.
-func (h *Host) openNode(ctx context.Context, c *config, record memberfile.Record, address string) error {
+// openNode moves a sole node to address. It listens on all addresses, so the front end keeps its way there.
+func (h *Host) openNode(ctx context.Context, c *config, own *nodes, record memberfile.Record, address string) (err error) {
 	present := record.Members[record.Node]
 	if address == present {
 		return nil
@@ -152,33 +167,40 @@ func (h *Host) openNode(ctx context.Context, c *config, record memberfile.Record
 	listen := ":" + portOf(c.node.Get("DEMSD_LISTEN"))
 	fmt.Fprintf(h.Out, "- open %s to other servers at %s (UDP)\n", record.Node, address)
 	if listen != c.node.Get("DEMSD_LISTEN") || isLoopback(present) {
-		if err := h.edit(nodeConf, &c.node, "DEMSD_LISTEN", listen); err != nil {
-			return err
-		}
-		if err := h.systemctl(context.WithoutCancel(ctx), "try-restart", nodeUnit); err != nil {
-			return err
-		}
-		if err := h.startNode(ctx, c); err != nil {
+		if err := h.restartWith(ctx, c, "DEMSD_LISTEN", listen); err != nil {
 			return err
 		}
 	}
 
-	own, err := dialNodes(h.pkiFolder(c), record.Node, record.Cluster, nil)
-	if err != nil {
-		return err
+	// A router may forward only from outside, so silence proves nothing. The node then takes the address from its flags,
+	// and the check of the joining server decides.
+	if got := own.status(ctx, record.Node, address); got.err != nil {
+		if got.ID != "" || transport.IsRejection(got.err) || isLoopback(address) || ctx.Err() != nil {
+			return fmt.Errorf("the address %s does not lead to this server (%w).\nSales go on. Correct --address", address, got.err)
+		}
+		fmt.Fprintf(h.Out, "  This server does not reach itself there, as behind some routers. The new server will try.\n")
+		if err := h.restartWith(ctx, c, "DEMSD_PEERS", peerOf(record.Node, address)); err != nil {
+			return err
+		}
 	}
-	defer own.endpoint.Close()
+
 	if own.signer, err = access.LoadSigner(h.Root + tokenKey); err != nil {
 		return err
 	}
-	if err := own.status(ctx, record.Node, address).err; err != nil {
-		return fmt.Errorf("the address %s does not lead to this server (%w).\n"+
-			"Sales go on. Correct --address, or open UDP port %s in the firewall", address, err, portOf(address))
-	}
-
 	move := cluster.Change{Kind: cluster.PutNode, Node: record.Node, Address: address}
-	if err := repeat(ctx, silenceTimeout, func() error { return own.change(ctx, address, move) }); err != nil {
+	if err := repeat(ctx, silenceTimeout, func() error { return own.change(ctx, localAddress(listen), move) }); err != nil {
 		return err
 	}
 	return h.edit(nodeConf, &c.node, "DEMSD_PEERS", peerOf(record.Node, address))
+}
+
+// restartWith changes a variable of the node, and restarts it. Requests wait meanwhile.
+func (h *Host) restartWith(ctx context.Context, c *config, name, value string) error {
+	if err := h.edit(nodeConf, &c.node, name, value); err != nil {
+		return err
+	}
+	if err := h.systemctl(context.WithoutCancel(ctx), "try-restart", nodeUnit); err != nil {
+		return err
+	}
+	return h.startNode(ctx, c)
 }

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -37,6 +38,7 @@ type join struct {
 	topology      cluster.Topology // as the leader has last reported it
 	found, wanted *config
 	record        memberfile.Record // as it was found
+	claim         claim
 }
 
 // Join reads an invitation, and makes this machine a further server of that cluster.
@@ -67,7 +69,7 @@ func (h *Host) Join(ctx context.Context, from io.Reader, options JoinOptions) er
 		err = h.perform(ctx, steps)
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nNothing is lost. Remove the cause, and repeat demsd invite and demsd join", err)
+		return fmt.Errorf("%w\n%sNothing is lost. Remove the cause, and repeat demsd invite and demsd join", err, j.describeSale(ctx))
 	}
 	return j.welcome()
 }
@@ -110,8 +112,11 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 	if _, err := j.look(ctx); err != nil {
 		return nil, err
 	}
-	if !j.isMember() {
-		if err := firstFailure(ctx, j.checkVacant, j.checkMembers, j.settle); err != nil {
+	if err := j.checkClaim(ctx); err != nil {
+		return nil, err
+	}
+	if j.claim != confirmed { // the node of an unfinished join may get its vote while the cluster settles
+		if err := firstFailure(ctx, j.checkVacant, j.checkMembers, j.settle, j.checkClaim); err != nil {
 			return nil, err
 		}
 	}
@@ -120,7 +125,7 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 		{"start the front end, now and at every boot", j.startFrontEnd},
 		{"save a backup into " + backupDir + ", now and every hour", j.startBackups},
 	}
-	if j.isMember() { // an earlier join has come this far
+	if j.claim == confirmed { // an earlier join has come this far
 		j.Address = j.topology.Site(j.record.Node).Address
 		j.wanted = j.wantedConfig(j.record.Node)
 		return append([]step{{fmt.Sprintf("%s is a member already, and keeps its settings", j.record.Node), j.resume}}, finish...), nil
@@ -134,11 +139,16 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 	if err := j.checkMachine(ctx); err != nil {
 		return nil, err
 	}
-	return append([]step{
+
+	var steps []step
+	if j.claim == vacated {
+		steps = append(steps, step{fmt.Sprintf("remove %s, whose place this server takes", j.nodes.vacated), j.vacate})
+	}
+	return slices.Concat(steps, []step{
 		{fmt.Sprintf("store the keys and the settings of %s and %s in %s", id, j.wanted.frontEndID(), configDir), j.install},
 		{fmt.Sprintf("start %s, now and at every boot", id), j.startNewcomer},
 		{fmt.Sprintf("add it at %s, and wait until it has the data and votes", j.Address), j.add},
-	}, finish...), nil
+	}, finish), nil
 }
 
 // look updates the topology, and returns the leader's address.
@@ -149,14 +159,6 @@ func (j *join) look(ctx context.Context) (string, error) {
 	}
 	j.topology = leader.Topology
 	return j.topology.Site(leader.ID).Address, nil
-}
-
-// isMember reports whether this machine's node votes in the cluster. Another machine may have got a newcomer's ID.
-func (j *join) isMember() bool {
-	site := j.topology.Site(j.record.Node)
-	isHere := !j.record.IsNewcomer() || j.found.node.Get("DEMSD_PEERS") == peerOf(site.Node, site.Address)
-	votes := site.Phase == cluster.Joined || site.Phase == cluster.Leaving && !j.record.IsNewcomer()
-	return j.record.Cluster == j.topology.Cluster && votes && isHere
 }
 
 // freeID returns an ID whose number is above that of every node, and that no front end has.
@@ -173,9 +175,8 @@ func freeID(topology *cluster.Topology, frontEnds []string) cluster.NodeID {
 }
 
 func (j *join) findAddress(ctx context.Context) (err error) {
-	member := j.nodes.addresses[j.nodes.ids()[0]]
 	if j.Address == "" {
-		if j.Address, err = addressTowards(ctx, member); err != nil {
+		if j.Address, err = addressTowards(ctx, j.nodes.addresses[j.nodes.ids()[0]]); err != nil {
 			return err
 		}
 	}
@@ -214,14 +215,18 @@ func (j *join) startFrontEnd(ctx context.Context) error {
 // revokeFormerIdentity revokes the IDs under which this machine was a member before. Otherwise the status would go on
 // missing its former front end.
 func (j *join) revokeFormerIdentity(ctx context.Context, api *client.Client) error {
+	node, frontEnd := j.nodes.vacated, frontEndOf(j.nodes.vacated)
 	wasMember := j.record.Cluster == j.topology.Cluster && !j.record.IsNewcomer()
-	if !wasMember || j.topology.Site(j.record.Node).Phase != cluster.Removed {
+	if wasMember && j.topology.Site(j.record.Node).Phase == cluster.Removed && (node == "" || node == j.record.Node) {
+		node, frontEnd = j.record.Node, cmp.Or(j.found.frontEnd.Get("DEMSD_ID"), frontEndOf(j.record.Node))
+	}
+	if node == "" {
 		return nil
 	}
 
-	_, err := api.Revoke(ctx, "node/"+string(j.record.Node))
-	if err == nil && j.found.frontEnd != "" {
-		_, err = api.Revoke(ctx, "frontend/"+j.found.frontEndID())
+	_, err := api.Revoke(ctx, "node/"+string(node))
+	if err == nil {
+		_, err = api.Revoke(ctx, "frontend/"+frontEnd)
 	}
 	return err
 }

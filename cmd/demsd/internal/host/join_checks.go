@@ -36,7 +36,7 @@ func (j *join) checkVacant(ctx context.Context) error {
 	hasData := holdsData(ctx, dir)
 	isUnfinished := j.record.IsNewcomer() && (!holdsCluster(dir) || stored.Cluster == j.record.Cluster)
 
-	const advice = "If this is the right machine, add --set-aside: its services stop, and its data and keys are kept under other names"
+	const advice = "If this is the right machine, add --set-aside: " + setAsideEffect
 	switch {
 	case holdsCluster(dir) && isMountPoint(dir):
 		return mountPointError(dir)
@@ -86,9 +86,9 @@ func (j *join) checkMachine(ctx context.Context) error {
 	if err := cmp.Or(checkOwnName(j.Address, j.wanted), j.wanted.checkPort80(), checkDisk(j.dataFolder(j.wanted))); err != nil {
 		return err
 	}
-	for id, address := range j.nodes.addresses {
-		if address == j.Address {
-			return fmt.Errorf("%s is the address of the member %s: join on the new server, with its own --address", address, id)
+	for _, id := range j.nodes.ids() {
+		if j.nodes.addresses[id] == j.Address {
+			return fmt.Errorf("%s is the address of the member %s: join on the new server, with its own --address", j.Address, id)
 		}
 	}
 

@@ -56,8 +56,13 @@ func (j *join) install(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := j.setDataAside(ctx, j.dataFolder(j.found)); err != nil {
+	former, err := j.setDataAside(ctx, j.dataFolder(j.found))
+	if err != nil {
 		return err
+	}
+	if former != "" {
+		j.invitation.note("Whatever this machine has sold by itself is not in the cluster. It stays in %s, "+
+			"and the last lines in logs/ there list it.", former)
 	}
 	if j.hasOtherKeys() {
 		if err := j.setKeysAside(j.found); err != nil {
@@ -65,7 +70,9 @@ func (j *join) install(ctx context.Context) error {
 		}
 	}
 
-	if err := memberfile.Of(j.wanted.nodeID(), &j.topology).Write(j.Root + membersFile); err != nil {
+	record := memberfile.Of(j.wanted.nodeID(), &j.topology)
+	record.Former = j.invitation.Former
+	if err := record.Write(j.Root + membersFile); err != nil {
 		return err
 	}
 	if err := cmp.Or(j.giveToServers(j.Root+membersFile), j.removeFormerIdentity()); err != nil {

@@ -28,6 +28,7 @@ type nodes struct {
 	cluster     cluster.ID
 	addresses   map[cluster.NodeID]string // of the members; never changed in place
 	index       uint64                    // of the topology that has named them
+	vacated     cluster.NodeID            // a member that is about to be removed, and is not asked
 	credentials *transport.Credentials
 	endpoint    *transport.Endpoint
 	signer      *access.Signer // only change needs it
@@ -52,7 +53,16 @@ func (n *nodes) listen(address string) (*transport.Endpoint, error) {
 	return transport.Listen(transport.Config{Credentials: n.credentials, PacketConn: socket})
 }
 
-func (n *nodes) ids() []cluster.NodeID { return slices.Sorted(maps.Keys(n.addresses)) }
+func (n *nodes) ids() []cluster.NodeID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(n.addresses)), func(id cluster.NodeID) bool { return id == n.vacated })
+}
+
+// identify returns the process at address, whatever its cluster.
+func (n *nodes) identify(ctx context.Context, address string) (transport.Process, error) {
+	visited := n.endpoint.Visit(address)
+	defer visited.Close()
+	return visited.Identify(ctx)
+}
 
 // call gives do a connection to the node at address. A node of another cluster refuses its calls.
 func (n *nodes) call(address string, do func(*transport.Replica) error) error {
@@ -115,6 +125,10 @@ func (n *nodes) leader(ctx context.Context) (leader cluster.NodeStatus, err erro
 				continue
 			}
 
+			// A server that has gone back to before a join leads a cluster with the same ID.
+			if slices.ContainsFunc(n.ids(), func(id cluster.NodeID) bool { return got.Topology.Site(id).Phase == "" }) {
+				continue
+			}
 			if got.Topology.Index > n.index {
 				n.index, n.addresses = got.Topology.Index, memberfile.Of("", &got.Topology).Members
 			}
@@ -134,7 +148,8 @@ func explainSilence(id cluster.NodeID, address string, err error) error {
 		return fmt.Errorf("%s at %s: %s (%w).\nCheck this server's clock, and take a new invitation", id, address, why, err)
 	}
 	return fmt.Errorf("%[1]s does not answer at %[2]s (%[3]w).\nOpen UDP port %[4]s in its firewall. If that is the wrong address "+
-		"of a sole server, give demsd invite the right one in --address.\nIf it is lost for good, first run on a member: "+
+		"of a sole server, give demsd invite the right one in --address.\nIf it has a new address, run demsd move with that on a member.\n"+
+		"If it is lost for good, first run on a member: "+
 		"demsctl cluster remove %[1]s --yes", id, address, err, portOf(address))
 }
 

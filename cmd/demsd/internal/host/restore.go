@@ -25,6 +25,7 @@ type Restored struct {
 
 	Leftovers []string         // a sentence on each folder that earlier runs have left
 	Others    []cluster.NodeID // that were members before
+	Published []string         // the domain's addresses, if those of the others still seem to be among them
 }
 
 // Restore gives the node a new data folder, which fill makes from a backup. The services run on until that folder
@@ -48,8 +49,10 @@ func (h *Host) Restore(ctx context.Context, othersStopped bool, fill func(dir st
 
 // replaceFolder is Restore after its checks.
 func (h *Host) replaceFolder(ctx context.Context, c *config, fill func(dir string) error) (*Restored, error) {
+	others := h.membership(c).Others()
 	restored := &Restored{
-		Leftovers: describeLeftovers(realPath(h.dataFolder(c))), Others: slices.Sorted(maps.Keys(h.membership(c).Others())),
+		Leftovers: describeLeftovers(realPath(h.dataFolder(c))), Others: slices.Sorted(maps.Keys(others)),
+		Published: publishedWithOthers(ctx, c, others),
 	}
 	dir, spare, err := makeSpare(h.dataFolder(c))
 	if err != nil {

@@ -40,8 +40,9 @@ type setup struct {
 	Options
 	found, wanted *config
 	record        memberfile.Record
-	isEmpty       bool // the data folder holds no cluster
-	startsOver    bool // the recorded cluster is given up
+	isEmpty       bool   // the data folder holds no cluster
+	startsOver    bool   // the recorded cluster is given up
+	warnings      string // lines for the end
 }
 
 // Setup makes this machine serve a box office, and prints a manager's link.
@@ -79,6 +80,9 @@ func (h *Host) Setup(ctx context.Context, options Options) error {
 func (s *setup) steps() (steps []step) {
 	if s.NewKeys {
 		steps = append(steps, step{"stop the services, and set all keys aside; every link ends", s.retireKeys})
+	}
+	if s.NewKeys || len(s.retiredAccounts()) > 0 {
+		steps = append(steps, step{"have the authority deactivate the former ACME account, if there is one", s.deactivateAccounts})
 	}
 	if hook := s.certbotHook(); hook != "" {
 		steps = append(steps, step{"copy certbot's certificate, now and at every renewal, by the deploy hook " + hook, s.installHook})
@@ -124,6 +128,9 @@ func (s *setup) retireKeys(ctx context.Context) error {
 	if err := s.systemctl(ctx, "stop", frontEndUnit, nodeUnit); err != nil {
 		return err
 	}
+	if err := s.retireAccount(); err != nil {
+		return err
+	}
 	return s.setKeysAside(s.found)
 }
 
@@ -162,7 +169,7 @@ func (s *setup) startOver(ctx context.Context) error {
 	if err := s.systemctl(ctx, "stop", frontEndUnit, nodeUnit); err != nil {
 		return err
 	}
-	if err := s.setDataAside(ctx, s.dataFolder(s.wanted)); err != nil {
+	if _, err := s.setDataAside(ctx, s.dataFolder(s.wanted)); err != nil {
 		return err
 	}
 	return os.Remove(s.Root + membersFile)
@@ -239,7 +246,7 @@ This link signs in the manager %[2]s for 90 days. It works for anybody, so pass 
   %[1]s/#token=%[3]s
 Next: have the backups copied to another machine, as %[4]s shows, and add your programme:
   demsctl --user %[2]s import programme.csv --add-types
-%[5]s`, s.wanted.url(), s.Manager, token, backupConf, s.notes())
+%[5]s`, s.wanted.url(), s.Manager, token, backupConf, s.notes()+s.warnings)
 	return err
 }
 

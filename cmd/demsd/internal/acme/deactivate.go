@@ -1,0 +1,56 @@
+package acme
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+
+	protocol "github.com/mholt/acmez/v3/acme"
+)
+
+// StoredAccountKey returns the key that a front end with the folder dir uses at the authority directory, as PEM. It is
+// nil if there is none.
+func StoredAccountKey(dir, directory string) ([]byte, error) {
+	stored, err := os.ReadFile(filepath.Join(dir, AccountFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+
+	key := decodeKey(stored)
+	if parsed, err := url.Parse(directory); key == nil && err == nil {
+		key = (&Manager{config: Config{Dir: dir}, authority: fileName(parsed)}).formerKey()
+	}
+	if key == nil {
+		return nil, nil
+	}
+	return encodeKey(key)
+}
+
+// Deactivate ends the account of the PEM key at the authority directory, for good (RFC 8555, section 7.3.6). An account
+// that is deactivated already is no error.
+func Deactivate(ctx context.Context, directory string, roots *x509.CertPool, key []byte) error {
+	decoded := decodeKey(key)
+	if decoded == nil {
+		return errors.New("the key is damaged")
+	}
+	client := newClient(Config{Directory: directory, Roots: roots})
+	defer client.HTTPClient.CloseIdleConnections()
+
+	found, err := client.GetAccount(ctx, protocol.Account{PrivateKey: decoded})
+	if err == nil && found.Status != protocol.StatusDeactivated {
+		_, err = client.UpdateAccount(ctx, protocol.Account{PrivateKey: decoded, Location: found.Location, Status: protocol.StatusDeactivated})
+	}
+
+	switch problem, _ := errors.AsType[protocol.Problem](err); {
+	case problem.Type == protocol.ProblemTypeUnauthorized && strings.Contains(problem.Detail, "deactivated"):
+		return nil
+	case problem.Type == protocol.ProblemTypeAccountDoesNotExist:
+		return errors.New("the authority knows no account with this key: it was never used, or somebody has given it another key")
+	}
+	return err
+}

@@ -1,0 +1,87 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/go-json-experiment/json"
+
+	"dems/cmd/demsd/internal/acme"
+	"dems/internal/stored/durable"
+	"dems/internal/stored/keyfile"
+)
+
+// retiredAccount is an ACME account whose key may be in other hands. Its file stays until the authority has deactivated
+// it, so every later setup tries again.
+type retiredAccount struct {
+	Directory string `json:"directory"`
+	CAFile    string `json:"caFile"`
+	Key       string `json:"key"` // PEM
+}
+
+// retireAccount notes the ACME account of the stopped front end for deactivation, if there is one.
+func (s *setup) retireAccount() error {
+	account := retiredAccount{
+		Directory: cmp.Or(s.found.frontEnd.Get("DEMSD_ACME_DIRECTORY"), acme.LetsEncrypt), CAFile: s.found.frontEnd.Get("DEMSD_ACME_CA"),
+	}
+	key, err := acme.StoredAccountKey(s.acmeFolder(s.found), account.Directory)
+	if key == nil || err != nil {
+		return err
+	}
+
+	account.Key = string(key)
+	data, err := json.Marshal(account)
+	if err != nil {
+		return err
+	}
+	return durable.Write(nameBefore(s.Root+accountFiles), 0o600, data)
+}
+
+func (s *setup) retiredAccounts() []string {
+	paths, _ := filepath.Glob(s.Root + accountFiles + ".before-*") // the pattern is valid
+	return paths
+}
+
+// deactivateAccounts ends the retired accounts. An authority remembers for weeks that an account has proved the domain,
+// and gives its key new certificates without a challenge. A failure is only a warning, because the box office has to open.
+func (s *setup) deactivateAccounts(ctx context.Context) error {
+	for _, path := range s.retiredAccounts() {
+		if err := deactivate(ctx, path); err != nil {
+			s.warnings += fmt.Sprintf("warning: the former ACME account is not deactivated, so whoever has its key can still get "+
+				"certificates for your domain: %.300q.\nTo try again, repeat demsd setup without --new-keys. To give up, delete %s.\n", err, path)
+			fmt.Fprintln(s.Out, "  It cannot be deactivated now. The next demsd setup tries again.")
+		}
+	}
+	return nil
+}
+
+func deactivate(ctx context.Context, path string) error {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	var account retiredAccount
+	if err := json.Unmarshal(data, &account); err != nil {
+		return err
+	}
+
+	var roots *x509.CertPool
+	if account.CAFile != "" {
+		certificates, err := keyfile.ReadCertificates(account.CAFile)
+		if err != nil {
+			return err
+		}
+		roots = poolOf(certificates)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, 2*askTimeout)
+	defer cancel()
+	if err := acme.Deactivate(ctx, account.Directory, roots, []byte(account.Key)); err != nil {
+		return err
+	}
+	return os.Remove(path)
+}

@@ -1,0 +1,228 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"dems/cluster"
+	"dems/node/storage"
+	"dems/transport"
+)
+
+// claim is what the living cluster makes of a machine whose files or address are those of a voter. Clouds clone
+// machines and put them back to snapshots, so neither proves anything.
+type claim int
+
+const (
+	noClaim   claim = iota // it has neither
+	confirmed              // the cluster reaches this very machine as that voter
+	copied                 // it reaches another machine, so this one joins as a new server
+	vacated                // it reaches none with its data, so that voter is removed, and this machine joins in its place
+)
+
+const (
+	stopServices   = "systemctl disable --now " + nodeUnit + " " + frontEndUnit
+	setAsideEffect = "its services stop, and its data and keys are kept under other names"
+)
+
+// claimsVote reports whether this machine's files name a voter of the cluster. Another machine may have got a newcomer's ID.
+func (j *join) claimsVote() bool {
+	site := j.topology.Site(j.record.Node)
+	isHere := !j.record.IsNewcomer() || j.found.node.Get("DEMSD_PEERS") == peerOf(site.Node, site.Address)
+	votes := site.Phase == cluster.Joined || site.Phase == cluster.Leaving && !j.record.IsNewcomer()
+	return j.record.Cluster == j.topology.Cluster && votes && isHere
+}
+
+// claimedSite returns the voter that this machine's files name, or else the one whose address it has, or the zero Site.
+func (j *join) claimedSite(ctx context.Context) (cluster.Site, error) {
+	if j.claimsVote() {
+		return j.topology.Site(j.record.Node), nil
+	}
+	err := j.findAddress(ctx)
+	for _, site := range j.topology.Sites {
+		if site.Phase == cluster.Joined && site.Address == j.Address {
+			return site, err
+		}
+	}
+	return cluster.Site{}, err
+}
+
+// checkClaim decides the claim once there is one. It refuses a false one, unless the machine's data may be set aside.
+func (j *join) checkClaim(ctx context.Context) error {
+	if j.claim != noClaim {
+		return nil
+	}
+	site, err := j.claimedSite(ctx)
+	if err != nil || site.Node == "" {
+		return err
+	}
+	own, reached, err := j.findProcesses(ctx, site)
+	if err != nil {
+		return err
+	}
+
+	var cause string
+	isElsewhere, isAnswered := reached != own && reached.Node == site.Node, reached != transport.Process{}
+	switch stored, _ := storage.StoredTopology(j.dataFolder(j.found)); { // a damaged folder knows nothing
+	case !j.claimsVote() && (isElsewhere || stored.Cluster == j.topology.Cluster && reached.Node == site.Node):
+		return fmt.Errorf("%s is the address of the member %s: join on the new server, with its own --address", site.Address, site.Node)
+	case !j.claimsVote():
+		j.claim, cause = vacated, "this machine has the address of %[1]s, %[2]s, but not its data: it has gone back to before "+
+			"its join, or is new.\nTo remove %[1]s and join in its place"
+	case isElsewhere:
+		j.claim, cause = copied, "this machine is a copy of the server of %[1]s, and the original runs at %[2]s.\n"+
+			"To join it as a new server"
+	case len(j.nodes.addresses) == 1 && own != j.invitation.Inviter:
+		return fmt.Errorf("%s does not lead to the process that has written the invitation. Take a new one.\n"+
+			"If this machine is a copy of that server, first give it an address of its own", site.Address)
+	case len(j.nodes.addresses) > 1 && isAlone(&stored):
+		j.claim, cause = vacated, "this server has gone back to before the others joined, as with a snapshot of its disk, "+
+			"so it no longer has the cluster's data as %[1]s.\nTo remove %[1]s and join it anew"
+	case reached != own || !isAnswered:
+		j.claim, cause = vacated, "the cluster does not reach this machine as %[1]s at %[2]s. Open that UDP port or, if it has "+
+			"a new address, run demsd move with that.\nIf it is a copy of a server that is lost, and shall take its place"
+	default:
+		j.claim = confirmed
+		return nil
+	}
+
+	if !j.SetAside {
+		return fmt.Errorf("%s, add --set-aside: %s", fmt.Sprintf(cause, site.Node, site.Address), setAsideEffect)
+	}
+	if j.claim == vacated {
+		j.nodes.vacated = site.Node
+	}
+	return nil
+}
+
+// isAlone reports whether topology has one voter, which sells without asking anybody.
+func isAlone(topology *cluster.Topology) bool {
+	return len(topology.Nodes(cluster.Joined, cluster.Leaving)) == 1
+}
+
+var errUnreached = errors.New("nobody answers")
+
+// findProcesses returns the process on this machine's node port, and the one that the cluster reaches at site. Each is
+// zero if there is none.
+func (j *join) findProcesses(ctx context.Context, site cluster.Site) (own, reached transport.Process, err error) {
+	listen := cmp.Or(j.found.node.Get("DEMSD_LISTEN"), listenAddress(site.Address))
+	err = repeat(ctx, silenceTimeout, func() error {
+		leader, err := j.look(ctx)
+		if err != nil {
+			return err
+		}
+
+		// A stopped node is not started, because it might sell. A listener stands in for it.
+		hasPort := j.isActive(ctx, nodeUnit)
+		if !hasPort {
+			if standIn, err := j.nodes.listen(listen); err == nil {
+				defer standIn.Close()
+				hasPort = true
+			}
+		}
+		identifyOwn := func() (transport.Process, error) {
+			if !hasPort {
+				return transport.Process{}, nil
+			}
+			process, err := j.nodes.identify(ctx, localAddress(listen))
+			if cluster.KindOf(err) == cluster.BadRequest { // of a former version, so not the one that the cluster has reached
+				return transport.Process{}, nil
+			}
+			return process, err
+		}
+
+		if own, err = identifyOwn(); err != nil {
+			return fmt.Errorf("this machine's node does not answer (%w): first run systemctl stop %s", err, nodeUnit)
+		}
+		if reached, err = j.identifyThrough(ctx, leader, site.Address); err != nil {
+			return err
+		}
+		if later, err := identifyOwn(); err != nil || later != own {
+			return fmt.Errorf("this machine's node keeps restarting: first run systemctl stop %s", nodeUnit)
+		}
+		if reached == (transport.Process{}) { // the original may be restarting
+			return errUnreached
+		}
+		return nil
+	})
+	if errors.Is(err, errUnreached) {
+		err = nil
+	}
+	return own, reached, err
+}
+
+// identifyThrough returns the process that the leader reaches at address. This machine may be unable to reach its own.
+func (j *join) identifyThrough(ctx context.Context, leader, address string) (process transport.Process, err error) {
+	if leader == address {
+		process, err = j.nodes.identify(ctx, address)
+	} else {
+		err = j.nodes.call(leader, func(member *transport.Replica) (err error) {
+			process, err = member.IdentifyAt(ctx, address)
+			return err
+		})
+	}
+	if cluster.KindOf(err) == cluster.BadRequest {
+		return process, fmt.Errorf("a member still runs a former version (%w): first finish the upgrade of all servers", err)
+	}
+	return process, err
+}
+
+// vacate removes the voter that this machine has been, or is a copy of.
+func (j *join) vacate(ctx context.Context) error {
+	site := j.topology.Site(j.nodes.vacated)
+	err := repeat(ctx, silenceTimeout, func() error {
+		leader, err := j.look(ctx)
+		if err != nil || j.topology.Site(site.Node).Phase != cluster.Joined {
+			return err
+		}
+		return j.nodes.change(ctx, leader, cluster.Change{Kind: cluster.RemoveNode, Node: site.Node})
+	})
+	if err != nil {
+		return err
+	}
+
+	return repeat(ctx, j.Timeout, func() error {
+		if _, err := j.look(ctx); err != nil || j.topology.Site(site.Node).Phase == cluster.Removed {
+			return err
+		}
+		return leavingError(site.Node)
+	})
+}
+
+// describeSale returns lines that say whether a refused machine sells by itself, or "" if it has no past to sell.
+func (j *join) describeSale(ctx context.Context) string {
+	if j.claim == confirmed || ctx.Err() != nil || !holdsCluster(j.dataFolder(j.found)) {
+		return ""
+	}
+
+	const isNot = "This machine is not selling by itself.\n"
+	const stop = " Unless that is what you want, keep it out of DNS, and stop it now:\n  " + stopServices + "\n"
+	if !j.isActive(ctx, nodeUnit) || !j.isActive(ctx, frontEndUnit) {
+		return isNot
+	}
+	status, err := j.ownStatus(ctx)
+	if err != nil {
+		return "This machine may be selling by itself." + stop
+	}
+
+	isApart := status.Topology.Cluster != j.invitation.Cluster || isAlone(&status.Topology) || j.nodes.addresses[status.Leader] == ""
+	if status.Leader == "" || !isApart {
+		return isNot
+	}
+	return "This machine is selling by itself, apart from the cluster of the invitation." + stop +
+		"What it has sold is not in that cluster. It stays in its data folder, which --set-aside keeps.\n"
+}
+
+// ownStatus asks this machine's node, which may have another authority than the invitation.
+func (j *join) ownStatus(ctx context.Context) (cluster.NodeStatus, error) {
+	own, err := dialNodes(j.pkiFolder(j.found), j.found.nodeID(), cluster.ID{}, nil)
+	if err != nil {
+		return cluster.NodeStatus{}, err
+	}
+	defer own.endpoint.Close()
+
+	got := own.status(ctx, j.found.nodeID(), localAddress(j.found.node.Get("DEMSD_LISTEN")))
+	return got.NodeStatus, got.err
+}

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"io"
+	"os"
+	"regexp"
+
+	"github.com/spf13/cobra"
+)
+
+// rootCommands matches the beginnings of the commands that only root can run on a server of the package.
+var rootCommands = regexp.MustCompile(`(^|[\s(])(?:sudo )?(demsd (?:setup|invite|join|move|go-alone|restore|recover)\b|` +
+	`demsctl (?:cluster|city|revoke|snapshot|--user)\b|systemctl [a-z]|journalctl -|timedatectl set|ss -|install --group)`)
+
+func addSudo(text string) string { return rootCommands.ReplaceAllString(text, "${1}sudo $2") }
+
+// withSudoHints has a command that was started by sudo put sudo before the commands that it suggests.
+func withSudoHints(command *cobra.Command) *cobra.Command {
+	run := command.RunE
+	command.RunE = func(command *cobra.Command, arguments []string) error {
+		if os.Getenv("SUDO_USER") == "" {
+			return run(command, arguments)
+		}
+
+		if command.Name() != "invite" { // its output is the invitation
+			command.SetOut(sudoWriter{command.OutOrStdout()})
+		}
+		if err := run(command, arguments); err != nil {
+			return sudoError{err}
+		}
+		return nil
+	}
+	return command
+}
+
+// sudoWriter expects whole lines in each write.
+type sudoWriter struct{ to io.Writer }
+
+func (w sudoWriter) Write(text []byte) (int, error) {
+	if _, err := io.WriteString(w.to, addSudo(string(text))); err != nil {
+		return 0, err
+	}
+	return len(text), nil
+}
+
+type sudoError struct{ cause error }
+
+func (e sudoError) Error() string { return addSudo(e.cause.Error()) }
+func (e sudoError) Unwrap() error { return e.cause }
