@@ -98,6 +98,17 @@ func (a *Authority) AskForRenewal(t testing.TB, leaf *x509.Certificate) {
 	must(t, a.store.SetARIResponse(leaf.SerialNumber, string(advice)))
 }
 
+// IsDeactivated reports whether the account of key has been deactivated. The account has to exist.
+func (a *Authority) IsDeactivated(t testing.TB, key *ecdsa.PublicKey) bool {
+	t.Helper()
+	account, err := a.store.GetAccountByKey(key)
+	must(t, err)
+	if account == nil {
+		t.Fatal("the key has no account")
+	}
+	return account.Status == "deactivated"
+}
+
 // serveTLS serves handler on a free port of host, with a certificate for that address.
 func serveTLS(t testing.TB, host string, handler http.Handler) *httptest.Server {
 	t.Helper()

@@ -23,7 +23,7 @@ import (
 func debianRoot(t *testing.T) string {
 	cache, err := os.UserCacheDir()
 	harness.MustSucceed(t, err)
-	root := cmp.Or(os.Getenv("DEMS_DEBIAN_ROOT"), filepath.Join(cache, "dems", "bookworm"))
+	root := cmp.Or(os.Getenv("DEMS_DEBIAN_ROOT"), filepath.Join(cache, "dems", "bookworm-ssh"))
 	if _, err := os.Stat(root); err == nil {
 		return root
 	}
@@ -32,7 +32,7 @@ func debianRoot(t *testing.T) string {
 	unfinished, err := os.MkdirTemp(filepath.Dir(root), "unfinished-")
 	harness.MustSucceed(t, err)
 	output, err := exec.Command("debootstrap", "--variant=minbase",
-		"--include=systemd,systemd-sysv,dbus,ca-certificates,curl,cron,rsync", "bookworm", unfinished).CombinedOutput()
+		"--include=systemd,systemd-sysv,dbus,ca-certificates,curl,cron,rsync,openssh-server,sudo", "bookworm", unfinished).CombinedOutput()
 	if err != nil {
 		t.Fatalf("debootstrap into %s: %v\n%s", unfinished, err, output)
 	}
@@ -75,7 +75,7 @@ func expectPrivateNetwork(t *testing.T) {
 // newDebian boots a new machine, which knows names only from its hosts file. It has these files in /root.
 func newDebian(t *testing.T, files ...string) *debian {
 	expectPrivateNetwork(t)
-	d := copyDebian(t, "dems-test")
+	d := copyDebian(t, "dems-test", debianRoot(t))
 	harness.RunTool(t, "", "cp", append(files, d.root+"/root")...)
 	d.write("/etc/hosts", "127.0.0.1 localhost "+domain+"\n127.0.0.2 elsewhere.test\n")
 	d.write("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n")
@@ -84,11 +84,11 @@ func newDebian(t *testing.T, files ...string) *debian {
 	return d
 }
 
-// copyDebian returns a new machine that is off.
-func copyDebian(t *testing.T, name string) *debian {
+// copyDebian returns a new machine that is off, with a copy of disk.
+func copyDebian(t *testing.T, name, disk string) *debian {
 	d := &debian{name: name, root: filepath.Join(t.TempDir(), name)}
 	d.terminal = terminal{t: t, environment: rootEnvironment(), prelude: "cd\n"}
-	harness.RunTool(t, "", "cp", "--archive", debianRoot(t), d.root)
+	harness.RunTool(t, "", "cp", "--archive", disk, d.root)
 	d.groups = newControlGroups(t)
 
 	t.Cleanup(func() {
@@ -124,10 +124,11 @@ func newControlGroups(t *testing.T) (groups []string) {
 	return groups
 }
 
-// fetch makes file the only package in /root.
+// fetch makes file the only package in /root, and in the home of each user.
 func (d *debian) fetch(file string) {
 	d.run("rm -f dems_*.deb")
 	harness.RunTool(d.t, "", "cp", file, d.root+"/root")
+	d.run("shopt -s nullglob; for home in /home/*; do rm -f $home/dems_*.deb; cp dems_*.deb $home; done")
 }
 
 // install installs the package file, and expects some texts.

@@ -5,7 +5,10 @@ package reliability
 import (
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,6 +30,7 @@ type network struct {
 	names     *pebble.Names
 	authority *pebble.Authority
 	machines  map[string]*debian
+	sshKey    string // the path of the operator's
 }
 
 func newNetwork(t *testing.T) *network {
@@ -36,6 +40,8 @@ func newNetwork(t *testing.T) *network {
 	harness.RunTool(t, "", "ip", "address", "add", testAddress+"/24", "dev", bridge)
 
 	n := &network{t: t, names: pebble.StartNames(t, testAddress+":53"), machines: map[string]*debian{}}
+	n.sshKey = filepath.Join(t.TempDir(), "key")
+	harness.RunTool(t, "", "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", n.sshKey)
 	n.authority = pebble.Start(t, pebble.Config{
 		HTTP: testAddress + ":80", HTTPS: testAddress + ":443", Lifetime: 90 * 24 * time.Hour, Host: testAddress, Names: n.names,
 	})
@@ -46,18 +52,35 @@ func newNetwork(t *testing.T) *network {
 	return n
 }
 
-// add boots a new machine, and installs the package file there.
+// add boots a new machine, and installs the package file there. The operator can sign in as root, and as the user
+// "you", who has sudo.
 func (n *network) add(name, file string) *debian {
-	d := copyDebian(n.t, name)
+	d := n.addFrom(name, debianRoot(n.t))
+	key, err := os.ReadFile(n.sshKey + ".pub")
+	harness.MustSucceed(n.t, err)
+	d.run("useradd --create-home --shell /bin/bash you; echo 'you ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/you")
+	for _, home := range []string{"/root", "/home/you"} {
+		d.write(home+"/.ssh/authorized_keys", string(key))
+	}
+	// Its shell greets before every command.
+	d.run("sed -i '1i printf \"no line feed\"' /home/you/.bashrc")
+
+	d.install(file)
+	return d
+}
+
+// addFrom boots a new machine from a copy of disk.
+func (n *network) addFrom(name, disk string) *debian {
+	d := copyDebian(n.t, name, disk)
 	d.number = len(n.machines) + 1
 	n.machines[name] = d
 
-	d.write("/etc/hosts", "127.0.0.1 localhost\n")
+	d.write("/etc/hostname", "server\n")
+	d.write("/etc/hosts", "127.0.0.1 localhost server\n")
 	d.write("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n")
 	d.write("/etc/resolv.conf", "nameserver "+testAddress+"\n")
 	d.boot()
 	d.use(n.authority)
-	d.install(file)
 	return d
 }
 
@@ -70,17 +93,19 @@ func (n *network) publish(machines ...*debian) {
 	n.names.Set(domain, addresses...)
 }
 
-// operator returns a terminal outside the machines, in which ssh enters those that run now.
+// operator returns a terminal outside the machines, in which OpenSSH knows them by their names.
 func (n *network) operator() *terminal {
-	ssh := "ssh() { case $1 in\n"
+	var config strings.Builder
 	for name, d := range n.machines {
-		if d.systemd != 0 {
-			ssh += fmt.Sprintf("root@%s) nsenter --all --target %d bash -c \"cd; ${*:2}\" ;;\n", name, d.systemd)
-		}
+		fmt.Fprintf(&config, "Host %s\nHostName %s\n", name, d.address())
 	}
-	ssh += "*) return 255 ;; esac }\n"
+	fmt.Fprintf(&config, "Host *\nIdentityFile %s\nIdentitiesOnly yes\nBatchMode yes\nLogLevel ERROR\n"+
+		"StrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n", n.sshKey)
+	path := filepath.Join(n.t.TempDir(), "config")
+	harness.MustSucceed(n.t, os.WriteFile(path, []byte(config.String()), 0o600))
 
-	return &terminal{t: n.t, environment: rootEnvironment(), shell: []string{"bash"}, prelude: ssh}
+	prelude := `ssh() { command ssh -F '` + path + `' "$@"; }` + "\n"
+	return &terminal{t: n.t, environment: rootEnvironment(), shell: []string{"bash"}, prelude: prelude}
 }
 
 func (d *debian) address() string { return fmt.Sprint(subnet, d.number) }

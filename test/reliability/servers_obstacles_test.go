@@ -29,7 +29,7 @@ func testObstaclesToJoining(t *testing.T, files packages) {
 		operator.fails(invite+joinThird, "add --address")
 		operator.fails(invite+" --address "+domain+joinThird, "will lead to all servers")
 		v.withoutRetries(third, func() {
-			operator.fails(invite+" --address "+subnet+"99"+joinThird, "does not lead to this server")
+			operator.fails(invite+" --address "+subnet+"99"+joinThird, "give demsd invite the right one")
 			operator.fails(invite+" --address 192.168.65.1"+joinThird, "give demsd invite the right one")
 		})
 		first.inNetwork("ip address delete 192.168.65.1/32 dev lo")

@@ -4,8 +4,11 @@ package reliability
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +26,10 @@ const (
 	restoreAll
 	replaceKeys
 	goAlone
+	stopPair
+	joinAgain
+	moveAll
+	sendPassword
 )
 
 // venue is a box office whose servers come and go.
@@ -51,6 +58,14 @@ func (v *venue) follow(script int, texts ...string) {
 	v.t.Log(v.operator().run(v.page[script], texts...))
 }
 
+// useSudo rewrites the page as it says for a user with sudo.
+func (v *venue) useSudo() {
+	asRoot := regexp.MustCompile(`ssh root@(\w+)`)
+	for i := range v.page {
+		v.page[i] = asRoot.ReplaceAllString(v.page[i], "ssh you@$1 sudo")
+	}
+}
+
 // awaitHealthy waits until the front end of each machine sees them all as healthy voters.
 func awaitHealthy(machines ...*debian) {
 	for _, d := range machines {
@@ -59,15 +74,16 @@ func awaitHealthy(machines ...*debian) {
 	}
 }
 
-// testThreeServers begins with a server that 0.5.0 has set up, and follows the whole page.
+// testThreeServers begins with a server that 0.5.0 has set up, and follows the page as a user with sudo.
 func testThreeServers(t *testing.T, files packages) {
 	v := newVenue(t, files.setUpBy)
+	v.useSudo()
 	first, second, third := v.first, v.add("second", files.current), v.add("third", files.current)
 	first.run(`echo "DEMSCTL_COPY='rsync --archive /var/backups/dems/ /srv/dems/'" >> /etc/dems/backup.conf`)
 
 	v.sale.during("one server becomes three", func() {
 		first.install(files.current, "systemctl try-restart")
-		v.follow(joinTwo, "Join a third", "SSH key", "Servers: 3", "DNS")
+		v.follow(joinTwo, "Join a third", "SSH key", "Servers: 3", "DNS", "sudo systemctl start")
 		v.publish(first, second, third)
 	})
 	if orders := v.authority.Orders.Load(); orders != 1 {
@@ -90,15 +106,15 @@ func testThreeServers(t *testing.T, files packages) {
 	})
 	v.sale.signIn(third)
 
-	second.run("demsctl snapshot save tonight.backup")
-	v.follow(restoreAll, "Servers: 3")
+	second.run("demsctl snapshot save /home/you/tonight.backup")
+	v.follow(restoreAll, "Servers: 3", "DNS still leads to")
 	v.sale.during("after the restore", func() { awaitHealthy(second, third, fourth) })
 	v.loseToAThief(third, second, fourth)
 
 	v.sale.during("two servers", func() { second.await("demsctl cluster status -o json | grep two_servers") })
 	second.cutPower()
-	v.follow(goAlone, "sells by itself")
 	v.publish(fourth)
+	v.follow(goAlone, "sells by itself")
 	fourth.reboot()
 	v.sale.during("one goes on alone", func() { v.expectChores(fourth) })
 	v.sale.expectSold(v.sale.sold)
@@ -128,7 +144,7 @@ func (v *venue) upgradeInTurn(file string, machines ...*debian) {
 		}
 		v.follow(raiseLevel, "Upgraded")
 	})
-	v.first.await(`test "$(demsctl registry | grep -cF ` + nextVersion + `)" = 6`)
+	v.first.await(`test "$(demsctl registry | grep -cF "$(demsd version | cut -d ' ' -f 2)")" = 6`)
 }
 
 // cutPowerAndLoseFolder cuts the power of all twice. The second time, the founder returns first, and without its data.
@@ -142,6 +158,7 @@ func (v *venue) cutPowerAndLoseFolder(machines ...*debian) {
 	each(machines, (*debian).boot)
 	awaitHealthy(machines...)
 	v.sale.expectSold(v.sale.sold)
+	v.first.run(`test -z "$(demsctl cluster status | grep two_clusters)"`)
 
 	each(machines, (*debian).cutPower)
 	harness.RunTool(v.t, "", "rm", "-r", v.first.root+"/var/lib/dems")
@@ -184,9 +201,15 @@ func (v *venue) expectChores(d *debian) {
 func (v *venue) loseToAThief(stolen *debian, remaining ...*debian) {
 	const listKeys = "sha256sum /etc/dems/{authority,pki}/* /var/lib/dems-frontend/{*.key,*.pem} | cut -c -64"
 	former := stolen.run(listKeys) + remaining[0].run(listKeys) + remaining[1].run(listKeys)
+	block, _ := pem.Decode([]byte(stolen.run("cat /var/lib/dems-frontend/account.key")))
+	account, err := x509.ParseECPrivateKey(block.Bytes)
+	harness.MustSucceed(v.t, err)
 	stolen.cutPower()
 	v.publish(remaining[0])
 	v.follow(replaceKeys, "Servers: 2")
+	if !v.authority.IsDeactivated(v.t, &account.PublicKey) {
+		v.t.Error("the stolen ACME account still works")
+	}
 
 	for _, d := range remaining {
 		for digest := range strings.Lines(d.run(listKeys)) {

@@ -42,11 +42,13 @@ const nextVersion = "99.0.0"
 // packages are the paths of Debian packages.
 type packages struct {
 	setUpBy       string // the first release with demsd setup
+	joinedBy      string // the first one with demsd join
 	current, next string
 }
 
-// TestUnderSystemd follows Going live and From one server to three on machines with real systemd, with Pebble as the
-// authority. It needs root, and the Debian packages debootstrap, systemd-container, iproute2 and nftables.
+// TestUnderSystemd follows Going live and From one server to three on machines with real systemd and OpenSSH, with
+// Pebble as the authority. It needs root, and the Debian packages debootstrap, systemd-container, iproute2, nftables and
+// openssh-client.
 func TestUnderSystemd(t *testing.T) {
 	const variable = "DEMS_TEST_PACKAGES"
 	if os.Getenv(variable) == "" { // these steps may need the network
@@ -56,19 +58,24 @@ func TestUnderSystemd(t *testing.T) {
 	}
 
 	dirs := filepath.SplitList(os.Getenv(variable))
-	files := packages{setUpBy: packageIn(t, dirs[1]+"/bin"), current: packageIn(t, dirs[2]), next: packageIn(t, dirs[3])}
+	files := packages{
+		setUpBy: packageIn(t, dirs[1]+"/bin"), joinedBy: packageIn(t, dirs[2]+"/bin"),
+		current: packageIn(t, dirs[3]), next: packageIn(t, dirs[4]),
+	}
 	t.Run("life", func(t *testing.T) { testLifeOfAServer(t, files.current) })
 	t.Run("obstacles", func(t *testing.T) { testObstacles(t, files.current) })
 	t.Run("upgrade", func(t *testing.T) { testUpgradeOfAServer(t, dirs[0], files.current) })
 	t.Run("unmounted", func(t *testing.T) { testMissingFolderAfterUpgrade(t, files) })
 	t.Run("three", func(t *testing.T) { testThreeServers(t, files) })
 	t.Run("joining", func(t *testing.T) { testObstaclesToJoining(t, files) })
+	t.Run("clouds", func(t *testing.T) { testCloudMachines(t, files) })
+	t.Run("rolling", func(t *testing.T) { testUpgradeOfThree(t, files) })
 }
 
-// makePackages returns the sources of 0.4.0 and 0.5.0 with their packages in bin, and the folders with the current
+// makePackages returns the sources of 0.4.0 to 0.6.0 with their packages in bin, and the folders with the current
 // package and the next one.
 func makePackages(t *testing.T) (dirs []string) {
-	for _, level := range []int{4, 5} {
+	for _, level := range []int{4, 5, 6} {
 		source := harness.ReleasedSource(t, release.Introducing(level))
 		harness.RunTool(t, source, "make", "deb")
 		dirs = append(dirs, source)

@@ -54,12 +54,14 @@ func (s *terminal) run(script string, texts ...string) string {
 	return output
 }
 
-// fails expects a script to fail, and to name the cause.
-func (s *terminal) fails(script, cause string) {
+// fails expects a script to fail, and to name the causes.
+func (s *terminal) fails(script string, causes ...string) {
 	s.t.Helper()
 	output, err := s.try(script)
-	if err == nil || !strings.Contains(output, cause) {
-		s.t.Fatalf("%s\nshould fail with %q:\n%s", script, cause, output)
+	for _, cause := range causes {
+		if err == nil || !strings.Contains(output, cause) {
+			s.t.Fatalf("%s\nshould fail with %q:\n%s", script, cause, output)
+		}
 	}
 	s.t.Log(output)
 }

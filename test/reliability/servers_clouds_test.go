@@ -1,0 +1,169 @@
+//go:build linux
+
+package reliability
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/test/internal/harness"
+)
+
+const (
+	showsStatus = "demsctl cluster status 2>&1 | tr -s ' \\n' ' ' | grep -F "
+	sellApart   = "demsctl --user BRSM:maria order put apart seminar/BRS:fair --customer BRSC:apart"
+	// noHairpin keeps the first server from reaching itself at its address, as some routers do.
+	noHairpin = "chain in { type filter hook input priority 0; iif lo ip daddr " + subnet + "1 udp dport 7000 drop; }"
+)
+
+// testCloudMachines does to the servers what a cloud's console offers.
+func testCloudMachines(t *testing.T, files packages) {
+	v := newVenue(t, files.current)
+	first := v.first
+	beforeJoins := first.snapshot()
+	second, third := v.addFrom("second", beforeJoins), v.add("third", files.current)
+	second.await(sellApart)
+
+	v.sale.during("a clone is refused, and joins as a new server", func() {
+		first.behindFirewall(noHairpin, func() {
+			v.operator().fails(invite+joinSecond, "copy of the server of n1", "is selling by itself")
+			v.operator().run(invite+joinSecond+" --set-aside", "n2 votes", "has sold by itself")
+			v.joinWithPassword(first, third)
+		})
+		awaitHealthy(first, second, third)
+	})
+	second.run("grep BRSC:apart /var/lib/dems.before-*/logs/BRS.log")
+	third.fails("runuser -u you demsctl cluster status", "put sudo before")
+
+	v.publish(second, third)
+	v.sale.during("the first goes back to before the joins", func() {
+		first.putBack(beforeJoins)
+		first.await(sellApart)
+		v.operator().fails("ssh root@second demsd invite | ssh root@first demsd join", "gone back", "is selling by itself")
+		v.follow(joinAgain, "remove n1", "n4 votes", "Servers: 3")
+		awaitHealthy(first, second, third)
+	})
+	first.run("grep BRSC:apart /var/lib/dems.before-*/logs/BRS.log")
+
+	v.changeAddresses(first, second, third)
+	v.bringBackPair(first, second, third)
+	v.sale.expectSold(v.sale.sold)
+}
+
+// snapshot returns a copy of the disk of d, which is off meanwhile.
+func (d *debian) snapshot() string {
+	disk := filepath.Join(d.t.TempDir(), "snapshot")
+	d.cutPower()
+	harness.RunTool(d.t, "", "cp", "--archive", d.root, disk)
+	d.boot()
+	awaitHealthy(d)
+	return disk
+}
+
+// putBack boots d from a copy of disk.
+func (d *debian) putBack(disk string) {
+	d.cutPower()
+	harness.RunTool(d.t, "", "rm", "-r", d.root)
+	harness.RunTool(d.t, "", "cp", "--archive", disk, d.root)
+	d.boot()
+}
+
+// joinWithPassword joins newcomer as a user whose sudo asks for a password.
+func (v *venue) joinWithPassword(member, newcomer *debian) {
+	for _, d := range []*debian{member, newcomer} {
+		d.run(`echo 'you:se cret' | chpasswd; echo 'you ALL=(ALL) ALL' > /etc/sudoers.d/you`)
+	}
+	v.operator().fails("ssh you@"+member.name+" sudo demsd invite", "password")
+	script := strings.NewReplacer("first", member.name, "second", newcomer.name).Replace(v.page[sendPassword])
+	v.operator().run("{\n"+script+"} <<< 'se cret'", "Servers: 3")
+}
+
+// changeAddresses gives the last of machines a new address, and then all, while they run.
+func (v *venue) changeAddresses(machines ...*debian) {
+	readdress := func(d *debian) {
+		d.number += 10
+		d.inNetwork("ip address flush dev eth0; ip address add " + d.address() + "/24 dev eth0")
+	}
+
+	one, others := machines[len(machines)-1], machines[:len(machines)-1]
+	v.publish(others...)
+	v.sale.during("one address changes", func() {
+		readdress(one)
+		others[0].await(showsStatus + "'demsctl cluster move'")
+		others[0].run("demsctl cluster move n3 " + one.address() + ":7000")
+		awaitHealthy(machines...)
+	})
+
+	script := v.page[moveAll]
+	for i, d := range machines {
+		readdress(d)
+		script = strings.Replace(script, fmt.Sprint("10.0.1.", i+1), d.address(), 1)
+	}
+	v.publish(machines...)
+	one.await(showsStatus + "'demsd move'")
+	v.operator().run(script, "moved: n3 is at "+one.address())
+	awaitHealthy(machines...)
+	v.sale.during("after all addresses have changed", func() {})
+}
+
+// bringBackPair has sole go alone while the two others are off. Then they return, and the alarm's cure is applied.
+func (v *venue) bringBackPair(sole *debian, pair ...*debian) {
+	v.publish(sole)
+	for _, d := range pair {
+		d.cutPower()
+	}
+	sole.run("demsd go-alone --others-stopped; for n in 2 3; do demsctl revoke node/n$n; demsctl revoke frontend/fe$n; done")
+	sole.run("demsctl cluster status", sole.address())
+
+	v.sale.during("a pair returns", func() {
+		returned := time.Now()
+		for _, d := range pair {
+			d.boot()
+		}
+		var alarm string
+		for _, d := range append(pair, sole) {
+			d.await(showsStatus + "'two_clusters: The servers at " +
+				pair[0].address() + ":7000 and " + pair[1].address() + ":7000 were given up'")
+			alarm = d.run("demsctl cluster status")
+			v.t.Logf("%s, after %v: %s", d.name, time.Since(returned).Round(time.Second), alarm)
+		}
+		if took := time.Since(returned); took > time.Minute {
+			v.t.Errorf("the alarm has taken %v", took)
+		}
+		pair[1].run(sellApart)
+
+		cure := regexp.MustCompile(`(?s)two_clusters.*?"([^"\n]+)".*seq\s+above\s+(\d+).*?"([^"\n]+)"`).FindStringSubmatch(alarm)
+		if cure == nil {
+			v.t.Fatal("the alarm names no cure")
+		}
+		for _, d := range pair {
+			d.run(cure[1])
+		}
+		sold := v.operator().run(strings.ReplaceAll(v.page[stopPair], "812", cure[2]), "BRSC:apart")
+		if lines := strings.Count(sold, `"seq"`); lines != 1 {
+			v.t.Errorf("the pair has sold one order, and the list has %d", lines)
+		}
+		sole.await("! demsctl cluster status | grep two_clusters")
+
+		for _, d := range pair {
+			v.operator().run("ssh root@"+sole.name+" demsd invite | ssh root@"+d.name+" "+cure[3], "joined")
+		}
+		awaitHealthy(append(pair, sole)...)
+	})
+}
+
+// testUpgradeOfThree upgrades three servers that 0.6.0 has joined.
+func testUpgradeOfThree(t *testing.T, files packages) {
+	v := newVenue(t, files.joinedBy)
+	first, second, third := v.first, v.add("second", files.joinedBy), v.add("third", files.joinedBy)
+	v.follow(joinTwo, "Servers: 3")
+	v.publish(first, second, third)
+
+	v.upgradeInTurn(files.current, first, second, third)
+	v.sale.expectSold(v.sale.sold)
+	v.operator().run(invite+joinSecond, "member already")
+}
