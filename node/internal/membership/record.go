@@ -23,8 +23,9 @@ type Record struct {
 	Dir    string
 	Logger *slog.Logger
 
-	found   memberfile.Record
-	writing sync.Mutex // held from reading the file until it is written
+	found memberfile.Record
+
+	mu sync.Mutex // guards the file, from reading it until it is written
 }
 
 // Load reads the record. For an empty folder, it adds the recorded members to peers. It refuses a folder with which
@@ -62,8 +63,8 @@ func (r *Record) Keep(topology *cluster.Topology) {
 }
 
 func (r *Record) update(change func(*memberfile.Record)) {
-	r.writing.Lock()
-	defer r.writing.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
 
 	stored := memberfile.Read(r.Path)
 	change(&stored)
