@@ -6,10 +6,15 @@ SHELL := /bin/sh
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 LINT = $(GO) vet $(1); "$(CURDIR)/bin/lint/staticcheck" $(1)
-# Asks for Go 1.25; later ones for more than go.mod.
-NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.46.3
-# The folder with the programs for the package, which gets the package, too.
+# The folder with the programs for the package of make deb, which gets the package, too.
 PROGRAMS := bin
+# The systems that make dist builds for, and the folder that gets its files.
+TARGETS := linux_amd64 linux_arm64 darwin_amd64 darwin_arm64
+DIST := dist
+NATIVE = $(shell go env GOHOSTOS)_$(shell go env GOHOSTARCH)
+# The contact that packages name. The project has no address, so a publisher gives one.
+MAINTAINER := The DEMS authors <dems@dems.invalid>
+PACK = $(GO) run ./packaging/internal/pack -maintainer "$(MAINTAINER)"
 # The folder of a test decides where it runs: docs/internals/testing.md. .ci/run fails if a test runs nowhere.
 #
 # The folders with real processes that make test-full runs.
@@ -70,10 +75,20 @@ build: ## build bin/demsd and bin/demsctl
 	go build -buildvcs=auto -o bin/ ./cmd/...
 
 .PHONY: deb
+deb: GOFLAGS += -ldflags=-s
 deb: build ## a Debian package in bin/, with units for systemd
-	version=$$(sh packaging/version.sh $$($(PROGRAMS)/demsd version | cut -d ' ' -f 2)); \
-		VERSION=$$version ARCH=$$(go env GOARCH) PROGRAMS=$(PROGRAMS) \
-		$(GO) run $(NFPM) package --config packaging/nfpm.yaml --packager deb --target $(PROGRAMS)
+	$(PACK) -programs $(PROGRAMS) -to $(PROGRAMS)
+
+# The flags do not come from the environment, so that everybody gets the same bytes. The programs for this machine give
+# the help and the version.
+.PHONY: dist
+dist: GOFLAGS := -trimpath -gcflags=all=-dwarf=false
+dist: ## the files to download, in dist/: Debian packages, archives for Linux and macOS, checksums
+	for target in $(sort $(TARGETS) $(NATIVE)); do \
+		GOOS=$${target%_*} GOARCH=$${target#*_} GOAMD64=v1 GOARM64=v8.0 \
+		$(GO) build -buildvcs=auto -ldflags '-s -w' -o bin/dist/$$target/ ./cmd/...; \
+	done
+	$(PACK) -programs bin/dist/$(NATIVE) -to "$(DIST)" $(addprefix bin/dist/,$(TARGETS))
 
 # The programs are compiled here and not in a container, so that no registry is needed, and as for bin/, so that nothing is
 # compiled twice. Owner and mode of the folders under volumes are those that the volumes get which are mounted over them.
@@ -208,6 +223,7 @@ reliability: planted ## repetition and statistics: all seeds, the planted bugs, 
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) $(SIMULATION) -args -seeds 1000 -many 1000
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) $(WITH_BUGS) -run Plant $(SIMULATION) -args -seeds 1000
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/reliability ./test/smoke $(ROOMS)
+	go test -timeout 30m -run '^$$' -bench WorstCase -benchtime 1x ./fsm
 	DEMS_RELIABILITY= $(MAKE) --no-print-directory race
 	cd test/compare && go test -count=1 -timeout 30m -v $(TESTFLAGS) -p 1 ./...
 
@@ -242,5 +258,5 @@ beside: ## DEMS and etcd in turn, five rounds, with ratios (takes five minutes)
 
 .PHONY: clean
 clean: ## remove what was built
-	rm -rf bin
+	rm -rf bin dist
 	go clean -testcache

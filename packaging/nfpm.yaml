@@ -1,10 +1,10 @@
-# The Debian package; make deb fills in the variables. https://nfpm.goreleaser.com/configuration
+# The Debian package; internal/pack fills in the variables. https://nfpm.goreleaser.com/configuration
 name: dems
 version: ${VERSION}
 arch: ${ARCH}
 section: database
 priority: optional
-maintainer: The DEMS authors <dems@localhost>
+maintainer: ${MAINTAINER}
 description: |-
   Highly available store for events and bookings that survives software failures
   Every node executes every request, and clients get what a majority answered.
@@ -31,6 +31,10 @@ contents:
   - {src: packaging/frontend.conf, dst: /etc/dems/frontend.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/relay.conf, dst: /etc/dems/relay.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/alerts.yml, dst: /usr/share/dems/alerts.yml, file_info: {mode: 0644}}
+  - {src: packaging/lintian-overrides, dst: /usr/share/lintian/overrides/dems, file_info: {mode: 0644}}
+  - {src: packaging/copyright, dst: /usr/share/doc/dems/copyright, file_info: {mode: 0644}}
+  # Manual pages, completions, the changelog and the licences of the modules.
+  - {src: "${SHARED}/", dst: /usr/share, expand: true, file_info: {mode: 0644}}
   # The manual and all that it links to lie as in the source, so its links work. A final slash would flatten a tree.
   - {src: docs/, dst: /usr/share/doc/dems/docs, file_info: {mode: 0644}}
   - {src: examples/, dst: /usr/share/doc/dems/examples, file_info: {mode: 0644}}
@@ -39,4 +43,3 @@ contents:
   - {src: test/compare/README.md, dst: /usr/share/doc/dems/test/compare/README.md, file_info: {mode: 0644}}
   - {src: test/compare/internal/, dst: /usr/share/doc/dems/test/compare/internal, file_info: {mode: 0644}}
   - {src: test/simulation/claims_test.go, dst: /usr/share/doc/dems/test/simulation/claims_test.go, file_info: {mode: 0644}}
-  - {src: LICENSE, dst: /usr/share/doc/dems/copyright, file_info: {mode: 0644}}

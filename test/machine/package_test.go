@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -22,7 +23,9 @@ import (
 	"dems/test/testport"
 )
 
-// makePackage makes the Debian package of the programs under test and returns its path.
+var makeOnce sync.Once
+
+// makePackage makes the Debian package of the programs under test, once, and returns its path.
 func makePackage(t *testing.T) string {
 	t.Helper()
 	for program, debian := range map[string]string{"systemd-analyze": "systemd", "dpkg-deb": "dpkg"} {
@@ -30,7 +33,7 @@ func makePackage(t *testing.T) string {
 			t.Skipf("%s is missing; install the Debian package %s", program, debian)
 		}
 	}
-	harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+harness.Programs)
+	makeOnce.Do(func() { harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+harness.Programs) })
 	found, err := filepath.Glob(filepath.Join(harness.Programs, "dems_*.deb"))
 	if err != nil || len(found) != 1 {
 		t.Fatalf("packages %v, %v", found, err)
@@ -166,6 +169,26 @@ func TestPackagedPagesHaveTheirLinks(t *testing.T) {
 	}))
 	if followed == 0 {
 		t.Error("the package has no page with a link")
+	}
+}
+
+// TestPackageHasTheHelp looks for a command and a flag in each manual page, and loads the completions.
+func TestPackageHasTheHelp(t *testing.T) {
+	root := t.TempDir()
+	harness.RunTool(t, "", "dpkg-deb", "--extract", makePackage(t), root)
+	share := filepath.Join(root, "usr/share")
+
+	for program, texts := range map[string][]string{
+		"demsd":   {".SS demsd pki token\n", `\fB\-\-data\-dir `},
+		"demsctl": {".SS demsctl event add\n", `\fB\-\-capacity `},
+	} {
+		page := harness.RunTool(t, share, "zcat", "man/man1/"+program+".1.gz")
+		for _, text := range texts {
+			if !strings.Contains(page, text) {
+				t.Errorf("the page of %s lacks %q", program, text)
+			}
+		}
+		harness.RunTool(t, share, "bash", "-ec", ". bash-completion/completions/$0; complete -p $0", program)
 	}
 }
 

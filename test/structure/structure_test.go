@@ -45,6 +45,7 @@ var imports = map[string][]string{
 	"cmd/demsd":   {".", "access", "backup", "client", "cluster", "quorum", "frontend", "node", "transport"},
 	"drill":       {".", "access", "cluster", "client"},
 	"examples":    {".", "client"},
+	"packaging":   {},
 	// Code for tests. Nothing that ships may import it.
 	"test":             {everythingOfTheModule},
 	"test/structure":   {},
