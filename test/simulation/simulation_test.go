@@ -15,11 +15,14 @@ import (
 
 // The flags replay one seed with its whole trace, and play more seeds than usual: go test
 // ./test/simulation -args -seed 7.
+// gateSeeds is how many seeds make test-full plays.
+const gateSeeds = 20
+
 var (
 	replayed = flag.Int64("seed", -1, "play this seed alone and print its trace")
 	nodes    = flag.Int("nodes", 0, "with -seed: how many nodes there are (default: the seed decides)")
 	wrong    = flag.Int("wrong", 0, "with -seed: how many nodes become wrong at once, while nothing else fails")
-	seeds    = flag.Int("seeds", 20, "how many seeds are played")
+	seeds    = flag.Int("seeds", gateSeeds, "how many seeds are played")
 	many     = flag.Int("many", 1, "how many seeds of each kind TestManyWrong plays")
 	level    slog.Level
 )
@@ -43,31 +46,33 @@ func playOne(t *testing.T) {
 	}
 }
 
-// events are texts in the traces. They show that the simulations have covered these situations.
-var events = []string{
+// commonEvents and rareEvents are texts in the traces. They show that the simulations have covered these situations.
+// A common one is in a quarter of the seeds or more, so the seeds of the gates have it however goroutines are scheduled.
+var commonEvents = []string{
 	"verdict given", "handing leadership over", "step=add-voter", `to="replace`, "installed a snapshot from the leader",
-	"failed to persist snapshot", "a node is released", "a node lies", "a front end accuses",
-	"the founding is interrupted", "some folders are lost", "most folders are lost", "an answer is lost",
-	"the MTU falls", "stays at level 1", "The level is raised", "It has joined", "It moves to", "It is removed",
-	"foundingLevel=2", "foundingLevel=3", "foundingLevel=4", "foundingLevel=5", "foundingLevel=6", "foundingLevel=7",
-	"level from 1 to 3", "level from 1 to 7", "level from 2 to 7", "level from 3 to 7", "level from 4 to 7",
-	"level from 5 to 7", "level from 6 to 7",
-	"Its addition is withdrawn", "this node is being removed", "a removed node has ended", "is added as",
-	"is renamed to", "one node is left", "a front end wakes", "nodes are exchanged",
-	"a node's clock is wrong", "a front end's clock is wrong", "a stream is interrupted",
-	"a line of a stream is replayed", "a consumer begins with an export", "is trimmed", "a segment is damaged",
-	"city logs are rotated", "reason=expired", "reason=sales_closed", "reason=event_removed",
-	"reason=waitlist outcome=booked", "reason=waitlist outcome=held",
-	"an operator makes mistakes", "The leader stays",
-	"copies of the folders are started", "an address changes hands",
-	"most folders return", "some folders return", "acknowledged entries are lost",
-	"the servers are far apart", `"batches in flight" on=fe1 depth=4`,
-	"a disk is slow among", "all disks are slow among", "the leader's disk turns slow", "all disks turn slow",
-	"an event with seats is rescheduled", "moves to a named target", "moves to the same title",
-	"an own customer is at the monthly limit", `monthlyLimit\":0}" error=<nil>`, `monthlyLimit\":null}" error=<nil>`,
-	shopIsOpen, "reason=order outcome=left", "reason=too_many_seats", "reason=unknown_category",
-	takenPlace, seatedParty, passedOn, guestReturns, movedPlaces, openedList, codesAfterReturn, exchangedPlaces, passedCart,
-	archivedTickets, shortenedOrder, notOver, endedSales,
+	"failed to persist snapshot", "a node lies", "a front end accuses", "some folders are lost", "The level is raised",
+	"It has joined", "It moves to", "It is removed", "foundingLevel=2", "level from 2 to 7", "level from 3 to 7",
+	"Its addition is withdrawn", "a removed node has ended", "a node's clock is wrong", "a front end's clock is wrong",
+	"a line of a stream is replayed", "a segment is damaged", "city logs are rotated", "reason=expired",
+	"reason=sales_closed", "reason=event_removed", "reason=waitlist outcome=booked", "reason=waitlist outcome=held",
+	"an operator makes mistakes", "The leader stays", `"batches in flight" on=fe1 depth=4`,
+	"an event with seats is rescheduled", "moves to the same title", "an own customer is at the monthly limit",
+	`monthlyLimit\":0}" error=<nil>`, `monthlyLimit\":null}" error=<nil>`, shopIsOpen, takenPlace, seatedParty, passedOn,
+	guestReturns, openedList, exchangedPlaces, passedCart,
+}
+
+var rareEvents = []string{
+	"a node is released", "the founding is interrupted", "most folders are lost", "an answer is lost", "the MTU falls",
+	"stays at level 1", "foundingLevel=3", "foundingLevel=4", "foundingLevel=5", "foundingLevel=6", "foundingLevel=7",
+	"level from 1 to 3", "level from 1 to 7", "level from 4 to 7", "level from 5 to 7", "level from 6 to 7",
+	"this node is being removed", "is added as", "is renamed to", "one node is left", "a front end wakes",
+	"nodes are exchanged", "a stream is interrupted", "a consumer begins with an export", "is trimmed",
+	"copies of the folders are started", "an address changes hands", "most folders return", "some folders return",
+	"acknowledged entries are lost", "the servers are far apart", "a disk is slow among", "all disks are slow among",
+	"the leader's disk turns slow", "all disks turn slow", "moves to a named target", "reason=order outcome=left",
+	"reason=too_many_seats", "reason=unknown_category", movedPlaces, codesAfterReturn, archivedTickets, shortenedOrder,
+	notOver, endedSales,
+	"a command meets a bug", "key=" + hangKey, "key=" + falseHangKey,
 }
 
 // TestSeeds plays many seeds, or the one that is given.
@@ -86,7 +91,7 @@ func TestSeeds(t *testing.T) {
 				defer mu.Unlock()
 				longest = max(longest, outcome.Recovery)
 				answers += outcome.Answers
-				for _, event := range slices.Concat(events, orderCases) {
+				for _, event := range slices.Concat(commonEvents, rareEvents, orderCases) {
 					if strings.Contains(outcome.Trace, event) {
 						happened[event]++
 					}
@@ -95,7 +100,12 @@ func TestSeeds(t *testing.T) {
 		}
 	})
 	t.Logf("%d seeds, %d answers, longest recovery %v, seeds with %v", *seeds, answers, longest, happened)
-	for _, event := range events {
+	for _, event := range slices.Concat(commonEvents, orderCases) {
+		if *seeds >= gateSeeds && happened[event] == 0 {
+			t.Errorf("none of %d seeds has %q", *seeds, event)
+		}
+	}
+	for _, event := range slices.Concat(commonEvents, rareEvents) {
 		if *seeds >= 100 && happened[event] < *seeds/50 {
 			t.Errorf("%d of %d seeds have %q", happened[event], *seeds, event)
 		}
