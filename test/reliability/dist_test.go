@@ -25,6 +25,7 @@ func TestDownloads(t *testing.T) {
 	}
 
 	t.Run("same bytes", func(t *testing.T) {
+		t.Parallel()
 		again := makeDist(t, "umask 077; export TZ=Asia/Tokyo GOAMD64=v3 GOFLAGS=-tags=other")
 		if other := harness.RunTool(t, again, "cat", "SHA256SUMS"); other != sums {
 			t.Errorf("first:\n%s\nthen:\n%s", sums, other)
@@ -33,9 +34,9 @@ func TestDownloads(t *testing.T) {
 
 	for _, arch := range []string{"amd64", "arm64"} {
 		t.Run("lintian "+arch, func(t *testing.T) {
-			got := harness.RunTool(t, "", "lintian", "--fail-on", "none", download(t, dist, arch+".deb"))
-			if got != "" {
-				t.Error(got)
+			t.Parallel()
+			if found := harness.RunTool(t, "", "lintian", "--fail-on", "none", download(t, dist, arch+".deb")); found != "" {
+				t.Error(found)
 			}
 		})
 		for _, system := range []string{"linux", "darwin"} {
