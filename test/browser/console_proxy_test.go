@@ -238,6 +238,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"removal", testPageRemoval},
 		{"removal of an empty event", testPageEmptyRemoval},
 		{"removal of a past event", testPagePastRemoval},
+		{"archive", testPageArchives},
 		{"taken slot", testPageTakenSlot},
 		{"wrong year", testPageWrongYear},
 		{"many bookings", testPageManyBookings},

@@ -90,6 +90,15 @@ export function isPast(event) {
   return dateOf(event) !== '' && lastDayOf(event) < today();
 }
 
+/**
+ * overAt returns from when the cluster archives an event: 12:00 UTC on the day after its last date.
+ * @param {Captioned} event
+ * @returns {number} milliseconds since 1970
+ */
+export function overAt(event) {
+  return Date.parse(event.endDate ?? lastDayOf(event)) + 1.5 * dayLength;
+}
+
 /** @param {Captioned} event */
 export function hasSeveralDays(event) {
   return (endDateOf(event) ?? '') > dateOf(event);

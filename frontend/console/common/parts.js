@@ -99,12 +99,12 @@ export function outcome({state, busy, order, failure, result}) {
 /**
  * confirmation asks before something is destroyed. The view handles confirm and keep. The harmless answer has the
  * focus, so that a key that is pressed twice destroys nothing.
- * @param {{title: string, text: unknown, yes: string, blocked: boolean}} parts
+ * @param {{title: string, text: unknown, yes: string, no?: string, blocked: boolean}} parts
  */
-export function confirmation({title, text, yes, blocked}) {
+export function confirmation({title, text, yes, no = 'Keep it', blocked}) {
   const buttons = html`
     <button class="main" data-do="confirm" ${blockedIf(blocked)}>${yes}</button>
-    <button class="quiet" data-do="keep" autofocus>Keep it</button>`;
+    <button class="quiet" data-do="keep" autofocus>${no}</button>`;
   return note({key: 'confirmation', title, text, buttons});
 }
 

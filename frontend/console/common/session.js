@@ -119,6 +119,11 @@ export class Session {
     return (this.registry.value?.level ?? 0) >= 5;
   }
 
+  /** @returns {boolean} whether the cluster is known to have level 7: events that are over can be archived */
+  get hasSeasons() {
+    return (this.registry.value?.level ?? 0) >= 7;
+  }
+
   /** @returns {number | null | undefined} null if there is no limit, and undefined while it is not known */
   get monthlyLimit() {
     const isFixed = this.registry.value !== undefined && !this.hasCatalogue;

@@ -81,6 +81,7 @@
  * @property {Details} [before] the former dates, times and venue, if one of them has changed
  * @property {string[]} [holders] who has a seat at such a change
  * @property {Affected[]} [affected]
+ * @property {{tickets: number, used: number}} [archived] of a removal that has forgotten an event
  * @property {Effect[]} [effects]
  * @property {number} [seats]
  * @property {string} [category]

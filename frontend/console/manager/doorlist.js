@@ -13,22 +13,24 @@ import {csvFile} from './sheet.js';
 /** @typedef {{event: Event, parties: Guest[]}} Guests One for each customer, order and category. */
 
 /**
- * readGuests returns all booked seats of an event.
+ * readGuests returns all booked seats of an event. They have a version if the list has not changed between its pages.
  * @param {import('../common/api.js').Api} api
  * @param {string} path of the event
  * @param {AbortSignal} signal
- * @returns {Promise<{event: Event, seats: Guest[]}>}
+ * @returns {Promise<{event: Event, seats: Guest[], version?: number}>}
  */
 export async function readGuests(api, path, signal) {
   const pages = [];
+  const versions = new Set();
 
   /** @type {any} */
   let page = {};
   do {
     page = await api.get(`${path}/bookings`, {limit: pageSize, after: page.next}, signal);
     pages.push(page.bookings);
+    versions.add(page.version);
   } while (page.next);
-  return {event: page.event, seats: pages.flat()};
+  return {event: page.event, seats: pages.flat(), version: versions.size === 1 ? page.version : undefined};
 }
 
 /** DoorList saves a file only when it has every page: a list that is cut would turn people away. */

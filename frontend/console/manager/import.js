@@ -9,7 +9,7 @@ import {plain} from './importwords.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
-import {blockedIf, loaded, note, outcome} from '../common/parts.js';
+import {blockedIf, confirmation, loaded, note, outcome} from '../common/parts.js';
 import {repeat} from '../common/time.js';
 import {count, monthName} from '../common/words.js';
 
@@ -32,6 +32,8 @@ export class ImportView {
   /** @type {{title: string, text: string} | undefined} why the preview is not the one that was confirmed */
   renewal = undefined;
   isDraggedOver = false;
+  /** isAsked is true while the manager is to confirm that events of the past are created. */
+  isAsked = false;
   /** round grows with everything that outdates the preview. */
   #round = 0;
   #isLoading = false;
@@ -71,6 +73,13 @@ export class ImportView {
         focusOn('.import .columns .unread select');
       },
       confirm: () => this.#confirm(),
+      askOver: () => {
+        this.isAsked = true;
+      },
+      keep: () => {
+        this.isAsked = false;
+        focusOn('.import [data-do=askOver]');
+      },
       show: (button) => this.showMonth(button.value),
       retry: async () => {
         await this.action.retry();
@@ -174,6 +183,7 @@ export class ImportView {
    */
   #renew(reason) {
     this.renewal = reason;
+    this.isAsked = false;
     this.rejection = undefined;
     this.action.moveOn();
     this.#round++;
@@ -198,6 +208,7 @@ export class ImportView {
 
   async #confirm() {
     const {file, action} = this;
+    this.isAsked = false;
     const preview = this.answer.value?.preview;
     if (!file || !preview?.plan) {
       return;
@@ -294,12 +305,21 @@ export class ImportView {
 
     const rows = changedRows(preview);
     const isBlocked = this.action.busy || this.action.state === 'unknown';
+    const question = this.isAsked && confirmation({
+      title: `Create ${count(preview.over ?? 0, 'event')} of the past?`,
+      text: 'If this is the file of a season that was archived, the import brings its events back.',
+      yes: 'Import them anyway',
+      no: 'Do not import',
+      blocked: isBlocked,
+    });
     return html`
       <div class="summary" data-key="summary">
         <p role="status"><b>${rows > 0 ? deeds(preview) : 'Nothing would change'}.</b> ${rest(preview)}</p>
         ${rows > 0 && html`
-          <button class="main" data-do="confirm" ${blockedIf(isBlocked)}>Import ${count(rows, 'row')}</button>`}
+          <button class="main" data-do="${preview.over ? 'askOver' : 'confirm'}" ${blockedIf(isBlocked)}
+            >Import ${count(rows, 'row')}</button>`}
       </div>
+      ${question}
       ${refusals(preview)}${problems(preview)}${changes(preview)}`;
   }
 

@@ -126,6 +126,10 @@ function deedOf(session, change, key) {
       return `${by} ${verb} it with ${count(capacity, 'seat')}.${details && ` Set: ${details}.`}${former}`;
     }
     case 'removeEvent': {
+      if (change.archived) {
+        return `${by} archived it with ${count(change.archived.tickets, 'ticket')}.`;
+      }
+
       const bookings = byCustomer(affected);
       const moved = bookings.filter((booking) => keyOf({eventType: event.eventType, ...booking}) === key);
       const arrivals = moved.length > 0 ? `, which moved ${tally(moved, 'booking')} here` : '';

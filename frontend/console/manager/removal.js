@@ -1,5 +1,6 @@
 // The step in which a manager removes an event, and first sees what that does to its bookings.
 
+import {Archive} from './archive.js';
 import {endings, haveSameTitle, nameOf, nounOf} from '../common/captions.js';
 import {movesIn} from '../common/changes.js';
 import {isPast, whenBeside, whenInFull} from '../common/dates.js';
@@ -13,7 +14,7 @@ import {ReprintPanel} from './reprints.js';
 import {hasPaused, searchIn} from '../common/search.js';
 import {byCustomer, groupBy, seatsIn, tally} from '../common/seats.js';
 import {Targets} from './targets.js';
-import {keyOf, list} from '../common/words.js';
+import {count, keyOf, list} from '../common/words.js';
 
 /** planLifetime is for how many milliseconds a plan is kept while nothing that the page can see changes. */
 const planLifetime = 10_000;
@@ -52,7 +53,8 @@ export class Removal {
   handlers = {
     removal: () => {
       this.isOpen = true;
-      this.fate = isPast(this.panel.shown) ? 'cancel' : 'rebook'; // its guests want no seat at the next one
+      const fateOfPast = this.archive.isOffered ? 'archive' : 'cancel'; // its guests want no seat at the next one
+      this.fate = isPast(this.panel.shown) || this.archive.isOffered ? fateOfPast : 'rebook';
       focusOn('[data-key=removal] h2');
     },
     stay: () => {
@@ -84,6 +86,8 @@ export class Removal {
   constructor(panel) {
     this.panel = panel;
     this.targets = new Targets(this);
+    this.archive = new Archive(panel);
+    Object.assign(this.handlers, this.archive.handlers);
   }
 
   /** @returns {boolean} whether the manager can name the event that takes the bookings */
@@ -100,7 +104,7 @@ export class Removal {
 
   /** @returns {string | undefined} what decides the target */
   #question() {
-    if (!this.isOpen) {
+    if (!this.isOpen || this.fate === 'archive') {
       return undefined;
     }
 
@@ -166,6 +170,11 @@ export class Removal {
   /** remove sends the removal that the manager has confirmed. */
   async remove() {
     const {asked, panel, plan: {value: plan}} = this;
+    if (asked && this.fate === 'archive') {
+      this.asked = undefined;
+      await this.archive.send();
+      return;
+    }
     if (!asked || !plan) {
       return;
     }
@@ -281,6 +290,10 @@ export class Removal {
         <p class="step" data-key="step"><button class="quiet" data-do="removal">Remove this event…</button></p>`;
     }
 
+    const offered = this.archive.isOffered ? {archive: 'Archive it: nobody is moved or refunded', ...fates} : fates;
+    const effects = this.fate === 'archive' ?
+      this.archive.render(Boolean(this.asked)) :
+      loaded(this.plan, 'what the removal would do', (plan) => this.#consequences(plan));
     return html`
       <section data-key="removal">
         <div class="head">
@@ -289,10 +302,10 @@ export class Removal {
         </div>
         <fieldset class="opts">
           <legend class="gone">What to do with the bookings</legend>
-          ${choices('fate', fates, this.fate, 'fate')}
+          ${choices('fate', offered, this.fate, 'fate')}
         </fieldset>
         ${this.choosesTarget && this.targets.render()}
-        ${loaded(this.plan, 'what the removal would do', (plan) => this.#consequences(plan))}
+        ${effects}
       </section>`;
   }
 
@@ -317,9 +330,10 @@ export class Removal {
     const targets = isMove && [moves.map((move) => this.#move(move)), this.#remarks(plan)];
     const name = [shown.title, whenInFull(shown)].filter(Boolean).join(', ');
     const again = this.asked?.isRepeated && 'Seats have changed, so people would get another title. Look again. ';
+    const used = event?.checkedIn ? `${count(event.checkedIn, 'used ticket')} will be among them. ` : '';
     const question = this.asked && isPossible && confirmation({
       title: `Remove this ${nounOf(view.session, shown)} with ${tally(affected, 'booking')}?`,
-      text: [again, `${name}. ${effect}`, targets, `${ends}This cannot be undone.`],
+      text: [again, `${name}. ${effect}${used}`, targets, `${ends}This cannot be undone.`],
       yes: `Remove it with ${tally(affected, 'booking')}`,
       blocked: view.action.busy,
     });

@@ -1,0 +1,146 @@
+// The step in which a manager saves the guest list of an event that is over, and has the cluster forget the event.
+
+import {nameOf} from '../common/captions.js';
+import {dateOf, isPast, overAt, whenInFull} from '../common/dates.js';
+import {readGuests} from './doorlist.js';
+import {download} from '../common/download.js';
+import {Load} from '../common/load.js';
+import {changed, html} from '../common/markup.js';
+import {blockedIf, confirmation, note} from '../common/parts.js';
+import {csvFile} from './sheet.js';
+import {count} from '../common/words.js';
+
+/** @typedef {import('../common/types.js').Event} Event */
+/** @typedef {{event: Event, seats: import('../common/types.js').Guest[], version?: number}} Guests */
+
+/** Archive sends the version of the list that was saved, so the cluster refuses if a sale or a scan has come since. */
+export class Archive {
+  /** @type {Guests | undefined} the list that the manager has got as a file */
+  saved = undefined;
+  /** presses is the question of the load, so no press gets the list of an earlier one. */
+  #presses = 0;
+
+  /** @type {Load<number, Guests>} */
+  guests = new Load(() => this.#presses || undefined, (_, signal) => {
+    return readGuests(this.panel.view.session.api, this.panel.path, signal);
+  });
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {saveArchive: () => this.#save()};
+
+  /** @param {import('./eventpanel.js').EventPanel} panel */
+  constructor(panel) {
+    this.panel = panel;
+  }
+
+  /** @returns {boolean} whether the event lies in the past, and the cluster can archive */
+  get isOffered() {
+    return this.panel.view.session.hasSeasons && (isPast(this.panel.shown) || this.#isOver);
+  }
+
+  get #isOver() {
+    return this.panel.view.session.api.clock.now() >= overAt(this.panel.shown);
+  }
+
+  async #save() {
+    this.saved = undefined;
+    this.#presses++;
+    const loading = this.guests.refresh();
+    changed();
+    await loading;
+
+    const {value} = this.guests;
+    if (value?.version) {
+      download(`${dateOf(value.event)}_${value.event.eventType}_${value.event.eventID}.csv`, archivedList(value));
+      this.saved = value;
+    }
+  }
+
+  /** send archives the event as it was saved. */
+  async send() {
+    const {panel, saved} = this;
+    if (!saved) {
+      return;
+    }
+
+    await panel.view.send({
+      what: `Archiving ${nameOf(panel.view.session, panel.shown)}`,
+      method: 'DELETE',
+      path: `${panel.path}?bookings=archive&version=${saved.version}`,
+      done: ({archived}) => {
+        panel.editor.edits = {};
+        if (panel.view.panel === panel) {
+          panel.view.open(undefined);
+        }
+        const text = `${tickets(archived.tickets, archived.used)}. Nobody is owed a refund.`;
+        return {title: 'The event is archived.', text};
+      },
+      refused: (failure) => {
+        if (failure.code === 'precondition_failed') {
+          this.saved = undefined;
+        }
+        return false;
+      },
+    });
+  }
+
+  /** @param {boolean} isAsked whether the manager has pressed the button, and is to confirm */
+  render(isAsked) {
+    const {shown, view} = this.panel;
+    if (!this.#isOver) {
+      const from = new Date(overAt(shown)).toLocaleString('en', {dateStyle: 'full', timeStyle: 'short'});
+      return html`
+        <p class="row" data-key="not over">It can be archived from ${from}, when its day has ended everywhere.</p>`;
+    }
+
+    const {state, value, failure} = this.guests;
+    const isLoading = this.#presses > 0 && state === 'loading';
+    const hasChanged = value && !value.version && 'The list changed while it was read. Download it again.';
+    const isUnscanned = shown.booked > 0 && !shown.checkedIn;
+    return html`
+      <p data-key="archive">The tickets never admit again, and DEMS forgets who had them. First save the list.</p>
+      ${isUnscanned && note({
+        key: 'unscanned',
+        title: 'No ticket of this event was checked in.',
+        text: 'If it was postponed, give it its new date instead.',
+      })}
+      <p class="row" data-key="remove">
+        <button data-do="saveArchive" ${blockedIf(isLoading)}>Download the guest list (CSV)</button>
+        <button data-do="remove" ${!this.saved && html`disabled`} ${blockedIf(view.action.busy)}>Archive it</button>
+        <span class="soft" role="status">${isLoading ? 'Loading the list.' : hasChanged}</span>
+      </p>
+      ${failure && note({key: 'archive', title: 'Could not load the list.', text: failure.message, refused: true})}
+      ${isAsked && this.saved && this.#question(this.saved.event)}`;
+  }
+
+  /** @param {Event} event */
+  #question(event) {
+    const name = [event.title, whenInFull(event)].filter(Boolean).join(', ');
+    return confirmation({
+      title: 'Have you kept the guest list?',
+      text: `${name}: ${tickets(event.booked, event.checkedIn ?? 0)}. DEMS forgets them. This cannot be undone.`,
+      yes: `Archive it with ${count(event.booked, 'ticket')}`,
+      blocked: this.panel.view.action.busy,
+    });
+  }
+}
+
+/**
+ * @param {number} all
+ * @param {number} used
+ */
+function tickets(all, used) {
+  return `${count(all, 'ticket')}, ${used.toLocaleString('en')} used`;
+}
+
+/**
+ * archivedList has the first columns of the files of demsctl event archive. An event without guests has one row, too.
+ * @param {Guests} guests
+ */
+function archivedList({event, seats}) {
+  const ofEvent = [event.eventType, event.eventID, dateOf(event), event.title ?? ''];
+  const columns = /** @type {const} */ (['customerID', 'orderID', 'category', 'place', 'ticket', 'checkedIn']);
+  const rows = seats.map((seat) => [...ofEvent, ...columns.map((name) => String(seat[name] ?? ''))]);
+  const empty = [...ofEvent, ...columns.map(() => '')];
+  return csvFile([['eventType', 'eventID', 'date', 'title', ...columns], ...rows.length > 0 ? rows : [empty]]);
+}
