@@ -1,0 +1,52 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/node"
+	"dems/test/testcluster"
+)
+
+// TestIdleClusterFollowsItsClocks moves the clocks of all nodes, and sends no write meanwhile.
+func TestIdleClusterFollowsItsClocks(t *testing.T) {
+	t.Parallel()
+	var ahead atomic.Int64
+	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
+		config.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	}})
+	core := c.Core("fe1")
+
+	tomorrow, _ := dems.ParseDate(time.Now().UTC().AddDate(0, 0, 1).Format(time.DateOnly))
+	event := dems.EventKey{Type: dems.Seminar, ID: dems.EventID{City: toronto, Slot: dems.Evening, Date: tomorrow}}
+	manager := dems.UserID{City: toronto, Role: dems.Manager, Number: 1}
+	c.Eventually("the event is added", func(ctx context.Context) error {
+		_, err := core.Do(ctx, dems.Command{Op: dems.AddEvent, Time: time.Now(), By: manager, Event: event, Capacity: 1})
+		return err
+	})
+
+	expect := func(onSale int, preview dems.Code) {
+		t.Helper()
+		c.Eventually(fmt.Sprint(onSale, " events are on sale"), func(ctx context.Context) error {
+			page, err := core.Browse(ctx, dems.Browse{OnSale: true, Limit: 1})
+			if err != nil {
+				return err
+			}
+			read, err := core.Read(ctx, dems.Command{Op: dems.PreviewRemoval, By: manager, Event: event, Bookings: dems.Archive})
+			if err == nil && (len(page.Result.Events) != onSale || read.Result.Code != preview) {
+				return fmt.Errorf("%d are, and the preview is %s", len(page.Result.Events), read.Result.Code)
+			}
+			return err
+		})
+	}
+
+	expect(1, dems.NotOver)
+	ahead.Store(int64(72 * time.Hour))
+	expect(0, dems.OK)
+	ahead.Store(0)
+	expect(1, dems.NotOver)
+}
