@@ -77,7 +77,7 @@ func (c *nodes) openSession(ctx context.Context) error {
 // propose has an entry ordered.
 func (c *nodes) propose(ctx context.Context, entry []byte) (reply cluster.BatchReply, err error) {
 	err = await(ctx, func(ctx context.Context) (err error) {
-		reply, err = c.clients[cmp.Or(c.leader, ids[0])].Propose(ctx, entry) // a follower relays it
+		reply, err = c.clients[cmp.Or(c.leader, c.ids[0])].Propose(ctx, entry) // a follower relays it
 		return err
 	})
 	if err == nil {
@@ -88,25 +88,35 @@ func (c *nodes) propose(ctx context.Context, entry []byte) (reply cluster.BatchR
 
 // orderBatch orders a full batch.
 func (c *nodes) orderBatch(ctx context.Context) error {
-	next := cluster.Batch{Session: session, Number: uint64(len(c.batches) + 1)}
-	for range cluster.MaxBatchCommands {
-		next.Commands = append(next.Commands, c.next())
+	commands := make([]dems.Command, cluster.MaxBatchCommands)
+	for i := range commands {
+		commands[i] = c.next()
 	}
 
+	_, err := c.order(ctx, commands, dems.OK)
+	return err
+}
+
+// order orders some commands as one batch. It returns their results, which have to have the code want.
+func (c *nodes) order(ctx context.Context, commands []dems.Command, want dems.Code) ([]dems.Result, error) {
+	next := cluster.Batch{Session: session, Number: uint64(len(c.batches) + 1), Commands: commands}
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: next})
 	reply, err := c.propose(ctx, entry)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	c.batches = append(c.batches, batch{reply.Vote.Index, uint64(len(entry))})
 
 	results, err := cluster.DecodeResults(reply.Results)
 	for i := range results {
-		if results[i].Code != dems.OK {
-			return fmt.Errorf("%+v was refused: %s", next.Commands[i], results[i].Code)
+		if results[i].Code != want {
+			return nil, fmt.Errorf("%+v is answered with %s, and not with %s", commands[i], results[i].Code, want)
 		}
 	}
-	return err
+	if err == nil && len(results) != len(commands) {
+		err = fmt.Errorf("%d commands have %d results", len(commands), len(results))
+	}
+	return results, err
 }
 
 func (c *nodes) fill(ctx context.Context, operations int) error {

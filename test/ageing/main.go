@@ -4,6 +4,11 @@
 //
 //	go run ./test/ageing -operations 1000000,2000000,10000000 -against fd23ef8
 //
+// With -years it plays the seasons of a theatre on one node instead, and archives each year the one before. It fails
+// unless the last year costs about what the third did.
+//
+//	go run ./test/ageing -years 10 -rounds 5
+//
 // It runs in the root of the repository, on Linux. It owns the processes that it starts and the folder
 // that it makes, and ends and removes them.
 package main
@@ -30,12 +35,19 @@ func main() {
 	operations := flag.String("operations", "1000000,2000000,10000000", "the sizes of the history, ascending")
 	against := flag.String("against", "", "a commit to measure, too")
 	theirs := flag.String("against-operations", "2000000", "the sizes for that commit")
-	rounds := flag.Int("rounds", 3, "measurements at each size; the median counts")
+	rounds := flag.Int("rounds", 3, "measurements at each size; the median counts, with -years the best")
 	dir := flag.String("dir", os.TempDir(), "where the data folders are made")
+	years := flag.Int("years", 0, "play so many seasons instead, at least 3")
+	tickets := flag.Int("tickets", 200_000, "with -years: the tickets of a year")
 	flag.Parse()
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, *dir, max(*rounds, 1), version{"", *operations}, version{*against, *theirs})
+	err := inFolder(*dir, func(dir string, table *tabwriter.Writer) error {
+		if *years > 0 {
+			return playYears(ctx, dir, max(*years, comparedYear), *tickets, max(*rounds, 1), table)
+		}
+		return run(ctx, dir, max(*rounds, 1), version{"", *operations}, version{*against, *theirs}, table)
+	})
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "ageing:", err)
@@ -49,7 +61,8 @@ type version struct {
 	sizes  string
 }
 
-func run(ctx context.Context, parent string, rounds int, own, other version) (err error) {
+// inFolder has a function measure in a new folder, and prints its table.
+func inFolder(parent string, measure func(dir string, table *tabwriter.Writer) error) (err error) {
 	dir, err := os.MkdirTemp(parent, "dems-ageing-")
 	if err != nil {
 		return err
@@ -58,10 +71,14 @@ func run(ctx context.Context, parent string, rounds int, own, other version) (er
 
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer table.Flush()
+	return measure(dir, table)
+}
+
+func run(ctx context.Context, dir string, rounds int, own, other version, table *tabwriter.Writer) error {
 	fmt.Fprintln(table,
 		"version\toperations\tfilled/s\treplacement\trestart\tmemory\traft.db\tsnapshot\tsealed/operation")
 
-	err = own.measure(ctx, filepath.Join(dir, "own"), rounds, table)
+	err := own.measure(ctx, filepath.Join(dir, "own"), rounds, table)
 	if err == nil && other.commit != "" {
 		err = other.measure(ctx, filepath.Join(dir, "other"), rounds, table)
 	}
@@ -75,7 +92,7 @@ func (v version) measure(ctx context.Context, dir string, rounds int, table *tab
 		return err
 	}
 
-	c, err := startCluster(ctx, program, dir)
+	c, err := startCluster(ctx, program, dir, "n1", "n2", "n3")
 	defer c.close()
 	if err != nil {
 		return fmt.Errorf("%w\n%s", err, c.lastLines())

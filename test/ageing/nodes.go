@@ -30,11 +30,10 @@ const (
 	settleTime = 2 * time.Second
 )
 
-var ids = []cluster.NodeID{"n1", "n2", "n3"}
-
 // nodes is a cluster without a front end. This program takes its place.
 type nodes struct {
 	program, dir string
+	ids          []cluster.NodeID
 	addresses    map[cluster.NodeID]string
 	processes    map[cluster.NodeID]*launch.Process
 	endpoint     *transport.Endpoint
@@ -44,16 +43,16 @@ type nodes struct {
 }
 
 // startCluster starts the nodes. The caller closes them, also after an error.
-func startCluster(ctx context.Context, program, dir string) (*nodes, error) {
+func startCluster(ctx context.Context, program, dir string, ids ...cluster.NodeID) (*nodes, error) {
 	c := &nodes{
-		program: program, dir: dir, addresses: make(map[cluster.NodeID]string),
+		program: program, dir: dir, ids: ids, addresses: make(map[cluster.NodeID]string),
 		processes: make(map[cluster.NodeID]*launch.Process), clients: make(map[cluster.NodeID]*transport.Replica),
 	}
 	if err := c.connect(); err != nil {
 		return c, err
 	}
 
-	for _, id := range ids {
+	for _, id := range c.ids {
 		if err := c.start(id); err != nil {
 			return c, err
 		}
@@ -70,7 +69,7 @@ func (c *nodes) connect() error {
 		return err
 	}
 
-	for _, id := range ids {
+	for _, id := range c.ids {
 		free, err := net.ListenPacket("udp", "127.0.0.1:0")
 		if err != nil {
 			return err
@@ -97,7 +96,7 @@ func (c *nodes) connect() error {
 
 func (c *nodes) start(id cluster.NodeID) error {
 	var peers []string
-	for _, peer := range ids {
+	for _, peer := range c.ids {
 		peers = append(peers, string(peer)+"="+c.addresses[peer])
 	}
 
@@ -121,7 +120,7 @@ func (c *nodes) stop(id cluster.NodeID, signal syscall.Signal) {
 }
 
 func (c *nodes) close() {
-	for _, id := range ids {
+	for _, id := range c.ids {
 		c.stop(id, syscall.SIGKILL)
 	}
 	if c.endpoint != nil {
@@ -160,12 +159,12 @@ func (c *nodes) awaitWhole(ctx context.Context, id cluster.NodeID, is func(*clus
 	})
 }
 
-// follower waits until the cluster is quiet, and returns a node that does not lead.
+// follower waits until the cluster is quiet, and returns a node that does not lead, or the only one.
 func (c *nodes) follower(ctx context.Context) (id cluster.NodeID, incarnation uint64, err error) {
-	for _, each := range ids {
+	for _, each := range c.ids {
 		err = errors.Join(err, c.awaitWhole(ctx, each, func(status *cluster.NodeStatus) bool {
 			c.leader = status.Leader
-			if each != c.leader {
+			if each != c.leader || len(c.ids) == 1 {
 				id, incarnation = each, status.Incarnation
 			}
 			return len(status.Gaps) == 0 && c.leader != ""
@@ -269,7 +268,7 @@ func (c *nodes) newestSnapshot() snapshot {
 
 // lastLines returns the end of each node's log.
 func (c *nodes) lastLines() (text string) {
-	for _, id := range ids {
+	for _, id := range c.ids {
 		log, _ := os.ReadFile(filepath.Join(c.dir, string(id)+".log"))
 		text += fmt.Sprintf("%s:\n%s\n", id, log[max(0, len(log)-2000):])
 	}
