@@ -1,0 +1,42 @@
+package host
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"dems/cmd/demsd/internal/acme"
+	"dems/internal/program/envfile"
+	"dems/transport"
+)
+
+func TestAccountThatStaysActiveIsNamedAndTriedAgain(t *testing.T) {
+	var requests atomic.Int64
+	authority := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		http.Error(w, "closed\x1b[2J", http.StatusForbidden)
+	}))
+	defer authority.Close()
+
+	h := &Host{Root: t.TempDir(), Out: io.Discard}
+	dir := h.Root + acmeDir
+	err := errors.Join(os.MkdirAll(h.Root+configDir, 0o700), os.MkdirAll(dir, 0o700), transport.CreateAuthority(dir),
+		transport.Issue(dir, dir, transport.RoleNode, "any"), os.Rename(dir+"/any.key", dir+"/"+acme.AccountFile))
+	found := &config{frontEnd: envfile.File("DEMSD_ACME_DIRECTORY=" + authority.URL + "\n")}
+	if err := errors.Join(err, (&setup{Host: h, found: found}).retireAccount(), h.setKeysAside(found)); err != nil {
+		t.Fatal(err)
+	}
+
+	for range 2 {
+		s, before := &setup{Host: h, found: found}, requests.Load()
+		err := s.deactivateAccounts(t.Context())
+		if err != nil || requests.Load() == before || !strings.Contains(s.warnings, "not deactivated") || strings.Contains(s.warnings, "\x1b") {
+			t.Errorf("%v, after %d requests: %q", err, requests.Load()-before, s.warnings)
+		}
+	}
+}
