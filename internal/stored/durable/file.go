@@ -64,18 +64,18 @@ const UnfinishedPattern = ".dems-*.tmp"
 
 // Create makes a file that only its owner can read. It never replaces one: the error is then fs.ErrExist.
 func Create(path string, data []byte) error {
-	file, err := os.CreateTemp(filepath.Dir(path), UnfinishedPattern)
+	unfinished, err := os.CreateTemp(filepath.Dir(path), UnfinishedPattern)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(file.Name()) // a link has the content by then, or nobody needs it
+	defer os.Remove(unfinished.Name()) // a link has the content by then, or nobody needs it
 
-	_, err = file.Write(data)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
+	_, err = unfinished.Write(data)
+	if err := errors.Join(err, unfinished.Sync(), unfinished.Close()); err != nil {
 		return err
 	}
 
-	err = os.Link(file.Name(), path)
+	err = os.Link(unfinished.Name(), path)
 	if err == nil {
 		return SyncFolder(filepath.Dir(path))
 	}
@@ -85,5 +85,5 @@ func Create(path string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(reserved.Close(), Rename(file.Name(), path))
+	return errors.Join(reserved.Close(), Rename(unfinished.Name(), path))
 }

@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -40,5 +41,20 @@ func TestFailedWrite(t *testing.T) {
 	}
 	if info, err := os.Stat(filepath.Join(dir, "taken")); err != nil || info.Mode()&fs.ModeDir == 0 {
 		t.Errorf("the folder is gone: %v", err)
+	}
+}
+
+func TestCreateReplacesNothing(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "list.csv")
+	if err := Create(path, []byte("first")); err != nil {
+		t.Fatal(err)
+	}
+	if err := Create(path, []byte("2nd")); !errors.Is(err, fs.ErrExist) {
+		t.Errorf("the second time: %v", err)
+	}
+
+	data, err := os.ReadFile(path)
+	if entries, _ := os.ReadDir(filepath.Dir(path)); err != nil || string(data) != "first" || len(entries) != 1 {
+		t.Errorf("the file has %q, %v; the folder has %v", data, err, entries)
 	}
 }
