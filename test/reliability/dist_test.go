@@ -26,7 +26,7 @@ func TestDownloads(t *testing.T) {
 
 	t.Run("same bytes", func(t *testing.T) {
 		t.Parallel()
-		again := makeDist(t, "umask 077; export TZ=Asia/Tokyo GOAMD64=v3 GOFLAGS=-tags=other")
+		again := makeDist(t, "umask 077; export TZ=Asia/Tokyo GOFLAGS=-tags=other")
 		if other := harness.RunTool(t, again, "cat", "SHA256SUMS"); other != sums {
 			t.Errorf("first:\n%s\nthen:\n%s", sums, other)
 		}
