@@ -82,7 +82,7 @@ func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 	r := dems.Result{
 		Outcome: body.Outcome, Event: view(body.Event), Type: body.Type, TypeName: body.TypeName,
 		Customer: cmp.Or(body.Customer, body.Booking.Customer),
-		Booking:  cmp.Or(body.Booking.Key(), body.New.Key()), Old: body.Old.Key(), Again: body.Again,
+		Booking:  cmp.Or(body.Booking.Key(), body.New.Key()), Old: body.Old.Key(), Again: body.Again, Version: body.Version,
 	}
 	if body.Count != nil {
 		r.Count = *body.Count
@@ -114,7 +114,7 @@ func addAffected(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 		}
 		r.Affected = append(r.Affected, dems.Affected{
 			Customer: one.Customer, Outcome: one.Outcome, Event: target, Party: one.Party,
-			Tickets: one.Tickets, Cause: one.Cause, Revision: one.Revision, FormerPlaces: one.FormerPlaces,
+			Tickets: one.Tickets, Cause: one.Cause, Revision: one.Revision, FormerPlaces: one.FormerPlaces, Used: one.Used,
 		})
 
 		caption := dems.EventCaption{Event: target, Caption: dems.Caption{Title: one.Title, Date: one.Date}}

@@ -46,7 +46,9 @@ func (c *lastSeat) superviseUntilStuck(ids ...cluster.NodeID) {
 	c.t.Fatal("the nodes are not stuck")
 }
 
-func isTrying(problems cluster.Problems) bool { return strings.Contains(problems.String(), "keeps trying") }
+func isTrying(problems cluster.Problems) bool {
+	return strings.Contains(problems.String(), "keeps trying")
+}
 
 func withSlowReplay(t *testing.T, test func(c *lastSeat)) {
 	for _, nodes := range []int{1, 3} {
