@@ -20,7 +20,7 @@ import (
 func BenchmarkRemovalStall(b *testing.B) {
 	const tickets = 100_000
 	for _, seats := range []int{1, 4} {
-		for _, policy := range []dems.BookingPolicy{dems.CancelBookings, dems.Rebook} {
+		for _, policy := range []dems.BookingPolicy{dems.CancelBookings, dems.Rebook, dems.Archive} {
 			b.Run(fmt.Sprintf("seats=%d/%s", seats, policy), func(b *testing.B) {
 				h := newHall(b)
 				other := h.addEvent("other", 1)
@@ -33,6 +33,9 @@ func BenchmarkRemovalStall(b *testing.B) {
 						remove.To = h.addEvent(fmt.Sprint("target-", round), tickets)
 					}
 					h.sell(remove.Event, tickets/seats, seats)
+					if policy == dems.Archive {
+						h.makePast(remove.Event)
+					}
 
 					stop := h.keepBooking(other)
 					began := time.Now()
@@ -41,7 +44,7 @@ func BenchmarkRemovalStall(b *testing.B) {
 					time.Sleep(time.Second) // for the nodes that were not in the majority
 					stall = max(stall, stop())
 
-					if err != nil || len(removed.Affected) != tickets/seats {
+					if err != nil || len(removed.Affected) != tickets/seats && removed.Archived == nil {
 						b.Fatalf("not every order was affected: %v", err)
 					}
 				}
@@ -99,6 +102,14 @@ func (h *hall) addEventWith(name string, capacity uint32, plan dems.PlanID) dems
 		h.b.Fatal(err)
 	}
 	return event
+}
+
+// makePast gives an event a date on which it is over.
+func (h *hall) makePast(event dems.EventKey) {
+	past := dems.NewPatch(dems.Details{Date: dems.Date{Year: 20, Month: 1, Day: 1}})
+	if _, err := h.api.Do(h.b.Context(), dems.Command{Op: dems.AddEvent, Event: event, Patch: past}); err != nil {
+		h.b.Fatal(err)
+	}
 }
 
 // sell books an order for each of so many customers.
