@@ -64,6 +64,9 @@ type Config struct {
 	Places bool
 	// Reseating needs level 5, and Places. With it tickets also get other places, and orders take over held ones.
 	Reseating bool
+	// KeysAreFull says that the cluster's table of keys is full. It may then forget a refusal at once, so only
+	// operations that have succeeded are sent again.
+	KeysAreFull bool
 }
 
 func (c Config) withDefaults() (Config, error) {

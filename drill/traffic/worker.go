@@ -94,7 +94,8 @@ func (w *worker) perform(u until, g *group, command dems.Command) *task {
 	if command.Op == dems.AddEvent && k.Outcome == history.Answered && k.Result.Code == dems.OK {
 		g.opened.Store(true)
 	}
-	if k.Outcome == history.Answered && command.Op.Mutates() && w.random.IntN(repeatOf) == 0 {
+	isKept := k.Result.Code == dems.OK || !w.KeysAreFull
+	if k.Outcome == history.Answered && command.Op.Mutates() && w.random.IntN(repeatOf) == 0 && isKept {
 		w.repeat(u.calls, k)
 	}
 	return k

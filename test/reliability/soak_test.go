@@ -82,7 +82,7 @@ func TestSoak(t *testing.T) {
 	}
 	growth := watchGrowth(c.ProcessCluster, steady, "fe1")
 	c.traffic.Start()
-	competing := harness.StartHistories(&c.Cluster, seed)
+	competing := harness.StartHistories(&c.Cluster, seed, duration >= longSoak)
 	c.WaitHealthy(60 * time.Second)
 	away(c, others[1]) // at least once, whatever the seed
 	wrong, replaced := 0, map[string]uint64{}

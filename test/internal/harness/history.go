@@ -35,16 +35,17 @@ type histories struct {
 	url     string
 	token   func(dems.UserID) (string, error)
 	seed    uint64
+	isFull  bool // the table of keys
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
 	windows, Operations, Groups int // to be read after finish
 }
 
-// StartHistories starts the first window.
-func StartHistories(c *Cluster, seed uint64) *histories {
+// StartHistories starts the first window. keysAreFull is for traffic.Config.
+func StartHistories(c *Cluster, seed uint64, keysAreFull bool) *histories {
 	t := c.T
-	h := &histories{t: t, url: c.URL, token: c.Tokens(), seed: seed}
+	h := &histories{t: t, url: c.URL, token: c.Tokens(), seed: seed, isFull: keysAreFull}
 	ctx, cancel := context.WithCancel(t.Context())
 	h.stop = cancel
 	t.Cleanup(h.Finish)
@@ -71,7 +72,9 @@ func (h *histories) window(ctx context.Context) {
 	}
 	defer api.Close()
 	recorder := history.NewRecorder()
-	traffic, err := drilltraffic.Prepare(ctx, drilltraffic.Config{API: api, Recorder: recorder, Rate: historyRate, Seed: h.seed + uint64(h.windows)})
+	traffic, err := drilltraffic.Prepare(ctx, drilltraffic.Config{
+		API: api, Recorder: recorder, Rate: historyRate, Seed: h.seed + uint64(h.windows), KeysAreFull: h.isFull,
+	})
 	if err != nil {
 		if ctx.Err() == nil {
 			h.t.Errorf("window %d: %v", h.windows, err)
