@@ -17,7 +17,7 @@ func TestGrowAndMove(t *testing.T) {
 	c := harness.StartProcesses(t, 1, harness.ShortLogs...)
 	tr := harness.NewTraffic(t, harness.TrafficWriters/4, c.REST())
 	tr.Start()
-	h := harness.StartHistories(&c.Cluster, 1)
+	h := harness.StartHistories(&c.Cluster, 1, false)
 	tr.WaitFor(300)
 
 	since := c.Sequence()
