@@ -2,14 +2,18 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"time"
 
 	"dems/backup"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/program/crash"
 	"dems/node/citylog"
 	"dems/node/internal/resources"
 	"dems/node/internal/slots"
@@ -18,6 +22,9 @@ import (
 
 // MaxBackups is how many backups a node sends at once. Each keeps a copy of what changes meanwhile.
 const MaxBackups = 2
+
+// checkedPartPause is well below the 30 s that a front end waits for a part.
+const checkedPartPause = 3 * time.Second
 
 // Backups sends backups of a running node.
 type Backups struct {
@@ -77,14 +84,15 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 	if errors.Is(err, citylog.ErrGap) && b.areGapsLost(ctx) && taken.Recompute() == taken.Digest() {
 		head.Parts, err = true, nil
 	}
-	if err == nil {
-		err = taken.CheckInvariants(noPause) // nobody could restore a broken state, and the client does not build it
-	}
 	if err != nil {
 		return cluster.NewReplicaError(cluster.NotReady, err)
 	}
 
-	w, err := backup.NewWriter(pieces{ctx, send}, head)
+	// Nobody could restore a broken state, and the client does not build it.
+	invariants := startCheck(b.Archive.config.Logger, func() error { return taken.CheckInvariants(noPause) })
+	defer func() { <-invariants.done }()
+
+	w, err := backup.NewWriter(pieces{ctx, send, invariants}, head)
 	if err == nil {
 		_, err = taken.WriteTo(w.State())
 	}
@@ -94,6 +102,9 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 		err = (&historyCopy{from: b.Archive, look: b.View, to: w}).run(ctx, backup.HistoryOf(taken))
 	default:
 		err = b.writeCityLogs(w, head.Logs)
+	}
+	if err == nil {
+		err = invariants.wait(nil)
 	}
 	if err != nil {
 		return err
@@ -112,14 +123,43 @@ func (b *Backups) areGapsLost(ctx context.Context) bool {
 	return !slices.ContainsFunc(gaps, func(gap citylog.Gap) bool { return view.AnybodyHas(gap.File) })
 }
 
-// pieces is a writer that sends every write as a part of a backup.
+// runningCheck is a check that may take longer than a front end waits for the next part of a backup.
+type runningCheck struct {
+	done chan struct{}
+	err  error
+}
+
+func startCheck(logger *slog.Logger, check func() error) *runningCheck {
+	c := &runningCheck{done: make(chan struct{})}
+	go func() {
+		defer close(c.done)
+		c.err = crash.Catch(logger, "the check of a backup", check)
+	}()
+	return c
+}
+
+// wait returns the result of the check, or nil if until comes first.
+func (c *runningCheck) wait(until <-chan time.Time) error {
+	select {
+	case <-c.done:
+		if c.err != nil {
+			return cluster.NewReplicaError(cluster.NotReady, c.err)
+		}
+	case <-until:
+	}
+	return nil
+}
+
+// pieces is a writer that sends every write as a part of a backup. While the check runs, it sends one in each
+// checkedPartPause. So a short check fails before the first part, and a long one leaves nobody waiting in silence.
 type pieces struct {
-	ctx  context.Context
-	send func(cluster.BackupPart) error
+	ctx   context.Context
+	send  func(cluster.BackupPart) error
+	check *runningCheck
 }
 
 func (p pieces) Write(data []byte) (int, error) {
-	if err := context.Cause(p.ctx); err != nil {
+	if err := cmp.Or(p.check.wait(time.After(checkedPartPause)), context.Cause(p.ctx)); err != nil {
 		return 0, err
 	}
 	if err := p.send(cluster.BackupPart{Data: data}); err != nil {
