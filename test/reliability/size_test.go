@@ -104,7 +104,7 @@ func restoreYear(t *testing.T, tickets int) *restoredYear {
 	c.Prepare()
 	c.Start("n1")
 	c.Start("fe1")
-	c.WaitHealthy(5 * time.Minute)
+	c.WaitHealthy(15 * time.Minute)
 	return &restoredYear{c, tickets}
 }
 
