@@ -89,13 +89,18 @@ func (c *Client) SaveBackup(ctx context.Context, path string, options SaveOption
 
 // VerifyBackup checks a backup in a file, and that a cluster can be restored from it, and describes
 // it.
-func VerifyBackup(path string) (*BackupView, error) {
+func VerifyBackup(path string) (*BackupView, error) { return inspectFile(path, backup.Inspect) }
+
+// CheckBackup checks a backup in a file as SaveBackup does, in little memory, and describes it.
+func CheckBackup(path string) (*BackupView, error) { return inspectFile(path, backup.InspectAny) }
+
+func inspectFile(path string, inspect func(io.Reader) (backup.Contents, error)) (*BackupView, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close() // only read
-	contents, err := backup.Inspect(bufio.NewReaderSize(file, saveBuffer))
+	contents, err := inspect(bufio.NewReaderSize(file, saveBuffer))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -145,7 +145,7 @@ func compareSizes(small, large *restoredYear, name string, work func(*restoredYe
 		}
 	}
 
-	few, many := slices.Sorted(slices.Values(took[0]))[rounds/2], slices.Sorted(slices.Values(took[1]))[rounds/2]
+	few, many := slices.Min(took[0]), slices.Min(took[1]) // other work on the machine only adds time
 	small.T.Logf("%s: %v, and %v with ten times the tickets", name, harness.Rounded(few), harness.Rounded(many))
 	if testscale.Full && many > max(2*few, noise) {
 		small.T.Error("that is more than twice as long")

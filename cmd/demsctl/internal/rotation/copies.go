@@ -1,13 +1,10 @@
 package rotation
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
-	"os"
 	"time"
 
-	"dems/backup"
+	"dems/client"
 )
 
 // ThinCopies applies the rule to a folder of copies, without a cluster. It thins out those of the cluster that has the
@@ -29,7 +26,7 @@ func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 	for _, f := range files {
 		if err := checkCopy(f.path); err != nil {
 			f.isDoubtful = true
-			warn(fmt.Errorf("%s takes the place of no other backup: %w", f.path, err))
+			warn(fmt.Errorf("%w; it takes the place of no other backup", err))
 		}
 	}
 
@@ -38,20 +35,14 @@ func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 }
 
 func checkCopy(path string) error {
-	source, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer source.Close() // only read
-
-	contents, err := backup.InspectAny(bufio.NewReaderSize(source, 1<<20))
+	view, err := client.CheckBackup(path)
 	switch {
 	case err != nil:
 		return err
-	case contents.Newer:
-		return errors.New("it is newer than this demsctl")
-	case !contents.Coverage.IsWhole():
-		return errors.New(contents.Coverage.Lack())
+	case view.Newer:
+		return fmt.Errorf("%s: it is newer than this demsctl", path)
+	case !view.History.IsWhole():
+		return fmt.Errorf("%s: %s", path, view.History.Lack())
 	}
 	return nil
 }
