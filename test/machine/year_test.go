@@ -139,7 +139,7 @@ func TestBackupsOfAYearOnASmallDisk(t *testing.T) {
 	s := newSmallServer(t, 30_000)
 	disk := s.file("n1")
 	harness.MustSucceed(t, os.Mkdir(disk, 0o700))
-	harness.MustSucceed(t, syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=176m"))
+	harness.MustSucceed(t, syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=240m"))
 	t.Cleanup(func() {
 		s.Close()
 		harness.MustSucceed(t, syscall.Unmount(disk, syscall.MNT_DETACH))

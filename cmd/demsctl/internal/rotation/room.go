@@ -26,7 +26,11 @@ func (s space) leastFor(size uint64) uint64 { return max(s.share(), min(s.all/3,
 
 // wantedFor returns the free bytes that backups leave to that node. It may keep two more snapshots, and it has to grow
 // until the next rotation. A backup that is being saved may borrow its own size from them.
-func (s space) wantedFor(size uint64) uint64 { return s.leastFor(size) + 2*size + s.share() }
+func (s space) wantedFor(size uint64) uint64 {
+	// Between snapshots the node overestimates the next three, each by up to five times 8 MiB of entries. On a tiny disk
+	// that is more than the share.
+	return s.leastFor(size) + 2*size + max(s.share(), min(12*size, 120<<20))
+}
 
 // victims returns the backups of one cluster that have to go for missing bytes, or false if all that may go are too few.
 func victims(files []*file, missing uint64) (chosen []*file, areEnough bool) {
