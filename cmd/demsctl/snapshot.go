@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
+	"runtime/debug"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,8 +22,15 @@ import (
 // send it.
 const backupTimeout = time.Minute
 
-// connectForBackup connects with backupTimeout, unless the command has --timeout.
+// backupGarbagePercent is GOGC while a backup is saved, perhaps beside a node. What is kept of a state has few pointers,
+// so collecting often costs little.
+const backupGarbagePercent = 40
+
+// connectForBackup connects with backupTimeout, unless the command has --timeout. It also limits the garbage.
 func connectForBackup(p *cli.Program, command *cobra.Command) (*client.Client, error) {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(backupGarbagePercent)
+	}
 	if !command.Flags().Changed("timeout") {
 		p.Timeout = backupTimeout
 	}
