@@ -3,7 +3,9 @@ package lifecycle
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -60,8 +62,8 @@ func expectNoAlarm(sides ...*site) {
 	}
 }
 
-// goAlone starts a sole n1 at address from a backup. With isRecorded, it has the members file of the n1 of s.
-func (s *site) goAlone(saved []byte, address string, isRecorded bool) *site {
+// membersFile returns the path of a members file. With isRecorded, it is that of n1, and otherwise it does not exist.
+func (s *site) membersFile(isRecorded bool) string {
 	s.t.Helper()
 	path := filepath.Join(s.t.TempDir(), "members.json")
 	if isRecorded {
@@ -69,9 +71,15 @@ func (s *site) goAlone(saved []byte, address string, isRecorded bool) *site {
 			s.t.Fatal(err)
 		}
 	}
+	return path
+}
 
+// goAlone starts a sole n1 at address from a backup, with the members file at path.
+func (s *site) goAlone(saved []byte, address, path string) *site {
+	s.t.Helper()
+	machine, _, _ := strings.Cut(address, ":")
 	alone := &site{t: s.t, booked: s.booked}
-	alone.Cluster = &story.Cluster{Cluster: s.Beside("alone", func(c *node.Config) { c.MembersFile = path }), Log: s.Log}
+	alone.Cluster = &story.Cluster{Cluster: s.Beside("alone-"+machine, func(c *node.Config) { c.MembersFile = path }), Log: s.Log}
 	alone.Forget("n2")
 	alone.Forget("n3")
 	alone.Place("n1", address)
@@ -81,7 +89,7 @@ func (s *site) goAlone(saved []byte, address string, isRecorded bool) *site {
 	}
 	alone.StartNode("n1")
 	alone.WaitLeader()
-	alone.core = alone.Core("fe7")
+	alone.core = alone.Core("fe-" + machine)
 	alone.book(alone.core)
 	return alone
 }
@@ -110,7 +118,7 @@ func TestReturningPairRaisesTheAlarmOnBothSides(t *testing.T) {
 				saved := s.save()
 				s.KillNode("n1")
 				s.KillNode("n3")
-				alone := s.goAlone(saved, c.address, c.isRecorded)
+				alone := s.goAlone(saved, c.address, s.membersFile(c.isRecorded))
 				if c.isRevoked {
 					alone.revoke("node/n2", "node/n3")
 				}
@@ -128,19 +136,74 @@ func TestReturningPairRaisesTheAlarmOnBothSides(t *testing.T) {
 	}
 }
 
-func TestRehearsalRaisesNoAlarm(t *testing.T) {
-	for name, isClone := range map[string]bool{"from a backup": false, "on a clone of a server": true} {
-		t.Run(name, func(t *testing.T) {
-			run(t, 3, nil, func(s *site) {
-				rehearsal := s.goAlone(s.save(), "rehearsal:7000", isClone)
-				expectNoAlarm(s, rehearsal)
+func TestRehearsalOnACloneRaisesNoAlarm(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		rehearsal := s.goAlone(s.save(), "rehearsal:7000", s.membersFile(true))
+		expectNoAlarm(s, rehearsal)
 
-				s.KillNode("n1") // now the clone's original looks as if it were given up
-				time.Sleep(10 * time.Second)
-				expectNoAlarm(s, rehearsal)
-			})
-		})
-	}
+		s.KillNode("n1") // now the clone's original looks as if it were given up
+		time.Sleep(10 * time.Second)
+		expectNoAlarm(s, rehearsal)
+	})
+}
+
+// A snapshot of n1 goes alone in another zone, and is restored once more before all three return.
+func TestReturningZoneRaisesTheAlarm(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		saved, path := s.save(), s.membersFile(true)
+		for _, id := range s.IDs() {
+			s.KillNode(id)
+		}
+		alone := s.goAlone(saved, "elsewhere:7000", path)
+		parted := alone.Status("n1").Backup.Index
+		time.Sleep(5 * time.Second)
+		saved, s.booked = alone.save(), alone.booked
+		alone.KillNode("n1")
+
+		for _, id := range s.IDs() {
+			s.StartNode(id)
+		}
+		s.WaitLeader()
+		again := s.goAlone(saved, "again:7000", path)
+		awaitAlarm("n2:7000 and n3:7000", again)
+		awaitAlarm("n1:7000 and n2:7000 and n3:7000", s)
+		for _, side := range []*site{s, again} {
+			if got := side.alarm(); !strings.Contains(got, fmt.Sprintf("seq above %d.", parted)) {
+				t.Errorf("the sides have parted at %d, and the alarm is %q", parted, got)
+			}
+		}
+	})
+}
+
+// pretender answers only for its status.
+type pretender struct {
+	cluster.Replica
+	status cluster.NodeStatus
+}
+
+func (p pretender) Status(context.Context) (cluster.NodeStatus, error) { return p.status, nil }
+
+func TestRevokedServerCannotBlameTheCluster(t *testing.T) {
+	run(t, 1, nil, func(s *site) {
+		status := s.Status("n1")
+		status.ID, status.Leader = "n9", "n9"
+		status.Topology.Sites = append(slices.Clone(status.Topology.Sites),
+			cluster.Site{Node: "n9", Phase: cluster.Joined, Address: "n9:7000", First: "n9:7000"})
+		liar := s.Endpoint(transport.RoleNode, "n9")
+		defer liar.Close()
+		liar.Serve(pretender{status: status})
+
+		dialled := liar.Replica(s.Address("n1"))
+		defer dialled.Close()
+		dialled.Expect(status.Topology.Cluster)
+		if _, err := dialled.Status(s.t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		awaitAlarm("n1:7000", s)
+
+		s.revoke("node/n9")
+		awaitAlarm("n9:7000", s)
+	})
 }
 
 func TestFounderFromBeforeTheJoinsRaisesTheAlarm(t *testing.T) {

@@ -33,7 +33,8 @@ type Record struct {
 type Former struct {
 	Cluster   cluster.ID `json:"cluster"`
 	Addresses []string   `json:"addresses"`
-	Own       string     `json:"own,omitzero"` // where this server's node was, if it was among them
+	Own       string     `json:"own,omitzero"`   // where this server's node was, until it has looked for an original there
+	Index     uint64     `json:"index,omitzero"` // of the last log entry that was taken along
 	Left      time.Time  `json:"left"`
 }
 
@@ -82,11 +83,14 @@ func (r Record) Write(path string) error {
 }
 
 // After returns r as the successor of previous at the time now. If previous is of another cluster, its other members
-// become the former ones. Those that have joined again are left out.
-func (r Record) After(previous Record, now time.Time) Record {
+// become the former ones, as of the backup with the index restored. Those that have joined again are left out.
+func (r Record) After(previous Record, restored uint64, now time.Time) Record {
 	r.Former = previous.Former
 	if others := previous.Others(); previous.Node == r.Node && previous.Cluster != r.Cluster && len(others) > 0 {
-		r.Former = Former{previous.Cluster, slices.Sorted(maps.Values(others)), previous.Members[r.Node], now.UTC().Truncate(time.Second)}
+		r.Former = Former{
+			Cluster: previous.Cluster, Addresses: slices.Sorted(maps.Values(others)), Own: previous.Members[r.Node],
+			Index: restored, Left: now.UTC().Truncate(time.Second),
+		}
 	}
 
 	present := slices.Collect(maps.Values(r.Members))

@@ -23,7 +23,8 @@ type Record struct {
 	Dir    string
 	Logger *slog.Logger
 
-	found memberfile.Record
+	found    memberfile.Record
+	restored uint64 // the index of the backup that the folder was made from
 
 	mu sync.Mutex // guards the file, from reading it until it is written
 }
@@ -31,7 +32,7 @@ type Record struct {
 // Load reads the record. For an empty folder, it adds the recorded members to peers. It refuses a folder with which
 // the node would serve alone, beside those members.
 func (r *Record) Load(folder *storage.Folder, peers map[cluster.NodeID]string) error {
-	r.found = memberfile.Read(r.Path)
+	r.found, r.restored = memberfile.Read(r.Path), folder.Marker.Backup.Index
 	if r.found.Node != r.Self { // the server has been given another node, whose flags are newer
 		r.found = memberfile.Record{Exists: r.found.Exists}
 	}
@@ -59,7 +60,9 @@ func (r *Record) Keep(topology *cluster.Topology) {
 		return
 	}
 
-	r.update(func(stored *memberfile.Record) { *stored = memberfile.Of(r.Self, topology).After(*stored, time.Now()) })
+	r.update(func(stored *memberfile.Record) {
+		*stored = memberfile.Of(r.Self, topology).After(*stored, r.restored, time.Now())
+	})
 }
 
 func (r *Record) update(change func(*memberfile.Record)) {
@@ -73,16 +76,13 @@ func (r *Record) update(change func(*memberfile.Record)) {
 	}
 }
 
-// former returns the members that were given up, unless that is long ago.
+// former returns the members that were given up. It has no addresses if that is long ago.
 func (r *Record) former() memberfile.Former {
-	if former := memberfile.Read(r.Path).Former; time.Since(former.Left) < formerLifetime {
-		return former
+	former := memberfile.Read(r.Path).Former
+	if time.Since(former.Left) >= formerLifetime {
+		former.Addresses = nil
 	}
-	return memberfile.Former{}
-}
-
-func (r *Record) forgetFormer() {
-	r.update(func(stored *memberfile.Record) { stored.Former = memberfile.Former{} })
+	return former
 }
 
 // checkNew returns an error if an empty cluster would take the place of one that exists.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -52,15 +53,17 @@ type rivals map[string]transport.Alarm
 // Watch looks for a rival until ctx ends. It believes what two looks in a row have found: the statuses of one cluster
 // can contradict each other for a moment.
 func (s *Split) Watch(ctx context.Context) {
+	s.lookForOriginal(ctx)
+
 	var suspected rivals
 	for round := 0; wait.For(ctx, splitInterval); round++ {
 		addresses := slices.AppendSeq(s.Endpoint.TakeStrangers(), maps.Keys(suspected))
 		found := s.look(ctx, addresses, round%formerRounds == 0)
 
 		confirmed := maps.Clone(found)
-		maps.DeleteFunc(confirmed, func(address string, _ transport.Alarm) bool {
-			_, wasFound := suspected[address]
-			return !wasFound
+		maps.DeleteFunc(confirmed, func(address string, alarm transport.Alarm) bool {
+			earlier, wasFound := suspected[address]
+			return !wasFound || earlier.IsGivenUp != alarm.IsGivenUp
 		})
 		s.confirmed.Store(&confirmed)
 		s.tell(ctx, confirmed)
@@ -75,44 +78,63 @@ func (s *Split) look(ctx context.Context, addresses []string, withFormer bool) r
 		return nil
 	}
 
-	var former memberfile.Former
-	if withFormer {
-		former = s.Record.former()
-	}
-	if s.isCopy(ctx, &former) {
-		s.Record.forgetFormer()
+	if len(addresses) == 0 && !withFormer {
 		return nil
+	}
+	former := s.Record.former()
+	if !withFormer {
+		former.Addresses = nil
 	}
 
 	found := rivals{}
 	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(addresses, former.Addresses))))
 	for address, status := range ask.All(ctx, all, s.visit) {
 		isConcerned := slices.Contains(addresses, address) || status.Topology.Cluster == former.Cluster
-		if alarm, isRival := own.compare(side{status.Topology, status.Leader, status.Backup}); isRival && isConcerned {
+		if alarm, isRival := own.compare(side{status.Topology, status.Leader, status.Backup}, &former); isRival && isConcerned {
+			alarm.IsGivenUp = alarm.IsGivenUp && s.isTrusted(ctx, address)
 			found[address] = alarm
 		}
 	}
 	return found
 }
 
-// isCopy reports whether this node still runs in the former cluster, too. Then it has given nobody up, and is a rehearsal.
-func (s *Split) isCopy(ctx context.Context, former *memberfile.Former) bool {
+// lookForOriginal forgets the former members if this node still runs among them, too. Then it has given nobody up, and
+// is a rehearsal. It looks only at the first start after a restore: an original that answers later has returned.
+func (s *Split) lookForOriginal(ctx context.Context) {
+	former := s.Record.former()
 	if former.Own == "" {
-		return false
+		return
 	}
+
 	status := s.visit(ctx, former.Own)
-	return status.ID == s.Self && status.Topology.Cluster == former.Cluster
+	switch {
+	case status.ID == s.Self && status.Topology.Cluster == former.Cluster:
+		s.Record.update(func(stored *memberfile.Record) { stored.Former = memberfile.Former{} })
+	case ctx.Err() == nil:
+		s.Record.update(func(stored *memberfile.Record) { stored.Former.Own = "" })
+	}
 }
 
 // visit returns the status of the node at address, or the zero status.
 func (s *Split) visit(ctx context.Context, address string) cluster.NodeStatus {
+	status, _ := statusOnce(ctx, s.Endpoint.Visit(address))
+	return status
+}
+
+// isTrusted reports whether the node at address also answers on an ordinary connection, which a revoked one does not get.
+func (s *Split) isTrusted(ctx context.Context, address string) bool {
+	_, err := statusOnce(ctx, s.Endpoint.Replica(address))
+	return err == nil
+}
+
+// statusOnce asks a node of any cluster, and closes the client.
+func statusOnce(ctx context.Context, node *transport.Replica) (cluster.NodeStatus, error) {
+	defer node.Close()
 	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
 	defer cancel()
-	visited := s.Endpoint.Visit(address)
-	defer visited.Close()
 
-	status, _ := visited.Status(ctx)
-	return status
+	node.Expect(cluster.ID{})
+	return node.Status(ctx)
 }
 
 // tell leaves an alarm with each of found.
@@ -138,18 +160,30 @@ type side struct {
 
 // compare reports whether other, which counts or has counted this node as a member, is a rival. It returns the alarm
 // for this side.
-func (s side) compare(other side) (alarm transport.Alarm, isRival bool) {
+func (s side) compare(other side, former *memberfile.Former) (alarm transport.Alarm, isRival bool) {
 	if other.leader == "" || !other.topology.HasID() || !s.topology.HasID() {
 		return alarm, false
 	}
 	if other.topology.Cluster != s.topology.Cluster {
-		return transport.Alarm{Since: s.backup.Index}, s.backup != cluster.BackupID{}
+		return transport.Alarm{Since: s.lastShared(other.topology.Cluster, former)}, s.backup != cluster.BackupID{}
 	}
 
 	// One side has gone back to before a change of the members. A topology never loses the site of a voter.
 	age := cmp.Or(cmp.Compare(len(s.topology.Sites), len(other.topology.Sites)), cmp.Compare(s.topology.Index, other.topology.Index))
 	couldAgree := s.hasVoter(other.leader) && other.hasVoter(s.leader)
 	return transport.Alarm{IsGivenUp: age < 0}, other.leader != s.leader && !couldAgree
+}
+
+// lastShared returns the last index that this restored side has in common with the cluster other, or 0 if that is unknown.
+// It may have been restored again since it has given that cluster up.
+func (s side) lastShared(other cluster.ID, former *memberfile.Former) uint64 {
+	switch {
+	case former.Index == 0:
+		return s.backup.Index
+	case former.Cluster == other:
+		return min(former.Index, s.backup.Index)
+	}
+	return 0
 }
 
 func (s side) hasVoter(id cluster.NodeID) bool {
@@ -160,29 +194,48 @@ func (s side) hasVoter(id cluster.NodeID) bool {
 // Problem returns the problem TwoClusters, or nil. Its detail names addresses.
 func (s *Split) Problem() *cluster.Problem {
 	leader := s.Raft.Member().Leader()
-	all := s.Endpoint.Alarms()
+	told, found := rivals(s.Endpoint.Alarms()), rivals{}
 	if confirmed := s.confirmed.Load(); confirmed != nil {
-		maps.Copy(all, *confirmed)
+		found = *confirmed
 	}
-	if leader == "" || len(all) == 0 {
+	if leader == "" || len(told)+len(found) == 0 {
 		return nil
 	}
+	return &cluster.Problem{Code: cluster.TwoClusters, Detail: describeRivals(s.following(leader), told, found)}
+}
 
-	addresses := slices.Sorted(maps.Keys(all))
-	alarm, theirs := all[addresses[0]], strings.Join(addresses[:min(len(addresses), cluster.MaxNodes)], " and ")
-	lines := "the last lines"
-	if alarm.Since > 0 {
-		lines = fmt.Sprint("the lines with a seq above ", alarm.Since)
+// describeRivals says what to stop, and how to find what that has sold. own has the addresses of this side.
+func describeRivals(own []string, sources ...rivals) string {
+	var addresses []string
+	var blamesOurs, blamesTheirs bool
+	since := uint64(math.MaxUint64)
+	for _, source := range sources {
+		for address, alarm := range source {
+			addresses, since = append(addresses, address), min(since, alarm.Since)
+			blamesOurs, blamesTheirs = blamesOurs || alarm.IsGivenUp, blamesTheirs || !alarm.IsGivenUp
+		}
 	}
+	addresses = slices.Compact(slices.Sorted(slices.Values(addresses)))
+	ours, theirs := strings.Join(own, " and "), strings.Join(addresses[:min(len(addresses), cluster.MaxNodes)], " and ")
 
-	cause := fmt.Sprintf("The servers at %s were given up or have gone back in time, and sell the same seats as this cluster.", theirs)
-	if alarm.IsGivenUp {
+	var cause string
+	switch {
+	case blamesOurs && blamesTheirs:
+		cause = fmt.Sprintf("The servers at %s sell the same seats as this cluster at %s, and the reports disagree on which side "+
+			"should stop. First find out which servers were given up or have gone back in time.", theirs, ours)
+	case blamesOurs:
 		cause = fmt.Sprintf("The servers at %s were given up or have gone back in time, and sell the same seats as the cluster at %s, "+
-			"which says so. Check that there.", strings.Join(s.following(leader), " and "), theirs)
+			"which says so. Check that there.", ours, theirs)
+	default:
+		cause = fmt.Sprintf("The servers at %s were given up or have gone back in time, and sell the same seats as this cluster.", theirs)
 	}
-	return new(cluster.Problemf(cluster.TwoClusters, `%s Take those servers out of DNS, and run "systemctl disable --now dems-node `+
-		`dems-frontend" on each, as root. What they have sold is in logs/ of their data folders: %s. Then they can return `+
-		`with "demsd join --set-aside".`, cause, lines))
+
+	lines := "the lines that the logs of the other side lack"
+	if since > 0 {
+		lines = fmt.Sprint("the lines with a seq above ", since)
+	}
+	return fmt.Sprintf(`%s Take those servers out of DNS, and run "systemctl disable --now dems-node dems-frontend" on each, as root. `+
+		`What they have sold is in logs/ of their data folders: %s. Then they can return with "demsd join --set-aside".`, cause, lines)
 }
 
 // following returns the addresses of this node and of the peers that follow leader, too.

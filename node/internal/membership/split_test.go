@@ -1,0 +1,41 @@
+package membership
+
+import (
+	"strings"
+	"testing"
+
+	"dems/cluster"
+	"dems/internal/stored/memberfile"
+)
+
+func TestNoSingleAlarmDecidesForAll(t *testing.T) {
+	for want, sources := range map[string][]rivals{
+		"at a and b were given up": {{"a": {}}, {"a": {}, "b": {}}},
+		"at own were given up":     {{"a": {IsGivenUp: true}}},
+		"at a and b sell":          {{"a": {IsGivenUp: true}, "b": {}}},
+		"reports disagree":         {{"a": {IsGivenUp: true}}, {"a": {}}},
+		"seq above 812.":           {{"a": {Since: 900}, "b": {Since: 812}}},
+		"other side lack":          {{"a": {Since: 900}, "b": {}}},
+	} {
+		if got := describeRivals([]string{"own"}, sources...); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestLastSharedIndex(t *testing.T) {
+	own, rival := side{backup: cluster.BackupID{Index: 900}}, cluster.ID{1}
+	for name, c := range map[string]struct {
+		former memberfile.Former
+		want   uint64
+	}{
+		"without a record":          {memberfile.Former{}, 900},
+		"restored to a later point": {memberfile.Former{Cluster: rival, Index: 812}, 812},
+		"restored to an earlier":    {memberfile.Former{Cluster: rival, Index: 950}, 900},
+		"given up before the last":  {memberfile.Former{Cluster: cluster.ID{2}, Index: 900}, 0},
+	} {
+		if got := own.lastShared(rival, &c.former); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
