@@ -45,7 +45,7 @@ func (m *Manager) loadAccount() error {
 		if err == nil {
 			m.config.Logger.Warn("the account's key is damaged, and is replaced", "file", file)
 		}
-		if key, err = m.storeAccountKey(file); err != nil {
+		if key, err = m.storeAccountKey(file, m.formerKey()); err != nil {
 			return err
 		}
 	}
@@ -58,9 +58,9 @@ func (m *Manager) loadAccount() error {
 	return nil
 }
 
-// storeAccountKey writes the former key to file, or else a new one.
-func (m *Manager) storeAccountKey(file string) (key *ecdsa.PrivateKey, err error) {
-	if key = m.formerKey(); key == nil {
+// storeAccountKey writes former to file, or a new key if that is nil.
+func (m *Manager) storeAccountKey(file string, former *ecdsa.PrivateKey) (key *ecdsa.PrivateKey, err error) {
+	if key = former; key == nil {
 		if key, err = newKey(); err != nil {
 			return nil, err
 		}
@@ -102,6 +102,24 @@ func decodeKey(stored []byte) *ecdsa.PrivateKey {
 		}
 	}
 	return nil
+}
+
+// liveAccount is register, but replaces the key of a deactivated account, which would never get a certificate again.
+func (m *Manager) liveAccount(ctx context.Context) (protocol.Account, error) {
+	registered, err := m.register(ctx)
+	if !isDeactivated(err) {
+		return registered, err
+	}
+
+	file := filepath.Join(m.config.Dir, AccountFile)
+	m.config.Logger.Warn("the account is deactivated, and gets a new key: copy that to all other front ends of the domain", "file", file)
+	if _, err := m.storeAccountKey(file, nil); err != nil {
+		return registered, err
+	}
+	if err := m.loadAccount(); err != nil {
+		return registered, err
+	}
+	return m.register(ctx)
 }
 
 // register returns the account of the key. The authority creates it if there is none (RFC 8555, section 7.3.1).

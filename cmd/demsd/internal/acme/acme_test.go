@@ -121,7 +121,7 @@ func TestRefusalsAreRetriedSlowly(t *testing.T) {
 	}
 }
 
-func TestDeactivatedAccountGetsNoCertificate(t *testing.T) {
+func TestDeactivatedAccountIsReplaced(t *testing.T) {
 	m, authority := newManager(t, func(*Config) {})
 	key, err := StoredAccountKey(m.config.Dir, authority.Directory)
 	must(t, err)
@@ -136,8 +136,16 @@ func TestDeactivatedAccountGetsNoCertificate(t *testing.T) {
 	}
 	must(t, deactivate(authority.Roots))
 	must(t, deactivate(authority.Roots))
-	if _, _, err := m.order(t.Context()); err == nil || !strings.Contains(err.Error(), "deactivated") {
-		t.Errorf("an order: %v", err)
+	if _, err := m.register(t.Context()); !isDeactivated(err) {
+		t.Errorf("the former key: %v", err)
+	}
+
+	former := m.Thumbprint()
+	m.isForced = true
+	must(t, m.maintain(t.Context()))
+	must(t, m.loadAccount())
+	if m.isForced || m.Thumbprint() == former {
+		t.Error("it has no new certificate, or has not stored a new key")
 	}
 }
 

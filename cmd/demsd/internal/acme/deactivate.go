@@ -47,10 +47,16 @@ func Deactivate(ctx context.Context, directory string, roots *x509.CertPool, key
 	}
 
 	switch problem, _ := errors.AsType[protocol.Problem](err); {
-	case problem.Type == protocol.ProblemTypeUnauthorized && strings.Contains(problem.Detail, "deactivated"):
+	case isDeactivated(err):
 		return nil
 	case problem.Type == protocol.ProblemTypeAccountDoesNotExist:
 		return errors.New("the authority knows no account with this key: it was never used, or somebody has given it another key")
 	}
 	return err
+}
+
+// isDeactivated reports whether err says that the account has been deactivated. ACME has no type for that.
+func isDeactivated(err error) bool {
+	problem, _ := errors.AsType[protocol.Problem](err)
+	return problem.Type == protocol.ProblemTypeUnauthorized && strings.Contains(problem.Detail, "deactivated")
 }

@@ -20,7 +20,7 @@ func (m *Manager) order(ctx context.Context) (*tls.Certificate, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 
-	account, err := m.register(ctx)
+	account, err := m.liveAccount(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
