@@ -41,8 +41,18 @@ grep -q 'repeat sudo demsd invite' said
 put_back sole first
 start first
 sell_apart first
+sold_alone() { grep -vxFf "$SCRATCH/second/var/lib/dems/logs/BRS.log" "$SCRATCH/first/var/lib/dems/logs/BRS.log"; }
+eventually prints BRSC:apart sold_alone
+test "$(sold_alone | wc -l)" = 1
 refused 'gone back to before' join second first
 grep -q 'is selling by itself' said
+
+# Its invitation takes no server away from the living cluster.
+for flag in --set-aside=false --set-aside; do
+	SUDO_USER=maria refused 'inviting server has gone back.*n2 n3' join first second $flag
+	grep -q 'sudo demsd invite here, piped into sudo demsd join --set-aside there' said
+	if grep 'systemctl disable' said; then false; fi
+done
 prints 'remove n1.*n4 votes.*Servers: 3' join second first --set-aside
 grep -q BRSC:apart "$SCRATCH"/first/var/lib/dems.before-*/logs/BRS.log
 sells_on first
@@ -81,4 +91,4 @@ refused 'data of another cluster' join second third
 join second third --set-aside
 join second first --set-aside
 sells_on third
-eventually eval '! shows second two_clusters'
+eventually eval 'ssh root@second demsctl cluster status -o json >status && ! grep two_clusters status'

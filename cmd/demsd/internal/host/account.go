@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 
 	"dems/cmd/demsd/internal/acme"
+	"dems/internal/program/input"
 	"dems/internal/stored/durable"
 	"dems/internal/stored/keyfile"
 )
@@ -23,7 +26,8 @@ type retiredAccount struct {
 	Key       string `json:"key"` // PEM
 }
 
-// retireAccount notes the ACME account of the stopped front end for deactivation, if there is one.
+// retireAccount notes the ACME account of the stopped front end for deactivation, if there is one. A server that
+// gets another domain may be a clone, whose original still needs the account.
 func (s *setup) retireAccount() error {
 	account := retiredAccount{
 		Directory: cmp.Or(s.found.frontEnd.Get("DEMSD_ACME_DIRECTORY"), acme.LetsEncrypt), CAFile: s.found.frontEnd.Get("DEMSD_ACME_CA"),
@@ -31,6 +35,13 @@ func (s *setup) retireAccount() error {
 	key, err := acme.StoredAccountKey(s.acmeFolder(s.found), account.Directory)
 	if key == nil || err != nil {
 		return err
+	}
+
+	former := input.List(strings.ToLower(s.found.frontEnd.Get("DEMSD_ACME_DOMAIN")))
+	if len(former) > 0 && !slices.ContainsFunc(former, func(name string) bool { return slices.Contains(s.Domains, name) }) {
+		s.warnings += fmt.Sprintf("warning: the ACME account of %s stays active, because another server may still use it for that "+
+			"domain. Whoever has its key may get certificates for it.\n", strings.Join(former, " and "))
+		return nil
 	}
 
 	account.Key = string(key)

@@ -43,7 +43,14 @@ func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
 	}
 
 	record := memberfile.Of(c.nodeID(), &topology)
-	if address, err = chooseAddress(address, c, record); err != nil {
+	own, err := dialNodes(h.pkiFolder(c), record.Node, record.Cluster, nil)
+	if err != nil {
+		return err
+	}
+	defer own.endpoint.Close()
+
+	leadsHere := func(address string) bool { return own.status(ctx, record.Node, address).err == nil }
+	if address, err = chooseAddress(address, c, record, leadsHere); err != nil {
 		return err
 	}
 	if err := h.restartOutdated(ctx, c, registry, len(record.Others()) == 0); err != nil {
@@ -58,11 +65,6 @@ func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
 		return err
 	}
 
-	own, err := dialNodes(h.pkiFolder(c), record.Node, record.Cluster, nil)
-	if err != nil {
-		return err
-	}
-	defer own.endpoint.Close()
 	if err := h.openNode(ctx, c, own, record, address); err != nil {
 		return err
 	}
@@ -106,21 +108,21 @@ func (h *Host) registry(ctx context.Context, c *config) (registry *client.Regist
 }
 
 // chooseAddress returns the address at which other servers shall dial this node. given is that of the operator, or "".
-func chooseAddress(given string, c *config, record memberfile.Record) (string, error) {
+func chooseAddress(given string, c *config, record memberfile.Record, leadsHere func(string) bool) (string, error) {
 	present, isSole := record.Members[record.Node], len(record.Others()) == 0
 	if present == "" {
 		return "", fmt.Errorf("%s is not a voter of a cluster that can grow: see demsctl cluster status", record.Node)
 	}
 
 	if given == "" {
-		if !isSole || !isLoopback(present) {
+		if !isSole {
 			return present, nil
 		}
 		all, err := net.InterfaceAddrs()
 		if err != nil {
 			return "", err
 		}
-		if given, err = plainAddress(all); err != nil {
+		if given, err = soleAddress(present, all, leadsHere); err != nil {
 			return "", err
 		}
 	}
@@ -131,6 +133,16 @@ func chooseAddress(given string, c *config, record memberfile.Record) (string, e
 			record.Node, present)
 	}
 	return address, checkOwnName(address, c)
+}
+
+// soleAddress returns the address of a sole node at present, if the operator names none. One that does not lead here may
+// have been mistyped, and gives way to the plain one among all of the machine.
+func soleAddress(present string, all []net.Addr, leadsHere func(string) bool) (string, error) {
+	plain, err := plainAddress(all)
+	if !isLoopback(present) && (err != nil || plain == hostOf(present) || leadsHere(present)) {
+		return present, nil
+	}
+	return plain, err
 }
 
 // restartOutdated restarts the services that still run the program of a former package. One of several servers is

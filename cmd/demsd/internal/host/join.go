@@ -65,6 +65,9 @@ func (h *Host) Join(ctx context.Context, from io.Reader, options JoinOptions) er
 
 	fmt.Fprintln(h.Out, "- check the version, the clock, the disk, the ports, and UDP in both directions")
 	steps, err := j.plan(ctx)
+	if errors.Is(err, errInviterBehind) { // this machine has to go on selling
+		return unchanged(err)
+	}
 	if err == nil {
 		err = h.perform(ctx, steps)
 	}
@@ -109,7 +112,11 @@ func (j *join) dial() error {
 
 // plan checks the machine and the cluster, and returns the steps that remain.
 func (j *join) plan(ctx context.Context) ([]step, error) {
+	known := j.membership(j.found) // before the look, so that it is not newer
 	if _, err := j.look(ctx); err != nil {
+		return nil, err
+	}
+	if err := checkInviter(known, &j.topology); err != nil {
 		return nil, err
 	}
 	if err := j.checkClaim(ctx); err != nil {

@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"dems/cluster"
+	"dems/internal/stored/memberfile"
 	"dems/node/storage"
 	"dems/transport"
 )
@@ -26,6 +29,21 @@ const (
 	stopServices   = "systemctl disable --now " + nodeUnit + " " + frontEndUnit
 	setAsideEffect = "its services stop, and its data and keys are kept under other names"
 )
+
+var errInviterBehind = errors.New("the inviting server has gone back to before a join, as with a snapshot or a clone of its disk")
+
+// checkInviter refuses a cluster that has never heard of members that this machine knows. A topology keeps the site of
+// a removed voter, so the inviter has lost that part of its past, and the orders since.
+func checkInviter(known memberfile.Record, theirs *cluster.Topology) error {
+	lacking := slices.DeleteFunc(slices.Sorted(maps.Keys(known.Members)), func(id cluster.NodeID) bool { return theirs.Site(id).Phase != "" })
+	if known.Cluster != theirs.Cluster || len(lacking) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: it knows nothing of %v, and sells by itself.\n"+
+		"Leave this server running, and take the inviting one out of DNS. Then turn the line round:\n"+
+		"  demsd invite here, piped into demsd join --set-aside there\n"+
+		"If there were only two servers, first stop the services there, and run demsd go-alone here", errInviterBehind, lacking)
+}
 
 // claimsVote reports whether this machine's files name a voter of the cluster. Another machine may have got a newcomer's ID.
 func (j *join) claimsVote() bool {
@@ -77,7 +95,7 @@ func (j *join) checkClaim(ctx context.Context) error {
 	case len(j.nodes.addresses) == 1 && own != j.invitation.Inviter:
 		return fmt.Errorf("%s does not lead to the process that has written the invitation. Take a new one.\n"+
 			"If this machine is a copy of that server, first give it an address of its own", site.Address)
-	case len(j.nodes.addresses) > 1 && isAlone(&stored):
+	case len(j.nodes.addresses) > 1 && isAlone(&stored, site.Node):
 		j.claim, cause = vacated, "this server has gone back to before the others joined, as with a snapshot of its disk, "+
 			"so it no longer has the cluster's data as %[1]s.\nTo remove %[1]s and join it anew"
 	case reached != own || !isAnswered:
@@ -97,9 +115,9 @@ func (j *join) checkClaim(ctx context.Context) error {
 	return nil
 }
 
-// isAlone reports whether topology has one voter, which sells without asking anybody.
-func isAlone(topology *cluster.Topology) bool {
-	return len(topology.Nodes(cluster.Joined, cluster.Leaving)) == 1
+// isAlone reports whether id is the only voter of topology, and so sells without asking anybody.
+func isAlone(topology *cluster.Topology, id cluster.NodeID) bool {
+	return slices.Equal(topology.Nodes(cluster.Joined, cluster.Leaving), []cluster.NodeID{id})
 }
 
 var errUnreached = errors.New("nobody answers")
@@ -207,7 +225,8 @@ func (j *join) describeSale(ctx context.Context) string {
 		return "This machine may be selling by itself." + stop
 	}
 
-	isApart := status.Topology.Cluster != j.invitation.Cluster || isAlone(&status.Topology) || j.nodes.addresses[status.Leader] == ""
+	isApart := status.Topology.Cluster != j.invitation.Cluster || isAlone(&status.Topology, status.ID) ||
+		j.nodes.addresses[status.Leader] == ""
 	if status.Leader == "" || !isApart {
 		return isNot
 	}

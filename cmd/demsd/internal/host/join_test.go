@@ -129,3 +129,32 @@ func TestCallBackFindsOnlyTheCaller(t *testing.T) {
 		t.Error("another node's address passes")
 	}
 }
+
+func TestSoleServerCorrectsAMistypedAddress(t *testing.T) {
+	one := []net.Addr{&net.IPNet{IP: net.ParseIP("192.0.2.1")}}
+	two := append([]net.Addr{&net.IPNet{IP: net.ParseIP("192.0.2.2")}}, one...)
+	leadsHere := func(address string) bool { return address == "router.example:7000" || isLoopback(address) }
+	for _, c := range []struct {
+		present string
+		all     []net.Addr
+		want    string
+	}{
+		{"192.0.2.11:7000", one, "192.0.2.1"},
+		{"192.0.2.11:7000", two, "192.0.2.11:7000"},
+		{"192.0.2.1:7001", one, "192.0.2.1:7001"},
+		{"router.example:7000", one, "router.example:7000"},
+		{"127.0.0.1:7000", one, "192.0.2.1"},
+		{"127.0.0.1:7000", two, ""},
+	} {
+		if got, err := soleAddress(c.present, c.all, leadsHere); got != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%+v: got %q, %v", c, got, err)
+		}
+	}
+}
+
+func TestNewcomerIsNotAlone(t *testing.T) {
+	topology := &cluster.Topology{Sites: []cluster.Site{{Node: "n1", Phase: cluster.Joined}, {Node: "n2", Phase: cluster.Joining}}}
+	if !isAlone(topology, "n1") || isAlone(topology, "n2") {
+		t.Error("only n1 sells without asking anybody")
+	}
+}
