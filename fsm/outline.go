@@ -63,13 +63,19 @@ func (o *Outline) Counts() (events, bookings int) { return o.events, o.bookings 
 //
 // Events stay until the end, because their hashes count their holds and waits. They keep the numbers and categories of
 // their seats, which the records of places leave out.
+//
+// It must refuse by itself what Restore refuses and no hash covers, such as records in another order.
 type outlineReader struct {
 	*snapshotReader
 	passed sum
 
-	// The machine's only customer and only order stand for those of the present record.
-	holder *customer
-	order  *order
+	// These stand for the customer and the order of the present record, and for those of the order before it.
+	holder, formerHolder *customer
+	order, formerOrder   *order
+
+	// The last check-in was of this event and ticket.
+	scanned       *event
+	scannedTicket uint64
 
 	byKey  packed.Index  // the numbers of the events, by their tags
 	planOf []dems.PlanID // by the number of the event
@@ -88,10 +94,10 @@ type planOutline struct {
 }
 
 func newOutlineReader(r io.Reader, cities dems.Cities) *outlineReader {
-	in := &outlineReader{snapshotReader: newSnapshotReader(r, cities), holder: new(customer), order: new(order)}
+	in := &outlineReader{snapshotReader: newSnapshotReader(r, cities)}
 	in.indexed = true // nothing is searched
-	in.holder.number = in.machine.customers.Add(in.holder)
-	in.order.customer, in.order.number = in.holder.number, in.machine.orders.Add(in.order)
+	in.holder, in.order = in.addStandIns()
+	in.formerHolder, in.formerOrder = in.addStandIns()
 
 	take := &in.take
 	take[eventBlock], take[revisionBlock], take[customerBlock] = in.passEventOrBooking, in.passRevision, in.passCustomer
@@ -100,6 +106,14 @@ func newOutlineReader(r io.Reader, cities dems.Cities) *outlineReader {
 	take[checkInBlock], take[orderBlock] = in.passCheckIn, in.passOrder
 	take[planBlock], take[houseBlock] = in.passPlan, in.passHouse
 	return in
+}
+
+// addStandIns adds a customer and an order of that customer to the machine.
+func (in *outlineReader) addStandIns() (*customer, *order) {
+	c, o := new(customer), new(order)
+	c.number = in.machine.customers.Add(c)
+	o.customer, o.number = c.number, in.machine.orders.Add(o)
+	return c, o
 }
 
 // finish returns the digest of all records.
@@ -153,9 +167,12 @@ func (in *outlineReader) passBooking(c *cluster.Codec) error {
 	in.number = number
 	in.bookings--
 
-	booking, _, err := in.passParty(c, e, user)
+	booking, seats, err := in.passParty(c, e, user)
 	if err != nil {
 		return err
+	}
+	if seats != 1 {
+		return bad("booking %d of %s is not one seat", number, e.key)
 	}
 
 	if len(in.holders) == 0 {
@@ -249,6 +266,9 @@ func (in *outlineReader) passWait(c *cluster.Codec) error {
 	if err != nil {
 		return err
 	}
+	if wanted.inOrder {
+		return bad("a wait for %s in an order", key)
+	}
 
 	w := wait{wanted.owner, demand{category: wanted.category, seats: seats}}
 	if feature.Has(in.level, feature.Seating) {
@@ -261,21 +281,19 @@ func (in *outlineReader) passWait(c *cluster.Codec) error {
 }
 
 func (in *outlineReader) passBatch(c *cluster.Codec) error {
-	session, b := uint64(0), batch{}
-	batchFields(c, &session, &b)
-	if len(b.results) == 0 {
-		b.results = nil
-	} else {
-		b.digest = cluster.DigestOf(b.results)
+	s, b, err := in.readBatch(c)
+	if err == nil {
+		in.passed.add(b.hash(s.id))
 	}
-	in.passed.add(b.hash(session))
-	return nil
+	return err
 }
 
-func (in *outlineReader) passKey(c *cluster.Codec) error {
+func (in *outlineReader) passKey(c *cluster.Codec) (err error) {
 	owner, seed := nobody, keySeed
 	if in.kind != keyBlock {
-		c.User(&owner)
+		if owner, err = in.readOwner(c); err != nil {
+			return err
+		}
 	}
 	if in.kind == refusedKeyBlock {
 		seed = refusedKeySeed
@@ -286,10 +304,16 @@ func (in *outlineReader) passKey(c *cluster.Codec) error {
 
 func (in *outlineReader) passCheckIn(c *cluster.Codec) error {
 	e, number, scan, err := in.readCheckIn(c)
-	if err == nil {
-		in.passed.add(scan.hash(e, number))
+	if err != nil {
+		return err
 	}
-	return err
+	if e == in.scanned && number <= in.scannedTicket {
+		return bad("a check-in of %s is out of order", e.key)
+	}
+
+	in.scanned, in.scannedTicket = e, number
+	in.passed.add(scan.hash(e, number))
+	return nil
 }
 
 func (in *outlineReader) passOrder(c *cluster.Codec) error {
@@ -302,6 +326,13 @@ func (in *outlineReader) passOrder(c *cluster.Codec) error {
 	if feature.Has(in.level, feature.Tickets) {
 		orderRevisionFields(c, o)
 	}
+
+	o.tag = orderTag(in.holder, o.id)
+	if in.lastOrder != nil && in.machine.compareOrders(in.lastOrder, o) >= 0 {
+		return bad("order %q is out of order", o.id)
+	}
+	in.lastOrder = in.formerOrder
+	in.formerHolder.id, in.formerOrder.id, in.formerOrder.tag = read.customer, o.id, o.tag
 
 	for _, i := range read.items {
 		e := in.find(i.Event)
@@ -334,8 +365,11 @@ func (in *outlineReader) passPlan(c *cluster.Codec) error {
 	}
 
 	p := in.machine.plans[0]
-	at, _ := in.searchPlan(p.ID)
-	in.machine.plans, in.plans = nil, slices.Insert(in.plans, at, planOutline{p.ID, p.layout.Categories()})
+	if at, _ := in.searchPlan(p.ID); at < len(in.plans) {
+		return bad("plan %s is out of order", p.ID)
+	}
+
+	in.machine.plans, in.plans = nil, append(in.plans, planOutline{p.ID, p.layout.Categories()})
 	in.passed.add(p.hash())
 	return nil
 }

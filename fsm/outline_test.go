@@ -3,11 +3,13 @@ package fsm
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 	"testing"
 
 	"dems"
+	"dems/cluster"
 )
 
 // expectOutline checks that ReadOutline accepts any data that Restore accepts. Every snapshot of this package's tests
@@ -22,7 +24,21 @@ func expectOutline(t testing.TB, data []byte, cities dems.Cities) {
 }
 
 func machinesOfEachKind(t *testing.T) []*Machine {
-	return []*Machine{smallMachine(t), boxOfficeMachine(t), catalogueMachine(t), orderMachine(t)}
+	return []*Machine{smallMachine(t), boxOfficeMachine(t), catalogueMachine(t), orderMachine(t), hallMachine(t)}
+}
+
+// hallMachine returns a machine of level 7 with places, and with two each of plans, check-ins and owners of keys.
+func hallMachine(t *testing.T) *Machine {
+	s := seasonTill(t)
+	s.ok(s.plan("TOR:main", dems.PlanRow{Places: "1-4"}), s.plan("TOR:studio", dems.PlanRow{Places: "1-2"}),
+		s.event("lear", 4, dems.Details{Plan: "TOR:main"}),
+		withKey(s.order("ann/o", 0, "lear*2"), "k"), s.order("bob/o", 60, "lear*1"),
+		withKey(s.seats(dems.JoinWaitlist, "cat", "lear*2"), "k"))
+	s.ok(s.scan("lear", s.code("ann", 1)), s.scan("lear", s.code("ann", 2)))
+	for _, customer := range []string{"dan", "eve"} {
+		s.step(dems.EventFull, withKey(s.seats(dems.BookEvent, customer, "lear*2"), "k"))
+	}
+	return s.machine
 }
 
 func TestOutlineDescribesTheState(t *testing.T) {
@@ -42,27 +58,75 @@ func TestOutlineDescribesTheState(t *testing.T) {
 	}
 }
 
+// isRefusedByBoth gives data the right checksums, and expects ReadOutline to judge it as Salvage does.
+func isRefusedByBoth(t *testing.T, m *Machine, data []byte, change string) bool {
+	t.Helper()
+	if !repair(data) {
+		return false
+	}
+
+	_, _, refusal := Salvage(bytes.NewReader(data), m.Cities())
+	if _, err := ReadOutline(bytes.NewReader(data), m.Cities()); (err == nil) != (refusal == nil) {
+		t.Errorf("level %d, %s: the outline: %v; the state: %v", m.Level(), change, err, refusal)
+	}
+	return refusal != nil
+}
+
 // A node whose memory has changed writes right checksums over wrong records.
 func TestOutlineFindsWrongRecordsUnderRightChecksums(t *testing.T) {
 	for _, m := range machinesOfEachKind(t) {
 		whole, refused := snapshotBytes(t, m.Snapshot()), 0
 		for at := SnapshotHeadBytes; at < len(whole)-trailerBytes; at++ {
-			data := slices.Clone(whole)
-			data[at] ^= 1
-			if !repair(data) || bytes.Equal(data, whole) {
-				continue
-			}
-
-			_, _, refusal := Salvage(bytes.NewReader(data), m.Cities())
-			if _, err := ReadOutline(bytes.NewReader(data), m.Cities()); (err == nil) != (refusal == nil) {
-				t.Errorf("level %d, byte %d: the outline: %v; the state: %v", m.Level(), at, err, refusal)
-			}
-			if refusal != nil {
-				refused++
+			for _, bit := range []int{0, 1, 2 + at%6} {
+				data := slices.Clone(whole)
+				data[at] ^= 1 << bit
+				if isRefusedByBoth(t, m, data, fmt.Sprintf("bit %d of byte %d", bit, at)) {
+					refused++
+				}
 			}
 		}
-		if refused < len(whole)/2 {
-			t.Errorf("level %d: only %d of %d bytes were refused", m.Level(), refused, len(whole))
+		if refused < 3*len(whole)/2 {
+			t.Errorf("level %d: only %d changes of %d bytes were refused", m.Level(), refused, len(whole))
 		}
 	}
+}
+
+// The digest is a sum, so it does not cover the order of the records.
+func TestOutlineFindsSwappedRecords(t *testing.T) {
+	var refused [blockKindCount]bool
+	for _, m := range machinesOfEachKind(t) {
+		whole := snapshotBytes(t, m.Snapshot())
+		for kind, records := range recordsByKind(t, whole, m.Cities()) {
+			for i := 1; i < len(records); i++ {
+				a, b := records[i-1], records[i]
+				data := bytes.Replace(whole, slices.Concat(a, b), slices.Concat(b, a), 1)
+				if isRefusedByBoth(t, m, data, fmt.Sprintf("record %d of kind %d", i, kind)) {
+					refused[kind] = true
+				}
+			}
+		}
+	}
+
+	for _, kind := range []blockKind{ownedKeyBlock, refusedKeyBlock, checkInBlock, orderBlock, planBlock} {
+		if !refused[kind] {
+			t.Errorf("no swap of kind %d was refused", kind)
+		}
+	}
+}
+
+func recordsByKind(t *testing.T, snapshot []byte, cities dems.Cities) (records [blockKindCount][][]byte) {
+	in := newSnapshotReader(bytes.NewReader(snapshot), cities)
+	for kind, take := range in.take {
+		in.take[kind] = func(c *cluster.Codec) error {
+			rest := c.Data()
+			err := take(c)
+			records[kind] = append(records[kind], bytes.Clone(rest[:len(rest)-len(c.Data())]))
+			return err
+		}
+	}
+
+	if _, err := in.readAll(); err != nil {
+		t.Fatal(err)
+	}
+	return records
 }

@@ -109,15 +109,23 @@ func (in *snapshotReader) isNextClaim(user dems.UserID, number, last uint64) boo
 }
 
 func (in *snapshotReader) takeOwnedKey(c *cluster.Codec) error {
-	var owner dems.UserID
+	owner, err := in.readOwner(c)
+	if err != nil {
+		return err
+	}
+	return in.takeKeyOf(owner, c)
+}
+
+// readOwner reads whose idempotency key follows.
+func (in *snapshotReader) readOwner(c *cluster.Codec) (owner dems.UserID, err error) {
 	c.User(&owner)
 
 	m := in.machine
 	isTooNew := owner.IsOwn() && !feature.Has(m.Level(), feature.Catalogue)
 	if !isUser(owner, m.cities) || isTooNew || owner.Compare(in.lastOwner) < 0 {
-		return bad("an idempotency key of nobody, or one out of order")
+		return owner, bad("an idempotency key of nobody, or one out of order")
 	}
 
 	in.lastOwner = owner
-	return in.takeKeyOf(owner, c)
+	return owner, nil
 }

@@ -100,19 +100,27 @@ func (r *resultChecker) check(encoded []byte) error {
 	return nil
 }
 
-func (in *snapshotReader) takeBatch(c *cluster.Codec) error {
+func (in *snapshotReader) readBatch(c *cluster.Codec) (s *session, b batch, err error) {
 	var id uint64
-	var b batch
 	batchFields(c, &id, &b)
 	if b.results = bytes.Clone(b.results); len(b.results) == 0 {
 		b.results = nil
 	} else {
 		b.digest = cluster.DigestOf(b.results)
 	}
-	s := in.machine.sessions.find(id)
+	s = in.machine.sessions.find(id)
 	if s == nil || s.tooOld(b.number) || b.number > s.highest || s.batch(b.number) != nil || b.index > s.used {
-		return bad("an impossible batch")
+		return nil, b, bad("an impossible batch")
 	}
+	return s, b, nil
+}
+
+func (in *snapshotReader) takeBatch(c *cluster.Codec) error {
+	s, b, err := in.readBatch(c)
+	if err != nil {
+		return err
+	}
+
 	in.machine.sessions.storedBytes += len(b.results)
 	*s.place(b.number) = b
 	return nil
