@@ -205,8 +205,8 @@ func (s *saving) take(endpoint string, answer *http.Response) *failure {
 		return nil
 	}
 	failed := &failure{again: later, err: &Error{
-		Code: dems.Unavailable, Detail: "The backup arrived damaged or incomplete, and nothing was saved; ask again.",
-		Err: fmt.Errorf("%s: %w", endpoint, err),
+		Code: dems.Unavailable, Err: fmt.Errorf("%s: %w", endpoint, err),
+		Detail: "The backup arrived damaged or incomplete, and nothing was saved; look at the cluster's status, and ask again.",
 	}}
 	if s.broken++; s.broken >= maxBroken || s.err != nil {
 		failed.again = never
