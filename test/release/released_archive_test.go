@@ -52,6 +52,9 @@ func TestRelaysPassAnArchiveOn(t *testing.T) {
 		if !isWhole || !hasSmall || !strings.Contains(archived, "TORC:later") || strings.Contains(archived, "cancelled") {
 			t.Errorf("%s relays:\n%.2000s", demsctl, archived)
 		}
+		if hasPolicy := strings.Contains(archived, `"bookings":`); hasPolicy == (demsctl == old) {
+			t.Errorf("only the present client can read the value of bookings, but %s relays:\n%.2000s", demsctl, archived)
+		}
 	}
 }
 

@@ -45,6 +45,16 @@ func TestPartsHaveEachElementOnce(t *testing.T) {
 	})
 }
 
+func TestListWithinAMemberIsDivided(t *testing.T) {
+	const x, y = `"xxxxxxxxxxxxxxxxxxxx"`, `"y"`
+	parts, err := Split([]byte(`{"a":{"list":[`+x+`,`+y+`],"n":1},"b":{"list":[2]},"c":{"n":3}}`), 10, "a.list", "c.list")
+
+	const form = `{"b":{"list":[2]},"c":{"n":3},"part":%d,"parts":2,"a":{"n":1,"list":[%s]}}`
+	if err != nil || len(parts) != 2 || string(parts[0]) != fmt.Sprintf(form, 1, x) || string(parts[1]) != fmt.Sprintf(form, 2, y) {
+		t.Errorf("%s, %v", parts, err)
+	}
+}
+
 func TestWhatCannotBeDivided(t *testing.T) {
 	long := `"` + strings.Repeat("x", 100) + `"`
 	for object, isJSON := range map[string]bool{

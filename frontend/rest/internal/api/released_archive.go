@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"net/http"
 
 	"github.com/go-json-experiment/json"
@@ -16,14 +17,16 @@ const fewOrders = 100
 // The relays of versions 0.3.0 to 0.6.0 divide only the lists at the top of a change. A long list of orders inside
 // archived would stop them for good at a receiver that refuses large bodies, so they get it as archivedOrders.
 func AppendChange(dst []byte, request *http.Request, change *dems.Change, spill func([]byte) []byte) []byte {
-	hasManyOrders := change.Archived != nil && len(change.Archived.Orders) > fewOrders
-	if !hasManyOrders || !isClientBeforeLevel7(request) {
+	switch {
+	case change.Archived == nil || !isClientBeforeLevel7(request):
 		return change.AppendJSON(dst, spill)
+	case len(change.Archived.Orders) <= fewOrders:
+		return appendWithoutPolicy(dst, change, spill)
 	}
 
 	rest := *change
 	rest.Archived = &dems.Archived{Tickets: change.Archived.Tickets, Used: change.Archived.Used}
-	dst = rest.AppendJSON(dst, spill)
+	dst = appendWithoutPolicy(dst, &rest, spill)
 	dst = append(dst[:len(dst)-1], `,"archivedOrders":[`...)
 
 	for i := range change.Archived.Orders {
@@ -34,6 +37,22 @@ func AppendChange(dst []byte, request *http.Request, change *dems.Change, spill 
 		dst = spill(append(dst, order...))
 	}
 	return append(dst, "]}"...)
+}
+
+// appendWithoutPolicy appends an archive without the member bookings. Clients before level 7 cannot read its value, and
+// their manual tells a program that copies the state to stop at such a change.
+func appendWithoutPolicy(dst []byte, change *dems.Change, spill func([]byte) []byte) []byte {
+	const member = `,"bookings":"archive"`
+
+	// The member stands before all lists, so it is there by the first spill.
+	start, isCut := len(dst), false
+	cut := func(output []byte) []byte {
+		if !isCut {
+			output, isCut = append(output[:start], bytes.Replace(output[start:], []byte(member), nil, 1)...), true
+		}
+		return output
+	}
+	return cut(change.AppendJSON(dst, func(output []byte) []byte { return spill(cut(output)) }))
 }
 
 func isClientBeforeLevel7(request *http.Request) bool {
