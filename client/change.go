@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -126,7 +127,19 @@ func explainOlder(err error, code dems.Code) error {
 	if !ok || failed.Code != dems.NotFound || failed.Detail != dems.NotFound.Advice() {
 		return err
 	}
+	return olderFrontEnd(failed, code)
+}
 
+// explainOlderParameter does the same for a front end that lacks a query parameter.
+func explainOlderParameter(err error, name string) error {
+	failed, ok := errors.AsType[*Error](err)
+	if !ok || failed.Code != dems.MalformedRequest || !strings.Contains(failed.Detail, `unknown query parameter "`+name+`"`) {
+		return err
+	}
+	return olderFrontEnd(failed, dems.UpgradeRequired)
+}
+
+func olderFrontEnd(failed *Error, code dems.Code) error {
 	return &Error{Code: code, Status: failed.Status, Endpoint: failed.Endpoint, Key: failed.Key, Detail: fmt.Sprintf(
 		"The front end at %s does not know this request. Run the new version on every node and front end, "+
 			"then demsctl cluster upgrade --yes.", failed.Endpoint)}

@@ -90,6 +90,27 @@ func TestOlderFrontEndIsNamed(t *testing.T) {
 	wantError(t, lastError(api.BatchLines(t.Context(), strings.NewReader("{}"))), dems.UpgradeRequired)
 }
 
+func TestFrontEndWithoutOnSaleIsNamed(t *testing.T) {
+	for detail, want := range map[string]dems.Code{
+		`There is an unknown query parameter "onSale"; /openapi.json lists the parameters.`: dems.UpgradeRequired, // as 0.6.0 says
+		"limit is from 1 to 1000.": dems.MalformedRequest,
+	} {
+		frontEnd := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusBadRequest)
+			_ = json.NewEncoder(w).Encode(dems.MalformedRequest.Problem(http.StatusBadRequest, detail))
+		}))
+		t.Cleanup(frontEnd.Close)
+
+		api, err := client.New(client.Config{Endpoints: []string{frontEnd.URL}, User: userID(t, "TORM0001")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = api.Browse(t.Context(), dems.Browse{OnSale: true})
+		wantError(t, err, want)
+	}
+}
+
 func lastError[T any](items iter.Seq2[T, error]) (last error) {
 	for _, err := range items {
 		last = err
