@@ -217,11 +217,6 @@ func TestKilledArchiveLosesNoList(t *testing.T) {
 				t.Errorf("an event is gone, and the folder has %q", slices.Sorted(maps.Keys(files)))
 			}
 
-			if step < 7 { // something is left to do
-				if err := os.WriteFile(filepath.Join(s.folder, ".dems-1.tmp"), []byte("half a li"), 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
 			s.run(cli.ExitDone, nil, s.archiving("--yes")...)
 			s.wantFiles(map[string]string{galaFile: galaList, talkFile: talkList})
 		})

@@ -74,16 +74,28 @@ func Create(path string, data []byte) error {
 	if err := errors.Join(err, unfinished.Sync(), unfinished.Close()); err != nil {
 		return err
 	}
+	if err := publish(unfinished.Name(), path); err != nil {
+		return err
+	}
+	return SyncFolder(filepath.Dir(path))
+}
 
-	err = os.Link(unfinished.Name(), path)
-	if err == nil {
-		return SyncFolder(filepath.Dir(path))
+// publish gives a file another name, unless that is taken.
+func publish(from, to string) error {
+	if err := os.Link(from, to); err == nil || errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
 
 	// Some file systems have no links, such as that of a memory stick. An empty file reserves the name there.
-	reserved, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	reserved, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	return errors.Join(reserved.Close(), Rename(unfinished.Name(), path))
+	if err = reserved.Close(); err == nil {
+		err = os.Rename(from, to)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(to))
+	}
+	return nil
 }

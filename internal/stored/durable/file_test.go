@@ -58,3 +58,16 @@ func TestCreateReplacesNothing(t *testing.T) {
 		t.Errorf("the file has %q, %v; the folder has %v", data, err, entries)
 	}
 }
+
+func TestFailedPublishLeavesNoFile(t *testing.T) {
+	// A folder can neither be linked nor replace a file, so it gets as far as the reservation.
+	for from, isMissing := range map[string]bool{filepath.Join(t.TempDir(), "swept"): true, t.TempDir(): false} {
+		dir := t.TempDir()
+		err := publish(from, filepath.Join(dir, "list.csv"))
+
+		failed, _ := errors.AsType[*os.LinkError](err)
+		if entries, _ := os.ReadDir(dir); failed == nil || isMissing != (failed.Op == "link") || len(entries) != 0 {
+			t.Errorf("%s: %v, and the folder has %v", from, err, entries)
+		}
+	}
+}

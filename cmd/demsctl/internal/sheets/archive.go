@@ -2,6 +2,7 @@ package sheets
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -277,8 +278,13 @@ func (j *archiveJob) readList(ctx context.Context, key dems.EventKey) (first *cl
 }
 
 func (j *archiveJob) print(verb string, event *pastEvent) error {
+	body, err := json.Marshal(event)
+	if err != nil {
+		return err
+	}
+
 	j.meter.clear()
-	return j.program.EmitValue(event, func(page io.Writer) {
+	return j.program.EmitText(body, func(page io.Writer) {
 		fmt.Fprintf(page, "%s: %s%s\n", verb, event, cli.Prefixed(", saved in ", event.File))
 	})
 }

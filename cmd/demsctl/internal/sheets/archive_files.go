@@ -7,9 +7,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"dems/internal/stored/durable"
 )
+
+// abandonedAfter is the age of an unfinished file at which no other run can still be writing it.
+const abandonedAfter = time.Hour
 
 // prepareFolder makes the folder of the lists. It removes what a killed run has left half written.
 func prepareFolder(folder string) error {
@@ -19,11 +23,18 @@ func prepareFolder(folder string) error {
 
 	entries, err := os.ReadDir(folder)
 	for _, entry := range entries {
-		if isUnfinished, _ := filepath.Match(durable.UnfinishedPattern, entry.Name()); isUnfinished {
-			err = errors.Join(err, os.Remove(filepath.Join(folder, entry.Name())))
+		if isUnfinished, _ := filepath.Match(durable.UnfinishedPattern, entry.Name()); isUnfinished && isAbandoned(entry) {
+			if failed := os.Remove(filepath.Join(folder, entry.Name())); !errors.Is(failed, fs.ErrNotExist) {
+				err = errors.Join(err, failed)
+			}
 		}
 	}
 	return err
+}
+
+func isAbandoned(entry fs.DirEntry) bool {
+	info, err := entry.Info()
+	return err == nil && time.Since(info.ModTime()) > abandonedAfter
 }
 
 // saveOnce returns the path of a durable file with the content: name.csv, or else name.2.csv and so on. It replaces no
