@@ -96,7 +96,8 @@ export function isPast(event) {
  * @returns {number} milliseconds since 1970
  */
 export function overAt(event) {
-  return Date.parse(event.endDate ?? lastDayOf(event)) + 1.5 * dayLength;
+  const lastDate = readShortID(event.eventID) ? dateOf(event) : lastDayOf(event); // only own events go on past midnight
+  return Date.parse(event.endDate ?? lastDate) + 1.5 * dayLength;
 }
 
 /** @param {Captioned} event */
