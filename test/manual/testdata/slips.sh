@@ -14,13 +14,17 @@ refused() {
 
 # A repetition keeps files and settings.
 echo DEMSD_DEADLINE=9s >>/etc/dems/frontend.conf
+prints 'Close when over: yes' demsctl settings
 demsctl settings --monthly-limit 3
+demsctl settings --close-when-over=false
 machine >before
 prints 'The zone stays "Europe/London"' again --zone Europe/Paris
 prints "city add BRS 'Bad Tölz'" again --city 'BRS=Bad Tölz'
 prints 'DEMSD_SITE_NAME=Other' again --site-name Other --dry-run
 diff before <(machine)
 prints 'limit: 3' demsctl settings
+prints 'Close when over: no' demsctl settings
+demsctl snapshot save chosen.backup
 refused 'set up for BRS=Bristol' again --city BRX=Bristol
 refused 'first run systemctl stop' command demsd setup --city BRS=Bristol --zone UTC --domain mistyped.invalid
 
@@ -86,10 +90,12 @@ mv /var/lib/dems second-trial
 again --city PAR=Paris --zone Europe/Paris
 prints Europe/Paris demsctl city list
 prints 'limit: none' demsctl settings
+prints 'Close when over: yes' demsctl settings
 
-# It takes the backup of another cluster.
-prints 'that of BRS=Bristol' demsd restore --in-place --from practice.backup
+# It takes the backup of another cluster, with its settings.
+prints 'that of BRS=Bristol' demsd restore --in-place --from chosen.backup
 again
+prints 'Close when over: no' demsctl settings
 
 # Both commands leave a member of a cluster alone.
 sed -i 's/^DEMSD_PEERS=.*/&,n2=127.0.0.1:7002/' /etc/dems/node.conf
