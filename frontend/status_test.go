@@ -139,7 +139,7 @@ func TestMetricsAreRegistered(t *testing.T) {
 			}
 			byLabels := []int{1, 3, 3 * len(cluster.ProblemCodes())} // nodes or kinds of reports; nodes and codes
 			if family.GetName() == "dems_frontend_server_problem" {
-				byLabels[1] = 5 // codes
+				byLabels[1] = 8 // codes
 			}
 			if len(family.Metric) != byLabels[len(family.Metric[0].GetLabel())] {
 				t.Errorf("%s: %v", family.GetName(), family.Metric)

@@ -147,7 +147,7 @@ func (v *venue) bringBackPair(sole *debian, pair ...*debian) {
 		if lines := strings.Count(sold, `"seq"`); lines != 1 {
 			v.t.Errorf("the pair has sold one order, and the list has %d", lines)
 		}
-		sole.await("! demsctl cluster status | grep two_clusters")
+		sole.await(lacksTwoClusters)
 
 		for _, d := range pair {
 			v.operator().run("ssh root@"+sole.name+" demsd invite | ssh root@"+d.name+" "+cure[3], "joined")
@@ -167,3 +167,6 @@ func testUpgradeOfThree(t *testing.T, files packages) {
 	v.sale.expectSold(v.sale.sold)
 	v.operator().run(invite+joinSecond, "member already")
 }
+
+// lacksTwoClusters is a command that succeeds if the status answers, and does not have that problem.
+const lacksTwoClusters = `shown=$(demsctl cluster status) && test -z "$(echo "$shown" | grep two_clusters)"`

@@ -158,7 +158,7 @@ func (v *venue) cutPowerAndLoseFolder(machines ...*debian) {
 	each(machines, (*debian).boot)
 	awaitHealthy(machines...)
 	v.sale.expectSold(v.sale.sold)
-	v.first.run(`test -z "$(demsctl cluster status | grep two_clusters)"`)
+	v.first.run(lacksTwoClusters)
 
 	each(machines, (*debian).cutPower)
 	harness.RunTool(v.t, "", "rm", "-r", v.first.root+"/var/lib/dems")
