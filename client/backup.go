@@ -87,6 +87,12 @@ func (c *Client) SaveBackup(ctx context.Context, path string, options SaveOption
 	return view, nil
 }
 
+// MeasureBackup receives and checks a backup with its history as SaveBackup does, and describes it. It keeps nothing, so
+// it needs no room on a disk.
+func (c *Client) MeasureBackup(ctx context.Context) (*BackupView, error) {
+	return (&saving{client: c}).run(ctx)
+}
+
 // VerifyBackup checks a backup in a file, and that a cluster can be restored from it, and describes
 // it.
 func VerifyBackup(path string) (*BackupView, error) { return inspectFile(path, backup.Inspect) }
@@ -159,7 +165,7 @@ func notWritten(err error) error { return fmt.Errorf("the backup cannot be writt
 // saving is a backup on its way into a file.
 type saving struct {
 	client  *Client
-	file    *os.File
+	file    *os.File // nil: nothing is kept
 	options SaveOptions
 	stall   *time.Timer // ends everything where nothing arrives
 	to      *bufio.Writer
@@ -184,7 +190,7 @@ func (s *saving) run(ctx context.Context) (*BackupView, error) {
 		path += "?history=false"
 	}
 	_, err := s.client.do(ctx, &request{method: http.MethodGet, path: path, accept: streamType, take: s.take})
-	if s.err == nil && err == nil {
+	if s.err == nil && err == nil && s.file != nil {
 		s.err = s.file.Sync()
 	}
 	if s.err != nil {
@@ -214,16 +220,26 @@ func (s *saving) take(endpoint string, answer *http.Response) *failure {
 	return failed
 }
 
+// rewind drops what an earlier attempt has written.
+func (s *saving) rewind() error {
+	s.bytes = 0
+	if s.file == nil {
+		s.to = bufio.NewWriter(io.Discard)
+		return nil
+	}
+
+	s.to = bufio.NewWriterSize(s.file, saveBuffer)
+	if _, err := s.file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	return s.file.Truncate(0)
+}
+
 // copy writes a backup into the file while it checks it.
 func (s *saving) copy(answer *http.Response) error {
-	s.bytes = 0
-	if _, s.err = s.file.Seek(0, io.SeekStart); s.err == nil {
-		s.err = s.file.Truncate(0)
-	}
-	if s.err != nil {
+	if s.err = s.rewind(); s.err != nil {
 		return s.err
 	}
-	s.to = bufio.NewWriterSize(s.file, saveBuffer)
 	contents, err := backup.InspectAny(io.TeeReader(answer.Body, s))
 	if err != nil {
 		return err

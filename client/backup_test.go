@@ -75,6 +75,9 @@ func TestSaveBackup(t *testing.T) {
 	if err != nil || alone.ID != view.ID || alone.Bytes != view.Bytes || alone.Asked != 0 || alone.Cities.String() != dems.DefaultCities().String() {
 		t.Errorf("%+v, %v", alone, err)
 	}
+	if measured, err := s.MeasureBackup(t.Context()); err != nil || measured.ID != view.ID || measured.Bytes != view.Bytes {
+		t.Errorf("%+v, %v", measured, err)
+	}
 }
 
 // TestSaveBackupOverwritesOnRequest shows that an existing file is replaced on request only, and
