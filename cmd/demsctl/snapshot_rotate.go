@@ -28,10 +28,12 @@ the cluster is at level 1, or does not tell its ID.
 
 It also leaves room for a node on the same disk, before the backup and after it, even if it fails.
 For that it deletes hourly backups first, then daily and then monthly ones, but only if that makes
-enough room. Today and the seven days before keep one each. If no backup fits, the command fails.
+enough room. Today and the seven days before keep one each, and the newest sound one stays.
+If a backup does not fit, it measures one without keeping it, and tries once more before it fails.
 
 A backup that lacks history, may have a broken state or is newer than this demsctl takes the place
-of no sound one. It is saved and copied. In the first two cases the command then fails.`,
+of no sound one. It is saved and copied. In the first two cases the command then fails.
+Hidden files in FOLDER note which backups are sound. One without such a note is checked once.`,
 		Example: `  demsctl snapshot rotate backups
   demsctl snapshot rotate backups --copy 'cp "$1" newest.backup'`,
 	}

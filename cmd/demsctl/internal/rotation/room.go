@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"syscall"
+	"time"
 )
 
 // space is the bytes of a file system. Some on the network do not know them, and have zeros.
@@ -35,9 +36,7 @@ func (s space) wantedFor(size uint64) uint64 {
 // victims returns the backups of one cluster that have to go for missing bytes, or false if all that may go are too few.
 func victims(files []*file, missing uint64) (chosen []*file, areEnough bool) {
 	weigh(files)
-	candidates := slices.DeleteFunc(slices.Clone(files), func(f *file) bool {
-		return f == files[len(files)-1] || f.worth == essential && !f.isDoubtful
-	})
+	candidates := dispensable(files, time.Now())
 	slices.SortStableFunc(candidates, func(a, b *file) int { return cmp.Compare(a.rank(), b.rank()) })
 
 	for _, f := range candidates {
@@ -49,9 +48,30 @@ func victims(files []*file, missing uint64) (chosen []*file, areEnough bool) {
 	return chosen, missing == 0
 }
 
+// dispensable returns the backups that a full disk may lose. It keeps the newest one, the newest sound one, and a sound
+// one of today and of each of the seven days before. Those are days of the calendar: while no new backup fits, the old
+// ones must come free. If the clock is ahead, they come free too early, but are still the last to go.
+func dispensable(files []*file, now time.Time) []*file {
+	var newestSound *file
+	for _, f := range files {
+		if !f.isDoubtful {
+			newestSound = f
+		}
+	}
+
+	firstDay := now.UTC().Truncate(24*time.Hour).AddDate(0, 0, 1-essentialDays)
+	return slices.DeleteFunc(slices.Clone(files), func(f *file) bool {
+		isOfThisWeek := f.worth == essential && !f.isDoubtful && !f.at.Before(firstDay)
+		return f == files[len(files)-1] || f == newestSound || isOfThisWeek
+	})
+}
+
+// isExpendable reports whether a backup is no sound one that the rule keeps.
+func (f *file) isExpendable() bool { return f.isDoubtful || f.worth == surplus }
+
 // rank orders the backups that a full disk loses: all doubtful ones go before the first sound one that the rule keeps.
 func (f *file) rank() worth {
-	if f.isDoubtful || f.worth == surplus {
+	if f.isExpendable() {
 		return f.worth
 	}
 	return essential + f.worth

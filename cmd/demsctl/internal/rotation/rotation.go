@@ -26,6 +26,7 @@ const unfinished = ".dems-unfinished"
 type Source interface {
 	ClusterStatus(context.Context) (*client.ClusterView, error)
 	SaveBackup(context.Context, string, client.SaveOptions) (*client.BackupView, error)
+	MeasureBackup(context.Context) (*client.BackupView, error)
 }
 
 // Rotation saves one backup into a folder, and thins out the older ones.
@@ -47,6 +48,8 @@ type Rotation struct {
 	latest  time.Time // later backups have a wrong date
 	size    uint64    // of the next backup, as far as it is known
 	hasLost bool      // a backup that the rule keeps was deleted for room
+
+	sparesSound bool // the next backup is known to be doubtful, so no sound one makes way for it
 }
 
 // errNoRoom means that a backup would stop the sales of a node on the same disk.
@@ -72,12 +75,17 @@ func (r *Rotation) Run(ctx context.Context) error {
 		return err
 	}
 
-	// The node has grown since the last rotation, and goes on while a backup is saved or fails.
-	err = r.demandRoom()
-	if err == nil {
-		err = r.save(ctx)
+	err = r.save(ctx)
+	if errors.Is(err, errNoRoom) { // the backup may be much larger or much smaller than the last one
+		if failure := r.measure(ctx, status); failure != nil {
+			err = errors.Join(err, failure)
+		} else {
+			err = r.save(ctx)
+		}
 	}
-	err = errors.Join(err, r.thin())
+
+	// The node goes on growing while a backup is saved or fails.
+	err = errors.Join(err, r.thin(ctx))
 	return errors.Join(err, r.assess(errors.Is(err, errNoRoom)))
 }
 
@@ -115,6 +123,18 @@ func (r *Rotation) own() ([]*file, error) {
 	return ofCluster(files, r.cluster.String()), err
 }
 
+// checked is own for a caller that deletes, and so has to know which backups are sound.
+func (r *Rotation) checked(ctx context.Context) ([]*file, error) {
+	files, err := r.own()
+	for _, f := range files {
+		if !f.isChecked && ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		f.checkOnce()
+	}
+	return files, err
+}
+
 // estimate takes the size of this cluster's last backup for that of the next.
 func (r *Rotation) estimate() error {
 	files, err := r.own()
@@ -124,15 +144,24 @@ func (r *Rotation) estimate() error {
 	return err
 }
 
+// measure learns the size of the next backup from one that is not kept.
+func (r *Rotation) measure(ctx context.Context, status *client.ClusterView) error {
+	view, err := r.Source.MeasureBackup(ctx)
+	if err == nil {
+		r.size, r.sparesSound = uint64(view.Bytes), doubtOf(view, status) != ""
+	}
+	return err
+}
+
 // makeRoom deletes backups until the disk has the free bytes that goal returns. If it cannot, it deletes none.
-func (r *Rotation) makeRoom(goal func(space, uint64) uint64) (isMade bool, err error) {
+func (r *Rotation) makeRoom(ctx context.Context, goal func(space, uint64) uint64) (isMade bool, err error) {
 	disk := r.space(r.Dir)
 	wanted := goal(disk, r.size)
 	if disk.all == 0 || disk.free >= wanted {
 		return true, nil
 	}
 
-	files, err := r.own()
+	files, err := r.checked(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -142,7 +171,7 @@ func (r *Rotation) makeRoom(goal func(space, uint64) uint64) (isMade bool, err e
 	}
 
 	chosen, areEnough := victims(files, wanted-disk.free)
-	if !areEnough {
+	if !areEnough || r.sparesSound && slices.ContainsFunc(chosen, func(f *file) bool { return !f.isExpendable() }) {
 		return false, nil
 	}
 	for _, f := range chosen {
@@ -155,19 +184,29 @@ func (r *Rotation) makeRoom(goal func(space, uint64) uint64) (isMade bool, err e
 }
 
 // demandRoom makes room for a backup, or returns errNoRoom.
-func (r *Rotation) demandRoom() error {
-	isMade, err := r.makeRoom(space.wantedFor)
+func (r *Rotation) demandRoom(ctx context.Context) error {
+	isMade, err := r.makeRoom(ctx, space.wantedFor)
 	if err != nil || isMade {
 		return err
 	}
-
-	disk := r.space(r.Dir)
-	return fmt.Errorf("%w in %s: %d MiB are free, and %d are needed beside those of the last seven days and of other "+
-		"clusters; enlarge the disk, or move some backups away", errNoRoom, r.Dir, disk.free>>20,
-		disk.wantedFor(r.size)>>20+1)
+	return r.noRoomFor(r.size)
 }
 
+func (r *Rotation) noRoomFor(size uint64) error {
+	disk, kept := r.space(r.Dir), "those of the last seven days"
+	if r.sparesSound {
+		kept = "the sound ones, which this one would not be,"
+	}
+	return fmt.Errorf("%w in %s: %d MiB are free, and %d are needed beside %s and those of other clusters; enlarge the "+
+		"disk, or move some backups away", errNoRoom, r.Dir, disk.free>>20, disk.wantedFor(size)>>20+1, kept)
+}
+
+// save makes room for a backup of the expected size, and saves it.
 func (r *Rotation) save(ctx context.Context) error {
+	if err := r.demandRoom(ctx); err != nil {
+		return err
+	}
+
 	began, temporary := time.Now(), filepath.Join(r.Dir, unfinished)
 	view, err := r.receive(ctx, temporary)
 	if err != nil {
@@ -186,10 +225,9 @@ func (r *Rotation) save(ctx context.Context) error {
 	r.cluster, r.size = status.ID, uint64(view.Bytes)
 
 	path, doubt := r.freeName(began), doubtOf(view, status)
-	if doubt != "" { // the rename makes the mark durable, too
-		if err := os.WriteFile(markOf(path), nil, 0o600); err != nil {
-			return err
-		}
+	saved := file{path: path, isDoubtful: doubt != ""}
+	if err := saved.writeMark(); err != nil { // the rename makes it durable, too
+		return err
 	}
 	if err := durable.Rename(temporary, path); err != nil {
 		return err
@@ -198,27 +236,23 @@ func (r *Rotation) save(ctx context.Context) error {
 	return nil
 }
 
-// receive saves a backup at path. If it is much larger than expected, it gives up before the node has to.
+// receive saves a backup at path. If it is much larger than expected, it gives up before the node has to. It deletes
+// nothing, because it cannot know how much is still to come.
 func (r *Rotation) receive(ctx context.Context, path string) (*client.BackupView, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	var failure error
+	var tooMany uint64 // bytes
 	watch := func(bytes int64) {
-		written, disk := uint64(bytes), r.space(r.Dir)
-		if failure != nil || disk.all == 0 || disk.free >= disk.leastFor(written) {
-			return
-		}
-
-		r.size = max(r.size, written)
-		if failure = r.demandRoom(); failure != nil {
+		if disk := r.space(r.Dir); disk.all != 0 && disk.free < disk.leastFor(uint64(bytes)) {
+			tooMany = uint64(bytes)
 			cancel()
 		}
 	}
 
 	view, err := r.Source.SaveBackup(ctx, path, client.SaveOptions{Progress: watch})
-	if err != nil && failure != nil {
-		return nil, failure
+	if err != nil && tooMany > 0 {
+		return nil, r.noRoomFor(max(r.size, tooMany))
 	}
 	return view, err
 }
@@ -248,9 +282,9 @@ func doubtOf(view *client.BackupView, status *client.ClusterView) string {
 }
 
 // thin applies the rule after a sound backup, and in any case leaves room for the node.
-func (r *Rotation) thin() error {
+func (r *Rotation) thin(ctx context.Context) error {
 	if r.Path != "" && r.Doubt == "" {
-		files, err := r.own()
+		files, err := r.checked(ctx)
 		if err == nil {
 			_, err = removeSurplus(files)
 		}
@@ -259,9 +293,10 @@ func (r *Rotation) thin() error {
 		}
 	}
 
-	isMade, err := r.makeRoom(space.wantedFor)
+	isMade, err := r.makeRoom(ctx, space.wantedFor)
 	if err == nil && !isMade { // it cannot grow for long, but it may at least sell now
-		_, err = r.makeRoom(space.leastFor)
+		r.sparesSound = false
+		_, err = r.makeRoom(ctx, space.leastFor)
 	}
 	return err
 }

@@ -36,6 +36,7 @@ type server struct {
 	others    uint64 // bytes on the disk that are not in the folder
 	isUnsized bool   // the disk does not tell its size
 	shortage  string
+	measured  int // backups
 }
 
 func newServer(t *testing.T, id byte) *server {
@@ -58,6 +59,11 @@ func (s *server) SaveBackup(ctx context.Context, path string, options client.Sav
 	if err = errors.Join(err, s.meanwhile()); err != nil {
 		return nil, errors.Join(err, os.Remove(path))
 	}
+	return new(s.view), nil
+}
+
+func (s *server) MeasureBackup(context.Context) (*client.BackupView, error) {
+	s.measured++
 	return new(s.view), nil
 }
 
@@ -213,7 +219,7 @@ func TestDoubtfulBackupsDisplaceNoSoundOne(t *testing.T) {
 				s.rotate(48, time.Hour)
 				s.wantKept(sound[9:]) // the last sound one of its day
 				s.rotate(40, day)
-				if marks, _ := fs.Glob(os.DirFS(s.dir), ".*"); len(marks) > 0 {
+				if marks, _ := fs.Glob(os.DirFS(s.dir), ".*"+doubtfulMark); len(marks) > 0 {
 					t.Errorf("doubtful ones are left: %q", marks)
 				}
 			})
@@ -298,7 +304,7 @@ func TestShortageLastsUntilAllFit(t *testing.T) {
 func TestABackupThatIsLargerThanExpectedStopsNoSale(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t, 1)
-		s.fillYear()
+		before := s.fillYear()
 		s.leave(s.wanted())
 		s.meanwhile = func() error {
 			if disk := s.space(""); disk.free < disk.leastFor(0) {
@@ -307,11 +313,100 @@ func TestABackupThatIsLargerThanExpectedStopsNoSale(t *testing.T) {
 			return nil
 		}
 
-		s.view.Bytes = 1500 * mebibyte
-		s.rotate(1, time.Hour)
-		s.view.Bytes = 30_000 * mebibyte
-		if err := s.try(); !errors.Is(err, errNoRoom) || len(daysOf(s.names())) < essentialDays {
-			t.Errorf("%v: %q are kept", err, s.names())
+		for _, refused := range []struct {
+			bytes   int64
+			missing bool
+		}{{30_000 * mebibyte, false}, {700 * mebibyte, true}} {
+			s.view = client.BackupView{Bytes: refused.bytes}
+			if refused.missing {
+				s.view.History.Missing = 1
+			}
+			if err := s.try(); !errors.Is(err, errNoRoom) {
+				t.Errorf("%+v: %v", refused, err)
+			}
+			s.wantKept(before)
+		}
+
+		// The node needs 3 × 600 MiB more, and the backup 700. Hourly ones make way, and the new day ends the oldest.
+		s.view = client.BackupView{Bytes: 700 * mebibyte}
+		after := s.rotate(1, time.Hour)
+		if len(after) != len(before)-25+1 || len(daysOf(after)) < len(daysOf(before)) || s.measured != 3 {
+			t.Errorf("%d were measured, and %d of %d are kept: %q", s.measured, len(after), len(before), after)
+		}
+	})
+}
+
+// After archiving and trimming, a backup has a tenth of its size.
+func TestABackupThatIsSmallerThanExpectedIsSaved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, 1)
+		before := s.rotate(5, day)
+		s.leave(s.wanted() - 100*mebibyte)
+		if err := s.try(); !errors.Is(err, errNoRoom) {
+			t.Fatal(err)
+		}
+
+		s.view.Bytes /= 10
+		if after := s.rotate(1, 0); len(after) != len(before)+1 {
+			t.Errorf("%q are kept", after)
+		}
+	})
+}
+
+func TestOldBackupsComeFreeWhileNoNewOneFits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, 1)
+		before := s.rotate(essentialDays, day)
+		s.leave(s.wanted() - 250*mebibyte)
+		for range 2 {
+			if err := s.try(); !errors.Is(err, errNoRoom) {
+				t.Fatal(err)
+			}
+			s.wantKept(before)
+			time.Sleep(day)
+		}
+
+		after := s.rotate(1, 365*day)
+		if !slices.Equal(after[:len(after)-1], before[3:]) {
+			t.Errorf("%q are kept", after)
+		}
+
+		// Neither a pause nor a clock that is ahead costs the newest sound one, also behind a doubtful one.
+		s.others, s.view.History.Missing = 0, 1
+		s.rotate(1, day)
+		s.leave(s.space("").leastFor(100*mebibyte) - uint64(len(after))*100*mebibyte)
+		if err := s.try(); !errors.Is(err, errNoRoom) {
+			t.Error(err)
+		}
+		s.wantKept(after)
+	})
+}
+
+// Version 0.6.0 has marked nothing.
+func TestUnmarkedBackupsAreCheckedOnce(t *testing.T) {
+	whole, damaged := smallBackup(t), []byte("not whole")
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, 1)
+		s.isUnsized = true
+		put := func(name string, data []byte) {
+			if err := os.WriteFile(filepath.Join(s.dir, name), data, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, data := range slices.Concat(slices.Repeat([][]byte{whole}, 3), slices.Repeat([][]byte{damaged}, keptNewest)) {
+			put(nameOf(time.Now(), s.status.ID), data)
+			time.Sleep(time.Minute)
+		}
+
+		sound := s.names()[:3]
+		s.rotate(1, time.Minute)
+		s.wantKept(sound)
+
+		put(sound[0], nil) // another check would find it doubtful, and the rule would drop it
+		s.rotate(1, time.Minute)
+		s.wantKept(sound)
+		if marks, _ := fs.Glob(os.DirFS(s.dir), ".*"); len(marks) != len(s.names()) {
+			t.Errorf("%d backups have %d marks", len(s.names()), len(marks))
 		}
 	})
 }

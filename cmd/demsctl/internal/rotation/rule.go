@@ -1,8 +1,6 @@
 package rotation
 
 import (
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,7 +18,7 @@ const (
 	// The rule keeps the last backup of each of so many seconds, days and months. Only periods with a backup count, so
 	// neither a long pause nor a wrong clock empties the folder.
 	keptNewest, keptDays, keptMonths = 48, 30, 12
-	// essentialDays are today and the seven days before it. They keep their backups, however full the disk is.
+	// The backups of the last essentialDays days that have one are the last that a full disk loses.
 	essentialDays = 8
 )
 
@@ -52,16 +50,12 @@ type file struct {
 
 	// isDoubtful says that it may be less than it should be. Such a backup never takes the place of a sound one.
 	isDoubtful bool
+	isChecked  bool // if not, isDoubtful is not known yet
 	worth      worth
 }
 
 func nameOf(at time.Time, id cluster.ID) string {
 	return at.UTC().Format(timeLayout) + "-" + id.String() + extension
-}
-
-// markOf returns the path of the empty file that marks the backup at path as doubtful.
-func markOf(path string) string {
-	return filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".doubtful")
 }
 
 // list returns the backups in dir, oldest first. It leaves out those that are dated after until: a clock was or is
@@ -86,8 +80,7 @@ func list(dir string, until time.Time) ([]*file, error) {
 		}
 
 		f := &file{path: filepath.Join(dir, entry.Name()), at: at, cluster: id, bytes: uint64(info.Size())}
-		_, unmarked := os.Lstat(markOf(f.path))
-		f.isDoubtful = unmarked == nil
+		f.readMark()
 		files = append(files, f)
 	}
 	return files, nil
@@ -140,8 +133,5 @@ func (f *file) remove() error {
 	if err := os.Remove(f.path); err != nil {
 		return err
 	}
-	if err := os.Remove(markOf(f.path)); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return f.removeMarks()
 }
