@@ -38,7 +38,7 @@ func (n *Node) assemble() error {
 	orderer, reader := n.assembleOrdering(), n.assembleReads()
 	backups := &archive.Backups{
 		Archive: n.archive, State: n.state, Sending: slots.New(archive.MaxBackups), Work: n.phase.Work,
-		MayAnswer: reader.MayAnswer, View: n.manager.View,
+		MayAnswer: reader.MayAnswer, View: n.manager.View, CheckInvariants: n.applier.CheckForBackup,
 	}
 	n.assembleChanges(orderer)
 	reporter := n.assembleHealth()

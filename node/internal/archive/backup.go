@@ -37,6 +37,8 @@ type Backups struct {
 	Work      context.Context                    // ends when the node is to stop
 	MayAnswer func() error                       // nil if front ends may see the node's state
 	View      func(context.Context) *quorum.View // asks the peers what they have
+
+	CheckInvariants func(*fsm.Snapshot) error // also makes a breach a problem of the node
 }
 
 // Backup implements cluster.Replica. The node only checks the state's digest and invariants, and compares the
@@ -89,7 +91,7 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 	}
 
 	// Nobody could restore a broken state, and the client does not build it.
-	invariants := startCheck(b.Archive.config.Logger, func() error { return taken.CheckInvariants(noPause) })
+	invariants := startCheck(b.Archive.config.Logger, func() error { return b.CheckInvariants(taken) })
 	defer func() { <-invariants.done }()
 
 	w, err := backup.NewWriter(pieces{ctx, send, invariants}, head)

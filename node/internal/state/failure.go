@@ -159,6 +159,15 @@ func (a *Applier) checkInvariants(taken *fsm.Snapshot, pause func()) error {
 	return err
 }
 
+// CheckForBackup is checkInvariants with an error for whoever wants a backup. The text of a breach is only in the log.
+func (a *Applier) CheckForBackup(taken *fsm.Snapshot) error {
+	err := a.checkInvariants(taken, func() {})
+	if _, isBroken := errors.AsType[*fsm.Breach](err); isBroken {
+		return fmt.Errorf("a bug has broken its state, which nobody could restore; keep the older backups, and see %s", bugsPage)
+	}
+	return err
+}
+
 // covered forgets a broken state that a snapshot has taken the place of.
 func (a *Applier) covered(index uint64) {
 	if err := a.Record.Covered(index); err != nil {
