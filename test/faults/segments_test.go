@@ -171,8 +171,16 @@ func TestRotationFailsWhileHistoryIsLost(t *testing.T) {
 	}
 	c.Demsctl("snapshot", "verify", filepath.Join(dir, "copy"))
 
+	marks, _ := filepath.Glob(filepath.Join(dir, ".*.doubtful"))
+	if len(marks) != 1 {
+		t.Fatalf("the marks are %q", marks)
+	}
+	harness.MustSucceed(t, os.Remove(marks[0])) // version 0.6.0 has left none
+
 	c.Demsctl("history", "trim", "--before", "now", "--yes")
 	c.Demsctl("snapshot", "rotate", dir)
+	_, err := os.Stat(marks[0])
+	harness.MustSucceed(t, err)
 }
 
 // rotateLogs renames, truncates and deletes the city logs of all nodes. Each time, new records have to
