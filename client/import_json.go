@@ -28,7 +28,7 @@ type ImportPreview struct {
 	Changes   []ImportChange `json:"changes"`   // the first 100 that update an event, and the first 100 others
 	FirstDate dems.Date      `json:"firstDate"` // of the events that rows would change
 	LastDate  dems.Date      `json:"lastDate"`
-	// Over is how many events with own IDs it would create although they are over. They may have been archived.
+	// Over is how many events with own IDs it would create although they are over, or change so that they become over.
 	Over int `json:"over"`
 }
 

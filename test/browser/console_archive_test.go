@@ -26,7 +26,7 @@ func testPageArchives(t *testing.T, p *consoleProxy) {
 	w.pressNamed("Import")
 	w.do(chromedp.SetUploadFiles(chromedp.CSS(".import [type=file]"), []string{file}))
 	w.click("Import 1 row")
-	w.shows("Create 1 event of the past?")
+	w.shows("Put 1 event into the past?")
 	w.click("Import them anyway")
 	w.click("Show May 2025")
 

@@ -32,7 +32,7 @@ export class ImportView {
   /** @type {{title: string, text: string} | undefined} why the preview is not the one that was confirmed */
   renewal = undefined;
   isDraggedOver = false;
-  /** isAsked is true while the manager is to confirm that events of the past are created. */
+  /** isAsked is true while the manager is to confirm that events are put into the past. */
   isAsked = false;
   /** round grows with everything that outdates the preview. */
   #round = 0;
@@ -306,8 +306,9 @@ export class ImportView {
     const rows = changedRows(preview);
     const isBlocked = this.action.busy || this.action.state === 'unknown';
     const question = this.isAsked && confirmation({
-      title: `Create ${count(preview.over ?? 0, 'event')} of the past?`,
-      text: 'If this is the file of a season that was archived, the import brings its events back.',
+      title: `Put ${count(preview.over ?? 0, 'event')} into the past?`,
+      text: 'The file of an earlier season brings archived events back. It also moves coming events with ' +
+        'the same IDs into the past, where archiving voids their tickets.',
       yes: 'Import them anyway',
       no: 'Do not import',
       blocked: isBlocked,

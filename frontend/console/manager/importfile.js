@@ -45,7 +45,7 @@ const settleTime = 200;
  * @property {Change[]} changes
  * @property {string} [firstDate]
  * @property {string} [lastDate]
- * @property {number} [over] how many new events are over already
+ * @property {number} [over] how many events would be created in the past, or moved there
  * @property {string} query that has given this preview
  * @property {string[]} guessed the keys of the columns whose meanings are guesses
  */

@@ -44,7 +44,8 @@ type target struct {
 	named bool          // the row itself says which ID
 
 	city                 dems.City
-	date, lastDay        dems.Date
+	date                 dems.Date
+	end                  ending
 	hasCapacity, hasPlan bool
 	changesSeats         bool // it has categories, a plan or blocked places
 }
@@ -54,7 +55,7 @@ func targetOf(row *sheet.Row) target {
 	return target{
 		index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
 		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0 || row.Command.CapacityFollows,
-		lastDay: lastDayOf(row), hasPlan: row.Details.Plan != "",
+		end: endingOf(row), hasPlan: row.Details.Plan != "",
 		changesSeats: row.Details.Categories != "" || row.Details.Plan != "" || row.Details.Blocked != "",
 	}
 }

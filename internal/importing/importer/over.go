@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -10,88 +11,150 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// Last season's spreadsheet would bring archived events back, so a plan warns of new events that are over. It leaves out
-// short IDs, because those of the examples and of older programmes are in the past.
+// Last season's spreadsheet would bring archived events back, and move this season's events of the same IDs into the
+// past, where the next archive voids their tickets. So a plan warns of the events that are over only because of the import.
+// It leaves out short IDs, because those of the examples and of older programmes are in the past.
 
-// pastEvents are the events with own IDs that a plan would create although they are over.
+// pastEvents are the events with own IDs that a plan would put into the past.
 type pastEvents struct {
+	created, moved examples
+
+	lines map[dems.EventKey]pastLine // of NDJSON that may put such events, until the cluster's are known
+}
+
+// examples counts events, and names the first.
+type examples struct {
 	count int
-	first string // the row and the event, for people
-
-	lines map[dems.EventKey]sheet.Place // of NDJSON that put such events, until it is known which are new
+	first string // the event and its row, for people
 }
 
-func (e *pastEvents) add(place sheet.Place, key dems.EventKey) {
+func (e *examples) add(format string, arguments ...any) {
 	if e.count++; e.count == 1 {
-		e.first = fmt.Sprintf("%s in %s", key, place)
+		e.first = fmt.Sprintf(format, arguments...)
 	}
 }
 
-// notes returns the warning, if there is one.
-func (e *pastEvents) notes() []string {
-	switch e.count {
-	case 0:
-		return nil
-	case 1:
-		return []string{fmt.Sprintf("the new event %s is over already; if it was archived, the import brings it back", e.first)}
-	}
-	return []string{fmt.Sprintf("%d new events are over already, such as %s; if they were archived, the import brings them back",
-		e.count, e.first)}
+// ending is what a row says about the last day of an event with an own ID.
+type ending struct {
+	lastDay     dems.Date // not valid if the row has no date
+	replacesEnd bool      // otherwise an event keeps its endDate
 }
 
-// Over returns how many events with own IDs the plan would create although they are over. Notes names the first.
-func (p *Plan) Over() int { return p.past.count }
+type pastLine struct {
+	place sheet.Place
+	ending
+}
 
-// lastDayOf returns the last day that the event of a row has with an own ID.
-func lastDayOf(row *sheet.Row) dems.Date {
-	stated := dems.LastDayOf(dems.EventID{Name: "any"}, &row.Details)
-	if row.LastDay.Compare(stated) > 0 {
-		return row.LastDay
+// notes returns the warnings, the graver one first.
+func (e *pastEvents) notes() (notes []string) {
+	switch moved := e.moved; {
+	case moved.count == 1:
+		notes = append(notes, fmt.Sprintf("the import moves the existing event %s into the past, "+
+			"where archiving voids its tickets; is this the file of an earlier season?", moved.first))
+	case moved.count > 1:
+		notes = append(notes, fmt.Sprintf("the import moves %d existing events, such as %s, into the past, "+
+			"where archiving voids their tickets; is this the file of an earlier season?", moved.count, moved.first))
 	}
-	return stated
+
+	switch created := e.created; {
+	case created.count == 1:
+		notes = append(notes, fmt.Sprintf("the new event %s is over already; "+
+			"if it was archived, the import brings it back", created.first))
+	case created.count > 1:
+		notes = append(notes, fmt.Sprintf("%d new events are over already, such as %s; "+
+			"if they were archived, the import brings them back", created.count, created.first))
+	}
+	return notes
+}
+
+// Over returns how many events with own IDs the plan would put into the past: new ones that are over, and existing ones
+// that are not over and would be. Notes names the first of each kind.
+func (p *Plan) Over() int { return p.past.created.count + p.past.moved.count }
+
+// endingOf returns the ending of a row of a table.
+func endingOf(row *sheet.Row) ending {
+	lastDay := dems.LastDayOf(dems.EventID{Name: "any"}, &row.Details)
+	if row.LastDay.Compare(lastDay) > 0 {
+		lastDay = row.LastDay
+	}
+	return ending{lastDay: lastDay, replacesEnd: row.LastDay.Valid() || row.Details.EndDate.Valid()}
 }
 
 func (p *Plan) isOver(lastDay dems.Date) bool {
 	return lastDay.Valid() && lastDay.Compare(dems.FirstDayNotOver(p.options.Today)) < 0
 }
 
-// seeLine notes a line of NDJSON that puts an event which is over.
+// countPast counts the event of a row if the row puts it into the past. present is nil if the event is new.
+func (p *Plan) countPast(place sheet.Place, key dems.EventKey, end ending, present *packedEvent) {
+	if !key.ID.IsOwn() || !p.manages(key.ID.City) {
+		return
+	}
+	if present == nil {
+		if p.isOver(end.lastDay) {
+			p.past.created.add("%s in %s", key, place)
+		}
+		return
+	}
+
+	details := present.view().Details
+	if p.isOver(dems.LastDayOf(key.ID, details)) || details.EndDate.Valid() && !end.replacesEnd {
+		return
+	}
+
+	details.EndDate = dems.Date{}
+	if p.isOver(cmp.Or(end.lastDay, dems.LastDayOf(key.ID, details))) {
+		p.past.moved.add("%s of %s (%s)", key, details.Date, place)
+	}
+}
+
+// seeLine notes a line of NDJSON after which its event may be over.
 func (p *Plan) seeLine(row *sheet.Row) {
 	c := &row.Command
 	if c.Op != dems.AddEvent || !c.Event.ID.IsOwn() || !p.manages(c.Event.ID.City) {
 		return
 	}
-	if details := c.Patch.Apply(dems.Details{}); !p.isOver(dems.LastDayOf(c.Event.ID, &details)) {
+
+	details := c.Patch.Apply(dems.Details{})
+	end := ending{lastDay: dems.LastDayOf(c.Event.ID, &details), replacesEnd: c.Patch.Changes(dems.ParamEndDate)}
+	if onlyClearsEnd := end.replacesEnd && !end.lastDay.Valid(); !onlyClearsEnd && !p.isOver(end.lastDay) {
 		return
 	}
 
 	if p.past.lines == nil {
-		p.past.lines = make(map[dems.EventKey]sheet.Place)
+		p.past.lines = make(map[dems.EventKey]pastLine)
 	}
-	p.past.lines[c.Event] = row.Place
+	earlier := p.past.lines[c.Event]
+	p.past.lines[c.Event] = pastLine{row.Place, ending{cmp.Or(end.lastDay, earlier.lastDay), end.replacesEnd || earlier.replacesEnd}}
 }
 
-// countPastLines counts the lines that seeLine has noted, and whose events the cluster does not have.
+// countPastLines compares the lines that seeLine has noted with the events of the cluster.
 func (p *Plan) countPastLines(ctx context.Context, cluster Cluster) error {
+	lines := p.past.lines
+	p.past.lines = nil
+
 	query := Query{Events: make(map[dems.EventKey]bool)}
-	for key := range p.past.lines {
+	for key := range lines {
 		if p.canRead(key) {
 			query.Events[key] = false
 		}
 	}
 
+	present := make(keyIndex[*packedEvent])
 	err := p.readListed(ctx, cluster, query, func(line dems.ExportLine) error {
-		delete(p.past.lines, line.Event.Key)
+		if _, isNoted := lines[line.Event.Key]; isNoted && line.Kind == dems.ExportEvent {
+			d := line.Event.Body().Details
+			when := dems.Details{Date: d.Date, EndDate: d.EndDate, StartTime: d.StartTime, EndTime: d.EndTime}
+			present.put(pack(dems.EventView{Key: line.Event.Key, Details: &when}))
+		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
 
-	byLine := func(a, b dems.EventKey) int { return p.past.lines[a].Line - p.past.lines[b].Line }
-	for _, key := range slices.SortedFunc(maps.Keys(p.past.lines), byLine) {
-		p.past.add(p.past.lines[key], key)
+	byLine := func(a, b dems.EventKey) int { return lines[a].place.Line - lines[b].place.Line }
+	for _, key := range slices.SortedFunc(maps.Keys(lines), byLine) {
+		p.countPast(lines[key].place, key, lines[key].ending, present.get(key))
 	}
-	p.past.lines = nil
 	return nil
 }

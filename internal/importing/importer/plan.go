@@ -291,8 +291,8 @@ func (p *Plan) checkDays() error {
 	return nil
 }
 
-// checkNewEvents refuses the rows whose events are new and lack what a new event needs. It counts the new events
-// that are over.
+// checkNewEvents refuses the rows whose events are new and lack what a new event needs. It counts the events
+// that the other rows put into the past.
 func (p *Plan) checkNewEvents() {
 	for t := range p.validTargets() {
 		var problems []*sheet.Problem
@@ -318,8 +318,6 @@ func (p *Plan) checkNewEvents() {
 		if p.manages(t.city) {
 			p.usedTypes[t.key.TypeName] = true
 		}
-		if isNew && t.key.ID.IsOwn() && p.isOver(t.lastDay) {
-			p.past.add(t.place, t.key)
-		}
+		p.countPast(t.place, t.key, t.end, p.events.get(t.key))
 	}
 }

@@ -94,7 +94,7 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 	flags.StringVar(&job.rejects, "rejects", "", "write the rows that are not imported to this `file`, with their causes")
 	flags.StringVar(&job.sheet, "sheet", "", "the sheet of a workbook (default: every visible one with a header)")
 	flags.BoolVar(&job.dryRun, "dry-run", false, "show what would be created and changed, and send nothing")
-	flags.BoolVar(&job.yes, "yes", false, "do not ask on a terminal before creating events that are over")
+	flags.BoolVar(&job.yes, "yes", false, "do not ask on a terminal before creating events in the past, or moving them there")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		given := givenFlags(command.Flags(), repeated)
@@ -156,7 +156,7 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 	}
 
 	if over := j.plan.Over(); over > 0 && !j.dryRun && !j.yes && cli.IsTerminal(p.Stdin) {
-		if err := p.Confirm(ctx, fmt.Sprintf("Import the file with %s of the past?", cli.Count(over, "new event"))); err != nil {
+		if err := p.Confirm(ctx, fmt.Sprintf("Import the file, and put %s into the past?", cli.Count(over, "event"))); err != nil {
 			return err
 		}
 	}
