@@ -27,7 +27,8 @@ settings that they do not name.
 The monthly limit is in how many events of one calendar month outside the home city a customer may
 have seats. It is checked when a seat is taken, so a lower limit takes no seat away.
 
-With --close-when-over, only managers sell an event from 12:00 UTC on the day after its last date.`,
+With --close-when-over, only managers sell an event from 12:00 UTC on the day after its last date.
+Its waiting list rests. Turning the setting off serves those lists at once, also for past events.`,
 		Example: `  demsctl settings
   demsctl settings --monthly-limit 5
   demsctl settings --monthly-limit none
