@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -22,12 +23,12 @@ import (
 
 const (
 	galaFile = "2025-05-10_seminar_TOR-gala.csv"
-	galaList = `eventType,eventID,date,title,customerID,orderID,category,place,ticket,checkedIn,capacity,seatsPerCustomer
+	galaList = "\ufeff" + `eventType,eventID,date,title,customerID,orderID,category,place,ticket,checkedIn,capacity,seatsPerCustomer
 seminar,TOR:gala,2025-05-10,"'=Gala, ""live""",TORC:ann,abo,,,1,TIME,9,4
 seminar,TOR:gala,2025-05-10,"'=Gala, ""live""",TORC:ann,abo,,,2,,,
 `
 	talkFile = "2025-06-01_seminar_TORM010625.csv"
-	talkList = `eventType,eventID,date,title,customerID,orderID,category,place,ticket,checkedIn,capacity
+	talkList = "\ufeff" + `eventType,eventID,date,title,customerID,orderID,category,place,ticket,checkedIn,capacity
 seminar,TORM010625,2025-06-01,,TORC0007,,,,4,,2
 `
 )
@@ -151,16 +152,52 @@ func TestArchiveLeavesWhatHasChanged(t *testing.T) {
 		serve()
 	})
 
-	wantAll(t, s.run(cli.ExitRefused, nil, s.archiving("--yes", "--endpoint", url)...), "not archived: seminar/TOR:gala")
+	wantAll(t, s.run(cli.ExitRefused, nil, s.archiving("--yes", "--endpoint", url)...), "not archived: seminar/TOR:gala",
+		galaFile+" is outdated")
 	if !s.has("TOR:gala") || s.has("TORM010625") {
 		t.Error("the event with the late scan has to stay, and no other")
 	}
 
-	s.run(cli.ExitDone, nil, s.archiving("--yes")...)
+	wantAll(t, s.run(cli.ExitDone, nil, s.archiving("--yes")...), "Archived: seminar/TOR:gala", "TOR-gala.2.csv")
 	s.wantFiles(map[string]string{
 		galaFile: galaList, talkFile: talkList,
 		"2025-05-10_seminar_TOR-gala.2.csv": strings.Replace(galaList, ",2,,,", ",2,TIME,,", 1),
 	})
+}
+
+func TestInterruptedArchiveSaysWhatIsUnknown(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		method, path, says string
+		status             int
+	}{
+		{http.MethodGet, "/bookings", "Interrupted. No list is lost.", cli.ExitUnavailable},
+		{http.MethodDelete, "gala", "Interrupted. It is not known whether seminar/TOR:gala was archived", cli.ExitIndeterminate},
+	} {
+		s := newPastSeason(t)
+		ctx, interrupt := context.WithCancel(t.Context())
+		ended := make(chan struct{})
+		url := s.through(func(request *http.Request, serve func()) {
+			serve()
+			if request.Method == test.method && strings.HasSuffix(request.URL.Path, test.path) {
+				interrupt()
+				<-ended // the answer is sent when the handler returns
+			}
+		})
+
+		var output strings.Builder
+		status := run(ctx, s.archiving("--yes", "--endpoint", url), nil, &output, &output, s.getenv)
+		close(ended)
+		interrupt()
+
+		wantAll(t, output.String(), "demsctl: "+test.says, "You can repeat the command")
+		if status != test.status || strings.Contains(output.String(), "--wait") {
+			t.Errorf("%s: exit status %d, want %d\n%s", test.method, status, test.status, &output)
+		}
+
+		s.run(cli.ExitDone, nil, s.archiving("--yes")...)
+		s.wantFiles(map[string]string{galaFile: galaList, talkFile: talkList})
+	}
 }
 
 func TestArchiveNeedsItsFolder(t *testing.T) {
@@ -247,6 +284,53 @@ func TestRemovalAsksAboutUsedTickets(t *testing.T) {
 	wantAll(t, s.run(cli.ExitDone, typing(t, "yes"), remove...), "cancelled", "1 used")
 	if unused := s.run(cli.ExitDone, typing(t, "no"), "event", "remove", "seminar/TORM010625"); strings.Contains(unused, "[y/N]") {
 		t.Errorf("it asks without a used ticket:\n%s", unused)
+	}
+}
+
+func TestRemovalAsksBeforeArchivingWithoutList(t *testing.T) {
+	t.Parallel()
+	s := newPastSeason(t)
+	remove := func(rest string) []string { return splitWords("event remove --bookings archive seminar/" + rest) }
+
+	wantAll(t, s.run(cli.ExitRefused, typing(t, "no"), remove("TORM010625")...),
+		"has 1 ticket", "saves no list", "demsctl event archive", "nothing was changed")
+	s.run(cli.ExitDone, typing(t, "no"), remove("TORM010625 --yes")...)
+	s.run(cli.ExitDone, strings.NewReader(""), remove("TOR:gala")...)
+
+	s.do(cli.ExitDone, "event add seminar/TORM020625 --capacity 2")
+	s.run(cli.ExitDone, typing(t, "no"), remove("TORM020625")...)
+}
+
+func TestImportWarnsOfEventsThatBecomeOver(t *testing.T) {
+	t.Parallel()
+	s := newPastSeason(t)
+	s.do(cli.ExitDone, "event add seminar/TOR:fair --date 2025-05-10 --end-date 2098-01-01 --capacity 9")
+
+	const (
+		table = "eventID,eventType,date,endDate,startTime\n"
+		line  = `{"op":"addEvent","eventType":"seminar","capacity":9,"eventID":`
+	)
+	for _, test := range []struct{ content, moved string }{
+		{table + "TOR:next,seminar,2025-06-14,,19:30", "TOR:next of 2098-01-01"},
+		{table + "TOR:fair,seminar,2025-05-10,2025-05-12,", "TOR:fair of 2025-05-10"},
+		{line + `"TOR:next","date":"2025-06-14"}`, "TOR:next of 2098-01-01"},
+		{line + `"TOR:fair","endDate":null}`, "TOR:fair of 2025-05-10"},
+		{table + "TOR:fair,seminar,2025-05-11,,", ""}, // it keeps its end
+		{table + "TOR:gala,seminar,2025-05-11,,", ""}, // it is over already
+		{table + "TOR:next,seminar,,,19:30", ""},
+		{line + `"TOR:fair","date":"2025-05-12"}`, ""},
+	} {
+		path := filepath.Join(t.TempDir(), "season")
+		if err := os.WriteFile(path, []byte(test.content+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		if test.moved == "" {
+			s.run(cli.ExitDone, typing(t, "n"), "import", path)
+			continue
+		}
+		wantAll(t, s.run(cli.ExitRefused, typing(t, "n"), "import", path),
+			"moves the existing event seminar/"+test.moved, "put 1 event into the past? [y/N]")
 	}
 }
 

@@ -29,13 +29,14 @@ func eventRemoveCommand(p *cli.Program) *cobra.Command {
 IDs, and from an own ID to events with the same title. With --to they move to that one event instead.
 A booking that fits nowhere is cancelled. --dry-run shows where each would go, with that event's title.
 Tickets that move keep their numbers and codes. On a terminal it asks first if tickets were used.
-To clear out past events, use event archive, which saves their lists and moves or cancels nobody.`
+To clear out past events, use event archive, which saves their lists and moves or cancels nobody.
+--bookings archive saves no list, so on a terminal it asks first if the event has tickets.`
 
 	flags := command.Flags()
 	flags.String("bookings", "rebook", "rebook (to later events, or to --to), cancel, refuse (to remove it), or archive (if it is over)")
 	flags.String("to", "", "the one `event` of the same city to rebook to; without a type it has the same")
 	flags.Bool("dry-run", false, "show what would happen to each booking, and change nothing")
-	flags.Bool("yes", false, "do not ask on a terminal before moving or cancelling used tickets")
+	flags.Bool("yes", false, "do not ask on a terminal before moving or cancelling used tickets, or archiving any")
 	addIfRevision(flags, "event")
 	return command
 }
@@ -64,10 +65,11 @@ func readRemoval(c *dems.Command, flags *pflag.FlagSet) (err error) {
 }
 
 // confirmRemoval asks on a terminal before a removal moves or cancels tickets that were used. A moved one would admit its
-// guest again, and a shop refunds a cancelled one.
+// guest again, and a shop refunds a cancelled one. It also asks before any tickets are archived, since no list is saved.
 func confirmRemoval(p *cli.Program, command *cobra.Command, api *client.Client, asked *dems.Command) error {
 	yes, _ := command.Flags().GetBool("yes")
-	touchesTickets := asked.Op == dems.RemoveEvent && (asked.Bookings == dems.Rebook || asked.Bookings == dems.CancelBookings)
+	touchesTickets := asked.Op == dems.RemoveEvent &&
+		(asked.Bookings == dems.Rebook || asked.Bookings == dems.CancelBookings || asked.Bookings == dems.Archive)
 	if !touchesTickets || yes || !cli.IsTerminal(p.Stdin) {
 		return nil
 	}
@@ -76,8 +78,14 @@ func confirmRemoval(p *cli.Program, command *cobra.Command, api *client.Client, 
 	switch {
 	case errors.Is(err, dems.EventNotFound): // the removal says so itself, or repeats its first answer
 		return nil
-	case err != nil || found.Event.CheckedIn == 0:
+	case err != nil:
 		return err
+	case asked.Bookings == dems.Archive && found.Event.Booked > 0:
+		return p.Confirm(command.Context(), fmt.Sprintf("%s has %s. This forgets who has them, and saves no list. "+
+			"To save one first, use demsctl event archive.\nArchive it without a list?",
+			found.Event.Key(), cli.Count(int(found.Event.Booked), "ticket")))
+	case found.Event.CheckedIn == 0:
+		return nil
 	}
 
 	fate := "Those that move admit their guests again, and a shop refunds the others."

@@ -59,7 +59,7 @@ func (b block) frame() (before, after string) {
 func missingLine(output string, shown []string) string {
 	squeeze := func(line string) string { return strings.Join(strings.Fields(line), " ") }
 
-	rest := strings.Split(output, "\n")
+	rest := strings.Split(strings.TrimPrefix(output, "\ufeff"), "\n") // a terminal shows no byte order mark
 	for _, line := range shown {
 		pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(squeeze(line)), "…", ".*") + "$")
 		at := slices.IndexFunc(rest, func(printed string) bool { return pattern.MatchString(squeeze(printed)) })

@@ -43,6 +43,7 @@ func NewArchivedList(event *dems.EventBody) *ArchivedList {
 	}
 
 	l.writer = bufio.NewWriter(&l.content)
+	_, _ = l.writer.WriteString(byteOrderMark) // it makes Excel show accents
 	_ = writeCSVRow(l.writer, ',', header)
 	return l
 }

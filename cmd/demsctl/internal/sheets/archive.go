@@ -18,6 +18,8 @@ import (
 	"dems/internal/wait"
 )
 
+const repeatAdvice = "You can repeat the command: it does the rest."
+
 // ArchiveCommand returns event archive.
 func ArchiveCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
@@ -28,6 +30,7 @@ func ArchiveCommand(p *cli.Program) *cobra.Command {
 
 Each event is first saved in FOLDER as CSV, with its guests, tickets, places and check-ins. No file is
 ever replaced. An event that changes after it was saved, by a late sale or scan, stays: status 1.
+Its file is then outdated. The file that counts is the one that is named when the event is archived.
 The command can be interrupted, and given again.
 
 It asks first, and names the events that have tickets but no check-in. If one of those was postponed,
@@ -52,7 +55,7 @@ answer no, and give it its new date. With -o json every event is one line.`,
 
 		err := job.run(command.Context())
 		if err != nil && command.Context().Err() != nil {
-			return cli.Failuref(dems.Unavailable, "Interrupted. No list is lost; the same command does the rest.")
+			return job.interrupted()
 		}
 		return err
 	}
@@ -68,6 +71,21 @@ type archiveJob struct {
 	program *cli.Program
 	api     *client.Client
 	meter   *meter
+	doubt   string // names the event whose request has got no definite answer
+}
+
+// interrupted returns the error of a run that was stopped. It tells people itself, because the cluster is not to blame.
+func (j *archiveJob) interrupted() error {
+	failed := &client.Error{Code: dems.Unavailable, Detail: "Interrupted. No list is lost. " + repeatAdvice}
+	if j.doubt != "" {
+		failed = &client.Error{Code: dems.Indeterminate, Detail: "Interrupted. " + j.doubt}
+	}
+
+	if j.program.Output == "json" {
+		return failed
+	}
+	j.note("%s", failed.Detail)
+	return &cli.LineError{Err: failed}
 }
 
 // pastEvent is an event that is archived, or would be. It is a line of the output.
@@ -214,6 +232,9 @@ func (j *archiveJob) archiveAll(ctx context.Context, events []pastEvent) error {
 		case err == nil:
 			err = j.print("Archived", &archived)
 		case errors.Is(err, dems.PreconditionFailed), errors.Is(err, dems.NotOver):
+			if archived.File != "" { // it stays, because another run may have found it and rely on it
+				j.note("%s is outdated: %s has changed since it was saved", archived.File, events[i].key)
+			}
 			changed, err = append(changed, events[i].key.String()), nil
 		case errors.Is(err, dems.EventNotFound):
 			j.note("%s was removed meanwhile", events[i].key)
@@ -226,7 +247,8 @@ func (j *archiveJob) archiveAll(ctx context.Context, events []pastEvent) error {
 
 	if changed != nil {
 		return cli.Failuref(dems.PreconditionFailed, "These events have changed meanwhile, and are not archived: %s. "+
-			"The same command saves them as they are now.", cli.SomeOf(changed))
+			"What was saved of them is outdated. The same command saves them as they are now, and names the files that count.",
+			cli.SomeOf(changed))
 	}
 	return nil
 }
@@ -247,6 +269,11 @@ func (j *archiveJob) archive(ctx context.Context, key dems.EventKey) (pastEvent,
 	_, err = j.api.ArchiveEvent(ctx, key, first.Version)
 	if failed, ok := errors.AsType[*client.Error](err); ok {
 		failed.Key = "" // the command is repeated without one
+		if cli.ExitStatus(err) == cli.ExitIndeterminate || failed.Code == dems.NoMajority {
+			j.doubt = fmt.Sprintf("It is not known whether %s was archived; its list is saved in %s. %s",
+				key, event.File, repeatAdvice)
+			failed.Detail = j.doubt
+		}
 	}
 	return event, err
 }
