@@ -23,7 +23,7 @@ type Preview struct {
 	Changes   []Change  `json:"changes"`
 	FirstDate dems.Date `json:"firstDate,omitzero"` // of the events that rows would change
 	LastDate  dems.Date `json:"lastDate,omitzero"`
-	Over      int       `json:"over,omitzero"` // new events with own IDs that are over
+	Over      int       `json:"over,omitzero"` // events with own IDs that it would put into the past
 }
 
 // FileReport says how a file is read.
