@@ -105,6 +105,6 @@ func (h *hall) pairsIntoChairs() dems.Command {
 	}
 
 	rows, single := withPlan("rows", fmt.Sprint("1-", perRow)), withPlan("chairs", strings.Join(chairs, "|"))
-	h.sell(rows, dems.MaxPlaces/2, 2)
+	h.sell(rows, dems.MaxPlaces/20*9, 2) // the last places would not be side by side
 	return dems.Command{Op: dems.RemoveEvent, Event: rows, To: single}
 }
