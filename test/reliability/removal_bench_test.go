@@ -81,7 +81,7 @@ func hallWith(b testing.TB, url string, token func(dems.UserID) (string, error))
 	city := dems.City{'T', 'O', 'R'}
 	manager := dems.UserID{City: city, Role: dems.Manager, Number: 1}
 
-	api, err := client.New(client.Config{Endpoints: []string{url}, User: manager, Token: token, Timeout: 5 * time.Minute})
+	api, err := client.New(client.Config{Endpoints: []string{url}, User: manager, Token: token, Timeout: slowDeadline})
 	if err != nil {
 		b.Fatal(err)
 	}
