@@ -27,7 +27,7 @@ const (
 
 const (
 	stopServices   = "systemctl disable --now " + nodeUnit + " " + frontEndUnit
-	setAsideEffect = "its services stop, and its data and keys are kept under other names"
+	setAsideEffect = "its services stop, and its data is kept under another name"
 )
 
 var errInviterBehind = errors.New("the inviting server has gone back to before a join, as with a snapshot or a clone of its disk")
