@@ -66,7 +66,7 @@ func (c *Cluster) SoldSeats() string {
 }
 
 // newerMembers matches what an older front end or level 1 lacks in a guest list.
-var newerMembers = regexp.MustCompile(`,"(held":0|waiting":0|checkedIn":0|inside":0|revision":1|ticket":\d+)`)
+var newerMembers = regexp.MustCompile(`,"(held":0|waiting":0|checkedIn":0|inside":0|revision":1|ticket":\d+|version":\d+)`)
 
 // SellSeats books seats on all nodes. It returns a check that another cluster has the same bookings, in
 // the same order and with their keys, and takes a new one.
