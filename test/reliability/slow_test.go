@@ -3,13 +3,13 @@
 package reliability
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"dems"
-	"dems/client"
 	"dems/test/internal/harness"
 )
 
@@ -35,32 +35,35 @@ func removeSlowly(t *testing.T, nodes int, prepare func(*hall) dems.Command) {
 		return all
 	}
 
-	var answer *client.Result
-	began, restore, removed := time.Now(), throttle(pids()), make(chan error, 1)
-	go func() {
-		var err error
-		answer, err = h.api.Do(t.Context(), remove)
-		removed <- err
-	}()
-	time.Sleep(time.Second)
-	restore()
-	if len(removed) > 0 {
+	// The client gives up early. Otherwise its repeats would keep the nodes busy until they have a snapshot.
+	remove.Key = "removal"
+	before, began, restore := applied(&c.Cluster), time.Now(), throttle(pids())
+	asking, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	defer cancel()
+	if _, err := h.api.Do(asking, remove); err == nil {
 		t.Fatal("the removal has ended before the pause")
 	}
-	pause(pids(), time.Minute)
-	restore = throttle(pids())
-	err := <-removed
 	restore()
-	harness.MustSucceed(t, err)
-	t.Logf("the removal has taken %v beside the pause", time.Since(began)-time.Minute)
+	pause(pids(), time.Minute)
 
-	h.sell(h.addEvent("afterwards", 20), 20, 1)
+	restore = throttle(pids())
+	harness.Eventually(t, slowDeadline, "the event is gone", func() error {
+		if _, err := h.api.Do(t.Context(), dems.Command{Op: dems.GetEvent, Event: remove.Event}); dems.CodeOf(err) != dems.EventNotFound {
+			return fmt.Errorf("it is answered with the error %v", err)
+		}
+		return nil
+	})
+	t.Logf("the removal has taken %v beside the pause", time.Since(began)-time.Minute)
+	later := h.addEvent("afterwards", 20)
+	h.sell(later, 20, 1)
 	for _, name := range c.Nodes {
 		c.Kill(name)
-		if taken := harness.Snapshots(c.DataDir, name); len(taken) > 0 && harness.SnapshotIndex(taken[0]) >= answer.Sequence {
-			t.Fatalf("%s has a snapshot, and will not execute the removal again", name)
+		if taken := harness.Snapshots(c.DataDir, name); len(taken) > 0 && harness.SnapshotIndex(taken[0]) > before {
+			t.Errorf("%s has a snapshot, and will not execute the removal again", name)
 		}
 	}
+	restore()
+
 	for _, name := range c.Nodes {
 		c.Start(name)
 	}
@@ -70,8 +73,11 @@ func removeSlowly(t *testing.T, nodes int, prepare func(*hall) dems.Command) {
 	t.Logf("the restart has taken %v", time.Since(began))
 
 	c.ExpectNoAccusations()
-	if got := c.WaitEqual(slowDeadline).Nodes[0].Applied; got <= answer.Sequence {
-		t.Errorf("the removal was entry %d, and the nodes are at %d", answer.Sequence, got)
+	if answer, err := h.api.Do(t.Context(), remove); err != nil || !answer.Replayed {
+		t.Errorf("the removal has no stored success: %v", err)
+	}
+	if answer, err := h.api.Do(t.Context(), dems.Command{Op: dems.GetEvent, Event: later}); err != nil || answer.Event.Booked != 20 {
+		t.Errorf("the later orders are not all there: %v", err)
 	}
 	if hangs := c.Logged(c.Nodes, "work hangs"); hangs > 0 {
 		t.Errorf("lawful work was taken for a hang %d times", hangs)
