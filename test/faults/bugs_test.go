@@ -57,7 +57,7 @@ func TestOversoldCategory(t *testing.T) {
 		h.sold = append(h.sold, "oversell")
 		h.sell(20)
 		h.awaitProblem(cluster.BrokenState, "TORM100531", "Sales go on")
-		refused := h.Try("snapshot", "save", filepath.Join(t.TempDir(), "backup"))
+		refused := h.Try("snapshot", "save", "--timeout", "5s", filepath.Join(t.TempDir(), "backup"))
 		harness.MustSucceed(t, lacking(refused.Stderr, "a bug has broken its state", "docs/operating/bugs.md"))
 		_, answer := h.send(http.MethodPut, orderPath("one-more"), items("box", 1))
 		harness.MustSucceed(t, lacking(answer, "event_full"))
