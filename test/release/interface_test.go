@@ -256,6 +256,7 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 			return err
 		}
 		name = roomOfInternal.ReplaceAllString(name, "internal/")
+		name = strings.Replace(name, "node/internal/rendered/", "node/internal/render/", 1) // it encodes that package's cursor
 		for node := range ast.Preorder(file) {
 			if defined, ok := node.(*ast.TypeSpec); ok && defined.Name.IsExported() {
 				types[path.Dir(name)+"."+defined.Name.Name] = defined
