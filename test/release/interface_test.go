@@ -106,7 +106,8 @@ func withoutNewLevel(report string) string {
 func (p promises) brokenBy(offered promises) (report string) {
 	for _, promise := range slices.Sorted(maps.Keys(p)) {
 		_, isDemand := demandOf(promise)
-		if !offered[promise] && !isDemand && !offered.widens(promise) && !offered.raises(promise) {
+		isOffered := offered[promise] || offered[movedFields[promise]]
+		if !isOffered && !isDemand && !offered.widens(promise) && !offered.raises(promise) {
 			report += "\n- " + promise
 		}
 	}
@@ -116,6 +117,18 @@ func (p promises) brokenBy(offered promises) (report string) {
 		}
 	}
 	return report
+}
+
+// movedFields has the JSON fields whose structs have left a package, each with the promise that keeps it now.
+var movedFields = map[string]string{
+	"JSON field first in node/internal/render":            "JSON field first in node/internal/rendered",
+	"JSON field from in node/internal/render":             "JSON field from in node/internal/rendered",
+	"JSON field next in node/internal/render":             "JSON field next in node/internal/rendered",
+	"JSON field skip in node/internal/render":             "JSON field skip in node/internal/rendered",
+	"JSON field stage in node/internal/render":            "JSON field stage in node/internal/rendered",
+	"JSON field from in node/storage":                     "JSON field from in node/internal/rendered",
+	"JSON field next in node/storage":                     "JSON field next in node/internal/rendered",
+	"JSON field planID in frontend/rest/internal/imports": "JSON field planID in .",
 }
 
 // typeValue matches the promise that a member of an answer can be one of the three types.
@@ -256,7 +269,6 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 			return err
 		}
 		name = roomOfInternal.ReplaceAllString(name, "internal/")
-		name = strings.Replace(name, "node/internal/rendered/", "node/internal/render/", 1) // it encodes that package's cursor
 		for node := range ast.Preorder(file) {
 			if defined, ok := node.(*ast.TypeSpec); ok && defined.Name.IsExported() {
 				types[path.Dir(name)+"."+defined.Name.Name] = defined
