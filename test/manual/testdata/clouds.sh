@@ -37,8 +37,23 @@ put_back member fourth
 SUDO_USER=maria refused 'copy of the server of n3' join first fourth
 grep -q 'repeat sudo demsd invite' said
 
-# The first server goes back to before the joins, and sells alone.
+# The first server goes back to before the joins. Its invitation takes no server away from the true cluster. That one
+# is off meanwhile: once it reaches the opened node, that stops serving, and invite fails instead of join.
+lose second
+lose third
 put_back sole first
+start first
+for flag in --set-aside=false --set-aside; do
+	SUDO_USER=maria refused 'inviting server has gone back.*n2 n3' join first second $flag
+	grep -q 'sudo demsd invite here, piped into sudo demsd join --set-aside there' said
+	if grep 'systemctl disable' said; then false; fi
+done
+
+# It goes back once more, and sells alone.
+put_back sole first
+start second &
+start third
+wait $!
 start first
 sell_apart first
 sold_alone() { grep -vxFf "$SCRATCH/second/var/lib/dems/logs/BRS.log" "$SCRATCH/first/var/lib/dems/logs/BRS.log"; }
@@ -47,12 +62,6 @@ test "$(sold_alone | wc -l)" = 1
 refused 'gone back to before' join second first
 grep -q 'is selling by itself' said
 
-# Its invitation takes no server away from the living cluster.
-for flag in --set-aside=false --set-aside; do
-	SUDO_USER=maria refused 'inviting server has gone back.*n2 n3' join first second $flag
-	grep -q 'sudo demsd invite here, piped into sudo demsd join --set-aside there' said
-	if grep 'systemctl disable' said; then false; fi
-done
 prints 'remove n1.*n4 votes.*Servers: 3' join second first --set-aside
 grep -q BRSC:apart "$SCRATCH"/first/var/lib/dems.before-*/logs/BRS.log
 sells_on first
