@@ -131,11 +131,27 @@ func TestPlanFromPretixIsSold(t *testing.T) {
 	b := newRealBoxOffice(t)
 	_, notes := b.run(cli.ExitDone, "plan put TOR:club - --front right", `{"zones":[{"name":"Pit",`+rows+`},{"name":"Box",`+rows+`}]}`)
 	wantText(t, notes, "Places by section: Pit (3), Box (3).")
+	wantText(t, notes, "warning: places overlap (3 of 6 lie under others")
 
 	b.run(cli.ExitDone, "import -", "event,plan,seatsPerCustomer\nseminar/TORE040331,club,2\n")
 	b.run(cli.ExitDone, "book seminar/TORE040331 --customer TORC0001 --seats 2", "")
 	exported, _ := b.run(cli.ExitDone, "export bookings", "")
 	wantText(t, exported, "Pit/1/1.2,Pit/1/1.3")
+}
+
+func TestTableWithPositionsIsDrawn(t *testing.T) {
+	t.Parallel()
+
+	const sides = "row;seat;x;y\nA;1;1,5;2\nA;3;1;2\nA;2;3;2\nA;4;3,5;2\n"
+	const advised = "plan put TOR:club - --column 'x=position'"
+	b := newRealBoxOffice(t)
+	_, stderr := b.run(cli.ExitUsage, "plan put TOR:club -", sides)
+	wantText(t, stderr, "  demsctl "+advised+"\n")
+	b.run(cli.ExitDone, advised, sides)
+
+	exported, _ := b.run(cli.ExitDone, "export plans --format ndjson", "")
+	wantText(t, exported, `"3,1 | 2,4"`)
+	wantText(t, exported, `"positions":[[32,64],[48,64],[96,64],[112,64]]`)
 }
 
 func TestImportedPlanKeepsALimitAtBothLevels(t *testing.T) {

@@ -3,13 +3,9 @@ package planfile
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"dems/internal/importing/sheet"
 )
 
 // arrange puts rows and places in order, as far as the order of the lines does not, and finds the aisles.
@@ -86,75 +82,6 @@ func sortByName(rows []*hallRow) bool {
 	}
 	slices.SortStableFunc(rows, func(a, b *hallRow) int { return cmp.Compare(a.number(), b.number()) })
 	return true
-}
-
-// followLines leaves places in the order of the file. It asks if an unread column of positions gives other neighbours.
-func (b *builder) followLines() {
-	measured, index := b.measureUnread()
-	differs := func(r *hallRow) bool {
-		return measured[r] != nil && !maps.Equal(r.neighbours(), measured[r].neighbours())
-	}
-	isConfirmed := len(measured) == len(b.rows) && !slices.ContainsFunc(b.rows, differs)
-	if isConfirmed && b.isMeasure(index) {
-		return
-	}
-
-	b.partAtJumps()
-	if at := slices.IndexFunc(b.rows, differs); at >= 0 && !isConfirmed {
-		r := b.rows[at]
-		b.refuse(index, b.flag(index, position, "takes the order of places and the aisles from it; write ignore to keep those of the lines"),
-			fmt.Sprintf("makes %.40q of the row %s, and the lines make %.40q", listPlaces(measured[r].seats), r, listPlaces(r.seats)))
-	} else if at := slices.IndexFunc(b.rows, (*hallRow).isShuffled); at >= 0 && len(b.columns[place]) > 0 {
-		b.note("places stand in the order of the file, as in %.40s; %s sorts them by number",
-			listPlaces(b.rows[at].seats), b.flag(b.columns[place][0], position, ""))
-	}
-}
-
-// isMeasure reports whether a column of positions would show an aisle. One called Position or Column may only count.
-func (b *builder) isMeasure(index int) bool {
-	return b.known[index].meaning == position && sheet.Fold(b.texts.Headings[index]) != position.String()
-}
-
-var likeGridColumn = regexp.MustCompile(`col`)
-
-// measureUnread returns the rows as an unread column of positions has them, and its index. It leaves out the rows in which
-// a place has no position of its own.
-func (b *builder) measureUnread() (measured map[*hallRow]*hallRow, index int) {
-	likely := b.likeliest(position)
-	if grid := b.headedLike(likeGridColumn, place); likely == nil && grid >= 0 && b.meaningOf(grid) == ignored {
-		likely = []int{grid}
-	}
-	if likely == nil {
-		return nil, -1
-	}
-
-	measured, index = make(map[*hallRow]*hallRow), likely[0]
-	down := b.columnDown(index)
-	for _, r := range b.rows {
-		moved, seen := &hallRow{rowName: r.rowName, seats: slices.Clone(r.seats)}, make(map[point]bool)
-		for i, s := range r.seats {
-			if at, valid := pointIn(s.line, s.line.Cell(index), down); valid {
-				moved.seats[i].position, seen[at] = at, true
-			}
-		}
-		if len(seen) == len(r.seats) {
-			measured[r] = moved
-		}
-	}
-	measure(slices.Collect(maps.Values(measured)))
-	return measured, index
-}
-
-// neighbours returns the labels of each two, in no direction.
-func (r *hallRow) neighbours() map[[2]string]bool {
-	pairs := make(map[[2]string]bool)
-	for at, s := range r.seats {
-		if r.isJoined(at) {
-			left := r.seats[at-1].label
-			pairs[[2]string{min(left, s.label), max(left, s.label)}] = true
-		}
-	}
-	return pairs
 }
 
 // partAtJumps puts an aisle where numbers or letters jump from one line to the next. The places of one cell stay as they are

@@ -94,18 +94,20 @@ func (b *builder) build() error {
 		return nil
 	}
 
-	if b.options.front != "" && !b.hasPoints() {
-		return fmt.Errorf("--%s needs the x and y of each place, as --column x=position reads them; else leave it out", FlagFront)
-	}
 	b.arrange()
 	if len(b.Problems.Headers) > 0 {
 		return nil
+	}
+	if b.options.front != "" && !b.hasPoints() {
+		return fmt.Errorf("--%s needs the x and y of each place, as --column x=position reads them; else leave it out", FlagFront)
 	}
 	if problem := b.findContradiction(); problem != nil {
 		b.Problems.Headers = append(b.Problems.Headers, problem)
 		return nil
 	}
-	b.writeRows()
+	if b.writeRows(); b.Plan.Rows != nil && b.isDownNumeric {
+		b.drawTable()
+	}
 	return b.texts.Proceed()
 }
 

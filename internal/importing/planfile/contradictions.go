@@ -41,9 +41,9 @@ func (b *builder) isLabelledAlike(label string) bool {
 	return len(b.places) <= len(b.lines) && len(b.places) > linesOfARow*len(b.rows) && likeRange.MatchString(label)
 }
 
-func (b *builder) contradict(line *sheet.TextRow, index int, cause string) *sheet.Problem {
-	return &sheet.Problem{Place: line.Place, Column: b.texts.Headings[index], Value: line.Cell(index),
-		Cause: fmt.Sprintf("%s; if the column means something else, give %s", cause, b.flag(index, ignored, ""))}
+func (t *table) contradict(line *sheet.TextRow, index int, cause string) *sheet.Problem {
+	return &sheet.Problem{Place: line.Place, Column: t.texts.Headings[index], Value: line.Cell(index),
+		Cause: fmt.Sprintf("%s; if the column means something else, give %s", cause, t.flag(index, ignored, ""))}
 }
 
 // scopes are what a number in a line may count the places of.

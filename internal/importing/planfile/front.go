@@ -165,14 +165,20 @@ func lieAcross(rows []*hallRow, direction point) bool {
 
 // beyond returns a point outside rows in a direction, or their middle without one.
 func beyond(rows []*hallRow, direction point) point {
-	least, most := rows[0].seats[0].position, rows[0].seats[0].position
+	least, most := bounds(rows)
+	return least.plus(most).times(0.5).plus(direction.times(least.distanceTo(most)))
+}
+
+// bounds returns the upper left and the lower right corner of rows.
+func bounds(rows []*hallRow) (least, most point) {
+	least, most = rows[0].seats[0].position, rows[0].seats[0].position
 	for _, r := range rows {
 		for _, s := range r.seats {
 			least = point{min(least.X, s.position.X), min(least.Y, s.position.Y)}
 			most = point{max(most.X, s.position.X), max(most.Y, s.position.Y)}
 		}
 	}
-	return least.plus(most).times(0.5).plus(direction.times(least.distanceTo(most)))
+	return least, most
 }
 
 // chord returns the direction from the first seat to the last.

@@ -71,6 +71,10 @@ var headings = func() map[string]heading {
 // decorated matches a heading such as "Seat row", "Row no." or "section_id". Its groups are the core and the word for a key.
 var decorated = regexp.MustCompile(`^(?:seat(?:ing)?|numerode|n°(?:de)?)?(.+?)(?:name|label|letter|numbers?|nummer|num|nos?|nr|\(s\)|(id|code|key|index))?$`)
 
+// likeX matches a heading such as "X (m)" or "x_coordinate".
+var likeX = regexp.MustCompile(`^(?:seat|map|svg|pixel|cent(?:er|re)|pos(?:ition)?|[ck]oord\pL*)?x(?:pos(?:ition)?|[ck]oord\pL*)?` +
+	`(?:(?:in)?(?:[mc]?m|px|ft)|[(\[].*)?$`)
+
 // keyDoubt puts the keys of a database after all names that people see.
 const keyDoubt = 100
 
@@ -78,6 +82,10 @@ func headingOf(text string) (heading, bool) {
 	folded := sheet.Fold(text)
 	if found, known := headings[folded]; known {
 		return found, true
+	}
+
+	if likeX.MatchString(folded) {
+		return heading{position, 1}, true
 	}
 
 	// The first try keeps a leading "seat" as the core, as "Seat number" needs.

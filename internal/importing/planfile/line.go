@@ -81,7 +81,8 @@ func (t *table) isTotal(line *sheet.TextRow) bool {
 func (t *table) checkCells(line *sheet.TextRow) *sheet.Problem {
 	for m := range ignored {
 		for _, index := range t.columns[m] {
-			if cause := line.Faults[index]; cause != "" {
+			isRounded := m == position && isCoordinate(line.Cell(index)) // unlike a label, it may lose its 16th digit
+			if cause := line.Faults[index]; cause != "" && !isRounded {
 				return t.blame(line, m, cause)
 			}
 			if errorValue.MatchString(line.Cell(index)) {
@@ -110,6 +111,8 @@ func (t *table) checkPart(line *sheet.TextRow, m meaning, part *string) *sheet.P
 
 var wrongCount = fmt.Sprintf("write a whole number from 1 to %d", dems.MaxPlaces)
 
+const wrongX = "write a number that grows from left to right"
+
 func (t *table) readNumbers(line *sheet.TextRow, e *entry) *sheet.Problem {
 	if text := t.cell(line, rank); text != "" && text != "0" {
 		number, valid := parseCount(text)
@@ -119,33 +122,21 @@ func (t *table) readNumbers(line *sheet.TextRow, e *entry) *sheet.Problem {
 		e.rank = uint32(number)
 	}
 
-	valid := true
-	if t.isAlso(position) {
-		e.position.X, valid = numberIn(t.cell(line, position))
-	} else if t.has(position) {
-		e.position, valid = pointIn(line, t.cell(line, position), t.down)
-	}
-	if !valid {
-		return t.blame(line, position, "write a number that grows from left to right")
-	}
 	if t.isDownNumeric && !isCoordinate(line.Cell(t.down)) {
 		return &sheet.Problem{Place: line.Place, Column: t.texts.Headings[t.down], Value: line.Cell(t.down),
 			Cause: "write a number that grows downwards"}
 	}
-	return nil
-}
 
-func isCoordinate(text string) bool {
-	_, valid := parseNumber(text)
-	return valid
-}
-
-// pointIn reads a position, given its x and the column of its y. That is -1 if there is none.
-func pointIn(line *sheet.TextRow, x string, down int) (at point, valid bool) {
-	if at.X, valid = parseNumber(x); valid && down >= 0 {
-		at.Y, _ = parseNumber(line.Cell(down)) // it may be the letter of the row
+	valid := true
+	if t.isAlso(position) {
+		e.position.X, valid = numberIn(t.cell(line, position))
+	} else if across := t.columns[position]; len(across) > 0 {
+		e.position, valid = t.pointIn(line, across[0])
 	}
-	return at, valid
+	if !valid {
+		return t.blame(line, position, wrongX)
+	}
+	return nil
 }
 
 // readRows gives an entry several rows. A number counts them, unless the column has ranges, too.

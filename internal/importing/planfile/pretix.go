@@ -31,15 +31,18 @@ type (
 		Areas    []pretixArea `json:"areas"`
 	}
 	pretixRow struct {
-		Number   string       `json:"row_number"`
-		Label    string       `json:"row_label"`
-		Count    int          `json:"number_of_seats"`
-		Position point        `json:"position"`
-		Seats    []pretixSeat `json:"seats"`
+		Number    string       `json:"row_number"`
+		SeatLabel string       `json:"seat_label"`
+		Label     string       `json:"row_label"`
+		Count     int          `json:"number_of_seats"`
+		Position  point        `json:"position"`
+		Seats     []pretixSeat `json:"seats"`
 	}
 	pretixSeat struct {
 		Number   string `json:"seat_number"`
 		Category string `json:"category"`
+		Start    string `json:"start_direction"`
+		Radius   option `json:"radius"`
 		Position struct {
 			X *float64 `json:"x"`
 			Y *float64 `json:"y"`
@@ -126,6 +129,8 @@ type converter struct {
 	renamed   [meaningCount]int
 	areas     []pretixArea // with their positions in the hall
 	signs     signs
+	labels    map[rowName]string // that the names of rows leave out
+	omissions []omission
 }
 
 // readPretix reads the JSON of pretix's seating editor.
@@ -140,10 +145,11 @@ func (r *Reading) readPretix() error {
 
 	c := &converter{
 		builder: newBuilder(&table{Reading: r, texts: r.texts}), originals: make(map[spelling]string),
-		signs: signs{stages: make(map[string][]point)},
+		signs: signs{stages: make(map[string][]point)}, labels: make(map[rowName]string),
 	}
+	labels := findRowLabels(plan.Zones)
 	for _, zone := range plan.Zones {
-		if err := c.addZone(zone); err != nil {
+		if err := c.addZone(zone, labels); err != nil {
 			return err
 		}
 	}
@@ -151,22 +157,25 @@ func (r *Reading) readPretix() error {
 		return nil
 	}
 
+	measure(c.rows)
+	if !c.face(c.signs) {
+		return nil
+	}
+	c.applyLabels()
 	for m, count := range c.renamed {
 		if count > shownRenames {
 			r.note("the names of %s are changed in this way", counted(count, meaning(m).String()))
 		}
 	}
-	measure(c.rows)
-	if !c.face(c.signs) {
-		return nil
-	}
+
 	r.Plan.Name = strings.Join(strings.Fields(plan.Name), " ")
 	c.writeRows()
 	c.draw(plan.Categories)
+	c.noteOmissions()
 	return nil
 }
 
-func (c *converter) addZone(zone pretixZone) error {
+func (c *converter) addZone(zone pretixZone, labels *rowLabels) error {
 	sectionName, err := c.rename(section, zone.Name)
 	if err != nil {
 		return err
@@ -178,36 +187,36 @@ func (c *converter) addZone(zone pretixZone) error {
 		c.signs.add(sectionName, area.Text.Text, area.locate(area.Text.Position))
 	}
 
-	// Rows with one number are the fragments of one row, unless their labels tell them apart.
-	labels, differ := make(map[string]string), make(map[string]bool)
-	for _, r := range zone.Rows {
-		if former, seen := labels[r.Number]; seen && former != r.Label {
-			differ[r.Number] = true
-		}
-		labels[r.Number] = r.Label
-	}
-
 	occupied := make(map[point]string)
 	for _, r := range zone.Rows {
-		if differ[r.Number] && r.Label != "" {
-			r.Number = strings.Replace(r.Label, "%s", r.Number, 1)
-		}
-		name, err := c.rename(row, r.Number)
-		if err == nil {
-			r.Position = r.Position.plus(zone.Position)
-			err = c.addRow(rowName{sectionName, name}, r, occupied)
-		}
+		text, label := labels.nameOf(zone.Name, r)
+		name, err := c.rename(row, text)
 		if err != nil {
+			return err
+		}
+		if label != "" && len(r.Seats) > 0 {
+			c.labels[rowName{sectionName, name}] = label
+		}
+
+		r.Position = r.Position.plus(zone.Position)
+		if err := c.addRow(rowName{sectionName, name}, r, occupied); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// usualRadius is that of a seat without one.
+const usualRadius = 10
+
 // addRow adds the seats of a row, and enters their names at the positions that they occupy in their zone.
 func (c *converter) addRow(name rowName, r pretixRow, occupied map[point]string) error {
 	if r.Count != 0 && r.Count != len(r.Seats) {
 		return fmt.Errorf("the row %s has %s, but its number_of_seats is %d", name, counted(len(r.Seats), "seat"), r.Count)
+	}
+
+	if len(r.Seats) > 0 && !addsNothing(r.SeatLabel, "", place) {
+		c.omit("seat labels, in favour of the numbers", fmt.Sprintf("%s in %s", sheet.Excerpt(r.SeatLabel), name))
 	}
 
 	for _, s := range r.Seats {
@@ -231,6 +240,13 @@ func (c *converter) addRow(name rowName, r pretixRow, occupied map[point]string)
 			return fmt.Errorf("%s: the seat %s/%s lies on top of %s; move or remove one", line.Place, name, label, other)
 		}
 		occupied[e.position] = name.String() + "/" + label
+
+		if s.Start != "" {
+			c.omit("the seats from which rows are filled", occupied[e.position])
+		}
+		if s.Radius != 0 && s.Radius != usualRadius {
+			c.omit("the sizes of seats", occupied[e.position])
+		}
 	}
 	return c.texts.Proceed()
 }

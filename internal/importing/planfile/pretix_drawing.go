@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
 
@@ -63,17 +65,7 @@ func (a *pretixArea) locate(p point) point {
 type scale float64
 
 // scaleFor enlarges a hall whose places are so close that rounding would show, as in one that is drawn in metres.
-func scaleFor(rows []*hallRow) scale {
-	const leastStep = 16
-
-	var steps []float64
-	for _, r := range rows {
-		if len(r.seats) > 1 {
-			steps = append(steps, r.seats[0].position.distanceTo(r.seats[1].position))
-		}
-	}
-	return scale(max(1, math.Ceil(leastStep/cmp.Or(median(steps), leastStep))))
-}
+func scaleFor(rows []*hallRow) scale { return scale(max(1, math.Ceil(leastStep/stepOf(rows)))) }
 
 // length leaves a number that is out of range so, and does not let it wrap around.
 func (s scale) length(number float64) int32 {
@@ -84,6 +76,16 @@ func (s scale) length(number float64) int32 {
 }
 
 func (s scale) point(p point) dems.Point { return dems.Point{s.length(p.X), s.length(p.Y)} }
+
+// positions returns those of all seats, as seen from origin.
+func (s scale) positions(rows []*hallRow, origin point) (all []dems.Point) {
+	for _, r := range rows {
+		for _, seat := range r.seats {
+			all = append(all, s.point(seat.position.minus(origin)))
+		}
+	}
+	return all
+}
 
 // shapes returns the outline of an area and its text, as far as it has them.
 func (a *pretixArea) shapes(s scale) (shapes []dems.Shape) {
@@ -140,50 +142,83 @@ func hexColor(text string) string {
 
 // draw gives the plan its drawing, once it has its rows.
 func (c *converter) draw(categories []pretixCategory) {
-	drawing, s := &dems.Drawing{Categories: make(map[string]dems.CategoryStyle)}, scaleFor(c.rows)
-	for _, r := range c.rows {
-		for _, seat := range r.seats {
-			drawing.Positions = append(drawing.Positions, s.point(seat.position))
-		}
-	}
+	s := scaleFor(c.rows)
+	drawing := &dems.Drawing{Positions: s.positions(c.rows, point{}), Categories: c.styles(categories)}
 	for _, area := range c.areas {
-		drawing.Shapes = append(drawing.Shapes, area.shapes(s)...)
+		shapes := area.shapes(s)
+		drawing.Shapes = append(drawing.Shapes, shapes...)
+
+		if hasOutline := len(shapes) > 0 && shapes[0].Kind != "text"; !hasOutline && area.Shape != "text" {
+			c.omit("shapes of an unknown kind or without a size", fmt.Sprintf("the one at x %g, y %g", area.Position.X, area.Position.Y))
+		}
+		c.checkLooks(area.Text.Text, area.Color, area.Border, area.Text.Color)
 	}
 
+	if c.admit(drawing); c.Plan.Drawing == nil {
+		return
+	}
+	if overlap := findOverlap(c.rows); overlap != "" {
+		c.warn("%s, so buyers cannot pick all of them on the map; move their zones or rows apart in the editor", overlap)
+	}
+}
+
+// checkLooks counts what a drawing cannot keep of a text and of colours.
+func (c *converter) checkLooks(text string, colors ...string) {
+	if utf8.RuneCountInString(strings.Join(strings.Fields(text), " ")) > dems.MaxTitleCharacters {
+		c.omit(fmt.Sprintf("what texts have beyond %d characters", dems.MaxTitleCharacters), sheet.Excerpt(text))
+	}
+	for _, color := range colors {
+		if hexColor(color) == "" && !slices.Contains([]string{"", "none", "transparent"}, sheet.Fold(color)) {
+			c.omit("colours that are not written as #rrggbb", sheet.Excerpt(color))
+		}
+	}
+}
+
+// styles returns the labels and colours of the categories that have seats.
+func (c *converter) styles(categories []pretixCategory) map[string]dems.CategoryStyle {
+	styles, originals := make(map[string]dems.CategoryStyle), make(map[string]string)
 	for _, category := range categories {
 		name, isUsed := c.categories[categoryKey(strings.TrimSpace(category.Name))]
+		if !isUsed {
+			c.omit("categories without seats, which an event can add as standing areas", sheet.Excerpt(category.Name))
+			continue
+		}
+		if first, seen := originals[name]; seen && first != category.Name {
+			c.omit("the difference between categories that are spelled alike", sheet.Excerpt(first)+" beside "+sheet.Excerpt(category.Name))
+		}
+		originals[name] = category.Name
+
+		c.checkLooks(category.Name, category.Color)
 		style := dems.CategoryStyle{Label: shownText(category.Name), Color: hexColor(category.Color)}
-		if isUsed && likeUUID.MatchString(name) {
+		if likeUUID.MatchString(name) {
 			style.Label = ""
 			c.note("some categories have IDs for names, so maps show them by number; name them in the editor")
 		}
-		if isUsed {
-			drawing.Categories[name] = style
-		}
+		styles[name] = style
 	}
-	c.admit(drawing)
+	return styles
 }
 
 // admit leaves out a drawing that is too large for a plan. One with a mistake is a problem.
-func (c *converter) admit(drawing *dems.Drawing) {
+func (b *builder) admit(drawing *dems.Drawing) {
 	const nameBytes = 1 << 10 // the plan may yet get another name
 
-	drawn := c.Plan
+	drawn := b.Plan
 	drawn.Drawing = drawing
 	if text, _ := json.Marshal(drawn); len(text) > dems.MaxPlanBytes-nameBytes && len(drawing.Shapes) <= dems.MaxShapes {
-		c.note("the drawing is left out: with it the plan has %d KiB, and the limit is %d KiB", len(text)>>10, dems.MaxPlanBytes>>10)
+		b.noteFirst("the drawing is left out: with it the plan has %d KiB, and the limit is %d KiB", len(text)>>10, dems.MaxPlanBytes>>10)
 		return
 	}
 
 	refusal, invalid := errors.AsType[*dems.Error](drawn.Validate())
-	if !invalid || c.Plan.Validate() != nil { // Read reports a mistake of the rows
-		c.Plan = drawn
+	if !invalid || b.Plan.Validate() != nil { // Read reports a mistake of the rows
+		b.Plan = drawn
 		return
 	}
-	c.Problems.Add(&sheet.Problem{Place: sheet.Place{Line: 1}, Cause: strings.TrimSuffix(refusal.Detail, "."),
+	b.Problems.Add(&sheet.Problem{Place: sheet.Place{Line: 1}, Cause: strings.TrimSuffix(refusal.Detail, "."),
 		Fix: &sheet.Flag{Name: importer.FlagSkipInvalid, Why: "leaves out the drawing"}})
-	if c.isSpoiled() {
-		c.Plan.Rows = nil
+	if b.isSpoiled() {
+		b.Plan.Rows = nil
 	}
 }
 

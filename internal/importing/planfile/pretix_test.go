@@ -76,6 +76,60 @@ func TestPretixPlans(t *testing.T) {
 	}
 }
 
+func TestLabelsOfPretixRows(t *testing.T) {
+	labelled := func(labels ...string) string {
+		var rows []string
+		for i, label := range labels {
+			rows = append(rows, rowOf(fmt.Sprintf(`"%d","row_label":%q,"position":{"y":%d}`, i+1, label, 30*i), "1 0 0", "2 25 0"))
+		}
+		return pitOf(rows...)
+	}
+
+	for _, e := range [][3]string{
+		{labelled("Row %s", "Royal Box"), "Pit/1/1,2; Pit/Royal Box/1,2", `the row "2" is called Royal Box`},
+		{labelled("Reihe 1", "Box 2"), "Pit/1/1,2; Pit/Box 2/1,2"},
+		{labelled("Table %s", "Table %s"), "Pit/1/1,2; Pit/2/1,2", `"Table %s" of Pit/1 and 1 more`},
+		{labelled("Choir", "Choir"), "Pit/1/1,2; Pit/2/1,2", `"Choir" of Pit/1 and 1 more`},
+		{labelled("2", ""), "Pit/1/1,2; Pit/2/1,2", `"2" of Pit/1`},
+	} {
+		expectHall(t, e[0], e[1])
+		expectWords(t, e[0], e[2])
+	}
+
+	sides := planOf(
+		zoneOf("Pit", point{}, rowOf(`"1","row_label":"Left"`, "1 0 0"), rowOf(`"2","row_label":"Left"`, "2 0 30")),
+		zoneOf("Pit", point{90, 0}, rowOf(`"1"`, "3 0 0"), rowOf(`"2"`, "4 0 30")))
+	expectHall(t, sides, "Pit/1/3; Pit/2/4; Pit/Left 1/1; Pit/Left 2/2", "front=top")
+}
+
+func TestPretixPlanLosesNothingInSilence(t *testing.T) {
+	rows := []string{rowOf(`"A"`, "1 0 0 VIP", "2 25 0 VIP"), rowOf(`"B","seat_label":"Seat %s"`, "1 0 25 VIP", "2 25 25 VIP")}
+	zonesAt := func(at point) string { return planOf(zoneOf("Pit", point{}, rows...), zoneOf("Circle", at, rows...)) }
+	plain := zonesAt(point{0, 50})
+	with := func(old, text string) string { return strings.Replace(plain, old, text, 1) }
+
+	for _, e := range [][2]string{
+		{zonesAt(point{}), "warning: places overlap (4 of 8 lie under others, such as Pit/A/1 under Circle/A/1)"},
+		{zonesAt(point{12, 37}), "warning: places overlap (2 of 8"},
+		{with(`"x":0,"y":25`, `"x":3,"y":4`), "warning: places overlap (1 of 8"},
+		{with("Seat %s", "Stool %s"), `seat labels, in favour of the numbers: "Stool %s" in Pit/B`},
+		{with(`"seat_guid"`, `"start_direction":">","seat_guid"`), "from which rows are filled: Pit/A/1"},
+		{with(`"seat_guid"`, `"radius":20,"seat_guid"`), "the sizes of seats: Pit/A/1"},
+		{with(`[]`, `[{"name":"Standing"}]`), `standing areas: "Standing"`},
+		{with(`[]`, `[{"name":"VIP"},{"name":"vip"}]`), `"VIP" beside "vip"`},
+		{with(`[]`, `[{"name":"VIP","color":"gold"}]`), `#rrggbb: "gold"`},
+		{withAreas(plain, `{"shape":"star","position":{"x":4,"y":-50}}`), "without a size: the one at x 4, y -50"},
+		{withAreas(plain, `{"shape":"text","text":{"text":"`+strings.Repeat("a", 201)+`"}}`), "beyond 200 characters"},
+	} {
+		expectWords(t, e[0], e[1], "front=top")
+	}
+
+	reading, err := readFile(with(`"seat_guid"`, `"radius":10,"start_direction":null,"seat_guid"`), "front=top")
+	if err != nil || len(reading.Notes) > 0 {
+		t.Errorf("a plain hall gives %+v, %v", reading, err)
+	}
+}
+
 // BenchmarkPretix has the worst shape: all places in one curved row.
 func BenchmarkPretix(b *testing.B) {
 	for _, places := range []int{dems.MaxPlaces / 10, dems.MaxPlaces} {

@@ -14,7 +14,7 @@ import (
 func (t *table) ask() {
 	for _, question := range []func(){
 		t.askAboutShape, t.askForPlaces, t.askAboutCounts, t.askAboutRows, t.askAboutSpaces,
-		t.askAboutNames, t.askAboutRepeats, t.askAboutLabels, t.askAboutCategories,
+		t.askAboutNames, t.askAboutRepeats, t.askAboutLabels, t.askAboutCategories, t.findThousands,
 	} {
 		if len(t.Problems.Headers) == 0 && t.texts.Proceed() == nil {
 			question()

@@ -72,6 +72,15 @@ func (r *Reading) note(format string, arguments ...any) {
 	}
 }
 
+// noteFirst adds a note that no other may crowd out. A file has only a few of these.
+func (r *Reading) noteFirst(format string, arguments ...any) {
+	r.Notes = slices.Insert(r.Notes, 0, fmt.Sprintf(format, arguments...))
+}
+
+func (r *Reading) warn(format string, arguments ...any) {
+	r.noteFirst("warning: "+format, arguments...)
+}
+
 // Advice is what a second run needs.
 type Advice struct {
 	// Flags are to be added to those of the first run. Without any, only a change of the file helps.

@@ -134,7 +134,8 @@ func TestNeighboursAreThoseOfTheFile(t *testing.T) {
 
 	expectHall(t, measured, "--column 'x=position'; /A/3,1 | 2,4")
 	expectHall(t, measured, "/A/1-4", "column=x=ignore")
-	expectHall(t, "row,seat,x\nA,11,4\nA,12,3\nA,14,2", "/A/11,12,14")
+	expectHall(t, "row,seat,x\nA,11,2\nA,12,3\nA,14,4", "/A/11,12,14")
+	expectHall(t, "row,seat,x\nA,11,4\nA,12,3\nA,14,2", "--column 'x=position'; /A/14,12,11")
 	expectHall(t, measured, "/A/3,1 | 2,4", "column=x=position")
 
 	expectHall(t, byPrice, "/A/4-6 | 1-3")
@@ -228,6 +229,7 @@ func FuzzRead(f *testing.F) {
 	f.Add("rows;count;first\n2;3;4\nA-C;3;4\n", "B=count")
 	f.Add("seat\nA1\nA2\nB1\nB1\n", "*=ignore")
 	f.Add("section,row,from,to,seats,step,x,y\nS,A,1,3,3,1,0,0\n,,7,7,1,2,1,1\nTotal,,4", "*=ignore")
+	f.Add("row;seat;x;y\nA;1;1.000,5;1\nA;3;975;1\nB;1;;2\nB;2;1,250;2", "*=ignore")
 	f.Add(pretixOf(`"1"`, "1-1 0 0 A", "1-2 20 5 B", "3 90 40 B"), "*=ignore")
 	f.Fuzz(func(t *testing.T, file, column string) {
 		advice, err := advised(file, "column="+column)

@@ -17,6 +17,7 @@ type table struct {
 	texts            *sheet.Texts // those of the reading, or a copy that is filled down
 	down             int          // the column that has the y beside the position's x, or -1
 	isDownNumeric    bool         // else it has the letters of rows, or nothing
+	thousands        string       // the signs that separate thousands in a position such as 1,250
 	mayGuessCategory bool         // its empty cells do not look like merged ones
 
 	columns [meaningCount][]int // the cells of several are joined
@@ -45,8 +46,11 @@ func (r *Reading) readTable() (err error) {
 	if t.ask(); len(r.Problems.Headers) > 0 {
 		return r.texts.Proceed()
 	}
+
+	err = newBuilder(t).build()
+	t.describe() // x and y may have been read since
 	t.noteColumns()
-	return newBuilder(t).build()
+	return err
 }
 
 // findColumns gives each meaning the columns that flags name, or else the one with the likeliest heading.
@@ -92,32 +96,28 @@ func (t *table) findColumns() error {
 		}
 	}
 
-	if across := t.columns[position]; len(across) == 2 {
-		t.columns[position], t.down = across[:1], across[1]
-	} else if len(across) == 1 {
-		t.down = t.columnDown(across[0])
+	switch axes := t.columns[position]; {
+	case len(axes) == 1:
+		t.setAxes(axes[0], t.columnDown(axes[0]))
+	case len(axes) == 2 && t.areXAndY(axes[1], axes[0]):
+		t.setAxes(axes[1], axes[0])
+	case len(axes) == 2:
+		t.setAxes(axes[0], axes[1])
+	case len(axes) > 2:
+		return errors.New("--column: at most two columns are the position, x and y")
 	}
-	t.isDownNumeric = t.down >= 0 && slices.ContainsFunc(t.texts.Samples(t.down), isCoordinate)
 	return nil
-}
-
-// columnDown returns the unexplained column that has the y for a column of x, or -1.
-func (t *table) columnDown(across int) int {
-	wanted := strings.Replace(sheet.Fold(t.texts.Headings[across]), "x", "y", 1)
-	for i, text := range t.texts.Headings {
-		if i != across && !t.mapped[i] && sheet.Fold(text) == wanted {
-			return i
-		}
-	}
-	return -1
 }
 
 // likeliest returns the unexplained column whose heading is likeliest to have a meaning, or none.
 func (t *table) likeliest(m meaning) (best []int) {
 	for i, found := range t.known {
 		fits := len(t.texts.Samples(i)) > 0
-		if m == rank || m == count || m == position {
+		switch m {
+		case rank, count:
 			fits = t.mostly(i, isNumber)
+		case position: // an x that cannot be read is a question
+			fits = t.mostly(i, isCoordinate) || t.isMeasure(i) && t.mostly(i, hasDigit)
 		}
 		if found.meaning != m || !fits || t.mapped[i] {
 			continue
@@ -264,11 +264,11 @@ func (t *table) noteColumns() {
 		unread = append(unread, sheet.Excerpt(t.texts.Headings[i]))
 	}
 
-	if len(read) > 0 {
-		t.note("reading %s", strings.Join(read, ", "))
-	}
 	if len(unread) > 0 {
-		t.note("ignoring columns: %s; --column HEADING=MEANING reads one", strings.Join(unread, ", "))
+		t.noteFirst("ignoring columns: %s; --column HEADING=MEANING reads one", strings.Join(unread, ", "))
+	}
+	if len(read) > 0 {
+		t.noteFirst("reading %s", strings.Join(read, ", "))
 	}
 }
 

@@ -38,8 +38,8 @@ ID's city. FILE - is standard input.
 A table has a line for each place, range or row, and the columns section, row, place and category.
 Only place is needed. It has labels and ranges from left to right, and | for an aisle, as in
 "9,7,5 | 1-4". Rows stand from front to back. Neighbours are as the file lists them, but a jump
-in the numbers from one line to the next is an aisle. JSON is that of plan show, or that of
-pretix's seating editor. Its drawing is kept, and can be replaced while events use the plan.
+in the numbers from one line to the next is an aisle. Columns x and y give a drawing. JSON is that
+of plan show, or of pretix's seating editor. A drawing can be replaced while events use the plan.
 
 If the file cannot be read, nothing is sent, and the command with all flags that it needs is shown:
 status 2.`,

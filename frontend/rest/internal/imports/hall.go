@@ -72,7 +72,7 @@ func describeHall(texts *sheet.Texts, options planfile.Options, lacksDrawings fu
 
 	notes := reading.Notes
 	if reading.Plan.Drawing != nil && lacksDrawings() {
-		notes = append(notes, reading.DropDrawing())
+		notes = append([]string{reading.DropDrawing()}, notes...) // a report has only the first notes
 	}
 	if !reading.Blocked() {
 		notes = append(planfile.Review(reading.Layout), notes...)

@@ -1,0 +1,47 @@
+package planfile
+
+import (
+	"math"
+
+	"dems"
+)
+
+const noPointsWarning = "there is no drawing: it needs a line for each place, with an x and a y of its own"
+
+// drawTable gives the plan the drawing of a table's x and y, once it has its rows. Without one a map shows the rows, so a
+// drawing in which buyers could not reach each place is left out.
+func (b *builder) drawTable() {
+	if !b.hasPoints() {
+		b.warn(noPointsWarning)
+		return
+	}
+	if overlap := findOverlap(b.rows); overlap != "" {
+		b.warn("there is no drawing, since %s; measure x and y from one point for the whole hall, and in one unit", overlap)
+		return
+	}
+
+	s, origin := scaleFor(b.rows), point{}
+	least, most := bounds(b.rows)
+	if !s.holds(least, most) { // a survey may measure from far away, or in a tiny unit
+		s, origin = scale(2*leastStep/stepOf(b.rows)), least
+	}
+	if !s.holds(least.minus(origin), most.minus(origin)) {
+		b.warn("there is no drawing, since some places are too far from the others: x goes from %g to %g, and y from %g to %g",
+			least.X, most.X, least.Y, most.Y)
+		return
+	}
+
+	drawing := &dems.Drawing{Positions: s.positions(b.rows, origin), Categories: make(map[string]dems.CategoryStyle)}
+	for key, text := range b.spellings {
+		name := b.categories[categoryKey(text)]
+		if key.of == category && name != text && !likeUUID.MatchString(name) {
+			drawing.Categories[name] = dems.CategoryStyle{Label: shownText(text)}
+		}
+	}
+	b.admit(drawing)
+}
+
+// holds reports whether a drawing can have all points between two corners.
+func (s scale) holds(least, most point) bool {
+	return math.Max(max(-least.X, -least.Y), max(most.X, most.Y))*float64(s) <= dems.MaxCoordinate
+}

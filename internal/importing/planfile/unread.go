@@ -1,0 +1,182 @@
+package planfile
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"dems/internal/importing/sheet"
+)
+
+// followLines leaves places in the order of the file. It asks if an unread column of positions gives another hall. If x
+// and y give the same one, it keeps them for the drawing.
+func (b *builder) followLines() {
+	index := b.unreadPositions()
+	if index < 0 {
+		b.partAtJumps()
+		b.noteShuffled()
+		return
+	}
+
+	trial := b.measureBy(index)
+	if trial.Problems.Headers != nil {
+		b.Problems.Headers = append(b.Problems.Headers, trial.Problems.Headers...)
+		return
+	}
+
+	isWhole := trial.isWhole(b)
+	isConfirmed := isWhole && b.differenceTo(trial) == ""
+	if !isConfirmed || !b.isMeasure(index) {
+		b.partAtJumps()
+	}
+
+	switch difference := b.differenceTo(trial); {
+	case difference != "" && !isConfirmed:
+		why := "takes the order of places and the aisles from it; write ignore to keep those of the lines"
+		b.refuse(index, b.flag(index, position, why), difference)
+	case isWhole && trial.isDownNumeric:
+		b.setAxes(index, trial.down)
+		for _, r := range b.rows {
+			r.seats = trial.byName[r.rowName].seats
+		}
+	case trial.isDownNumeric:
+		b.warn(noPointsWarning)
+	case !isWhole || !b.isMeasure(index):
+		b.noteShuffled()
+	}
+}
+
+func (b *builder) noteShuffled() {
+	if at := slices.IndexFunc(b.rows, (*hallRow).isShuffled); at >= 0 && len(b.columns[place]) > 0 {
+		b.note("places stand in the order of the file, as in %.40s; %s sorts them by number",
+			listPlaces(b.rows[at].seats), b.flag(b.columns[place][0], position, ""))
+	}
+}
+
+// isMeasure reports whether a column of positions would show an aisle. One called Position or Column may only count.
+func (t *table) isMeasure(index int) bool {
+	return t.known[index].meaning == position && sheet.Fold(t.texts.Headings[index]) != position.String()
+}
+
+var likeGridColumn = regexp.MustCompile(`col`)
+
+// unreadPositions returns the unread column that is likeliest to have positions, or -1.
+func (b *builder) unreadPositions() int {
+	if likely := b.likeliest(position); likely != nil {
+		return likely[0]
+	}
+	if grid := b.headedLike(likeGridColumn, place); grid >= 0 && b.meaningOf(grid) == ignored {
+		return grid
+	}
+	for _, index := range b.candidates() {
+		if b.texts.Proceed() == nil && b.mostly(index, isCoordinate) && b.sortsIntoSides(index) {
+			return index
+		}
+	}
+	return -1
+}
+
+// sortsIntoSides reports whether a column gives most rows another order, with the odd numbers on one side and the even
+// ones on the other. No key and no price does that.
+func (b *builder) sortsIntoSides(index int) bool {
+	const fewestSeats = 4 // fewer have two sides by chance
+
+	long, sorted := 0, 0
+	for _, r := range b.rows {
+		if len(r.seats) < fewestSeats {
+			continue
+		}
+		long++
+
+		seats := slices.Clone(r.seats)
+		for i, s := range seats {
+			seats[i].position.X, _ = b.coordinateOf(s.line.Cell(index))
+		}
+		sortFromLeft(seats)
+		seats = slices.CompactFunc(seats, func(left, right seat) bool { return left.position == right.position })
+		isReordered := len(seats) == len(r.seats) && !isAsListed(seats)
+		if isReordered && len(slices.CompactFunc(seats, haveOneParity)) == 2 {
+			sorted++
+		}
+	}
+	return 2*sorted > long
+}
+
+func haveOneParity(left, right seat) bool {
+	_, a := numbered(left.label)
+	_, b := numbered(right.label)
+	return a%2 == b%2
+}
+
+func isAsListed(seats []seat) bool {
+	return slices.IsSortedFunc(seats, func(a, b seat) int { return a.listed - b.listed })
+}
+
+// measureBy returns a copy of the hall as the positions in a column have it, with notes and problems of its own. Its rows
+// lack the places that have no position to themselves.
+func (b *builder) measureBy(index int) *builder {
+	t := *b.table
+	t.Reading = &Reading{texts: b.texts, options: b.options}
+	t.setAxes(index, b.columnDown(index))
+	t.findThousands()
+
+	trial := newBuilder(&t)
+	var whole []*hallRow
+	for _, r := range b.rows {
+		moved, seen := trial.rowNamed(r.rowName), make(map[point]bool)
+		for _, s := range r.seats {
+			at, valid := t.pointIn(s.line, index)
+			if valid && !seen[at] {
+				s.position, seen[at] = at, true
+				moved.seats = append(moved.seats, s)
+			}
+
+			if x := s.line.Cell(index); !valid && t.Problems.Headers == nil && t.isMeasure(index) && hasDigit(x) && !isCoordinate(x) {
+				t.Problems.Headers = append(t.Problems.Headers, t.contradict(s.line, index, "this is no position: "+wrongX))
+			}
+		}
+
+		if len(moved.seats) == len(r.seats) {
+			whole = append(whole, moved)
+		} else {
+			moved.seats = lineUp(moved.seats)
+		}
+	}
+
+	measure(whole)
+	if needsFront := len(whole) > 1 || t.options.front != ""; needsFront && t.isDownNumeric && trial.isWhole(b) {
+		t.options.front = cmp.Or(t.options.front, "top") // as lines list a hall
+		trial.face(signs{})
+	}
+	return trial
+}
+
+// isWhole reports whether a result of measureBy has all places of the original.
+func (b *builder) isWhole(original *builder) bool {
+	return !slices.ContainsFunc(original.rows, func(r *hallRow) bool { return len(b.byName[r.rowName].seats) < len(r.seats) })
+}
+
+// differenceTo says how a result of measureBy differs from the hall, as the end of a sentence about its column, or
+// returns "". The direction counts: the same neighbours in another order are a mirrored side.
+func (b *builder) differenceTo(trial *builder) string {
+	for _, r := range b.rows {
+		moved := trial.byName[r.rowName]
+		isSame := isAsListed(moved.seats)
+		if len(moved.seats) == len(r.seats) {
+			for at := range r.seats {
+				isSame = isSame && moved.isJoined(at) == r.isJoined(at)
+			}
+		}
+		if !isSame {
+			return fmt.Sprintf("makes %.40q of the row %s, and the lines make %.40q", listPlaces(moved.seats), r, listPlaces(r.seats))
+		}
+	}
+
+	for i, r := range b.rows {
+		if first := trial.rows[i]; first.rowName != r.rowName {
+			return fmt.Sprintf("and its y put the row %s above %s, and the lines put it behind", first, r)
+		}
+	}
+	return ""
+}
