@@ -108,6 +108,8 @@ type BookingBody struct {
 	Expires   time.Time     `json:"expires,omitzero"`   // listBookings of holds
 	Outside   bool          `json:"outside,omitzero"`   // listBookings
 	Place     string        `json:"place,omitzero"`     // listBookings
+
+	TicketType string `json:"ticketType,omitzero"` // listBookings
 }
 
 // withTickets returns the booking with its tickets. It has a category or an order if they all have the same.
@@ -118,8 +120,9 @@ func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
 
 	b.Party = Party{Seats: uint32(len(tickets)), Category: tickets[0].Category, OrderID: tickets[0].OrderID}
 	list := make([]TicketBody, len(tickets))
-	var places []string
+	var places, types []string
 	for i, t := range tickets {
+		types = append(types, t.TicketType)
 		b.Split = b.Split || t.Split
 		t.Event = EventKey{}
 		list[i] = t.Body()
@@ -135,7 +138,7 @@ func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
 		}
 	}
 
-	b.Tickets, b.Places = &list, NewPlaceList(places...)
+	b.Tickets, b.Places, b.TicketTypes = &list, NewPlaceList(places...), NewTicketTypes(types...).OrNone()
 	return b
 }
 
@@ -143,7 +146,7 @@ func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
 func (s *Seat) body() BookingBody {
 	body := BookingBody{
 		Customer: s.Customer, Party: Party{Category: s.Category, OrderID: s.OrderID, Split: s.Split},
-		CheckedIn: s.CheckedIn, Expires: s.Expires, Outside: s.Outside, Place: s.Place,
+		CheckedIn: s.CheckedIn, Expires: s.Expires, Outside: s.Outside, Place: s.Place, TicketType: s.TicketType,
 	}
 	if s.Expires.IsZero() {
 		body.Ticket = s.Number
@@ -348,11 +351,17 @@ type Problem struct {
 	// EventType and EventID name the event of a ticket that was shown at another one, from level 4 on.
 	EventType string  `json:"eventType,omitzero"`
 	EventID   EventID `json:"eventID,omitzero"`
+
+	// TicketTypes are those that the event lists, if the request has named another.
+	TicketTypes TicketTypes `json:"ticketTypes,omitzero"`
 }
 
 // With returns the problem with what a refusal by the nodes says beside its code.
 func (p Problem) With(r *Result) Problem {
 	p.Item, p.Places = r.Item, r.Party.Places
+	if r.Code == UnknownTicketType {
+		p.TicketTypes, p.Detail = r.Party.TicketTypes, r.Party.TicketTypes.adviceOnListed()
+	}
 	if r.Code == WrongEvent && r.Booking.Valid() {
 		p.EventType, p.EventID = r.Booking.TypeString(), r.Booking.ID
 		p.Detail = "The ticket is valid, but for another event: " + r.Booking.String() + "."

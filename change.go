@@ -49,6 +49,16 @@ type Change struct {
 	Exchanged *Ticket
 
 	Archived *Archived // removeEvent with the policy Archive, which has no Affected
+
+	TicketType string // an operation on a ticket: its type
+	// Regrouped has the parties that the new plan of addEvent has split or joined, from level 7 on. Orders has their orders.
+	Regrouped []Regrouped
+}
+
+// Regrouped is a booking or a hold whose places have ceased to be all neighbours, or have become so.
+type Regrouped struct {
+	Customer UserID `json:"customerID"`
+	Party
 }
 
 // members lists what a change shows beside its command, in the order of its JSON. Front ends write a change by this
@@ -75,6 +85,7 @@ func (c *Change) members(dst []byte, spill func([]byte) []byte, isWanted func(na
 	member("expires", &c.Expires, !c.Expires.IsZero())
 	member("checkedIn", &c.CheckedIn, !c.CheckedIn.IsZero())
 	member("place", (*ticketPlace)(&c.Command), c.isOnTicket())
+	member("ticketType", &c.TicketType, c.TicketType != "")
 	member("formerPlaces", &c.FormerPlaces, c.FormerPlaces != "")
 	member("again", &c.Again, c.Again)
 	member("count", &c.Inside, c.All)
@@ -85,6 +96,7 @@ func (c *Change) members(dst []byte, spill func([]byte) []byte, isWanted func(na
 	member("dropped", &c.Dropped, len(c.Dropped) > 0)
 	member("before", &c.Before, c.Before != nil)
 	member("holders", &c.Holders, c.Before != nil)
+	member("regrouped", &c.Regrouped, len(c.Regrouped) > 0)
 	member("title", &c.Title, isRemoval)
 	member("date", &c.Date, isRemoval)
 	member("affected", &c.Affected, isRemoval)
@@ -154,6 +166,7 @@ func (c *Change) SeenBy(customer UserID) Change {
 	seen.Affected = kept(c.Affected, func(a Affected) bool { return a.Customer == customer })
 	seen.Effects = kept(c.Effects, func(e SeatEffect) bool { return e.Customer == customer })
 	seen.Holders = kept(c.Holders, func(holder UserID) bool { return holder == customer })
+	seen.Regrouped = kept(c.Regrouped, func(r Regrouped) bool { return r.Customer == customer })
 	if c.Archived != nil {
 		seen.Archived = new(*c.Archived)
 		seen.Archived.Orders = kept(c.Archived.Orders, func(o ShortenedOrder) bool { return o.Customer == customer })
@@ -176,6 +189,7 @@ func (c *Change) showExchange(seen *Change, customer UserID) {
 		seen.By, seen.Customer, seen.Event, seen.CheckedIn = c.By, customer, c.Event, t.CheckedIn
 		seen.Party = Party{Seats: 1, Category: c.Category, OrderID: t.OrderID, Ticket: t.Number, Places: c.FormerPlaces}
 		seen.Place, seen.Exchange, seen.FormerPlaces, seen.Split = t.Place, true, c.Places, t.Split
+		seen.TicketType = t.TicketType
 	}
 }
 
@@ -236,8 +250,9 @@ func (f *ChangeFilter) Matches(c *Change) bool {
 	}
 	isEffect := func(e SeatEffect) bool { return f.selects(e.Customer, e.Event) }
 	isHolder := func(holder UserID) bool { return f.selects(holder, c.Event) }
+	isRegrouped := func(r Regrouped) bool { return isHolder(r.Customer) }
 	return slices.ContainsFunc(c.Affected, isAffected) || slices.ContainsFunc(c.Effects, isEffect) ||
-		slices.ContainsFunc(c.Holders, isHolder)
+		slices.ContainsFunc(c.Holders, isHolder) || slices.ContainsFunc(c.Regrouped, isRegrouped)
 }
 
 func (f *ChangeFilter) selects(customer UserID, event EventKey) bool {

@@ -62,6 +62,8 @@ func (c *Change) appendMember(dst []byte, name string, field any, spill func([]b
 		return appendList(appendMemberName(dst, name), *field, (*Item).appendJSON, spill)
 	case *[]UserID:
 		return appendList(appendMemberName(dst, name), *field, appendHolder, spill)
+	case *[]Regrouped:
+		return appendList(appendMemberName(dst, name), *field, (*Regrouped).appendJSON, spill)
 	case *[]Affected:
 		return appendList(appendMemberName(dst, name), *field, c.appendAffected, spill)
 	case **Archived:
@@ -116,6 +118,11 @@ func appendObject(dst, members []byte) []byte {
 
 func appendHolder(holder *UserID, dst []byte) []byte {
 	return append(holder.AppendText(append(dst, '"')), '"')
+}
+
+func (r *Regrouped) appendJSON(dst []byte) []byte {
+	dst = append(r.Customer.AppendText(append(dst, `{"customerID":"`...)), '"')
+	return append(r.Party.appendMembers(dst), '}')
 }
 
 func (c *Change) appendAffected(a *Affected, dst []byte) []byte {

@@ -260,7 +260,7 @@ var descriptions = [opCount]Description{
 		rules: []Code{
 			InvalidEventID, InvalidEventType, AlreadyBooked, EventNotFound, UnknownCategory, AlreadyCheckedIn,
 			SalesClosed, TooManySeats, EventFull, UnknownPlace, PlaceTaken, NotTogether, MonthlyLimit, TooManyHolds,
-			PreconditionFailed, OrderNotFound,
+			PreconditionFailed, OrderNotFound, UnknownTicketType,
 		},
 		advice: map[Code]string{
 			OrderNotFound: "fromOrder names no held order; it may have expired, or have been booked or taken over.",

@@ -32,10 +32,12 @@ type Details struct {
 	// Plan has the event's places. Its categories are among Categories, with the plan's number of seats.
 	Plan    PlanID    `json:"plan,omitzero"`
 	Blocked PlaceList `json:"blocked,omitzero"` // places and ranges that only managers can pick; lists omit it
+
+	TicketTypes TicketTypes `json:"ticketTypes,omitzero"` // that orders can give its seats
 }
 
 // Field returns the field that holds a parameter: a *string, *TimeOfDay, *time.Time, *uint32, *Date,
-// *Categories, *bool, *PlanID or *PlaceList. It returns nil for a parameter that is no detail.
+// *Categories, *bool, *PlanID, *PlaceList or *TicketTypes. It returns nil for a parameter that is no detail.
 func (d *Details) Field(p Parameter) any {
 	// This is all that the table of fields cannot say: a function in it would move details to the heap.
 	switch p {
@@ -69,6 +71,8 @@ func (d *Details) Field(p Parameter) any {
 		return &d.Plan
 	case ParamBlocked:
 		return &d.Blocked
+	case ParamTicketTypes:
+		return &d.TicketTypes
 	}
 	return nil
 }
@@ -141,6 +145,8 @@ func (d *Details) Has(p Parameter) bool {
 		return *value != ""
 	case *PlaceList:
 		return *value != ""
+	case *TicketTypes:
+		return *value != ""
 	case *bool:
 		return *value
 	}
@@ -166,6 +172,8 @@ func (d *Details) Text(p Parameter) string {
 		return string(*value)
 	case *PlaceList:
 		return string(*value)
+	case *TicketTypes:
+		return value.String()
 	case *bool:
 		return strconv.FormatBool(*value)
 	case *time.Time:
@@ -195,6 +203,8 @@ func (d *Details) take(p Parameter, from *Details) {
 		*value = *from.Field(p).(*PlanID)
 	case *PlaceList:
 		*value = *from.Field(p).(*PlaceList)
+	case *TicketTypes:
+		*value = *from.Field(p).(*TicketTypes)
 	case *bool:
 		*value = *from.Field(p).(*bool)
 	}
@@ -234,6 +244,8 @@ func (d *Details) parse(p Parameter, text string) (ok bool) {
 		*value, ok = ParsePlanID(text)
 	case *PlaceList:
 		*value, ok = ParsePlaceList(text)
+	case *TicketTypes:
+		ok = value.UnmarshalJSON([]byte(text)) == nil
 	case *bool:
 		*value, ok = parseFlag(text)
 	}
@@ -273,6 +285,8 @@ func (d *Details) accepts(p Parameter) bool {
 		return *value == "" || value.Valid()
 	case *PlaceList:
 		return len(*value) <= row.Max && value.Valid()
+	case *TicketTypes:
+		return value.canBeOffered()
 	case *bool:
 		return true
 	}

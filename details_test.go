@@ -144,6 +144,7 @@ func TestEveryDetailIsDescribed(t *testing.T) {
 	types := map[field.Kind]any{
 		field.Text: "", field.TimeOfDay: dems.TimeOfDay(0), field.Instant: time.Time{}, field.Number: uint32(0), field.Day: dems.Date{},
 		field.Quotas: dems.Categories(""), field.Switch: false, field.PlanID: dems.PlanID(""), field.Places: dems.PlaceList(""),
+		field.Names: dems.TicketTypes(""),
 	}
 	for n, row := range field.Table {
 		p, member := dems.Parameter(row.Parameter), members.Type().Field(n)

@@ -75,6 +75,7 @@ const (
 	NotTogether
 	CommandFailed
 	NotOver
+	UnknownTicketType
 	codeCount
 )
 
@@ -212,6 +213,8 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"The request has met a bug in DEMS and has changed nothing; do not repeat it, and tell the cluster's operator."},
 	NotOver: {"not_over", "Event not over",
 		"An event can be archived from 12:00 UTC on the day after its last date; to call it off, use bookings=cancel."},
+	UnknownTicketType: {"unknown_ticket_type", "Unknown ticket type",
+		"Name one of the ticket types that the event lists, or none."},
 }
 
 // Valid reports whether the code exists.

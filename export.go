@@ -49,7 +49,7 @@ type ExportLine struct {
 	// Party has the seats, the category and the order of a booking, a hold or a wait. A customer has a line
 	// for each order and category. Bookings are in the order of their oldest tickets.
 	Party
-	Tickets *[]Ticket // bookings, from level 3 on: Number, CheckedIn, Outside and Place
+	Tickets *[]Ticket // bookings, from level 3 on: Number, CheckedIn, Outside, Place and TicketType
 
 	Revision uint64 // bookings and holds in an order, from level 4 on: that of the order
 	Plan     *Plan  // plans, which have nothing else

@@ -16,7 +16,7 @@ const (
 		`[{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}].`
 	doubledItem = "An order has each event and category once."
 	largeOrder  = "An order has at most 100 seats in all."
-	wrongItem   = "An item is a JSON object with eventType, eventID, and perhaps seats, category, places and apart."
+	wrongItem   = "An item is a JSON object with eventType, eventID, and perhaps seats, category, places, apart and ticketTypes."
 )
 
 // OrderItems returns the items of a putOrder. The caller must not change them.
@@ -35,6 +35,8 @@ type itemRequest struct {
 	Category  string         `json:"category"`
 	Places    *PlaceList     `json:"places"`
 	Apart     bool           `json:"apart"`
+
+	TicketTypes *TicketTypes `json:"ticketTypes"`
 
 	// Answers have these, and a shop may send an item back as it came. They are ignored.
 	Split        jsontext.Value `json:"split"`
@@ -91,6 +93,8 @@ func explainItems(err error) *Error {
 		refusal.Detail = wrongPlaces
 	case path[1] == ParamApart.String():
 		refusal.Detail = wrongApart
+	case path[1] == ParamTicketTypes.String():
+		refusal.Detail = wrongTicketTypes
 	default:
 		refusal.Detail = path[1] + " must be a JSON string."
 	}
@@ -118,6 +122,11 @@ func (c *Catalogue) parseItem(r *itemRequest) (Item, *Error) {
 	if len(r.Seats) > 0 {
 		item.Seats, _ = parseCount(string(r.Seats)) // checkItems refuses 0
 	}
+	if r.TicketTypes != nil {
+		if item.TicketTypes = *r.TicketTypes; item.TicketTypes == "" { // an empty list has no entry for any seat
+			return Item{}, newError(MalformedRequest, wrongTicketTypes)
+		}
+	}
 	return item, nil
 }
 
@@ -137,6 +146,8 @@ func (c Cities) checkItems(items []Item) (at int, refusal *Error) {
 			return i, newError(MalformedRequest, wrongCategory)
 		case !item.Places.CanPick(item.Seats):
 			return i, newError(MalformedRequest, wrongPlaces)
+		case !item.TicketTypes.Fit(item.Seats):
+			return i, newError(MalformedRequest, wrongTicketTypes)
 		case slices.ContainsFunc(items[:i], same):
 			return i, newError(MalformedRequest, doubledItem)
 		case seats > MaxSeats:

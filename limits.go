@@ -55,6 +55,10 @@ const (
 	MaxOrderItems = 20
 	// MaxCategories is how many categories an event has at most.
 	MaxCategories = 32
+	// MaxTicketTypes is how many ticket types an event lists at most, and MaxTicketTypeCharacters the longest one, in
+	// Unicode code points. A door shows it in large letters.
+	MaxTicketTypes          = 16
+	MaxTicketTypeCharacters = 32
 	// MaxPlaces is how many places a plan has at most, and MaxPlanBytes how large its JSON may be.
 	MaxPlaces    = seating.MaxPlaces
 	MaxPlanBytes = 1 << 20

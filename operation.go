@@ -218,6 +218,9 @@ func (c *Command) Level() uint8 {
 	if c.Bookings == Archive {
 		level = max(level, feature.Seasons.Level())
 	}
+	if c.asksForTypes() {
+		level = max(level, feature.TicketTypes.Level())
+	}
 	return level
 }
 
@@ -230,6 +233,17 @@ func (c *Command) asksForPlaces() bool {
 		}
 	}
 	return c.Places != "" || c.Apart
+}
+
+// asksForTypes reports whether an item of the command has ticket types.
+func (c *Command) asksForTypes() bool {
+	items := c.OrderItems()
+	for i := range items {
+		if items[i].TicketTypes != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // hasTarget reports whether To is set. Every command is asked several times, and comparing whole keys is slow.

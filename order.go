@@ -18,6 +18,8 @@ type Party struct {
 	Ticket uint64 `json:"ticket,omitzero"`
 	// Places has one place for each seat, in the order of the tickets. It is empty for seats that are only counted.
 	Places PlaceList `json:"places,omitzero"`
+	// TicketTypes is in the same order. It is empty if no seat has a type, and in requests: only items can ask for types.
+	TicketTypes TicketTypes `json:"ticketTypes,omitzero"`
 }
 
 // Count returns the number of seats.
@@ -32,6 +34,10 @@ type Item struct {
 	// Places has one place for each seat, in the order of the tickets. A request without it gets the best ones.
 	Places PlaceList `json:"places,omitzero"`
 	Apart  bool      `json:"apart,omitzero"` // requests only: the places need not be side by side
+
+	// TicketTypes has a type or none for each seat, in the order of Places, or else of the tickets. A request without it
+	// keeps the types that the seats have.
+	TicketTypes TicketTypes `json:"ticketTypes,omitzero"`
 }
 
 // Order is a customer's seats under a name that the shop has chosen.
@@ -102,9 +108,18 @@ type ItemBody struct {
 	// See OrderItem.
 	Split        bool      `json:"split,omitzero"`
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
+
+	TicketTypes TicketTypes `json:"ticketTypes,omitzero"` // absent if no seat has a type
 }
 
-// Item returns the item without its tickets.
+// TypedItem is Item with the ticket types. They have to be changed together with its seats and places.
+func (b ItemBody) TypedItem() Item {
+	item := b.Item()
+	item.TicketTypes = b.TicketTypes
+	return item
+}
+
+// Item returns the item without its tickets and their types. A put of it keeps the types, also with other seats or places.
 func (b ItemBody) Item() Item {
 	event := EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID}
 	return Item{Event: event, Seats: b.Seats, Category: b.Category, Places: b.Places}
@@ -121,7 +136,7 @@ func (o *Order) Body() OrderBody {
 func (i *OrderItem) body() ItemBody {
 	body := ItemBody{
 		Type: i.Event.Type, TypeName: i.Event.TypeName, ID: i.Event.ID, Seats: i.Seats, Category: i.Category,
-		Places: i.Places, Split: i.Split, FormerPlaces: i.FormerPlaces,
+		Places: i.Places, Split: i.Split, FormerPlaces: i.FormerPlaces, TicketTypes: i.TicketTypes,
 	}
 	if len(i.Tickets) > 0 {
 		body.Tickets = bodies(i.Tickets, (*Ticket).Body)
@@ -160,7 +175,8 @@ func (i *Item) appendJSON(dst []byte) []byte { return append(i.appendMembers(dst
 func (i *Item) appendMembers(dst []byte) []byte {
 	dst = append(append(append(dst, `{"eventType":"`...), i.Event.TypeString()...), '"')
 	dst = append(i.Event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
-	return Party{Seats: i.Seats, Category: i.Category, Places: i.Places, Apart: i.Apart}.appendMembers(dst)
+	party := Party{Seats: i.Seats, Category: i.Category, Places: i.Places, Apart: i.Apart, TicketTypes: i.TicketTypes}
+	return party.appendMembers(dst)
 }
 
 // appendMembers appends the fields that are set as members of a JSON object, each after a comma.
@@ -183,5 +199,5 @@ func (p Party) appendMembers(dst []byte) []byte {
 	if p.Apart {
 		dst = append(dst, `,"apart":true`...)
 	}
-	return appendSplit(dst, p.Split)
+	return p.TicketTypes.appendMember(appendSplit(dst, p.Split))
 }

@@ -73,6 +73,8 @@ const (
 
 	ParamPlan    Parameter = field.LaterParameter + field.Plan - field.First
 	ParamBlocked Parameter = field.LaterParameter + field.Blocked - field.First
+
+	ParamTicketTypes Parameter = field.LaterParameter + field.TicketTypes - field.First
 )
 
 const (
@@ -167,7 +169,7 @@ func withDetails(table parameterTable) parameterTable {
 		switch row.Kind {
 		case field.Number:
 			detail.json = asNumber
-		case field.Quotas, field.Switch, field.Places:
+		case field.Quotas, field.Switch, field.Places, field.Names:
 			detail.json = asValue
 		}
 		table[row.Parameter] = detail

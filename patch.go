@@ -128,6 +128,8 @@ func (p *Patch) appendMember(dst []byte, detail Parameter) []byte {
 		return p.Details.Categories.appendJSON(dst)
 	case detail == ParamBlocked:
 		return p.Details.Blocked.appendJSON(dst)
+	case detail == ParamTicketTypes:
+		return p.Details.TicketTypes.appendJSON(dst)
 	case detail.IsNumber(), detail == ParamPaid:
 		return append(dst, text...)
 	}

@@ -128,11 +128,13 @@ type Seat struct {
 	Outside   bool      `json:"outside,omitzero"`
 	Place     string    `json:"place,omitzero"`
 	Split     bool      `json:"split,omitzero"` // the places of its party are not all neighbours; from level 6 on
+
+	TicketType string `json:"ticketType,omitzero"`
 }
 
 // Result is the answer to one command. The operation decides which fields are set. A refusal has
-// only Code, Sequence and Replayed, and perhaps Item, Tickets, the places at fault in Party, or the right event in
-// Booking.
+// only Code, Sequence and Replayed, and perhaps Item, Tickets, the places at fault or the event's ticket types in
+// Party, or the right event in Booking.
 type Result struct {
 	Code     Code    `json:"code,omitzero"`
 	Outcome  Outcome `json:"outcome,omitzero"`

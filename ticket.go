@@ -24,6 +24,8 @@ type Ticket struct {
 	Place string `json:"place,omitzero"` // if the seat is numbered
 	// Split says that the places of its party are not all neighbours. Schedules, bookings and a change of its place have it.
 	Split bool `json:"split,omitzero"`
+
+	TicketType string `json:"ticketType,omitzero"` // such as Child
 }
 
 // TicketCode is the secret that lets the holder of a ticket in. It belongs in no log. The zero TicketCode
@@ -105,6 +107,8 @@ type TicketBody struct {
 
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"` // reseatTicket: the one that it has left
 	Split        bool      `json:"split,omitzero"`        // see Ticket
+
+	TicketType string `json:"ticketType,omitzero"`
 }
 
 // Body returns the ticket as clients see it.
@@ -112,7 +116,7 @@ func (t *Ticket) Body() TicketBody {
 	return TicketBody{
 		Number: t.Number, Code: t.Code, Customer: t.Customer, ID: t.Event.ID, Type: t.Event.Type,
 		TypeName: t.Event.TypeName, Category: t.Category, OrderID: t.OrderID, CheckedIn: t.CheckedIn, By: t.By,
-		Outside: t.Outside, Place: t.Place, Split: t.Split,
+		Outside: t.Outside, Place: t.Place, Split: t.Split, TicketType: t.TicketType,
 	}
 }
 
@@ -142,5 +146,5 @@ func (t *Ticket) appendMembers(dst []byte) []byte {
 	if t.Place != "" {
 		dst = appendPlace(appendMemberName(dst, "place"), t.Place)
 	}
-	return appendSplit(dst, t.Split)
+	return appendTextMember(appendSplit(dst, t.Split), "ticketType", t.TicketType)
 }

@@ -300,7 +300,7 @@ func judgeProblem(answer *http.Response, body []byte) *failure {
 		RetryAfter: retryAfter(answer.Header), Body: body, Replayed: isReplayed(answer.Header),
 		UnknownCode: unknownCode, Item: problem.Item,
 		Ticket: problem.Ticket, CheckedIn: problem.CheckedIn, By: problem.By,
-		Places: problem.Places, Event: typeName(problem.EventType).key(problem.EventID),
+		Places: problem.Places, Event: typeName(problem.EventType).key(problem.EventID), TicketTypes: problem.TicketTypes,
 	}}
 	if problem.Detail == "" {
 		failed.err.Detail = code.Advice()

@@ -119,6 +119,8 @@ func (b *changeBody) readMember(decoder *jsontext.Decoder, name string) (err err
 		*field, err = readList(decoder, &b.unknown, name, (*itemBody).item)
 	case *[]dems.SeatEffect:
 		*field, err = readList(decoder, &b.unknown, name, (*effectBody).effect)
+	case *[]dems.Regrouped:
+		*field, err = readList(decoder, &b.unknown, name, func(r *regroupedBody) dems.Regrouped { return r.Regrouped })
 	case *[]dems.Affected:
 		err = json.UnmarshalDecode(decoder, &b.affected)
 		addOtherMembersOfAll(&b.unknown, "/affected", b.affected)
@@ -164,6 +166,11 @@ func readList[B extensible, T any](decoder *jsontext.Decoder, unknown *Unknown, 
 // formerBody has the dates, the times and the venue that an event had before a change.
 type formerBody struct {
 	dems.Details
+	leaf
+}
+
+type regroupedBody struct {
+	dems.Regrouped
 	leaf
 }
 
@@ -353,11 +360,19 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 		Outside   uint32       `json:"outside"`
 		Follows   bool         `json:"capacityFollows"`
 
+		TicketTypes dems.TicketTypes `json:"ticketTypes"` // of the details or of the party, by the kind
+
 		Other otherMembers `json:",embed"`
 	}
 	unknown, err := decode(data, &body, newValues)
 	if err != nil {
 		return ExportedLine{}, err
+	}
+
+	if body.Kind == dems.ExportEvent {
+		body.Details.TicketTypes = body.TicketTypes
+	} else {
+		body.Party.TicketTypes = body.TicketTypes
 	}
 
 	var plan *dems.Plan

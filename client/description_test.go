@@ -51,6 +51,8 @@ func TestEveryOperationIsSentAndLoggedAsDescribed(t *testing.T) {
 			switch p {
 			case dems.ParamBlocked:
 				want = "[Stalls/A/1-2 Stalls/A/3]"
+			case dems.ParamTicketTypes:
+				want = "[Adult =1+1, <b>]"
 			case dems.ParamPlaces:
 				want = "[Stalls/A/1 Stalls/A/2]"
 			case dems.ParamCode, dems.ParamRows, dems.ParamDrawing:

@@ -53,6 +53,8 @@ type Error struct {
 	Places dems.PlaceList
 	// Event is the right event of a ticket that was refused with WrongEvent.
 	Event dems.EventKey
+	// TicketTypes are those that the event lists, after UnknownTicketType.
+	TicketTypes dems.TicketTypes
 }
 
 // CodeName returns the code as the front end has named it, whether or not this client knows it.

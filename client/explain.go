@@ -16,6 +16,7 @@ const (
 		"seats and a category for booking, holding and waiting, and places for booking and holding; leave them out."
 
 	wrongItems  = "An order has 1 to 20 items with 100 seats at most in all, and each event and category once."
+	wrongTypes  = "Only the items of an order have ticket types: one or none for each seat, of up to 32 characters."
 	wrongPlanID = "The ID of a plan is a city, a colon and 1 to 64 of a-z 0-9 . _ - as in TOR:main."
 )
 
@@ -45,6 +46,9 @@ func explainItems(order *dems.Command) *Error {
 		booking.Seats = cmp.Or(item.Seats, dems.MaxSeats+1) // unlike a booking, an item has no default
 		if code := dems.Cities(nil).CheckParameters(&booking); code != dems.OK {
 			return &Error{Code: code, Detail: booking.Advice(code), Item: &i}
+		}
+		if !item.TicketTypes.Fit(item.Seats) {
+			return &Error{Code: dems.MalformedRequest, Detail: wrongTypes, Item: &i}
 		}
 
 		same := func(other dems.Item) bool { return other.Event == item.Event && other.Category == item.Category }

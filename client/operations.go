@@ -113,6 +113,9 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	if command.Extensions()&^command.Op.Parameters() != 0 { // it would be done without its precondition
 		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongExtension}
 	}
+	if command.TicketTypes != "" { // the seats would get none
+		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongTypes}
+	}
 	command.Limit = cmp.Or(command.Limit, dems.DefaultPage)
 	r, id := requestOf(&command), cmp.Or(command.Key, NewKey())
 	if command.Op.Mutates() {

@@ -111,6 +111,7 @@ func (c *Client) SwapSeats(
 
 func seatsCommand(op dems.Op, customer dems.UserID, seats dems.Item) dems.Command {
 	party := dems.Party{Seats: seatsOf(seats), Category: seats.Category, Places: seats.Places, Apart: seats.Apart}
+	party.TicketTypes = seats.TicketTypes // so that Do refuses them
 	return dems.Command{Op: op, Customer: customer, Event: seats.Event, Party: party}
 }
 

@@ -46,7 +46,10 @@ type itemBody struct {
 }
 
 func (b *itemBody) item() dems.Item {
-	return dems.Item{Event: b.Type.key(b.ID), Seats: b.Seats, Category: b.Category, Places: b.Places, Apart: b.Apart}
+	return dems.Item{
+		Event: b.Type.key(b.ID), Seats: b.Seats, Category: b.Category, Places: b.Places, Apart: b.Apart,
+		TicketTypes: b.TicketTypes,
+	}
 }
 
 func (b *itemBody) orderItem() dems.OrderItem {
@@ -70,13 +73,14 @@ type ticketBody struct {
 	OrderID   string         `json:"orderID"`
 	Former    dems.PlaceList `json:"formerPlaces"` // follows from the change
 	Split     bool           `json:"split"`
+	Type      string         `json:"ticketType"`
 	leaf
 }
 
 func (b *ticketBody) ticket() dems.Ticket {
 	return dems.Ticket{
 		Number: b.Number, CheckedIn: b.CheckedIn, Outside: b.Outside, Place: b.Place,
-		Customer: b.Customer, OrderID: b.OrderID, Split: b.Split,
+		Customer: b.Customer, OrderID: b.OrderID, Split: b.Split, TicketType: b.Type,
 	}
 }
 

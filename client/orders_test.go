@@ -150,6 +150,8 @@ func shownOrder(t *rapid.T) dems.Order {
 func TestChangesOfOrdersAreReadBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		customer, event, party := draw.User(t, dems.Customer), draw.Event(t), draw.Party(t)
+		regrouped := []dems.Regrouped{{Customer: customer, Party: party}}
+		party.TicketTypes = "" // the change itself has the type of one ticket at most
 		ticket := party
 		ticket.Places, ticket.Apart = `"Süd"/A/7`, false
 		ofOrder := dems.Party{OrderID: draw.OrderID(t)}
@@ -161,7 +163,8 @@ func TestChangesOfOrdersAreReadBack(t *testing.T) {
 			{Command: dems.Command{Op: dems.CheckIn, Event: event, Party: ticket}, CheckedIn: draw.Time(t), Again: true},
 			{Command: dems.Command{Op: dems.CheckOut, Event: event, All: true}, Inside: 3},
 			{Command: dems.Command{Event: event}, Timed: dems.OpenSales},
-			{Command: dems.Command{Op: dems.CancelTicket, Event: event, Party: ticket}, Orders: orders},
+			{Command: dems.Command{Op: dems.CancelTicket, Event: event, Party: ticket}, Orders: orders, TicketType: draw.TicketType(t)},
+			{Command: dems.Command{Op: dems.AddEvent, Event: event, Capacity: 9}, Orders: orders, Regrouped: regrouped},
 			{Command: dems.Command{Op: dems.HoldSeat, Event: event, Party: party, Seconds: 60}},
 			{
 				Command: dems.Command{Event: event, Party: party}, Timed: dems.ExpireHold, Orders: orders,
@@ -170,7 +173,10 @@ func TestChangesOfOrdersAreReadBack(t *testing.T) {
 				},
 			},
 		} {
-			change.ID, change.Time, change.Customer = dems.Position{Index: 1}, draw.Time(t), customer
+			change.ID, change.Time = dems.Position{Index: 1}, draw.Time(t)
+			if change.Op != dems.AddEvent {
+				change.Customer = customer
+			}
 			text := change.AppendJSON(nil, nil)
 
 			again, unknown, err := client.ReadChange(text)

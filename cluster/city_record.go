@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"dems"
 )
 
@@ -83,6 +85,11 @@ func AppendWordedRecord(dst []byte, command *dems.Command, result *dems.Result, 
 		dst = append(dst, `"outcome":"`...)
 		dst = append(dst, result.Outcome.String()...)
 		dst = append(dst, `",`...)
+	}
+
+	if len(result.Tickets) > 0 && result.Tickets[0].TicketType != "" && command.Op.Parameters().Has(dems.ParamTicket) {
+		dst, _ = jsontext.AppendQuote(append(dst, `"ticketType":`...), result.Tickets[0].TicketType) // it replaces what is not UTF-8
+		dst = append(dst, ',')
 	}
 
 	dst = word(append(dst, `"text":"`...), command, result)

@@ -30,7 +30,7 @@ func setOf(has func(dems.Parameter) bool) (set detailSet) {
 
 // patchBytes returns an upper bound for the texts of a patch, and for all of its later fields.
 func patchBytes(patch *dems.Patch) (size int) {
-	size = len(patch.Details.Categories) + len(patch.Details.Plan) + len(patch.Details.Blocked)
+	size = len(patch.Details.Categories) + len(patch.Details.Plan) + len(patch.Details.Blocked) + len(patch.Details.TicketTypes)
 	for n := range field.Table {
 		p := dems.Parameter(field.Table[n].Parameter)
 		if text, ok := patch.Details.Field(p).(*string); ok {
@@ -171,6 +171,8 @@ func valueFields(c *Codec, row *field.Field, value any) {
 		planIDFields(c, value)
 	case *dems.PlaceList:
 		Text(c, value, row.Max)
+	case *dems.TicketTypes:
+		TicketTypesFields(c, value)
 	case *bool:
 		c.Flag(value)
 	default:

@@ -34,6 +34,8 @@ type Fact struct {
 	// Orders and Dropped are those of dems.Change.
 	Orders  []dems.Order
 	Dropped []dems.Item
+	// Regrouped is that of dems.Change.
+	Regrouped []dems.Regrouped
 	// Captioned says that the change of a removal has the title and the date of its event, as from level 3 on.
 	Captioned bool
 }
@@ -129,7 +131,7 @@ func factCommandFields(c *Codec, command *dems.Command) {
 }
 
 func factOrderFields(c *Codec, f *Fact) {
-	List(c, &f.Orders, dems.MaxSeats, minOrderBytes, OrderFields)
+	List(c, &f.Orders, dems.MaxPlaces, minOrderBytes, OrderFields)
 	List(c, &f.Dropped, dems.MaxSeats, minItemBytes, itemFields)
 	c.Check(len(f.Orders) > 0, "a fact without its orders")
 }
@@ -159,7 +161,7 @@ func timedFields(c *Codec, f *Fact) {
 }
 
 // The flags of a fact say which fields of the result repeat the command, and are left out, whether
-// Before and Holders follow the result, whether Orders and Dropped do, and whether the fact is Captioned.
+// Before and Holders follow the result, whether the fact is Captioned, and whether Orders and Dropped, and Regrouped follow.
 const (
 	sameBooking byte = 1 << iota
 	sameOld
@@ -167,6 +169,7 @@ const (
 	hasBefore
 	isCaptioned
 	hasOrders
+	hasRegrouped
 	factFlagsEnd
 )
 
@@ -191,6 +194,9 @@ func factResultFields(c *Codec, f *Fact) {
 	if len(f.Orders) > 0 {
 		same |= hasOrders
 	}
+	if len(f.Regrouped) > 0 {
+		same |= hasRegrouped
+	}
 	Byte(c, &same)
 	ResultFields(c, rest)
 	if same&hasBefore != 0 {
@@ -198,6 +204,9 @@ func factResultFields(c *Codec, f *Fact) {
 	}
 	if same&hasOrders != 0 {
 		factOrderFields(c, f)
+	}
+	if same&hasRegrouped != 0 {
+		regroupedFields(c, f)
 	}
 	if !c.reading {
 		return
@@ -222,6 +231,14 @@ func beforeFields(c *Codec, f *Fact) {
 	DetailsFields(c, f.Before)
 	List(c, &f.Holders, dems.MaxCapacity, 6, (*Codec).User)
 	c.Check(f.Command.Op == dems.AddEvent && *f.Before == f.Before.Appointment(), "former values that no change has")
+}
+
+func regroupedFields(c *Codec, f *Fact) {
+	List(c, &f.Regrouped, dems.MaxPlaces, 10, func(c *Codec, r *dems.Regrouped) {
+		c.User(&r.Customer)
+		partyFields(c, &r.Party)
+	})
+	c.Check(f.Command.Op == dems.AddEvent && len(f.Regrouped) > 0, "regrouped parties that no change has")
 }
 
 // omit clears a value and returns its flag if it repeats another one.

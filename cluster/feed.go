@@ -167,7 +167,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 	change := dems.Change{
 		ID: f.ID, Command: f.Command, Timed: f.Timed, Outcome: result.Outcome,
 		Affected: result.Affected, Effects: f.Effects, Before: f.Before, Holders: f.Holders,
-		Orders: f.Orders, Dropped: f.Dropped, Archived: result.Archived,
+		Orders: f.Orders, Dropped: f.Dropped, Archived: result.Archived, Regrouped: f.Regrouped,
 	}
 	change.Party, change.Code = f.party(), dems.TicketCode{}
 
@@ -195,7 +195,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 	case len(result.Tickets) > 0:
 		ticket := &result.Tickets[0]
 		change.Event, change.Customer, change.CheckedIn = ticket.Event, ticket.Customer, ticket.CheckedIn
-		change.Again, change.FormerPlaces = result.Again, result.FormerPlaces
+		change.Again, change.FormerPlaces, change.TicketType = result.Again, result.FormerPlaces, ticket.TicketType
 		if len(result.Tickets) > 1 {
 			other := result.Tickets[1]
 			other.Event, other.Category = dems.EventKey{}, "" // the change has them

@@ -151,7 +151,8 @@ func TestCityRecords(t *testing.T) {
 			`"opens":"2019-01-01T10:00:00Z","closes":"2019-05-10T08:30:00.5Z","offerSeconds":300,"ifMatch":"7",` +
 			`"ifNoneMatch":"*","date":"2019-05-10","endDate":"2019-05-10","seatsPerCustomer":1,` +
 			`"categories":{"stalls":3,"student":1},"paid":true,"plan":"TOR:main",` +
-			`"blocked":["Stalls/A/1-2","Stalls/A/3"],"status":"failed","response":{"code":"precondition_failed",` +
+			`"blocked":["Stalls/A/1-2","Stalls/A/3"],"ticketTypes":["Adult","=1+1, <b>"],` +
+			`"status":"failed","response":{"code":"precondition_failed",` +
 			`"text":"` + dems.PreconditionFailed.Advice() + `"}}`},
 		{"[MTL TOR]", head + `"op":"expireHold","for":"MTLC0002","customerID":"MTLC0002",` + event +
 			`"status":"completed","response":{"outcome":"released",` +

@@ -108,6 +108,9 @@ func nameBytes(command *dems.Command) int {
 	size := 4 + len(command.By.Name) + len(command.Customer.Name) + len(command.OrderID) + len(command.Category)
 	for _, i := range command.OrderItems() {
 		size += item + len(i.Event.TypeName) + len(i.Event.ID.Name) + len(i.Category) + len(i.Places)
+		if i.TicketTypes != "" {
+			size += len(typesMark) + 2 + len(i.TicketTypes) // its length takes two bytes at most
+		}
 	}
 	for _, key := range [...]*dems.EventKey{&command.Event, &command.OldEvent, &command.To} {
 		size += 2 + len(key.TypeName) + len(key.ID.Name)

@@ -1,6 +1,10 @@
 package cluster
 
-import "dems"
+import (
+	"unicode/utf8"
+
+	"dems"
+)
 
 // withParty is set in the byte of a hold, an effect or an affected booking that a party follows. Without
 // it they have the bytes of level 2.
@@ -26,8 +30,28 @@ func byteAndPartyFields[T ~uint8](c *Codec, value *T, party *dems.Party) {
 // stands where a number would, and is a longer form of 0 than any encoder writes.
 var splitMark = []byte{0x80, 0x00}
 
+// typesMark announces the ticket types of a party, an item, a ticket or a seat. It is to 1 what splitMark is to 0.
+var typesMark = []byte{0x81, 0x00}
+
+// maxTypeBytes is the longest ticket type.
+const maxTypeBytes = dems.MaxTicketTypeCharacters * utf8.UTFMax
+
+// TicketTypesFields are a list of ticket types.
+func TicketTypesFields(c *Codec, types *dems.TicketTypes) {
+	Text(c, types, dems.MaxSeats*(maxTypeBytes+1))
+}
+
+// markedTypesFields are typesMark and a ticket type or a list of them. They are nothing if that is empty.
+func markedTypesFields[T ~string](c *Codec, types *T) {
+	if markFields(c, typesMark, *types != "") {
+		Text(c, types, dems.MaxSeats*(maxTypeBytes+1))
+		c.Check(*types != "", "empty ticket types")
+	}
+}
+
 // partyFields are those of a party that is not zero.
 func partyFields(c *Codec, p *dems.Party) {
+	markedTypesFields(c, &p.TicketTypes)
 	if markFields(c, splitMark, p.Split) && c.reading {
 		p.Split = true
 	}
@@ -55,6 +79,7 @@ const minItemBytes = 10
 
 func itemFields(c *Codec, item *dems.Item) {
 	c.Event(&item.Event)
+	markedTypesFields(c, &item.TicketTypes)
 	seatsAndPlacesFields(c, &item.Seats, dems.MaxSeats, &item.Places, &item.Apart)
 	categoryFields(c, &item.Category)
 }
@@ -134,6 +159,7 @@ func ticketFields(c *Codec, t *dems.Ticket) {
 		flags = ticketFlags(t)
 	}
 
+	markedTypesFields(c, &t.TicketType)
 	if markFields(c, splitMark, t.Split) && c.reading {
 		t.Split = true
 	}

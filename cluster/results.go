@@ -286,6 +286,7 @@ func affectedFields(c *Codec, a *dems.Affected) {
 }
 
 func seatFields(c *Codec, s *dems.Seat) {
+	markedTypesFields(c, &s.TicketType)
 	if markFields(c, splitMark, s.Split) && c.reading {
 		s.Split = true
 	}

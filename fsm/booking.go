@@ -111,6 +111,7 @@ func (m *Machine) unbook(l *lot) {
 	m.forgetTickets(state, e, l)
 	opened := lot{event: e, tickets: l.tickets}
 	opened.leavePlaces(state)
+	opened.forgetTypes(state)
 
 	for _, number := range l.tickets {
 		if removed, found := e.bookings.Delete(number); !found || removed != l.seat {

@@ -116,6 +116,8 @@ type comparison struct {
 
 	drawsPlaces bool         // commands have plans, places, conditions on orders, replacements and check-outs
 	seatings    []pastAnswer // of the pictures of the last step
+
+	drawsTypes bool // events and items have ticket types
 }
 
 type cityLog struct {

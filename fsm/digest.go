@@ -90,6 +90,7 @@ const (
 	ticketPlaceSeed
 	holdPlaceSeed
 	failureSeed
+	ticketTypesSeed
 )
 
 // seedFor returns the seed for a record of bytes that belongs to something with a number. The
@@ -260,6 +261,7 @@ func (s *state) eventSum(stored *event, p *pace) (total sum) {
 	total.add(e.hash())
 	total.add(e.detailsHash())
 	total.addSum(e.placesSum(p))
+	total.addSum(e.typesSum(p))
 
 	for number, booking := range e.bookings.All() {
 		total.add(s.bookingHash(&e, number, booking, s.customers.at(s.customerOf(booking))))

@@ -38,6 +38,7 @@ type event struct {
 	holds    packed.Map[hold]    // by number
 	waits    packed.Map[wait]    // by number
 	house    *house              // nil without a plan
+	types    *seatTypes          // nil while no seat has a ticket type
 
 	// The rest follows from those.
 
@@ -139,6 +140,7 @@ func (m *Machine) dropEvent(state *cityState, dropped *event) {
 
 	state.sum.remove(dropped.hash())
 	state.sum.removeSum(dropped.placesSum(nil))
+	state.sum.removeSum(dropped.typesSum(nil))
 	m.dropDetails(state, dropped)
 	m.timers.removeList(dropped)
 
@@ -183,6 +185,10 @@ func (m *Machine) openEvent(state *cityState, e *event) *event {
 	opened.waits.Share()
 	opened.line = e.line.share()
 	opened.house = e.house.copy()
+	if e.types != nil {
+		opened.types = new(*e.types)
+		opened.types.Share()
+	}
 	m.events.Replace(e.number, opened)
 	return opened
 }

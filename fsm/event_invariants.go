@@ -66,7 +66,7 @@ func (m *Machine) checkEvent(number uint32, e *event) error {
 			return broken("booking %d of %s has an impossible number, or is not found by it", number, e.key)
 		}
 	}
-	return nil
+	return m.checkTypes(e)
 }
 
 // checkListed checks that an event is on its shelf, and returns the number of its listings.

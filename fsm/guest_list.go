@@ -37,7 +37,7 @@ func (s *state) guests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 			guest := s.guest(e, booking)
 			ticket := e.ticketView(number)
 			guest.Number, guest.CheckedIn, guest.Outside = number, ticket.CheckedIn, ticket.Outside
-			guest.Place, guest.Split = e.placeName(number), isSplit
+			guest.Place, guest.Split, guest.TicketType = e.placeName(number), isSplit, ticket.TicketType
 			if !yield(number, guest) {
 				return
 			}
@@ -53,12 +53,15 @@ func (s *state) heldGuests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 	return func(yield func(uint64, dems.Seat) bool) {
 		for number, h := range e.holds.From(from / heldSeatsApart) {
 			guest, held := s.guest(e, h.seat), h.lot(e)
-			places := held.places()
+			places, types := held.places(), slices.Collect(held.types().All())
 			guest.Split = s.showsSplits(e) && held.isSplit()
 			for i := range uint64(h.seats) {
 				guest.Number, guest.Expires = number*heldSeatsApart+i, instant(h.expires)
 				if places != nil {
 					guest.Place = e.plan().layout.Name(places[i])
+				}
+				if types != nil {
+					guest.TicketType = types[i]
 				}
 				if !yield(guest.Number, guest) {
 					return

@@ -51,6 +51,11 @@ func (m *Machine) addFact(f *cluster.Fact, applied *Applied) {
 	before := len(h.Tail)
 	f.ID.Index, f.Effects, f.Before, f.Holders = m.index, m.effects, m.before, m.holders
 	f.Orders, f.Dropped = withoutCodes(m.changedOrders), m.dropped
+	f.Regrouped, m.regrouped = m.regrouped, nil
+	if m.undrawn { // the fact is that of a put which removes the drawing
+		f.Command.Plan = new(*f.Command.Plan)
+		f.Command.Plan.Drawing, m.undrawn = new(dems.Drawing), false
+	}
 	isRemovedEvent := f.Command.Op == dems.RemoveEvent && f.Result.Code == dems.OK
 	f.Captioned = isRemovedEvent && feature.Has(m.Level(), feature.Catalogue)
 	c := m.writerOf(h.Tail)

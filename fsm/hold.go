@@ -101,6 +101,7 @@ func (m *Machine) unhold(e *event, h hold) {
 	}
 	opened := h.lot(e)
 	opened.leavePlaces(state)
+	opened.forgetTypes(state)
 	e.count(h.category, 0, -int(h.seats))
 	m.closeEvent(state, e)
 	m.forgetHold(state, e, h)

@@ -36,6 +36,9 @@ type limits struct {
 	segmentBytes int // at which the open segment is sealed
 	// places is how many all plans have together. Each takes about 40 bytes, however short the range that names it.
 	places int
+	// regroupedSeats is how many seats the orders may have that one new plan splits or joins, so that its fact can be
+	// stored. With the longest places and ticket types, they take about as much as removedLots.
+	regroupedSeats int
 }
 
 func defaultLimits() limits {
@@ -54,5 +57,6 @@ func defaultLimits() limits {
 		removedLots:       dems.MaxCapacity + dems.MaxWaiting,
 		segmentBytes:      cluster.SegmentBytes,
 		places:            10_000_000,
+		regroupedSeats:    200_000,
 	}
 }

@@ -41,6 +41,8 @@ type Machine struct {
 	holders       []dems.UserID     // for the next fact
 	changedOrders []dems.Order      // for the next fact
 	dropped       []dems.Item       // for the next fact
+	regrouped     []dems.Regrouped  // for the next fact
+	undrawn       bool              // for the next fact: its put has dropped a drawing without naming it
 	request       seatRequest       // see newRequest
 	idle          []uint32          // customers with own IDs that were left with nothing
 	timedWork     int               // how many more holds and waits may end because their time is over

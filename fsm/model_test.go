@@ -267,6 +267,12 @@ func (m *modelMachine) complete(fact *cluster.Fact) {
 	switch c := &fact.Command; {
 	case c.Op == dems.AddEvent && fact.Result.Outcome == dems.Updated:
 		m.announce(fact)
+		fact.Orders, _ = m.changedOrders()
+		fact.Regrouped = m.Regrouped
+	case c.Op == dems.PutPlan && m.has(feature.DroppedDrawings) && isDrawn(m.former, c.Plan.ID) && fact.Result.Code == dems.OK:
+		if !isDrawn(m.state, c.Plan.ID) {
+			c.Plan.Drawing = new(dems.Drawing)
+		}
 	case c.Op == dems.CancelEvent: // it lists the seats by their oldest tickets
 		fact.Orders, _ = m.changedOrders()
 		for _, group := range grouped(seatsAt(m.former, fact.Result.Booking, false)) {
@@ -283,6 +289,10 @@ func (m *modelMachine) complete(fact *cluster.Fact) {
 		cart := orderIn(m.former, from.Customer, from.ID)
 		fact.Dropped = append([]dems.Item(nil), fact.Dropped[:len(fact.Dropped)-len(cart.Items)]...)
 	}
+}
+
+func isDrawn(s model.State, id dems.PlanID) bool {
+	return slices.ContainsFunc(s.Contents().Plans, func(p *dems.Plan) bool { return p.ID == id && p.Drawing != nil })
 }
 
 // announce adds the former appointment of an event and who had a seat, if an update changes it.
@@ -312,7 +322,7 @@ func (m *modelMachine) changedOrders() (orders []dems.Order, lost []dems.Item) {
 			if at := indexOfItem(itemsOf(after), item.Event, item.Category); at >= 0 {
 				item.Seats -= min(item.Seats, after.Items[at].Seats)
 			}
-			if item.Places = ""; item.Seats > 0 {
+			if item.Places, item.TicketTypes = "", ""; item.Seats > 0 {
 				lost = append(lost, item)
 			}
 		}
@@ -321,4 +331,4 @@ func (m *modelMachine) changedOrders() (orders []dems.Order, lost []dems.Item) {
 }
 
 // endStep forgets the consequences of the last command or timed change.
-func (m *modelMachine) endStep() { m.Effects, m.Orders = nil, nil }
+func (m *modelMachine) endStep() { m.Effects, m.Orders, m.Regrouped = nil, nil, nil }

@@ -254,6 +254,7 @@ func (s *state) overwriteView(view *dems.Order, o *order) {
 		shown := &items[at]
 		shown.Item, shown.FormerPlaces = l.item(l.size()), ""
 		shown.Places, shown.Split = s.shownPlaces(l.event, l.placesIn(places[:]))
+		shown.TicketTypes = l.types()
 		shown.Tickets = l.appendTicketViews(shown.Tickets[:0], shown.Places)
 	}
 }

@@ -37,6 +37,9 @@ func (m *Machine) operatePutOrder(command *dems.Command, result *dems.Result) de
 		if at != noItem {
 			result.Item, result.Party.Places = new(at), r.atFault
 		}
+		if code == dems.UnknownTicketType {
+			result.Party.TicketTypes = r.wanted[at].event.listedTypes()
+		}
 		return code
 	}
 
@@ -79,7 +82,7 @@ func (m *Machine) requestItems(r *seatRequest, former *order) (dems.Code, int) {
 		c := e.categoryNamed(wanted.Category)
 		w := want{
 			event: e, category: c, seats: wanted.Seats, kept: min(wanted.Seats, r.freedIn(e, c)),
-			picked: wanted.Places, apart: wanted.Apart,
+			picked: wanted.Places, apart: wanted.Apart, types: wanted.TicketTypes,
 		}
 		if r.changesOwner() {
 			passed := m.lotOf(r.cart, item{e.number, c})
@@ -109,7 +112,7 @@ func (m *Machine) endCart(cart *order) {
 	m.removeOrder(cart)
 }
 
-// judgeOrder checks in this order: paid, category, whether a booked order would be held, the seatChecks,
+// judgeOrder checks in this order: paid, category, ticket type, whether a booked order would be held, the seatChecks,
 // number of holds, checked in.
 func (m *Machine) judgeOrder(r *seatRequest, former *order) (dems.Code, int) {
 	holds := r.command.Seconds != 0
@@ -118,6 +121,9 @@ func (m *Machine) judgeOrder(r *seatRequest, former *order) (dems.Code, int) {
 	}
 	if at := r.unsold(); at >= 0 {
 		return dems.UnknownCategory, at
+	}
+	if at := r.unlistedType(); at >= 0 {
+		return dems.UnknownTicketType, at
 	}
 	if holds && former != nil && !former.isHeld() {
 		return dems.AlreadyBooked, noItem
@@ -144,7 +150,8 @@ func (r *seatRequest) barredPayer() (at int, barred bool) {
 	by := r.command.By
 	for at, w := range r.wanted {
 		isUnchanged := func(l lot) bool {
-			return l.event == w.event && l.category == w.category && len(l.tickets) == int(w.seats) && !w.movesTickets(&l)
+			hasSameSeats := l.event == w.event && l.category == w.category && len(l.tickets) == int(w.seats)
+			return hasSameSeats && !w.movesTickets(&l) && !w.retypesTickets(&l)
 		}
 		if w.event.barsPayer(by) && !slices.ContainsFunc(r.freed, isUnchanged) {
 			return at, true
@@ -172,36 +179,58 @@ func (r *seatRequest) freedHolds() (count int) {
 	return count
 }
 
-// givenUp returns what the request does not keep of a lot. It keeps the tickets whose places are picked again, then
-// the checked-in ones, and of each the oldest. A hold is always given up, and made anew.
+// givenUp returns what the request does not keep of a lot. It keeps the used tickets, then those whose places are
+// picked again, then those whose types it names, and of each the oldest. Below level 7, picked places come first.
+// A hold is always given up, and made anew.
 func (r *seatRequest) givenUp(l *lot) lot {
 	at := r.successor(l)
 	if l.isHeld() || at < 0 {
 		return *l
 	}
-	w := &r.wanted[at]
+	w, lost := &r.wanted[at], lot{event: l.event, seat: l.seat}
+	if w.kept >= l.size() {
+		return lost
+	}
 
-	var picked, checkedIn, others []uint64
+	var picked, typed, others []uint64
+	named := w.namedByType(l)
 	for _, number := range l.tickets {
 		switch place, _ := l.event.placeOfTicket(number); {
 		case w.picked != "" && slices.Contains(w.places, place):
 			picked = append(picked, number)
-		case l.event.isCheckedIn(number):
-			checkedIn = append(checkedIn, number)
+		case slices.Contains(named, number):
+			typed = append(typed, number)
 		default:
 			others = append(others, number)
 		}
 	}
 
-	lost := *l
-	lost.tickets = slices.Concat(picked, checkedIn, others)[min(w.kept, l.size()):]
+	if r.hasTypes {
+		lost.tickets = l.event.usedFirst(slices.Concat(picked, typed, others))[w.kept:]
+	} else {
+		lost.tickets = slices.Concat(picked, l.event.usedFirst(others))[w.kept:]
+	}
 	slices.Sort(lost.tickets)
 	return lost
+}
+
+// usedFirst returns those of some tickets that are checked in, and then the others.
+func (e *event) usedFirst(tickets []uint64) []uint64 {
+	var used, unused []uint64
+	for _, number := range tickets {
+		if e.isCheckedIn(number) {
+			used = append(used, number)
+		} else {
+			unused = append(unused, number)
+		}
+	}
+	return append(used, unused...)
 }
 
 // carryOut changes the seats as the request of an order says, and returns the order. Seats are given up
 // before others are taken, so no event is ever over its capacity.
 func (m *Machine) carryOut(r *seatRequest, former *order) *order {
+	r.noteHeldTypes()
 	customer := m.enrol(r.command.Customer, r.customer)
 	next := m.nextOrder(r, former, m.customers.at(customer))
 	m.setOrder(former, next)
@@ -227,6 +256,7 @@ func (m *Machine) carryOut(r *seatRequest, former *order) *order {
 
 	for i := range r.wanted {
 		m.fillItem(r, next, &r.wanted[i])
+		m.typeItem(r, next, &r.wanted[i])
 	}
 	return next
 }

@@ -94,6 +94,7 @@ func (c *comparison) auditOrders() {
 
 		for _, line := range lines {
 			item := dems.Item{Event: line.Event.Key, Seats: line.Seats, Category: line.Category, Places: line.Places}
+			item.TicketTypes = line.TicketTypes
 			hasItem := slices.Contains(itemsOf(*result.Order), item)
 			hasState := (line.Kind == dems.ExportHold) == (result.Order.State == dems.Held)
 			if !hasItem || !hasState || !line.Expires.Equal(result.Order.Expires) {

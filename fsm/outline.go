@@ -104,7 +104,7 @@ func newOutlineReader(r io.Reader, cities dems.Cities) *outlineReader {
 	take[holdBlock], take[waitBlock], take[batchBlock] = in.passHold, in.passWait, in.passBatch
 	take[keyBlock], take[ownedKeyBlock], take[refusedKeyBlock] = in.passKey, in.passKey, in.passKey
 	take[checkInBlock], take[orderBlock] = in.passCheckIn, in.passOrder
-	take[planBlock], take[houseBlock] = in.passPlan, in.passHouse
+	take[planBlock], take[houseBlock], take[typesBlock] = in.passPlan, in.passHouse, in.passTypes
 	return in
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/seating"
 )
 
@@ -174,6 +175,7 @@ func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dem
 		result.Outcome = dems.Updated
 	}
 	m.addPlan(next)
+	m.undrawn = former.drawing != nil && next.drawing == nil && feature.Has(m.Level(), feature.DroppedDrawings)
 	return dems.OK
 }
 

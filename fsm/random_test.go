@@ -70,6 +70,9 @@ func (c *comparison) command() dems.Command {
 	if c.drawsPlaces && c.model.has(feature.Ushering) {
 		command = c.atLevel5(command)
 	}
+	if c.drawsTypes {
+		command = c.withTypes(command)
+	}
 	command.Time = c.now
 	if c.random.IntN(4) == 0 {
 		command.Key = "key " + strconv.Itoa(c.random.IntN(40))

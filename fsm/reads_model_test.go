@@ -227,12 +227,17 @@ func (m *modelMachine) export() (lines []dems.ExportLine) {
 
 func exportedBooking(group []dems.Seat) dems.ExportLine {
 	var tickets []dems.Ticket
+	var types []string
 	for _, t := range group {
-		tickets = append(tickets, dems.Ticket{Number: t.Number, CheckedIn: t.CheckedIn, Outside: t.Outside, Place: t.Place})
+		tickets = append(tickets, dems.Ticket{
+			Number: t.Number, CheckedIn: t.CheckedIn, Outside: t.Outside, Place: t.Place, TicketType: t.TicketType,
+		})
+		types = append(types, t.TicketType)
 	}
 
 	return dems.ExportLine{Kind: dems.ExportBooking, Tickets: &tickets, Party: dems.Party{
 		Seats: uint32(len(group)), Category: group[0].Category, OrderID: group[0].OrderID,
-		Places: dems.NewPlaceList(distinct(group, func(t dems.Seat) string { return t.Place })...),
+		Places:      dems.NewPlaceList(distinct(group, func(t dems.Seat) string { return t.Place })...),
+		TicketTypes: dems.NewTicketTypes(types...).OrNone(),
 	}}
 }

@@ -88,7 +88,7 @@ func (m *Machine) forgetLot(state *cityState, l *lot) {
 	}
 }
 
-// rebook moves a lot of a removed event to its target, with its order and its category.
+// rebook moves a lot of a removed event to its target, with its order, its category and its ticket types.
 // From level 4 on, the tickets keep their numbers, and so their codes.
 func (m *Machine) rebook(state *cityState, l *lot, to *move, affected *dems.Affected) {
 	m.forgetTickets(state, l.event, l)
@@ -98,6 +98,7 @@ func (m *Machine) rebook(state *cityState, l *lot, to *move, affected *dems.Affe
 	m.endWait(target, m.customerOf(moved))
 	if feature.Has(m.Level(), feature.Tickets) {
 		m.addTickets(target, moved, l.tickets, to.places)
+		m.setTypes(lot{event: target, tickets: l.tickets}, affected.TicketTypes)
 		affected.Ticket = l.tickets[0]
 	} else {
 		affected.Party = m.bookParty(target, moved, l.size(), nil)
@@ -205,16 +206,17 @@ func (s *state) previewArchive(removed *event, result *dems.Result) (removal, de
 	return plan, dems.OK
 }
 
-// placesAsLots returns how many lots with the longest names take as many bytes as the places of a removal.
+// placesAsLots returns how many lots with the longest names take as many bytes as the places and the ticket types of a
+// removal.
 func placesAsLots(affected []dems.Affected, released []dems.SeatEffect) int {
 	const lotBytes = 256
 
 	size := 0
 	for i := range affected {
-		size += len(affected[i].Places) + len(affected[i].FormerPlaces)
+		size += len(affected[i].Places) + len(affected[i].FormerPlaces) + len(affected[i].TicketTypes)
 	}
 	for i := range released {
-		size += len(released[i].Places)
+		size += len(released[i].Places) + len(released[i].TicketTypes)
 	}
 	return size / lotBytes
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/seating"
 )
 
@@ -19,6 +20,7 @@ type seatRequest struct {
 	atFault  dems.PlaceList // the places for which judge has refused it
 	cart     *order         // the held order that a putOrder takes over, or nil
 	ushers   bool           // as state.ushers
+	hasTypes bool           // the level has ticket types
 	pictures uint64         // as Machine.pictures
 }
 
@@ -32,12 +34,14 @@ type want struct {
 
 	picked dems.PlaceList
 	apart  bool
+	types  dems.TicketTypes
 
 	// judge fills in the rest.
 	places  []seating.Place // of all its seats
 	atFault dems.PlaceList  // the picked places for which it is refused
 
 	formerPlaces dems.PlaceList // of the tickets that an order keeps, once it has moved one
+	held         []typedSeat    // that an order takes over, if the event has seats with types
 }
 
 // tally counts the customer's seats of one event, before and after the request.
@@ -51,7 +55,7 @@ type tally struct {
 func (m *Machine) newRequest(command *dems.Command, c *customer) *seatRequest {
 	r := &m.request
 	*r = seatRequest{command: command, customer: c, freed: r.freed[:0], wanted: r.wanted[:0], tallies: r.tallies[:0]}
-	r.ushers, r.pictures = m.ushers(), m.pictures
+	r.ushers, r.hasTypes, r.pictures = m.ushers(), feature.Has(m.Level(), feature.TicketTypes), m.pictures
 	return r
 }
 

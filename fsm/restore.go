@@ -70,6 +70,7 @@ type snapshotReader struct {
 	lastShelf    position
 	nextGroup    uint64 // of departures
 	lastOrder    *order
+	lastTypes    typesRecord
 	indexed      bool
 
 	results resultChecker
@@ -101,6 +102,7 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 		level4HeadBlock: in.takeLevel4Head, saltBlock: takeInto(&m.codes.salts, 1<<31-1, saltFields),
 		refusedKeyBlock: in.takeOwnedKey, planBlock: in.takePlan, houseBlock: in.takeHouse,
 		failureBlock: takeInto(&m.failures, cluster.MaxRefusals, m.failureFields),
+		typesBlock:   in.takeTypes,
 	}
 	return in
 }

@@ -102,6 +102,12 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 		return code
 	}
 
+	regrouped, canBeListed := m.regroupedBy(former, house)
+	if !canBeListed {
+		result.Party.Places = regrouped[0].placeNames()
+		return dems.PlaceInUse
+	}
+
 	quotas, haveRoom := former.quotasFor(next.categories())
 	switch {
 	case e == nil:
@@ -123,6 +129,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 	m.setAttributes(state, e, next)
 	m.closeEvent(state, e)
 
+	m.regroup(e, regrouped)
 	m.settle(e)
 	result.Event = e.view()
 	return dems.OK

@@ -55,11 +55,12 @@ func (s *state) party(e *event, of seat, seats uint32) dems.Party {
 	return party
 }
 
-// partyOf is party for a lot, with its places.
+// partyOf is party for a lot, with its places and ticket types.
 func (s *state) partyOf(l *lot) dems.Party {
 	var memory [usualTickets]seating.Place
 	party := s.party(l.event, l.seat, l.size())
 	party.Places, party.Split = s.shownPlaces(l.event, l.placesIn(memory[:]))
+	party.TicketTypes = l.types()
 	return party
 }
 

@@ -100,6 +100,7 @@ const (
 	planBlock
 	houseBlock
 	failureBlock // of level 5
+	typesBlock   // of level 7
 	blockKindCount
 )
 
@@ -139,6 +140,9 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 		out.writeLevel4(m, queues)
 	}
 	putAll(out, failureBlock, m.failures, m.failureFields)
+	if feature.Has(s.Level(), feature.TicketTypes) {
+		out.writeTypes(m)
+	}
 	out.closeBlock()
 	digest := s.Digest()
 	out.write(append([]byte{byte(trailerKind)}, digest[:]...))

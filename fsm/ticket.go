@@ -38,9 +38,9 @@ func (e *event) ticket(number uint64) (lot, bool) {
 	return lot{event: e, seat: booking, tickets: []uint64{number}}, true
 }
 
-// ticketView returns a ticket with its number and its check-in.
+// ticketView returns a ticket with its number, its type and its check-in.
 func (e *event) ticketView(number uint64) dems.Ticket {
-	ticket := dems.Ticket{Number: number}
+	ticket := dems.Ticket{Number: number, TicketType: e.typeOfTicket(number)}
 	if scan, found := e.checkIns.Get(number); found {
 		ticket.CheckedIn, ticket.Outside = instant(scan.time.Value()), scan.outside
 	}
@@ -70,7 +70,7 @@ func (s *state) answerWith(result *dems.Result, l *lot, scan *checkIn) {
 	party := s.party(l.event, l.seat, 1)
 	ticket := dems.Ticket{
 		Number: l.tickets[0], Event: l.event.key, Customer: s.userOf(l.seat), Category: party.Category,
-		OrderID: party.OrderID, Place: l.event.placeName(l.tickets[0]),
+		OrderID: party.OrderID, Place: l.event.placeName(l.tickets[0]), TicketType: l.event.typeOfTicket(l.tickets[0]),
 	}
 	if scan != nil {
 		ticket.CheckedIn, ticket.By, ticket.Outside = instant(scan.time.Value()), scan.by, scan.outside

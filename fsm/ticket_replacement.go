@@ -33,7 +33,7 @@ func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Resul
 		return dems.AlreadyCheckedIn
 	}
 
-	places, next := l.places(), l.seat
+	places, types, next := l.places(), l.types(), l.seat
 	if leaves {
 		if code := m.judgeReceiver(command, &l, m.customer(receiver), orderID); code != dems.OK {
 			return code
@@ -47,6 +47,7 @@ func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Resul
 	m.endWait(l.event, m.customerOf(next))
 	number := m.book(l.event, next, 1, places)
 	replacement, _ := m.findTicket(number)
+	m.setTypes(replacement, types)
 	if o := m.orderOf(next); o != nil {
 		m.changedOrders = append(m.changedOrders, m.orderView(m.revise(o)))
 	}

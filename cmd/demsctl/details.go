@@ -64,7 +64,7 @@ func addDetailFlag(flags *pflag.FlagSet, detail *field.Field) {
 	switch detail.Kind {
 	case field.Switch:
 		flags.Bool(detail.Flag(), false, detail.Help)
-	case field.Quotas, field.Places:
+	case field.Quotas, field.Places, field.Names:
 		flags.Var(new(joinedFlag), detail.Flag(), detail.Help)
 	case field.Text:
 		flags.String(detail.Flag(), "", detail.Help)
@@ -245,6 +245,8 @@ func setDetail(d *dems.Details, detail *field.Field, text string) (err error) {
 		}
 	case *dems.PlaceList:
 		*value, err = parsePlaces(text)
+	case *dems.TicketTypes:
+		*value, err = parseTicketTypes(text)
 	case *bool:
 		*value, err = strconv.ParseBool(text)
 	}
@@ -258,6 +260,14 @@ func parseCategories(text string) (dems.Categories, error) {
 			"stalls=300,student=50")
 	}
 	return categories, nil
+}
+
+func parseTicketTypes(text string) (dems.TicketTypes, error) {
+	types, valid := dems.ParseTicketTypes(text)
+	if !valid || types == "" {
+		return "", errors.New(`write types of up to 32 characters, as in Adult,Child, or a JSON list, as in ["Child, under 12"]`)
+	}
+	return types, nil
 }
 
 func parseDate(text string) (dems.Date, error) {

@@ -151,7 +151,7 @@ func sameTicket(rules, answer dems.Ticket) bool {
 	a, b := rules, answer
 	return (a.Number == 0 || a.Number == b.Number) && b.Number != 0 && a.Event == b.Event && a.Customer == b.Customer &&
 		a.Category == b.Category && a.OrderID == b.OrderID && a.By == b.By && a.CheckedIn.IsZero() == b.CheckedIn.IsZero() &&
-		a.Outside == b.Outside && a.Place == b.Place && a.Split == b.Split
+		a.Outside == b.Outside && a.Place == b.Place && a.Split == b.Split && a.TicketType == b.TicketType
 }
 
 func sameView(a, b dems.EventView, withDescription bool) bool {

@@ -77,7 +77,7 @@ func orderOf(body *dems.OrderBody) *dems.Order {
 	order := &dems.Order{ID: body.ID, Customer: body.Customer, State: body.State, Expires: body.Expires}
 	order.Revision = body.Revision
 	for _, one := range body.Items {
-		item := dems.OrderItem{Item: one.Item(), Split: one.Split, FormerPlaces: one.FormerPlaces}
+		item := dems.OrderItem{Item: one.TypedItem(), Split: one.Split, FormerPlaces: one.FormerPlaces}
 		for _, ticket := range one.Tickets {
 			item.Tickets = append(item.Tickets, ticketOf(ticket))
 		}
@@ -90,7 +90,7 @@ func ticketOf(b dems.TicketBody) dems.Ticket {
 	return dems.Ticket{
 		Number: b.Number, Code: b.Code, Event: dems.EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID},
 		Customer: b.Customer, Category: b.Category, OrderID: b.OrderID, CheckedIn: b.CheckedIn, By: b.By,
-		Outside: b.Outside, Place: b.Place, Split: b.Split,
+		Outside: b.Outside, Place: b.Place, Split: b.Split, TicketType: b.TicketType,
 	}
 }
 
@@ -144,7 +144,7 @@ func fitsTicket(c *dems.Command, r *dems.Result) bool {
 // refusalOf returns a refusal by the rules, with the item, the ticket, the places or the event that it names.
 func refusalOf(c *dems.Command, failure *client.Error) attempt {
 	result := dems.Result{Code: failure.Code, Sequence: failure.Sequence, Item: failure.Item}
-	result.Party.Places, result.Booking = failure.Places, failure.Event
+	result.Party.Places, result.Party.TicketTypes, result.Booking = failure.Places, failure.TicketTypes, failure.Event
 	if failure.Ticket != 0 {
 		result.Tickets = []dems.Ticket{{Number: failure.Ticket, CheckedIn: failure.CheckedIn, By: failure.By}}
 	}

@@ -38,7 +38,7 @@ func fieldsOf(r *route) (fields []bodyField) {
 		_, nullable := reflect.New(field.Type).Interface().(clearable)
 		isNumber := kind == reflect.Uint32 || field.Type == reflect.TypeFor[number]() ||
 			field.Type == reflect.TypeFor[detail[number]]()
-		isList := kind == reflect.Slice || field.Type == reflect.TypeFor[value]() || name == "blocked"
+		isList := kind == reflect.Slice || field.Type == reflect.TypeFor[value]() || name == "blocked" || name == "ticketTypes"
 		fields = append(fields, bodyField{name, isNumber, isList && name != "fromOrder", nullable})
 	}
 	return fields

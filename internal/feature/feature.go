@@ -53,6 +53,13 @@ const (
 	// Seasons means that an event is over after its last day. It can then be archived, and its sales can end by
 	// themselves. It includes the version of a guest list, and the used tickets of a removal.
 	Seasons
+	// TicketTypes means that events list ticket types, and that the seats of orders have them. It includes that an item
+	// which shrinks keeps its used tickets before those whose places are picked.
+	TicketTypes
+	// Regrouping means that a change names the parties which another plan splits or joins, and revises their orders.
+	Regrouping
+	// DroppedDrawings means that the change of a put says so if it has dropped the plan's drawing.
+	DroppedDrawings
 )
 
 // levels has the first level of each feature.
@@ -63,7 +70,7 @@ var levels = [...]uint8{
 	Ushering: 5, FailedCommands: 5,
 	ContainedBugs: 6, Drawings: 6,
 	StatedCapacity: 6, SplitParties: 6, SecondTry: 6,
-	Seasons: 7,
+	Seasons: 7, TicketTypes: 7, Regrouping: 7, DroppedDrawings: 7,
 }
 
 // Level returns the first level that has the feature.

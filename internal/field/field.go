@@ -41,7 +41,7 @@ type Field struct {
 type Kind uint8
 
 // The kinds, with their types in dems.Details. JSON has a Number as a number, Quotas as an object, a Switch
-// as true or false, Places as a list, and the others as strings.
+// as true or false, Places and Names as lists, and the others as strings.
 const (
 	Text      Kind = iota + 1 // string, without control characters
 	TimeOfDay                 // dems.TimeOfDay, written as HH:MM
@@ -52,6 +52,7 @@ const (
 	Switch                    // bool; false is the same as not set
 	PlanID                    // dems.PlanID
 	Places                    // dems.PlaceList, which may have ranges
+	Names                     // dems.TicketTypes
 )
 
 // The first eight fields have a bit each in a dems.ParameterSet. That has too few bits for the later
@@ -133,6 +134,9 @@ func (f *Field) Advice() string {
 		return f.Name + " is a city, a colon and the name of a plan, as in TOR:main."
 	case f.Kind == Places:
 		return fmt.Sprintf(`%s is a list of places or ranges of at most %d KiB, as in ["Stalls/B/1-4"].`, f.Name, f.Max>>10)
+	case f.Kind == Names:
+		return f.Name + ` is a list of at most 16 different texts, as in ["Adult","Child"]. ` +
+			"Each has 1 to 32 characters, without line breaks or other control characters."
 	case f.Kind == Switch:
 		return f.Name + " is true or false."
 	case f.Kind == TimeOfDay:

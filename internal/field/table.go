@@ -19,6 +19,7 @@ const (
 	Paid
 	Plan
 	Blocked
+	TicketTypes
 	Count
 )
 
@@ -87,5 +88,9 @@ var Table = numbered([Count]Field{
 	Blocked: {
 		Name: "blocked", Kind: Places, Max: 48 << 10, Long: true, Feature: feature.Seating,
 		Help: "`list` of places that only managers can pick, as in Stalls/B/1-4,Stalls/C/9; it replaces the former one",
+	},
+	TicketTypes: {
+		Name: "ticketTypes", Kind: Names, Feature: feature.TicketTypes,
+		Help: "`list` of up to 16 types that a seat can have, as in Adult,Child; it replaces the former one",
 	},
 })

@@ -43,6 +43,8 @@ func Details(t *rapid.T) dems.Details {
 			*value = Maybe(t, row.Name, PlanID)
 		case *dems.PlaceList:
 			*value = maybePlaces(t, 2)
+		case *dems.TicketTypes:
+			*value = Maybe(t, row.Name, func(*rapid.T) dems.TicketTypes { return dems.NewTicketTypes(ticketTypes[1:]...) })
 		case *bool:
 			*value = rapid.Bool().Draw(t, row.Name)
 		case *dems.Date:

@@ -196,7 +196,7 @@ func Seat(t *rapid.T) dems.Seat {
 		seat.Category, seat.OrderID = Maybe(t, "category", Category), Maybe(t, "order", OrderID)
 		seat.CheckedIn, seat.Expires = Maybe(t, "checked in", Time), Maybe(t, "expires", Time)
 		seat.Place, seat.Outside = Maybe(t, "place", Place), rapid.Bool().Draw(t, "outside")
-		seat.Split = own(t)
+		seat.Split, seat.TicketType = own(t), TicketType(t)
 	}
 	return seat
 }

@@ -60,7 +60,7 @@ func ExtendedRequest(op dems.Op) dems.Request {
 		*r.Field(dems.Parameter(row.Parameter)) = map[field.Kind]string{
 			field.Text: "é", field.TimeOfDay: "10:15", field.Instant: fmt.Sprintf("%d-01-01T00:00:00Z", 2020+n),
 			field.Number: "1", field.Day: "2019-05-10", field.Quotas: "stalls=3,student=1", field.Switch: "true",
-			field.PlanID: "TOR:main", field.Places: "Stalls/A/1-2,Stalls/A/3",
+			field.PlanID: "TOR:main", field.Places: "Stalls/A/1-2,Stalls/A/3", field.Names: `["Adult","=1+1, <b>"]`,
 		}[row.Kind]
 	}
 	return r

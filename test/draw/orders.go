@@ -21,6 +21,21 @@ func Categories(t *rapid.T) dems.Categories {
 	return dems.Categories(fmt.Sprintf("a.1=%d,b_-=%d", seats.Draw(t, "seats"), seats.Draw(t, "seats")))
 }
 
+// ticketTypes are none, and types with characters that JSON, HTML and spreadsheets treat specially.
+var ticketTypes = []string{"", "Adult", "=1+1", `<b>"Élève", 東\`}
+
+// TicketType draws a ticket type, or none.
+func TicketType(t *rapid.T) string { return rapid.SampledFrom(ticketTypes).Draw(t, "ticket type") }
+
+// maybeTypes draws the ticket types of some seats, or none.
+func maybeTypes(t *rapid.T, seats uint32) dems.TicketTypes {
+	return Maybe(t, "ticket types", func(t *rapid.T) dems.TicketTypes {
+		names := slices.Repeat([]string{TicketType(t)}, int(seats))
+		names[0] = TicketType(t)
+		return dems.NewTicketTypes(names...)
+	})
+}
+
 // Party draws a party that is not zero.
 func Party(t *rapid.T) dems.Party {
 	party := dems.Party{
@@ -28,6 +43,7 @@ func Party(t *rapid.T) dems.Party {
 		OrderID: Maybe(t, "order", OrderID), Ticket: rapid.Uint64().Draw(t, "ticket"),
 	}
 	party.Places, party.Apart, party.Split = maybePlaces(t, party.Seats), own(t), own(t)
+	party.TicketTypes = maybeTypes(t, party.Seats)
 	return party
 }
 
@@ -48,7 +64,7 @@ func Ticket(t *rapid.T) dems.Ticket {
 		ticket.Customer, ticket.CheckedIn, ticket.By = User(t, dems.Customer), Time(t), User(t, dems.Manager)
 		ticket.Outside = rapid.Bool().Draw(t, "outside")
 	}
-	ticket.Place = Maybe(t, "place", Place)
+	ticket.Place, ticket.TicketType = Maybe(t, "place", Place), TicketType(t)
 	return ticket
 }
 
@@ -58,7 +74,7 @@ func Items(t *rapid.T) (items []dems.Item) {
 		item := dems.Item{
 			Event: Event(t), Seats: rapid.Uint32Range(1, 25).Draw(t, "seats"), Category: Maybe(t, "category", Category),
 		}
-		item.Places, item.Apart = maybePlaces(t, item.Seats), own(t)
+		item.Places, item.Apart, item.TicketTypes = maybePlaces(t, item.Seats), own(t), maybeTypes(t, item.Seats)
 		if !slices.ContainsFunc(items, func(other dems.Item) bool { return other.Event == item.Event }) {
 			items = append(items, item)
 		}
@@ -80,6 +96,7 @@ func Order(t *rapid.T) dems.Order {
 	}
 	if order.State == dems.Booked {
 		order.Items[0].Tickets = []dems.Ticket{{Number: rapid.Uint64Min(1).Draw(t, "ticket"), Code: TicketCode(t)}}
+		order.Items[0].Tickets[0].TicketType = TicketType(t)
 	}
 	return order
 }

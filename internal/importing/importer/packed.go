@@ -67,6 +67,8 @@ func packValue(value any) string {
 		return string(*value)
 	case *dems.PlaceList:
 		return string(*value)
+	case *dems.TicketTypes:
+		return string(*value)
 	case *time.Time:
 		data, _ = value.UTC().MarshalBinary()
 	default:
@@ -86,6 +88,8 @@ func unpackValue(target any, value string) {
 		*target = dems.PlanID(value)
 	case *dems.PlaceList:
 		*target = dems.PlaceList(value)
+	case *dems.TicketTypes:
+		*target = dems.TicketTypes(value)
 	case *time.Time:
 		_ = target.UnmarshalBinary([]byte(value))
 	default:

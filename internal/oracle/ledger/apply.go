@@ -22,6 +22,7 @@ import (
 //   - A replacement ends an unused ticket of the same seat. From level 4 on, a moved ticket keeps its number.
 //   - Each numbered seat has a place of its category, no place is taken twice, and only managers take blocked ones.
 //   - Former places are those that the tickets had. An order that is taken over ends as a whole.
+//   - Only a put that names ticket types changes those of seats, and it gives new seats only types that their event lists.
 //   - A revision is higher than all former ones of its event or order.
 //   - A change of dates, times or venue has the former values, and names everybody who has a seat.
 //   - A removal moves bookings only to the events that it may move them to, and counts the used tickets.

@@ -51,7 +51,9 @@ func (l *Ledger) put(c *dems.Change) {
 	}
 
 	l.checkNotice(e, c, exists && details.Appointment() != e.details.Appointment())
+	former := e.hall
 	l.describe(e, details)
+	l.checkRegrouped(e, former, c)
 }
 
 // checkNotice checks the former values and the holders that a change names. Below level 3 it names none, and

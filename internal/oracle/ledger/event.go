@@ -49,6 +49,7 @@ type ticket struct {
 	checkedIn         time.Time
 	outside           bool
 	place             string
+	kind              string // its ticket type
 
 	// Tickets are as old as their first known numbers, and those without one as the ledger's count.
 	firstNumber, count uint64
@@ -59,7 +60,7 @@ func (t *ticket) isUsed() bool { return !t.checkedIn.IsZero() }
 func (t *ticket) isInside() bool { return t.isUsed() && !t.outside }
 
 func (t *ticket) party() dems.Party {
-	return dems.Party{Category: t.category, OrderID: t.orderID, Places: dems.PlaceList(t.place)}
+	return dems.Party{Category: t.category, OrderID: t.orderID, Places: dems.PlaceList(t.place), TicketTypes: typesOf(t)}
 }
 
 func (t *ticket) compare(other *ticket) int {
@@ -85,7 +86,7 @@ type booking struct {
 
 func (b booking) party() dems.Party {
 	party := b.tickets[0].party()
-	party.Seats = uint32(len(b.tickets))
+	party.Seats, party.TicketTypes = uint32(len(b.tickets)), typesOf(b.tickets...)
 	for _, t := range b.tickets[1:] {
 		if t.place != "" {
 			party.Places += dems.PlaceList("," + t.place)
@@ -96,7 +97,7 @@ func (b booking) party() dems.Party {
 
 // isSame reports whether two parties have the same seats, whatever their tickets.
 func isSame(a, b dems.Party) bool {
-	return a.Count() == b.Count() && a.Category == b.Category && a.OrderID == b.OrderID
+	return a.Count() == b.Count() && a.Category == b.Category && a.OrderID == b.OrderID && a.TicketTypes == b.TicketTypes
 }
 
 func newEvent(key dems.EventKey) *event {

@@ -101,7 +101,7 @@ func (l *Ledger) appendSeats(lines []dems.ExportLine, e *event) []dems.ExportLin
 		line.Event.Key, line.Customer = e.key, customer
 		line.Party = dems.Party{Seats: party.Count(), Category: party.Category, OrderID: party.OrderID}
 		line.Places, line.Apart = party.Places, party.Apart && line.Kind == dems.ExportWait
-		line.Split = e.hall.splits(party.Places)
+		line.Split, line.TicketTypes = e.hall.splits(party.Places), party.TicketTypes
 		line.Revision = l.orderRevisions[orderKey{customer, party.OrderID}]
 		lines = append(lines, line)
 	}
@@ -109,7 +109,9 @@ func (l *Ledger) appendSeats(lines []dems.ExportLine, e *event) []dems.ExportLin
 	for _, b := range e.bookings() {
 		var tickets []dems.Ticket
 		for _, t := range b.tickets {
-			tickets = append(tickets, dems.Ticket{Number: t.number, CheckedIn: t.checkedIn, Outside: t.outside, Place: t.place})
+			tickets = append(tickets, dems.Ticket{
+				Number: t.number, CheckedIn: t.checkedIn, Outside: t.outside, Place: t.place, TicketType: t.kind,
+			})
 		}
 		add(b.customer, b.party(), dems.ExportLine{Kind: dems.ExportBooking, Tickets: &tickets})
 	}

@@ -179,6 +179,31 @@ func (h *hall) splits(names dems.PlaceList) bool {
 	return unknown == nil && !h.layout.SideBySide(places) // occupy objects to unknown places
 }
 
+// checkRegrouped checks that a change names exactly the parties that are split in the former hall of e and not in its
+// present one, or the reverse, and their orders. Below level 7 it names none.
+func (l *Ledger) checkRegrouped(e *event, former *hall, c *dems.Change) {
+	if len(c.Regrouped) == 0 {
+		return
+	}
+
+	var want []dems.Regrouped
+	for _, line := range l.appendSeats(nil, e) {
+		if line.Split != former.splits(line.Places) {
+			want = append(want, dems.Regrouped{Customer: line.Customer, Party: line.Party})
+		}
+	}
+
+	for _, r := range want {
+		isNamed := func(o dems.Order) bool { return o.Customer == r.Customer && o.ID == r.OrderID }
+		if !slices.Contains(c.Regrouped, r) || r.OrderID != "" && !slices.ContainsFunc(c.Orders, isNamed) {
+			l.objectf("%s is not told that %q is split or joined", r.Customer, r.Places)
+		}
+	}
+	if len(want) != len(c.Regrouped) {
+		l.objectf("%d parties of %s are split or joined, and %d are named", len(want), e.key, len(c.Regrouped))
+	}
+}
+
 // longestGap returns how many can sit together in a category.
 func (h *hall) longestGap(category string) int {
 	longest, isKnown := h.longest[category]
@@ -231,6 +256,9 @@ func seatOf(party dems.Party, at int) dems.Party {
 	seat := dems.Party{Category: party.Category, OrderID: party.OrderID}
 	if places := slices.Collect(party.Places.All()); at < len(places) {
 		seat.Places = dems.PlaceList(places[at])
+	}
+	if types := slices.Collect(party.TicketTypes.All()); at < len(types) {
+		seat.TicketTypes = typeOf(types[at])
 	}
 	return seat
 }

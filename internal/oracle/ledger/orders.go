@@ -60,6 +60,10 @@ func (l *Ledger) putOrder(c *dems.Change) {
 		l.objectf("the order %s does not exist", order.ID)
 	}
 
+	for i, asked := range c.OrderItems()[:min(len(c.OrderItems()), len(order.Items))] {
+		l.checkTypes(c, asked, &order.Items[i])
+	}
+
 	for of := range maps.Clone(l.orders[key]) {
 		l.clearItem(l.event(of.event), c, of.category)
 	}
@@ -93,35 +97,47 @@ func (l *Ledger) clearItem(e *event, c *dems.Change, category string) {
 		}
 	}
 
-	var picked []string
+	var asked dems.Item
 	for _, item := range c.OrderItems() {
 		if item.Event == e.key && item.Category == category {
-			picked = slices.Collect(item.Places.All())
+			asked = item
 		}
 	}
 
 	tickets := e.ticketsIn(order, category)
-	slices.SortStableFunc(tickets, func(a, b *ticket) int { return a.turnToStay(picked) - b.turnToStay(picked) })
-	for i, t := range tickets {
-		stays := slices.ContainsFunc(kept, func(k dems.Ticket) bool { return k.Number == t.number })
-		if stays != (i < len(kept)) {
-			l.objectf("the order %s does not keep its oldest tickets", order.ID)
-		}
-		if !stays {
-			l.cancel(e, order.Customer, t)
-		}
+	stays := func(t *ticket) bool {
+		return slices.ContainsFunc(kept, func(k dems.Ticket) bool { return k.Number == t.number })
+	}
+	if !keepsRightTickets(tickets, stays, asked) {
+		l.objectf("the order %s does not keep its oldest tickets", order.ID)
+	}
+	for _, t := range slices.DeleteFunc(tickets, stays) {
+		l.cancel(e, order.Customer, t)
 	}
 }
 
-// turnToStay orders the tickets of an item that shrinks: those whose places are picked, used ones, the others.
-func (t *ticket) turnToStay(picked []string) int {
-	switch {
-	case slices.Contains(picked, t.place):
-		return 0
-	case t.isUsed():
-		return 1
+// keepsRightTickets reports whether the tickets that stay in an item are the used ones, those whose places and then
+// those whose types it names, and the oldest. Below level 7, places come before use. No change tells the level, unless
+// it has types.
+func keepsRightTickets(tickets []*ticket, stays func(*ticket) bool, asked dems.Item) bool {
+	isPicked := func(t *ticket) bool { return slices.Contains(slices.Collect(asked.Places.All()), t.place) }
+	keepsBy := func(preferences ...func(*ticket) bool) bool {
+		ranked := tickets
+		for _, isPreferred := range slices.Backward(preferences) {
+			others := slices.DeleteFunc(slices.Clone(ranked), isPreferred)
+			ranked = append(slices.DeleteFunc(slices.Clone(ranked), func(t *ticket) bool { return !isPreferred(t) }), others...)
+		}
+
+		count := min(len(ranked), int(asked.Seats))
+		return !slices.ContainsFunc(ranked[count:], stays) && len(slices.DeleteFunc(slices.Clone(ranked[:count]), stays)) == 0
 	}
-	return 2
+
+	if asked.TicketTypes != "" {
+		isNamed := namedByType(tickets, stays, asked) // used tickets of other types may leave no room for all of these
+		return keepsBy((*ticket).isUsed, isPicked, isNamed, func(t *ticket) bool { return isNamed(t) && stays(t) })
+	}
+	isUsedElsewhere := func(t *ticket) bool { return t.isUsed() && !isPicked(t) }
+	return keepsBy((*ticket).isUsed, isPicked) || keepsBy(isPicked, isUsedElsewhere)
 }
 
 // ticketsIn returns the tickets that an order has of a category, oldest first.
@@ -134,6 +150,7 @@ func (e *event) ticketsIn(order *dems.Order, category string) []*ticket {
 // fillItem adds the hold of an item, or its new tickets. Those that it keeps may get other places.
 func (l *Ledger) fillItem(e *event, order *dems.Order, item *dems.OrderItem) {
 	party := dems.Party{Seats: item.Seats, Category: item.Category, OrderID: order.ID, Places: item.Places}
+	party.TicketTypes = item.TicketTypes
 	if order.State == dems.Held {
 		l.hold(e, order.Customer, hold{Party: party, expires: order.Expires})
 		return
@@ -150,6 +167,7 @@ func (l *Ledger) fillItem(e *event, order *dems.Order, item *dems.OrderItem) {
 			l.objectf("ticket %d had another place than %q", t.number, former)
 		}
 		l.moveTicket(e, t, seat.Places)
+		t.kind = nameOf(seat.TicketTypes)
 	}
 }
 
@@ -240,7 +258,8 @@ func (l *Ledger) has(order *dems.Order) bool {
 
 	isEqual := func(t *ticket, told dems.Ticket) bool {
 		isAsUsed := t.checkedIn.Equal(told.CheckedIn) && t.outside == told.Outside
-		return t.number == told.Number && isAsUsed && t.place == told.Place && told.Code == dems.TicketCode{}
+		hasSeat := t.place == told.Place && t.kind == told.TicketType
+		return t.number == told.Number && isAsUsed && hasSeat && told.Code == dems.TicketCode{}
 	}
 	for _, item := range order.Items {
 		e := l.events[item.Event]

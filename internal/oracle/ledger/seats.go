@@ -74,7 +74,7 @@ func (l *Ledger) addTicket(e *event, customer dems.UserID, seat dems.Party, numb
 	l.bookings++
 	t := &ticket{
 		number: number, category: seat.Category, orderID: seat.OrderID, place: string(seat.Places),
-		firstNumber: number, count: l.bookings,
+		kind: nameOf(seat.TicketTypes), firstNumber: number, count: l.bookings,
 	}
 	p := e.enter(customer)
 	at, _ := slices.BinarySearchFunc(p.tickets, t, (*ticket).compare)

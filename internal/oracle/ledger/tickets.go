@@ -14,7 +14,7 @@ func (l *Ledger) useTicket(e *event, c *dems.Change) {
 		return
 	}
 
-	t := l.namedTicket(e, c.Customer, c.Party)
+	t := l.namedTicket(e, c.Customer, seatNamedBy(c))
 	if t == nil {
 		return
 	}
@@ -43,7 +43,7 @@ func (l *Ledger) useTicket(e *event, c *dems.Change) {
 func (l *Ledger) namedTicket(e *event, customer dems.UserID, seat dems.Party) *ticket {
 	t := cmp.Or(e.ticket(customer, seat.Ticket), e.ticket(customer, 0))
 	if t == nil || t.party() != seatOf(seat, 0) {
-		l.objectf("%s has no ticket %d of that order, category and place for %s", customer, seat.Ticket, e.key)
+		l.objectf("%s has no ticket %d of that order, category, place and type for %s", customer, seat.Ticket, e.key)
 		return nil
 	}
 
@@ -70,7 +70,7 @@ func (l *Ledger) replace(e *event, c *dems.Change) {
 		return
 	}
 
-	seat := c.Party
+	seat := seatNamedBy(c)
 	seat.Ticket, seat.OrderID = c.Replaced.Number, c.Replaced.OrderID
 	t := l.namedTicket(e, c.Replaced.Customer, seat)
 	if t == nil {
@@ -81,7 +81,7 @@ func (l *Ledger) replace(e *event, c *dems.Change) {
 	}
 
 	l.cancel(e, c.Replaced.Customer, t)
-	l.issue(e, c.Customer, c.Party, c.Ticket)
+	l.issue(e, c.Customer, seatNamedBy(c), c.Ticket)
 }
 
 // reseat gives a ticket another place, and in an exchange the other ticket its former one.
@@ -98,9 +98,9 @@ func (l *Ledger) reseat(e *event, c *dems.Change) {
 		}
 	}
 
-	move(c.Customer, c.Party, cmp.Or(c.FormerPlaces, c.Places), c.Places)
+	move(c.Customer, seatNamedBy(c), cmp.Or(c.FormerPlaces, c.Places), c.Places)
 	if other := c.Exchanged; other != nil {
-		seat := dems.Party{Category: c.Category, OrderID: other.OrderID, Ticket: other.Number}
+		seat := dems.Party{Category: c.Category, OrderID: other.OrderID, Ticket: other.Number, TicketTypes: typeOf(other.TicketType)}
 		move(other.Customer, seat, c.Places, dems.PlaceList(other.Place))
 	}
 }

@@ -29,7 +29,7 @@ func (s State) add(c *dems.Command) (State, dems.Result) {
 	}
 
 	e.revision = s.nextOfEvent(e.revision)
-	s = s.with(e)
+	s = s.with(e).regroup(&e, former.plan)
 	for _, p := range e.waits {
 		switch {
 		case !e.sells(p.category):
@@ -66,6 +66,7 @@ func patched(e *event, patch *dems.Patch) *dems.Details {
 	replace(&d.Paid, given.Paid, patch.Changes(dems.ParamPaid))
 	replace(&d.Plan, given.Plan, patch.Changes(dems.ParamPlan))
 	replace(&d.Blocked, given.Blocked, patch.Changes(dems.ParamBlocked))
+	replace(&d.TicketTypes, given.TicketTypes, patch.Changes(dems.ParamTicketTypes))
 
 	if d == (dems.Details{}) {
 		return nil

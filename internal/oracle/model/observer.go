@@ -17,6 +17,8 @@ type Observer struct {
 	Effects []dems.SeatEffect // on holds and waits that no command has named
 	Orders  []dems.Order      // that have changed or ended, with only customer and ID
 
+	Regrouped []dems.Regrouped
+
 	lastHold, eventRevision, orderRevision uint64
 }
 

@@ -85,7 +85,7 @@ func (s State) shownOrder(o *order) *dems.Order {
 	for _, i := range o.items {
 		one := dems.OrderItem{Item: dems.Item{Event: i.event, Category: i.category, Seats: uint32(s.seatsIn(o, i))}}
 		one.Places = dems.NewPlaceList(s.find(i.event).placesIn(o.seat(i))...)
-		one.Split = s.isSplit(i.event, one.Places)
+		one.Split, one.TicketTypes = s.isSplit(i.event, one.Places), typesOf(s.find(i.event).seatsIn(o.seat(i)))
 		for _, t := range s.ticketsIn(o, i) {
 			one.Tickets = append(one.Tickets, t.brief())
 		}
@@ -199,6 +199,9 @@ func (s State) putOrder(c *dems.Command) (State, dems.Result) {
 		if at >= 0 {
 			result.Party = r.claims[at].refusal(code).Party
 		}
+		if code == dems.UnknownTicketType {
+			result.Party.TicketTypes = valueOf(s.find(r.claims[at].event).details).TicketTypes
+		}
 		return s, result
 	}
 
@@ -284,6 +287,7 @@ func (s State) revise(c *dems.Command, cart *order) *draft {
 			event: i.event, party: party{seat: r.next.seat(i), seats: seats, apart: wanted.Apart},
 			kept: min(had.seats, seats), received: min(had.seats, seats) - min(mine, seats),
 			picked: wanted.Places, own: had.own, booked: len(s.ticketsIn(r.former, i)),
+			asked: wanted.TicketTypes, had: had.had,
 		})
 	}
 	return r
@@ -295,10 +299,11 @@ func (r *draft) bring(e *event, of seat) {
 	for i, had := range r.brought {
 		if had.event == e.key && had.category == of.category {
 			r.brought[i].seats, r.brought[i].own = had.seats+seats, slices.Concat(had.own, e.placesIn(of))
+			r.brought[i].had = slices.Concat(had.had, e.seatsIn(of))
 			return
 		}
 	}
-	r.brought = append(r.brought, claim{event: e.key, party: party{seat: of, seats: seats}, own: e.placesIn(of)})
+	r.brought = append(r.brought, claim{event: e.key, party: party{seat: of, seats: seats}, own: e.placesIn(of), had: e.seatsIn(of)})
 }
 
 // offeredUntil returns the end of the offers that a held order takes over, from level 4 on. Earlier ones count while
@@ -341,7 +346,7 @@ func (c claim) picksOthers() bool {
 func (s State) judgeOrder(r *draft) (dems.Code, int) {
 	c, isNew := r.command, r.former.items == nil
 	for _, i := range slices.Concat(r.next.items, r.former.items) {
-		changesTickets := r.claim(i).seats != len(s.ticketsIn(r.former, i)) || r.claim(i).picksOthers()
+		changesTickets := r.claim(i).seats != len(s.ticketsIn(r.former, i)) || r.claim(i).picksOthers() || r.claim(i).asksOtherTypes()
 		if changesTickets && !r.next.isHeld && s.find(i.event).needsPayment(c.By) {
 			return dems.ForbiddenRole, slices.Index(r.next.items, i)
 		}
@@ -350,6 +355,9 @@ func (s State) judgeOrder(r *draft) (dems.Code, int) {
 	isUnsold := func(one claim) bool { return one.isNew() && !s.find(one.event).sells(one.category) }
 	if at := slices.IndexFunc(r.claims, isUnsold); at >= 0 {
 		return dems.UnknownCategory, at
+	}
+	if at := slices.IndexFunc(r.claims, s.asksUnlistedType); at >= 0 {
+		return dems.UnknownTicketType, at
 	}
 	if r.next.isHeld && !isNew && !r.former.isHeld {
 		return dems.AlreadyBooked, -1
@@ -389,17 +397,24 @@ func (s State) carryOut(r *draft) State {
 			next = next.book(one.event, party{seat: one.seat, seats: one.seats - next.seatsIn(r.next, r.next.items[at])})
 			next = next.reseat(one)
 		}
+		next = next.withTypes(one)
 	}
 
 	next.orders = append(slices.Clip(next.orders), r.next)
 	return next
 }
 
-// shrink leaves an item no more tickets than it wants: those whose places it picks, those that are checked in, and then
-// the oldest. It also returns the others.
+// shrink leaves an item no more tickets than it wants: below level 7 those whose places it picks, those that are checked
+// in, and then the oldest. It also returns the others.
 func (s State) shrink(key dems.EventKey, of seat, wanted claim) (_ State, lost []ticket) {
 	e := *s.find(key)
 	e.bookings = slices.Clone(e.bookings)
+	if s.has(feature.TicketTypes) {
+		for _, at := range slices.Backward(wanted.leaving(e.bookings, of)) {
+			e.bookings, lost = slices.Delete(e.bookings, at, at+1), append(lost, s.find(key).bookings[at])
+		}
+		return s.with(e), lost
+	}
 
 	for _, isCheckedIn := range []bool{false, true} {
 		for at := len(e.bookings) - 1; at >= 0; at-- {

@@ -109,6 +109,34 @@ func (e *event) state(former *event, c *dems.Command) {
 	}
 }
 
+// regroup notes the parties of e that a former plan had split and its present one has not, or the reverse. It revises
+// their orders.
+func (s State) regroup(e *event, former naive.Plan) State {
+	if !s.has(feature.Regrouping) || former == nil || e.plan == nil {
+		return s
+	}
+
+	parties := e.parties()
+	for _, h := range e.holds {
+		parties = append(parties, h.party)
+	}
+
+	var changed []ticket
+	for _, p := range parties {
+		shown := dems.Regrouped{Customer: p.customer, Party: p.shown()}
+		shown.Split = s.isSplit(e.key, p.places)
+		if p.places == "" || shown.Split == former.AreApart(naive.Names(p.places)) {
+			continue
+		}
+
+		changed = append(changed, ticket{seat: p.seat})
+		if s.observer != nil {
+			s.observer.Regrouped = append(s.observer.Regrouped, shown)
+		}
+	}
+	return s.tidy(changed...)
+}
+
 // isInSplitParty reports whether a ticket says that its party's places are not all neighbours.
 func (s State) isInSplitParty(e *event, t ticket) bool {
 	return t.place != "" && s.has(feature.SplitParties) && e.plan.AreApart(placesOf(e.tickets(ofSeat(t.seat))))
@@ -145,13 +173,14 @@ func (e *event) takenSeats() (seats []dems.Seat) {
 	for _, t := range e.bookings {
 		seats = append(seats, dems.Seat{
 			Number: t.number, Customer: t.customer, Category: t.category, OrderID: t.order, Place: t.place,
-			CheckedIn: t.brief().CheckedIn, Outside: t.isOutside,
+			CheckedIn: t.brief().CheckedIn, Outside: t.isOutside, TicketType: t.kind,
 		})
 	}
 	for _, h := range e.holds {
 		for at := range h.seats {
 			seats = append(seats, dems.Seat{
 				Customer: h.customer, Category: h.category, OrderID: h.order, Place: h.place(at), Expires: h.due.time(),
+				TicketType: typeAt(h.types, at),
 			})
 		}
 	}

@@ -150,7 +150,7 @@ func (s State) move(removed *event, a *dems.Affected) State {
 
 	a.Ticket = (*a.Tickets)[0]
 	for i, number := range *a.Tickets {
-		s = s.give(a.Event, ticket{seat: p.seat, number: number, place: p.place(i), isMoved: true})
+		s = s.give(a.Event, ticket{seat: p.seat, number: number, place: p.place(i), kind: typeAt(a.TicketTypes, i), isMoved: true})
 	}
 	e := *s.find(a.Event)
 	e.bookings = oldestFirst(e.bookings)
@@ -184,6 +184,7 @@ func (e *event) parties() (parties []party) {
 		at := slices.IndexFunc(parties, func(p party) bool { return p.seat == t.seat })
 		if at < 0 {
 			at, parties = len(parties), append(parties, party{seat: t.seat, places: dems.NewPlaceList(e.placesIn(t.seat)...)})
+			parties[at].types = typesOf(e.seatsIn(t.seat))
 		}
 		parties[at].seats++
 	}

@@ -42,8 +42,9 @@ func (s seat) String() string {
 type party struct {
 	seat
 	seats  int
-	places dems.PlaceList // of seats that are taken
-	apart  bool           // of seats that are asked for
+	places dems.PlaceList   // of seats that are taken
+	apart  bool             // of seats that are asked for
+	types  dems.TicketTypes // of seats that are taken, if one has any
 }
 
 // partyOf returns what a command asks for outside of orders.
@@ -52,7 +53,7 @@ func partyOf(c *dems.Command) party {
 }
 
 func (p party) shown() dems.Party {
-	return dems.Party{Seats: uint32(p.seats), Category: p.category, OrderID: p.order, Places: p.places}
+	return dems.Party{Seats: uint32(p.seats), Category: p.category, OrderID: p.order, Places: p.places, TicketTypes: p.types}
 }
 
 func (p party) effect(key dems.EventKey, outcome dems.Outcome, reason dems.Reason) dems.SeatEffect {
@@ -191,6 +192,9 @@ type claim struct {
 	picked dems.PlaceList
 	own    []string // the places that the customer had before
 	booked int      // how many of them have tickets
+
+	asked dems.TicketTypes
+	had   []dems.Seat // the seats that the customer had before, the booked ones first
 }
 
 func (c claim) isNew() bool { return c.seats > c.kept }

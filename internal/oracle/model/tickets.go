@@ -19,6 +19,7 @@ type ticket struct {
 	isOutside bool
 	isMoved   bool // so it may be older than those before it
 	place     string
+	kind      string // its ticket type
 }
 
 func (t ticket) isCheckedIn() bool { return t.scanner != dems.UserID{} }
@@ -41,7 +42,7 @@ func (t ticket) String() string {
 
 // brief returns the ticket as an order shows it.
 func (t ticket) brief() dems.Ticket {
-	shown := dems.Ticket{Number: t.number, Outside: t.isOutside, Place: t.place}
+	shown := dems.Ticket{Number: t.number, Outside: t.isOutside, Place: t.place, TicketType: t.kind}
 	if t.isCheckedIn() {
 		shown.CheckedIn = t.scanned.time()
 	}
@@ -271,7 +272,7 @@ func (s State) replaceTicket(c *dems.Command) (State, dems.Result) {
 		return s, refused(dems.UnknownTicket)
 	}
 
-	t := ticket{seat: old.seat, number: s.nextTicket(), place: old.place}
+	t := ticket{seat: old.seat, number: s.nextTicket(), place: old.place, kind: old.kind}
 	if receiver := cmp.Or(c.Customer, old.customer); receiver != old.customer {
 		t.customer, t.order = receiver, fmt.Sprint("ticket-", t.number)
 	}

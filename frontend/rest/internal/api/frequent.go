@@ -14,7 +14,7 @@ func IsFrequent(op dems.Op, result *dems.Result) bool {
 	return result.Order != nil || isBooking && len(result.Tickets) == 0
 }
 
-// AppendFrequent appends the JSON of Result.Body in a tenth of the library's time. Only places need escaping.
+// AppendFrequent appends the JSON of Result.Body in a tenth of the library's time. Only places and ticket types need escaping.
 func AppendFrequent(dst []byte, result *dems.Result) []byte {
 	dst = append(dst, '{')
 	if result.Outcome != dems.NoOutcome {
@@ -39,7 +39,7 @@ func appendBooking(dst []byte, result *dems.Result) []byte {
 	dst = appendWord(dst, `,"category":"`, party.Category)
 	dst = appendWord(dst, `,"orderID":"`, party.OrderID)
 	dst = appendNumber(dst, `,"ticket":`, party.Ticket)
-	return append(appendPlaces(dst, party.Places), '}')
+	return append(appendTypes(appendPlaces(dst, party.Places), party.TicketTypes), '}')
 }
 
 func appendOrder(dst []byte, order *dems.Order) []byte {
@@ -73,7 +73,8 @@ func appendItem(dst []byte, item *dems.OrderItem) []byte {
 	}
 
 	dst = appendFlag(appendPlaces(dst, item.Places), `,"split":true`, item.Split)
-	return append(appendPlaceList(dst, `,"formerPlaces":[`, item.FormerPlaces), '}')
+	dst = appendPlaceList(dst, `,"formerPlaces":[`, item.FormerPlaces)
+	return append(appendTypes(dst, item.TicketTypes), '}')
 }
 
 // appendTicket appends a ticket, with a category and an order unless they are empty.
@@ -86,7 +87,18 @@ func appendTicket(dst []byte, ticket *dems.Ticket, category, order string) []byt
 	dst = appendInstant(dst, `,"checkedIn":"`, ticket.CheckedIn)
 	dst = appendFlag(dst, `,"outside":true`, ticket.Outside)
 	dst = appendText(dst, `,"place":`, ticket.Place)
-	return append(appendFlag(dst, `,"split":true`, ticket.Split), '}')
+	dst = appendFlag(dst, `,"split":true`, ticket.Split)
+	return append(appendText(dst, `,"ticketType":`, ticket.TicketType), '}')
+}
+
+// appendTypes appends the member ticketTypes, unless there are none.
+func appendTypes(dst []byte, types dems.TicketTypes) []byte {
+	if types == "" {
+		return dst
+	}
+
+	list, _ := types.MarshalJSON() // it never fails
+	return append(append(dst, `,"ticketTypes":`...), list...)
 }
 
 // appendPlaces appends the member places, unless there are none.

@@ -89,10 +89,10 @@ func appendScheduled(dst []byte, event dems.EventKey, caption *dems.Caption, tic
 // tickets have the same.
 func appendTickets(dst []byte, tickets []dems.Ticket) []byte {
 	var places []string
-	isSplit := false
+	isSplit, isTyped := false, false
 	category, order := tickets[0].Category, tickets[0].OrderID
 	for i := range tickets {
-		isSplit = isSplit || tickets[i].Split
+		isSplit, isTyped = isSplit || tickets[i].Split, isTyped || tickets[i].TicketType != ""
 		if tickets[i].Place != "" {
 			places = append(places, tickets[i].Place)
 		}
@@ -106,6 +106,9 @@ func appendTickets(dst []byte, tickets []dems.Ticket) []byte {
 	dst = strconv.AppendInt(append(dst, `,"seats":`...), int64(len(tickets)), 10)
 	dst = appendWord(appendWord(dst, `,"category":"`, category), `,"orderID":"`, order)
 	dst = appendFlag(appendPlaces(dst, dems.NewPlaceList(places...)), `,"split":true`, isSplit)
+	if isTyped {
+		dst = appendTypes(dst, typesOf(tickets))
+	}
 
 	dst = append(dst, `,"tickets":[`...)
 	for i := range tickets {
@@ -115,6 +118,14 @@ func appendTickets(dst []byte, tickets []dems.Ticket) []byte {
 		dst = appendTicket(dst, &tickets[i], tickets[i].Category, tickets[i].OrderID)
 	}
 	return append(dst, ']')
+}
+
+func typesOf(tickets []dems.Ticket) dems.TicketTypes {
+	names := make([]string, len(tickets))
+	for i := range tickets {
+		names[i] = tickets[i].TicketType
+	}
+	return dems.NewTicketTypes(names...)
 }
 
 // appendClaims appends the members for holds and waits. Few schedules have any, so the library writes them.

@@ -63,6 +63,7 @@ var statuses = map[dems.Code]int{
 	dems.PlaceTaken:            http.StatusConflict,
 	dems.NotTogether:           http.StatusConflict,
 	dems.CommandFailed:         http.StatusConflict,
+	dems.UnknownTicketType:     http.StatusConflict,
 	dems.NotOver:               http.StatusConflict,
 	dems.HistoryGone:           http.StatusGone,
 	dems.PreconditionFailed:    http.StatusPreconditionFailed,

@@ -24,7 +24,7 @@ var answers = map[string]any{
 	"Archived": dems.Archived{}, "ShortenedOrder": dems.ShortenedOrder{},
 	"Order": dems.OrderBody{}, "Item": dems.ItemBody{}, "Ticket": dems.TicketBody{}, "Type": dems.NamedType{},
 	"Plan": dems.Plan{}, "PlanRow": dems.PlanRow{}, "PlaceMap": dems.PlaceMap{}, "ByCategory": dems.ByCategory{},
-	"OrderKey": dems.OrderKey{},
+	"OrderKey": dems.OrderKey{}, "Regrouped": dems.Regrouped{},
 
 	"City": dems.City{}, "UserID": dems.UserID{}, "EventID": dems.EventID{}, "EventType": dems.EventType(0),
 }
@@ -87,6 +87,8 @@ func schemaOf(t reflect.Type, name, options string) object {
 		return object{{"type", "string"}, {"format", "date-time"}}
 	case t == reflect.TypeFor[dems.PlaceList]():
 		return object{{"type", "array"}}.merge(placeItems)
+	case t == reflect.TypeFor[dems.TicketTypes]():
+		return object{{"type", "array"}}.merge(seatTypes)
 	case isText, strings.HasSuffix(options, "string"):
 		return object{{"type", "string"}}
 	case t.Kind() == reflect.Slice:

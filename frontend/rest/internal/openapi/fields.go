@@ -16,6 +16,15 @@ var quotas = object{
 // placeItems is the schema of a list of places, but for its type.
 var placeItems = object{{"items", object{{"type", "string"}}}}
 
+// listedTypes is the schema of an event's ticket types, and seatTypes that of some seats', but for their type.
+var (
+	listedTypes = object{
+		{"items", object{{"type", "string"}, {"minLength", 1}, {"maxLength", dems.MaxTicketTypeCharacters}}},
+		{"maxItems", dems.MaxTicketTypes},
+	}
+	seatTypes = object{{"items", object{{"type", []any{"string", "null"}}}}}
+)
+
 // requestField returns the schema of an event's field in a request, but for its type.
 func requestField(f *field.Field) object {
 	var schema object
@@ -42,6 +51,8 @@ func requestField(f *field.Field) object {
 		schema = quotas
 	case field.Places:
 		schema = placeItems
+	case field.Names:
+		schema = listedTypes
 	}
 
 	return schema.with("description", description)
@@ -65,6 +76,8 @@ func answerField(f *field.Field) object {
 		return object{{"type", "object"}}.merge(quotas)
 	case field.Places:
 		return object{{"type", "array"}}.merge(placeItems)
+	case field.Names:
+		return object{{"type", "array"}}.merge(listedTypes)
 	case field.Switch:
 		return object{{"type", "boolean"}}
 	}

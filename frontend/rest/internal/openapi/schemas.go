@@ -127,6 +127,9 @@ func (g *generator) changeParameters() object {
 		if p == dems.ParamBlocked {
 			schema = placeItems.merge(schema)
 		}
+		if p == dems.ParamTicketTypes {
+			schema = listedTypes.merge(schema)
+		}
 		properties = properties.with(p.String(), typed(p, schema))
 	}
 	return properties
@@ -140,6 +143,8 @@ func (g *generator) partyFields() object {
 	} {
 		properties = properties.with(p.String(), typed(p, g.Values[p.String()].Answer))
 	}
+	properties = properties.with("ticketTypes", object{{"type", "array"}}.merge(seatTypes).
+		with("description", "The type of each seat, or null. Absent if none has one."))
 	return properties.with("split", object{{"type", "boolean"}, {"description", "The places are not all neighbours."}})
 }
 

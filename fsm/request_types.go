@@ -1,0 +1,179 @@
+package fsm
+
+import (
+	"slices"
+
+	"dems"
+	"dems/internal/seating"
+)
+
+// This file has what putOrder does about ticket types.
+
+// typedSeat is a seat with its type, which may be "". The place of a seat that is only counted is noPlace.
+type typedSeat struct {
+	place seating.Place
+	name  string
+}
+
+const noPlace = seating.Place(dems.MaxPlaces)
+
+// typedSeats pairs types with the places that have their order. There may be no places.
+func typedSeats(names []string, places []seating.Place) []typedSeat {
+	seats := make([]typedSeat, len(names))
+	for i, name := range names {
+		seats[i] = typedSeat{noPlace, name}
+		if len(places) > 0 {
+			seats[i].place = places[i]
+		}
+	}
+	return seats
+}
+
+// takeSeat removes the first of some seats that meets a condition, and returns its type.
+func takeSeat(seats *[]typedSeat, meets func(typedSeat) bool) (name string, found bool) {
+	at := slices.IndexFunc(*seats, meets)
+	if at < 0 {
+		return "", false
+	}
+
+	name = (*seats)[at].name
+	*seats = slices.Delete(*seats, at, at+1)
+	return name, true
+}
+
+func atPlace(place seating.Place) func(typedSeat) bool {
+	return func(s typedSeat) bool { return s.place == place }
+}
+
+func ofType(name string) func(typedSeat) bool {
+	return func(s typedSeat) bool { return s.name == name }
+}
+
+// ownSeats returns the seats that the request frees of a want's event and category, in the order of ownPlaces.
+func (r *seatRequest) ownSeats(w *want) (own []typedSeat) {
+	for i := range r.freed {
+		if l := &r.freed[i]; l.event == w.event && l.category == w.category {
+			own = append(own, typedSeats(l.typeNames(), l.places())...)
+		}
+	}
+	return own
+}
+
+// unlistedType returns the first want with a type that its event does not list, or -1. A want may keep such a type for as
+// many seats as have it.
+func (r *seatRequest) unlistedType() int {
+	for at := range r.wanted {
+		w := &r.wanted[at]
+		if w.types == "" {
+			continue
+		}
+
+		listed, own := slices.Collect(w.event.listedTypes().All()), r.ownSeats(w)
+		for name := range w.types.All() {
+			if _, isKept := takeSeat(&own, ofType(name)); !isKept && name != "" && !slices.Contains(listed, name) {
+				return at
+			}
+		}
+	}
+	return -1
+}
+
+// retypesTickets reports whether a want gives the tickets of a lot other types. It has as many seats, and moves none.
+func (w *want) retypesTickets(l *lot) bool {
+	if w.types == "" {
+		return false
+	}
+
+	names := slices.Collect(w.types.All())
+	if w.picked == "" {
+		return !slices.Equal(names, l.typeNames())
+	}
+
+	picked := slices.Collect(w.picked.All())
+	return slices.ContainsFunc(l.tickets, func(number uint64) bool {
+		return names[slices.Index(picked, l.event.placeName(number))] != l.event.typeOfTicket(number)
+	})
+}
+
+// askedSeats returns the seats for which a want that has been judged names types.
+func (w *want) askedSeats() []typedSeat {
+	if w.picked == "" {
+		return typedSeats(slices.Collect(w.types.All()), nil)
+	}
+	return typedSeats(slices.Collect(w.types.All()), w.places)
+}
+
+// namedByType returns the tickets of a lot whose types the want names. Each type counts for one ticket, and for none of
+// these if a ticket has its picked place.
+//
+// Types go to the tickets in their order. So of equal tickets it prefers the used ones, then those that stand where the
+// want has their type, and then the oldest.
+func (w *want) namedByType(l *lot) (named []uint64) {
+	asked, names := w.askedSeats(), slices.Collect(w.types.All())
+	var picked []uint64
+	for _, number := range l.tickets {
+		if place, isNumbered := l.event.placeOfTicket(number); isNumbered {
+			if _, found := takeSeat(&asked, atPlace(place)); found {
+				picked = append(picked, number)
+			}
+		}
+	}
+
+	nameIf := func(isPreferred func(number uint64, position int) bool) {
+		position := 0 // among the tickets that stay
+		for _, number := range l.tickets {
+			stays := slices.Contains(picked, number) || slices.Contains(named, number)
+			if !stays && len(asked) > 0 && isPreferred(number, position) {
+				if _, stays = takeSeat(&asked, ofType(l.event.typeOfTicket(number))); stays {
+					named = append(named, number)
+				}
+			}
+			if stays {
+				position++
+			}
+		}
+	}
+	nameIf(func(number uint64, _ int) bool { return l.event.isCheckedIn(number) })
+	nameIf(func(number uint64, position int) bool { return names[position] == l.event.typeOfTicket(number) })
+	nameIf(func(uint64, int) bool { return true })
+	return named
+}
+
+// noteHeldTypes notes the held seats that each want takes over, before their holds end.
+func (r *seatRequest) noteHeldTypes() {
+	for i := range r.wanted {
+		if w := &r.wanted[i]; w.event.types != nil {
+			w.held = r.ownSeats(w)[len(r.former(w).tickets):]
+		}
+	}
+}
+
+// typeItem gives types to the seats that an order has for a want. If the want names none, its tickets keep theirs, and
+// the other seats get those of the held ones. A type goes to the seat that has its place, and the rest go in their order.
+func (m *Machine) typeItem(r *seatRequest, o *order, w *want) {
+	if w.types == "" && len(w.held) == 0 {
+		return
+	}
+
+	l := m.lotOf(o, item{w.event.number, w.category})
+	names, places := l.typeNames(), l.places()
+	given, first := w.held, len(r.former(w).tickets)
+	if w.types != "" {
+		given, first = w.askedSeats(), 0
+	}
+
+	var rest []int
+	for i := first; i < len(names); i++ {
+		found := false
+		if len(places) > 0 {
+			names[i], found = takeSeat(&given, atPlace(places[i]))
+		}
+		if !found {
+			rest = append(rest, i)
+		}
+	}
+	for turn, i := range rest[:min(len(rest), len(given))] {
+		names[i] = given[turn].name
+	}
+	m.setTypes(l, dems.NewTicketTypes(names...))
+}

@@ -1,0 +1,120 @@
+package ledger
+
+import (
+	"maps"
+	"slices"
+
+	"dems"
+)
+
+// typeOf returns the types of one seat with a type, which may be "". nameOf is its inverse.
+func typeOf(name string) dems.TicketTypes { return dems.NewTicketTypes(name).OrNone() }
+
+func nameOf(one dems.TicketTypes) string {
+	for name := range one.All() {
+		return name
+	}
+	return ""
+}
+
+func typesOf(tickets ...*ticket) dems.TicketTypes {
+	var names []string
+	for _, t := range tickets {
+		names = append(names, t.kind)
+	}
+	return dems.NewTicketTypes(names...).OrNone()
+}
+
+// seatNamedBy returns the seat of a change that is about one ticket.
+func seatNamedBy(c *dems.Change) dems.Party {
+	seat := c.Party
+	seat.TicketTypes = typeOf(c.TicketType)
+	return seat
+}
+
+// countTypes returns how many seats have each type.
+func countTypes(lists ...dems.TicketTypes) map[string]int {
+	counts := make(map[string]int)
+	for _, types := range lists {
+		for name := range types.All() {
+			counts[name]++
+		}
+	}
+	delete(counts, "")
+	return counts
+}
+
+// checkTypes checks the types that a putOrder gives an item, before its former seats are gone.
+func (l *Ledger) checkTypes(c *dems.Change, asked dems.Item, item *dems.OrderItem) {
+	e := l.event(item.Event)
+	had, seats := e.broughtTypes(c, item.Category)
+	has, listed := countTypes(item.TicketTypes), countTypes(e.details.TicketTypes)
+	for name, count := range has {
+		if isOffered := asked.TicketTypes != "" && listed[name] > 0; count > had[name] && !isOffered {
+			l.objectf("a seat of %s gets the type %q", e.key, name)
+		}
+	}
+
+	if asked.TicketTypes != "" {
+		wanted := dems.Party{Places: asked.Places, TicketTypes: asked.TicketTypes}
+		for i := range int(item.Seats) {
+			seat, at := seatOf(dems.Party{Places: item.Places, TicketTypes: item.TicketTypes}, i), i
+			if asked.Places != "" {
+				at = max(0, slices.Index(slices.Collect(asked.Places.All()), string(seat.Places)))
+			}
+			if seat.TicketTypes != seatOf(wanted, at).TicketTypes {
+				l.objectf("the seats of %s have other types than were asked for", e.key)
+			}
+		}
+		return
+	}
+
+	if int(item.Seats) >= seats && !maps.Equal(has, had) {
+		l.objectf("the order %s loses ticket types at %s", c.OrderID, e.key)
+	}
+	for _, told := range item.Tickets {
+		if t := e.ticket(c.Customer, told.Number); t != nil && t.kind != told.TicketType {
+			l.objectf("ticket %d changes its type", t.number)
+		}
+	}
+}
+
+// broughtTypes counts the types and the seats that the order of a putOrder, and the one that it takes over, have of a
+// category.
+func (e *event) broughtTypes(c *dems.Change, category string) (types map[string]int, seats int) {
+	tickets := e.ticketsIn(&c.Orders[0], category)
+	lists, seats := []dems.TicketTypes{typesOf(tickets...)}, len(tickets)
+
+	for _, key := range []*dems.OrderKey{{Customer: c.Customer, ID: c.OrderID}, c.FromOrder} {
+		if key == nil {
+			continue
+		}
+		if at := e.holdOf(key.Customer, dems.Party{OrderID: key.ID, Category: category}); at >= 0 {
+			h := e.of(key.Customer).holds[at]
+			lists, seats = append(lists, h.TicketTypes), seats+int(h.Count())
+		}
+	}
+	return countTypes(lists...), seats
+}
+
+// namedByType returns a test for the tickets whose types an item names, beside those that it names by their places. Of
+// equal ones it takes those that stay, after the used ones.
+func namedByType(tickets []*ticket, stays func(*ticket) bool, asked dems.Item) func(*ticket) bool {
+	wanted, picked := make(map[string]int), slices.Collect(asked.Places.All())
+	for at, name := range slices.Collect(asked.TicketTypes.All()) {
+		if picked == nil || !slices.ContainsFunc(tickets, func(t *ticket) bool { return t.place == picked[at] }) {
+			wanted[name]++
+		}
+	}
+
+	named := make(map[*ticket]bool)
+	for _, isPreferred := range []func(*ticket) bool{(*ticket).isUsed, stays, func(*ticket) bool { return true }} {
+		for _, t := range slices.Backward(tickets) { // an older one may stay for its age
+			if !named[t] && !slices.Contains(picked, t.place) && wanted[t.kind] > 0 && isPreferred(t) {
+				named[t] = true
+				wanted[t.kind]--
+			}
+		}
+	}
+	return func(t *ticket) bool { return named[t] }
+}

@@ -1,0 +1,149 @@
+package model
+
+import (
+	"slices"
+
+	"dems"
+	"dems/internal/oracle/naive"
+)
+
+// typeAt returns the ticket type of one of some seats, counted from 0, or "".
+func typeAt(types dems.TicketTypes, at int) string {
+	if types == "" {
+		return ""
+	}
+	return slices.Collect(types.All())[at]
+}
+
+// typesOf returns the types of some seats as answers show them.
+func typesOf(seats []dems.Seat) dems.TicketTypes {
+	var names []string
+	for _, s := range seats {
+		names = append(names, s.TicketType)
+	}
+	return dems.NewTicketTypes(names...).OrNone()
+}
+
+// seatsIn returns the places and the types of some booked or held seats.
+func (e *event) seatsIn(of seat) (seats []dems.Seat) {
+	for _, t := range e.tickets(ofSeat(of)) {
+		seats = append(seats, dems.Seat{Place: t.place, TicketType: t.kind})
+	}
+	h := e.holdOf(of)
+	for at := range h.seats {
+		seats = append(seats, dems.Seat{Place: h.place(at), TicketType: typeAt(h.types, at)})
+	}
+	return seats
+}
+
+// askedSeats returns a seat for each type that the claim asks for, with the place that it picks for that.
+func (c claim) askedSeats() (seats []dems.Seat) {
+	for at, name := range slices.Collect(c.asked.All()) {
+		seats = append(seats, dems.Seat{Place: party{places: c.picked}.place(at), TicketType: name})
+	}
+	return seats
+}
+
+// asksOtherTypes reports whether the claim, which keeps its tickets and their places, changes the type of one.
+func (c claim) asksOtherTypes() bool {
+	for at, asked := range c.askedSeats() {
+		isSame := at < len(c.had) && c.had[at].TicketType == asked.TicketType
+		if c.picked != "" {
+			isSame = slices.Contains(c.had, asked)
+		}
+		if !isSame {
+			return true
+		}
+	}
+	return false
+}
+
+// asksUnlistedType reports whether more seats than before would have a type that their event does not list.
+func (s State) asksUnlistedType(c claim) bool {
+	listed := slices.Collect(valueOf(s.find(c.event).details).TicketTypes.All())
+	for name := range c.asked.All() {
+		isOther := func(one dems.Seat) bool { return one.TicketType != name }
+		if name != "" && !slices.Contains(listed, name) && len(without(c.askedSeats(), isOther)) > len(without(c.had, isOther)) {
+			return true
+		}
+	}
+	return false
+}
+
+// withTypes gives the seats of a claim the types that it asks for. If it asks for none, those that had no ticket get the
+// types of the seats that were held. Types go by place, and the rest in their order.
+func (s State) withTypes(c claim) State {
+	e := *s.find(c.event)
+	seats := e.seatsIn(c.seat)
+	open, given := seats[min(c.booked, len(seats)):], c.had[c.booked:]
+	if c.asked != "" {
+		open, given = seats, c.askedSeats()
+	}
+
+	at := func(some []dems.Seat, place string) int {
+		return slices.IndexFunc(some, func(one dems.Seat) bool { return one.Place == place && place != "" })
+	}
+	placeless := without(given, func(one dems.Seat) bool { return at(open, one.Place) >= 0 })
+	for i := range open {
+		if same := at(given, open[i].Place); same >= 0 {
+			open[i].TicketType = given[same].TicketType
+		} else if len(placeless) > 0 {
+			open[i].TicketType, placeless = placeless[0].TicketType, placeless[1:]
+		}
+	}
+
+	e.bookings, e.holds = slices.Clone(e.bookings), slices.Clone(e.holds)
+	for i := range e.holds {
+		if e.holds[i].seat == c.seat {
+			e.holds[i].types = typesOf(seats)
+		}
+	}
+	for i := range e.bookings {
+		if e.bookings[i].seat == c.seat {
+			e.bookings[i].kind, seats = seats[0].TicketType, seats[1:]
+		}
+	}
+	return s.with(e)
+}
+
+// leaving returns the positions, in ascending order, of those of all tickets that an item loses from level 7 on.
+func (c claim) leaving(all []ticket, of seat) (positions []int) {
+	const byPlace, byType, notNamed, unused = 0, 1, 2, 3
+
+	turns := map[int]int{} // of staying, by position
+	for at, t := range all {
+		if t.seat == of {
+			positions, turns[at] = append(positions, at), notNamed
+			if slices.Contains(naive.Names(c.picked), t.place) {
+				turns[at] = byPlace
+			}
+		}
+	}
+
+	wanted := map[string]int{}
+	for _, asked := range c.askedSeats() {
+		if asked.Place == "" || !slices.ContainsFunc(positions, func(at int) bool { return all[at].place == asked.Place }) {
+			wanted[asked.TicketType]++
+		}
+	}
+
+	// Of equal tickets, a type names a used one, else one that it would keep its turn with, else the oldest.
+	for round := range 3 {
+		for i, at := range positions {
+			t := all[at]
+			earlier := len(without(positions[:i], func(other int) bool { return turns[other] == notNamed }))
+			if turns[at] == notNamed && wanted[t.kind] > 0 && []bool{t.isCheckedIn(), typeAt(c.asked, earlier) == t.kind, true}[round] {
+				turns[at] = byType
+				wanted[t.kind]--
+			}
+		}
+	}
+
+	for _, at := range positions {
+		if !all[at].isCheckedIn() {
+			turns[at] += unused
+		}
+	}
+	slices.SortStableFunc(positions, func(a, b int) int { return turns[a] - turns[b] })
+	return slices.Sorted(slices.Values(positions[min(c.seats, len(positions)):]))
+}
