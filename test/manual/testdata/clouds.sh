@@ -67,7 +67,8 @@ grep -q BRSC:apart "$SCRATCH"/first/var/lib/dems.before-*/logs/BRS.log
 sells_on first
 prints 'frontend/fe1.*node/n1|node/n1.*frontend/fe1' ssh root@first demsctl revocations
 
-# The third goes back to before its own join.
+# The third goes back to before its own join. It leads until then, so join meets an election.
+eventually ssh root@third demsctl cluster transfer n3
 put_back blank third
 refused 'has the address of n3' join first third
 prints 'remove n3.*n5 votes' join first third --set-aside

@@ -93,9 +93,14 @@ type answer struct {
 }
 
 // status asks the node id at address, until it answers or counts as absent.
-func (n *nodes) status(ctx context.Context, id cluster.NodeID, address string) (got answer) {
+func (n *nodes) status(ctx context.Context, id cluster.NodeID, address string) answer {
+	return n.statusWithin(ctx, silenceTimeout, id, address)
+}
+
+// statusWithin is like status, but repeats the question only for patience.
+func (n *nodes) statusWithin(ctx context.Context, patience time.Duration, id cluster.NodeID, address string) (got answer) {
 	got.err = n.call(address, func(node *transport.Replica) error {
-		return repeat(ctx, silenceTimeout, func() (err error) {
+		return repeat(ctx, patience, func() (err error) {
 			got.asked = time.Now()
 			got.NodeStatus, err = node.Status(ctx)
 			got.answered = time.Now()
@@ -119,7 +124,10 @@ func (n *nodes) leader(ctx context.Context) (leader cluster.NodeStatus, err erro
 	err = repeat(ctx, silenceTimeout, func() error {
 		var failures error
 		asked := n.addresses
-		for id, got := range n.statuses(ctx) {
+
+		// A round asks each node once. Waiting for a dead leader would leave no time to hear of the next one.
+		askOnce := func(ctx context.Context, id cluster.NodeID) answer { return n.statusWithin(ctx, 0, id, asked[id]) }
+		for id, got := range ask.All(ctx, n.ids(), askOnce) {
 			if got.err != nil {
 				failures = errors.Join(failures, explainSilence(id, asked[id], got.err))
 				continue
