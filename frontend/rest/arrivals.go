@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -24,22 +25,18 @@ const (
 
 // arrivals admits new connections, and counts those that it turns away.
 type arrivals struct {
-	turns                        *handshakes.Turns
+	waiting                      *atomic.Int64 // for their turn
+	isBacklogged                 func() bool
 	beyondLimit, noTurn, tooSlow func()
 }
 
 // newArrivals registers the metrics; inFlight returns how many requests are in progress.
 func newArrivals(config Config, inFlight func() float64) *arrivals {
-	row := admission.Limits[admission.Handshakes]
-	turns := &handshakes.Turns{
-		Size: row.All, Patience: row.Patience,
-		Load: new(handshakes.Processors).Load, IsBacklogged: func() bool { return inFlight() >= backlog },
-	}
-
+	waiting := new(atomic.Int64)
 	with := promauto.With(config.Registry)
 	with.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dems_frontend_handshakes_waiting", Help: "New connections that wait for their TLS handshake.",
-	}, func() float64 { return float64(turns.Waiting()) })
+	}, func() float64 { return float64(waiting.Load()) })
 	turnedAway := with.NewCounterVec(prometheus.CounterOpts{
 		Name: "dems_frontend_connections_turned_away_total",
 		Help: "New connections that were turned away, by reason: limit, no_turn or too_slow.",
@@ -54,14 +51,15 @@ func newArrivals(config Config, inFlight func() float64) *arrivals {
 		}
 	}
 	return &arrivals{
-		turns: turns, beyondLimit: turnedAway.WithLabelValues("limit").Inc, // connlimit logs those
-		noTurn:  logged("no_turn", time.Minute, "new connections wait too long for their TLS handshake, and are closed"),
-		tooSlow: logged("too_slow", slowWarningPeriod, "connections that stall in their TLS handshake are closed"),
+		waiting: waiting, isBacklogged: func() bool { return inFlight() >= backlog },
+		beyondLimit: turnedAway.WithLabelValues("limit").Inc, // connlimit logs those
+		noTurn:      logged("no_turn", time.Minute, "new connections wait too long for their TLS handshake, and are closed"),
+		tooSlow:     logged("too_slow", slowWarningPeriod, "connections that stall in their TLS handshake are closed"),
 	}
 }
 
 func (a *arrivals) hooks() connlimit.Hooks {
-	return connlimit.Hooks{IsCrowded: func() bool { return a.turns.Waiting() > 0 }, TurnedAway: a.beyondLimit}
+	return connlimit.Hooks{IsCrowded: func() bool { return a.waiting.Load() > 0 }, TurnedAway: a.beyondLimit}
 }
 
 // ListenTLS returns a listener with TLS for server.Serve, where server is from NewServer for this handler. Unlike with
@@ -71,8 +69,15 @@ func (h *Handler) ListenTLS(server *http.Server, inner net.Listener, config *tls
 	if config.NextProtos == nil {
 		config.NextProtos = []string{"h2", "http/1.1"}
 	}
-	return handshakes.Listen(inner, handshakes.Config{
-		TLS: config, Turns: h.arrivals.turns, Timeout: headerTimeout, Note: server.ConnState,
-		NoTurn: h.arrivals.noTurn, TooSlow: h.arrivals.tooSlow, Logger: h.config.Logger,
+
+	row, a := admission.Limits[admission.Handshakes], h.arrivals
+	listener, err := handshakes.Listen(inner, handshakes.Config{
+		TLS: config, Turns: row.All, Patience: row.Patience, Waiting: a.waiting, IsBacklogged: a.isBacklogged,
+		Timeout: headerTimeout, Note: server.ConnState, NoTurn: a.noTurn, TooSlow: a.tooSlow, Logger: h.config.Logger,
 	})
+	if err != nil {
+		h.config.Logger.Error("TLS handshakes take no turns, so a crowd delays everybody", "error", err)
+		return tls.NewListener(inner, config)
+	}
+	return listener
 }

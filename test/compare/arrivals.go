@@ -17,6 +17,7 @@ import (
 const (
 	unseated      figure = "buyers without a seat"
 	refusalWait   figure = "their longest wait, s"
+	connectRate   figure = "handshakes a second"
 	medianWait    figure = "median wait, s"
 	lastWait      figure = "longest wait, s"
 	medianOfLast  figure = "median, % of the longest"
@@ -32,7 +33,7 @@ const (
 )
 
 var arrivalFigures = []figure{
-	unseated, refusalWait, medianWait, lastWait, medianOfLast, openOrderP99, openScanP99, interruptions, nodesMissed,
+	unseated, refusalWait, connectRate, medianWait, lastWait, medianOfLast, openOrderP99, openScanP99, interruptions, nodesMissed,
 	entranceCost, buyerNodeCost, loadCost, loadShare, frontEndPeak,
 }
 
@@ -54,7 +55,9 @@ func runArrivals(ctx context.Context, s settings, dir string, stdout, stderr io.
 		turns, err := allInTurns(len(names), s.rounds, stderr, func(side int, f figures) error {
 			return systems[side/len(s.entrances)].serve(ctx, func(running service) error {
 				return withEntrance(ctx, running, s.entrances[side%len(s.entrances)], func(e *entrance) error {
-					return measureArrivals(ctx, s, fmt.Sprint(names[side], ", ", buyers), buyers, e, f, stderr)
+					return whileBusy(s.busy, 19, func() error {
+						return measureArrivals(ctx, s, fmt.Sprint(names[side], ", ", buyers), buyers, e, f, stderr)
+					})
 				})
 			})
 		})
@@ -69,7 +72,10 @@ func runArrivals(ctx context.Context, s settings, dir string, stdout, stderr io.
 }
 
 func measureArrivals(ctx context.Context, s settings, name string, buyers int, e *entrance, f figures, stderr io.Writer) error {
-	crowd := arrivals.Crowd{Buyers: buyers, Silent: s.silent, Addresses: e.addresses, Office: e.url, Signer: e.signer}
+	crowd := arrivals.Crowd{
+		Buyers: buyers, Silent: s.silent, Stalled: s.stalled, Distance: s.distance,
+		Addresses: e.addresses, Office: e.url, Signer: e.signer,
+	}
 	crowd.Observe = func(sale func()) error {
 		runtime.GC() // now, and not during the sale
 		return withProfiles(s.profile, name, e.service, func() error {
@@ -90,6 +96,7 @@ func measureArrivals(ctx context.Context, s settings, name string, buyers int, e
 	f[unseated], f[refusalWait] = float64(len(got.Failed)), percentile(got.Failed, 1)/1000
 	f[medianWait], f[lastWait] = percentile(got.Seated, 0.5)/1000, percentile(got.Seated, 1)/1000
 	f[openOrderP99], f[openScanP99] = percentile(got.Orders, 0.99), percentile(got.Scans, 0.99)
+	f[connectRate] = float64(len(got.Seated)) / got.Connecting.Seconds()
 	f[medianOfLast] = 100 * f[medianWait] / f[lastWait]
 	f[loadShare] = 100 * f[loadCost] / (f[loadCost] + f[entranceCost] + f[buyerNodeCost])
 	if got.Interruption != nil {

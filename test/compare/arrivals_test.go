@@ -11,7 +11,8 @@ func TestEveryArrivalGetsASeat(t *testing.T) {
 		t.Skip("it needs Debian's package nginx-light")
 	}
 	var table, log strings.Builder
-	err := run(t.Context(), []string{"-arrivals", "300", "-silent", "100", "-rounds", "1", "-dir", t.TempDir()}, nil, &table, &log)
+	err := run(t.Context(), []string{"-arrivals", "300", "-silent", "100", "-stalled", "100", "-distance", "50ms",
+		"-rounds", "1", "-dir", t.TempDir()}, nil, &table, &log)
 	for _, row := range []figure{unseated, interruptions} {
 		if err != nil || !strings.Contains(table.String(), string(row)+" | 0 (0) | 0 (0) | 0 (0) |") {
 			t.Fatalf("%v\n%s\n%s", err, &table, &log)

@@ -143,7 +143,7 @@ func (b *costlyBench) measure(ctx context.Context, role costly.Role, c costly.Ca
 	name := caseName(role, c, connections)
 	var got costly.Result
 	err := withProfiles(b.profile, b.system+" "+name, b.running, func() error {
-		return whileBusy(b.busy, func() (err error) {
+		return whileBusy(b.busy, 0, func() (err error) {
 			got, err = b.target.Measure(ctx, role, c, connections)
 			return err
 		})
@@ -164,9 +164,9 @@ func (b *costlyBench) measure(ctx context.Context, role costly.Role, c costly.Ca
 }
 
 // whileBusy has so many processes spin during some work.
-func whileBusy(processes int, work func() error) error {
+func whileBusy(processes, niceness int, work func() error) error {
 	for range processes {
-		spin, err := launch.Start(exec.Command("sh", "-c", "while :; do :; done"))
+		spin, err := launch.Start(exec.Command("nice", "-n", fmt.Sprint(niceness), "sh", "-c", "while :; do :; done"))
 		if err != nil {
 			return err
 		}

@@ -45,6 +45,8 @@ type settings struct {
 	arrivals  counts // of buyers
 	entrances []string
 	silent    int
+	stalled   int
+	distance  time.Duration // the buyers' round trip
 
 	costly bool
 	roles  []costly.Role // with the chosen cases
@@ -147,13 +149,15 @@ func (s *settings) flags() *flag.FlagSet {
 	flags.Func("entrances", "`what` serves TLS during -arrivals: one front end, three, or nginx (default one,three,nginx)",
 		s.setEntrances)
 	flags.IntVar(&s.silent, "silent", 0, "so many `connections` send nothing during -arrivals")
+	flags.IntVar(&s.stalled, "stalled", 0, "so many `connections` stall in their handshake during -arrivals")
+	flags.DurationVar(&s.distance, "distance", 0, "the round trip between the buyers of -arrivals and the servers")
 
 	flags.BoolVar(&s.costly, "costly", false, "measure orders and pages beside one caller who asks for costly things")
 	flags.Func("cases", "the `cases` of -costly, as in customer/schedule,door,search (default all)", func(list string) (err error) {
 		s.roles, err = chooseCases(list)
 		return err
 	})
-	flags.IntVar(&s.busy, "busy", 0, "so many `processes` keep the processors busy during -costly")
+	flags.IntVar(&s.busy, "busy", 0, "so many `processes` keep the processors busy during -costly, or with nice 19 during -arrivals")
 
 	flags.BoolVar(&s.curves, "curves", false, "measure latency against throughput, write it to -data, and do -plot")
 	flags.BoolVar(&s.plot, "plot", false, "draw -data into an SVG file beside it, and print its table")
@@ -204,10 +208,12 @@ func (s *settings) validate() error {
 		return errors.New("the peers have no map: leave it out of -shapes")
 	case s.profile != "" && !s.rush && !s.costly && !s.places && s.arrivals == nil:
 		return errors.New("-profile needs -rush, -arrivals, -costly or -places")
-	case s.silent < 0, s.silent > 0 && s.arrivals == nil:
-		return errors.New("-silent needs -arrivals, and cannot be negative")
-	case (s.roles != nil || s.busy != 0) && !s.costly:
-		return errors.New("-cases and -busy need -costly")
+	case s.silent < 0 || s.stalled < 0 || s.distance < 0:
+		return errors.New("-silent, -stalled and -distance cannot be negative")
+	case (s.silent > 0 || s.stalled > 0 || s.distance > 0) && s.arrivals == nil:
+		return errors.New("-silent, -stalled and -distance need -arrivals")
+	case s.roles != nil && !s.costly, s.busy != 0 && !s.costly && s.arrivals == nil:
+		return errors.New("-cases and -busy need -costly; -busy also goes with -arrivals")
 	case s.duration <= 0 || s.connections < 1 || s.events < 1:
 		return errors.New("-duration, -connections and -events must be above zero")
 	case s.rounds < 0 || s.kills < 0 || s.busy < 0 || s.snapshotRun < 0:

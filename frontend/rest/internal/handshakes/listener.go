@@ -4,7 +4,7 @@
 // as the last, and requests on open connections would wait behind all of them. So a connection waits for a turn between
 // its ClientHello and the answer to it. The package never reads a request.
 //
-// One goroutine accepts, and each handshake has one. That ends before the server's begins, so the large stack that
+// One goroutine accepts, one frees turns, and each handshake has one. That ends before the server's begins, so the large stack that
 // cryptography needs does not stay with the connection.
 package handshakes
 
@@ -27,8 +27,14 @@ const crowdFactor = 4
 
 // Config configures a listener. All fields are required.
 type Config struct {
-	TLS   *tls.Config
-	Turns *Turns
+	TLS *tls.Config
+	// Turns is how many handshakes the server computes at once, and Patience how long a connection waits for that.
+	Turns    int
+	Patience time.Duration
+	// Waiting counts the connections that wait for a turn.
+	Waiting *atomic.Int64
+	// IsBacklogged reports whether requests pile up. Then turns last longer.
+	IsBacklogged func() bool
 	// Timeout is how long a client may take for its ClientHello, and again for the rest of its handshake.
 	Timeout time.Duration
 	// Note is the server's ConnState. It learns of a connection when it arrives, and as active while it waits for its turn.
@@ -38,12 +44,11 @@ type Config struct {
 	Logger          *slog.Logger
 }
 
-var errNoTurn = errors.New("no turn for a handshake")
-
 type listener struct {
 	net.Listener
 	config  Config
 	secure  *tls.Config
+	turns   *turns
 	results chan result
 	pending atomic.Int64 // connections that have not finished their handshake
 
@@ -60,19 +65,28 @@ type result struct {
 
 // arrival is one connection during its handshake. It is in the handshake's context.
 type arrival struct {
-	conn *tls.Conn
-	turn *turn // nil until it has one
+	conn  *tls.Conn
+	plain *turnConn // under conn
 }
 
 type arrivalKey struct{}
 
+// checker is a connection that may be a load balancer's health check. That needs no turn: if it waited behind a crowd, the
+// balancer would drop all servers.
+type checker interface{ IsCheck() bool }
+
 // Listen returns a listener whose connections are of type *tls.Conn, and past their handshake.
-func Listen(inner net.Listener, config Config) net.Listener {
+func Listen(inner net.Listener, config Config) (_ net.Listener, err error) {
 	l := &listener{Listener: inner, config: config, secure: config.TLS.Clone(), results: make(chan result)}
+	if l.turns, err = newTurns(&l.config); err != nil {
+		return nil, err
+	}
+
 	l.secure.GetConfigForClient = l.awaitTurn
 	l.open, l.close = context.WithCancel(context.Background())
 	l.running.Go(l.acceptAll)
-	return l
+	l.running.Go(l.turns.recycle)
+	return l, nil
 }
 
 func (l *listener) Accept() (net.Conn, error) {
@@ -88,6 +102,7 @@ func (l *listener) Accept() (net.Conn, error) {
 func (l *listener) Close() error {
 	defer l.running.Wait()
 	l.close()
+	l.turns.close()
 	return l.Listener.Close()
 }
 
@@ -99,10 +114,11 @@ func (l *listener) acceptAll() {
 			continue
 		}
 
-		conn := tls.Server(plain, l.secure)
-		l.config.Note(conn, http.StateNew)
+		a := &arrival{plain: &turnConn{Conn: plain}}
+		a.conn = tls.Server(a.plain, l.secure)
+		l.config.Note(a.conn, http.StateNew)
 		l.pending.Add(1)
-		l.running.Go(func() { l.admit(conn) })
+		l.running.Go(func() { l.admit(a) })
 	}
 }
 
@@ -116,13 +132,12 @@ func (l *listener) deliver(next result) bool {
 	}
 }
 
-// admit shakes hands, and then passes conn to the server or closes it.
-func (l *listener) admit(conn *tls.Conn) {
+// admit shakes hands, and then passes the connection to the server or closes it.
+func (l *listener) admit(a *arrival) {
 	defer l.pending.Add(-1)
-	a := &arrival{conn: conn}
-	defer func() { l.config.Turns.end(a.turn) }()
+	conn, err := a.conn, l.shake(a)
+	a.plain.endTurn() // if it has failed before its answer
 
-	err := l.shake(a)
 	_, isNoTLS := errors.AsType[tls.RecordHeaderError](err) // the server tells a client that speaks plain HTTP
 	switch {
 	case err == nil, isNoTLS:
@@ -135,8 +150,8 @@ func (l *listener) admit(conn *tls.Conn) {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		l.config.TooSlow()
 	}
-	l.config.Logger.Debug("a TLS handshake has failed", "address", conn.RemoteAddr(), "error", err)
 	_ = conn.NetConn().Close() // it may be closed already
+	l.config.Logger.Debug("a TLS handshake has failed", "address", conn.RemoteAddr(), "error", err)
 	l.config.Note(conn, http.StateClosed)
 }
 
@@ -159,7 +174,11 @@ func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	l.config.Note(a.conn, http.StateActive)
 
 	var err error
-	a.turn, err = l.config.Turns.await(l.open)
+	if balancer, ok := a.plain.Conn.(checker); !ok || !balancer.IsCheck() {
+		if err = l.turns.await(l.open); err == nil {
+			a.plain.turns = l.turns
+		}
+	}
 	l.startTimeout(a.conn)
 	l.config.Note(a.conn, http.StateNew) // if it stalls now, it can give way at the limit
 
@@ -171,7 +190,7 @@ func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 
 func (l *listener) startTimeout(conn net.Conn) {
 	timeout := l.config.Timeout
-	if l.pending.Load() > int64(l.config.Turns.Size) {
+	if l.pending.Load() > int64(l.config.Turns) {
 		timeout *= crowdFactor
 	}
 	_ = conn.SetDeadline(time.Now().Add(timeout)) // the handshake notices if it is closed

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -33,30 +34,67 @@ func (p pipes) Accept() (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
+// memoryPipe is a pipe with a buffer that virtual time can see through.
+type memoryPipe struct {
+	bytes  chan byte
+	closed chan struct{}
+	close  sync.Once
+}
+
+func init() {
+	newPipe = func() (io.ReadCloser, io.WriteCloser, error) {
+		p := &memoryPipe{bytes: make(chan byte, 64), closed: make(chan struct{})}
+		return p, p, nil
+	}
+}
+
+func (p *memoryPipe) Write(data []byte) (int, error) {
+	p.bytes <- data[0]
+	return 1, nil
+}
+
+func (p *memoryPipe) Read(data []byte) (count int, err error) {
+	select {
+	case data[0] = <-p.bytes:
+	case <-p.closed:
+		return 0, io.EOF
+	}
+	for count = 1; count < len(data) && len(p.bytes) > 0; count++ {
+		data[count] = <-p.bytes
+	}
+	return count, nil
+}
+
+func (p *memoryPipe) Close() error {
+	p.close.Do(func() { close(p.closed) })
+	return nil
+}
+
 // lab is a listener with two turns.
 type lab struct {
 	pipes
-	turns           *Turns
+	waiting         atomic.Int64
 	noTurn, tooSlow atomic.Int32
 	state           atomic.Int32 // the last one that was noted
 }
 
-func startLab(t *testing.T, load Load, isBacklogged bool) *lab {
+func startLab(t *testing.T, isBacklogged bool) *lab {
 	public, key, _ := ed25519.GenerateKey(nil)
 	certificate, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, public, key)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	l := &lab{pipes: pipes{arriving: make(chan net.Conn)}, turns: &Turns{
-		Size: 2, Patience: 900 * time.Millisecond,
-		Load: func() Load { return load }, IsBacklogged: func() bool { return isBacklogged },
-	}}
-	listener := Listen(l.pipes, Config{
+	l := &lab{pipes: pipes{arriving: make(chan net.Conn)}}
+	listener, err := Listen(l.pipes, Config{
 		TLS:   &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}},
-		Turns: l.turns, Timeout: testTimeout, Note: func(_ net.Conn, state http.ConnState) { l.state.Store(int32(state)) },
+		Turns: 2, Patience: 900 * time.Millisecond, Waiting: &l.waiting, IsBacklogged: func() bool { return isBacklogged },
+		Timeout: testTimeout, Note: func(_ net.Conn, state http.ConnState) { l.state.Store(int32(state)) },
 		NoTurn: func() { l.noTurn.Add(1) }, TooSlow: func() { l.tooSlow.Add(1) }, Logger: slog.New(slog.DiscardHandler),
 	})
+	if err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(func() { _ = listener.Close() })
 	go func() {
 		for err := error(nil); err == nil; {
@@ -100,7 +138,7 @@ func (l *lab) waits(clients int) []int64 {
 // The later ones wait for longer than any timeout of a slow client.
 func TestArrivalsAreServedInTurnBehindRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, Idle, true)
+		l := startLab(t, true)
 		got := l.waits(11)
 		synctest.Wait()
 		if want := []int64{0, 0, 200, 200, 400, 400, 600, 600, 800, 800, -1}; !slices.Equal(got, want) {
@@ -114,7 +152,7 @@ func TestArrivalsAreServedInTurnBehindRequests(t *testing.T) {
 
 func TestSilentClientsHaveNoTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, Busy, false)
+		l := startLab(t, false)
 		for range 10 {
 			l.connect()
 			_, _ = l.connect().Write([]byte{22, 3, 1, 1, 0, 1}) // the beginning of a ClientHello
@@ -133,7 +171,7 @@ func TestSilentClientsHaveNoTurn(t *testing.T) {
 // An active connection keeps its place at the limit on connections.
 func TestOnlyWaitingClientsAreActive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, Busy, false)
+		l := startLab(t, true)
 		for i, want := range []http.ConnState{http.StateNew, http.StateNew, http.StateActive} {
 			_ = shake(deaf{l.connect()})
 			synctest.Wait()
@@ -144,20 +182,51 @@ func TestOnlyWaitingClientsAreActive(t *testing.T) {
 	})
 }
 
-func TestStalledClientsLoseTheirTurns(t *testing.T) {
-	for load, want := range map[Load]time.Duration{Idle: lookInterval, Busy: busyTurn, Behind: crowdFactor * testTimeout} {
-		synctest.Test(t, func(t *testing.T) {
-			l := startLab(t, load, false)
-			for range 3 { // a crowd, which has the longer timeout
-				l.connect()
+// None of these clients takes the server's answer, and nobody waits for them.
+func TestStalledClientsCostNoTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startLab(t, false)
+		for range 50 {
+			_ = shake(deaf{l.connect()})
+		}
+		if got := l.waits(5); slices.Min(got) != 0 || slices.Max(got) != 0 {
+			t.Errorf("waited %v", got)
+		}
+	})
+}
+
+func TestFailedHandshakesReturnTheirTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startLab(t, false)
+		for range 5 {
+			outdated := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10}
+			if tls.Client(l.connect(), outdated).Handshake() == nil {
+				t.Fatal("TLS 1.0 is served")
 			}
-			for range l.turns.Size {
-				_ = shake(deaf{l.connect()})
-			}
-			synctest.Wait()
-			if got := l.waits(3); slices.Min(got) != want.Milliseconds() || slices.Max(got) != want.Milliseconds() {
-				t.Errorf("load %v: waited %v, want %v", load, got, want)
-			}
-		})
-	}
+		}
+		if got := l.waits(5); slices.Min(got) != 0 || slices.Max(got) != 0 {
+			t.Errorf("waited %v", got)
+		}
+	})
+}
+
+// check is a balancer's health check.
+type check struct{ net.Conn }
+
+func (check) IsCheck() bool { return true }
+
+// A balancer whose checks waited behind a crowd would drop all servers.
+func TestChecksOfBalancersDoNotWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, began := startLab(t, true), time.Now()
+		for range 5 {
+			_ = shake(deaf{l.connect()})
+		}
+		synctest.Wait()
+		near, far := net.Pipe()
+		l.arriving <- check{far}
+		if err := shake(near); err != nil || time.Since(began) > 0 || l.waiting.Load() != 3 {
+			t.Errorf("%v after %v, while %d wait", err, time.Since(began), l.waiting.Load())
+		}
+	})
 }

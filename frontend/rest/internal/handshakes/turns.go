@@ -1,121 +1,107 @@
 package handshakes
 
 import (
-	"container/list"
 	"context"
-	"sync"
+	"errors"
+	"io"
+	"net"
+	"os"
 	"time"
 )
 
-const (
-	// lookInterval is how often turns are taken back while connections wait.
-	lookInterval = 10 * time.Millisecond
-	// busyTurn bounds a turn on a busy machine. So some connections get in whatever else goes on.
-	busyTurn = 200 * time.Millisecond
-	// overrunTurn replaces it while the process is behind, as during a garbage collection. The client is not to blame then,
-	// and more handshakes would make it worse.
-	overrunTurn = time.Second
-)
+// backlogPause is how much longer turns last while requests pile up. So some connections get in whatever else goes on.
+const backlogPause = 200 * time.Millisecond
 
-// Turns bounds the handshakes that advance at once. It is safe for concurrent use.
+var errNoTurn = errors.New("no turn for a handshake")
+
+// turns bounds the handshakes that the server computes at once.
 //
-// A turn usually ends with its handshake, so new buyers come in as fast as the machine gets through with those before
-// them. But most of a handshake may be waiting for a client that is far or stalls. So while processors are idle, all turns
-// are taken back. A handshake goes on without its turn.
-type Turns struct {
-	Size     int
-	Patience time.Duration // how long a connection waits
-	// Load returns that since the call before.
-	Load func() Load
-	// IsBacklogged reports whether requests pile up. Then each turn lasts for busyTurn.
-	IsBacklogged func() bool
-
-	mu        sync.Mutex
-	waiting   list.List // of *turn, the oldest first
-	taken     list.List // the same
-	isLooking bool      // a timer is set for look
+// A turn never waits for its client, who may be far away or stall. It ends when the server has computed its answer. But
+// new buyers must not come in faster than the server gets through with those before them. So a turn that has ended
+// returns as a byte through a pipe. Go reads pipes and sockets in the order in which they became ready, so the byte
+// waits behind all that clients and nodes have sent so far.
+type turns struct {
+	config   *Config
+	taken    chan struct{} // Go wakes its senders in the order of their arrival
+	ended    io.WriteCloser
+	returned io.ReadCloser
 }
 
-type turn struct {
-	since   time.Time     // it waits, or is taken
-	place   *list.Element // in waiting, and then in taken
-	outcome chan error
+// newPipe is replaced in tests that run in virtual time.
+var newPipe = func() (io.ReadCloser, io.WriteCloser, error) { return os.Pipe() }
+
+func newTurns(config *Config) (t *turns, err error) {
+	t = &turns{config: config, taken: make(chan struct{}, config.Turns)}
+	t.returned, t.ended, err = newPipe()
+	return t, err
 }
 
-// Waiting returns how many connections wait for a turn.
-func (t *Turns) Waiting() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.waiting.Len()
-}
-
-// await waits for a turn. The caller passes it to end, also after an error.
-func (t *Turns) await(ctx context.Context) (*turn, error) {
-	own := &turn{since: time.Now(), outcome: make(chan error, 1)}
-	t.mu.Lock()
-	own.place = t.waiting.PushBack(own)
-	t.grantLocked()
-	t.mu.Unlock()
-
+// await waits for a turn. After a success, the caller has to call end.
+func (t *turns) await(ctx context.Context) error {
 	select {
-	case err := <-own.outcome:
-		return own, err
+	case t.taken <- struct{}{}: // the usual case needs no timer
+		return nil
+	default:
+	}
+
+	t.config.Waiting.Add(1)
+	defer t.config.Waiting.Add(-1)
+	select {
+	case t.taken <- struct{}{}:
+		return nil
+	case <-time.After(t.config.Patience):
+		return errNoTurn
 	case <-ctx.Done():
-		return own, ctx.Err()
+		return ctx.Err()
 	}
 }
 
-// end says that the handshake of own is over. Own may be nil.
-func (t *Turns) end(own *turn) {
-	if own == nil {
-		return
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.waiting.Remove(own.place) // a list ignores an element that it does not have
-	if !t.IsBacklogged() {
-		t.taken.Remove(own.place)
-	}
-	t.grantLocked()
+func (t *turns) end() {
+	_, _ = t.ended.Write([]byte{0}) // it fails only after close
 }
 
-// grantLocked gives out the free turns.
-func (t *Turns) grantLocked() {
-	for t.waiting.Len() > 0 && t.taken.Len() < t.Size {
-		next := t.waiting.Remove(t.waiting.Front()).(*turn)
-		next.since, next.place = time.Now(), t.taken.PushBack(next)
-		next.outcome <- nil
-	}
-	if t.waiting.Len() > 0 && !t.isLooking {
-		t.isLooking = true
-		time.AfterFunc(lookInterval, t.look)
+// recycle frees the turns that have ended, until close is called.
+func (t *turns) recycle() {
+	defer t.returned.Close()
+	ended := make([]byte, cap(t.taken))
+	for {
+		count, err := t.returned.Read(ended)
+		if err != nil {
+			return
+		}
+		if t.config.IsBacklogged() {
+			time.AfterFunc(backlogPause, func() { t.free(count) })
+		} else {
+			t.free(count)
+		}
 	}
 }
 
-// look takes turns back, and refuses the connections that have waited for too long.
-func (t *Turns) look() {
-	limit := busyTurn
-	switch load := t.Load(); {
-	case t.IsBacklogged():
-	case load == Idle:
-		limit = 0
-	case load == Behind:
-		limit = overrunTurn
+func (t *turns) free(count int) {
+	for range count {
+		<-t.taken
 	}
-
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	removeOlder(&t.taken, limit)
-	for _, late := range removeOlder(&t.waiting, t.Patience) {
-		late.outcome <- errNoTurn
-	}
-	t.isLooking = false
-	t.grantLocked()
 }
 
-func removeOlder(turns *list.List, age time.Duration) (removed []*turn) {
-	for turns.Len() > 0 && time.Since(turns.Front().Value.(*turn).since) >= age {
-		removed = append(removed, turns.Remove(turns.Front()).(*turn))
+func (t *turns) close() { _ = t.ended.Close() } // a second call fails, and does no harm
+
+// turnConn is a connection whose turn ends with the server's answer to the ClientHello.
+type turnConn struct {
+	net.Conn
+	turns *turns // nil unless it has a turn; only the handshake sets it
+}
+
+func (c *turnConn) Write(data []byte) (int, error) {
+	c.endTurn()
+	return c.Conn.Write(data)
+}
+
+// NetConn returns the underlying connection, as tls.Conn does.
+func (c *turnConn) NetConn() net.Conn { return c.Conn }
+
+func (c *turnConn) endTurn() {
+	if c.turns != nil {
+		c.turns.end()
+		c.turns = nil
 	}
-	return removed
 }

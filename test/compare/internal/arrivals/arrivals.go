@@ -32,9 +32,11 @@ var ticketCode = regexp.MustCompile(`"code":"\w+"`)
 // Crowd describes the load.
 type Crowd struct {
 	Buyers    int
-	Silent    int      // connections that come first, and send nothing
-	Addresses []string // HOST:PORT with TLS; the buyers use them in turn
-	Office    string   // an http:// URL of the same cluster, for the preparation and the audit
+	Silent    int           // connections that come first, and send nothing
+	Stalled   int           // connections that come first, and send only their ClientHello
+	Distance  time.Duration // the buyers' round trip
+	Addresses []string      // HOST:PORT with TLS; the buyers use them in turn
+	Office    string        // an http:// URL of the same cluster, for the preparation and the audit
 	Signer    caller.Signer
 	// Observe calls sale, from whose end to its own return all buyers are still connected.
 	Observe func(sale func()) error
@@ -43,6 +45,7 @@ type Crowd struct {
 // Result has sorted durations.
 type Result struct {
 	Seated, Failed []time.Duration // from each buyer's arrival
+	Connecting     time.Duration   // from the first arrival to the end of the last handshake
 	Failure        error           // of one buyer who got no seat
 	Orders, Scans  []time.Duration // on the open connections
 	Interruption   error           // of those
@@ -88,9 +91,10 @@ func (c *Crowd) Run(ctx context.Context) (result Result, err error) {
 
 // buyer is ready to connect, and waits for its moment.
 type buyer struct {
-	arrival chan time.Time
-	waited  time.Duration
-	err     error
+	arrival            chan time.Time
+	arrived, connected time.Time
+	waited             time.Duration
+	err                error
 }
 
 // gather starts the buyers, and returns when each has its token and its keys.
@@ -104,23 +108,23 @@ func (c *Crowd) gather(ctx context.Context, running *sync.WaitGroup) []buyer {
 		b, customer := &all[i], fmt.Sprint("TORC:buyer-", i)
 		b.arrival = make(chan time.Time, 1)
 		running.Go(func() {
-			var arrived time.Time
 			token, ready := c.Signer.Token(customer), sync.OnceFunc(preparing.Done)
 			defer ready()
-			conn, err := connect(ctx, c.Addresses[i%len(c.Addresses)], func() {
+			conn, err := connect(ctx, c.Addresses[i%len(c.Addresses)], c.Distance, func() {
 				ready()
 				select {
-				case arrived = <-b.arrival:
+				case b.arrived = <-b.arrival:
 				case <-ctx.Done():
 				}
 			})
 			if err == nil {
+				b.connected = time.Now()
 				_, err = conn.ask(http.MethodGet, "/v1/events?eventType=seminar", token, "")
 			}
 			if err == nil {
 				_, err = conn.order(customer, token, sale)
 			}
-			b.waited, b.err = time.Since(arrived), err
+			b.waited, b.err = time.Since(b.arrived), err
 		})
 	}
 	return all
@@ -141,14 +145,19 @@ func (c *conn) order(customer, token, event string) ([]byte, error) {
 		`{"items":[{"eventType":"seminar","eventID":"`+event+`","seats":1}]}`)
 }
 
-// openConnections opens the silent connections, and returns that of the shop and the door.
+// openConnections opens the silent and the stalled connections, and returns that of the shop and the door.
 func (c *Crowd) openConnections(ctx context.Context) (*conn, error) {
 	for i := range c.Silent {
 		if _, err := dial(ctx, c.Addresses[i%len(c.Addresses)]); err != nil {
 			return nil, err
 		}
 	}
-	regular, err := connect(ctx, c.Addresses[0], func() {})
+	for i := range c.Stalled {
+		if err := stall(ctx, c.Addresses[i%len(c.Addresses)]); err != nil {
+			return nil, err
+		}
+	}
+	regular, err := connect(ctx, c.Addresses[0], 0, func() {})
 	if err == nil {
 		_, err = regular.ask(http.MethodGet, "/v1/identity", c.Signer.Token("TORS:web"), "")
 	}
@@ -180,6 +189,7 @@ func (c *Crowd) serveRegulars(ctx context.Context, conn *conn, result *Result) e
 func (r *Result) count(all []buyer) {
 	for _, b := range all {
 		if b.err == nil {
+			r.Connecting = max(r.Connecting, b.connected.Sub(all[0].arrived))
 			r.Seated = append(r.Seated, b.waited)
 		} else {
 			r.Failed, r.Failure = append(r.Failed, b.waited), b.err

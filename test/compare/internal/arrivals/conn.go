@@ -12,6 +12,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"dems/internal/network/delay"
 )
 
 const (
@@ -39,6 +41,38 @@ func (c *lateConn) Write(data []byte) (_ int, err error) {
 	return c.Conn.Write(data)
 }
 
+// farConn is a connection over a distance. What it writes is late by the whole round trip.
+type farConn struct {
+	net.Conn
+	roundTrip time.Duration
+	line      *delay.Line
+}
+
+func (c *farConn) Write(data []byte) (int, error) {
+	data = bytes.Clone(data)
+	c.line.Add(c.roundTrip, 0, func() { _, _ = c.Conn.Write(data) }) // the next read notices a failure
+	return len(data), nil
+}
+
+// deafConn never reads an answer.
+type deafConn struct{ net.Conn }
+
+var errDeaf = errors.New("it does not read")
+
+func (deafConn) Read([]byte) (int, error) { return 0, errDeaf }
+
+// stall opens a connection that sends a ClientHello, and then nothing.
+func stall(ctx context.Context, address string) error {
+	plain, err := dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	if err := tls.Client(deafConn{plain}, browserTLS).Handshake(); !errors.Is(err, errDeaf) {
+		return err
+	}
+	return nil
+}
+
 // dial returns a connection that ends with ctx.
 func dial(ctx context.Context, address string) (net.Conn, error) {
 	conn, err := (&net.Dialer{Timeout: patience, KeepAlive: -1}).DialContext(ctx, "tcp", address)
@@ -63,10 +97,15 @@ type conn struct {
 }
 
 // connect shakes hands. It calls await when it is ready to send its first bytes.
-func connect(ctx context.Context, address string, await func()) (*conn, error) {
+func connect(ctx context.Context, address string, roundTrip time.Duration, await func()) (*conn, error) {
 	c := &conn{next: 1, secure: tls.Client(&lateConn{dial: func() (net.Conn, error) {
 		await()
-		return dial(ctx, address)
+		if roundTrip == 0 {
+			return dial(ctx, address)
+		}
+		time.Sleep(roundTrip) // for the handshake of TCP
+		near, err := dial(ctx, address)
+		return &farConn{near, roundTrip, delay.NewLine(0)}, err
 	}}, browserTLS)}
 	if err := c.secure.Handshake(); err != nil {
 		return nil, err
