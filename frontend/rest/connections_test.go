@@ -16,6 +16,7 @@ import (
 type fakeConn struct {
 	net.Conn
 	from   string
+	noted  net.Conn // itself, or TLS over it
 	closed bool
 }
 
@@ -31,11 +32,11 @@ func (a fakeAddress) String() string { return string(a) }
 func connectFrom(note func(net.Conn, http.ConnState), from string, count int) (all []*fakeConn, kept int) {
 	for range count {
 		conn := &fakeConn{from: from}
+		conn.noted = conn
 		if all = append(all, conn); len(all)%2 == 0 { // TLS makes no difference
-			note(tls.Server(conn, nil), http.StateNew)
-		} else {
-			note(conn, http.StateNew)
+			conn.noted = tls.Server(conn, nil)
 		}
+		note(conn.noted, http.StateNew)
 	}
 	for _, conn := range all {
 		if !conn.closed {
@@ -77,6 +78,9 @@ func TestConnectionsOfOneAddress(t *testing.T) {
 	}
 	note := enforce(Config{})
 	all, _ := connectFrom(note, "[2001:db8::1]:1", maxOfAddress)
+	for _, conn := range all {
+		note(conn.noted, http.StateActive)
+	}
 	if _, kept := connectFrom(note, "[2001:db8::ffff:2]:1", 1); kept != 0 {
 		t.Error("a connection from another address of the same network is accepted")
 	}

@@ -3,8 +3,6 @@
 package connlimit
 
 import (
-	"container/list"
-	"crypto/tls"
 	"log/slog"
 	"net"
 	"net/http"
@@ -13,21 +11,16 @@ import (
 	"time"
 )
 
-const (
-	// warningPeriod is the least time between two warnings that a limit is reached.
-	warningPeriod = time.Minute
-	// inUseFor is how long after a request a connection keeps its place against silent ones, and in a crowd.
-	inUseFor = 5 * time.Second
-	// One in muteShare connections may be silent without going first, because each newcomer is for a moment.
-	muteShare = 64
-)
+// warningPeriod is the least time between two warnings that a limit is reached.
+const warningPeriod = time.Minute
 
 // Limits are the limits of one server.
 type Limits struct {
 	// Total is how many connections the server keeps. One more takes the place of the one that has
 	// been idle for longest. If none is idle, it is closed at once.
 	Total int
-	// OfAddress is how many connections one address may have; 0: any number. One more is closed at once.
+	// OfAddress is how many connections one address may have; 0: any number. One more takes the
+	// place of an idle one of that address in the same way.
 	OfAddress int
 }
 
@@ -45,11 +38,17 @@ type Hooks struct {
 	TurnedAway func()
 }
 
+// Relayed is a connection whose client has an address only after its first bytes, as behind a load balancer.
+type Relayed interface {
+	// OnAddress is called before the first read. The connection calls tell once, from a later read.
+	OnAddress(tell func(net.Addr))
+}
+
 // EnforceWith is Enforce with hooks. A listener may report a connection before the server does.
 func EnforceWith(limits Limits, logger *slog.Logger, hooks Hooks) func(net.Conn, http.ConnState) {
 	c := &connections{
-		limits: limits, hooks: hooks, warnings: &Warnings{Logger: logger},
-		open: map[net.Conn]*connection{}, addresses: map[netip.Prefix]int{},
+		limits: limits, hooks: hooks, warnings: &Warnings{Logger: logger}, all: &pool{limit: limits.Total},
+		open: map[net.Conn]*connection{}, addresses: map[netip.Prefix]*pool{},
 	}
 	return c.note
 }
@@ -62,17 +61,16 @@ type connections struct {
 
 	mu        sync.Mutex
 	open      map[net.Conn]*connection
-	idle      list.List // of net.Conn without a request, the longest idle first
-	mute      list.List // those of them that have said nothing yet
-	addresses map[netip.Prefix]int
+	all       *pool
+	addresses map[netip.Prefix]*pool
 }
 
 type connection struct {
-	address netip.Prefix  // the zero Prefix is not counted
-	idle    *list.Element // nil: a request is arriving or in progress
-	mute    *list.Element
-	since   time.Time // it is idle
-	served  bool      // it has had an answer, or has begun HTTP/2
+	conn      net.Conn
+	ofAll     member
+	ofAddress member    // without a pool while its address is not counted
+	since     time.Time // it is idle
+	served    bool      // it has had an answer, or has begun HTTP/2
 }
 
 // note is an http.Server.ConnState.
@@ -86,105 +84,121 @@ func (c *connections) note(conn net.Conn, state http.ConnState) {
 	case known == nil: // was refused
 	case state == http.StateIdle, state == http.StateNew:
 		known.served = known.served || state == http.StateIdle
-		if known.idle == nil { // HTTP/2 may say so twice
-			known.idle, known.since = c.idle.PushBack(conn), time.Now()
+		if known.ofAll.idle == nil { // HTTP/2 may say so twice
+			known.since = time.Now()
+			known.ofAll.rest(known)
+			known.ofAddress.rest(known)
 		}
 	case state == http.StateActive:
-		c.wakeLocked(known)
+		known.ofAll.wake()
+		known.ofAddress.wake()
 	default:
-		c.removeLocked(conn, known)
+		c.removeLocked(known)
 	}
 }
 
-// addLocked adds a new connection, which is idle until its first request.
+// addLocked adds a new connection, which is idle until its first request. Its address makes room first, so an address
+// at its limit never takes the place of another's connection.
 func (c *connections) addLocked(conn net.Conn) {
-	refuse := func(message string, attributes ...any) {
-		c.warnings.Log(warningPeriod, message, attributes...)
-		c.hooks.TurnedAway()
-		closeNow(conn)
-	}
-
-	address := c.addressOf(conn)
-	if address.IsValid() && c.addresses[address] >= c.limits.OfAddress {
-		refuse("an address has too many connections: its new ones are closed", "address", address, "limit", c.limits.OfAddress)
-		return
-	}
-	if len(c.open) >= c.limits.Total && !c.makeRoomLocked() {
-		refuse("the limit on connections is reached, and none is idle: new ones are closed", "limit", c.limits.Total)
+	known := &connection{conn: conn, since: time.Now()}
+	if relayed, ok := innermost(conn).(Relayed); ok {
+		relayed.OnAddress(func(remote net.Addr) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if c.open[conn] == known {
+				c.countAddressLocked(known, remote)
+			}
+		})
+	} else if !c.countAddressLocked(known, conn.RemoteAddr()) {
 		return
 	}
 
-	c.open[conn] = &connection{address: address, idle: c.idle.PushBack(conn), mute: c.mute.PushBack(conn), since: time.Now()}
-	if address.IsValid() {
-		c.addresses[address]++
+	if c.enterLocked(known, &known.ofAll, c.all) {
+		c.open[conn] = known
 	}
 }
 
-// makeRoomLocked closes an idle connection, and reports whether there was one to spare.
-func (c *connections) makeRoomLocked() bool {
-	spare := c.idle.Front()
-	isInUse := spare != nil && time.Since(c.open[spare.Value.(net.Conn)].since) < inUseFor
-	if isInUse && (c.mute.Len() > c.limits.Total/muteShare || c.hooks.IsCrowded()) {
-		spare = c.mute.Front() // a buyer is idle between the page and the order, too
+// countAddressLocked counts known towards the limit of remote, and reports whether it stays open.
+func (c *connections) countAddressLocked(known *connection, remote net.Addr) bool {
+	address := networkOf(remote)
+	if !address.IsValid() || c.limits.OfAddress == 0 {
+		return true
 	}
-	if spare == nil {
+
+	own := c.addresses[address]
+	if own == nil {
+		own = &pool{limit: c.limits.OfAddress, address: address}
+	}
+	if !c.enterLocked(known, &known.ofAddress, own) {
 		return false
 	}
-
-	conn, message := spare.Value.(net.Conn), "the limit on connections is reached: idle ones are closed for new ones"
-	if !c.open[conn].served {
-		message += ", so clients are turned away before their first request"
-		c.hooks.TurnedAway()
-	}
-	c.warnings.Log(warningPeriod, message, "limit", c.limits.Total)
-	c.removeLocked(conn, c.open[conn])
-	closeNow(conn)
+	c.addresses[address] = own
 	return true
 }
 
-// wakeLocked ends the idleness of a connection.
-func (c *connections) wakeLocked(known *connection) {
-	if known.idle != nil {
-		c.idle.Remove(known.idle)
+// enterLocked makes known a member of p, and reports whether it has. If p is full, it closes an idle connection of p, or
+// else known.
+func (c *connections) enterLocked(known *connection, as *member, p *pool) bool {
+	if p.size >= p.limit {
+		spare := p.spare(c.hooks.IsCrowded)
+		if spare == nil {
+			c.turnAwayLocked(known, p, ", and none is idle: new ones are closed")
+			return false
+		}
+
+		effect := ": idle ones are closed for new ones"
+		if !spare.served {
+			effect += ", so clients are turned away before their first request"
+		}
+		c.turnAwayLocked(spare, p, effect)
 	}
-	if known.mute != nil {
-		c.mute.Remove(known.mute)
+	as.enter(p, known)
+	return true
+}
+
+// turnAwayLocked closes known because p is full. It does without a farewell, for which TLS could wait.
+func (c *connections) turnAwayLocked(known *connection, p *pool, effect string) {
+	if p.address.IsValid() {
+		c.warnings.Log(warningPeriod, "an address has too many connections"+effect, "address", p.address, "limit", p.limit)
+	} else {
+		c.warnings.Log(warningPeriod, "the limit on connections is reached"+effect, "limit", p.limit)
 	}
-	known.idle, known.mute = nil, nil
+	if !known.served {
+		c.hooks.TurnedAway()
+	}
+	c.removeLocked(known)
+	_ = innermost(known.conn).Close()
 }
 
 // removeLocked forgets a connection.
-func (c *connections) removeLocked(conn net.Conn, known *connection) {
-	c.wakeLocked(known)
-	delete(c.open, conn)
-	if !known.address.IsValid() {
-		return
+func (c *connections) removeLocked(known *connection) {
+	if own := known.ofAddress.pool; own != nil && own.size == 1 {
+		delete(c.addresses, own.address)
 	}
-	if c.addresses[known.address]--; c.addresses[known.address] == 0 {
-		delete(c.addresses, known.address)
-	}
+	known.ofAll.leave()
+	known.ofAddress.leave()
+	delete(c.open, known.conn)
 }
 
-// addressOf returns the address by which a connection is counted. Of IPv6, one network of 64 bits
+// networkOf returns the address by which a connection is counted. Of IPv6, one network of 64 bits
 // counts as one, because it often belongs to one machine. Loopback addresses are not counted.
-func (c *connections) addressOf(conn net.Conn) netip.Prefix {
-	remote, err := netip.ParseAddrPort(conn.RemoteAddr().String())
-	address := remote.Addr().Unmap().WithZone("")
-	if err != nil || c.limits.OfAddress == 0 || address.IsLoopback() {
+func networkOf(remote net.Addr) netip.Prefix {
+	parsed, err := netip.ParseAddrPort(remote.String())
+	address := parsed.Addr().Unmap().WithZone("")
+	if err != nil || address.IsLoopback() {
 		return netip.Prefix{}
 	}
-	bits := 32
-	if address.Is6() {
-		bits = 64
-	}
-	prefix, _ := address.Prefix(bits)
+	prefix, _ := address.Prefix(min(address.BitLen(), 64))
 	return prefix
 }
 
-// closeNow closes a connection without a farewell, for which TLS could wait.
-func closeNow(conn net.Conn) {
-	if secure, ok := conn.(*tls.Conn); ok {
-		conn = secure.NetConn()
+// innermost returns the connection under TLS and its like.
+func innermost(conn net.Conn) net.Conn {
+	for {
+		outer, ok := conn.(interface{ NetConn() net.Conn })
+		if !ok {
+			return conn
+		}
+		conn = outer.NetConn()
 	}
-	_ = conn.Close()
 }

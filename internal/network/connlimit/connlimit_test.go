@@ -151,3 +151,56 @@ func TestNewcomersDoNotPushEachOtherOut(t *testing.T) {
 		l.expect(t, "pooled 0")
 	})
 }
+
+// remote is a connection from an address. Behind a balancer, it is a relayed one.
+type remote struct {
+	net.Conn
+	from     net.Addr
+	isClosed bool
+}
+
+func (r *remote) RemoteAddr() net.Addr { return r.from }
+func (r *remote) Close() error         { r.isClosed = true; return nil }
+
+type relayed struct {
+	*remote
+	tell func(net.Addr)
+}
+
+func (r *relayed) RemoteAddr() net.Addr          { panic("it would wait for the header") }
+func (r *relayed) OnAddress(tell func(net.Addr)) { r.tell = tell }
+
+func TestAnAddressMakesRoomAmongItsOwn(t *testing.T) {
+	for _, isRelayed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			note := Enforce(Limits{Total: 5, OfAddress: 3}, slog.New(slog.DiscardHandler))
+			connect := func(host byte, states ...http.ConnState) *remote {
+				r := &remote{from: &net.TCPAddr{IP: net.IPv4(192, 0, 2, host)}}
+				var conn net.Conn = r
+				if isRelayed {
+					conn = &relayed{remote: r}
+				}
+				note(conn, http.StateNew)
+				if isRelayed {
+					conn.(*relayed).tell(r.from)
+				}
+				for _, state := range states {
+					note(conn, state)
+				}
+				time.Sleep(inUseFor)
+				return r
+			}
+
+			other := connect(2, http.StateActive, http.StateIdle)
+			busy, first := connect(1, http.StateActive), connect(1, http.StateActive, http.StateIdle)
+			second := connect(1, http.StateActive, http.StateIdle)
+			if newcomer := connect(1, http.StateActive); newcomer.isClosed || !first.isClosed || second.isClosed {
+				t.Errorf("relayed %v: the longest idle one of the address has not given way", isRelayed)
+			}
+			connect(1, http.StateActive)
+			if last := connect(1); !last.isClosed || !second.isClosed || busy.isClosed || other.isClosed {
+				t.Errorf("relayed %v: without an idle one, another than the newcomer was closed", isRelayed)
+			}
+		})
+	}
+}

@@ -1,0 +1,74 @@
+package connlimit
+
+import (
+	"container/list"
+	"net/netip"
+	"time"
+)
+
+const (
+	// inUseFor is how long after a request a connection keeps its place against silent ones, and in a crowd.
+	inUseFor = 5 * time.Second
+	// One in muteShare connections may be silent without going first, because each newcomer is for a moment.
+	muteShare = 64
+)
+
+// pool is the connections under one limit: all of a server, or those of one address.
+type pool struct {
+	address     netip.Prefix // zero for all
+	size, limit int
+	idle        list.List // of *connection without a request, the longest idle first
+	mute        list.List // those of them that have said nothing yet
+}
+
+// spare returns the connection that gives way to a new one, or nil.
+func (p *pool) spare(isCrowded func() bool) *connection {
+	spare := p.idle.Front()
+	isInUse := spare != nil && time.Since(spare.Value.(*connection).since) < inUseFor
+	if isInUse && (p.mute.Len() > p.limit/muteShare || isCrowded()) {
+		spare = p.mute.Front() // a buyer is idle between the page and the order, too
+	}
+	if spare == nil {
+		return nil
+	}
+	return spare.Value.(*connection)
+}
+
+// member is the part of a connection in one pool. The zero value is in none.
+type member struct {
+	pool *pool
+	idle *list.Element // nil: a request is arriving or in progress
+	mute *list.Element
+}
+
+// enter adds c, which has said nothing yet, to p.
+func (m *member) enter(p *pool, c *connection) {
+	p.size++
+	*m = member{pool: p, idle: p.idle.PushBack(c), mute: p.mute.PushBack(c)}
+}
+
+// rest marks c as idle.
+func (m *member) rest(c *connection) {
+	if m.pool != nil && m.idle == nil {
+		m.idle = m.pool.idle.PushBack(c)
+	}
+}
+
+// wake ends the idleness of the connection.
+func (m *member) wake() {
+	if m.idle != nil {
+		m.pool.idle.Remove(m.idle)
+	}
+	if m.mute != nil {
+		m.pool.mute.Remove(m.mute)
+	}
+	m.idle, m.mute = nil, nil
+}
+
+func (m *member) leave() {
+	if m.pool != nil {
+		m.wake()
+		m.pool.size--
+		m.pool = nil
+	}
+}
