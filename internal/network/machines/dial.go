@@ -14,6 +14,8 @@ const (
 	headStart = 250 * time.Millisecond
 	// connectTimeout bounds the attempt at one address.
 	connectTimeout = 2 * time.Second
+	// lookupTimeout leaves time for a third name server. A resolver usually waits 5 s for each.
+	lookupTimeout = 12 * time.Second
 )
 
 // network finds and reaches machines. Tests have their own.
@@ -24,9 +26,18 @@ type network struct {
 
 var system = network{
 	lookup: func(ctx context.Context, host string) ([]string, error) {
-		return net.DefaultResolver.LookupHost(ctx, host)
+		return lookupShared(ctx, net.DefaultResolver, host)
 	},
 	connect: (&net.Dialer{Timeout: connectTimeout, KeepAlive: 15 * time.Second}).DialContext,
+}
+
+// lookupShared is like resolver.LookupHost, but callers who ask at the same time share one question.
+func lookupShared(ctx context.Context, resolver *net.Resolver, host string) (addresses []string, err error) {
+	found, err := resolver.LookupIPAddr(ctx, host)
+	for _, address := range found {
+		addresses = append(addresses, address.String())
+	}
+	return addresses, err
 }
 
 // Dial is an http.Transport.DialContext for TCP. It tries the addresses of a name side by side, a moment apart. If ctx
@@ -50,7 +61,7 @@ func (n network) resolve(ctx context.Context, address string) ([]string, error) 
 	if err != nil || host == "" {
 		return []string{address}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 
 	found, err := n.lookup(ctx, host)
