@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/oneline"
 	"dems/internal/peer/replica"
 )
 
@@ -58,10 +59,7 @@ func isLine(text string) bool {
 }
 
 // oneLine returns a text that meets isLine and maxDetailBytes.
-func oneLine(text string) string {
-	text = strings.ToValidUTF8(text[:min(len(text), maxDetailBytes)], "")
-	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
-}
+func oneLine(text string) string { return oneline.Of(text, maxDetailBytes) }
 
 // CertificateExpiry returns when the certificate expires that the endpoint shows to new connections.
 func (e *Endpoint) CertificateExpiry() time.Time { return e.config.Credentials.NotAfter() }

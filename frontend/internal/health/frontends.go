@@ -9,6 +9,7 @@ import (
 
 	"dems/cluster"
 	"dems/frontend/internal/members"
+	"dems/internal/oneline"
 	"dems/internal/wait"
 )
 
@@ -17,6 +18,8 @@ const (
 	postInterval = 2 * time.Second
 	// missedAfter is how long a front end may be silent, as for a restart.
 	missedAfter = 15 * time.Second
+	// maxDetailBytes is how much of a problem reaches the other front ends.
+	maxDetailBytes = 1024
 )
 
 // ExchangeBulletins keeps this front end and the others informed of each other, until ctx ends.
@@ -45,7 +48,10 @@ func (c *Checker) frontEnds() []cluster.FrontEndView {
 		return nil
 	}
 	all := []cluster.Bulletin{c.Bulletin()}
-	all[0].FrontEnd = c.FrontEnd
+	all[0].FrontEnd, all[0].Problems = c.FrontEnd, slices.Clone(all[0].Problems)
+	for i, problem := range all[0].Problems { // it may quote another server, such as a certificate authority
+		all[0].Problems[i].Detail = oneline.Of(problem.Detail, maxDetailBytes)
+	}
 	if heard := c.heard.Load(); heard != nil {
 		all = append(all, *heard...)
 	}

@@ -56,3 +56,17 @@ func TestTwoServersNameTheWayOut(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestOwnProblemsAreLines(t *testing.T) {
+	page := strings.Repeat("\xfcber\n", 7000)
+	c := &Checker{
+		FrontEnd: "a", Void: func() map[string]time.Time { return nil },
+		Bulletin: func() cluster.Bulletin {
+			return cluster.Bulletin{Problems: []cluster.Problem{{Code: cluster.RenewalFailing, Detail: page}}}
+		},
+	}
+	shown, err := c.frontEnds()[0].Problems.MarshalJSON()
+	if err != nil || len(shown) > 2*maxDetailBytes || strings.Contains(string(shown), `\n`) {
+		t.Errorf("%v: %.200s", err, shown)
+	}
+}

@@ -5,6 +5,7 @@
 package acme
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -40,15 +41,18 @@ type Config struct {
 	Dir       string         // keeps the account and the certificate
 	HasHTTP   bool           // Challenges is served, too, and not only TLSConfig
 	Logger    *slog.Logger
+	// FrontEnds returns how many front ends may share the account, and so its limits. Nil: only this one.
+	FrontEnds func(ctx context.Context) int
 }
 
 // Manager keeps a certificate valid while Run runs.
 type Manager struct {
 	config    Config
 	client    *protocol.Client
-	authority string  // its name in files
-	file      string  // holds key and chain, so that a crash cannot part them
-	spread    float64 // from 0 to 1; keeps front ends with the same certificate from ordering together
+	transport *transport // of client
+	authority string     // its name in files
+	file      string     // holds key and chain, so that a crash cannot part them
+	spread    float64    // from 0 to 1; keeps front ends with the same certificate from ordering together
 
 	// standIn is shown until there is a certificate. Nobody trusts it, but health checks get an answer.
 	standIn *tls.Certificate
@@ -61,6 +65,7 @@ type Manager struct {
 	unsaved   []byte    // the current certificate, until it is in the file
 	restUntil time.Time // no regular order before then, even if a wrong clock makes a new certificate look old
 	isForced  bool      // an operator has asked for a new certificate
+	triesTLS  bool      // the next order begins with the challenge on port 443
 	advice    advice
 }
 
@@ -75,9 +80,10 @@ func New(config Config) (*Manager, error) {
 		return nil, err
 	}
 	m := &Manager{
-		config: config, client: newClient(config), authority: fileName(directory), spread: rand.Float64(), standIn: standIn,
+		config: config, authority: fileName(directory), spread: rand.Float64(), standIn: standIn,
 		advice: advice{askAt: time.Now().Add(firstAdviceAfter)},
 	}
+	m.client, m.transport = newClient(config)
 	_ = m.loadAccount() // Run tries again, and reports the failure
 
 	// Each authority has its own file, so a certificate from a trial does not outlast the trial.
@@ -92,13 +98,13 @@ func New(config Config) (*Manager, error) {
 	return m, nil
 }
 
-func newClient(config Config) *protocol.Client {
-	transport := &http.Transport{
+func newClient(config Config) (*protocol.Client, *transport) {
+	own := &transport{Transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: config.Roots}, IdleConnTimeout: requestTimeout,
-	}
+	}}
 	return &protocol.Client{
-		Directory: config.Directory, UserAgent: "DEMS", HTTPClient: &http.Client{Transport: transport, Timeout: requestTimeout},
-	}
+		Directory: config.Directory, UserAgent: "DEMS", HTTPClient: &http.Client{Transport: own, Timeout: requestTimeout},
+	}, own
 }
 
 var unsafeInNames = regexp.MustCompile(`[^\w@.-]`)

@@ -114,8 +114,8 @@ func TestRefusalsAreRetriedSlowly(t *testing.T) {
 	m := open(t, configFor(t, pebble.Start(t, pebble.Config{HTTP: nobody, HTTPS: nobody, Lifetime: time.Hour})))
 	err := wantFailure(t, m, "does not find this server")
 	var pause time.Duration
-	for _, minutes := range []time.Duration{15, 30, 60, 120, 240, 480, 720, 720} {
-		if pause = nextPause(pause, err); pause != minutes*time.Minute {
+	for _, minutes := range []time.Duration{20, 40, 80, 160, 320, 640, 720, 720} {
+		if pause = m.nextPause(t.Context(), pause, err); pause != minutes*time.Minute {
 			t.Errorf("a pause of %v, want %d minutes", pause, minutes)
 		}
 	}

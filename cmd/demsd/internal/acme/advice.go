@@ -80,7 +80,8 @@ func (m *Manager) fetchAdvice(
 		return info, 0, errors.New(response.Status)
 	}
 
-	if pause, err = time.ParseDuration(response.Header.Get("Retry-After") + "s"); err != nil {
+	pause, isGiven := retryAfter(response.Header)
+	if !isGiven {
 		pause = mostAdvicePause
 	}
 	err = json.UnmarshalRead(io.LimitReader(response.Body, maxAdviceBytes), &info)

@@ -38,7 +38,7 @@ func Deactivate(ctx context.Context, directory string, roots *x509.CertPool, key
 	if decoded == nil {
 		return errors.New("the key is damaged")
 	}
-	client := newClient(Config{Directory: directory, Roots: roots})
+	client, _ := newClient(Config{Directory: directory, Roots: roots})
 	defer client.HTTPClient.CloseIdleConnections()
 
 	found, err := client.GetAccount(ctx, protocol.Account{PrivateKey: decoded})
@@ -47,12 +47,12 @@ func Deactivate(ctx context.Context, directory string, roots *x509.CertPool, key
 	}
 
 	switch problem, _ := errors.AsType[protocol.Problem](err); {
-	case isDeactivated(err):
+	case err == nil, isDeactivated(err):
 		return nil
 	case problem.Type == protocol.ProblemTypeAccountDoesNotExist:
 		return errors.New("the authority knows no account with this key: it was never used, or somebody has given it another key")
 	}
-	return err
+	return shortError{err}
 }
 
 // isDeactivated reports whether err says that the account has been deactivated. ACME has no type for that.

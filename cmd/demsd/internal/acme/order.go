@@ -19,6 +19,7 @@ const orderTimeout = 5 * time.Minute
 func (m *Manager) order(ctx context.Context) (*tls.Certificate, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
+	m.transport.retryAfter.Store(0)
 
 	account, err := m.liveAccount(ctx)
 	if err != nil {
@@ -39,7 +40,8 @@ func (m *Manager) order(ctx context.Context) (*tls.Certificate, []byte, error) {
 		wanted.Replaces = m.current.Load().Leaf
 	}
 	chains, err := m.obtain(ctx, wanted)
-	if _, refused := errors.AsType[protocol.Problem](err); refused && wanted.Replaces != nil && failedDomain(err) == "" {
+	_, refused := errors.AsType[protocol.Problem](err)
+	if refused && wanted.Replaces != nil && failedDomain(err) == "" && m.transport.retryAfter.Load() == 0 {
 		wanted.Replaces = nil
 		chains, err = m.obtain(ctx, wanted)
 	}
@@ -55,6 +57,7 @@ func (m *Manager) order(ctx context.Context) (*tls.Certificate, []byte, error) {
 }
 
 // obtain tries port 80 first, because there any front end can answer. Port 443 is for a sole one behind a firewall.
+// Several front ends share a limit on failed challenges, so each of them tries only one port in a round.
 func (m *Manager) obtain(ctx context.Context, wanted acmez.OrderParameters) ([]protocol.Certificate, error) {
 	try := func(challenge string, solver acmez.Solver) ([]protocol.Certificate, error) {
 		client := acmez.Client{Client: m.client, ChallengeSolvers: map[string]acmez.Solver{challenge: solver}}
@@ -63,18 +66,34 @@ func (m *Manager) obtain(ctx context.Context, wanted acmez.OrderParameters) ([]p
 	if !m.config.HasHTTP {
 		return try(protocol.ChallengeTypeTLSALPN01, &m.proofs)
 	}
+	if m.triesTLS {
+		m.triesTLS = false
+		return try(protocol.ChallengeTypeTLSALPN01, &m.proofs)
+	}
 
 	chains, err := try(protocol.ChallengeTypeHTTP01, httpProofs{})
 	isNotOffered := err != nil && strings.Contains(err.Error(), "no solvers available") // acmez has no type for it
 	if isNotOffered {
 		return try(protocol.ChallengeTypeTLSALPN01, &m.proofs)
 	}
-	if failedDomain(err) != "" {
+	if failedDomain(err) == "" {
+		return chains, err
+	}
+
+	if m.triesTLS = m.frontEnds(ctx) > 1; !m.triesTLS {
 		if chains, err := try(protocol.ChallengeTypeTLSALPN01, &m.proofs); err == nil {
 			return chains, nil
 		}
 	}
-	return chains, err
+	return nil, err
+}
+
+// frontEnds returns how many front ends share the account, at least this one.
+func (m *Manager) frontEnds(ctx context.Context) int {
+	if m.config.FrontEnds == nil {
+		return 1
+	}
+	return max(m.config.FrontEnds(ctx), 1)
 }
 
 // failedDomain returns the domain whose challenge has failed, or "" if err is of another kind.

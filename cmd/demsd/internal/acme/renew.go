@@ -23,9 +23,9 @@ const (
 	// The pauses after a failure of the network or the disk.
 	firstPause   = 5 * time.Second
 	longestPause = time.Hour
-	// The pauses after a refusal. Let's Encrypt allows five failed challenges an hour, and suspends an account after
-	// about 1,150 in a row. Three front ends need three months for that many.
-	firstRefusalPause   = 15 * time.Minute
+	// The pauses after a refusal; the first is that for each front end. Let's Encrypt allows an account five failed
+	// challenges an hour, and suspends it after about 1,150 in a row. Three front ends need six months for that many.
+	firstRefusalPause   = 20 * time.Minute
 	longestRefusalPause = 12 * time.Hour
 
 	// renewFile is the file in Config.Dir by which an operator asks for a new certificate at once.
@@ -46,7 +46,7 @@ func (m *Manager) Run(ctx context.Context) {
 			m.problem.Store(nil)
 			m.rest(ctx, min(m.untilDue(), time.Until(m.advice.askAt), longestPause)) // the clock may be set meanwhile
 		case ctx.Err() == nil:
-			pause = m.withinLifetime(nextPause(pause, err))
+			pause, err = m.nextPause(ctx, pause, err), shortError{err}
 			m.problem.Store(&err)
 			m.config.Logger.Error("cannot get a certificate", "domain", m.config.Domains[0], "error", err, "retry", pause)
 			m.rest(ctx, pause)
@@ -58,20 +58,22 @@ func (m *Manager) Run(ctx context.Context) {
 func (m *Manager) rest(ctx context.Context, pause time.Duration) {
 	for end := time.Now().Add(pause); time.Now().Before(end) && wait.For(ctx, min(time.Until(end), lookInterval)); {
 		if os.Remove(filepath.Join(m.config.Dir, renewFile)) == nil {
-			m.isForced = true
+			m.isForced, m.triesTLS = true, false
 			return
 		}
 	}
 }
 
 // nextPause returns how long to wait after one more failure.
-func nextPause(last time.Duration, err error) time.Duration {
+func (m *Manager) nextPause(ctx context.Context, last time.Duration, err error) time.Duration {
+	pause := min(max(2*last, firstPause), longestPause)
+
 	// Let's Encrypt gives front ends that order together the same order, and only the first can finish it.
 	problem, refused := errors.AsType[protocol.Problem](err)
 	if refused && problem.Type != protocol.ProblemTypeOrderNotReady {
-		return min(max(2*last, firstRefusalPause), longestRefusalPause)
+		pause = min(max(2*last, time.Duration(m.frontEnds(ctx))*firstRefusalPause), longestRefusalPause)
 	}
-	return min(max(2*last, firstPause), longestPause)
+	return max(m.withinLifetime(pause), time.Duration(m.transport.retryAfter.Swap(0)))
 }
 
 // withinLifetime shortens pause, so that a short-lived certificate gets several attempts before it ends.

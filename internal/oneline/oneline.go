@@ -1,0 +1,13 @@
+// Package oneline makes the text of another server safe in JSON, in logs and on terminals.
+package oneline
+
+import (
+	"strings"
+	"unicode"
+)
+
+// Of returns the first maxBytes of text as valid UTF-8, with a space in place of control characters.
+func Of(text string, maxBytes int) string {
+	text = strings.ToValidUTF8(text[:min(len(text), maxBytes)], "")
+	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
+}
