@@ -159,7 +159,7 @@ test: ## unit and property tests, and the main tests of real processes; needs on
 	go test -vet=off -count=1 -parallel $(AT_ONCE) $(TESTFLAGS) ./test/smoke
 	@printf '%s\n' '' 'make test has passed. It leaves out:' \
 		'  the linters, the race detector, the simulation, and the stories of clusters in virtual time;' \
-		'  the tests that need root or other programs: browser, containers, disks, nginx, alert rules, generated clients;' \
+		'  the tests that need root or other programs: browser, containers, disks, nginx, HAProxy, alert rules, generated clients;' \
 		'  the released programs, the manual with its examples, and the longer tests of real processes.' \
 		'make test-full has all of that. make tools says what it needs.'
 

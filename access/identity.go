@@ -22,21 +22,25 @@ const (
 	Operator // reads everything and changes the cluster
 	Shop     // books for any customer
 	Door     // checks tickets in
+	Monitor  // reads metrics and the status, and nothing that names a customer or holds a key
 )
 
-// userRoles are the roles that user IDs have. The others have names.
-var userRoles = []Role{Customer, Manager, Shop, Door}
+// userRoles are the roles that user IDs have, and namedRoles the others.
+var (
+	userRoles  = []Role{Customer, Manager, Shop, Door}
+	namedRoles = []Role{Auditor, Operator, Monitor}
+)
 
 // String returns the role as tokens and answers name it.
 func (r Role) String() string {
-	return [...]string{"nobody", "customer", "manager", "auditor", "operator", "shop", "door"}[r]
+	return [...]string{"nobody", "customer", "manager", "auditor", "operator", "shop", "door", "monitor"}[r]
 }
 
 // Identity says who a caller is.
 type Identity struct {
 	Role    Role
 	User    dems.UserID // of customers, managers, shops and doors
-	Name    string      // of auditors and operators
+	Name    string      // of auditors, operators and monitors
 	TokenID string      // tells tokens of one subject apart in the audit trail; not secret
 	Issued  time.Time   // in milliseconds; revocations compare it
 	Expires time.Time
@@ -66,10 +70,10 @@ func (i Identity) Subject() string {
 
 // namedSubject matches subjects other than user IDs. Names may be e-mail addresses, and appear in
 // logs unchanged.
-var namedSubject = regexp.MustCompile(`^(operator|auditor|frontend|node)/[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`)
+var namedSubject = regexp.MustCompile(`^(operator|auditor|monitor|frontend|node)/[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`)
 
 // ParseSubject returns the canonical form of a subject: a user ID, or operator/alice,
-// auditor/backup, frontend/fe1, node/n1.
+// auditor/backup, monitor/prometheus, frontend/fe1, node/n1.
 func ParseSubject(text string) (string, bool) {
 	if user, ok := dems.ParseUserID(text); ok {
 		return user.String(), true
@@ -83,7 +87,7 @@ func ParseSubject(text string) (string, bool) {
 	switch kind {
 	case "frontend", "node":
 		text = strings.ToLower(text)
-	case "operator", "auditor":
+	case "operator", "auditor", "monitor":
 		text = kind + "/" + name
 	}
 	return text, namedSubject.MatchString(text)

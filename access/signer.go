@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -71,7 +72,7 @@ func keyID(public ed25519.PublicKey) string {
 // ownClaims is the content of the tokens that Signer makes. They have no issuer.
 type ownClaims struct {
 	Subject string  `json:"sub"`
-	Role    string  `json:"role,omitempty"` // of auditors and operators
+	Role    string  `json:"role,omitempty"` // of auditors, operators and monitors
 	Issued  float64 `json:"iat"`            // seconds, with milliseconds
 	Expires float64 `json:"exp"`
 	TokenID string  `json:"jti"`
@@ -86,15 +87,15 @@ func (s *Signer) Sign(identity Identity, lifetime time.Duration) (string, error)
 	}
 	subject := identity.Subject()
 	if _, ok := ParseSubject(subject); !ok || identity.Role == Nobody {
-		return "", fmt.Errorf("%q cannot have a token: name a user such as TORM2345 or TORC:48213, or an operator or "+
-			"auditor by up to 64 ASCII letters (no accents), digits, dots, hyphens, underscores and @, "+
+		return "", fmt.Errorf("%q cannot have a token: name a user such as TORM2345 or TORC:48213, or an operator, auditor or "+
+			"monitor by up to 64 ASCII letters (no accents), digits, dots, hyphens, underscores and @, "+
 			"beginning with a letter or digit", subject)
 	}
 	now := time.Now()
 	claims := ownClaims{
 		Subject: subject, Issued: seconds(now), Expires: seconds(now.Add(lifetime)), TokenID: rand.Text()[:12],
 	}
-	if identity.Role == Auditor || identity.Role == Operator {
+	if slices.Contains(namedRoles, identity.Role) {
 		claims.Subject, claims.Role = identity.Name, identity.Role.String()
 	}
 	payload, err := json.Marshal(&claims)

@@ -188,13 +188,13 @@ func verify(token string, issuers map[string]*issuer, now time.Time) (*verified,
 // identity returns who a token names.
 func (i *issuer) identity(content claims) (Identity, error) {
 	if role := content.text("role"); i.name == "" && role != "" {
-		for _, identity := range []Identity{{Role: Auditor}, {Role: Operator}} {
-			identity.Name = content.text("sub")
+		for _, named := range namedRoles {
+			identity := Identity{Role: named, Name: content.text("sub")}
 			if _, ok := ParseSubject(identity.Subject()); ok && identity.Role.String() == role {
 				return identity, nil
 			}
 		}
-		return Identity{}, refuse("The token's claims role and sub name neither an auditor nor an operator.")
+		return Identity{}, refuse("The token's claims role and sub name no auditor, operator or monitor.")
 	}
 
 	user, err := i.userOf(content)

@@ -298,7 +298,7 @@ func judgeProblem(answer *http.Response, body []byte) *failure {
 	failed := &failure{err: &Error{
 		Code: code, Status: answer.StatusCode, Detail: problem.Detail, Sequence: problem.Sequence,
 		RetryAfter: retryAfter(answer.Header), Body: body, Replayed: isReplayed(answer.Header),
-		UnknownCode: unknownCode, Item: problem.Item,
+		UnknownCode: unknownCode, RequestID: answer.Header.Get("X-Request-Id"), Item: problem.Item,
 		Ticket: problem.Ticket, CheckedIn: problem.CheckedIn, By: problem.By,
 		Places: problem.Places, Event: typeName(problem.EventType).key(problem.EventID), TicketTypes: problem.TicketTypes,
 	}}

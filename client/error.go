@@ -42,6 +42,8 @@ type Error struct {
 	// UnknownCode is the code that a newer front end has sent, if this client does not know it. Code then
 	// follows from Status: it is Refused, or the known code that calls for the same reaction.
 	UnknownCode string
+	// RequestID finds the last attempt in the log of Endpoint; "" where no front end answered.
+	RequestID string
 
 	// Item is the item of an order that was refused, counted from 0; nil where no single one is the cause.
 	Item *int
@@ -82,6 +84,9 @@ func (e *Error) Error() string {
 	text := e.CodeName() + ": " + e.Detail
 	if e.Item != nil {
 		text += " (items[" + strconv.Itoa(*e.Item) + "])"
+	}
+	if e.Code == dems.Internal && e.RequestID != "" { // only the front end's log has the cause
+		text += " (request " + strconv.Quote(e.RequestID) + ")"
 	}
 	if e.Err != nil {
 		text += " (" + e.Err.Error() + ")"

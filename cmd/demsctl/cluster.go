@@ -14,6 +14,7 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/trouble"
 )
 
 func registryCommand(p *cli.Program) *cobra.Command {
@@ -37,21 +38,7 @@ func clusterCommand(p *cli.Program) *cobra.Command {
 		Short:   "Look at the cluster, upgrade it, hand leadership over, change its nodes",
 		Example: "  demsctl cluster status",
 	}
-	command.AddCommand(&cobra.Command{
-		Use:     "status",
-		Short:   "Show the leader, the level, and the state and problems of each server",
-		Example: "  demsctl cluster status",
-		RunE: cli.Show(p, func(api *client.Client, ctx context.Context) (*client.ClusterView, error) {
-			view, err := api.ClusterStatus(ctx)
-			if errors.Is(err, dems.ForbiddenRole) && strings.Contains(err.Error(), "manager") { // it names the token's role
-				noteTrouble(p, ctx, api)
-			}
-			return view, err
-		}, func(page io.Writer, view *client.ClusterView) {
-			writeCluster(page, view)
-			noteUnconfirmed(p, view)
-		}),
-	}, &cobra.Command{
+	command.AddCommand(clusterStatusCommand(p), &cobra.Command{
 		Use:   "transfer [NODE]",
 		Short: "Hand leadership over to a node, or to any other than the leader",
 		Long: `Hand leadership over to a node, or to any other than the leader. Writes pause for milliseconds.
@@ -69,6 +56,39 @@ status 1, and the leader stays.`,
 	}, clusterReplaceCommand(p))
 	command.AddCommand(clusterUpgradeCommand(p), clusterAddCommand(p), clusterMoveCommand(p),
 		clusterRemoveCommand(p))
+	return command
+}
+
+func clusterStatusCommand(p *cli.Program) *cobra.Command {
+	var checks bool
+	command := &cobra.Command{
+		Use:   "status",
+		Short: "Show the leader, the level, and the state and problems of each server",
+		Example: `  demsctl cluster status
+  demsctl cluster status --check || echo 'the servers need attention'`,
+		RunE: func(command *cobra.Command, _ []string) error {
+			var troubles []string
+			err := cli.Show(p, func(api *client.Client, ctx context.Context) (*client.ClusterView, error) {
+				view, err := api.ClusterStatus(ctx)
+				if errors.Is(err, dems.ForbiddenRole) && strings.Contains(err.Error(), "manager") { // it names the token's role
+					noteTrouble(p, ctx, api)
+				}
+				if err == nil {
+					troubles = trouble.Words(view.Status)
+				}
+				return view, err
+			}, func(page io.Writer, view *client.ClusterView) {
+				writeCluster(page, view)
+				noteUnconfirmed(p, view)
+			})(command, nil)
+
+			if err == nil && checks && troubles != nil {
+				return fmt.Errorf("the check has %w", &cli.VerdictError{Objections: troubles})
+			}
+			return err
+		},
+	}
+	command.Flags().BoolVar(&checks, "check", false, "end with status 1 if a problem may soon stop the sale or lose data")
 	return command
 }
 

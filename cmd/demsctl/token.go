@@ -10,24 +10,28 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems"
+	"dems/access"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/program/input"
 )
 
 func tokenCommand(p *cli.Program) *cobra.Command {
 	var link, draws bool
+	var monitor string
 	var lifetime time.Duration
 	command := &cobra.Command{
 		Use:   "token",
-		Short: "Print a token for --user, or for an operator, for other programs",
+		Short: "Print a token for --user, an operator or a monitor, for other programs",
 		Long: `Sign a token with the key in DEMS_KEY and print it. It is valid for an hour. Without --user it
-names an operator with your name.
+names an operator with your name. A token for --monitor is valid for 90 days.
 
 --link prints an address that signs --user in to the console of the first --endpoint, and --qr also
 draws it for a phone's camera. A link is valid for 12 hours, and is as secret as its token.`,
 		Example: `  export DEMS_KEY=dems-pki/tokens.key
   curl -H @<(echo "Authorization: Bearer $(demsctl token --user OTWC0007)") http://127.0.0.1:8080/v1/identity
-  demsctl token --endpoint https://tickets.example.org --user TORD:gate-1 --qr --for 3d`,
+  demsctl token --endpoint https://tickets.example.org --user TORD:gate-1 --qr --for 3d
+  demsctl token --monitor prometheus > metrics.token`,
 		RunE: func(command *cobra.Command, _ []string) error {
 			config, err := p.ClientConfig()
 			if err != nil {
@@ -40,6 +44,13 @@ draws it for a phone's camera. A link is valid for 12 hours, and is as secret as
 			isLink, hasLifetime := link || draws, command.Flags().Changed("for")
 			var token string
 			switch {
+			case command.Flags().Changed("monitor") && (isLink || command.Flags().Changed("user")):
+				err = errors.New("--monitor makes a token for a program: leave out --user, --link and --qr")
+			case command.Flags().Changed("monitor"):
+				if !hasLifetime {
+					lifetime = dems.MaxTokenLifetime
+				}
+				token, err = signMonitorToken(p, monitor, lifetime)
 			case hasLifetime:
 				token, err = signToken(p, config.User, lifetime)
 			case isLink:
@@ -60,15 +71,28 @@ draws it for a phone's camera. A link is valid for 12 hours, and is as secret as
 	}
 	command.Flags().BoolVar(&link, "link", false, "print a link that signs in to the console")
 	command.Flags().BoolVar(&draws, "qr", false, "print that link, and draw it as a QR code")
-	command.Flags().DurationVar(&lifetime, "for", 0, "how long the token of --user is valid, as in 8h or 3d; at most 90d")
+	command.Flags().DurationVar(&lifetime, "for", 0, "how long the token of --user or --monitor is valid, as in 8h or 3d; at most 90d")
+	command.Flags().StringVar(&monitor, "monitor", "", "the name of a program that may read only metrics and the status")
 	return command
+}
+
+func signMonitorToken(p *cli.Program, name string, lifetime time.Duration) (string, error) {
+	key := input.Setting(input.Variable(p.Getenv, "DEMS_KEY"))
+	if key == "" {
+		return "", errors.New("--monitor signs a new token: name a tokens.key in DEMS_KEY")
+	}
+	signer, err := access.LoadSigner(key)
+	if err != nil {
+		return "", err
+	}
+	return signer.Sign(access.Identity{Role: access.Monitor, Name: name}, lifetime)
 }
 
 func revokeCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke SUBJECT",
 		Short: "Declare void everything that was issued to somebody before now",
-		Long: `Declare void every token of a user, an operator or an auditor, or every certificate of a front end or
+		Long: `Declare void every token of a user, operator, auditor or monitor, or every certificate of a front end or
 a node, that was issued before now. New ones work at once; those of an identity provider after one
 minute, because its clock may be ahead. Names match in any case, but for what follows the colon
 of an own ID.`,

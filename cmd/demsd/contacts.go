@@ -1,9 +1,12 @@
 package main
 
 import (
+	"context"
 	"maps"
 	"slices"
+	"time"
 
+	"dems/frontend"
 	"dems/internal/stored/memberfile"
 )
 
@@ -17,4 +20,15 @@ func (f *frontEndFlags) contacts() []string {
 	all := slices.AppendSeq(slices.Clone(f.nodes), maps.Values(memberfile.Read(f.membersFile).Others()))
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// countFrontEnds returns how many front ends the cluster has. If it does not say in time, each node is taken to have one.
+func (f *frontEndFlags) countFrontEnds(ctx context.Context, core *frontend.Core) int {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	registry, err := core.Registry(ctx)
+	if err != nil {
+		return len(f.contacts())
+	}
+	return len(registry.FrontEnds)
 }

@@ -42,7 +42,7 @@ type dev struct {
 	nodes, frontEnds        int
 	auth                    bool   // clients need tokens
 	citiesGiven             bool   // else the cities of an existing folder replace the default
-	level                   string // of the logs
+	level, format           string // of the logs
 	foundingLevel           int
 	cityLogs                cityLogFlags
 	admission               frontEndFlags // only those of addAdmissionFlags
@@ -66,7 +66,7 @@ another process uses that folder. It never starts a removed node.`,
   demsd dev --frontends 2
   demsd dev --listen 127.0.0.1:0 --nodes 5 --data-dir /tmp/dems`,
 		RunE: func(command *cobra.Command, _ []string) error {
-			d.level = command.Flag("log-level").Value.String()
+			d.level, d.format = command.Flag("log-level").Value.String(), logFormat(command)
 			d.citiesGiven = command.Flags().Changed("cities")
 
 			outliveReaders()
@@ -444,7 +444,7 @@ func (d *dev) nodeProcess(id cluster.NodeID, l *layout) process {
 			"--peers", strings.Join(peers, ","), "--pki-dir", d.pkiDir(), "--cities", d.cities,
 			"--city-log-max-size", strconv.FormatInt(int64(d.cityLogs.maxSize), 10),
 			"--no-city-logs=" + strconv.FormatBool(d.cityLogs.off),
-			"--level", strconv.Itoa(d.foundingLevel), "--log-level", d.level, "--enable-faults",
+			"--level", strconv.Itoa(d.foundingLevel), "--log-level", d.level, "--log-format", d.format, "--enable-faults",
 			"--literal-cities", // checkMarker has checked them
 		}
 	}
@@ -462,7 +462,7 @@ func (d *dev) frontEndProcess(i int, listen string, l *layout) process {
 		}
 
 		args := []string{"frontend", "--id", d.frontEndID(i), "--listen", listen, "--nodes", strings.Join(nodes, ","),
-			"--pki-dir", d.pkiDir(), "--pid-dir", dir, "--log-level", d.level, "--enable-faults"}
+			"--pki-dir", d.pkiDir(), "--pid-dir", dir, "--log-level", d.level, "--log-format", d.format, "--enable-faults"}
 		if !d.auth {
 			args = append(args, "--no-authentication")
 		}

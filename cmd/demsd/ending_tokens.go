@@ -14,7 +14,7 @@ import (
 )
 
 // unattendedRoles are those of programs. No person sees that their tokens end.
-var unattendedRoles = []access.Role{access.Shop}
+var unattendedRoles = []access.Role{access.Shop, access.Monitor}
 
 const (
 	// A token is announced in its last tokenNotice, while it has been used within tokenInUse. One that was issued for

@@ -17,6 +17,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/cmd/demsd/internal/balancer"
 	"dems/cmd/demsd/internal/directtcp"
 	"dems/frontend"
 	"dems/frontend/rest"
@@ -31,7 +32,8 @@ type frontEndFlags struct {
 	acme                        acmeFlags
 	backupStamp, membersFile    string
 	redirectListen, socket      string
-	nodes                       []string
+	nodes, proxyProtocol        []string
+	balancers                   balancer.Networks // checkHTTPS parses proxyProtocol
 	plainHTTP, noAuthentication bool
 	serving                     rest.Config
 }
@@ -73,6 +75,7 @@ or --plain-http where a proxy in front has TLS.`,
 		"also serve REST on a Unix socket at this path, with tokens but without TLS (default: none)")
 	set.BoolVar(&flags.plainHTTP, "plain-http", false,
 		"listen on any address without TLS: behind a proxy that has it, or inside a container")
+	set.StringSliceVar(&flags.proxyProtocol, "proxy-protocol", nil, proxyProtocolHelp)
 	set.StringVar(&flags.url, "url", "",
 		"the URL that clients reach this front end by (default: http:// or https:// and the listening address)")
 	set.BoolVar(&flags.noAuthentication, "no-authentication", false,
@@ -87,7 +90,9 @@ or --plain-http where a proxy in front has TLS.`,
 	return command
 }
 
-// addAdmissionFlags adds the flags that say whom a front end serves. dev has them, too.
+const proxyProtocolHelp = "the addresses of load balancers, as CIDR,…; their PROXY header gives the client's address (default: none)"
+
+// addAdmissionFlags adds the flags that say whom a front end serves, and what it logs of them. dev has them, too.
 func (f *frontEndFlags) addAdmissionFlags(command *cobra.Command) {
 	set := command.Flags()
 	set.StringVar(&f.issuers, "issuers", "",
@@ -96,6 +101,7 @@ func (f *frontEndFlags) addAdmissionFlags(command *cobra.Command) {
 		"web pages that may use this front end besides its own, as in https://desk.example.org")
 	set.BoolVar(&f.serving.PublicEvents, "public-events", false,
 		"let anybody browse events and types without a token, at a bounded rate for each address")
+	set.BoolVar(&f.serving.AccessLog, "access-log", false, "log one line for each request")
 	set.StringVar(&f.serving.SiteName, "site-name", "", "the name of the venue, for the console (default: DEMS)")
 	set.StringVar(&f.serving.HowToBuy, "how-to-buy", "",
 		"tells guests how to get tickets of paid events: a text, an https:// address, or both (default: none)")
@@ -111,6 +117,9 @@ func (f *frontEndFlags) admissionArgs() (args []string) {
 	}
 	if f.serving.PublicEvents {
 		args = append(args, "--public-events")
+	}
+	if f.serving.AccessLog {
+		args = append(args, "--access-log")
 	}
 	if f.serving.SiteName != "" {
 		args = append(args, "--site-name", f.serving.SiteName)
@@ -199,6 +208,8 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	}
 	certificates := newCertificates(logger, registry)
 	certificates.add("servers", credentials)
+	var core *frontend.Core
+	flags.acme.FrontEnds = func(ctx context.Context) int { return flags.countFrontEnds(ctx, core) }
 	var ports clientPorts
 	defer ports.close()
 	if err := ports.open(&flags, certificates); err != nil {
@@ -225,7 +236,6 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		Dial:   func(address string) cluster.Replica { return endpoint.Replica(address) },
 		Logger: logger, Metrics: registry, Revoked: endpoint.Revoke, Bulletin: watch.bulletin,
 	}
-	var core *frontend.Core
 	background := append(ports.tasks, certificates.run)
 	if !flags.noAuthentication {
 		cities := func(ctx context.Context) (dems.Cities, bool) { return core.Cities(ctx) }
@@ -256,7 +266,7 @@ func (f *frontEndFlags) serveClients(
 	ctx context.Context, core frontend.Cluster, listener net.Listener, secure *tls.Config,
 	background []func(context.Context),
 ) error {
-	f.serving.SharedAddress = f.plainHTTP // that of a proxy
+	f.serving.SharedAddress = f.plainHTTP && len(f.balancers) == 0 // that of a proxy
 	handler := rest.NewHandler(core, f.serving)
 	defer handler.Flush()
 	server := rest.NewServer(handler, f.serving)
@@ -270,9 +280,9 @@ func (f *frontEndFlags) serveClients(
 		local.ConnContext = server.ConnContext
 		background = append(background, func(ctx context.Context) { f.serveSocket(ctx, local) })
 	}
-	defer startAll(background)()
+	defer startAll(append(background, handler.Watch))()
 
-	listener = directtcp.Listener(listener)
+	listener = f.balancers.Listen(directtcp.Listener(listener), false, f.serving.Logger)
 	if secure != nil {
 		listener = handler.ListenTLS(server, listener, secure)
 	}

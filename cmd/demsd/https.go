@@ -16,16 +16,17 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
-	"golang.org/x/net/netutil"
 
 	"dems/cmd/demsd/internal/acme"
+	"dems/cmd/demsd/internal/balancer"
 	"dems/internal/network/connlimit"
 	"dems/internal/program/input"
 )
 
 const (
 	redirectTimeout     = 5 * time.Second // for a request to --redirect-listen, and for its answer
-	redirectConnections = 128
+	redirectConnections = 4096
+	redirectsOfAddress  = 1024
 )
 
 // redirectLimit returns how many connections --redirect-listen keeps. It leaves most of the descriptors free that
@@ -103,7 +104,11 @@ func (f *acmeFlags) newManager() (*acme.Manager, error) {
 
 func (f *frontEndFlags) hasTLS() bool { return f.tlsCert != "" || f.acme.Domain != "" }
 
-func (f *frontEndFlags) checkHTTPS() error {
+func (f *frontEndFlags) checkHTTPS() (err error) {
+	if f.balancers, err = balancer.ParseNetworks(f.proxyProtocol); err != nil {
+		return fmt.Errorf("--proxy-protocol: %w", err)
+	}
+
 	switch {
 	case (f.tlsCert == "") != (f.tlsKey == ""):
 		return errors.New("--tls-cert and --tls-key go together")
@@ -204,12 +209,14 @@ func httpsOrigin(host string, listener net.Listener) string {
 }
 
 func (f *frontEndFlags) serveRedirects(ctx context.Context, listener net.Listener, handler http.Handler) {
+	logger := f.serving.Logger.With("port", "redirect")
+	limits := connlimit.Limits{Total: redirectLimit(connlimit.Descriptors()), OfAddress: redirectsOfAddress}
 	server := &http.Server{
 		Handler: handler, ReadTimeout: redirectTimeout, WriteTimeout: redirectTimeout, MaxHeaderBytes: 16 << 10,
-		ErrorLog: connlimit.ErrorLog(f.serving.Logger),
+		ConnState: connlimit.Enforce(limits, logger), ErrorLog: connlimit.ErrorLog(logger),
 	}
 	server.SetKeepAlivesEnabled(false)
-	if err := serveUntil(ctx, server, netutil.LimitListener(listener, redirectLimit(connlimit.Descriptors())), time.Second); err != nil {
+	if err := serveUntil(ctx, server, f.balancers.Listen(listener, true, logger), time.Second); err != nil {
 		f.serving.Logger.Error("--redirect-listen is no longer served", "error", err)
 	}
 }

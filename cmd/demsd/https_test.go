@@ -191,3 +191,25 @@ func TestRedirectsLeaveDescriptorsFree(t *testing.T) {
 		}
 	}
 }
+
+// With 128 slots and no eviction, the redirect would wait through four timeouts.
+func TestRedirectBesideIdleConnections(t *testing.T) {
+	dir, plain := t.TempDir(), testport.Address(t)
+	makeAll(t, dir, dir)
+	origin := "https://" + startFrontEnd(t, "--pki-dir", dir, "--redirect-listen", plain,
+		"--tls-cert", filepath.Join(dir, "n1.crt"), "--tls-key", filepath.Join(dir, "n1.key"))
+	ask(t, origin+"/livez", "")
+
+	began := time.Now()
+	for range 600 {
+		idle, err := net.Dial("tcp", plain)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer idle.Close()
+	}
+	wantRedirect(t, plain, origin)
+	if took := time.Since(began); took > 3*redirectTimeout {
+		t.Errorf("the redirect has waited for the idle connections to end: %v", took)
+	}
+}

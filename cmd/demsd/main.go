@@ -89,11 +89,11 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if err == nil {
 		return statusDone
 	}
-	fmt.Fprintf(stderr, "demsd: %v\n", err)
 	if _, usage := errors.AsType[usageError](err); usage || !parsed {
-		fmt.Fprintln(stderr, "Run demsd --help for the commands and demsd COMMAND --help for examples.")
+		reportFailure(root, stderr, err, "Run demsd --help for the commands and demsd COMMAND --help for examples.\n")
 		return statusUsage
 	}
+	reportFailure(root, stderr, err, "")
 	switch {
 	case errors.Is(err, node.ErrRemoved):
 		return statusRemoved
@@ -127,6 +127,7 @@ Every flag can also be given in the environment: --data-dir as DEMSD_DATA_DIR.`,
   demsd recover --help           # a backup from the one data folder that is left`,
 	}
 	root.PersistentFlags().String("log-level", "info", "how much is logged: debug, info, warn or error")
+	root.PersistentFlags().String("log-format", "text", "text, or json for a collector: one object on each line")
 	root.AddCommand(newDevCommand(), withProfiles(newNodeCommand()), withProfiles(newFrontEndCommand()),
 		newPKICommand(), newHealthCommand())
 	for _, command := range []*cobra.Command{

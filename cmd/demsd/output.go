@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"os/signal"
+	"strings"
 	"sync/atomic"
 	"syscall"
 
@@ -23,7 +24,7 @@ var (
 	})
 )
 
-// setLogger has everything logged to standard error, at the level of --log-level.
+// setLogger has everything logged to standard error, at the level of --log-level and in the format of --log-format.
 func setLogger(command *cobra.Command, stderr *logqueue.Queue) error {
 	text := command.Flag("log-level").Value.String()
 	var level slog.Level
@@ -31,10 +32,33 @@ func setLogger(command *cobra.Command, stderr *logqueue.Queue) error {
 		return fmt.Errorf("--log-level %q: use debug, info, warn or error", text)
 	}
 
+	var handler slog.Handler
+	switch format, options := logFormat(command), (&slog.HandlerOptions{Level: level}); format {
+	case "text", "":
+		handler = slog.NewTextHandler(stderr.Lossy(), options)
+	case "json":
+		handler = newJSONLog(stderr.Lossy(), options)
+	default:
+		return fmt.Errorf("--log-format %q: use text or json", format)
+	}
+
 	logQueue.Store(stderr)
-	slog.SetDefault(slog.New(slog.NewTextHandler(stderr.Lossy(), &slog.HandlerOptions{Level: level})))
+	slog.SetDefault(slog.New(handler))
 	slog.SetLogLoggerLevel(slog.LevelWarn)
 	return nil
+}
+
+func logFormat(command *cobra.Command) string {
+	return strings.ToLower(command.Root().PersistentFlags().Lookup("log-format").Value.String())
+}
+
+// reportFailure writes why the program ends, as the last line of its log.
+func reportFailure(root *cobra.Command, stderr io.Writer, err error, advice string) {
+	if logFormat(root) == "json" {
+		slog.New(newJSONLog(stderr, nil)).Error("demsd ends", "error", err)
+		return
+	}
+	fmt.Fprintf(stderr, "demsd: %v\n%s", err, advice)
 }
 
 // flushLog waits for the lines on standard error, as long as they are read. It needs setLogger.

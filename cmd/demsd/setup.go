@@ -90,6 +90,7 @@ func (f *setupFlags) addPassedOn(all *pflag.FlagSet) {
 	set.String("how-to-buy", "", "tells guests how to get tickets: a text, an https:// address, or both")
 	set.StringVar(&to.listen, "listen", ":443", "HOST:PORT of HTTPS")
 	set.StringVar(&to.redirectListen, "redirect-listen", ":80", `HOST:PORT that redirects to HTTPS; "" for none`)
+	set.String("proxy-protocol", "", proxyProtocolHelp)
 	set.StringVar(&to.tlsCert, "tls-cert", "", "your own certificate with its chain: certbot's, or a PEM file that the user dems can read")
 	set.StringVar(&to.tlsKey, "tls-key", "", "the key of --tls-cert, likewise")
 	set.StringVar(&to.acme.Email, "acme-email", "", "an address for the authority's notices")
@@ -170,6 +171,7 @@ func (f *setupFlags) parseVenue() error {
 // checkHTTPS refuses the flags that the front end would refuse. The host asks for the terms.
 func (f *setupFlags) checkHTTPS() error {
 	trial := f.frontEnd
+	trial.proxyProtocol = strings.Split(f.passedOn.Lookup("proxy-protocol").Value.String(), ",")
 	if _, _, err := net.SplitHostPort(trial.listen); err != nil {
 		return fmt.Errorf("--listen %q: write HOST:PORT, such as :443", trial.listen)
 	}

@@ -59,18 +59,21 @@ Servers believe every tokens*.pub in their folder, and see within a second when 
 }
 
 func newPKITokenCommand(flags *certificateStore) *cobra.Command {
-	var user, operator, auditor, key string
+	var user, key string
+	var operator, auditor, monitor string
 	var lifetime time.Duration
 	token := &cobra.Command{
 		Use:   "token",
-		Short: "Print a token for a user, an operator or an auditor",
+		Short: "Print a token for a user, an operator, an auditor or a monitor",
 		Long: `token signs a token and prints it. It needs tokens.key, and no server. Until the token expires, anybody
 who has it can act as the person it names: give it to nobody else, and keep it out of command lines.`,
 		Example: `  demsd pki token --dir dems-pki --user TORM2345 --for 12h
   demsd pki token --dir dems-pki --operator alice > alice.token    # then: DEMS_TOKEN_FILE=alice.token demsctl …
-  demsd pki token --dir dems-pki --auditor backup --for 90d`,
+  demsd pki token --dir dems-pki --monitor prometheus --for 90d`,
 		RunE: func(command *cobra.Command, _ []string) error {
-			identity, err := tokenIdentity(user, operator, auditor)
+			identity, err := tokenIdentity(user, map[access.Role]string{
+				access.Operator: operator, access.Auditor: auditor, access.Monitor: monitor,
+			})
 			if err != nil {
 				return usageError{err}
 			}
@@ -93,24 +96,30 @@ who has it can act as the person it names: give it to nobody else, and keep it o
 	set.StringVar(&user, "user", "", "a customer, manager, shop or door, as in TORM2345, TORC:48213 or TORS:webshop")
 	set.StringVar(&operator, "operator", "", "the name of somebody who runs the cluster")
 	set.StringVar(&auditor, "auditor", "", "the name of somebody who may read everything, and change nothing")
+	set.StringVar(&monitor, "monitor", "", "the name of a program that may read only metrics and the status")
 	set.DurationVar(&lifetime, "for", 12*time.Hour, "how long it is valid, as in 12h or 30d; at most 90d")
 	set.StringVar(&key, "key", "", "the key that signs it (default: tokens.key next to ca.key)")
 	return token
 }
 
 // tokenIdentity returns the identity that the flags name.
-func tokenIdentity(user, operator, auditor string) (access.Identity, error) {
-	switch {
-	case user != "" && operator == "" && auditor == "":
+func tokenIdentity(user string, names map[access.Role]string) (access.Identity, error) {
+	var given []access.Identity
+	for role, name := range names {
+		if name != "" {
+			given = append(given, access.Identity{Role: role, Name: name})
+		}
+	}
+	if user != "" {
 		id, ok := dems.ParseUserID(user)
 		if !ok {
 			return access.Identity{}, fmt.Errorf("--user %q: %s", user, dems.InvalidUserID.Advice())
 		}
-		return access.UserIdentity(id), nil
-	case user == "" && operator != "" && auditor == "":
-		return access.Identity{Role: access.Operator, Name: operator}, nil
-	case user == "" && operator == "" && auditor != "":
-		return access.Identity{Role: access.Auditor, Name: auditor}, nil
+		given = append(given, access.UserIdentity(id))
 	}
-	return access.Identity{}, errors.New("use one of --user, --operator and --auditor")
+
+	if len(given) != 1 {
+		return access.Identity{}, errors.New("use one of --user, --operator, --auditor and --monitor")
+	}
+	return given[0], nil
 }

@@ -33,6 +33,7 @@ func TestTokens(t *testing.T) {
 		{[]string{"--user", "torm2345"}, "TORM2345", 12 * time.Hour},
 		{[]string{"--operator", "alice", "--for", "2160h"}, "operator/alice", dems.MaxTokenLifetime},
 		{[]string{"--auditor", "backup"}, "auditor/backup", 12 * time.Hour},
+		{[]string{"--monitor", "prometheus"}, "monitor/prometheus", 12 * time.Hour},
 	} {
 		status, stdout, stderr := token(test.args...)
 		identity, err := verifier.Verify(strings.TrimSuffix(stdout, "\n"))
@@ -45,8 +46,9 @@ func TestTokens(t *testing.T) {
 		status int
 		said   string
 	}{
-		{nil, statusUsage, "one of --user, --operator and --auditor"},
-		{[]string{"--user", "TORM2345", "--operator", "alice"}, statusUsage, "one of --user, --operator and --auditor"},
+		{nil, statusUsage, "one of --user, --operator, --auditor and --monitor"},
+		{[]string{"--monitor", "a", "--auditor", "a"}, statusUsage, "use one of"},
+		{[]string{"--user", "TORM2345", "--operator", "alice"}, statusUsage, "use one of"},
 		{[]string{"--user", "alice"}, statusUsage, "A user ID is"},
 		{[]string{"--operator", "a b"}, statusUsage, "cannot have a token"},
 		{[]string{"--user", "TORM2345", "--for", "2161h"}, statusUsage, "cannot be valid for"},

@@ -23,7 +23,7 @@ func (h *Handler) admit(ctx context.Context, x *exchange) error {
 
 	user, isUser := dems.ParseUserID(x.by)
 	who := admission.Caller{
-		Name: x.tenantName(), IsShop: isUser && user.IsShop(), RunsCluster: x.route.may&people == 0 || readers.has(x.who.Role),
+		Name: x.tenantName(), IsShop: isUser && user.IsShop(), RunsCluster: x.route.may&people == 0 || observers.has(x.who.Role),
 	}
 	x.pass = h.gate.Pass(who)
 	x.takeSlot = func() error {

@@ -18,9 +18,6 @@ import (
 // maxAuditLines is how many lines of the audit trail may wait to be written. More are lost.
 const maxAuditLines = 4096
 
-// maxAuditPath is how much of a path a line has, in bytes: nobody without a token fills the disk.
-const maxAuditPath = 128
-
 // flushTimeout is how long a log that blocks may delay a shutdown.
 const flushTimeout = time.Second
 
@@ -53,14 +50,14 @@ func (t *auditTrail) note(x *exchange) {
 	if x.who.Role != access.Nobody { // a token that is not valid any more says so, too
 		who = x.who.Subject()
 	}
-	path := x.request.URL.Path[:min(len(x.request.URL.Path), maxAuditPath)]
 	line := []any{"who", who, "role", x.who.Role.String(), "token", x.who.TokenID, "address", x.request.RemoteAddr,
-		"method", x.request.Method, "path", path, "status", x.status, "code", x.code.String(),
+		"method", x.request.Method, "path", x.loggedPath(), "status", x.status, "code", x.code.String(),
 		"sequence", x.header.Get("Dems-Sequence")}
 	line = append(line, x.asked...)
 	if refused {
 		line = append(line, "reason", cmp.Or(access.Reason(x.failure), x.code.Advice()))
 	}
+	line = append(line, "id", x.id[0])
 
 	t.mu.Lock()
 	defer t.mu.Unlock()

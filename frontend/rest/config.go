@@ -53,6 +53,8 @@ type Config struct {
 	// Logger gets panics and internal errors (Error) and a line for each request (Debug). Default:
 	// nothing is logged.
 	Logger *slog.Logger
+	// AccessLog gives Logger the line for each request as Info, whatever its level. Default false.
+	AccessLog bool
 	// Registry gets the metrics of the REST layer and is what /metrics shows. One registry serves
 	// one handler: a second would register the same metrics again, which panics. Default: a
 	// registry of its own.
@@ -63,7 +65,7 @@ type Config struct {
 	// SharedAddress says that many clients come from one address, that of a proxy. Default: an
 	// address other than loopback may have 1,024 connections.
 	SharedAddress bool
-	// PublicEvents lets anybody browse events and types without a token, 50 times a second from one address.
+	// PublicEvents lets anybody browse events and types without a token, at a bounded rate for each address.
 	// With SharedAddress or from loopback, that is the last address in X-Forwarded-For. Default false.
 	PublicEvents bool
 	// SiteName is the name of the venue, which the console shows in place of its own. Default: none.

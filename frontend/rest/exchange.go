@@ -26,6 +26,7 @@ var jsonTypes, noStore = []string{jsonType}, []string{"no-store"}
 type exchange struct {
 	response
 	request   *http.Request
+	id        [1]string // the value of the header X-Request-Id
 	start     time.Time
 	route     *route            // nil: none matched
 	variables map[string]string // of its path

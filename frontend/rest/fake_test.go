@@ -381,6 +381,7 @@ var validCalls = withExamples(map[string]call{
 	"getIdentity":        {method: "GET", target: "/v1/identity"},
 	"getOpenAPI":         {method: "GET", target: "/openapi.json"},
 	"live":               {method: "GET", target: "/livez"},
+	"allHealthy":         {method: "GET", target: "/healthz/all"},
 	"ready":              {method: "GET", target: "/readyz?verbose"},
 	"metrics":            {method: "GET", target: "/metrics"},
 

@@ -3,7 +3,6 @@ package rest
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"runtime/debug"
@@ -53,6 +52,7 @@ type Handler struct {
 	imports    *importRoutes
 	feeds      *feeds
 	overview   *overview
+	trouble    *troubleWatch
 	watchers   *watchers
 	admin      *administration
 	catalogue  *catalogueRoutes
@@ -107,6 +107,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		imports:    &importRoutes{server: uploads, catalogue: names, authenticator: callers, deadline: config.Deadline},
 		feeds:      consumers,
 		overview:   &overview{cluster: c, catalogue: names},
+		trouble:    &troubleWatch{status: c.Status},
 		admin:      admin,
 		catalogue:  &catalogueRoutes{catalogue: names, authenticator: callers, admin: admin},
 		qrCodes:    &qrCodes{authenticator: callers},
@@ -158,6 +159,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		request: r, start: h.config.Now(), isRead: r.ContentLength == 0,
 		response: response{writer: w, alive: r.Context(), header: w.Header(), status: http.StatusOK},
 	}
+	x.id[0] = requestID(r.Header)
+	x.header[requestIDHeader] = x.id[:]
+
 	defer h.finish(x)
 	if err := h.dispatch(x); err != nil {
 		// net/http waits for the body of a refused request, so that the connection can stay. After the body it reads
@@ -299,7 +303,7 @@ func (h *Handler) methodsOf(request *http.Request) (methods []string) {
 func (h *Handler) fail(x *exchange, err error) {
 	x.failure = err
 	if x.begun {
-		h.config.Logger.Info("a response was not sent to its end", "path", x.request.URL.Path, "bytes", x.sent,
+		h.config.Logger.Info("a response was not sent to its end", "id", x.id[0], "path", x.loggedPath(), "bytes", x.sent,
 			"remote", x.request.RemoteAddr, "error", err)
 		panic(http.ErrAbortHandler) // what was sent must not look whole
 	}
@@ -311,7 +315,7 @@ func (h *Handler) fail(x *exchange, err error) {
 			failure.Code = dems.Indeterminate
 		}
 	case !ok || api.StatusOf(failure.Code) == http.StatusInternalServerError:
-		h.config.Logger.Error("request failed", "method", x.request.Method, "path", x.request.URL.Path, "error", err)
+		h.config.Logger.Error("request failed", "id", x.id[0], "method", x.request.Method, "path", x.loggedPath(), "error", err)
 		failure = &dems.Error{Code: dems.Internal}
 	}
 	x.problem(h.adviser.DetailOf(failure), &dems.Result{Code: failure.Code, Item: failure.Item})
@@ -320,18 +324,20 @@ func (h *Handler) fail(x *exchange, err error) {
 // finish writes the response, also after a panic, and counts it. The request's place is free only
 // then, so that responses which nobody reads are bounded, too.
 func (h *Handler) finish(x *exchange) {
+	defer h.logRequest(x)
 	defer h.audit.note(x)
 	defer x.pass.Close()
 	if cause := recover(); cause != nil {
 		if cause == http.ErrAbortHandler {
 			panic(cause)
 		}
-		h.config.Logger.Error("panic in a handler", "method", x.request.Method, "path", x.request.URL.Path,
+		h.config.Logger.Error("panic in a handler", "id", x.id[0], "method", x.request.Method, "path", x.loggedPath(),
 			"cause", cause, "stack", string(debug.Stack()))
 		if x.begun {
 			panic(http.ErrAbortHandler) // what was sent must not look whole
 		}
 		clear(x.header)
+		x.header[requestIDHeader] = x.id[:]
 		x.problem("", &dems.Result{Code: dems.Internal})
 	}
 	if !x.begun {
@@ -340,17 +346,5 @@ func (h *Handler) finish(x *exchange) {
 		_ = http.NewResponseController(x.writer).SetWriteDeadline(time.Now().Add(writeTimeout))
 	}
 	_ = x.send() // a client that is gone needs no answer
-	h.observe(x)
-}
-
-// observe counts a finished request and logs it at debug level.
-func (h *Handler) observe(x *exchange) {
-	duration := h.config.Now().Sub(x.start)
-	h.metrics.observe(x, duration)
-	if !h.config.Logger.Enabled(x.request.Context(), slog.LevelDebug) {
-		return
-	}
-	h.config.Logger.Debug("request", "method", x.request.Method, "path", x.request.URL.Path, "by", x.by,
-		"status", x.status, "code", x.code.String(), "bytes", x.sent, "duration", duration,
-		"remote", x.request.RemoteAddr)
+	h.metrics.observe(x, h.config.Now().Sub(x.start))
 }

@@ -80,7 +80,7 @@ func (a *authenticator) verify(x *exchange) (err error) {
 		if errors.Is(err, access.ErrKeysNotFetched) {
 			return nil // there is no fetch to wait for; err is the answer
 		}
-		if errors.Is(err, dems.Unavailable) && readers.has(x.who.Role) && !x.route.large {
+		if errors.Is(err, dems.Unavailable) && observers.has(x.who.Role) && !x.route.large {
 			err = nil // operators repair without a majority; nodes check their tokens again
 		}
 		return err
@@ -95,8 +95,8 @@ func (a *authenticator) verify(x *exchange) (err error) {
 // identityBody is the answer of GET /v1/identity.
 type identityBody struct {
 	Authentication string    `json:"authentication"` // token or off
-	User           string    `json:"user,omitzero"`  // of all but auditors and operators
-	Name           string    `json:"name,omitzero"`  // of auditors and operators
+	User           string    `json:"user,omitzero"`  // of customers, managers, shops and doors
+	Name           string    `json:"name,omitzero"`  // of the other roles
 	Role           string    `json:"role,omitzero"`
 	Expires        time.Time `json:"expires,omitzero"`
 
@@ -150,7 +150,7 @@ func (r roles) has(role access.Role) bool { return r&(1<<role) != 0 }
 // String lists the roles, as in auditor or operator.
 func (r roles) String() string {
 	var names []string
-	for role := access.Customer; role <= access.Door; role++ {
+	for role := access.Customer; role <= access.Monitor; role++ {
 		if r.has(role) {
 			names = append(names, role.String())
 		}

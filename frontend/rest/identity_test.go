@@ -26,6 +26,7 @@ var tokens = map[string]access.Identity{
 	"door-token":     userIdentity("TORD:gate-1"),
 	"auditor-token":  {Role: access.Auditor, Name: "backup", Expires: restTime},
 	"operator-token": {Role: access.Operator, Name: "alice", Expires: restTime},
+	"monitor-token":  {Role: access.Monitor, Name: "prometheus", Expires: restTime},
 }
 
 func userIdentity(id string) access.Identity {
@@ -52,21 +53,21 @@ func (c call) bearing(token string) call {
 }
 
 // roleTable says for each operation whether requests without a token, customers, managers, auditors,
-// operators, shops and doors get past the front end. TestRolesOfOperations has what the nodes decide.
+// operators, shops, doors and monitors get past the front end. TestRolesOfOperations has what the nodes decide.
 var roleTable = map[string]string{
-	"live": "✓✓✓✓✓✓✓", "ready": "✓✓✓✓✓✓✓", "getOpenAPI": "✓✓✓✓✓✓✓", "getIdentity": "✓✓✓✓✓✓✓",
-	"getRegistry": "-✓✓✓✓✓✓", "browseEvents": "-✓✓✓✓✓✓",
-	"batch":      "-✓✓--✓✓",
-	"getChanges": "-✓✓✓✓✓-", "export": "--✓✓✓✓-", "trimHistory": "----✓--",
-	"getTypes": "-✓✓✓✓✓✓", "getSettings": "-✓✓✓✓✓✓", "putSettings": "----✓--",
-	"getCityLog": "--✓✓✓--", "previewImport": "--✓----", "import": "--✓----", "drawQRCodes": "-✓✓--✓-",
-	"scanQRCode": "--✓---✓", "previewPlan": "--✓----",
-	"getTrouble": "--✓✓✓--",
-	"getCluster": "---✓✓--", "watchVotes": "---✓✓--", "getIncidents": "---✓✓--", "metrics": "---✓✓--", "saveSnapshot": "---✓✓--",
-	"upgradeCluster": "----✓--", "putNode": "----✓--", "removeNode": "----✓--", "putCity": "----✓--",
-	"getRevocations": "----✓--", "revoke": "----✓--",
-	"transferLeadership": "----✓--", "replaceNode": "----✓--", "injectFault": "----✓--", "endFaults": "----✓--",
-	"putPlan": "--✓----", "getPlan": "-✓✓✓✓✓✓", "listPlans": "-✓✓✓✓✓✓", "getPlaces": "-✓✓✓✓✓✓",
+	"live": "✓✓✓✓✓✓✓✓", "ready": "✓✓✓✓✓✓✓✓", "getOpenAPI": "✓✓✓✓✓✓✓✓", "getIdentity": "✓✓✓✓✓✓✓✓",
+	"getRegistry": "-✓✓✓✓✓✓-", "browseEvents": "-✓✓✓✓✓✓-",
+	"batch":      "-✓✓--✓✓-",
+	"getChanges": "-✓✓✓✓✓--", "export": "--✓✓✓✓--", "trimHistory": "----✓---",
+	"getTypes": "-✓✓✓✓✓✓-", "getSettings": "-✓✓✓✓✓✓-", "putSettings": "----✓---",
+	"getCityLog": "--✓✓✓---", "previewImport": "--✓-----", "import": "--✓-----", "drawQRCodes": "-✓✓--✓--",
+	"scanQRCode": "--✓---✓-", "previewPlan": "--✓-----",
+	"allHealthy": "✓✓✓✓✓✓✓✓", "getTrouble": "--✓✓✓--✓",
+	"getCluster": "---✓✓--✓", "watchVotes": "---✓✓---", "getIncidents": "---✓✓---", "metrics": "---✓✓--✓", "saveSnapshot": "---✓✓---",
+	"upgradeCluster": "----✓---", "putNode": "----✓---", "removeNode": "----✓---", "putCity": "----✓---",
+	"getRevocations": "----✓---", "revoke": "----✓---",
+	"transferLeadership": "----✓---", "replaceNode": "----✓---", "injectFault": "----✓---", "endFaults": "----✓---",
+	"putPlan": "--✓-----", "getPlan": "-✓✓✓✓✓✓-", "listPlans": "-✓✓✓✓✓✓-", "getPlaces": "-✓✓✓✓✓✓-",
 }
 
 // TestRoles sends every request without a token and with one of every role. Forbidden requests
@@ -77,12 +78,14 @@ func TestRoles(t *testing.T) {
 	walk(t, func(name string, r *route, _ object) {
 		row := []rune(roleTable[name])
 		if len(row) == 0 && r.op != 0 {
-			row = []rune("-✓✓--✓✓") // every user; TestRolesOfOperations shows how the state machine tells them apart
+			row = []rune("-✓✓--✓✓-") // every user; TestRolesOfOperations shows how the state machine tells them apart
 		}
-		if len(row) != 7 {
+		if len(row) != 8 {
 			t.Fatalf("%s is not in the table", name)
 		}
-		for i, token := range []string{"", "customer-token", "manager-token", "auditor-token", "operator-token", "shop-token", "door-token"} {
+		for i, token := range []string{
+			"", "customer-token", "manager-token", "auditor-token", "operator-token", "shop-token", "door-token", "monitor-token",
+		} {
 			called, c := len(fake.seen()), validCalls[name].bearing(token)
 			if token == "" {
 				c = validCalls[name].with(func(c *call) { c.user = "TORM2345" }) // has no effect

@@ -56,7 +56,7 @@ func describeRoute(r *route) openapi.Route {
 		return described
 	}
 
-	for role := access.Customer; role <= access.Door; role++ {
+	for role := access.Customer; role <= access.Monitor; role++ {
 		if r.may.has(role) && !isRefusedByNodes(r.op, role) {
 			described.Roles = append(described.Roles, role.String())
 		}

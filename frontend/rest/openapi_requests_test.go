@@ -136,7 +136,8 @@ func TestOpenAPISecurityIsEnforced(t *testing.T) {
 			refusedByNodes := isRefusedByNodes(r.op, who.Role)
 			served := response.StatusCode < 300 && !refusedByNodes
 
-			if served != (open || strings.Contains(string(security), `"`+who.Role.String()+`"`)) {
+			ignoresRole := open && !r.public // a public route judges a token that is sent
+			if served != (ignoresRole || strings.Contains(string(security), `"`+who.Role.String()+`"`)) {
 				t.Errorf("%s with %s: %d, but security is %s", name, token, response.StatusCode, security)
 			}
 		}

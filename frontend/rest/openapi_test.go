@@ -239,7 +239,7 @@ func checkHeaders(t *testing.T, c call, response *http.Response, described any) 
 	for name, values := range response.Header {
 		switch name {
 		case "Content-Type", "Content-Length", "Cache-Control", "Connection", "Date", "Vary",
-			"Access-Control-Allow-Origin", "Access-Control-Expose-Headers":
+			"Access-Control-Allow-Origin", "Access-Control-Expose-Headers", requestIDHeader: // the document names it once, for all answers
 			continue
 		case "Www-Authenticate":
 			name = "WWW-Authenticate"

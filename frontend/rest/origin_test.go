@@ -2,6 +2,7 @@ package rest
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -28,7 +29,7 @@ func TestForeignPages(t *testing.T) {
 			response, body := send(t, h, validCalls[name].with(func(c *call) {
 				c.host, c.headers = sent.host, append(c.headers, sent.headers...)
 			}))
-			harmless := sent.host == "" && (r.path == "/livez" || r.path == "/readyz" || r.path == "/openapi.json" || r.path == "/v1/identity")
+			harmless := sent.host == "" && slices.Contains([]string{"/livez", "/readyz", "/healthz/all", "/openapi.json", "/v1/identity"}, r.path)
 			if refused := response.StatusCode == 403 && strings.Contains(body, "forbidden_origin"); refused == harmless {
 				t.Errorf("%s of %s: %d %s", name, page, response.StatusCode, body)
 			}

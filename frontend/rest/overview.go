@@ -16,8 +16,6 @@ import (
 type overview struct {
 	cluster   reporter
 	catalogue *knownCatalogue
-
-	lastTrouble lastTrouble
 }
 
 type reporter interface {

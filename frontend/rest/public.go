@@ -44,11 +44,16 @@ func (p *publicAccess) covers(x *exchange) bool {
 	return x.request.Header["Dems-User"] == nil
 }
 
-// enter counts the request of a stranger, and refuses it if its address has sent too many.
+// enter counts the request of a stranger, and refuses it if its address has sent too many. Visitors behind one address
+// ask for the same pages, which they share. So only different questions count towards the lower limit.
 func (p *publicAccess) enter(x *exchange) error {
 	var isForwarded bool
 	x.stranger, isForwarded = p.networkOf(x.request)
-	err := p.gate.Count(x.request.Context(), admission.PublicRate, x.stranger.String())
+	ctx, name, address := x.request.Context(), x.stranger.String(), x.request.URL
+	err := p.gate.CountNew(ctx, admission.PublicRate, name, [2]string{address.Path, address.RawQuery})
+	if err == nil {
+		err = p.gate.Count(ctx, admission.PublicPolls, name)
+	}
 	if err != nil && !isForwarded {
 		p.warnOfProxy(x.stranger)
 	}
@@ -67,8 +72,7 @@ func (p *publicAccess) warnOfProxy(network netip.Prefix) {
 	if isDue {
 		p.logger.Warn("visitors without a token are refused, because one address sends too many requests; "+
 			"if it is a proxy, have it set X-Forwarded-For, and start the front end with --plain-http "+
-			"unless the proxy is on this machine", "address", network.Addr(),
-			"perSecond", admission.Limits[admission.PublicRate].One)
+			"unless the proxy is on this machine; a balancer that passes TLS needs --proxy-protocol", "address", network.Addr())
 	}
 }
 

@@ -1,10 +1,12 @@
 package rest
 
 import (
+	"fmt"
 	"log/slog"
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,9 +40,15 @@ func TestStrangersLearnThatEventsArePublic(t *testing.T) {
 	}
 }
 
-// browseFrom returns the status of a stranger's request.
+var searches atomic.Int64
+
+// browseFrom returns the status of a stranger's search that nobody has made before.
 func browseFrom(h *Handler, remote, forwarded string) int {
-	request, response := validCalls["browseEvents"].request(), httptest.NewRecorder()
+	return askFrom(h, fmt.Sprint("/v1/events?limit=", 1+searches.Add(1)%1000), remote, forwarded)
+}
+
+func askFrom(h *Handler, target, remote, forwarded string) int {
+	request, response := call{method: "GET", target: target}.request(), httptest.NewRecorder()
 	request.RemoteAddr = remote
 	request.Header.Set("X-Forwarded-For", forwarded)
 	h.ServeHTTP(response, request)
@@ -81,6 +89,29 @@ func TestRateOfStrangers(t *testing.T) {
 			expect(200, test.first)
 		})
 	}
+}
+
+// Visitors ask for the same pages. Their address is still bounded, and takes nothing from another.
+func TestVisitorsBehindOneAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newRESTTest(new(restFake), withTokens, withPublicEvents)
+		for visitor := range 500 {
+			for _, name := range []string{"browseEvents", "getTypes", "getPlan", "getPlaces"} {
+				if got := askFrom(h, validCalls[name].target, fmt.Sprint("192.0.2.1:", 1+visitor), ""); got != 200 {
+					t.Fatalf("visitor %d gets %d for %s", visitor, got, name)
+				}
+			}
+		}
+
+		time.Sleep(time.Second)
+		places := validCalls["getPlaces"].target
+		for range admission.Limits[admission.PublicPolls].One {
+			askFrom(h, places, "192.0.2.1:1", "")
+		}
+		if own, other := askFrom(h, places, "192.0.2.1:1", ""), askFrom(h, places, "192.0.2.2:1", ""); own != 429 || other != 200 {
+			t.Errorf("beyond its limit the address gets %d, and another one %d", own, other)
+		}
+	})
 }
 
 func TestLogSaysWhatAProxyHasToSet(t *testing.T) {

@@ -21,8 +21,8 @@ type revocationBody struct {
 func (a *administration) revoke(ctx context.Context, x *exchange) error {
 	subject, ok := access.ParseSubject(input.Trim(x.body.(*revocationBody).Subject))
 	if !ok {
-		return api.Malformed("The subject is a user ID, or as operator/alice, auditor/backup, frontend/fe2, node/n4. " +
-			"A name has up to 64 ASCII letters (no accents), digits, dots, hyphens, underscores and @.")
+		return api.Malformed("The subject is a user ID, or as operator/alice, auditor/backup, monitor/prometheus, " +
+			"frontend/fe2, node/n4. A name has up to 64 ASCII letters (no accents), digits, dots, hyphens, underscores and @.")
 	}
 	now := a.now().UTC()
 	revocation := cluster.Revocation{Subject: subject, Before: now.Add(time.Millisecond - 1).Truncate(time.Millisecond)}

@@ -21,11 +21,13 @@ const (
 	operators roles = 1 << access.Operator
 	shops     roles = 1 << access.Shop
 	doors     roles = 1 << access.Door
+	monitors  roles = 1 << access.Monitor
 
 	people    = customers | managers | shops | doors // who have a user ID
 	readers   = auditors | operators
-	known     = people | readers
-	everybody = known | 1<<access.Nobody
+	observers = readers | monitors // who see how the servers are
+	known     = people | readers   // who see the events
+	everybody = known | monitors | 1<<access.Nobody
 )
 
 type limits = []admission.Limit
@@ -88,8 +90,8 @@ func (h *Handler) otherRoutes() []route {
 			join:       h.browser.join,
 			parameters: []string{"city", "eventType", "eventID", "from", "until", "available", "onSale", "q", "limit", "after"}},
 		{method: http.MethodGet, path: "/v1/registry", may: known, serve: h.overview.registry},
-		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: h.overview.status},
-		{method: http.MethodGet, path: "/v1/trouble", may: managers | readers, serve: h.overview.trouble},
+		{method: http.MethodGet, path: "/v1/cluster", may: observers, serve: h.overview.status},
+		{method: http.MethodGet, path: "/v1/trouble", may: managers | observers, serve: h.trouble.serveSentence},
 		{method: http.MethodGet, path: "/v1/votes", may: readers, stream: true, serve: h.watchers.votes,
 			limits: limits{admission.Watchers}},
 		{method: http.MethodPost, path: "/v1/cluster/leader", may: operators, audited: true, body: bodyOf[transferBody],
@@ -124,7 +126,8 @@ func (h *Handler) otherRoutes() []route {
 		{method: http.MethodGet, path: "/livez", may: everybody, serve: serveLive},
 		{method: http.MethodGet, path: "/readyz", may: everybody, parameters: []string{"verbose"},
 			serve: h.monitoring.ready},
-		{method: http.MethodGet, path: "/metrics", may: readers, serve: h.monitoring.showMetrics},
+		{method: http.MethodGet, path: "/healthz/all", may: everybody, serve: h.trouble.serveAlarm},
+		{method: http.MethodGet, path: "/metrics", may: observers, serve: h.monitoring.showMetrics},
 	}
 }
 

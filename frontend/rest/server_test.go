@@ -329,9 +329,10 @@ func TestHead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := serve(t, new(restFake), Config{Now: func() time.Time { return restTime }})()
 		for _, target := range []string{"/v1/events/seminar", "/v1/events/party", "/openapi.json", "/livez", "/nothing", "/v1/registry"} {
-			w.write("GET " + target + " HTTP/1.1\r\nHost: localhost\r\nDems-User: TORM0001\r\n\r\n")
+			const rest = " HTTP/1.1\r\nHost: localhost\r\nDems-User: TORM0001\r\nX-Request-Id: 1\r\n\r\n"
+			w.write("GET " + target + rest)
 			status, header, body := w.read("GET")
-			w.write("HEAD " + target + " HTTP/1.1\r\nHost: localhost\r\nDems-User: TORM0001\r\n\r\n")
+			w.write("HEAD " + target + rest)
 			headStatus, headHeader, headBody := w.read("HEAD")
 			if headStatus != status || headBody != "" || fmt.Sprint(headHeader) != fmt.Sprint(header) || header.Get("Content-Length") != fmt.Sprint(len(body)) {
 				t.Errorf("%s: %d %v, HEAD %d %v %q", target, status, header, headStatus, headHeader, headBody)

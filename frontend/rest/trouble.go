@@ -2,80 +2,67 @@ package rest
 
 import (
 	"context"
-	"slices"
-	"strings"
+	"net/http"
 	"sync"
 	"time"
 
 	"dems/cluster"
+	"dems/internal/trouble"
+	"dems/internal/wait"
 )
 
-// troublePeriod is how long the sentence is used again. Every manager's console asks for it, and it asks every node.
-const troublePeriod = time.Second
+const (
+	// troublePeriod is how long a look at the cluster is used again. Anybody may ask for it, and it asks every node.
+	troublePeriod = time.Second
+	// watchInterval is how often Handler.Watch looks.
+	watchInterval = 10 * time.Second
+)
 
-// troubles has the words for the problems that will soon stop the sale or lose data, the worst first. Those that
-// pass by themselves are left out.
-var troubles = []struct {
-	words string
-	codes []cluster.ProblemCode
-}{
-	{"two sets of servers may be selling the same seats", []cluster.ProblemCode{cluster.TwoClusters}},
-	{"data has been lost or damaged", []cluster.ProblemCode{cluster.RolledBack, cluster.HistoryLost, cluster.BrokenState}},
-	{"a server is down", []cluster.ProblemCode{
-		cluster.Unreachable, cluster.Stuck, cluster.Survivor, cluster.NoProgress, cluster.CutOff,
-	}},
-	{"a disk is filling up", []cluster.ProblemCode{cluster.LowDisk, cluster.SnapshotsFailing}},
-	{"a server is short of memory", []cluster.ProblemCode{cluster.LowMemory}},
-	{"backups are not working", []cluster.ProblemCode{cluster.BackupFailing, cluster.BackupOverdue}},
-	{"there is too little room for backups", []cluster.ProblemCode{cluster.BackupsShort}},
-	{"the token of a shop or a monitor is about to end", []cluster.ProblemCode{cluster.TokenEnding}},
-	{"a certificate is not being renewed", []cluster.ProblemCode{
-		cluster.RenewalFailing, cluster.CertificateEnding, cluster.CertificateExpired,
-	}},
-	{"the servers have different keys", []cluster.ProblemCode{cluster.KeysDiffer}},
-	{"two servers are less safe than one or three", []cluster.ProblemCode{cluster.TwoServers}},
-}
+// troubleWatch serves the problems of the cluster to people who do not run it, and to uptime services.
+type troubleWatch struct {
+	status func(ctx context.Context) cluster.Status
 
-// troubleOf sums the problems of status up in one sentence, which names no server. It is "" if all is well.
-func troubleOf(status cluster.Status) string {
-	all := status.Problems.All()
-	for _, node := range status.Nodes {
-		all = append(all, node.Problems.All()...)
-		if node.State == cluster.Incorrect && node.Suffrage == cluster.None { // it is kept out until an operator acts
-			all = append(all, cluster.Problem{Code: cluster.Unreachable})
-		}
-	}
-	for _, frontEnd := range status.FrontEnds {
-		all = append(all, frontEnd.Problems.All()...)
-	}
-
-	var found []string
-	for _, trouble := range troubles {
-		if slices.ContainsFunc(all, func(p cluster.Problem) bool { return slices.Contains(trouble.codes, p.Code) }) {
-			found = append(found, trouble.words)
-		}
-	}
-	if found == nil {
-		return ""
-	}
-	return "Tell whoever runs your servers that " + strings.Join(found, ", and that ") + "."
-}
-
-// lastTrouble is the sentence that all who ask share.
-type lastTrouble struct {
 	mu       sync.Mutex
 	at       time.Time
 	sentence string
+	alarm    trouble.Alarm
+	isRaised bool
 }
 
-// trouble serves the problems of the cluster to people who do not run it.
-func (o *overview) trouble(ctx context.Context, x *exchange) error {
-	last := &o.lastTrouble
-	last.mu.Lock()
-	defer last.mu.Unlock()
-	if time.Since(last.at) > troublePeriod {
+// look returns the sentence and the alarm, which all who ask share.
+func (w *troubleWatch) look(ctx context.Context) (sentence string, isRaised bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if time.Since(w.at) > troublePeriod {
 		// Each question to a node has a timeout. A caller who leaves must not make the nodes look silent.
-		last.sentence, last.at = troubleOf(o.cluster.Status(context.WithoutCancel(ctx))), time.Now()
+		status := w.status(context.WithoutCancel(ctx))
+		w.at = time.Now()
+		w.sentence, w.isRaised = trouble.Sentence(status), w.alarm.Note(status, w.at)
 	}
-	return x.encode(map[string]string{"trouble": last.sentence})
+	return w.sentence, w.isRaised
+}
+
+// Watch looks at the cluster until ctx ends, so that /healthz/all knows since when a server is down. Without it, only
+// the requests count.
+func (h *Handler) Watch(ctx context.Context) {
+	for wait.For(ctx, watchInterval) {
+		h.trouble.look(ctx)
+	}
+}
+
+func (w *troubleWatch) serveSentence(ctx context.Context, x *exchange) error {
+	sentence, _ := w.look(ctx)
+	return x.encode(map[string]string{"trouble": sentence})
+}
+
+// serveAlarm says whether somebody has to be called. It needs no token, so it says nothing else.
+func (w *troubleWatch) serveAlarm(ctx context.Context, x *exchange) error {
+	answer := "ok"
+	if _, isRaised := w.look(ctx); isRaised {
+		answer, x.status = "trouble", http.StatusServiceUnavailable
+		x.header.Set("Retry-After", retryAfterSeconds)
+	}
+	x.header.Set("Content-Type", "text/plain; charset=utf-8")
+	x.output = append(x.output, answer...)
+	return nil
 }

@@ -188,6 +188,7 @@ func upgradeFrom(t *testing.T, r release.Release) {
 	c.newer.WaitHealthy(harness.ReadyDeadline)
 	after := harness.NewTrafficFrom(t, harness.TrafficWriters/2, harness.TrafficWriters/2, c.newer.REST())
 	before.Finish()
+	c.expectMonitorUnknown()
 	c.steady = []*harness.Traffic{before, after}
 	c.struck = newOlderTraffic(t, r, harness.TrafficWriters, 4, c.REST(), c.newer.REST())
 	versions, err := versions(&c.Cluster)

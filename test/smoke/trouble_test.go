@@ -4,6 +4,8 @@ package smoke
 
 import (
 	"errors"
+	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,6 +37,13 @@ func TestTroubleOfAnotherServer(t *testing.T) {
 			return nil
 		})
 	}
+
+	harness.Eventually(t, harness.ReadyDeadline, "an uptime service is told", func() error {
+		if status, body, err := c.Get("/healthz/all"); status != http.StatusServiceUnavailable || string(body) != "trouble" {
+			return fmt.Errorf("%d %s, %v", status, body, err)
+		}
+		return nil
+	})
 
 	manager, _ := dems.ParseUserID("TORM0001")
 	token, err := c.Tokens()(manager)

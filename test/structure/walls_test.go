@@ -16,12 +16,14 @@ var rooms = map[string][]string{
 	"importing": {".", "internal/feature", "internal/field", "internal/program", "internal/seating", "internal/wait"},
 	"lineage":   {"cluster"},
 	"network":   {},
+	"oneline":   {},
 	"oracle":    {".", "internal/feature", "internal/seating"},
 	"peer":      {"cluster", "internal/lineage", "internal/wait", "quorum"},
 	"program":   {".", "internal/network"},
 	"qrpicture": {},
 	"seating":   {},
 	"stored":    {".", "cluster", "internal/program"},
+	"trouble":   {"cluster"},
 	"wait":      {},
 }
 

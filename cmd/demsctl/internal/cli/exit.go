@@ -14,7 +14,7 @@ import (
 const (
 	ExitDone = 0
 	// the system refused it: a business rule, the token, or something that does not exist; or a
-	// drill did not pass
+	// drill or a check did not pass
 	ExitRefused       = 1
 	ExitUsage         = 2 // wrong usage; also where a file, the user log or standard output cannot be read or written
 	ExitUnavailable   = 3 // certainly not applied, or no answer has a majority: try again later
@@ -61,7 +61,7 @@ func ExitStatus(err error) int {
 	return ExitIndeterminate
 }
 
-// VerdictError is the error of a drill that did not pass.
+// VerdictError is the error of a drill or a check that did not pass.
 type VerdictError struct{ Objections []string }
 
 // Error implements error.

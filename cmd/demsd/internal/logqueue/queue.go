@@ -20,6 +20,11 @@ const (
 	// pieceBytes is how much of a long line is written at once, so that a slow reader shows progress. No line
 	// counts for more, so a dump of all stacks leaves room for the lines after it.
 	pieceBytes = 32 << 10
+	// groupBytes is how much of short lines is written at once. A pipe keeps so many bytes together, so the lines of
+	// several processes do not mix.
+	groupBytes = 4096
+	// gatherPause is how long the writer waits for more lines before it ends. So a busy log needs few system calls.
+	gatherPause = 2 * time.Millisecond
 	// stallTimeout is how long Flush waits for a reader that takes nothing, and flushTimeout for a slow one.
 	stallTimeout = 2 * time.Second
 	flushTimeout = 10 * time.Second
@@ -83,32 +88,54 @@ func (q *Queue) addLocked(line []byte) {
 }
 
 func (q *Queue) drain() {
-	for line, found := q.next(); found; line, found = q.next() {
-		for piece := range slices.Chunk(line, pieceBytes) {
-			if _, err := q.to.Write(piece); err != nil {
+	for {
+		group, lines, isLast := q.next()
+		if lines == 0 {
+			return
+		}
+		if !q.write(group) {
+			for range lines {
 				q.dropped()
-				break
 			}
-			q.pieces.Add(1)
+		}
+		if isLast {
+			time.Sleep(gatherPause)
 		}
 	}
 }
 
-// next takes the oldest line. If there is none, the goroutine has to end.
-func (q *Queue) next() (line []byte, found bool) {
+// write reports whether it has written group.
+func (q *Queue) write(group []byte) bool {
+	for piece := range slices.Chunk(group, pieceBytes) {
+		if _, err := q.to.Write(piece); err != nil {
+			return false
+		}
+		q.pieces.Add(1)
+	}
+	return true
+}
+
+// next takes the oldest line, and those after it that fit into groupBytes. If there is none, the goroutine has to end.
+func (q *Queue) next() (group []byte, lines int, isLast bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
 	if len(q.lines) == 0 {
 		close(q.drained)
 		q.lines, q.drained = nil, nil
-		return nil, false
+		return nil, 0, true
 	}
 
-	line, q.lines[0] = q.lines[0], nil
-	q.lines = q.lines[1:]
-	q.waiting -= weight(line)
-	return line, true
+	for size := 0; lines < len(q.lines); lines++ {
+		if size += len(q.lines[lines]); lines > 0 && size > groupBytes {
+			break
+		}
+		q.waiting -= weight(q.lines[lines])
+	}
+	group = bytes.Join(q.lines[:lines], nil)
+	clear(q.lines[:lines])
+	q.lines = q.lines[lines:]
+	return group, lines, len(q.lines) == 0
 }
 
 // Flush waits until all lines are written, unless the reader stalls or takes too long.

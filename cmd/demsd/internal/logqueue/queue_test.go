@@ -69,7 +69,7 @@ func TestSlowReaderGetsALongLineAndTheNext(t *testing.T) {
 				_, _ = io.WriteString(queue.Lossy(), line)
 			}
 			queue.Flush()
-			if took := time.Since(began); took != flushing {
+			if took := time.Since(began); took < flushing || took > flushing+2*gatherPause {
 				t.Errorf("the flush takes %v, want %v", took, flushing)
 			}
 

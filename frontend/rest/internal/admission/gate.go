@@ -52,6 +52,15 @@ func (g *Gate) Count(ctx context.Context, rate Limit, name string) error {
 	return err
 }
 
+// CountNew is like Count, but a question that name has asked within the second does not count again.
+func (g *Gate) CountNew(ctx context.Context, rate Limit, name string, question [2]string) error {
+	err := g.quotas[rate].countNew(name, question, time.Now())
+	if err != nil {
+		g.noteRefusal(ctx, rate, name)
+	}
+	return err
+}
+
 // noteRefusal counts a refusal, and delays it if its caller has had too many.
 func (g *Gate) noteRefusal(ctx context.Context, limit Limit, name string) {
 	if g.refusals[limit].count(name, time.Now()) != nil {

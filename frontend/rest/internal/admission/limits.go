@@ -29,6 +29,7 @@ const (
 	Frames
 	FrameRate
 	PublicRate
+	PublicPolls
 	Handshakes
 	limitCount
 )
@@ -97,8 +98,10 @@ var Limits = [limitCount]Row{
 		advice: "send the next one", rate: FrameRate,
 	},
 	// The console sends up to four.
-	FrameRate:  {What: "camera frames a second", One: 20, advice: "send fewer, or give each door its own ID"},
-	PublicRate: {What: "requests a second without a token", One: 50},
+	FrameRate: {What: "camera frames a second", One: 20, advice: "send fewer, or give each door its own ID"},
+	// Equal requests share their answer. 500 visitors behind one address send one each, and up to four as they arrive.
+	PublicRate:  {What: "different requests a second without a token", One: 50},
+	PublicPolls: {What: "requests a second without a token", One: 2000},
 
 	// So many take a processor about 5 ms, for which a request may have to wait. Package handshakes gives the turns.
 	Handshakes: {What: "TLS handshakes", All: 16 * runtime.GOMAXPROCS(0), Patience: time.Minute},

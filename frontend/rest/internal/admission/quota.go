@@ -2,6 +2,7 @@ package admission
 
 import (
 	"context"
+	"hash/maphash"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -60,6 +61,7 @@ type quota struct {
 	shares map[string]*share // by the caller's name
 	second time.Time         // of a rate: when sent was emptied
 	sent   map[string]int
+	asked  map[uint64]bool // the hashes of the callers' questions in that second
 }
 
 // share is what one caller has of a quota.
@@ -154,9 +156,30 @@ func (q *quota) part(who Caller, s *share) {
 func (q *quota) count(name string, now time.Time) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	return q.countLocked(name, now)
+}
 
+var questionSeed = maphash.MakeSeed()
+
+// countNew is like count, but lets a repeated question pass.
+func (q *quota) countNew(name string, question [2]string, now time.Time) error {
+	hash := maphash.Comparable(questionSeed, [...]string{name, question[0], question[1]})
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	if q.asked[hash] && now.Sub(q.second) < time.Second {
+		return nil
+	}
+	err := q.countLocked(name, now)
+	if err == nil {
+		q.asked[hash] = true
+	}
+	return err
+}
+
+func (q *quota) countLocked(name string, now time.Time) error {
 	if now.Sub(q.second) >= time.Second {
-		q.second, q.sent = now, map[string]int{}
+		q.second, q.sent, q.asked = now, map[string]int{}, map[uint64]bool{}
 	}
 	switch sent := q.sent[name]; {
 	case sent == q.row.One:

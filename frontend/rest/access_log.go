@@ -1,0 +1,108 @@
+package rest
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"dems"
+)
+
+const (
+	requestIDHeader = "X-Request-Id"
+	// maxRequestIDBytes has room for the IDs of balancers and of tracing, and none for a token.
+	maxRequestIDBytes = 128
+	// maxLoggedBytes is how much of a path or a name a line has: nobody without a token fills the disk.
+	maxLoggedBytes = 256
+	// codeBytes is the length of a ticket's code without its hyphens.
+	codeBytes = 26
+)
+
+// requestID returns the ID that the client has given its request, or a new one if that is missing or not fit for a log.
+func requestID(header http.Header) string {
+	if given := header[requestIDHeader]; len(given) > 0 {
+		isOdd := func(r rune) bool { return r < ' ' || r > '~' }
+		if id := given[0]; id != "" && len(id) <= maxRequestIDBytes && !strings.ContainsFunc(id, isOdd) {
+			return id
+		}
+	}
+
+	var random [12]byte
+	binary.BigEndian.PutUint64(random[:], rand.Uint64())
+	binary.BigEndian.PutUint32(random[8:], rand.Uint32())
+	var text [2 * len(random)]byte
+	hex.Encode(text[:], random[:])
+	return string(text[:])
+}
+
+// loggedPath returns the path for a log. No route takes a token or a ticket's code there, but people try. Nor does a log
+// get the query.
+func (x *exchange) loggedPath() string {
+	path := x.request.URL.Path
+	if x.status < http.StatusBadRequest && x.failure == nil && len(path) <= maxLoggedBytes {
+		return path
+	}
+
+	parts := strings.Split(path[:min(len(path), 2*maxLoggedBytes)], "/")
+	for i, part := range parts {
+		if isSecret(part) {
+			parts[i] = "(hidden)"
+		}
+	}
+	path = strings.Join(parts, "/")
+	return path[:min(len(path), maxLoggedBytes)]
+}
+
+// isSecret reports whether text holds a token, or has the form of a ticket's code.
+func isSecret(text string) bool {
+	const jsonObject = "eyJ" // in base64, as every token begins
+	if strings.Contains(text, jsonObject) {
+		return true
+	}
+
+	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '-' && r != ' ' }
+	for word := range strings.FieldsFuncSeq(text, isSeparator) {
+		if len(word) < codeBytes {
+			continue
+		}
+		if _, isCode := dems.ParseTicketCode(word); isCode {
+			return true
+		}
+	}
+	return false
+}
+
+// logRequest writes the line of a finished request: with Config.AccessLog whatever the level, and otherwise for debugging.
+func (h *Handler) logRequest(x *exchange) {
+	ctx, handler, level := context.Background(), h.config.Logger.Handler(), slog.LevelInfo
+	if !h.config.AccessLog {
+		if level = slog.LevelDebug; !handler.Enabled(ctx, level) {
+			return
+		}
+	}
+
+	by := x.by
+	if x.token == "" && isSecret(by) { // it is the unchecked header Dems-User
+		by = "(hidden)"
+	}
+	var sequence uint64 // 0 if the request has not reached the cluster's log
+	if given := x.header["Dems-Sequence"]; given != nil {
+		sequence, _ = strconv.ParseUint(given[0], 10, 64)
+	}
+
+	record := slog.NewRecord(time.Now(), level, "request", 0)
+	record.AddAttrs(
+		slog.String("id", x.id[0]), slog.String("remote", x.request.RemoteAddr), slog.String("by", by[:min(len(by), maxLoggedBytes)]),
+		slog.String("method", x.request.Method), slog.String("path", x.loggedPath()),
+		slog.Int("status", x.status), slog.String("code", x.code.String()), slog.Uint64("sequence", sequence),
+		slog.Int64("bytes", x.sent), slog.Duration("duration", h.config.Now().Sub(x.start)),
+	)
+	_ = handler.Handle(ctx, record) // the log counts the lines that it drops
+}

@@ -1,0 +1,62 @@
+package rest
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"dems"
+	"dems/frontend"
+)
+
+func withID(c call, id string) call {
+	return c.with(func(c *call) { c.headers = append(c.headers, requestIDHeader, id) })
+}
+
+func TestRequestIDs(t *testing.T) {
+	h := newRESTTest(&restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) { panic("a bug") }})
+	made := map[string]bool{}
+	for _, c := range []call{validCalls["live"], validCalls["bookEvent"], {method: "GET", target: "/nowhere"}} {
+		for given, isTaken := range map[string]bool{"Root=1-5e1b:a/b": true, "": false, "é": false, strings.Repeat("a", 129): false} {
+			response, _ := send(t, h, withID(c, given))
+			got := response.Header.Get(requestIDHeader)
+			if (got == given) != isTaken || got == "" || made[got] {
+				t.Errorf("%s with %q has the ID %q", c.target, given, got)
+			}
+			made[got] = !isTaken
+		}
+	}
+}
+
+func TestLinesOfTheAccessLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		h := newRESTTest(new(restFake), withTokens, func(c *Config) {
+			c.AccessLog, c.Logger = true, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
+		})
+
+		response, _ := send(t, h, withID(validCalls["bookEvent"].bearing("customer-token"), "order-17"))
+		for _, want := range []string{"id=order-17 ", "by=MTLC0001 ", "status=201 ", "sequence=" + response.Header.Get("Dems-Sequence") + " "} {
+			if !strings.Contains(log.String(), want) {
+				t.Errorf("no %q in %s", want, &log)
+			}
+		}
+
+		code, token := dems.TicketCode{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}.String(), "eyJhbGciOiJFZERTQSJ9.e30.c2ln"
+		targets := []string{
+			"/v1/tickets/" + code, "/v1/tickets/" + strings.ToLower(code[:13]+"-"+code[13:]) + "/place", "/t/" + code + ".png",
+			"/v1/events?q=" + code, "/v1/events?access_token=" + token, "/%23token=" + token, "/a%0Amsg=forged",
+		}
+		for _, target := range targets {
+			send(t, h, call{method: "GET", target: target}.bearing(token))
+		}
+		synctest.Wait()
+
+		text := strings.ToUpper(log.String())
+		if strings.Count(text, "\n") != 1+len(targets) || strings.Contains(text, code[:13]) || strings.Contains(text, "EYJ") {
+			t.Errorf("the log has:\n%s", &log)
+		}
+	})
+}

@@ -1,0 +1,33 @@
+package rest
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/cluster"
+)
+
+// Nobody asks during the first minutes, as with an uptime service that polls seldom.
+func TestSomebodyIsCalledForADeadServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dead := cluster.NodeView{ID: "n2", Problems: cluster.NewProblems(cluster.Problemf(cluster.Unreachable, "secret"))}
+		fake := &restFake{status: cluster.Status{Nodes: []cluster.NodeView{{ID: "n1"}, dead, {ID: "n3"}}}}
+		h := newRESTTest(fake, withTokens)
+		go h.Watch(t.Context())
+
+		time.Sleep(5*time.Minute - time.Second)
+		asked := len(fake.seen())
+		for range 100 {
+			expectStatus(t, h, validCalls["allHealthy"], 200)
+		}
+		if more := len(fake.seen()) - asked; more != 1 {
+			t.Errorf("100 polls have asked the nodes %d times", more)
+		}
+
+		time.Sleep(watchInterval + 3*time.Second)
+		if response, body := send(t, h, validCalls["allHealthy"]); response.StatusCode != 503 || body != "trouble" {
+			t.Errorf("%d %s", response.StatusCode, body)
+		}
+	})
+}

@@ -1,0 +1,250 @@
+//go:build linux
+
+package machine
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/test/internal/harness"
+	"dems/test/testport"
+	"dems/test/testscale"
+)
+
+// balancerAddress is that from which HAProxy connects. Everybody else comes from 127.0.0.1.
+const balancerAddress = "127.0.0.9"
+
+// startHAProxy runs the manual's configuration before front ends with TLS, and returns its two addresses. The buyers have
+// no addresses of their own on this machine, so they name one to HAProxy, in a PROXY header.
+func startHAProxy(t *testing.T, secure, plain []string) (https, http string) {
+	page, err := os.ReadFile("../../docs/operating/proxies.md")
+	harness.MustSucceed(t, err)
+	config := string(regexp.MustCompile("(?s)```text\n(global\n.*?)```").FindSubmatch(page)[1])
+
+	https, http = testport.Address(t), testport.Address(t)
+	changes := []string{
+		"bind :443", "bind " + https + " accept-proxy", "bind :80", "bind " + http,
+		"mode tcp", "mode tcp\n    source " + balancerAddress, "maxconn 50000", "maxconn 9000",
+	}
+	for i := range secure {
+		changes = append(changes, fmt.Sprintf("10.0.0.%d:443", i+1), secure[i], fmt.Sprintf("10.0.0.%d:80", i+1), plain[i])
+	}
+	folder := t.TempDir()
+	file := filepath.Join(folder, "haproxy.cfg")
+	harness.MustSucceed(t, os.WriteFile(file, []byte(strings.NewReplacer(changes...).Replace(config)), 0o600))
+
+	program, _ := exec.LookPath("haproxy")
+	haproxy := harness.StartChild(t, folder, nil, cmp.Or(program, "/usr/sbin/haproxy"), "-db", "-f", file)
+	t.Cleanup(func() {
+		_ = haproxy.End(syscall.SIGKILL) // it has nothing to save
+		log := harness.Tail(filepath.Join(folder, "log"))
+		if t.Failed() || strings.Contains(log, "no server available") {
+			t.Errorf("HAProxy says:\n%s", log)
+		}
+	})
+	return https, http
+}
+
+// visitorAt returns a client with a connection of its own, which begins with a PROXY header for address.
+func visitorAt(t *testing.T, address string) *http.Client {
+	transport := &http.Transport{
+		ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
+		DialContext: func(ctx context.Context, network, to string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, to)
+			if err == nil {
+				_, err = fmt.Fprintf(conn, "PROXY TCP4 %s 192.0.2.1 4711 443\r\n", address)
+			}
+			return conn, err
+		},
+	}
+	t.Cleanup(transport.CloseIdleConnections)
+	return &http.Client{Transport: transport, Timeout: 2 * time.Minute}
+}
+
+// askAs returns the status of the answer, or 0 if there is none.
+func askAs(client *http.Client, method, url, body string, headers ...string) int {
+	request, _ := http.NewRequest(method, url, strings.NewReader(body)) // the URLs are valid
+	for i := 0; i < len(headers); i += 2 {
+		request.Header.Set(headers[i], headers[i+1])
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return 0
+	}
+	defer response.Body.Close()
+	if _, err := io.Copy(io.Discard, response.Body); err != nil {
+		return 0
+	}
+	return response.StatusCode
+}
+
+// balanced is three servers behind HAProxy. The front end fe1 stands apart, for the preparation.
+type balanced struct {
+	*harness.ProcessCluster
+	url, plainURL string
+	direct        []string // the addresses of the front ends
+}
+
+func startBalanced(t *testing.T) *balanced {
+	c := &balanced{ProcessCluster: harness.StartProcesses(t, 3)}
+	certificate := filepath.Join(c.PKI(), "fe1")
+	var plain []string
+	for i := range 3 {
+		name := fmt.Sprint("web", i+1)
+		c.direct, plain = append(c.direct, testport.Address(t)), append(plain, testport.Address(t))
+		c.AddFrontEnd(name)
+		c.Kill(name)
+		c.Start(name, "--listen", c.direct[i], "--redirect-listen", plain[i], "--tls-cert", certificate+".crt",
+			"--tls-key", certificate+".key", "--proxy-protocol", balancerAddress, "--public-events", "--access-log")
+		harness.RunTool(t, "", harness.Demsd(), "health", "frontend", "--listen", c.direct[i], "--tls-cert", "any", "--wait", "1m")
+	}
+
+	https, http := startHAProxy(t, c.direct, plain)
+	c.url, c.plainURL = "https://"+https, "http://"+http
+	harness.Eventually(t, harness.ReadyDeadline, "HAProxy answers", func() error {
+		if status := askAs(visitorAt(t, "192.0.2.2"), "GET", c.url+"/readyz", ""); status != 200 {
+			return fmt.Errorf("status %d", status)
+		}
+		return nil
+	})
+	return c
+}
+
+// logs returns those of the three front ends.
+func (c *balanced) logs() (all []byte) {
+	for i := range c.direct {
+		log, err := os.ReadFile(filepath.Join(c.DataDir, fmt.Sprint("web", i+1), "log"))
+		harness.MustSucceed(c.T, err)
+		all = append(all, log...)
+	}
+	return all
+}
+
+func TestBehindHAProxy(t *testing.T) {
+	c := startBalanced(t)
+	t.Run("port 80", func(t *testing.T) {
+		stays := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+		if status := askAs(stays, "GET", c.plainURL, ""); status != http.StatusPermanentRedirect {
+			t.Errorf("status %d", status)
+		}
+	})
+	t.Run("a forged header", func(t *testing.T) {
+		const forged = "203.0.113.66"
+		if status := askAs(visitorAt(t, forged), "GET", "https://"+c.direct[0]+"/livez", ""); status != 0 || bytes.Contains(c.logs(), []byte(forged)) {
+			t.Errorf("status %d", status)
+		}
+	})
+	t.Run("visitors behind one address", c.watchHall)
+	t.Run("buyers while a server dies", c.sellThroughADeath)
+}
+
+// watchHall has visitors ask as <dems-hall> does. All of them arrive within its first interval.
+func (c *balanced) watchHall(t *testing.T) {
+	const visitors, interval = 500, 1250 * time.Millisecond
+	plan := filepath.Join(t.TempDir(), "hall.csv")
+	harness.MustSucceed(t, os.WriteFile(plan, []byte("section,row,seat\nStalls,A,1\nStalls,A,2\n"), 0o600))
+	c.Demsctl("--user", "TORM0001", "plan", "put", "TOR:main", plan)
+	c.Demsctl("--user", "TORM0001", "event", "add", "seminar/TOR:hall", "--date", "2099-01-01", "--plan", "TOR:main")
+
+	const places, event = "/v1/events/seminar/TOR:hall/places", "/v1/events?eventType=seminar&eventID=TOR:hall"
+	var watching sync.WaitGroup
+	var refused atomic.Int64
+	for range visitors {
+		visitor := visitorAt(t, "192.0.2.77")
+		watching.Go(func() {
+			for poll := range testscale.Of(3, 24) {
+				paths := map[bool][]string{true: {event}}[poll%4 == 0]
+				if paths = append(paths, places); poll == 0 {
+					paths = append(paths, "/v1/plans/TOR:main")
+				}
+				for _, path := range paths {
+					if askAs(visitor, "GET", c.url+path, "") != http.StatusOK {
+						refused.Add(1)
+					}
+				}
+				time.Sleep(interval)
+			}
+		})
+		time.Sleep(interval / visitors)
+	}
+	watching.Wait()
+	if refused.Load() > 0 {
+		t.Errorf("%d requests were refused", refused.Load())
+	}
+}
+
+// sellThroughADeath has buyers ask again under their key, as real clients do. Each stays connected.
+func (c *balanced) sellThroughADeath(t *testing.T) {
+	buyers := testscale.Of(600, 8000)
+	c.Demsctl("--user", "TORM0001", "event", "add", "seminar/TOR:sale", "--date", "2099-01-01", "--capacity", fmt.Sprint(buyers))
+	sign, leader := c.Tokens(), c.Leader()
+
+	var buying sync.WaitGroup
+	var seated, repeated atomic.Int64
+	isUnderWay := make(chan struct{})
+	began := time.Now()
+	for i := range buyers {
+		customer, _ := dems.ParseUserID(fmt.Sprint("TORC:buyer-", i))
+		token, err := sign(customer)
+		harness.MustSucceed(t, err)
+		buyer := visitorAt(t, fmt.Sprintf("198.18.%d.%d", i/250, 1+i%250))
+
+		buying.Go(func() {
+			for time.Since(began) < 2*time.Minute {
+				status := askAs(buyer, "PUT", fmt.Sprint(c.url, "/v1/customers/", customer, "/orders/1"),
+					`{"items":[{"eventType":"seminar","eventID":"TOR:sale"}]}`,
+					"Authorization", "Bearer "+token, "Content-Type", "application/json", "Idempotency-Key", "1")
+				if status == http.StatusCreated {
+					if seated.Add(1) == int64(buyers/4) {
+						close(isUnderWay)
+					}
+					return
+				}
+				repeated.Add(1)
+				time.Sleep(time.Second)
+			}
+		})
+		if i == buyers*3/4 { // the others come after the death, before the balancer's checks have noticed it
+			select {
+			case <-isUnderWay:
+			case <-time.After(time.Minute):
+			}
+			c.Kill("web" + strings.TrimPrefix(leader, "n"))
+			c.Kill(leader)
+		}
+	}
+	buying.Wait()
+	t.Logf("%d buyers were seated in %v, with %d repeated requests", seated.Load(), time.Since(began), repeated.Load())
+
+	var sale struct{ Event struct{ Booked int } }
+	c.DecodeAs("TORM0001", "/v1/events/seminar/TOR:sale", &sale)
+	if seated.Load() != int64(buyers) || sale.Event.Booked != buyers {
+		t.Errorf("of %d buyers, %d were told of a seat, and %d have one", buyers, seated.Load(), sale.Event.Booked)
+	}
+
+	last := fmt.Sprintf("remote=198.18.%d.%d:4711 by=TORC:buyer-%d ", (buyers-1)/250, 1+(buyers-1)%250, buyers-1)
+	harness.Eventually(t, harness.ReadyDeadline, "the log has the last buyer's address", func() error {
+		if !bytes.Contains(c.logs(), []byte(last)) {
+			return errors.New("no " + last)
+		}
+		return nil
+	})
+}
