@@ -28,7 +28,7 @@ func (c *Client) registry(ctx context.Context, user dems.UserID) (*RegistryView,
 	return view, nil
 }
 
-// ClusterStatus returns what a front end knows of the nodes. It is for auditors and operators.
+// ClusterStatus returns what a front end knows of the nodes. It is for auditors, operators and monitors.
 func (c *Client) ClusterStatus(ctx context.Context) (*ClusterView, error) {
 	return fetch[ClusterView](ctx, c, &request{method: http.MethodGet, path: "/v1/cluster"})
 }

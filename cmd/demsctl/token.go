@@ -44,8 +44,8 @@ draws it for a phone's camera. A link is valid for 12 hours, and is as secret as
 			isLink, hasLifetime := link || draws, command.Flags().Changed("for")
 			var token string
 			switch {
-			case command.Flags().Changed("monitor") && (isLink || command.Flags().Changed("user")):
-				err = errors.New("--monitor makes a token for a program: leave out --user, --link and --qr")
+			case command.Flags().Changed("monitor") && isLink:
+				err = errors.New("--monitor makes a token for a program: leave out --link and --qr")
 			case command.Flags().Changed("monitor"):
 				if !hasLifetime {
 					lifetime = dems.MaxTokenLifetime

@@ -26,7 +26,6 @@ import (
 const (
 	redirectTimeout     = 5 * time.Second // for a request to --redirect-listen, and for its answer
 	redirectConnections = 4096
-	redirectsOfAddress  = 1024
 )
 
 // redirectLimit returns how many connections --redirect-listen keeps. It leaves most of the descriptors free that
@@ -171,7 +170,9 @@ func (p *clientPorts) open(f *frontEndFlags, certificates *certificates) (err er
 	}
 
 	if p.redirect != nil {
-		p.tasks = append(p.tasks, func(ctx context.Context) { f.serveRedirects(ctx, p.redirect, redirect) })
+		p.tasks = append(p.tasks, func(ctx context.Context) {
+			f.serveRedirects(ctx, p.redirect, redirect, redirectLimit(connlimit.Descriptors()))
+		})
 	}
 	return nil
 }
@@ -208,9 +209,9 @@ func httpsOrigin(host string, listener net.Listener) string {
 	return "https://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":443")
 }
 
-func (f *frontEndFlags) serveRedirects(ctx context.Context, listener net.Listener, handler http.Handler) {
+func (f *frontEndFlags) serveRedirects(ctx context.Context, listener net.Listener, handler http.Handler, connections int) {
 	logger := f.serving.Logger.With("port", "redirect")
-	limits := connlimit.Limits{Total: redirectLimit(connlimit.Descriptors()), OfAddress: redirectsOfAddress}
+	limits := connlimit.Limits{Total: connections, OfAddress: connections / 2}
 	server := &http.Server{
 		Handler: handler, ReadTimeout: redirectTimeout, WriteTimeout: redirectTimeout, MaxHeaderBytes: 16 << 10,
 		ConnState: connlimit.Enforce(limits, logger), ErrorLog: connlimit.ErrorLog(logger),

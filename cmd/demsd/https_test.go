@@ -1,8 +1,10 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -11,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"dems/frontend/rest"
 	"dems/internal/program/socket"
 	"dems/test/pebble"
 	"dems/test/testport"
@@ -192,24 +195,31 @@ func TestRedirectsLeaveDescriptorsFree(t *testing.T) {
 	}
 }
 
-// With 128 slots and no eviction, the redirect would wait through four timeouts.
+// The log shows that idle connections gave way, and that the redirect did not wait for their timeout.
 func TestRedirectBesideIdleConnections(t *testing.T) {
-	dir, plain := t.TempDir(), testport.Address(t)
-	makeAll(t, dir, dir)
-	origin := "https://" + startFrontEnd(t, "--pki-dir", dir, "--redirect-listen", plain,
-		"--tls-cert", filepath.Join(dir, "n1.crt"), "--tls-key", filepath.Join(dir, "n1.key"))
-	ask(t, origin+"/livez", "")
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var log strings.Builder
+	f := &frontEndFlags{url: "https://" + testDomain, serving: rest.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}}
+	stop := startAll([]func(context.Context){func(ctx context.Context) { f.serveRedirects(ctx, listener, f.redirectTo(listener), 16) }})
 
-	began := time.Now()
-	for range 600 {
-		idle, err := net.Dial("tcp", plain)
+	var idle []net.Conn
+	for range 300 {
+		conn, err := net.Dial("tcp", listener.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer idle.Close()
+		idle = append(idle, conn)
 	}
-	wantRedirect(t, plain, origin)
-	if took := time.Since(began); took > 3*redirectTimeout {
-		t.Errorf("the redirect has waited for the idle connections to end: %v", took)
+	wantRedirect(t, listener.Addr().String(), f.url)
+
+	for _, conn := range idle {
+		conn.Close()
+	}
+	stop()
+	if !strings.Contains(log.String(), "idle ones are closed for new ones") {
+		t.Errorf("the log has %q", &log)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"os/signal"
 	"strings"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems/cmd/demsd/internal/logqueue"
+	"dems/internal/program/input"
 )
 
 // These belong to the process, as the default logger does.
@@ -48,8 +50,13 @@ func setLogger(command *cobra.Command, stderr *logqueue.Queue) error {
 	return nil
 }
 
+// logFormat also works after a wrong flag, when the environment has not been read yet.
 func logFormat(command *cobra.Command) string {
-	return strings.ToLower(command.Root().PersistentFlags().Lookup("log-format").Value.String())
+	flag := command.Root().PersistentFlags().Lookup("log-format")
+	if !flag.Changed {
+		return strings.ToLower(input.Trim(os.Getenv("DEMSD_LOG_FORMAT")))
+	}
+	return strings.ToLower(flag.Value.String())
 }
 
 // reportFailure writes why the program ends, as the last line of its log.

@@ -69,13 +69,17 @@ func newPKITokenCommand(flags *certificateStore) *cobra.Command {
 who has it can act as the person it names: give it to nobody else, and keep it out of command lines.`,
 		Example: `  demsd pki token --dir dems-pki --user TORM2345 --for 12h
   demsd pki token --dir dems-pki --operator alice > alice.token    # then: DEMS_TOKEN_FILE=alice.token demsctl …
-  demsd pki token --dir dems-pki --monitor prometheus --for 90d`,
+  demsd pki token --dir dems-pki --auditor backup --for 90d
+  demsd pki token --dir dems-pki --monitor prometheus`,
 		RunE: func(command *cobra.Command, _ []string) error {
 			identity, err := tokenIdentity(user, map[access.Role]string{
 				access.Operator: operator, access.Auditor: auditor, access.Monitor: monitor,
 			})
 			if err != nil {
 				return usageError{err}
+			}
+			if monitor != "" && !command.Flags().Changed("for") { // nobody renews it twice a day
+				lifetime = dems.MaxTokenLifetime
 			}
 			if key == "" {
 				key = filepath.Join(flags.withDefault().authorityDir, defaultTokenKey+".key")
@@ -97,7 +101,7 @@ who has it can act as the person it names: give it to nobody else, and keep it o
 	set.StringVar(&operator, "operator", "", "the name of somebody who runs the cluster")
 	set.StringVar(&auditor, "auditor", "", "the name of somebody who may read everything, and change nothing")
 	set.StringVar(&monitor, "monitor", "", "the name of a program that may read only metrics and the status")
-	set.DurationVar(&lifetime, "for", 12*time.Hour, "how long it is valid, as in 12h or 30d; at most 90d")
+	set.DurationVar(&lifetime, "for", 12*time.Hour, "how long it is valid, as in 12h or 30d; at most 90d, which is a monitor's default")
 	set.StringVar(&key, "key", "", "the key that signs it (default: tokens.key next to ca.key)")
 	return token
 }

@@ -33,7 +33,7 @@ func TestTokens(t *testing.T) {
 		{[]string{"--user", "torm2345"}, "TORM2345", 12 * time.Hour},
 		{[]string{"--operator", "alice", "--for", "2160h"}, "operator/alice", dems.MaxTokenLifetime},
 		{[]string{"--auditor", "backup"}, "auditor/backup", 12 * time.Hour},
-		{[]string{"--monitor", "prometheus"}, "monitor/prometheus", 12 * time.Hour},
+		{[]string{"--monitor", "prometheus"}, "monitor/prometheus", dems.MaxTokenLifetime},
 	} {
 		status, stdout, stderr := token(test.args...)
 		identity, err := verifier.Verify(strings.TrimSuffix(stdout, "\n"))

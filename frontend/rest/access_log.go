@@ -23,6 +23,7 @@ const (
 	maxLoggedBytes = 256
 	// codeBytes is the length of a ticket's code without its hyphens.
 	codeBytes = 26
+	hidden    = "(hidden)"
 )
 
 // requestID returns the ID that the client has given its request, or a new one if that is missing or not fit for a log.
@@ -46,34 +47,46 @@ func requestID(header http.Header) string {
 // get the query.
 func (x *exchange) loggedPath() string {
 	path := x.request.URL.Path
-	if x.status < http.StatusBadRequest && x.failure == nil && len(path) <= maxLoggedBytes {
-		return path
-	}
-
-	parts := strings.Split(path[:min(len(path), 2*maxLoggedBytes)], "/")
-	for i, part := range parts {
+	path = path[:min(len(path), 2*maxLoggedBytes)]
+	for part := range strings.SplitSeq(path, "/") {
 		if isSecret(part) {
-			parts[i] = "(hidden)"
+			path = strings.Replace(path, part, hidden, 1)
 		}
 	}
-	path = strings.Join(parts, "/")
 	return path[:min(len(path), maxLoggedBytes)]
 }
 
-// isSecret reports whether text holds a token, or has the form of a ticket's code.
+func (x *exchange) loggedID() string { return forLog(x.id[0]) }
+
+// forLog returns a text that the client has chosen, unless it is a secret.
+func forLog(text string) string {
+	if text = text[:min(len(text), maxLoggedBytes)]; isSecret(text) {
+		return hidden
+	}
+	return text
+}
+
+// isSecret reports whether text holds a token, or something in the form of a ticket's code.
 func isSecret(text string) bool {
+	if len(text) < codeBytes {
+		return false
+	}
 	const jsonObject = "eyJ" // in base64, as every token begins
-	if strings.Contains(text, jsonObject) {
+	if _, token, found := strings.Cut(text, jsonObject); found && len(token) >= codeBytes {
 		return true
 	}
 
-	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '-' && r != ' ' }
-	for word := range strings.FieldsFuncSeq(text, isSeparator) {
-		if len(word) < codeBytes {
-			continue
+	// A code may be typed in groups, and stand beside other words.
+	words := strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	for first := range words {
+		joined := ""
+		for next := first; next < len(words) && len(joined) < codeBytes; next++ {
+			joined += words[next]
 		}
-		if _, isCode := dems.ParseTicketCode(word); isCode {
-			return true
+		if len(joined) == codeBytes {
+			if _, isCode := dems.ParseTicketCode(joined); isCode {
+				return true
+			}
 		}
 	}
 	return false
@@ -88,10 +101,6 @@ func (h *Handler) logRequest(x *exchange) {
 		}
 	}
 
-	by := x.by
-	if x.token == "" && isSecret(by) { // it is the unchecked header Dems-User
-		by = "(hidden)"
-	}
 	var sequence uint64 // 0 if the request has not reached the cluster's log
 	if given := x.header["Dems-Sequence"]; given != nil {
 		sequence, _ = strconv.ParseUint(given[0], 10, 64)
@@ -99,8 +108,8 @@ func (h *Handler) logRequest(x *exchange) {
 
 	record := slog.NewRecord(time.Now(), level, "request", 0)
 	record.AddAttrs(
-		slog.String("id", x.id[0]), slog.String("remote", x.request.RemoteAddr), slog.String("by", by[:min(len(by), maxLoggedBytes)]),
-		slog.String("method", x.request.Method), slog.String("path", x.loggedPath()),
+		slog.String("id", x.loggedID()), slog.String("remote", x.request.RemoteAddr), slog.String("by", forLog(x.by)),
+		slog.String("method", forLog(x.request.Method)), slog.String("path", x.loggedPath()),
 		slog.Int("status", x.status), slog.String("code", x.code.String()), slog.Uint64("sequence", sequence),
 		slog.Int64("bytes", x.sent), slog.Duration("duration", h.config.Now().Sub(x.start)),
 	)

@@ -17,8 +17,8 @@ import (
 
 const (
 	// backlog is from how many requests in progress on new connections are held back. So many fill the batches, and
-	// more would only make each order and scan wait longer.
-	backlog = 512
+	// more would only make each order and scan wait longer. It is more than one customer or address may have.
+	backlog = 640
 	// slowWarningPeriod is long, because on the internet somebody is always connecting without a word.
 	slowWarningPeriod = 24 * time.Hour
 )

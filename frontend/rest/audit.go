@@ -57,7 +57,7 @@ func (t *auditTrail) note(x *exchange) {
 	if refused {
 		line = append(line, "reason", cmp.Or(access.Reason(x.failure), x.code.Advice()))
 	}
-	line = append(line, "id", x.id[0])
+	line = append(line, "id", x.loggedID())
 
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -37,6 +37,7 @@ type exchange struct {
 	body      any          // nil where the route takes no body
 	isRead    bool         // the body has been read to its end
 	query     url.Values   // of the parameters that the route has
+	outlasted string       // the query of the page of plans that it has waited for
 	failure   error        // why the request failed, for the audit trail; may be nil
 	asked     []any        // what a change asks for beyond its path, as keys and values for the audit trail
 }

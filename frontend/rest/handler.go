@@ -303,7 +303,7 @@ func (h *Handler) methodsOf(request *http.Request) (methods []string) {
 func (h *Handler) fail(x *exchange, err error) {
 	x.failure = err
 	if x.begun {
-		h.config.Logger.Info("a response was not sent to its end", "id", x.id[0], "path", x.loggedPath(), "bytes", x.sent,
+		h.config.Logger.Info("a response was not sent to its end", "id", x.loggedID(), "path", x.loggedPath(), "bytes", x.sent,
 			"remote", x.request.RemoteAddr, "error", err)
 		panic(http.ErrAbortHandler) // what was sent must not look whole
 	}
@@ -315,7 +315,7 @@ func (h *Handler) fail(x *exchange, err error) {
 			failure.Code = dems.Indeterminate
 		}
 	case !ok || api.StatusOf(failure.Code) == http.StatusInternalServerError:
-		h.config.Logger.Error("request failed", "id", x.id[0], "method", x.request.Method, "path", x.loggedPath(), "error", err)
+		h.config.Logger.Error("request failed", "id", x.loggedID(), "method", x.request.Method, "path", x.loggedPath(), "error", err)
 		failure = &dems.Error{Code: dems.Internal}
 	}
 	x.problem(h.adviser.DetailOf(failure), &dems.Result{Code: failure.Code, Item: failure.Item})
@@ -331,7 +331,7 @@ func (h *Handler) finish(x *exchange) {
 		if cause == http.ErrAbortHandler {
 			panic(cause)
 		}
-		h.config.Logger.Error("panic in a handler", "id", x.id[0], "method", x.request.Method, "path", x.loggedPath(),
+		h.config.Logger.Error("panic in a handler", "id", x.loggedID(), "method", x.request.Method, "path", x.loggedPath(),
 			"cause", cause, "stack", string(debug.Stack()))
 		if x.begun {
 			panic(http.ErrAbortHandler) // what was sent must not look whole

@@ -18,9 +18,9 @@ func (b *browser) seatingRoutes() []route {
 		{method: http.MethodGet, path: "/v1/events/{eventType}/{eventID}/places", may: known, public: true,
 			serve: b.places, join: b.join},
 		{method: http.MethodGet, path: "/v1/plans", may: known, public: true, parameters: []string{"city"},
-			serve: b.plans},
+			serve: b.plans, join: b.awaitNewPlans},
 		{method: http.MethodGet, path: "/v1/plans/{planID}", may: known, public: true, parameters: []string{"expand"},
-			serve: b.plans},
+			serve: b.plans, join: b.awaitNewPlans},
 	}
 }
 
@@ -38,6 +38,13 @@ func (b *browser) places(ctx context.Context, x *exchange) error {
 
 	browse.Subject = dems.BrowsePlaces
 	return b.servePage(ctx, x, browse)
+}
+
+// awaitNewPlans waits until the page that is held has had its time. That comes before the request takes a place, so all
+// visitors behind one address wait together, and share the next page.
+func (b *browser) awaitNewPlans(x *exchange) (isServed bool, err error) {
+	x.outlasted = x.request.URL.RawQuery
+	return false, b.pages.Outlast(x.request.Context(), x.pageKey())
 }
 
 // plans serves a plan, or a list of plans. It shows every change that was acknowledged before the request.
@@ -64,8 +71,10 @@ func (b *browser) plans(ctx context.Context, x *exchange) error {
 	if err := x.readExpand(); err != nil {
 		return err
 	}
-	if err := b.pages.Outlast(ctx, x.pageKey()); err != nil {
-		return err
+	if x.request.URL.RawQuery != x.outlasted { // expand had another spelling
+		if err := b.pages.Outlast(ctx, x.pageKey()); err != nil {
+			return err
+		}
 	}
 	return b.servePage(ctx, x, browse)
 }

@@ -173,7 +173,8 @@ func (r *relayed) OnAddress(tell func(net.Addr)) { r.tell = tell }
 func TestAnAddressMakesRoomAmongItsOwn(t *testing.T) {
 	for _, isRelayed := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			note := Enforce(Limits{Total: 5, OfAddress: 3}, slog.New(slog.DiscardHandler))
+			inARush := Hooks{IsCrowded: func() bool { return true }, TurnedAway: func() {}}
+			note := EnforceWith(Limits{Total: 5, OfAddress: 3}, slog.New(slog.DiscardHandler), inARush)
 			connect := func(host byte, states ...http.ConnState) *remote {
 				r := &remote{from: &net.TCPAddr{IP: net.IPv4(192, 0, 2, host)}}
 				var conn net.Conn = r
@@ -187,7 +188,6 @@ func TestAnAddressMakesRoomAmongItsOwn(t *testing.T) {
 				for _, state := range states {
 					note(conn, state)
 				}
-				time.Sleep(inUseFor)
 				return r
 			}
 

@@ -21,10 +21,11 @@ type pool struct {
 	mute        list.List // those of them that have said nothing yet
 }
 
-// spare returns the connection that gives way to a new one, or nil.
+// spare returns the connection that gives way to a new one, or nil. Among all, it protects those that are in use. At one
+// address, the longest idle always goes: its newcomers are the same people.
 func (p *pool) spare(isCrowded func() bool) *connection {
 	spare := p.idle.Front()
-	isInUse := spare != nil && time.Since(spare.Value.(*connection).since) < inUseFor
+	isInUse := spare != nil && !p.address.IsValid() && time.Since(spare.Value.(*connection).since) < inUseFor
 	if isInUse && (p.mute.Len() > p.limit/muteShare || isCrowded()) {
 		spare = p.mute.Front() // a buyer is idle between the page and the order, too
 	}

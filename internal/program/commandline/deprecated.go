@@ -2,6 +2,8 @@ package commandline
 
 import (
 	"fmt"
+	"log/slog"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -13,7 +15,11 @@ func Deprecate(command *cobra.Command, name, advice string) {
 	flag.Hidden = true
 
 	Before(command, func() error {
-		if flag.Changed {
+		switch format := command.Flag("log-format"); {
+		case !flag.Changed:
+		case format != nil && strings.EqualFold(format.Value.String(), "json"):
+			slog.Warn("a flag is deprecated", "flag", "--"+name, "advice", advice)
+		default:
 			fmt.Fprintf(command.ErrOrStderr(), "%s: --%s is deprecated: %s\n", command.Root().Name(), name, advice)
 		}
 		return nil

@@ -65,7 +65,7 @@ type Manager struct {
 	unsaved   []byte    // the current certificate, until it is in the file
 	restUntil time.Time // no regular order before then, even if a wrong clock makes a new certificate look old
 	isForced  bool      // an operator has asked for a new certificate
-	triesTLS  bool      // the next order begins with the challenge on port 443
+	failures  int       // of challenges in a row, while other front ends share the account
 	advice    advice
 }
 

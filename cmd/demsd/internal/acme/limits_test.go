@@ -37,7 +37,9 @@ func TestFailuresOfAnHour(t *testing.T) {
 // The registry may still list a front end that is long gone.
 func TestPort443GetsItsRound(t *testing.T) {
 	m, _ := newManager(t, func(c *Config) { c.HasHTTP, c.FrontEnds = true, func(context.Context) int { return 2 } })
-	_ = wantFailure(t, m, "does not find this server")
+	for range tlsRound - 1 {
+		_ = wantFailure(t, m, "does not find this server")
+	}
 	must(t, m.maintain(t.Context()))
 }
 

@@ -13,7 +13,13 @@ import (
 	protocol "github.com/mholt/acmez/v3/acme"
 )
 
-const orderTimeout = 5 * time.Minute
+const (
+	orderTimeout = 5 * time.Minute
+	// Among several front ends, one round in tlsRound tries port 443. The others may be gone for good.
+	tlsRound = 4
+	// mostFrontEnds bounds their count, which includes such former ones.
+	mostFrontEnds = 5
+)
 
 // order gets a certificate for a new key. It also returns both as PEM.
 func (m *Manager) order(ctx context.Context) (*tls.Certificate, []byte, error) {
@@ -66,8 +72,8 @@ func (m *Manager) obtain(ctx context.Context, wanted acmez.OrderParameters) ([]p
 	if !m.config.HasHTTP {
 		return try(protocol.ChallengeTypeTLSALPN01, &m.proofs)
 	}
-	if m.triesTLS {
-		m.triesTLS = false
+	if m.failures == tlsRound-1 {
+		m.failures = 0
 		return try(protocol.ChallengeTypeTLSALPN01, &m.proofs)
 	}
 
@@ -80,10 +86,10 @@ func (m *Manager) obtain(ctx context.Context, wanted acmez.OrderParameters) ([]p
 		return chains, err
 	}
 
-	if m.triesTLS = m.frontEnds(ctx) > 1; !m.triesTLS {
-		if chains, err := try(protocol.ChallengeTypeTLSALPN01, &m.proofs); err == nil {
-			return chains, nil
-		}
+	if m.frontEnds(ctx) > 1 {
+		m.failures++
+	} else if chains, err := try(protocol.ChallengeTypeTLSALPN01, &m.proofs); err == nil {
+		return chains, nil
 	}
 	return nil, err
 }
@@ -93,7 +99,7 @@ func (m *Manager) frontEnds(ctx context.Context) int {
 	if m.config.FrontEnds == nil {
 		return 1
 	}
-	return max(m.config.FrontEnds(ctx), 1)
+	return min(max(m.config.FrontEnds(ctx), 1), mostFrontEnds)
 }
 
 // failedDomain returns the domain whose challenge has failed, or "" if err is of another kind.

@@ -58,7 +58,7 @@ func (m *Manager) Run(ctx context.Context) {
 func (m *Manager) rest(ctx context.Context, pause time.Duration) {
 	for end := time.Now().Add(pause); time.Now().Before(end) && wait.For(ctx, min(time.Until(end), lookInterval)); {
 		if os.Remove(filepath.Join(m.config.Dir, renewFile)) == nil {
-			m.isForced, m.triesTLS = true, false
+			m.isForced, m.failures = true, 0
 			return
 		}
 	}
@@ -149,6 +149,7 @@ func (m *Manager) renew(ctx context.Context) error {
 		return m.explain(err)
 	}
 	m.current.Store(next)
+	m.failures = 0
 	m.config.Logger.Info("got a certificate", "domain", m.config.Domains[0], "expires", next.Leaf.NotAfter)
 
 	now := time.Now()

@@ -6,6 +6,7 @@ package balancer
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -141,11 +142,26 @@ func (c *conn) CloseWrite() error {
 	return nil
 }
 
+// awaitLine waits for the end of a header of version 1. The library refuses one that arrives in pieces.
+func (c *conn) awaitLine() {
+	for {
+		got, _ := c.reader.Peek(c.reader.Buffered())
+		isBegun := bytes.HasPrefix(got, proxyproto.SIGV1) || bytes.HasPrefix(proxyproto.SIGV1, got)
+		if !isBegun || bytes.Contains(got, []byte("\n")) {
+			return
+		}
+		if _, err := c.reader.Peek(len(got) + 1); err != nil {
+			return // the library says what is wrong
+		}
+	}
+}
+
 func (c *conn) readHeader() {
 	if _, c.failure = c.reader.Peek(1); c.failure != nil { // a check of the port sends nothing
 		return
 	}
 
+	c.awaitLine()
 	header, err := proxyproto.Read(c.reader)
 	switch {
 	case errors.Is(err, proxyproto.ErrNoProxyProtocol) && !c.needsHeader:

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -73,7 +74,9 @@ func TestWhoseHeaderCounts(t *testing.T) {
 		var log strings.Builder
 		near, accepted := accept(t, test.peer, &log)
 		go func() {
-			_, _ = io.WriteString(near, test.header+"GET")
+			for piece := range slices.Chunk([]byte(test.header+"GET"), 3) {
+				_, _ = near.Write(piece)
+			}
 			near.Close()
 		}()
 

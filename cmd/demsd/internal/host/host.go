@@ -155,7 +155,9 @@ func (h *Host) withLog(ctx context.Context, unit string, cause error) error {
 		return cause
 	}
 
-	lines := slices.DeleteFunc(strings.Split(log, "\n"), func(line string) bool { return strings.Contains(line, " level=INFO ") })
+	lines := slices.DeleteFunc(strings.Split(log, "\n"), func(line string) bool {
+		return strings.Contains(line, " level=INFO ") || strings.Contains(line, `,"level":"INFO",`)
+	})
 	return fmt.Errorf("%w\nThe log of %s says:\n  %s", cause, unit, strings.Join(lines, "\n  "))
 }
 
