@@ -335,6 +335,9 @@ type ExportedLine struct {
 	Unknown Unknown // an unknown kind, and unknown values and members
 }
 
+// lineParty lies deeper in a line than the details, which so get the member ticketTypes that both have.
+type lineParty struct{ dems.Party }
+
 // ReadExportLine reads a line of an export. The result's JSON is a part of data.
 func ReadExportLine(data []byte) (ExportedLine, error) {
 	var body struct {
@@ -354,13 +357,11 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 		Position uint32          `json:"position"`
 		Op       string          `json:"op"` // follows from the kind
 
-		dems.Party
+		lineParty
 		Tickets   []ticketBody `json:"tickets"`
 		CheckedIn uint32       `json:"checkedIn"`
 		Outside   uint32       `json:"outside"`
 		Follows   bool         `json:"capacityFollows"`
-
-		TicketTypes dems.TicketTypes `json:"ticketTypes"` // of the details or of the party, by the kind
 
 		Other otherMembers `json:",embed"`
 	}
@@ -369,10 +370,8 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 		return ExportedLine{}, err
 	}
 
-	if body.Kind == dems.ExportEvent {
-		body.Details.TicketTypes = body.TicketTypes
-	} else {
-		body.Party.TicketTypes = body.TicketTypes
+	if body.Kind != dems.ExportEvent {
+		body.Party.TicketTypes, body.Details.TicketTypes = body.Details.TicketTypes, ""
 	}
 
 	var plan *dems.Plan

@@ -142,6 +142,21 @@ func TestArchiveAsksAndSaves(t *testing.T) {
 	})
 }
 
+func TestArchivedListHasTicketTypes(t *testing.T) {
+	t.Parallel()
+	s := newPastSeason(t)
+	s.do(cli.ExitDone, "event add seminar/TOR:gala --ticket-types Adult,=1+1")
+	s.do(cli.ExitDone, "order put abo seminar/TOR:gala=2 --customer TORC:ann --ticket-types Adult,=1+1")
+	s.do(cli.ExitDone, "event add seminar/TOR:gala --ticket-types Adult")
+
+	s.run(cli.ExitDone, nil, s.archiving("--yes")...)
+	s.wantFiles(map[string]string{talkFile: talkList, galaFile: "\ufeff" +
+		`eventType,eventID,date,title,customerID,orderID,category,place,ticket,checkedIn,capacity,seatsPerCustomer,ticketTypes,ticketType
+seminar,TOR:gala,2025-05-10,"'=Gala, ""live""",TORC:ann,abo,,,1,TIME,9,4,Adult,Adult
+seminar,TOR:gala,2025-05-10,"'=Gala, ""live""",TORC:ann,abo,,,2,,,,,'=1+1
+`})
+}
+
 func TestArchiveLeavesWhatHasChanged(t *testing.T) {
 	t.Parallel()
 	s := newPastSeason(t)

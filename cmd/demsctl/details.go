@@ -29,7 +29,8 @@ func addCommand(p *cli.Program) *cobra.Command {
   demsctl --user TORM2345 event add seminar/TORM100519 --venue 'Hall 2' --clear opens,closes
   demsctl --user TORM2345 event add play/TOR:lear-0201 --date 2031-02-01 --start-time 19:30 --title Lear --capacity 300
   demsctl --user TORM2345 event add play/TOR:hamlet-0115 --date 2031-01-22
-  demsctl --user TORM2345 event add play/TOR:gala --seats-per-customer 6 --categories stalls=300,student=50 --paid`,
+  demsctl --user TORM2345 event add play/TOR:gala --seats-per-customer 6 --categories stalls=300,student=50 --paid
+  demsctl --user TORM2345 event add play/TOR:gala --ticket-types Adult,Child`,
 		func(c *dems.Command, arguments []string) error {
 			if err := cli.ReadEvent(c, takeSwitch(command.Flags(), arguments)); err != nil {
 				return err
@@ -246,7 +247,10 @@ func setDetail(d *dems.Details, detail *field.Field, text string) (err error) {
 	case *dems.PlaceList:
 		*value, err = parsePlaces(text)
 	case *dems.TicketTypes:
-		*value, err = parseTicketTypes(text)
+		var valid bool
+		if *value, valid = sheet.ParseListedTypes(text); !valid {
+			err = errors.New(`write up to 16 different types of up to 32 characters, as in Adult,Child, or a JSON list, as in ["Child, under 12"]`)
+		}
 	case *bool:
 		*value, err = strconv.ParseBool(text)
 	}
@@ -260,14 +264,6 @@ func parseCategories(text string) (dems.Categories, error) {
 			"stalls=300,student=50")
 	}
 	return categories, nil
-}
-
-func parseTicketTypes(text string) (dems.TicketTypes, error) {
-	types, valid := dems.ParseTicketTypes(text)
-	if !valid || types == "" {
-		return "", errors.New(`write types of up to 32 characters, as in Adult,Child, or a JSON list, as in ["Child, under 12"]`)
-	}
-	return types, nil
 }
 
 func parseDate(text string) (dems.Date, error) {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/go-json-experiment/json"
 
@@ -62,14 +61,39 @@ func layoutOf(ctx context.Context, api *client.Client, id dems.PlanID) (*seating
 	return seating.Compile(view.Plan.Rows)
 }
 
-// noteCountedCategories names the categories of an event that its plan lacks. They are sold on top of the places.
-// It also says if the capacity leaves places unsold.
-func noteCountedCategories(
-	ctx context.Context, p *cli.Program, api *client.Client, asked *dems.Command, event *dems.EventBody,
-) {
-	isWanted := asked.Op == dems.GetEvent || asked.Capacity != 0 ||
-		asked.Patch.Changes(dems.ParamPlan) || asked.Patch.Changes(dems.ParamCategories)
-	if !isWanted || event.Plan == "" {
+// statedCapacity returns the capacity that an event has before a request that gives it a plan and no capacity, unless
+// that follows its seats anyway. It returns 0 for other requests.
+func statedCapacity(ctx context.Context, api *client.Client, asked *dems.Command) uint32 {
+	if asked.Patch == nil || asked.Patch.Details.Plan == "" || asked.Capacity != 0 || asked.CapacityFollows {
+		return 0
+	}
+
+	present, err := api.GetEvent(ctx, asked.Event)
+	if err != nil || present.Event.CapacityFollows { // the request itself says what is wrong
+		return 0
+	}
+	return present.Event.Capacity
+}
+
+// noteHall names the categories of an event that its plan lacks. They are sold on top of the places. It also says if the
+// capacity leaves seats unsold, or is above the one that was stated before the request.
+func noteHall(ctx context.Context, p *cli.Program, api *client.Client, asked *dems.Command, event *dems.EventBody, stated uint32) {
+	note := func(text string) {
+		if text != "" {
+			p.Note(text)
+		}
+	}
+	if stated != 0 && event.CapacityFollows {
+		note(importer.LiftedNote(stated, event.Capacity))
+	}
+
+	// Without a plan, categories may well share a capacity that comes with them.
+	changesCategories := asked.Patch.Changes(dems.ParamCategories)
+	isWanted := changesCategories && asked.Capacity == 0
+	if event.Plan != "" {
+		isWanted = asked.Op == dems.GetEvent || asked.Capacity != 0 || changesCategories || asked.Patch.Changes(dems.ParamPlan)
+	}
+	if !isWanted {
 		return
 	}
 
@@ -77,19 +101,8 @@ func noteCountedCategories(
 	if err != nil {
 		return // the operation has succeeded, and this is only advice
 	}
-
-	if note := importer.CountedNote(event.Plan, layout, event.Categories); note != "" {
-		p.Note(note)
+	if layout != nil {
+		note(importer.CountedNote(event.Plan, layout, event.Categories))
 	}
-
-	places := layout.SeatsWithin(event.Categories.All())
-	for name, seats := range event.Categories.All() {
-		if _, isNumbered := layout.Category(name); !isNumbered {
-			places -= seats
-		}
-	}
-	if event.Capacity < places {
-		p.Note(fmt.Sprintf("The stated capacity of %d leaves %d of %d places unsold; --capacity auto lets it follow the plan.",
-			event.Capacity, places-event.Capacity, places))
-	}
+	note(importer.UnsoldNote(event.Capacity, layout, event.Categories))
 }

@@ -100,7 +100,7 @@ func bookingsCommand(p *cli.Program) *cobra.Command {
 	})
 
 	command.Long = `List all customers who have booked an event, in the order of their bookings, for managers of
-its city. It has a line for each seat, with its ticket, category, order and check-in, but no code.
+its city. It has a line for each seat, with its ticket, type, category, order and check-in, but no code.
 A long list is read in pages, each as of its own moment. With -o json every page is one line.`
 	command.Flags().BoolVar(&held, "held", false, "list the seats that are held or offered instead")
 	addTicketsFlag(p, command)
@@ -219,6 +219,7 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 
 // perform does an operation and prints its result, with all further pages.
 func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems.Command) error {
+	stated, labels := statedCapacity(ctx, api, &asked), newLabels(api)
 	for {
 		result, err := do(ctx, api, asked)
 		if asked.Key != "" {
@@ -228,6 +229,7 @@ func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems
 			return nameItem(err, asked.OrderItems())
 		}
 
+		labels.apply(ctx, p, &asked, &result.ResultBody)
 		err = p.EmitText(result.Body, func(page io.Writer) { writeResult(p, page, &asked, result) })
 		if err != nil {
 			return err
@@ -235,7 +237,7 @@ func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems
 
 		p.NoteUnknown(result.Unknown)
 		noteVoidTickets(p, result.Affected)
-		noteCountedCategories(ctx, p, api, &asked, &result.Event)
+		noteHall(ctx, p, api, &asked, &result.Event, stated)
 		if result.Next == 0 {
 			spellDate(p, asked.Event.ID)
 			return nil

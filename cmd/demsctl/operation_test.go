@@ -114,7 +114,7 @@ func setUpGala(t *testing.T, getenv func(string) string) (code string) {
 	}
 
 	do("--user TORM2345 event add play/TOR:gala --date 2031-02-01 --capacity 30 --seats-per-customer 8 " +
-		"--categories stalls=30,student=5")
+		"--categories stalls=30,student=5 --ticket-types Adult,Child")
 	codes := codePattern.FindAllString(do("--user TORC:48213 order put cart-7 play/TOR:gala/stalls=3"), -1)
 	do("--user TORC:48213 order put cart-8 play/TOR:gala/stalls=2 --hold-seconds 600")
 	if len(codes) != 3 {

@@ -48,7 +48,7 @@ func orderPutCommand(p *cli.Program) *cobra.Command {
 	command = operation(p, dems.PutOrder, "put ORDER ITEM...", "Hold, change, extend, confirm or exchange an order", `
   demsctl --user TORC:48213 order put cart-9 play/TOR:gala/stalls=2 play/TOR:gala/student=1 --hold-seconds 600
   demsctl --user TORS:webshop order put cart-8 play/TOR:gala/stalls=2 play/TOR:hamlet-0115 --customer TORC:48213
-  demsctl --user TORC:48213 order put cart-7 play/TOR:gala --seats 3 --category stalls`,
+  demsctl --user TORC:48213 order put cart-7 play/TOR:gala --seats 3 --category stalls --ticket-types Adult,Adult,Child`,
 		func(c *dems.Command, arguments []string) error {
 			if err := readOrderID(c, arguments); err != nil {
 				return err
@@ -65,6 +65,9 @@ Of numbered seats an item keeps those that it has, or gets the best together. To
 for =SEATS, as one argument: play/TOR:gala/stalls@Stalls/A/7,Stalls/A/5. --places picks the same in each
 item, as for a subscription.
 
+--ticket-types has one type for each seat, item after item, or the same ones for each item. An empty
+one is none. Without the flag, the seats keep their types.
+
 With --hold-seconds the seats are held, or the hold is extended. Without it they are booked: that
 confirms a held order, and exchanges the seats of a booked one. With --if-revision, a late confirmation
 cannot undo a refund.
@@ -77,6 +80,7 @@ places. That order ends, and its seats count as this one's own.`
 	flags.String("seats", "", "the `seats` of each item that has no =SEATS (default 1)")
 	flags.String("category", "", "the `category` of each item that has no /CATEGORY")
 	flags.Var(new(joinedFlag), "places", "the `places` of each item that has no @PLACES, as in Stalls/A/7,Stalls/A/5")
+	flags.Var(new(joinedFlag), "ticket-types", "the `types` of the seats, as in Adult,Adult,Child")
 	addApart(flags)
 	flags.String("from-order", "", "take over this held `order`, as in TORC:guest-7/cart")
 	flags.Bool("if-absent", false, "only begin an order: refuse if it exists")
@@ -124,7 +128,36 @@ func readOrder(c *dems.Command, words []string, flags *pflag.FlagSet) error {
 
 	items, err := parseItems(words, defaults)
 	c.Items = &items
+	if text, isGiven := given(flags, "ticket-types"); isGiven && err == nil {
+		if err := dealTypes(items, text); err != nil {
+			return fmt.Errorf("--ticket-types %.200q: %w", text, err)
+		}
+	}
 	return err
+}
+
+// dealTypes gives the seats of some items the ticket types of a flag.
+func dealTypes(items []dems.Item, text string) error {
+	types, valid := dems.ParseTicketTypes(text)
+	if !valid || types == "" {
+		return errors.New(`write types of up to 32 characters, as in Adult,Child, or a JSON list, as in ["Child, under 12",null]`)
+	}
+
+	names, seats := slices.Collect(types.All()), 0
+	for _, item := range items {
+		seats += int(item.Seats)
+	}
+	if !slices.ContainsFunc(items, func(item dems.Item) bool { return int(item.Seats) != len(names) }) {
+		names = slices.Repeat(names, len(items))
+	}
+	if len(names) != seats {
+		return fmt.Errorf("that is %s for %s: name one for each seat", cli.Count(len(names), "type"), cli.Count(seats, "seat"))
+	}
+
+	for i := range items {
+		items[i].TicketTypes, names = dems.NewTicketTypes(names[:items[i].Seats]...), names[items[i].Seats:]
+	}
+	return nil
 }
 
 // splitItems returns the items that spaces or commas separate. Words without any slash are one event, as other
@@ -231,7 +264,8 @@ func writeOrder(page io.Writer, asked *dems.Command, result *client.Result) {
 		event := cli.EventText(result.Unknown, "/order"+cli.Element("items", i), item.Item().Event)
 		if len(item.Tickets) == 0 {
 			fmt.Fprintf(page, "  %s\t%s\n", event,
-				cli.JoinParts(cli.DescribeSeats(item.Seats, item.Category), cli.DescribePlaces(item.Places)))
+				cli.JoinParts(cli.DescribeSeats(item.Seats, item.Category), cli.DescribePlaces(item.Places),
+					cli.DescribeTypes(item.TicketTypes)))
 		}
 
 		for _, ticket := range item.Tickets {

@@ -21,8 +21,9 @@ const rescanPause = 200 * time.Millisecond
 // scanner checks in or out the codes that a hand scanner types.
 type scanner struct {
 	*cli.Program
-	api   *client.Client
-	event dems.EventKey
+	api    *client.Client
+	labels *labels
+	event  dems.EventKey
 	direction
 }
 
@@ -50,7 +51,7 @@ func scanAll(p *cli.Program, ctx context.Context, event dems.EventKey, out bool)
 		fmt.Fprintf(p.Stderr, "demsctl: scan the tickets of %s; Ctrl-D ends\n", event)
 	}
 
-	s := &scanner{Program: p, api: api, event: event, direction: inwards}
+	s := &scanner{Program: p, api: api, labels: newLabels(api), event: event, direction: inwards}
 	if out {
 		s.direction = outwards
 	}
@@ -79,6 +80,9 @@ func (s *scanner) run(ctx context.Context, lines *input.Lines) (first error) {
 
 		s.Place = fmt.Sprintf("line %d: ", number)
 		result, err := s.settle(ctx, dems.ScannedCode(code))
+		if err == nil {
+			s.labels.apply(ctx, s.Program, &dems.Command{Event: s.event}, &result.ResultBody)
+		}
 		if stop := s.report(number, result, err); stop != nil {
 			return stop
 		}

@@ -75,6 +75,7 @@ func printSchedulePage(p *cli.Program, command *cobra.Command, after string, lim
 
 	result := &client.Result{Reply: found.Reply}
 	result.Bookings, result.Holds, result.Waits = found.Bookings, found.Holds, found.Waits
+	newLabels(api).apply(command.Context(), p, new(dems.Command), &result.ResultBody)
 	return p.EmitText(found.Body, func(page io.Writer) {
 		if len(found.Bookings)+len(found.Holds)+len(found.Waits) == 0 {
 			fmt.Fprintf(page, "This page of the schedule of %s is empty.\n", customer)

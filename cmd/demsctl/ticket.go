@@ -145,13 +145,13 @@ func ticketCells(ticket *dems.TicketBody) string {
 		describeListed(ticket))
 }
 
-// describeListed returns the seat and the use of a ticket in a list, and says whether its party is split.
+// describeListed returns the type, the seat and the use of a ticket in a list, and says whether its party is split.
 func describeListed(ticket *dems.TicketBody) string {
 	split := ""
 	if ticket.Split {
 		split = "not side by side"
 	}
-	return cli.JoinParts(describeSeat(ticket), split, describeUse(ticket))
+	return cli.JoinParts(ticket.TicketType, describeSeat(ticket), split, describeUse(ticket))
 }
 
 // describeSeat returns the category, the place and the order of a ticket.
@@ -172,13 +172,16 @@ func describeUse(ticket *dems.TicketBody) string {
 	return text
 }
 
-// describeTicket returns the ticket of an answer in one line.
+// describeTicket returns the ticket of an answer in one line. Its type comes first, where a door looks.
 func describeTicket(result *client.Result) string {
 	ticket := cmp.Or(result.Ticket, new(dems.TicketBody))
 	event := dems.EventKey{Type: ticket.Type, TypeName: ticket.TypeName, ID: ticket.ID}
 
 	subject := fmt.Sprintf("ticket %d of %s for %s", ticket.Number, cli.EventText(result.Unknown, "/ticket", event),
 		result.Unknown.Text("/ticket/customerID", ticket.Customer))
+	if ticket.TicketType != "" {
+		subject = "[" + ticket.TicketType + "] " + subject
+	}
 	if result.Again {
 		subject += ", back again"
 	}
@@ -208,7 +211,7 @@ func writeGuests(p *cli.Program, page io.Writer, result *client.Result) {
 	for i, seat := range result.Bookings {
 		ticket := &dems.TicketBody{
 			Number: seat.Ticket, Category: seat.Category, Place: seat.Place, OrderID: seat.OrderID,
-			CheckedIn: seat.CheckedIn, Outside: seat.Outside, Split: seat.Split,
+			CheckedIn: seat.CheckedIn, Outside: seat.Outside, Split: seat.Split, TicketType: seat.TicketType,
 		}
 		fmt.Fprint(page, result.Unknown.Text(cli.Element("bookings", i)+"/customerID", seat.Customer))
 

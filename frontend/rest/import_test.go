@@ -65,6 +65,25 @@ func TestGuestListIsPreviewedAsItIsImported(t *testing.T) {
 	s.expect(200, s.confirmation(event+"&only=RSVP%3DYes", guests, outcome...), guests, outcome...)
 }
 
+// atLevel7 is a cluster whose front end has polled that level.
+type atLevel7 struct{ *fakecluster.Cluster }
+
+func (atLevel7) Standing() frontend.Standing { return frontend.Standing{Level: 7, InTouch: true} }
+
+func TestUploadKnowsTicketTypes(t *testing.T) {
+	const events = "type,eventID,capacity,seats per customer,ticket types\nseminar,TORE040331,9,2,\"Adult, Child\"\n"
+	const guests = "customer,event,Ticket Type\nann,seminar/TORE040331,Adult\nann,seminar/TORE040331,Child\n"
+	s := newSite(t, 7)
+	s = s.through(atLevel7{s.cluster})
+
+	for _, file := range []string{events, guests} {
+		s.expect(200, s.confirmation("", file), file, `!"refused":1`)
+		s.expect(200, previewImport, file, `"unchanged":`, `!"unchanged":0`, `!"fields"`)
+	}
+	s.expect(200, "GET /v1/customers/TORC:ann/orders/TORE040331", "", `"ticketTypes":["Adult","Child"]`)
+	s.expect(200, previewImport, "customer,event,Ticket Type\nbob,seminar/TORE040331,Dog\n", "unknown_ticket_type")
+}
+
 func TestImportDoesOnlyWhatWasShown(t *testing.T) {
 	s := newSite(t, 3)
 	s.expect(201, "PUT /v1/events/seminar/TOR:hamlet", `{"capacity":5,"date":"2031-03-04","title":"Amleth"}`)

@@ -130,9 +130,9 @@ func isOfLevel2(op dems.Op, code dems.Code) bool {
 	return !isOfFrontEnds && !slices.Contains(strings.Fields(laterRefusals[op.String()]), code.String())
 }
 
-// isAboveLevel4 reports whether a level from 5 on has added a refusal to an older operation. not_over is of level 7.
+// isAboveLevel4 reports whether a level from 5 on has added a refusal to an older operation. Two are of level 7.
 func isAboveLevel4(op dems.Op, code dems.Code) bool {
-	return isOfLevel5(op, code) || code.String() == "not_over"
+	return isOfLevel5(op, code) || code.String() == "not_over" || code.String() == "unknown_ticket_type"
 }
 
 // isOfLevel5 reports whether level 5 has added a refusal to an older operation.

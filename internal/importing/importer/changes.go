@@ -22,8 +22,12 @@ func (s *Step) Changes() (changes []Change) {
 	}
 
 	if s.changesCapacity() {
-		add(dems.ParamCapacity, sheet.SpellCapacity(s.Present.Capacity, s.Present.CapacityFollows),
-			sheet.SpellCapacity(s.Command.Capacity, s.Command.CapacityFollows))
+		before := s.Present.Capacity
+		if s.Present.CapacityFollows && !s.followsLater {
+			before = 0
+		}
+		add(dems.ParamCapacity, sheet.SpellCapacity(before, s.Present.CapacityFollows),
+			sheet.SpellCapacity(s.Command.Capacity, s.Command.CapacityFollows || s.followsLater))
 	}
 
 	if s.Command.Patch == nil {
@@ -45,5 +49,5 @@ func (s *Step) changesCapacity() bool {
 	if s.Command.Capacity == 0 {
 		return s.Command.CapacityFollows && !s.Present.CapacityFollows
 	}
-	return s.Command.Capacity != s.Present.Capacity || s.Present.CapacityFollows
+	return s.Command.Capacity != s.Present.Capacity || s.Present.CapacityFollows != s.followsLater
 }

@@ -1,12 +1,9 @@
 package importer
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"dems"
@@ -65,7 +62,7 @@ func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
 			return err
 		}
 	}
-	p.noteCountedCategories()
+	p.noteHalls()
 	if p.ledger != nil {
 		if err := p.readListed(ctx, cluster, own, p.noteHallLine); err != nil {
 			return err
@@ -91,40 +88,6 @@ func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
 	return p.checkKept()
 }
 
-// noteCountedCategories names the categories that have no places in the hall of their event.
-func (p *Plan) noteCountedCategories() {
-	for t := range p.validTargets() {
-		id := cmp.Or(p.halls.named[t.index], p.halls.current[t.key])
-		l, categories, replaced := p.halls.layouts[id], p.halls.quotas[t.index], (*layout)(nil)
-		if l == nil {
-			continue
-		}
-		if present := p.events.get(t.key); present != nil && t.hasPlan && categories == "" {
-			categories, replaced = present.view().Details.Categories, p.halls.layouts[p.halls.current[t.key]]
-		}
-
-		categories, _ = l.addCategories(categories, replaced, false)
-		if note := CountedNote(id, l.Plan, categories); note != "" {
-			p.note("%s", note)
-		}
-	}
-}
-
-// CountedNote names the categories that a plan lacks. It is "" if there are none.
-func CountedNote(id dems.PlanID, plan *seating.Plan, categories dems.Categories) string {
-	var counted []string
-	for name := range categories.All() {
-		if _, hasPlaces := plan.Category(name); !hasPlaces {
-			counted = append(counted, name)
-		}
-	}
-	if counted == nil {
-		return ""
-	}
-	return fmt.Sprintf("the plan %s has no places for %s: those seats are only counted, as in a standing area",
-		id, strings.Join(counted, ", "))
-}
-
 // findHalls enters the layouts of the manager's city that are wanted, and returns the query for their events. It also returns the
 // events of other cities that may have one.
 func (p *Plan) findHalls() (own Query, foreign []dems.EventKey) {
@@ -139,6 +102,11 @@ func (p *Plan) findHalls() (own Query, foreign []dems.EventKey) {
 		}
 		if t.hasPlan && p.manages(t.city) {
 			p.halls.layouts[p.halls.named[t.index]] = nil
+		}
+		if present := p.events.get(t.key); present != nil && t.capacity != 0 { // for noteHalls
+			if id := present.view().Details.Plan; id != "" {
+				p.halls.layouts[id] = nil
+			}
 		}
 	}
 

@@ -47,15 +47,19 @@ type target struct {
 	date                 dems.Date
 	end                  ending
 	hasCapacity, hasPlan bool
-	changesSeats         bool // it has categories, a plan or blocked places
+	capacity             uint32 // that it states, or 0
+	changesSeats         bool   // it has categories, a plan or blocked places
 }
 
 func targetOf(row *sheet.Row) target {
-	key := row.Command.Event
+	key, stated := row.Command.Event, row.Command.Capacity
+	if row.Command.CapacityFollows {
+		stated = 0
+	}
 	return target{
 		index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
 		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0 || row.Command.CapacityFollows,
-		end: endingOf(row), hasPlan: row.Details.Plan != "",
+		capacity: stated, end: endingOf(row), hasPlan: row.Details.Plan != "",
 		changesSeats: row.Details.Categories != "" || row.Details.Plan != "" || row.Details.Blocked != "",
 	}
 }

@@ -29,6 +29,9 @@ type party struct {
 	turn      *turn
 	scheduled int // of its parts
 
+	isImplied bool        // the rows name no order, and have one for their ticket types
+	refusal   *dems.Error // see markDoubledGuests
+
 	present  []dems.Item // the order as the cluster has it
 	isHeld   bool        // there
 	revision uint64      // there; 0 without the order, and below level 4
@@ -86,6 +89,10 @@ func (p *Plan) join(row *sheet.Row) {
 	if command.Places != "" { // they may be ranges, so partyStep counts them
 		item.Places, item.Seats, p.halls.hasPlaces = command.Places, command.Seats, true
 	}
+	if command.TicketTypes != "" { // they may stand for the number of seats, so partyStep counts them
+		item.TicketTypes, item.Seats, p.types.areAsked = command.TicketTypes, command.Seats, true
+	}
+	joined.isImplied = joined.isImplied || row.LacksOrder
 	joined.parts = append(joined.parts, Part{Place: row.Place, Index: row.Index, Item: item, ticket: command.Ticket})
 	joined.seconds = max(joined.seconds, command.Seconds)
 	p.orders = p.orders || key.orderID != ""
@@ -139,14 +146,17 @@ func (p *Plan) orderQuestions() (questions []dems.Command) {
 func (o *party) noteOrder(answer *Answer) {
 	o.isHeld, o.revision = answer.Order.State == dems.Held.String(), answer.Order.Revision
 	for _, item := range answer.Order.Items {
-		o.present = append(o.present,
-			dems.Item{Event: dems.KeyOf(item.Type, item.ID), Seats: item.Seats, Category: item.Category, Places: item.Places})
+		o.present = append(o.present, dems.Item{
+			Event: dems.KeyOf(item.Type, item.ID), Seats: item.Seats, Category: item.Category, Places: item.Places,
+			TicketTypes: item.TicketTypes,
+		})
 	}
 }
 
 // isAsSaid reports whether an item that an order has is the one that rows ask for.
 func isAsSaid(has, said dems.Item) bool {
-	return has.Event == said.Event && has.Category == said.Category && has.Seats == said.Seats && placesAgree(said.Places, has.Places)
+	hasSeats := has.Event == said.Event && has.Category == said.Category && has.Seats == said.Seats
+	return hasSeats && placesAgree(said.Places, has.Places) && typesAgree(said, has)
 }
 
 // isPresent reports whether the order has an item of the rows.
@@ -172,9 +182,10 @@ func (o *party) items() (items []dems.Item) {
 		case at < 0:
 			items = append(items, part.Item)
 		case part.ticket == 0 && part.Places == "", !listed[ticket]:
-			if items[at].Seats += part.Seats; items[at].Seats <= dems.MaxSeats {
-				items[at].Places = joinPlaces(items[at].Places, part.Places)
+			if items[at].Seats+part.Seats <= dems.MaxSeats {
+				items[at].Places, items[at].TicketTypes = joinPlaces(items[at].Places, part.Places), joinTypes(items[at], part.Item)
 			}
+			items[at].Seats += part.Seats
 		}
 		listed[ticket] = true
 	}
@@ -187,7 +198,7 @@ func (p *Plan) partyStep(o *party) Step {
 	step.categoryFlag = p.reading.CategoryFlag
 	step.Command = dems.Command{Op: dems.BookEvent, Customer: o.customer, Party: dems.Party{OrderID: o.orderID}}
 
-	var lost *dems.Error
+	lost := o.refusal
 	for i := range o.parts {
 		part := &o.parts[i]
 		if w := p.wishes[part.Index]; w != nil {
@@ -199,6 +210,10 @@ func (p *Plan) partyStep(o *party) Step {
 					"The plan has no place %q, which %s names, or has it in several sections.", unknown, part.Place)}
 			}
 			p.keptBytes += len(part.Places)
+		}
+		if part.TicketTypes != "" {
+			lost = cmp.Or(lost, p.completeTypes(part))
+			p.keptBytes += len(part.TicketTypes)
 		}
 		if p.checkKept() != nil || p.file.Proceed() != nil { // makeSteps reports it
 			return step
@@ -225,7 +240,10 @@ func (p *Plan) partyStep(o *party) Step {
 	}
 
 	if !step.Unchanged && step.Refusal == nil {
-		step.Refusal = p.foresee(&step, nil, slices.DeleteFunc(o.items(), o.isPresent))
+		added := slices.DeleteFunc(o.items(), o.isPresent)
+		if step.Refusal = p.checkListed(added...); step.Refusal == nil {
+			step.Refusal = p.foresee(&step, nil, added)
+		}
 	}
 	return step
 }
@@ -293,10 +311,12 @@ func (o *party) refuseChange(has dems.Item, items []dems.Item) *dems.Error {
 		code, verb = dems.AlreadyHeld, "holds"
 	}
 	if at := indexOfItem(items, has); at >= 0 {
-		said = cmp.Or(string(items[at].Places), fmt.Sprint(items[at].Seats))
+		said = cmp.Or(string(items[at].Places), fmt.Sprint(items[at].Seats)) + describeTypes(items[at].TicketTypes)
 	}
 
-	seats := DescribeSeats(dems.Party{Seats: has.Seats, Category: has.Category, OrderID: o.orderID, Places: has.Places})
+	seats := DescribeSeats(dems.Party{
+		Seats: has.Seats, Category: has.Category, OrderID: o.orderID, Places: has.Places, TicketTypes: has.TicketTypes,
+	})
 	return &dems.Error{Code: code, Detail: fmt.Sprintf("%s %s %s for %s, and the rows say %s. Import changes no seats: "+
 		"correct the rows, or change the order with demsctl order put.", o.customer, verb, seats, has.Event, said)}
 }
@@ -312,7 +332,7 @@ func (s *Step) Split() iter.Seq[Step] {
 			row := *s
 			row.Place, row.Index, row.Parts = part.Place, part.Index, nil
 			row.Command.Event, row.Command.Seats, row.Command.Category = part.Event, part.Seats, part.Category
-			row.Command.Places = part.Places
+			row.Command.Places, row.Command.TicketTypes = part.Places, part.TicketTypes
 			if !yield(row) {
 				return
 			}

@@ -54,6 +54,7 @@ type Plan struct {
 	early   earlyRows
 	past    pastEvents
 
+	types  ticketTypes
 	halls  halls
 	ledger *ledger // nil unless it is a dry run of a table
 
@@ -72,6 +73,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(keyIndex[*packedEvent]),
 		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
 		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party), early: newEarlyRows(),
+		types: ticketTypes{named: make(map[int]dems.TicketTypes)},
 		halls: halls{
 			named: make(map[int]dems.PlanID), quotas: make(map[int]dems.Categories),
 			layouts: make(map[dems.PlanID]*layout), current: make(map[dems.EventKey]dems.PlanID),
@@ -109,6 +111,15 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 	if err := p.readBookings(ctx, cluster); err != nil || file.Format == sheet.NDJSON {
 		return p, err
 	}
+	if err := p.readTicketTypes(ctx, cluster); err != nil {
+		return nil, err
+	}
+	if p.needsTypeColumns() {
+		options.Columns = slices.Concat(options.Columns, reading.TypeColumns)
+		return Prepare(ctx, file, options, cluster)
+	}
+	p.markDoubledGuests()
+
 	if options.DryRun {
 		if err := p.ask(ctx, cluster, p.openLedger()); err != nil {
 			return nil, err
@@ -159,6 +170,10 @@ func (p *Plan) collect() error {
 		}
 		if row.Details.Plan != "" {
 			p.halls.named[row.Index] = row.Details.Plan
+		}
+		if row.Details.TicketTypes != "" {
+			p.types.named[row.Index] = row.Details.TicketTypes
+			p.keptBytes += len(row.Details.TicketTypes)
 		}
 		if row.Details.Categories != "" {
 			p.halls.quotas[row.Index] = row.Details.Categories

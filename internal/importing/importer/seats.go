@@ -35,6 +35,8 @@ type Answer struct {
 			Seats    uint32         `json:"seats"`
 			Category string         `json:"category"`
 			Places   dems.PlaceList `json:"places"`
+
+			TicketTypes dems.TicketTypes `json:"ticketTypes"`
 		} `json:"items"`
 	} `json:"order"`
 
@@ -239,10 +241,19 @@ func DescribeSeats(party dems.Party) string {
 	if party.Places != "" {
 		text += " at " + string(party.Places)
 	}
+	text += describeTypes(party.TicketTypes)
 	if party.OrderID != "" {
 		text += " in order " + party.OrderID
 	}
 	return text
+}
+
+// describeTypes returns the ticket types of some seats after a space, or "".
+func describeTypes(types dems.TicketTypes) string {
+	if types == "" {
+		return ""
+	}
+	return " as " + types.String()
 }
 
 func describeLots(lots []dems.Party) string {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -126,6 +127,7 @@ func (p *Plan) Send(ctx context.Context, sender Sender, keyPrefix string, tally 
 	}
 
 	var queue stepQueue
+	var following []dems.Command
 	for reply, err := range sender.Send(ctx, queue.commands(p.Steps(), keyPrefix)) {
 		step, failure := queue.take(tally)
 		err = cmp.Or(err, failure)
@@ -137,10 +139,28 @@ func (p *Plan) Send(ctx context.Context, sender Sender, keyPrefix string, tally 
 			tally.Stopped = step.Place
 			return err
 		}
+		if step.followsLater && reply.Code == dems.OK {
+			following = append(following, dems.Command{Op: dems.AddEvent, Event: step.Command.Event, CapacityFollows: true})
+		}
 	}
 
-	_, err := queue.take(tally)
-	return err
+	if _, err := queue.take(tally); err != nil || following == nil {
+		return err
+	}
+	return letFollow(ctx, sender, following)
+}
+
+// letFollow sends the commands that let capacities follow. They need no keys, because a repetition changes nothing.
+func letFollow(ctx context.Context, sender Sender, commands []dems.Command) error {
+	for reply, err := range sender.Send(ctx, slices.Values(commands)) {
+		if err != nil {
+			return err
+		}
+		if reply.Code != dems.OK {
+			return dems.Errorf(reply.Code, "A capacity is imported, but does not follow; import the file again. %s", reply.Detail)
+		}
+	}
+	return nil
 }
 
 // stepQueue passes steps from the goroutine that sends them to the one that gets their answers. The

@@ -33,6 +33,7 @@ type Step struct {
 
 	categoryFlag *sheet.Flag // see sheet.Reading
 	newSeats     []dems.Item // that the ledger has yet to judge
+	followsLater bool        // once the command has given its event a capacity, another lets that follow
 }
 
 // Rows returns the number of rows that the step stands for.
@@ -181,6 +182,10 @@ func (p *Plan) step(row *sheet.Row) Step {
 	w := p.wishes[row.Index]
 	if w != nil {
 		step.Command.Event = w.key
+	}
+
+	if command := &step.Command; command.Capacity != 0 && command.CapacityFollows {
+		command.CapacityFollows, step.followsLater = false, feature.Has(p.options.Level, feature.StatedCapacity)
 	}
 
 	key := step.Command.Event

@@ -23,12 +23,13 @@ const (
 	colCity
 	colCapacity
 	colPerson
-	colSeats // of a booking, as are the next five
+	colSeats // of a booking, as are the next six
 	colCompanions
 	colCategory
 	colOrder
 	colTicket
 	colPlace
+	colTicketType
 	colStatus
 	colCancelled
 	colActive
@@ -49,6 +50,7 @@ const (
 	colCategories  = colDetails + field.Categories
 	colPlan        = colDetails + field.Plan
 	colBlocked     = colDetails + field.Blocked
+	colTicketTypes = colDetails + field.TicketTypes
 	columnCount    = colDetails + field.Count
 
 	colIgnored = columnCount // a column that is not read
@@ -70,6 +72,7 @@ var columnNames = func() [columnCount][]string {
 		colOrder:      {"orderID"},
 		colTicket:     {"ticket"},
 		colPlace:      {"place"},
+		colTicketType: {"ticketType"},
 		colStatus:     {"status"},
 		colCancelled:  {"cancelled"},
 		colActive:     {"active"},
@@ -191,7 +194,8 @@ var headings = func() map[string]heading {
 		}
 		for rank, name := range names {
 			found := heading{column(c), fixed, rank}
-			isCommonWord := c >= int(colPerson) && c < int(colDetails) || slices.Contains([]column{colCategories, colPlan, colBlocked}, column(c))
+			isCommonWord := c >= int(colPerson) && c < int(colDetails) ||
+				slices.Contains([]column{colCategories, colPlan, colBlocked, colTicketTypes}, column(c))
 			if isCommonWord { // it may mean something else
 				found.standing = usual
 			}

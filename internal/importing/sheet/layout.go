@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dems/internal/feature"
 	"dems/internal/field"
 	"dems/internal/importing/sheet/when"
 )
@@ -57,6 +58,7 @@ func newLayout(t *table, options *Options) *layout {
 		l.given[colSeats], l.given[colCapacity] = l.given[colCapacity], ""
 	}
 	l.findPlaces(options)
+	l.findTicketTypes()
 	l.weighHeadings(options)
 
 	for c := range columnCount {
@@ -175,7 +177,8 @@ func (l *layout) isForeignToLevel(index int, options *Options) bool {
 	c := l.meanings[index].column
 	needsOrders := c == colCategory || c == colOrder || c == colTicket
 	needsSeating := c == colPlan || c == colBlocked || c == colPlace
-	isLacking := needsOrders && !options.HasOrders() || needsSeating && !options.HasSeating()
+	lacksTypes := c == colTicketTypes && !feature.Has(options.Level, feature.TicketTypes)
+	isLacking := needsOrders && !options.HasOrders() || needsSeating && !options.HasSeating() || lacksTypes
 	return isLacking && l.cells[index].trimmed() != c.String()
 }
 

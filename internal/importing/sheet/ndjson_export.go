@@ -14,31 +14,35 @@ import (
 // countedMembers are the members of exported lines that the cluster works out, so that no operation takes them.
 var countedMembers = []string{"booked", "held", "waiting", "checkedIn", "outside", "revision", "tickets", "position", "offer", "split"}
 
-// KeepParameters turns the members of an exported line into those of its operation.
-func KeepParameters(members map[string]jsontext.Value) {
+// KeepParameters turns the members of an exported line into those of its operation. It reports whether a second
+// request has to let the capacity follow: a new event without a plan and categories needs its number first.
+func KeepParameters(members map[string]jsontext.Value) (followsLater bool) {
 	delete(members, "kind")
 	for _, name := range countedMembers {
 		delete(members, name)
 	}
 
-	hasSeats := members["plan"] != nil || members["categories"] != nil // else the number is all that there is
-	if members["capacityFollows"].Kind() == 't' && hasSeats {
+	follows, hasSeats := members["capacityFollows"].Kind() == 't', members["plan"] != nil || members["categories"] != nil
+	if follows && hasSeats {
 		members["capacity"] = jsontext.Value("null")
 	}
 	delete(members, "capacityFollows")
+	return follows && !hasSeats
 }
 
 // exportedMembers are what import reads of a line of an export, beside the parameters of its operation.
 type exportedMembers struct {
 	orderID string
-	expires time.Time // of a hold
+	expires time.Time        // of a hold
+	types   dems.TicketTypes // of an item
+	follows bool             // see KeepParameters
 }
 
 // takeExported removes the members that only an export has from those of a line.
 func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (taken exportedMembers, err error) {
 	var kind dems.ExportKind
 	if json.Unmarshal(members["kind"], &kind) == nil && kind.Op() == op {
-		KeepParameters(members)
+		taken.follows = KeepParameters(members)
 		if op == dems.HoldSeat && json.Unmarshal(members["expires"], &taken.expires) == nil {
 			delete(members, "expires")
 		}
@@ -50,6 +54,13 @@ func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (t
 	}
 	delete(members, "orderID")
 
+	if types, given := members["ticketTypes"]; given {
+		if err := taken.types.UnmarshalJSON(types); err != nil {
+			return taken, errors.New(cause(err))
+		}
+		delete(members, "ticketTypes")
+	}
+
 	switch {
 	case json.Unmarshal(id, &taken.orderID) != nil || !dems.ValidOrderID(taken.orderID):
 		return taken, errors.New("orderID must be a JSON string with up to 64 of A-Z a-z 0-9 . _ - : |")
@@ -59,11 +70,12 @@ func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (t
 	return taken, nil
 }
 
-// complete gives a command its order, and a hold the time that it has left.
+// complete gives a command its order and its types, and a hold the time that it has left.
 func (m exportedMembers) complete(command *dems.Command, options *Options) {
 	if m.orderID != "" {
-		command.OrderID = m.orderID
+		command.OrderID, command.TicketTypes = m.orderID, m.types.OrNone()
 	}
+	command.CapacityFollows = command.CapacityFollows || m.follows
 
 	longest := float64(dems.MaxHoldSeconds)
 	if feature.Has(options.Level, feature.Tickets) && !options.User.IsCustomer() {

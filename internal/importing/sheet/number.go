@@ -23,11 +23,16 @@ var (
 // Following stands for a capacity that follows the plan and the categories, in a cell or a flag.
 const Following = "auto"
 
-// SpellCapacity returns a capacity as a cell has it.
+// followingSuffix stands after the number that such a capacity has while there are neither a plan nor categories.
+const followingSuffix = "(" + Following + ")"
+
+// SpellCapacity returns a capacity as a cell has it. One that follows has 0 seats, unless it has nothing to follow.
 func SpellCapacity(seats uint32, follows bool) string {
 	switch {
-	case follows:
+	case follows && seats == 0:
 		return Following
+	case follows:
+		return fmt.Sprint(seats, " ", followingSuffix)
 	case seats == 0:
 		return ""
 	}

@@ -31,6 +31,8 @@ type Reading struct {
 	EventFlag *Flag
 	// PlaceQuestions are problems of headers if a booked event has a plan.
 	PlaceQuestions []*Problem
+	// TypeColumns would read the ticket types of a guest list. They apply if a booked event lists types.
+	TypeColumns Mappings
 	// NewTypes are those that Options.AddTypes has made known, in the order in which to add them.
 	NewTypes []dems.NamedType
 
@@ -78,6 +80,9 @@ func (f *File) Read(options Options) (*Reading, error) {
 		if len(l.problems) == 0 {
 			r.noteIgnored(l)
 			r.PlaceQuestions = append(r.PlaceQuestions, l.placeQuestions()...)
+			if mapping, found := l.typeMapping(); found {
+				r.TypeColumns = append(r.TypeColumns, mapping)
+			}
 		}
 		r.layouts, r.Problems = append(r.layouts, l), append(r.Problems, l.problems...)
 	}

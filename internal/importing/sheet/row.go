@@ -21,6 +21,8 @@ type Row struct {
 
 	// Command is whole for NDJSON. For a table it has no Patch, and no event ID unless the row names one. A booking
 	// or a hold with an OrderID is an item of that order, and one with a Ticket is a line of a guest list.
+	//
+	// An addEvent with both a capacity and CapacityFollows takes two requests: the number, and then null.
 	Command dems.Command
 
 	// The rest is of tables. A field is zero if the row does not have it.
@@ -33,6 +35,8 @@ type Row struct {
 	Details dems.Details
 	LastDay dems.Date
 	Zeros   []dems.Parameter // the details whose cells have the number 0, or say no
+	// LacksOrder says that the row names no order, and has got one for its ticket types.
+	LacksOrder bool
 
 	// Cancelled says that the row is not wanted, or is a hold that has expired. It has no values but the
 	// Command of a booking whose status says no, as far as that can be read.
@@ -159,7 +163,7 @@ func (p *rowParser) check(c column, err error) *Problem {
 var tolerances = map[column]int{
 	colEventID: 50, colEventType: 50, colSlot: 50, colCity: 50, colCapacity: 50, colStartTime: 50,
 	colEndTime: 10, colEndDate: 10, colDuration: 10, colAllDay: 10, colActive: 10,
-	colCategory: 50, colTicket: 50, colDetails + field.Paid: 50,
+	colCategory: 50, colTicket: 50, colDetails + field.Paid: 50, colTicketTypes: 50,
 	colDetails + field.Opens: 50, colDetails + field.Closes: 50,
 }
 
@@ -306,6 +310,10 @@ func (p *rowParser) capacity() uint32 {
 		return 0
 	}
 
+	if number, follows := strings.CutSuffix(strings.ToLower(text), followingSuffix); follows {
+		text, p.row.Command.CapacityFollows = input.Trim(number), true
+	}
+
 	capacity, err := parseCount(text, 1, dems.MaxCapacity, p.separator == ';')
 	if err == nil {
 		return capacity
@@ -352,6 +360,8 @@ func (p *rowParser) readOtherDetails() {
 			*value = p.planID(c)
 		case *dems.PlaceList:
 			*value = p.placeList(c, "", p.cell(c))
+		case *dems.TicketTypes:
+			*value = p.listedTypes(c)
 		case *bool:
 			if *value = p.switched(c); !*value {
 				p.clear(row)

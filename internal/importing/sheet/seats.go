@@ -11,7 +11,7 @@ import (
 )
 
 // partyColumns are those that only a table of bookings has.
-var partyColumns = []column{colPerson, colSeats, colCompanions, colCategory, colOrder, colTicket}
+var partyColumns = []column{colPerson, colSeats, colCompanions, colCategory, colOrder, colTicket, colTicketType}
 
 // readParty reads which seats a row of bookings is for.
 func (p *rowParser) readParty() {
@@ -47,6 +47,7 @@ func (p *rowParser) readParty() {
 			p.fail(colTicket, "write the number of the ticket")
 		}
 	}
+	p.readTicketTypes()
 }
 
 // companions adds up how many people come with the guest. Yes is one.

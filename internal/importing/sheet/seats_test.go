@@ -39,9 +39,9 @@ func TestRulesOfASaleAreRead(t *testing.T) {
 
 func TestSeatsOfABookingAreRead(t *testing.T) {
 	for table, want := range map[string]string{
-		"Seats,Category,Order ID\n4,Stalls,A-1": "{4 false false stalls A-1 0 }",
-		"Qty,Ticket,Order no\n1,812,1041.0":     "{1 false false  1041 812 }",
-		"Ticket,category,orderID\nVIP,N/A,":     "{0 false false   0 }",
+		"Seats,Category,Order ID\n4,Stalls,A-1": "{4 false false stalls A-1 0  }",
+		"Qty,Ticket,Order no\n1,812,1041.0":     "{1 false false  1041 812  }",
+		"Ticket,category,orderID\nVIP,N/A,":     "{0 false false   0  }",
 		"Quantity\nfour":                        "write a whole number from 1 to 100",
 		"Seats\n101":                            "write a whole number from 1 to 100",
 		"Category\nFront stalls":                "write a category of the event",

@@ -59,17 +59,20 @@ type outputColumn struct {
 	parameter dems.Parameter // that it shows of an event or a booking
 }
 
-func columnsFor(parameters []dems.Parameter) (columns []outputColumn) {
+func columnsFor(parameters []dems.Parameter, heading func(dems.Parameter) string) (columns []outputColumn) {
 	for _, p := range parameters {
-		columns = append(columns, outputColumn{headingFor(p), p.IsNumber(), p})
+		columns = append(columns, outputColumn{heading(p), p.IsNumber(), p})
 	}
 	return columns
 }
 
-// headingFor returns the heading of a parameter. In a table, "places" would be their number.
-func headingFor(p dems.Parameter) string {
-	if p == dems.ParamPlaces {
+// bookingHeading returns the heading of a parameter in a table of bookings. There "places" would be their number.
+func bookingHeading(p dems.Parameter) string {
+	switch p {
+	case dems.ParamPlaces:
 		return colPlace.String()
+	case dems.ParamTicketTypes:
+		return colTicketType.String()
 	}
 	return p.String()
 }
@@ -82,19 +85,22 @@ var (
 	)
 	eventWidths = []int{
 		slices.Index(eventColumns, dems.ParamDate), slices.Index(eventColumns, dems.ParamEndDate) + 1,
-		slices.Index(eventColumns, dems.ParamPlan), len(eventColumns),
+		slices.Index(eventColumns, dems.ParamPlan), slices.Index(eventColumns, dems.ParamTicketTypes), len(eventColumns),
 	}
 
 	bookingColumns = []dems.Parameter{
 		dems.ParamCustomerID, dems.ParamEventID, dems.ParamEventType, dems.ParamSeats, dems.ParamCategory, dems.ParamOrderID,
-		dems.ParamPlaces,
+		dems.ParamPlaces, dems.ParamTicketTypes,
 	}
-	bookingWidths = []int{slices.Index(bookingColumns, dems.ParamSeats), slices.Index(bookingColumns, dems.ParamPlaces), len(bookingColumns)}
+	bookingWidths = []int{
+		slices.Index(bookingColumns, dems.ParamSeats), slices.Index(bookingColumns, dems.ParamPlaces),
+		slices.Index(bookingColumns, dems.ParamTicketTypes), len(bookingColumns),
+	}
 )
 
 // isExportHeader reports whether a header begins as that of exported events does, or is that of exported orders.
 func isExportHeader(cells []cell) bool {
-	isNamed := func(c cell, p dems.Parameter) bool { return c.text == headingFor(p) }
+	isNamed := func(c cell, p dems.Parameter) bool { return c.text == bookingHeading(p) }
 	released := eventWidths[0]
 
 	ofEvents := len(cells) >= released && slices.EqualFunc(cells[:released], eventColumns[:released], isNamed)
@@ -108,11 +114,11 @@ func NewWriter(target io.Writer, format Format, kind dems.ExportKind) (*Writer, 
 	w := &Writer{kind: kind, format: format, output: target, rowsPerSheet: excelize.TotalRows}
 	switch kind {
 	case dems.ExportBooking:
-		w.title, w.columns, w.widths = "Bookings", columnsFor(bookingColumns), bookingWidths
+		w.title, w.columns, w.widths = "Bookings", columnsFor(bookingColumns, bookingHeading), bookingWidths
 	case dems.ExportPlan:
 		w.title, w.columns, w.widths = "Plans", planColumns, planWidths
 	default:
-		w.title, w.columns, w.widths = "Events", columnsFor(eventColumns), eventWidths
+		w.title, w.columns, w.widths = "Events", columnsFor(eventColumns, dems.Parameter.String), eventWidths
 	}
 
 	if format == NDJSON {
@@ -154,14 +160,15 @@ func commandFor(line *dems.ExportLine) *dems.Command {
 	if line.Kind == dems.ExportEvent {
 		command.Capacity, command.Patch = line.Event.Capacity, dems.NewPatch(line.Event.Body().Details)
 		hasSeats := command.Patch.Changes(dems.ParamPlan) || command.Patch.Changes(dems.ParamCategories)
-		if line.Event.CapacityFollows && hasSeats {
-			command.Capacity, command.CapacityFollows = 0, true
+		if command.CapacityFollows = line.Event.CapacityFollows; command.CapacityFollows && hasSeats {
+			command.Capacity = 0
 		}
 	}
 
 	isPlainSeat := line.Count() == 1 && line.Category == "" && line.OrderID == "" && line.Places == ""
 	if !isPlainSeat {
 		command.Party = dems.Party{Seats: line.Count(), Category: line.Category, OrderID: line.OrderID, Places: line.Places}
+		command.TicketTypes = line.TicketTypes
 	}
 	return command
 }
@@ -193,6 +200,9 @@ func (w *Writer) Write(line dems.ExportLine) error {
 	}
 	return w.writeRow(cells)
 }
+
+// WriteFollowing adds the line of NDJSON that lets the capacity of an event follow.
+func (w *Writer) WriteFollowing(event dems.EventKey) error { return w.lines.writeFollowing(event) }
 
 func (w *Writer) writeRow(cells []string) error {
 	if w.target != nil {
@@ -257,6 +267,9 @@ func cellText(command *dems.Command, p dems.Parameter) string {
 		return string(command.Places)
 	}
 
+	if p == dems.ParamTicketTypes && command.TicketTypes != "" {
+		return command.TicketTypes.String()
+	}
 	if p == dems.ParamDate && !command.Event.ID.IsOwn() {
 		return command.Event.ID.Date.String()
 	}
@@ -278,7 +291,14 @@ type lineWriter struct {
 
 func (w *lineWriter) write(command *dems.Command) error {
 	w.writeTypes()
-	return w.writeLine(command)
+	if err := w.writeLine(command); err != nil || command.Capacity == 0 || !command.CapacityFollows {
+		return err
+	}
+	return w.writeFollowing(command.Event)
+}
+
+func (w *lineWriter) writeFollowing(event dems.EventKey) error {
+	return w.writeLine(&dems.Command{Op: dems.AddEvent, Event: event, CapacityFollows: true})
 }
 
 func (w *lineWriter) writeTypes() {
@@ -294,6 +314,10 @@ func (w *lineWriter) writeLine(command *dems.Command) error {
 	text := append(w.AvailableBuffer(), `{"op":"`...)
 	text = append(text, command.Op.String()...)
 	text = command.AppendMembers(append(text, '"'), command.Op.Parameters().With(dems.ParamOrderID))
+	if command.TicketTypes != "" {
+		list, _ := command.TicketTypes.MarshalJSON() // it never fails
+		text = append(append(text, `,"ticketTypes":`...), list...)
+	}
 
 	_, err := w.Write(append(text, "}\n"...))
 	return err

@@ -17,11 +17,15 @@ var guestColumns = []string{
 }
 
 // ArchivedList writes an event with its guests as CSV, with a row for each ticket. The first row also has the capacity
-// and the other details of the event, so an event without guests has one row, too.
+// and the other details of the event, so an event without guests has one row, too. A last column has the ticket types,
+// if the event or a guest has any.
 type ArchivedList struct {
 	event   []string // the cells with which each row begins
 	details []string // the cells with which the next row ends
-	rows    int
+
+	ends     []int    // of the header and of each row in content, before the line feed
+	types    []string // of the rows
+	hasTypes bool
 
 	content bytes.Buffer
 	writer  *bufio.Writer // writes to content, so it never fails
@@ -31,8 +35,9 @@ type ArchivedList struct {
 func NewArchivedList(event *dems.EventBody) *ArchivedList {
 	date := dems.PlaceOf(event.ID, &event.Details).Date
 	l := &ArchivedList{
-		event:   []string{event.Key().TypeString(), event.ID.String(), date.String(), event.Title},
-		details: []string{strconv.FormatUint(uint64(event.Capacity), 10)},
+		event:    []string{event.Key().TypeString(), event.ID.String(), date.String(), event.Title},
+		details:  []string{strconv.FormatUint(uint64(event.Capacity), 10)},
+		hasTypes: event.TicketTypes != "",
 	}
 
 	header := append(slices.Clone(guestColumns), dems.ParamCapacity.String())
@@ -44,7 +49,7 @@ func NewArchivedList(event *dems.EventBody) *ArchivedList {
 
 	l.writer = bufio.NewWriter(&l.content)
 	_, _ = l.writer.WriteString(byteOrderMark) // it makes Excel show accents
-	_ = writeCSVRow(l.writer, ',', header)
+	l.write(header, colTicketType.String())
 	return l
 }
 
@@ -54,21 +59,37 @@ func (l *ArchivedList) Add(seat *dems.BookingBody) {
 	if !seat.CheckedIn.IsZero() {
 		checkedIn = seat.CheckedIn.UTC().Format(time.RFC3339Nano)
 	}
-	l.addRow(seat.Customer.String(), seat.OrderID, seat.Category, seat.Place, strconv.FormatUint(seat.Ticket, 10), checkedIn)
+	l.hasTypes = l.hasTypes || seat.TicketType != ""
+	l.addRow(seat.TicketType, seat.Customer.String(), seat.OrderID, seat.Category, seat.Place, strconv.FormatUint(seat.Ticket, 10), checkedIn)
 }
 
-func (l *ArchivedList) addRow(guest ...string) {
-	_ = writeCSVRow(l.writer, ',', slices.Concat(l.event, guest, l.details))
+func (l *ArchivedList) addRow(ticketType string, guest ...string) {
+	l.write(slices.Concat(l.event, guest, l.details), ticketType)
 	clear(l.details)
-	l.rows++
+}
+
+// write adds a row, and keeps its last cell back until it is known whether the list has that column.
+func (l *ArchivedList) write(cells []string, ticketType string) {
+	_ = writeCSVRow(l.writer, ',', cells)
+	l.ends, l.types = append(l.ends, l.content.Len()+l.writer.Buffered()-1), append(l.types, ticketType)
 }
 
 // Finish returns the file.
 func (l *ArchivedList) Finish() []byte {
-	if l.rows == 0 {
-		l.addRow(make([]string, len(guestColumns)-len(l.event))...)
+	if len(l.ends) == 1 {
+		l.addRow("", make([]string, len(guestColumns)-len(l.event))...)
 	}
 
 	_ = l.writer.Flush()
-	return l.content.Bytes()
+	content := l.content.Bytes()
+	if !l.hasTypes {
+		return content
+	}
+
+	var file []byte
+	start := 0
+	for i, end := range l.ends {
+		file, start = append(append(append(file, content[start:end]...), ','), csvCell(l.types[i])...), end
+	}
+	return append(file, '\n')
 }

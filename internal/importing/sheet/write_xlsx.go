@@ -91,7 +91,7 @@ func (w *workbookWriter) write(cells []string) error {
 		switch {
 		case text == "":
 			return nil
-		case c.isNumber && text != Following:
+		case c.isNumber && !strings.Contains(text, Following):
 			number, _ := strconv.Atoi(text)
 			return number
 		}

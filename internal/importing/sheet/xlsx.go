@@ -96,7 +96,7 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 	if as == colIgnored && kind == momentCell { // --column may be advised for it
 		as = colDate
 	}
-	isText := slices.Contains(textColumns, as)
+	isText := slices.Contains(textColumns, as) || as == colTicketType || as == colTicketTypes
 	isID := as == colEventID || as == colCustomer || as == colOrder || as == colCategory || as == colPlace
 
 	switch {

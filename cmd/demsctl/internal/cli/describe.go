@@ -57,7 +57,7 @@ func DescribeParty(party dems.Party) string {
 	case party.Apart, party.Split:
 		apart = "not side by side"
 	}
-	return JoinParts(DescribeSeats(party.Count(), party.Category), DescribePlaces(party.Places), apart,
+	return JoinParts(DescribeSeats(party.Count(), party.Category), DescribePlaces(party.Places), apart, DescribeTypes(party.TicketTypes),
 		Prefixed("order ", party.OrderID))
 }
 
@@ -67,6 +67,17 @@ func DescribePlaces(places dems.PlaceList) string {
 		return "places " + string(places)
 	}
 	return Prefixed("place ", string(places))
+}
+
+// DescribeTypes returns the ticket types of some seats, as in types Adult, Child. It returns "" for none.
+func DescribeTypes(types dems.TicketTypes) string {
+	switch types.Len() {
+	case 0:
+		return ""
+	case 1:
+		return "type " + types.String()
+	}
+	return "types " + types.String()
 }
 
 // WriteMoves prints the customer and the move, by format, of each ticket that an answer gives another place.

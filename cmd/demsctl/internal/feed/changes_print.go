@@ -91,6 +91,13 @@ func writeChange(text *strings.Builder, c *dems.Change) {
 	if c.Replaced != nil {
 		fmt.Fprintf(text, "  ticket %d of %s is void\n", c.Replaced.Number, c.Replaced.Customer)
 	}
+	for _, r := range c.Regrouped {
+		party := cli.DescribeParty(r.Party)
+		if !r.Split {
+			party += ", side by side"
+		}
+		fmt.Fprintf(text, "  %s now has %s\n", r.Customer, party)
+	}
 	for _, order := range c.Orders {
 		fmt.Fprintf(text, "  %s\n", describeOrder(&order))
 	}
@@ -125,6 +132,9 @@ func describeOrder(order *dems.Order) string {
 	items := make([]string, len(order.Items))
 	for i, item := range order.Items {
 		items[i] = cli.ItemText(item.Item)
+		if item.TicketTypes != "" {
+			items[i] += " (" + cli.DescribeTypes(item.TicketTypes) + ")"
+		}
 		if item.Split {
 			items[i] += " (not side by side)"
 		}
@@ -136,6 +146,8 @@ func describeOrder(order *dems.Order) string {
 // changeSubject says what a change did to which event. A customer does not learn that of another's operation.
 func changeSubject(c *dems.Change) string {
 	switch {
+	case c.Plan != nil && c.Plan.Drawing != nil && c.Plan.Drawing.IsEmpty():
+		return fmt.Sprintf("plan %s: %s, without a drawing%s", c.Plan.ID, c.Outcome, cli.Prefixed(", name ", c.Plan.Name))
 	case c.Plan != nil:
 		return fmt.Sprintf("plan %s: %s%s", c.Plan.ID, c.Outcome, cli.Prefixed(", name ", c.Plan.Name))
 	case c.All:
@@ -167,7 +179,7 @@ func changeSubject(c *dems.Change) string {
 	if c.Again {
 		subject += " again"
 	}
-	subject += cli.WithParty(party)
+	subject += cli.WithParty(party) + cli.Prefixed(", type ", c.TicketType)
 	if c.Position != 0 {
 		subject += fmt.Sprintf(", position %d", c.Position)
 	}

@@ -25,6 +25,7 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 		first  jsontext.Value
 		seats  int
 		places []string
+		types  []string
 	}
 	var bookings []booking
 	indexes := make(map[guestLot]int)
@@ -45,6 +46,7 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 			var ticket struct {
 				guestLot
 				Place string `json:"place"`
+				Type  string `json:"ticketType"`
 			}
 			_ = json.Unmarshal(seat, &ticket)
 
@@ -53,6 +55,7 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 				indexes[lot], bookings = len(bookings), append(bookings, booking{first: seat})
 			}
 			b := &bookings[indexes[lot]]
+			b.types = append(b.types, ticket.Type)
 			if b.seats++; ticket.Place != "" {
 				b.places = append(b.places, ticket.Place)
 			}
@@ -63,11 +66,14 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 		var members rawObject
 		_ = json.Unmarshal(b.first, &members)
 
-		for _, name := range []string{"ticket", "checkedIn", "outside", "place"} {
+		for _, name := range []string{"ticket", "checkedIn", "outside", "place", "ticketType"} {
 			delete(members, name)
 		}
 		if b.places != nil {
 			members["places"], _ = json.Marshal(b.places) // they came as JSON
+		}
+		if types := dems.NewTicketTypes(b.types...).OrNone(); types != "" {
+			members["ticketTypes"], _ = types.MarshalJSON()
 		}
 		if b.seats > 1 {
 			members["seats"] = jsontext.Value(strconv.Itoa(b.seats))

@@ -57,7 +57,7 @@ func (t *exportTableWriter) write(line client.ExportedLine) error {
 	case line.Unknown == nil:
 	case t.format == sheet.NDJSON:
 		t.rows++
-		return t.passOn(line.JSON)
+		return t.passOn(line)
 	case !isNamed && line.Plan == nil:
 		if t.lostRows == 0 {
 			t.firstLost = line.Unknown.String()
@@ -74,12 +74,12 @@ func (t *exportTableWriter) write(line client.ExportedLine) error {
 }
 
 // passOn writes a line as an operation, with the values that the cluster has sent.
-func (t *exportTableWriter) passOn(line []byte) error {
+func (t *exportTableWriter) passOn(line client.ExportedLine) error {
 	var members map[string]jsontext.Value
-	if err := json.Unmarshal(line, &members); err != nil {
+	if err := json.Unmarshal(line.JSON, &members); err != nil {
 		return err
 	}
-	sheet.KeepParameters(members)
+	follows := sheet.KeepParameters(members)
 	for _, name := range viewMembers {
 		delete(members, name)
 	}
@@ -90,6 +90,9 @@ func (t *exportTableWriter) passOn(line []byte) error {
 	}
 	if err == nil {
 		_, err = t.output.Write(append(text, '\n'))
+	}
+	if err == nil && follows && line.Event.Key.Valid() {
+		err = t.WriteFollowing(line.Event.Key)
 	}
 	return err
 }

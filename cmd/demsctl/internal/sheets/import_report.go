@@ -43,7 +43,7 @@ type reportedRow struct {
 	Customer dems.UserID  `json:"customerID,omitzero"`
 	ID       dems.EventID `json:"eventID,omitzero"`
 	Type     string       `json:"eventType,omitzero"`
-	dems.Party
+	rowParty
 	Code   string `json:"code,omitzero"` // of a refusal, as is Detail
 	Detail string `json:"detail,omitzero"`
 
@@ -53,6 +53,9 @@ type reportedRow struct {
 	Capacity uint32       `json:"capacity,omitzero"`
 	dems.Details
 }
+
+// rowParty lies deeper in a row than the details, which so get the member ticketTypes that both have.
+type rowParty struct{ dems.Party }
 
 func newImportReport(p *cli.Program, j *importJob) *importReport {
 	r := &importReport{
@@ -68,7 +71,7 @@ func newImportReport(p *cli.Program, j *importJob) *importReport {
 
 func newReportedRow(step *importer.Step) reportedRow {
 	c := &step.Command
-	return reportedRow{Place: step.Place, Op: c.Op, Customer: c.Customer, ID: c.Event.ID, Type: c.Event.TypeString(), Party: c.Party}
+	return reportedRow{Place: step.Place, Op: c.Op, Customer: c.Customer, ID: c.Event.ID, Type: c.Event.TypeString(), rowParty: rowParty{c.Party}}
 }
 
 // Refused implements importer.Listener. It prints a row with the cause.
@@ -137,6 +140,7 @@ func showValue(p dems.Parameter, text string) string {
 
 func (r *importReport) print(row reportedRow, text string) error {
 	if r.asJSON {
+		row.Details.TicketTypes = cmp.Or(row.Details.TicketTypes, row.Party.TicketTypes)
 		encoded, err := json.Marshal(row)
 		if err != nil {
 			return err

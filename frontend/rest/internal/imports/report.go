@@ -148,7 +148,7 @@ func (r *recorder) Planned(step importer.Step) error {
 	// The file is known to be the same. These are the things that the cluster has a say in.
 	fmt.Fprintf(r.digest, "%d %s %s %q\n", step.Index, step.Expected, step.Command.Event, changes)
 	for _, item := range step.Command.OrderItems() {
-		fmt.Fprintf(r.digest, "%s %d %q%s\n", item.Event, item.Seats, item.Category, item.Places)
+		fmt.Fprintf(r.digest, "%s %d %q%s%s\n", item.Event, item.Seats, item.Category, item.Places, string(item.TicketTypes))
 	}
 	fmt.Fprint(r.digest, step.Command.Places)
 	if revision := step.Command.If.Revision; revision != 0 { // a second attempt must send the same under the same key

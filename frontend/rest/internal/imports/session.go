@@ -57,6 +57,9 @@ func (s *session) Send(ctx context.Context, commands iter.Seq[dems.Command]) ite
 				Outcome: r.Outcome, Replayed: r.Replayed,
 				Code: r.Code, CodeName: r.Code.String(), Detail: answer.detail, Item: r.Item, Places: r.Party.Places,
 			}
+			if r.Code == dems.UnknownTicketType {
+				reply.Detail = dems.Problem{}.With(r).Detail
+			}
 			if !yield(reply, err) {
 				return
 			}

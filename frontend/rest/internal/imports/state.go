@@ -234,6 +234,9 @@ func (r *exportReader) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
+// lineParty lies deeper in a line than the details, which so get the member ticketTypes that both have.
+type lineParty struct{ dems.Party }
+
 func (r *exportReader) pass(text []byte) error {
 	var line struct {
 		Kind     dems.ExportKind `json:"kind"`
@@ -246,13 +249,16 @@ func (r *exportReader) pass(text []byte) error {
 		Held     uint32          `json:"held"`
 		Waiting  uint32          `json:"waiting"`
 		dems.Details
-		dems.Party
+		lineParty
 	}
 	if err := json.Unmarshal(text, &line); err != nil {
 		return fmt.Errorf("read a line of the export: %w", err)
 	}
 	if line.Kind != dems.ExportEvent && line.Kind != dems.ExportBooking && line.Kind != dems.ExportHold {
 		return nil
+	}
+	if line.Kind != dems.ExportEvent {
+		line.Party.TicketTypes, line.Details.TicketTypes = line.Details.TicketTypes, ""
 	}
 
 	return r.each(dems.ExportLine{

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+)
+
+// labelTimeout is how long an answer waits for the labels of its categories. Without them it has their IDs.
+const labelTimeout = 2 * time.Second
+
+// labels finds the labels that the drawings of plans give their categories. Every role may read those, doors too.
+type labels struct {
+	api    *client.Client
+	plans  map[dems.EventKey]dems.PlanID // "" for an event without one
+	styles map[dems.PlanID]map[string]dems.CategoryStyle
+}
+
+func newLabels(api *client.Client) *labels {
+	return &labels{
+		api: api, plans: map[dems.EventKey]dems.PlanID{}, styles: map[dems.PlanID]map[string]dems.CategoryStyle{"": nil},
+	}
+}
+
+// of returns the label of an event's category, or "". It asks once for each event and plan, unless that fails.
+func (l *labels) of(ctx context.Context, event dems.EventKey, category string) string {
+	if category == "" || ctx.Err() != nil {
+		return ""
+	}
+
+	id, known := l.plans[event]
+	if !known {
+		view, err := l.api.Places(ctx, event)
+		switch {
+		case err == nil:
+			id = view.Plan
+		case errors.Is(err, dems.PlanNotFound):
+		default:
+			return ""
+		}
+		l.plans[event] = id
+	}
+
+	if _, known := l.styles[id]; !known {
+		view, err := l.api.GetPlan(ctx, id)
+		if err != nil {
+			return ""
+		}
+		l.styles[id] = cmp.Or(view.Plan.Drawing, new(dems.Drawing)).Categories
+	}
+	return l.styles[id][category].Label
+}
+
+// apply replaces the categories of an answer with their labels, unless it is printed as JSON. Those of the event itself
+// keep their IDs, too, because commands need them.
+func (l *labels) apply(ctx context.Context, p *cli.Program, asked *dems.Command, result *dems.ResultBody) {
+	if p.Output == "json" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, labelTimeout)
+	defer cancel()
+
+	if event := &result.Event; event.Key().Valid() {
+		l.plans[event.Key()] = event.Plan
+		for i, category := range categoriesOf(event) {
+			if label := l.of(ctx, event.Key(), category.Name); label != "" && label != category.Name {
+				(*event.ByCategory)[i].Name += " (" + label + ")"
+			}
+		}
+	}
+
+	// Most categories without places have no plan either, so they are not worth a request.
+	relabel := func(event dems.EventKey, category *string, mayHavePlan bool) {
+		if !event.Valid() {
+			event = cmp.Or(result.Event.Key(), asked.Event)
+		}
+		if _, known := l.plans[event]; known || mayHavePlan {
+			*category = cmp.Or(l.of(ctx, event, *category), *category)
+		}
+	}
+	eachCategory(result, relabel)
+}
+
+// eachCategory calls visit with the category of all seats in an answer, and with their event if the answer repeats that.
+func eachCategory(r *dems.ResultBody, visit func(event dems.EventKey, category *string, mayHavePlan bool)) {
+	party := func(event dems.EventKey, p *dems.Party) { visit(event, &p.Category, p.Places != "") }
+	booking := func(b *dems.BookingBody) {
+		party(b.Key(), &b.Party)
+		for i, t := range ticketsOf(b) {
+			visit(b.Key(), &(*b.Tickets)[i].Category, t.Place != "")
+		}
+	}
+
+	booking(&r.Booking)
+	booking(&r.New)
+	for i := range r.Bookings {
+		booking(&r.Bookings[i])
+	}
+
+	party(r.Hold.Key(), &r.Hold.Party)
+	for i := range r.Holds {
+		party(r.Holds[i].Key(), &r.Holds[i].Party)
+	}
+	visit(r.Wait.Key(), &r.Wait.Category, true)
+	for i := range r.Waits {
+		visit(r.Waits[i].Key(), &r.Waits[i].Category, true)
+	}
+
+	for i := range r.Affected {
+		party(dems.EventKey{}, &r.Affected[i].Party)
+	}
+	for i := range r.Released {
+		party(r.Released[i].Key(), &r.Released[i].Party)
+	}
+
+	if t := r.Ticket; t != nil {
+		visit(dems.EventKey{Type: t.Type, TypeName: t.TypeName, ID: t.ID}, &t.Category, t.Place != "")
+	}
+	for i, item := range cmp.Or(r.Order, new(dems.OrderBody)).Items {
+		visit(item.Item().Event, &r.Order.Items[i].Category, item.Places != "")
+	}
+}

@@ -1,0 +1,219 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"dems/cmd/demsctl/internal/cli"
+)
+
+const (
+	pan         = "seminar/TORE040331"
+	panCategory = "5082ad2a"
+)
+
+// newPan returns a cluster with the event pan, which has ticket types, and a hall whose category has a label.
+func newPan(t *testing.T) *boxOffice {
+	b := newRealBoxOffice(t)
+	b.run(cli.ExitDone, "plan put TOR:pan -", `{"rows":[{"row":"C","category":"`+panCategory+`","places":"1-9"}],"drawing":{`+
+		`"positions":[[1,0],[2,0],[3,0],[4,0],[5,0],[6,0],[7,0],[8,0],[9,0]],"categories":{"`+panCategory+`":{"label":"Stalls"}}}}`)
+	b.run(cli.ExitDone, "event add "+pan+` --plan TOR:pan --seats-per-customer 9 --ticket-types '["Adult","Child","=1+1","<b>","Élève, 65+","None"]'`, "")
+	return b
+}
+
+func (b *boxOffice) says(status int, line, stdin string, want ...string) string {
+	b.t.Helper()
+	stdout, stderr := b.run(status, line, stdin)
+	for _, text := range want {
+		wantText(b.t, stdout+stderr, text)
+	}
+	return stdout + stderr
+}
+
+func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
+	t.Parallel()
+
+	const put = "order put a --customer TORC0001 " + pan + "/" + panCategory
+	b := newPan(t)
+	b.says(cli.ExitRefused, put+"=2 --ticket-types Adult,Dog", "", "unknown_ticket_type", `choose from ["Adult","Child",`)
+	b.says(cli.ExitUsage, put+"=3 --ticket-types Adult,Child", "", "2 types for 3 seats")
+	b.says(cli.ExitDone, put+"=3 --ticket-types Adult,Adult,Child --hold-seconds 60", "", "3 seats in Stalls", "types Adult, Adult, Child")
+	b.says(cli.ExitDone, "event bookings --held "+pan, "", "Child, Stalls, place /C/3")
+
+	booked := b.says(cli.ExitDone, put+"=3", "")
+	code := regexp.MustCompile(`ticket 3  (\w{26})  Child, Stalls, place /C/3`).FindStringSubmatch(booked)
+	if code == nil {
+		t.Fatalf("the child has no ticket in\n%s", booked)
+	}
+	b.says(cli.ExitDone, put+"=2 --ticket-types Adult,Child", "", code[0])
+
+	door := b.as("TORD:gate")
+	door.says(cli.ExitDone, "check-in "+pan, code[1], "ADMIT    [Child] ticket 3 of "+pan+" for TORC0001, Stalls, place /C/3")
+	door.says(cli.ExitDone, "check-in "+pan+" --out "+code[1], "", "Checked out: [Child] ticket 3", "Stalls")
+
+	for _, line := range []string{"schedule --customer TORC0001", "booking --customer TORC0001 " + pan, "event bookings " + pan} {
+		if text := b.says(cli.ExitDone, line, "", "Child, Stalls"); strings.Contains(text, panCategory) {
+			t.Errorf("%s shows the ID of a category:\n%s", line, text)
+		}
+	}
+	b.says(cli.ExitDone, "event show "+pan, "", "in "+panCategory+" (Stalls):", `"Élève, 65+"`)
+	b.says(cli.ExitDone, "ticket show 3 -o json", "", `"category":"`+panCategory+`"`, `"ticketType":"Child"`)
+	b.says(cli.ExitDone, "changes", "", "(types Adult, Child)", "checkedIn, 1 seat in "+panCategory+", place /C/3, order a, type Child")
+	b.says(cli.ExitDone, "log TOR -o json", "", `"ticketTypes":["Adult","Child"]`, `"ticketType":"Child"`)
+}
+
+// wholeExport returns the answer to GET /v1/export.
+func (b *boxOffice) wholeExport() string {
+	b.t.Helper()
+	answer, err := http.Get(b.variables["DEMS_ENDPOINTS"] + "/v1/export")
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	defer answer.Body.Close()
+
+	whole, err := io.ReadAll(answer.Body)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return string(whole)
+}
+
+func TestTypesAndFollowingCapacitiesComeBackInBulk(t *testing.T) {
+	t.Parallel()
+
+	const later = "seminar/TORM050331"
+	source := newPan(t)
+	for _, line := range []string{
+		"event add " + later + " --capacity 10 --seats-per-customer 2 --ticket-types =1+1", "event add " + later + " --capacity auto",
+		"order put a --customer TORC0001 " + pan + "/" + panCategory + "@/C/4,/C/2,/C/3 " + later + `=2 --ticket-types '["Élève, 65+",null,"<b>","=1+1","=1+1"]'`,
+		"order put a --customer TORC0002 " + pan + "/" + panCategory + " --ticket-types None",
+		"order put b --customer TORC0002 " + pan + "/" + panCategory + "=2 --ticket-types Child,Adult",
+		"book --customer TORC0003 " + later,
+	} {
+		source.run(cli.ExitDone, line, "")
+	}
+
+	export := func(b *boxOffice, format string) []string {
+		return []string{b.says(cli.ExitDone, "export events --format "+format, ""), b.says(cli.ExitDone, "export bookings --format "+format, "")}
+	}
+	plans, want := source.says(cli.ExitDone, "export plans --format ndjson", ""), export(source, "ndjson")
+	wantText(t, want[0], `"capacity":null}`)
+	source.says(cli.ExitDone, "export bookings "+later, "", `,a,,"'=1+1, =1+1"`)
+
+	file := func(kind, format string) string {
+		stdout, _ := source.run(cli.ExitDone, "export "+kind+" --format "+format, "")
+		return stdout
+	}
+	for name, files := range map[string][]string{
+		"csv": {plans, file("events", "csv"), file("bookings", "csv")}, "xlsx": {plans, file("events", "xlsx"), file("bookings", "xlsx")},
+		"ndjson": want, "REST": {source.wholeExport()},
+	} {
+		target := newRealBoxOffice(t)
+		for _, file := range files {
+			target.run(cli.ExitDone, "import -", file)
+		}
+		for i, got := range export(target, "ndjson") {
+			if got != want[i] {
+				t.Errorf("%s gives\n%s\nwant\n%s", name, got, want[i])
+			}
+		}
+		if len(files) == 3 {
+			target.expect(cli.ExitDone, "import -", files[1], "Imported: 2 unchanged.\n")
+			target.expect(cli.ExitDone, "import -", files[2], "Imported: 5 unchanged.\n")
+		}
+	}
+
+	source.says(cli.ExitDone, "-o json import - --dry-run", "event,ticket types\n"+later+",Adult\n", `"ticketTypes":["Adult"]`)
+	source.run(cli.ExitDone, "event add "+later+" --ticket-types Adult", "")
+	source.says(cli.ExitDone, "export bookings", "", "ticket types that their events do not list")
+}
+
+func TestGuestListsWithTypes(t *testing.T) {
+	t.Parallel()
+
+	const line = "import - --set event=" + pan
+	const want = "TORC:ann,TORE040331,seminar,3,5082ad2a,TORE040331,\"/C/1,/C/2,/C/3\",\"[\"\"Adult\"\",\"\"Élève, 65+\"\",\"\"=1+1\"\"]\"\n"
+	for name, list := range map[string]string{
+		"as typed":     "Customer,Place,Ticket Type\nann,C/1, adult \nann,C/2,\"e\u0301le\u0300ve, 65+\"\nann,C/3,=1+1\n",
+		"Windows-1252": "customer;place;TICKET_TYPE\r\nann;C/1;Adult\r\nann;C/2;\xc9l\xe8ve, 65+\r\nann;C/3;'=1+1\r\n",
+		"one row":      "\ufeffcustomer\tplace\tticketTypes\nann\tC/1-3\t\"[\"\"Adult\"\",\"\"Élève, 65+\"\",\"\"=1+1\"\"]\"\n",
+	} {
+		b := newPan(t)
+		b.as("MTLM0001").says(cli.ExitDone, line+" --dry-run", list, "in order TORE040331")
+		b.run(cli.ExitDone, line, list)
+		b.says(cli.ExitDone, line, list, " unchanged.")
+		if got := b.says(cli.ExitDone, "export bookings", ""); !strings.HasSuffix(got, want) {
+			t.Errorf("%s gives\n%s", name, got)
+		}
+	}
+
+	const header = "customer,Order #,quantity,Ticket Type\n"
+	const sale = line + " --set category=" + panCategory
+	b := newPan(t)
+	b.says(cli.ExitDone, "-o json "+sale+" --dry-run", header+"ann,1,2,Child\n", `"ticketTypes":["Child","Child"]`)
+	b.says(cli.ExitDone, sale, header+"ann,1,2,Child\nann,1,1,N/A\nbob,2,,Adult; Child\ncy,,1,\n", "Imported: 4 booked.")
+	b.says(cli.ExitDone, "export bookings", "", `"[""Child"",""Child"",null]"`, `"Adult, Child"`)
+	for row, want := range map[string]string{
+		"di,3,1,Dog":            `has no ticket type "Dog"; it lists ["Adult",`,
+		"di,3,3,Adult;Child":    "2 ticket types for 3 seats",
+		"bob,2,2,Adult":         "as Adult, Child in order 2 for " + pan + ", and the rows say 2 as Adult, Adult",
+		"cy,,1,Adult":           "TORC:cy has 1 seat",
+		"di,3,1,\"Dog, small\"": "unknown_ticket_type",
+	} {
+		b.says(cli.ExitRefused, sale+" --dry-run", header+row, want)
+		b.says(cli.ExitRefused, sale, header+row, want)
+	}
+
+	// For an event without types, the column is another program's.
+	b.run(cli.ExitDone, "event add seminar/TORM050331 --capacity 9", "")
+	b.says(cli.ExitDone, "import - --set event=seminar/TORM050331", header+"di,3,1,Early Bird", `ignoring columns: "Ticket Type"`, "1 booked")
+}
+
+func TestToolsWarnOfWhatAHallDoesToACapacity(t *testing.T) {
+	t.Parallel()
+
+	b := newRealBoxOffice(t)
+	b.run(cli.ExitDone, "plan put TOR:main -", "row,places,category\nA,1-20,stalls")
+
+	for i, c := range []struct{ before, flags, columns, cells, want string }{
+		{"--capacity 12", "--plan TOR:main", "plan", "TOR:main", "the capacity of 12 now follows the plan, so 20 seats are on sale"},
+		{"--plan TOR:main", "--capacity 12", "capacity", "12", "capacity of 12 leaves 8 of 20 places unsold"},
+		{"--capacity 9", "--plan TOR:main --capacity 12", "plan,capacity", "TOR:main,12", "leaves 8 of 20 places unsold"},
+		{"--plan TOR:main --capacity 20", "--categories yard=10", "categories", "yard=10", "leaves 10 of 30 seats unsold"},
+		{"--capacity 9 --categories a=9", "--categories a=9,yard=5", "categories", `"a=9,yard=5"`, "leaves 5 of 14 seats unsold"},
+		{"--capacity 9 --categories a=9,b=5", "--plan TOR:main", "plan", "TOR:main", "leaves 25 of 34 seats unsold"},
+		{"--plan TOR:main", "--categories child=5", "categories", "child=5", "no places for child"},
+		{"--capacity 30", "--plan TOR:main", "plan", "TOR:main", ""},
+		{"--capacity 9", "--capacity 9 --categories a=9,b=5", "capacity,categories", `9,"a=9,b=5"`, ""},
+	} {
+		typed, imported := "seminar/TORM1"+string(rune('0'+i))+"0331", "seminar/TORA1"+string(rune('0'+i))+"0331"
+		b.run(cli.ExitDone, "event add "+typed+" "+c.before, "")
+		b.run(cli.ExitDone, "event add "+imported+" "+c.before, "")
+
+		table := "event," + c.columns + "\n" + imported + "," + c.cells
+		for _, run := range [][2]string{{"event add " + typed + " " + c.flags}, {"import - --dry-run", table}, {"import -", table}} {
+			_, stderr := b.run(cli.ExitDone, run[0], run[1])
+			if text := strings.Join(strings.Fields(stderr), " "); !strings.Contains(text, c.want) || c.want == "" && strings.Contains(text, "capacity") {
+				t.Errorf("after %s, %q says %q, want %q", c.before, run, text, c.want)
+			}
+		}
+	}
+}
+
+func TestChangesTellOfAislesAndDroppedDrawings(t *testing.T) {
+	t.Parallel()
+
+	const rows = `{"rows":[{"row":"C","category":"` + panCategory + `","places":"1 | 2-`
+	b := newPan(t)
+	b.run(cli.ExitDone, "order put a --customer TORC0001 "+pan+"/"+panCategory+"@/C/1,/C/2", "")
+	b.run(cli.ExitDone, "plan put TOR:aisle -", rows+`9"}]}`)
+	b.run(cli.ExitDone, "event add "+pan+" --plan TOR:aisle", "")
+	b.run(cli.ExitDone, "plan put TOR:pan -", rows+`8"}]}`)
+
+	b.says(cli.ExitDone, "order show a --customer TORC0001", "", "not side by side", "revision: 3")
+	b.says(cli.ExitDone, "changes --customer TORC0001", "", "TORC0001 now has 2 seats in "+panCategory+", places /C/1,/C/2, not side by side")
+	b.says(cli.ExitDone, "changes", "", "plan TOR:pan: updated, without a drawing")
+}

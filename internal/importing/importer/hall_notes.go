@@ -1,0 +1,101 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"dems"
+	"dems/internal/feature"
+	"dems/internal/seating"
+)
+
+// This file has the warnings about an event's seats that import shares with demsctl event add.
+
+// CountedNote names the categories that a plan lacks. It is "" if there are none.
+func CountedNote(id dems.PlanID, plan *seating.Plan, categories dems.Categories) string {
+	var counted []string
+	for name := range categories.All() {
+		if _, hasPlaces := plan.Category(name); !hasPlaces {
+			counted = append(counted, name)
+		}
+	}
+	if counted == nil {
+		return ""
+	}
+	return fmt.Sprintf("the plan %s has no places for %s: those seats are only counted, as in a standing area; "+
+		"guests who need a place, such as children, get a ticket type instead", id, strings.Join(counted, ", "))
+}
+
+// UnsoldNote says how many seats of a plan and some categories a stated capacity leaves unsold. It is "" if there are
+// none. The plan may be nil.
+func UnsoldNote(capacity uint32, plan *seating.Plan, categories dems.Categories) string {
+	seats, noun := plan.SeatsWithin(categories.All()), "places"
+	if capacity >= seats {
+		return ""
+	}
+
+	for name := range categories.All() {
+		if _, hasPlaces := plan.Category(name); !hasPlaces {
+			noun = "seats"
+		}
+	}
+	return fmt.Sprintf("the stated capacity of %d leaves %d of %d %s unsold; the capacity auto follows the plan and the categories",
+		capacity, seats-capacity, seats, noun)
+}
+
+// LiftedNote says that a plan raises a capacity which was stated. It is "" unless it does.
+func LiftedNote(stated, now uint32) string {
+	if now <= stated {
+		return ""
+	}
+	return fmt.Sprintf("the capacity of %d now follows the plan, so %d seats are on sale; to keep the limit, give the capacity %[1]d with the plan",
+		stated, now)
+}
+
+// noteHalls warns of what the rows of events do to categories and capacities.
+func (p *Plan) noteHalls() {
+	for t := range p.validTargets() {
+		if !t.changesSeats && t.capacity == 0 {
+			continue
+		}
+
+		before := dems.EventView{Details: new(dems.Details)}
+		if present := p.events.get(t.key); present != nil {
+			before = present.view()
+		}
+
+		id := cmp.Or(p.halls.named[t.index], before.Details.Plan)
+		l, former := p.halls.layouts[id], p.halls.layouts[before.Details.Plan]
+		if id != "" && l == nil { // the row will be refused
+			continue
+		}
+
+		categories, replaced := p.halls.quotas[t.index], (*layout)(nil)
+		if categories == "" {
+			categories, replaced = before.Details.Categories, former
+		}
+		categories, _ = l.addCategories(categories, replaced, p.ushers())
+		if note := CountedNote(id, l.plan(), categories); l != nil && t.changesSeats && note != "" {
+			p.note("%s", note)
+		}
+		if note := p.capacityNote(t, &before, former, l, categories); note != "" {
+			p.note("%s: %s", t.key, note)
+		}
+	}
+}
+
+// capacityNote returns the warning about the capacity that a row leaves with a layout and some categories, or "".
+func (p *Plan) capacityNote(t *target, before *dems.EventView, former, l *layout, categories dems.Categories) string {
+	switch {
+	case t.capacity != 0 && l == nil: // categories may well share a capacity
+		return ""
+	case t.capacity != 0:
+		return UnsoldNote(t.capacity, l.plan(), categories)
+	case t.hasCapacity || before.Capacity == 0 || before.CapacityFollows || !feature.Has(p.options.Level, feature.StatedCapacity):
+		return ""
+	case l != former && before.Capacity >= former.plan().SeatsWithin(before.Details.Categories.All()):
+		return LiftedNote(before.Capacity, l.plan().SeatsWithin(categories.All()))
+	}
+	return UnsoldNote(before.Capacity, l.plan(), categories)
+}

@@ -1,0 +1,198 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"dems"
+	"dems/internal/feature"
+	"dems/internal/importing/sheet"
+)
+
+// ticketTypes is what an import knows of the types that events list.
+type ticketTypes struct {
+	areAsked bool                               // a row of bookings has types
+	named    map[int]dems.TicketTypes           // by the index of a row of events
+	foreign  map[dems.EventKey]dems.TicketTypes // of the booked events that the user does not manage
+}
+
+// readTicketTypes reads the lists of the booked events that readBookings has not, if rows may need them.
+func (p *Plan) readTicketTypes(ctx context.Context, cluster Cluster) error {
+	areNeeded := p.types.areAsked || p.reading.TypeColumns != nil
+	if !areNeeded || !feature.Has(p.options.Level, feature.TicketTypes) {
+		return nil
+	}
+
+	var questions []dems.Command
+	for key := range p.booked {
+		if !p.manages(key.ID.City) {
+			questions = append(questions, dems.Command{Op: dems.GetEvent, Event: key})
+		}
+	}
+	if len(questions) == 0 {
+		return nil
+	}
+
+	p.types.foreign = make(map[dems.EventKey]dems.TicketTypes)
+	return cluster.Ask(ctx, questions, func(question *dems.Command, answer *Answer) {
+		p.types.foreign[question.Event] = answer.Event.TicketTypes
+	})
+}
+
+// typesAfter returns the types that an event lists once the rows of events are imported, if they are known.
+func (p *Plan) typesAfter(key dems.EventKey) (listed dems.TicketTypes, known bool) {
+	if p.file.Format == sheet.NDJSON { // its lines of events are not followed
+		return "", false
+	}
+
+	listed, known = p.types.foreign[key]
+	if present := p.events.get(key); present != nil && !known {
+		listed, known = present.view().Details.TicketTypes, true
+	}
+	if p.isImported(key) {
+		listed, known = cmp.Or(p.types.named[p.claims.get(key).index], listed), true
+	}
+	return listed, known
+}
+
+// needsTypeColumns reports whether a column that may have ticket types is not read, though a booked event lists some.
+func (p *Plan) needsTypeColumns() bool {
+	if p.reading.TypeColumns == nil {
+		return false
+	}
+
+	for key := range p.booked {
+		if listed, _ := p.typesAfter(key); listed != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// completeTypes gives each seat of a row its type as the event spells it. A row that does not say how many seats it
+// wants gets one for each type.
+func (p *Plan) completeTypes(part *Part) *dems.Error {
+	listed, _ := p.typesAfter(part.Event)
+	names := slices.Collect(part.TicketTypes.All())
+	if _, isListed := spellType(names[0], listed); len(names) == 1 && !isListed && p.file.Format != sheet.NDJSON {
+		if several, valid := dems.ParseTicketTypes(names[0]); valid {
+			names = slices.Collect(several.All())
+		}
+	}
+
+	part.Seats = cmp.Or(part.Seats, uint32(len(names)))
+	if len(names) == 1 {
+		names = slices.Repeat(names, int(min(part.Seats, dems.MaxSeats+1))) // checkSize refuses more
+	}
+	for i := range names {
+		names[i], _ = spellType(names[i], listed)
+	}
+	part.TicketTypes = dems.NewTicketTypes(names...)
+
+	if refusal := p.checkListed(part.Item); refusal != nil && len(names) != int(part.Seats) {
+		return refusal // the separator may be part of a type that the event lacks
+	}
+	if len(names) != int(part.Seats) && part.Seats <= dems.MaxSeats {
+		return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
+			"%s has %d ticket types for %s. Name one type for all seats, or one for each.",
+			part.Place, len(names), DescribeSeats(dems.Party{Seats: part.Seats}))}
+	}
+	return nil
+}
+
+// spellType returns the listed type that people mean by a name, or else the name.
+func spellType(name string, listed dems.TicketTypes) (spelled string, isListed bool) {
+	var alike []string
+	for other := range listed.All() {
+		if other == name {
+			return name, true
+		}
+		if fold(other) == fold(name) {
+			alike = append(alike, other)
+		}
+	}
+
+	if len(alike) != 1 {
+		return name, name == ""
+	}
+	return alike[0], true
+}
+
+// checkListed refuses new seats with a type that their event is known to lack.
+func (p *Plan) checkListed(items ...dems.Item) *dems.Error {
+	for _, item := range items {
+		if item.TicketTypes == "" {
+			continue
+		}
+
+		listed, known := p.typesAfter(item.Event)
+		if name := firstUnlisted(item.TicketTypes, listed); known && name != "" {
+			return &dems.Error{Code: dems.UnknownTicketType, Detail: fmt.Sprintf(
+				"%s has no ticket type %q; it lists %s. If the column says something else, give --column HEADING=ignore.",
+				item.Event, name, cmp.Or(listed.String(), "none"))}
+		}
+	}
+	return nil
+}
+
+// firstUnlisted returns the first of some seats' types that a list lacks, or "".
+func firstUnlisted(types, listed dems.TicketTypes) string {
+	for name := range types.All() {
+		if name != "" && !slices.Contains(slices.Collect(listed.All()), name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// typesOfSeats returns the type of each seat of an item, with "" for none.
+func typesOfSeats(item dems.Item) []string {
+	names := make([]string, min(item.Seats, dems.MaxSeats))
+	copy(names, slices.Collect(item.TicketTypes.All()))
+	return names
+}
+
+// joinTypes returns the types of the seats of two items.
+func joinTypes(a, b dems.Item) dems.TicketTypes {
+	if a.TicketTypes == "" && b.TicketTypes == "" {
+		return ""
+	}
+	return dems.NewTicketTypes(slices.Concat(typesOfSeats(a), typesOfSeats(b))...)
+}
+
+// typesAgree reports whether rows name no types, or those that an item has: by place if they name places.
+func typesAgree(said, has dems.Item) bool {
+	seats := func(item dems.Item) []string {
+		names := typesOfSeats(item)
+		for i, place := range slices.Collect(item.Places.All()) {
+			if said.Places != "" && i < len(names) {
+				names[i] += "\n" + place
+			}
+		}
+		return slices.Sorted(slices.Values(names))
+	}
+	return said.TicketTypes == "" || slices.Equal(seats(said), seats(has))
+}
+
+// markDoubledGuests finds the orders that only their rows' types have made, and whose guests the cluster has already.
+// That is so if their list was imported before without the types.
+func (p *Plan) markDoubledGuests() {
+	for _, o := range p.parties {
+		if !o.isImplied || o.present != nil {
+			continue
+		}
+
+		for _, part := range o.parts {
+			if w := p.wishes[part.Index]; w != nil {
+				part.Event = w.key
+			}
+			if lots := p.seatsOf(guest{part.Event, o.customer}); len(lots) > 0 {
+				o.refusal = &dems.Error{Code: dems.AlreadyBooked, Detail: fmt.Sprintf(
+					"%s has %s already. Import changes no seats: cancel the booking first, or give further seats an orderID.",
+					o.customer, describeLots(lots))}
+			}
+		}
+	}
+}

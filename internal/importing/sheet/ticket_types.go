@@ -1,0 +1,113 @@
+package sheet
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"dems"
+	"dems/internal/program/input"
+)
+
+// likeTicketType matches the folded heading of a column of ticket types.
+var likeTicketType = regexp.MustCompile(`^tickettypes?$`)
+
+// findTicketTypes decides which column of a table of bookings has the ticket types. Other programs have their products
+// under that heading, so without a flag it counts only if it is spelled as in JSON. See Reading.TypeColumns.
+func (l *layout) findTicketTypes() {
+	if !l.bookings {
+		return
+	}
+	if l.given[colTicketTypes] != "" {
+		l.given[colTicketType], l.given[colTicketTypes] = l.given[colTicketTypes], ""
+	}
+
+	for i := range l.meanings {
+		meaning := &l.meanings[i]
+		isSpelled := slices.Contains([]string{colTicketType.String(), colTicketTypes.String()}, l.cells[i].trimmed())
+		switch {
+		case meaning.column != colTicketType && meaning.column != colTicketTypes:
+		case meaning.standing == mapped, isSpelled && i == l.typeColumn():
+			meaning.column = colTicketType
+		default:
+			meaning.column = colIgnored
+		}
+	}
+}
+
+// typeColumn returns the column whose heading speaks of ticket types, or -1. An archived list has the types of its event
+// beside that of each guest, so the singular comes first.
+func (l *layout) typeColumn() int {
+	if at := l.headed("tickettype"); at >= 0 {
+		return at
+	}
+	return l.headed("tickettypes")
+}
+
+// typeMapping returns the mapping that would read the ticket types of a guest list, if they are not read.
+func (l *layout) typeMapping() (_ Mapping, found bool) {
+	at := l.typeColumn()
+	if !l.bookings || l.has(colTicketType) || !slices.Contains(l.columnsLike(likeTicketType), at) {
+		return Mapping{}, false
+	}
+	return newMapping(l.key(at), colTicketType), true
+}
+
+// typeCell returns a cell with ticket types, or "" if it has none. In an export, None and 1.0 are types.
+func (p *rowParser) typeCell(c column) string {
+	text := restoreWindows1252(input.Trim(p.cell(c)))
+	switch {
+	case p.text(c) == "":
+		return ""
+	case p.exported:
+		return text
+	}
+	return bareName(text)
+}
+
+const wrongTypes = `types of up to %d characters, as in Adult, Child, or a JSON list, as in ["Child, under 12"]`
+
+// listedTypes reads the ticket types of an event.
+func (p *rowParser) listedTypes(c column) dems.TicketTypes {
+	types, valid := ParseListedTypes(p.typeCell(c))
+	if !valid {
+		p.fail(c, "write up to %d different "+wrongTypes, dems.MaxTicketTypes, dems.MaxTicketTypeCharacters)
+		return ""
+	}
+	return types
+}
+
+// ParseListedTypes parses the ticket types of an event as a cell or a flag has them. It ignores stray separators.
+func ParseListedTypes(text string) (dems.TicketTypes, bool) {
+	types, valid := dems.ParseTicketTypes(text)
+	names := slices.DeleteFunc(slices.Collect(types.All()), func(name string) bool { return name == "" })
+	details := dems.Details{TicketTypes: dems.NewTicketTypes(names...)}
+	return details.TicketTypes, valid && len(names) > 0 && details.Validate() == nil
+}
+
+// readTicketTypes reads the types of a booking's seats: one for all, or one for each. A cell that may be one type stays
+// whole, because only the event knows whether "Child, under 12" is one.
+//
+// Only the seats of orders have types, so a row with types and without an order gets one that is named after its event.
+func (p *rowParser) readTicketTypes() {
+	text, command := p.typeCell(colTicketType), &p.row.Command
+	types, valid := dems.ParseTicketTypes(text)
+	if !valid {
+		p.fail(colTicketType, "write one type for all seats, or one for each: "+wrongTypes, dems.MaxTicketTypeCharacters)
+		return
+	}
+
+	isList := p.exported || strings.HasPrefix(text, "[") && types.Len() > 0 || strings.Contains(text, "\n")
+	if whole := dems.NewTicketTypes(text); !isList && whole.Valid() {
+		types = whole
+	}
+	if command.TicketTypes = types.OrNone(); command.TicketTypes == "" || command.OrderID != "" {
+		return
+	}
+
+	name := p.row.Details.Date.String()
+	if command.Event.ID.Valid() {
+		name = command.Event.ID.String()
+	}
+	command.OrderID, p.row.LacksOrder = name[:min(len(name), dems.MaxOwnNameBytes)], true
+}
