@@ -49,7 +49,7 @@ class HallElement extends HTMLElement {
   }
 
   static get observedAttributes() {
-    return ['event', 'endpoint', 'items', 'max', 'labels', 'words', 'required'];
+    return ['event', 'endpoint', 'items', 'expires', 'max', 'labels', 'words', 'required'];
   }
 
   #field = this.attachInternals();
@@ -63,6 +63,8 @@ class HallElement extends HTMLElement {
   #sent = undefined;
   /** wasCleared is true from when another event has cleared the choice until the next one. */
   #wasCleared = false;
+  /** isAnnouncing is true during the event change and its microtasks, in which a shop cannot have held anything. */
+  #isAnnouncing = false;
   /** @type {HallReader | undefined} while the element is in a page */
   #reader = undefined;
   #stopped = new AbortController();
@@ -96,11 +98,25 @@ class HallElement extends HTMLElement {
 
     // JSON also copies a framework's proxies. A booked item has tickets, which no request takes.
     this.#given = JSON.parse(JSON.stringify(items?.map((item) => ({...item, tickets: undefined})) ?? []));
-    const {lost} = this.#choice;
-    const here = this.#given.filter((item) => this.#isHere(item));
-    this.#choice.set(here.flatMap(({places, category}) => places?.map((name) => ({name, category})) ?? []));
+
+    // Items that only repeat the choice or take from it are no sign of a hold.
     const {chosen} = this.#choice;
-    this.#cart.claim([...chosen.keys()]);
+    const names = this.#givenPlaces.map(({name}) => name);
+    const isEdit = this.#isAnnouncing || names.length < chosen.size;
+    this.#showGiven(!isEdit || names.some((name) => !chosen.has(name)));
+  }
+
+  get #givenPlaces() {
+    const here = this.#given.filter((item) => this.#isHere(item));
+    return here.flatMap(({places, category}) => places?.map((name) => ({name, category})) ?? []);
+  }
+
+  /** @param {boolean} isHeld whether the shop has just held the given places */
+  #showGiven(isHeld) {
+    const {lost} = this.#choice;
+    this.#choice.set(this.#givenPlaces);
+    const {chosen} = this.#choice;
+    this.#cart[isHeld ? 'claim' : 'keep']([...chosen.keys()]);
     this.#choice.lost = lost.filter((name) => !chosen.has(name)); // a shop may answer each change with new items
     this.#draw();
   }
@@ -190,8 +206,12 @@ class HallElement extends HTMLElement {
     } else if (name === 'words') {
       this.#words = {...defaultWords, ...Object.fromEntries(textsOf(this.#parsed(name)))};
       this.#map.words = this.#words;
-    } else if (['items', 'event'].includes(name) && !isSetEarly) {
-      this.items = name === 'items' ? this.#parsed(name) : this.#given;
+    } else if (name === 'items' && !isSetEarly) {
+      this.items = this.#parsed(name);
+    } else if (name === 'event' && !isSetEarly) {
+      this.#showGiven(true);
+    } else if (name === 'expires' && value) { // a sure sign of a hold, whose items may be set next
+      queueMicrotask(() => this.#cart.claim(this.#givenPlaces.map((place) => place.name)));
     }
 
     if (this.#reader && ['event', 'endpoint'].includes(name)) {
@@ -207,7 +227,8 @@ class HallElement extends HTMLElement {
   }
 
   formResetCallback() {
-    this.items = this.#given;
+    const {chosen} = this.#choice;
+    this.#showGiven(this.#givenPlaces.some(({name}) => !chosen.has(name)));
   }
 
   formDisabledCallback() {
@@ -257,7 +278,8 @@ class HallElement extends HTMLElement {
     addEventListener('pageshow', () => {
       if (this.#sent) {
         this.#cart = new HallCart();
-        this.items = this.#sent;
+        this.#given = this.#sent;
+        this.#showGiven(true);
         this.#sent = undefined;
       }
     }, {signal});
@@ -355,6 +377,10 @@ class HallElement extends HTMLElement {
   }
 
   #announce() {
+    this.#isAnnouncing = true;
+    setTimeout(() => {
+      this.#isAnnouncing = false;
+    });
     this.dispatchEvent(new Event('change', {bubbles: true}));
   }
 

@@ -30,10 +30,15 @@ export class HallCart {
   /** @param {string[]} names replace the former ones */
   claim(names) {
     this.#claimedAt = performance.now();
-    this.names.forEach((name) => this.#places.delete(name));
+    this.keep([]);
     for (const name of names.filter((one) => this.#places.get(one) !== 'lost')) {
       this.#places.set(name, 'claimed');
     }
+  }
+
+  /** @param {string[]} names stay the buyer's if they are. The others are given up. */
+  keep(names) {
+    this.names.filter((name) => !names.includes(name)).forEach((name) => this.#places.delete(name));
   }
 
   /**

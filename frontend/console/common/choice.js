@@ -1,6 +1,6 @@
 // The places that somebody has picked on a map.
 
-import {groupBy} from './seats.js';
+import {groupBy} from './groups.js';
 
 /** @typedef {import('./hall.js').Place} Place */
 /** @typedef {{name: string, category?: string}} Picked */

@@ -62,16 +62,24 @@ export class Geometry {
 
     /** step is in the unit of the drawing. */
     this.step = step;
+    this.rows = rows;
     this.width = (right - left + 2 * margin) / step;
     this.height = (bottom - top + 2 * margin) / step;
-    this.positions = positions.map(([x, y]) => [(x - left + margin) / step, (y - top + margin) / step]);
+    const inSteps = (/** @type {Point} */ [x, y]) => [(x - left + margin) / step, (y - top + margin) / step];
+    this.positions = positions.map(inSteps);
 
     const texts = shapes.filter(({kind}) => kind === 'text');
+    const [tallest] = [...texts].sort((one, other) => (other.height ?? 0) - (one.height ?? 0));
+    this.landmark = tallest && {text: tallest.text, at: inSteps(tallest.at)};
+
+    const outlines = html`<g class="shapes" stroke-width="${step / 12}">${shapes.map(outline)}</g>`;
+    this.outlines = html`<g transform="translate(${inSteps([0, 0])}) scale(${1 / step})">${outlines}</g>`;
+
     const mayGrow = (/** @type {Shape} */ {text = ''}) => Math.max(texts.length, text.length) <= fewTexts;
     this.scenery = html`
       <svg data-key="scenery" viewBox="${left - margin} ${top - margin} ${this.width * step} ${this.height * step}"
         aria-hidden="true">
-        <g class="shapes" stroke-width="${step / 12}">${shapes.map(outline)}</g>
+        ${outlines}
         ${texts.map((shape) => html`
           <g class="${mayGrow(shape) && 'few'}" transform="${transformOf(shape)}" font-size="${shape.height}">
             <text dy=".35em">${shape.text}</text>
@@ -87,8 +95,17 @@ export class Geometry {
     const ends = places.length > 1 ? [places.slice(0, 2), places.slice(-2).reverse()] : [];
     return ends.map((pair) => {
       const [end, inner] = pair.map(({index}) => this.positions[index]);
-      return end.map((value, axis) => value + (value - inner[axis]) / (distance(end, inner) || 1));
-    }).filter((point) => this.#isVacant(point));
+      const at = end.map((value, axis) => value + (value - inner[axis]) / (distance(end, inner) || 1));
+      return {place: pair[0], at};
+    }).filter(({at}) => this.#isVacant(at));
+  }
+
+  /**
+   * showsName reports whether the name of a row can be read at its ends. A long one has no room there.
+   * @param {Row} row
+   */
+  showsName({name}, isFar = false) {
+    return name.length <= 3 && !isFar;
   }
 
   /** @param {Point} point */

@@ -22,6 +22,8 @@ export class DrawnFloor {
   #view = [];
   /** @type {string[]} of each place */
   #states = [];
+  /** @type {string | undefined} the states as one text, once they are painted */
+  #joined = undefined;
   /** @type {WeakSet<Element>} */
   #styled = new WeakSet();
   /** @type {WeakMap<Element, string>} what a canvas shows */
@@ -50,12 +52,13 @@ export class DrawnFloor {
       return !this.isLarge || (x >= left && x <= right && y >= top && y <= bottom);
     };
     this.#states = states;
+    this.#joined = undefined;
 
     const buttons = this.hall.rows.map((row) => {
       return row.places.filter((place) => place === cursor || isSeen(place)).map((place) => button(place, row));
     });
-    const names = this.hall.rows.filter(({name, places}) => name.length <= 3 && places.some(isSeen)).map((row) => {
-      return geometry.endsOf(row).map(([x, y]) => html`<text x="${30 * x}" y="${30 * y + 4}">${row.name}</text>`);
+    const names = this.hall.rows.filter((row) => geometry.showsName(row) && row.places.some(isSeen)).map((row) => {
+      return geometry.endsOf(row).map(({at: [x, y]}) => html`<text x="${30 * x}" y="${30 * y + 4}">${row.name}</text>`);
     });
     return html`
       ${geometry.scenery}
@@ -87,24 +90,23 @@ export class DrawnFloor {
   }
 
   /**
-   * follow reports whether a large hall needs other buttons, after it was zoomed or scrolled.
-   * @param {HTMLElement} floor
+   * follow reports whether a large hall needs other buttons, after it was zoomed or scrolled. They stay during a pinch,
+   * which would end with the button under a finger.
+   * @param {import('./zoom.js').Zoom} zoom
    */
-  follow(floor) {
-    const canvas = floor.querySelector('canvas');
-    if (!canvas || !floor.offsetWidth) {
+  follow({floor, view, isFar, isPinched}) {
+    const canvas = floor?.querySelector('canvas');
+    if (canvas && (isFar || isPinched)) {
+      this.#paint(canvas, canvas.getBoundingClientRect().width);
+    }
+    if (!canvas || isPinched) {
       return false;
     }
 
+    const {width, height} = this.geometry;
     const before = this.#view.join();
-    const [seen, all] = [floor, canvas].map((element) => element.getBoundingClientRect());
-    const edges = [seen.left - all.x, seen.top - all.y, seen.right - all.x, seen.bottom - all.y];
-    const blocks = edges.map((pixels) => Math.round(pixels / all.width * this.geometry.width / block));
-    this.#view = blocks.map((edge, side) => block * (side < 2 ? edge - 1 : edge + 1));
-    if (floor.matches('.far')) {
-      this.#view = [];
-      this.#paint(canvas, all.width);
-    }
+    const blocks = view.map((fraction, side) => Math.round(fraction * (side % 2 ? height : width) / block));
+    this.#view = isFar ? [] : blocks.map((edge, side) => block * (side < 2 ? edge - 1 : edge + 1));
     return this.#view.join() !== before;
   }
 
@@ -116,8 +118,10 @@ export class DrawnFloor {
   #paint(canvas, shown) {
     const {width, height, positions} = this.geometry;
     const {color: ink} = getComputedStyle(canvas);
-    const scale = Math.min(2 * shown / width, widestCanvas / Math.max(width, height));
-    const content = [ink, scale.toFixed(2), this.#states].join();
+    const sharp = 2 ** Math.round(Math.log2(2 * shown / width)); // so a pinch paints only a few times
+    const scale = Math.min(sharp, widestCanvas / Math.max(width, height));
+    this.#joined ??= this.#states.join();
+    const content = [ink, scale, this.#joined].join();
     const pen = canvas.getContext('2d');
     if (!pen || this.#painted.get(canvas) === content) {
       return;

@@ -1,8 +1,8 @@
 // The places of a plan, and their names. The front end has checked every plan that gets here.
 
 import {isolated} from './bidi.js';
-import {hallWords} from './hallwords.js';
-import {groupBy} from './seats.js';
+import {groupBy} from './groups.js';
+import {fill, hallWords} from './hallwords.js';
 
 /** mostDrawn is how many places are drawn at once. A larger hall has parts. */
 export const mostDrawn = 1200;
@@ -184,6 +184,21 @@ function partsOf(rows) {
   }
 
   return parts.map((part) => ({isCut: parts.length > 1, rows: part}));
+}
+
+/** legible returns the name of a category, unless that is a UUID, which tells a guest nothing. */
+export function legible(category = '') {
+  return /^[\da-f]{8}(-?[\da-f]{4}){6}$/.test(category) ? '' : category;
+}
+
+/**
+ * categoryWords names a category for people. It is empty for a UUID that the hall does not know.
+ * @param {Hall | undefined} hall
+ */
+export function categoryWords(hall, category = '', words = hallWords) {
+  const known = category && hall?.categories.get(category);
+  const numbered = known ? fill(words.category, {number: known.number + 1}) : '';
+  return hall?.drawing?.categories?.[category]?.label || legible(category) || numbered;
 }
 
 /**

@@ -1,12 +1,14 @@
 // The map of a hall, from its drawing or else from its rows.
 // Each state of a place has a shape and a word, so none depends on colour.
 
+import {chartOfLines, showBearings} from './bearings.js';
 import {isolated} from './bidi.js';
 import {DrawnFloor} from './drawnfloor.js';
-import {placeWords} from './hall.js';
+import {watchGestures} from './gestures.js';
+import {groupBy} from './groups.js';
+import {categoryWords, placeWords} from './hall.js';
 import {fill, hallWords} from './hallwords.js';
 import {changed, html} from './markup.js';
-import {groupBy, legible} from './seats.js';
 import {Zoom} from './zoom.js';
 
 /** @typedef {import('./hall.js').Hall} Hall */
@@ -40,8 +42,10 @@ export class HallMap {
   words = hallWords;
   /** @type {Map<string, string>} a text for some categories, such as a price */
   labels = new Map();
-  #zoom = new Zoom(() => this.stage.draw());
-  #hasJustZoomed = false;
+  #zoom = new Zoom(() => this.#follow());
+  #floorGone = new AbortController();
+  /** @type {import('./bearings.js').Chart | undefined} of a floor without a drawing, until it is drawn again */
+  #measured = undefined;
   /** part is the index of the one that is drawn. A hall with several begins with their list. */
   #part = -1;
   /** cursor is the index of the place that Tab leads to. */
@@ -69,7 +73,8 @@ export class HallMap {
       this.#listsParts = !this.#listsParts;
       this.#focusOn(this.#shown ? '.hall [data-do=sections]' : opener);
     },
-    zoom: () => this.#zoom.toggle(this.#cursorPoint),
+    zoomIn: () => this.#step(1),
+    zoomOut: () => this.#step(-1),
     place: (button) => {
       this.#cursor = Number(button.value);
       const {rows, y, x} = this.#position(this.#cursor);
@@ -92,14 +97,8 @@ export class HallMap {
   watch(signal) {
     const {root, drawn} = this.stage;
     root.addEventListener('keydown', (event) => this.#move(/** @type {KeyboardEvent} */ (event)), {signal});
-    root.addEventListener('click', (event) => this.#tap(/** @type {MouseEvent} */ (event)), {signal, capture: true});
-    drawn.addEventListener('draw', () => this.#fit(), {signal});
-    root.addEventListener('scroll', () => this.#follow(), {signal, capture: true});
-    signal.addEventListener('abort', () => this.#zoom.fit(null));
-  }
-
-  get #floorElement() {
-    return /** @type {HTMLElement | null} */ (this.stage.root.querySelector('.hall .floor'));
+    drawn.addEventListener('draw', () => this.#fit(root.querySelector('.hall .floor')), {signal});
+    signal.addEventListener('abort', () => this.#fit(null));
   }
 
   /** drawn is undefined for a hall without a drawing. */
@@ -111,38 +110,59 @@ export class HallMap {
     return this.#lastDrawn;
   }
 
-  /** cursorPoint is where to zoom into a drawing, whose front may be anywhere. */
   get #cursorPoint() {
-    return this.#drawn && this.stage.root.querySelector(cursorPlace)?.getBoundingClientRect();
-  }
-
-  #fit() {
-    const floor = this.#floorElement;
-    if (floor) {
-      this.#drawn?.style(floor);
-    }
-    this.#zoom.fit(floor);
-    this.#follow();
-  }
-
-  #follow() {
-    const floor = this.#floorElement;
-    if (floor && this.#drawn?.follow(floor)) {
-      this.stage.draw();
-    }
+    const box = this.stage.root.querySelector(cursorPlace)?.getBoundingClientRect();
+    return box && {x: box.x + box.width / 2, y: box.y + box.height / 2};
   }
 
   /**
-   * tap zooms in where a finger cannot hit one place. A double tap does no more. A key's click has no detail.
-   * @param {MouseEvent} event
+   * step zooms at the place that was pressed last, or else at the middle.
+   * @param {number} direction
    */
-  #tap(event) {
-    const zooms = event.detail > 0 && /** @type {Element} */ (event.target).closest('.floor.far') !== null;
-    const isSecond = this.#hasJustZoomed && event.detail > 1;
-    this.#hasJustZoomed = zooms;
-    if (zooms || isSecond) {
-      event.stopPropagation();
-      this.#zoom.approach(event, !isSecond);
+  #step(direction) {
+    this.#zoom.step(direction, this.#cursor >= 0 ? this.#cursorPoint : undefined);
+  }
+
+  /** @param {HTMLElement | null} floor */
+  #fit(floor) {
+    if (floor !== this.#zoom.floor) {
+      this.#floorGone.abort();
+      this.#floorGone = new AbortController();
+    }
+    if (floor && floor !== this.#zoom.floor) {
+      const {signal} = this.#floorGone;
+      watchGestures(floor, this.#zoom, signal);
+      floor.addEventListener('scroll', () => this.#follow(), {signal});
+    }
+    if (floor) {
+      this.#drawn?.style(floor);
+    }
+    this.#measured = undefined;
+    this.#zoom.fit(floor);
+  }
+
+  /** follow brings up to date what depends on the part of the floor that is seen. */
+  #follow() {
+    const zoom = this.#zoom;
+    const drawn = this.#drawn;
+    const content = /** @type {HTMLElement | undefined} */ (zoom.floor?.querySelector('.extent > div'));
+    const rows = this.#shown?.rows;
+    if (!content?.offsetWidth || !rows) {
+      return;
+    }
+    if (drawn?.follow(zoom)) {
+      this.stage.draw(); // which follows again
+      return;
+    }
+
+    if (zoom.isCut && !drawn && this.#measured?.rows !== rows) {
+      this.#measured = chartOfLines(content, rows);
+    }
+    const [left, , right] = zoom.view;
+    const shift = `${(left + right - 1) / 2 * content.offsetWidth}px`;
+    showBearings(zoom, zoom.isCut ? drawn?.geometry ?? this.#measured : undefined, this.words);
+    for (const caption of content.querySelectorAll('.tier')) { // position: sticky does not know the scale
+      /** @type {HTMLElement} */ (caption).style.translate = shift;
     }
   }
 
@@ -158,6 +178,7 @@ export class HallMap {
     this.#part = -1;
     this.#cursor = -1;
     this.#listsParts = false;
+    this.#fit(null);
   }
 
   /** @returns {import('./hall.js').Part | undefined} */
@@ -185,7 +206,15 @@ export class HallMap {
       ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0],
       Home: [0, -Infinity], End: [0, Infinity],
     }[event.key];
-    if (!step || event.altKey || !button?.matches('.hall [data-do=place]')) {
+    const direction = {'+': 1, '=': 1, '-': -1}[event.key];
+    if (event.altKey || !button?.matches('.hall [data-do=place]')) {
+      return;
+    }
+    if (direction && !event.ctrlKey && !event.metaKey) { // those zoom the page
+      event.preventDefault();
+      this.#zoom.step(direction, this.#cursorPoint);
+    }
+    if (!step) {
       return;
     }
 
@@ -266,7 +295,6 @@ export class HallMap {
     const cursor = places.find(({index}) => index === this.#cursor) ?? middleOf(rows[0]);
     const present = places.map(use.stateOf);
     const {words} = this;
-    const {state: zoom, magnified} = this.#zoom;
 
     const content = drawn?.render(cursor, present, (place, row) => {
       return this.#place(place, {row, usual: place.category, cursor}, use);
@@ -281,18 +309,17 @@ export class HallMap {
 
     const back = (drawn?.isLarge ?? this.hall()?.parts.length !== 1) && html`
       <button type="button" data-key="back" data-do="sections">${words.sections}</button>`;
-    const lens = ['far', 'near'].includes(zoom) && html`
-      <button type="button" data-key="zoom" data-do="zoom"
-        >${zoom === 'far' && !magnified ? words.zoomIn : words.zoomOut}</button>`;
 
     // Without a tabindex, Firefox makes a floor that scrolls a stop of its own.
     return html`
-      <div class="floor ${zoom} ${drawn && 'drawn'}" data-key="floor ${drawn ? 'drawn' : this.#part}" role="toolbar"
-        aria-label="${words.map}" tabindex="-1">
-        <div>${content}</div>
+      <div class="${this.#zoom.classes}${drawn && ' drawn'}" data-key="floor ${drawn ? 'drawn' : this.#part}"
+        role="toolbar" aria-label="${words.map}" tabindex="-1">
+        <div class="extent"><div>${content}</div></div>
       </div>
+      <div class="edges" data-key="edges" data-own aria-hidden="true"></div>
+      <div class="bearings" data-key="bearings" data-own></div>
       <div class="below" data-key="below">
-        ${back}${lens}<p class="signs small" data-key="signs" aria-hidden="true">${kinds}${legend}</p>
+        ${back}<p class="signs small" data-key="signs" aria-hidden="true">${kinds}${legend}</p>
       </div>`;
   }
 
@@ -342,8 +369,7 @@ export class HallMap {
    * @param {string} category
    */
   nameOf(category) {
-    const {label, number = 0} = this.hall()?.categories.get(category) ?? {};
-    return label ?? (category && !legible(category) ? fill(this.words.category, {number: number + 1}) : category);
+    return categoryWords(this.hall(), category, this.words) || category;
   }
 
   /**

@@ -2,6 +2,7 @@
 
 export const hallWords = {
   row: 'row',
+  rows: 'rows {first} to {last}',
   place: 'place',
   places: 'places',
   free: 'free',
@@ -12,7 +13,8 @@ export const hallWords = {
   front: 'Front',
   category: 'Category {number}',
   underlined: 'underlined',
-  map: 'Map of the hall. Arrow keys move.',
+  map: 'Map of the hall. Arrow keys move, plus and minus zoom.',
+  far: 'Zoom in to pick a place.',
   sections: 'All sections',
   unnamed: 'Other places',
   from: 'From {place}',

@@ -39,7 +39,8 @@ const drawn = new WeakMap(); // by element, the text that it looks like
 
 /**
  * render makes an element look like markup. Elements with data-key are recognised wherever they
- * move. A new element with autofocus gets the focus.
+ * move. A new element with autofocus gets the focus. One with data-own keeps its children, which
+ * are rendered apart.
  */
 export function render(element, {text}) {
   if (drawn.get(element) !== text) {
@@ -108,7 +109,9 @@ function match(have, want) {
     }
   }
   const chosen = want.selectedIndex;
-  matchChildren(have, want);
+  if (!want.hasAttribute('data-own')) {
+    matchChildren(have, want);
+  }
   if (have.selectedIndex !== chosen) { // a select chooses anew when its options come and go
     have.selectedIndex = chosen;
   }

@@ -1,5 +1,7 @@
 // Counting seats, and naming them. Below level 3 nothing has a number of seats, which stands for one.
 
+import {groupBy} from './groups.js';
+import {legible} from './hall.js';
 import {count} from './words.js';
 
 /** @typedef {import('./types.js').Event} Event */
@@ -8,11 +10,6 @@ import {count} from './words.js';
 /** @param {Party[]} parties */
 export function seatsIn(parties) {
   return parties.reduce((sum, {seats = 1}) => sum + seats, 0);
-}
-
-/** legible returns the name of a category, unless that is a UUID, which tells a guest nothing. */
-export function legible(category = '') {
-  return /^[\da-f]{8}(-?[\da-f]{4}){6}$/.test(category) ? '' : category;
 }
 
 /**
@@ -30,24 +27,6 @@ export function partyOf({seats = 1, category, orderID}) {
  */
 export function aSeat(seats = 1) {
   return seats === 1 ? 'a seat' : count(seats, 'seat');
-}
-
-/**
- * groupBy returns the lists of those values that have the same key, in the order of their first ones.
- * @template T
- * @param {T[]} values
- * @param {(value: T) => string} keyFor
- * @returns {T[][]}
- */
-export function groupBy(values, keyFor) {
-  /** @type {Map<string, T[]>} */
-  const groups = new Map();
-  for (const value of values) {
-    const group = groups.get(keyFor(value)) ?? [];
-    group.push(value);
-    groups.set(keyFor(value), group);
-  }
-  return [...groups.values()];
 }
 
 /**

@@ -1,120 +1,171 @@
-// Fitting the floor of a hall to the screen.
+// The scale of a hall's floor, and the part of it that is seen.
+
+/** @typedef {{x: number, y: number}} Pixel A point of the screen. */
 
 /** tooFar is the scale below which a finger cannot even hit the surroundings of a place. */
 const tooFar = 0.1;
 
+const greatestScale = 1.6;
+
+/** A button changes the scale by a factor between these. */
+const [leastStep, greatestStep] = [1.15, 3.5];
+
 const phone = matchMedia('(max-width: 700px)');
 
 /**
- * Zoom shows all of a floor first. Only a desk scrolls through one that is too long, but not too wide, and
- * that has no drawing. A floor that is tooFar stays far after the first tap, which magnifies a part of it.
- *
- *     state   the floor                             until
- *     whole   has its full size                     there is less room (shrunk, far)
- *     shrunk  is smaller, and can still be pressed  the room changes (whole, far)
- *     far     is too small to press a place         a tap or a key (near)
- *     near    has its full size, and scrolls        "Zoom out", or another floor (far)
+ * Zoom scales a floor inside a box that scrolls, so the browser itself lets a finger drag it, and goes on with the page
+ * at its edge. All of a floor is shown first. Only a desk begins at full size with one that is too long, but not too
+ * wide, and that has no drawing.
  */
 export class Zoom {
-  /** @type {'whole' | 'shrunk' | 'far' | 'near'} */
-  state = 'whole';
   /** @type {HTMLElement | null} */
-  #floor = null;
-  /** @type {number[] | undefined} the middle of the magnified part, in fractions of the floor */
-  magnified = undefined;
-  #scale = 1;
-  /** isDrawing keeps a state from being measured again at once: it may have brought a scroll bar that undoes it. */
-  #isDrawing = false;
-  #resizes = new ResizeObserver(() => requestAnimationFrame(() => this.fit(this.#floor)));
+  floor = null;
+  scale = 1;
+  /** isPinched is true while two fingers are on the floor. */
+  isPinched = false;
+  /** whole is the scale at which all is seen, and pressable the least at which a place can be hit. */
+  #whole = 1;
+  #pressable = 0;
+  /** @type {number | undefined} the scale that the user has chosen */
+  #wanted = undefined;
+  #size = [0, 0];
+  #resizes = new ResizeObserver(() => requestAnimationFrame(() => this.fit(this.floor)));
 
-  /** @param {() => void} draw gives the floor the state as a class */
-  constructor(draw) {
-    this.draw = draw;
+  /** @param {() => void} changed */
+  constructor(changed) {
+    this.changed = changed;
+  }
+
+  get isFar() {
+    return this.scale < this.#pressable;
+  }
+
+  /** isCut reports whether some of the floor is out of sight. */
+  get isCut() {
+    return this.scale > this.#whole;
+  }
+
+  get isGreatest() {
+    return this.scale >= greatestScale;
+  }
+
+  get classes() {
+    return `floor ${this.isFar ? 'far' : 'near'}${this.isCut ? ' cut' : ''}${this.isPinched ? ' pinched' : ''}`;
+  }
+
+  /** extent has the size of the scaled content, which is its child. */
+  get #extent() {
+    return /** @type {HTMLElement} */ (this.floor?.firstElementChild);
+  }
+
+  /** view is the left, top, right and bottom of what is seen, in fractions of the floor. */
+  get view() {
+    return this.#corners.flatMap((corner) => this.fractionAt(corner));
+  }
+
+  get #corners() {
+    const floor = /** @type {HTMLElement} */ (this.floor);
+    const box = floor.getBoundingClientRect();
+    const [x, y] = [box.x + floor.clientLeft, box.y + floor.clientTop];
+    return [{x, y}, {x: x + floor.clientWidth, y: y + floor.clientHeight}];
+  }
+
+  get #middle() {
+    const [first, last] = this.#corners;
+    return {x: (first.x + last.x) / 2, y: (first.y + last.y) / 2};
+  }
+
+  /** @param {Pixel} pixel */
+  fractionAt({x, y}) {
+    const box = this.#extent.getBoundingClientRect();
+    return [(x - box.x) / box.width, (y - box.y) / box.height];
   }
 
   /** @param {HTMLElement | null} floor as it has just been drawn */
   fit(floor) {
-    const staysNear = floor === this.#floor && this.state === 'near';
-    if (floor !== this.#floor) {
-      this.#floor = floor;
-      this.magnified = undefined;
+    if (floor !== this.floor) {
+      this.floor = floor;
+      this.#wanted = undefined;
+      this.isPinched = false;
       this.#resizes.disconnect();
       if (floor) {
         this.#resizes.observe(floor);
       }
     }
-    if (this.#isDrawing || !floor?.offsetWidth) {
+    if (!floor?.offsetWidth) {
       return;
     }
 
-    // These sizes are the same at any scale.
-    const {offsetWidth: width, offsetHeight: height} = /** @type {HTMLElement} */ (floor.firstElementChild);
+    // These sizes are the same at any scale. The 2 is for the border.
+    const {offsetWidth: width, offsetHeight: height} = /** @type {HTMLElement} */ (this.#extent.firstElementChild);
     const style = getComputedStyle(floor);
-    const across = floor.offsetWidth / width;
-    const down = parseFloat(style.maxHeight) / height || 1;
-    const least = parseFloat(style.getPropertyValue('--least')) / parseFloat(style.getPropertyValue('--spot'));
+    const across = (floor.offsetWidth - 2) / width;
+    const down = (parseFloat(style.maxHeight) - 2) / height || 1;
     const mayScroll = !phone.matches && across >= 1 && !floor.matches('.drawn');
-    const scale = mayScroll ? 1 : Math.min(across, down, 1);
 
-    const [x, y] = this.magnified ?? [0.5, 0];
-    this.#scale = scale;
-    floor.style.setProperty('--scale', `${this.magnified ? Math.sqrt(scale) : scale}`);
-    floor.style.setProperty('--shift', `${-100 * x}%, ${-100 * y}%`);
-    floor.style.setProperty('--top', this.magnified ? '50%' : '0');
-    floor.style.setProperty('--height', `${Math.ceil(height * scale)}px`);
-    if (scale === 1) {
-      this.#enter('whole');
-    } else if (scale >= least) {
-      this.#enter('shrunk');
-    } else {
-      this.#enter(staysNear ? 'near' : 'far');
-    }
+    this.#size = [width, height];
+    this.#whole = Math.min(across, down, 1);
+    this.#pressable = parseFloat(style.getPropertyValue('--least')) / parseFloat(style.getPropertyValue('--spot'));
+    this.#apply(this.#wanted ?? (mayScroll ? 1 : 0));
+    this.changed();
   }
 
   /**
-   * approach brings a point of the screen to the middle, at full size.
-   * @param {{x: number, y: number}} [point] by default the middle of the front
+   * to changes the scale, and brings a point of the floor to a pixel.
+   * @param {number} scale
+   * @param {number[]} fraction
+   * @param {Pixel} [pixel] by default the middle
    */
-  approach(point, mayMagnify = false) {
-    const floor = this.#floor;
-    const box = floor?.firstElementChild?.getBoundingClientRect();
-    if (!floor || !box || this.state !== 'far') {
-      return;
-    }
+  to(scale, [across, down], pixel) {
+    this.#apply(scale);
+    this.#wanted = this.isCut ? this.scale : 0;
 
-    const [x, y] = point ? [(point.x - box.x) / box.width, (point.y - box.y) / box.height] : [0.5, 0];
-    if (point && mayMagnify && this.#scale < tooFar && !this.magnified) {
-      this.magnified = [x, y];
-      this.draw();
-      return;
-    }
-
-    this.magnified = undefined;
-    this.#enter('near');
-    floor.scrollTo(x * floor.scrollWidth - floor.clientWidth / 2, y * floor.scrollHeight - floor.clientHeight / 2);
-    floor.scrollIntoView({block: 'nearest'});
+    const {x, y} = pixel ?? this.#middle;
+    const box = this.#extent.getBoundingClientRect();
+    this.floor?.scrollBy(box.x + across * box.width - x, box.y + down * box.height - y);
+    this.changed();
   }
 
-  /** @param {{x: number, y: number}} [point] as for approach */
-  toggle(point) {
-    if (this.magnified) {
-      this.magnified = undefined;
-      this.draw();
-    } else if (this.state === 'near') {
-      this.#enter('far');
-    } else {
-      this.approach(point);
+  /**
+   * step zooms as a button does. The steps between the whole floor and its full size are equal.
+   * @param {number} direction 1 is in, and -1 is out
+   * @param {Pixel} [pixel] comes to the middle, if it is in sight
+   */
+  step(direction, pixel) {
+    const count = Math.ceil(Math.log(1 / this.#whole) / Math.log(greatestStep));
+    const stops = [greatestScale, 1, ...Array.from({length: count}, (_, i) => this.#whole ** ((i + 1) / count))];
+    const next = direction > 0 ?
+      stops.reverse().find((stop) => stop > this.scale * leastStep) ?? greatestScale :
+      stops.find((stop) => stop < this.scale / leastStep) ?? 0;
+
+    const [first, last] = this.#corners;
+    const isSeen = pixel && pixel.x > first.x && pixel.x < last.x && pixel.y > first.y && pixel.y < last.y;
+    this.to(next, this.fractionAt(isSeen ? pixel : this.#middle));
+  }
+
+  /**
+   * approach brings a pixel of a floor that is far to the middle, at full size. From tooFar, that takes two taps.
+   * @param {Pixel} [pixel]
+   */
+  approach(pixel, isTap = false) {
+    if (pixel && this.isFar) {
+      const isRough = isTap && this.scale < tooFar;
+      this.to(isRough ? Math.max(Math.sqrt(this.scale), tooFar) : 1, this.fractionAt(pixel));
+      this.floor?.scrollIntoView({block: 'nearest'});
     }
   }
 
-  /** @param {Zoom['state']} state */
-  #enter(state) {
-    if (state !== this.state) {
-      this.state = state;
-      this.#floor?.scrollTo(0, 0);
-      this.#isDrawing = true;
-      this.draw();
-      this.#isDrawing = false;
+  /** @param {number} scale */
+  #apply(scale) {
+    const floor = /** @type {HTMLElement} */ (this.floor);
+    this.scale = Math.min(Math.max(scale, this.#whole), greatestScale);
+
+    const [width, height] = this.#size.map((length) => `${Math.floor(length * this.scale)}px`);
+    Object.assign(this.#extent.style, {width, height});
+    /** @type {HTMLElement} */ (this.#extent.firstElementChild).style.transform = `scale(${this.scale})`;
+    floor.className = `${this.classes}${floor.matches('.drawn') ? ' drawn' : ''}`;
+    if (!this.isPinched) { // every place inherits it, which is too slow for each frame
+      floor.style.setProperty('--scale', `${this.scale}`);
     }
   }
 }

@@ -1,8 +1,9 @@
 // All that a manager can take from a customer, each with its request and its words.
 
 import {labelOf} from '../common/captions.js';
+import {groupBy} from '../common/groups.js';
 import {customerPath, orderPath} from '../common/ids.js';
-import {aSeat, groupBy, merged, seatsIn} from '../common/seats.js';
+import {aSeat, merged, seatsIn} from '../common/seats.js';
 import {keyOf, list} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Captioned & import('../common/types.js').Party} Item */

@@ -2,8 +2,8 @@
 
 import {dayInFull} from '../common/dates.js';
 import {inOrder} from './entry.js';
+import {groupBy} from '../common/groups.js';
 import {html} from '../common/markup.js';
-import {groupBy} from '../common/seats.js';
 import {groups} from './timetable.js';
 import {count, monthName} from '../common/words.js';
 

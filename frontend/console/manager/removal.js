@@ -4,6 +4,7 @@ import {Archive} from './archive.js';
 import {endings, haveSameTitle, nameOf, nounOf} from '../common/captions.js';
 import {movesIn} from '../common/changes.js';
 import {isPast, whenBeside, whenInFull} from '../common/dates.js';
+import {groupBy} from '../common/groups.js';
 import {placeWords} from '../common/hall.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
@@ -12,7 +13,7 @@ import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
 import {RefundPanel, causeOf} from './refunds.js';
 import {ReprintPanel} from './reprints.js';
 import {hasPaused, searchIn} from '../common/search.js';
-import {byCustomer, groupBy, seatsIn, tally} from '../common/seats.js';
+import {byCustomer, seatsIn, tally} from '../common/seats.js';
 import {Targets} from './targets.js';
 import {count, keyOf, list} from '../common/words.js';
 

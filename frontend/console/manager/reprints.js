@@ -2,6 +2,7 @@
 
 import {movesIn} from '../common/changes.js';
 import {readChanges} from '../common/feed.js';
+import {groupBy} from '../common/groups.js';
 import {placeWords} from '../common/hall.js';
 import {handout} from './handout.js';
 import {customerPath} from '../common/ids.js';
@@ -9,7 +10,6 @@ import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
-import {groupBy} from '../common/seats.js';
 import {Sheet} from './sheet.js';
 import {count, eventOf} from '../common/words.js';
 

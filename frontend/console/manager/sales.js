@@ -3,8 +3,9 @@
 import {headingOf, timeAndPlace} from '../common/captions.js';
 import {dayInFull, firstDayFrom} from '../common/dates.js';
 import {inOrder} from './entry.js';
+import {groupBy} from '../common/groups.js';
 import {html} from '../common/markup.js';
-import {freeIn, groupBy} from '../common/seats.js';
+import {freeIn} from '../common/seats.js';
 import {count, day, keyOf, monthName} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Listed} Listed */

@@ -2,8 +2,8 @@
 
 import {dayInFull, timeOf} from '../common/dates.js';
 import {byName, entry, inOrder} from './entry.js';
+import {groupBy} from '../common/groups.js';
 import {html} from '../common/markup.js';
-import {groupBy} from '../common/seats.js';
 import {count} from '../common/words.js';
 
 /** narrow matches the screens that have no room for a table. */

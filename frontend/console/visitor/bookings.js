@@ -1,12 +1,13 @@
 // The bookings of a customer.
 
 import {isPast} from '../common/dates.js';
+import {groupBy} from '../common/groups.js';
 import {seatingOf} from '../common/hall.js';
 import {allowance} from './limit.js';
 import {html} from '../common/markup.js';
 import {isOfConsole} from './order.js';
 import {blockedIf, loaded, note} from '../common/parts.js';
-import {groupBy, partyOf} from '../common/seats.js';
+import {partyOf} from '../common/seats.js';
 import {summary} from '../common/summary.js';
 import {count, keyOf} from '../common/words.js';
 

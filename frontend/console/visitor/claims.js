@@ -2,12 +2,13 @@
 
 import {howToBuy} from '../common/buying.js';
 import {duration} from '../common/captions.js';
+import {groupBy} from '../common/groups.js';
 import {seatingOf} from '../common/hall.js';
 import {catchFocus} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {plainItem} from './order.js';
 import {blockedIf} from '../common/parts.js';
-import {groupBy, partyOf} from '../common/seats.js';
+import {partyOf} from '../common/seats.js';
 import {summary} from '../common/summary.js';
 import {ifUnchanged} from './unchanged.js';
 import {eventOf, keyOf} from '../common/words.js';

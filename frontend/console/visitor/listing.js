@@ -3,6 +3,7 @@
 import {nounOf} from '../common/captions.js';
 import {firstDayFrom, lastingInto, slotOf} from '../common/dates.js';
 import {Sharing, linkedEvent} from './eventlink.js';
+import {groupBy} from '../common/groups.js';
 import {cityOf, readShortID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load, always} from '../common/load.js';
@@ -10,7 +11,7 @@ import {html} from '../common/markup.js';
 import {loaded, note} from '../common/parts.js';
 import {row} from './row.js';
 import {hasPaused, searchIn} from '../common/search.js';
-import {freeIn, groupBy} from '../common/seats.js';
+import {freeIn} from '../common/seats.js';
 import {
   canHaveEvents, count, day, daysOf, defaultTypes, monthName, monthOffset, slots, today,
 } from '../common/words.js';

@@ -2,8 +2,9 @@
 
 import {eventsOf, isOfOrder, movesIn} from '../common/changes.js';
 import {dateOf} from '../common/dates.js';
+import {groupBy} from '../common/groups.js';
 import {placeWords} from '../common/hall.js';
-import {aSeat, byCustomer, groupBy, merged} from '../common/seats.js';
+import {aSeat, byCustomer, merged} from '../common/seats.js';
 import {eventOf, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Captioned} Captioned */

@@ -1,0 +1,19 @@
+// Grouping, which older browsers do not have.
+
+/**
+ * groupBy returns the lists of those values that have the same key, in the order of their first ones.
+ * @template T
+ * @param {T[]} values
+ * @param {(value: T) => string} keyFor
+ * @returns {T[][]}
+ */
+export function groupBy(values, keyFor) {
+  /** @type {Map<string, T[]>} */
+  const groups = new Map();
+  for (const value of values) {
+    const group = groups.get(keyFor(value)) ?? [];
+    group.push(value);
+    groups.set(keyFor(value), group);
+  }
+  return [...groups.values()];
+}
