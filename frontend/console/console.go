@@ -16,7 +16,8 @@
 // of a removal, the terms of sale, orders, tickets and the door need level 3, and are offered where
 // Session.hasCatalogue is true. Halls, new codes, transfers and stepping out need level 4: see Session.hasPlaces.
 // There, hall.js reads a plan, hallmap.js draws it, zoom.js fits it to the screen, and choice.js holds picked places.
-// For a plan with a drawing, drawing.js measures it, and drawnfloor.js puts the places on it.
+// gestures.js pinches and drags it, and bearings.js says which part is seen. For a plan with a drawing, drawing.js
+// measures it, and drawnfloor.js puts the places on it. Wherever a category is named, halls.js has its label.
 //
 // The hall.js beside console.js is the element <dems-hall> for the pages of shops. It shares those modules with
 // the console, so they know no Session and no Load.

@@ -190,7 +190,7 @@ function pictureOf({width, height, rows, positions, outlines}) {
  * @returns {Chart}
  */
 export function chartOfLines(content, rows) {
-  const all = (/** @type {string} */ selector) => /** @type {HTMLElement[]} */ ([...content.querySelectorAll(selector)]);
+  const all = (selector = '') => /** @type {HTMLElement[]} */ ([...content.querySelectorAll(selector)]);
   const spots = all('.spot');
   const step = spots[0].offsetHeight;
   const middleOf = (/** @type {HTMLElement} */ {offsetLeft, offsetTop, offsetWidth, offsetHeight}) => {

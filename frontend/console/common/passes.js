@@ -5,7 +5,6 @@ import {placeWords} from './hall.js';
 import {Load} from './load.js';
 import {html} from './markup.js';
 import {loaded} from './parts.js';
-import {legible} from './seats.js';
 import {summary} from './summary.js';
 
 /** codesAtOnce is the most that the REST interface draws in one request. */
@@ -86,7 +85,7 @@ export class Passes {
         <div class="for-what">
           ${summary(this.session, booking)}
           ${ticket.place && html`<p class="claim where">${placeWords([ticket.place])}</p>`}
-          <p class="claim">${[share, legible(category)].filter(Boolean).join(', ')}</p>
+          <p class="claim">${[share, this.session.halls.labelOf(booking, category)].filter(Boolean).join(', ')}</p>
           ${checkedIn && html`<p class="claim">Checked in ${moment(checkedIn)}</p>`}
           <p class="id">${numbers.filter(Boolean).join(', ')}</p>
           ${this.buttons?.(booking, ticket)}

@@ -2,6 +2,7 @@
 
 import {Api} from './api.js';
 import {Failure, asFailure} from './failure.js';
+import {Halls} from './halls.js';
 import {cityOf, roleOf} from './ids.js';
 import {Load, always} from './load.js';
 import {tab} from './storage.js';
@@ -22,6 +23,7 @@ const defaultLimit = 3;
  */
 export class Session {
   #ended = new AbortController();
+  halls = new Halls(this);
 
   /**
    * @param {import('./credentials.js').Credentials} credentials
@@ -122,6 +124,11 @@ export class Session {
   /** @returns {boolean} whether the cluster is known to have level 7: events that are over can be archived */
   get hasSeasons() {
     return (this.registry.value?.level ?? 0) >= 7;
+  }
+
+  /** @returns {boolean} whether the cluster is known to have level 7, in which seats can have a type */
+  get hasTicketTypes() {
+    return this.hasSeasons;
   }
 
   /** @returns {number | null | undefined} null if there is no limit, and undefined while it is not known */

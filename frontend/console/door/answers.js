@@ -117,7 +117,7 @@ function undoAnswer({action, refusal}) {
 export function answer(session, scan, {canUndo, namesEvent}) {
   const {kind, title, text} = answerOf(session, scan);
   const {number, ticket, event} = scan;
-  const category = kind === 'in' && ticket?.category;
+  const category = kind === 'in' && session.halls.labelOf(event, ticket?.category);
   const canRetry = scan.isOpen && !scan.isQueued;
   const facts = [
     `Scan ${number}`,

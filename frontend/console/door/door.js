@@ -108,6 +108,9 @@ export class DoorView {
       const {events} = await this.session.api.get('/v1/events', {eventType, eventID, limit: 1}, timely);
       found.push(...events);
     }
+    for (const event of found) {
+      this.session.halls.of(event); // the first guest needs its labels
+    }
     return found;
   }
 

@@ -6,19 +6,24 @@ import {CategoryRows} from './categories.js';
 import {isPast, whenInFull} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {detailFields, differences, editsIn, membersOf, termFields, validate} from './fields.js';
+import {unsold} from './hallnotes.js';
+import {planOptions, plansOf} from './hallspanel.js';
 import {isOwn, ownEventID, patterns, shortEventID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
 import {count, defaultTypes, firstDate, keyOf, lastDate} from '../common/words.js';
 
-/** @typedef {import('../common/types.js').EventKey & {capacity: number, details: object}} Draft */
+/**
+ * @typedef {import('../common/types.js').EventKey & {capacity: number, details: object}} Draft Its details have no
+ * capacity if that is to follow the hall.
+ */
 /** @typedef {{draft: Draft, existing: import('../common/types.js').Event}} Clash */
 
 /** longestStem is how many characters of a title go into an own ID. */
 const longestStem = 40;
 
-/** usualSeats is the capacity of an event whose field stays empty. */
+/** usualSeats is the capacity of an event whose field stays empty, and that has no hall. */
 const usualSeats = 30;
 
 export class AddPanel {
@@ -53,6 +58,17 @@ export class AddPanel {
     this.date = date;
     this.slot = slot;
     this.typedSlot = slot;
+    this.plans = plansOf(view.session);
+  }
+
+  /** @param {AbortSignal} signal */
+  watch(signal) {
+    this.plans.once(signal);
+  }
+
+  /** places counts those of the chosen hall. */
+  get #places() {
+    return this.plans.value?.find(({planID}) => planID === this.typed.plan)?.places;
   }
 
   get unsaved() {
@@ -96,11 +112,11 @@ export class AddPanel {
     const city = this.view.session.homeCity;
     const {date, ...undated} = this.typed;
     const name = this.#ownName;
-    const members = membersOf({capacity: `${usualSeats}`, ...(name ? this.typed : undated)});
+    const members = membersOf({capacity: this.#places ? '' : `${usualSeats}`, ...(name ? this.typed : undated)});
     const draft = {
       eventType: this.eventType,
       eventID: name ? ownEventID(city, name) : shortEventID(city, date, Number(given.get('slot'))),
-      capacity: members.capacity,
+      capacity: members.capacity ?? this.#places,
       details: Object.fromEntries(Object.entries(members).filter(([, value]) => value !== null)),
     };
     await this.#put(draft);
@@ -141,7 +157,7 @@ export class AddPanel {
       method: 'PUT',
       path: `/v1/events/${keyOf(draft)}`,
       headers: isConditional ? precondition : undefined,
-      body: {...draft.details, capacity: draft.capacity},
+      body: draft.details,
       check: existing ? undefined : () => this.#isFree(draft),
       refused: (failure) => failure.code === 'precondition_failed' && this.view.panel === this && isTaken(),
       done: ({outcome, event}) => {
@@ -151,7 +167,7 @@ export class AddPanel {
         }
         if (outcome !== 'created') {
           const title = hasDetails(draft) ? 'The event is saved.' : 'The number of seats is changed.';
-          return {title, text: `The event was there already. It now has ${seats}.`};
+          return {title, text: `The event was there already. It now has ${count(event.capacity, 'seat')}.`};
         }
         const sales = salesWindow(event, this.view.session.api.clock.now()) || 'People can book it now.';
         const text = isPast(event) ? 'Its day is in the past.' : sales;
@@ -161,10 +177,12 @@ export class AddPanel {
   }
 
   render() {
-    const {boxOffice, hasCatalogue} = this.view.session;
+    const {boxOffice, hasCatalogue, halls} = this.view.session;
+    const hall = halls.planned(this.typed.plan);
+    const [places = 0, seats] = [this.#places, Number(this.typed.capacity)];
     const isKnown = boxOffice.value !== undefined;
     const endsFrom = hasCatalogue ? this.typed.date || this.date : undefined;
-    const terms = hasCatalogue && termFields(this.typed, this.categories.render());
+    const terms = hasCatalogue && termFields(this.typed, this.categories.render({}, hall));
     const fields = [detailFields(this.typed, {endsFrom}), terms];
     const details = isKnown ? boxOffice.value && fields : loaded(boxOffice, 'the form', () => false);
     return html`
@@ -187,16 +205,29 @@ export class AddPanel {
           </div>
           ${this.#typeField()}
           ${hasCatalogue && nameField(this.name, this.#ownName)}
+          ${this.#hallField()}
           <div data-key="seats">
             <label class="lab" for="seats">Seats</label>
             <input id="seats" type="number" name="capacity" min="1" max="1000000" value="${this.typed.capacity}"
-              placeholder="${usualSeats}">
+              placeholder="${places || usualSeats}">
           </div>
+          ${seats > 0 && seats < places && unsold(places, seats, 'place')}
           ${details}
         </div>
         <p class="submit"><button class="main" ${blockedIf(this.view.action.busy || !isKnown)}>Add it</button></p>
       </form>
       ${this.clash && this.#question(this.clash)}`;
+  }
+
+  #hallField() {
+    const plans = this.plans.value ?? [];
+    return this.view.session.hasPlaces && html`
+      <div class="fields" data-key="hall">
+        <div>
+          <label class="lab" for="plan">Hall</label>
+          <select id="plan" name="plan">${planOptions(plans, this.typed.plan)}</select>
+        </div>
+      </div>`;
   }
 
   /** typeField is a row of choices while there are only the three types. */

@@ -1,5 +1,6 @@
 // The part of a form in which a manager names the categories of an event, and gives each its seats.
 
+import {categoryWords} from '../common/hall.js';
 import {focusOn} from '../common/input.js';
 import {changed, html} from '../common/markup.js';
 import {count} from '../common/words.js';
@@ -73,14 +74,19 @@ export class CategoryRows {
     form.dispatchEvent(new Event('input', {bubbles: true}));
   }
 
-  /** @param {Record<string, import('../common/types.js').Counts>} [counts] of the categories that the event has */
-  render(counts = {}) {
+  /**
+   * @param {Record<string, import('../common/types.js').Counts>} [counts] of the categories that the event has
+   * @param {import('../common/hall.js').Hall} [hall]
+   */
+  render(counts = {}, hall = undefined) {
     const taken = new Map(Object.entries(counts).map(([name, {booked, held = 0}]) => [name, booked + held]));
     return html`
       <fieldset class="quotas" data-key="categories">
         <legend>Categories</legend>
         <input type="hidden" name="hasCategories">
-        ${this.#rows.map((row, index) => this.#row(row, index + 1, this.#isFirst(row) ? taken.get(row.name) : 0))}
+        ${this.#rows.map((row, index) => {
+          return this.#row(row, index + 1, remarkOn(row.name, hall), this.#isFirst(row) ? taken.get(row.name) : 0);
+        })}
         <p data-key="more">
           <button type="button" data-do="addCategory" ${this.#rows.length >= mostCategories && html`disabled`}
             >Add a category</button>
@@ -101,8 +107,9 @@ export class CategoryRows {
    * row offers no removal of a category with seats taken, which the cluster would refuse.
    * @param {Row} row
    * @param {number} number
+   * @param {string} remark
    */
-  #row({key, name, seats}, number, taken = 0) {
+  #row({key, name, seats}, number, remark, taken = 0) {
     const remove = html`
       <button type="button" class="quiet" data-do="dropCategory" value="${key}" aria-label="Remove category ${number}"
         >Remove</button>`;
@@ -114,6 +121,20 @@ export class CategoryRows {
         <input name="categorySeats" value="${seats}" aria-label="Seats of category ${number}" placeholder="Seats"
           type="number" min="${taken}" max="1000000" required>
         ${taken > 0 ? html`<span class="small soft">${count(taken, 'seat')} taken</span>` : remove}
+        ${remark && html`<bdi class="small soft remark" data-key="remark">${remark}</bdi>`}
       </div>`;
   }
+}
+
+/**
+ * remarkOn returns the label that a hall has for a category, or says that it lacks the category.
+ * @param {string} name
+ * @param {import('../common/hall.js').Hall} [hall]
+ */
+function remarkOn(name, hall) {
+  if (hall && name && !hall.categories.has(name)) {
+    return 'The hall has no places of this category.';
+  }
+  const label = categoryWords(hall, name);
+  return label === name ? '' : label;
 }

@@ -234,12 +234,14 @@ export class CounterPanel {
     const takesFocus = document.activeElement?.id !== 'buyer';
     const rows = this.#counted().map(({category, seats}, index) => {
       const available = freeByCategory(event).get(category) ?? event.available;
+      const isUnplaced = this.picks.occupancy.hall?.categories.has(category) === false;
       return html`
         <p class="quota" data-key="seats ${category}">
-          <label for="sell${index}">${category || 'Seats'}</label>
+          <label for="sell${index}"><bdi>${this.picks.map.nameOf(category) || 'Seats'}</bdi></label>
           <input id="sell${index}" name="seats" data-category="${category}" type="number" min="0" max="100"
             placeholder="${seats}" ${index === 0 && takesFocus && html`autofocus`}>
-          <span class="small soft">${available > 0 ? `${available.toLocaleString('en')} free` : 'full'}</span>
+          <span class="small soft"
+            >${available > 0 ? `${available.toLocaleString('en')} free` : 'full'}${isUnplaced && ', no places'}</span>
         </p>`;
     });
 

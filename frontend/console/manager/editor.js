@@ -276,7 +276,7 @@ export class Editor {
       case 'postpone':
         return postponement(event, texts, firstDay);
       case 'terms':
-        return termFields(texts, this.categories.render(event.byCategory));
+        return termFields(texts, this.categories.render(event.byCategory, this.view.session.halls.of(event)));
       default:
         return detailFields(texts, {hasDate, endsFrom: hasDate || this.view.session.hasCatalogue ? firstDay : ''});
     }

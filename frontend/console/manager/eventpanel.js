@@ -10,6 +10,7 @@ import {guestLine} from './guestline.js';
 import {GuestListPanel} from './guestlist.js';
 import {GuestPanel} from './guestpanel.js';
 import {placeWords} from '../common/hall.js';
+import {unplacedNote, unsoldNote} from './hallnotes.js';
 import {Holds} from './holds.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
@@ -19,7 +20,6 @@ import {PlacesPanel} from './placespanel.js';
 import {Recent} from './recent.js';
 import {Removal} from './removal.js';
 import {ReprintPanel} from './reprints.js';
-import {partyOf} from '../common/seats.js';
 import {Waitlist} from './waitlist.js';
 import {count, keyOf} from '../common/words.js';
 
@@ -106,6 +106,11 @@ export class EventPanel {
     this.removal.watch(signal);
   }
 
+  /** @param {import('../common/types.js').Party} party some seats of the event */
+  partyOf(party) {
+    return this.view.session.halls.partyOf(this.shown, party);
+  }
+
   /** @param {string} customer */
   showGuest(customer) {
     this.#leaveFor(new GuestPanel(this.view, customer, this));
@@ -163,20 +168,24 @@ export class EventPanel {
 
   /** @param {import('../common/types.js').Event} event */
   #facts(event) {
+    const {session} = this.view;
+    const hall = session.halls.of(event);
     const seats = `${event.booked.toLocaleString('en')} of ${count(event.capacity, 'seat')} booked`;
     const inside = event.checkedIn && `${event.checkedIn.toLocaleString('en')} checked in`;
     const categories = Object.entries(event.byCategory ?? {}).map(([name, counts]) => {
       const taken = `${counts.booked.toLocaleString('en')} of ${event.categories?.[name].toLocaleString('en')} booked`;
-      return html`<li data-key="${name}">${name}: ${[taken, demand(counts)].filter(Boolean).join(', ')}</li>`;
+      const label = session.halls.nameOf(event, name);
+      return html`<li data-key="${name}">${label}: ${[taken, demand(counts)].filter(Boolean).join(', ')}</li>`;
     });
 
     const {seatsPerCustomer = 1, paid} = event;
     const terms = [seatsPerCustomer > 1 && `Up to ${seatsPerCustomer} seats a customer. `, paid && 'Paid.'];
     return html`
-      ${about(event, this.view.session.api.clock.now())}
+      ${about(event, session.api.clock.now())}
       <p data-key="seats">${[seats, demand(event), inside].filter(Boolean).join(', ')}</p>
       ${categories.length > 0 && html`<ul class="categories small soft" data-key="categories">${categories}</ul>`}
-      ${terms.some(Boolean) && html`<p class="small soft" data-key="terms">${terms}</p>`}`;
+      ${terms.some(Boolean) && html`<p class="small soft" data-key="terms">${terms}</p>`}
+      ${unplacedNote(session, event, hall)}${unsoldNote(event, hall)}`;
   }
 
   /** @param {Details} details */
@@ -186,8 +195,9 @@ export class EventPanel {
     const hasTickets = this.view.session.hasCatalogue;
     const first = cursors.length * pageSize + 1;
     const pages = Math.max(Math.ceil(event.booked / pageSize), cursors.length + 1);
-    const rows = bookings.map(({customerID, ticket, category, orderID, place, checkedIn}, index) => {
-      const seat = [placeWords([place]), partyOf({category, orderID})];
+    const rows = bookings.map((guest, index) => {
+      const {customerID, ticket, place, checkedIn} = guest;
+      const seat = [placeWords([place]), this.partyOf({...guest, seats: 1})];
       const facts = [hasTickets && `ticket ${ticket}`, ...seat, checkedIn && 'checked in'];
       return html`
         <li data-key="${ticket ?? customerID}">

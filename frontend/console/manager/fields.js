@@ -24,6 +24,7 @@ const fields = {
   seatsPerCustomer: {label: 'Seats for one customer', type: 'number'},
   categories: {label: 'Categories', type: 'categories'},
   paid: {label: 'Who books', type: 'paid'},
+  plan: {label: 'Hall', type: 'text'},
 };
 
 const bookers = {'': 'Anybody', 'true': 'Only shops and managers (paid)'};

@@ -9,7 +9,7 @@ import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {guestLine} from './guestline.js';
 import {loaded, note} from '../common/parts.js';
-import {merged, partyOf} from '../common/seats.js';
+import {merged} from '../common/seats.js';
 
 /** mostFound is how many seats a search shows. An order has no more. */
 const mostFound = 100;
@@ -175,7 +175,7 @@ export class Finder {
     const {kind, text} = this.#asked ?? {};
     return html`
       <div class="note" data-key="found" role="status">
-        ${seats.length === 0 ? html`<p>This event has no ${kind} ${text}.</p>` : seatList(seats, kind)}
+        ${seats.length === 0 ? html`<p>This event has no ${kind} ${text}.</p>` : seatList(this.panel, seats, kind)}
         <p class="do"><button class="quiet" data-do="endFinding">Close the result</button></p>
       </div>`;
   }
@@ -183,14 +183,15 @@ export class Finder {
 
 /**
  * seatList has a line for each customer and category.
+ * @param {import('./eventpanel.js').EventPanel} panel
  * @param {Seat[]} seats
  * @param {string} [kind] of the search
  */
-export function seatList(seats, kind) {
+export function seatList(panel, seats, kind) {
   const parties = merged(seats.slice(0, mostFound), ({customerID, category}) => `${customerID} ${category}`);
   const rows = parties.map((party) => {
     const state = [party.expires && 'held', party.position && 'waiting'];
-    const facts = [kind === 'ticket' && `ticket ${party.ticket}`, seatingOf(party), partyOf(party), ...state];
+    const facts = [kind === 'ticket' && `ticket ${party.ticket}`, seatingOf(party), panel.partyOf(party), ...state];
     return html`<li>${guestLine(party.customerID, facts)}</li>`;
   });
   return html`

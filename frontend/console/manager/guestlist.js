@@ -54,10 +54,13 @@ export class GuestListPanel {
   /** @param {Guests} guests */
   #table({seats, time}) {
     const used = seats.filter(({checkedIn}) => checkedIn).length;
-    const table = this.sheet.render(`guests-${this.former.shown.eventID}`, seats, {
+    const {shown, view} = this.former;
+    const table = this.sheet.render(`guests-${shown.eventID}`, seats, {
       'Customer': ({customerID}) => customerID,
       'Ticket': ({ticket}) => ticket,
-      'Place': ({place, split, category}) => seatingOf({places: [place], split}) || category,
+      'Place': ({place, split, category}) => {
+        return seatingOf({places: [place], split}) || view.session.halls.nameOf(shown, category);
+      },
       'Order': ({orderID}) => orderID,
       'Checked in': ({checkedIn, outside}) => checkedIn ? `${moment(checkedIn)}${outside ? ', stepped out' : ''}` : '☐',
     });

@@ -12,8 +12,7 @@ import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, confirmation, loaded, pastTag} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
-import {aSeat, partyOf} from '../common/seats.js';
-import {Splits} from '../common/splits.js';
+import {aSeat} from '../common/seats.js';
 import {Transfer} from './transfer.js';
 import {keyOf} from '../common/words.js';
 
@@ -31,7 +30,7 @@ export class GuestPanel {
   /** @type {Load<string, Schedule>} */
   schedule = new Load(() => this.customer || undefined, async (customer, signal) => {
     const schedule = await this.view.session.api.get(`${customerPath(customer)}/bookings`, {}, signal);
-    this.splits.mark(schedule.bookings, signal);
+    this.view.session.halls.markSplits(schedule.bookings);
     return schedule;
   });
 
@@ -80,7 +79,6 @@ export class GuestPanel {
     this.customer = customer;
     this.former = former;
     this.key = former?.key;
-    this.splits = new Splits(view.session.api);
     this.passes = new Passes(view.session, () => {
       return this.schedule.value?.bookings.filter((booking) => keyOf(booking) === this.handedOut) ?? [];
     });
@@ -173,7 +171,7 @@ export class GuestPanel {
       const event = labelOf(this.view.session, this.view.lastEvent.shown);
       return html`
         <div class="note" data-key="found" role="status">
-          <p>Guests of ${event}:</p>${seatList(this.similar.value)}
+          <p>Guests of ${event}:</p>${seatList(this.view.lastEvent, this.similar.value)}
         </div>`;
     }
     return sections.length > 0 ? sections : html`
@@ -197,7 +195,7 @@ export class GuestPanel {
     const all = this.#cancellations.booking(booking);
     const isShown = key === this.handedOut;
     const lines = tickets.map((ticket) => {
-      const seat = [placeWords([ticket.place]), partyOf(ticket)];
+      const seat = [placeWords([ticket.place]), this.view.session.halls.partyOf(booking, ticket)];
       const facts = [`Ticket ${ticket.ticket}`, ...seat, ticket.checkedIn && 'checked in'];
       const one = this.#cancellations.ticket(booking, ticket);
       return html`
@@ -228,8 +226,9 @@ export class GuestPanel {
   #order(order) {
     const cancellation = this.#cancellations.order(order);
     const items = order.items.map((item) => {
-      const seats = [aSeat(item.seats), item.category].filter(Boolean).join(', ');
-      return html`<p class="small">${labelOf(this.view.session, item)}: ${seats}</p>`;
+      const {session} = this.view;
+      const seats = [aSeat(item.seats), session.halls.labelOf(item, item.category)].filter(Boolean).join(', ');
+      return html`<p class="small">${labelOf(session, item)}: ${seats}</p>`;
     });
     return html`
       <li data-key="${order.orderID}">
@@ -249,7 +248,7 @@ export class GuestPanel {
     return html`
       <li data-key="${keyOf(claim)}">
         ${this.#caption(claim)}
-        <p class="small">${[partyOf(claim) || '1 seat', state].join(', ')}</p>
+        <p class="small">${[this.view.session.halls.partyOf(claim, claim) || '1 seat', state].join(', ')}</p>
         <p class="do" data-key="do">${this.#button(cancellation)}</p>
         ${this.#question(cancellation)}
       </li>`;

@@ -3,7 +3,7 @@
 import {hallOf} from '../common/hall.js';
 import {HallMap} from '../common/hallmap.js';
 import {catchFocus, focusOn} from '../common/input.js';
-import {Load, always} from '../common/load.js';
+import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {readPlan} from '../common/occupancy.js';
 import {confirmation, loaded} from '../common/parts.js';
@@ -15,14 +15,26 @@ import {count} from '../common/words.js';
 /**
  * plansOf loads the plans of the manager's city.
  * @param {import('../common/session.js').Session} session
- * @returns {Load<boolean, Listed[]>}
+ * @returns {Load<true, Listed[]>}
  */
-export function plansOf({api, homeCity}) {
-  return new Load(always, async (_, signal) => {
+export function plansOf(session) {
+  const {api, homeCity} = session;
+  return new Load(() => session.hasPlaces || undefined, async (_, signal) => {
     /** @type {{plans: Listed[]}} */
     const {plans} = await api.get('/v1/plans', {city: homeCity}, signal);
     return plans;
   });
+}
+
+/**
+ * planOptions are those of a field that chooses the hall of an event.
+ * @param {Listed[]} plans
+ * @param {string} chosen
+ */
+export function planOptions(plans, chosen) {
+  return html`<option value="">No numbered seats</option>${plans.map(({planID, name, places}) => html`
+    <option value="${planID}" ${planID === chosen && html`selected`}
+      >${name || planID}, ${count(places, 'place')}</option>`)}`;
 }
 
 export class HallsPanel {

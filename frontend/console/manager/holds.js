@@ -5,7 +5,7 @@ import {guestLine} from './guestline.js';
 import {html} from '../common/markup.js';
 import {Pager, pageButtons} from './pager.js';
 import {loaded} from '../common/parts.js';
-import {merged, partyOf} from '../common/seats.js';
+import {merged} from '../common/seats.js';
 import {count} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Guest & {expires: string}} HeldSeat */
@@ -45,7 +45,7 @@ export class Holds {
     const {bookings, cursors} = page;
     const rows = merged(bookings, holdOf).map((hold) => html`
       <li data-key="${holdOf(hold)}">
-        ${guestLine(hold.customerID, [partyOf(hold), `until ${moment(hold.expires)}`])}
+        ${guestLine(hold.customerID, [this.panel.partyOf(hold), `until ${moment(hold.expires)}`])}
       </li>`);
     return html`
       <ul class="line" data-key="page ${cursors.length}" aria-label="Holds">${rows}</ul>

@@ -3,13 +3,14 @@
 import {appointment, headingOf} from '../common/captions.js';
 import {asRanges, expanded} from '../common/hall.js';
 import {HallMap} from '../common/hallmap.js';
-import {plansOf} from './hallspanel.js';
+import {unplacedNote, unsoldNote} from './hallnotes.js';
+import {planOptions, plansOf} from './hallspanel.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {Occupancy} from '../common/occupancy.js';
 import {blockedIf, loaded, note} from '../common/parts.js';
 import {Reseating} from './reseating.js';
-import {count, list} from '../common/words.js';
+import {count} from '../common/words.js';
 
 /** @typedef {import('../common/hall.js').Place} Place */
 /** @typedef {import('../common/types.js').Event} Event */
@@ -49,7 +50,7 @@ export class PlacesPanel {
       plan: (select) => {
         this.#wanted = select.value;
       },
-      usePlan: () => this.#usePlan(),
+      usePlan: (button) => this.#usePlan(button.value === 'keep'),
       follow: () => this.#save('Changing the number of seats', 'The seats follow the hall.', {capacity: null}),
       block: () => this.#block([...this.#blocked(), ...this.#chosen]),
       unblock: () => this.#block([...this.#blocked()].filter((name) => !this.#chosen.has(name))),
@@ -65,13 +66,29 @@ export class PlacesPanel {
     this.reseating.watch(signal);
   }
 
-  /** usePlan sends a capacity along that is a limit. Below level 5 the cluster would lift it. */
-  #usePlan() {
-    const {capacity, categories = {}, plan} = this.current.value?.event ?? this.former.shown;
-    const places = this.plans.value?.find(({planID}) => planID === plan)?.places ?? 0;
-    const isLimit = capacity < Math.max(places, Object.values(categories).reduce((sum, seats) => sum + seats, 0));
-    const kept = isLimit && !this.view.session.hasReseating && {capacity};
-    return this.#save('Changing the hall', 'The hall is changed.', {plan: this.#wanted || null, ...kept});
+  get #event() {
+    return this.current.value?.event ?? this.former.shown;
+  }
+
+  /** @param {string | undefined} plan */
+  #placesIn(plan) {
+    return this.plans.value?.find(({planID}) => planID === plan)?.places ?? 0;
+  }
+
+  /** isLimit reports whether the capacity stays with another hall. Any other one begins to follow it. */
+  get #isLimit() {
+    const {capacity, categories = {}, plan} = this.#event;
+    return capacity < Math.max(this.#placesIn(plan), Object.values(categories).reduce((sum, seats) => sum + seats, 0));
+  }
+
+  /**
+   * usePlan sends a capacity along that is to stay. Below level 5 the cluster would lift even a limit.
+   * @param {boolean} keepsSeats
+   */
+  #usePlan(keepsSeats) {
+    const kept = keepsSeats || (this.#isLimit && !this.view.session.hasReseating);
+    const body = {plan: this.#wanted || null, capacity: kept ? this.#event.capacity : undefined};
+    return this.#save('Changing the hall', 'The hall is changed.', body);
   }
 
   #blocked() {
@@ -108,6 +125,7 @@ export class PlacesPanel {
    * @param {object} body
    */
   #save(what, title, body) {
+    const before = this.#event.capacity;
     return this.view.send({
       what,
       method: 'PUT',
@@ -118,7 +136,8 @@ export class PlacesPanel {
         await this.current.refresh();
         this.#chosen.clear();
         this.#wanted = undefined;
-        return {title, text: `${event.available.toLocaleString('en')} of ${count(event.capacity, 'seat')} are free.`};
+        const free = `${event.available.toLocaleString('en')} of ${count(event.capacity, 'seat')} are free.`;
+        return {title, text: event.capacity === before ? free : `${free} The event had ${count(before, 'seat')}.`};
       },
     });
   }
@@ -131,7 +150,7 @@ export class PlacesPanel {
         <p class="fact"><b><bdi>${headingOf(this.view.session, shown)}</bdi></b><span>${appointment(shown)}</span></p>
         ${loaded(this.current, 'the event', ({event}) => [
           loaded(this.plans, 'the halls', (plans) => this.#halls(event, plans)),
-          event.plan && this.occupancy.render(() => [this.#unplaced(event), this.#unsold(event), this.#blocking()]),
+          event.plan && this.occupancy.render(() => [this.#notes(event), this.#blocking()]),
         ])}
       </div>`;
   }
@@ -140,46 +159,34 @@ export class PlacesPanel {
    * @param {Event} event
    * @param {import('./hallspanel.js').Listed[]} plans
    */
-  #halls({plan = ''}, plans) {
+  #halls({plan = '', capacity, capacityFollows}, plans) {
     const wanted = this.#wanted ?? plan;
-    const options = plans.map(({planID, name, places}) => html`
-      <option value="${planID}" ${planID === wanted && html`selected`}
-        >${name || planID}, ${count(places, 'place')}</option>`);
+    const isLifted = wanted !== plan && !capacityFollows && !this.#isLimit && this.#placesIn(wanted) > capacity;
+    const seats = count(capacity, 'seat');
 
     return html`
       <p class="row" data-key="halls">
         <label class="lab" for="plan">Hall</label>
-        <select id="plan" data-change="plan"><option value="">No numbered seats</option>${options}</select>
+        <select id="plan" data-change="plan">${planOptions(plans, wanted)}</select>
         <button data-do="usePlan" ${blockedIf(this.view.action.busy || wanted === plan)}>Use it</button>
         ${plans.length === 0 && html`<span class="soft">Upload a plan under “Halls” first.</span>`}
-      </p>`;
+      </p>
+      ${isLifted && note({
+        key: 'lifted',
+        title: `The event has ${seats}, and this hall ${count(this.#placesIn(wanted), 'place')}.`,
+        text: '“Use it” puts all places on sale.',
+        buttons: html`
+          <button data-do="usePlan" value="keep" ${blockedIf(this.view.action.busy)}
+            >Use it, and keep ${seats}</button>`,
+      })}`;
   }
 
   /** @param {Event} event */
-  #unplaced({categories = {}}) {
-    const planned = new Set(this.occupancy.plan.value?.rows.map(({category}) => category));
-    const names = Object.keys(categories).filter((name) => !planned.has(name));
-    return names.length > 0 && note({
-      key: 'unplaced',
-      title: `This hall has no places for ${list(names)}.`,
-      text: 'Such seats are only counted, as for standing, and their tickets name no place.',
-    });
-  }
-
-  /** @param {Event} event */
-  #unsold({capacity, categories = {}}) {
-    const plan = this.occupancy.plan.value;
-    const planned = [...new Set(plan?.rows.map(({category}) => category))];
-    const places = planned.reduce((sum, name) => sum + (name ? categories[name] : plan?.places ?? 0), 0);
-    const canFollow = (this.view.session.registry.value?.level ?? 0) >= 6;
-    return capacity < places && [
-      note({
-        key: 'unsold',
-        title: `${count(places - capacity, 'place')} will stay unsold.`,
-        text: `The event is limited to ${count(capacity, 'seat')}.`,
-      }),
-      canFollow && html`<p data-key="follow"><button data-do="follow">Sell all places</button></p>`,
-    ];
+  #notes(event) {
+    const {occupancy: {hall}, view: {session}} = this;
+    const canFollow = (session.registry.value?.level ?? 0) >= 6;
+    const follow = canFollow && html`<p data-key="follow"><button data-do="follow">Sell all places</button></p>`;
+    return [unplacedNote(session, event, hall), unsoldNote(event, hall, follow)];
   }
 
   #blocking() {

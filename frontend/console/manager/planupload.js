@@ -97,6 +97,7 @@ export class PlanUpload {
       path: `/v1/plans/${planID}`,
       body: {rows: this.plan?.rows, drawing: this.plan?.drawing, name: name.trim() || undefined},
       done: async () => {
+        this.panel.view.session.halls.expire();
         await this.panel.plans.refresh();
         this.file = undefined;
         const text = 'Give it to an event under “Places”, or name it in the column “plan” of a programme.';

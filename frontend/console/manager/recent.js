@@ -50,7 +50,7 @@ const fates = {
 };
 
 /** @typedef {import('../common/types.js').Change} Change */
-/** @typedef {{id: string, time: string, text: string}} Line */
+/** @typedef {{id: string, time: string, text?: string, change?: Change}} Line It has one of the last two. */
 /** @typedef {{lines: Line[], cursor?: import('../common/feed.js').Cursor}} Lines The newest is first. */
 
 export class Recent {
@@ -77,9 +77,9 @@ export class Recent {
     const query = {filter: eventOf(key), last: changesShown, cursor: previous?.cursor};
     const {changes, cursor, hasMore, isFresh} = await readChanges(view.session.api, query, signal);
 
+    // A change can be too large to keep. One with a category is small, and its label may come later.
     const added = changes.slice(-changesShown).reverse().map((change) => {
-      const sentences = [deedOf(view.session, change, key), ...effectsOf(change, key)];
-      return {id: change.id, time: change.time, text: sentences.join(' ')};
+      return {id: change.id, time: change.time, ...(change.category ? {change} : {text: this.#textOf(change)})};
     });
     const lines = [...added, ...(isFresh ? [] : previous?.lines ?? [])].slice(0, changesShown);
 
@@ -87,10 +87,18 @@ export class Recent {
     return {lines, cursor: hasMore ? undefined : cursor};
   }
 
+  /** @param {Change} change */
+  #textOf(change) {
+    const {key, shown, view: {session}} = this.panel;
+    const labelled = {...change, category: session.halls.labelOf(shown, change.category)};
+    return [deedOf(session, labelled, key), ...effectsOf(change, key)].join(' ');
+  }
+
   render() {
     const show = (/** @type {Lines} */ {lines}) => lines.length === 0 ? html`<p class="soft">None lately.</p>` : html`
-      <ol>${lines.map(({id, time, text}) => html`
-        <li data-key="${id}">${text} <time class="soft" datetime="${time}">${moment(time)}</time></li>`)}
+      <ol>${lines.map(({id, time, text, change}) => html`
+        <li data-key="${id}"
+          >${change ? this.#textOf(change) : text} <time class="soft" datetime="${time}">${moment(time)}</time></li>`)}
       </ol>`;
 
     return this.#exists() && html`

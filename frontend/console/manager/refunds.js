@@ -77,7 +77,7 @@ export class RefundPanel {
         ${this.sheet.render(`refunds-${this.event.eventID}`, this.parties, {
           Customer: ({customerID}) => customerID,
           Order: ({orderID}) => orderID,
-          Seats: ({seats = 1, category}) => [seats, category].filter(Boolean).join(' '),
+          Seats: ({seats = 1, category}) => `${seats} ${this.view.session.halls.nameOf(this.event, category)}`.trim(),
           Tickets: ({tickets}) => tickets?.join(' '),
           Cause: this.explain,
         })}

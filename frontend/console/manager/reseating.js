@@ -3,14 +3,13 @@
 import {moment} from '../common/captions.js';
 import {movesIn} from '../common/changes.js';
 import {guestLine} from './guestline.js';
-import {isSplit, placeWords, seatingOf} from '../common/hall.js';
+import {categoryWords, isSplit, placeWords, seatingOf} from '../common/hall.js';
 import {customerPath} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, loaded} from '../common/parts.js';
 import {ReprintPanel} from './reprints.js';
-import {partyOf} from '../common/seats.js';
 import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/hall.js').Place} Place */
@@ -168,7 +167,7 @@ export class Reseating {
       const claim = seat.expires ? `held until ${moment(seat.expires)}` : `ticket ${seat.ticket}`;
       const split = isSplit(this.occupancy.hall, party);
       return html`
-        <p>${guestLine(seat.customerID, [claim, partyOf(seat), seat.checkedIn && 'checked in'])}</p>
+        <p>${guestLine(seat.customerID, [claim, this.panel.partyOf(seat), seat.checkedIn && 'checked in'])}</p>
         ${party.length > 1 && html`<p>The party: ${seatingOf({places: party, split})}.</p>`}`;
     })];
   }
@@ -180,7 +179,8 @@ export class Reseating {
       return 'Press the new place. A taken one is exchanged.';
     }
     if (this.#target.category !== category) {
-      return `This ticket is for ${category}. Press a place of that category.`;
+      const label = categoryWords(this.occupancy.hall, category) || 'no category';
+      return `This ticket is for ${label}. Press a place of that category.`;
     }
     if (value?.seat?.expires) {
       return 'A held place cannot be exchanged. Press another.';

@@ -4,7 +4,6 @@ import {guestLine} from './guestline.js';
 import {html} from '../common/markup.js';
 import {Pager, pageButtons} from './pager.js';
 import {loaded} from '../common/parts.js';
-import {partyOf} from '../common/seats.js';
 
 /** @typedef {import('../common/types.js').Party & {customerID: string, position: number}} Wait */
 
@@ -44,7 +43,7 @@ export class Waitlist {
       <ol class="line" data-key="page ${cursors.length}" aria-label="Waiting list">
         ${waits.map((wait) => html`
           <li data-key="${wait.customerID}">
-            <span class="soft">${wait.position}</span>${guestLine(wait.customerID, [partyOf(wait)])}
+            <span class="soft">${wait.position}</span>${guestLine(wait.customerID, [this.panel.partyOf(wait)])}
           </li>`)}
       </ol>
       ${pageButtons(page, {handler: 'waits', list: 'the waiting list', between})}`;

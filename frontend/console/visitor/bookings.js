@@ -7,13 +7,12 @@ import {allowance} from './limit.js';
 import {html} from '../common/markup.js';
 import {isOfConsole} from './order.js';
 import {blockedIf, loaded, note} from '../common/parts.js';
-import {partyOf} from '../common/seats.js';
+import {merged} from '../common/seats.js';
 import {summary} from '../common/summary.js';
 import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('./events.js').EventsView} EventsView */
 /** @typedef {import('../common/types.js').Booking} Booking */
-/** @typedef {import('../common/types.js').Ticket} Ticket */
 
 /** @param {EventsView} view */
 export function bookingsOf(view) {
@@ -49,7 +48,7 @@ function entry(view, booking) {
   return html`
     <li class="ticket ${isPicked && 'picked'} ${isPast(booking) && 'past'}" data-key="${key}">
       ${summary(view.session, booking)}
-      ${booking.tickets && seatLines(booking.tickets, booking.split)}
+      ${booking.tickets && seatLines(view, booking)}
       ${isGiven ? question(view, booking) : buttons(view, booking)}
     </li>`;
 }
@@ -57,13 +56,15 @@ function entry(view, booking) {
 /**
  * seatLines has a line for each order and category, and one for those who are in. Only a shop's name for an order
  * means something to the customer.
- * @param {Ticket[]} tickets
+ * @param {EventsView} view
+ * @param {Booking} booking
  */
-function seatLines(tickets, split = false) {
+function seatLines({session}, booking) {
+  const {tickets = [], split} = booking;
   const named = tickets.map((ticket) => isOfConsole(ticket) ? {...ticket, orderID: undefined} : ticket);
   const groups = groupBy(named, ({orderID = '', category = ''}) => `${orderID} ${category}`);
   const parties = groups.map((group) => {
-    const words = partyOf({...group[0], seats: group.length});
+    const words = session.halls.partyOf(booking, merged(group, () => '')[0]);
     return group.length === 1 && tickets.length > 1 ? ['1 seat', words].filter(Boolean).join(', ') : words;
   });
 

@@ -8,7 +8,6 @@ import {catchFocus} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {plainItem} from './order.js';
 import {blockedIf} from '../common/parts.js';
-import {partyOf} from '../common/seats.js';
 import {summary} from '../common/summary.js';
 import {ifUnchanged} from './unchanged.js';
 import {eventOf, keyOf} from '../common/words.js';
@@ -256,7 +255,7 @@ export class Claims {
 
   /** @param {Hold | Wait} claim */
   #item(claim) {
-    const party = partyOf({seats: claim.seats, category: claim.category});
+    const party = this.view.session.halls.partyOf(claim, {...claim, orderID: undefined});
     return html`
       <div class="item">
         ${summary(this.view.session, claim)}

@@ -21,8 +21,6 @@ import {NextFree} from './nextfree.js';
 import {Order} from './order.js';
 import {blockedIf, outcome} from '../common/parts.js';
 import {Question} from './question.js';
-import {partyOf} from '../common/seats.js';
-import {Splits} from '../common/splits.js';
 import {tab} from '../common/storage.js';
 import {KnownTerms} from './terms.js';
 import {Tickets} from './tickets.js';
@@ -68,7 +66,6 @@ export class EventsView {
     this.order = new Order(this);
     this.tickets = new Tickets(this);
     this.terms = new KnownTerms(session.api);
-    this.splits = new Splits(session.api);
 
     /** @type {import('../common/types.js').Handlers} */
     this.handlers = {
@@ -202,7 +199,7 @@ export class EventsView {
     const restricted = this.session.actsForOthers ? holds : [...bookings, ...holds];
     const withTerms = restricted.filter(({seats}) => seats); // level 3
     const terms = await this.terms.of(withTerms, this.listing.events.value?.events ?? [], signal);
-    this.splits.mark(bookings, signal);
+    this.session.halls.markSplits(bookings);
     return {bookings, holds, waits, terms};
   }
 
@@ -451,7 +448,8 @@ export class EventsView {
    */
   label(event, party = {}) {
     const isBare = Object.keys(event).every((name) => name === 'eventType' || name === 'eventID');
-    return [labelOf(this.session, isBare ? this.#captioned(event) : event), partyOf(party)].filter(Boolean).join(', ');
+    const captioned = isBare ? this.#captioned(event) : event;
+    return [labelOf(this.session, captioned), this.session.halls.partyOf(captioned, party)].filter(Boolean).join(', ');
   }
 
   render() {

@@ -6,7 +6,7 @@ import {randomName} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
-import {aSeat, legible, merged, seatsIn} from '../common/seats.js';
+import {aSeat, merged, seatsIn} from '../common/seats.js';
 import {ifUnchanged} from './unchanged.js';
 import {count, keyOf} from '../common/words.js';
 import {summary} from '../common/summary.js';
@@ -276,7 +276,8 @@ export class Order {
     const step = (/** @type {string} */ name, /** @type {string} */ words, sign = '', isAtEnd = false) => html`
       <button data-do="${name}" value="${itemKey(hold)}" aria-label="${words}: ${label}"
         ${blockedIf(view.action.busy || isAtEnd)}>${sign}</button>`;
-    const party = html`<b>${[count(seats, 'seat'), legible(category)].filter(Boolean).join(', ')}</b>`;
+    const kind = view.session.halls.labelOf(hold, category);
+    const party = html`<b>${[count(seats, 'seat'), kind].filter(Boolean).join(', ')}</b>`;
     const steps = html`
       ${step('oneFewer', 'One seat fewer', '−', seats === 1)}${party}${step('oneMore', 'One seat more', '+', hasAll)}`;
 
