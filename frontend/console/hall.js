@@ -8,6 +8,7 @@ import {HallReader} from './hallreader.js';
 import styles from './hallstyles.js';
 import {fill, hallWords} from './common/hallwords.js';
 import {html, render} from './common/markup.js';
+import {TicketTypes} from './common/tickettypes.js';
 import {repeat} from './common/time.js';
 import {eventOf, keyOf} from './common/words.js';
 
@@ -55,6 +56,7 @@ class HallElement extends HTMLElement {
   #field = this.attachInternals();
   #root = this.attachShadow({mode: 'open'});
   #choice = new Choice();
+  #types = new TicketTypes(() => this.#reader?.ticketTypes);
   #words = defaultWords;
   /** @type {Item[]} the cart as the shop has set it */
   #given = [];
@@ -80,11 +82,16 @@ class HallElement extends HTMLElement {
       const button = /** @type {Element} */ (target).closest('[data-do]:not([aria-disabled])');
       this.#map.handlers[button?.getAttribute('data-do') ?? '']?.(button);
     });
+    this.#root.addEventListener('change', ({target}) => {
+      this.#types.choose(/** @type {HTMLSelectElement} */ (target));
+      this.#draw();
+      this.#announce();
+    });
   }
 
   /** @returns {Item[]} An order has one item for an event and category, so picked places replace a mere number. */
   get items() {
-    const picked = this.#choice.parties.map((party) => ({...eventOf(this.#event), ...party}));
+    const picked = this.#choice.parties.map((party) => ({...eventOf(this.#event), ...this.#types.addTo(party)}));
     const isReplaced = (/** @type {Item} */ {places, category}) => {
       return places?.length || picked.some((item) => item.category === (category || undefined));
     };
@@ -108,11 +115,20 @@ class HallElement extends HTMLElement {
 
   get #givenPlaces() {
     const here = this.#given.filter((item) => this.#isHere(item));
-    return here.flatMap(({places, category}) => places?.map((name) => ({name, category})) ?? []);
+    return here.flatMap(({places, category, ticketTypes}) => {
+      return places?.map((name, index) => ({name, category, type: ticketTypes?.[index]})) ?? [];
+    });
   }
 
   /** @param {boolean} isHeld whether the shop has just held the given places */
   #showGiven(isHeld) {
+    // As in an order, a place that is given without types keeps the one that it has.
+    for (const {name, type} of this.#givenPlaces) {
+      if (type !== undefined || !this.#choice.chosen.has(name)) {
+        this.#types.chosen.set(name, type ?? null);
+      }
+    }
+
     const {lost} = this.#choice;
     this.#choice.set(this.#givenPlaces);
     const {chosen} = this.#choice;
@@ -200,6 +216,7 @@ class HallElement extends HTMLElement {
     const hadPicks = this.#choice.chosen.size > 0;
     if (name === 'event') {
       this.#cart = new HallCart();
+      this.#types.chosen.clear();
     }
     if (name === 'labels') {
       this.#map.labels = new Map(textsOf(this.#parsed(name)));
@@ -423,6 +440,7 @@ class HallElement extends HTMLElement {
         ${map}
         <p role="alert" data-key="alert">${alerts.filter(Boolean).join(' ')}</p>
         <p role="status" data-key="status" tabindex="-1">${hall ? choice : !problem && words.loading}</p>
+        ${this.#types.render(parties, this.#map, pressable.length === 0)}
       </div>`;
   }
 }

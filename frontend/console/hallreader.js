@@ -40,6 +40,8 @@ export class HallReader {
   problem = undefined;
   /** @type {Sales} empty while it is unknown, as behind a proxy that passes only maps and plans */
   sales = {};
+  /** @type {string[] | undefined} they outlast a failed read of the event, since the buyer's items have them */
+  ticketTypes = undefined;
   clock = new Clock();
   #salesAt = -Infinity;
   #plan = '';
@@ -99,7 +101,9 @@ export class HallReader {
     const [eventType, eventID] = this.event.split('/');
     const answer = await this.#ask(`v1/events?eventType=${eventType}&eventID=${eventID}`);
     this.clock.learn(answer.headers.get('Date'), this.#salesAt);
-    return (await answer.json()).events?.[0] ?? {};
+    const event = (await answer.json()).events?.[0];
+    this.ticketTypes = event ? event.ticketTypes : this.ticketTypes;
+    return event ?? {};
   }
 
   /**

@@ -22,6 +22,9 @@ export const hallWords = {
   whole: 'Whole hall',
   zoomIn: 'Zoom in',
   zoomOut: 'Zoom out',
+  ticketTypes: 'Ticket types',
+  noType: 'No type',
+  seat: 'Seat {number}',
   lost: 'No longer free: {places}.',
   most: 'You can pick up to {max}. Press a chosen place to give it up.',
 };

@@ -27,6 +27,7 @@ const reasons = {
   too_many_seats: 'That is more seats than one customer may have of this event. Choose fewer.',
   unknown_category: 'The categories of this event have changed. Choose again.',
   unknown_ticket: 'The ticket is no longer there. It was cancelled or replaced elsewhere.',
+  unknown_ticket_type: 'The ticket types of this event have changed. Choose again.',
   waitlist_full: 'The waiting list is full. Choose another event, or ask again later.',
 };
 

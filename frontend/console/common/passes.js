@@ -84,6 +84,7 @@ export class Passes {
       <li class="pass" data-key="${ticket.ticket}">
         <div class="for-what">
           ${summary(this.session, booking)}
+          ${ticket.ticketType && html`<p class="claim where"><b><bdi>${ticket.ticketType}</bdi></b></p>`}
           ${ticket.place && html`<p class="claim where">${placeWords([ticket.place])}</p>`}
           <p class="claim">${[share, this.session.halls.labelOf(booking, category)].filter(Boolean).join(', ')}</p>
           ${checkedIn && html`<p class="claim">Checked in ${moment(checkedIn)}</p>`}

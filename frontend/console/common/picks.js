@@ -8,6 +8,7 @@ import {focusOn} from './input.js';
 import {changed, html} from './markup.js';
 import {Occupancy} from './occupancy.js';
 import {note} from './parts.js';
+import {TicketTypes} from './tickettypes.js';
 
 /** @typedef {import('./hall.js').Place} Place */
 
@@ -33,10 +34,12 @@ export class Picks {
     this.buyer = buyer;
     this.occupancy = new Occupancy(session.api, buyer.event);
     this.map = new HallMap(() => this.occupancy.hall, (place) => this.#toggle(place));
+    this.types = new TicketTypes(() => buyer.event()?.ticketTypes);
 
     /** @type {import('./types.js').Handlers} */
     this.handlers = {
       ...this.map.handlers,
+      ticketType: (select) => this.types.choose(select),
       clearPicks: () => {
         this.#choice.set([]);
         focusOn('.hall :is([tabindex="0"], [data-do=section])');
@@ -107,6 +110,7 @@ export class Picks {
 
   reset() {
     this.#choice.set([]);
+    this.types.chosen.clear();
     this.map.reset();
   }
 

@@ -1,5 +1,6 @@
 // Counting seats, and naming them. Below level 3 nothing has a number of seats, which stands for one.
 
+import {isolated} from './bidi.js';
 import {groupBy} from './groups.js';
 import {legible} from './hall.js';
 import {count} from './words.js';
@@ -13,12 +14,32 @@ export function seatsIn(parties) {
 }
 
 /**
- * partyOf says what is special about some seats: 2 seats, stalls, order 1042. One plain seat needs no words.
+ * partyOf describes some seats: 2 seats, stalls, 2 × Child, order 1042. One plain seat needs no words.
  * @param {Party} party
  */
-export function partyOf({seats = 1, category, orderID}) {
-  const parts = [seats > 1 && count(seats, 'seat'), legible(category), orderID && `order ${orderID}`];
+export function partyOf(party) {
+  const {seats = 1, category, orderID} = party;
+  const parts = [seats > 1 && count(seats, 'seat'), legible(category), typeWords(party), orderID && `order ${orderID}`];
   return parts.filter(Boolean).join(', ');
+}
+
+/**
+ * typesOf returns the ticket type of each seat, or null.
+ * @param {Party} party
+ * @returns {(string | null)[]}
+ */
+function typesOf({seats = 1, ticketType, ticketTypes}) {
+  return ticketTypes ?? Array(seats).fill(ticketType ?? null);
+}
+
+/**
+ * typeWords counts the ticket types of some seats: 2 × Adult, 1 × Child. One seat has the bare type.
+ * @param {Party} party
+ */
+export function typeWords(party) {
+  const all = typesOf(party);
+  const groups = groupBy(all.flatMap((type) => type ?? []), (type) => type);
+  return groups.map((same) => (all.length > 1 ? `${same.length} × ` : '') + isolated(same[0])).join(', ');
 }
 
 /**
@@ -30,7 +51,7 @@ export function aSeat(seats = 1) {
 }
 
 /**
- * merged adds up the seats and places of parties that have the same key. Otherwise each sum is like its first party.
+ * merged adds up the seats, places and types of parties with the same key. Otherwise each sum is like its first party.
  * @template {Party} T
  * @param {T[]} parties
  * @param {(party: T) => string} keyFor
@@ -42,7 +63,10 @@ export function merged(parties, keyFor) {
     const former = group.flatMap(({formerPlaces = []}) => formerPlaces);
     const orNone = (/** @type {string[]} */ names) => names.length > 0 ? names : undefined;
     const split = group.some((party) => party.split) || undefined;
-    return {...group[0], seats: seatsIn(group), places: orNone(places), formerPlaces: orNone(former), split};
+    const types = group.flatMap(typesOf);
+    const ticketTypes = types.some(Boolean) ? types : undefined;
+    const sums = {seats: seatsIn(group), places: orNone(places), formerPlaces: orNone(former), split, ticketTypes};
+    return {...group[0], ...sums};
   });
 }
 

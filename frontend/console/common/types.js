@@ -29,12 +29,13 @@
  * @property {boolean} [paid]
  * @property {string} [plan] from level 4 on
  * @property {string[]} [blocked] places and ranges; lists of events lack them
+ * @property {string[]} [ticketTypes] from level 7 on
  */
 
 /** @typedef {EventKey & Details} Captioned */
 /**
  * @typedef {{seats?: number, category?: string, orderID?: string, places?: string[], place?: string, apart?: boolean,
- *   split?: boolean, formerPlaces?: string[]}}
+ *   split?: boolean, formerPlaces?: string[], ticketType?: string, ticketTypes?: (string | null)[]}}
  * Party Some seats of one customer and event.
  */
 /** @typedef {{booked: number, available: number, held?: number}} Counts They count seats. */

@@ -118,6 +118,7 @@ export function answer(session, scan, {canUndo, namesEvent}) {
   const {kind, title, text} = answerOf(session, scan);
   const {number, ticket, event} = scan;
   const category = kind === 'in' && session.halls.labelOf(event, ticket?.category);
+  const ticketType = kind === 'in' && ticket?.ticketType;
   const canRetry = scan.isOpen && !scan.isQueued;
   const facts = [
     `Scan ${number}`,
@@ -131,6 +132,7 @@ export function answer(session, scan, {canUndo, namesEvent}) {
       <svg viewBox="0 0 24 24" aria-hidden="true"><path d="${signs[kind]}"/></svg>
       <div aria-atomic="true">
         <p class="word"><b>${title}</b></p>
+        ${ticketType && html`<p class="ticket-type"><b><bdi>${ticketType}</bdi></b></p>`}
         ${kind === 'in' && ticket?.place && html`<p class="category"><b>${placeWords([ticket.place])}</b></p>`}
         ${category && html`<p class="category">${category}</p>`}
         ${text && html`<p class="why">${text}</p>`}

@@ -16,8 +16,8 @@ const shownFor = 6000;
 
 /** @typedef {import('../common/types.js').Captioned} Captioned */
 /**
- * @typedef {{ticket: number, customerID?: string, category?: string, place?: string, checkedIn?: string, by?: string}}
- * Ticket
+ * @typedef {{ticket: number, customerID?: string, category?: string, ticketType?: string, place?: string,
+ *   checkedIn?: string, by?: string}} Ticket
  */
 /** @typedef {{code?: string, ticket?: number, all?: boolean}} Proof One of the three; it is the body of a request. */
 /** @typedef {{proof: Proof, isOut?: boolean, undo?: Ticket}} Subject */

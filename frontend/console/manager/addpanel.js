@@ -5,7 +5,7 @@ import {nameOf, nounOf, salesWindow} from '../common/captions.js';
 import {CategoryRows} from './categories.js';
 import {isPast, whenInFull} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
-import {detailFields, differences, editsIn, membersOf, termFields, validate} from './fields.js';
+import {detailFields, differences, editsIn, membersOf, termFields, ticketTypeFields, validate} from './fields.js';
 import {unsold} from './hallnotes.js';
 import {planOptions, plansOf} from './hallspanel.js';
 import {isOwn, ownEventID, patterns, shortEventID} from '../common/ids.js';
@@ -177,13 +177,13 @@ export class AddPanel {
   }
 
   render() {
-    const {boxOffice, hasCatalogue, halls} = this.view.session;
+    const {boxOffice, hasCatalogue, hasTicketTypes, halls} = this.view.session;
     const hall = halls.planned(this.typed.plan);
     const [places = 0, seats] = [this.#places, Number(this.typed.capacity)];
     const isKnown = boxOffice.value !== undefined;
     const endsFrom = hasCatalogue ? this.typed.date || this.date : undefined;
     const terms = hasCatalogue && termFields(this.typed, this.categories.render({}, hall));
-    const fields = [detailFields(this.typed, {endsFrom}), terms];
+    const fields = [detailFields(this.typed, {endsFrom}), terms, hasTicketTypes && ticketTypeFields(this.typed)];
     const details = isKnown ? boxOffice.value && fields : loaded(boxOffice, 'the form', () => false);
     return html`
       <form data-submit="create" data-input="type" data-key="add ${this.date} ${this.slot}">

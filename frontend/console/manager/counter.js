@@ -140,7 +140,7 @@ export class CounterPanel {
     const customer = named || `${view.session.homeCity}C:walk-in-${this.#name}`;
     const sale = {customer, orderID: `counter-${this.#name}`};
     const items = this.#parties().filter(({seats}) => seats).map(({category, seats, places}) => {
-      return {eventType, eventID, seats, category: category || undefined, places, apart};
+      return this.picks.types.addTo({eventType, eventID, seats, category: category || undefined, places, apart});
     });
 
     const what = `${aSeat(seatsIn(items))} to ${customer}`;
@@ -251,6 +251,7 @@ export class CounterPanel {
           ${hasOrder && rows}${event.plan && apartField}
         </fieldset>
         ${event.plan && html`<div data-key="map">${this.picks.render()}${this.reseating.render()}</div>`}
+        ${!obstacle && this.picks.types.render(parties, this.picks.map)}
         <div data-key="buyer">
           <label class="lab" for="buyer">Name or ID of the customer, or empty for a walk-in</label>
           <input id="buyer" name="customer" autocapitalize="off" spellcheck="false" autocomplete="off">

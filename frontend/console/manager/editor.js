@@ -4,7 +4,9 @@ import {nameOf} from '../common/captions.js';
 import {CategoryRows} from './categories.js';
 import {dateOf} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
-import {detailFields, differences, editsIn, membersOf, namedIn, termFields, textsOf, validate} from './fields.js';
+import {
+  detailFields, differences, editsIn, membersOf, namedIn, termFields, textsOf, ticketTypeFields, validate,
+} from './fields.js';
 import {isOwn} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {changed, html} from '../common/markup.js';
@@ -19,6 +21,7 @@ const steps = {
   edit: {heading: 'Details', save: 'Save'},
   postpone: {heading: 'Postpone this event', save: 'Postpone it'},
   terms: {heading: 'Seats and categories', save: 'Save'},
+  ticketTypes: {heading: 'Ticket types', save: 'Save'},
 };
 
 const theForm = () => /** @type {HTMLFormElement | null} */ (document.querySelector('[data-submit=save]'));
@@ -46,6 +49,7 @@ export class Editor {
     edit: () => this.#begin('edit'),
     postpone: () => this.#begin('postpone'),
     terms: () => this.#begin('terms'),
+    ticketTypes: () => this.#begin('ticketTypes'),
     type: (form) => this.#read(form),
     save: (form) => this.save(form),
     discard: () => {
@@ -70,7 +74,7 @@ export class Editor {
     this.step = step;
     this.#hasOwnEnd = false;
     this.categories.show(this.base?.categories);
-    focusOn('[data-submit=save] .fields :is(input:not([type=hidden]), button)');
+    focusOn('[data-submit=save] .fields :is(input:not([type=hidden]), textarea, button)');
   }
 
   /** opener selects the button that has opened the step. */
@@ -220,7 +224,7 @@ export class Editor {
       ${!step && this.#offers(event)}
       <form data-submit="save" data-input="type" data-key="editor">
         ${step && html`<div class="head" data-key="step"><h2>${steps[step].heading}</h2></div>`}
-        ${step !== 'postpone' && this.#seatsField(event, texts, !step && save)}
+        ${step !== 'postpone' && step !== 'ticketTypes' && this.#seatsField(event, texts, !step && save)}
         ${step && html`
           ${this.#stepFields(event, texts)}
           <p class="row submit" data-key="submit">
@@ -235,7 +239,7 @@ export class Editor {
    * @param {Event} event
    */
   #offers({revision, plan}) {
-    const {hasCatalogue, hasPlaces, hasReseating} = this.view.session;
+    const {hasCatalogue, hasPlaces, hasReseating, hasTicketTypes} = this.view.session;
     return Boolean(revision) && html`
       <p class="row offers" data-key="offers">
         ${hasCatalogue && html`
@@ -244,6 +248,7 @@ export class Editor {
           <button data-key="terms" data-do="terms">Categories</button>`}
         <button data-key="edit" data-do="edit">Edit details</button>
         ${hasPlaces && html`<button data-key="places" data-do="places">Places</button>`}
+        ${hasTicketTypes && html`<button data-key="ticket types" data-do="ticketTypes">Ticket types</button>`}
         ${hasReseating && plan && html`<button data-key="reprints" data-do="reprints">Changed places</button>`}
       </p>`;
   }
@@ -277,6 +282,8 @@ export class Editor {
         return postponement(event, texts, firstDay);
       case 'terms':
         return termFields(texts, this.categories.render(event.byCategory, this.view.session.halls.of(event)));
+      case 'ticketTypes':
+        return ticketTypeFields(texts);
       default:
         return detailFields(texts, {hasDate, endsFrom: hasDate || this.view.session.hasCatalogue ? firstDay : ''});
     }

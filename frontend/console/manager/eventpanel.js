@@ -1,5 +1,6 @@
 // The panel in which a manager sees who has booked an event, changes it, and removes it.
 
+import {isolated} from '../common/bidi.js';
 import {about, demand, headingOf, timeAndPlace, titleOf} from '../common/captions.js';
 import {CounterPanel} from './counter.js';
 import {daysInFull} from '../common/dates.js';
@@ -178,13 +179,15 @@ export class EventPanel {
       return html`<li data-key="${name}">${label}: ${[taken, demand(counts)].filter(Boolean).join(', ')}</li>`;
     });
 
-    const {seatsPerCustomer = 1, paid} = event;
+    const {seatsPerCustomer = 1, paid, ticketTypes = []} = event;
     const terms = [seatsPerCustomer > 1 && `Up to ${seatsPerCustomer} seats a customer. `, paid && 'Paid.'];
     return html`
       ${about(event, session.api.clock.now())}
       <p data-key="seats">${[seats, demand(event), inside].filter(Boolean).join(', ')}</p>
       ${categories.length > 0 && html`<ul class="categories small soft" data-key="categories">${categories}</ul>`}
       ${terms.some(Boolean) && html`<p class="small soft" data-key="terms">${terms}</p>`}
+      ${ticketTypes.length > 0 && html`
+        <p class="small soft" data-key="types">Ticket types: ${ticketTypes.map(isolated).join(', ')}</p>`}
       ${unplacedNote(session, event, hall)}${unsoldNote(event, hall)}`;
   }
 

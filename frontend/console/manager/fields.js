@@ -25,6 +25,7 @@ const fields = {
   categories: {label: 'Categories', type: 'categories'},
   paid: {label: 'Who books', type: 'paid'},
   plan: {label: 'Hall', type: 'text'},
+  ticketTypes: {label: 'Ticket types', type: 'lines'},
 };
 
 const bookers = {'': 'Anybody', 'true': 'Only shops and managers (paid)'};
@@ -54,6 +55,8 @@ function textOf(name, value) {
       return categoriesText(Object.entries(value || {}));
     case 'paid':
       return value ? 'true' : '';
+    case 'lines':
+      return value && value.join('\n');
     default:
       return String(value).replace(/\r\n?/g, '\n');
   }
@@ -117,6 +120,8 @@ function valueOf(name, text) {
       return Object.fromEntries([...text.matchAll(/([^ ,]+) (\d+)/g)].map(([, key, seats]) => [key, Number(seats)]));
     case 'paid':
       return true;
+    case 'lines': // people also type a list in one line
+      return text.split(/\n/.test(text.trim()) ? '\n' : /[,;\t]/).map((line) => line.trim()).filter(Boolean);
     default:
       return name === 'description' ? text : text.replaceAll('\t', ' ').trim(); // a pasted cell may bring a tab
   }
@@ -265,6 +270,24 @@ export function appointmentFields(texts, form) {
       ${timeFields(texts, form)}
       ${field(texts, 'venue', html`dir="auto"`)}
       ${form.hasCloses && salesFields(texts, ['closes'])}
+    </div>`;
+}
+
+/**
+ * ticketTypeFields need level 7.
+ * @param {Texts} texts
+ */
+export function ticketTypeFields(texts) {
+  return html`
+    <div class="fields" data-key="ticket types">
+      <div>
+        <label class="lab" for="ticketTypes">${fields.ticketTypes.label}, one in each line</label>
+        <textarea id="ticketTypes" name="ticketTypes" rows="3" dir="auto" aria-describedby="typing"
+          >${'\n'}${texts.ticketTypes}</textarea>
+      </div>
+      <p class="small soft" id="typing">
+        Such as Adult, Child and Student. The first of several is proposed for each seat. Sold tickets keep their types.
+      </p>
     </div>`;
 }
 

@@ -61,6 +61,7 @@ export class GuestListPanel {
       'Place': ({place, split, category}) => {
         return seatingOf({places: [place], split}) || view.session.halls.nameOf(shown, category);
       },
+      'Ticket type': ({ticketType}) => ticketType,
       'Order': ({orderID}) => orderID,
       'Checked in': ({checkedIn, outside}) => checkedIn ? `${moment(checkedIn)}${outside ? ', stepped out' : ''}` : '☐',
     });

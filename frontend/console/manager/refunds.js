@@ -3,6 +3,7 @@
 import {nameOf} from '../common/captions.js';
 import {html} from '../common/markup.js';
 import {ReprintPanel} from './reprints.js';
+import {typeWords} from '../common/seats.js';
 import {Sheet} from './sheet.js';
 
 /** @typedef {import('../common/types.js').Affected} Affected */
@@ -78,6 +79,7 @@ export class RefundPanel {
           Customer: ({customerID}) => customerID,
           Order: ({orderID}) => orderID,
           Seats: ({seats = 1, category}) => `${seats} ${this.view.session.halls.nameOf(this.event, category)}`.trim(),
+          Types: typeWords,
           Tickets: ({tickets}) => tickets?.join(' '),
           Cause: this.explain,
         })}

@@ -1,4 +1,4 @@
-// The choice of a category and a number of seats, or of places, for events that have them.
+// The choice of a category and a number of seats, or of places, and of ticket types, for events that have them.
 
 import {howToBuy} from '../common/buying.js';
 import {focusOn} from '../common/input.js';
@@ -70,7 +70,8 @@ export class Chooser {
    * @param {Event} event
    */
   isNeeded(event) {
-    return categoriesOf(event).length > 0 || this.#choosesNumber(event) || Boolean(event.plan);
+    const choosesType = Boolean(event.ticketTypes?.length) && !this.view.swapping && !this.view.needsShop(event);
+    return categoriesOf(event).length > 0 || this.#choosesNumber(event) || Boolean(event.plan) || choosesType;
   }
 
   /** @param {Event} event */
@@ -121,15 +122,15 @@ export class Chooser {
       return undefined;
     }
 
-    const {areMade, parties} = this.picks;
+    const {areMade, parties, types} = this.picks;
     if (areMade) {
-      return parties.length > 0 && view.book(event, parties, collects);
+      return parties.length > 0 && view.book(event, parties.map((one) => types.addTo(one)), collects);
     }
 
     const party = this.#party(event);
     switch (this.#next(event)) {
       case 'book':
-        return view.book(event, [party], collects);
+        return view.book(event, [types.addTo(party)], collects);
       case 'wait':
         return view.claims.join(event, party);
       default:
@@ -218,6 +219,7 @@ export class Chooser {
         <fieldset class="row" data-key="best" ${areMade && html`disabled`}>
           ${this.#categoryField(event)}${this.#numberField(event)}${event.plan && party.seats > 1 && apartField}
         </fieldset>
+        ${next === 'book' && this.picks.types.render(areMade ? parties : [party], this.picks.map)}
         <p role="status" data-key="advice">${advice}</p>
         <p class="do" data-key="do">
           ${words && html`<button class="main" data-key="${next}" ${blockedIf(this.#isBlocked)}>${words}</button>`}

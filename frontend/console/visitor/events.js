@@ -302,7 +302,7 @@ export class EventsView {
       });
     } else if (isForOrder) {
       await this.order.add(items);
-    } else if (party?.places || this.bookingOf(event)) {
+    } else if (party?.places || party?.ticketTypes || this.bookingOf(event)) {
       await this.order.bookAtOnce(items);
     } else {
       await this.send(`Booking ${this.label(event, party)}`, 'POST', 'bookings', items[0]);

@@ -6,7 +6,7 @@ import {randomName} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
-import {aSeat, merged, seatsIn} from '../common/seats.js';
+import {aSeat, merged, seatsIn, typeWords} from '../common/seats.js';
 import {ifUnchanged} from './unchanged.js';
 import {count, keyOf} from '../common/words.js';
 import {summary} from '../common/summary.js';
@@ -124,8 +124,8 @@ export class Order {
   }
 
   /**
-   * bookAtOnce books seats of an event in an order, because only an order can name places, or add to a booking. An
-   * order from the console or the counter grows. Other seats get a new order beside them.
+   * bookAtOnce books seats of an event in an order, because only an order can name places and types, or add to a
+   * booking. An order from the console or the counter grows. Other seats get a new order beside them.
    * @param {Item[]} added
    */
   bookAtOnce(added) {
@@ -173,7 +173,8 @@ export class Order {
     }
 
     const seats = Math.max(seatsIn([item]) + difference, 0);
-    const resized = {...item, seats, places: item.places?.slice(0, seats)};
+    const {places, ticketTypes} = item;
+    const resized = {...item, seats, places: places?.slice(0, seats), ticketTypes: ticketTypes?.slice(0, seats)};
     const items = this.holds.map((hold) => hold === item ? resized : hold).filter((one) => one.seats !== 0);
     const label = this.view.label(item, {category: item.category});
     return this.#sendFromSide(seats > 0 ? `Holding ${aSeat(seats)} of ${label}` : `Taking out ${label}`, items);
@@ -271,7 +272,8 @@ export class Order {
     const {view} = this;
     const {seats = 1, category} = hold;
     const label = view.label(hold, {category});
-    const hasAll = this.roomFor(hold) < 1 || Boolean(hold.places); // one more seat would lose the picked places
+    // One more seat would lose the picked places, and have no type.
+    const hasAll = this.roomFor(hold) < 1 || Boolean(hold.places || hold.ticketTypes);
 
     const step = (/** @type {string} */ name, /** @type {string} */ words, sign = '', isAtEnd = false) => html`
       <button data-do="${name}" value="${itemKey(hold)}" aria-label="${words}: ${label}"
@@ -285,6 +287,7 @@ export class Order {
       <li data-key="${itemKey(hold)}">
         ${summary(view.session, hold)}
         ${hold.places && html`<p data-key="places">${seatingOf(hold)}</p>`}
+        ${hold.ticketTypes && html`<p data-key="types">${typeWords(hold)}</p>`}
         ${view.needsShop(hold) && html`<p data-key="paid">${howToBuy(view.session, hold)}</p>`}
         <p class="steps" data-key="steps">
           <span>${seats === 1 && hasAll ? party : steps}</span>
@@ -325,6 +328,7 @@ function itemKey(item) {
  * plainItem returns the members that a request may have. If some seats have no place yet, the cluster chooses all.
  * @param {Item} item
  */
-export function plainItem({eventType, eventID, seats, category, places, apart}) {
-  return {eventType, eventID, seats, category, places: places?.length === seats ? places : undefined, apart};
+export function plainItem({eventType, eventID, seats, category, places, apart, ticketTypes}) {
+  const picked = places?.length === seats ? places : undefined;
+  return {eventType, eventID, seats, category, places: picked, apart, ticketTypes};
 }

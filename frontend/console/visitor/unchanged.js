@@ -48,5 +48,7 @@ export function ifUnchanged({session, customer, schedule}, id, shown, shownState
 
 /** @param {Item[]} items */
 function contentOf(items) {
-  return items.map((item) => [keyOf(item), item.category, item.seats, [...item.places ?? []].sort()]).sort().join('|');
+  return items.map((item) => {
+    return [keyOf(item), item.category, item.seats, [...item.places ?? []].sort(), [...item.ticketTypes ?? []].sort()];
+  }).sort().join('|');
 }
