@@ -33,6 +33,7 @@ import (
 	"mime"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -48,6 +49,9 @@ type File struct {
 	Data []byte
 }
 
+// commentOrIndent matches the parts of a style sheet that only its authors read.
+var commentOrIndent = regexp.MustCompile(`(?ms)/\*.*?\*/|^ +`)
+
 // files returns every file by name.
 var files = sync.OnceValue(func() map[string]File {
 	all := map[string]File{}
@@ -60,7 +64,8 @@ var files = sync.OnceValue(func() map[string]File {
 	}
 
 	// A shop's content security policy may forbid foreign style sheets, so the element gets its own as a module.
-	styles, _ := json.Marshal(string(all["hall.css"].Data) + string(all["common/hall.css"].Data)) // any string works
+	sheet := string(all["hall.css"].Data) + string(all["common/hall.css"].Data)
+	styles, _ := json.Marshal(commentOrIndent.ReplaceAllString(sheet, "")) // any string works
 	all["hallstyles.js"] = newFile(all["hall.js"].Type, fmt.Appendf(nil, "export default %s;\n", styles))
 	return all
 })

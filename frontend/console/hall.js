@@ -7,10 +7,10 @@ import {HallMap} from './common/hallmap.js';
 import {HallReader} from './hallreader.js';
 import styles from './hallstyles.js';
 import {fill, hallWords} from './common/hallwords.js';
+import {eventOf, keyOf} from './common/keys.js';
 import {html, render} from './common/markup.js';
 import {TicketTypes} from './common/tickettypes.js';
 import {repeat} from './common/time.js';
-import {eventOf, keyOf} from './common/words.js';
 
 /** @typedef {import('./common/types.js').Item} Item */
 /** @typedef {import('./common/hall.js').Place} Place */

@@ -171,6 +171,39 @@ func testElementKnowsItsCart(_ *testing.T, p *consoleProxy) {
 	w.hallSays("hall", "pick your places again")
 }
 
+// testElementTellsEditsFromHolds has a shop set items that it does not hold. The map is held back meanwhile, so the
+// next one shows the rival as early as it could show a hold.
+func testElementTellsEditsFromHolds(_ *testing.T, p *consoleProxy) {
+	const (
+		item       = `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls","places":["Stalls/%d/1"]}`
+		dropSecond = `hall.items = [{...hall.items[0], seats: 1, places: hall.items[0].places.slice(0, 1)}]`
+	)
+	w := p.openDrawnHall(4, desk)
+	pickTwo := func(row int, customer, script string) {
+		w.until(`window.gate = Promise.withResolvers(), window.send ??= fetch,
+		  fetch = (...request) => gate.promise.then(() => send(...request)), true`)
+		w.clickAt(placeIn("hall", fmt.Sprintf("Stalls, row %d, place 1", row)))
+		w.clickAt(placeIn("hall", fmt.Sprintf("Stalls, row %d, place 2", row)))
+		w.until(script + `, true`)
+		p.order(customer, "cart", 600, fmt.Sprintf(item, row))
+		w.until(`gate.resolve(), true`)
+	}
+
+	pickTwo(1, "TORC:bob", dropSecond)
+	w.hallSays("hall", "No longer free: Stalls, row 1, place 1.")
+
+	w.until(`hall.onchange = () => { hall.items = hall.items; }, true`)
+	pickTwo(2, "TORC:eve", `null`)
+	w.hallSays("hall", "No longer free: Stalls, row 2, place 1.")
+
+	// A new time of expiry says that the shop holds what is left.
+	w.until(`hall.items = [], true`)
+	pickTwo(3, visitor, `hall.setAttribute('expires', '2093-01-01T00:00:00Z'), `+dropSecond)
+	p.takePlace("Stalls/4/1")
+	w.until(placeIn("hall", "Stalls, row 4, place 1") + `.matches('.is-taken')`)
+	w.until(`hall.items[0].places.join() === 'Stalls/3/1'`)
+}
+
 // pickInDrawing follows pickInShop.
 func (e engine) pickInDrawing(p *consoleProxy) {
 	const hall, event = `document.querySelector('dems-hall')`, "seminar/TOR:drawn"

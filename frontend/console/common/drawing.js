@@ -73,7 +73,7 @@ export class Geometry {
     this.landmark = tallest && {text: tallest.text, at: inSteps(tallest.at)};
 
     const outlines = html`<g class="shapes" stroke-width="${step / 12}">${shapes.map(outline)}</g>`;
-    this.outlines = html`<g transform="translate(${inSteps([0, 0])}) scale(${1 / step})">${outlines}</g>`;
+    this.outlines = html`<g transform="translate(${inSteps([0, 0]).join()}) scale(${1 / step})">${outlines}</g>`;
 
     const mayGrow = (/** @type {Shape} */ {text = ''}) => Math.max(texts.length, text.length) <= fewTexts;
     this.scenery = html`

@@ -142,7 +142,7 @@ export class DrawnFloor {
       return this.hall.places.filter(({index}) => states.includes(this.#states[index]));
     });
     for (const [name, {color}] of this.hall.categories) {
-      dot(colorOf(color) || ink, scale < 4 ? 1.1 : 0.8, free.filter(({category = ''}) => category === name));
+      dot(colorOf(color) || ink, scale <= 4 ? 1.1 : 0.8, free.filter(({category = ''}) => category === name));
     }
     dot('gray', 0.35, gone);
     dot(ink, Math.max(1.2, 12 / scale), own);

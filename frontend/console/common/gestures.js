@@ -24,14 +24,13 @@ export function watchGestures(floor, zoom, signal) {
  * @param {AddEventListenerOptions} options
  */
 function watchPinch(floor, zoom, options) {
-  let grip = {fraction: [0, 0], scalePerPixel: 0};
+  let grip = {fraction: [0, 0], scale: 1, spread: 1};
 
   const follow = (/** @type {TouchEvent} */ event) => {
     const {0: one, 1: other} = event.touches;
     if (!other) {
       if (zoom.isPinched) {
-        zoom.isPinched = false;
-        zoom.fit(floor);
+        zoom.endPinch(grip.scale);
       }
       return;
     }
@@ -43,9 +42,9 @@ function watchPinch(floor, zoom, options) {
     const spread = Math.hypot(one.clientX - other.clientX, one.clientY - other.clientY) || 1;
     if (!zoom.isPinched || event.type !== 'touchmove') {
       zoom.isPinched = true;
-      grip = {fraction: zoom.fractionAt(middle), scalePerPixel: zoom.scale / spread};
+      grip = {fraction: zoom.fractionAt(middle), scale: zoom.scale, spread};
     }
-    zoom.to(grip.scalePerPixel * spread, grip.fraction, middle);
+    zoom.to(grip.scale * spread / grip.spread, grip.fraction, middle);
   };
   for (const type of /** @type {const} */ (['touchstart', 'touchmove', 'touchend', 'touchcancel'])) {
     floor.addEventListener(type, follow, options);

@@ -13,8 +13,7 @@ const dayFormat = new Intl.DateTimeFormat('en-GB', {weekday: 'short', day: 'nume
 const monthFormat = new Intl.DateTimeFormat('en-GB', {month: 'long', year: 'numeric', timeZone: 'UTC'});
 const listFormat = new Intl.ListFormat('en-GB');
 
-/** keyOf returns what tells an event from all others, as addresses name it. */
-export const keyOf = (event) => `${event.eventType}/${event.eventID}`;
+export {eventOf, keyOf} from './keys.js'; // <dems-hall> needs nothing else from here
 
 export const day = (date) => dayFormat.format(new Date(date)).replace(',', ''); // Mon 10 May
 export const monthName = (month) => monthFormat.format(new Date(month)); // May 2027
@@ -42,9 +41,3 @@ export const lastDate = '2099-12-31';
 
 /** canHaveEvents reports whether an event can be in a month. */
 export const canHaveEvents = (month) => `${month}-01` >= firstDate && `${month}-01` <= lastDate;
-
-/** eventOf is the reverse of keyOf. */
-export function eventOf(key) {
-  const [eventType, id] = String(key).split('/');
-  return {eventType, eventID: id};
-}

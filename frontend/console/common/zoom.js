@@ -127,6 +127,16 @@ export class Zoom {
   }
 
   /**
+   * endPinch goes on to where a place can be pressed, if the fingers have spread almost that far.
+   * @param {number} before the scale at its beginning
+   */
+  endPinch(before) {
+    const isAlmostNear = this.isFar && this.scale > Math.max(before, this.#pressable * 2 / 3);
+    this.isPinched = false;
+    this.to(isAlmostNear ? this.#pressable : this.scale, this.fractionAt(this.#middle));
+  }
+
+  /**
    * step zooms as a button does. The steps between the whole floor and its full size are equal.
    * @param {number} direction 1 is in, and -1 is out
    * @param {Pixel} [pixel] comes to the middle, if it is in sight

@@ -1,0 +1,15 @@
+// What tells an event from all others, as addresses name it.
+
+/** @param {Record<string, any>} event or a change that names one */
+export function keyOf(event) {
+  return `${event.eventType}/${event.eventID}`;
+}
+
+/**
+ * eventOf is the reverse of keyOf.
+ * @param {string | undefined} key
+ */
+export function eventOf(key) {
+  const [eventType, eventID] = String(key).split('/');
+  return {eventType, eventID};
+}

@@ -1,0 +1,144 @@
+//go:build linux
+
+package browser
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+	"github.com/go-json-experiment/json"
+
+	"dems"
+	"dems/test/internal/harness"
+)
+
+// point is on the screen, in pixels.
+type point struct{ X, Y float64 }
+
+func (p point) plus(x, y float64) point { return point{p.X + x, p.Y + y} }
+
+// The categories of the theatre are named as pretix names them.
+const frontStalls, rearStalls = "5082ad2a-9bde-4c1e-8a55-0c7d2f6b1e01", "5082ad2a-9bde-4c1e-8a55-0c7d2f6b1e02"
+
+// theatre returns a plan of 1,200 places, in 30 curved rows with two aisles.
+func theatre() string {
+	var rows []dems.PlanRow
+	drawing := dems.Drawing{
+		Shapes: []dems.Shape{
+			{Kind: "rectangle", At: dems.Point{0, -170}, Width: 560, Height: 110, Color: "#888888"},
+			{Kind: "text", At: dems.Point{0, -170}, Height: 44, Text: "Stage"},
+		},
+		Categories: map[string]dems.CategoryStyle{
+			frontStalls: {Label: "Front stalls", Color: "#d36060"}, rearStalls: {Label: "Rear <b>stalls", Color: "#5f9cd4"},
+		},
+	}
+	for y := range 30 {
+		row := dems.PlanRow{Section: "Stalls", Row: string(rune('A' + y)), Category: frontStalls, Places: "1-10 | 11-30 | 31-40"}
+		if y >= 20 {
+			row.Section, row.Row, row.Category = "Terrace", fmt.Sprint(y-19), rearStalls
+		}
+		rows = append(rows, row)
+		for place := range 40 {
+			x := 25 * (float64(place+(place+10)/20) - 20.5)
+			drawing.Positions = append(drawing.Positions, dems.Point{int32(x), int32(float64(32*y+40*(y/20)) - math.Pow(x/60, 2))})
+		}
+	}
+
+	body, _ := json.Marshal(map[string]any{"name": "Theatre", "rows": rows, "drawing": drawing}) // it is plain data
+	return string(body)
+}
+
+// takeInHand makes the window a phone with a touch screen.
+func (w *window) takeInHand() {
+	w.t.Helper()
+	w.do(chromedp.EmulateViewport(phone, 740, chromedp.EmulateMobile, chromedp.EmulateTouch, chromedp.EmulateScale(2)))
+}
+
+// middleOf waits until an element has come to rest, and returns its middle.
+func (w *window) middleOf(element string) point {
+	w.t.Helper()
+	w.until(`((element) => {
+	  const {x, y, width, height} = element.getBoundingClientRect();
+	  const middle = {X: x + width / 2, Y: y + height / 2};
+	  if (JSON.stringify(middle) !== JSON.stringify(window.middle)) {
+	    Object.assign(window, {middle, isResting: false});
+	    requestAnimationFrame(() => requestAnimationFrame(() => { window.isResting = true; }));
+	  }
+	  return isResting;
+	})(` + element + `)`)
+	return evaluate[point](w, `[middle, window.middle = undefined][0]`)
+}
+
+// slide puts fingers down and moves each along its way. They rest before they are lifted, so nothing glides on.
+func (w *window) slide(ways ...[2]point) {
+	w.t.Helper()
+	const steps, rests = 8, 8
+	for step := range steps + rests + 1 {
+		touch := input.DispatchTouchEventParams{Type: "touchMove"}
+		if step == 0 {
+			touch.Type = "touchStart"
+		}
+
+		share, tremor := float64(min(step, steps))/steps, float64(step%2)/4
+		for finger, way := range ways {
+			touch.TouchPoints = append(touch.TouchPoints, &input.TouchPoint{
+				ID: new(float64(finger)), X: way[0].X + share*(way[1].X-way[0].X) + tremor, Y: way[0].Y + share*(way[1].Y-way[0].Y),
+			})
+		}
+		w.touch(touch)
+	}
+	w.touch(input.DispatchTouchEventParams{Type: "touchEnd", TouchPoints: []*input.TouchPoint{}})
+}
+
+func (w *window) touch(event input.DispatchTouchEventParams) {
+	w.t.Helper()
+	_, err := chromedp.Call(w.page, input.DispatchTouchEvent, event)
+	harness.MustSucceed(w.t, err)
+}
+
+// pinch changes the distance of two fingers around a point.
+func (w *window) pinch(at point, from, to float64) {
+	w.t.Helper()
+	w.slide([2]point{at.plus(-from/2, 0), at.plus(-to/2, 0)}, [2]point{at.plus(from/2, 0), at.plus(to/2, 0)})
+}
+
+// tapInPlace taps an element where it is, without scrolling to it.
+func (w *window) tapInPlace(element string) {
+	w.t.Helper()
+	at := w.middleOf(element)
+	w.touch(input.DispatchTouchEventParams{Type: "touchStart", TouchPoints: []*input.TouchPoint{{X: at.X, Y: at.Y}}})
+	w.touch(input.DispatchTouchEventParams{Type: "touchEnd", TouchPoints: []*input.TouchPoint{}})
+}
+
+// dragMouse moves the mouse with its button down.
+func (w *window) dragMouse(from, to point) {
+	w.t.Helper()
+	for _, event := range []input.DispatchMouseEventParams{
+		{Type: "mousePressed", X: from.X, Y: from.Y, Buttons: 1},
+		{Type: "mouseMoved", X: (from.X + to.X) / 2, Y: (from.Y + to.Y) / 2, Buttons: 1},
+		{Type: "mouseMoved", X: to.X, Y: to.Y, Buttons: 1},
+		{Type: "mouseReleased", X: to.X, Y: to.Y},
+	} {
+		event.Button, event.ClickCount = "left", 1
+		_, err := chromedp.Call(w.page, input.DispatchMouseEvent, event)
+		harness.MustSucceed(w.t, err)
+	}
+}
+
+// expectAt checks that an element has come to a point, within some pixels.
+func (w *window) expectAt(element string, want point, tolerance float64) {
+	w.t.Helper()
+	if got := w.middleOf(element); math.Hypot(got.X-want.X, got.Y-want.Y) > tolerance {
+		w.t.Errorf("%s is at %v, want %v", element, got, want)
+	}
+}
+
+// expectRowName checks that the edge of the map names a row at the height of one of its places.
+func (w *window) expectRowName(root, name, place string) {
+	w.t.Helper()
+	w.until(fmt.Sprintf(`((tag, place) => Math.abs(tag.y + tag.height / 2 - place.y - place.height / 2) < place.height / 2)(
+	  [...%s.querySelectorAll('.edges > *')].find((tag) => tag.innerText === %q).getBoundingClientRect(),
+	  %s.getBoundingClientRect())`, root, name, place))
+}
