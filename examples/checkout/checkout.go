@@ -100,7 +100,8 @@ func paymentSucceeded(ctx context.Context, api *client.Client, o order) error {
 		fmt.Println("booked")
 		return nil
 	case dems.EventFull, dems.EventNotFound, dems.SalesClosed, dems.MonthlyLimit, dems.TooManySeats,
-		dems.UnknownCategory, dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether, dems.PreconditionFailed:
+		dems.UnknownCategory, dems.UnknownTicketType, dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether,
+		dems.PreconditionFailed:
 		return fmt.Errorf("%w: %w", errRefund, err)
 	}
 	return fmt.Errorf("run this order again: %w", err)

@@ -33,6 +33,7 @@ func addPlay(ctx context.Context, endpoints []string) (event dems.EventKey, err 
 
 	date, _ := dems.ParseDate(time.Now().AddDate(0, 1, 0).Format(time.DateOnly))
 	details := dems.Details{Title: "The Tempest", Date: date, Plan: plan.ID, SeatsPerCustomer: 6, Paid: true}
+	details.TicketTypes = dems.NewTicketTypes("Adult", "Child")
 	_, err = manager.PutEvent(ctx, event, 0, dems.NewPatch(details), dems.Precondition{Absent: true})
 	if errors.Is(err, dems.PreconditionFailed) { // an earlier run has added it
 		err = nil

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -32,8 +33,9 @@ type cart struct {
 
 // shop sells the places of one event.
 type shop struct {
-	api   *client.Client
-	event dems.EventBody
+	api        *client.Client
+	event      dems.EventBody
+	categories map[string]dems.CategoryStyle // of the hall's drawing, if it has one
 }
 
 var errNotOnSale = errors.New("the event is not on sale")
@@ -82,7 +84,7 @@ func (s *shop) pick(ctx context.Context, c *cart, value string) error {
 		if item.Item().Event != s.event.Key() {
 			return errors.New("this shop does not sell that event")
 		}
-		items = append(items, item.Item())
+		items = append(items, item.TypedItem())
 	}
 	if err := s.checkOnSale(ctx); err != nil {
 		return err
@@ -128,9 +130,28 @@ func (s *shop) pay(ctx context.Context, c *cart) error {
 	return err
 }
 
+// seat is a line of a cart, in words for the buyer. A real shop finds its price by the category and the type.
+type seat struct{ Place, Category, Type string }
+
+func (s *shop) seatOf(place, category, ticketType string) seat {
+	return seat{Place: place, Category: cmp.Or(s.categories[category].Label, category), Type: ticketType}
+}
+
+// seatsIn returns the picked seats of some items.
+func (s *shop) seatsIn(items []dems.Item) (all []seat) {
+	for _, item := range items {
+		types := make([]string, item.Places.Len())
+		copy(types, slices.Collect(item.TicketTypes.All()))
+		for i, place := range slices.Collect(item.Places.All()) {
+			all = append(all, s.seatOf(place, item.Category, types[i]))
+		}
+	}
+	return all
+}
+
 // ticket is what the buyer shows at the door.
 type ticket struct {
-	Place string
+	Seat seat
 	client.QRCode
 }
 
@@ -143,7 +164,7 @@ func (s *shop) tickets(ctx context.Context, o order) (all []ticket, err error) {
 	var codes []dems.TicketCode
 	for _, item := range found.Order.Items {
 		for _, t := range item.Tickets {
-			all = append(all, ticket{Place: cmp.Or(t.Place, item.Category)})
+			all = append(all, ticket{Seat: s.seatOf(t.Place, item.Category, t.TicketType)})
 			codes = append(codes, t.Code)
 		}
 	}

@@ -60,6 +60,16 @@ func serve(address string, endpoints []string, seller dems.UserID, event dems.Ev
 	}
 
 	s := &site{shop: shop{api: api, event: found.Event}, frontEnd: strings.TrimSuffix(endpoints[0], "/")}
+	if found.Event.Plan != "" {
+		hall, err := api.GetPlan(ctx, found.Event.Plan)
+		if err != nil {
+			return err
+		}
+		if drawing := hall.Plan.Drawing; drawing != nil {
+			s.categories = drawing.Categories
+		}
+	}
+
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", s.show)
 	mux.HandleFunc("POST /{$}", s.submit)
@@ -110,7 +120,7 @@ func (s *site) show(w http.ResponseWriter, r *http.Request) {
 	for _, item := range v.cart.order.items {
 		items = append(items, dems.ItemBody{
 			Type: s.event.Type, TypeName: s.event.TypeName, ID: s.event.ID,
-			Category: item.Category, Seats: item.Seats, Places: item.Places,
+			Category: item.Category, Seats: item.Seats, Places: item.Places, TicketTypes: item.TicketTypes,
 		})
 	}
 	held, _ := json.Marshal(items) // DEMS has accepted them
@@ -126,8 +136,8 @@ func (s *site) show(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Content-Security-Policy", fmt.Sprintf("default-src 'self'; script-src %[1]s; connect-src %[1]s", s.frontEnd))
 	err := page.Execute(w, map[string]any{
-		"FrontEnd": s.frontEnd, "Event": &s.event, "Step": v.cart.step, "Items": items, "Held": string(held),
-		"Tickets": tickets, "Problem": explain(v.problem),
+		"FrontEnd": s.frontEnd, "Event": &s.event, "Step": v.cart.step, "Held": string(held),
+		"Seats": s.seatsIn(v.cart.order.items), "Tickets": tickets, "Problem": explain(v.problem),
 	})
 	if err != nil {
 		log.Print(err)
@@ -147,6 +157,8 @@ func explain(problem error) string {
 		return "Tickets for this event are not on sale."
 	case errors.Is(problem, dems.PlaceTaken):
 		return "Somebody else has just taken one of these places. Pick again."
+	case errors.Is(problem, dems.UnknownTicketType):
+		return "One of these ticket types is no longer sold. Choose again."
 	case errors.Is(problem, dems.TooManySeats):
 		return "That is more seats than one customer may have."
 	case errors.As(problem, &refusal):

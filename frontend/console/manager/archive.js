@@ -139,7 +139,12 @@ function tickets(all, used) {
  */
 function archivedList({event, seats}) {
   const ofEvent = [event.eventType, event.eventID, dateOf(event), event.title ?? ''];
-  const columns = /** @type {const} */ (['customerID', 'orderID', 'category', 'place', 'ticket', 'checkedIn']);
+  /** @type {(keyof import('../common/types.js').Guest)[]} */
+  const columns = ['customerID', 'orderID', 'category', 'place', 'ticket', 'checkedIn'];
+  if (seats.some(({ticketType}) => ticketType)) {
+    columns.push('ticketType');
+  }
+
   const rows = seats.map((seat) => [...ofEvent, ...columns.map((name) => String(seat[name] ?? ''))]);
   const empty = [...ofEvent, ...columns.map(() => '')];
   return csvFile([['eventType', 'eventID', 'date', 'title', ...columns], ...rows.length > 0 ? rows : [empty]]);

@@ -5,7 +5,7 @@ import {download} from '../common/download.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
-import {byCustomer, partyOf, tally} from '../common/seats.js';
+import {byCustomer, merged, partyOf, tally} from '../common/seats.js';
 import {csvFile} from './sheet.js';
 
 /** @typedef {import('../common/types.js').Guest} Guest */
@@ -101,15 +101,16 @@ function partiesOf(seats) {
   const parties = new Map();
   let last = '';
 
-  for (const {customerID, orderID, category, ticket, place} of seats) {
+  for (const {customerID, orderID, category, ticket, place, ticketType} of seats) {
     const key = orderID ? `${customerID} ${orderID} ${category ?? ''}` : customerID;
     const goesOn = orderID || (ticket && key === last);
     if (!goesOn) {
       parties.delete(key);
     }
 
-    const places = place ? [...parties.get(key)?.places ?? [], place] : undefined;
-    parties.set(key, {customerID, orderID, category, places, seats: (parties.get(key)?.seats ?? 0) + 1});
+    const seat = {customerID, orderID, category, place, ticketType};
+    const former = parties.get(key);
+    parties.set(key, merged(former ? [former, seat] : [seat], () => key)[0]);
     last = key;
   }
   return [...parties.values()];
@@ -122,14 +123,27 @@ function partiesOf(seats) {
  */
 function doorList({eventID, eventType, title = '', plan}, parties) {
   const hasParties = plan || parties.some((party) => partyOf(party));
-  const head = ['customerID', 'eventID', 'eventType', 'title', ...(hasParties ? ['seats', 'category', 'orderID'] : [])];
-  if (plan) {
-    head.push('place');
-  }
+  const hasTypes = parties.some(({ticketTypes}) => ticketTypes);
+  const head = [
+    'customerID', 'eventID', 'eventType', 'title', ...(hasParties ? ['seats', 'category', 'orderID'] : []),
+    ...(plan ? ['place'] : []), ...(hasTypes ? ['ticketType'] : []),
+  ];
 
-  const rows = parties.map(({customerID, seats = 1, category = '', orderID = '', places = []}) => {
-    const cells = [customerID, eventID, eventType, title, String(seats), category, orderID, places.join(', ')];
-    return cells.slice(0, head.length);
+  const rows = parties.map(({customerID, seats = 1, category, orderID, places = [], ticketTypes = []}) => {
+    /** @type {Record<string, unknown>} */
+    const cells = {
+      customerID, eventID, eventType, title, seats, category, orderID,
+      place: places.join(', '), ticketType: typeCell(ticketTypes),
+    };
+    return head.map((name) => String(cells[name] ?? ''));
   });
   return csvFile([head, ...rows]);
+}
+
+/**
+ * typeCell lists the types of a party with commas, or as JSON where that would be misread.
+ * @param {(string | null)[]} types
+ */
+function typeCell(types) {
+  return types.every((type) => type && !/[,;[]/.test(type)) ? types.join(', ') : JSON.stringify(types);
 }

@@ -1,0 +1,131 @@
+//go:build linux
+
+package browser
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp/kb"
+)
+
+// typeField returns an expression for the field of a seat's ticket type.
+func typeField(root, seat string) string {
+	return fmt.Sprintf(`%s.querySelector('[data-seat=%q]')`, root, seat)
+}
+
+// chooseType types the first letter of a ticket type into the field of a seat, and checks what that has chosen.
+func (w *window) chooseType(root, seat, ticketType string) {
+	w.t.Helper()
+	w.until(typeField(root, seat) + `.focus(), true`)
+	w.typeKeys(ticketType[:1])
+	w.until(fmt.Sprintf(`%s.value === %q`, typeField(root, seat), ticketType))
+}
+
+// testPageSellsTypes lists types that look like markup and a formula, and follows them from the counter to the door.
+func testPageSellsTypes(t *testing.T, p *consoleProxy) {
+	p.stageHall(smallHall)
+	p.put(concert, eventFields{"plan": "TOR:main"})
+	w := p.open("TORM0001", desk)
+	w.clickOn(".entry")
+	w.click("Ticket types")
+	w.typeKeys("Adult; <b> ,=1+1")
+	w.inspectLooks("types-edit", ".panel")
+	w.click("Save")
+	w.shows("Ticket types: Adult, <b>, =1+1")
+
+	w.click("Sell at the counter")
+	w.click("Stalls, row B, place 2, free")
+	w.click("Stalls, row B, place 1, free")
+	w.click("Stalls, row B, place W1, wheelchair, free")
+	w.chooseType("document", "Stalls/B/1", "<b>")
+	w.chooseType("document", "Stalls/B/W1", "=1+1")
+	w.fill("#buyer", "bob")
+	w.inspectLooks("types-counter", "body")
+	w.click("Sell 3 seats")
+	w.has(3, ".qr")
+	w.shows("<b>\n\nStalls, row B, place 1")
+	w.inspectLooks("types-tickets", ".passes")
+
+	w.click("Back")
+	w.shows("place W1, wheelchair, =1+1")
+	w.catchFiles()
+	w.click("Print the guest list")
+	w.shows("Stalls, row B, place 1\t<b>")
+	w.click("Download (CSV)")
+	if file := w.nextFile(); !strings.Contains(file, ",'=1+1,") {
+		t.Errorf("the guest list has a formula, or no type: %s", file)
+	}
+	w.click("Back")
+	w.clickOn("[data-do=door]")
+	if file := w.nextFile(); !strings.Contains(file, `"Stalls/B/2, Stalls/B/1","Adult, <b>"`) || !strings.Contains(file, ",'=1+1\r\n") {
+		t.Errorf("the door list is %s", file)
+	}
+
+	w.click("Door")
+	w.clickOn(".candidates button")
+	w.clickOn("#code")
+	w.scan(p.codesOf("TORC:bob")[1])
+	w.answers("Come in\n\n<b>\n\nStalls, row B, place 1")
+}
+
+// testPageVisitorsTypes books types without a hall, adds a seat to them, and changes an order that has some.
+func testPageVisitorsTypes(t *testing.T, p *consoleProxy) {
+	p.raise()
+	p.put(concert, eventFields{
+		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "capacity": 20, "seatsPerCustomer": 6,
+		"ticketTypes": []string{"Adult", "Child", "Student"},
+	})
+	w := p.open(visitor, phone)
+	w.clickOn(".ev [data-do=book]")
+	w.clickOn("#party")
+	w.typeKeys("2")
+	w.chooseType("document", " 1", "Child")
+	w.inspectLooks("types-visitor", ".chooser")
+	w.click("Book 2 seats")
+	w.shows("2 seats, 1 × Adult, 1 × Child")
+
+	w.click("Add a seat to " + concertLabel)
+	w.chooseType("document", " 0", "Student")
+	w.click("Book a seat")
+	w.shows("3 seats, 1 × Adult, 1 × Child, 1 × Student")
+
+	w.click("Add a seat to " + concertLabel)
+	w.clickOn("#party")
+	w.typeKeys("2")
+	w.chooseType("document", " 0", "Child")
+	w.click("Add to order")
+	w.until(`document.querySelector('.order').innerText.includes('1 × Child, 1 × Adult')`)
+	w.click("One seat fewer: " + concertLabel)
+	w.click("Book a seat")
+	w.has(4, ".qr")
+	schedule := p.must(visitor, http.MethodGet, "/v1/customers/"+visitor+"/bookings", "")
+	if !strings.Contains(schedule, `"ticketTypes":["Adult","Child","Student","Child"]`) {
+		t.Errorf("the visitor has %s", schedule)
+	}
+}
+
+// testElementTypes keeps the types of a cart, also for a shop that knows none.
+func testElementTypes(_ *testing.T, p *consoleProxy) {
+	const item = `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls","places":["Stalls/1/1","Stalls/1/2"]}`
+	w := p.openDrawnHall(4, desk)
+	p.put(concert, eventFields{"ticketTypes": []string{"Adult", "<b>"}})
+	w.until(`hall.parentNode.append(hall), hall.items = [` + item + `], hall.onchange = () => changes++, !(window.changes = 0)`)
+	w.until(typeField("hall.shadowRoot", "Stalls/1/2") + `.value === '' && !('ticketTypes' in hall.items[0])`)
+
+	w.chooseType("hall.shadowRoot", "Stalls/1/2", "<b>")
+	w.clickAt(placeIn("hall", "Stalls, row 2, place 1"))
+	const types = `JSON.stringify(JSON.parse(new FormData(hall.form).get('items'))[0].ticketTypes)`
+	w.until(types + ` === '[null,"<b>","Adult"]' && changes === 2`)
+
+	w.until(`hall.items = hall.items.map(({ticketTypes, ...rest}) => rest), true`)
+	w.until(types + ` === '[null,"<b>","Adult"]'`)
+	w.until(`hall.items = [{...` + item + `, ticketTypes: ['Former', null]}], true`)
+	w.until(types + ` === '["Former",null]' && ` + typeField("hall.shadowRoot", "Stalls/1/1") + `.value === 'Former'`)
+
+	w.until(placeIn("hall", "Stalls, row 1, place 1") + `.focus(), true`)
+	w.typeKeys(kb.Enter)
+	w.until(`!('ticketTypes' in hall.items[0])`)
+}
