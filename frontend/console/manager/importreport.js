@@ -3,6 +3,7 @@
 import {dayInFull, whenInFull} from '../common/dates.js';
 import {settledByAnswer} from './importquestions.js';
 import {isAboutColumns, labelOf, placeOf, plain} from './importwords.js';
+import {legible} from '../common/hall.js';
 import {html} from '../common/markup.js';
 import {count, list} from '../common/words.js';
 
@@ -169,7 +170,8 @@ function nameOf({title, eventID, eventType}) {
 /** @param {Change} change */
 function particulars({outcome, fields, customerID, seats = 1, category, orderID}) {
   if (customerID) {
-    return [customerID, count(seats, 'seat'), category, orderID && `order ${orderID}`].filter(Boolean).join(', ');
+    const parts = [customerID, count(seats, 'seat'), legible(category), orderID && `order ${orderID}`];
+    return parts.filter(Boolean).join(', ');
   }
   if (outcome === 'updated') {
     return fields.map(({field, before, after}) => html`
