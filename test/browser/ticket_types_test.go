@@ -60,9 +60,19 @@ func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 	}
 	w.click("Back")
 	w.clickOn("[data-do=door]")
-	if file := w.nextFile(); !strings.Contains(file, `"Stalls/B/2, Stalls/B/1","Adult, <b>"`) || !strings.Contains(file, ",'=1+1\r\n") {
-		t.Errorf("the door list is %s", file)
+	file := w.nextFile()
+	if !strings.Contains(file, ",'=1+1\r\n") {
+		t.Errorf("the door list has a formula, or no type: %s", file)
 	}
+
+	p.cancel("TORC:bob", concert)
+	w.click("Import")
+	w.shows("Drop a programme")
+	w.dropText("door.csv", file)
+	w.shows("1 × Adult, 1 × <b>")
+	w.click("Import 2 rows")
+	w.shows("door.csv is imported")
+	p.expectExported(`"ticketType":"=1+1"`, 1)
 
 	w.click("Door")
 	w.clickOn(".candidates button")

@@ -19,7 +19,8 @@ const settleTime = 200;
 /** @typedef {{field: string, before?: string, after?: string}} Field */
 /**
  * @typedef {Place & {op: string, eventType?: string, eventID?: string, customerID?: string, seats?: number,
- *   category?: string, orderID?: string, title?: string, date?: string, startTime?: string}} Row
+ *   category?: string, orderID?: string, ticketTypes?: (string | null)[], title?: string, date?: string,
+ *   startTime?: string}} Row
  */
 /** @typedef {Row & {outcome?: string, fields: Field[]}} Change */
 

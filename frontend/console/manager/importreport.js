@@ -3,8 +3,8 @@
 import {dayInFull, whenInFull} from '../common/dates.js';
 import {settledByAnswer} from './importquestions.js';
 import {isAboutColumns, labelOf, placeOf, plain} from './importwords.js';
-import {legible} from '../common/hall.js';
 import {html} from '../common/markup.js';
+import {partyOf} from '../common/seats.js';
 import {count, list} from '../common/words.js';
 
 /** @typedef {import('./importfile.js').Preview} Preview */
@@ -168,10 +168,10 @@ function nameOf({title, eventID, eventType}) {
 }
 
 /** @param {Change} change */
-function particulars({outcome, fields, customerID, seats = 1, category, orderID}) {
+function particulars({outcome, fields, customerID, seats = 1, category, orderID, ticketTypes}) {
   if (customerID) {
-    const parts = [customerID, count(seats, 'seat'), legible(category), orderID && `order ${orderID}`];
-    return parts.filter(Boolean).join(', ');
+    return [customerID, seats === 1 && '1 seat', partyOf({seats, category, orderID, ticketTypes})]
+      .filter(Boolean).join(', ');
   }
   if (outcome === 'updated') {
     return fields.map(({field, before, after}) => html`
