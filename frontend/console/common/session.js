@@ -175,7 +175,7 @@ export class Session {
 
   /** @returns {boolean} whether the front end takes the user for somebody */
   get isKnown() {
-    return this.isBelieved || this.role !== '';
+    return this.isBelieved || !['', 'monitor'].includes(this.role); // the console has nothing for a monitor
   }
 
   /** @returns {boolean} whether nobody is signed in, and the events are public */
