@@ -1,7 +1,11 @@
 package dems
 
 import (
+	"bytes"
+	"cmp"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -261,3 +265,391 @@ func (f *ChangeFilter) selects(customer UserID, event EventKey) bool {
 		(f.Type == event.Type && f.TypeName == event.TypeName || f.Type == 0) &&
 		(f.ID == event.ID || f.ID == EventID{})
 }
+
+// seatParameters are those that a timed change or an operation on a ticket shows.
+var seatParameters = setOf(ParamCustomerID, ParamEventID, ParamEventType) | partyParameters
+
+// AppendJSON appends the change as the feed shows it. A removal can affect a million bookings, so
+// spill, unless it is nil, is called between the elements of lists. It returns where to go on appending.
+func (c *Change) AppendJSON(dst []byte, spill func([]byte) []byte) []byte {
+	dst = append(c.ID.AppendText(append(dst, `{"id":"`...)), '"')
+	dst = appendInstantMember(dst, "time", c.Time)
+	dst = appendWordMember(dst, "op", c.Name())
+	if c.By.Valid() {
+		dst = append(c.By.AppendText(append(dst, `,"by":"`...)), '"')
+	}
+	dst = appendTextMember(dst, "key", c.Key)
+
+	dst, _ = c.members(c.AppendMembers(dst, c.parameters()), spill, nil)
+	return append(dst, '}')
+}
+
+func (c *Change) appendMember(dst []byte, name string, field any, spill func([]byte) []byte) []byte {
+	switch field := field.(type) {
+	case *bool:
+		return strconv.AppendBool(appendMemberName(dst, name), *field)
+	case *uint32:
+		return appendNumberMember(dst, name, uint64(*field))
+	case *uint64:
+		return appendNumberMember(dst, name, *field)
+	case *string:
+		return appendTextMember(dst, name, *field)
+	case *time.Time:
+		return appendInstantMember(dst, name, *field)
+	case *Date:
+		return appendTextMember(dst, name, field.String())
+	case *Outcome:
+		return appendWordMember(dst, name, field.String())
+	case *ticketPlace:
+		return appendTextMember(dst, name, cmp.Or(string(field.Places), field.Place))
+	case *PlaceList:
+		return field.appendJSON(appendMemberName(dst, name))
+	case **Details:
+		return (*field).appendObject(appendMemberName(dst, name))
+	case **Ticket:
+		dst = (*field).appendMembers(appendMemberName(dst, name))
+		if c.FormerPlaces != "" { // the command's ticket has moved, so this one has made way
+			dst = appendFormerPlaces(dst, c.Places)
+		}
+		return append(dst, '}')
+	case *[]Order:
+		if name == "order" {
+			return (*field)[0].appendJSON(appendMemberName(dst, name))
+		}
+		return appendList(appendMemberName(dst, name), *field, (*Order).appendJSON, spill)
+	case *[]Item:
+		return appendList(appendMemberName(dst, name), *field, (*Item).appendJSON, spill)
+	case *[]UserID:
+		return appendList(appendMemberName(dst, name), *field, appendHolder, spill)
+	case *[]Regrouped:
+		return appendList(appendMemberName(dst, name), *field, (*Regrouped).appendJSON, spill)
+	case *[]Affected:
+		return appendList(appendMemberName(dst, name), *field, c.appendAffected, spill)
+	case **Archived:
+		return (*field).appendJSON(appendMemberName(dst, name), spill)
+	case *[]SeatEffect:
+		return appendList(appendMemberName(dst, name), *field, (*SeatEffect).appendJSON, spill)
+	}
+	panic("dems: Change.appendMember lacks the type of " + name)
+}
+
+// parameters returns those that the change shows.
+func (c *Change) parameters() ParameterSet {
+	switch {
+	case c.Plan != nil:
+		return planParameters
+	case c.Event == EventKey{} && c.OrderID == "": // they are another customer's
+		return 0
+	case c.isOnTicket():
+		return (seatParameters | c.Op.LoggedParameters()&c.Op.description().Optional) &^ placeParameters
+	case c.Timed != "":
+		return seatParameters
+	case c.Revision != 0: // the capacity that it leaves, whether or not that is a parameter
+		return c.Op.Parameters().With(ParamCapacity)
+	}
+
+	// Most changes lack these, and writing a member only to take it back takes long.
+	set := c.Op.LoggedParameters() | partyParameters
+	if c.OrderID == "" {
+		set &^= 1 << ParamOrderID
+	}
+	if c.Category == "" {
+		set &^= 1 << ParamCategory
+	}
+	if c.If == (Precondition{}) && c.FromOrder == nil {
+		set &^= PreconditionParameters | 1<<ParamFromOrder
+	}
+	return set
+}
+
+func (c *Change) isOnTicket() bool { return c.Op.Parameters().Has(ParamTicket) }
+
+// appendObject appends the details that are set as a JSON object.
+func (d *Details) appendObject(dst []byte) []byte {
+	command := Command{Patch: NewPatch(*d)}
+	return appendObject(dst, command.AppendMembers(nil, allDetails))
+}
+
+// appendObject appends members, each after a comma, as a JSON object.
+func appendObject(dst, members []byte) []byte {
+	return append(append(append(dst, '{'), bytes.TrimPrefix(members, []byte{','})...), '}')
+}
+
+func appendHolder(holder *UserID, dst []byte) []byte {
+	return append(holder.AppendText(append(dst, '"')), '"')
+}
+
+func (r *Regrouped) appendJSON(dst []byte) []byte {
+	dst = append(r.Customer.AppendText(append(dst, `{"customerID":"`...)), '"')
+	return append(r.Party.appendMembers(dst), '}')
+}
+
+func (c *Change) appendAffected(a *Affected, dst []byte) []byte {
+	dst = append(a.Customer.AppendText(append(dst, `{"customerID":"`...)), '"')
+	dst = appendWordMember(dst, "outcome", a.Outcome.String())
+	if a.Outcome == Rebooked {
+		dst = append(a.Event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
+	}
+	if a.Outcome == Rebooked && !a.Event.SameType(c.Event) {
+		dst = appendWordMember(dst, "eventType", a.Event.TypeString())
+	}
+	dst = appendFormerPlaces(a.Party.appendMembers(dst), a.FormerPlaces)
+	if a.Tickets != nil {
+		dst = appendList(appendMemberName(dst, "tickets"), *a.Tickets, appendNumber, nil)
+	}
+	if a.Cause != "" {
+		dst = appendWordMember(dst, "cause", string(a.Cause))
+	}
+	if a.Used != nil {
+		dst = appendNumberMember(dst, "used", uint64(*a.Used))
+	}
+	return append(appendRevision(dst, a.Revision), '}')
+}
+
+func (a *Archived) appendJSON(dst []byte, spill func([]byte) []byte) []byte {
+	dst = strconv.AppendUint(append(dst, `{"tickets":`...), uint64(a.Tickets), 10)
+	dst = appendNumberMember(dst, "used", uint64(a.Used))
+	return append(appendList(appendMemberName(dst, "orders"), a.Orders, (*ShortenedOrder).appendJSON, spill), '}')
+}
+
+func (o *ShortenedOrder) appendJSON(dst []byte) []byte {
+	return append(appendRevision(o.appendMembers(dst), o.Revision), '}')
+}
+
+func appendNumber(number *uint64, dst []byte) []byte { return strconv.AppendUint(dst, *number, 10) }
+
+// appendRevision appends the member revision, unless it is 0.
+func appendRevision(dst []byte, revision uint64) []byte {
+	if revision == 0 {
+		return dst
+	}
+	return appendNumberMember(dst, "revision", revision)
+}
+
+func (e *SeatEffect) appendJSON(dst []byte) []byte {
+	dst = append(e.Customer.AppendText(append(dst, `{"customerID":"`...)), '"')
+	dst = appendEventMembers(dst, e.Event)
+	dst = appendWordMember(dst, "outcome", e.Outcome.String())
+	dst = appendWordMember(dst, "reason", e.Reason.String())
+	dst = e.Party.appendMembers(dst)
+	return append(appendInstantMember(dst, "expires", e.Expires), '}')
+}
+
+func appendList[T any](dst []byte, list []T, element func(*T, []byte) []byte, spill func([]byte) []byte) []byte {
+	dst = append(dst, '[')
+	for i := range list {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = element(&list[i], dst)
+		if spill != nil {
+			dst = spill(dst)
+		}
+	}
+	return append(dst, ']')
+}
+
+func appendMemberName(dst []byte, name string) []byte {
+	return append(append(append(dst, `,"`...), name...), `":`...)
+}
+
+// appendWordMember appends a member whose text needs no escaping.
+func appendWordMember(dst []byte, name, word string) []byte {
+	return append(append(append(appendMemberName(dst, name), '"'), word...), '"')
+}
+
+// appendTextMember appends a member with any text, unless that is empty.
+func appendTextMember(dst []byte, name, text string) []byte {
+	if text == "" {
+		return dst
+	}
+	return appendQuoted(appendMemberName(dst, name), text)
+}
+
+func appendNumberMember(dst []byte, name string, number uint64) []byte {
+	return strconv.AppendUint(appendMemberName(dst, name), number, 10)
+}
+
+// appendInstantMember appends a time, unless it is zero.
+func appendInstantMember(dst []byte, name string, t time.Time) []byte {
+	if t.IsZero() {
+		return dst
+	}
+	return append(t.UTC().AppendFormat(append(appendMemberName(dst, name), '"'), time.RFC3339Nano), '"')
+}
+
+func appendEventMembers(dst []byte, event EventKey) []byte {
+	dst = append(event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
+	return appendWordMember(dst, "eventType", event.TypeString())
+}
+
+// MarshalJSON returns the change as the feed shows it. ParseChange of package client is the inverse.
+func (c Change) MarshalJSON() ([]byte, error) { return c.AppendJSON(nil, nil), nil }
+
+// Position is a place in the order of all changes, written 812.17. The zero Position, written 0, is
+// the beginning.
+type Position struct {
+	Index uint64 // of the log entry
+	Place uint32 // within the entry
+}
+
+// ParsePosition parses the form that String returns, with spaces around it.
+func ParsePosition(text string) (Position, bool) {
+	text = canonical(text)
+	if text == "0" {
+		return Position{}, true
+	}
+
+	indexText, placeText, _ := strings.Cut(text, ".")
+	index, indexErr := strconv.ParseUint(indexText, 10, 64)
+	place, placeErr := strconv.ParseUint(placeText, 10, 32)
+	if indexErr != nil || placeErr != nil {
+		return Position{}, false
+	}
+	return Position{Index: index, Place: uint32(place)}, true
+}
+
+// IsZero reports whether the position is the beginning.
+func (p Position) IsZero() bool { return p == Position{} }
+
+// Compare orders positions as the changes were made.
+func (p Position) Compare(other Position) int {
+	if p.Index != other.Index {
+		return cmp.Compare(p.Index, other.Index)
+	}
+	return cmp.Compare(p.Place, other.Place)
+}
+
+// String returns the index and the place with a full stop between them, or 0.
+func (p Position) String() string { return string(p.AppendText(nil)) }
+
+// AppendText appends the text of String to dst.
+func (p Position) AppendText(dst []byte) []byte {
+	dst = strconv.AppendUint(dst, p.Index, 10)
+	if p.IsZero() {
+		return dst
+	}
+	return strconv.AppendUint(append(dst, '.'), uint64(p.Place), 10)
+}
+
+// MarshalText returns the text of String.
+func (p Position) MarshalText() ([]byte, error) { return p.AppendText(nil), nil }
+
+// UnmarshalText is the inverse of MarshalText.
+func (p *Position) UnmarshalText(text []byte) error {
+	return unmarshal(p, text, ParsePosition, newError(MalformedRequest, "A position is written as in 812.17, or is 0."))
+}
+
+// ExportKind says what a line of an export describes.
+type ExportKind string
+
+// The kinds of line.
+const (
+	ExportEvent   ExportKind = "event"
+	ExportBooking ExportKind = "booking"
+	ExportHold    ExportKind = "hold"
+	ExportWait    ExportKind = "wait"
+	ExportType    ExportKind = "type"
+	ExportPlan    ExportKind = "plan"
+)
+
+// Op returns the operation that makes what the line describes, or 0 for an unknown kind.
+func (k ExportKind) Op() Op {
+	switch k {
+	case ExportEvent:
+		return AddEvent
+	case ExportBooking:
+		return BookEvent
+	case ExportHold:
+		return HoldSeat
+	case ExportWait:
+		return JoinWaitlist
+	case ExportType:
+		return AddType
+	case ExportPlan:
+		return PutPlan
+	}
+	return 0
+}
+
+// ExportLine is a type, a plan, an event, a booking, a hold or a wait in an export. The types that managers have
+// added or labelled come first, and then the plans. Each event comes before its bookings, holds and waits, and
+// these come in their order.
+type ExportLine struct {
+	Kind     ExportKind
+	Event    EventView // the other kinds have only its Key, and types a Key without an ID
+	Customer UserID    // all but events and types
+	Expires  time.Time // holds
+	Offer    bool      // holds: it came from the waiting list
+	Position uint32    // waits: 1 is next
+	Label    string    // types
+
+	// Party has the seats, the category and the order of a booking, a hold or a wait. A customer has a line
+	// for each order and category. Bookings are in the order of their oldest tickets.
+	Party
+	Tickets *[]Ticket // bookings, from level 3 on: Number, CheckedIn, Outside, Place and TicketType
+
+	Revision uint64 // bookings and holds in an order, from level 4 on: that of the order
+	Plan     *Plan  // plans, which have nothing else
+}
+
+// AppendJSON appends the line as an export has it, without a line break.
+func (l *ExportLine) AppendJSON(dst []byte) []byte {
+	dst = append(append(append(dst, `{"kind":"`...), l.Kind...), '"')
+	dst = appendWordMember(dst, "op", l.Kind.Op().String())
+	if l.Kind == ExportPlan {
+		command := Command{Plan: l.Plan}
+		return append(command.AppendMembers(dst, planParameters), '}')
+	}
+	if l.Kind == ExportType {
+		dst = appendWordMember(dst, "eventType", l.Event.Key.TypeString())
+		return append(appendTextMember(dst, "label", l.Label), '}')
+	}
+
+	if l.Kind != ExportEvent {
+		dst = append(l.Customer.AppendText(append(dst, `,"customerID":"`...)), '"')
+	}
+	dst = appendEventMembers(dst, l.Event.Key)
+	dst = l.Party.appendMembers(dst)
+	dst = appendRevision(dst, l.Revision)
+
+	switch l.Kind {
+	case ExportEvent:
+		dst = l.Event.appendExported(dst)
+	case ExportBooking:
+		if l.Tickets != nil {
+			dst = appendTickets(dst, *l.Tickets)
+		}
+	case ExportHold:
+		dst = appendInstantMember(dst, "expires", l.Expires)
+		if l.Offer {
+			dst = append(dst, `,"offer":true`...)
+		}
+	case ExportWait:
+		dst = appendNumberMember(dst, "position", uint64(l.Position))
+	}
+	return append(dst, '}')
+}
+
+func (e *EventView) appendExported(dst []byte) []byte {
+	dst = appendNumberMember(dst, "capacity", uint64(e.Capacity))
+	dst = appendIf(dst, e.CapacityFollows, `,"capacityFollows":true`)
+	if e.Details != nil {
+		command := Command{Patch: NewPatch(*e.Details)}
+		dst = command.AppendMembers(dst, allDetails)
+	}
+
+	dst = appendNumberMember(dst, "booked", uint64(e.Booked))
+	dst = appendNumberMember(dst, "held", uint64(e.Held))
+	dst = appendNumberMember(dst, "waiting", uint64(e.Waiting))
+	if e.CheckedIn != 0 {
+		dst = appendNumberMember(dst, "checkedIn", uint64(e.CheckedIn))
+	}
+	if e.Outside != 0 {
+		dst = appendNumberMember(dst, "outside", uint64(e.Outside))
+	}
+	return appendNumberMember(dst, "revision", e.Revision)
+}
+
+// MarshalJSON returns the line as an export has it. ParseExportLine of package client is the inverse.
+func (l ExportLine) MarshalJSON() ([]byte, error) { return l.AppendJSON(nil), nil }

@@ -1,6 +1,10 @@
 package dems
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -337,4 +341,289 @@ func validText(text string, limit int, allowed string) bool {
 func validInstant(t time.Time) bool {
 	year := t.UTC().Year()
 	return year >= 1970 && year <= 9999
+}
+
+// TimeOfDay is a time at an event's venue, to the minute. The zero TimeOfDay is no time; midnight is 1.
+type TimeOfDay uint16
+
+// lastTimeOfDay is 23:59.
+const lastTimeOfDay TimeOfDay = 24 * 60
+
+// NewTimeOfDay returns the time with an hour from 0 to 23 and a minute from 0 to 59.
+func NewTimeOfDay(hour, minute int) TimeOfDay { return TimeOfDay(hour*60 + minute + 1) }
+
+// ParseTimeOfDay parses HH:MM. The hour may have one digit.
+func ParseTimeOfDay(text string) (TimeOfDay, bool) {
+	parsed, err := time.Parse("15:04", canonical(text))
+	if err != nil {
+		return 0, false
+	}
+	return NewTimeOfDay(parsed.Hour(), parsed.Minute()), true
+}
+
+// Clock returns the hour and the minute of a time that is not zero.
+func (t TimeOfDay) Clock() (hour, minute int) { return int(t-1) / 60, int(t-1) % 60 }
+
+// String returns HH:MM, or "" for no time.
+func (t TimeOfDay) String() string {
+	if t == 0 {
+		return ""
+	}
+
+	hour, minute := t.Clock()
+	text := append(appendDigits(nil, uint(hour), 2), ':')
+	return string(appendDigits(text, uint(minute), 2))
+}
+
+// MarshalText returns the text of String.
+func (t TimeOfDay) MarshalText() ([]byte, error) { return []byte(t.String()), nil }
+
+// UnmarshalText is the inverse of MarshalText.
+func (t *TimeOfDay) UnmarshalText(text []byte) error {
+	return unmarshal(t, text, ParseTimeOfDay, newError(MalformedRequest, "A time is written as in 19:30."))
+}
+
+// Patch changes some details of an event. Set and Later name the fields that change; the others are
+// zero in Details.
+type Patch struct {
+	Set     ParameterSet `json:"set"`     // of the DetailParameters
+	Details Details      `json:"details"` // the new values; a zero one clears the field
+	// Later has a bit for each field after the first eight. NewPatch sets them, and Changes reads them.
+	Later [3]uint64 `json:"later,omitzero"`
+}
+
+// NewPatch returns the patch that sets the fields of d that are not zero, and clears some others.
+// It returns nil if that changes nothing. Times are cut to milliseconds.
+func NewPatch(d Details, cleared ...Parameter) *Patch {
+	patch := Patch{Details: d}
+	for p := range allDetails.All() {
+		if moment, ok := patch.Details.Field(p).(*time.Time); ok {
+			*moment = instant(*moment)
+		}
+		if patch.Details.Has(p) {
+			patch.add(p)
+		}
+	}
+
+	for _, p := range cleared {
+		if p.isDetail() {
+			patch.add(p)
+		}
+	}
+
+	if patch.parameters() == 0 {
+		return nil
+	}
+	return new(patch)
+}
+
+// laterBit returns the place of a later detail in Patch.Later.
+func laterBit(p Parameter) (word int, bit uint64) {
+	place := int(p - field.LaterParameter)
+	return place / 64, 1 << (place % 64)
+}
+
+// add makes a detail one of those that change.
+func (p *Patch) add(detail Parameter) {
+	if detail < field.LaterParameter {
+		p.Set = p.Set.With(detail)
+		return
+	}
+
+	word, bit := laterBit(detail)
+	p.Later[word] |= bit
+}
+
+// Changes reports whether the patch sets or clears a detail. The receiver may be nil.
+func (p *Patch) Changes(detail Parameter) bool {
+	switch {
+	case p == nil || !detail.isDetail():
+		return false
+	case detail < field.LaterParameter:
+		return p.Set.Has(detail)
+	}
+
+	word, bit := laterBit(detail)
+	return p.Later[word]&bit != 0
+}
+
+// parameters returns the details that change, with all later ones if one of them does.
+func (p *Patch) parameters() ParameterSet {
+	set := p.Set &^ laterDetails
+	for detail := range laterDetails.All() {
+		if p.Changes(detail) {
+			return set | laterDetails
+		}
+	}
+	return set
+}
+
+// level returns the highest level that a changed detail needs, or 0. The receiver may be nil.
+func (p *Patch) level() (level uint8) {
+	for detail := range allDetails.All() {
+		if p.Changes(detail) {
+			level = max(level, field.Of(detail).Level())
+		}
+	}
+	return level
+}
+
+// Apply returns details with the changes of the patch. The receiver may be nil.
+func (p *Patch) Apply(d Details) Details {
+	if p == nil {
+		return d
+	}
+
+	for detail := range p.parameters().All() {
+		if p.Changes(detail) {
+			d.take(detail, &p.Details)
+		}
+	}
+	return d
+}
+
+// shortening clears the details that lists without pages leave out.
+var shortening = NewPatch(Details{}, field.Long[Parameter]()...)
+
+// appendMember appends a detail as a member of a JSON object, after a comma, if the patch changes it.
+// The receiver may be nil.
+func (p *Patch) appendMember(dst []byte, detail Parameter) []byte {
+	if !p.Changes(detail) {
+		return dst
+	}
+	dst = appendMemberName(dst, detail.String())
+
+	text := p.Details.Text(detail)
+	switch {
+	case text == "":
+		return append(dst, "null"...)
+	case detail == ParamCategories && p.Details.Categories.Valid():
+		return p.Details.Categories.appendJSON(dst)
+	case detail == ParamBlocked:
+		return p.Details.Blocked.appendJSON(dst)
+	case detail == ParamTicketTypes:
+		return p.Details.TicketTypes.appendJSON(dst)
+	case detail.IsNumber(), detail == ParamPaid:
+		return append(dst, text...)
+	}
+	return appendQuoted(dst, text)
+}
+
+// appendQuoted appends any text as a JSON string.
+func appendQuoted(dst []byte, text string) []byte {
+	needsCare := func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }
+	if !strings.ContainsFunc(text, needsCare) {
+		return append(append(append(dst, '"'), text...), '"')
+	}
+
+	var quoted bytes.Buffer
+	encoder := json.NewEncoder(&quoted)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(text) // every string has a JSON form
+	return append(dst, bytes.TrimSuffix(quoted.Bytes(), []byte{'\n'})...)
+}
+
+// adviceForOwnEvent returns why the nodes may have refused a well-formed patch of an event with an own ID. It
+// names only what the patch can get wrong together with the fields that it leaves out. The receiver may be nil.
+func (p *Patch) adviceForOwnEvent() string {
+	sets := func(detail Parameter) bool { return p.Changes(detail) && p.Details.Has(detail) }
+	setsAlone := func(detail, other Parameter) bool { return sets(detail) && !p.Changes(other) }
+
+	var causes []string
+	switch {
+	case setsAlone(ParamDate, ParamEndDate):
+		causes = append(causes, "The date must not be after the endDate that the event has; give both.")
+	case sets(ParamDate):
+	case p.Changes(ParamDate):
+		return "An event with an own ID needs its date, so that cannot be cleared."
+	default:
+		causes = append(causes, "A new event with an own ID needs a date.")
+	}
+
+	if setsAlone(ParamEndDate, ParamDate) {
+		causes = append(causes, "The endDate must not be before the date that the event has.")
+	}
+	if setsAlone(ParamOpens, ParamCloses) || setsAlone(ParamCloses, ParamOpens) {
+		causes = append(causes, "In the sales window, opens must precede closes, and the one that is left out keeps its value.")
+	}
+	return cmp.Or(strings.Join(causes, " "), MalformedRequest.Advice())
+}
+
+// Precondition says what an event or an order has to be for a write of it to go ahead. The zero
+// Precondition asks for nothing.
+type Precondition struct {
+	Exists   bool   `json:"exists,omitzero"`   // If-Match: *
+	Revision uint64 `json:"revision,omitzero"` // If-Match: the event exists and has this revision
+	Absent   bool   `json:"absent,omitzero"`   // If-None-Match: *
+}
+
+// noRevision stands for an entity tag that no event can have.
+const noRevision = math.MaxUint64
+
+// Holds reports whether an event with a revision meets the precondition. An event that does not
+// exist has revision 0.
+func (p Precondition) Holds(revision uint64) bool {
+	if revision == 0 {
+		return !p.Exists && p.Revision == 0
+	}
+	return !p.Absent && (p.Revision == 0 || p.Revision == revision)
+}
+
+// Headers returns the values of If-Match and If-None-Match, "" for one that is not sent.
+func (p Precondition) Headers() (ifMatch, ifNoneMatch string) {
+	switch {
+	case p.Revision != 0:
+		ifMatch = ETag(p.Revision)
+	case p.Exists:
+		ifMatch = "*"
+	}
+
+	if p.Absent {
+		ifNoneMatch = "*"
+	}
+	return ifMatch, ifNoneMatch
+}
+
+// ETag returns the entity tag of a revision.
+func ETag(revision uint64) string { return `"` + strconv.FormatUint(revision, 10) + `"` }
+
+// parseMatch reads If-Match: a star, one entity tag, or a bare revision. It takes a weak tag for a
+// strong one, because proxies that compress weaken the tags that they pass.
+func (p *Precondition) parseMatch(text string) bool {
+	text = strings.TrimFunc(text, isBlank)
+	if text == "" || text == "*" {
+		p.Exists = text == "*"
+		return true
+	}
+
+	tag, opened := strings.CutPrefix(strings.TrimPrefix(text, "W/"), `"`)
+	tag, closed := strings.CutSuffix(tag, `"`)
+	revision, err := strconv.ParseUint(tag, 10, 64)
+	if opened != closed || !opened && err != nil || strings.Contains(tag, `"`) {
+		return false
+	}
+
+	p.Revision = revision
+	if err != nil || revision == 0 {
+		p.Revision = noRevision
+	}
+	return true
+}
+
+// parseNoneMatch reads If-None-Match, which can only be a star.
+func (p *Precondition) parseNoneMatch(text string) bool {
+	text = strings.TrimFunc(text, isBlank)
+	p.Absent = text == "*"
+	return p.Absent || text == ""
+}
+
+// appendMatch appends the revision or the star of If-Match, if there is one.
+func (p Precondition) appendMatch(dst []byte) []byte {
+	switch {
+	case p.Revision != 0:
+		return strconv.AppendUint(dst, p.Revision, 10)
+	case p.Exists:
+		return append(dst, '*')
+	}
+	return dst
 }

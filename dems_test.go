@@ -2,8 +2,26 @@ package dems
 
 import (
 	"encoding/json"
+	"reflect"
+	"slices"
 	"testing"
 )
+
+func TestEveryFieldOfAChangeIsAMember(t *testing.T) {
+	var c Change
+	var held []any
+	c.members(nil, nil, func(name string) bool {
+		held = append(held, c.Member(name))
+		return false
+	})
+
+	for field, value := range reflect.ValueOf(&c).Elem().Fields() {
+		isHead := field.Name == "ID" || field.Name == "Command" || field.Name == "Timed"
+		if !isHead && !slices.Contains(held, value.Addr().Interface()) {
+			t.Errorf("Change.members lacks the field %s", field.Name)
+		}
+	}
+}
 
 func TestIdentifiersRoundTripThroughJSON(t *testing.T) {
 	type identifiers struct {
@@ -59,4 +77,13 @@ func TestMalformedIdentifiersHaveTheirCode(t *testing.T) {
 	if city != (City{'T', 'O', 'R'}) {
 		t.Errorf("a refusal changed the city to %v", city)
 	}
+}
+
+// ChangeDescription changes the description of an operation until the test ends. The test must not
+// be parallel.
+func ChangeDescription(t *testing.T, op Op, change func(*Description)) {
+	before := descriptions[op]
+	t.Cleanup(func() { descriptions[op] = before })
+
+	change(&descriptions[op])
 }

@@ -1,4 +1,4 @@
-package dems_test
+package domain
 
 import (
 	"errors"
