@@ -87,11 +87,16 @@ func TestPathsOfPages(t *testing.T) {
 }
 
 func TestReadmeListsEveryPage(t *testing.T) {
-	listed := readPage(t, "README.md").links()
 	for _, name := range pagePaths(t) {
+		index := "README.md"
+		if strings.HasPrefix(name, "docs/operating/upgrade-from-") {
+			index = "docs/operating/upgrade.md" // old versions mean nothing to a new reader
+		}
+
+		listed := readPage(t, index).links()
 		found := slices.Contains(listed, name) || slices.Contains(listed, path.Dir(name))
 		if strings.HasPrefix(name, "docs/") && !found {
-			t.Errorf("README.md has no link to %s", name)
+			t.Errorf("%s has no link to %s", index, name)
 		}
 	}
 }
