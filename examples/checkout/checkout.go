@@ -29,8 +29,9 @@ type order struct {
 
 // progress is what the shop stores with the order after each step.
 type progress struct {
-	heldRevision uint64 // of the cart that the customer pays for
-	wasBooked    bool   // it stays true after a refund
+	heldRevision uint64          // of the cart that the customer pays for
+	heldItems    []dems.ItemBody // of that cart, with the places and ticket types that a request may leave open
+	wasBooked    bool            // it stays true after a refund
 }
 
 // put returns the request of a step. It holds the order for some seconds, or books it for 0.
@@ -68,7 +69,7 @@ func hold(ctx context.Context, api *client.Client, o order) error {
 
 	switch dems.CodeOf(err) {
 	case dems.OK:
-		o.heldRevision = held.Order.Revision
+		o.heldRevision, o.heldItems = held.Order.Revision, held.Order.Items
 		fmt.Println("held until", held.Order.Expires.Format(time.RFC3339))
 		return nil
 	case dems.AlreadyBooked: // by a run so long ago that its keys are forgotten

@@ -31,6 +31,14 @@ type cart struct {
 	order order // without a number while nothing is held
 }
 
+// items returns what DEMS holds for the cart. That may have other places and types than the buyer has named.
+func (c *cart) items() []dems.ItemBody {
+	if c.order.number == "" {
+		return nil
+	}
+	return c.order.heldItems
+}
+
 // shop sells the places of one event.
 type shop struct {
 	api        *client.Client
@@ -98,7 +106,12 @@ func (s *shop) signIn(ctx context.Context, c *cart, name string) error {
 	if name == "" {
 		return errors.New("type your name first")
 	}
-	return s.holdFor(ctx, c, fmt.Sprintf("web-%.6x", sha256.Sum256([]byte(name))), c.order.items, paying)
+
+	var items []dems.Item
+	for _, item := range c.items() {
+		items = append(items, item.TypedItem())
+	}
+	return s.holdFor(ctx, c, fmt.Sprintf("web-%.6x", sha256.Sum256([]byte(name))), items, paying)
 }
 
 // holdFor replaces the cart's order in one step, so nobody else gets its places in between.
@@ -137,12 +150,13 @@ func (s *shop) seatOf(place, category, ticketType string) seat {
 	return seat{Place: place, Category: cmp.Or(s.categories[category].Label, category), Type: ticketType}
 }
 
-// seatsIn returns the picked seats of some items.
-func (s *shop) seatsIn(items []dems.Item) (all []seat) {
-	for _, item := range items {
-		types := make([]string, item.Places.Len())
+// seatsIn returns a line for each seat that is held for a cart.
+func (s *shop) seatsIn(c *cart) (all []seat) {
+	for _, item := range c.items() {
+		places, types := make([]string, item.Seats), make([]string, item.Seats)
+		copy(places, slices.Collect(item.Places.All()))
 		copy(types, slices.Collect(item.TicketTypes.All()))
-		for i, place := range slices.Collect(item.Places.All()) {
+		for i, place := range places {
 			all = append(all, s.seatOf(place, item.Category, types[i]))
 		}
 	}

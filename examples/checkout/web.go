@@ -116,14 +116,7 @@ func (s *site) show(w http.ResponseWriter, r *http.Request) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
-	var items []dems.ItemBody
-	for _, item := range v.cart.order.items {
-		items = append(items, dems.ItemBody{
-			Type: s.event.Type, TypeName: s.event.TypeName, ID: s.event.ID,
-			Category: item.Category, Seats: item.Seats, Places: item.Places, TicketTypes: item.TicketTypes,
-		})
-	}
-	held, _ := json.Marshal(items) // DEMS has accepted them
+	held, _ := json.Marshal(v.cart.items()) // DEMS has sent them
 
 	var tickets []ticket
 	switch {
@@ -137,7 +130,7 @@ func (s *site) show(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Security-Policy", fmt.Sprintf("default-src 'self'; script-src %[1]s; connect-src %[1]s", s.frontEnd))
 	err := page.Execute(w, map[string]any{
 		"FrontEnd": s.frontEnd, "Event": &s.event, "Step": v.cart.step, "Held": string(held),
-		"Seats": s.seatsIn(v.cart.order.items), "Tickets": tickets, "Problem": explain(v.problem),
+		"Seats": s.seatsIn(&v.cart), "Tickets": tickets, "Problem": explain(v.problem),
 	})
 	if err != nil {
 		log.Print(err)
