@@ -81,8 +81,9 @@ func (t *table) isTotal(line *sheet.TextRow) bool {
 func (t *table) checkCells(line *sheet.TextRow) *sheet.Problem {
 	for m := range ignored {
 		for _, index := range t.columns[m] {
-			isRounded := m == position && isCoordinate(line.Cell(index)) // unlike a label, it may lose its 16th digit
-			if cause := line.Faults[index]; cause != "" && !isRounded {
+			// Unlike a label, a position may lose its 16th digit, or be a formula's 0.
+			isPosition := m == position && isCoordinate(line.Cell(index))
+			if cause := line.Faults[index]; cause != "" && !isPosition {
 				return t.blame(line, m, cause)
 			}
 			if errorValue.MatchString(line.Cell(index)) {

@@ -2,6 +2,7 @@ package planfile
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -31,10 +32,14 @@ func TestUnreadPositionsThatGiveAnotherHallAreAQuestion(t *testing.T) {
 		{"row,seats,x\nA,2-4,9\nA,11-13,1", "--column 'x=position'; /A/11-13 | 2-4"},
 		{"row,seat,x,y\nB,1,0,1\nB,2,1,1\nA,1,0,0\nA,2,1,0", "--column 'x=position'; /A/1,2; /B/1,2"},
 		{"row,seat,x,y\nA,1,0,1\nA,2,1,1\nB,1,0,0\nB,2,1,0", "--column 'x=position'; --front bottom; /A/2,1; /B/2,1"},
+		{"section,row,seat,loc_x,loc_y\nL,A,1,2,0\nL,A,3,1,0\nR,A,2,5,0\nR,A,4,6,0", "--column 'loc_x=position'; --front top; L/A/3,1; R/A/2,4"},
+		{"row;seat;X-Achse;Y-Achse\nA;3;1;0\nA;1;2;0\nA;2;5;0\nA;4;6;0", "--column 'X-Achse=position'; /A/3,1 | 2,4"},
 		{"row,seat,id\nA,1,74\nA,2,71\nA,3,73\nA,4,72\nB,1,4\nB,2,3\nB,3,2\nB,4,1", "/A/1-4; /B/1-4"},
 	} {
 		expectHall(t, e[0], e[1])
 	}
+
+	expectWords(t, "row,seat,x\nA,3,1\nA,1,2\nA,2,6\nA,4,7\nA,W,", `warning: not each place of the row /A has its own "x"`)
 
 	// The console sends the answer about the front before it sends the advised column.
 	expectHall(t, "row,seat,x,y\nA,1,0,1\nA,2,1,1\nB,1,0,0\nB,2,1,0", "--column 'x=position'; /A/2,1; /B/2,1", "front=bottom")
@@ -121,6 +126,7 @@ func TestDrawingOfATable(t *testing.T) {
 	}{
 		{"row,seat,x,y,tier\nOak,1,10,5,Front <b>\nOak,2,35,5,pit\nAsh,1,10,35,pit", &dems.Drawing{
 			Positions:  []dems.Point{{10, 5}, {35, 5}, {10, 35}},
+			Shapes:     []dems.Shape{{Kind: "text", Text: "Front", At: dems.Point{23, -45}, Height: 25}},
 			Categories: map[string]dems.CategoryStyle{"front-b": {Label: "Front <b>"}},
 		}, `"x" as the position, "y" as the position`},
 		{header + "S,A,1,0.5,1\nS,A,2,1,1", &dems.Drawing{Positions: []dems.Point{{16, 32}, {32, 32}}}, ""},
@@ -146,6 +152,24 @@ func TestDrawingOfATable(t *testing.T) {
 	}
 }
 
+func TestTableShowsItsFront(t *testing.T) {
+	for side, want := range map[string][]dems.Point{
+		"top": {{20, -80}}, "bottom": {{20, 120}}, "left": {{-80, 20}}, "right": {{120, 20}}, "middle": nil,
+	} {
+		reading, err := readFile("row,seat,x,y\nA,1,0,0\nA,2,40,0\nB,1,0,40\nB,2,40,40", "column=x=position", "front="+side)
+		if err != nil || reading.Plan.Drawing == nil {
+			t.Fatalf("%s gives %+v, %v", side, reading, err)
+		}
+		var got []dems.Point
+		for _, shape := range reading.Plan.Drawing.Shapes {
+			got = append(got, shape.At)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the front at the %s is shown at %v, want %v", side, got, want)
+		}
+	}
+}
+
 func TestWorkbookWithComputedPositions(t *testing.T) {
 	book := excelize.NewFile()
 	defer book.Close()
@@ -161,4 +185,29 @@ func TestWorkbookWithComputedPositions(t *testing.T) {
 		t.Fatal("the workbook cannot be made: ", err)
 	}
 	expectHall(t, file.String(), "--column 'x=position'; //3,1 | 2")
+}
+
+func TestPositionMayBeTheZeroOfAFormula(t *testing.T) {
+	workbook := func(formula string, isUncomputed bool) string {
+		book := excelize.NewFile()
+		defer book.Close()
+
+		var file bytes.Buffer
+		err := errors.Join(
+			book.SetSheetRow("Sheet1", "A1", &[]any{"Seat", "x", "y"}),
+			book.SetSheetRow("Sheet1", "A2", &[]any{1, 1, 0}),
+			book.SetSheetRow("Sheet1", "A3", &[]any{0, 0, 0}),
+			book.SetCellFormula("Sheet1", formula, "B2-1"),
+			book.SetCalcProps(&excelize.CalcPropsOptions{FullCalcOnLoad: &isUncomputed}),
+			book.Write(&file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return file.String()
+	}
+
+	expectHall(t, workbook("B3", false), "--column 'x=position'; //0,1")
+	expectHall(t, workbook("C3", false), "--column 'x=position'; //0,1")
+	expectWords(t, workbook("B3", true), "was not saved", "column=x=position")
+	expectWords(t, workbook("A3", false), "was not saved")
 }

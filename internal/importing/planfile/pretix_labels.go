@@ -66,23 +66,47 @@ func addsNothing(label, number string, of meaning) bool {
 // applyLabels names a row by a label such as "Royal Box", if no other row of its section has that. It comes after face,
 // which needs the numbers.
 func (c *converter) applyLabels() {
-	users := make(map[rowName]int)
-	for _, r := range c.rows {
-		users[r.rowName]++
-		users[rowName{r.section, fitPart(c.labels[r.rowName])}]++
-	}
-
+	keepers := c.keepersOfNumbers()
 	for _, r := range c.rows {
 		label := c.labels[r.rowName]
 		name := fitPart(label)
 		switch {
 		case name == "":
-		case strings.Contains(label, placeholder), users[rowName{r.section, name}] > 1:
+		case keepers[r]:
 			c.omit("row labels, in favour of the numbers", fmt.Sprintf("%s of %s", sheet.Excerpt(label), r))
 		default:
 			r.row = c.noteRename(row, r.row, name)
 		}
 	}
+}
+
+// keepersOfNumbers returns the rows whose labels cannot be their names. The number of such a row stays taken, so a row
+// with that number as its label is one, too.
+func (c *converter) keepersOfNumbers() map[*hallRow]bool {
+	wanted := func(r *hallRow) rowName { return rowName{r.section, fitPart(c.labels[r.rowName])} }
+	claimants := make(map[rowName][]*hallRow)
+	for _, r := range c.rows {
+		claimants[wanted(r)] = append(claimants[wanted(r)], r)
+	}
+
+	keepers := make(map[*hallRow]bool)
+	var keep func(*hallRow)
+	keep = func(r *hallRow) {
+		if keepers[r] {
+			return
+		}
+		keepers[r] = true
+		for _, other := range claimants[r.rowName] {
+			keep(other)
+		}
+	}
+
+	for _, r := range c.rows {
+		if name := wanted(r); name.row == "" || len(claimants[name]) > 1 || strings.Contains(c.labels[r.rowName], placeholder) {
+			keep(r)
+		}
+	}
+	return keepers
 }
 
 // omission is a kind of thing that a file has and a plan has not.

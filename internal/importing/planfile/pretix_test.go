@@ -91,6 +91,8 @@ func TestLabelsOfPretixRows(t *testing.T) {
 		{labelled("Table %s", "Table %s"), "Pit/1/1,2; Pit/2/1,2", `"Table %s" of Pit/1 and 1 more`},
 		{labelled("Choir", "Choir"), "Pit/1/1,2; Pit/2/1,2", `"Choir" of Pit/1 and 1 more`},
 		{labelled("2", ""), "Pit/1/1,2; Pit/2/1,2", `"2" of Pit/1`},
+		{labelled("2", "3", "4"), "Pit/2/1,2; Pit/3/1,2; Pit/4/1,2"},
+		{labelled("2", "3", ""), "Pit/1/1,2; Pit/2/1,2; Pit/3/1,2", `"2" of Pit/1 and 1 more`},
 	} {
 		expectHall(t, e[0], e[1])
 		expectWords(t, e[0], e[2])

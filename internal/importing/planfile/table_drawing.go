@@ -1,6 +1,7 @@
 package planfile
 
 import (
+	"cmp"
 	"math"
 
 	"dems"
@@ -32,6 +33,7 @@ func (b *builder) drawTable() {
 	}
 
 	drawing := &dems.Drawing{Positions: s.positions(b.rows, origin), Categories: make(map[string]dems.CategoryStyle)}
+	drawing.Shapes = b.frontSign(s, origin)
 	for key, text := range b.spellings {
 		name := b.categories[categoryKey(text)]
 		if key.of == category && name != text && !likeUUID.MatchString(name) {
@@ -39,6 +41,25 @@ func (b *builder) drawTable() {
 		}
 	}
 	b.admit(drawing)
+}
+
+// frontSign returns a text on the side that the guests look at, as a map without a drawing has one. Without the flag, face
+// accepts only a table whose front is at the top. A single row shows no front, and the middle may have no room.
+func (b *builder) frontSign(s scale, origin point) []dems.Shape {
+	const distance = 2 // steps from the places
+
+	direction := fronts[cmp.Or(b.options.front, "top")]
+	if isUnknown := b.options.front == "" && len(b.rows) == 1; isUnknown || direction == (point{}) {
+		return nil
+	}
+
+	least, most := bounds(b.rows)
+	step, half := stepOf(b.rows), most.minus(least).times(0.5)
+	at := least.plus(half).plus(direction.times(math.Abs(half.dot(direction)) + distance*step)).minus(origin)
+	if !s.holds(at, at) {
+		return nil
+	}
+	return []dems.Shape{{Kind: "text", Text: "Front", At: s.point(at), Height: s.length(step), Rotation: int32(90 * direction.X)}}
 }
 
 // holds reports whether a drawing can have all points between two corners.

@@ -31,6 +31,11 @@ func (b *builder) followLines() {
 		b.partAtJumps()
 	}
 
+	if short := trial.firstShort(b); short != nil && b.isMeasure(index) {
+		b.warn("not each place of the row %s has its own %s, so that column shows no aisles there; check them",
+			short, sheet.Excerpt(b.texts.Headings[index]))
+	}
+
 	switch difference := b.differenceTo(trial); {
 	case difference != "" && !isConfirmed:
 		why := "takes the order of places and the aisles from it; write ignore to keep those of the lines"
@@ -70,7 +75,10 @@ func (b *builder) unreadPositions() int {
 		return grid
 	}
 	for _, index := range b.candidates() {
-		if b.texts.Proceed() == nil && b.mostly(index, isCoordinate) && b.sortsIntoSides(index) {
+		if b.texts.Proceed() != nil || !b.mostly(index, isCoordinate) {
+			continue
+		}
+		if b.columnDown(index) >= 0 || b.sortsIntoSides(index) {
 			return index
 		}
 	}
@@ -153,8 +161,16 @@ func (b *builder) measureBy(index int) *builder {
 }
 
 // isWhole reports whether a result of measureBy has all places of the original.
-func (b *builder) isWhole(original *builder) bool {
-	return !slices.ContainsFunc(original.rows, func(r *hallRow) bool { return len(b.byName[r.rowName].seats) < len(r.seats) })
+func (b *builder) isWhole(original *builder) bool { return b.firstShort(original) == nil }
+
+// firstShort returns the first row of original that lacks places in a result of measureBy, or nil.
+func (b *builder) firstShort(original *builder) *hallRow {
+	for _, r := range original.rows {
+		if len(b.byName[r.rowName].seats) < len(r.seats) {
+			return r
+		}
+	}
+	return nil
 }
 
 // differenceTo says how a result of measureBy differs from the hall, as the end of a sentence about its column, or

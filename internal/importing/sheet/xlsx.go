@@ -89,6 +89,8 @@ func (r *sheetReader) merged(row line) (indexes []int) {
 	return indexes
 }
 
+var errUncomputed = errors.New("the result of the formula was not saved; open the file in a spreadsheet and save it")
+
 func (r *sheetReader) value(row line, index int, as column) (string, error) {
 	c := row.cells[index]
 	text, kind := c.trimmed(), c.kind
@@ -102,8 +104,10 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 	switch {
 	case kind == errorCell:
 		return text, errors.New("the formula of this cell has failed")
-	case kind == uncomputedCell, kind == zeroFormulaCell && (r.book.uncomputed || isText || isID):
-		return "", errors.New("the result of the formula was not saved; open the file in a spreadsheet and save it")
+	case kind == uncomputedCell, kind == zeroFormulaCell && r.book.uncomputed:
+		return "", errUncomputed
+	case kind == zeroFormulaCell && (isText || isID): // a reader of Texts may know that its column has numbers
+		return text, errUncomputed
 	case kind == momentCell && slices.Contains(numberColumns, as): // 4 March 2031 is not 47911 seats
 		shown, _ := r.shown(c)
 		return cmp.Or(shown, text), errors.New("the cell is a date or a time; format it as a number and write one")
