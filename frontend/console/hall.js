@@ -106,11 +106,12 @@ class HallElement extends HTMLElement {
     // JSON also copies a framework's proxies. A booked item has tickets, which no request takes.
     this.#given = JSON.parse(JSON.stringify(items?.map((item) => ({...item, tickets: undefined})) ?? []));
 
-    // Items that only repeat the choice or take from it are no sign of a hold.
+    // Items that only answer a change, take from the choice or give it other types are no sign of a hold.
     const {chosen} = this.#choice;
-    const names = this.#givenPlaces.map(({name}) => name);
-    const isEdit = this.#isAnnouncing || names.length < chosen.size;
-    this.#showGiven(!isEdit || names.some((name) => !chosen.has(name)));
+    const given = this.#givenPlaces;
+    const isRetyped = given.some(({name, type}) => type !== undefined && type !== this.#types.typeOf(name));
+    const isEdit = this.#isAnnouncing || given.length < chosen.size || isRetyped;
+    this.#showGiven(!isEdit || given.some(({name}) => !chosen.has(name)));
   }
 
   get #givenPlaces() {
@@ -125,7 +126,7 @@ class HallElement extends HTMLElement {
     // As in an order, a place that is given without types keeps the one that it has.
     for (const {name, type} of this.#givenPlaces) {
       if (type !== undefined || !this.#choice.chosen.has(name)) {
-        this.#types.chosen.set(name, type ?? null);
+        this.#types.set(name, type);
       }
     }
 
@@ -216,7 +217,7 @@ class HallElement extends HTMLElement {
     const hadPicks = this.#choice.chosen.size > 0;
     if (name === 'event') {
       this.#cart = new HallCart();
-      this.#types.chosen.clear();
+      this.#types.clear();
     }
     if (name === 'labels') {
       this.#map.labels = new Map(textsOf(this.#parsed(name)));

@@ -230,13 +230,21 @@ func (w *window) clickAt(element string) {
 		}
 		w.do(chromedp.MouseClickXY(at.X, at.Y))
 
-		// A hit may lead to another page, which has no such variable, or cannot be asked yet.
-		missed, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`window.missed === true`))
-		if err == nil && missed {
+		if w.hasMissed() {
 			return errors.New("it has missed")
 		}
 		return nil
 	})
+}
+
+// hasMissed reports whether the element that aim has got is still to be hit.
+func (w *window) hasMissed() bool {
+	ctx, cancel := context.WithTimeout(w.page, windowDeadline)
+	defer cancel()
+
+	// A hit may lead to another page, which has no such variable, or cannot be asked yet.
+	missed, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`window.missed === true`))
+	return err == nil && missed
 }
 
 // lacks checks that the page does not have a text now.

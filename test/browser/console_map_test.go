@@ -144,10 +144,15 @@ func testPageHallAndSeats(_ *testing.T, p *consoleProxy) {
 
 	w.click("Back")
 	w.click("Close")
+	p.put("seminar/TOR:ball", eventFields{"date": "2033-07-02", "capacity": 180})
 	w.click("Add an event")
 	w.has(2, "#plan option")
-	w.fill("#name", "gala")
+	w.fill("#name", "ball")
 	w.fill("#plan", "TOR:main")
+	w.click("Add it")
+	w.shows("Seats: from 180 to those of the hall, which has 240 places")
+
+	w.fill("#name", "gala")
 	w.fill("#seats", "200")
 	w.shows("40 places will stay unsold.")
 	w.clickOn("#seats")

@@ -5,7 +5,6 @@ package browser
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"image"
 	"image/draw"
@@ -15,7 +14,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
@@ -147,31 +145,6 @@ func (n *night) race(ann, bob *window) {
 	bob.inspectLooks("night-race", ".chooser", n.width)
 	bob.click("Book a seat")
 	bob.until(`document.querySelector('.ticket')?.innerText.includes('Stalls, row A, place 7')`)
-}
-
-// tap touches the first element that matches a selector. A slow browser may take that for a long press, so it tries again.
-func (w *window) tap(selector string) {
-	w.t.Helper()
-	finger := evaluate[input.TouchPoint](w, fmt.Sprintf(`%s(document.querySelector(%q))`, aim, selector))
-	touches := []input.DispatchTouchEventParams{
-		{Type: "touchStart", TouchPoints: []*input.TouchPoint{&finger}},
-		{Type: "touchEnd", TouchPoints: []*input.TouchPoint{}},
-	}
-
-	harness.Eventually(w.t, windowDeadline, "a tap", func() error {
-		for _, touch := range touches {
-			if _, err := chromedp.Call(w.page, input.DispatchTouchEvent, touch); err != nil {
-				return err
-			}
-		}
-
-		// The browser handles input in order, so the tap is over once this key has arrived.
-		w.typeKeys(kb.Shift)
-		if evaluate[bool](w, `missed`) {
-			return errors.New("it has no effect")
-		}
-		return nil
-	})
 }
 
 // printTicket films the printed ticket for place 6, and returns its code.

@@ -303,6 +303,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"hall and seats", testPageHallAndSeats},
 		{"ticket types at the counter", testPageSellsTypes},
 		{"visitor's ticket types", testPageVisitorsTypes},
+		{"swap without ticket types", testPageSwapHasNoTypes},
 		{"counter before its hall", testPageCounterBeforeHall},
 		{"visitor before the hall", testPageVisitorBeforeHall},
 		{"element on a phone", testElementOnPhone},

@@ -196,11 +196,15 @@ func testElementTellsEditsFromHolds(_ *testing.T, p *consoleProxy) {
 	pickTwo(2, "TORC:eve", `null`)
 	w.hallSays("hall", "No longer free: Stalls, row 2, place 1.")
 
+	w.until(`hall.items = [], true`)
+	pickTwo(4, "TORC:zoe", `hall.items = [{...hall.items[0], ticketTypes: ['Child', null]}]`)
+	w.hallSays("hall", "No longer free: Stalls, row 4, place 1.")
+
 	// A new time of expiry says that the shop holds what is left.
 	w.until(`hall.items = [], true`)
 	pickTwo(3, visitor, `hall.setAttribute('expires', '2093-01-01T00:00:00Z'), `+dropSecond)
-	p.takePlace("Stalls/4/1")
-	w.until(placeIn("hall", "Stalls, row 4, place 1") + `.matches('.is-taken')`)
+	p.takePlace("Stalls/4/2")
+	w.until(placeIn("hall", "Stalls, row 4, place 2") + `.matches('.is-taken')`)
 	w.until(`hall.items[0].places.join() === 'Stalls/3/1'`)
 }
 

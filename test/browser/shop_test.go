@@ -102,7 +102,7 @@ func TestFamilyOnPhone(t *testing.T) {
 	w.slide([2]point{from, from.plus(-200, 0)})
 	w.expectAt(place(14), at.plus(-200, 0), 25)
 	w.expectRowName(hall+".shadowRoot", "C", place(17))
-	w.hallSays(hall, "Stage")
+	w.until(hall + `.shadowRoot.querySelector('.bearings').innerText.includes('Stage')`)
 
 	for number := 18; number <= 20; number++ {
 		w.tapInPlace(place(number))

@@ -38,6 +38,13 @@ func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 
 	w.click("Sell at the counter")
 	w.click("Stalls, row B, place 2, free")
+	w.chooseType("document", "Stalls/B/2", "<b>")
+	w.click("Clear the choice")
+
+	const zoomIn = `document.querySelector('[data-do=zoomIn]')`
+	w.until(zoomIn + `.getBoundingClientRect().bottom <= ` + floor + `.getBoundingClientRect().top`) // the floor grows downwards
+	w.click("Stalls, row B, place 2, free")
+	w.until(typeField("document", "Stalls/B/2") + `.value === 'Adult'`)
 	w.click("Stalls, row B, place 1, free")
 	w.click("Stalls, row B, place W1, wheelchair, free")
 	w.chooseType("document", "Stalls/B/1", "<b>")
@@ -117,6 +124,18 @@ func testPageVisitorsTypes(t *testing.T, p *consoleProxy) {
 	}
 }
 
+// testPageSwapHasNoTypes swaps to an event with types, which a swap cannot name.
+func testPageSwapHasNoTypes(_ *testing.T, p *consoleProxy) {
+	p.stageOperaHouse()
+	p.put(opera, eventFields{"ticketTypes": []string{"Adult", "Child"}})
+	p.claim(visitor, "bookings", recital)
+	w := p.open(visitor, desk)
+	w.clickOn("[data-do=swap]")
+	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", opera))
+	w.shows("Swap to this category")
+	w.has(0, ".ticket-types")
+}
+
 // testElementTypes keeps the types of a cart, also for a shop that knows none.
 func testElementTypes(_ *testing.T, p *consoleProxy) {
 	const item = `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls","places":["Stalls/1/1","Stalls/1/2"]}`
@@ -137,5 +156,18 @@ func testElementTypes(_ *testing.T, p *consoleProxy) {
 
 	w.until(placeIn("hall", "Stalls, row 1, place 1") + `.focus(), true`)
 	w.typeKeys(kb.Enter)
-	w.until(`!('ticketTypes' in hall.items[0])`)
+	w.until(types + ` === '[null]'`) // without the list, an order would pass the type on to that seat
+
+	// A proposed type outlasts the event's list, and can still be changed.
+	w.clickAt(placeIn("hall", "Stalls, row 3, place 1"))
+	w.until(`window.step = hall.form, window.moved = hall, hall.remove(), true`)
+	w.until(`JSON.stringify(moved.items[0].ticketTypes) === '[null,"Adult"]'`)
+	field := typeField("hall.shadowRoot", "Stalls/3/1")
+	p.put(concert, eventFields{"ticketTypes": nil})
+	w.until(`step.append(moved), true`)
+	w.hallSays("hall", "<i>Best")
+	w.until(types + ` === '[null,"Adult"]' && ` + field + `.length === 2`)
+	w.until(field + `.focus(), true`)
+	w.typeKeys("N")
+	w.until(types + ` === '[null,null]'`)
 }

@@ -3,11 +3,13 @@
 package browser
 
 import (
+	"errors"
 	"fmt"
 	"math"
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"github.com/go-json-experiment/json"
 
 	"dems"
@@ -28,6 +30,7 @@ func theatre() string {
 	drawing := dems.Drawing{
 		Shapes: []dems.Shape{
 			{Kind: "rectangle", At: dems.Point{0, -170}, Width: 560, Height: 110, Color: "#888888"},
+			{Kind: "text", At: dems.Point{-480, -170}, Height: 44, Text: "Exit"},
 			{Kind: "text", At: dems.Point{0, -170}, Height: 44, Text: "Stage"},
 		},
 		Categories: map[string]dems.CategoryStyle{
@@ -104,12 +107,34 @@ func (w *window) pinch(at point, from, to float64) {
 	w.slide([2]point{at.plus(-from/2, 0), at.plus(-to/2, 0)}, [2]point{at.plus(from/2, 0), at.plus(to/2, 0)})
 }
 
-// tapInPlace taps an element where it is, without scrolling to it.
+// tap scrolls to the first element that matches a selector, and taps it.
+func (w *window) tap(selector string) {
+	w.t.Helper()
+	w.tapAt(evaluate[point](w, fmt.Sprintf(`(({x, y}) => ({X: x, Y: y}))(%s(document.querySelector(%q)))`, aim, selector)))
+}
+
+// tapInPlace taps an element where it is, and fails if it is out of sight.
 func (w *window) tapInPlace(element string) {
 	w.t.Helper()
 	at := w.middleOf(element)
-	w.touch(input.DispatchTouchEventParams{Type: "touchStart", TouchPoints: []*input.TouchPoint{{X: at.X, Y: at.Y}}})
-	w.touch(input.DispatchTouchEventParams{Type: "touchEnd", TouchPoints: []*input.TouchPoint{}})
+	w.until(aim + "(" + element + "), true")
+	w.tapAt(at)
+}
+
+// tapAt taps the element that aim has got. A slow browser may take that for a long press, so it tries again.
+func (w *window) tapAt(at point) {
+	w.t.Helper()
+	harness.Eventually(w.t, windowDeadline, "a tap", func() error {
+		w.touch(input.DispatchTouchEventParams{Type: "touchStart", TouchPoints: []*input.TouchPoint{{X: at.X, Y: at.Y}}})
+		w.touch(input.DispatchTouchEventParams{Type: "touchEnd", TouchPoints: []*input.TouchPoint{}})
+
+		// The browser handles input in order, so the tap is over once this key has arrived.
+		w.typeKeys(kb.Shift)
+		if w.hasMissed() {
+			return errors.New("it has no effect")
+		}
+		return nil
+	})
 }
 
 // dragMouse moves the mouse with its button down.

@@ -31,6 +31,8 @@ const mostSteps = 20_000;
 /** fewTexts is how many texts, of as many letters, can stay legible on a small map without covering it. */
 const fewTexts = 12;
 
+const likeStage = /^(stage|screen|bühne|scène|escenario|palco|podium)$/i;
+
 /**
  * @param {Point} one
  * @param {Point} other
@@ -70,7 +72,8 @@ export class Geometry {
 
     const texts = shapes.filter(({kind}) => kind === 'text');
     const [tallest] = [...texts].sort((one, other) => (other.height ?? 0) - (one.height ?? 0));
-    this.landmark = tallest && {text: tallest.text, at: inSteps(tallest.at)};
+    const sign = texts.find(({text = ''}) => likeStage.test(text)) ?? tallest;
+    this.landmark = sign && {text: sign.text, at: inSteps(sign.at)};
 
     const outlines = html`<g class="shapes" stroke-width="${step / 12}">${shapes.map(outline)}</g>`;
     this.outlines = html`<g transform="translate(${inSteps([0, 0]).join()}) scale(${1 / step})">${outlines}</g>`;

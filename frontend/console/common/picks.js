@@ -42,6 +42,7 @@ export class Picks {
       ticketType: (select) => this.types.choose(select),
       clearPicks: () => {
         this.#choice.set([]);
+        this.types.clear();
         focusOn('.hall :is([tabindex="0"], [data-do=section])');
       },
     };
@@ -110,7 +111,7 @@ export class Picks {
 
   reset() {
     this.#choice.set([]);
-    this.types.chosen.clear();
+    this.types.clear();
     this.map.reset();
   }
 

@@ -8,7 +8,9 @@ import {html} from './markup.js';
 
 export class TicketTypes {
   /** @type {Map<string, string | null>} by the name of a place, or the category and number of another seat */
-  chosen = new Map();
+  #chosen = new Map();
+  /** isStated is true once any seat was given a type, or none. An order keeps the types that a request leaves out. */
+  #isStated = false;
 
   /** @param {() => string[] | undefined} offered returns those of the event */
   constructor(offered) {
@@ -17,28 +19,44 @@ export class TicketTypes {
 
   /** @param {HTMLSelectElement} select */
   choose({dataset, value}) {
-    this.chosen.set(dataset.seat ?? '', value || null);
+    this.set(dataset.seat ?? '', value || null);
   }
 
   /**
-   * typeOf proposes the event's first type. An only one, such as Child, is an exception, and is not proposed.
+   * @param {string} seat
+   * @param {string | null} [type]
+   */
+  set(seat, type) {
+    this.#chosen.set(seat, type ?? null);
+    this.#isStated ||= type !== undefined;
+  }
+
+  clear() {
+    this.#chosen.clear();
+    this.#isStated = false;
+  }
+
+  /**
+   * typeOf proposes the event's first type, once. An only one, such as Child, is an exception, and is not proposed.
    * @param {string} seat
    */
-  #typeOf(seat) {
+  typeOf(seat) {
     const [first, second] = this.offered();
-    const usual = second ? first : null;
-    return this.chosen.has(seat) ? this.chosen.get(seat) ?? null : usual;
+    if (second && !this.#chosen.has(seat)) {
+      this.set(seat, first);
+    }
+    return this.#chosen.get(seat) ?? null;
   }
 
   /**
-   * addTo returns a party with the types of its seats, if any has one.
+   * addTo returns a party with the types of its seats, if any are stated.
    * @template {Party} T
    * @param {T} party
    * @returns {T & Party}
    */
   addTo(party) {
-    const ticketTypes = seatsOf(party).map((seat) => this.#typeOf(seat));
-    return ticketTypes.some(Boolean) ? {...party, ticketTypes} : party;
+    const ticketTypes = seatsOf(party).map((seat) => this.typeOf(seat));
+    return this.#isStated ? {...party, ticketTypes} : party;
   }
 
   /**
@@ -55,11 +73,12 @@ export class TicketTypes {
         <label data-key="${seat}">
           <span>${name}</span>
           <select data-input="ticketType" data-change="ticketType" data-seat="${seat}"
-            >${this.#options(this.#typeOf(seat), words.noType)}</select>
+            >${this.#options(this.typeOf(seat), words.noType)}</select>
         </label>`;
     }));
 
-    return this.offered().length > 0 && fields.length > 0 && html`
+    const hasTypes = this.offered().length > 0 || this.#isStated;
+    return hasTypes && fields.length > 0 && html`
       <fieldset class="ticket-types" data-key="ticket types" aria-label="${words.ticketTypes}"
         ${isDisabled && html`disabled`}>${fields}</fieldset>`;
   }

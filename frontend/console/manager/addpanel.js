@@ -6,7 +6,7 @@ import {CategoryRows} from './categories.js';
 import {isPast, whenInFull} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {detailFields, differences, editsIn, membersOf, termFields, ticketTypeFields, validate} from './fields.js';
-import {unsold} from './hallnotes.js';
+import {isLimit, unsold} from './hallnotes.js';
 import {planOptions, plansOf} from './hallspanel.js';
 import {isOwn, ownEventID, patterns, shortEventID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
@@ -68,7 +68,12 @@ export class AddPanel {
 
   /** places counts those of the chosen hall. */
   get #places() {
-    return this.plans.value?.find(({planID}) => planID === this.typed.plan)?.places;
+    return this.#placesIn(this.typed.plan);
+  }
+
+  /** @param {string | undefined} plan */
+  #placesIn(plan) {
+    return this.plans.value?.find(({planID}) => planID === plan)?.places;
   }
 
   get unsaved() {
@@ -249,6 +254,19 @@ export class AddPanel {
       </div>`;
   }
 
+  /**
+   * hallSeats says if the seats of an event will follow the chosen hall, which no field of the draft shows.
+   * @param {Clash} clash
+   */
+  #hallSeats({draft, existing}) {
+    const isNewHall = !('capacity' in draft.details) && this.typed.plan !== existing.plan;
+    const follows = existing.capacityFollows || !isLimit(existing, this.#placesIn(existing.plan) ?? 0);
+    return isNewHall && follows && html`
+      <span class="difference">
+        Seats: from ${existing.capacity} to those of the hall, which has ${count(draft.capacity, 'place')}
+      </span>`;
+  }
+
   /** @param {Clash} clash */
   #question({draft, existing}) {
     const name = existing.title ? html`“<bdi>${existing.title}</bdi>”` : 'It';
@@ -262,7 +280,7 @@ export class AddPanel {
     const beside = session.hasCatalogue && ' To add another event beside it, type a new own ID.';
     return confirmation({
       title: `There is ${/^[aeiou]/i.test(noun) ? 'an' : 'a'} ${noun} ${which} already.`,
-      text: [facts, beside, changes && [' This would change:', changes]],
+      text: [facts, beside, changes && [' This would change:', this.#hallSeats({draft, existing}), changes]],
       yes: changes ? 'Change it' : `Change it to ${count(draft.capacity, 'seat')}`,
       blocked: this.view.action.busy,
     });

@@ -8,6 +8,15 @@ import {count, list} from '../common/words.js';
 /** @typedef {{capacity: number, categories?: Record<string, number>}} Seats */
 
 /**
+ * isLimit reports whether the capacity of an event stays with another hall. Any other one begins to follow it.
+ * @param {Seats} event
+ * @param {number} places of the hall that it has
+ */
+export function isLimit({capacity, categories = {}}, places) {
+  return capacity < Math.max(places, Object.values(categories).reduce((sum, seats) => sum + seats, 0));
+}
+
+/**
  * unplacedNote names the categories that the hall has no places for.
  * @param {import('../common/session.js').Session} session
  * @param {Seats} event

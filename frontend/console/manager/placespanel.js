@@ -3,7 +3,7 @@
 import {appointment, headingOf} from '../common/captions.js';
 import {asRanges, expanded} from '../common/hall.js';
 import {HallMap} from '../common/hallmap.js';
-import {unplacedNote, unsoldNote} from './hallnotes.js';
+import {isLimit, unplacedNote, unsoldNote} from './hallnotes.js';
 import {planOptions, plansOf} from './hallspanel.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -75,10 +75,8 @@ export class PlacesPanel {
     return this.plans.value?.find(({planID}) => planID === plan)?.places ?? 0;
   }
 
-  /** isLimit reports whether the capacity stays with another hall. Any other one begins to follow it. */
   get #isLimit() {
-    const {capacity, categories = {}, plan} = this.#event;
-    return capacity < Math.max(this.#placesIn(plan), Object.values(categories).reduce((sum, seats) => sum + seats, 0));
+    return isLimit(this.#event, this.#placesIn(this.#event.plan));
   }
 
   /**

@@ -219,7 +219,7 @@ export class Chooser {
         <fieldset class="row" data-key="best" ${areMade && html`disabled`}>
           ${this.#categoryField(event)}${this.#numberField(event)}${event.plan && party.seats > 1 && apartField}
         </fieldset>
-        ${next === 'book' && this.picks.types.render(areMade ? parties : [party], this.picks.map)}
+        ${next === 'book' && !view.swapping && this.picks.types.render(areMade ? parties : [party], this.picks.map)}
         <p role="status" data-key="advice">${advice}</p>
         <p class="do" data-key="do">
           ${words && html`<button class="main" data-key="${next}" ${blockedIf(this.#isBlocked)}>${words}</button>`}
