@@ -185,6 +185,10 @@ func (m *Machine) operateCancelEvent(command *dems.Command, result *dems.Result)
 
 	result.Outcome, result.Booking, result.Customer = dems.Cancelled, e.key, command.Customer
 	result.Party = m.commonParty(lots)
+	if e.types != nil {
+		all := lot{event: e, tickets: c.ticketsOf(e)}
+		result.Party.TicketTypes = all.types()
+	}
 	if e.house != nil {
 		all := lot{event: e, tickets: c.ticketsOf(e)}
 		result.Party.Places = all.placeNames()

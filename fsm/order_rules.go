@@ -180,8 +180,8 @@ func (r *seatRequest) freedHolds() (count int) {
 }
 
 // givenUp returns what the request does not keep of a lot. It keeps the used tickets, then those whose places are
-// picked again, then those whose types it names, and of each the oldest. Below level 7, picked places come first.
-// A hold is always given up, and made anew.
+// picked again with their types, those whose places are picked, and those whose types it names, and of each the oldest.
+// Below level 7, picked places come first. A hold is always given up, and made anew.
 func (r *seatRequest) givenUp(l *lot) lot {
 	at := r.successor(l)
 	if l.isHeld() || at < 0 {
@@ -194,8 +194,10 @@ func (r *seatRequest) givenUp(l *lot) lot {
 
 	var picked, typed, others []uint64
 	named := w.namedByType(l)
+	repeated, displaced := w.namedByPlaceAndType(l)
 	for _, number := range l.tickets {
 		switch place, _ := l.event.placeOfTicket(number); {
+		case slices.Contains(repeated, number), slices.Contains(displaced, number):
 		case w.picked != "" && slices.Contains(w.places, place):
 			picked = append(picked, number)
 		case slices.Contains(named, number):
@@ -206,7 +208,7 @@ func (r *seatRequest) givenUp(l *lot) lot {
 	}
 
 	if r.hasTypes {
-		lost.tickets = l.event.usedFirst(slices.Concat(picked, typed, others))[w.kept:]
+		lost.tickets = l.event.usedFirst(slices.Concat(repeated, picked, typed, displaced, others))[w.kept:]
 	} else {
 		lost.tickets = slices.Concat(picked, l.event.usedFirst(others))[w.kept:]
 	}
@@ -271,7 +273,7 @@ func (m *Machine) fillItem(r *seatRequest, o *order, w *want) {
 	kept, places := uint32(len(r.former(w).tickets)), w.places
 	if kept > 0 && len(places) > 0 {
 		var former []seating.Place
-		places, former = m.reseat(m.lotOf(o, item{w.event.number, w.category}), places)
+		places, former = m.reseat(m.lotOf(o, item{w.event.number, w.category}), w)
 		if r.ushers {
 			w.formerPlaces = w.event.plan().names(former)
 		}

@@ -142,10 +142,10 @@ func (w *want) movesTickets(l *lot) bool {
 	return !slices.Equal(slices.Sorted(w.picked.All()), slices.Sorted(l.placeNames().All()))
 }
 
-// reseat moves those tickets of a lot that are not in some places to the first of these that no ticket has. It
+// reseat moves those tickets of l that are not in the places of w to those of them that no ticket has. It
 // returns the places that are left, and the former places of all tickets if one has moved.
-func (m *Machine) reseat(l lot, places []seating.Place) (left, former []seating.Place) {
-	own := l.places()
+func (m *Machine) reseat(l lot, w *want) (left, former []seating.Place) {
+	own, places := l.places(), w.places
 	left = slices.DeleteFunc(slices.Clone(places), func(p seating.Place) bool { return slices.Contains(own, p) })
 
 	moved := lot{event: l.event}
@@ -158,6 +158,7 @@ func (m *Machine) reseat(l lot, places []seating.Place) (left, former []seating.
 		return left, nil
 	}
 
+	left = w.matchTypes(&moved, left)
 	m.moveTickets(moved, left[:len(moved.tickets)])
 	return left[len(moved.tickets):], own
 }

@@ -103,6 +103,43 @@ func (w *want) askedSeats() []typedSeat {
 	return typedSeats(slices.Collect(w.types.All()), w.places)
 }
 
+// namedByPlaceAndType returns the tickets of l whose places the want picks with their types. Used tickets stay anyway, and
+// count against the asked types first. The unused ones for which that leaves no seat of their type are displaced.
+func (w *want) namedByPlaceAndType(l *lot) (repeated, displaced []uint64) {
+	if w.picked == "" || w.types == "" {
+		return nil, nil
+	}
+
+	asked, left := w.askedSeats(), make(map[string]int)
+	for _, seat := range asked {
+		left[seat.name]++
+	}
+
+	own := typedSeats(l.typeNames(), l.places())
+	for i, seat := range own {
+		if at := slices.IndexFunc(asked, atPlace(seat.place)); at >= 0 { // it stays there, and gets that type
+			seat = asked[at]
+		}
+		if l.event.isCheckedIn(l.tickets[i]) {
+			left[seat.name]--
+		}
+	}
+
+	for i, number := range l.tickets {
+		switch seat := own[i]; {
+		case !slices.Contains(asked, seat):
+		case l.event.isCheckedIn(number):
+			repeated = append(repeated, number)
+		case left[seat.name] > 0:
+			repeated = append(repeated, number)
+			left[seat.name]--
+		default:
+			displaced = append(displaced, number)
+		}
+	}
+	return repeated, displaced
+}
+
 // namedByType returns the tickets of a lot whose types the want names. Each type counts for one ticket, and for none of
 // these if a ticket has its picked place.
 //
@@ -139,11 +176,45 @@ func (w *want) namedByType(l *lot) (named []uint64) {
 	return named
 }
 
-// noteHeldTypes notes the held seats that each want takes over, before their holds end.
+// matchTypes returns the places of free in the order in which the tickets of moved and then new tickets get them. A printed
+// ticket keeps its type if it can, so each first gets a place that the want picks with that type.
+func (w *want) matchTypes(moved *lot, free []seating.Place) []seating.Place {
+	if w.picked == "" || w.types == "" {
+		return free
+	}
+
+	open := slices.DeleteFunc(w.askedSeats(), func(s typedSeat) bool { return !slices.Contains(free, s.place) })
+	places := slices.Repeat([]seating.Place{noPlace}, len(free))
+	for i, name := range moved.typeNames() {
+		if at := slices.IndexFunc(open, ofType(name)); at >= 0 {
+			places[i] = open[at].place
+			open = slices.Delete(open, at, at+1)
+		}
+	}
+
+	for _, seat := range open {
+		places[slices.Index(places, noPlace)] = seat.place
+	}
+	return places
+}
+
+// noteHeldTypes notes the held seats that each want takes over, before their holds end. Those of the cart come first,
+// because they are the buyer's latest choice.
 func (r *seatRequest) noteHeldTypes() {
 	for i := range r.wanted {
-		if w := &r.wanted[i]; w.event.types != nil {
-			w.held = r.ownSeats(w)[len(r.former(w).tickets):]
+		w := &r.wanted[i]
+		if w.event.types == nil {
+			continue
+		}
+
+		for j := range r.freed {
+			switch l := &r.freed[j]; {
+			case l.event != w.event || l.category != w.category || !l.isHeld():
+			case r.isOfCart(l):
+				w.held = append(typedSeats(l.typeNames(), l.places()), w.held...)
+			default:
+				w.held = append(w.held, typedSeats(l.typeNames(), l.places())...)
+			}
 		}
 	}
 }

@@ -17,7 +17,7 @@ func TestTicketTypesAgainstModel(t *testing.T) {
 	wanted := situations([]string{
 		"a ticket changes its type", "a younger ticket stays for its type", "a used ticket stays before a picked one",
 		"an unlisted type is kept", "a payer keeps its types", "another plan splits an order", "another plan joins an order",
-		"another plan splits a party without an order", "a put drops a drawing",
+		"another plan splits a party without an order", "a put drops a drawing", "a ticket moves past a place of another type",
 	}, 7, 7, map[string][]string{
 		"putOrder": {"unknown_ticket_type"},
 		"a type stays through": {
@@ -176,10 +176,7 @@ func (c *comparison) auditTypes(command dems.Command) {
 
 		change, isChange := fact.Change()
 		if fact.Result.Code == dems.ForbiddenRole && command.Op == dems.PutOrder {
-			had := itemsOf(orderIn(before, command.Customer, command.OrderID))
-			note("a payer keeps its types", slices.EqualFunc(had, command.OrderItems(), func(a, b dems.Item) bool {
-				return a.Seats == b.Seats && b.Places == ""
-			}))
+			note("a payer keeps its types", onlyRetypes(command.OrderItems(), orderIn(before, command.Customer, command.OrderID)))
 		}
 		if !isChange {
 			continue
@@ -203,6 +200,17 @@ func (c *comparison) auditTypes(command dems.Command) {
 	}
 }
 
+// onlyRetypes reports whether items ask for the seats that a booked order has, and for other types.
+func onlyRetypes(items []dems.Item, o dems.Order) bool {
+	hasSeats := func(asked dems.Item, had dems.OrderItem) bool {
+		return asked.Event == had.Event && asked.Category == had.Category && asked.Seats == had.Seats && asked.Places == ""
+	}
+	hasTypes := func(asked dems.Item, had dems.OrderItem) bool {
+		return asked.TicketTypes == "" || asked.TicketTypes.OrNone() == had.TicketTypes
+	}
+	return o.State == dems.Booked && slices.EqualFunc(items, o.Items, hasSeats) && !slices.EqualFunc(items, o.Items, hasTypes)
+}
+
 func (c *comparison) noteTypedItem(note func(string, bool), change *dems.Change, at int, former dems.Order) {
 	asked, is := change.OrderItems()[at], change.Orders[0].Items[at]
 	isKept := asked.TicketTypes == "" && is.TicketTypes != ""
@@ -222,6 +230,10 @@ func (c *comparison) noteTypedItem(note func(string, bool), change *dems.Change,
 	note("a type stays through a put without types", isKept && former.State == dems.Booked)
 	note("a type stays through other places", isKept && is.Seats == was.Seats && is.FormerPlaces != "")
 
+	picked := naive.Names(asked.Places)
+	isAllNew := picked != nil && !slices.ContainsFunc(was.Tickets, func(t dems.Ticket) bool { return slices.Contains(picked, t.Place) })
+	note("a ticket moves past a place of another type", isAllNew && was.Tickets != nil && is.Tickets[0].Place != picked[0])
+
 	for i, t := range was.Tickets {
 		now := slices.IndexFunc(is.Tickets, func(other dems.Ticket) bool { return other.Number == t.Number })
 		note("a ticket changes its type", now >= 0 && is.Tickets[now].TicketType != t.TicketType)
@@ -237,12 +249,12 @@ func (s till) typed(command dems.Command, types string, places ...string) dems.C
 	return command
 }
 
-// wantTypes checks the tickets of an order's first item, as in "1 Adult, 3 Child".
+// wantTypes checks the tickets of an order's first item, as in "1 Adult, 3 Child" or "1 Adult /C/1".
 func (s till) wantTypes(result dems.Result, want string) {
 	s.t.Helper()
 	var tickets []string
 	for _, t := range result.Order.Items[0].Tickets {
-		tickets = append(tickets, strings.TrimSpace(fmt.Sprint(t.Number, " ", t.TicketType)))
+		tickets = append(tickets, strings.TrimSpace(fmt.Sprint(t.Number, " ", t.TicketType, " ", t.Place)))
 	}
 	s.wantText(strings.Join(tickets, ", "), want)
 }
@@ -269,6 +281,56 @@ func TestAnItemShrinksByItsTypes(t *testing.T) {
 		}
 		s.wantTypes(s.ok(s.typed(s.order("ann/o1", 0, "pan*2"), c.put)), c.want)
 	}
+}
+
+// typedHall returns a till with the event pan, which has the places 1 to 9 of row C and three types.
+func typedHall(t *testing.T) till {
+	s := seasonTill(t)
+	s.ok(s.plan("TOR:hall", dems.PlanRow{Row: "C", Places: "1-9"}))
+	s.ok(s.event("pan", 9, dems.Details{Plan: "TOR:hall", TicketTypes: typesOf("Adult,Child,Student")}))
+	return s
+}
+
+func TestTicketsKeepTheirTypesAtPickedPlaces(t *testing.T) {
+	for _, c := range []struct {
+		places, types string
+		used          uint64
+		want          string
+	}{
+		{places: "2 3", types: "Adult,Child", used: 1, want: "1 Adult /C/2, 3 Child /C/3"},
+		{places: "2 9", types: "Adult,Child", used: 1, want: "1 Adult /C/2, 3 Child /C/9"},
+		{places: "2 3", types: "Student,Child", used: 1, want: "1 Student /C/2, 3 Child /C/3"},
+		{places: "1 2", types: "Adult,Child", want: "1 Adult /C/1, 2 Child /C/2"},
+		{places: "7 8 9", types: "Child,Adult,Adult", want: "1 Adult /C/8, 2 Adult /C/9, 3 Child /C/7"},
+		{places: "9 8", types: "Child,Adult", want: "1 Adult /C/8, 3 Child /C/9"},
+		{places: "6 7 8 9", types: "Child,Student,Adult,Child", want: "1 Adult /C/8, 2 Student /C/7, 3 Child /C/6, 4 Child /C/9"},
+	} {
+		s := typedHall(t)
+		put := func(places, types string) dems.Result {
+			names := strings.Fields(places)
+			for i := range names {
+				names[i] = "/C/" + names[i]
+			}
+			return s.ok(s.typed(s.order("ann/o1", 0, fmt.Sprint("pan*", len(names))), types, names...))
+		}
+
+		put("1 2 3", "Adult,Adult,Child")
+		if c.used != 0 {
+			s.ok(s.scan("pan", s.code("ann", c.used)))
+		}
+		s.wantTypes(put(c.places, c.types), c.want)
+	}
+}
+
+func TestATakeoverPrefersTheTypesOfTheCart(t *testing.T) {
+	s := seasonTill(t)
+	s.ok(s.event("pan", 9, dems.Details{TicketTypes: typesOf("Adult,Child")}))
+	s.ok(s.order("ann/o1", 600, "pan*1"), s.typed(s.order("ann/cart", 600, "pan*2"), "Adult,Child"))
+
+	takeover := s.order("ann/o1", 0, "pan*2")
+	takeover.FromOrder = &dems.OrderKey{Customer: takeover.Customer, ID: "cart"}
+	s.wantTypes(s.ok(takeover), "1 Adult, 2 Child")
+	s.wantText(s.ok(s.seats(dems.CancelEvent, "ann", "pan")).Party.TicketTypes, "Adult, Child")
 }
 
 func TestTicketTypesNeedLevel7(t *testing.T) {

@@ -116,8 +116,8 @@ func (l *Ledger) clearItem(e *event, c *dems.Change, category string) {
 	}
 }
 
-// keepsRightTickets reports whether the tickets that stay in an item are the used ones, those whose places and then
-// those whose types it names, and the oldest. Below level 7, places come before use. No change tells the level, unless
+// keepsRightTickets reports whether the tickets that stay in an item are the used ones, those whose places and types,
+// places, and types it names, and the oldest. Below level 7, places come before use. No change tells the level, unless
 // it has types.
 func keepsRightTickets(tickets []*ticket, stays func(*ticket) bool, asked dems.Item) bool {
 	isPicked := func(t *ticket) bool { return slices.Contains(slices.Collect(asked.Places.All()), t.place) }
@@ -134,7 +134,13 @@ func keepsRightTickets(tickets []*ticket, stays func(*ticket) bool, asked dems.I
 
 	if asked.TicketTypes != "" {
 		isNamed := namedByType(tickets, stays, asked) // used tickets of other types may leave no room for all of these
-		return keepsBy((*ticket).isUsed, isPicked, isNamed, func(t *ticket) bool { return isNamed(t) && stays(t) })
+		hasSeat := repeatedSeats(tickets, asked)
+		isRepeated := func(t *ticket) bool { return hasSeat[t] }
+		keepsPlace := func(t *ticket) bool {
+			has, isAsked := hasSeat[t]
+			return isPicked(t) && has == isAsked
+		}
+		return keepsBy((*ticket).isUsed, isRepeated, keepsPlace, isNamed, func(t *ticket) bool { return isNamed(t) && stays(t) }, isPicked)
 	}
 	isUsedElsewhere := func(t *ticket) bool { return t.isUsed() && !isPicked(t) }
 	return keepsBy((*ticket).isUsed, isPicked) || keepsBy(isPicked, isUsedElsewhere)

@@ -97,6 +97,37 @@ func (e *event) broughtTypes(c *dems.Change, category string) (types map[string]
 	return countTypes(lists...), seats
 }
 
+// repeatedSeats has the tickets whose places an item picks with their types. The value says whether used and older
+// tickets leave a seat of that type.
+func repeatedSeats(tickets []*ticket, asked dems.Item) map[*ticket]bool {
+	names, left, typeAt := slices.Collect(asked.TicketTypes.All()), make(map[string]int), make(map[string]string)
+	for at, place := range slices.Collect(asked.Places.All()) {
+		typeAt[place] = names[at]
+		left[names[at]]++
+	}
+
+	for _, t := range tickets {
+		switch name, isPicked := typeAt[t.place]; {
+		case !t.isUsed():
+		case isPicked:
+			left[name]--
+		default:
+			left[t.kind]--
+		}
+	}
+
+	hasSeat := make(map[*ticket]bool)
+	for _, t := range tickets {
+		if name, isPicked := typeAt[t.place]; isPicked && name == t.kind {
+			hasSeat[t] = t.isUsed() || left[name] > 0
+			if !t.isUsed() {
+				left[name]--
+			}
+		}
+	}
+	return hasSeat
+}
+
 // namedByType returns a test for the tickets whose types an item names, beside those that it names by their places. Of
 // equal ones it takes those that stay, after the used ones.
 func namedByType(tickets []*ticket, stays func(*ticket) bool, asked dems.Item) func(*ticket) bool {

@@ -39,6 +39,12 @@ func (s State) cancel(c *dems.Command) (State, dems.Result) {
 
 	result := dems.Result{Outcome: dems.Cancelled, Booking: e.key, Customer: c.Customer, Party: commonParty(tickets)}
 	result.Party.Split = slices.ContainsFunc(tickets, func(t ticket) bool { return s.isInSplitParty(e, t) })
+
+	var kinds []string
+	for _, t := range tickets {
+		kinds = append(kinds, t.kind)
+	}
+	result.Party.TicketTypes = dems.NewTicketTypes(kinds...).OrNone()
 	return s.unbook(e.key, ofCustomer(c.Customer)).tidy(tickets...).settle(e.key), result
 }
 

@@ -300,6 +300,9 @@ func (r *draft) bring(e *event, of seat) {
 		if had.event == e.key && had.category == of.category {
 			r.brought[i].seats, r.brought[i].own = had.seats+seats, slices.Concat(had.own, e.placesIn(of))
 			r.brought[i].had = slices.Concat(had.had, e.seatsIn(of))
+			if r.former.isHeld && of == r.cart.seat(item{e.key, of.category}) {
+				r.brought[i].had = slices.Concat(e.seatsIn(of), had.had)
+			}
 			return
 		}
 	}

@@ -278,8 +278,9 @@ func (s State) reseat(one claim) State {
 	}
 
 	e := *s.find(one.event)
-	places := naive.Assign(e.placesIn(one.seat), naive.Names(one.places))
 	e.bookings = slices.Clone(e.bookings)
+	one.seatByType(&e)
+	places := naive.Assign(e.placesIn(one.seat), naive.Names(one.places))
 	for i, t := range e.bookings {
 		if t.seat == one.seat {
 			e.bookings[i].place, places = places[0], places[1:]

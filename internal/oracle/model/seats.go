@@ -194,7 +194,7 @@ type claim struct {
 	booked int      // how many of them have tickets
 
 	asked dems.TicketTypes
-	had   []dems.Seat // the seats that the customer had before, the booked ones first
+	had   []dems.Seat // the seats that the customer had before: the booked ones, those of a cart, and the others
 }
 
 func (c claim) isNew() bool { return c.seats > c.kept }

@@ -106,9 +106,32 @@ func (s State) withTypes(c claim) State {
 	return s.with(e)
 }
 
+// typeAsked returns the type with which the claim picks the place of t, or else the type of t.
+func (c claim) typeAsked(t ticket) string {
+	if at := slices.Index(naive.Names(c.picked), t.place); at >= 0 {
+		return typeAt(c.asked, at)
+	}
+	return t.kind
+}
+
+// seatByType moves each ticket whose place the claim gives up to a place that it picks with the ticket's type, while
+// one is free. It changes the bookings of e.
+func (c claim) seatByType(e *event) {
+	for _, asked := range c.askedSeats() {
+		mayMove := func(t ticket) bool {
+			isLeaving := t.place != "" && !slices.Contains(naive.Names(c.picked), t.place)
+			return t.seat == c.seat && isLeaving && t.kind == asked.TicketType
+		}
+		isFree := asked.Place != "" && !slices.Contains(e.placesIn(c.seat), asked.Place)
+		if at := slices.IndexFunc(e.bookings, mayMove); at >= 0 && isFree {
+			e.bookings[at].place = asked.Place
+		}
+	}
+}
+
 // leaving returns the positions, in ascending order, of those of all tickets that an item loses from level 7 on.
 func (c claim) leaving(all []ticket, of seat) (positions []int) {
-	const byPlace, byType, notNamed, unused = 0, 1, 2, 3
+	const byBoth, byPlace, byType, displaced, notNamed, unused = 0, 1, 2, 3, 4, 5
 
 	turns := map[int]int{} // of staying, by position
 	for at, t := range all {
@@ -135,6 +158,29 @@ func (c claim) leaving(all []ticket, of seat) (positions []int) {
 			if turns[at] == notNamed && wanted[t.kind] > 0 && []bool{t.isCheckedIn(), typeAt(c.asked, earlier) == t.kind, true}[round] {
 				turns[at] = byType
 				wanted[t.kind]--
+			}
+		}
+	}
+
+	// A ticket that is asked for as it is comes first, unless used and older ones fill all seats of its type.
+	var filled []string
+	for _, at := range positions {
+		if all[at].isCheckedIn() {
+			filled = append(filled, c.typeAsked(all[at]))
+		}
+	}
+	for _, at := range positions {
+		t := all[at]
+		if turns[at] != byPlace || c.asked == "" || c.typeAsked(t) != t.kind {
+			continue
+		}
+
+		turns[at] = byBoth
+		if !t.isCheckedIn() {
+			filled = append(filled, t.kind)
+			isOther := func(name string) bool { return name != t.kind }
+			if len(without(filled, isOther)) > len(without(slices.Collect(c.asked.All()), isOther)) {
+				turns[at] = displaced
 			}
 		}
 	}
