@@ -119,7 +119,7 @@ func (s *cachedSegment) decode(records uint64) error {
 // many times as much as its encoding.
 func attachedBytes(change *dems.Change) int {
 	size := bytesOf(change.Affected) + bytesOf(change.Effects) + bytesOf(change.Holders)
-	size += bytesOf(change.OrderItems()) + bytesOf(change.Orders) + bytesOf(change.Dropped)
+	size += bytesOf(change.OrderItems()) + bytesOf(change.Orders) + bytesOf(change.Dropped) + bytesOf(change.Regrouped)
 	for _, order := range change.Orders {
 		size += bytesOf(order.Items)
 		for _, item := range order.Items {

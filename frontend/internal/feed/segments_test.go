@@ -72,6 +72,16 @@ func TestCacheCountsTheMemoryOfLists(t *testing.T) {
 	}
 }
 
+func TestCacheCountsRegroupedParties(t *testing.T) {
+	fact := factOf(dems.AddEvent, 0, false)
+	for number := range 5000 {
+		fact.Regrouped = append(fact.Regrouped, dems.Regrouped{Customer: customerNumbered(number, false), Party: dems.Party{Seats: 2}})
+	}
+	if cached, allocated := segmentOf(t, fact); cached.size < allocated*2/3 || cached.size > allocated*3/2 {
+		t.Errorf("counted %d of %d bytes", cached.size, allocated)
+	}
+}
+
 func TestCacheHoldsTheMentionsThatAFilteredRequestLooksAt(t *testing.T) {
 	changes := make([]dems.Change, maxScanned)
 	for i := range changes {

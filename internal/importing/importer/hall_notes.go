@@ -56,33 +56,43 @@ func LiftedNote(stated, now uint32) string {
 // noteHalls warns of what the rows of events do to categories and capacities.
 func (p *Plan) noteHalls() {
 	for t := range p.validTargets() {
-		if !t.changesSeats && t.capacity == 0 {
-			continue
-		}
-
-		before := dems.EventView{Details: new(dems.Details)}
-		if present := p.events.get(t.key); present != nil {
-			before = present.view()
-		}
-
-		id := cmp.Or(p.halls.named[t.index], before.Details.Plan)
-		l, former := p.halls.layouts[id], p.halls.layouts[before.Details.Plan]
-		if id != "" && l == nil { // the row will be refused
-			continue
-		}
-
-		categories, replaced := p.halls.quotas[t.index], (*layout)(nil)
-		if categories == "" {
-			categories, replaced = before.Details.Categories, former
-		}
-		categories, _ = l.addCategories(categories, replaced, p.ushers())
-		if note := CountedNote(id, l.plan(), categories); l != nil && t.changesSeats && note != "" {
-			p.note("%s", note)
-		}
-		if note := p.capacityNote(t, &before, former, l, categories); note != "" {
-			p.note("%s: %s", t.key, note)
+		if t.concernsSeats() {
+			before := viewOrNone(p.events.get(t.key))
+			p.noteHall(t, &before, cmp.Or(p.halls.named[t.index], before.Details.Plan), p.halls.quotas[t.index])
 		}
 	}
+}
+
+func (t *target) concernsSeats() bool { return t.changesSeats || t.capacity != 0 }
+
+// viewOrNone returns the view of e, or an empty one if e is nil.
+func viewOrNone(e *packedEvent) dems.EventView {
+	if e == nil {
+		return dems.EventView{Details: new(dems.Details)}
+	}
+	return e.view()
+}
+
+// noteHall warns of a row that leaves its event with the plan id, and names the categories given or none. It returns
+// the categories that the event then has.
+func (p *Plan) noteHall(t *target, before *dems.EventView, id dems.PlanID, given dems.Categories) dems.Categories {
+	l, former := p.halls.layouts[id], p.halls.layouts[before.Details.Plan]
+	if id != "" && l == nil { // the row will be refused
+		return before.Details.Categories
+	}
+
+	categories, replaced := given, (*layout)(nil)
+	if categories == "" {
+		categories, replaced = before.Details.Categories, former
+	}
+	categories, _ = l.addCategories(categories, replaced, p.ushers())
+	if note := CountedNote(id, l.plan(), categories); l != nil && t.changesSeats && note != "" {
+		p.note("%s", note)
+	}
+	if note := p.capacityNote(t, before, former, l, categories); note != "" {
+		p.note("%s: %s", t.key, note)
+	}
+	return categories
 }
 
 // capacityNote returns the warning about the capacity that a row leaves with a layout and some categories, or "".
@@ -92,10 +102,23 @@ func (p *Plan) capacityNote(t *target, before *dems.EventView, former, l *layout
 		return ""
 	case t.capacity != 0:
 		return UnsoldNote(t.capacity, l.plan(), categories)
-	case t.hasCapacity || before.Capacity == 0 || before.CapacityFollows || !feature.Has(p.options.Level, feature.StatedCapacity):
+	case t.hasCapacity || before.Capacity == 0 || before.CapacityFollows:
 		return ""
-	case l != former && before.Capacity >= former.plan().SeatsWithin(before.Details.Categories.All()):
+	case p.liftsCapacity(before, former, l):
 		return LiftedNote(before.Capacity, l.plan().SeatsWithin(categories.All()))
+	case !feature.Has(p.options.Level, feature.StatedCapacity): // the capacity may follow without saying so
+		return ""
 	}
 	return UnsoldNote(before.Capacity, l.plan(), categories)
+}
+
+// liftsCapacity reports whether the layout l, in place of former, makes the capacity of an event follow its seats.
+func (p *Plan) liftsCapacity(before *dems.EventView, former, l *layout) bool {
+	switch {
+	case l == nil || l == former:
+		return false
+	case feature.Has(p.options.Level, feature.StatedCapacity):
+		return before.Capacity >= former.plan().SeatsWithin(before.Details.Categories.All())
+	}
+	return p.limitOf(before) == 0
 }

@@ -20,6 +20,7 @@ type halls struct {
 	named     map[int]dems.PlanID     // by the index of a row of events
 	quotas    map[int]dems.Categories // likewise
 	hasPlaces bool                    // a row of bookings has places
+	ofLines   map[dems.EventKey]bool  // the events whose seats lines of NDJSON set: whether by more than a capacity
 
 	layouts map[dems.PlanID]*layout       // nil for one that the cluster lacks
 	current map[dems.EventKey]dems.PlanID // of the events that rows are about
@@ -142,12 +143,16 @@ func (p *Plan) noteHallLine(line dems.ExportLine) error {
 
 // readLayout keeps a layout, if the cluster has it.
 func (p *Plan) readLayout(ctx context.Context, cluster Cluster, id dems.PlanID) error {
-	const bytesOfPlace, bytesOfLine = 150, 250 // with the index of loose names
-
 	plan, err := cluster.Plan(ctx, id)
 	if err != nil || plan == nil {
 		return err
 	}
+	return p.keepLayout(plan)
+}
+
+func (p *Plan) keepLayout(plan *dems.Plan) error {
+	const bytesOfPlace, bytesOfLine = 150, 250 // with the index of loose names
+
 	compiled, err := seating.Compile(plan.Rows)
 	if err != nil {
 		return err

@@ -92,10 +92,21 @@ func (p *Plan) join(row *sheet.Row) {
 	if command.TicketTypes != "" { // they may stand for the number of seats, so partyStep counts them
 		item.TicketTypes, item.Seats, p.types.areAsked = command.TicketTypes, command.Seats, true
 	}
+	if row.LacksOrder && isAnswer(row) && joined.has(item) { // a form may have been sent twice
+		p.note("%s has the guest and the ticket type of an earlier row, and adds to its seats", row.Place)
+	}
+
 	joined.isImplied = joined.isImplied || row.LacksOrder
 	joined.parts = append(joined.parts, Part{Place: row.Place, Index: row.Index, Item: item, ticket: command.Ticket})
 	joined.seconds = max(joined.seconds, command.Seconds)
 	p.orders = p.orders || key.orderID != ""
+}
+
+// has reports whether a row of the party names the event of item, and asks for the same seats. More rows than an order
+// has seats are refused anyway.
+func (o *party) has(item dems.Item) bool {
+	isSame := func(part Part) bool { return part.Item == item }
+	return item.Event.ID.Valid() && len(o.parts) < dems.MaxSeats && slices.ContainsFunc(o.parts, isSame)
 }
 
 // rejectBrokenParties leaves out all rows of a party if one of them has a problem. Without --skip-invalid nothing is
@@ -225,7 +236,7 @@ func (p *Plan) partyStep(o *party) Step {
 	}
 
 	items := o.items()
-	step.Refusal = cmp.Or(lost, checkSize(items), o.checkPlaces(items))
+	step.Refusal = cmp.Or(lost, o.checkRepeatedTypes(), checkSize(items), o.checkPlaces(items))
 	switch {
 	case step.Refusal != nil:
 	case o.orderID == "":

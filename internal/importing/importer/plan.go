@@ -108,8 +108,11 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 	p.rejectBrokenParties()
-	if err := p.readBookings(ctx, cluster); err != nil || file.Format == sheet.NDJSON {
+	if err := p.readBookings(ctx, cluster); err != nil {
 		return p, err
+	}
+	if file.Format == sheet.NDJSON {
+		return p, p.noteHallsOfLines(ctx, cluster)
 	}
 	if err := p.readTicketTypes(ctx, cluster); err != nil {
 		return nil, err
@@ -189,14 +192,15 @@ func (p *Plan) collect() error {
 			} else {
 				p.cancelled++
 			}
-			if p.hasAnswered(command) {
+			if p.hasAnswered(row) {
 				retracted[guest{command.Event, command.Customer}] = sheet.Row{Place: row.Place, Index: row.Index}
 			}
 		case p.file.Format == sheet.NDJSON:
 			p.usedTypes[command.Event.TypeName] = true
 			p.seeLine(row)
+			p.seeSeatsOfLine(row)
 		case command.Op == dems.BookEvent && command.Event.ID.Valid():
-			if isForeignList && p.hasAnswered(command) {
+			if isForeignList && !row.LacksOrder && p.hasAnswered(row) { // join notes the others
 				p.note("%s has the guest of an earlier row, and adds no seat", row.Place)
 			}
 			p.book(command.Event, command.Customer, isDetailed(command))
@@ -215,14 +219,16 @@ func (p *Plan) collect() error {
 }
 
 // isAnswer reports whether a row is all that a customer says about an event, and not one of several orders or tickets.
-func isAnswer(command *dems.Command) bool {
-	return command.Op == dems.BookEvent && command.OrderID == "" && command.Ticket == 0 && command.Places == ""
+func isAnswer(row *sheet.Row) bool {
+	command := &row.Command
+	namesOrder := command.OrderID != "" && !row.LacksOrder
+	return command.Op == dems.BookEvent && !namesOrder && command.Ticket == 0 && command.Places == ""
 }
 
 // hasAnswered reports whether a row is an answer, and an earlier one books its customer for its event.
-func (p *Plan) hasAnswered(command *dems.Command) bool {
-	_, found := p.booked[command.Event].get(command.Customer)
-	return found && isAnswer(command)
+func (p *Plan) hasAnswered(row *sheet.Row) bool {
+	_, found := p.booked[row.Command.Event].get(row.Command.Customer)
+	return found && isAnswer(row)
 }
 
 // rejectRetracted refuses the rows of guests who say no further down, as those do who fill in a form again.
@@ -237,7 +243,7 @@ func (p *Plan) rejectRetracted(retracted map[guest]sheet.Row) error {
 		}
 
 		later := retracted[guest{row.Command.Event, row.Command.Customer}]
-		if row.Index < later.Index && !row.Cancelled && !p.invalid[row.Index] && isAnswer(&row.Command) {
+		if row.Index < later.Index && !row.Cancelled && !p.invalid[row.Index] && isAnswer(row) {
 			p.reject(row.Index, &sheet.Problem{Place: row.Place, Value: row.Command.Customer.String(), Kind: "retracted",
 				Cause: fmt.Sprintf("%s says that this guest does not come; remove the row that is out of date", later.Place)})
 		}

@@ -137,6 +137,28 @@ func (p *Plan) checkListed(items ...dems.Item) *dems.Error {
 	return nil
 }
 
+// checkRepeatedTypes refuses rows that list one ticket or place with different types.
+func (o *party) checkRepeatedTypes() *dems.Error {
+	first := make(map[Part]*Part)
+	for i := range o.parts {
+		part := &o.parts[i]
+		if part.ticket == 0 && part.Places == "" {
+			continue
+		}
+
+		seats := Part{Item: dems.Item{Event: part.Event, Category: part.Category, Places: part.Places}, ticket: part.ticket}
+		switch earlier := first[seats]; {
+		case earlier == nil:
+			first[seats] = part
+		case earlier.TicketTypes != part.TicketTypes:
+			return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
+				"%s and %s list the same ticket or place with different ticket types; remove the row that is out of date.",
+				earlier.Place, part.Place)}
+		}
+	}
+	return nil
+}
+
 // firstUnlisted returns the first of some seats' types that a list lacks, or "".
 func firstUnlisted(types, listed dems.TicketTypes) string {
 	for name := range types.All() {

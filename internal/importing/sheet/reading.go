@@ -47,6 +47,8 @@ type Reading struct {
 	statuses int // unknown ones that were noted
 	dates    dateSurvey
 	clocks   clockSurvey
+
+	typedGuests map[guestKey]bool // see findTypedGuests
 }
 
 type spanKey struct {
@@ -89,7 +91,10 @@ func (f *File) Read(options Options) (*Reading, error) {
 	if err := r.checkYearColumns(); err != nil {
 		return nil, err
 	}
-	return r, r.survey()
+	if err := r.survey(); err != nil {
+		return nil, err
+	}
+	return r, r.findTypedGuests()
 }
 
 func (r *Reading) note(format string, arguments ...any) { addNote(&r.Notes, format, arguments...) }

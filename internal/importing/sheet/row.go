@@ -35,7 +35,7 @@ type Row struct {
 	Details dems.Details
 	LastDay dems.Date
 	Zeros   []dems.Parameter // the details whose cells have the number 0, or say no
-	// LacksOrder says that the row names no order, and has got one for its ticket types.
+	// LacksOrder says that the row names no order, and has got one for its ticket types or those of its guest's other rows.
 	LacksOrder bool
 
 	// Cancelled says that the row is not wanted, or is a hold that has expired. It has no values but the
@@ -88,7 +88,7 @@ func (r *Reading) parse(record *record, row *Row) {
 		if p.hasBookings() && (unmet < 0 || p.meanings[unmet].column == colStatus) {
 			p.readBooking()
 		}
-		*row = Row{Place: row.Place, Command: row.Command, Cancelled: true, Unchosen: unmet >= 0}
+		*row = Row{Place: row.Place, Command: row.Command, LacksOrder: row.LacksOrder, Cancelled: true, Unchosen: unmet >= 0}
 		return
 	}
 

@@ -16,6 +16,11 @@ var likeTicketType = regexp.MustCompile(`^tickettypes?$`)
 // under that heading, so without a flag it counts only if it is spelled as in JSON. See Reading.TypeColumns.
 func (l *layout) findTicketTypes() {
 	if !l.bookings {
+		for i, meaning := range l.meanings {
+			if meaning.column == colTicketType && meaning.standing == mapped { // for a guest list of the same workbook
+				l.meanings[i] = Mappings(nil).meaningsIn(l.cells)[i]
+			}
+		}
 		return
 	}
 	if l.given[colTicketTypes] != "" {
@@ -89,6 +94,7 @@ func ParseListedTypes(text string) (dems.TicketTypes, bool) {
 // whole, because only the event knows whether "Child, under 12" is one.
 //
 // Only the seats of orders have types, so a row with types and without an order gets one that is named after its event.
+// So do the other rows of its guest, who is one party.
 func (p *rowParser) readTicketTypes() {
 	text, command := p.typeCell(colTicketType), &p.row.Command
 	types, valid := dems.ParseTicketTypes(text)
@@ -101,7 +107,11 @@ func (p *rowParser) readTicketTypes() {
 	if whole := dems.NewTicketTypes(text); !isList && whole.Valid() {
 		types = whole
 	}
-	if command.TicketTypes = types.OrNone(); command.TicketTypes == "" || command.OrderID != "" {
+	command.TicketTypes = types.OrNone()
+
+	guests := p.reading.typedGuests
+	needsOrder := command.TicketTypes != "" || guests != nil && guests[guestOf(p.row)]
+	if !needsOrder || command.OrderID != "" {
 		return
 	}
 
@@ -110,4 +120,37 @@ func (p *rowParser) readTicketTypes() {
 		name = command.Event.ID.String()
 	}
 	command.OrderID, p.row.LacksOrder = name[:min(len(name), dems.MaxOwnNameBytes)], true
+}
+
+// guestKey is a customer, and what a row says about which event it books.
+type guestKey struct {
+	customer     dems.UserID
+	event        dems.EventKey
+	city         dems.City
+	date         dems.Date
+	slot         dems.Slot
+	title, venue string
+}
+
+func guestOf(row *Row) guestKey {
+	return guestKey{row.Command.Customer, row.Command.Event, row.City, row.Details.Date, row.Slot, row.Details.Title, row.Details.Venue}
+}
+
+// findTypedGuests finds the guests who have a row with ticket types and without an order.
+func (r *Reading) findTypedGuests() error {
+	if len(r.Problems) > 0 || !slices.ContainsFunc(r.layouts, func(l *layout) bool { return l.has(colTicketType) }) {
+		return nil
+	}
+
+	guests := make(map[guestKey]bool)
+	for row, err := range r.Rows() {
+		if err != nil {
+			return err
+		}
+		if row.LacksOrder && !row.Cancelled {
+			guests[guestOf(row)] = true
+		}
+	}
+	r.typedGuests = guests
+	return nil
 }
