@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"strings"
 
 	"dems"
 	"dems/client"
@@ -78,7 +79,8 @@ func (t *eventTable) writeCategories(page io.Writer, event *dems.EventBody) {
 	seats := maps.Collect(event.Categories.All())
 
 	for _, category := range categoriesOf(event) {
-		fmt.Fprintf(page, "%-*s  %20s  %9d %8d  %9d", t.keyWidth, "  "+category.Name, "", seats[category.Name],
+		id, _, _ := strings.Cut(category.Name, " ") // a label may follow it
+		fmt.Fprintf(page, "%-*s  %20s  %9d %8d  %9d", t.keyWidth, "  "+category.Name, "", seats[id],
 			category.Booked, category.Available)
 		if t.atDoor {
 			fmt.Fprintf(page, "  %10s", "")

@@ -83,7 +83,7 @@ func noteHall(ctx context.Context, p *cli.Program, api *client.Client, asked *de
 			p.Note(text)
 		}
 	}
-	if stated != 0 && event.CapacityFollows {
+	if stated != 0 {
 		note(importer.LiftedNote(stated, event.Capacity))
 	}
 

@@ -14,11 +14,15 @@ import (
 // labelTimeout is how long an answer waits for the labels of its categories. Without them it has their IDs.
 const labelTimeout = 2 * time.Second
 
+// labelPause is how long nothing is asked after a failure, so that a queue at the door does not wait at every scan.
+const labelPause = time.Minute
+
 // labels finds the labels that the drawings of plans give their categories. Every role may read those, doors too.
 type labels struct {
 	api    *client.Client
 	plans  map[dems.EventKey]dems.PlanID // "" for an event without one
 	styles map[dems.PlanID]map[string]dems.CategoryStyle
+	failed time.Time // when a request last did
 }
 
 func newLabels(api *client.Client) *labels {
@@ -33,22 +37,26 @@ func (l *labels) of(ctx context.Context, event dems.EventKey, category string) s
 		return ""
 	}
 
+	mayAsk := time.Since(l.failed) >= labelPause
+
 	id, known := l.plans[event]
-	if !known {
+	if !known && mayAsk {
 		view, err := l.api.Places(ctx, event)
 		switch {
 		case err == nil:
 			id = view.Plan
 		case errors.Is(err, dems.PlanNotFound):
 		default:
+			l.failed = time.Now()
 			return ""
 		}
 		l.plans[event] = id
 	}
 
-	if _, known := l.styles[id]; !known {
+	if _, known := l.styles[id]; !known && mayAsk {
 		view, err := l.api.GetPlan(ctx, id)
 		if err != nil {
+			l.failed = time.Now()
 			return ""
 		}
 		l.styles[id] = cmp.Or(view.Plan.Drawing, new(dems.Drawing)).Categories
@@ -67,11 +75,10 @@ func (l *labels) apply(ctx context.Context, p *cli.Program, asked *dems.Command,
 
 	if event := &result.Event; event.Key().Valid() {
 		l.plans[event.Key()] = event.Plan
-		for i, category := range categoriesOf(event) {
-			if label := l.of(ctx, event.Key(), category.Name); label != "" && label != category.Name {
-				(*event.ByCategory)[i].Name += " (" + label + ")"
-			}
-		}
+		l.addTo(ctx, event)
+	}
+	for i := range result.Events {
+		l.addTo(ctx, &result.Events[i])
 	}
 
 	// Most categories without places have no plan either, so they are not worth a request.
@@ -84,6 +91,20 @@ func (l *labels) apply(ctx context.Context, p *cli.Program, asked *dems.Command,
 		}
 	}
 	eachCategory(result, relabel)
+}
+
+// addTo writes the labels after the IDs of an event's own categories, with a space between them.
+func (l *labels) addTo(ctx context.Context, event *dems.EventBody) {
+	if event.Plan == "" {
+		return
+	}
+
+	l.plans[event.Key()] = event.Plan
+	for i, category := range categoriesOf(event) {
+		if label := l.of(ctx, event.Key(), category.Name); label != "" && label != category.Name {
+			(*event.ByCategory)[i].Name += " (" + label + ")"
+		}
+	}
 }
 
 // eachCategory calls visit with the category of all seats in an answer, and with their event if the answer repeats that.
@@ -119,7 +140,7 @@ func eachCategory(r *dems.ResultBody, visit func(event dems.EventKey, category *
 	}
 
 	if t := r.Ticket; t != nil {
-		visit(dems.EventKey{Type: t.Type, TypeName: t.TypeName, ID: t.ID}, &t.Category, t.Place != "")
+		visit(dems.EventKey{Type: t.Type, TypeName: t.TypeName, ID: t.ID}, &t.Category, true) // a door must know a standing area, too
 	}
 	for i, item := range cmp.Or(r.Order, new(dems.OrderBody)).Items {
 		visit(item.Item().Event, &r.Order.Items[i].Category, item.Places != "")

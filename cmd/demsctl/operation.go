@@ -147,10 +147,11 @@ out when the output goes to a pipe or a file.`
 			wanted.City, err = cli.FindCity(command.Context(), api, city)
 		}
 		wanted.Limit = dems.MaxPage
-		var table eventTable
+		table, labels := new(eventTable), newLabels(api)
 		for more := true; more && err == nil; more = wanted.After != (dems.EventKey{}) {
 			var found *client.EventPage
 			if found, err = api.Browse(command.Context(), wanted); err == nil {
+				labels.apply(command.Context(), p, new(dems.Command), &dems.ResultBody{Events: found.Events})
 				err = p.EmitText(found.Body, func(page io.Writer) { table.write(page, found.Events, found.Unknown) })
 				wanted.After = found.Next
 			}

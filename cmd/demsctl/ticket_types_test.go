@@ -1,13 +1,23 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/xuri/excelize/v2"
+
+	"dems/cluster"
 	"dems/cmd/demsctl/internal/cli"
+	"dems/node"
+	"dems/test/testcluster"
 )
 
 const (
@@ -60,9 +70,45 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 		}
 	}
 	b.says(cli.ExitDone, "event show "+pan, "", "in "+panCategory+" (Stalls):", `"Élève, 65+"`)
+	if text := b.says(cli.ExitDone, "event list", ""); !regexp.MustCompile(panCategory + ` \(Stalls\) +9 `).MatchString(text) {
+		t.Errorf("the list lacks the label or the seats:\n%s", text)
+	}
 	b.says(cli.ExitDone, "ticket show 3 -o json", "", `"category":"`+panCategory+`"`, `"ticketType":"Child"`)
 	b.says(cli.ExitDone, "changes", "", "(types Adult, Child)", "checkedIn, 1 seat in "+panCategory+", place /C/3, order a, type Child")
 	b.says(cli.ExitDone, "log TOR -o json", "", `"ticketTypes":["Adult","Child"]`, `"ticketType":"Child"`)
+}
+
+func TestADoorAsksForLabelsOnce(t *testing.T) {
+	t.Parallel()
+
+	b := newRealBoxOffice(t)
+	b.run(cli.ExitDone, "plan put TOR:pan -", `{"rows":[{"row":"C","category":"stalls","places":"1"}],"drawing":{`+
+		`"positions":[[1,0]],"categories":{"yard":{"label":"Standing"}}}}`)
+	b.run(cli.ExitDone, "event add "+pan+" --plan TOR:pan --seats-per-customer 9 --categories yard=9", "")
+	codes := codePattern.FindAllString(b.says(cli.ExitDone, "order put a --customer TORC0001 "+pan+"/yard=4", ""), -1)
+	b.as("TORD:gate").says(cli.ExitDone, "check-in "+pan, codes[0], "Standing")
+
+	target, err := url.Parse(b.variables["DEMS_ENDPOINTS"])
+	if err != nil {
+		t.Fatal(err)
+	}
+	var asked atomic.Int32
+	failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/places") {
+			asked.Add(1)
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusForbidden)
+			io.WriteString(w, `{"status":403,"code":"forbidden_role"}`)
+			return
+		}
+		httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, r)
+	}))
+	defer failing.Close()
+
+	text := boxOfficeAt(t, failing.URL).says(cli.ExitDone, "check-in "+pan, strings.Join(codes[1:], "\n"), "yard")
+	if strings.Count(text, "ADMIT") != 3 || asked.Load() != 1 {
+		t.Errorf("%d requests for labels, and\n%s", asked.Load(), text)
+	}
 }
 
 // wholeExport returns the answer to GET /v1/export.
@@ -172,11 +218,80 @@ func TestGuestListsWithTypes(t *testing.T) {
 	b.says(cli.ExitDone, "import - --set event=seminar/TORM050331", header+"di,3,1,Early Bird", `ignoring columns: "Ticket Type"`, "1 booked")
 }
 
+func TestGuestsWithTypesAndWithoutOrders(t *testing.T) {
+	t.Parallel()
+
+	const line, answers = "import - --set event=" + pan + " --set category=" + panCategory, "customer,Ticket Type,RSVP\n"
+	b := newPan(t)
+	for _, rows := range []string{"ann,Adult,yes\nann,Adult,no", "ann,Adult,yes\nann,,no", "ann,,yes\nann,Adult,no"} {
+		b.says(cli.ExitUsage, line, answers+rows, "row 3 says that this guest does not come")
+	}
+	b.says(cli.ExitDone, line+" --dry-run", answers+"ann,Adult,yes\nann,Adult,yes", "row 3 has the guest and the ticket type of an earlier row")
+	if text := b.says(cli.ExitDone, line+" --dry-run", answers+"ann,Adult,yes\nann,Child,yes"); strings.Contains(text, "earlier row") {
+		t.Errorf("a family gets a warning:\n%s", text)
+	}
+
+	for _, list := range []string{"customer,ticket,Ticket Type\nann,7,Adult\nann,7,Child", "customer,place,Ticket Type\nann,C/1,\nann,C/1,Child"} {
+		b.says(cli.ExitRefused, line, list, "row 2 and row 3 list the same ticket or place with different ticket types")
+	}
+
+	const families = "customer,quantity,Ticket Type\nann,2,\nbob,1,Child\ncy,1,\nann,1,Child\nbob,1,\n"
+	b.says(cli.ExitDone, line, families, "Imported: 5 booked.")
+	b.says(cli.ExitDone, line, families, "Imported: 5 unchanged.")
+	b.says(cli.ExitDone, "export bookings", "", `"[null,null,""Child""]"`, `"[""Child"",null]"`, "TORC:cy,TORE040331,seminar,1,"+panCategory+",,")
+}
+
+func TestAWorkbookHasTicketTypesOnBothSheets(t *testing.T) {
+	t.Parallel()
+
+	book := excelize.NewFile()
+	defer book.Close()
+	_, err := book.NewSheet("Guests")
+	err = errors.Join(err,
+		book.SetSheetRow("Sheet1", "A1", &[]string{"event", "capacity", "Ticket Types"}),
+		book.SetSheetRow("Sheet1", "A2", &[]string{pan, "9", "Adult, Child"}),
+		book.SetSheetRow("Guests", "A1", &[]string{"event", "customer", "Ticket Types"}),
+		book.SetSheetRow("Guests", "A2", &[]string{pan, "ann", "Child"}))
+	var file strings.Builder
+	if err := errors.Join(err, book.Write(&file)); err != nil {
+		t.Fatal(err)
+	}
+
+	b := newRealBoxOffice(t)
+	b.says(cli.ExitDone, "import -", file.String(), "1 created, 1 booked")
+	b.says(cli.ExitDone, "event show "+pan, "", "Adult, Child")
+	b.says(cli.ExitDone, "event bookings "+pan, "", "Child")
+}
+
+func TestToolsWarnOfALiftedCapacityAtLevel5(t *testing.T) {
+	t.Parallel()
+
+	atLevel5 := func(config *node.Config) { config.Level = cluster.Level5 }
+	b := boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1, Change: atLevel5}).FrontEnd().URL)
+	b.run(cli.ExitDone, "plan put TOR:main -", "row,places,category\nA,1-20,stalls")
+	b.run(cli.ExitDone, "event add "+pan+" --capacity 12", "")
+
+	const want = "the capacity of 12 now follows the plan"
+	b.says(cli.ExitDone, "import - --dry-run", "event,plan\n"+pan+",TOR:main", want)
+	b.says(cli.ExitDone, "event add "+pan+" --plan TOR:main", "", want, "capacity 20")
+}
+
+func TestLinesOfNDJSONWarnOfWhatEarlierOnesHaveMade(t *testing.T) {
+	t.Parallel()
+
+	const event = `{"op":"addEvent","eventType":"seminar","eventID":"TORE040331",`
+	lines := `{"op":"putPlan","planID":"TOR:new","rows":[{"places":"1-20"}]}` + "\n" + event + `"capacity":12}` + "\n" + event + `"plan":"TOR:new"}`
+	newRealBoxOffice(t).says(cli.ExitDone, "import -", lines, "the capacity of 12 now follows the plan")
+}
+
 func TestToolsWarnOfWhatAHallDoesToACapacity(t *testing.T) {
 	t.Parallel()
 
 	b := newRealBoxOffice(t)
 	b.run(cli.ExitDone, "plan put TOR:main -", "row,places,category\nA,1-20,stalls")
+
+	members := strings.NewReplacer("--plan ", `,"plan":"`, "TOR:main", `TOR:main"`, "--capacity ", `,"capacity":`,
+		"--categories ", `,"categories":{"`, "=9,", `":9,"`, "=5", `":5}`, "=10", `":10}`)
 
 	for i, c := range []struct{ before, flags, columns, cells, want string }{
 		{"--capacity 12", "--plan TOR:main", "plan", "TOR:main", "the capacity of 12 now follows the plan, so 20 seats are on sale"},
@@ -194,7 +309,10 @@ func TestToolsWarnOfWhatAHallDoesToACapacity(t *testing.T) {
 		b.run(cli.ExitDone, "event add "+imported+" "+c.before, "")
 
 		table := "event," + c.columns + "\n" + imported + "," + c.cells
-		for _, run := range [][2]string{{"event add " + typed + " " + c.flags}, {"import - --dry-run", table}, {"import -", table}} {
+		line := `{"op":"addEvent","eventType":"seminar","eventID":"` + strings.TrimPrefix(imported, "seminar/") + `"` + members.Replace(c.flags) + "}"
+		for _, run := range [][2]string{
+			{"event add " + typed + " " + c.flags}, {"import - --dry-run", line}, {"import - --dry-run", table}, {"import -", table},
+		} {
 			_, stderr := b.run(cli.ExitDone, run[0], run[1])
 			if text := strings.Join(strings.Fields(stderr), " "); !strings.Contains(text, c.want) || c.want == "" && strings.Contains(text, "capacity") {
 				t.Errorf("after %s, %q says %q, want %q", c.before, run, text, c.want)
