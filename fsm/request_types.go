@@ -110,9 +110,10 @@ func (w *want) namedByPlaceAndType(l *lot) (repeated, displaced []uint64) {
 		return nil, nil
 	}
 
-	asked, left := w.askedSeats(), make(map[string]int)
-	for _, seat := range asked {
-		left[seat.name]++
+	asked, left := w.askedSeats(), w.askedSeats()
+	takeType := func(name string) bool {
+		_, found := takeSeat(&left, ofType(name))
+		return found
 	}
 
 	own := typedSeats(l.typeNames(), l.places())
@@ -121,18 +122,15 @@ func (w *want) namedByPlaceAndType(l *lot) (repeated, displaced []uint64) {
 			seat = asked[at]
 		}
 		if l.event.isCheckedIn(l.tickets[i]) {
-			left[seat.name]--
+			takeType(seat.name)
 		}
 	}
 
 	for i, number := range l.tickets {
 		switch seat := own[i]; {
 		case !slices.Contains(asked, seat):
-		case l.event.isCheckedIn(number):
+		case l.event.isCheckedIn(number) || takeType(seat.name):
 			repeated = append(repeated, number)
-		case left[seat.name] > 0:
-			repeated = append(repeated, number)
-			left[seat.name]--
 		default:
 			displaced = append(displaced, number)
 		}
