@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -123,7 +124,9 @@ func TestScannerLearnsAnUnknownOutcome(t *testing.T) {
 
 	var keys []string
 	for _, request := range h.frontEnd.Requests()[before:] {
-		keys = append(keys, request.Key)
+		if request.Method != http.MethodGet { // the scanner also reads the label of the category
+			keys = append(keys, request.Key)
+		}
 	}
 	if len(keys) < 3 || len(slices.Compact(keys)) != 1 {
 		t.Errorf("the keys are %q", keys)

@@ -269,10 +269,12 @@ func (p *Plan) manages(city dems.City) bool {
 	return p.options.User.IsManager() && p.options.User.City == city
 }
 
-// canRead reports whether an event can be asked for by its key. At a level that has no such keys it cannot exist.
+// canRead reports whether an event can be asked for by its key. Without its type, or at a level that has no such keys, it
+// cannot exist.
 func (p *Plan) canRead(key dems.EventKey) bool {
-	isNewType := func(t dems.NamedType) bool { return t.Name == key.TypeName }
-	canExist := key.IsShort() || p.options.HasCatalogue() && !slices.ContainsFunc(p.reading.NewTypes, isNewType)
+	isItsType := func(t dems.NamedType) bool { return t.Name == key.TypeName }
+	hasType := key.Type != dems.OwnType || slices.ContainsFunc(p.options.Catalogue.Types, isItsType)
+	canExist := key.IsShort() || p.options.HasCatalogue() && hasType
 	return canExist && p.manages(key.ID.City)
 }
 
