@@ -23,9 +23,11 @@ import (
 )
 
 const (
-	// readyTimeout is how long a development cluster may take until a majority answers. Replaying the log does not
-	// count: a node notices by itself if that hangs, which takes the longer the larger its state is.
+	// readyTimeout is how long a development cluster may take until a majority answers. Loading a snapshot and replaying
+	// the log do not count, because they take the longer the larger the state is.
 	readyTimeout = time.Minute
+	// loadingInterval is how often dev asks its nodes whether they still load their folders, while no majority answers.
+	loadingInterval = 10 * time.Second
 	// lateTimeout is how much longer than a majority the other nodes may take to be healthy.
 	lateTimeout = 10 * time.Second
 	// readyInterval is how often the cluster is looked at.
@@ -45,6 +47,9 @@ type startup struct {
 	layout *layout
 	urls   []string // of the front ends
 	token  string   // an operator's, "" if clients need none
+
+	// isLoading reports whether a node answers that it opens its data folder. The status of the cluster does not tell.
+	isLoading func(ctx context.Context, id cluster.NodeID) bool
 
 	mu      sync.Mutex
 	ready   bool
@@ -70,6 +75,13 @@ func newStartup(d *dev, l *layout, frontEnds []string) *startup {
 	}
 	for _, address := range frontEnds {
 		s.urls = append(s.urls, "http://"+address)
+	}
+
+	s.isLoading = func(ctx context.Context, id cluster.NodeID) bool {
+		ctx, cancel := context.WithTimeout(ctx, healthTimeout)
+		defer cancel()
+		_, err := nodeStatus(ctx, d.pkiDir(), id, l.addresses[id])
+		return isStarting(err)
 	}
 	return s
 }
@@ -183,6 +195,8 @@ func (s *startup) announce(ctx context.Context) error {
 func (s *startup) await(ctx context.Context, look func() (cluster.Status, bool)) error {
 	var majority time.Time // since when there is one
 	isStuck := false       // a majority is, and that has been reported
+	asked := time.Now()    // whether nodes load their folders
+	loading := map[cluster.NodeID]bool{}
 	for began := time.Now(); ; {
 		status, serves := look()
 		if !serves {
@@ -196,6 +210,11 @@ func (s *startup) await(ctx context.Context, look func() (cluster.Status, bool))
 			began = time.Now()
 		case majority.IsZero() && slices.ContainsFunc(status.Nodes, isReplaying):
 			began = time.Now()
+		case majority.IsZero() && time.Since(asked) > loadingInterval:
+			if s.reportLoading(ctx, loading) {
+				began = time.Now()
+			}
+			asked = time.Now()
 		case majority.IsZero() && time.Since(began) > readyTimeout:
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -209,6 +228,22 @@ func (s *startup) await(ctx context.Context, look func() (cluster.Status, bool))
 			return nil
 		}
 	}
+}
+
+// reportLoading reports whether one of dev's nodes still loads its folder. It prints that once for each node, and
+// notes those nodes in printed.
+func (s *startup) reportLoading(ctx context.Context, printed map[cluster.NodeID]bool) bool {
+	at := slices.IndexFunc(s.layout.own, func(id cluster.NodeID) bool { return s.isLoading(ctx, id) })
+	if at < 0 {
+		return false
+	}
+
+	if id := s.layout.own[at]; !printed[id] {
+		printed[id] = true
+		fmt.Fprintf(s.dev.stderr, "%s is still opening its data folder, and dev waits for it; its log is %s\n",
+			id, filepath.Join(s.dev.nodeDir(id), "log"))
+	}
+	return true
 }
 
 // isReplaying reports whether a node needs nothing but time to apply its log.

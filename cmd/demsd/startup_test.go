@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"path/filepath"
 	"regexp"
@@ -197,19 +198,23 @@ func TestAdviceAfterCrashesBlamesNoFolder(t *testing.T) {
 	}
 }
 
-// TestReplayDoesNotTimeOut shows that dev waits for a node that needs long to notice a hang, but not for a leader.
+// TestReplayDoesNotTimeOut shows that dev waits for a node that needs long to load its snapshot or to notice a hang, but
+// not for a leader.
 func TestReplayDoesNotTimeOut(t *testing.T) {
 	const replay = 10 * readyTimeout
 	catchingUp, noLeader := cluster.Problem{Code: cluster.CatchingUp}, cluster.Problem{Code: cluster.NoLeader}
 	for name, test := range map[string]struct {
 		problems cluster.Problems
+		loading  cluster.NodeID
 		ready    bool
 	}{
-		"a replay":  {cluster.NewProblems(catchingUp), true},
-		"no leader": {cluster.NewProblems(catchingUp, noLeader), false},
-		"no answer": {cluster.NewProblems(cluster.Problem{Code: cluster.Unreachable}), false},
+		"a replay":   {cluster.NewProblems(catchingUp), "", true},
+		"no leader":  {cluster.NewProblems(catchingUp, noLeader), "", false},
+		"no answer":  {cluster.NewProblems(cluster.Problem{Code: cluster.Unreachable}), "", false},
+		"a snapshot": {cluster.NewProblems(cluster.Problem{Code: cluster.Unreachable}), "n2", true},
 	} {
 		s, _, _ := newTestStartup(t)
+		s.isLoading = func(_ context.Context, id cluster.NodeID) bool { return id == test.loading }
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			err := s.await(t.Context(), func() (cluster.Status, bool) {
