@@ -23,6 +23,12 @@ func (c *Core) Read(ctx context.Context, command dems.Command) (Reply, error) {
 	return asReply(c.reader.ReadPage(ctx, &command, dems.EventKey{}, 0))
 }
 
+// Peek is Read for the front end itself, to explain a refusal. No log records it, and it fails where it would cost the
+// nodes more than a short read. An event that changes all the time may be that of a moment ago.
+func (c *Core) Peek(ctx context.Context, command dems.Command) (dems.Result, error) {
+	return c.reader.Peek(ctx, command)
+}
+
 // ReadSchedule is Read for a page of getBookingSchedule: the first events after a cursor, at most limit. If more
 // follow, the Cursor of the result's Event continues. While most nodes are older than 0.4.0, the error is
 // UpgradeRequired.

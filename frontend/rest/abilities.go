@@ -21,6 +21,7 @@ type fullCluster struct {
 	standingTeller
 	scheduleReader
 	progressTeller
+	peeker
 }
 
 type progressTeller interface {
@@ -45,6 +46,7 @@ func complete(c frontend.Cluster) *fullCluster {
 		standingTeller: ability[standingTeller](c),
 		scheduleReader: ability[scheduleReader](c),
 		progressTeller: ability[progressTeller](c),
+		peeker:         ability[peeker](c),
 	}
 }
 
@@ -101,3 +103,7 @@ func (standIn) ReadSchedule(context.Context, dems.Command, dems.EventKey, int) (
 }
 
 func (standIn) LogIndex() uint64 { return 0 }
+
+func (standIn) Peek(context.Context, dems.Command) (dems.Result, error) {
+	return dems.Result{}, &dems.Error{Code: dems.Unavailable}
+}

@@ -2,15 +2,27 @@ package rest
 
 import (
 	"cmp"
+	"context"
 	"strings"
 
 	"dems"
 	"dems/frontend"
+	"dems/frontend/rest/internal/lookups"
 	"dems/internal/feature"
 )
 
 // adviser says what a client can do about a refusal or a failure. That depends on the cluster's standing.
-type adviser struct{ cluster standingTeller }
+type adviser struct {
+	cluster   adviceSource
+	catalogue *knownCatalogue
+	lookups   lookups.Lookups
+}
+
+type adviceSource interface {
+	standingTeller
+	peeker
+	Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error)
+}
 
 // adviceWithHolds replaces the advice of codes from level 2 on, where holds count as bookings do. The
 // codes' own sentences are those of level 1, which do not change.
@@ -43,8 +55,8 @@ var adviceForParties = map[dems.Code]string{
 	dems.SeatsAvailable: "Enough seats are free; book them instead of waiting.",
 }
 
-// AdviceFor returns the advice for a command that was refused with a code.
-func (a *adviser) AdviceFor(command *dems.Command, code dems.Code) string {
+// plainAdvice returns the advice for a command that was refused with a code. It asks no node.
+func (a *adviser) plainAdvice(command *dems.Command, code dems.Code) string {
 	if advice, found := adviceForParties[code]; found && isForParty(command, code) {
 		return advice
 	}

@@ -83,7 +83,7 @@ func TestLinesAreSingleRequests(t *testing.T) {
 			fake := &restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) { return reply, nil }}
 
 			single := &exchange{request: new(http.Request), response: response{header: http.Header{}, status: http.StatusOK}}
-			if err := NewHandler(fake, Config{}).operations.reply(single, &command, &reply); err != nil {
+			if err := NewHandler(fake, Config{}).operations.reply(t.Context(), single, &command, &reply); err != nil {
 				t.Fatal(err)
 			}
 

@@ -67,8 +67,9 @@ type Handler struct {
 func assemble(c *fullCluster, config Config) *Handler {
 	running, stop := context.WithCancel(context.Background())
 	protection, _ := newOrigins(config.Origins) // Validate has returned the error
-	cities, gate, advice := newKnownCities(c), admission.New(c.LogIndex), &adviser{cluster: c}
+	cities, gate := newKnownCities(c), admission.New(c.LogIndex)
 	names := newKnownCatalogue(c, cities)
+	advice := &adviser{cluster: c, catalogue: names}
 	callers := &authenticator{
 		check: config.Verify, signIns: config.SignIns, faults: config.EnableFaults, cities: cities,
 		publicEvents: config.PublicEvents, venue: venue{SiteName: config.SiteName, HowToBuy: config.HowToBuy},

@@ -57,7 +57,7 @@ func (o *operations) operate(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return o.reply(x, &command, &reply)
+	return o.reply(ctx, x, &command, &reply)
 }
 
 // execute has the cluster do a command.
@@ -85,7 +85,7 @@ func (o *operations) parse(ctx context.Context, x *exchange) (dems.Command, erro
 }
 
 // reply makes an answer of the cluster the response.
-func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.Reply) error {
+func (o *operations) reply(ctx context.Context, x *exchange, command *dems.Command, reply *frontend.Reply) error {
 	result := &reply.Result
 	x.describe(reply)
 	if result.Replayed {
@@ -94,7 +94,7 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 	if result.Code != dems.OK {
 		refusal := *result
 		refusal.Sequence = reply.Sequence // a read has none
-		x.problem(o.adviser.AdviceFor(command, result.Code), &refusal)
+		x.problem(o.adviser.AdviceFor(ctx, command, &refusal), &refusal)
 		return nil
 	}
 	if api.IsReleasedClient(x.request) {

@@ -35,7 +35,7 @@ func (q *qrScans) scan(ctx context.Context, x *exchange) error {
 		return err
 	}
 	if user, isNamed := dems.ParseUserID(x.by); isNamed && !user.IsDoor() && !user.IsManager() {
-		return dems.Errorf(dems.ForbiddenRole, "Only doors and managers may have frames read.")
+		return dems.Errorf(dems.ForbiddenRole, "Only doors and managers may send camera frames to be scanned.")
 	}
 
 	var text string

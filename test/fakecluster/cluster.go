@@ -204,6 +204,16 @@ func (c *Cluster) replyLocked(encoded []byte) (frontend.Reply, error) {
 	return frontend.Reply{Result: results[0], Sequence: sequence, Agreeing: 3, Asked: 3}, nil
 }
 
+// Peek is frontend.Core.Peek. It uses up none of the failures of Fail.
+func (c *Cluster) Peek(_ context.Context, command dems.Command) (dems.Result, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	answer := c.machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: command})
+	reply, err := c.replyLocked(answer.Result)
+	return reply.Result, err
+}
+
 // ReadSchedule is frontend.Core.ReadSchedule.
 func (c *Cluster) ReadSchedule(
 	_ context.Context, command dems.Command, after dems.EventKey, limit int,

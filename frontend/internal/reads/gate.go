@@ -48,7 +48,8 @@ func (r *Reader) RequireLevel(ctx context.Context, level cluster.Level) error {
 		// A cluster that stays at level 1 gets no ID. Its founding ends when the first front end registers.
 		isFounded := view.Configuration.Topology.HasID() || len(registry.FrontEnds) > 0
 		if isFounded {
-			return &dems.Error{Code: dems.UpgradeRequired}
+			return dems.Errorf(dems.UpgradeRequired, "This needs level %d, and the cluster is at level %d; "+
+				"an operator raises it with demsctl cluster upgrade --yes.", level, view.Level())
 		}
 		if time.Now().After(deadline) || !wait.For(ctx, members.RetryPause) {
 			return errFounding

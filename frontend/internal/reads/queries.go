@@ -63,6 +63,42 @@ func (r *Reader) operate(ctx context.Context, query cluster.Query) (members.Repl
 	return reply, err
 }
 
+// Peek executes a short read that the nodes neither record nor order. If they cannot agree on an event, because it
+// changes too fast, it browses the event.
+func (r *Reader) Peek(ctx context.Context, command dems.Command) (dems.Result, error) {
+	if err := r.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
+		return dems.Result{}, err
+	}
+
+	query := cluster.Query{Kind: cluster.OperationQuery, Command: command, Brief: true}
+	encoded, _, err := r.read(ctx, query)
+	if err == nil {
+		return decodeAnswer(r, &query, encoded, decodeResult)
+	}
+	if !errors.Is(err, errUndecided) || command.Op != dems.GetEvent {
+		return dems.Result{}, err
+	}
+	return r.browseEvent(ctx, command.Event)
+}
+
+// browseEvent returns what getEvent would have returned a moment ago, without the blocked places.
+func (r *Reader) browseEvent(ctx context.Context, key dems.EventKey) (dems.Result, error) {
+	browse := dems.Browse{City: key.ID.City, Type: key.Type, TypeName: key.TypeName, Limit: dems.DefaultPage}
+	if feature.Has(r.members.View().Level(), feature.Catalogue) {
+		browse.ID = key.ID
+	} else { // a day has at most three events of a type
+		browse.From, browse.Until = key.ID.Date, key.ID.Date
+	}
+
+	page, err := r.browse(ctx, browse)
+	for _, event := range page.Result.Events {
+		if event.Key == key {
+			return dems.Result{Event: event}, nil
+		}
+	}
+	return dems.Result{Code: dems.EventNotFound}, err
+}
+
 func decodeResult(data []byte) (dems.Result, error) {
 	results, err := cluster.DecodeResults(data)
 	if err != nil || len(results) != 1 {

@@ -256,7 +256,8 @@ func (p *Plan) enterSeats(step *Step) *dems.Error {
 		back()
 	}
 	item := indexOfItem(command.OrderItems(), culprit)
-	return &dems.Error{Code: refusal, Detail: step.Explain(refusal, command.Advice(refusal)+namePlaces(atFault), &item)}
+	detail := p.adviseOnSeats(command, refusal, culprit) + namePlaces(atFault)
+	return &dems.Error{Code: refusal, Detail: step.Explain(refusal, detail, &item)}
 }
 
 // insteadOf returns an item that takes over a hold. Outside orders, the hold fills in what the command leaves out.

@@ -357,9 +357,6 @@ func (s *Step) Explain(code dems.Code, detail string, item *int) string {
 		return "Order " + s.Command.OrderID + " was made, changed or ended after import had read it, so none of its rows " +
 			"is imported. Check that they still hold, and import them again."
 	}
-	if code == dems.TooManySeats {
-		detail += " The event's seatsPerCustomer sets that limit."
-	}
 	if code == dems.NotTogether {
 		detail += " A column place can name places that are apart."
 	}

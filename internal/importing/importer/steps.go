@@ -299,7 +299,9 @@ func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 		code = dems.MalformedRequest
 	case p.ledger == nil:
 	case command.Op == dems.AddEvent:
-		code, places = p.enterEvent(step)
+		if code, places = p.enterEvent(step); code == dems.CapacityBelowBooked {
+			return &dems.Error{Code: code, Detail: p.adviseOnEvent(step, code)}
+		}
 	default:
 		p.ledger.expect(step, items)
 	}

@@ -2,11 +2,13 @@ package api
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/go-json-experiment/json"
 
 	"dems"
+	"dems/internal/advice"
 )
 
 // Names tells a front end of the cities and types that it does not know yet.
@@ -38,7 +40,22 @@ func Parse(ctx context.Context, known *dems.Catalogue, names Names, request *dem
 		}
 		command, err = parseKnown(known, request)
 	}
-	return command, err
+	return command, withTypes(err, known)
+}
+
+// withTypes adds the types of a cluster that has own ones to the refusal of a type. It returns other errors as they are.
+func withTypes(err error, known *dems.Catalogue) error {
+	refusal, ok := errors.AsType[*dems.Error](err)
+	if !ok || refusal.Code != dems.InvalidEventType || len(known.Types) <= len(dems.EventTypes) {
+		return err
+	}
+
+	var names []string
+	for _, named := range known.Types {
+		names = append(names, named.Name)
+	}
+	detail := refusal.Detail + " This cluster has " + advice.Choices(names) + "."
+	return &dems.Error{Code: refusal.Code, Detail: detail, Item: refusal.Item}
 }
 
 // parseKnown leaves it to the nodes whether the name in addType is a plural. So every front end makes the same
@@ -76,9 +93,9 @@ func ParseBrowse(ctx context.Context, known *dems.Catalogue, names Names, reques
 
 	browse, err := known.ParseBrowse(*request)
 	if err == nil && lacksType(known, after.TypeName) {
-		return dems.Browse{}, Malformed("after is what the page before has as next.")
+		return dems.Browse{}, Malformed("after must be the value of next from the previous page.")
 	}
-	return browse, err
+	return browse, withTypes(err, known)
 }
 
 // lacksType reports whether a text is a well-formed name of a type that is not known.

@@ -17,7 +17,7 @@ import (
 // answerEncoder writes the answers of a batch. Each has the status and the body of a single request,
 // and members for its headers.
 type answerEncoder struct {
-	advise func(*dems.Command, dems.Code) string
+	advise func(*dems.Command, *dems.Result) string
 
 	output []byte
 	count  int // of answers in output
@@ -55,7 +55,8 @@ func (a *answerEncoder) result(number int, command *dems.Command, replies *front
 	a.text(`,"body":`)
 	switch {
 	case result.Code != dems.OK:
-		a.problemBody(result, a.advise(command, result.Code), sequence)
+		result.Sequence = sequence
+		a.problemBody(result, a.advise(command, result), sequence)
 	case api.IsFrequent(command.Op, result):
 		a.output = api.AppendFrequent(a.output, result)
 	default:

@@ -30,9 +30,10 @@ type lineExecutor struct {
 }
 
 func newLineExecutor(s *stream) *lineExecutor {
-	return &lineExecutor{
-		stream: s, answers: answerEncoder{advise: s.config.Adviser.AdviceFor}, pass: s.request.Pass.ForLines(),
+	advise := func(command *dems.Command, refusal *dems.Result) string {
+		return s.config.Adviser.AdviceFor(s.alive, command, refusal)
 	}
+	return &lineExecutor{stream: s, answers: answerEncoder{advise: advise}, pass: s.request.Pass.ForLines()}
 }
 
 // endsStream reports whether an error is the last answer of its stream. The line may be sent again,
@@ -113,8 +114,8 @@ func (e *lineExecutor) execute(taken lines) bool {
 
 // answer answers a line with the first of some replies, unless the client is too old for it or is held back.
 func (e *lineExecutor) answer(number int, command *dems.Command, replies *frontend.Replies) error {
-	if code := replies.Results[0].Code; code == dems.RateLimited {
-		return &dems.Error{Code: code, Detail: e.stream.config.Adviser.AdviceFor(command, code)}
+	if result := &replies.Results[0]; result.Code == dems.RateLimited {
+		return &dems.Error{Code: result.Code, Detail: e.answers.advise(command, result)}
 	}
 	if e.stream.isReleasedClient {
 		if err := api.Shorten(command, &replies.Results[0]); err != nil {

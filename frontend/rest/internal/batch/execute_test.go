@@ -44,8 +44,8 @@ func (f *streamFake) Browse(context.Context, dems.Browse) (frontend.Reply, error
 
 type plainAdviser struct{}
 
-func (plainAdviser) AdviceFor(command *dems.Command, code dems.Code) string {
-	return command.Advice(code)
+func (plainAdviser) AdviceFor(_ context.Context, command *dems.Command, refusal *dems.Result) string {
+	return command.Advice(refusal.Code)
 }
 func (plainAdviser) DetailOf(failure *dems.Error) string { return failure.Detail }
 
@@ -112,7 +112,7 @@ func (f *slowAnswers) DoSome(ctx context.Context, _ []dems.Command) (frontend.Re
 	return frontend.Replies{Results: []dems.Result{{Code: dems.NotFound}}}, nil
 }
 
-func (f *slowAnswers) AdviceFor(*dems.Command, dems.Code) string {
+func (f *slowAnswers) AdviceFor(context.Context, *dems.Command, *dems.Result) string {
 	time.Sleep(time.Second)
 	return ""
 }

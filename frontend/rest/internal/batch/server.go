@@ -43,7 +43,7 @@ type Cluster interface {
 
 // Adviser gives the details that a single request would get.
 type Adviser interface {
-	AdviceFor(command *dems.Command, code dems.Code) string
+	AdviceFor(ctx context.Context, command *dems.Command, refusal *dems.Result) string
 	DetailOf(failure *dems.Error) string
 }
 

@@ -48,7 +48,7 @@ func decode(file []byte) (image.Image, error) {
 	if bytes.HasPrefix(file, pngSignature) {
 		readHeader, readPicture = png.DecodeConfig, png.Decode
 	} else if bytes.Count(file, startOfScan) > maxScans {
-		return nil, api.Malformed("The frame has more than %d scans; send a baseline JPEG.", maxScans)
+		return nil, api.Malformed("The frame is a progressive JPEG with more than %d passes; send a baseline JPEG.", maxScans)
 	}
 
 	header, err := readHeader(bytes.NewReader(file))

@@ -104,7 +104,7 @@ func (s *session) executeAll(ctx context.Context, commands []dems.Command, yield
 		for i, result := range results {
 			done := answer{result: result}
 			if result.Code != dems.OK {
-				done.detail = s.config.Adviser.AdviceFor(&commands[i], result.Code)
+				done.detail = s.config.Adviser.AdviceFor(ctx, &commands[i], &results[i])
 			}
 			if !yield(done, nil) {
 				return false

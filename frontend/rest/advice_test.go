@@ -1,0 +1,108 @@
+package rest_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"dems"
+	"dems/test/fakecluster"
+)
+
+const (
+	annBookings = "POST /v1/customers/TORC:ann/bookings"
+	showSeats   = `{"eventType":"seminar","eventID":"TORM100531","seats":%d,"category":%q}`
+	showLine    = `{"op":"bookEvent","customerID":"TORC:ann","eventType":"seminar","eventID":"TORM100531","seats":%d,"category":%q}`
+)
+
+// expectAdvice asks for seats of the event show in every way. Each refusal must have the advice.
+func (s site) expectAdvice(seats int, category, advice string) {
+	s.t.Helper()
+	item := strings.Replace(fmt.Sprintf(showSeats, seats, category), `,"category":""`, "", 1)
+	s.expect(409, annBookings, item, advice)
+	s.expect(409, "POST /v1/customers/TORC:ann/holds", item, advice)
+	s.expect(409, "PUT "+annOrder, `{"items":[{"eventType":"seminar","eventID":"TORA100531"},`+item+`]}`, advice, `"item":1`)
+
+	line := strings.Replace(fmt.Sprintf(showLine, seats, category), `,"category":""`, "", 1)
+	if answer := s.expectBatch("409", line); !strings.Contains(answer, advice) {
+		s.t.Errorf("%s lacks %s", answer, advice)
+	}
+}
+
+func TestRefusalsNameWhatWouldHaveWorked(t *testing.T) {
+	s := newBoxOffice(t)
+	s.expect(201, "PUT /v1/events/seminar/TORA100531", `{"capacity":1}`)
+	ann := s.as("TORC:ann")
+
+	ann.expectAdvice(5, "stalls", "at most 4 seats of this event")
+	ann.expectAdvice(1, "gallery", "no category gallery; choose from box, stalls.")
+	ann.expectAdvice(1, "", "needs a category; choose from box, stalls.")
+	ann.expectAdvice(3, "box", "Free seats now: 5 in all (box 2, stalls 4).")
+	ann.expect(409, annBookings, `{"eventType":"seminar","eventID":"TORA100531","category":"box"}`, "has no categories")
+
+	// Each refusal shows the change before it.
+	s.expect(200, "PUT "+show, `{"seatsPerCustomer":1}`)
+	ann.expectAdvice(2, "stalls", "at most 1 seat of this event")
+	s.expect(200, "PUT "+show, `{"opens":"2099-05-01T09:00:00-04:00"}`)
+	ann.expectAdvice(1, "stalls", "not on sale yet: sales open at 2099-05-01T13:00:00")
+	ann.expect(409, annBookings, fmt.Sprintf(showSeats, 1, "box"), "!ales closed")
+	s.expect(200, "PUT "+show, `{"opens":null,"closes":"2020-01-01T00:00:00Z"}`)
+	ann.expectAdvice(1, "stalls", "sales closed at 2020-01-01T00:00:00")
+
+	s.expect(201, annBookings, fmt.Sprintf(showSeats, 1, "box"))
+	s.expect(409, "PUT "+show, `{"categories":{"stalls":4}}`, "Seats taken now: 1 in all (box 1, stalls 0).")
+}
+
+func TestRefusalsNameSettingsTypesAndPlans(t *testing.T) {
+	s := newSite(t, 7)
+	s.expect(201, "PUT /v1/types/play", "{}")
+	s.expect(400, "GET /v1/events?eventType=opera", "", "This cluster has ", "play")
+	s.expect(400, "PUT "+annOrder, `{"items":[{"eventType":"opera","eventID":"TOR:aida"}]}`, "This cluster has ", `"item":0`)
+
+	s.expect(201, "PUT /v1/plans/TOR:main", `{"rows":[{"row":"A","places":"1-4"}]}`)
+	s.expect(409, "PUT "+show, `{"plan":"TOR:mian"}`, "The city has TOR:main.")
+
+	for _, event := range []string{"seminar/TORM100599", "play/TORM100599", "seminar/TORM100519"} {
+		s.expect(201, "PUT /v1/events/"+event, `{"capacity":2,"seatsPerCustomer":3}`)
+	}
+	s.take("bookings", "MTLC0001", "seminar/TORM100599")
+	s.take("bookings", "MTLC0001", "play/TORM100599")
+	s.expect(409, "DELETE /v1/customers/MTLC0001/bookings/TORM100599", "", "Choose from play, seminar.")
+
+	const seminar = `{"eventType":"seminar","eventID":"TORM100599"`
+	s.expect(409, "POST /v1/customers/TORC0001/waits", seminar+`,"seats":3}`, "wait for at most 2 seats")
+	s.expect(200, "PUT /v1/settings", `{"monthlyLimit":1,"closeWhenOver":true}`)
+	s.take("bookings", "MTLC0002", "play/TORM100599")
+	s.expect(409, "POST /v1/customers/MTLC0002/bookings", seminar+"}", "at most 1 event a month")
+	s.as("TORC:ann").expect(409, annBookings, `{"eventType":"seminar","eventID":"TORM100519"}`, "last day was 2019-05-10")
+
+	s.take("bookings", "MTLC0003", "seminar/TORM100599")
+	s.expect(200, "PUT /v1/events/seminar/TORM100599", `{"seatsPerCustomer":1}`)
+	s.expect(409, "POST /v1/tickets/1/replacements", `{"customerID":"MTLC0003"}`, "seatsPerCustomer is 1,")
+}
+
+// blind is a cluster whose lookups fail.
+type blind struct {
+	*fakecluster.Cluster
+	peeks *atomic.Int32
+}
+
+func (b blind) Peek(context.Context, dems.Command) (dems.Result, error) {
+	b.peeks.Add(1)
+	return dems.Result{}, &dems.Error{Code: dems.Unavailable}
+}
+
+func TestAdviceStaysPlainWithoutALookup(t *testing.T) {
+	s, peeks := newBoxOffice(t), new(atomic.Int32)
+	s = s.through(blind{s.cluster, peeks})
+
+	s.expect(201, "PUT /v1/events/seminar/TORA100531", `{"capacity":1}`)
+	s.take("bookings", "TORC:bob", "seminar/TORA100531")
+	s.expect(409, annBookings, `{"eventType":"seminar","eventID":"TORA100531"}`, dems.EventFull.Advice())
+	s.expect(409, annBookings, fmt.Sprintf(showSeats, 5, "stalls"), dems.TooManySeats.Advice())
+	if peeks.Load() != 1 {
+		t.Errorf("%d lookups, want one for too_many_seats and none for event_full", peeks.Load())
+	}
+}

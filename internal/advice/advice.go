@@ -1,0 +1,158 @@
+// Package advice words the refusals that depend on an event or a setting, so that they name the limit or the choices
+// that would have worked. Front ends and the dry run of an import share it. It reads nothing, and starts no goroutine.
+//
+// It names only what every user sees in the list of events, the types, the plans and the settings.
+package advice
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dems"
+)
+
+// maxChoices is how many choices a sentence names. All categories of an event fit.
+const maxChoices = dems.MaxCategories
+
+// Refusal is a refusal that concerns one event.
+type Refusal struct {
+	Code   dems.Code
+	Op     dems.Op
+	Wanted dems.Item // the event, and the seats that were asked for
+	Plain  string    // the advice that knows nothing of the event
+}
+
+// Of returns the refusal of a command. item is the refused item of an order, or nil.
+func Of(command *dems.Command, code dems.Code, item *int, plain string) Refusal {
+	wanted := dems.Item{Event: command.Event, Seats: command.Seats, Category: command.Category}
+	if items := command.OrderItems(); item != nil && *item >= 0 && *item < len(items) {
+		wanted = items[*item]
+	}
+	return Refusal{Code: code, Op: command.Op, Wanted: wanted, Plain: plain}
+}
+
+// NeedsEvent reports whether With can say more than the plain advice.
+func (r *Refusal) NeedsEvent() bool {
+	switch r.Code {
+	case dems.SalesClosed, dems.TooManySeats, dems.CapacityBelowBooked:
+		return true
+	case dems.UnknownCategory:
+		return r.Op != dems.AddEvent // which has too many of them
+	case dems.EventFull:
+		return r.Wanted.Seats > 1 || r.Wanted.Category != "" // otherwise no seat is left
+	}
+	return false
+}
+
+// With returns the advice for the event as it is at the time now. The event may have changed since the refusal. If it
+// no longer explains it, the advice is the plain one.
+func (r *Refusal) With(event *dems.EventView, now time.Time) string {
+	if !r.NeedsEvent() {
+		return r.Plain
+	}
+
+	details := event.Body().Details
+	switch r.Code {
+	case dems.SalesClosed:
+		return r.onSales(event, &details, now)
+	case dems.TooManySeats:
+		return r.onLimit(event, max(details.SeatsPerCustomer, 1))
+	case dems.UnknownCategory:
+		return r.onCategories(details.Categories)
+	case dems.EventFull:
+		free := func(c dems.CategoryView) uint32 { return c.Available }
+		return fmt.Sprintf("%s Free seats now: %d%s.", r.Plain, event.Available(), byCategory(event, free))
+	}
+
+	taken := func(c dems.CategoryView) uint32 { return c.Booked + c.Held }
+	return fmt.Sprintf("%s Seats taken now: %d%s.", r.Plain, event.Booked+event.Held, byCategory(event, taken))
+}
+
+func (r *Refusal) onSales(event *dems.EventView, details *dems.Details, now time.Time) string {
+	switch {
+	case !details.Closes.IsZero() && !now.Before(details.Closes):
+		return "The event is no longer on sale: sales closed at " + details.Text(dems.ParamCloses) + "."
+	case now.Before(details.Opens):
+		return "The event is not on sale yet: sales open at " + details.Text(dems.ParamOpens) + "."
+	case event.IsOver(now):
+		return "The event is no longer on sale: it is over, since its last day was " + event.LastDay().String() + "."
+	}
+	return r.Plain
+}
+
+func (r *Refusal) onLimit(event *dems.EventView, limit uint32) string {
+	switch {
+	case r.Op == dems.ReplaceTicket:
+		return fmt.Sprintf("%s The event's seatsPerCustomer is %d, and an order has at most %d items and %d seats.",
+			r.Plain, limit, dems.MaxOrderItems, dems.MaxSeats)
+	case r.Op == dems.JoinWaitlist && r.Wanted.Seats <= limit:
+		seats := event.Capacity
+		for name, quota := range event.Body().Categories.All() {
+			if name == r.Wanted.Category {
+				seats = min(seats, quota)
+			}
+		}
+		if r.Wanted.Seats > seats {
+			return fmt.Sprintf("The event could never seat this party; wait for at most %s.", counted(seats, "seat"))
+		}
+		return "The event has too few places for this party, or no row is long enough; ask for fewer, or accept places apart."
+	}
+	return fmt.Sprintf("One customer may have at most %s of this event, booked and held together; ask for fewer. "+
+		"The event's seatsPerCustomer sets that limit.", counted(limit, "seat"))
+}
+
+func (r *Refusal) onCategories(categories dems.Categories) string {
+	var names []string
+	for name := range categories.All() {
+		names = append(names, name)
+	}
+
+	switch wanted := r.Wanted.Category; {
+	case slices.Contains(names, wanted), wanted == "" && len(names) == 0:
+		return r.Plain
+	case len(names) == 0:
+		return "The event has no categories; leave the category out."
+	case wanted == "":
+		return "The request needs a category; choose from " + Choices(names) + "."
+	}
+	return "The event has no category " + r.Wanted.Category + "; choose from " + Choices(names) + "."
+}
+
+// byCategory returns a number of seats for each category in brackets, or "" if the event has no categories.
+func byCategory(event *dems.EventView, seats func(dems.CategoryView) uint32) string {
+	if event.ByCategory == nil || len(*event.ByCategory) == 0 {
+		return ""
+	}
+
+	var parts []string
+	for _, category := range *event.ByCategory {
+		parts = append(parts, fmt.Sprint(category.Name, " ", seats(category)))
+	}
+	return " in all (" + strings.Join(parts, ", ") + ")"
+}
+
+// OnMonthlyLimit returns the advice for dems.MonthlyLimit.
+func OnMonthlyLimit(limit int) string {
+	if limit == 0 {
+		return "The monthly limit is 0, so customers can have no seats outside their home city."
+	}
+	return fmt.Sprintf("A customer may have seats in at most %s a month outside the home city; "+
+		"give up a booking or a hold, or choose another month.", counted(uint32(limit), "event"))
+}
+
+// Choices returns names as a list in a sentence. It cuts a long list, and says so.
+func Choices(names []string) string {
+	if len(names) <= maxChoices {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxChoices], ", "), len(names)-maxChoices)
+}
+
+func counted(count uint32, noun string) string {
+	if count == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprint(count, " ", noun, "s")
+}
