@@ -175,7 +175,7 @@ func (c *Catalogue) ParseBrowse(r Request) (b Browse, _ error) {
 		return Browse{}, c.Cities.explain(ParamEventID, r.EventID)
 	}
 	if b.City, known = ParseCity(r.City); r.City != "" && (!known || !c.Cities.Has(b.City)) {
-		return Browse{}, newError(MalformedRequest, "city is one of those that GET /v1/registry lists, as in TOR.")
+		return Browse{}, newError(MalformedRequest, "city is one of the cluster's cities: "+c.Cities.codes()+".")
 	}
 	if b.From, known = ParseDate(r.From); r.From != "" && !known {
 		return Browse{}, newError(MalformedRequest, "from is a day from 2000 to 2099, as in 2019-05-01.")
@@ -207,7 +207,7 @@ func (c *Catalogue) ParseBrowse(r Request) (b Browse, _ error) {
 func isCursor(key EventKey) bool { return key.Valid() && key.Place() != Place{} }
 
 const (
-	wrongAfter = "after is what the page before has as next."
+	wrongAfter = "after must be the value of next from the previous page."
 	wrongQuery = "q is text of at most 200 characters, without line breaks or other control characters."
 	wrongLimit = "limit is a whole number from 1 to 1000."
 )

@@ -52,7 +52,7 @@ const (
 		"and fits into 1 MiB with the rows."
 	wrongCoordinate = "coordinates and lengths are whole numbers from -1000000 to 1000000."
 	wrongColor      = "a colour is written as #rrggbb."
-	wrongShownText  = "a text has at most 200 characters, without line breaks or other control characters."
+	wrongShownText  = "a text or a label may have at most 200 characters, without line breaks or other control characters."
 )
 
 // checkDrawing checks all but the number of positions, which only the compiled rows tell.
@@ -65,7 +65,7 @@ func (p Plan) checkDrawing() error {
 		return tooManyShapes()
 	}
 	if len(d.Positions) > MaxPlaces {
-		return Errorf(MalformedRequest, "The drawing has %d positions, and a plan at most %d places.", len(d.Positions), MaxPlaces)
+		return Errorf(MalformedRequest, "The drawing has %d positions, but a plan may have at most %d places.", len(d.Positions), MaxPlaces)
 	}
 
 	if at := slices.IndexFunc(d.Positions, Point.isFar); at >= 0 {
@@ -124,15 +124,15 @@ func (s *Shape) mistake() string {
 	switch s.Kind {
 	case "rectangle", "ellipse":
 		if s.Width < 1 || s.Height < 1 || len(s.Points) > 0 || s.Text != "" {
-			return "a rectangle or an ellipse has a width and a height above 0, and neither points nor text."
+			return "a rectangle or an ellipse needs a width and a height above 0, and must have neither points nor text."
 		}
 	case "polygon":
 		if len(s.Points) < 2 || len(s.Points) > MaxShapePoints || s.Text != "" {
-			return fmt.Sprintf("a polygon has 2 to %d points, and no text.", MaxShapePoints)
+			return fmt.Sprintf("a polygon needs 2 to %d points, and must have no text.", MaxShapePoints)
 		}
 	case "text":
 		if s.Text == "" || s.Height < 1 || len(s.Points) > 0 {
-			return "a text has a text and a height above 0, and no points."
+			return "a shape of the kind text needs the field text and a height above 0, and must have no points."
 		}
 	default:
 		return "kind is rectangle, ellipse, polygon or text."

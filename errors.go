@@ -89,11 +89,11 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	MalformedRequest: {"malformed_request", "Malformed request",
 		"The request could not be read; correct it and send it again."},
 	InvalidUserID: {"invalid_user_id", "Invalid user ID",
-		"A user ID is a city of this cluster, M or C, and then four digits, as in TORC0001, or a colon and a name, " +
-			"as in TORC:48213; where a customer is asked for, C. A shop is TORS:name, and a door TORD:name."},
+		"A user ID is a city of this cluster, C for a customer or M for a manager, and then four digits or a colon " +
+			"and a name, as in TORC0001 or TORC:48213. A shop is TORS:name, and a door TORD:name."},
 	InvalidEventID: {"invalid_event_id", "Invalid event ID",
-		"An event ID is a city of this cluster, M, A or E, and an existing date as ddmmyy, as in TORM100519, " +
-			"or a city, a colon and a name, as in TOR:hamlet-0115."},
+		"An event ID is a city of this cluster, a colon and a name, as in TOR:hamlet-0115. Or it is a city, " +
+			"then M, A or E for morning, afternoon or evening, and a date as ddmmyy, as in TORM100519."},
 	InvalidEventType: {"invalid_event_type", "Invalid event type",
 		"An event type is conference, seminar, tradeshow, or one that a manager has added with demsctl type add."},
 	InvalidCapacity: {"invalid_capacity", "Invalid capacity",
@@ -150,7 +150,7 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	ForbiddenOrigin: {"forbidden_origin", "Foreign web page",
 		"A web page of another origin may not do this; an operator can name the origin with --cors-origins."},
 	UpgradeBlocked: {"upgrade_blocked", "Upgrade blocked",
-		"A server does not say that it knows the level; run the new version on every node and front end."},
+		"A server has not confirmed that it supports the new level; run the new version on every node and front end."},
 	UpgradeRequired: {"upgrade_required", "Upgrade required",
 		"This needs a higher level of the cluster; an operator raises it with demsctl cluster upgrade --yes."},
 	UnsafeChange: {"unsafe_change", "Unsafe change",
@@ -159,8 +159,8 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"The cluster does not have the changes after that position; start again from GET /v1/export."},
 	PreconditionFailed: {"precondition_failed", "Precondition failed",
 		"The event is not as the request expects, and nothing was changed; read it again."},
-	SalesClosed: {"sales_closed", "Sales closed",
-		"The event is not on sale now; it is outside its opens and closes, or it is over."},
+	SalesClosed: {"sales_closed", "Not on sale",
+		"The event is not on sale now: its sales have not opened yet or have ended, or the event is over."},
 	AlreadyHeld: {"already_held", "Already held",
 		"The customer holds a seat of this event already; book it or release it."},
 	TooManyHolds: {"too_many_holds", "Too many holds",
@@ -181,7 +181,7 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	TooManySeats: {"too_many_seats", "Too many seats",
 		"The customer would have more seats of this event than its seatsPerCustomer allows; ask for fewer."},
 	UnknownCategory: {"unknown_category", "Unknown category",
-		"Name one of the categories that the event has, or none if it has none."},
+		"Name one of the event's categories, which the list of events shows. If it has none, leave the category out."},
 	InOrder: {"in_order", "Seats are in an order",
 		"The seats belong to an order; exchange them by changing the order."},
 	OrderNotFound: {"order_not_found", "No such order",
@@ -193,19 +193,21 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	AlreadyCheckedIn: {"already_checked_in", "Already checked in",
 		"The ticket has been checked in before."},
 	NotCheckedIn: {"not_checked_in", "Not checked in",
-		"The event has no such ticket that is checked in."},
+		"The ticket is not checked in, or is not one of this event."},
 	NotInside: {"not_inside", "Not inside",
 		"The ticket has not been checked in, or has been checked out already."},
 	UnknownPlan: {"unknown_plan", "Unknown plan",
-		"The event's city has no plan with that ID; put the plan first."},
+		"The event's city has no plan with that ID; name another one, or add it first with demsctl plan put."},
 	PlanNotFound: {"plan_not_found", "No such plan",
 		"No plan has that ID, or the event has no plan; list the plans to see which there are."},
 	PlanInUse: {"plan_in_use", "Plan in use",
-		"An event uses the plan, so it cannot change or go; put a plan under another ID, and give the events that one."},
+		"An event uses the plan, so it cannot be changed or removed; save the new plan under another ID, " +
+			"and give that plan to the events."},
 	TooManyPlans: {"too_many_plans", "Too many plans",
 		"A cluster has at most 4096 plans, with 10000000 places together; remove one that no event uses."},
 	PlaceInUse: {"place_in_use", "Place in use",
-		"Seats are taken that the new plan lacks, has in another category, or that have no place; move or cancel them."},
+		"Some taken seats do not fit the new plan: it lacks their places or has them in another category, " +
+			"or they have no place. Move or cancel them first."},
 	UnknownPlace: {"unknown_place", "Unknown place",
 		"The event has no such place in that category; name each place as its plan does, as in Stalls/A/7."},
 	PlaceTaken: {"place_taken", "Place taken",
@@ -384,9 +386,14 @@ func (c Cities) judge(code Code, value string) (why string, wrong bool) {
 	if !valid || city == (City{}) || c == nil || c.Has(city) {
 		return "", !valid
 	}
+	return fmt.Sprintf(": the cluster has no city %s, but %s.", city, c.codes()), true
+}
+
+// codes returns the three letters of each city, as a list in a sentence.
+func (c Cities) codes() string {
 	known := make([]string, len(c))
 	for i, named := range c {
 		known[i] = named.City.String()
 	}
-	return fmt.Sprintf(": the cluster has no city %s, but %s.", city, strings.Join(known, ", ")), true
+	return strings.Join(known, ", ")
 }

@@ -263,7 +263,7 @@ func (c *Command) Advice(code Code) string {
 	case code == UnknownCategory && c.Op == AddEvent:
 		return "An event has at most 32 categories, those of its plan included."
 	case code == UnknownPlace && c.Op == AddEvent:
-		return "The event's plan lacks a place that is blocked, or the ranges overlap too much; correct blocked."
+		return "The list blocked names a place that the event's plan lacks, or its ranges overlap too much; correct it."
 	case code == PreconditionFailed && c.OrderID != "":
 		return "The order is not as the request expects, and nothing was changed; read it again."
 	case code == PreconditionFailed && c.Version != 0:

@@ -212,7 +212,7 @@ func (p Party) appendMembers(dst []byte) []byte {
 const (
 	wrongItems = `items is a list of 1 to 20 items with 100 seats at most in all, as in ` +
 		`[{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}].`
-	doubledItem = "An order has each event and category once."
+	doubledItem = "An order may name each event and category only once; add the seats up in one item."
 	largeOrder  = "An order has at most 100 seats in all."
 	wrongItem   = "An item is a JSON object with eventType, eventID, and perhaps seats, category, places, apart and ticketTypes."
 )

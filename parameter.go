@@ -182,17 +182,17 @@ const (
 	wrongIfNoneMatch = "If-None-Match (ifNoneMatch) can only be *."
 	wrongSeconds     = "seconds is a whole number from 1 to 3600, or to 1209600 for shops and managers."
 	wrongLabel       = "label is text of at most 200 characters, without line breaks or other control characters."
-	wrongTo          = "to names an event of the same city by a type of this cluster and an ID, as in " +
+	wrongTo          = "The parameter to names an event of the same city by its type and ID, as in " +
 		"seminar/TORM110519. It goes with bookings=rebook only."
-	wrongOrderID     = "orderID has 1 to 64 of A-Z a-z 0-9 . _ - : | and not only dots."
+	wrongOrderID     = "orderID has 1 to 64 of the characters A-Z a-z 0-9 . _ - : | and must not consist of dots alone."
 	wrongHoldSeconds = "holdSeconds is a whole number from 1 to 3600, or to 1209600 for shops and managers; " +
 		"without it the order is booked."
 	wrongSeats    = "seats is a whole number from 1 to 100."
 	wrongCategory = "category has 1 to 64 of a-z 0-9 . _ -"
-	wrongState    = "state is held, or is left out."
+	wrongState    = "state can only be held; otherwise leave it out."
 	wrongTicket   = "ticket is the number of a ticket, as in 812."
-	wrongCode     = "code is the code of a ticket. A manager may give ticket instead, or all for a check-out. " +
-		"Give exactly one of them."
+	wrongCode     = "Give exactly one of these fields: code, with the 26 characters of a ticket's code; or, as a manager, " +
+		"ticket with its number, or all to check everybody out."
 
 	wrongPlaces = `places is a list with a different place for each seat, as in ["Stalls/A/7","Stalls/A/5"].`
 	wrongPlace  = "place is one place, as in Stalls/A/7."
@@ -204,7 +204,7 @@ const (
 		`[{"section":"Stalls","row":"A","category":"stalls","places":"1-16","rank":1}].`
 
 	wrongFromOrder = `fromOrder names another order, as in {"customerID":"TORC:guest-7","orderID":"cart"}.`
-	wrongVersion   = "version is the number that the event's guest list has as version."
+	wrongVersion   = "version must be the value of version from the event's guest list."
 )
 
 func (p Parameter) description() *parameterDescription {

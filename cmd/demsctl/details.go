@@ -40,15 +40,15 @@ func addCommand(p *cli.Program) *cobra.Command {
 	command.Long = `Add an event, or change one that exists. What you leave out keeps its value, so --capacity is
 needed only for a new event. --clear, or an empty value, removes a detail.
 
-A new event with an own ID, as in TOR:hamlet-0115, needs --date. Another --date postpones it, and
-everybody keeps the seat. An event with a short ID has the date of that ID.
+A new event with an own ID, as in TOR:hamlet-0115, needs --date. A later command with another --date
+moves the event, and all guests keep their seats. An event with a short ID has the date of that ID.
 
 --categories replaces all categories, so name those that stay, too. --paid=false ends --paid.
 
 With --plan the event has numbered seats. Its capacity follows the plan and the categories, unless you
 have stated one; --capacity auto lets it follow again. --blocked replaces all blocked places.
 
-event show prints the revision. With --if-revision, a colleague's change since then is not overwritten.`
+To avoid overwriting a colleague's change, give --if-revision the revision that "event show" printed.`
 
 	flags := command.Flags()
 	flags.String("capacity", "", "seats, from 1 to 1000000, or auto")

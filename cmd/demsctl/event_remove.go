@@ -33,8 +33,8 @@ To clear out past events, use event archive, which saves their lists and moves o
 --bookings archive saves no list, so on a terminal it asks first if the event has tickets.`
 
 	flags := command.Flags()
-	flags.String("bookings", "rebook", "rebook (to later events, or to --to), cancel, refuse (to remove it), or archive (if it is over)")
-	flags.String("to", "", "the one `event` of the same city to rebook to; without a type it has the same")
+	flags.String("bookings", "rebook", "what happens to its bookings: rebook, cancel, refuse (keep the event if it has any), or archive (if it is over)")
+	flags.String("to", "", "the one `event` of the same city to rebook to; its type defaults to that of the removed event")
 	flags.Bool("dry-run", false, "show what would happen to each booking, and change nothing")
 	flags.Bool("yes", false, "do not ask on a terminal before moving or cancelling used tickets, or archiving any")
 	addIfRevision(flags, "event")

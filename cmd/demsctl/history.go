@@ -35,10 +35,10 @@ stay. demsctl log and the feed of changes no longer have what was dropped, and a
 not read it gets history_gone. Save a backup first if you may need it.
 
 Only whole segments are dropped, so some records before TIME may stay. TIME is a date, a date with a
-time of day, or an age such as 90d. Without a zone it is in this machine's.
+time of day, or an age such as 90d. Without a time zone, this machine's zone applies.
 
-A record that was made while the clocks were ahead stops a trim, which says so. --before now passes
-it, and drops all history.`,
+If a server's clock was ahead, a record may be dated in the future. The trim stops there, and says so.
+To get past such a record, give "--before now", which drops all history.`,
 		Example: `  demsctl history trim --before 2026-01-31 --yes
   demsctl history trim --before 2026-01-31T18:00:00Z --yes
   demsctl history trim --before 400d --yes`,

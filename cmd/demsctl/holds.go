@@ -50,7 +50,7 @@ func waitlistCommand(p *cli.Program) *cobra.Command {
   demsctl --user OTWC0002 waitlist join seminar/TORA100519`, cli.ReadEvent)
 	join.Long = `Join the waiting list of a full event. A seat that becomes free goes to the first in line whose
 request fits: as a booking or, if the event is paid or has --offer-seconds, as a hold. A party gets all
-its seats at once, and keeps its place until then. schedule shows the position.`
+its seats at once, and keeps its position in line until then. "demsctl schedule" shows that position.`
 
 	leave := operation(p, dems.LeaveWaitlist, "leave EVENT", "Leave a waiting list", `
   demsctl --user OTWC0001 waitlist leave seminar/TORA100519`, cli.ReadEvent)

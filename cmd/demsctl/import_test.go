@@ -265,6 +265,13 @@ func TestInterruptedImportSaysHowToGoOn(t *testing.T) {
 	}
 	wantText(t, output.String(), "Not finished: ")
 	wantText(t, output.String(), "The import stopped at row 2. The same command does the rest.")
+
+	// This time it is interrupted before it has sent anything.
+	p.Stdin = strings.NewReader(manyEvents())
+	status = cli.ExitStatus(execute(p, ctx, newRoot(p), splitWords("import - --type seminar --capacity 3")))
+	if status != cli.ExitUnavailable || strings.Contains(output.String(), "--wait") {
+		t.Errorf("exit status %d\n%s", status, &output)
+	}
 }
 
 func TestImportShowsProgressOnATerminal(t *testing.T) {

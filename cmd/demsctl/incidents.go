@@ -26,8 +26,8 @@ func incidentsCommand(p *cli.Program) *cobra.Command {
 With --follow it goes on with what happens next, until it is interrupted; while no front end answers
 it waits for one. With --follow -o json each incident is a line.
 
-If the same happens to a node again within a minute, it is one incident: ×3 says how often, and the
-rest is of the last time.`,
+If the same thing happens to a node again within a minute, it counts as one incident. ×3 says how
+often, and the other columns describe the last time.`,
 		Example: `  demsctl incidents
   demsctl incidents --from 1000 -o json
   demsctl incidents --follow`,

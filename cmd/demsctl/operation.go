@@ -24,9 +24,9 @@ func operations(p *cli.Program) []*cobra.Command {
   demsctl --user TORM2345 book TORM100519 seminar --customer MTLC0001
   demsctl --user TORC:48213 book play/TOR:hamlet-0115
   demsctl --user TORC:48214 book play/TOR:gala --seats 2 --category stalls`, cli.ReadEvent)
-	book.Long = `Book seats of an event, once a customer. Without --seats it books all that the customer holds or
-was offered, or else one. booking shows the tickets with their codes. order put books several events
-or categories together.`
+	book.Long = `Book seats of an event. A customer can book each event once. Without --seats it books the seats that
+the customer holds or was offered, or else one seat. "demsctl booking" shows the tickets with their
+codes. "demsctl order put" books several events or categories together.`
 
 	booking := bookingOperation(p, dems.GetBooking, "booking EVENT", "Show one booking, with its tickets", `
   demsctl --user MTLC0001 booking TORM100519
@@ -187,7 +187,7 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 	}
 	if op.Mutates() {
 		command.Flags().StringVar(&key, "idempotency-key", "",
-			"ask again under the key of an earlier invocation, to learn its outcome")
+			"a name for this request: repeated with the same key, it takes effect once and shows the first outcome")
 		commandline.KeepQuotes(command.Flags().Lookup("idempotency-key"))
 	}
 	command.RunE = func(command *cobra.Command, arguments []string) error {

@@ -61,19 +61,19 @@ An ITEM is an event, then /CATEGORY if the event has categories, then =SEATS if 
 seminar/TORM100519, seminar/TORM100519=2 or play/TOR:gala/stalls=2. Name every item each time, because
 the order loses those that you leave out.
 
-Of numbered seats an item keeps those that it has, or gets the best together. To pick them, write @PLACES
-for =SEATS, as one argument: play/TOR:gala/stalls@Stalls/A/7,Stalls/A/5. --places picks the same in each
+With numbered seats, an item keeps its places, or gets the best ones side by side. To pick places, write
+@PLACES instead of =SEATS: play/TOR:gala/stalls@Stalls/A/7,Stalls/A/5. --places picks the same in each
 item, as for a subscription.
 
---ticket-types has one type for each seat, item after item, or the same ones for each item. An empty
-one is none. Without the flag, the seats keep their types.
+--ticket-types lists one type for each seat of the order, item after item. Or it lists the types of one
+item, and all items get those. An empty entry means no type. Without the flag, the seats keep their types.
 
 With --hold-seconds the seats are held, or the hold is extended. Without it they are booked: that
 confirms a held order, and exchanges the seats of a booked one. With --if-revision, a late confirmation
 cannot undo a refund.
 
 With --from-order a shop or a manager takes over a held order, as when a buyer signs in after picking
-places. That order ends, and its seats count as this one's own.`
+places. The held order ends, and its seats pass to this one.`
 
 	flags := command.Flags()
 	flags.String("hold-seconds", "", "hold the seats for so many `seconds` instead of booking them, "+holdRange)

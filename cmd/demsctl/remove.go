@@ -31,8 +31,8 @@ func clusterRemoveCommand(p *cli.Program) *cobra.Command {
 		Use:   "remove NODE --yes",
 		Short: "Remove a node for good",
 		Long: `Remove a node for good. First the other nodes check their history, and a leader hands over. Then the
-node stops and keeps its data folder, and its ID is never used again. For a node that has never come,
-it withdraws the addition. To call off a removal that waits, add the node again with its address.
+node stops and keeps its data folder, and its ID is never used again. If the node was added but never
+joined, this withdraws the addition. To call off a pending removal, add the node again with its address.
 
 It is refused if no healthy majority with all history would remain. While the other nodes only catch
 up or fetch history, the command waits for them; after --wait-timeout the exit status is 1. Then it

@@ -46,12 +46,12 @@ func clusterReplaceCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "replace NODE",
 		Short: "Remove a node, empty it and add it again with the state of the others",
-		Long: `Remove a node, empty it and add it again with the state of the others, whether or not
-it was found wrong. A node in quarantine is let in again. It waits until the node votes again under
-its next incarnation, and shows the progress if standard error is a terminal. If it ends before
-that, by --wait-timeout or a signal, the exit status is 4, and the replacement goes on.
+		Long: `Remove a node, empty it and add it again with the state of the others. This works for any node, also
+a healthy one or one in quarantine. The command waits until the node votes again, and shows the
+progress if standard error is a terminal. If the command ends before that, by --wait-timeout or a
+signal, the exit status is 4, and the replacement goes on.
 
-The node is emptied only once a majority of the voters has all history without it. Afterwards it
+The node is emptied only once enough other nodes to form a majority have all history. Afterwards it
 votes as soon as its state is checked, and fetches the history in the background.`,
 		Example: `  demsctl cluster replace n2
   demsctl cluster replace n2 --wait=false`,

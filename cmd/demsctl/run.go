@@ -60,27 +60,31 @@ func newRoot(p *cli.Program) *cobra.Command {
 		Short: "Manage and book events in a DEMS cluster",
 		Long: `demsctl asks a front end of a DEMS cluster.
 
-Where the cluster demands tokens, give one in DEMS_TOKEN, or a file with one in DEMS_TOKEN_FILE. With
-a tokens.key in DEMS_KEY, demsctl signs tokens itself: for --user, and for everything but operations
-for an operator with your name.
+Where the cluster demands tokens, give one in DEMS_TOKEN, or a file with one in DEMS_TOKEN_FILE. If
+DEMS_KEY names the file tokens.key, demsctl signs its own tokens. It then acts as --user for events and
+bookings, and as an operator with your login name for everything else.
 
 Every flag can be given in the environment: --log-dir as DEMSCTL_LOG_DIR, and so on. --endpoint is
 also read from DEMS_ENDPOINTS or DEMS_ENDPOINT, --user from DEMS_USER, --ca-file from DEMS_CA_FILE
 and --log-dir from DEMS_LOG_DIR. A flag overrides DEMSCTL_…, and that overrides DEMS_….
 
 If you name no endpoint, missing variables come from the file in DEMS_CONFIG. Its default is
-/etc/dems/demsctl.conf, which demsd setup writes for root. DEMS_SOCKET in that file names the
---socket of its https endpoint, which is tried first and needs neither DNS nor a certificate.
+/etc/dems/demsctl.conf, which demsd setup writes for root. DEMS_SOCKET in that file names the front
+end's Unix socket. demsctl tries the socket first, since it needs neither DNS nor a certificate.
 
 An endpoint without a scheme is reached by http on loopback, else by https.
 
 EVENT is a type and an ID, as in seminar/TORM100519 or play/TOR:hamlet-0115, or in two words in either
-order. A user is TORC2345 or TORC:48213; there, letter case counts after the colon. A shop is
-TORS:webshop and acts for any --customer. A door is TORD:gate-1.
+order. A user ID is a city, a letter for the role, and four digits or a colon and a name: TORC2345 and
+TORC:48213 are customers, TORM2345 is a manager, TORD:gate-1 a door, and TORS:webshop a shop, which acts
+for any --customer. Letter case counts after the colon. IDs with a colon are called own IDs, and the
+others short IDs.
 
-Exit status: 0 done; 1 the system refused it, or a drill did not pass; 2 wrong usage, or a file, the
-user log or the output cannot be read or written; 3 unavailable or too much at once, nothing was
-applied or no answer has a majority; 4 indeterminate, it may have been applied.`,
+Exit status: 0 done
+             1 the cluster refused it, or a drill did not pass
+             2 wrong usage, or a file, the user log or the output cannot be read or written
+             3 the cluster is unavailable or too busy, and nothing was applied; or its nodes disagree
+             4 the outcome is unknown: it may have been applied`,
 		Example: `  demsctl --user TORM2345 event add TORM100519 seminar --capacity 3
   demsctl --user MTLC0001 book TORM100519 seminar
   demsctl --user MTLC0001 schedule -o json
@@ -97,15 +101,15 @@ applied or no answer has a majority; 4 indeterminate, it may have been applied.`
 	flags := root.PersistentFlags()
 	flags.StringVar(&p.User, "user", "", "the user who asks, for example TORM2345 or TORC:48213 (default: the token's)")
 	flags.StringSliceVar(&p.Endpoints, "endpoint", []string{"http://127.0.0.1:8080"},
-		"URL of a front end; several, or a list with commas: the next is asked where one fails")
+		"URL of a front end; with several, separated by commas, the next is asked if one fails")
 	flags.StringVar(&p.CAFile, "ca-file", "",
 		"PEM file with the authorities that https front ends are checked against (default: the system's)")
 	flags.DurationVar(&p.Timeout, "timeout", 10*time.Second, "how long an operation may take with all its retries")
-	flags.BoolVar(&p.Wait, "wait", false, "keep trying where no front end takes the connection")
+	flags.BoolVar(&p.Wait, "wait", false, "keep trying until --timeout if no front end accepts the connection")
 	flags.StringVar(&p.LogDir, "log-dir", "",
 		"folder of the user logs, or none (default $XDG_STATE_HOME/dems/logs, else ~/.local/state/dems/logs)")
 	flags.StringVarP(&p.Output, "output", "o", "table",
-		"table for people, json for programs, as the front end answered")
+		"table for people, or json for programs: the front end's answer as it came")
 	root.AddCommand(operations(p)...)
 	root.AddCommand(registryCommand(p), clusterCommand(p), incidentsCommand(p), logCommand(p), snapshotCommand(p),
 		faultCommand(p), shellCommand(p), tokenCommand(p), revokeCommand(p),
@@ -114,6 +118,7 @@ applied or no answer has a majority; 4 indeterminate, it may have been applied.`
 	root.AddCommand(sheets.Commands(p)...)
 	root.AddCommand(sheets.PlanCommand(p))
 	root.AddCommand(historyCommands(p)...)
+	commandline.Suggest(root, guesses)
 	commandline.Finish(root, commandline.Version(version))
 	return root
 }
@@ -164,7 +169,7 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 		fmt.Fprintln(p.Stderr, "demsctl: the front end's certificate is not trusted; --ca-file names its authority")
 	} else if p.LacksRoot && !p.HasCredentials() && !command.Flags().Changed("endpoint") {
 		fmt.Fprintln(p.Stderr, "demsctl: only root can use the box office of this server: put sudo before the command")
-	} else if ok && failed.Code == dems.Unavailable && failed.Status == 0 && !p.Wait {
+	} else if ok && failed.Code == dems.Unavailable && failed.Status == 0 && !p.Wait && !isInterrupted(command) {
 		fmt.Fprintln(p.Stderr, "demsctl: --wait keeps trying; demsd dev starts a cluster on this machine")
 	}
 	if ok && failed.Code == dems.ForbiddenRole && showsEvents(command) {
@@ -178,9 +183,6 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 	}
 	if ok && failed.Code == dems.NotTogether {
 		fmt.Fprintln(p.Stderr, "demsctl: --apart accepts places that are not side by side")
-	}
-	if ok && failed.Code == dems.UnknownCategory {
-		fmt.Fprintln(p.Stderr, "demsctl: event list shows the categories under each event")
 	}
 	if ok && failed.Code == dems.HasBookings {
 		fmt.Fprintln(p.Stderr, "demsctl: write --bookings rebook or --bookings cancel; --dry-run shows what each does")
@@ -198,6 +200,11 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 	if cli.ExitStatus(err) == cli.ExitUsage && command != nil {
 		fmt.Fprintf(p.Stderr, "demsctl: see '%s --help'\n", command.CommandPath())
 	}
+}
+
+// isInterrupted reports whether a signal has ended a command, which may be nil.
+func isInterrupted(command *cobra.Command) bool {
+	return command != nil && command.Context() != nil && command.Context().Err() != nil
 }
 
 // problemDocument returns the problem document of an error: the front end's, or one of the same

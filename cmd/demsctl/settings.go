@@ -24,11 +24,12 @@ func settingsCommand(p *cli.Program) *cobra.Command {
 		Long: `Show the settings of the cluster or, with flags, change them. Changes are for operators, and keep the
 settings that they do not name.
 
-The monthly limit is in how many events of one calendar month outside the home city a customer may
-have seats. It is checked when a seat is taken, so a lower limit takes no seat away.
+A customer may have seats in only so many events outside the home city in one calendar month: that is
+the monthly limit. It is checked when a seat is taken, so a lower limit takes no seat away.
 
-With --close-when-over, only managers sell an event from 12:00 UTC on the day after its last date.
-Its waiting list rests. Turning the setting off serves those lists at once, also for past events.`,
+An event is over from 12:00 UTC on the day after its last date. With --close-when-over, only managers can
+then sell its seats, and its waiting list gets none. Turning the setting off gives free seats to those
+waiting lists at once, also for past events.`,
 		Example: `  demsctl settings
   demsctl settings --monthly-limit 5
   demsctl settings --monthly-limit none

@@ -56,7 +56,7 @@ func snapshotSaveCommand(p *cli.Program) *cobra.Command {
 history, as of one moment, with everything that was acknowledged before. The cluster goes on
 meanwhile. FILE appears when the backup is complete, has the digest that a majority of the nodes has
 confirmed, and is on the disk; if anything fails before, or it is interrupted, nothing is left.
-demsd restore makes a new cluster from it. --timeout (default here 1m) is how long nothing may come.
+demsd restore makes a new cluster from it. It gives up if no data arrives for --timeout (default here 1m).
 
 History that no node can supply is left out, with a warning on standard error. A backup that is
 newer than this demsctl is kept if its checksum is right, with a warning, too.`,
@@ -66,7 +66,7 @@ newer than this demsctl is kept if its checksum is right, with a warning, too.`,
 	}
 	force := command.Flags().Bool("force", false, "replace FILE if it is there, once the new backup is whole")
 	noHistory := command.Flags().Bool("no-history", false,
-		"leave out the history but for its newest records")
+		"leave out the history, except for its newest records")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		api, err := connectForBackup(p, command)
 		if err != nil {
@@ -107,9 +107,8 @@ func snapshotVerifyCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Check a backup, without a cluster",
-		Long: `Check all of a backup: every checksum, that the digest formed from its records is the
-one that it carries, and that its history is the one that its state knows of. It says which history
-the backup is without. It asks no front end: saving the backup made sure that a majority of the
+		Long: `Check a whole backup: every checksum, the digest of its records, and that its history belongs to its
+state. It says which history the backup lacks. It asks no front end: saving the backup made sure that a majority of the
 nodes had that state. It ends with status 2 where the file is damaged or is no backup.`,
 		Example: `  demsctl snapshot verify tonight.backup
   demsctl snapshot verify tonight.backup -o json`,

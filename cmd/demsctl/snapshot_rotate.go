@@ -31,8 +31,9 @@ For that it deletes hourly backups first, then daily and then monthly ones, but 
 enough room. Today and the seven days before keep one each, and the newest sound one stays.
 If a backup does not fit, it measures one without keeping it, and tries once more before it fails.
 
-A backup that lacks history, may have a broken state or is newer than this demsctl takes the place
-of no sound one. It is saved and copied. In the first two cases the command then fails.
+A backup counts as sound unless it lacks history, may have a broken state, or is newer than this demsctl.
+Such a backup is saved and copied, but no sound one is deleted for it. In the first two cases the command
+then fails.
 Hidden files in FOLDER note which backups are sound. One without such a note is checked once.`,
 		Example: `  demsctl snapshot rotate backups
   demsctl snapshot rotate backups --copy 'cp "$1" newest.backup'`,
@@ -103,8 +104,8 @@ func snapshotThinCommand(p *cli.Program) *cobra.Command {
 and the last one of each of 30 days and 12 months. It asks no front end, and needs no token.
 
 It deletes only backups of the cluster that has the newest one, so those from before a restore stay.
-It first checks each of them. One that is damaged or lacks history gets a warning, and takes the
-place of no sound one.`,
+It first checks each of them. One that is damaged or lacks history gets a warning, and no sound
+backup is deleted in its favour.`,
 		Example: `  demsctl snapshot thin backups`,
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			warn := func(err error) { fmt.Fprintf(p.Stderr, "demsctl: warning: %v\n", err) }

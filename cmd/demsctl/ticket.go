@@ -52,10 +52,11 @@ func ticketReseatCommand(p *cli.Program) *cobra.Command {
 			return readTicket(c, arguments)
 		})
 	command.Long = `Give a ticket another place of its category. Its number, its code and its check-in stay, but
-its paper shows the former place. Shops and managers may, and its customer unless the event is paid.`
+its paper shows the former place. Shops and managers may do this. So may the ticket's customer,
+unless the event is marked as paid.`
 
-	command.Flags().StringVar(&place, "place", "", "the `place`, in place of PLACE")
-	command.Flags().BoolVar(&exchange, "exchange", false, "the ticket that has the place gets this one's; for managers")
+	command.Flags().StringVar(&place, "place", "", "the new `place`, instead of the argument PLACE")
+	command.Flags().BoolVar(&exchange, "exchange", false, "swap places with the ticket that has PLACE; for managers")
 	return command
 }
 
@@ -74,7 +75,7 @@ func ticketTransferCommand(p *cli.Program) *cobra.Command {
 the old code is void. The seat is never free in between, so no waiting list gets it. The receiver's limits
 apply, and the sales window does not.`
 
-	command.Flags().String("customer", "", "the receiver, in place of CUSTOMER")
+	command.Flags().String("customer", "", "the receiver, instead of the argument CUSTOMER")
 	command.Flags().String("order", "", "the receiver's booked `order` to join or to begin (default: ticket-NUMBER)")
 	return command
 }

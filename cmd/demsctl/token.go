@@ -91,11 +91,11 @@ func signMonitorToken(p *cli.Program, name string, lifetime time.Duration) (stri
 func revokeCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke SUBJECT",
-		Short: "Declare void everything that was issued to somebody before now",
+		Short: "Revoke all tokens or certificates issued so far to a user or a server",
 		Long: `Declare void every token of a user, operator, auditor or monitor, or every certificate of a front end or
 a node, that was issued before now. New ones work at once; those of an identity provider after one
-minute, because its clock may be ahead. Names match in any case, but for what follows the colon
-of an own ID.`,
+minute, because its clock may be ahead. Letter case does not matter, except after the colon
+of a user ID.`,
 		Example: `  demsctl revoke MTLC0001
   demsctl revoke TORC:48213
   demsctl revoke operator/alice
@@ -118,7 +118,7 @@ of an own ID.`,
 func revocationsCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:     "revocations",
-		Short:   "List what was declared void",
+		Short:   "List the revocations of tokens and certificates",
 		Example: "  demsctl revocations",
 		RunE: cli.Show(p, (*client.Client).Revocations, func(page io.Writer, list *client.RevocationList) {
 			fmt.Fprintln(page, "SUBJECT\tISSUED BEFORE\tBY")

@@ -44,8 +44,9 @@ func clusterUpgradeCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "upgrade --yes",
 		Short: "Raise the cluster's level, once every server runs the new version",
-		Long: `Raise the cluster's level to the highest one, or to that of --to. It is refused, with the name of
-the server, unless every node and every front end says now that it knows the level.
+		Long: `Raise the cluster's level to the highest one, or to that of --to. The level decides which features
+the cluster has. Every node and front end must be running and support the level; a refusal names the
+server that does not.
 
 ` + upgradeCaveats(cluster.MaxLevel),
 		Example: "  demsctl cluster upgrade --yes\n  demsctl cluster upgrade --yes --to 2",

@@ -19,7 +19,7 @@ type cityLogFlags struct {
 func (f *cityLogFlags) add(command *cobra.Command) {
 	f.maxSize = byteSize(node.DefaultConfig().CityLogBytes)
 	command.Flags().Var(&f.maxSize, "city-log-max-size",
-		"how large a city's log files get together; the history keeps every record")
+		"the most disk space for one city's log files; the history still keeps every record")
 	command.Flags().BoolVar(&f.off, "no-city-logs", false,
 		"write no files of city logs or reads; demsctl log still shows every write")
 }

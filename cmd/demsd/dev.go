@@ -85,7 +85,7 @@ another process uses that folder. It never starts a removed node.`,
 	set.StringVar(&d.dataDir, "data-dir", "dems-data", "the folder that keeps the cluster's data")
 	set.BoolVar(&d.auth, "auth", false,
 		"demand tokens of clients, as --issuers does; pki/tokens.key in --data-dir signs them")
-	set.IntVar(&d.nodes, "nodes", 3, "how many nodes found the cluster, 1 to 9; the same for every start with one folder")
+	set.IntVar(&d.nodes, "nodes", 3, "the number of nodes of a new cluster, 1 to 9; give the same number at each later start")
 	set.IntVar(&d.frontEnds, "frontends", 1, "how many front ends, 1 to 9; kill one, and clients use another")
 	set.StringVar(&d.cities, "cities", dems.DefaultCities().String(),
 		"the cities of a new cluster; an existing or restored folder has its own")

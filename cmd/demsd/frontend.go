@@ -60,7 +60,7 @@ or --plain-http where a proxy in front has TLS.`,
 	set.StringSliceVar(&flags.nodes, "nodes", nil,
 		"the cluster's nodes as HOST:PORT,…, for first contact; the front end follows later changes (required)")
 	set.StringVar(&flags.membersFile, "members-file", "",
-		"that of the node on this machine; it adds the other members if --nodes names only that node (default: none)")
+		"the --members-file of the node on this machine; used to find the other nodes if --nodes names only that one (default: none)")
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "the folder with the cluster's certificates and tokens*.pub")
 	flags.addAdmissionFlags(command)
 	set.StringVar(&flags.issuersCAFile, "issuers-ca-file", "",
@@ -79,11 +79,11 @@ or --plain-http where a proxy in front has TLS.`,
 	set.StringVar(&flags.url, "url", "",
 		"the URL that clients reach this front end by (default: http:// or https:// and the listening address)")
 	set.BoolVar(&flags.noAuthentication, "no-authentication", false,
-		"believe everybody to be who they say, and to be an operator; on loopback addresses only")
+		"ask for no tokens: anybody can act as any user and as an operator; on loopback addresses only")
 	set.StringVar(&flags.pidDir, "pid-dir", "",
 		"a folder to write the process ID to, as a file named pid (default: none)")
 	set.StringVar(&flags.backupStamp, "backup-stamp", "",
-		"a file that is touched after each hourly backup, as FILE.failed is after a failure (default: none)")
+		"the file that each hourly backup touches; a failed one touches FILE.failed (default: none)")
 	set.BoolVar(&flags.serving.EnableFaults, "enable-faults", false,
 		"for drills: serve /v1/faults, by which operators can make nodes misbehave that have the flag, too")
 	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second, "how long a request may wait for a majority")

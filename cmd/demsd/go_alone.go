@@ -24,7 +24,7 @@ func newGoAloneCommand() *cobra.Command {
 	var othersStopped bool
 	command := &cobra.Command{
 		Use:   "go-alone",
-		Short: "Make this server a sole one again, when the other is lost",
+		Short: "Continue with this server alone, when the others are lost",
 		Long: `go-alone is for root on the last server of a cluster. It makes a new cluster of this server
 from its own data, as demsd recover and demsd restore --in-place would. Links and tickets stay valid.
 

@@ -100,8 +100,8 @@ answers it and its writes do not keep failing. With --live it asks for /livez, w
 			})
 		},
 	}
-	frontEnd.Flags().StringVar(&tlsCert, "tls-cert", "", "that of the front end, if it has one")
-	frontEnd.Flags().StringVar(&acmeDomain, "acme-domain", "", "that of the front end, if it has one")
+	frontEnd.Flags().StringVar(&tlsCert, "tls-cert", "", "the front end's --tls-cert, if it has one")
+	frontEnd.Flags().StringVar(&acmeDomain, "acme-domain", "", "the front end's --acme-domain, if it has one")
 	frontEnd.Flags().StringVar(&flags.listen, "listen", defaultListen, "HOST:PORT that the front end listens on")
 	for _, each := range []*cobra.Command{node, frontEnd} {
 		each.Flags().DurationVar(&flags.wait, "wait", 0, "how long to go on asking until it is well")

@@ -106,6 +106,18 @@ func TestDevTakesTheCitiesOfRestoredNodes(t *testing.T) {
 	}
 }
 
+func TestGuessedCommandsGetASuggestion(t *testing.T) {
+	for typed, meant := range map[string]string{
+		"start": "dev, node or frontend", "backup": "demsctl snapshot save", "token": "pki token", "pki create": "pki issue",
+	} {
+		var output strings.Builder
+		status := run(t.Context(), strings.Fields(typed), strings.NewReader(""), &output, &output)
+		if status == 0 || !strings.Contains(output.String(), "did you mean "+meant+"?") {
+			t.Errorf("demsd %s: status %d, %s", typed, status, &output)
+		}
+	}
+}
+
 func TestPeersAsPeopleTypeThem(t *testing.T) {
 	got, err := parsePeers("n1 = a:1,\r\n n2=b:2\u00a0,")
 	if err != nil || !maps.Equal(got, map[cluster.NodeID]string{"n1": "a:1", "n2": "b:2"}) {

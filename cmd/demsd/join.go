@@ -27,7 +27,7 @@ func newInviteCommand() *cobra.Command {
 members and settings to its standard output, for demsd join on a new server. The invitation is as
 secret as the keys and never expires, so send it through a pipe, and keep no copy.
 
-The first invite opens the node to other machines. Requests wait through its restart.`,
+The first invite restarts the node, so that it listens to other machines. Requests wait meanwhile.`,
 		Example: "  " + joinLine + "\n  ssh root@first demsd invite --address 10.0.0.1 | ssh root@second demsd join",
 		RunE: func(command *cobra.Command, _ []string) error {
 			if isTerminal(command.OutOrStdout()) {

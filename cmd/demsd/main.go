@@ -137,6 +137,7 @@ Every flag can also be given in the environment: --data-dir as DEMSD_DATA_DIR.`,
 		root.AddCommand(withSudoHints(command))
 	}
 	supportLegacy(root)
+	commandline.Suggest(root, guesses)
 	commandline.Finish(root, programVersion())
 	return root
 }

@@ -49,8 +49,9 @@ func newNodeCommand() *cobra.Command {
 		Use:   "node",
 		Short: "Run one node of a cluster",
 		Long: `node runs one node: it keeps the replicated log and the state, executes every request
-and votes. It needs a certificate of the cluster; see demsd pki. Start all founders with the same
---peers. A later node has itself and the members there, and waits for demsctl cluster add.
+and votes. It needs a certificate of the cluster; see demsd pki. Start all first nodes of a cluster, its
+founders, with the same --peers. A node that joins later lists itself and the present members in --peers,
+and waits for demsctl cluster add.
 
 After demsctl cluster remove, the node ends with status 0 and keeps its folder. Another start ends
 with status 5. A copy of a data folder ends with status 6 if its original answers. A node that
@@ -82,11 +83,11 @@ meets a bug ends with status 7: start it again, and see docs/operating/bugs.md.`
 	set.BoolVar(&flags.EnableFaults, "enable-faults", false,
 		"for drills: let front ends make this node misbehave; never where data matters")
 	set.DurationVar(&flags.SnapshotInterval, "snapshot-interval", flags.SnapshotInterval,
-		"how often the node looks whether enough entries make a snapshot due")
+		"how often the node checks whether a snapshot is due")
 	set.Uint64Var(&flags.SnapshotThreshold, "snapshot-threshold", flags.SnapshotThreshold,
-		"how many log entries since the last snapshot make one due; 8 MiB of entries do, too")
+		"take a snapshot after this many log entries, or after 8 MiB of them")
 	set.Uint64Var(&flags.TrailingLogs, "trailing-logs", flags.TrailingLogs,
-		"how many log entries stay behind a snapshot for lagging nodes, within 8 MiB")
+		"how many log entries to keep after a snapshot, for nodes that lag; at most 8 MiB of them")
 	return command
 }
 

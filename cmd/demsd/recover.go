@@ -45,7 +45,7 @@ with --before that saves everything before them.
 
 It is also for the problems stuck and broken_state. It raises a capacity or a category that a bug
 has oversold. If an entry panics, hangs or breaks the state in another way, it names the entry and
-prints a command with --before. Without that flag it leaves out nothing.
+prints a command with --before. Without --before, recover leaves out no entry.
 
 A node that was replaced keeps its former data for a day in replaced/ within its data folder. recover
 reads that folder too, even while the node runs. With the problem rolled_back, the folder stays until

@@ -33,13 +33,13 @@ Everything in the backup is checked before anything is written. The folder must 
 exist; if this is interrupted, run it again.
 
 Events, bookings, holds, waiting lists, idempotency keys, incidents and the history are as they
-were. If the backup is without some history, the cluster's begins after that. The new cluster has
+were. If the backup lacks old history, the new cluster lacks it, too. The new cluster has
 the level of the backup, and its own ID, nodes, front ends and sessions.
 
 On a server of demsd setup, --in-place does everything: it checks and unpacks the backup, stops
 the services, sets the former data aside, and starts them. If the backup or the node fails, the
-server keeps the data that it had. One of several servers needs --others-stopped, and is a sole one
-afterwards. Take the others out of DNS first, and join them again.`,
+server keeps the data that it had. If the cluster has several servers, give --others-stopped: this server
+then runs alone. Take the others out of DNS first, and join them again afterwards.`,
 		Example: `  demsd restore --from tonight.backup --in-place
   demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,

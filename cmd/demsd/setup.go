@@ -92,7 +92,7 @@ func (f *setupFlags) addPassedOn(all *pflag.FlagSet) {
 	set.StringVar(&to.redirectListen, "redirect-listen", ":80", `HOST:PORT that redirects to HTTPS; "" for none`)
 	set.String("proxy-protocol", "", proxyProtocolHelp)
 	set.StringVar(&to.tlsCert, "tls-cert", "", "your own certificate with its chain: certbot's, or a PEM file that the user dems can read")
-	set.StringVar(&to.tlsKey, "tls-key", "", "the key of --tls-cert, likewise")
+	set.StringVar(&to.tlsKey, "tls-key", "", "the private key of --tls-cert: certbot's, or a PEM file that the user dems can read")
 	set.StringVar(&to.acme.Email, "acme-email", "", "an address for the authority's notices")
 	set.StringVar(&to.acme.Directory, "acme-directory", acme.LetsEncrypt, "the URL of the authority")
 	set.StringVar(&to.acme.caFile, "acme-ca", "", "a PEM file with the roots to trust for a private --acme-directory")

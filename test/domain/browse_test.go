@@ -35,9 +35,9 @@ func TestParseBrowse(t *testing.T) {
 		{request: dems.Request{Available: "yes"}, problem: "available is"},
 		{request: dems.Request{Limit: "0"}, problem: "limit is"},
 		{request: dems.Request{Limit: "1001"}, problem: "limit is"},
-		{request: dems.Request{After: "seminar/"}, problem: "after is"},
-		{request: dems.Request{After: "/MTLE100519"}, problem: "after is"},
-		{request: dems.Request{After: "7"}, problem: "after is"},
+		{request: dems.Request{After: "seminar/"}, problem: "after must be"},
+		{request: dems.Request{After: "/MTLE100519"}, problem: "after must be"},
+		{request: dems.Request{After: "7"}, problem: "after must be"},
 	} {
 		got, err := dems.DefaultCities().ParseBrowse(test.request)
 		if test.problem != "" {

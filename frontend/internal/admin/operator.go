@@ -56,7 +56,7 @@ func (o *Operator) Replace(ctx context.Context, id cluster.NodeID) error {
 			return dems.Errorf(dems.Unavailable, "Node %s cannot be replaced now: %s.", id, reason), nil
 		case cluster.UnknownOutcome:
 			return dems.Errorf(dems.Indeterminate,
-				"Node %s may be replaced or not; look at GET /v1/cluster before you ask again.", id), nil
+				"It is not known whether node %s is being replaced; look at GET /v1/cluster before you ask again.", id), nil
 		}
 		return nil, err
 	})

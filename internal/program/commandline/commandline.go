@@ -48,6 +48,13 @@ func finish(command *cobra.Command) {
 	}
 }
 
+func annotate(command *cobra.Command, key, value string) {
+	if command.Annotations == nil {
+		command.Annotations = map[string]string{}
+	}
+	command.Annotations[key] = value
+}
+
 // needsCommand is the RunE of a command that only groups others.
 func needsCommand(command *cobra.Command, _ []string) error {
 	return fmt.Errorf("%s needs one of the commands %s", command.CommandPath(), strings.Join(commands(command), ", "))
@@ -83,8 +90,7 @@ func checkArguments(command *cobra.Command, given []string) error {
 	case len(given) <= most:
 		return nil
 	case most == 0 && command.HasSubCommands():
-		return fmt.Errorf("unknown command %q for %q%s", given[0], command.CommandPath(),
-			DidYouMean(given[0], commands(command)...))
+		return fmt.Errorf("unknown command %q for %q%s", given[0], command.CommandPath(), suggestCommand(command, given[0]))
 	}
 	return fmt.Errorf("%q is one argument too many: write %s", given[most], command.UseLine())
 }
@@ -118,7 +124,7 @@ func DidYouMean(word string, known ...string) string {
 		all.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
 	}
 	if near := all.SuggestionsFor(word); word != "" && len(near) > 0 {
-		return fmt.Sprintf("; did you mean %s?", near[0])
+		return didYouMean(near[0])
 	}
 	return ""
 }

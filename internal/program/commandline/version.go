@@ -46,7 +46,7 @@ func VersionOf(command *cobra.Command) string { return command.Root().Annotation
 // setVersion adds the flag --version, which ends the program as early as --help does. Cobra's own flag needs a template
 // for this line. With text/template the linker keeps every exported method, which makes demsd much larger.
 func setVersion(root *cobra.Command, version string) {
-	root.Annotations = map[string]string{"version": version}
+	annotate(root, "version", version)
 	root.Flags().BoolFuncP("version", "v", "version for "+root.Name(), func(string) error {
 		root.SetHelpFunc(func(*cobra.Command, []string) { fmt.Fprintln(root.OutOrStdout(), root.Name(), version) })
 		return root.Flags().Set("help", "true")

@@ -61,7 +61,7 @@ The exit status is 0 if at least one operation was done.`,
 	flags.Uint64Var(&config.Operations, "operations", 0,
 		"end after so many operations; without --duration there is no other end")
 	flags.DurationVar(&config.Warmup, "warmup", config.Warmup, "how long operations are done before any is counted")
-	flags.Float64Var(&config.Rate, "rate", 0, "operations that begin in a second; 0: as many as possible")
+	flags.Float64Var(&config.Rate, "rate", 0, "operations started each second; 0 means as many as possible")
 	flags.StringVar((*string)(&config.Mix), "mix", string(config.Mix),
 		"book, read (schedules and single events), mixed (half and half), orders (of four seats) or sale")
 	flags.IntVar(&config.Events, "events", config.Events, "events that the load is spread over")

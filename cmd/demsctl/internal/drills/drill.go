@@ -49,7 +49,7 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 	flags.IntVar(&config.Clients, "clients", 24,
 		"clients, each with one request at a time; unless given, 256 for on-sale")
 	flags.Float64Var(&config.Rate, "rate", 0,
-		"operations that begin in a second; 0: 400, or less for a long --duration, since a history has an end")
+		"operations started each second; 0 means 400, or fewer for a long --duration, so that the history fits")
 	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers,
 		"on-sale: customers; unless given, four for each seat")
 	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats,

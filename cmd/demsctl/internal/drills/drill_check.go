@@ -19,7 +19,7 @@ import (
 func drillCheckCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "check FILE",
-		Short: "Check the history that a drill has kept again",
+		Short: "Check the saved history of a drill again",
 		Long: `Check a history.jsonl that a drill has kept, or the one in a folder, for linearizability.
 It needs no cluster. The other invariants of a drill do not follow from a history.
 

@@ -33,7 +33,7 @@ func Command(p *cli.Program) *cobra.Command {
 change is not kept any more, or if the cluster was restored or put back to an earlier moment.
 A change that is too new for this demsctl is printed with its JSON, and relayed as it came.
 
---cursor keeps the place in a file, and the next run goes on from there whatever --after says.
+--cursor saves the position in a file. The next run continues from there, and ignores --after.
 
 With --post it is a relay: it sends each change to a URL, signed as Standard Webhooks describes, and
 repeats it until the answer is 2xx. --timeout is for one attempt. A relay that is killed repeats at
@@ -54,7 +54,7 @@ larger than --part-bytes, is sent in numbered parts.`,
 	flags.Var(&f.eventType, "type", "only of events of this `type`")
 	flags.StringVar(&f.event, "event", "", "only of this `event`, as in play/TOR:hamlet-0115 or TORM100519")
 	flags.TextVar(&f.query.Customer, "customer", f.query.Customer, "only of this `customer`'s seats")
-	flags.StringVar(&f.cursor, "cursor", "", "`file` that keeps the place")
+	flags.StringVar(&f.cursor, "cursor", "", "`file` that saves the position for the next run")
 	flags.StringVar(&f.post, "post", "", "send each change to this `URL`; needs --cursor and --secret-file")
 	flags.StringVar(&f.secretFile, "secret-file", "", "`file` with the secret to sign with: whsec_ and base64")
 	flags.IntVar(&f.partBytes, "part-bytes", 0,

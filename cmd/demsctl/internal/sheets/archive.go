@@ -24,13 +24,13 @@ const repeatAdvice = "You can repeat the command: it does the rest."
 func ArchiveCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "archive --before DATE --to FOLDER",
-		Short: "Save the guest lists of past events, and forget the events",
+		Short: "Save the guest lists of past events, and delete the events",
 		Long: `Archive the events of the manager's city whose last date is before DATE, and that are over: from
 12:00 UTC on the day after that date. Nobody is moved or cancelled, and the tickets never admit again.
 
 Each event is first saved in FOLDER as CSV, with its guests, tickets, places and check-ins. No file is
 ever replaced. An event that changes after it was saved, by a late sale or scan, stays: status 1.
-Its file is then outdated. The file that counts is the one that is named when the event is archived.
+Its file is then outdated: run the command again, and keep the file that this run names.
 The command can be interrupted, and given again.
 
 It asks first, and names the events that have tickets but no check-in. If one of those was postponed,

@@ -28,8 +28,8 @@ func exportCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "export",
 		Short: "Write events, bookings or plans as CSV, xlsx or NDJSON",
-		Long: `Write a table to standard output that import reads back without loss. A manager gets the own city,
-an auditor or an operator all cities. Holds, waiting lists, check-ins and the numbers and codes of
+		Long: `Write a table to standard output, which "demsctl import" can read back. Managers get their own city;
+auditors and operators get all cities. Holds, waiting lists, check-ins and the numbers and codes of
 tickets are not included. The last columns are there only if a row needs them: date, endDate,
 seatsPerCustomer, categories, paid, plan and blocked for events; seats, category, orderID and place
 for bookings. Import plans, events and bookings in this order. The events in NDJSON have the own
@@ -39,8 +39,8 @@ No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', 
 If the status is not 0, the output is incomplete.
 If the answer broke off, it is empty or its last line says so.
 
-Of a newer cluster, NDJSON keeps the fields and identifiers that this demsctl does not know. CSV and
-xlsx leave such fields out with a warning, and such rows with status 2.`,
+A newer cluster may have fields and identifiers that this demsctl does not know. NDJSON keeps them. CSV
+and xlsx leave out such fields with a warning, and rows with such identifiers with exit status 2.`,
 		Example: "  demsctl --user TORM2345 export events --format xlsx > programme.xlsx",
 	}
 
@@ -63,7 +63,7 @@ xlsx leave such fields out with a warning, and such rows with status 2.`,
 	command.AddCommand(plans,
 		table(dems.ExportEvent, "events [EVENT]", "Write events with their details",
 			"  demsctl --user TORM2345 export events > events.csv"),
-		table(dems.ExportBooking, "bookings [EVENT]", "Write bookings, those of each event in their order",
+		table(dems.ExportBooking, "bookings [EVENT]", "Write bookings, event by event, in the order in which they were made",
 			"  demsctl --user TORM2345 export bookings seminar/TORM100519 --format csv > door.csv"))
 	return command
 }

@@ -47,23 +47,23 @@ func importCommand(p *cli.Program) *cobra.Command {
 		Short: "Add events or bookings from CSV, TSV, xlsx or NDJSON",
 		Long: fmt.Sprintf(`Read a table of events or of bookings, or operations in NDJSON.
 
-FILE - is standard input. A table with a column customerID holds bookings; any other holds events
+Give - as FILE to read standard input. A table with a column customerID holds bookings; any other holds events
 of the manager's own city.
 
-A row names its event by eventID. Without one, it is the event with its date, startTime or slot,
-title and venue, or else a new one. The other columns are city, eventType, capacity,
+A row names its event by eventID. A row without one matches the event with the same date, startTime
+or slot, title and venue; if there is none, it creates one. The other columns are city, eventType, capacity,
 %s.
 An empty cell keeps the value. Rows that a column marks as cancelled are skipped.
 
 Bookings may have seats, category, place and orderID. The rows of one customer and orderID are one
 order, which is booked whole or not at all. With a column ticket or place, a customer's rows add up.
 The guest list of another program needs its event, as in --set event=seminar/TORE040331.
-Import never changes the seats that a customer has: a row that says otherwise is refused.
+Import never changes seats that a customer already has; it refuses a row that would.
 
 The whole file is checked first. If a row cannot be read, nothing is sent, and import shows the
 command with all flags that the file needs: status 2. Rows that the rules refuse are listed, and the
 rest is done: status 1. A table is compared with the present state, so the command can be given
-again. Lines of NDJSON repeat safely only if they have their own keys.
+again. An NDJSON file is safe to import twice only if each line has an idempotency key.
 
 A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpacked.`,
 			detailColumns(), sheet.MaxFileBytes>>20, sheet.MaxRows, sheet.MaxUnpackedBytes>>20),
@@ -85,11 +85,11 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet, "`column=value` for all rows, as in date=2031-03-04; repeatable")
 	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses rows, as in 'Status=Paid,Attending'; repeatable")
 	flags.String(sheet.FlagEarliest, "", "starts without AM or PM before this `hour` are after noon; 0 for a clock of 24 hours")
-	flags.String(sheet.FlagZones, "", "keep times that name another zone as they are written, or convert them")
+	flags.String(sheet.FlagZones, "", "for times that name another time zone: keep (as written) or convert (to the city's zone)")
 	flags.Bool(sheet.FlagAddTypes, false, "add the types that the cluster does not have")
-	flags.Bool(sheet.FlagShorten, false, "cut texts that are too long, and make spaces of characters that they cannot have")
-	flags.String(importer.FlagSimilar, "", "update the event that a row is similar to, or add a new one")
-	flags.String(importer.FlagIDs, "", "own gives every new event an own ID; auto, the default, a short one where it is free")
+	flags.Bool(sheet.FlagShorten, false, "cut texts that are too long, and replace forbidden characters with spaces")
+	flags.String(importer.FlagSimilar, "", "for a row that resembles an existing event: update (change that event) or add (make a new one)")
+	flags.String(importer.FlagIDs, "", "IDs of new events: own (as in TOR:hamlet-0115), or auto, the default (as in TORM100519, if that is free)")
 	flags.Bool(importer.FlagSkipInvalid, false, "leave out the rows that have problems, and import the rest: status 1")
 	flags.StringVar(&job.rejects, "rejects", "", "write the rows that are not imported to this `file`, with their causes")
 	flags.StringVar(&job.sheet, "sheet", "", "the sheet of a workbook (default: every visible one with a header)")

@@ -162,7 +162,7 @@ func removePlanCommand(p *cli.Program) *cobra.Command {
 }
 
 func keyFlag(command *cobra.Command) *string {
-	key := command.Flags().String("idempotency-key", "", "ask again under the key of an earlier invocation, to learn its outcome")
+	key := command.Flags().String("idempotency-key", "", "a name for this request: repeated with the same key, it takes effect once and shows the first outcome")
 	commandline.KeepQuotes(command.Flags().Lookup("idempotency-key"))
 	return key
 }

@@ -33,13 +33,13 @@ func putPlanCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use: "put ID FILE", Short: "Make or replace a plan from CSV, TSV, xlsx or JSON",
 		Long: `Make the plan of a hall from a file, or replace one that no event uses. It is for the managers of the
-ID's city. FILE - is standard input.
+ID's city. Give - as FILE to read standard input.
 
 A table has a line for each place, range or row, and the columns section, row, place and category.
 Only place is needed. It has labels and ranges from left to right, and | for an aisle, as in
 "9,7,5 | 1-4". Rows stand from front to back. Neighbours are as the file lists them, but a jump
-in the numbers from one line to the next is an aisle. Columns x and y give a drawing. JSON is that
-of plan show, or of pretix's seating editor. A drawing can be replaced while events use the plan.
+in the numbers from one line to the next is an aisle. Columns x and y give a drawing. A JSON file comes
+from "plan show -o json" or from pretix's seating editor. A drawing can be replaced while events use the plan.
 
 If the file cannot be read, nothing is sent, and the command with all flags that it needs is shown:
 status 2.`,
@@ -57,8 +57,8 @@ status 2.`,
 	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses lines, as in 'Screen=1'; repeatable")
 	flags.String(planfile.FlagCategory, "", "the `category` of lines without one")
 	flags.String(planfile.FlagFront, "", "the `side` of a drawing that the guests face: top, bottom, left, right or middle")
-	flags.Bool(sheet.FlagShorten, false, "cut sections and rows that are too long, and make spaces of characters that they cannot have")
-	flags.Bool(importer.FlagSkipInvalid, false, "leave out lines that have problems and places that come again: status 1")
+	flags.Bool(sheet.FlagShorten, false, "cut names of sections and rows that are too long, and replace forbidden characters with spaces")
+	flags.Bool(importer.FlagSkipInvalid, false, "leave out lines with problems and duplicate places; the exit status is then 1")
 	flags.StringVar(&j.sheet, "sheet", "", "the sheet of a workbook (default: every visible one with a header)")
 	flags.BoolVar(&j.dryRun, "dry-run", false, "draw the hall, and ask no cluster")
 
