@@ -11,9 +11,10 @@ import (
 
 // rooms lists every entry of internal/, with the folders of this module that its code may import.
 var rooms = map[string][]string{
+	"advice":    {"."},
 	"feature":   {},
 	"field":     {"internal/feature"},
-	"importing": {".", "internal/feature", "internal/field", "internal/program", "internal/seating", "internal/wait"},
+	"importing": {".", "internal/advice", "internal/feature", "internal/field", "internal/program", "internal/seating", "internal/wait"},
 	"lineage":   {"cluster"},
 	"network":   {},
 	"oneline":   {},
