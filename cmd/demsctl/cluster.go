@@ -65,7 +65,7 @@ func clusterStatusCommand(p *cli.Program) *cobra.Command {
 		Use:   "status",
 		Short: "Show the leader, the level, and the state and problems of each server",
 		Example: `  demsctl cluster status
-  demsctl cluster status --check || echo 'the servers need attention'`,
+  demsctl cluster status --check`,
 		RunE: func(command *cobra.Command, _ []string) error {
 			var troubles []string
 			err := cli.Show(p, func(api *client.Client, ctx context.Context) (*client.ClusterView, error) {
