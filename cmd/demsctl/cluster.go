@@ -62,10 +62,9 @@ status 1, and the leader stays.`,
 func clusterStatusCommand(p *cli.Program) *cobra.Command {
 	var checks bool
 	command := &cobra.Command{
-		Use:   "status",
-		Short: "Show the leader, the level, and the state and problems of each server",
-		Example: `  demsctl cluster status
-  demsctl cluster status --check`,
+		Use:     "status",
+		Short:   "Show the leader, the level, and the state and problems of each server",
+		Example: "  demsctl cluster status",
 		RunE: func(command *cobra.Command, _ []string) error {
 			var troubles []string
 			err := cli.Show(p, func(api *client.Client, ctx context.Context) (*client.ClusterView, error) {

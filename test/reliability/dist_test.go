@@ -83,13 +83,13 @@ func expectArchive(t *testing.T, archive, system, arch string) {
 func bookOnARM(t *testing.T, file string) {
 	root := t.TempDir()
 	harness.RunTool(t, "", "dpkg-deb", "--extract", file, root)
+	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 1)}
 	emulated := func(program string) string {
-		script := fmt.Sprintf("#!/bin/sh\nexec qemu-aarch64 %s/usr/bin/%s \"$@\"\n", root, program)
+		script := fmt.Sprintf("#!/bin/sh\nDEMS_KEY=%s exec qemu-aarch64 %s/usr/bin/%s \"$@\"\n", c.TokenKey(), root, program)
 		harness.MustSucceed(t, os.WriteFile(filepath.Join(root, program), []byte(script), 0o755))
 		return filepath.Join(root, program)
 	}
 
-	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 1)}
 	demsd := emulated("demsd")
 	c.Programs = map[string]string{"n1": demsd, "fe1": demsd}
 	c.StartAll()
