@@ -207,7 +207,7 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"A cluster has at most 4096 plans, with 10000000 places together; remove one that no event uses."},
 	PlaceInUse: {"place_in_use", "Place in use",
 		"Some taken seats do not fit the new plan: it lacks their places or has them in another category, " +
-			"or they have no place. Move or cancel them first."},
+			"or they were taken as unnumbered seats. Move or cancel them first."},
 	UnknownPlace: {"unknown_place", "Unknown place",
 		"The event has no such place in that category; name each place as its plan does, as in Stalls/A/7."},
 	PlaceTaken: {"place_taken", "Place taken",

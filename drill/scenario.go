@@ -32,10 +32,10 @@ var scenarios = []scenario{
 	{"node-kill", "kills the process of any node, the leader's among them.", false, killNode},
 	{"pause", "stops the leader's process without ending it (SIGSTOP; containers: pause), then a follower's, in " +
 		"turns, and lets it go on. The others do not wait for it.", false, stop},
-	{"partition", "cuts lines, in turns: the leader alone from everybody; the leader, and of five nodes another one, " +
-		"from the other nodes but not from the front ends; what the leader sends; what is sent to the leader; the " +
-		"leader from the front ends, but not from the nodes. The majority elects another leader where it misses it, " +
-		"and nobody is punished for being cut off.", true, partition},
+	{"partition", "breaks the network in five ways, in turns. It isolates the leader; cuts a minority with the leader " +
+		"off from the other nodes; drops what the leader sends; drops what is sent to it; or cuts it off from the front " +
+		"ends only. If the majority cannot reach the leader, it elects another. No node is convicted for being cut off.",
+		true, partition},
 	{"slow-network", "delays everything that a follower sends and gets, then the leader, then all nodes, in turns.",
 		true, slowNetwork},
 	{"wrong-results", "has the leader answer wrongly, then a follower, in turns. Clients get the right answers; the " +

@@ -45,8 +45,7 @@ fault of the network begins 50 ms after it was injected.`,
 	set.DurationVar(&fault.Delay, "delay", 0, "how late a slow node or network is, in whole milliseconds, as in 200ms")
 	set.DurationVar(&fault.Jitter, "jitter", 0, "up to how much later still a slow network is, at random")
 	set.StringSliceVar(&fault.Peers, "peers", nil,
-		"peers that are cut off from the node, or far from it: nodes, and "+cluster.FrontEnds+" for the rest; "+
-			"default: everybody")
+		"the peers that the fault affects: IDs of nodes, or the word "+cluster.FrontEnds+" (default: everybody)")
 	set.StringVar(&direction, "direction", cluster.BothWays.String(),
 		"what is lost or late, as the node sees it: incoming, outgoing or both")
 	set.DurationVar(&fault.Lasts, "lasts", 0,

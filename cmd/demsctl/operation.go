@@ -113,9 +113,10 @@ func listCommand(p *cli.Program) *cobra.Command {
   demsctl --user MTLC0001 event list --search 'night sky'
   demsctl --user MTLC0001 event list --event TOR:hamlet-0115
   demsctl --user TORM2345 event list seminar`, readListedType)
-	command.Long = `List events as of a moment ago, for everybody. With TYPE, managers see all events of that
-type as they are now: a table, then one line with the free seats of each event. The table is left
-out when the output goes to a pipe or a file.`
+	command.Long = `List events. Everybody may do that, and the list may be a moment old.
+
+A manager can give the argument TYPE instead of flags, to see that type's events as they are now. A
+single line then lists them all, with their free seats. On a terminal, a table comes before it.`
 	var wanted dems.Browse
 	var eventType cli.TypeFlag
 	var city, event string

@@ -35,7 +35,7 @@ func orderCommand(p *cli.Program) *cobra.Command {
 			return readOrderID(c, arguments)
 		})
 	cancel.Flags().BoolVar(&ifHeld, "if-held", false,
-		"refuse if the order is booked, as after a payment that failed late")
+		"refuse if the order is booked, so that late news of a failed payment cannot cancel a paid order")
 	addIfRevision(cancel.Flags(), "order")
 
 	command := &cobra.Command{Use: "order", Short: "Hold and book several seats, all or nothing", Example: show.Example}

@@ -26,14 +26,14 @@ Of this cluster's backups in FOLDER, it keeps the newest 48, and the last one of
 12 months. Only days and months with a backup count. It deletes no other file, and none at all if
 the cluster is at level 1, or does not tell its ID.
 
-It also leaves room for a node on the same disk, before the backup and after it, even if it fails.
+It also leaves room for a node on the same disk, before and after saving, even if saving fails.
 For that it deletes hourly backups first, then daily and then monthly ones, but only if that makes
 enough room. Today and the seven days before keep one each, and the newest sound one stays.
-If a backup does not fit, it measures one without keeping it, and tries once more before it fails.
+If a backup does not fit, it downloads one just to learn its size, makes room, and tries once more.
 
 A backup counts as sound unless it lacks history, may have a broken state, or is newer than this demsctl.
-Such a backup is saved and copied, but no sound one is deleted for it. In the first two cases the command
-then fails.
+An unsound backup is saved and copied, but no sound one is deleted for it. The command then fails, unless
+the backup is only newer.
 Hidden files in FOLDER note which backups are sound. One without such a note is checked once.`,
 		Example: `  demsctl snapshot rotate backups
   demsctl snapshot rotate backups --copy 'cp "$1" newest.backup'`,

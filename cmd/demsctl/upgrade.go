@@ -30,7 +30,7 @@ REST clients keep working, with these exceptions:
 	if feature.Has(level, feature.Seating) {
 		caveats += `
   - Go clients and demsctl of version 0.3.0 show no places, and get no export with a plan above 64 KiB
-  - from level 4 on, tickets that a removal moves keep their numbers, so these need not follow the first one in a change`
+  - from level 4 on, tickets that a removal moves keep their numbers: read the field tickets of a change, and do not count up from ticket`
 	}
 	if feature.Has(level, feature.StatedCapacity) {
 		caveats += `

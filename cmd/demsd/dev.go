@@ -84,7 +84,7 @@ another process uses that folder. It never starts a removed node.`,
 		"HOST:PORT to serve REST on; further front ends take the next ports; port 0 takes free ones")
 	set.StringVar(&d.dataDir, "data-dir", "dems-data", "the folder that keeps the cluster's data")
 	set.BoolVar(&d.auth, "auth", false,
-		"demand tokens of clients, as --issuers does; pki/tokens.key in --data-dir signs them")
+		"make clients send tokens, signed with pki/tokens.key in --data-dir; --issuers implies this flag")
 	set.IntVar(&d.nodes, "nodes", 3, "the number of nodes of a new cluster, 1 to 9; give the same number at each later start")
 	set.IntVar(&d.frontEnds, "frontends", 1, "how many front ends, 1 to 9; kill one, and clients use another")
 	set.StringVar(&d.cities, "cities", dems.DefaultCities().String(),

@@ -60,8 +60,8 @@ It first checks the version, the clock, the disk, the ports, and UDP in both dir
 starts a node, a front end and the backups, waits until the node votes, and says what to add to DNS.
 Sales go on meanwhile. Two servers are less safe than one, so go on to the third at once.
 
-You can run it again, also after an interruption. It never overwrites data. A join that fails before
-its node votes is withdrawn, at the latest by the next one.
+You can run it again, also after an interruption. It never overwrites data. If it fails before the new
+node votes, it takes that node out of the cluster again, or else the next demsd join does.
 
 It refuses a clone of a member, and a server that has gone back to a snapshot from before the joins.
 With --set-aside, such a machine joins as a new server. Its former node is removed unless it still

@@ -10,7 +10,8 @@ import (
 
 func addLevelFlag(command *cobra.Command, level *int) {
 	command.Flags().IntVar(level, "level", int(cluster.MaxLevel),
-		"the highest level at which a new cluster starts; version 0.1.0 needs 1, 0.2.0 at most 2; an existing cluster keeps its own")
+		"the highest level at which a new cluster starts; give 1 if servers of version 0.1.0 will run in it, or 2 for 0.2.0; "+
+			"an existing cluster keeps its level")
 }
 
 func checkLevel(level int) error {

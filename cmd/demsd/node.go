@@ -78,7 +78,7 @@ meets a bug ends with status 7: start it again, and see docs/operating/bugs.md.`
 	set.BoolVar(&flags.idleWhenRemoved, "idle-when-removed", false,
 		"once removed, close port and folder but do not exit: for containers that are always restarted")
 	set.BoolVar(&flags.literalCities, "literal-cities", false,
-		"let an empty folder join a cluster that has a city with an equals sign in its name")
+		"accept = inside a city's name in --cities, which otherwise counts as a missing comma")
 	set.StringVar(&flags.metricsListen, "metrics-listen", "", "HOST:PORT to serve /metrics on (TCP; default: nowhere)")
 	set.BoolVar(&flags.EnableFaults, "enable-faults", false,
 		"for drills: let front ends make this node misbehave; never where data matters")

@@ -43,9 +43,9 @@ If a city log or a segment of the history is missing or damaged, recover names t
 the backup without it. If damage has cost log entries, it lists their operations, and prints a command
 with --before that saves everything before them.
 
-It is also for the problems stuck and broken_state. It raises a capacity or a category that a bug
-has oversold. If an entry panics, hangs or breaks the state in another way, it names the entry and
-prints a command with --before. Without --before, recover leaves out no entry.
+It is also for the problems stuck and broken_state. If a bug has oversold an event or a category,
+the backup gets a higher limit for it. If an entry panics, hangs or breaks the state in another way,
+recover names the entry and prints a command with --before. Without that flag, it leaves out no entry.
 
 A node that was replaced keeps its former data for a day in replaced/ within its data folder. recover
 reads that folder too, even while the node runs. With the problem rolled_back, the folder stays until

@@ -34,7 +34,7 @@ exist; if this is interrupted, run it again.
 
 Events, bookings, holds, waiting lists, idempotency keys, incidents and the history are as they
 were. If the backup lacks old history, the new cluster lacks it, too. The new cluster has
-the level of the backup, and its own ID, nodes, front ends and sessions.
+the level of the backup and a new ID, and does not know the former nodes and front ends.
 
 On a server of demsd setup, --in-place does everything: it checks and unpacks the backup, stops
 the services, sets the former data aside, and starts them. If the backup or the node fails, the

@@ -27,7 +27,7 @@ func BenchCommand(p *cli.Program) *cobra.Command {
 		Use:   "bench",
 		Short: "Put a front end under load and report",
 		Long: `Make events, do operations on them over many connections, remove the events, and
-report rates, latencies, refusals and failures. Operations are done as the events' own users: where
+report rates, latencies, refusals and failures. It acts as made-up managers and customers, so if
 the cluster demands tokens, name a tokens.key in DEMS_KEY. Every connection has one request at a
 time; nothing is asked again, and neither a refusal nor a failure counts as an operation done.
 
@@ -40,7 +40,7 @@ customers.
 
 With --mix sale each operation is a new customer's order of four seats of one event, in two
 categories. Nothing is cancelled, so an event is full after 250,000 orders. The report compares the
-seats booked with the orders. The IDs are own ones. With --places each event has
+seats booked with the orders. It implies --ids own. With --places each event has
 a hall of 100,000 numbered seats, and is full after 25,000 orders for the best ones.
 
 The exit status is 0 if at least one operation was done.`,

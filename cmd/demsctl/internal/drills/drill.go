@@ -51,9 +51,11 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 	flags.Float64Var(&config.Rate, "rate", 0,
 		"operations started each second; 0 means 400, or fewer for a long --duration, so that the history fits")
 	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers,
-		"on-sale: customers; unless given, four for each seat")
+		"on-sale: customers (default: four for each seat; 20000 at level 2)")
 	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats,
-		"on-sale: seats in all; unless given, a quarter of --customers, or else 50000")
+		"on-sale: seats in all (default: 50000, or a quarter of --customers if you give that; 1000 at level 2)")
+	// The usage names the defaults, which depend on the level. "0" keeps pflag from printing another.
+	flags.Lookup("customers").DefValue, flags.Lookup("seats").DefValue = "0", "0"
 	flags.BoolVar(&config.Hang, "hang", false, "shared-bug: the order hangs, so all requests wait until the nodes have restarted")
 	flags.BoolVar(&config.Places, "places", false, "on-sale: sell numbered seats, the best together")
 	flags.BoolVar(&config.ChangeLimit, "change-limit", false,
@@ -150,15 +152,15 @@ that kill, stop and restart need nodes and front ends that were started with --e
 those of demsd dev are. Where the cluster demands tokens, DEMS_KEY has to name a tokens.key: the
 drill signs for its users, and for an operator. Never run it where data matters, or where somebody
 else makes events in years after 2050. A node that is made wrong more than three times within an
-hour goes into quarantine, and the drill lets it in again by hand.
+hour goes into quarantine, and the drill then orders its replacement.
 
-Interrupted, it mends what it broke, ends in order, and reports; a second interrupt ends it at once,
-and leaves broken what is broken.
+If you interrupt it, it ends its faults and prints the report. A second interrupt stops it at once,
+and leaves the faults in place.
 
-Exit status: 0 nothing was broken that must hold; 1 something was, or could not be decided; 2 wrong
-usage, a cluster that is not the one named, or cannot be broken; 3 the cluster cannot be reached, or
-was not whole at the beginning. --timeout is how long an operation may take with all its retries
-before it counts as failed or unknown.`)
+Exit status: 0 all checks passed; 1 a check failed, or could not be decided; 2 wrong usage, or the
+cluster is not the one named or cannot run the scenario; 3 the cluster cannot be reached, or was not
+healthy at the beginning. --timeout is how long an operation may take with all its retries before it
+counts as failed or unknown.`)
 	return text.String()
 }
 

@@ -32,8 +32,8 @@ func exportCommand(p *cli.Program) *cobra.Command {
 auditors and operators get all cities. Holds, waiting lists, check-ins and the numbers and codes of
 tickets are not included. The last columns are there only if a row needs them: date, endDate,
 seatsPerCustomer, categories, paid, plan and blocked for events; seats, category, orderID and place
-for bookings. Import plans, events and bookings in this order. The events in NDJSON have the own
-types and the plans with them. A warning names the bookings that today's rules would refuse.
+for bookings. Import plans, events and bookings in this order. In NDJSON, "export events" also
+writes the added types and the plans. A warning names the bookings that today's rules would refuse.
 
 No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', and import removes it.
 If the status is not 0, the output is incomplete.

@@ -76,7 +76,7 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 	job, flags, repeated := new(importJob), command.Flags(), make(repeatedFlags)
 	flags.String(sheet.FlagType, "", "the `type` of rows without one")
 	flags.String(sheet.FlagCapacity, "",
-		"seats of all events if there is no such column, else of new events whose cell is empty or 0")
+		"seats for every row if the file has no capacity column; otherwise for new events whose capacity is empty or 0")
 	flags.String(sheet.FlagDateOrder, "", "dmy if 03/04/2031 is in April, mdy if it is in March")
 	flags.String(sheet.FlagYear, "", "the `year` of dates without one")
 	flags.Bool(sheet.FlagTwoYears, false, "the dates without a year run from --year into the next")
@@ -84,7 +84,8 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 		"`heading=meaning`, as in 'Artists=title' or 'seats=ignore'; repeatable")
 	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet, "`column=value` for all rows, as in date=2031-03-04; repeatable")
 	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses rows, as in 'Status=Paid,Attending'; repeatable")
-	flags.String(sheet.FlagEarliest, "", "starts without AM or PM before this `hour` are after noon; 0 for a clock of 24 hours")
+	flags.String(sheet.FlagEarliest, "",
+		"read start times without AM or PM as PM before this `hour`: with 9, 7:30 is 19:30; give 0 for a 24-hour clock")
 	flags.String(sheet.FlagZones, "", "for times that name another time zone: keep (as written) or convert (to the city's zone)")
 	flags.Bool(sheet.FlagAddTypes, false, "add the types that the cluster does not have")
 	flags.Bool(sheet.FlagShorten, false, "cut texts that are too long, and replace forbidden characters with spaces")
