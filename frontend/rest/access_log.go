@@ -76,7 +76,11 @@ func isSecret(text string) bool {
 		return true
 	}
 
-	// A code may be typed in groups, and stand beside other words.
+	// A code may be typed in groups, and stand beside other words. The IDs of users and events have a colon.
+	if _, name, isOwnID := strings.Cut(text, ":"); isOwnID {
+		_, isCode := dems.ParseTicketCode(name)
+		return isCode && !strings.ContainsFunc(name, unicode.IsLower)
+	}
 	words := strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	for first := range words {
 		joined := ""
