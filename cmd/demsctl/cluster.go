@@ -40,8 +40,8 @@ func clusterCommand(p *cli.Program) *cobra.Command {
 	}
 	command.AddCommand(clusterStatusCommand(p), &cobra.Command{
 		Use:   "transfer [NODE]",
-		Short: "Hand leadership over to a node, or to any other than the leader",
-		Long: `Hand leadership over to a node, or to any other than the leader. Writes pause for milliseconds.
+		Short: "Make another node the leader",
+		Long: `Make NODE the leader. Without NODE, the cluster chooses a follower. Writes pause for milliseconds.
 A node that does not answer, lags behind, or is being removed or replaced is refused with exit
 status 1, and the leader stays.`,
 		Example: "  demsctl cluster transfer n2",

@@ -34,9 +34,10 @@ func clusterRemoveCommand(p *cli.Program) *cobra.Command {
 node stops and keeps its data folder, and its ID is never used again. If the node was added but never
 joined, this withdraws the addition. To call off a pending removal, add the node again with its address.
 
-It is refused if no healthy majority with all history would remain. While the other nodes only catch
-up or fetch history, the command waits for them; after --wait-timeout the exit status is 1. Then it
-waits until the node is gone. If it ends before that, the exit status is 4, and the removal goes on.`,
+It is refused if no healthy majority with all history would remain. If the only obstacle is that other
+nodes are catching up or fetching history, the command waits for them, and gives up after
+--wait-timeout with exit status 1. Once the removal has begun, the command waits until the node is
+gone. If the command ends before that, the exit status is 4, and the removal goes on.`,
 		Example: "  demsctl cluster remove n1 --yes",
 	}
 	yes := command.Flags().Bool("yes", false, "confirm that the node is removed for good")

@@ -22,19 +22,19 @@ func snapshotRotateCommand(p *cli.Program) *cobra.Command {
 		Long: `Save and check a backup as save does, and name it by the time in UTC and the cluster's ID.
 The timer dems-backup of the Debian package runs this every hour.
 
-Of this cluster's backups in FOLDER, it keeps the newest 48, and the last one of each of 30 days and
-12 months. Only days and months with a backup count. It deletes no other file, and none at all if
-the cluster is at level 1, or does not tell its ID.
+Of this cluster's backups in FOLDER, it keeps the newest 48, one a day for 30 days, and one a month
+for 12 months. Days and months without a backup are not counted. It never deletes other files, and
+deletes nothing if the cluster is at level 1 or does not tell its ID.
 
-It also leaves room for a node on the same disk, before and after saving, even if saving fails.
+A backup is sound unless it lacks history, may have a broken state, or comes from a newer version of
+DEMS than this demsctl. An unsound backup is saved and copied, but never displaces a sound one. The
+command then fails, or only warns if the cause is the newer version. Hidden files in FOLDER note which
+backups are sound; a backup without such a note is checked once.
+
+The command also leaves room for a node on the same disk, before and after saving, even if saving fails.
 For that it deletes hourly backups first, then daily and then monthly ones, but only if that makes
-enough room. Today and the seven days before keep one each, and the newest sound one stays.
-If a backup does not fit, it downloads one just to learn its size, makes room, and tries once more.
-
-A backup counts as sound unless it lacks history, may have a broken state, or is newer than this demsctl.
-An unsound backup is saved and copied, but no sound one is deleted for it. The command then fails, unless
-the backup is only newer.
-Hidden files in FOLDER note which backups are sound. One without such a note is checked once.`,
+enough room. It always keeps the newest sound backup, and one for today and each of the seven days before.
+If a backup does not fit, it downloads one just to learn its size, makes room, and tries once more.`,
 		Example: `  demsctl snapshot rotate backups
   demsctl snapshot rotate backups --copy 'cp "$1" newest.backup'`,
 	}
@@ -101,11 +101,11 @@ func snapshotThinCommand(p *cli.Program) *cobra.Command {
 		Use:   "thin FOLDER",
 		Short: "Thin out copies of backups, without a cluster",
 		Long: `Thin out the copies that rotate has made, on the machine that keeps them. It keeps the newest 48,
-and the last one of each of 30 days and 12 months. It asks no front end, and needs no token.
+one a day for 30 days, and one a month for 12 months. It asks no front end, and needs no token.
 
-It deletes only backups of the cluster that has the newest one, so those from before a restore stay.
-It first checks each of them. One that is damaged or lacks history gets a warning, and no sound
-backup is deleted in its favour.`,
+A restore gives the cluster a new ID. The command deletes only backups with the same ID as the newest
+one, so those from before a restore stay. It first checks each backup with that ID. One that is damaged
+or lacks history gets a warning, and never displaces an intact one.`,
 		Example: `  demsctl snapshot thin backups`,
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			warn := func(err error) { fmt.Fprintf(p.Stderr, "demsctl: warning: %v\n", err) }

@@ -85,7 +85,7 @@ or --plain-http where a proxy in front has TLS.`,
 	set.StringVar(&flags.backupStamp, "backup-stamp", "",
 		"the file that each hourly backup touches; a failed one touches FILE.failed (default: none)")
 	set.BoolVar(&flags.serving.EnableFaults, "enable-faults", false,
-		"for drills: serve /v1/faults, by which operators can make nodes misbehave that have the flag, too")
+		"for drills: let operators make nodes misbehave through /v1/faults; the nodes need this flag, too")
 	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second, "how long a request may wait for a majority")
 	return command
 }

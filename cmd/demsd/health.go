@@ -54,9 +54,9 @@ servers do. Use that where a failure leads to a restart.`,
 	node := &cobra.Command{
 		Use:   "node",
 		Short: "Check whether a node answers and has caught up",
-		Long: `node asks the node over its own port, with its own certificate. It is well when it
-answers and has caught up with what it knew before it started. Whether the others agree with it is
-not asked: see demsctl cluster status.
+		Long: `node asks the node over its own port, with its own certificate. The check passes once the node
+answers and has replayed its own log. The node may still be behind the others, or disagree with them:
+see demsctl cluster status.
 
 With --live it also passes while the node reads its folder, waits for its peers, catches up or is
 replaced. It fails if the node does not answer, has failed, or leads with a disk that hangs.`,
@@ -84,8 +84,8 @@ replaced. It fails if the node does not answer, has failed, or leads with a disk
 	frontEnd := &cobra.Command{
 		Use:   "frontend",
 		Short: "Check whether a front end is ready",
-		Long: `frontend asks the front end for /readyz. It is well when a majority of the nodes
-answers it and its writes do not keep failing. With --live it asks for /livez, which needs no node.`,
+		Long: `frontend asks the front end for /readyz. The check passes if a majority of the nodes
+answers the front end and its writes do not keep failing. With --live it asks for /livez, which needs no node.`,
 		Example: "  demsd health frontend --listen 127.0.0.1:8080 --wait 1m",
 		RunE: func(command *cobra.Command, _ []string) error {
 			return flags.report(command, func(ctx context.Context, address string) (string, error) {

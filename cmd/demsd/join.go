@@ -84,7 +84,7 @@ runs elsewhere.`,
 	set := command.Flags()
 	set.StringVar(&options.Address, "address", "",
 		"HOST or HOST:PORT at which other servers reach this one (UDP; default: the address that leads to them, port 7000)")
-	set.BoolVar(&options.SetAside, "set-aside", false, "stop what this machine has served, and keep its data and keys under other names")
+	set.BoolVar(&options.SetAside, "set-aside", false, "stop this machine's former node and front end, and keep their data and keys under other names")
 	set.DurationVar(&timeout, "timeout", restoreTimeout, "how long the node may take to get the data")
 	set.String("listen", "", "HOST:PORT of HTTPS (default: as on the inviting server)")
 	set.String("redirect-listen", "", "HOST:PORT that redirects to HTTPS (default: as on the inviting server)")

@@ -43,7 +43,7 @@ func newPKITokenKeyCommand(flags *certificateStore) *cobra.Command {
 	return &cobra.Command{
 		Use:   "token-key NAME",
 		Short: "Make another key that signs tokens",
-		Long: `token-key makes NAME.key next to ca.key, and NAME.pub next to ca.crt. The name begins with tokens.
+		Long: `token-key makes NAME.key next to ca.key, and NAME.pub next to ca.crt. NAME must begin with "tokens".
 Servers trust every tokens*.pub in their folder, and notice within a second when one is added or removed.`,
 		Example: "  demsd pki token-key --dir dems-pki tokens-2",
 		RunE: func(command *cobra.Command, args []string) error {

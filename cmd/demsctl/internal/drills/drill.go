@@ -142,8 +142,9 @@ again. At the end clients learn the outcome of every request and read everything
 nodes are compared, the history of every group of events is checked for linearizability, and the
 clients' events are removed. Clients also hold seats and wait for them, and a consumer
 rebuilds everything from the changes, at each endpoint in turn; the result has to equal an export.
-Clients use own IDs, change dates, and remove events by title and to a target. For that the
-drill adds the type drill, which stays. It works under any monthly limit, and changes the limit only
+Clients use own IDs, change dates, and remove events, whose bookings then move to an event with the
+same title or to a named one. The drill adds an event type called drill, which stays afterwards.
+The drill works under any monthly limit, and changes the limit only
 with --change-limit. Clients also take numbered seats, pass tickets on and step out.
 
 The processes are those of a demsd dev on this machine (--data-dir), or of containers that compose

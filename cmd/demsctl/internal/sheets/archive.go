@@ -25,13 +25,13 @@ func ArchiveCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "archive --before DATE --to FOLDER",
 		Short: "Save the guest lists of past events, and delete the events",
-		Long: `Archive the events of the manager's city whose last date is before DATE, and that are over: from
-12:00 UTC on the day after that date. Nobody is moved or cancelled, and the tickets never admit again.
+		Long: `Archive the events of the manager's city that end before DATE and are over. An event is over from
+12:00 UTC on the day after it ends. Nobody is moved or cancelled, and the tickets are void for good.
 
 Each event is first saved in FOLDER as CSV, with its guests, tickets, places and check-ins. No file is
-ever replaced. An event that changes after it was saved, by a late sale or scan, stays: status 1.
+ever replaced. An event that changes after it was saved, by a late sale or scan, is not archived: status 1.
 Its file is then outdated: run the command again, and keep the file that this run names.
-The command can be interrupted, and given again.
+You can interrupt the command, and run it again.
 
 It asks first, and names the events that have tickets but no check-in. If one of those was postponed,
 answer no, and give it its new date. With -o json every event is one line.`,

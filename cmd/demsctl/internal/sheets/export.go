@@ -32,12 +32,12 @@ func exportCommand(p *cli.Program) *cobra.Command {
 auditors and operators get all cities. Holds, waiting lists, check-ins and the numbers and codes of
 tickets are not included. The last columns are there only if a row needs them: date, endDate,
 seatsPerCustomer, categories, paid, plan and blocked for events; seats, category, orderID and place
-for bookings. Import plans, events and bookings in this order. In NDJSON, "export events" also
+for bookings. Import plans first, then events, then bookings. In NDJSON, "export events" also
 writes the added types and the plans. A warning names the bookings that today's rules would refuse.
 
 No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', and import removes it.
 If the status is not 0, the output is incomplete.
-If the answer broke off, it is empty or its last line says so.
+If the front end's answer broke off, the output is empty, or ends with a line marked INCOMPLETE.
 
 A newer cluster may have fields and identifiers that this demsctl does not know. NDJSON keeps them. CSV
 and xlsx leave out such fields with a warning, and rows with such identifiers with exit status 2.`,

@@ -62,7 +62,7 @@ Import never changes seats that a customer already has; it refuses a row that wo
 
 The whole file is checked first. If a row cannot be read, nothing is sent, and import shows the
 command with all flags that the file needs: status 2. Rows that the rules refuse are listed, and the
-rest is done: status 1. A table is compared with the present state, so the command can be given
+rest is done: status 1. A table is compared with the present state, so you can run the command
 again. An NDJSON file is safe to import twice only if each line has an idempotency key.
 
 A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpacked.`,
@@ -85,7 +85,7 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet, "`column=value` for all rows, as in date=2031-03-04; repeatable")
 	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses rows, as in 'Status=Paid,Attending'; repeatable")
 	flags.String(sheet.FlagEarliest, "",
-		"read start times without AM or PM as PM before this `hour`: with 9, 7:30 is 19:30; give 0 for a 24-hour clock")
+		"the earliest `hour` at which events start, for times that lack AM or PM: 9 turns 7:30 into 19:30; give 0 for a 24-hour clock")
 	flags.String(sheet.FlagZones, "", "for times that name another time zone: keep (as written) or convert (to the city's zone)")
 	flags.Bool(sheet.FlagAddTypes, false, "add the types that the cluster does not have")
 	flags.Bool(sheet.FlagShorten, false, "cut texts that are too long, and replace forbidden characters with spaces")
