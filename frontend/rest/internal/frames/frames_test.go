@@ -116,10 +116,10 @@ func TestSearchGivesUpAmongManyCorners(t *testing.T) {
 func TestBadFramesAreRefused(t *testing.T) {
 	whole := fileOf(t, draw(t, example, 4))
 	for want, file := range map[string][]byte{
-		"damaged":       whole[:len(whole)/2],
-		"neither JPEG":  []byte("GIF89a"),
-		"641 by 1":      fileOf(t, image.NewGray(image.Rect(0, 0, maxSide+1, 1))),
-		"than 16 scans": append(bytes.Clone(whole), bytes.Repeat(startOfScan, maxScans)...),
+		"damaged":        whole[:len(whole)/2],
+		"neither JPEG":   []byte("GIF89a"),
+		"641 by 1":       fileOf(t, image.NewGray(image.Rect(0, 0, maxSide+1, 1))),
+		"than 16 passes": append(bytes.Clone(whole), bytes.Repeat(startOfScan, maxScans)...),
 	} {
 		if _, err := Read(file); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
