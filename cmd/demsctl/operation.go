@@ -115,8 +115,9 @@ func listCommand(p *cli.Program) *cobra.Command {
   demsctl --user TORM2345 event list seminar`, readListedType)
 	command.Long = `List events. Everybody may do that, and the list may be a moment old.
 
-A manager can give the argument TYPE instead of flags, to see that type's events as they are now. A
-single line then lists them all, with their free seats. On a terminal, a table comes before it.`
+A manager can give the argument TYPE instead of flags, to see that type's events as they are now.
+The output is then one line with every event and its free seats, such as
+"Seminars - TORM100519 0, TORA100519 1". On a terminal, a table comes before that line.`
 	var wanted dems.Browse
 	var eventType cli.TypeFlag
 	var city, event string

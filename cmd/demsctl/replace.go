@@ -51,7 +51,7 @@ a healthy one or one in quarantine. The command waits until the node votes again
 progress if standard error is a terminal. If the command ends before that, by --wait-timeout or a
 signal, the exit status is 4, and the replacement goes on.
 
-The node is emptied only once enough other nodes to form a majority have all history. Afterwards it
+The node keeps its data until the other nodes that have all history form a majority. Once emptied, it
 votes as soon as its state is checked, and fetches the history in the background.`,
 		Example: `  demsctl cluster replace n2
   demsctl cluster replace n2 --wait=false`,

@@ -34,7 +34,8 @@ backups are sound; a backup without such a note is checked once.
 The command also leaves room for a node on the same disk, before and after saving, even if saving fails.
 For that it deletes hourly backups first, then daily and then monthly ones, but only if that makes
 enough room. It always keeps the newest sound backup, and one for today and each of the seven days before.
-If a backup does not fit, it downloads one just to learn its size, makes room, and tries once more.`,
+If the new backup does not fit, the command measures it by downloading it without storing it. Then it
+makes room, and tries once more.`,
 		Example: `  demsctl snapshot rotate backups
   demsctl snapshot rotate backups --copy 'cp "$1" newest.backup'`,
 	}

@@ -19,7 +19,7 @@ import (
 func ticketCommand(p *cli.Program) *cobra.Command {
 	cancel := operation(p, dems.CancelTicket, "cancel TICKET", "Cancel one booked seat", `
   demsctl --user TORM2345 ticket cancel 2`, readTicket)
-	cancel.Long = `Cancel the ticket with a number, as order show, booking and event bookings --tickets print it.
+	cancel.Long = `Cancel a ticket by its number. "order show", "booking" and "event bookings --tickets" print the numbers.
 The customer's other seats stay. Only a manager of the event's city cancels a ticket that has been used.`
 
 	show := operation(p, dems.GetTicket, "show TICKET", "Show the ticket with a number, and its code", `
@@ -137,7 +137,7 @@ func parseTicket(text string) (uint64, error) {
 // addTicketsFlag gives a command the flag --tickets.
 func addTicketsFlag(p *cli.Program, command *cobra.Command) {
 	command.Flags().BoolVar(&p.AllTickets, "tickets", false,
-		"show the tickets even if all are single seats without category, order and check-in")
+		"always show the tickets; by default, a list of nothing but plain single seats leaves them out")
 }
 
 // ticketCells returns a ticket as cells of a table. It has a cell for the code only if there is one.

@@ -54,12 +54,12 @@ servers do. Use that where a failure leads to a restart.`,
 	node := &cobra.Command{
 		Use:   "node",
 		Short: "Check whether a node answers and has caught up",
-		Long: `node asks the node over its own port, with its own certificate. The check passes once the node
+		Long: `This command asks a node at its port, using that node's certificate. The check passes once the node
 answers and has replayed its own log. The node may still be behind the others, or disagree with them:
 see demsctl cluster status.
 
 With --live it also passes while the node reads its folder, waits for its peers, catches up or is
-replaced. It fails if the node does not answer, has failed, or leads with a disk that hangs.`,
+replaced. It fails if the node does not answer, has failed, or is the leader and its disk hangs.`,
 		Example: "  demsd health node --id n1 --listen 127.0.0.1:7001",
 		PreRunE: required("id", "listen"),
 		RunE: func(command *cobra.Command, _ []string) error {

@@ -122,8 +122,8 @@ func newPKIAllCommand(flags *certificateStore) *cobra.Command {
 	all := &cobra.Command{
 		Use:   "all",
 		Short: "Make the authority and certificates that are missing",
-		Long: `all makes a cluster's authority and the certificates of the named servers, as far as they are
-missing, and renews certificates that end within 60 days. It checks and keeps existing files, so it is safe to run
+		Long: `This command makes a cluster's authority and the certificates of the named servers, if they are
+missing. It renews certificates that end within 60 days. It checks and keeps existing files, so it is safe to run
 again, for example to add a server.`,
 		Example: `  demsd pki all --dir dems-pki --nodes n1,n2,n3 --frontends fe1
   demsd pki all --authority-dir authority --dir servers --apart --nodes n1,n2,n3 --frontends fe1,fe2`,

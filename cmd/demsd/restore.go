@@ -37,8 +37,9 @@ were. If the backup lacks old history, the new cluster lacks it, too. The new cl
 the level of the backup and a new ID, and does not know the former nodes and front ends.
 
 On a server of demsd setup, --in-place does everything: it checks and unpacks the backup, stops
-the services, sets the former data aside, and starts them. If the backup or the node fails, the
-server keeps the data that it had. If the cluster has several servers, give --others-stopped: this server
+the services, sets the former data aside, and starts them. If the backup fails its check, or the
+restored node does not start, the server keeps the data that it had.
+If the cluster has several servers, give --others-stopped: this server
 then runs alone. Take the others out of DNS first, and join them again afterwards.`,
 		Example: `  demsd restore --from tonight.backup --in-place
   demsd restore --from tonight.backup --data-dir data/n1

@@ -34,9 +34,9 @@ time; nothing is asked again, and neither a refusal nor a failure counts as an o
 With --batch each connection is one stream through /v1/batch, with thousands of operations on
 their way, and there is one connection unless --connections says otherwise.
 
-With --mix orders each operation books an order of four seats, two of each event of a pair, or
-cancels one. --events 2 puts them all on one pair. With --shop one shop sends all operations for its
-customers.
+With --mix orders each operation books or cancels an order of four seats: two at one event, and two
+at another. With --events 2 all orders are for the same two events. With --shop one shop sends all
+operations for its customers.
 
 With --mix sale each operation is a new customer's order of four seats of one event, in two
 categories. Nothing is cancelled, so an event is full after 250,000 orders. The report compares the

@@ -131,7 +131,7 @@ is one of
 	for _, name := range drill.Scenarios() {
 		text.WriteString(cli.Fold(fmt.Sprintf("  %-15s  ", name), drill.About(name)) + "\n")
 	}
-	fmt.Fprintf(&text, "  %-15s  does all of them, in turns.\n", drill.All)
+	fmt.Fprintf(&text, "  %-15s  does all of the above in turns, but not the two below.\n", drill.All)
 	for _, name := range []string{drill.SharedBug, drill.OnSale} {
 		text.WriteString(cli.Fold(fmt.Sprintf("  %-15s  ", name), drill.About(name)) + "\n")
 	}

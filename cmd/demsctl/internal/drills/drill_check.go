@@ -21,7 +21,7 @@ func drillCheckCommand(p *cli.Program) *cobra.Command {
 		Use:   "check FILE",
 		Short: "Check the saved history of a drill again",
 		Long: `Check a history.jsonl that a drill has kept, or the one in a folder, for linearizability.
-It needs no cluster. The other invariants of a drill do not follow from a history.
+It needs no cluster. It does not repeat the drill's other checks, because the file lacks their data.
 
 Exit status: 0 linearizable; 1 not, or it could not be decided; 2 the file cannot be read.`,
 		Example: `  demsctl drill check dems-drill-20260301-120000/history.jsonl

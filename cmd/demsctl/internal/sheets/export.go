@@ -40,7 +40,8 @@ If the status is not 0, the output is incomplete.
 If the front end's answer broke off, the output is empty, or ends with a line marked INCOMPLETE.
 
 A newer cluster may have fields and identifiers that this demsctl does not know. NDJSON keeps them. CSV
-and xlsx leave out such fields with a warning, and rows with such identifiers with exit status 2.`,
+and xlsx leave out an unknown field, and warn. They also leave out a row that has an unknown identifier,
+and the exit status is then 2.`,
 		Example: "  demsctl --user TORM2345 export events --format xlsx > programme.xlsx",
 	}
 
