@@ -66,7 +66,9 @@ With numbered seats, an item keeps its places, or gets the best ones side by sid
 item, as for a subscription.
 
 --ticket-types lists one type for each seat of the order, item after item. Or it lists the types of one
-item, and all items get those. An empty entry means no type. Without the flag, the seats keep their types.
+item, and all items get those. An empty entry means no type. Without the flag, the seats that stay keep
+their types, but an item that shrinks loses its newest unused tickets, whatever their types. To keep a
+child's ticket when an adult drops out, name the types that stay: --ticket-types Adult,Child.
 
 With --hold-seconds the seats are held, or the hold is extended. Without it they are booked: that
 confirms a held order, and exchanges the seats of a booked one. With --if-revision, a late confirmation

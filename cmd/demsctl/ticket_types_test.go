@@ -58,6 +58,7 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 	if code == nil {
 		t.Fatalf("the child has no ticket in\n%s", booked)
 	}
+	b.says(cli.ExitDone, "order put --help", "", "name the types that stay: --ticket-types Adult,Child")
 	b.says(cli.ExitDone, put+"=2 --ticket-types Adult,Child", "", code[0])
 
 	door := b.as("TORD:gate")
@@ -239,6 +240,31 @@ func TestGuestsWithTypesAndWithoutOrders(t *testing.T) {
 	b.says(cli.ExitDone, line, families, "Imported: 5 booked.")
 	b.says(cli.ExitDone, line, families, "Imported: 5 unchanged.")
 	b.says(cli.ExitDone, "export bookings", "", `"[null,null,""Child""]"`, `"[""Child"",null]"`, "TORC:cy,TORE040331,seminar,1,"+panCategory+",,")
+}
+
+func TestAdviceLosesNoTypesAndNoGuests(t *testing.T) {
+	t.Parallel()
+
+	const line = "import - --set event=" + pan + " --set category=" + panCategory
+	const ownRow = "give each type its own row"
+	b := newPan(t)
+	for list, want := range map[string][]string{
+		"Customer,Type,Quantity\n301,Child,1": {"companions, ticketType or ignore", "--column 'Type=ticketType'\n", "1 of 1 rows arrive"},
+		"Customer,Fare\n301,child\n302,Adult": {"--column 'Fare=ticketType'\n", "2 of 2 rows arrive"},
+		"Customer,Adults,Children\n302,2,1":   {ownRow, "row 2 is 3 seats"},
+		"Customer,Adults,Children\n302,1,2":   {ownRow, "row 2 is 3 seats"},
+		"Customer,Adults,Students\n302,2,1":   {ownRow, "Mend the file"},
+
+		"Customer,Ticket Type\n,Adult\n1,Child\n2,Child\n3,Adult": {"--skip-invalid", "3 of 4 rows arrive"},
+		"Customer,orderID,Ticket Type\n,a,Adult\n1,a,Child":       {"0 of 2 rows arrive", "row 3: these seats are booked together with those of row 2"},
+	} {
+		for _, user := range []string{"TORM0001", "MTLM0001"} {
+			if text := b.as(user).says(cli.ExitUsage, line, list, want...); strings.Contains(text, "=ignore") {
+				t.Errorf("the advice for %q leaves out a column:\n%s", list, text)
+			}
+		}
+	}
+	b.says(cli.ExitUsage, line, "Customer,Type\n301,Member", "--column 'Type=ignore'\n")
 }
 
 func TestAWorkbookHasTicketTypesOnBothSheets(t *testing.T) {

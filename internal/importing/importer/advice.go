@@ -56,6 +56,14 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 		}
 	}
 
+	corrected, err := plan.keepTypeColumn(ctx, advised, cluster)
+	if corrected {
+		plan, err = p.with(ctx, advised, false, cluster)
+	}
+	if err != nil {
+		return nil, err
+	}
+
 	advice := &Advice{Flags: advised, Left: &plan.Problems}
 	if left := advice.Left; len(left.Headers) > 0 {
 		return advice, nil

@@ -51,6 +51,8 @@ func keyOfParty(row *sheet.Row) (key partyKey, belongs bool) {
 	switch {
 	case command.Op != dems.BookEvent && command.Op != dems.HoldSeat:
 		return key, false
+	case row.LacksOrder && !command.Customer.Valid(): // all guests have an order of that name, so it links the row to none
+		return key, false
 	case command.OrderID != "":
 		return partyKey{customer: command.Customer, orderID: command.OrderID}, true
 	case command.Ticket == 0 && command.Places == "", row.Line != 0: // a line of NDJSON is a command of its own
@@ -109,6 +111,9 @@ func (o *party) has(item dems.Item) bool {
 	return item.Event.ID.Valid() && len(o.parts) < dems.MaxSeats && slices.ContainsFunc(o.parts, isSame)
 }
 
+// kindParty is the kind of problem that a row has because of another row of its party.
+const kindParty = "party"
+
 // rejectBrokenParties leaves out all rows of a party if one of them has a problem. Without --skip-invalid nothing is
 // sent anyway.
 func (p *Plan) rejectBrokenParties() {
@@ -137,7 +142,7 @@ func (p *Plan) rejectBrokenParties() {
 		for _, part := range b.parts {
 			if !isInvalid(part) {
 				value := cmp.Or(b.orderID, b.customer.String())
-				p.reject(part.Index, &sheet.Problem{Place: part.Place, Value: value, Kind: "party", Cause: cause})
+				p.reject(part.Index, &sheet.Problem{Place: part.Place, Value: value, Kind: kindParty, Cause: cause})
 			}
 		}
 	}

@@ -18,10 +18,17 @@ type ticketTypes struct {
 	foreign  map[dems.EventKey]dems.TicketTypes // of the booked events that the user does not manage
 }
 
-// readTicketTypes reads the lists of the booked events that readBookings has not, if rows may need them.
+// readTicketTypes calls readForeignTypes if rows may need the types.
 func (p *Plan) readTicketTypes(ctx context.Context, cluster Cluster) error {
-	areNeeded := p.types.areAsked || p.reading.TypeColumns != nil
-	if !areNeeded || !feature.Has(p.options.Level, feature.TicketTypes) {
+	if !p.types.areAsked && p.reading.TypeColumns == nil {
+		return nil
+	}
+	return p.readForeignTypes(ctx, cluster)
+}
+
+// readForeignTypes reads the lists of the booked events that readBookings has not.
+func (p *Plan) readForeignTypes(ctx context.Context, cluster Cluster) error {
+	if p.types.foreign != nil || !feature.Has(p.options.Level, feature.TicketTypes) {
 		return nil
 	}
 
@@ -65,6 +72,36 @@ func (p *Plan) needsTypeColumns() bool {
 
 	for key := range p.booked {
 		if listed, _ := p.typesAfter(key); listed != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// keepTypeColumn corrects advised, the flags that have led to p, if one leaves out a column with the ticket types of a
+// booked event. It reports whether it has replaced that flag with one that reads them.
+func (p *Plan) keepTypeColumn(ctx context.Context, advised []sheet.Flag, cluster Cluster) (bool, error) {
+	for i, flag := range advised {
+		if p.reading.TypesInstead(flag, func(string) bool { return true }) == nil {
+			continue // no column can have types, so the cluster is not asked
+		}
+		if err := p.readForeignTypes(ctx, cluster); err != nil {
+			return false, err
+		}
+
+		if instead := p.reading.TypesInstead(flag, p.isBookedType); instead != nil {
+			advised[i] = *instead
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// isBookedType reports whether a booked event lists the ticket type that people mean by name.
+func (p *Plan) isBookedType(name string) bool {
+	for key := range p.booked {
+		listed, _ := p.typesAfter(key)
+		if _, isListed := spellType(name, listed); isListed {
 			return true
 		}
 	}

@@ -30,6 +30,12 @@ func (p *Plan) try(hasBlank bool) (*Trial, error) {
 	tally := p.NewTally(trial)
 	err := p.Preview(tally)
 
+	for _, group := range p.Problems.Groups { // only --skip-invalid causes these, so the first run has not named them
+		if first := group.Examples[0]; first.Kind == kindParty && trial.Refusal == "" {
+			trial.Refusal = fmt.Sprintf("%s: %s", first.Place, first.Cause)
+		}
+	}
+
 	trial.Counts = tally.Counts
 	trial.Arriving = tally.Created + tally.Updated + tally.Booked + tally.Other + tally.Unchanged
 	return trial, err

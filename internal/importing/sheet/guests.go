@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 // These match folded headings of guest lists.
@@ -204,7 +205,8 @@ func (l *layout) adviseAgainstNames() {
 
 // checkUnread refuses to pass over a column of bookings that may say who does not come, or comes with others. In a
 // list of another program, whose event is set, that is any column that is not known to say something else.
-func (l *layout) checkUnread() {
+func (l *layout) checkUnread(options *Options) {
+	hasTypes := feature.Has(options.Level, feature.TicketTypes)
 	hasQuantity := l.has(colSeats)
 	hasAnswer := slices.ContainsFunc(l.statuses, func(s statusColumn) bool { return likeAnswer.MatchString(l.folded[s.index]) })
 	for _, i := range l.unread() {
@@ -215,6 +217,8 @@ func (l *layout) checkUnread() {
 		})
 		counts := values.mostly(isFewPeople) && !slices.Equal(values.samples, []string{"1"}) &&
 			(values.numbered < len(values.samples) || values.repeats || likeCount.MatchString(name) || likeOthers.MatchString(name))
+		countsType := likeTypeCount.MatchString(name) && values.mostly(isFewPeople) // even if each row has one child
+		counts = counts || countsType
 		ofEvents := l.meanings[i].column != colIgnored && l.meanings[i].column != colEventID && strings.HasPrefix(name, "event")
 
 		fix := l.flag(i, colIgnored, "leaves out the column, which has "+l.countValues(i))
@@ -237,13 +241,22 @@ func (l *layout) checkUnread() {
 		case counts && (likeCount.MatchString(name) || likeOthers.MatchString(name)):
 			hasQuantity = true
 			fix = l.flag(i, colSeats, "a guess: books so many seats; write companions if the guest is not counted: "+l.countValues(i))
+		case countsType:
+			fix = nil
 		case !objects && !counts && l.given[colEventID] == "":
 			continue
 		}
 
+		meanings, aboutTypes := "quantity, companions", ""
+		switch {
+		case hasTypes && counts:
+			aboutTypes = "; if it counts the seats of a ticket type, give each type its own row, with the columns ticketType and quantity"
+		case hasTypes:
+			meanings += ", " + colTicketType.String()
+		}
 		l.refuse(fix, "the column %s may say who comes, or with how many: it has %s; say what it means with "+
-			"--column '%s=status', quantity, companions or ignore, or choose rows with --only",
-			Excerpt(l.heading(i)), l.countValues(i), l.key(i))
+			"--column '%s=status', %s or ignore, or choose rows with --only%s",
+			Excerpt(l.heading(i)), l.countValues(i), l.key(i), meanings, aboutTypes)
 	}
 }
 

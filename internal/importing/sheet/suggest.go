@@ -69,7 +69,7 @@ func (l *layout) checkComplete(options *Options) {
 	l.checkDated(options)
 	l.checkDays()
 	if l.hasBookings() && len(l.problems) == 0 && !options.Columns.ignoresOthers() {
-		l.checkUnread()
+		l.checkUnread(options)
 	}
 }
 

@@ -12,6 +12,10 @@ import (
 // likeTicketType matches the folded heading of a column of ticket types.
 var likeTicketType = regexp.MustCompile(`^tickettypes?$`)
 
+// likeTypeCount matches the folded heading of a column that counts the seats of one ticket type.
+var likeTypeCount = regexp.MustCompile(`^(?:howmany|(?:number|no)of)?(?:adults?|child(?:ren)?|kids|kinder|enfants|` +
+	`students|seniors?|concessions?)(?:tickets|seats)?$`)
+
 // findTicketTypes decides which column of a table of bookings has the ticket types. Other programs have their products
 // under that heading, so without a flag it counts only if it is spelled as in JSON. See Reading.TypeColumns.
 func (l *layout) findTicketTypes() {
@@ -56,6 +60,23 @@ func (l *layout) typeMapping() (_ Mapping, found bool) {
 		return Mapping{}, false
 	}
 	return newMapping(l.key(at), colTicketType), true
+}
+
+// TypesInstead returns the flag that reads ticket types from the column that ignoring leaves out. It returns nil
+// unless that is a column of a guest list without types, and most of its values pass isType.
+func (r *Reading) TypesInstead(ignoring Flag, isType func(string) bool) *Flag {
+	for _, l := range r.layouts {
+		if !l.bookings || l.has(colTicketType) {
+			continue
+		}
+
+		for i := range l.meanings {
+			if *l.flag(i, colIgnored, ignoring.Why) == ignoring && l.profiles[i].mostly(isType) {
+				return l.suggest(i, colTicketType)
+			}
+		}
+	}
+	return nil
 }
 
 // typeCell returns a cell with ticket types, or "" if it has none. In an export, None and 1.0 are types.
