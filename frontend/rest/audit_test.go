@@ -25,7 +25,7 @@ func TestAuditTrail(t *testing.T) {
 		{"putCity", "operator-token", `path=/v1/cities/TOR status=200 code=ok sequence=812 cityName="Old York"`},
 		{"saveSnapshot", "auditor-token", `who=auditor/backup role=auditor token="" address=192.0.2.1:1234 method=GET path=/v1/snapshot status=200 code=ok sequence=812`},
 		{"getCityLog", "manager-token", `who=TORM2345 role=manager`},
-		{"revoke", "operator-token", `path=/v1/revocations status=200 code=ok sequence=812`},
+		{"revoke", "operator-token", `path=/v1/revocations status=200 code=ok sequence=812 subject=`},
 		{"transferLeadership", "auditor-token", `who=auditor/backup role=auditor token="" address=192.0.2.1:1234 method=POST path=/v1/cluster/leader status=403 code=forbidden_role`},
 		{"bookEvent", "old-token", `who=MTLC0001 role=customer token="" address=192.0.2.1:1234 method=POST path=/v1/customers/MTLC0001/bookings status=401`},
 		{"bookEvent", "nonsense", `who="" role=nobody`},

@@ -24,6 +24,8 @@ func (a *administration) revoke(ctx context.Context, x *exchange) error {
 		return api.Malformed("The subject is a user ID, or as operator/alice, auditor/backup, monitor/prometheus, " +
 			"frontend/fe2, node/n4. A name has up to 64 ASCII letters (no accents), digits, dots, hyphens, underscores and @.")
 	}
+	x.asked = []any{"subject", subject}
+
 	now := a.now().UTC()
 	revocation := cluster.Revocation{Subject: subject, Before: now.Add(time.Millisecond - 1).Truncate(time.Millisecond)}
 	if x.who.Role != access.Nobody {

@@ -157,6 +157,8 @@ func TestBehindHAProxy(t *testing.T) {
 		t.Errorf("past the balancer, a request gets %d with a header, and %d without", with, without)
 	}
 
+	c.WaitSaid("web1", "a PROXY header is refused")
+
 	c.watchHall(t)
 	c.sellThroughADeath(t)
 }

@@ -117,7 +117,7 @@ func whyNoAnswer(err error, hasLeader bool) cluster.Problem {
 	if hasLeader {
 		cure = `If it has a new address, record that with "demsctl cluster move ID HOST:PORT".`
 	}
-	return cluster.Problemf(cluster.Unreachable, "It does not answer this front end. %s", cure)
+	return cluster.Problemf(cluster.Unreachable, "It does not answer this front end: check its process, its log and its UDP port. %s", cure)
 }
 
 // nodeView describes a node by its last status.

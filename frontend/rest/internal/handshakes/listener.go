@@ -17,13 +17,19 @@ import (
 	"net/http"
 	"os"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dems/internal/network/connlimit"
 )
 
 // crowdFactor lengthens Config.Timeout in a crowd, whose packets are lost and sent again more often.
 const crowdFactor = 4
+
+// proxyHeaders are the beginnings of both versions of the PROXY protocol.
+var proxyHeaders = []string{"PROXY", "\r\n\r\n\x00"}
 
 // Config configures a listener. All fields are required.
 type Config struct {
@@ -46,11 +52,12 @@ type Config struct {
 
 type listener struct {
 	net.Listener
-	config  Config
-	secure  *tls.Config
-	turns   *turns
-	results chan result
-	pending atomic.Int64 // connections that have not finished their handshake
+	config   Config
+	secure   *tls.Config
+	turns    *turns
+	warnings *connlimit.Warnings
+	results  chan result
+	pending  atomic.Int64 // connections that have not finished their handshake
 
 	open    context.Context
 	close   context.CancelFunc
@@ -82,6 +89,7 @@ func Listen(inner net.Listener, config Config) (_ net.Listener, err error) {
 		return nil, err
 	}
 
+	l.warnings = &connlimit.Warnings{Logger: config.Logger}
 	l.secure.GetConfigForClient = l.awaitTurn
 	l.open, l.close = context.WithCancel(context.Background())
 	l.running.Go(l.acceptAll)
@@ -138,7 +146,11 @@ func (l *listener) admit(a *arrival) {
 	conn, err := a.conn, l.shake(a)
 	a.plain.endTurn() // if it has failed before its answer
 
-	_, isNoTLS := errors.AsType[tls.RecordHeaderError](err) // the server tells a client that speaks plain HTTP
+	record, isNoTLS := errors.AsType[tls.RecordHeaderError](err) // the server tells a client that speaks plain HTTP
+	if isNoTLS && slices.Contains(proxyHeaders, string(record.RecordHeader[:])) {
+		l.warnings.Log(time.Hour, "a PROXY header is refused; if it comes from your load balancer, name its address in "+
+			"--proxy-protocol", "address", conn.RemoteAddr())
+	}
 	switch {
 	case err == nil, isNoTLS:
 		_ = conn.SetDeadline(time.Time{}) // the server notices if it is closed
