@@ -104,6 +104,10 @@ func (a *adviser) withBookedTypes(ctx context.Context, command *dems.Command, se
 
 func (a *adviser) withMonthlyLimit(ctx context.Context, sequence uint64, plain string) string {
 	state, found := lookups.Get(ctx, &a.lookups, settingsKey{}, sequence, a.catalogue.fresh)
+	if last := a.catalogue.last.Load(); !found && last != nil { // so that a failed read does not change a replayed answer
+		state, found = *last, true
+	}
+
 	switch limit := state.Settings.MonthlyLimit; {
 	case !found || limit == nil:
 		return plain

@@ -39,7 +39,6 @@ func TestRefusalsNameWhatWouldHaveWorked(t *testing.T) {
 	ann.expectAdvice(5, "stalls", "at most 4 seats of this event")
 	ann.expectAdvice(1, "gallery", "no category gallery; choose from box, stalls.")
 	ann.expectAdvice(1, "", "needs a category; choose from box, stalls.")
-	ann.expectAdvice(3, "box", "Free seats now: 5 in all (box 2, stalls 4).")
 	ann.expect(409, annBookings, `{"eventType":"seminar","eventID":"TORA100531","category":"box"}`, "has no categories")
 
 	// Each refusal shows the change before it.
@@ -50,9 +49,28 @@ func TestRefusalsNameWhatWouldHaveWorked(t *testing.T) {
 	ann.expect(409, annBookings, fmt.Sprintf(showSeats, 1, "box"), "!ales closed")
 	s.expect(200, "PUT "+show, `{"opens":null,"closes":"2020-01-01T00:00:00Z"}`)
 	ann.expectAdvice(1, "stalls", "sales closed at 2020-01-01T00:00:00")
+}
 
+func TestSalesDoNotChangeAReplayedRefusal(t *testing.T) {
+	s := newBoxOffice(t)
 	s.expect(201, annBookings, fmt.Sprintf(showSeats, 1, "box"))
-	s.expect(409, "PUT "+show, `{"categories":{"stalls":4}}`, "Seats taken now: 1 in all (box 1, stalls 0).")
+	refusals := func() (bodies string) {
+		for i, request := range [][2]string{
+			{"POST /v1/customers/TORC:bob/bookings", fmt.Sprintf(showSeats, 3, "box")}, {"PUT " + show, `{"categories":{"stalls":4}}`},
+		} {
+			response, body := s.with("Idempotency-Key", fmt.Sprint("refused-", i)).send(request[0], request[1])
+			if bodies += body; response.StatusCode != 409 {
+				t.Fatalf("%s: %d %s", request[0], response.StatusCode, body)
+			}
+		}
+		return bodies
+	}
+
+	first := refusals()
+	s.expect(201, "POST /v1/customers/TORC:eve/bookings", fmt.Sprintf(showSeats, 1, "box"))
+	if again := refusals(); again != first {
+		t.Errorf("first %s\nand then %s", first, again)
+	}
 }
 
 func TestRefusalsNameSettingsTypesAndPlans(t *testing.T) {

@@ -19,6 +19,7 @@ type knownCatalogue struct {
 	cluster  catalogueSource
 	reads    *sharedRead[catalogueState]
 	types    atomic.Pointer[[]dems.NamedType] // of the last read; empty before the first
+	last     atomic.Pointer[catalogueState]   // of the last read; nil before the first
 	hasAsked atomic.Bool                      // a request has had the types read
 }
 
@@ -45,12 +46,14 @@ func (k *knownCatalogue) read(ctx context.Context) (catalogueState, error) {
 	catalogue, err := k.cluster.Catalogue(ctx)
 	switch {
 	case dems.CodeOf(err) == dems.UpgradeRequired:
+		k.last.Store(new(fixedCatalogue()))
 		return fixedCatalogue(), nil
 	case err != nil:
 		return catalogueState{}, err
 	}
 
 	k.types.Store(&catalogue.Types)
+	k.last.Store(&catalogueState{Catalogue: catalogue})
 	return catalogueState{Catalogue: catalogue}, nil
 }
 

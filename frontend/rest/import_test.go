@@ -62,7 +62,7 @@ func TestGuestListIsPreviewedAsItIsImported(t *testing.T) {
 		`"first":"row 2 is 2 seats for TORC:17, at seminar/TOR:gala"`)
 
 	outcome := []string{`"booked":1`, `"refused":2`, `"unchosen":1`, `"code":"too_many_seats"`, `"code":"event_full"`,
-		"at most 2 seats of this event", "Free seats now: 1."}
+		"at most 2 seats of this event", "too few free seats"}
 	s.expect(200, s.confirmation(event+"&only=RSVP%3DYes", guests, outcome...), guests, outcome...)
 }
 

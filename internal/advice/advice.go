@@ -1,7 +1,8 @@
 // Package advice words the refusals that depend on an event or a setting, so that they name the limit or the choices
 // that would have worked. Front ends and the dry run of an import share it. It reads nothing, and starts no goroutine.
 //
-// It names only what every user sees in the list of events, the types, the plans and the settings.
+// It names only what every user sees in the list of events, the types, the plans and the settings. It names no count of free
+// or taken seats: that changes with every sale, and a repeated request has to get the same answer.
 package advice
 
 import (
@@ -36,12 +37,10 @@ func Of(command *dems.Command, code dems.Code, item *int, plain string) Refusal 
 // NeedsEvent reports whether With can say more than the plain advice.
 func (r *Refusal) NeedsEvent() bool {
 	switch r.Code {
-	case dems.SalesClosed, dems.TooManySeats, dems.CapacityBelowBooked:
+	case dems.SalesClosed, dems.TooManySeats:
 		return true
 	case dems.UnknownCategory:
 		return r.Op != dems.AddEvent // which has too many of them
-	case dems.EventFull:
-		return r.Wanted.Seats > 1 || r.Wanted.Category != "" // otherwise no seat is left
 	}
 	return false
 }
@@ -59,15 +58,8 @@ func (r *Refusal) With(event *dems.EventView, now time.Time) string {
 		return r.onSales(event, &details, now)
 	case dems.TooManySeats:
 		return r.onLimit(event, max(details.SeatsPerCustomer, 1))
-	case dems.UnknownCategory:
-		return r.onCategories(details.Categories)
-	case dems.EventFull:
-		free := func(c dems.CategoryView) uint32 { return c.Available }
-		return fmt.Sprintf("%s Free seats now: %d%s.", r.Plain, event.Available(), byCategory(event, free))
 	}
-
-	taken := func(c dems.CategoryView) uint32 { return c.Booked + c.Held }
-	return fmt.Sprintf("%s Seats taken now: %d%s.", r.Plain, event.Booked+event.Held, byCategory(event, taken))
+	return r.onCategories(details.Categories)
 }
 
 func (r *Refusal) onSales(event *dems.EventView, details *dems.Details, now time.Time) string {
@@ -118,19 +110,6 @@ func (r *Refusal) onCategories(categories dems.Categories) string {
 		return "The request needs a category; choose from " + Choices(names) + "."
 	}
 	return "The event has no category " + r.Wanted.Category + "; choose from " + Choices(names) + "."
-}
-
-// byCategory returns a number of seats for each category in brackets, or "" if the event has no categories.
-func byCategory(event *dems.EventView, seats func(dems.CategoryView) uint32) string {
-	if event.ByCategory == nil || len(*event.ByCategory) == 0 {
-		return ""
-	}
-
-	var parts []string
-	for _, category := range *event.ByCategory {
-		parts = append(parts, fmt.Sprint(category.Name, " ", seats(category)))
-	}
-	return " in all (" + strings.Join(parts, ", ") + ")"
 }
 
 // OnMonthlyLimit returns the advice for dems.MonthlyLimit.
