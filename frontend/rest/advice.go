@@ -8,6 +8,7 @@ import (
 	"dems"
 	"dems/frontend"
 	"dems/frontend/rest/internal/lookups"
+	"dems/internal/advice"
 	"dems/internal/feature"
 )
 
@@ -49,8 +50,7 @@ var adviceWithOrders = map[dems.Code]string{
 
 // adviceForParties is that for requests which name seats or a category. The codes' own sentences speak of one seat.
 var adviceForParties = map[dems.Code]string{
-	dems.EventFull: "The event or the category has too few free seats; " +
-		"ask for fewer or other seats, or again after a cancellation.",
+	dems.EventFull:      advice.TooFewSeats,
 	dems.AlreadyBooked:  "The customer has a booking of this event already; to add seats, put an order.",
 	dems.SeatsAvailable: "Enough seats are free; book them instead of waiting.",
 }

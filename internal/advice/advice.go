@@ -17,6 +17,9 @@ import (
 // maxChoices is how many choices a sentence names. All categories of an event fit.
 const maxChoices = dems.MaxCategories
 
+// TooFewSeats is the advice for dems.EventFull if a request names several seats or a category.
+const TooFewSeats = "The event or the category has too few free seats; ask for fewer or other seats, or again after a cancellation."
+
 // Refusal is a refusal that concerns one event.
 type Refusal struct {
 	Code   dems.Code

@@ -300,7 +300,7 @@ func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 	case p.ledger == nil:
 	case command.Op == dems.AddEvent:
 		if code, places = p.enterEvent(step); code == dems.CapacityBelowBooked {
-			return &dems.Error{Code: code, Detail: p.adviseOnEvent(step, code)}
+			return &dems.Error{Code: code, Detail: step.Command.Advice(code)}
 		}
 	default:
 		p.ledger.expect(step, items)
