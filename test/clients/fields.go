@@ -17,7 +17,7 @@ import (
 const fullEvent = `{"capacity":9,"title":"Hamlet","venue":"Hall 1","description":"A prince hesitates.",
 	"date":"2099-01-15","endDate":"2099-01-16","startTime":"19:00","endTime":"22:00",
 	"opens":"2020-01-01T00:00:00Z","closes":"2099-01-01T00:00:00Z","offerSeconds":900,
-	"seatsPerCustomer":4,"categories":{"box":2},"paid":true,"plan":"TOR:main","blocked":["Stalls/A/1"]}`
+	"seatsPerCustomer":4,"categories":{"box":2},"paid":true,"plan":"TOR:main","blocked":["Stalls/A/1"],"ticketTypes":["Adult","Child"]}`
 
 // changeOneField makes an event with every field, and changes one at a time with both clients. It prints the
 // fields that differ after each change.
