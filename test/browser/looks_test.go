@@ -68,6 +68,9 @@ func (w *window) inspectLooks(view, selector string, widths ...int64) {
 // inspect audits the view as it is shown, and saves its picture.
 func (w *window) inspect(view string) {
 	w.t.Helper()
+	// A new page has its elements before its styles, but the browser shows nothing until then.
+	w.until(`[...document.querySelectorAll('link[rel=stylesheet]')].every(({sheet}) => sheet !== null)`)
+
 	name := fmt.Sprintf("%s-%d", view, evaluate[int](w, `innerWidth`))
 	faults := evaluate[[]string](w, audit)
 	if len(faults) > 0 {
