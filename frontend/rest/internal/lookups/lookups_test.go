@@ -39,6 +39,8 @@ func TestLaterRefusalGetsANewRead(t *testing.T) {
 		}
 
 		time.Sleep(2 * maxAge)
+		l.mu.Lock()
+		defer l.mu.Unlock()
 		if len(l.newest)+len(l.known) != 0 {
 			t.Errorf("it keeps %v and %v", l.newest, l.known)
 		}
