@@ -41,7 +41,7 @@ func (c *lateConn) Write(data []byte) (_ int, err error) {
 	return c.Conn.Write(data)
 }
 
-// farConn is a connection over a distance. What it writes is late by the whole round trip.
+// farConn is a connection over a distance. It delays each write by the whole round trip.
 type farConn struct {
 	net.Conn
 	roundTrip time.Duration
