@@ -76,11 +76,11 @@ func isSecret(text string) bool {
 		return true
 	}
 
-	// A code may be typed in groups, and stand beside other words. The IDs of users and events have a colon.
-	if _, name, isOwnID := strings.Cut(text, ":"); isOwnID {
-		_, isCode := dems.ParseTicketCode(name)
-		return isCode && !strings.ContainsFunc(name, unicode.IsLower)
+	if isOwnID(text) {
+		return false
 	}
+
+	// A code may be typed in groups, and stand beside other words.
 	words := strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	for first := range words {
 		joined := ""
@@ -96,15 +96,31 @@ func isSecret(text string) bool {
 	return false
 }
 
-// logRequest writes the line of a finished request: with Config.AccessLog whatever the level, and otherwise for debugging.
-func (h *Handler) logRequest(x *exchange) {
-	ctx, handler, level := context.Background(), h.config.Logger.Handler(), slog.LevelInfo
-	if !h.config.AccessLog {
-		if level = slog.LevelDebug; !handler.Enabled(ctx, level) {
-			return
-		}
+// isOwnID reports whether text is the ID of a user or an event with a name in lower case. Any 26 letters of that could
+// pass for a code.
+func isOwnID(text string) bool {
+	_, name, hasName := strings.Cut(text, ":")
+	if !hasName || strings.ContainsFunc(name, unicode.IsUpper) {
+		return false
 	}
 
+	_, isUser := dems.ParseUserID(text)
+	_, isEvent := dems.ParseEventID(text)
+	return isUser || isEvent
+}
+
+// logRequest writes the line of a finished request: with Config.AccessLog whatever the level, and otherwise for debugging.
+func (h *Handler) logRequest(x *exchange) {
+	switch {
+	case h.config.AccessLog:
+		h.writeLine(x, slog.LevelInfo)
+	case h.config.Logger.Enabled(context.Background(), slog.LevelDebug):
+		h.writeLine(x, slog.LevelDebug)
+	}
+}
+
+// writeLine is apart from logRequest, so that only a request with a line needs its large stack frame.
+func (h *Handler) writeLine(x *exchange, level slog.Level) {
 	var sequence uint64 // 0 if the request has not reached the cluster's log
 	if given := x.header["Dems-Sequence"]; given != nil {
 		sequence, _ = strconv.ParseUint(given[0], 10, 64)
@@ -117,5 +133,5 @@ func (h *Handler) logRequest(x *exchange) {
 		slog.Int("status", x.status), slog.String("code", x.code.String()), slog.Uint64("sequence", sequence),
 		slog.Int64("bytes", x.sent), slog.Duration("duration", h.config.Now().Sub(x.start)),
 	)
-	_ = handler.Handle(ctx, record) // the log counts the lines that it drops
+	_ = h.config.Logger.Handler().Handle(context.Background(), record) // the log counts the lines that it drops
 }

@@ -51,7 +51,8 @@ func TestLinesOfTheAccessLog(t *testing.T) {
 		code, token := dems.TicketCode{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}.String(), "eyJhbGciOiJFZERTQSJ9.e30.c2lnbmF0dXJl"
 		targets := []string{
 			"/v1/tickets/" + code, "/v1/tickets/" + strings.ToLower(code[:13]+"-"+code[13:]) + "/place", "/t/ticket-" + code + "-1.png",
-			"/v1/customers/MTLC0001/orders/" + code,
+			"/v1/customers/MTLC0001/orders/" + code, "/t/ticket:" + code + ".png", "/scan:" + strings.ToLower(code) + ":1",
+			"/TOR:" + code, "/TORC:" + code + "-2",
 			"/v1/events?q=" + code, "/v1/events?access_token=" + token, "/%23token=" + token, "/a%0Amsg=forged",
 		}
 		for _, target := range targets {
