@@ -103,8 +103,9 @@ var Limits = [limitCount]Row{
 	PublicRate:  {What: "different requests a second without a token", One: 50},
 	PublicPolls: {What: "requests a second without a token", One: 2000},
 
-	// So many take a processor about 5 ms, for which a request may have to wait. Package handshakes gives the turns.
-	Handshakes: {What: "TLS handshakes", All: 16 * runtime.GOMAXPROCS(0), Patience: time.Minute},
+	// More would make requests on open connections wait longer, and fewer would let new buyers in more slowly on a
+	// machine with other work. Package handshakes gives the turns.
+	Handshakes: {What: "TLS handshakes", All: 8 * runtime.GOMAXPROCS(0), Patience: time.Minute},
 }
 
 const importAdvice = "send this one again later, or use demsctl import"

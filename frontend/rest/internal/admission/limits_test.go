@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -121,7 +122,7 @@ func TestManualHasTheTable(t *testing.T) {
 		case limit == Frames:
 			all = "1 for every 4 processors"
 		case limit == Handshakes:
-			all = "16 for each processor"
+			all = cell(row.All/runtime.GOMAXPROCS(0)) + " for each processor"
 		case row.Reserved > 0:
 			all += "; " + cell(row.All-row.Reserved) + " of users"
 		}
