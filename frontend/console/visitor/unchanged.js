@@ -49,6 +49,8 @@ export function ifUnchanged({session, customer, schedule}, id, shown, shownState
 /** @param {Item[]} items */
 function contentOf(items) {
   return items.map((item) => {
-    return [keyOf(item), item.category, item.seats, [...item.places ?? []].sort(), [...item.ticketTypes ?? []].sort()];
+    const {category, seats, places, ticketTypes = []} = item;
+    const typed = places?.map((place, index) => [place, ticketTypes[index]]).sort() ?? ticketTypes;
+    return [keyOf(item), category, seats, typed];
   }).sort().join('|');
 }
