@@ -56,6 +56,7 @@ func testPageMapInHand(_ *testing.T, p *consoleProxy) {
 
 	// At the edge of the map, the page goes on.
 	evaluate[float64](w, floor+`.scrollTop = 0, window.before = scrollY`)
+	w.awaitFrames() // until then, a finger would still scroll the map
 	w.slide([2]point{at, at.plus(0, 100)})
 	w.until(`scrollY < before - 50`)
 

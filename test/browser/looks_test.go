@@ -33,13 +33,19 @@ func (w *window) illustrate(file string, width, height int64) {
 	before := evaluate[int64](w, `innerWidth`)
 	w.resize(width, "light")
 	w.do(chromedp.EmulateViewport(width, height))
-	evaluate[int](w, `window.isDrawn = false, scrollTo(0, 0),
-	  requestAnimationFrame(() => requestAnimationFrame(() => { isDrawn = true; }))`)
-	w.until(`isDrawn`)
+	w.until(`scrollTo(0, 0), true`)
+	w.awaitFrames()
 	if err := os.WriteFile(filepath.Join(manual, file), w.screenshot(), 0o644); err != nil {
 		w.t.Fatal(err)
 	}
 	w.resize(before, "light")
+}
+
+// awaitFrames waits until the page has been drawn as it is now.
+func (w *window) awaitFrames() {
+	w.t.Helper()
+	w.until(`window.isDrawn = false, requestAnimationFrame(() => requestAnimationFrame(() => { isDrawn = true; })), true`)
+	w.until(`isDrawn`)
 }
 
 // inspectLooks inspects a view with an element on the screen, at some widths or else on a phone and a desk. Dark and
@@ -70,6 +76,9 @@ func (w *window) inspect(view string) {
 	w.t.Helper()
 	// A new page has its elements before its styles, but the browser shows nothing until then.
 	w.until(`[...document.querySelectorAll('link[rel=stylesheet]')].every(({sheet}) => sheet !== null)`)
+	if evaluate[bool](w, `document.querySelector('.floor') !== null`) {
+		w.awaitFrames() // a map fits itself to a new width only then
+	}
 
 	name := fmt.Sprintf("%s-%d", view, evaluate[int](w, `innerWidth`))
 	faults := evaluate[[]string](w, audit)

@@ -112,9 +112,21 @@ func testPageVisitorsTypes(t *testing.T, p *consoleProxy) {
 	w.click("Add a seat to " + concertLabel)
 	w.clickOn("#party")
 	w.typeKeys("2")
-	w.chooseType("document", " 0", "Child")
+	w.chooseType("document", " 1", "Child")
 	w.click("Add to order")
+	w.until(`document.querySelector('.order').innerText.includes('1 × Adult, 1 × Child')`)
+
+	// Another tab exchanges the types just before the page looks at the order.
+	const look = "GET .*/orders/"
+	p.on(look, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		p.on(look, passOn)
+		p.changeOrder(visitor, 600, `{"eventType":"seminar","eventID":"TOR:concert","seats":2,"ticketTypes":["Child","Adult"]}`)
+		frontEnd.ServeHTTP(w, r)
+	})
+	w.click("One seat fewer: " + concertLabel)
+	w.shows("The order was changed elsewhere")
 	w.until(`document.querySelector('.order').innerText.includes('1 × Child, 1 × Adult')`)
+
 	w.click("One seat fewer: " + concertLabel)
 	w.click("Book a seat")
 	w.has(4, ".qr")
@@ -163,10 +175,10 @@ func testElementTypes(_ *testing.T, p *consoleProxy) {
 	w.until(`window.step = hall.form, window.moved = hall, hall.remove(), true`)
 	w.until(`JSON.stringify(moved.items[0].ticketTypes) === '[null,"Adult"]'`)
 	field := typeField("hall.shadowRoot", "Stalls/3/1")
-	p.put(concert, eventFields{"ticketTypes": nil})
+	p.put(concert, eventFields{"ticketTypes": nil, "capacity": 2})
 	w.until(`step.append(moved), true`)
-	w.hallSays("hall", "<i>Best")
-	w.until(types + ` === '[null,"Adult"]' && ` + field + `.length === 2`)
+	w.hallSays("hall", "No more seats are on sale.") // its first read of the event may be older than the put
+	w.until(types + ` === '[null,"Adult"]' && ` + field + `.innerText.includes('No type')`)
 	w.until(field + `.focus(), true`)
 	w.typeKeys("N")
 	w.until(types + ` === '[null,null]'`)

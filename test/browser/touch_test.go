@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
@@ -92,6 +93,7 @@ func (w *window) slide(ways ...[2]point) {
 		}
 		w.touch(touch)
 	}
+	time.Sleep(100 * time.Millisecond) // events that come late and together could pass for a quick move
 	w.touch(input.DispatchTouchEventParams{Type: "touchEnd", TouchPoints: []*input.TouchPoint{}})
 }
 
