@@ -234,7 +234,8 @@ func (l *layout) checkUnread(options *Options) {
 			fix = l.suggest(i, colStatus)
 		case objects && likeAttending.MatchString(name) && !hasAnswer: // a second question is about a dinner, say
 			fix, hasAnswer = l.suggest(i, colStatus), true
-		case counts && likeOthers.MatchString(name) && (hasQuantity || slices.Contains(values.samples, "0") || values.filled < l.rows):
+		case counts && likeOthers.MatchString(name) &&
+			(hasQuantity || countsType || slices.Contains(values.samples, "0") || values.filled < l.rows):
 			fix = l.flag(i, colCompanions, "a guess: books seats for so many people beside the guest: "+l.countValues(i))
 		case counts && likeCount.MatchString(name) && hasQuantity: // either may be the one that counts
 			fix = nil
