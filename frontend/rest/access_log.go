@@ -76,8 +76,11 @@ func isSecret(text string) bool {
 		return true
 	}
 
-	if isOwnID(text) {
-		return false
+	if _, name, hasName := strings.Cut(text, ":"); hasName && isID(text) {
+		if !strings.ContainsFunc(name, unicode.IsUpper) {
+			return false // any name of 26 letters could pass for a code in lower case
+		}
+		text = name
 	}
 
 	// A code may be typed in groups, and stand beside other words.
@@ -96,14 +99,8 @@ func isSecret(text string) bool {
 	return false
 }
 
-// isOwnID reports whether text is the ID of a user or an event with a name in lower case. Any 26 letters of that could
-// pass for a code.
-func isOwnID(text string) bool {
-	_, name, hasName := strings.Cut(text, ":")
-	if !hasName || strings.ContainsFunc(name, unicode.IsUpper) {
-		return false
-	}
-
+// isID reports whether text is the ID of a user or an event.
+func isID(text string) bool {
 	_, isUser := dems.ParseUserID(text)
 	_, isEvent := dems.ParseEventID(text)
 	return isUser || isEvent

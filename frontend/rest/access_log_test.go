@@ -44,8 +44,10 @@ func TestLinesOfTheAccessLog(t *testing.T) {
 			}
 		}
 
-		if id := "TOR:the-nutcracker-ballet-gala"; forLog(id) != id {
-			t.Errorf("%s is taken for a ticket's code", id)
+		for _, id := range []string{"TOR:the-nutcracker-ballet-gala", "TORC:Alexandra.Richardson-Lee"} {
+			if forLog(id) != id {
+				t.Errorf("%s is taken for a ticket's code", id)
+			}
 		}
 
 		code, token := dems.TicketCode{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}.String(), "eyJhbGciOiJFZERTQSJ9.e30.c2lnbmF0dXJl"
