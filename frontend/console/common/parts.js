@@ -22,6 +22,7 @@ const reasons = {
   order_not_found: 'The order is no longer there. It has expired, or was cancelled elsewhere.',
   plan_in_use: 'An event uses this plan. Save a changed plan under another ID, and give that to the event.',
   precondition_failed: 'Somebody else has changed or removed this event or order meanwhile. Look at it again first.',
+  sales_closed: 'This event is not on sale now: its sales have closed, or have not opened yet.',
   seats_available: 'A seat has become free, so there is no need to wait. Book it instead.',
   unknown_category: 'The categories of this event have changed. Choose again.',
   unknown_ticket: 'The ticket is no longer there. It was cancelled or replaced elsewhere.',
