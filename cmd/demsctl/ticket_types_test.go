@@ -58,7 +58,7 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 	if code == nil {
 		t.Fatalf("the child has no ticket in\n%s", booked)
 	}
-	b.says(cli.ExitDone, "order put --help", "", "name the types that stay, in the order of their tickets")
+	b.says(cli.ExitDone, "order put --help", "", "name the types that stay: --ticket-types Adult,Child")
 	b.says(cli.ExitDone, put+"=2 --ticket-types Adult,Child", "", code[0])
 
 	door := b.as("TORD:gate")
@@ -254,6 +254,7 @@ func TestAdviceLosesNoTypesAndNoGuests(t *testing.T) {
 		"Customer,Adults,Children\n302,2,1":   {ownRow, "row 2 is 3 seats"},
 		"Customer,Adults,Children\n302,1,2":   {ownRow, "row 2 is 3 seats"},
 		"Customer,Children\n301,1\n302,1":     {ownRow, "row 2 is 2 seats"},
+		"Customer,Child Tickets\n301,2":       {ownRow, "--column 'Child Tickets=quantity'\n"},
 		"Customer,Adults,Students\n302,2,1":   {ownRow, "Mend the file"},
 
 		"Customer,Ticket Type\n,Adult\n1,Child\n2,Child\n3,Adult": {"--skip-invalid", "3 of 4 rows arrive"},

@@ -235,7 +235,7 @@ func (l *layout) checkUnread(options *Options) {
 		case objects && likeAttending.MatchString(name) && !hasAnswer: // a second question is about a dinner, say
 			fix, hasAnswer = l.suggest(i, colStatus), true
 		case counts && likeOthers.MatchString(name) &&
-			(hasQuantity || countsType || slices.Contains(values.samples, "0") || values.filled < l.rows):
+			(hasQuantity || countsType && !likeCount.MatchString(name) || slices.Contains(values.samples, "0") || values.filled < l.rows):
 			fix = l.flag(i, colCompanions, "a guess: books seats for so many people beside the guest: "+l.countValues(i))
 		case counts && likeCount.MatchString(name) && hasQuantity: // either may be the one that counts
 			fix = nil
