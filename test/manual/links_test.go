@@ -86,16 +86,16 @@ func TestPathsOfPages(t *testing.T) {
 	}
 }
 
-func TestReadmeListsEveryPage(t *testing.T) {
+func TestIndexListsEveryPage(t *testing.T) {
 	for _, name := range pagePaths(t) {
-		index := "README.md"
+		index := "docs/README.md"
 		if strings.HasPrefix(name, "docs/operating/upgrade-from-") {
 			index = "docs/operating/upgrade.md" // old versions mean nothing to a new reader
 		}
 
 		listed := readPage(t, index).links()
 		found := slices.Contains(listed, name) || slices.Contains(listed, path.Dir(name))
-		if strings.HasPrefix(name, "docs/") && !found {
+		if strings.HasPrefix(name, "docs/") && name != index && !found {
 			t.Errorf("%s has no link to %s", index, name)
 		}
 	}
