@@ -98,7 +98,7 @@ func describeOthers(restored *host.Restored) string {
 		return ""
 	}
 	text := fmt.Sprintf("The nodes %v are no longer members. Keep their servers out of DNS until they have joined again, with\n"+
-		"demsd join --set-aside. Revoke one that is lost, as docs/operating/servers.md shows.\n", restored.Others)
+		"demsd join --set-aside. Revoke one that is lost, as docs/operating/server-recovery.md shows.\n", restored.Others)
 	if len(restored.Published) > 0 {
 		text += fmt.Sprintf("warning: DNS still leads to %s. Take all but this server out now: if the others come back, they may sell "+
 			"the same seats.\n", strings.Join(restored.Published, " and "))

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,19 +18,19 @@ import (
 	"dems/test/internal/harness"
 )
 
-// The scripts of docs/operating/servers.md, in their order.
+// The scripts of docs/operating/servers.md and then of server-recovery.md, in their order.
 const (
 	joinTwo = iota
 	upgradeFirst
 	raiseLevel
+	moveAll
+	sendPassword
 	replaceFirst
 	restoreAll
 	replaceKeys
 	goAlone
 	stopPair
 	joinAgain
-	moveAll
-	sendPassword
 )
 
 // venue is a box office whose servers come and go.
@@ -42,7 +43,8 @@ type venue struct {
 
 // newVenue follows Going live on a first machine, with the package file.
 func newVenue(t *testing.T, file string) *venue {
-	v := &venue{network: newNetwork(t), page: scriptsOfPage(t, "../../docs/operating/servers.md")}
+	v := &venue{network: newNetwork(t), page: slices.Concat(
+		scriptsOfPage(t, "../../docs/operating/servers.md"), scriptsOfPage(t, "../../docs/operating/server-recovery.md"))}
 	v.first, v.sale = v.add("first", file), &sale{t: t, network: v.network}
 	v.publish(v.first)
 

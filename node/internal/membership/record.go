@@ -46,7 +46,7 @@ func (r *Record) Load(folder *storage.Folder, peers map[cluster.NodeID]string) e
 	isCurrent := stored.Cluster == r.found.Cluster && stored.Index >= r.found.Index
 	if isAlone && !isCurrent && len(others) > 0 {
 		return fmt.Errorf("data folder %s is from a time when this node was alone, but %s names the further members %v, "+
-			"and both would sell the same seats: start the node with its present folder, or see docs/operating/servers.md",
+			"and both would sell the same seats: start the node with its present folder, or see docs/operating/server-recovery.md",
 			r.Dir, r.Path, slices.Sorted(maps.Keys(others)))
 	}
 	return nil

@@ -1,5 +1,5 @@
-# Stand-ins for the machines of docs/operating/servers.md, of which the first has gone live. Each is a folder in $SCRATCH,
-# and has three arguments for its ports 443, 80 and 7000. TestUnderSystemd runs the page on machines with real systemd.
+# Stand-ins for the machines of docs/operating/servers.md and server-recovery.md, of which the first has gone live. Each is a
+# folder in $SCRATCH, and has three arguments for its ports 443, 80 and 7000. TestUnderSystemd runs the pages on machines with real systemd.
 
 declare -A ports=([first]="${*:1:3}" [second]="${*:4:3}" [third]="${*:7:3}" [fourth]="${*:10:3}")
 source "$CHECKOUT/test/manual/testdata/server.sh" ${ports[first]}

@@ -53,7 +53,7 @@ func (h *Host) checkOthersStopped(ctx context.Context, c *config, isSaid bool) e
 			"First take all other servers out of DNS, also those that are lost: they may come back, and sell.\n" +
 			"On every other server that still exists, run\n  " + stopServices + "\n" +
 			"If they only have new addresses, use demsd move instead.\n" +
-			"Then add --others-stopped here, and join them again: see docs/operating/servers.md")
+			"Then add --others-stopped here, and join them again: see docs/operating/server-recovery.md")
 	}
 
 	others, err := dialNodes(h.pkiFolder(c), c.nodeID(), cluster.ID{}, record.Others())

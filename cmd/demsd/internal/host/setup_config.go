@@ -38,7 +38,7 @@ func (s *setup) checkFits() error {
 			s.dataFolder(s.found), authorityDir)
 	case s.isOneOfSeveral() && (s.NewKeys || s.StartOver):
 		return errors.New("this server is one of several: --new-keys and --start-over are for a sole one; " +
-			"see docs/operating/servers.md")
+			"see docs/operating/server-recovery.md")
 	case s.isOneOfSeveral() && s.isEmpty:
 		return lostFolderError(s.record, s.dataFolder(s.found))
 	case s.isEmpty:
