@@ -117,14 +117,14 @@ func TestManualHasTheTable(t *testing.T) {
 	var table strings.Builder
 	for limit := Requests; limit < limitCount; limit++ {
 		row := Limits[limit]
-		all, more := cell(row.All), "is refused"
+		all, more := cell(row.All), "is rejected"
 		switch {
 		case limit == Frames:
 			all = "1 for every 4 processors"
 		case limit == Handshakes:
 			all = cell(row.All/runtime.GOMAXPROCS(0)) + " for each processor"
 		case row.Reserved > 0:
-			all += "; " + cell(row.All-row.Reserved) + " of users"
+			all += " (" + cell(row.All-row.Reserved) + " for users)"
 		}
 		switch {
 		case row.Patience == UntilDeadline:
@@ -135,11 +135,11 @@ func TestManualHasTheTable(t *testing.T) {
 		fmt.Fprintf(&table, "| %s | %s | %s | %s | %s |\n", row.What, all, cell(row.One), cell(max(row.One, row.Shop)), more)
 	}
 
-	page, err := os.ReadFile("../../../../docs/concepts/guarantees.md")
+	page, err := os.ReadFile("../../../../docs/reference/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(page), "---|\n"+table.String()+"\n") {
-		t.Errorf("guarantees.md needs these rows:\n%s", &table)
+		t.Errorf("limits.md needs these rows:\n%s", &table)
 	}
 }
