@@ -103,7 +103,7 @@ image: ## the container image dems, from programs compiled on this machine
 	docker build --quiet --tag $(DEMS_IMAGE) --file packaging/Dockerfile.prebuilt bin/image
 
 .PHONY: up
-up: image build ## a cluster in containers, see docs/operating/deploy.md; returns once it is ready
+up: image build ## a cluster in containers, see docs/operating/containers.md; returns once it is ready
 	$(COMPOSE) up -d
 	$(COMPOSE) exec -T fe1 demsd health frontend --wait 1m
 	@url="http://$$($(COMPOSE) port fe1 8080)"; token="$$($(TOKEN) --user TORM2345)"; \

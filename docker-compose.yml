@@ -1,5 +1,5 @@
 # Three nodes and a front end in containers: `make up`, or without Go on this machine `docker compose up -d`.
-# Works with docker-compose 1.29 and with docker compose 2. docs/operating/deploy.md says more.
+# Works with docker-compose 1.29 and with docker compose 2. docs/operating/containers.md says more.
 # DEMS_PORT is the front end's port on this machine (8080); profile "second" adds front end fe2 on DEMS_PORT_2 (8081).
 # Profiles "n4" and "n5" each start a node for demsctl cluster add.
 # For drills: DEMSD_ENABLE_FAULTS=true. Never where data matters.
