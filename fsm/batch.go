@@ -163,3 +163,8 @@ func (m *Machine) replay(stored keyRecord, fingerprint uint64, result *dems.Resu
 	}
 	result.Replayed = true
 }
+
+// allows reports whether the level allows a command.
+func (s *state) allows(command *dems.Command) bool {
+	return cluster.LevelOfCommand(command) <= s.Level()
+}

@@ -265,3 +265,13 @@ func (c *membership) recompute() sum {
 	total.addSum(sumOf(c.incidents, incidentHash))
 	return total
 }
+
+func memberHash(member *cluster.Member) hash { return hashFields(memberSeed, member, memberFields) }
+
+func (s *status) hash() hash { return hashFields(statusSeed, s, statusFields) }
+
+func (v *verdict) hash() hash { return hashFields(verdictSeed, v, verdictFields) }
+
+func incidentHash(incident *cluster.Incident) hash {
+	return hashFields(incidentSeed, incident, cluster.RecordedIncidentFields)
+}

@@ -32,8 +32,6 @@ type salt struct{ first, mark uint64 }
 
 func (s *salt) hash() hash { return hashOf(saltSeed, s.first, s.mark) }
 
-func saltFields(c *cluster.Codec, s *salt) { c.Uints(&s.first, &s.mark) }
-
 // markOf returns the mark of a ticket.
 func (k *codeKeys) markOf(number uint64) uint64 {
 	at, exact := search(k.salts, number, func(s salt) uint64 { return s.first })
@@ -136,17 +134,6 @@ func (k *codeKeys) ticketOf(code dems.TicketCode) uint64 {
 		}
 	}
 	return 0
-}
-
-func codeKeysFields(c *cluster.Codec, k *codeKeys) {
-	c.Uint(&k.version)
-	cluster.List(c, &k.keys, 1<<31-1, 17, func(c *cluster.Codec, key *codeKey) {
-		c.Uint(&key.first)
-		c.Fixed(key.secret[:])
-		if c.Reading() {
-			*key = newCodeKey(key.first, key.secret)
-		}
-	})
 }
 
 // hash is zero below level 3. Digests are public, and their own hash could be reversed, so the secrets go

@@ -66,7 +66,7 @@ const (
 	incidentSeed
 	revocationSeed
 	topologySeed
-	level2HeadSeed
+	extendedHeadSeed
 	detailsSeed
 	holdSeed
 	holdIndexSeed
@@ -82,7 +82,7 @@ const (
 	orderSeed
 	checkInSeed
 	codeKeysSeed
-	level4HeadSeed
+	lastOrderRevisionSeed
 	saltSeed
 	refusedKeySeed
 	apartSeed
@@ -158,15 +158,27 @@ func (s *state) Digest() cluster.Digest {
 
 func (s *state) headDigest(total sum) cluster.Digest {
 	if feature.Has(s.Level(), feature.BoxOffice) {
-		total.add(s.level2Head())
+		total.add(s.extendedHeadHash())
 	}
 	if feature.Has(s.Level(), feature.Tickets) {
-		total.add(hashOf(level4HeadSeed, s.lastOrderRevision))
+		total.add(hashOf(lastOrderRevisionSeed, s.lastOrderRevision))
 	}
 
 	types := s.catalogue.types
 	return cluster.Digest(hashOf(headSeed, s.index, s.clock, s.lastBooking, types[0].version, types[1].version,
 		types[2].version, s.registry.version, s.cluster.time, total.high, total.low).Bytes())
+}
+
+// extendedHeadHash returns the hash of the extended head, which changes with nearly every entry. It is computed for
+// each digest and not kept in a sum. The full pieces of the open segment are in the sum, so only the rest is hashed here.
+func (s *state) extendedHeadHash() hash {
+	tail := s.history.Tail
+	c := cluster.NewWriter(make([]byte, 0, 256))
+	extendedHeadNumberFields(c, s)
+
+	rest := xxh3.HashSeed(tail[len(tail)-len(tail)%tailPieceBytes:], tailSeed)
+	c.Uint(&rest)
+	return xxh3.Hash128Seed(c.Data(), extendedHeadSeed)
 }
 
 // Recompute computes the digest from the records alone, which takes about 0.1 µs a booking. If it
@@ -301,4 +313,9 @@ func (s *state) customerSum(stored *customer, p *pace) (total sum) {
 		p.count()
 	}
 	return total
+}
+
+// hashFields hashes the bytes that record has in a snapshot.
+func hashFields[T any](seed uint64, record *T, fields func(*cluster.Codec, *T)) hash {
+	return xxh3.Hash128Seed(cluster.Append(nil, record, fields), seed)
 }

@@ -19,14 +19,6 @@ type failure struct {
 	events      []uint64 // see eventTags; none below level 6
 }
 
-func (s *state) failureFields(c *cluster.Codec, f *failure) {
-	cluster.RefusalFields(c, &f.Refusal)
-	c.Uints(&f.user, &f.op, &f.fingerprint, &f.time)
-	if feature.Has(s.Level(), feature.ContainedBugs) {
-		cluster.List(c, &f.events, maxEventTags, 1, (*cluster.Codec).Uint)
-	}
-}
-
 func (f *failure) hash() hash {
 	total := hashOf(failureSeed, f.Index, f.Term, uint64(f.Position), f.user, f.op, f.fingerprint, f.time)
 	for _, tag := range f.events {

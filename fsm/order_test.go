@@ -2,12 +2,12 @@ package fsm
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
-	"dems/fsm/internal/packed"
-
 	"dems"
+	"dems/fsm/internal/packed"
 )
 
 func TestOrderIsAllOrNothing(t *testing.T) {
@@ -231,5 +231,21 @@ func TestDamagedOrdersAreFound(t *testing.T) {
 				t.Errorf("the digest shows it: %t; the invariants do: %t", digest, invalid)
 			}
 		})
+	}
+}
+
+func TestTransferIntoFullOrder(t *testing.T) {
+	s := newHallTill(t)
+	var items []string
+	for i := range dems.MaxOrderItems + 1 {
+		s.want(dems.OK, s.event(fmt.Sprint("e", i), 200, dems.Details{SeatsPerCustomer: dems.MaxSeats}))
+		items = append(items, fmt.Sprintf("e%d*1", i))
+	}
+	s.ok(s.order("ann/a", 0, items[0]), s.order("bob/a", 0, strings.Join(items[1:], " ")), s.order("eve/a", 0, "e1*100"))
+
+	for _, receiver := range []string{"bob/a", "eve/a"} {
+		transfer := s.about(dems.ReplaceTicket, receiver)
+		transfer.Ticket = 1
+		s.step(dems.TooManySeats, transfer)
 	}
 }

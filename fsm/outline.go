@@ -9,7 +9,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm/internal/packed"
-	"dems/internal/feature"
 	"dems/internal/seating"
 
 	"github.com/zeebo/xxh3"
@@ -59,7 +58,8 @@ func (o *Outline) History() cluster.History { return o.rest.History() }
 func (o *Outline) Counts() (events, bookings int) { return o.events, o.bookings }
 
 // outlineReader is a snapshotReader that adds the numerous kinds of record to a sum, in place of keeping them. Every
-// other kind reaches the machine as in Restore, so a new kind needs no code here.
+// other kind reaches the machine as in Restore, so a new kind needs no code here. The pass methods decode with the
+// codecs of Restore and hash with the functions of Apply, so a new field of a record needs none either.
 //
 // Events stay until the end, because their hashes count their holds and waits. They keep the numbers and categories of
 // their seats, which the records of places leave out.
@@ -99,12 +99,20 @@ func newOutlineReader(r io.Reader, cities dems.Cities) *outlineReader {
 	in.holder, in.order = in.addStandIns()
 	in.formerHolder, in.formerOrder = in.addStandIns()
 
-	take := &in.take
-	take[eventBlock], take[revisionBlock], take[customerBlock] = in.passEventOrBooking, in.passRevision, in.passCustomer
-	take[holdBlock], take[waitBlock], take[batchBlock] = in.passHold, in.passWait, in.passBatch
-	take[keyBlock], take[ownedKeyBlock], take[refusedKeyBlock] = in.passKey, in.passKey, in.passKey
-	take[checkInBlock], take[orderBlock] = in.passCheckIn, in.passOrder
-	take[planBlock], take[houseBlock], take[typesBlock] = in.passPlan, in.passHouse, in.passTypes
+	in.take[eventBlock] = in.passEventOrBooking
+	in.take[customerBlock] = in.passCustomer
+	in.take[batchBlock] = in.passBatch
+	in.take[keyBlock] = in.passKey
+	in.take[revisionBlock] = in.passRevision
+	in.take[holdBlock] = in.passHold
+	in.take[waitBlock] = in.passWait
+	in.take[ownedKeyBlock] = in.passKey
+	in.take[checkInBlock] = in.passCheckIn
+	in.take[orderBlock] = in.passOrder
+	in.take[refusedKeyBlock] = in.passKey
+	in.take[planBlock] = in.passPlan
+	in.take[takenPlacesBlock] = in.passTakenPlaces
+	in.take[typesBlock] = in.passTypes
 	return in
 }
 
@@ -158,27 +166,22 @@ func (in *outlineReader) passDetails(e *event) {
 }
 
 func (in *outlineReader) passBooking(c *cluster.Codec) error {
-	e, step, user := in.event, uint64(0), dems.UserID{}
-	bookingFields(c, &step, &user)
-	number := in.number + step
-	if number <= in.number || number > packed.Max48 {
-		return bad("a booking of %s with an impossible number", e.key)
-	}
-	in.number = number
-	in.bookings--
-
-	booking, seats, err := in.passParty(c, e, user)
+	var r bookingRecord
+	number, err := in.readBooking(c, &r)
 	if err != nil {
 		return err
 	}
-	if seats != 1 {
-		return bad("booking %d of %s is not one seat", number, e.key)
+
+	e := in.event
+	booking, err := in.passParty(e, r.user, &r.party)
+	if err != nil {
+		return err
 	}
 
 	if len(in.holders) == 0 {
 		in.seed = in.hasher.Sum64() // nobody knew it when the names were chosen
 	}
-	in.holders = append(in.holders, in.markOf(user))
+	in.holders = append(in.holders, in.markOf(r.user))
 	e.bookings.Set(number, booking)
 	in.passed.add(in.machine.bookingHash(e, number, booking, in.holder))
 	in.passed.add(seatHash(indexSeed, e, number, in.holder))
@@ -191,21 +194,23 @@ func (in *outlineReader) markOf(user dems.UserID) uint64 {
 	return xxh3.HashSeed(user.AppendText(buffer[:0]), in.seed)
 }
 
+// setHolder makes the stand-in customer that of user.
+func (in *outlineReader) setHolder(user dems.UserID) {
+	in.holder.id = user
+	in.holder.tag = userTag(user)
+}
+
 // passParty is takeParty with the stand-ins for the customer and the order.
-func (in *outlineReader) passParty(c *cluster.Codec, e *event, user dems.UserID) (of seat, seats uint8, err error) {
-	in.holder.id, in.holder.tag = user, userTag(user)
+func (in *outlineReader) passParty(e *event, user dems.UserID, party *dems.Party) (of seat, err error) {
+	in.setHolder(user)
 	of = seatOf(in.holder.number)
-	if !feature.Has(in.level, feature.Orders) {
-		return of, 1, nil
+	if party.OrderID != "" {
+		in.order.tag = orderTag(in.holder, party.OrderID)
+		of = in.order.seat(noCategory)
 	}
 
-	var party dems.Party
-	partyFields(c, &party)
-	if party.OrderID != "" {
-		in.order.tag, of = orderTag(in.holder, party.OrderID), in.order.seat(noCategory)
-	}
 	of.category, err = e.readCategory(party)
-	return of, uint8(party.Seats), err
+	return of, err
 }
 
 func (in *outlineReader) passCustomer(c *cluster.Codec) error {
@@ -232,19 +237,17 @@ func (in *outlineReader) passCustomer(c *cluster.Codec) error {
 }
 
 func (in *outlineReader) passHold(c *cluster.Codec) error {
-	key, h, user := dems.EventKey{}, hold{}, dems.UserID{}
-	holdFields(c, &key, &h, &user)
-	e, err := in.nextEvent(key, true)
+	var r holdRecord
+	e, err := in.readHold(c, &r)
 	if err != nil {
 		return err
 	}
-	if !in.isNextClaim(user, h.number, e.holds.Last()) {
-		return bad("an impossible hold of %s", key)
-	}
-	if h.seat, h.seats, err = in.passParty(c, e, user); err != nil {
+	held, err := in.passParty(e, r.user, &r.party)
+	if err != nil {
 		return err
 	}
 
+	h := r.holdOf(held)
 	e.holds.Set(h.number, h)
 	e.count(h.category, 0, int(h.seats))
 	in.passed.add(in.machine.holdHash(holdSeed, e, h, in.holder))
@@ -253,30 +256,20 @@ func (in *outlineReader) passHold(c *cluster.Codec) error {
 }
 
 func (in *outlineReader) passWait(c *cluster.Codec) error {
-	key, number, user := dems.EventKey{}, uint64(0), dems.UserID{}
-	waitFields(c, &key, &number, &user)
-	e, err := in.nextEvent(key, true)
+	var r waitRecord
+	e, err := in.readWait(c, &r)
 	if err != nil {
 		return err
 	}
-	if !in.isNextClaim(user, number, e.waits.Last()) {
-		return bad("an impossible wait for %s", key)
-	}
-	wanted, seats, err := in.passParty(c, e, user)
+	wanted, err := in.passParty(e, r.user, &r.party)
 	if err != nil {
 		return err
-	}
-	if wanted.inOrder {
-		return bad("a wait for %s in an order", key)
 	}
 
-	w := wait{wanted.owner, demand{category: wanted.category, seats: seats}}
-	if feature.Has(in.level, feature.Seating) {
-		c.Flag(&w.apart)
-	}
-	e.waits.Set(number, w)
-	in.passed.add(in.machine.waitHash(e, number, w, in.holder))
-	in.passed.add(seatHash(waitIndexSeed, e, number, in.holder))
+	w := r.waitFor(wanted)
+	e.waits.Set(r.number, w)
+	in.passed.add(in.machine.waitHash(e, r.number, w, in.holder))
+	in.passed.add(seatHash(waitIndexSeed, e, r.number, in.holder))
 	return nil
 }
 
@@ -288,53 +281,55 @@ func (in *outlineReader) passBatch(c *cluster.Codec) error {
 	return err
 }
 
-func (in *outlineReader) passKey(c *cluster.Codec) (err error) {
-	owner, seed := nobody, keySeed
-	if in.kind != keyBlock {
-		if owner, err = in.readOwner(c); err != nil {
-			return err
-		}
+func (in *outlineReader) passKey(c *cluster.Codec) error {
+	var r storedKeyRecord
+	if err := in.readKey(c, &r); err != nil {
+		return err
 	}
+
+	seed := keySeed
 	if in.kind == refusedKeyBlock {
 		seed = refusedKeySeed
 	}
-	in.passed.add(keyHash(seed, userTag(owner), readKeyRecord(c).whole))
+	in.passed.add(keyHash(seed, userTag(r.owner), r.whole))
 	return nil
 }
 
 func (in *outlineReader) passCheckIn(c *cluster.Codec) error {
-	e, number, scan, err := in.readCheckIn(c)
+	var r checkInRecord
+	e, err := in.readCheckIn(c, &r)
 	if err != nil {
 		return err
 	}
-	if e == in.scanned && number <= in.scannedTicket {
+	if e == in.scanned && r.ticket <= in.scannedTicket {
 		return bad("a check-in of %s is out of order", e.key)
 	}
 
-	in.scanned, in.scannedTicket = e, number
-	in.passed.add(scan.hash(e, number))
+	in.scanned = e
+	in.scannedTicket = r.ticket
+	in.passed.add(r.checkIn.hash(e, r.ticket))
 	return nil
 }
 
 func (in *outlineReader) passOrder(c *cluster.Codec) error {
-	var read orderRecord
-	orderFields(c, &read)
+	var r orderRecord
+	orderFields(c, &r, in.level)
 
 	o := in.order
-	in.holder.id, in.holder.tag = read.customer, userTag(read.customer)
-	o.id, o.began, o.expires, o.items = read.id, read.began, read.expires, o.items[:0]
-	if feature.Has(in.level, feature.Tickets) {
-		orderRevisionFields(c, o)
-	}
-
+	in.setHolder(r.user)
+	r.copyTo(o)
 	o.tag = orderTag(in.holder, o.id)
 	if in.lastOrder != nil && in.machine.compareOrders(in.lastOrder, o) >= 0 {
 		return bad("order %q is out of order", o.id)
 	}
-	in.lastOrder = in.formerOrder
-	in.formerHolder.id, in.formerOrder.id, in.formerOrder.tag = read.customer, o.id, o.tag
 
-	for _, i := range read.items {
+	// The next record overwrites o, so the other stand-ins keep what compareOrders needs of it.
+	in.formerHolder.id = r.user
+	in.formerOrder.id = o.id
+	in.formerOrder.tag = o.tag
+	in.lastOrder = in.formerOrder
+
+	for _, i := range r.namedItems {
 		e := in.find(i.Event)
 		if e == nil {
 			return bad("an order of %s, which does not exist", i.Event)
@@ -374,43 +369,44 @@ func (in *outlineReader) passPlan(c *cluster.Codec) error {
 	return nil
 }
 
-func (in *outlineReader) passHouse(c *cluster.Codec) error {
-	var key dems.EventKey
-	c.Event(&key)
-	e, err := in.nextEvent(key, false)
+func (in *outlineReader) passTakenPlaces(c *cluster.Codec) error {
+	e, err := in.readTakenPlacesHead(c)
 	if err != nil {
 		return err
 	}
 
 	at, found := in.searchPlan(in.planOf[e.number])
 	if !found {
-		return bad("%s has places, and no plan", key)
+		return bad("%s has places, and no plan", e.key)
 	}
 
 	numbered := in.plans[at].categories
-	isNumbered := func(of seat) bool {
-		name := e.quota(of.category).name
+	isNumbered := func(of category) bool {
+		name := e.quota(of).name
 		return slices.ContainsFunc(numbered, func(c seating.Category) bool { return c.Name == name })
 	}
-	nextPlace := func() (place seating.Place) {
-		cluster.Integer(c, &place, dems.MaxPlaces)
-		return place
-	}
-
-	for number, booking := range e.bookings.All() {
-		if isNumbered(booking) {
-			in.passed.add(ticketPlaceHash(e, number, nextPlace()))
-		}
-	}
-	for number, h := range e.holds.All() {
-		if !isNumbered(h.seat) {
-			continue
-		}
-		places := make([]seating.Place, h.seats)
-		for i := range places {
-			places[i] = nextPlace()
-		}
-		in.passed.addSum(holdPlacesSum(e, number, places))
-	}
+	readTakenPlaces(c, e, isNumbered, dems.MaxPlaces, placeHasher{e, &in.passed})
 	return nil
+}
+
+// placeHasher is the placeReceiver that adds the places of an event to a sum.
+type placeHasher struct {
+	event *event
+	total *sum
+}
+
+func (h placeHasher) seatTicket(number uint64, place seating.Place) {
+	h.total.add(ticketPlaceHash(h.event, number, place))
+}
+
+func (h placeHasher) seatHold(number uint64, places []seating.Place) {
+	h.total.addSum(holdPlacesSum(h.event, number, places))
+}
+
+func (in *outlineReader) passTypes(c *cluster.Codec) error {
+	e, read, err := in.readTypes(c)
+	if err == nil {
+		in.passed.add(typesHash(e, read.key, read.types))
+	}
+	return err
 }

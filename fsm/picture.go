@@ -22,7 +22,7 @@ func (m *Machine) Picture() *Picture {
 		cities: m.cities, index: m.index, states: slices.Clone(m.states), events: m.events,
 		customers: customerTable{Table: m.customers.Table}, orders: orderTable{Table: m.orders.Table},
 		catalogue: m.catalogue.copy(), topology: m.topology, history: cluster.History{Raised: m.history.Raised},
-		plans: m.plans, boxOffice: m.boxOffice,
+		plans: m.plans, lastRevision: m.lastRevision, lastClaim: m.lastClaim, now: m.now,
 	}}}
 	p.machine.planChanges = m.planChanges
 	m.share()

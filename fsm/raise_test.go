@@ -125,3 +125,37 @@ func TestRestoredClusterKeepsItsLevel(t *testing.T) {
 		}
 	}
 }
+
+// TestRaiseToLevel4GivesNewVersions asks for all that the raise alone changes.
+func TestRaiseToLevel4GivesNewVersions(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("hamlet", 2, dems.Details{}), s.order("ann/a", 0, "hamlet*1"))
+	preview := s.removal("hamlet", dems.Rebook)
+	preview.Op = dems.PreviewRemoval
+	s.query(dems.UpgradeRequired, s.ticket(dems.GetTicket, "ann", 1))
+
+	s.raiseToLevel4(1)
+	for read, code := range map[dems.Command]dems.Code{
+		preview: dems.OK, s.about(dems.GetOrder, "ann/a"): dems.OK, s.ticket(dems.GetTicket, "ann", 1): dems.OK,
+		s.ticket(dems.GetTicket, "bob", 1): dems.UnknownTicket, s.ticket(dems.GetTicket, tillDoor, 1): dems.ForbiddenRole,
+	} {
+		if _, version := s.query(code, read); version != s.index {
+			t.Errorf("%s by %s has version %d after the raise at %d", read.Op, read.By, version, s.index)
+		}
+	}
+}
+
+func TestLevel3RefusesLevel4(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("hamlet", 2, dems.Details{}), s.order("ann/a", 0, "hamlet*1"))
+	conditional, byNumber := s.about(dems.CancelOrder, "ann/a"), s.ticket(dems.CheckIn, tillManager, 1)
+	conditional.If.Exists, byNumber.Event = true, s.item("hamlet").Event
+
+	for _, command := range []dems.Command{
+		conditional, byNumber, s.ticket(dems.ReplaceTicket, "ann", 1), s.order("bob/b", dems.MaxHoldSeconds+1, "hamlet*1"),
+		s.plan("TOR:main", dems.PlanRow{Places: "1"}), s.event("hamlet", 0, dems.Details{Plan: "TOR:main"}),
+		picking(s.order("bob/b", 0, "hamlet*1"), "//1"),
+	} {
+		s.step(dems.UpgradeRequired, command)
+	}
+}

@@ -42,33 +42,68 @@ func precedesInSnapshot(a, b *event) bool {
 }
 
 func (in *snapshotReader) takeBooking(c *cluster.Codec) error {
-	m, e, step, user := in.machine, in.event, uint64(0), dems.UserID{}
-	bookingFields(c, &step, &user)
-	if !m.isCustomer(user) {
+	var r bookingRecord
+	number, err := in.readBooking(c, &r)
+	if err != nil {
+		return err
+	}
+
+	m, e := in.machine, in.event
+	if !m.isCustomer(r.user) {
 		return bad("a booking of nobody")
 	}
-
-	number := in.number + step
-	if number <= in.number || number > min(m.lastBooking, packed.Max48) {
+	if number > m.lastBooking {
 		return bad("a booking of %s with an impossible number", e.key)
 	}
-	in.number = number
-	in.bookings--
 
-	holder := in.customer(user)
-	booking, seats, err := in.takeParty(c, e, holder)
+	holder := in.customer(r.user)
+	booking, err := in.takeParty(e, holder, &r.party)
 	if err != nil {
 		return err
 	}
 
 	e.bookings.Set(number, booking)
 	e.count(booking.category, 1, 0)
-	if seats != 1 || !m.tickets.add(number, e) {
-		return bad("booking %d of %s is not one seat, or exists twice", number, e.key)
+	if !m.tickets.add(number, e) {
+		return bad("booking %d of %s exists twice", number, e.key)
 	}
-	if !addSeat(&holder.bookings, e.seatKey(user), packed.NewUint48(number)) {
-		return bad("%s has too many tickets of %s", user, e.key)
+	if !addSeat(&holder.bookings, e.seatKey(r.user), packed.NewUint48(number)) {
+		return bad("%s has too many tickets of %s", r.user, e.key)
 	}
+	return nil
+}
+
+// readBooking reads the next booking of the last event into r, and returns its number.
+func (in *snapshotReader) readBooking(c *cluster.Codec, r *bookingRecord) (uint64, error) {
+	bookingFields(c, r, in.level)
+
+	number := in.number + r.step
+	if number <= in.number || number > packed.Max48 {
+		return 0, bad("a booking of %s with an impossible number", in.event.key)
+	}
+	if r.party.Seats != 1 {
+		return 0, bad("booking %d of %s is not one seat", number, in.event.key)
+	}
+
+	in.number = number
+	in.bookings--
+	return number, nil
+}
+
+func (in *snapshotReader) takeRevision(c *cluster.Codec) error {
+	var read event
+	eventRevisionFields(c, &read)
+
+	e, err := in.nextEvent(read.key, false)
+	if err != nil {
+		return err
+	}
+
+	if e.key.ID.IsOwn() {
+		return bad("%s has its details twice", e.key)
+	}
+
+	e.revision, e.details, e.captioned = read.revision, read.details, read.captioned
 	return nil
 }
 

@@ -3,6 +3,7 @@ package fsm
 import (
 	"dems"
 	"dems/cluster"
+	"dems/fsm/internal/packed"
 	"dems/internal/feature"
 
 	"github.com/zeebo/xxh3"
@@ -11,25 +12,19 @@ import (
 // Seats name their categories and orders before the records that describe those. So the first seat makes
 // each of them, and index and takeOrder complete it.
 
-// takeParty reads what level 3 adds to a booking, a hold or a wait of a customer.
-func (in *snapshotReader) takeParty(c *cluster.Codec, e *event, holder *customer) (of seat, seats uint8, err error) {
+// takeParty returns the seat that holder has in a party of e.
+func (in *snapshotReader) takeParty(e *event, holder *customer, party *dems.Party) (of seat, err error) {
 	of = seatOf(holder.number)
-	if !feature.Has(in.level, feature.Orders) {
-		return of, 1, nil
-	}
-
-	var party dems.Party
-	partyFields(c, &party)
 	if party.OrderID != "" {
 		of = in.order(holder, party.OrderID).seat(noCategory)
 	}
 
 	of.category, err = e.readCategory(party)
-	return of, uint8(party.Seats), err
+	return of, err
 }
 
 // readCategory returns the category of a party that was read, and adds it to the event if it is new.
-func (e *event) readCategory(party dems.Party) (category, error) {
+func (e *event) readCategory(party *dems.Party) (category, error) {
 	c := e.categoryNamed(party.Category)
 	if c == unknownCategory && len(e.quotas) < dems.MaxCategories {
 		c = unusedCategory(e.quotas)
@@ -65,28 +60,34 @@ func (in *snapshotReader) takeCodeKeys(c *cluster.Codec) error {
 	return nil
 }
 
-func (in *snapshotReader) readCheckIn(c *cluster.Codec) (e *event, number uint64, scan checkIn, err error) {
-	var key dems.EventKey
-	checkInFields(c, &key, &number, &scan)
-	if feature.Has(in.level, feature.Tickets) {
-		c.Flag(&scan.outside)
-	}
-
-	e, err = in.nextEvent(key, true)
-	return e, number, scan, err
+// readCheckIn reads a check-in into r, and returns its event.
+func (in *snapshotReader) readCheckIn(c *cluster.Codec, r *checkInRecord) (*event, error) {
+	checkInFields(c, r, in.level)
+	return in.nextEvent(r.event, true)
 }
 
 func (in *snapshotReader) takeCheckIn(c *cluster.Codec) error {
-	e, number, scan, err := in.readCheckIn(c)
+	var r checkInRecord
+	e, err := in.readCheckIn(c, &r)
 	if err != nil {
 		return err
 	}
 
-	if _, isTicket := e.bookings.Get(number); !isTicket || number <= e.checkIns.Last() {
+	if _, isTicket := e.bookings.Get(r.ticket); !isTicket || r.ticket <= e.checkIns.Last() {
 		return bad("a check-in of no ticket of %s, or one out of order", e.key)
 	}
-	e.addCheckIn(number, scan)
+	e.addCheckIn(r.ticket, r.checkIn)
 	return nil
+}
+
+// copyTo gives o the encoded fields of r. It keeps the tag and the numbers of o, and leaves o without items.
+func (r *orderRecord) copyTo(o *order) {
+	read := r.order
+	read.tag = o.tag
+	read.customer = o.customer
+	read.number = o.number
+	read.items = o.items[:0]
+	*o = read
 }
 
 func (in *snapshotReader) takeOrder(c *cluster.Codec) error {
@@ -94,23 +95,21 @@ func (in *snapshotReader) takeOrder(c *cluster.Codec) error {
 		return err
 	}
 
-	var read orderRecord
-	orderFields(c, &read)
+	var r orderRecord
+	orderFields(c, &r, in.level)
 
 	m := in.machine
-	o := m.orders.find(m.customer(read.customer), read.id)
+	o := m.orders.find(m.customer(r.user), r.id)
 	switch {
 	case o == nil:
 		return bad("an order without seats")
 	case in.lastOrder != nil && m.compareOrders(in.lastOrder, o) >= 0:
 		return bad("order %q is out of order", o.id)
 	}
-	o.began, o.expires, in.lastOrder = read.began, read.expires, o
-	if feature.Has(in.level, feature.Tickets) {
-		orderRevisionFields(c, o)
-	}
+	in.lastOrder = o
 
-	for _, i := range read.items {
+	r.copyTo(o)
+	for _, i := range r.namedItems {
 		if !i.Event.Valid() || !m.cities.Has(i.Event.ID.City) {
 			return bad("an order with an invalid event")
 		}
@@ -122,4 +121,37 @@ func (in *snapshotReader) takeOrder(c *cluster.Codec) error {
 		o.items = append(o.items, item{e.number, e.categoryNamed(i.Category)})
 	}
 	return nil
+}
+
+func (in *snapshotReader) takeLastOrderRevision(c *cluster.Codec) error {
+	m := in.machine
+	isSecond := m.lastOrderRevision != 0
+	lastOrderRevisionFields(c, &m.state)
+	if isSecond || m.lastOrderRevision == 0 {
+		return bad("not one head of level 4")
+	}
+	return nil
+}
+
+// readTypes reads the next record of seatTypes, and returns it with its event.
+func (in *snapshotReader) readTypes(c *cluster.Codec) (e *event, read typesRecord, err error) {
+	typesFields(c, &read)
+	if e, err = in.nextEvent(read.event, true); err != nil {
+		return nil, read, err
+	}
+
+	isInOrder := read.event != in.lastTypes.event || read.key > in.lastTypes.key
+	if !isInOrder || read.key > packed.Max48 || !feature.Has(in.level, feature.TicketTypes) {
+		return nil, read, bad("the ticket types of %s are out of order, or cannot exist at level %d", e.key, in.level)
+	}
+	in.lastTypes = read
+	return e, read, nil
+}
+
+func (in *snapshotReader) takeTypes(c *cluster.Codec) error {
+	e, read, err := in.readTypes(c)
+	if err == nil {
+		e.addTypes(read.key, read.types)
+	}
+	return err
 }

@@ -2,15 +2,11 @@ package fsm
 
 import (
 	"bytes"
-	"fmt"
 
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
 )
-
-// Each take function reads one record and puts it into the machine. The caller checks the codec's
-// error first: an error that a take function returns may follow from it.
 
 // takeInto returns the function that reads the records of a list. CheckInvariants checks them.
 func takeInto[T any](list *[]T, limit int, fields func(*cluster.Codec, *T)) func(*cluster.Codec) error {
@@ -47,56 +43,6 @@ func (in *snapshotReader) takeCity(c *cluster.Codec) error {
 	}
 	cityFields(c, &in.machine.states[in.cities])
 	in.cities++
-	return nil
-}
-
-func (in *snapshotReader) takeKey(c *cluster.Codec) error { return in.takeKeyOf(nobody, c) }
-
-// readKeyRecord is parseKeyRecord for data that may be malformed. It leaves out the fingerprint.
-func readKeyRecord(c *cluster.Codec) (record keyRecord) {
-	data := c.Data()
-	var fingerprint [8]byte
-	c.Fixed(record.name[:])
-	c.Fixed(fingerprint[:])
-	c.Uint(&record.time)
-	c.Bytes(&record.result, maxBlockBytes)
-	record.whole = data[:len(data)-len(c.Data())]
-	return record
-}
-
-func (in *snapshotReader) takeKeyOf(owner dems.UserID, c *cluster.Codec) error {
-	m, record := in.machine, readKeyRecord(c)
-	if c.Err() != nil {
-		return nil
-	}
-	if err := in.results.check(record.result); err != nil {
-		return bad("an idempotency key: %v", err)
-	}
-	_, found := m.keys.find(owner, record.name)
-	if found || m.keys.count == m.limits.keys || m.keys.bytes > m.limits.keyBytes {
-		return bad("an idempotency key too many")
-	}
-	if m.keys.count == 0 {
-		m.keys.prepare(in.hasher.Sum64()) // which covers the sessions
-	}
-	m.keys.push(owner, record.whole, in.kind == refusedKeyBlock)
-	return nil
-}
-
-// resultChecker has the memory for checking results.
-type resultChecker struct {
-	reader cluster.Codec
-	result dems.Result
-}
-
-// check returns the error of cluster.DecodeResult, without its garbage.
-func (r *resultChecker) check(encoded []byte) error {
-	r.reader, r.result = *cluster.NewReader(encoded), dems.Result{}
-	cluster.ResultFields(&r.reader, &r.result)
-
-	if err := r.reader.Finish(); err != nil {
-		return fmt.Errorf("result: %w", err)
-	}
 	return nil
 }
 
@@ -148,6 +94,20 @@ func (in *snapshotReader) takeTopology(c *cluster.Codec) error {
 	cluster.TopologyFields(c, &m.topology)
 	if !feature.Has(m.topology.Level, feature.Topology) {
 		return bad("a topology of level %d", m.topology.Level)
+	}
+	return nil
+}
+
+func (in *snapshotReader) takeExtendedHead(c *cluster.Codec) error {
+	m := in.machine
+	if m.history.HasBegun() {
+		return bad("more than one history")
+	}
+
+	extendedHeadFields(c, &m.state)
+	m.history.Tail = bytes.Clone(m.history.Tail)
+	if !m.history.HasBegun() {
+		return bad("a history that has not begun")
 	}
 	return nil
 }

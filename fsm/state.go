@@ -30,9 +30,14 @@ type state struct {
 	revocations revocations
 	topology    cluster.Topology
 	history     cluster.History
-	boxOffice
-	lastOrderRevision uint64    // of any order, so none is used twice; 0 below level 4
-	failures          []failure // oldest first; shared with snapshots, so only appended to and cut
+	failures    []failure // oldest first; shared with snapshots, so only appended to and cut
+
+	// These are zero below level 2.
+	lastRevision uint64 // of any event, so none is used twice
+	lastClaim    uint64 // number of the newest hold or wait; they are numbered in order
+	now          confirmedTime
+
+	lastOrderRevision uint64 // of any order, so none is used twice; 0 below level 4
 
 	common sum // of the records that belong to no city
 }

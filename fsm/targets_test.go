@@ -115,3 +115,9 @@ func TestRemovalPassesOverBarredMonths(t *testing.T) {
 	h.change(limitChange(new(0)))
 	h.wantRemoval(removeTo("seminar/TOR:j002", ""), "MTLC:free>")
 }
+
+func TestEventWithoutTitleHasNoTarget(t *testing.T) {
+	s := newHallTill(t)
+	s.ok(s.event("first", 1, on("2031-01-15")), s.event("second", 1, on("2031-01-16")), s.order("ann/a", 0, "first*1"))
+	s.wantText(string(s.ok(s.removal("first", dems.Rebook)).Affected[0].Cause), "no_target")
+}

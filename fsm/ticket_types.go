@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"dems"
-	"dems/cluster"
 	"dems/fsm/internal/packed"
 	"dems/internal/feature"
 
@@ -149,58 +148,6 @@ func (e *event) typesSum(p *pace) (total sum) {
 		p.count()
 	}
 	return total
-}
-
-// typesRecord is an entry of seatTypes in a snapshot.
-type typesRecord struct {
-	event dems.EventKey
-	key   uint64
-	types dems.TicketTypes
-}
-
-func typesFields(c *cluster.Codec, r *typesRecord) {
-	c.Event(&r.event)
-	c.Uint(&r.key)
-	cluster.TicketTypesFields(c, &r.types)
-}
-
-func (o *snapshotWriter) writeTypes(m *state) {
-	for _, e := range m.allEvents() {
-		for key, types := range e.typeRecords {
-			o.record(typesBlock, func(c *cluster.Codec) { typesFields(c, &typesRecord{e.key, key, types}) })
-		}
-	}
-}
-
-// readTypes reads the next record of seatTypes, and returns it with its event.
-func (in *snapshotReader) readTypes(c *cluster.Codec) (e *event, read typesRecord, err error) {
-	typesFields(c, &read)
-	if e, err = in.nextEvent(read.event, true); err != nil {
-		return nil, read, err
-	}
-
-	isInOrder := read.event != in.lastTypes.event || read.key > in.lastTypes.key
-	if !isInOrder || read.key > packed.Max48 || !feature.Has(in.level, feature.TicketTypes) {
-		return nil, read, bad("the ticket types of %s are out of order, or cannot exist at level %d", e.key, in.level)
-	}
-	in.lastTypes = read
-	return e, read, nil
-}
-
-func (in *snapshotReader) takeTypes(c *cluster.Codec) error {
-	e, read, err := in.readTypes(c)
-	if err == nil {
-		e.addTypes(read.key, read.types)
-	}
-	return err
-}
-
-func (in *outlineReader) passTypes(c *cluster.Codec) error {
-	e, read, err := in.readTypes(c)
-	if err == nil {
-		in.passed.add(typesHash(e, read.key, read.types))
-	}
-	return err
 }
 
 // checkTypes checks that the seatTypes of e are those of seats in orders.

@@ -237,3 +237,12 @@ func (m *Machine) checkTopology() error {
 	}
 	return nil
 }
+
+// beginRevisions gives every event revision 1. That changes what reads answer, so it touches the events.
+func (m *Machine) beginRevisions() {
+	for state, e := range m.allEvents() {
+		e = m.openEvent(state, e)
+		e.revision, m.lastRevision = 1, 1
+		m.closeEvent(state, e)
+	}
+}

@@ -11,23 +11,26 @@ func (in *snapshotReader) takeCatalogue(c *cluster.Codec) error {
 		return bad("more than one catalogue")
 	}
 
-	var read dems.Catalogue
-	c.Uint(&m.catalogue.version)
-	cluster.CatalogueFields(c, &read)
-	if m.catalogue.version == 0 || len(read.Types) < len(dems.EventTypes) {
+	var r catalogueRecord
+	catalogueFields(c, &r)
+	if r.version == 0 || len(r.Types) < len(dems.EventTypes) {
 		return bad("an impossible catalogue")
 	}
 
-	types := make([]eventType, len(read.Types))
-	copy(types, m.catalogue.types) // the head has the versions of the three
-	for i, named := range read.Types {
-		types[i].id, types[i].label = typeOf(dems.KeyOf(named.Name, dems.EventID{})), named.Label
+	types := make([]eventType, len(r.Types))
+	copy(types, m.catalogue.types) // the head has the versions of the built-in types
+	for i, named := range r.Types {
+		types[i].id = typeOf(dems.KeyOf(named.Name, dems.EventID{}))
+		types[i].label = named.Label
 		if types[i].id.isOwn() {
-			c.Uint(&types[i].version)
+			types[i].version = r.typeVersions[i]
 		}
 	}
 
-	m.catalogue.types, m.catalogue.zones, m.catalogue.settings = types, read.Zones, read.Settings
+	m.catalogue.version = r.version
+	m.catalogue.types = types
+	m.catalogue.zones = r.Zones
+	m.catalogue.settings = r.Settings
 	m.customers.departures = make([]uint64, departureGroups)
 	return nil
 }
@@ -48,14 +51,15 @@ func (in *snapshotReader) takeShelf(c *cluster.Codec) error {
 }
 
 func (in *snapshotReader) takeDeparture(c *cluster.Codec) error {
-	var group, index uint64
-	c.Uints(&group, &index)
+	var r departureRecord
+	departureFields(c, &r)
 
 	departures := in.machine.customers.departures
-	if group < in.nextGroup || group >= uint64(len(departures)) || index == 0 {
+	if r.group < in.nextGroup || r.group >= uint64(len(departures)) || r.index == 0 {
 		return bad("an impossible group of customers, or one out of order")
 	}
 
-	departures[group], in.nextGroup = index, group+1
+	departures[r.group] = r.index
+	in.nextGroup = r.group + 1
 	return nil
 }

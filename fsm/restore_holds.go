@@ -1,0 +1,102 @@
+package fsm
+
+import (
+	"dems"
+	"dems/cluster"
+	"dems/fsm/internal/packed"
+)
+
+// Holds and waits follow the events and the customers in a snapshot, so those exist.
+
+// readHold reads a hold into r, and returns its event.
+func (in *snapshotReader) readHold(c *cluster.Codec, r *holdRecord) (*event, error) {
+	holdFields(c, r, in.level)
+	e, err := in.nextEvent(r.event, true)
+	if err != nil {
+		return nil, err
+	}
+	if !in.isNextClaim(r.user, r.number, e.holds.Last()) {
+		return nil, bad("an impossible hold of %s", r.event)
+	}
+	return e, nil
+}
+
+// holdOf returns the hold of r, given the seat that its user and its party stand for.
+func (r *holdRecord) holdOf(of seat) hold {
+	h := r.hold
+	h.seat = of
+	h.seats = uint8(r.party.Seats)
+	return h
+}
+
+func (in *snapshotReader) takeHold(c *cluster.Codec) error {
+	var r holdRecord
+	e, err := in.readHold(c, &r)
+	if err != nil {
+		return err
+	}
+
+	holder := in.customer(r.user)
+	held, err := in.takeParty(e, holder, &r.party)
+	if err != nil {
+		return err
+	}
+
+	h := r.holdOf(held)
+	e.holds.Set(h.number, h)
+	e.count(h.category, 0, int(h.seats))
+	if !addSeat(&holder.openClaims().holds, e.seatKey(r.user), h) {
+		return bad("%s has too many holds of %s", r.user, r.event)
+	}
+	return nil
+}
+
+// readWait reads a wait into r, and returns its event.
+func (in *snapshotReader) readWait(c *cluster.Codec, r *waitRecord) (*event, error) {
+	waitFields(c, r, in.level)
+	e, err := in.nextEvent(r.event, true)
+	if err != nil {
+		return nil, err
+	}
+	if !in.isNextClaim(r.user, r.number, e.waits.Last()) {
+		return nil, bad("an impossible wait for %s", r.event)
+	}
+	if r.party.OrderID != "" {
+		return nil, bad("a wait for %s in an order", r.event)
+	}
+	return e, nil
+}
+
+// waitFor returns the wait of r, given the seat that its user and its party stand for.
+func (r *waitRecord) waitFor(wanted seat) wait {
+	w := r.wait
+	w.customer = wanted.owner
+	w.category = wanted.category
+	w.seats = uint8(r.party.Seats)
+	return w
+}
+
+func (in *snapshotReader) takeWait(c *cluster.Codec) error {
+	var r waitRecord
+	e, err := in.readWait(c, &r)
+	if err != nil {
+		return err
+	}
+
+	waiter := in.customer(r.user)
+	wanted, err := in.takeParty(e, waiter, &r.party)
+	if err != nil {
+		return err
+	}
+
+	w := r.waitFor(wanted)
+	e.waits.Set(r.number, w)
+	e.line.add(r.number, w.demand)
+	waiter.openClaims().waits.Set(e.seatKey(r.user), packed.NewUint48(r.number))
+	return nil
+}
+
+// isNextClaim reports whether a hold or a wait can follow the one with the last number.
+func (in *snapshotReader) isNextClaim(user dems.UserID, number, last uint64) bool {
+	return in.machine.isCustomer(user) && number > last && number <= min(in.machine.lastClaim, packed.Max48)
+}
