@@ -11,6 +11,7 @@ import (
 )
 
 // ProblemCode names a kind of problem of a node, a front end or the cluster. Later versions may add codes.
+// Each code has a row in the table of internal/trouble, which says how urgent it is.
 type ProblemCode string
 
 // Problems that keep a node from carrying the cluster.
@@ -43,10 +44,11 @@ const (
 
 // Problems of a front end and its server. It can also be Unreachable, or have CertificateExpired.
 const (
+	CannotWrite       ProblemCode = "cannot_write"       // it could not commit a valid write
 	BackupFailing     ProblemCode = "backup_failing"     // the last backup, or its copy, has failed
 	BackupOverdue     ProblemCode = "backup_overdue"     // none has succeeded for too long
 	RenewalFailing    ProblemCode = "renewal_failing"    // the authority gives it no certificate for clients
-	CertificateEnding ProblemCode = "certificate_ending" // one from a file should have been replaced by now
+	CertificateEnding ProblemCode = "certificate_ending" // a certificate should have been renewed by now
 	KeysDiffer        ProblemCode = "keys_differ"        // its token keys or its ACME account are not those of the others
 	BackupsShort      ProblemCode = "backups_short"      // for lack of room, its backups reach back less far than promised
 	TokenEnding       ProblemCode = "token_ending"       // a shop or a monitor uses a token that is in its last two weeks

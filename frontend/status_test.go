@@ -13,6 +13,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
+	"dems/internal/trouble"
 )
 
 func TestStatus(t *testing.T) {
@@ -139,7 +140,7 @@ func TestMetricsAreRegistered(t *testing.T) {
 			}
 			byLabels := []int{1, 3, 3 * len(cluster.ProblemCodes())} // nodes or kinds of reports; nodes and codes
 			if family.GetName() == "dems_frontend_server_problem" {
-				byLabels[1] = 8 // codes
+				byLabels[1] = len(trouble.ServerCodes())
 			}
 			if len(family.Metric) != byLabels[len(family.Metric[0].GetLabel())] {
 				t.Errorf("%s: %v", family.GetName(), family.Metric)

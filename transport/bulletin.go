@@ -9,9 +9,6 @@ import (
 	"dems/internal/peer/replica"
 )
 
-// maxBulletinProblems is how many problems a front end may report.
-const maxBulletinProblems = 8
-
 var bulletinRPC = unary("bulletin", bulletinFields, bulletinsFields, replica.Server.Post)
 
 // Post leaves a front end's bulletin with the node, and returns those of the other front ends.
@@ -25,7 +22,7 @@ func bulletinsFields(c *cluster.Codec, all *[]cluster.Bulletin) {
 }
 
 func bulletinFields(c *cluster.Codec, b *cluster.Bulletin) {
-	cluster.List(c, &b.Problems, maxBulletinProblems, 1, problemFields)
+	cluster.List(c, &b.Problems, replica.MaxBulletinProblems, 1, problemFields)
 	for _, text := range []*string{&b.TokenKeys, &b.Domain, &b.Account, &b.FrontEnd} {
 		cluster.Text(c, text, cluster.MaxNameBytes)
 		c.Check(isLine(*text), "a name that is no line of text")

@@ -113,14 +113,27 @@ func (w *serverWatch) certificateProblems() (problems []cluster.Problem) {
 	}
 
 	if manager := w.certificates.managed; manager != nil {
-		switch err, ends := manager.Problem(), manager.NotAfter(); {
-		case err == nil:
-		case time.Now().After(ends):
-			add(cluster.RenewalFailing, "It has no valid certificate for clients: %v.", err)
-		default:
-			add(cluster.RenewalFailing, "Its certificate for clients ends at %s, and does not renew: %v.",
-				ends.UTC().Format(time.RFC3339), err)
-		}
+		problems = append(problems, renewalProblems(manager.Problem(), manager.NotAfter(), manager.Lifetime())...)
+	}
+	return problems
+}
+
+// renewalProblems returns the problems of a certificate that renews automatically. failure is why its last renewal has
+// failed, or nil. A failure alone raises no alarm, because the next attempt usually succeeds.
+func renewalProblems(failure error, expires time.Time, lifetime time.Duration) (problems []cluster.Problem) {
+	add := func(code cluster.ProblemCode, format string, arguments ...any) {
+		problems = append(problems, cluster.Problemf(code, format, arguments...))
+	}
+
+	if failure != nil {
+		add(cluster.RenewalFailing, "It could not get a new certificate for clients, and keeps trying: %v.", failure)
+	}
+	switch left := time.Until(expires); {
+	case left <= 0:
+		add(cluster.CertificateExpired, "It has no valid certificate for clients, so they cannot connect.")
+	case left < min(endingWithin, lifetime/4):
+		add(cluster.CertificateEnding, "Its certificate for clients expires at %s, and should have been renewed by now.",
+			expires.UTC().Format(time.RFC3339))
 	}
 	return problems
 }

@@ -15,7 +15,7 @@ const (
 	// troublePeriod is how long a look at the cluster is used again. Anybody may ask for it, and it asks every node.
 	troublePeriod = time.Second
 	// watchInterval is how often Handler.Watch looks.
-	watchInterval = 10 * time.Second
+	watchInterval = trouble.NoteInterval
 )
 
 // troubleWatch serves the problems of the cluster to people who do not run it, and to uptime services.

@@ -1,67 +1,109 @@
 package trouble
 
 import (
-	"slices"
 	"time"
 
 	"dems/cluster"
 )
 
 const (
-	// restartPatience is how long a server may be down until that calls somebody.
-	restartPatience = 5 * time.Minute
-	// outagePatience replaces it while most of several nodes are silent. Sales have stopped then, which no restart of one
-	// server explains.
-	outagePatience = time.Minute
+	// NoteInterval is how often Alarm.Note has to be called, so that it can tell one long failure from two short ones.
+	NoteInterval = 5 * time.Second
+
+	// rebootTime is how long a server may be unhealthy before that raises the alarm.
+	rebootTime = 5 * time.Minute
+	// outageTime is how long a front end may be unable to write. With several nodes, no reboot of one server explains that.
+	outageTime = time.Minute
+	// resetTime is how long a server has to be healthy before its timer is reset.
+	resetTime = time.Minute
 )
 
 // Alarm decides whether to call somebody. The zero value is ready to use, by one goroutine at a time.
 type Alarm struct {
-	downSince map[string]time.Time // by server
-	lostSince time.Time            // of the majority; zero while one answers
+	timers map[timerKey]*timer
+	noted  time.Time // when Note was last called
 }
 
-// Note takes the status at now, and reports whether it has trouble that is not just a restart. It has to be called every
-// few seconds, so that it can tell a long absence from two short ones.
+// timerKey gives each server one timer for each urgency.
+type timerKey struct {
+	server  string
+	urgency Urgency
+}
+
+// timer adds up the time for which a server has been unhealthy, until it has been healthy for resetTime.
+type timer struct {
+	total        time.Duration
+	healthySince time.Time // zero while the server is unhealthy
+	isRaised     bool
+}
+
+// Note takes the status at now, and reports whether the alarm is raised.
 func (a *Alarm) Note(status cluster.Status, now time.Time) (isRaised bool) {
-	isOfRestart := func(p cluster.Problem) bool { return slices.Contains(ofRestarts, p.Code) }
+	unhealthy := map[timerKey]bool{}
+	for _, f := range findingsOf(status) {
+		unhealthy[timerKey{f.server, f.urgency}] = true
+	}
 
-	downSince := map[string]time.Time{}
-	for _, s := range serversOf(status) {
-		since, wasDown := a.downSince[s.name]
-		if !wasDown {
-			since = now
-		}
-
-		// A node that keeps crashing answers now and then. Its time goes on until it is healthy.
-		isDown := slices.ContainsFunc(s.problems, isOfRestart)
-		if isDown || wasDown && !s.isHealthy {
-			downSince[s.name] = since
-		}
-
-		isLate := isDown && now.Sub(since) > restartPatience
-		if isLate || wordsFor(slices.DeleteFunc(s.problems, isOfRestart)) != nil {
-			isRaised = true
+	for key, t := range a.timers {
+		t.advance(a.noted, now, unhealthy[key])
+		if !t.healthySince.IsZero() && now.Sub(t.healthySince) >= resetTime {
+			delete(a.timers, key)
 		}
 	}
-	a.downSince = downSince
+	a.noted = now
 
-	if !isMostlySilent(status.Nodes) {
-		a.lostSince = time.Time{}
-		return isRaised
+	if a.timers == nil {
+		a.timers = map[timerKey]*timer{}
 	}
-	if a.lostSince.IsZero() {
-		a.lostSince = now
+	for key := range unhealthy {
+		if a.timers[key] == nil {
+			a.timers[key] = &timer{}
+		}
+		a.timers[key].healthySince = time.Time{}
 	}
-	return isRaised || now.Sub(a.lostSince) > outagePatience
+
+	for key, t := range a.timers {
+		t.isRaised = t.isRaised || t.total >= delay(key.urgency, status)
+		isRaised = isRaised || t.isRaised
+	}
+	return isRaised
 }
 
-func isMostlySilent(nodes []cluster.NodeView) bool {
-	silent := 0
+// advance accounts for the time between two calls of Note. isUnhealthy is what the second one has found.
+func (t *timer) advance(before, now time.Time, isUnhealthy bool) {
+	if !t.healthySince.IsZero() {
+		return
+	}
+
+	elapsed := now.Sub(before)
+	if !isUnhealthy {
+		// Nobody saw when the server recovered. If this process was suspended meanwhile, that must not count as a failure.
+		elapsed = min(elapsed, NoteInterval)
+		t.healthySince = before.Add(elapsed)
+	}
+	t.total += elapsed
+}
+
+// delay returns how much unhealthy time raises the alarm.
+func delay(urgency Urgency, status cluster.Status) time.Duration {
+	switch {
+	case urgency == Immediate:
+		return 0
+	case urgency == Outage && !isSingleServer(status):
+		return outageTime
+	}
+	return rebootTime
+}
+
+// isSingleServer reports whether the cluster has one node, whose reboot necessarily stops sales.
+func isSingleServer(status cluster.Status) bool { return Members(status.Nodes) == 1 }
+
+// Members returns how many of nodes have joined the cluster. A node that is being replaced still counts.
+func Members(nodes []cluster.NodeView) (count int) {
 	for _, node := range nodes {
-		if node.Problems.Has(cluster.Unreachable) {
-			silent++
+		if node.Phase != cluster.Joining {
+			count++
 		}
 	}
-	return silent > 1 && 2*silent > len(nodes)
+	return count
 }

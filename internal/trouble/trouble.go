@@ -1,5 +1,8 @@
 // Package trouble decides which problems of a cluster need a person, and when to call one. It asks no server, and starts
 // no goroutine.
+//
+// The alarm follows three outcomes, whatever their cause: whether every front end can write (Outage), whether every
+// server is healthy (Degraded), and whether the data could be recovered and sales will continue (Immediate).
 package trouble
 
 import (
@@ -10,50 +13,72 @@ import (
 	"dems/cluster"
 )
 
-// ofRestarts are the problems that a restart causes, on its own server or on the others.
-var ofRestarts = []cluster.ProblemCode{cluster.Unreachable, cluster.NoProgress, cluster.CutOff}
-
-// troubles has the words for the problems that will soon stop the sale or lose data, the worst first. Those that
-// pass by themselves are left out.
-var troubles = []struct {
-	words string
-	codes []cluster.ProblemCode
-}{
-	{"two sets of servers may be selling the same seats", []cluster.ProblemCode{cluster.TwoClusters}},
-	{"data has been lost or damaged", []cluster.ProblemCode{cluster.RolledBack, cluster.HistoryLost, cluster.BrokenState}},
-	{"a server is down", append([]cluster.ProblemCode{cluster.Stuck, cluster.Survivor}, ofRestarts...)},
-	{"a disk is filling up", []cluster.ProblemCode{cluster.LowDisk, cluster.SnapshotsFailing}},
-	{"a server is short of memory", []cluster.ProblemCode{cluster.LowMemory}},
-	{"backups are not working", []cluster.ProblemCode{cluster.BackupFailing, cluster.BackupOverdue}},
-	{"there is too little room for backups", []cluster.ProblemCode{cluster.BackupsShort}},
-	{"the token of a shop or a monitor is about to end", []cluster.ProblemCode{cluster.TokenEnding}},
-	{"a certificate is not being renewed", []cluster.ProblemCode{
-		cluster.RenewalFailing, cluster.CertificateEnding, cluster.CertificateExpired,
-	}},
-	{"the servers have different keys", []cluster.ProblemCode{cluster.KeysDiffer}},
-	{"two servers are less safe than one or three", []cluster.ProblemCode{cluster.TwoServers}},
+// finding is one reason to call somebody, now or if it lasts.
+type finding struct {
+	server string // a node, a front end, or the cluster as a whole
+	row
 }
 
-// server is a node, a front end, or the cluster as a whole.
-type server struct {
-	name      string
-	problems  []cluster.Problem
-	isHealthy bool // false for a node that the cluster cannot rely on
-}
-
-func serversOf(status cluster.Status) []server {
-	all := []server{{"cluster", status.Problems.All(), true}}
-	for _, node := range status.Nodes {
-		problems := node.Problems.All()
-		if node.State == cluster.Incorrect && node.Suffrage == cluster.None { // it is kept out until an operator acts
-			problems = append(problems, cluster.Problem{Code: cluster.Unreachable})
+// findingsOf returns everything in status that counts towards the alarm.
+func findingsOf(status cluster.Status) []finding {
+	var found []finding
+	add := func(server string, rows []row) {
+		for _, r := range rows {
+			found = append(found, finding{server, r})
 		}
-		all = append(all, server{"node/" + cmp.Or(string(node.ID), node.Address), problems, node.State == cluster.Healthy})
+	}
+
+	add("cluster", rowsOf(status.Problems))
+	for _, node := range status.Nodes {
+		add("node/"+cmp.Or(string(node.ID), node.Address), rowsOfNode(node))
 	}
 	for _, frontEnd := range status.FrontEnds {
-		all = append(all, server{"frontend/" + frontEnd.ID, frontEnd.Problems.All(), true})
+		add("frontend/"+frontEnd.ID, rowsOf(frontEnd.Problems))
 	}
-	return all
+	return found
+}
+
+// rowsOf returns the rows of those problems that can raise the alarm.
+func rowsOf(problems cluster.Problems) (rows []row) {
+	for _, problem := range problems.All() {
+		if r := rowOf(problem.Code); r.urgency != Notice {
+			rows = append(rows, r)
+		}
+	}
+	return rows
+}
+
+func rowsOfNode(node cluster.NodeView) []row {
+	rows := rowsOf(node.Problems)
+	if !isNeeded(node) {
+		return slices.DeleteFunc(rows, func(r row) bool { return r.urgency == Degraded })
+	}
+
+	// The state counts even if no problem explains it, as with a quarantined node. A suspected node still works, and in
+	// an idle cluster it gets no chance to lose its strike.
+	if node.State != cluster.Healthy && node.State != cluster.Suspected {
+		rows = append(rows, row{urgency: Degraded, summary: serverDown})
+	}
+	return rows
+}
+
+// isNeeded reports whether the cluster should be able to rely on node by now.
+func isNeeded(node cluster.NodeView) bool {
+	isVoter := node.Suffrage == cluster.Voter
+	switch {
+	case !isVoter && (node.Phase == cluster.Joining || node.Phase == cluster.Leaving):
+		return false
+	case node.State == cluster.Replacing:
+		// A large state takes long to copy. A replacement that is not copying anything should be over in seconds.
+		return !node.Problems.Has(cluster.CatchingUp) || node.Problems.Has(cluster.NoLeader)
+	}
+	// This includes a member that has lost its vote, without which the cluster survives one failure less.
+	return true
+}
+
+// IsDegraded reports whether the present condition of node counts towards the alarm for unhealthy servers.
+func IsDegraded(node cluster.NodeView) bool {
+	return slices.ContainsFunc(rowsOfNode(node), func(r row) bool { return r.urgency == Degraded })
 }
 
 // Sentence sums the problems of status up in one sentence, which names no server. It is "" if all is well.
@@ -65,20 +90,15 @@ func Sentence(status cluster.Status) string {
 	return "Tell whoever runs your servers that " + strings.Join(found, ", and that ") + "."
 }
 
-// Words returns the parts of Sentence, such as "a server is down".
-func Words(status cluster.Status) []string {
-	var all []cluster.Problem
-	for _, s := range serversOf(status) {
-		all = append(all, s.problems...)
-	}
-	return wordsFor(all)
-}
-
-func wordsFor(problems []cluster.Problem) (found []string) {
-	for _, trouble := range troubles {
-		if slices.ContainsFunc(problems, func(p cluster.Problem) bool { return slices.Contains(trouble.codes, p.Code) }) {
-			found = append(found, trouble.words)
+// Words returns the parts of Sentence, such as "a server is down". There are some exactly if status would raise the
+// alarm, provided that it lasted.
+func Words(status cluster.Status) (words []string) {
+	found := findingsOf(status)
+	for _, r := range slices.Concat(table, []row{unknown}) {
+		isFound := slices.ContainsFunc(found, func(f finding) bool { return f.summary == r.summary })
+		if isFound && !slices.Contains(words, r.summary) {
+			words = append(words, r.summary)
 		}
 	}
-	return found
+	return words
 }

@@ -10,6 +10,8 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/internal/oneline"
+	"dems/internal/peer/replica"
+	"dems/internal/trouble"
 	"dems/internal/wait"
 )
 
@@ -26,6 +28,7 @@ const (
 func (c *Checker) ExchangeBulletins(ctx context.Context) {
 	for wait.For(ctx, postInterval) {
 		own := c.Bulletin()
+		own.Problems = trouble.MostUrgent(own.Problems, replica.MaxBulletinProblems)
 		post := func(ctx context.Context, n *members.Node) ([]cluster.Bulletin, error) {
 			ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
 			defer cancel()
@@ -130,15 +133,9 @@ func outvoting(own string, keys map[string]string) string {
 	return strings.Join(others, ", ")
 }
 
-// clusterProblems returns the problems that no single server has. A node that is being replaced still counts.
+// clusterProblems returns the problems that no single server has.
 func clusterProblems(nodes []cluster.NodeView) cluster.Problems {
-	count := 0
-	for _, node := range nodes {
-		if node.Phase != cluster.Joining {
-			count++
-		}
-	}
-	if count != 2 {
+	if trouble.Members(nodes) != 2 {
 		return cluster.Problems{}
 	}
 	return cluster.NewProblems(cluster.Problemf(cluster.TwoServers, "Two servers are less safe than one: losing either "+

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"dems/cluster"
+	"dems/internal/trouble"
 )
 
 var (
@@ -14,15 +15,9 @@ var (
 	nodeProblemMetric = prometheus.NewDesc("dems_frontend_node_problem",
 		"1 while a node has a problem, by node and code.", []string{"node", "code"}, nil)
 	serverProblemMetric = prometheus.NewDesc("dems_frontend_server_problem",
-		"1 while this front end or its server has a problem, or the cluster has two servers, by code.", []string{"code"}, nil)
+		"1 while this front end or its server has a problem, or the whole cluster has one, by code.", []string{"code"}, nil)
 	readyMetric = prometheus.NewDesc("dems_frontend_ready", "1 while the checks of /readyz pass.", nil, nil)
 )
-
-// serverCodes are the codes of serverProblemMetric. The ends of certificates have a metric of their own.
-var serverCodes = []cluster.ProblemCode{
-	cluster.BackupFailing, cluster.BackupOverdue, cluster.RenewalFailing, cluster.KeysDiffer, cluster.TwoServers,
-	cluster.BackupsShort, cluster.TokenEnding, cluster.TwoClusters,
-}
 
 // healthMetrics asks the nodes when the metrics are read. It implements prometheus.Collector.
 type healthMetrics struct{ checker *Checker }
@@ -64,7 +59,7 @@ func (m healthMetrics) Collect(to chan<- prometheus.Metric) {
 			own = frontEnd.Problems
 		}
 	}
-	for _, code := range serverCodes {
+	for _, code := range trouble.ServerCodes() {
 		gauge(serverProblemMetric, own.Has(code) || status.Problems.Has(code), string(code))
 	}
 

@@ -30,6 +30,9 @@ type Server interface {
 	Board
 }
 
+// MaxBulletinProblems is how many problems the encoding of a bulletin holds.
+const MaxBulletinProblems = 8
+
 // Board is a replica by which front ends learn of each other's problems.
 type Board interface {
 	// Post keeps the bulletin of the front end that calls, and returns the latest of each other one.

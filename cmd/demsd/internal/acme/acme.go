@@ -133,6 +133,9 @@ func (m *Manager) TLSConfig() *tls.Config {
 // NotAfter returns when the certificate ends. Before the first one, that is in the past.
 func (m *Manager) NotAfter() time.Time { return m.shown().Leaf.NotAfter }
 
+// Lifetime returns for how long the certificate was issued.
+func (m *Manager) Lifetime() time.Duration { return lifetime(m.shown().Leaf) }
+
 // Problem returns why the certificate is missing, overdue or not stored, or nil.
 func (m *Manager) Problem() error {
 	if last := m.problem.Load(); last != nil {
