@@ -42,7 +42,7 @@ type Config struct {
 	// a majority has, whenever they change. Default: none.
 	Revoked func(map[string]time.Time)
 	// Bulletin describes this front end's server, for the status of all front ends. It is called concurrently.
-	// Default: the status shows no problems of front ends.
+	// Default: the status shows nothing about other front ends, and about this one only whether it can write.
 	Bulletin func() cluster.Bulletin
 	// Logger is required.
 	Logger *slog.Logger

@@ -15,7 +15,14 @@ func (c *Core) Cities(ctx context.Context) (dems.Cities, bool) {
 
 // Do implements Cluster.
 func (c *Core) Do(ctx context.Context, command dems.Command) (Reply, error) {
-	return c.guard.Do(ctx, command)
+	attempt := c.checker.ClientWrites.Begin()
+	reply, err := c.guard.Do(ctx, command)
+	if err != nil {
+		attempt.Failed(err)
+	} else {
+		attempt.Answered(reply.Result.Code)
+	}
+	return reply, err
 }
 
 // Read implements Cluster.

@@ -146,7 +146,7 @@ func TestMetricsAreRegistered(t *testing.T) {
 				t.Errorf("%s: %v", family.GetName(), family.Metric)
 			}
 		}
-		if len(families) != 21 { // three of them under their former names, too
+		if len(families) != 22 { // three of them under their former names, too
 			t.Errorf("%d metrics", len(families))
 		}
 	}, func(c *Config) { c.Metrics = registry })

@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"context"
+	"slices"
 
 	"dems"
 )
@@ -54,5 +55,17 @@ func doOne(ctx context.Context, c executor, command dems.Command) (Replies, erro
 
 // DoSome implements Streamer.
 func (c *Core) DoSome(ctx context.Context, commands []dems.Command) (Replies, error) {
-	return c.guard.DoSome(ctx, commands)
+	attempt := c.checker.ClientWrites.Begin()
+	replies, err := c.guard.DoSome(ctx, commands)
+	for i := range replies.Results {
+		if commands[i].Op.Mutates() && attempt.Answered(replies.Results[i].Code) {
+			return replies, err // one success shows that writes work
+		}
+	}
+
+	isWrite := func(command dems.Command) bool { return command.Op.Mutates() }
+	if err != nil && slices.ContainsFunc(commands[len(replies.Results):], isWrite) {
+		attempt.Failed(err)
+	}
+	return replies, err
 }

@@ -26,35 +26,83 @@ const (
 
 // ExchangeBulletins keeps this front end and the others informed of each other, until ctx ends.
 func (c *Checker) ExchangeBulletins(ctx context.Context) {
+	var known []cluster.Bulletin
+	var knownAt time.Time
 	for wait.For(ctx, postInterval) {
-		own := c.Bulletin()
-		own.Problems = trouble.MostUrgent(own.Problems, replica.MaxBulletinProblems)
-		post := func(ctx context.Context, n *members.Node) ([]cluster.Bulletin, error) {
-			ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
-			defer cancel()
-			return n.Replica.Post(ctx, own)
+		c.settleDoubt(ctx)
+		heard, isAnswered := c.post(ctx)
+		if !isAnswered { // this front end is the one that is cut off, and knows nothing about the others
+			c.heard.Store(nil)
+			continue
 		}
 
-		var heard []cluster.Bulletin
-		for _, got := range members.All(ctx, c.Workers, c.Members.View().Distinct(), post) {
-			if got.Err == nil { // a node that is down has its own problem, and an older one keeps no bulletins
-				heard = append(heard, got.Value...)
-			}
-		}
-		c.heard.Store(&heard)
+		known = remember(heard, known, time.Since(knownAt))
+		knownAt = time.Now()
+		c.heard.Store(new(known))
 	}
 }
 
-// frontEnds returns the front ends that have problems.
-func (c *Checker) frontEnds() []cluster.FrontEndView {
-	if c.Bulletin == nil {
-		return nil
+// post leaves this front end's bulletin with all nodes. It returns the bulletins that they have of other front ends, and
+// reports whether any node has answered.
+func (c *Checker) post(ctx context.Context) (heard []cluster.Bulletin, isAnswered bool) {
+	own := c.ownBulletin()
+	own.Problems = trouble.MostUrgent(own.Problems, replica.MaxBulletinProblems)
+	post := func(ctx context.Context, n *members.Node) ([]cluster.Bulletin, error) {
+		ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
+		defer cancel()
+		return n.Replica.Post(ctx, own)
 	}
-	all := []cluster.Bulletin{c.Bulletin()}
-	all[0].FrontEnd, all[0].Problems = c.FrontEnd, slices.Clone(all[0].Problems)
-	for i, problem := range all[0].Problems { // it may quote another server, such as a certificate authority
-		all[0].Problems[i].Detail = oneline.Of(problem.Detail, maxDetailBytes)
+
+	for _, got := range members.All(ctx, c.Workers, c.Members.View().Distinct(), post) {
+		if got.Err == nil { // a node that is down has its own problem, and an older one keeps no bulletins
+			heard = append(heard, got.Value...)
+			isAnswered = true
+		}
 	}
+	return heard, isAnswered
+}
+
+// remember returns the newest bulletin of each front end in heard. It adds the permanent front ends from known, which has
+// aged by elapsed. Nodes forget all bulletins when they restart, and that must not hide a front end that is down.
+func remember(heard, known []cluster.Bulletin, elapsed time.Duration) []cluster.Bulletin {
+	newest := newestOfEach(heard)
+	for _, b := range known {
+		// The limit keeps a node that invents front ends from filling the memory.
+		if _, isHeard := newest[b.FrontEnd]; !isHeard && b.IsPermanent && len(newest) < cluster.MaxBulletins {
+			b.Age += elapsed
+			newest[b.FrontEnd] = b
+		}
+	}
+	return slices.Collect(maps.Values(newest))
+}
+
+func newestOfEach(all []cluster.Bulletin) map[string]cluster.Bulletin {
+	newest := map[string]cluster.Bulletin{}
+	for _, b := range all {
+		if known, ok := newest[b.FrontEnd]; !ok || b.Age < known.Age {
+			newest[b.FrontEnd] = b
+		}
+	}
+	return newest
+}
+
+// ownBulletin returns what this front end knows about itself and its server.
+func (c *Checker) ownBulletin() (own cluster.Bulletin) {
+	if c.Bulletin != nil {
+		own = c.Bulletin()
+	}
+	own.Problems = slices.Concat(c.writeProblems(), own.Problems)
+	return own
+}
+
+// frontEnds returns the front ends that have problems, given the bulletin of this one.
+func (c *Checker) frontEnds(own cluster.Bulletin) []cluster.FrontEndView {
+	own.FrontEnd = c.FrontEnd
+	for i, problem := range own.Problems { // it may quote another server, such as a certificate authority
+		own.Problems[i].Detail = oneline.Of(problem.Detail, maxDetailBytes)
+	}
+
+	all := []cluster.Bulletin{own}
 	if heard := c.heard.Load(); heard != nil {
 		all = append(all, *heard...)
 	}
@@ -63,12 +111,7 @@ func (c *Checker) frontEnds() []cluster.FrontEndView {
 
 // assessFrontEnds judges each front end by its newest bulletin. Void has the revocations.
 func assessFrontEnds(all []cluster.Bulletin, void map[string]time.Time) (views []cluster.FrontEndView) {
-	newest := map[string]cluster.Bulletin{}
-	for _, b := range all {
-		if known, ok := newest[b.FrontEnd]; !ok || b.Age < known.Age {
-			newest[b.FrontEnd] = b
-		}
-	}
+	newest := newestOfEach(all)
 	running := slices.DeleteFunc(slices.Collect(maps.Values(newest)), isMissed)
 
 	for _, id := range slices.Sorted(maps.Keys(newest)) {
@@ -81,8 +124,8 @@ func assessFrontEnds(all []cluster.Bulletin, void map[string]time.Time) (views [
 			problems = slices.Concat(b.Problems, keyProblems(b, running))
 		case b.IsPermanent && !isRetired:
 			problems = append(problems, cluster.Problemf(cluster.Unreachable, "No node has heard from this front end for %v. "+
-				"Start it, or take its address out of DNS: until then clients are delayed, and certificates may not renew. "+
-				"If it is gone for good, revoke frontend/%s.", b.Age, id))
+				"Start it, or remove its address from DNS: until then, clients are delayed and certificates may not renew. "+
+				"If it is gone permanently, revoke frontend/%s.", b.Age.Round(time.Second), id))
 		}
 		if len(problems) > 0 {
 			views = append(views, cluster.FrontEndView{ID: id, Problems: cluster.NewProblems(problems...)})

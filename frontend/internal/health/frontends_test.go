@@ -41,6 +41,16 @@ func TestProblemsOfFrontEnds(t *testing.T) {
 	}
 }
 
+func TestDeadFrontEndOutlastsRestartOfNodes(t *testing.T) {
+	known := []cluster.Bulletin{
+		{FrontEnd: "dead", IsPermanent: true}, {FrontEnd: "pod"}, {FrontEnd: "back", IsPermanent: true, Age: time.Hour},
+	}
+	views := assessFrontEnds(remember([]cluster.Bulletin{{FrontEnd: "back", IsPermanent: true}}, known, time.Minute), nil)
+	if len(views) != 1 || views[0].ID != "dead" || !views[0].Problems.Has(cluster.Unreachable) {
+		t.Error(views)
+	}
+}
+
 func TestTwoServers(t *testing.T) {
 	nodes := []cluster.NodeView{{Phase: cluster.Joining}}
 	for joined := 1; joined <= 3; joined++ {
@@ -59,13 +69,9 @@ func TestTwoServersNameTheWayOut(t *testing.T) {
 
 func TestOwnProblemsAreLines(t *testing.T) {
 	page := strings.Repeat("\xfcber\n", 7000)
-	c := &Checker{
-		FrontEnd: "a", Void: func() map[string]time.Time { return nil },
-		Bulletin: func() cluster.Bulletin {
-			return cluster.Bulletin{Problems: []cluster.Problem{{Code: cluster.RenewalFailing, Detail: page}}}
-		},
-	}
-	shown, err := c.frontEnds()[0].Problems.MarshalJSON()
+	c := &Checker{FrontEnd: "a", Void: func() map[string]time.Time { return nil }}
+	own := cluster.Bulletin{Problems: []cluster.Problem{{Code: cluster.RenewalFailing, Detail: page}}}
+	shown, err := c.frontEnds(own)[0].Problems.MarshalJSON()
 	if err != nil || len(shown) > 2*maxDetailBytes || strings.Contains(string(shown), `\n`) {
 		t.Errorf("%v: %.200s", err, shown)
 	}

@@ -12,6 +12,8 @@ import (
 var (
 	nodeHealthyMetric = prometheus.NewDesc("dems_frontend_node_healthy",
 		"1 while a node could carry the cluster if another one died, by node.", []string{"node"}, nil)
+	nodeDegradedMetric = prometheus.NewDesc("dems_frontend_node_degraded",
+		"1 while a node is unhealthy in a way that raises the alarm after five minutes, by node.", []string{"node"}, nil)
 	nodeProblemMetric = prometheus.NewDesc("dems_frontend_node_problem",
 		"1 while a node has a problem, by node and code.", []string{"node", "code"}, nil)
 	serverProblemMetric = prometheus.NewDesc("dems_frontend_server_problem",
@@ -27,6 +29,7 @@ func (c *Checker) Metrics() prometheus.Collector { return healthMetrics{c} }
 
 func (healthMetrics) Describe(to chan<- *prometheus.Desc) {
 	to <- nodeHealthyMetric
+	to <- nodeDegradedMetric
 	to <- nodeProblemMetric
 	to <- serverProblemMetric
 	to <- readyMetric
@@ -48,6 +51,7 @@ func (m healthMetrics) Collect(to chan<- prometheus.Metric) {
 			continue
 		}
 		gauge(nodeHealthyMetric, node.State == cluster.Healthy, string(node.ID))
+		gauge(nodeDegradedMetric, trouble.IsDegraded(node), string(node.ID))
 		for _, code := range cluster.ProblemCodes() {
 			gauge(nodeProblemMetric, node.Problems.Has(code), string(node.ID), string(code))
 		}

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"dems/frontend/internal/members"
 	"dems/frontend/internal/reads"
 	"dems/internal/wait"
+	"dems/quorum"
 )
 
 const (
@@ -56,16 +58,7 @@ func (c *Checker) Checks(ctx context.Context) []Check {
 // readiness returns the checks that can fail, given how many voters are ready.
 func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 	view := c.Members.View()
-	hasMajority := view.HasVoters() && ready >= view.Majority()
-
-	writes := c.Writes.NotePolls(hasMajority && view.HasLeader())
-	if writes.ProbeDue(time.Now()) && (hasMajority || view.HasLeader()) {
-		probe := c.startProbe()
-		if probe != nil && !writes.OutweighPolls(time.Now()) {
-			probe.done.Wait(ctx, ProbeWait-time.Since(probe.started))
-			writes = c.Writes.Outcomes()
-		}
-	}
+	writes := c.noteAndProbe(ctx, view, ready)
 
 	check := func(name string, passed bool, problem string) Check {
 		if passed {
@@ -85,7 +78,7 @@ func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 		shortfall = fmt.Sprintf("%d of %d voters answer and are ready", ready, len(view.Voters))
 	}
 	checks := []Check{
-		polled("majority", hasMajority, shortfall),
+		polled("majority", isMajority(view, ready), shortfall),
 		polled("leader", view.HasLeader(), "no leader is known"),
 		check("session", c.Writes.Session() != 0,
 			"the nodes have not opened a session for this front end yet"),
@@ -100,6 +93,23 @@ func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 		written.Warning = "not expected to succeed while a check above fails"
 	}
 	return append(checks, written)
+}
+
+func isMajority(view *members.View, ready int) bool { return view.HasVoters() && ready >= view.Majority() }
+
+// noteAndProbe notes what the polls have found, given how many voters are ready. If it is in doubt whether writes
+// succeed, it starts a probe. It returns what is known about writes then.
+func (c *Checker) noteAndProbe(ctx context.Context, view *members.View, ready int) quorum.Writes {
+	hasMajority := isMajority(view, ready)
+	writes := c.Writes.NotePolls(hasMajority && view.HasLeader())
+	if writes.ProbeDue(time.Now()) && (hasMajority || view.HasLeader()) {
+		probe := c.startProbe()
+		if probe != nil && !writes.OutweighPolls(time.Now()) {
+			probe.done.Wait(ctx, ProbeWait-time.Since(probe.started))
+			writes = c.Writes.Outcomes()
+		}
+	}
+	return writes
 }
 
 // probe is a write of the front end itself.
@@ -131,7 +141,9 @@ func (c *Checker) startProbe() *probe {
 
 		ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
 		defer cancel()
-		if err := c.Writes.Probe(ctx, reads.AnyRead(*cities)); err != nil {
+		err := c.Writes.Probe(ctx, reads.AnyRead(*cities))
+		c.hasProbeFailed.Store(err != nil)
+		if err != nil {
 			c.Logger.Warn("the front end cannot write", "error", err)
 		}
 	})

@@ -17,7 +17,7 @@ import (
 	"dems/quorum"
 )
 
-// Checker finds out how the nodes and this front end are. All its exported fields but Bulletin are required.
+// Checker finds out how the nodes and this front end are. Only Bulletin and ClientWrites need not be set.
 type Checker struct {
 	Members *members.Tracker
 	Writes  Prober
@@ -34,8 +34,11 @@ type Checker struct {
 	Bulletin func() cluster.Bulletin
 	Void     func() map[string]time.Time // the revocations that are known
 
-	heard atomic.Pointer[[]cluster.Bulletin] // of other front ends, from each node
+	ClientWrites ClientWrites
+
+	heard atomic.Pointer[[]cluster.Bulletin] // the newest of each other front end
 	probe atomic.Pointer[probe]              // under way; nil: none is
+	hasProbeFailed atomic.Bool // the last one that has ended
 }
 
 // Prober knows whether the writes of this front end succeed.
@@ -94,7 +97,7 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 		shared = append(shared, clusterProblems(status.Nodes).All()...)
 		ready = view.Configuration.Ready(peers)
 	}
-	status.Problems, status.FrontEnds = cluster.NewProblems(shared...), c.frontEnds()
+	status.Problems, status.FrontEnds = cluster.NewProblems(shared...), c.frontEnds(c.ownBulletin())
 	return status, ready
 }
 

@@ -30,6 +30,9 @@ type Server interface {
 	Board
 }
 
+// MaxAhead is how far an entry may be ahead of the nodes' clocks. The leader rejects one that is further ahead.
+const MaxAhead = 5 * time.Minute
+
 // MaxBulletinProblems is how many problems the encoding of a bulletin holds.
 const MaxBulletinProblems = 8
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 
@@ -60,4 +61,4 @@ func (c *Clock) Now() time.Time {
 
 // MaxAhead is how far an entry may be ahead of the nodes' clocks. Log time follows the entries.
 // One that is far ahead would make idempotency keys expire and convictions end in quarantine.
-const MaxAhead = 5 * time.Minute
+const MaxAhead = replica.MaxAhead

@@ -1,0 +1,68 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/internal/peer/replica"
+)
+
+// writeProblems returns the problem of a front end that could not commit a valid write now. It asks no node, and writes
+// nothing.
+func (c *Checker) writeProblems() []cluster.Problem {
+	if obstacle := c.obstacle(c.Members.View()); obstacle != "" {
+		// The obstacle explains the failures so far, so they must not keep the problem alive once it is gone.
+		c.ClientWrites.forget()
+		return []cluster.Problem{cluster.Problemf(cluster.CannotWrite, "It cannot take bookings: %s.", obstacle)}
+	}
+
+	if code, areFailing := c.ClientWrites.keepFailing(); areFailing {
+		return []cluster.Problem{cluster.Problemf(cluster.CannotWrite, "Its latest writes have all failed, the last one with "+
+			"the error %s. Check its log and the nodes' logs, and run demsctl incidents.", code)}
+	}
+	return nil
+}
+
+// obstacle returns why a write would fail, or "" if nothing is known to be in its way. Unlike the failures of clients,
+// this also works while nobody writes.
+func (c *Checker) obstacle(view *members.View) string {
+	writes := c.Writes.Outcomes()
+	trustsPolls := !writes.OutweighPolls(time.Now())
+	ready := view.Configuration.Ready(view.Peers())
+
+	// These go by a majority, so that no single node can cause the problem or hide it.
+	followsLeader := func(status *cluster.NodeStatus) bool { return view.HasLeader() && view.Leader.Is(status.Leader) }
+	isFarBehind := func(status *cluster.NodeStatus) bool {
+		return !status.Time.IsZero() && time.Since(status.Time) > replica.MaxAhead // old versions report no time
+	}
+
+	switch {
+	case !view.HasVoters():
+		return "it has not reached a majority of the nodes yet"
+	case trustsPolls && ready < view.Majority():
+		return fmt.Sprintf("only %d of %d voting nodes respond and are ready", ready, len(view.Voters))
+	case trustsPolls && !view.MostReport(followsLeader):
+		return "the nodes have no leader. If this lasts, check the network between them, and their disks"
+	case view.MostReport(isFarBehind):
+		return fmt.Sprintf("its clock is more than %.0f minutes ahead of the nodes' clocks. Set the clocks", replica.MaxAhead.Minutes())
+	case c.Writes.Session() == 0:
+		return "the nodes have not opened a session for it yet"
+	case c.Cities() == nil || !c.KnowsVoid():
+		return "it has not been able to read the cities and the revocations from the nodes yet"
+	case view.Short != "":
+		return fmt.Sprintf("the nodes have nearly no %s left", view.Short)
+	case writes.KeepFailing() && c.hasProbeFailed.Load():
+		return "the nodes respond, but no majority of them confirms its writes. Check their logs, their disks and the network"
+	}
+	return ""
+}
+
+// settleDoubt tries a write if the last one has failed, or if the polls fail. Without it, an idle front end would learn
+// neither that a failure lasts, nor that it is over.
+func (c *Checker) settleDoubt(ctx context.Context) {
+	view := c.Members.View()
+	c.noteAndProbe(ctx, view, view.Configuration.Ready(view.Peers()))
+}
