@@ -1,8 +1,31 @@
-# Alert rules for Prometheus; see docs/operating/monitoring.md. They keep all labels of the targets, so one
-# Prometheus can watch several clusters.
+# Alert rules for Prometheus; see docs/operating/monitoring.md. A critical alert means that the alarm is raised, as
+# docs/reference/problems.md describes. The rules keep all labels of the targets, so one Prometheus can watch several
+# clusters. Give all targets of one job and cluster the same labels, apart from instance.
 groups:
   - name: dems
     rules:
+      # This is /healthz/all. It covers every cause; the other critical alerts say more about the common ones.
+      - alert: DemsAlarm
+        expr: max without (instance) (dems_frontend_alarm) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "DEMS needs attention. Run demsctl cluster status."
+
+      # Servers that are down cannot raise the alarm, so the next two rules go by the scrapes.
+      - alert: DemsMostServersDown
+        expr: avg without (instance) (up and on (job) max_over_time(dems_build_info[7d])) < 0.5
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Most or all servers of the job {{ $labels.job }} do not respond to Prometheus."
+
+      - alert: DemsNeverScraped
+        expr: max without (instance) (max_over_time(up{job=~"dems.*"}[7d])) == 0 and count without (instance) (up)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus cannot scrape any target of the job {{ $labels.job }}. Check the addresses, TLS and the token."
+
       - alert: DemsServerDown
         expr: up == 0 and on (job, instance) max_over_time(dems_build_info[7d])
         for: 2m
@@ -10,39 +33,61 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer Prometheus."
 
+      # A single server gets four more minutes, for a reboot.
       - alert: DemsFrontEndNotReady
-        expr: dems_frontend_ready == 0
+        expr: >-
+          dems_frontend_ready == 0
+          unless (count without (node) (dems_frontend_node_healthy) == 1 and max_over_time(dems_frontend_ready[4m]) == 1)
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write; see /readyz?verbose."
 
+      # These errors also occur when a front end sheds load. If all writes fail, DemsAlarm fires.
       - alert: DemsRequestsFail
         expr: >-
           sum without (code)
           (rate(dems_frontend_problems_total{code=~"unavailable|indeterminate|no_majority"}[2m])) > 0
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "Requests to {{ $labels.instance }} keep failing."
 
+      # The exception is for nodes such as a new one that is catching up. Front ends before 0.8.0 lack that metric.
       - alert: DemsNodeNotHealthy
-        expr: min without (instance) (dems_frontend_node_healthy) == 0
-        for: 2m
+        expr: >-
+          min without (instance) (dems_frontend_node_healthy) == 0
+          unless max without (instance) (dems_frontend_node_degraded) == 0
+        for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} could not carry the cluster; see demsctl cluster status."
 
       - alert: DemsNodeProblem
-        expr: max without (instance) (dems_frontend_node_problem) == 1
+        expr: >-
+          max without (instance)
+          (dems_frontend_node_problem{code=~"survivor|certificate_expired|low_disk|low_memory|snapshots_failing"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} has the problem {{ $labels.code }}; see demsctl cluster status."
+
+      - alert: DemsNodeProblem
+        expr: >-
+          max without (instance)
+          (dems_frontend_node_problem{code!~"survivor|certificate_expired|low_disk|low_memory|snapshots_failing"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} has the problem {{ $labels.code }}; see demsctl cluster status."
 
+      - alert: DemsTwoClusters
+        expr: max without (instance, code) (dems_frontend_server_problem{code="two_clusters"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Two sets of servers may be selling the same seats. Run demsctl cluster status immediately."
+
       - alert: DemsHistoryLost
         expr: max without (instance, node, code) (dems_frontend_node_problem{code="history_lost"}) == 1
-        for: 1m
         labels: {severity: critical}
         annotations:
           summary: "No node has a part of the history; see demsctl cluster status."
@@ -128,12 +173,19 @@ groups:
         expr: >-
           time() - (dems_backup_success_timestamp_seconds > 0) > 90 * 60
           or max without (code) (dems_frontend_server_problem{code=~"backup_failing|backup_overdue"}) == 1
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
           summary: "The hourly backup on {{ $labels.instance }} has failed or has not run; see systemctl status dems-backup."
 
       - alert: DemsServerProblem
-        expr: dems_frontend_server_problem{code=~"renewal_failing|keys_differ|two_servers|two_clusters|backups_short|token_ending"} == 1
+        expr: >-
+          dems_frontend_server_problem{code=~"backups_short|token_ending|certificate_ending|certificate_expired|keys_differ|two_servers"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}; see demsctl cluster status."
+
+      - alert: DemsServerProblem
+        expr: dems_frontend_server_problem{code=~"renewal_failing"} == 1
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -36,7 +36,7 @@ tests:
       - alertname: DemsRequestsFail
         eval_time: 16m
         exp_alerts:
-          - exp_labels: {severity: critical, instance: a}
+          - exp_labels: {severity: warning, instance: a}
             exp_annotations: {summary: "Requests to a keep failing."}
 
   - interval: 1m
@@ -44,10 +44,13 @@ tests:
       - {series: 'dems_frontend_node_healthy{instance="a",node="n2"}', values: 1x9 0x30}
       - {series: 'dems_frontend_node_healthy{instance="b",node="n2"}', values: 1x9 0x30}
       - {series: 'dems_frontend_node_healthy{instance="a",node="n1"}', values: 1x40}
+      - {series: 'dems_frontend_node_degraded{instance="a",node="n2"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_node_healthy{instance="a",node="new"}', values: 0x40}
+      - {series: 'dems_frontend_node_degraded{instance="a",node="new"}', values: 0x40}
     alert_rule_test:
-      - {alertname: DemsNodeNotHealthy, eval_time: 11m, exp_alerts: []}
+      - {alertname: DemsNodeNotHealthy, eval_time: 14m, exp_alerts: []}
       - alertname: DemsNodeNotHealthy
-        eval_time: 12m
+        eval_time: 15m
         exp_alerts:
           - exp_labels: {severity: critical, node: n2}
             exp_annotations: {summary: "n2 could not carry the cluster; see demsctl cluster status."}
@@ -151,7 +154,7 @@ tests:
       - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="history_lost"}', values: 0x9 1x30}
       - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="history_missing"}', values: 1x40}
     alert_rule_test:
-      - {alertname: DemsHistoryLost, eval_time: 10m, exp_alerts: []}
+      - {alertname: DemsHistoryLost, eval_time: 9m, exp_alerts: []}
       - alertname: DemsHistoryLost
         eval_time: 11m
         exp_alerts:
@@ -226,7 +229,7 @@ tests:
       - alertname: DemsBackupOverdue
         eval_time: 95m
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
+          - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: "The hourly backup on a has failed or has not run; see systemctl status dems-backup."
       - {alertname: DemsBackupOverdue, eval_time: 125m, exp_alerts: []}
@@ -235,18 +238,114 @@ tests:
     input_series:
       - {series: 'dems_backup_success_timestamp_seconds{instance="a"}', values: 0x40}
       - {series: 'dems_frontend_server_problem{instance="a",code="backup_failing"}', values: 1x40}
-      - {series: 'dems_frontend_server_problem{instance="a",code="keys_differ"}', values: 1x40}
+      - {series: 'dems_frontend_server_problem{instance="a",code="renewal_failing"}', values: 1x40}
     alert_rule_test:
       - alertname: DemsBackupOverdue
         eval_time: 5m
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
+          - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: "The hourly backup on a has failed or has not run; see systemctl status dems-backup."
       - {alertname: DemsServerProblem, eval_time: 25m, exp_alerts: []}
       - alertname: DemsServerProblem
         eval_time: 35m
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a, code: keys_differ}
+          - exp_labels: {severity: warning, instance: a, code: renewal_failing}
             exp_annotations:
-              summary: "a reports the problem keys_differ; see demsctl cluster status."
+              summary: "a reports the problem renewal_failing; see demsctl cluster status."
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_alarm{instance="a"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_alarm{instance="b"}', values: 0x40}
+    alert_rule_test:
+      - {alertname: DemsAlarm, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsAlarm
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "DEMS needs attention. Run demsctl cluster status."}
+
+  # One server fails in minute 5, a second in minute 10, and the last in minute 20. Another cluster stays up.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="tickets",cluster="east",instance="a"}', values: 1x4 0x35}
+      - {series: 'up{job="tickets",cluster="east",instance="b"}', values: 1x9 0x30}
+      - {series: 'up{job="tickets",cluster="east",instance="c"}', values: 1x19 0x20}
+      - {series: 'dems_build_info{job="tickets",cluster="east",instance="a",version="1"}', values: 1x4 stale}
+      - {series: 'up{job="tickets",cluster="west",instance="d"}', values: 1x40}
+      - {series: 'up{job="not-dems",instance="e"}', values: 0x40}
+    alert_rule_test:
+      - {alertname: DemsMostServersDown, eval_time: 10m, exp_alerts: []}
+      - alertname: DemsMostServersDown
+        eval_time: 11m
+        exp_alerts: &east
+          - exp_labels: {severity: critical, job: tickets, cluster: east}
+            exp_annotations: {summary: "Most or all servers of the job tickets do not respond to Prometheus."}
+      - {alertname: DemsMostServersDown, eval_time: 35m, exp_alerts: *east}
+      - {alertname: DemsNeverScraped, eval_time: 35m, exp_alerts: []}
+
+  # The job dems-typo is corrected by renaming it in minute 10.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="dems-typo",instance="a"}', values: 0x9 stale}
+      - {series: 'up{job="dems-typo",instance="b"}', values: 0x9 stale}
+      - {series: 'up{job="dems-nodes",instance="a"}', values: 1x40}
+      - {series: 'up{job="dems-nodes",instance="b"}', values: 0x40}
+    alert_rule_test:
+      - alertname: DemsNeverScraped
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: dems-typo}
+            exp_annotations:
+              summary: "Prometheus cannot scrape any target of the job dems-typo. Check the addresses, TLS and the token."
+      - {alertname: DemsNeverScraped, eval_time: 11m, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_ready{instance="single"}', values: 1x9 0x30}
+      - {series: 'dems_frontend_node_healthy{instance="single",node="n1"}', values: 1x9 0x30}
+    alert_rule_test:
+      - {alertname: DemsFrontEndNotReady, eval_time: 13m, exp_alerts: []}
+      - alertname: DemsFrontEndNotReady
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: single}
+            exp_annotations: {summary: "single cannot write; see /readyz?verbose."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_server_problem{instance="a",code="two_clusters"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_server_problem{instance="a",code="keys_differ"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="low_disk"}', values: 0x9 1x30}
+    alert_rule_test:
+      - {alertname: DemsTwoClusters, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsTwoClusters
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "Two sets of servers may be selling the same seats. Run demsctl cluster status immediately."}
+      - alertname: DemsServerProblem
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, code: keys_differ}
+            exp_annotations: {summary: "a reports the problem keys_differ; see demsctl cluster status."}
+      - alertname: DemsNodeProblem
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, node: n2, code: low_disk}
+            exp_annotations: {summary: "n2 has the problem low_disk; see demsctl cluster status."}
+
+  # A server reboots for four minutes, and nothing is critical.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="dems",instance="a"}', values: 1x40}
+      - {series: 'up{job="dems",instance="b"}', values: 1x9 0x3 1x26}
+      - {series: 'up{job="dems",instance="c"}', values: 1x40}
+      - {series: 'dems_build_info{job="dems",instance="a"}', values: 1x40}
+      - {series: 'dems_frontend_ready{job="dems",instance="a"}', values: 1x40}
+      - {series: 'dems_frontend_node_healthy{job="dems",instance="a",node="n2"}', values: 1x9 0x3 1x26}
+      - {series: 'dems_frontend_node_degraded{job="dems",instance="a",node="n2"}', values: 0x9 1x3 0x26}
+      - {series: 'dems_frontend_node_problem{job="dems",instance="a",node="n2",code="unreachable"}', values: 0x9 1x3 0x26}
+    promql_expr_test:
+      - {expr: 'max_over_time(ALERTS{severity="critical",alertstate="firing"}[1h])', eval_time: 30m, exp_samples: []}

@@ -87,7 +87,7 @@ func clusterStatusCommand(p *cli.Program) *cobra.Command {
 			return err
 		},
 	}
-	command.Flags().BoolVar(&checks, "check", false, "end with status 1 if a problem may soon stop the sale or lose data")
+	command.Flags().BoolVar(&checks, "check", false, "exit with status 1 if there is a problem that raises the alarm, or will if it lasts")
 	return command
 }
 

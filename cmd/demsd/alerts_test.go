@@ -32,11 +32,20 @@ func readAlertFile(t *testing.T, path string) string {
 	return string(data)
 }
 
+// Each rule has a test in which it fires, and the manual lists it with its severity.
 func TestAlertsHaveTestsAndDocumentation(t *testing.T) {
-	tests, manual := readAlertFile(t, alertTests), readAlertFile(t, "../../docs/operating/monitoring.md")
-	for _, alert := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(readAlertFile(t, alertRules), -1) {
-		if !strings.Contains(tests, "alertname: "+alert[1]+"\n") || !strings.Contains(manual, "`"+alert[1]+"`") {
-			t.Errorf("%s lacks a test or a line in the manual", alert[1])
+	tests, manual := readAlertFile(t, alertTests), readAlertFile(t, "../../docs/reference/problems.md")
+	rules := regexp.MustCompile(`(?s)alert: (\w+).*?severity: (\w+)`).FindAllStringSubmatch(readAlertFile(t, alertRules), -1)
+	if len(rules) == 0 {
+		t.Fatal("there are no rules")
+	}
+	for _, rule := range rules {
+		name, severity := rule[1], rule[2]
+		if !regexp.MustCompile(`alertname: ` + name + `\n.*\n.*\n.*severity: ` + severity).MatchString(tests) {
+			t.Errorf("no test fires %s with the severity %s", name, severity)
+		}
+		if !regexp.MustCompile(`(?m)^\| ` + severity + " \\| .*`" + name + "`").MatchString(manual) {
+			t.Errorf("the manual does not list %s with the severity %s", name, severity)
 		}
 	}
 }

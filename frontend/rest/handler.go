@@ -108,7 +108,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		imports:    &importRoutes{server: uploads, catalogue: names, authenticator: callers, deadline: config.Deadline},
 		feeds:      consumers,
 		overview:   &overview{cluster: c, catalogue: names},
-		trouble:    &troubleWatch{status: c.Status},
+		trouble:    newTroubleWatch(c.Status, config.Registry),
 		admin:      admin,
 		catalogue:  &catalogueRoutes{catalogue: names, authenticator: callers, admin: admin},
 		qrCodes:    &qrCodes{authenticator: callers},

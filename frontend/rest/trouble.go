@@ -3,8 +3,11 @@ package rest
 import (
 	"context"
 	"net/http"
-	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"dems/cluster"
 	"dems/internal/trouble"
@@ -18,31 +21,47 @@ const (
 	watchInterval = trouble.NoteInterval
 )
 
-// troubleWatch serves the problems of the cluster to people who do not run it, and to uptime services.
+// troubleWatch serves the problems of the cluster to people who do not run it, to uptime services and to Prometheus.
 type troubleWatch struct {
-	status func(ctx context.Context) cluster.Status
+	status   func(ctx context.Context) cluster.Status
+	isRaised atomic.Bool // as of the last look
 
-	mu       sync.Mutex
+	// turn guards the fields below. It is held while the nodes answer, and a mutex would stop virtual time meanwhile.
+	turn     chan struct{}
 	at       time.Time
 	sentence string
 	alarm    trouble.Alarm
-	isRaised bool
 }
 
-// look returns the sentence and the alarm, which all who ask share.
+func newTroubleWatch(status func(ctx context.Context) cluster.Status, registry *prometheus.Registry) *troubleWatch {
+	w := &troubleWatch{status: status, turn: make(chan struct{}, 1)}
+	promauto.With(registry).NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "dems_frontend_alarm", Help: "1 while the alarm is raised, so that /healthz/all returns 503.",
+	}, func() float64 {
+		if w.isRaised.Load() {
+			return 1
+		}
+		return 0
+	})
+	return w
+}
+
+// look returns the sentence and the alarm, which all callers share.
 func (w *troubleWatch) look(ctx context.Context) (sentence string, isRaised bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
+
 	if time.Since(w.at) > troublePeriod {
 		// Each question to a node has a timeout. A caller who leaves must not make the nodes look silent.
 		status := w.status(context.WithoutCancel(ctx))
 		w.at = time.Now()
-		w.sentence, w.isRaised = trouble.Sentence(status), w.alarm.Note(status, w.at)
+		w.sentence = trouble.Sentence(status)
+		w.isRaised.Store(w.alarm.Note(status, w.at))
 	}
-	return w.sentence, w.isRaised
+	return w.sentence, w.isRaised.Load()
 }
 
-// Watch looks at the cluster until ctx ends, so that /healthz/all knows since when a server is down. Without it, only
+// Watch looks at the cluster until ctx ends, so that the timers of the alarm run while nobody polls. Without it, only
 // the requests count.
 func (h *Handler) Watch(ctx context.Context) {
 	for wait.For(ctx, watchInterval) {

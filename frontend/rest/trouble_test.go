@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,7 +13,9 @@ import (
 func TestSomebodyIsCalledForADeadServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dead := cluster.NodeView{ID: "n2", Problems: cluster.NewProblems(cluster.Problemf(cluster.Unreachable, "secret"))}
-		fake := &restFake{status: cluster.Status{Nodes: []cluster.NodeView{{ID: "n1"}, dead, {ID: "n3"}}}}
+		fake := &restFake{status: cluster.Status{Nodes: []cluster.NodeView{
+			{ID: "n1", State: cluster.Healthy}, dead, {ID: "n3", State: cluster.Healthy},
+		}}}
 		h := newRESTTest(fake, withTokens)
 		go h.Watch(t.Context())
 
@@ -28,6 +31,9 @@ func TestSomebodyIsCalledForADeadServer(t *testing.T) {
 		time.Sleep(watchInterval + 3*time.Second)
 		if response, body := send(t, h, validCalls["allHealthy"]); response.StatusCode != 503 || body != "trouble" {
 			t.Errorf("%d %s", response.StatusCode, body)
+		}
+		if _, metrics := send(t, h, validCalls["metrics"]); !strings.Contains(metrics, "\ndems_frontend_alarm 1\n") {
+			t.Error("Prometheus does not learn of the alarm")
 		}
 	})
 }

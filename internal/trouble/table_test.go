@@ -76,6 +76,40 @@ func TestOpenAPIListsEveryCode(t *testing.T) {
 	}
 }
 
+// A rule for a code is critical exactly if the code raises the alarm immediately. The codes that wait are left to the
+// rules for nodes and front ends that are unhealthy, whatever their code.
+func TestAlertRulesAgreeWithTable(t *testing.T) {
+	for metric, codes := range map[string][]cluster.ProblemCode{
+		"dems_frontend_node_problem": cluster.ProblemCodes(), "dems_frontend_server_problem": ServerCodes(),
+	} {
+		selector := regexp.MustCompile(metric + `\{code(=~?|!~)"(.*?)"\}`)
+		critical, warned := map[cluster.ProblemCode]bool{}, map[cluster.ProblemCode]bool{}
+		for _, rule := range strings.Split(read(t, "packaging/alerts.yml"), "- alert: ") {
+			match := selector.FindStringSubmatch(rule)
+			for _, code := range codes {
+				switch {
+				case match == nil || slices.Contains(strings.Split(match[2], "|"), string(code)) == (match[1] == "!~"):
+				case !strings.Contains(rule, "severity: critical"):
+					warned[code] = true
+				case strings.Contains(rule, " for: "):
+					t.Errorf("the critical rule for %s waits, but the alarm does not", code)
+				default:
+					critical[code] = true
+				}
+			}
+		}
+
+		for _, code := range codes {
+			if isImmediate := UrgencyOf(code) == Immediate; critical[code] != isImmediate {
+				t.Errorf("%s: immediate is %t in the table, but critical is %t for %s in alerts.yml", code, isImmediate, critical[code], metric)
+			}
+			if UrgencyOf(code) == Notice && !warned[code] {
+				t.Errorf("alerts.yml has no warning for %s in %s", code, metric)
+			}
+		}
+	}
+}
+
 func TestMostUrgent(t *testing.T) {
 	all := problemsOf(cluster.RenewalFailing, cluster.BackupFailing, cluster.CannotWrite, cluster.TokenEnding).All()
 	got := cluster.NewProblems(MostUrgent(all, 3)...)

@@ -253,6 +253,7 @@ func TestPackageVersionsAscend(t *testing.T) {
 
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
+	harness.RunTool(t, "../../packaging", "promtool", "check", "rules", "alerts.yml")
 	harness.RunTool(t, "../../packaging", "promtool", "test", "rules", "alerts_test.yml")
 }
 

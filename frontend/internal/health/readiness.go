@@ -95,7 +95,9 @@ func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 	return append(checks, written)
 }
 
-func isMajority(view *members.View, ready int) bool { return view.HasVoters() && ready >= view.Majority() }
+func isMajority(view *members.View, ready int) bool {
+	return view.HasVoters() && ready >= view.Majority()
+}
 
 // noteAndProbe notes what the polls have found, given how many voters are ready. If it is in doubt whether writes
 // succeed, it starts a probe. It returns what is known about writes then.

@@ -36,9 +36,9 @@ type Checker struct {
 
 	ClientWrites ClientWrites
 
-	heard atomic.Pointer[[]cluster.Bulletin] // the newest of each other front end
-	probe atomic.Pointer[probe]              // under way; nil: none is
-	hasProbeFailed atomic.Bool // the last one that has ended
+	heard          atomic.Pointer[[]cluster.Bulletin] // the newest of each other front end
+	probe          atomic.Pointer[probe]              // under way; nil: none is
+	hasProbeFailed atomic.Bool                        // the last one that has ended
 }
 
 // Prober knows whether the writes of this front end succeed.

@@ -1,0 +1,69 @@
+package frontend
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+)
+
+// withBulletins has the front end look after itself in the background, as it does in demsd.
+func withBulletins(c *Config) { c.Bulletin = func() cluster.Bulletin { return cluster.Bulletin{} } }
+
+// wantWriteProblem checks that the status reports cannot_write with cause in its detail, or nothing if cause is "".
+func (h *harness) wantWriteProblem(cause string) {
+	h.t.Helper()
+	var got string
+	for _, frontEnd := range h.core.Status(context.Background()).FrontEnds {
+		got += frontEnd.Problems.String()
+	}
+	if strings.HasPrefix(got, "cannot_write: ") != (cause != "") || !strings.Contains(got, cause) {
+		h.t.Errorf("the front end has the problems %q, want the cause %q", got, cause)
+	}
+}
+
+// No client writes, so the front end has to go by what the nodes report. One node alone can neither cause the problem
+// nor hide it.
+func TestIdleFrontEndKnowsThatItCannotWrite(t *testing.T) {
+	for cause, lie := range map[string]func(*cluster.NodeStatus){
+		"no leader":      func(s *cluster.NodeStatus) { s.Leader = "" },
+		"only 1 of 3":    func(s *cluster.NodeStatus) { s.Ready = false },
+		"Set the clocks": func(s *cluster.NodeStatus) { s.Time = time.Now().Add(-6 * time.Minute) },
+		"no memory left": func(s *cluster.NodeStatus) { s.Short = "memory" },
+	} {
+		ready(t, 3, func(h *harness) {
+			ordered := h.w.length()
+			h.w.setLies(h.node(2), lies{status: lie})
+			h.wantWriteProblem("")
+			h.w.setLies(h.node(3), lies{status: lie})
+			h.wantWriteProblem(cause)
+
+			h.eachNode(func(n *fakeNode) { h.w.setLies(n, lies{}) })
+			h.wantWriteProblem("")
+			equal(h.t, ordered, h.w.length())
+		})
+	}
+}
+
+func TestOneFailedWriteIsFollowedUpUntilWritesWork(t *testing.T) {
+	ready(t, 3, func(h *harness) {
+		h.swallowProposals()
+		h.fails(addEvent(1, 5), dems.Indeterminate, requestDeadline)
+		for range 10 {
+			time.Sleep(10 * time.Second)
+			h.wantWriteProblem("no majority of them confirms")
+		}
+
+		h.eachNode(func(n *fakeNode) { h.w.setLies(n, lies{}) })
+		time.Sleep(10 * time.Second)
+		ordered := h.w.length()
+		for range 10 {
+			h.wantWriteProblem("")
+			time.Sleep(10 * time.Second)
+		}
+		equal(h.t, ordered, h.w.length())
+	}, withBulletins)
+}
