@@ -32,7 +32,7 @@ func TestSomebodyIsCalledForADeadServer(t *testing.T) {
 		if response, body := send(t, h, validCalls["allHealthy"]); response.StatusCode != 503 || body != "trouble" {
 			t.Errorf("%d %s", response.StatusCode, body)
 		}
-		if _, metrics := send(t, h, validCalls["metrics"]); !strings.Contains(metrics, "\ndems_frontend_alarm 1\n") {
+		if _, metrics := send(t, h, validCalls["metrics"].bearing("monitor-token")); !strings.Contains(metrics, "\ndems_frontend_alarm 1\n") {
 			t.Error("Prometheus does not learn of the alarm")
 		}
 	})
