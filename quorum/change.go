@@ -22,7 +22,9 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 	switch {
 	case change.Kind == cluster.Raise:
 		return v.checkRaise(cmp.Or(change.Level, cluster.MaxLevel))
-	case !v.Topology.HasID(), isOfCatalogue(change.Kind) && !feature.Has(v.Topology.Level, feature.Catalogue):
+	case !v.Topology.HasID(): // at level 1, nothing else can change
+		return UpgradeRequiredFor(change.Kind)
+	case isOfCatalogue(change.Kind) && !feature.Has(v.Topology.Level, feature.Catalogue):
 		return UpgradeRequiredFor(change.Kind)
 	case change.Kind == cluster.PutSettings && change.Needs() > v.Topology.Level:
 		return cluster.Refusef(dems.UpgradeRequired,
@@ -103,10 +105,9 @@ func (v *View) checkRaise(to cluster.Level) cluster.Changed {
 
 	var reasons, frontEnds []string
 	for _, id := range v.Nodes() {
-		status, answers := v.Statuses[id]
-		if id == v.Self {
-			status, answers = v.Own, true
-		}
+		status := v.statusOf(id)
+		_, isAmongStatuses := v.Statuses[id]
+		answers := isAmongStatuses || id == v.Self
 
 		isMember := v.member(id).ID != ""
 		switch {
@@ -147,7 +148,7 @@ func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) 
 	if site.Phase == cluster.Removed {
 		return unsafe("The ID %s is taken: that node was removed for good. Give the new node another ID.", id)
 	}
-	if site.Phase == cluster.Leaving && v.cannotLose(id) == "" { // the leader may be taking it out now
+	if site.Phase == cluster.Leaving && v.whyCannotLeave(id) == "" { // the leader may be taking it out now
 		return unsafe("Node %s is being removed. Only a removal that has to wait can be called off.", id)
 	}
 	if site.Address == address {
@@ -167,7 +168,7 @@ func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) 
 		return cluster.Changed{}
 	}
 
-	if reason := v.busyWith(id); reason != "" {
+	if reason := v.otherChangeUnderWay(id); reason != "" {
 		return unsafe("Node %s cannot be added now: %s.", id, reason)
 	}
 	if len(v.Topology.Nodes(cluster.Joined)) >= cluster.MaxNodes {
@@ -180,12 +181,14 @@ func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) 
 func (v *View) checkAddress(id cluster.NodeID, address string, found *Sighting) string {
 	status := &found.Status
 	isEmpty := status.Fresh && status.Incarnation == 1 && status.Backup == cluster.BackupID{}
+	hasForeignData := status.ID != "" && status.Topology.Cluster != v.Topology.Cluster && !isEmpty
+	isMember := v.member(id).ID != ""
 	switch {
 	case found.Stranger != "":
 		return found.Stranger
 	case status.ID != "" && status.ID != id:
 		return fmt.Sprintf("node %s answers there", status.ID)
-	case status.ID != "" && status.Topology.Cluster != v.Topology.Cluster && !isEmpty && v.member(id).ID == "":
+	case hasForeignData && !isMember:
 		return "the node there holds data of another cluster; start it with an empty data folder"
 	}
 
@@ -208,7 +211,7 @@ func (v *View) checkRemoveNode(id cluster.NodeID) cluster.Changed {
 		return unsafe("Node %s is the last node and cannot be removed; add another one first.", id)
 	}
 
-	for _, reason := range []string{v.busyWith(id), v.cannotLose(id)} {
+	for _, reason := range []string{v.otherChangeUnderWay(id), v.whyCannotLeave(id)} {
 		if reason != "" {
 			return unsafe("Node %s cannot be removed now: %s.", id, reason)
 		}
@@ -216,8 +219,8 @@ func (v *View) checkRemoveNode(id cluster.NodeID) cluster.Changed {
 	return cluster.Changed{}
 }
 
-// busyWith returns the change or replacement of another node that is under way, or "".
-func (v *View) busyWith(besides cluster.NodeID) string {
+// otherChangeUnderWay returns the change or replacement of another node that is under way, or "".
+func (v *View) otherChangeUnderWay(besides cluster.NodeID) string {
 	for _, id := range v.Changing() {
 		switch {
 		case id == besides:
@@ -228,8 +231,10 @@ func (v *View) busyWith(besides cluster.NodeID) string {
 		}
 	}
 
-	for _, status := range v.inOrder(cluster.Convicted, cluster.Expelled, cluster.Rejoining) {
-		if status.Node != besides && (status.Condition != cluster.Convicted || status.ByHand) {
+	for _, status := range v.inReplacementOrder(cluster.Convicted, cluster.Expelled, cluster.Rejoining) {
+		// A node that was only found wrong does not count: its replacement may have to wait for this very change.
+		isUnderWay := status.Condition != cluster.Convicted || status.ByHand
+		if isUnderWay && status.Node != besides {
 			return fmt.Sprintf("%s is being replaced; wait until it is back, or remove it", status.Node)
 		}
 	}

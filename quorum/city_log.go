@@ -17,7 +17,7 @@ func ConfirmPage(
 	for i, candidate := range pages {
 		totals[i] = candidate.Total
 		records := candidate.Records[:bytes.LastIndexByte(candidate.Records, '\n')+1]
-		beginning, same := 0, 0
+		var beginning, same int // pages that begin with these records, and pages that equal the candidate
 		for _, other := range pages {
 			if bytes.HasPrefix(other.Records, records) {
 				beginning++
@@ -27,7 +27,8 @@ func ConfirmPage(
 			}
 		}
 		if beginning >= majority && len(records) >= len(confirmed.Records) {
-			confirmed.Records, settled = records, same >= majority
+			confirmed.Records = records
+			settled = same >= majority
 		}
 	}
 	slices.Sort(totals)

@@ -34,7 +34,11 @@ func (c *Configuration) electorate(peers []Peer) []*Peer {
 	voters := VotersOf(c.Members)
 	var electorate []*Peer
 	for i := range peers {
-		if len(voters) == 0 && !peers[i].Hearsay || voters.Has(peers[i].ID) {
+		counts := voters.Has(peers[i].ID)
+		if len(voters) == 0 {
+			counts = !peers[i].Hearsay // one wrong node could otherwise name enough peers to outvote the rest
+		}
+		if counts {
 			electorate = append(electorate, &peers[i])
 		}
 	}
@@ -43,8 +47,13 @@ func (c *Configuration) electorate(peers []Peer) []*Peer {
 
 // Current reports whether the last answer of a peer comes from the incarnation that is a voter.
 func (c *Configuration) Current(p *Peer) bool {
+	if !p.Answers || !c.isOwn(p) {
+		return false
+	}
+
+	// Before the voters are known, any incarnation may be one.
 	voters := VotersOf(c.Members)
-	return p.Answers && c.isOwn(p) && (len(voters) == 0 || voters.Counts(p.ID, p.Status.Incarnation))
+	return len(voters) == 0 || voters.Counts(p.ID, p.Status.Incarnation)
 }
 
 // isOwn reports whether a peer belongs to the configuration's cluster, as far as that has an ID.
@@ -58,33 +67,44 @@ func (c *Configuration) Newer(peers []Peer) (Configuration, bool) {
 	for i := range peers {
 		status := &peers[i].Status
 		reported := Configuration{Index: status.Configuration, Members: status.Members, Topology: status.Topology}
-		if c.isNewerBy(&peers[i]) && (c.isHandedOver(peers, &reported) || c.isWitnessed(peers, &reported)) {
+		if !c.isNewerBy(&peers[i]) {
+			continue
+		}
+		if c.isConfirmedByOldVoters(peers, &reported) || c.isConfirmedByNewVoters(peers, &reported) {
 			return reported, true
 		}
 	}
 	return Configuration{}, false
 }
 
-// isHandedOver reports whether a majority of the electorate reports a newer configuration. Raft
-// changes one server at a time, so majorities of successive configurations overlap. Of two voters,
-// one that has said that it is leaving agrees with its removal: it stops, and cannot say so.
-func (c *Configuration) isHandedOver(peers []Peer, next *Configuration) bool {
-	electorate, agreeing := c.electorate(peers), 0
+// isConfirmedByOldVoters reports whether a majority of the electorate reports next. Raft changes one server at a time,
+// so majorities of successive configurations overlap.
+func (c *Configuration) isConfirmedByOldVoters(peers []Peer, next *Configuration) bool {
+	electorate := c.electorate(peers)
+	agreeing := 0
 	for _, p := range electorate {
-		own := p.Status.Topology.Site(p.ID).Phase
-		hasLeft := len(electorate) == 2 && (own == cluster.Leaving || own == cluster.Removed) &&
-			next.Topology.Site(p.ID).Phase == cluster.Removed
-		if hasLeft || c.reports(p, next) {
+		// A removed voter stops, and cannot report its removal. Of two voters both are needed, so there its earlier
+		// word that it is leaving has to do.
+		agreesTacitly := len(electorate) == 2 && hasLeftAsAnnounced(p, next)
+		if agreesTacitly || c.reports(p, next) {
 			agreeing++
 		}
 	}
 	return agreeing >= Majority(len(electorate))
 }
 
-// isWitnessed reports whether a majority of a newer configuration's own voters reports it, and more
-// nodes than the electorate could have wrong ones. So a server follows whose voters have mostly left.
-func (c *Configuration) isWitnessed(peers []Peer, next *Configuration) bool {
-	voters, witnesses := VotersOf(next.Members), 0
+// hasLeftAsAnnounced reports whether next has removed p, and p itself last said that it was leaving or removed.
+func hasLeftAsAnnounced(p *Peer, next *Configuration) bool {
+	own := p.Status.Topology.Site(p.ID).Phase
+	hasAnnounced := own == cluster.Leaving || own == cluster.Removed
+	return hasAnnounced && next.Topology.Site(p.ID).Phase == cluster.Removed
+}
+
+// isConfirmedByNewVoters reports whether a majority of next's own voters reports it, and more nodes than the electorate
+// could have wrong ones. This lets a server catch up after most of the voters that it knows have left.
+func (c *Configuration) isConfirmedByNewVoters(peers []Peer, next *Configuration) bool {
+	voters := VotersOf(next.Members)
+	witnesses := 0
 	for i := range peers {
 		if voters.Has(peers[i].ID) && c.reports(&peers[i], next) {
 			witnesses++
@@ -95,8 +115,8 @@ func (c *Configuration) isWitnessed(peers []Peer, next *Configuration) bool {
 	return witnesses >= witnessesNeeded(len(voters), len(c.electorate(peers))) && isOwn
 }
 
-// isVouchedFor reports whether a known voter reports a newer configuration that has no cluster ID. That shows
-// in place of the ID that it is of this cluster. A server may have last seen the two voters of a replacement,
+// isVouchedFor reports whether a known voter reports a newer configuration that has no cluster ID. Without the ID,
+// only that shows that it is of this cluster. A server may have last seen the two voters of a replacement,
 // of which one has died since.
 func (c *Configuration) isVouchedFor(peers []Peer, next *Configuration) bool {
 	if len(c.Members) == 0 || next.Topology.HasID() {
@@ -112,9 +132,14 @@ func (c *Configuration) MayBelongTo(peers []Peer, t *cluster.Topology) bool {
 		return t.Cluster == c.Topology.Cluster
 	}
 
-	return t.HasID() && !slices.ContainsFunc(c.electorate(peers), func(p *Peer) bool {
-		return !p.Polled || p.Answers && len(p.Status.Members) > 0 && p.Status.Topology.Cluster != t.Cluster
-	})
+	mayObject := func(p *Peer) bool {
+		if !p.Polled {
+			return true
+		}
+		knowsItsCluster := p.Answers && len(p.Status.Members) > 0
+		return knowsItsCluster && p.Status.Topology.Cluster != t.Cluster
+	}
+	return t.HasID() && !slices.ContainsFunc(c.electorate(peers), mayObject)
 }
 
 // reports reports whether a peer reports a newer configuration.
@@ -126,10 +151,20 @@ func (c *Configuration) reports(p *Peer, next *Configuration) bool {
 // isNewerBy reports whether a peer reports a newer configuration. Its incarnation does not matter:
 // otherwise a server that missed the replacement of most voters would never learn of it.
 func (c *Configuration) isNewerBy(p *Peer) bool {
-	if t := &p.Status.Topology; !c.isOwn(p) || t.Level != 0 && (!p.Status.Ready || t.Index != p.Status.Configuration) {
-		return false // while a node applies its log again, members and topology are of different times
+	status := &p.Status
+	if !p.Answers || !c.isOwn(p) || len(status.Members) == 0 {
+		return false
 	}
-	return p.Answers && len(p.Status.Members) > 0 && (len(c.Members) == 0 || p.Status.Configuration > c.Index)
+
+	// While a node replays its log, its members and its topology are of different times.
+	hasTopology := status.Topology.Level != 0
+	isConsistent := status.Ready && status.Topology.Index == status.Configuration
+	if hasTopology && !isConsistent {
+		return false
+	}
+
+	isFirst := len(c.Members) == 0
+	return isFirst || status.Configuration > c.Index
 }
 
 // Condition returns the condition of a node that a majority reports, or Correct if none does.
@@ -142,8 +177,9 @@ func (c *Configuration) Condition(peers []Peer, id cluster.NodeID) cluster.Condi
 		if !known || !c.Current(p) {
 			continue
 		}
-		status.Since = 0
-		if saying[status]++; saying[status] >= Majority(len(electorate)) {
+		status.Since = 0 // nodes agree on a condition even if they date it differently
+		saying[status]++
+		if saying[status] >= Majority(len(electorate)) {
 			return status.Condition
 		}
 	}
@@ -154,7 +190,8 @@ func (c *Configuration) Condition(peers []Peer, id cluster.NodeID) cluster.Condi
 // if a majority says that. It is "disk" also if the majority needs a voter that is about to stop for want of disk.
 func (c *Configuration) Short(peers []Peer) string {
 	electorate := c.electorate(peers)
-	answering, reporting, noLogs, short := 0, 0, 0, ""
+	var answering, reporting, noLogs int
+	var short string
 	for _, p := range electorate {
 		if !p.Answers || !c.Current(p) {
 			continue
@@ -184,10 +221,10 @@ func (c *Configuration) Short(peers []Peer) string {
 
 // claim is the evidence that a peer leads.
 type claim struct {
-	peer   *Peer
-	naming int    // how many voters name it
-	term   uint64 // the median of the terms in which they do
-	passed bool   // it failed recently, and no majority names it
+	peer      *Peer
+	naming    int    // how many voters name it
+	term      uint64 // the median of the terms in which they do
+	isAvoided bool   // it failed recently, and no majority names it
 }
 
 // Leader returns the peer that most voters name as the leader, and its term, or "" if it is
@@ -212,13 +249,17 @@ func (c *Configuration) Leader(peers []Peer, now time.Time) (cluster.NodeID, uin
 		slices.Sort(naming)
 		candidate := claim{peer: &peers[i], naming: len(naming), term: naming[(len(naming)-1)/2]}
 		failed := !peers[i].Failed.IsZero() && now.Sub(peers[i].Failed) < leaderMemory
-		candidate.passed = failed && candidate.naming < Majority(len(electorate))
+		candidate.isAvoided = failed && candidate.naming < Majority(len(electorate))
 		if best.peer == nil || candidate.better(&best) {
 			best = candidate
 		}
 	}
-	unasked := slices.ContainsFunc(electorate, func(p *Peer) bool { return !p.Polled })
-	if best.peer == nil || unasked && best.naming < Majority(len(electorate)) { // the others may know better
+	if best.peer == nil {
+		return "", 0
+	}
+
+	isAnyUnasked := slices.ContainsFunc(electorate, func(p *Peer) bool { return !p.Polled })
+	if isAnyUnasked && best.naming < Majority(len(electorate)) { // the others may know better
 		return "", 0
 	}
 	return best.peer.ID, best.term
@@ -226,10 +267,10 @@ func (c *Configuration) Leader(peers []Peer, now time.Time) (cluster.NodeID, uin
 
 // better reports whether the claim is better than another.
 func (c *claim) better(other *claim) bool {
-	if c.passed != other.passed {
-		return other.passed
+	if c.isAvoided != other.isAvoided {
+		return other.isAvoided
 	}
-	if c.passed { // all have failed: the one that failed first is tried next
+	if c.isAvoided { // all have failed: the one that failed first is tried next
 		return c.peer.Failed.Before(other.peer.Failed)
 	}
 	if c.naming != other.naming {

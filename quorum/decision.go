@@ -37,38 +37,49 @@ type CommandResult struct {
 
 // Decide returns the decision of a vote that was won.
 func (t *Tally) Decide(voters Voters, count *Count) Decision {
-	var room [2 * maxBallots]*Ballot
+	var buffer [2 * maxBallots]*Ballot
+	valid := t.appendValid(buffer[:0], voters)
 	return Decision{
-		Index: count.Winner.Index, State: majorityState(t.counting(voters, room[:0]), count.Winner.Index, voters),
+		Index: count.Winner.Index, State: valid.majorityState(count.Winner.Index, voters),
 		Whole: true, Results: count.Winner.Results, Bytes: count.Winner.Bytes,
 	}
 }
 
-// DecideEach decides a split vote command by command: nodes that were wrong in different places
-// still leave a majority for every command. A ballot with another state than the majority's does
-// not count, nor do the results of another entry than the one that was proposed. Without a majority
-// for the state nothing is decided.
+// DecideEach decides a split vote command by command: nodes that were wrong about different commands
+// still leave a majority for every command. entry is the digest of the entry that was proposed, and commands is
+// the number of its commands. Without a majority for the state nothing is decided.
 func (t *Tally) DecideEach(voters Voters, entry cluster.Digest, commands int) Decision {
-	counting := t.counting(voters, nil)
-	index, agreeing := sameState(counting, voters)
-	d := Decision{Index: index, State: majorityState(counting, index, voters), Each: make([]CommandResult, commands)}
-	var decoded [][]dems.Result
-	for _, ballot := range agreeing {
-		results, executed, err := cluster.DecodeExecuted(disclosed(counting, ballot))
+	valid := t.appendValid(nil, voters)
+	index := valid.mostVotedIndex()
+
+	var resultsByNode [][]dems.Result
+	for _, ballot := range valid.withCommonState(index, voters) {
+		// Results that are missing or damaged do not count. Nor do those of another entry with this batch's number,
+		// because they belong to other commands.
+		results, executed, err := cluster.DecodeExecuted(valid.resultsOf(ballot))
 		if err == nil && executed == entry && len(results) == commands {
-			decoded = append(decoded, results)
+			resultsByNode = append(resultsByNode, results)
 		}
 	}
-	for i := range d.Each {
-		got := map[string]int{}
-		for _, results := range decoded {
-			encoded := string(cluster.AppendResult(nil, &results[i]))
-			if got[encoded]++; got[encoded] >= voters.Majority() {
-				d.Each[i] = CommandResult{Result: results[i], Agreeing: got[encoded]}
-			}
-		}
+
+	d := Decision{Index: index, State: valid.majorityState(index, voters), Each: make([]CommandResult, commands)}
+	for position := range d.Each {
+		d.Each[position] = majorityResult(resultsByNode, position, voters)
 	}
 	return d
+}
+
+// majorityResult returns the result that a majority of voters has for the command at position, or the zero one.
+func majorityResult(resultsByNode [][]dems.Result, position int, voters Voters) (decided CommandResult) {
+	agreeing := map[string]int{} // by the encoded result
+	for _, results := range resultsByNode {
+		encoded := string(cluster.AppendResult(nil, &results[position]))
+		agreeing[encoded]++
+		if agreeing[encoded] >= voters.Majority() { // the loop continues, to count all that agree
+			decided = CommandResult{Result: results[position], Agreeing: agreeing[encoded]}
+		}
+	}
+	return decided
 }
 
 // Decided reports whether there is a majority for the batch or for any of its commands.
@@ -85,19 +96,14 @@ func (d *Decision) Decided() bool {
 // itself, is wrong about all requests of the batch.
 func (d *Decision) Judge(b *Ballot) Judgment {
 	switch {
-	case b.Index != d.Index || !d.Decided():
+	case b.Index != d.Index || !d.Decided(): // only a majority on the same entry can prove a ballot right or wrong
 		return Unrelated
-	case b.Contradicted || d.differs(b.State):
+	case b.Contradicted || statesDiffer(b.State, d.State):
 		return Wrong
 	case d.Whole && b.Results == d.Results:
 		return Right
 	}
 	return Different
-}
-
-// differs reports whether both states are known and different.
-func (d *Decision) differs(state cluster.Digest) bool {
-	return d.State != cluster.Digest{} && state != cluster.Digest{} && state != d.State
 }
 
 // Comparison is one command's result beside the majority's.
@@ -126,7 +132,7 @@ func (d *Decision) Commands() []CommandResult {
 // results cannot be read or do not fit the batch, all of them are wrong, and Answered is empty.
 func (d *Decision) Compare(results []byte) []Comparison {
 	each := d.Commands()
-	if d.Whole && len(each) == 0 {
+	if d.Whole && len(each) == 0 { // the majority has executed nothing, so there is only the whole to compare
 		if bytes.Equal(results, d.Bytes) {
 			return []Comparison{{Judgment: Right}}
 		}
@@ -140,6 +146,7 @@ func (d *Decision) Compare(results []byte) []Comparison {
 	for i := range each {
 		switch expected := &each[i]; {
 		case expected.Agreeing == 0:
+			all[i].Judgment = Unrelated
 		case answered == nil:
 			all[i] = Comparison{Judgment: Wrong, Expected: expected.Result}
 		case bytes.Equal(cluster.AppendResult(nil, &answered[i]), cluster.AppendResult(nil, &expected.Result)):

@@ -47,7 +47,7 @@ func TestJudge(t *testing.T) {
 	right := encode(1, 2)
 	d := decide(t, tallyOf(ballot(1, right, true, "s"), ballot(2, right, false, "s")), votersOf(3))
 	contradicted := ballot(3, right, false, "s")
-	contradicted.add(&Ballot{Index: 1, Results: cluster.DigestOf(encode(7))})
+	contradicted.merge(&Ballot{Index: 1, Results: cluster.DigestOf(encode(7))})
 	elsewhere := ballot(3, encode(9, 9), true, "x")
 	elsewhere.Index = 2
 	for name, test := range map[string]struct {
@@ -121,7 +121,7 @@ func TestDecideEach(t *testing.T) {
 		ballots  []Ballot
 		agreeing []int
 	}{
-		"wrong in different places": {3, []Ballot{
+		"wrong about different commands": {3, []Ballot{
 			ballot(1, encode(9, 2), true, "s"), ballot(2, encode(1, 9), true, "s"), ballot(3, encode(1, 2), true, "s"),
 		}, []int{2, 2}},
 		"one command open": {3, []Ballot{

@@ -39,4 +39,10 @@ func (c *DigestCount) Contradicted() (other cluster.Digest, having int) {
 }
 
 // Disputed reports whether any voter had another digest.
-func (c *DigestCount) Disputed() bool { return len(c.holding) > min(c.Same(), 1) }
+func (c *DigestCount) Disputed() bool {
+	others := len(c.holding)
+	if c.Same() > 0 {
+		others--
+	}
+	return others > 0
+}

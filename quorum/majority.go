@@ -50,7 +50,8 @@ func (v Voters) Has(node cluster.NodeID) bool {
 func (v Voters) Counts(node cluster.NodeID, incarnation uint64) bool {
 	for i := range v {
 		if v[i].Node == node {
-			return v[i].Number == 0 || v[i].Number == incarnation
+			isUnknown := v[i].Number == 0
+			return isUnknown || v[i].Number == incarnation
 		}
 	}
 	return false

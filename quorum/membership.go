@@ -36,7 +36,8 @@ func Plan(v *View) Step {
 	var waiting Step
 	for _, step := range []Step{v.planRemoval(), planReplacement(v), v.planAddition()} {
 		if step.Action == Remove && !v.isKnownToMajority() {
-			step.Action, step.Reason = Wait, "a majority has not applied the last change yet"
+			step.Action = Wait
+			step.Reason = "a majority has not applied the last change yet"
 		}
 		if step.Action != Wait {
 			return step
@@ -52,7 +53,8 @@ func Plan(v *View) Step {
 // the voters change again. So every majority of former voters has a node that knows of a change,
 // and a front end that has missed two changes gets no majority (see Outdates).
 func (v *View) isKnownToMajority() bool {
-	voters, knowing := VotersOf(v.Members), 0
+	voters := VotersOf(v.Members)
+	knowing := 0
 	for _, voter := range voters {
 		if voter.Node == v.Self || v.Statuses[voter.Node].Applied >= v.Topology.Index {
 			knowing++
@@ -69,15 +71,17 @@ func (v *View) IsSpreading() bool {
 	})
 }
 
+// planRemoval returns the step for the first leaving node that can go now, or else why the last one has to wait.
 func (v *View) planRemoval() Step {
 	var step Step
 	for _, id := range v.Topology.Nodes(cluster.Leaving) {
-		step = Step{Node: id, Incarnation: v.member(id).Incarnation, Reason: v.cannotLose(id)}
+		step = Step{Node: id, Incarnation: v.member(id).Incarnation, Reason: v.whyCannotLeave(id)}
 		switch {
 		case step.Reason != "":
 			continue
 		case id == v.Self: // a healthy voter remains, so there is a successor
-			step.Action, step.To = HandOver, v.Successor()
+			step.Action = HandOver
+			step.To = v.Successor()
 		default:
 			step.Action = Remove
 		}
@@ -86,6 +90,7 @@ func (v *View) planRemoval() Step {
 	return step
 }
 
+// planAddition returns the next step for the first joining node. It does nothing during a replacement.
 func (v *View) planAddition() Step {
 	joining := v.Topology.Nodes(cluster.Joining)
 	if len(joining) == 0 || !v.Settled() {
@@ -96,16 +101,17 @@ func (v *View) planAddition() Step {
 	member := v.member(id)
 	step := Step{Node: id, Incarnation: max(member.Incarnation, 1)}
 	status, answers := v.Statuses[id]
+	isExpectedNode := answers && status.Topology.Cluster == v.Topology.Cluster && status.Incarnation == step.Incarnation
 	_, wasMember := v.Of(id)
 	switch {
-	case !answers || status.Topology.Cluster != v.Topology.Cluster || status.Incarnation != step.Incarnation:
+	case !isExpectedNode:
 		step.Reason = fmt.Sprintf("%s does not answer as a new node of this cluster", id)
 	case !wasMember:
 		step.Action = AddNonvoter
 	case !v.isHealthy(id) || !v.isKnownToMajority():
 		step.Reason = fmt.Sprintf("%s has not caught up", id)
-	default:
-		step.Reason = v.cannotCarry(append(v.votersBesides(id), id))
+	default: // another voter raises the majority, so the larger group has to be able to reach it
+		step.Reason = v.whyCannotBeVoters(append(v.votersBesides(id), id))
 		if step.Reason == "" {
 			step.Action = Compare
 		}
@@ -113,19 +119,19 @@ func (v *View) planAddition() Step {
 	return step
 }
 
-// cannotLose returns why a node cannot leave now, or "". A node without a vote always can.
-func (v *View) cannotLose(id cluster.NodeID) string {
+// whyCannotLeave returns why a node cannot leave now, or "". A node without a vote always can.
+func (v *View) whyCannotLeave(id cluster.NodeID) string {
 	if !VotersOf(v.Members).Has(id) {
 		return ""
 	}
-	if begun := v.inOrder(cluster.Expelled, cluster.Rejoining); len(begun) > 0 {
+	if begun := v.inReplacementOrder(cluster.Expelled, cluster.Rejoining); len(begun) > 0 {
 		return fmt.Sprintf("%s is being replaced", begun[0].Node)
 	}
 
 	// The others read their segments once a node is leaving, so that it can still repair them. It may be silent for a
 	// moment only, so they are awaited whether or not it answers.
 	isRechecking := func(other cluster.NodeID) bool { return v.statusOf(other).Rechecking }
-	return v.cannotCarry(v.votersBesides(id), demand{"have checked their history", isRechecking})
+	return v.whyCannotBeVoters(v.votersBesides(id), demand{"have checked their history", isRechecking})
 }
 
 func (v *View) votersBesides(id cluster.NodeID) []cluster.NodeID {
@@ -144,15 +150,16 @@ type demand struct {
 	fails func(cluster.NodeID) bool
 }
 
-// cannotCarry returns why some nodes could not be the voters, or "". A majority of them has to be
+// whyCannotBeVoters returns why some nodes could not be the voters, or "". A majority of them has to be
 // healthy, have all history, and meet any further demands.
-func (v *View) cannotCarry(voters []cluster.NodeID, further ...demand) string {
+func (v *View) whyCannotBeVoters(voters []cluster.NodeID, further ...demand) string {
 	always := []demand{
 		{"would be healthy", func(id cluster.NodeID) bool { return !v.isHealthy(id) }},
 		{"would have all history", v.lacksHistory},
 	}
 
-	fit, needed := slices.Clone(voters), Majority(len(voters))
+	fit := slices.Clone(voters)
+	needed := Majority(len(voters))
 	for _, next := range append(always, further...) {
 		fit = slices.DeleteFunc(fit, next.fails)
 		if len(fit) < needed {
@@ -167,12 +174,16 @@ func (v *View) cannotCarry(voters []cluster.NodeID, further ...demand) string {
 func (v *View) isHealthy(id cluster.NodeID) bool {
 	member := v.member(id)
 	own, _ := v.Of(id)
-	if member.ID == "" || own.Condition != cluster.Correct || v.Contradicted[id] || !v.answers(&member) {
+	isCorrectMember := member.ID != "" && own.Condition == cluster.Correct
+	if !isCorrectMember || v.Contradicted[id] || !v.isReady(&member) {
 		return false
+	}
+	if id == v.Self {
+		return true
 	}
 
 	status := v.Statuses[id]
-	return id == v.Self || status.Leader == v.Self && status.Applied >= v.Topology.Index
+	return status.Leader == v.Self && status.Applied >= v.Topology.Index
 }
 
 // lacksHistory reports whether a node lacks history that another member has.
@@ -184,7 +195,7 @@ func (v *View) lacksHistory(id cluster.NodeID) bool {
 // NodeStatus.Gaps names.
 func (v *View) AnybodyHas(gap string) bool {
 	return slices.ContainsFunc(v.Members, func(member cluster.Member) bool {
-		return v.answers(&member) && !cluster.LacksAll(v.statusOf(member.ID).Gaps, gap)
+		return v.isReady(&member) && !cluster.LacksAll(v.statusOf(member.ID).Gaps, gap)
 	})
 }
 
@@ -202,7 +213,7 @@ func (v *View) awaitsHistory(id cluster.NodeID) string {
 		member := v.member(other)
 		if v.lacksHistory(other) {
 			fetching = append(fetching, other)
-		} else if v.answers(&member) {
+		} else if v.isReady(&member) {
 			whole++
 		}
 	}

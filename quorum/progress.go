@@ -11,7 +11,7 @@ import (
 const (
 	// StallLimit is how long a node may take to apply what a majority has applied.
 	StallLimit = 10 * time.Second
-	// catchUpLimit takes its place for a node that has started, come back or stalled. It leaves time
+	// catchUpLimit replaces it for a node that has started, come back or stalled. It leaves time
 	// for two polls.
 	catchUpLimit = 3 * time.Second
 	// electionLimit is how long a node that had a leader may be without one.
@@ -80,7 +80,8 @@ func (p *Progress) Observe(c *Configuration, peers []Peer, now time.Time) {
 
 func (p *pace) observe(status *cluster.NodeStatus, majority uint64, now time.Time) {
 	if status.Applied != p.applied {
-		p.applied, p.moved = status.Applied, now
+		p.applied = status.Applied
+		p.moved = now
 	}
 	if status.Leader != "" {
 		p.led = now
@@ -88,15 +89,20 @@ func (p *pace) observe(status *cluster.NodeStatus, majority uint64, now time.Tim
 
 	took := now.Sub(p.since)
 	switch {
-	case p.applied >= majority, p.applied >= p.goal && took <= catchUpLimit:
+	case !status.Ready: // it is replaying its log
+		p.keepsUp = false
+	case p.applied >= majority:
+		p.keepsUp = true
+	case p.applied >= p.goal && took <= catchUpLimit: // under load, it is always a little behind
 		p.keepsUp = true
 	case p.applied < p.goal && took >= StallLimit:
 		p.keepsUp = false
+	default: // between the two limits the last judgment stays, so that it does not flap
 	}
-	p.keepsUp = p.keepsUp && status.Ready
 
 	if p.applied >= min(p.goal, majority) {
-		p.goal, p.since = majority, now
+		p.goal = majority
+		p.since = now
 	}
 }
 
@@ -107,7 +113,8 @@ func (p *pace) isStalled(now time.Time) bool {
 
 // Problems returns the problems that follow from the statuses for a node that answers.
 func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.Time) []cluster.Problem {
-	status, known := &of.Status, p.paces[of.ID]
+	status := &of.Status
+	known := p.paces[of.ID]
 	if known == nil { // not observed yet
 		known = &pace{keepsUp: status.Applied >= c.Applied(peers)}
 	}

@@ -36,7 +36,8 @@ func (t *ReadTally) Add(answer ReadAnswer) {
 func (t ReadTally) Decide(majority int) (right cluster.Answer, agreeing int, index uint64) {
 	for i := range t {
 		candidate := &t[i].Answer
-		agreeing, index = 0, math.MaxUint64
+		agreeing = 0
+		index = math.MaxUint64
 		for j := range t {
 			if t[j].Version == candidate.Version && bytes.Equal(t[j].Result, candidate.Result) {
 				agreeing++

@@ -60,11 +60,12 @@ type recordedVote struct {
 // update replaces what the node said before: it has looked again, and may be right by now.
 func (v *recordedVote) update(later *recordedVote) {
 	if later.batch {
-		v.results, v.batch = later.results, true
+		v.results = later.results
+		v.batch = true
 	}
-	if later.state != (cluster.Digest{}) {
-		v.wrongState = v.wrongState && v.state == later.state
+	if later.state != unknownState && later.state != v.state {
 		v.state = later.state
+		v.wrongState = false // until the new state has been compared
 	}
 }
 
@@ -110,58 +111,71 @@ func (r *records) counts(v *recordedVote) bool {
 
 func (r *records) majority() int { return Majority(len(r.voters)) }
 
-// Add adds a vote and returns what it shows about the voter and, if it completes a majority, about
+// Add adds v and returns what it shows about the voter and, if it completes a majority, about
 // earlier voters. A later vote of a node at the same index replaces its earlier one. Each finding
 // is returned once.
-//
-// A vote without a state, from a node that has forgotten it, counts only as such a replacement.
 func (r *records) Add(v *cluster.Vote) []Finding {
 	who := cluster.Incarnation{Node: v.Node, Number: v.Incarnation}
 	s := &r.slots[v.Index%Window]
-	if s.index > v.Index || v.State == (cluster.Digest{}) && (s.index != v.Index || s.of(who) == nil) {
+	if v.Index < s.index { // the vote has fallen out of the window
 		return nil
 	}
-	if s.index < v.Index {
-		s.index, s.votes = v.Index, s.votes[:0]
+	if v.State == unknownState {
+		// A convicted node repeats votes whose state it may have forgotten. Such a vote can correct the results of an
+		// earlier one. Alone, it would look like a wrong state.
+		hasVotedBefore := s.index == v.Index && s.of(who) != nil
+		if !hasVotedBefore {
+			return nil
+		}
 	}
-	cast := recordedVote{who: who, results: v.Results, state: v.State, batch: v.Session != 0}
-	at := slices.IndexFunc(s.votes, func(other recordedVote) bool { return other.who.Node == v.Node })
-	switch {
-	case at < 0 && len(s.votes) == maxVotes, at >= 0 && s.votes[at].who.Number > v.Incarnation:
-		return nil
-	case at < 0:
-		s.votes = append(s.votes, cast)
-	case s.votes[at].who.Number < v.Incarnation:
-		s.votes[at] = cast
-	default:
-		s.votes[at].update(&cast)
+
+	if v.Index > s.index { // the slot's index has fallen out of the window
+		s.index = v.Index
+		s.votes = s.votes[:0]
 	}
-	if len(s.votes) < r.majority() {
+	isKept := s.put(&recordedVote{who: who, results: v.Results, state: v.State, batch: v.Session != 0})
+	if !isKept || len(s.votes) < r.majority() {
 		return nil
 	}
 	return r.judge(s)
 }
 
-// judge compares the votes at an index with the majority's.
+// put stores vote as the only one of its node, and reports whether it has.
+func (s *slot) put(vote *recordedVote) bool {
+	at := slices.IndexFunc(s.votes, func(other recordedVote) bool { return other.who.Node == vote.who.Node })
+	if at < 0 {
+		if len(s.votes) == maxVotes {
+			return false
+		}
+		s.votes = append(s.votes, *vote)
+		return true
+	}
+
+	switch held := &s.votes[at]; {
+	case vote.who.Number < held.who.Number: // a late vote of an incarnation that was replaced
+		return false
+	case vote.who.Number > held.who.Number: // the next incarnation replays the log, and inherits no findings
+		*held = *vote
+	default:
+		held.update(vote)
+	}
+	return true
+}
+
+// judge compares the votes in s with the majority's. It runs after every vote, and returns only what is new.
 func (r *records) judge(s *slot) []Finding {
 	var findings []Finding
-	state, stateAgreed := r.agreed(s, recordedState)
-	results, resultsAgreed := r.agreed(s, recordedResults)
+	state, isStateAgreed := r.agreed(s, recordedState)
+	results, areResultsAgreed := r.agreed(s, recordedResults)
 	for i := range s.votes {
 		v := &s.votes[i]
 		if !r.counts(v) {
 			continue
 		}
-		if stateAgreed && v.state != state && !v.wrongState {
-			v.wrongState = true
+		if isStateAgreed && v.judgeState(state) {
 			findings = append(findings, v.finding(s.index, state))
 		}
-		wrong := v.results != results
-		if !resultsAgreed || !v.batch || v.judged && v.wrongResults == wrong {
-			continue
-		}
-		v.judged, v.wrongResults = true, wrong
-		if wrong {
+		if areResultsAgreed && v.judgeResults(results) {
 			findings = append(findings, Finding{
 				Node: v.who.Node, Incarnation: v.who.Number, Index: s.index,
 				Expected: results, Answered: v.results, Run: r.runUpTo(v.who, s.index),
@@ -169,6 +183,27 @@ func (r *records) judge(s *slot) []Finding {
 		}
 	}
 	return findings
+}
+
+// judgeState compares the state of v with the majority's, and reports whether it is newly found wrong.
+func (v *recordedVote) judgeState(majority cluster.Digest) (isNewlyWrong bool) {
+	if v.wrongState || v.state == majority {
+		return false
+	}
+	v.wrongState = true
+	return true
+}
+
+// judgeResults compares the results of v with the majority's, and reports whether they are newly found wrong.
+func (v *recordedVote) judgeResults(majority cluster.Digest) (isNewlyWrong bool) {
+	if !v.batch {
+		return false
+	}
+
+	wasWrong := v.wrongResults
+	v.judged = true
+	v.wrongResults = v.results != majority // a repeated vote can also turn it right
+	return v.wrongResults && !wasWrong
 }
 
 // finding returns the finding that a vote's state is wrong.
@@ -182,13 +217,14 @@ func (v *recordedVote) finding(index uint64, expected cluster.Digest) Finding {
 // agreed returns the digest, chosen by of, that a majority of the voters has.
 func (r *records) agreed(s *slot, of func(*recordedVote) (cluster.Digest, bool)) (cluster.Digest, bool) {
 	for i := range s.votes {
-		digest, there := of(&s.votes[i])
-		if !there || !r.counts(&s.votes[i]) {
+		digest, hasDigest := of(&s.votes[i])
+		if !hasDigest || !r.counts(&s.votes[i]) {
 			continue
 		}
 		agreeing := 0
 		for j := range s.votes {
-			if other, there := of(&s.votes[j]); there && other == digest && r.counts(&s.votes[j]) {
+			other, hasDigest := of(&s.votes[j])
+			if hasDigest && other == digest && r.counts(&s.votes[j]) {
 				agreeing++
 			}
 		}
@@ -205,7 +241,7 @@ func (r *records) runUpTo(who cluster.Incarnation, last uint64) (run int) {
 	for index := last; index > 0 && last-index < Window; index-- {
 		s := &r.slots[index%Window]
 		v := s.of(who)
-		if s.index != index || v == nil || !v.judged {
+		if s.index != index || v == nil || !v.judged { // no batch, or no majority yet: neither right nor wrong
 			continue
 		}
 		if !v.wrongResults {
@@ -249,7 +285,9 @@ func (r *records) newest(who cluster.Incarnation) (index uint64, vote *recordedV
 		}
 		if v := s.of(who); v != nil {
 			if agreed, ok := r.agreed(s, recordedState); ok {
-				index, vote, state = s.index, v, agreed
+				index = s.index
+				vote = v
+				state = agreed
 			}
 		}
 	}
@@ -272,12 +310,14 @@ func (r *records) rightSince(who cluster.Incarnation, since uint64) (Finding, bo
 		if v.wrongResults {
 			return Finding{}, false
 		}
-		if right++; right == WrongRun {
+		right++
+		if right == WrongRun {
 			break
 		}
 	}
 	finding := vote.finding(index, state)
-	finding.WrongState, finding.Right = false, true
+	finding.WrongState = false
+	finding.Right = true
 	return finding, true
 }
 

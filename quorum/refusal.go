@@ -37,34 +37,47 @@ const (
 // MayDecide reports whether the node may help to refuse a command. Only then does it tell its peers of a failure.
 func (t *Trial) MayDecide() bool { return !t.WasLogged && slices.Contains(VotersOf(t.Members), t.Self) }
 
-// Decide rules on the entry by what some peers have said. With RefuseCommand it returns the refusal.
+// Decide rules on the entry by what the peers in heard have said. With RefuseCommand it returns the refusal.
 func (t *Trial) Decide(heard []cluster.Testimony) (Ruling, cluster.Refusal) {
 	if t.hasFailedOnMajority(heard) {
 		return RefuseCommand, t.Entry
 	}
 
 	// Notes are counted among the present nodes. The entry's voters may be gone, or be a minority by now.
-	voters, witnesses, against := VotersOf(t.Members), max(t.Peers, 1), 0
-	if t.IsVoter || slices.Contains(voters, t.Self) {
-		witnesses, against = witnesses+1, 1
+	entryVoters := VotersOf(t.Members)
+	witnesses := max(t.Peers, 1)
+	withoutNote := 0
+	if t.IsVoter || slices.Contains(entryVoters, t.Self) { // this node is a witness, too, and has no note
+		witnesses++
+		withoutNote++
 	}
 
 	copies := map[cluster.Refusal]int{}
 	for i := range heard {
 		peer := &heard[i]
-		switch note, found := t.NoteIn(peer.Notes); {
-		case !peer.IsVoter:
-		case found:
-			if copies[note]++; copies[note] >= Majority(witnesses) {
+		if !peer.IsVoter { // its refusals have not been compared with a majority's yet
+			continue
+		}
+
+		note, hasNote := t.NoteIn(peer.Notes)
+		switch {
+		case hasNote:
+			copies[note]++
+			if copies[note] >= Majority(witnesses) {
 				return RefuseCommand, note
 			}
-		case slices.Contains(voters, peer.Node) || peer.Applied >= t.Entry.Index:
-			against++
+		case slices.Contains(entryVoters, peer.Node), peer.Applied >= t.Entry.Index:
+			// It would have the note if it had taken part in a refusal. A later voter that has not reached the entry
+			// knows nothing either way.
+			withoutNote++
 		}
 	}
 
-	// Voters that are silent, or were emptied, may have had the note as well.
-	if all := max(len(voters), witnesses); len(copies) > 0 && all-against >= Majority(all) {
+	// Some peer has a note, but no majority has confirmed it. Voters that are silent, or were emptied, may have had the
+	// note as well. So the node may vote only when enough have denied it to rule out a majority.
+	all := max(len(entryVoters), witnesses)
+	mayHaveNote := all - withoutNote
+	if len(copies) > 0 && mayHaveNote >= Majority(all) {
 		return AwaitPeers, cluster.Refusal{}
 	}
 	return ExecuteEntry, cluster.Refusal{}
@@ -76,7 +89,8 @@ func (t *Trial) hasFailedOnMajority(heard []cluster.Testimony) bool {
 		return false
 	}
 
-	voters, failed := VotersOf(t.Members), 1
+	voters := VotersOf(t.Members)
+	failed := 1 // this node
 	for i := range heard {
 		peer := &heard[i]
 		agrees := peer.Failing == t.Entry || slices.Contains(peer.Notes, t.Entry)
@@ -92,8 +106,11 @@ func (t *Trial) hasFailedOnMajority(heard []cluster.Testimony) bool {
 // NoteIn returns the refusal that concerns the entry, of some in the order of the log.
 func (t *Trial) NoteIn(notes []cluster.Refusal) (cluster.Refusal, bool) {
 	notes = refusalsUpTo(notes, t.Entry.Index)
-	if last := len(notes) - 1; last >= 0 && notes[last].Index == t.Entry.Index && notes[last].Term == t.Entry.Term {
-		return notes[last], true
+	if len(notes) == 0 {
+		return cluster.Refusal{}, false
+	}
+	if last := notes[len(notes)-1]; last.Index == t.Entry.Index && last.Term == t.Entry.Term {
+		return last, true
 	}
 	return cluster.Refusal{}, false
 }
@@ -102,7 +119,7 @@ func (t *Trial) NoteIn(notes []cluster.Refusal) (cluster.Refusal, bool) {
 const comparedRefusals = cluster.MaxRefusals / 2
 
 // SharesRefusals reports whether a majority of the voters has applied an index with the same refusals as a node that is
-// to be promoted. That node must not tip the scales: with a repaired program, it executes what it has no note of.
+// to be promoted. With a repaired program, that node executes what it has no note of, and could so change a majority.
 func SharesRefusals(newcomer *cluster.Testimony, index uint64, voters Voters, heard []cluster.Testimony) bool {
 	newest := func(of *cluster.Testimony) []cluster.Refusal {
 		notes := refusalsUpTo(of.Notes, index)
@@ -112,7 +129,8 @@ func SharesRefusals(newcomer *cluster.Testimony, index uint64, voters Voters, he
 	sharing := 0
 	for i := range heard {
 		peer := &heard[i]
-		if slices.Contains(voters, peer.Node) && peer.Applied >= index && slices.Equal(newest(peer), newest(newcomer)) {
+		isVoterAtIndex := slices.Contains(voters, peer.Node) && peer.Applied >= index
+		if isVoterAtIndex && slices.Equal(newest(peer), newest(newcomer)) {
 			sharing++
 		}
 	}

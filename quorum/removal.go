@@ -13,10 +13,11 @@ import (
 )
 
 // Removal is the proof that one incarnation of a node has left the cluster's configuration for
-// good, and that the next one may take its place. Nothing of a node is ever deleted without it.
+// good, and that the next one may succeed it. Nothing of a node is ever deleted without it.
 // Only ProveRemoval makes one, and nobody changes it.
 type Removal struct{ removal }
 
+// removal is unexported so that no other package can write a Removal as a literal.
 type removal struct {
 	ID          cluster.NodeID   `json:"id"`
 	Incarnation uint64           `json:"incarnation"` // the one that has left
@@ -26,58 +27,65 @@ type removal struct {
 	Backup      cluster.BackupID `json:"backup,omitzero"`
 }
 
-// ProveRemoval looks for the proof that an incarnation of a node has left. Members are all
-// configured nodes, the node itself included; statuses are their answers. A majority of the members
+// ProveRemoval looks for the proof that an incarnation of the node id has left. members lists all
+// configured nodes, id included, and statuses has their answers. A majority of the members
 // has to claim the same: that one later incarnation is to come, to a cluster from the same backup.
 //
-// Some answers do not count: that of the node itself, of a node that is not ready, of one that
-// answers for another, and of one that has the node among the members, since the next incarnation
-// may have promised something by then. The error says which nodes did not confirm the removal and
-// why.
+// The error says which nodes did not confirm the removal, and why.
 func ProveRemoval(
 	id cluster.NodeID, incarnation uint64, members []cluster.NodeID, statuses map[cluster.NodeID]cluster.NodeStatus,
 ) (*Removal, error) {
-	removal := &Removal{removal{ID: id, Incarnation: incarnation, Cluster: slices.Sorted(slices.Values(members))}}
-	said := make(map[removalClaim][]cluster.NodeID)
+	proof := &Removal{removal{ID: id, Incarnation: incarnation, Cluster: slices.Sorted(slices.Values(members))}}
+
+	peersByClaim := make(map[removalClaim][]cluster.NodeID)
 	var objections []string
-	for _, peer := range removal.Cluster {
-		if peer == id {
+	for _, peer := range proof.Cluster {
+		if peer == id { // its own state is the one in doubt
 			continue
 		}
-		next, objection := claimOf(id, incarnation, peer, statuses)
+		claim, objection := claimOf(id, incarnation, peer, statuses)
 		if objection != "" {
 			objections = append(objections, fmt.Sprintf("%s %s", peer, objection))
 			continue
 		}
-		same := removalClaim{next, statuses[peer].Backup}
-		said[same] = append(said[same], peer)
+		peersByClaim[claim] = append(peersByClaim[claim], peer)
 	}
-	for _, same := range slices.SortedFunc(maps.Keys(said), removalClaim.compare) {
-		if peers := said[same]; len(peers) > len(removal.Peers) {
-			removal.Next, removal.Backup, removal.Peers = same.next, same.backup, peers
+
+	// Only the claim with the most peers can have a majority. The claims are sorted so that map order cannot break a tie.
+	for _, claim := range slices.SortedFunc(maps.Keys(peersByClaim), removalClaim.compare) {
+		if peers := peersByClaim[claim]; len(peers) > len(proof.Peers) {
+			proof.Next = claim.next
+			proof.Backup = claim.backup
+			proof.Peers = peers
 		}
 	}
-	if err := removal.Check(); err != nil {
+
+	if err := proof.Check(); err != nil {
 		return nil, fmt.Errorf("no proof that incarnation %d of node %s was removed: %w (%s)", incarnation, id, err,
 			strings.Join(objections, "; "))
 	}
-	return removal, nil
+	return proof, nil
 }
 
-// BeingReplaced reports whether a node's peers claim or deny that it is being replaced. One peer is
-// enough to claim it, since the node then only waits for the proof. They deny it if none claims it,
-// and a majority of the cluster or all peers have answered.
+// BeingReplaced reports whether the peers of the node id claim or deny that it is being replaced. peers is their
+// number, and statuses has their answers. If too few have answered, both results are false.
 func BeingReplaced(
 	id cluster.NodeID, peers int, statuses map[cluster.NodeID]cluster.NodeStatus,
 ) (claimed, denied bool) {
 	for _, status := range statuses {
 		roster := Roster{MemberStatuses: status.MemberStatuses}
-		own, known := roster.Of(id)
-		if known && own.Condition != cluster.Correct && own.Condition != cluster.Quarantined {
+		own, isKnown := roster.Of(id)
+
+		// One peer is enough, because the node then only waits for the proof. A quarantine is no replacement: it lasts
+		// until an operator acts.
+		if isKnown && own.Condition != cluster.Correct && own.Condition != cluster.Quarantined {
 			return true, false
 		}
 	}
-	return false, len(statuses) >= min(Majority(peers+1), peers)
+
+	// A denial takes a majority of the cluster. With one or two nodes, the peers are too few for that, so all suffice.
+	needed := min(Majority(peers+1), peers)
+	return false, len(statuses) >= needed
 }
 
 // removalClaim is a peer's claim, on which a majority has to agree: which incarnation is to come,
@@ -92,61 +100,85 @@ func (c removalClaim) compare(other removalClaim) int {
 		bytes.Compare(c.backup.Digest[:], other.backup.Digest[:]))
 }
 
-// claimOf returns which incarnation of a node is to come next, as a peer claims, or why its answer
-// does not count.
+// claimOf returns what peer claims about the successor of an incarnation of the node id, or why its answer does not
+// confirm the removal. The objection continues a sentence that begins with the peer's ID.
 func claimOf(
 	id cluster.NodeID, incarnation uint64, peer cluster.NodeID, statuses map[cluster.NodeID]cluster.NodeStatus,
-) (next uint64, objection string) {
-	status, found := statuses[peer]
+) (claim removalClaim, objection string) {
+	status, hasAnswered := statuses[peer]
 	switch {
-	case !found:
-		return 0, "has not answered"
-	case status.ID != peer:
-		return 0, fmt.Sprintf("answers as %q", status.ID)
-	case !status.Ready:
-		return 0, "is not ready"
-	case status.Configuration == 0 || len(status.Members) == 0:
-		return 0, "knows no configuration"
+	case !hasAnswered:
+		return removalClaim{}, "has not answered"
+	case status.ID != peer: // with a wrong address, one node would count twice
+		return removalClaim{}, fmt.Sprintf("answers as %q", status.ID)
+	case !status.Ready: // it is replaying its log, so it may describe a replacement that ended long ago
+		return removalClaim{}, "is not ready"
+	case status.Configuration == 0 || len(status.Members) == 0: // an empty list of members would not prove an absence
+		return removalClaim{}, "knows no configuration"
 	}
-	count := 0
-	for _, member := range status.MemberStatuses {
-		if member.Node != id {
-			continue
-		}
-		count++
-		if member.Condition != cluster.Expelled { // a rejoining incarnation has made promises
-			return 0, fmt.Sprintf("says that incarnation %d is %s", member.Incarnation, member.Condition)
-		}
-		if next = member.Incarnation; next <= incarnation {
-			return 0, fmt.Sprintf("says that incarnation %d is to come", next)
-		}
+
+	next, objection := nextIncarnation(id, incarnation, status.MemberStatuses)
+	if objection != "" {
+		return removalClaim{}, objection
 	}
-	if count != 1 {
-		return 0, fmt.Sprintf("has %d statuses of it", count)
-	}
+
+	// The statuses and the configuration must agree. Any incarnation that is a member may have acknowledged entries.
 	for _, member := range status.Members {
 		if member.ID == id {
-			return 0, fmt.Sprintf("has incarnation %d as a member (%s)", member.Incarnation, member.Suffrage)
+			return removalClaim{}, fmt.Sprintf("has incarnation %d as a member (%s)", member.Incarnation, member.Suffrage)
 		}
+	}
+	return removalClaim{next: next, backup: status.Backup}, ""
+}
+
+// nextIncarnation returns the incarnation of the node id that is to follow removed, according to one peer's statuses.
+// The objection is that of claimOf.
+func nextIncarnation(id cluster.NodeID, removed uint64, statuses []cluster.MemberStatus) (next uint64, objection string) {
+	found := 0
+	for _, status := range statuses {
+		if status.Node != id {
+			continue
+		}
+		found++
+
+		// A convicted node is still a member, and a quarantined one must not return. If the next incarnation is
+		// rejoining or correct, it exists already and has acknowledged entries. A second, empty copy would lose them.
+		if status.Condition != cluster.Expelled {
+			return 0, fmt.Sprintf("says that incarnation %d is %s", status.Incarnation, status.Condition)
+		}
+		// The peer describes the removal of an earlier incarnation, which has been carried out.
+		if status.Incarnation <= removed {
+			return 0, fmt.Sprintf("says that incarnation %d is to come", status.Incarnation)
+		}
+		next = status.Incarnation
+	}
+
+	if found != 1 { // the peer does not know the node, or its state is wrong
+		return 0, fmt.Sprintf("has %d statuses of it", found)
 	}
 	return next, ""
 }
 
-// Check returns an error unless the removal is proven.
+// Check returns an error unless the removal is proven. It trusts no field, because a node stores the proof in a file
+// and reads it back if a crash interrupts the emptying of its data directory.
 func (r *Removal) Check() error {
 	members := slices.Compact(slices.Clone(r.Cluster))
 	needed := Majority(len(members))
+
 	counted := make(map[cluster.NodeID]bool)
 	for _, peer := range r.Peers {
-		if peer == r.ID || !slices.Contains(members, peer) || counted[peer] {
+		isOtherMember := peer != r.ID && slices.Contains(members, peer)
+		if !isOtherMember || counted[peer] {
 			return fmt.Errorf("%q cannot confirm the removal", peer)
 		}
 		counted[peer] = true
 	}
+
+	isSortedSet := slices.IsSorted(members) && len(members) == len(r.Cluster)
 	switch {
-	case len(members) != len(r.Cluster) || !slices.IsSorted(members) || !slices.Contains(members, r.ID):
+	case !isSortedSet || !slices.Contains(members, r.ID):
 		return fmt.Errorf("the nodes %q are not a cluster with %s in it", r.Cluster, r.ID)
-	case !cluster.ValidName(string(r.ID)) || r.Incarnation == 0:
+	case !cluster.ValidName(string(r.ID)) || r.Incarnation == 0: // incarnations count from 1
 		return errors.New("it does not say of whom")
 	case len(counted) < needed:
 		return fmt.Errorf("%d of %d nodes say so, but %d are needed", len(counted), len(members), needed)

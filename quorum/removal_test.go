@@ -24,7 +24,7 @@ func TestRemovalIsProvenByAMajority(t *testing.T) {
 		rejoining[id] = status
 	}
 	if removal, err := ProveRemoval("n1", 1, removed.Nodes(), rejoining); err == nil {
-		t.Errorf("the next incarnation is rejoining, and another folder would take its place: %+v", removal)
+		t.Errorf("the next incarnation is rejoining, and another folder would replace it: %+v", removal)
 	}
 	five := append(removed.Nodes(), "n5", "n4")
 	mixed := removed.Statuses(2, "n2", "n3", "n5")

@@ -45,48 +45,59 @@ type View struct {
 	Contradicted map[cluster.NodeID]bool               // voters with another state than the majority
 }
 
-// planReplacement returns the next step of a replacement. They run one at a time: the one begun ends first,
-// and none begins while the other voters are not healthy enough to do without the node. A convicted
-// leader transfers leadership; if no other node can lead, it plans like any leader.
+// planReplacement returns the next step of a replacement.
 func planReplacement(v *View) Step {
+	// A convicted leader cannot replace itself, so it hands over first. If no other node can lead, it continues: a
+	// replacement of another node may give it a successor.
 	if own, _ := v.Of(v.Self); own.Condition == cluster.Convicted {
 		if successor := v.Successor(); successor != "" {
 			return Step{Action: HandOver, Node: own.Node, Incarnation: own.Incarnation, To: successor}
 		}
 	}
-	if begun := v.inOrder(cluster.Expelled, cluster.Rejoining); len(begun) > 0 {
-		return v.goOn(&begun[0])
+
+	// Each replacement takes a voter away for a while, so only one runs at a time.
+	if begun := v.inReplacementOrder(cluster.Expelled, cluster.Rejoining); len(begun) > 0 {
+		return v.continueReplacement(&begun[0])
 	}
-	var waiting Step
-	for _, convicted := range v.inOrder(cluster.Convicted) {
-		step := Step{Action: Remove, Node: convicted.Node, Incarnation: convicted.Incarnation}
-		if step.Reason = v.CannotSpare(convicted.Node, convicted.ByHand); convicted.Node == v.Self {
-			step.Reason = "no other node can lead"
-		}
-		if step.Reason == "" && convicted.ByHand { // a wrong node may withhold history, and must not stay for it
-			step.Reason = v.awaitsHistory(convicted.Node)
-		}
+
+	// A node that has to wait does not block the next one. If all have to wait, the step explains the first.
+	var firstWaiting Step
+	for _, convicted := range v.inReplacementOrder(cluster.Convicted) {
+		step := Step{Node: convicted.Node, Incarnation: convicted.Incarnation, Reason: v.whyRemovalWaits(&convicted)}
 		if step.Reason == "" {
+			step.Action = Remove
 			return step
 		}
-		if waiting.Reason == "" {
-			waiting = step
-			waiting.Action = Wait
+		if firstWaiting.Reason == "" {
+			firstWaiting = step
 		}
 	}
-	return waiting
+	return firstWaiting
 }
 
-// Successor returns the voter to which the leader transfers leadership: of those that answer and
-// are neither convicted nor leaving, the one that has applied most.
-// It returns "" if there is none.
+// whyRemovalWaits returns why the replacement of convicted cannot begin now, or "".
+func (v *View) whyRemovalWaits(convicted *cluster.MemberStatus) string {
+	if convicted.Node == v.Self { // with a successor, it would have handed over
+		return "no other node can lead"
+	}
+	if reason := v.CannotSpare(convicted.Node, convicted.ByHand); reason != "" {
+		return reason
+	}
+
+	// A sound node may hold the last copy of some history, so it stays until the others have fetched that. A wrong
+	// node does not: it could withhold the history, and so stay forever.
+	if convicted.ByHand {
+		return v.awaitsHistory(convicted.Node)
+	}
+	return ""
+}
+
+// Successor returns the voter to which the leader transfers leadership, or "" if none can lead. It chooses the one
+// that has applied most, because the transfer waits until the successor has caught up.
 func (v *View) Successor() cluster.NodeID {
 	var best cluster.NodeID
 	for _, member := range v.Members {
-		if member.Suffrage != cluster.Voter || member.ID == v.Self || v.IsConvicted(member.ID) || !v.answers(&member) {
-			continue
-		}
-		if v.Topology.Site(member.ID).Phase == cluster.Leaving {
+		if !v.canLeadNext(&member) {
 			continue
 		}
 		if best == "" || v.Statuses[member.ID].Applied > v.Statuses[best].Applied {
@@ -96,9 +107,19 @@ func (v *View) Successor() cluster.NodeID {
 	return best
 }
 
-// inOrder returns the members in some conditions: those that were found wrong before those that an
-// operator wants replaced, then the earlier ones first.
-func (v *View) inOrder(conditions ...cluster.Condition) []cluster.MemberStatus {
+// canLeadNext reports whether member could take over from the leader, and stay leader.
+func (v *View) canLeadNext(member *cluster.Member) bool {
+	isOtherVoter := member.Suffrage == cluster.Voter && member.ID != v.Self
+	wouldHandOverAgain := v.IsConvicted(member.ID) || v.isLeaving(member.ID)
+	return isOtherVoter && v.isReady(member) && !wouldHandOverAgain
+}
+
+// isLeaving reports whether an operator is removing the node id permanently.
+func (v *View) isLeaving(id cluster.NodeID) bool { return v.Topology.Site(id).Phase == cluster.Leaving }
+
+// inReplacementOrder returns the members that are in one of conditions. Those that were found wrong are more urgent,
+// so they come before those that an operator wants replaced. Within each group, the longest wait comes first.
+func (v *View) inReplacementOrder(conditions ...cluster.Condition) []cluster.MemberStatus {
 	selected := slices.DeleteFunc(slices.Clone(v.MemberStatuses), func(s cluster.MemberStatus) bool {
 		return !slices.Contains(conditions, s.Condition)
 	})
@@ -114,91 +135,117 @@ func (v *View) inOrder(conditions ...cluster.Condition) []cluster.MemberStatus {
 	return selected
 }
 
-// goOn returns the next step of a replacement that has begun.
-func (v *View) goOn(s *cluster.MemberStatus) Step {
+// continueReplacement returns the next step for a node that is expelled or rejoining. The incarnation in s is
+// already the next one.
+func (v *View) continueReplacement(s *cluster.MemberStatus) Step {
 	step := Step{Node: s.Node, Incarnation: s.Incarnation}
-	status, answers := v.Statuses[s.Node]
+	status, hasAnswered := v.Statuses[s.Node]
 	switch {
-	case v.Topology.Site(s.Node).Phase == cluster.Leaving: // it was let go because it has no vote
+	case v.isLeaving(s.Node):
+		// An operator has removed it in the middle of its replacement. planRemoval takes it out.
 		step.Reason = fmt.Sprintf("%s is being removed", s.Node)
 	case s.Condition == cluster.Rejoining:
+		// It is a nonvoter, and may vote once it has the majority's state.
 		step.Action = Compare
-	case !answers:
+	case !hasAnswered:
+		// It is expelled, and only its own status can show that it has emptied its data directory.
 		step.Reason = fmt.Sprintf("%s does not answer", s.Node)
 	case status.Incarnation != s.Incarnation:
-		// A node gets its next incarnation once it is emptied. It may have entries again by now,
-		// from a leader that added it and was deposed before that was committed. They do no harm.
+		// It still runs as the removed incarnation, with the wrong state.
 		step.Reason = fmt.Sprintf("%s is not emptied yet", s.Node)
 	default:
+		// A node gets its next incarnation once it is emptied. It may have entries again by now,
+		// from a leader that added it and was deposed before that was committed. They do no harm.
 		step.Action = AddNonvoter
 	}
 	return step
 }
 
-// CannotSpare returns why a node cannot be removed now, or "" if it can. The other voters must have
-// as many healthy nodes as a majority has today: both others of three nodes, three of the other
-// four of five. A nonvoter can be removed, unless an operator asks that for the second node.
+// CannotSpare returns why the node id cannot be taken out for a replacement now, or "" if it can. byHand says that
+// an operator has asked for the replacement.
 //
-// A healthy node answers, no majority contradicts its state, and it was not found wrong. The last
-// condition is waived for a replacement by hand, which is the way out when too many nodes were
-// found wrong. Beside a voter that is not healthy, a node that is being removed does not count for a
-// replacement by hand: if both went at once, too few would remain to tell the front ends of that.
+// The node empties its data directory only after a majority of the whole cluster has confirmed its removal (see
+// ProveRemoval). So the other voters must have that many healthy nodes: both others of three nodes, or three of the
+// other four of five.
 func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
-	voters, healthy, leaving := VotersOf(v.Members), 0, 0
-	if byHand && len(voters) == 1 && v.Topology.Site(id).Phase == cluster.Joining {
+	voters := VotersOf(v.Members)
+	isJoiningSingleVoter := len(voters) == 1 && v.Topology.Site(id).Phase == cluster.Joining
+	if byHand && isJoiningSingleVoter { // one voter is no majority of two nodes, so the replacement would never end
 		return "a node empties its folder only on the word of two others; remove it, and add another"
 	}
-	if !voters.Has(id) {
+	if !voters.Has(id) { // no majority depends on a nonvoter
 		return ""
 	}
-	for i := range v.Members {
-		member := &v.Members[i]
-		status, _ := v.Of(member.ID)
-		wrong := v.Contradicted[member.ID] || !byHand && status.Condition != cluster.Correct && !status.ByHand
-		isOther := member.Suffrage == cluster.Voter && member.ID != id
-		if !isOther || !v.answers(member) || wrong {
-			continue
-		}
 
-		healthy++
-		if v.Topology.Site(member.ID).Phase == cluster.Leaving {
-			leaving++
-		}
-	}
-
-	if byHand && healthy < len(voters)-1 {
+	others := len(voters) - 1
+	healthy, leaving := v.countHealthyVotersBesides(id, byHand)
+	if byHand && healthy < others {
+		// One voter is unhealthy already. If this node and a leaving one then went at the same time, too few would
+		// remain to tell the front ends of that. An operator's request can wait, so the leaving ones do not count.
 		healthy -= leaving
 	}
 
-	// A node in quarantine counts as well, because it does in the proof of the removal.
+	// A node in quarantine is no voter, but it counts towards the cluster's size in the proof of the removal.
 	nodes := max(len(voters), len(v.Topology.Nodes(cluster.Joined, cluster.Leaving)))
 	if needed := Majority(nodes); healthy < needed {
-		return fmt.Sprintf("%d of the other %d voters are healthy, %d are needed", healthy, len(voters)-1, needed)
+		return fmt.Sprintf("%d of the other %d voters are healthy, %d are needed", healthy, others, needed)
 	}
 	return ""
 }
 
-// answers reports whether a member answers in its current incarnation and has caught up.
-func (v *View) answers(member *cluster.Member) bool {
-	status, answers := v.Statuses[member.ID]
-	return member.ID == v.Self || answers && status.Ready && status.Incarnation == member.Incarnation
-}
-
-// ConfirmsRemoval reports whether a majority of the other voters says that the node id is convicted or leaving. The
-// leader's own state may be wrong, and a node that is removed empties its folder.
-func (v *View) ConfirmsRemoval(id cluster.NodeID) bool {
-	others, confirming := 0, 0
-	for _, voter := range VotersOf(v.Members) {
-		if voter.Node == id {
+// countHealthyVotersBesides returns how many other voters can carry the cluster while the node id is replaced, and how
+// many of those are leaving.
+func (v *View) countHealthyVotersBesides(id cluster.NodeID, byHand bool) (healthy, leaving int) {
+	for i := range v.Members {
+		member := &v.Members[i]
+		if member.Suffrage != cluster.Voter || member.ID == id {
+			continue
+		}
+		if !v.isReady(member) || v.Contradicted[member.ID] {
 			continue
 		}
 
-		others++
-		said := v.Statuses[voter.Node]
-		roster := Roster{MemberStatuses: said.MemberStatuses}
-		if voter.Node == v.Self || roster.IsConvicted(id) || said.Topology.Site(id).Phase == cluster.Leaving {
+		// A node that was found wrong blocks automatic replacements, even if its state is right now. It does not block
+		// an operator, because a replacement by hand is the way out when too many nodes were found wrong.
+		status, _ := v.Of(member.ID)
+		wasFoundWrong := status.Condition != cluster.Correct && !status.ByHand
+		if wasFoundWrong && !byHand {
+			continue
+		}
+
+		healthy++
+		if v.isLeaving(member.ID) {
+			leaving++
+		}
+	}
+	return healthy, leaving
+}
+
+// isReady reports whether member answers in its current incarnation and has caught up.
+func (v *View) isReady(member *cluster.Member) bool {
+	if member.ID == v.Self { // the leader plans only when it is ready, and is not in Statuses
+		return true
+	}
+	status, hasAnswered := v.Statuses[member.ID]
+	return hasAnswered && status.Ready && status.Incarnation == member.Incarnation
+}
+
+// ConfirmsRemoval reports whether a majority of the other voters says that the node id is convicted or leaving. The
+// leader's own state may be wrong, and a node that is removed empties its data directory.
+func (v *View) ConfirmsRemoval(id cluster.NodeID) bool {
+	others := v.votersBesides(id)
+	confirming := 0
+	for _, voter := range others {
+		// The leader has planned the removal, so it agrees. A voter that has not answered has an empty status.
+		if voter == v.Self || saysMustLeave(v.Statuses[voter], id) {
 			confirming++
 		}
 	}
-	return confirming >= Majority(others)
+	return confirming >= Majority(len(others))
+}
+
+// saysMustLeave reports whether the node id is convicted or leaving according to status.
+func saysMustLeave(status cluster.NodeStatus, id cluster.NodeID) bool {
+	roster := Roster{MemberStatuses: status.MemberStatuses}
+	return roster.IsConvicted(id) || status.Topology.Site(id).Phase == cluster.Leaving
 }

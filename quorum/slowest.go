@@ -11,7 +11,8 @@ type Slowest struct {
 	began             time.Time
 }
 
-func (s *Slowest) turn(now time.Time) {
+// advance begins a new window if the current one is over.
+func (s *Slowest) advance(now time.Time) {
 	if age := now.Sub(s.began); age >= 2*recentWindow {
 		*s = Slowest{began: now}
 	} else if age >= recentWindow {
@@ -21,12 +22,12 @@ func (s *Slowest) turn(now time.Time) {
 
 // Add records how long an answer took.
 func (s *Slowest) Add(now time.Time, took time.Duration) {
-	s.turn(now)
+	s.advance(now)
 	s.current = max(s.current, took)
 }
 
 // Recent returns how long the slowest recent answer took, 0 if there is none.
 func (s *Slowest) Recent(now time.Time) time.Duration {
-	s.turn(now)
+	s.advance(now)
 	return max(s.current, s.previous)
 }

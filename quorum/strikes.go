@@ -26,124 +26,148 @@ type Evidence struct {
 
 // Strikes counts, for each node, how many client requests in a row it answered wrongly. A new
 // incarnation starts at zero. The zero Strikes is ready to use.
+//
+// The nodes do not take a front end's word. They act on an accusation only if it lists log entries, and their own
+// records show a wrong vote on each (see Suspects). A wrong answer to a read has no entry. So the front end repeats
+// such a read through the log, and calls Prove if the node is wrong there, too.
 type Strikes struct {
-	rows     map[cluster.NodeID]*row
-	unproven map[cluster.NodeID]*row // ended after an accusation without a log entry
+	streaks map[cluster.NodeID]*streak
+	// unproven has the streaks that ended after an accusation without a log entry. The read that is repeated
+	// through the log may still be under way.
+	unproven map[cluster.NodeID]*streak
 }
 
-// row is the wrong answers of a node since its last right one.
-type row struct {
+// streak is the wrong answers of a node since its last right one.
+type streak struct {
 	incarnation uint64
 	wrong       int
 	last        Evidence
 	indexes     []uint64  // log entries with wrong votes, in order
-	accused     time.Time // time of the last accusation; zero if none
-	bare        bool      // the last accusation named no log entry
+	accusedAt   time.Time // time of the last accusation; zero if none
+	lacksProof  bool      // the last accusation named no log entry
 }
 
-// Right counts a right answer of a node. It reports whether that ended a row of wrong ones.
+// Right counts a right answer of node. It reports whether that ended a streak of wrong ones.
 func (s *Strikes) Right(node cluster.NodeID, incarnation uint64) bool {
-	r := s.rows[node]
-	if r == nil || incarnation < r.incarnation {
+	ended := s.streaks[node]
+	if ended == nil {
 		return false
 	}
-	delete(s.rows, node)
-	if r.bare { // the log may still prove it
+	if incarnation < ended.incarnation { // a late answer of a replaced incarnation says nothing about its successor
+		return false
+	}
+
+	delete(s.streaks, node)
+	if ended.lacksProof {
 		if s.unproven == nil {
-			s.unproven = map[cluster.NodeID]*row{}
+			s.unproven = map[cluster.NodeID]*streak{}
 		}
-		s.unproven[node] = r
+		s.unproven[node] = ended
 	}
 	return true
 }
 
-// Wrong counts a wrong answer of a node and returns the report to send, if any. The first two wrong
+// Wrong counts a wrong answer of node and returns the report to send, if any. The first two wrong
 // answers in a row are each reported. The third is an accusation, which is repeated while the node
 // stays wrong.
 func (s *Strikes) Wrong(
 	node cluster.NodeID, incarnation uint64, evidence Evidence, now time.Time,
 ) (cluster.Report, bool) {
-	r := s.rows[node]
+	current := s.streaks[node]
 	switch {
-	case r == nil || r.incarnation < incarnation:
-		if s.rows == nil {
-			s.rows = map[cluster.NodeID]*row{}
+	case current == nil, current.incarnation < incarnation:
+		// This is the first wrong answer, or the node was replaced and does not inherit the strikes.
+		if s.streaks == nil {
+			s.streaks = map[cluster.NodeID]*streak{}
 		}
-		r = &row{incarnation: incarnation}
-		s.rows[node] = r
-	case r.incarnation > incarnation: // an earlier incarnation
+		current = &streak{incarnation: incarnation}
+		s.streaks[node] = current
+	case current.incarnation > incarnation:
+		// This is a late answer of an incarnation that has been replaced already.
 		return cluster.Report{}, false
 	}
-	r.wrong++
-	r.last = evidence
-	r.prove(evidence.Index)
-	if r.wrong < StrikesToAccuse {
-		return r.report(node, cluster.WrongAnswerReport), true
+
+	current.wrong++
+	current.last = evidence
+	current.addProof(evidence.Index)
+	if current.wrong < StrikesToAccuse {
+		return current.report(node, cluster.WrongAnswerReport), true
 	}
-	return r.accuse(node, now)
+	return current.accuseIfDue(node, now)
 }
 
-// Prove adds a log entry on which a node voted wrongly to the answers already counted. It returns
-// an accusation if one is due, for example because the last one named no log entry.
+// Prove adds index, a log entry on which node voted wrongly, to the answers already counted. It is no strike itself,
+// because no client has asked. It returns an accusation if one is due, for example because the last one named no entry.
 func (s *Strikes) Prove(node cluster.NodeID, incarnation, index uint64, now time.Time) (cluster.Report, bool) {
-	if r := s.rows[node]; r != nil && r.incarnation == incarnation {
-		r.prove(index)
-		if r.wrong < StrikesToAccuse {
+	if current := s.streaks[node]; current != nil && current.incarnation == incarnation {
+		current.addProof(index)
+		if current.wrong < StrikesToAccuse {
 			return cluster.Report{}, false
 		}
-		return r.accuse(node, now)
+		return current.accuseIfDue(node, now)
 	}
-	r := s.unproven[node]
+
+	// The node has answered rightly since. If it had been accused without proof by then, that accusation gets this one
+	// chance. Otherwise a node that is wrong about some reads only would always escape.
+	ended := s.unproven[node]
 	delete(s.unproven, node)
-	if r == nil || index == 0 || r.incarnation != incarnation || now.Sub(r.accused) > proofTime {
+	if ended == nil || ended.incarnation != incarnation {
 		return cluster.Report{}, false
 	}
-	r.prove(index)
-	return r.accuse(node, now)
+	isTooLate := now.Sub(ended.accusedAt) > proofTime
+	if index == 0 || isTooLate {
+		return cluster.Report{}, false
+	}
+	ended.addProof(index)
+	return ended.accuseIfDue(node, now)
 }
 
-// Of returns how many wrong answers in a row an incarnation of a node has given.
+// Of returns how many wrong answers in a row an incarnation of node has given.
 func (s *Strikes) Of(node cluster.NodeID, incarnation uint64) int {
-	if r := s.rows[node]; r != nil && r.incarnation == incarnation {
-		return r.wrong
+	if current := s.streaks[node]; current != nil && current.incarnation == incarnation {
+		return current.wrong
 	}
 	return 0
 }
 
-// Any returns how many nodes have a row of wrong answers.
-func (s *Strikes) Any() int { return len(s.rows) }
+// Any returns how many nodes have a streak of wrong answers.
+func (s *Strikes) Any() int { return len(s.streaks) }
 
-// prove adds a log entry to the evidence.
-func (r *row) prove(index uint64) {
-	at, found := slices.BinarySearch(r.indexes, index)
-	if found || index == 0 {
+// addProof adds the log entry at index to the evidence. The index 0 stands for a read, which has no entry.
+func (s *streak) addProof(index uint64) {
+	at, isKnown := slices.BinarySearch(s.indexes, index) // one batch can hold several wrong answers
+	if isKnown || index == 0 {
 		return
 	}
-	r.indexes = slices.Insert(r.indexes, at, index)
-	if len(r.indexes) > cluster.MaxReportIndexes {
-		r.indexes = slices.Delete(r.indexes, 0, 1)
+
+	s.indexes = slices.Insert(s.indexes, at, index)
+	if len(s.indexes) > cluster.MaxReportIndexes {
+		s.indexes = slices.Delete(s.indexes, 0, 1) // the oldest, which the nodes forget first
 	}
 }
 
-// accuse returns an accusation if one is due: the first, the first that names a log entry, and then
-// one after each accusationPause.
-func (r *row) accuse(node cluster.NodeID, now time.Time) (cluster.Report, bool) {
-	proven := r.bare && len(r.indexes) > 0
-	if !r.accused.IsZero() && !proven && now.Sub(r.accused) < accusationPause {
+// accuseIfDue returns an accusation, unless it would only repeat a recent one.
+func (s *streak) accuseIfDue(node cluster.NodeID, now time.Time) (cluster.Report, bool) {
+	isFirst := s.accusedAt.IsZero()
+	hasGainedProof := s.lacksProof && len(s.indexes) > 0   // the nodes could not act on the last one
+	isPauseOver := now.Sub(s.accusedAt) >= accusationPause // the last one may have been lost
+	if !isFirst && !hasGainedProof && !isPauseOver {
 		return cluster.Report{}, false
 	}
-	r.accused, r.bare = now, len(r.indexes) == 0
-	return r.report(node, cluster.AccusationReport), true
+
+	s.accusedAt = now
+	s.lacksProof = len(s.indexes) == 0
+	return s.report(node, cluster.AccusationReport), true
 }
 
-func (r *row) report(node cluster.NodeID, kind cluster.ReportKind) cluster.Report {
+func (s *streak) report(node cluster.NodeID, kind cluster.ReportKind) cluster.Report {
 	return cluster.Report{
-		Kind: kind, Node: node, Incarnation: r.incarnation, Strikes: r.wrong, Indexes: slices.Clone(r.indexes),
-		Expected: cut(r.last.Expected), Answered: cut(r.last.Answered),
+		Kind: kind, Node: node, Incarnation: s.incarnation, Strikes: s.wrong, Indexes: slices.Clone(s.indexes),
+		Expected: truncateEvidence(s.last.Expected), Answered: truncateEvidence(s.last.Answered),
 	}
 }
 
-// cut shortens a text to what a report may carry.
-func cut(text string) string {
+// truncateEvidence shortens text to what a report may carry, and drops a character that the cut has split.
+func truncateEvidence(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), cluster.MaxEvidenceBytes)], "")
 }

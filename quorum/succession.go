@@ -50,20 +50,26 @@ func (s *Succession) Next(
 	of cluster.Suspicion, candidates []Candidate, isConvicted func(cluster.NodeID) bool, now time.Time,
 ) (campaign bool) {
 	if s.deferred == nil || s.of != of {
-		s.of, s.deferred = of, make(map[cluster.NodeID]time.Time)
+		s.of = of
+		s.deferred = make(map[cluster.NodeID]time.Time)
 	}
 	next := preferredCandidate(candidates, func(id cluster.NodeID) bool {
 		waited := now.Sub(s.deferred[id])
-		return waited >= turnTimeout && waited < passedTimeout || isConvicted(id)
+		hasMissedItsTurn := waited >= turnTimeout && waited < passedTimeout
+		return hasMissedItsTurn || isConvicted(id)
 	})
-	switch self := candidates[0].Node; {
-	case next != self && now.Sub(s.deferred[next]) >= passedTimeout:
-		s.deferred[next] = now
-	case next == self && now.Sub(s.campaigned) >= campaignPause:
-		s.campaigned = now
-		return true
+
+	if self := candidates[0].Node; next != self {
+		if now.Sub(s.deferred[next]) >= passedTimeout { // its turn begins, for the first time or again
+			s.deferred[next] = now
+		}
+		return false
 	}
-	return false
+	if now.Sub(s.campaigned) < campaignPause {
+		return false
+	}
+	s.campaigned = now
+	return true
 }
 
 // preferredCandidate returns the candidate that should lead next: the one with the newest log, then
@@ -109,9 +115,15 @@ func (l *StubbornLeader) Due(r *Roster, leader, self cluster.NodeID, term uint64
 	if l.id != leader || l.term != term {
 		*l = StubbornLeader{id: leader, term: term, since: now}
 	}
-	heirs := slices.DeleteFunc(VotersOf(r.Members), func(v cluster.Incarnation) bool { return r.IsConvicted(v.Node) })
-	turn := slices.IndexFunc(heirs, func(v cluster.Incarnation) bool { return v.Node == self })
-	due := turn >= 0 && !l.tried && now.Sub(l.since) >= handOverTimeout+time.Duration(turn)*campaignTimeout
-	l.tried = l.tried || due
-	return due
+
+	eligible := slices.DeleteFunc(VotersOf(r.Members), func(v cluster.Incarnation) bool { return r.IsConvicted(v.Node) })
+	turn := slices.IndexFunc(eligible, func(v cluster.Incarnation) bool { return v.Node == self })
+	if turn < 0 || l.tried {
+		return false
+	}
+
+	// The delays differ, so that the voters do not split the election between them.
+	delay := handOverTimeout + time.Duration(turn)*campaignTimeout
+	l.tried = now.Sub(l.since) >= delay
+	return l.tried
 }

@@ -10,7 +10,9 @@ import "dems/cluster"
 func lostMajority(peers []Peer, of *cluster.NodeStatus) (empty []string) {
 	// The first of the founders is ready at once, has applied nothing, and has seen no election. A
 	// survivor without a snapshot has applied nothing either, but its log keeps it from being ready.
-	holdsData := !of.Fresh && of.Term > 1 && (!of.Ready || of.Applied > 0)
+	hasSeenElection := of.Term > 1
+	hasEntries := !of.Ready || of.Applied > 0
+	holdsData := !of.Fresh && hasSeenElection && hasEntries
 	if !holdsData || of.Leader != "" {
 		return nil
 	}
@@ -18,7 +20,8 @@ func lostMajority(peers []Peer, of *cluster.NodeStatus) (empty []string) {
 	voters := VotersOf(of.Members)
 	for i := range peers {
 		peer := &peers[i]
-		if peer.Answers && voters.Has(peer.ID) && peer.Status.Fresh && peer.Status.Backup == (cluster.BackupID{}) {
+		isEmpty := peer.Status.Fresh && peer.Status.Backup == cluster.BackupID{}
+		if peer.Answers && voters.Has(peer.ID) && isEmpty {
 			empty = append(empty, string(peer.ID))
 		}
 	}

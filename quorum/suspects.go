@@ -28,10 +28,10 @@ const (
 // concurrent use.
 type Suspects struct {
 	records     *records
-	found       map[cluster.Incarnation]Finding
+	wrong       map[cluster.Incarnation]Finding // the suspects, each with the proof against it
 	accusations []accusation
-	convicted   map[cluster.Incarnation]time.Time // when this manager learned of the conviction
-	given       map[cluster.Incarnation]time.Time // when the leader last took or refused this manager's verdict
+	convictedAt map[cluster.Incarnation]time.Time // when this manager learned of the conviction
+	verdictAt   map[cluster.Incarnation]time.Time // when the leader last took or refused this manager's verdict
 }
 
 // accusation is a front end's accusation that the records do not prove yet.
@@ -44,32 +44,39 @@ type accusation struct {
 // NewSuspects returns suspects without votes and voters.
 func NewSuspects() *Suspects {
 	return &Suspects{
-		records: newRecords(), found: make(map[cluster.Incarnation]Finding),
-		convicted: make(map[cluster.Incarnation]time.Time), given: make(map[cluster.Incarnation]time.Time),
+		records:     newRecords(),
+		wrong:       make(map[cluster.Incarnation]Finding),
+		convictedAt: make(map[cluster.Incarnation]time.Time),
+		verdictAt:   make(map[cluster.Incarnation]time.Time),
 	}
 }
 
 // SetVoters sets the voters to those of the newest applied configuration.
-func (s *Suspects) SetVoters(members []cluster.Member) { s.take(s.records.SetVoters(members)) }
-
-// Add adds votes that a node sent and reports whether a verdict may be due. Votes in the name of
-// another node are ignored: otherwise one wrong node could make others look wrong. So are votes
-// beyond last, an index far ahead of the log: they would displace all other votes.
-func (s *Suspects) Add(from cluster.NodeID, votes []cluster.Vote, last uint64) (due bool) {
-	for i := range votes {
-		if votes[i].Node == from && votes[i].Index <= last {
-			s.take(s.records.Add(&votes[i]))
-		}
-	}
-	return len(s.found) > 0 || len(s.accusations) > 0
+func (s *Suspects) SetVoters(members []cluster.Member) {
+	s.suspectIfProven(s.records.SetVoters(members))
 }
 
-// take makes suspects of nodes with a wrong state, which does not heal, and of nodes with several
-// wrong results in a row.
-func (s *Suspects) take(findings []Finding) {
+// Add adds the votes that the node from has sent, and reports whether a verdict may be due. last is the highest index
+// that a real vote can have.
+func (s *Suspects) Add(from cluster.NodeID, votes []cluster.Vote, last uint64) (due bool) {
+	for i := range votes {
+		isOwn := votes[i].Node == from        // otherwise one wrong node could make others look wrong
+		isPlausible := votes[i].Index <= last // invented indexes far ahead would push all real votes out of the records
+		if isOwn && isPlausible {
+			s.suspectIfProven(s.records.Add(&votes[i]))
+		}
+	}
+
+	// Any vote may be the one that a waiting accusation needs.
+	return len(s.wrong) > 0 || len(s.accusations) > 0
+}
+
+// suspectIfProven makes suspects of the nodes whose findings are enough without an accusation. One wrong state is,
+// because a state does not heal. Wrong results may be a passing fault, so it takes several in a row.
+func (s *Suspects) suspectIfProven(findings []Finding) {
 	for _, finding := range findings {
 		if finding.WrongState || finding.Run >= WrongRun {
-			s.found[finding.Who()] = finding
+			s.wrong[finding.Who()] = finding
 		}
 	}
 }
@@ -84,53 +91,44 @@ func (s *Suspects) Accuse(report *cluster.Report, now time.Time) {
 	})
 }
 
-// weigh makes suspects of the accused nodes that voted wrongly at every index that the accusation
-// names. An accusation that is not proven in time is dropped.
-func (s *Suspects) weigh(now time.Time) {
-	open := s.accusations[:0]
+// checkAccusations makes suspects of the accused nodes against which the records have proof.
+func (s *Suspects) checkAccusations(now time.Time) {
+	waiting := s.accusations[:0]
 	for _, a := range s.accusations {
-		proof, proven := Finding{}, len(a.indexes) > 0
-		for _, index := range a.indexes {
-			finding, wrong := s.records.wrongAt(a.who.Node, a.who.Number, index)
-			proof, proven = finding, proven && wrong
-		}
-		switch {
-		case proven:
-			s.found[a.who] = proof
-		case now.Sub(a.since) < accusationTimeout:
-			open = append(open, a)
+		if proof, isProven := s.proofOf(a); isProven {
+			s.wrong[a.who] = proof
+		} else if now.Sub(a.since) < accusationTimeout {
+			// Front ends get votes sooner than replica managers do, so the proof may still arrive.
+			waiting = append(waiting, a)
 		}
 	}
-	s.accusations = open
+	s.accusations = waiting
+}
+
+// proofOf returns the last wrong vote that a lists, if the records show a wrong vote at every one of its indexes.
+// A front end may be mistaken or hostile, so an accusation without an index proves nothing.
+func (s *Suspects) proofOf(a accusation) (proof Finding, isProven bool) {
+	for _, index := range a.indexes {
+		finding, isWrong := s.records.wrongAt(a.who.Node, a.who.Number, index)
+		if !isWrong {
+			return Finding{}, false
+		}
+		proof = finding
+	}
+	return proof, len(a.indexes) > 0
 }
 
 // Due returns the findings on which the manager of node self should give a verdict now, in the
 // order of the nodes' IDs: on correct nodes that are wrong, and on convicted ones that are right
 // again and could not be replaced.
 func (s *Suspects) Due(now time.Time, statuses []cluster.MemberStatus, self cluster.NodeID) []Finding {
-	s.weigh(now)
-	s.follow(now, statuses)
-	var findings []Finding
-	correct := make(map[cluster.Incarnation]uint64) // by the index since which they are; earlier votes are settled
-	for i := range statuses {
-		who := cluster.Incarnation{Node: statuses[i].Node, Number: statuses[i].Incarnation}
-		if statuses[i].Condition == cluster.Correct && who.Node != self {
-			correct[who] = statuses[i].Since
-		}
-		since, convicted := s.convicted[who]
-		if !convicted || statuses[i].ByHand || now.Sub(since) < lapseTimeout || s.hasGiven(who, now) {
-			continue
-		}
-		if finding, right := s.records.rightSince(who, statuses[i].Since); right {
-			findings = append(findings, finding)
-		}
-	}
-	for who, finding := range s.found {
-		// A node whose memory was wrong may have been restarted and be right now.
-		_, wrong := s.records.wrongAt(who.Node, who.Number, finding.Index)
-		if since, known := correct[who]; !wrong || !known || finding.Index < since {
-			delete(s.found, who)
-		} else if !s.hasGiven(who, now) {
+	s.checkAccusations(now)
+	s.trackConvictions(now, statuses)
+	s.dropSettledSuspects(statuses, self)
+
+	findings := s.rightAgain(now, statuses)
+	for who, finding := range s.wrong {
+		if !s.hasRecentVerdict(who, now) {
 			findings = append(findings, finding)
 		}
 	}
@@ -138,41 +136,98 @@ func (s *Suspects) Due(now time.Time, statuses []cluster.MemberStatus, self clus
 	return findings
 }
 
-// follow updates which nodes are convicted. A conviction, and the end of one, settles earlier
-// verdicts.
-func (s *Suspects) follow(now time.Time, statuses []cluster.MemberStatus) {
-	convicted := make(map[cluster.Incarnation]time.Time)
+// dropSettledSuspects forgets the suspects on which a verdict would be refused, or is no longer justified.
+func (s *Suspects) dropSettledSuspects(statuses []cluster.MemberStatus, self cluster.NodeID) {
+	correctSince := make(map[cluster.Incarnation]uint64) // log indexes
+	for i := range statuses {
+		if status := &statuses[i]; status.Condition == cluster.Correct {
+			correctSince[incarnationOf(status)] = status.Since
+		}
+	}
+
+	maps.DeleteFunc(s.wrong, func(who cluster.Incarnation, finding Finding) bool {
+		since, isCorrect := correctSince[who]
+		switch {
+		case who.Node == self: // the state machine refuses a node's verdict that it is wrong itself
+			return true
+		case !isCorrect: // it is convicted or replaced already
+			return true
+		case finding.Index < since: // it was declared correct after this vote, for example when a conviction lapsed
+			return true
+		}
+
+		// The proof must still be in the records. A node whose memory was wrong may have restarted and voted again.
+		_, isStillWrong := s.records.wrongAt(who.Node, who.Number, finding.Index)
+		return !isStillWrong
+	})
+}
+
+// rightAgain returns findings in favour of the convicted nodes whose newest votes are right. Without them, two of
+// three nodes that were convicted together would block each other's replacement forever.
+func (s *Suspects) rightAgain(now time.Time, statuses []cluster.MemberStatus) (findings []Finding) {
+	for i := range statuses {
+		status := &statuses[i]
+		who := incarnationOf(status)
+		convictedAt, isConvicted := s.convictedAt[who]
+		switch {
+		case !isConvicted:
+			continue
+		case status.ByHand: // an operator wants it replaced, whether it is right or not
+			continue
+		case now.Sub(convictedAt) < lapseTimeout: // the leader gets its chance to replace it first
+			continue
+		case s.hasRecentVerdict(who, now):
+			continue
+		}
+
+		if finding, isRight := s.records.rightSince(who, status.Since); isRight {
+			findings = append(findings, finding)
+		}
+	}
+	return findings
+}
+
+func incarnationOf(status *cluster.MemberStatus) cluster.Incarnation {
+	return cluster.Incarnation{Node: status.Node, Number: status.Incarnation}
+}
+
+// trackConvictions updates convictedAt from statuses. When a conviction begins or ends, the next verdict on that node
+// says the opposite of the last one. It is no repetition, so it does not have to wait for verdictPause.
+func (s *Suspects) trackConvictions(now time.Time, statuses []cluster.MemberStatus) {
+	convictedAt := make(map[cluster.Incarnation]time.Time)
 	for i := range statuses {
 		if statuses[i].Condition != cluster.Convicted {
 			continue
 		}
-		who := cluster.Incarnation{Node: statuses[i].Node, Number: statuses[i].Incarnation}
-		since, known := s.convicted[who]
-		if !known {
-			since = now
-			delete(s.given, who)
+		who := incarnationOf(&statuses[i])
+		at, isKnown := s.convictedAt[who]
+		if !isKnown { // the conviction has begun
+			at = now
+			delete(s.verdictAt, who)
 		}
-		convicted[who] = since
+		convictedAt[who] = at
 	}
-	for who := range s.convicted {
-		if _, still := convicted[who]; !still {
-			delete(s.given, who)
+
+	for who := range s.convictedAt {
+		if _, isConvicted := convictedAt[who]; !isConvicted { // the conviction has ended
+			delete(s.verdictAt, who)
 		}
 	}
-	s.convicted = convicted
+	s.convictedAt = convictedAt
 }
 
-// hasGiven reports whether it is too early to repeat this manager's verdict on an incarnation.
-func (s *Suspects) hasGiven(who cluster.Incarnation, now time.Time) bool {
-	at, given := s.given[who]
+// hasRecentVerdict reports whether it is too early to repeat this manager's verdict on who.
+func (s *Suspects) hasRecentVerdict(who cluster.Incarnation, now time.Time) bool {
+	at, given := s.verdictAt[who]
 	return given && now.Sub(at) < verdictPause
 }
 
 // Given records that this manager's verdict was applied or refused. It is due again after a pause,
 // for as long as the finding stands.
 func (s *Suspects) Given(finding *Finding, now time.Time) {
-	maps.DeleteFunc(s.given, func(_ cluster.Incarnation, at time.Time) bool { return now.Sub(at) >= verdictPause })
-	s.given[finding.Who()] = now
+	isExpired := func(_ cluster.Incarnation, at time.Time) bool { return now.Sub(at) >= verdictPause }
+	maps.DeleteFunc(s.verdictAt, isExpired) // keeps the map from growing with every replaced incarnation
+	s.verdictAt[finding.Who()] = now
 }
 
 // Contradicted returns the voters whose newest state differs from the majority's.
@@ -180,7 +235,8 @@ func (s *Suspects) Contradicted() map[cluster.NodeID]bool {
 	wrong := make(map[cluster.NodeID]bool)
 	for id, incarnation := range s.records.voters {
 		who := cluster.Incarnation{Node: id, Number: incarnation}
-		if _, vote, state := s.records.newest(who); vote != nil && vote.state != state {
+		_, vote, majorityState := s.records.newest(who)
+		if vote != nil && vote.state != majorityState {
 			wrong[id] = true
 		}
 	}

@@ -6,60 +6,15 @@ import (
 	"dems/cluster"
 )
 
-// Ballot is one node's result for one log entry.
-type Ballot struct {
-	Node         cluster.NodeID
-	Incarnation  uint64
-	Index        uint64         // of the entry
-	Topology     uint64         // index of the topology under which the node voted
-	Results      cluster.Digest // of the encoded results
-	State        cluster.Digest // of the state after the entry; zero where the node no longer knows it
-	Bytes        []byte         // the encoded results; nil while only their digest is known
-	Contradicted bool           // the node said two different things about the entry
-}
-
-// NewBallot returns the ballot of a vote and the results that came with it, nil if none did. The
-// digest is computed from the results; if the vote has another one, the ballot contradicts itself.
-func NewBallot(vote *cluster.Vote, results []byte) Ballot {
-	b := Ballot{
-		Node: vote.Node, Incarnation: vote.Incarnation, Index: vote.Index, Topology: vote.Topology,
-		Results: vote.Results, State: vote.State, Bytes: results,
-	}
-	if results != nil {
-		b.Results = cluster.DigestOf(results)
-		b.Contradicted = b.Results != vote.Results
-	}
-	return b
-}
-
-// add adds a later ballot of the node on the same entry. Of two digests the first counts; results
-// count before a digest.
-func (b *Ballot) add(later *Ballot) {
-	b.Contradicted = b.Contradicted || later.Contradicted || b.Results != later.Results
-	switch {
-	case b.State == cluster.Digest{}:
-		b.State = later.State
-	case later.State != cluster.Digest{} && later.State != b.State:
-		b.Contradicted = true
-	}
-	if b.Bytes == nil && later.Bytes != nil {
-		b.Results, b.Bytes = later.Results, later.Bytes
-	}
-}
-
-// agrees reports whether another ballot on the same entry supports this one. An unknown state
-// supports any, but is supported by unknown ones only: known ones may differ.
-func (b *Ballot) agrees(other *Ballot) bool {
-	return other.Results == b.Results && (other.State == b.State || other.State == cluster.Digest{})
-}
-
 // maxBallots is how many ballots of one node a tally holds. A batch that is proposed several times
 // gets several ballots; a node that invents entries uses up only its own share.
 const maxBallots = 8
 
-// Tally holds the ballots on one batch. A batch that was proposed twice is at two indexes of the
-// log. Ballots are compared only with others at the same index, because the state differs. The zero
-// Tally is ready to use.
+// Tally holds the ballots on one batch. The zero Tally is ready to use.
+//
+// A front end proposes a batch again if it does not learn the outcome, so the batch can be in the log at several
+// indexes. The nodes execute it at the first, and repeat the stored results at the others. Ballots are compared only
+// with others at the same index, because the state differs from index to index.
 type Tally struct {
 	// Configuration is the index of the configuration that the voters are taken from. Ballots that
 	// outdate it do not count.
@@ -68,25 +23,25 @@ type Tally struct {
 	ballots []Ballot
 }
 
-// Add adds a ballot. A later one of the same node on the same entry adds results or state to the
+// Add adds ballot. A later one of the same node on the same entry adds results or state to the
 // first, or contradicts it.
 func (t *Tally) Add(ballot Ballot) {
-	cast := 0
+	ofSameNode := 0
 	for i := range t.ballots {
 		held := &t.ballots[i]
 		if held.Node != ballot.Node || held.Incarnation != ballot.Incarnation {
 			continue
 		}
-		if held.Index == ballot.Index {
-			held.add(&ballot)
+		if held.Index == ballot.Index { // a node has one ballot on each entry, however often it votes
+			held.merge(&ballot)
 			return
 		}
-		cast++
+		ofSameNode++
 	}
-	if cast >= maxBallots {
-		return
+
+	if ofSameNode < maxBallots {
+		t.ballots = append(t.ballots, ballot)
 	}
-	t.ballots = append(t.ballots, ballot)
 }
 
 // Ballots returns all ballots in the order in which they were added. The caller must not change
@@ -103,78 +58,130 @@ type Count struct {
 	Scattered bool             // all voters have voted, on different entries; the batch has to be proposed again
 }
 
-// Count counts the ballots of the voters.
+// Count counts the ballots of voters. The majority is that of all voters, not of those that have voted.
 func (t *Tally) Count(voters Voters) Count {
-	var room [2 * maxBallots]*Ballot
-	counting := t.counting(voters, room[:0])
-	var best *Ballot
-	most, open := 0, false
-	for _, candidate := range counting {
-		agreeing, there := support(counting, candidate)
-		first := most >= voters.Majority() && agreeing >= voters.Majority() && candidate.Index < best.Index
-		if agreeing > most && (most < voters.Majority() || candidate.Index == best.Index) || first {
-			best, most = candidate, agreeing // of two entries with a majority, the first was applied
-		}
-		open = open || agreeing+len(voters)-there >= voters.Majority()
-	}
-	switch {
-	case best == nil:
+	var buffer [2 * maxBallots]*Ballot // avoids an allocation for each vote that arrives
+	valid := t.appendValid(buffer[:0], voters)
+	if len(valid) == 0 {
 		return Count{}
-	case most >= voters.Majority():
-		return won(counting, best, most)
-	case !open:
-		return Count{Split: true, Missing: undisclosed(counting, voters)}
 	}
-	return Count{Scattered: voted(counting) == len(voters)}
+
+	var best support
+	isMajorityPossible := false
+	for _, ballot := range valid {
+		candidate := valid.supportFor(ballot)
+		if candidate.beats(best, voters.Majority()) {
+			best = candidate
+		}
+		if candidate.canReachMajority(voters) {
+			isMajorityPossible = true
+		}
+	}
+
+	switch {
+	case best.agreeing >= voters.Majority():
+		return valid.countOfMajority(best)
+	case !isMajorityPossible:
+		// Too many nodes disagree about the batch as a whole. They may be wrong about different commands, so
+		// DecideEach can still find a majority for each command. It needs the results of all of them for that.
+		return Count{Split: true, Missing: valid.nodesWithoutResults(voters)}
+	default:
+		// More ballots can still make a majority. If every voter has voted already, they have done so on different
+		// copies of the batch, and the ballots that are lacking may never come.
+		return Count{Scattered: valid.countNodes() == len(voters)}
+	}
 }
 
-// counting appends the ballots of voters to dst.
-func (t *Tally) counting(voters Voters, dst []*Ballot) []*Ballot {
+// support is how many voters are behind one ballot.
+type support struct {
+	ballot   *Ballot
+	agreeing int // ballots that support it, itself included
+	cast     int // all ballots on its entry
+}
+
+// beats reports whether s should replace best, the strongest candidate so far. best may be zero.
+func (s support) beats(best support, majority int) bool {
+	switch {
+	case best.agreeing < majority:
+		// Nothing has a majority yet, so the larger group leads.
+		return s.agreeing > best.agreeing
+	case s.ballot.Index == best.ballot.Index:
+		// Two majorities on one entry overlap, so they have the same results. They differ only in which ballots
+		// know their state, and the larger one includes more of those.
+		return s.agreeing > best.agreeing
+	default:
+		// The batch is in the log twice. If both copies have a majority, the earlier one wins even with fewer
+		// ballots, because the later one only repeats its results.
+		return s.agreeing >= majority && s.ballot.Index < best.ballot.Index
+	}
+}
+
+// canReachMajority reports whether s would be a majority if all voters that have not voted on its entry joined it.
+func (s support) canReachMajority(voters Voters) bool {
+	outstanding := len(voters) - s.cast
+	return s.agreeing+outstanding >= voters.Majority()
+}
+
+// validBallots are those ballots of a tally that count.
+type validBallots []*Ballot
+
+// appendValid appends the ballots that count to dst.
+func (t *Tally) appendValid(dst validBallots, voters Voters) validBallots {
 	for i := range t.ballots {
-		if b := &t.ballots[i]; voters.Counts(b.Node, b.Incarnation) && !Outdates(b.Topology, t.Configuration) {
-			dst = append(dst, b)
+		b := &t.ballots[i]
+		if !voters.Counts(b.Node, b.Incarnation) { // of a nonvoter, or of an incarnation that was replaced
+			continue
 		}
+		if Outdates(b.Topology, t.Configuration) { // the voters have changed, so their majority may be none any more
+			continue
+		}
+		dst = append(dst, b)
 	}
 	return dst
 }
 
-// support returns how many ballots agree with a candidate, and how many there are on its entry.
-func support(counting []*Ballot, candidate *Ballot) (agreeing, there int) {
-	for _, other := range counting {
-		if other.Index != candidate.Index {
+// supportFor counts the ballots on the entry of ballot, and those of them that support it.
+func (v validBallots) supportFor(ballot *Ballot) support {
+	s := support{ballot: ballot}
+	for _, other := range v {
+		if other.Index != ballot.Index {
 			continue
 		}
-		there++
-		if candidate.agrees(other) {
-			agreeing++
+		s.cast++
+		if ballot.isSupportedBy(other) {
+			s.agreeing++
 		}
 	}
-	return agreeing, there
+	return s
 }
 
-// won returns the count of a vote that a majority has decided.
-func won(counting []*Ballot, best *Ballot, agreeing int) Count {
-	if results := disclosed(counting, best); results != nil {
-		winner := *best
-		winner.Bytes = results
-		return Count{Won: true, Winner: winner, Agreeing: agreeing}
+// countOfMajority returns the count of a vote in which winner has a majority.
+func (v validBallots) countOfMajority(winner support) Count {
+	count := Count{Agreeing: winner.agreeing}
+	if results := v.resultsOf(winner.ballot); results != nil {
+		count.Won = true
+		count.Winner = *winner.ballot
+		count.Winner.Bytes = results
+		return count
 	}
-	count := Count{Agreeing: agreeing}
-	for _, other := range counting {
-		if other.Index == best.Index && best.agrees(other) {
+
+	// The majority has sent only digests: the leader, whose reply brings the results, is slow or is not part of it.
+	// Any node of the majority can supply them.
+	for _, other := range v {
+		if other.Index == winner.ballot.Index && winner.ballot.isSupportedBy(other) {
 			count.Missing = append(count.Missing, other.Node)
 		}
 	}
 	return count
 }
 
-// disclosed returns the results of a ballot, nil if no voter has sent them. They may come from
+// resultsOf returns the encoded results of ballot, or nil if no voter has sent them. They may come from
 // another voter or another entry: equal digests are equal results.
-func disclosed(counting []*Ballot, ballot *Ballot) []byte {
+func (v validBallots) resultsOf(ballot *Ballot) []byte {
 	if ballot.Bytes != nil {
 		return ballot.Bytes
 	}
-	for _, other := range counting {
+	for _, other := range v {
 		if other.Bytes != nil && other.Results == ballot.Results {
 			return other.Bytes
 		}
@@ -182,96 +189,108 @@ func disclosed(counting []*Ballot, ballot *Ballot) []byte {
 	return nil
 }
 
-// undisclosed returns the nodes whose results are still needed to decide command by command.
-func undisclosed(counting []*Ballot, voters Voters) []cluster.NodeID {
+// nodesWithoutResults returns the nodes whose results are still needed to decide command by command.
+func (v validBallots) nodesWithoutResults(voters Voters) []cluster.NodeID {
 	var nodes []cluster.NodeID
-	_, agreeing := sameState(counting, voters)
-	for _, ballot := range agreeing {
-		if disclosed(counting, ballot) == nil {
+	for _, ballot := range v.withCommonState(v.mostVotedIndex(), voters) {
+		if v.resultsOf(ballot) == nil {
 			nodes = append(nodes, ballot.Node)
 		}
 	}
 	return nodes
 }
 
-// voted returns how many voters have cast a ballot.
-func voted(counting []*Ballot) int {
-	number := 0
-	for i, b := range counting {
-		if !slices.ContainsFunc(counting[:i], func(earlier *Ballot) bool { return earlier.Node == b.Node }) {
-			number++
+// countNodes returns how many voters have cast a ballot, on any entry.
+func (v validBallots) countNodes() int {
+	nodes := 0
+	for i, b := range v {
+		isCounted := slices.ContainsFunc(v[:i], func(earlier *Ballot) bool { return earlier.Node == b.Node })
+		if !isCounted {
+			nodes++
 		}
 	}
-	return number
+	return nodes
 }
 
-// decisive returns the index with the most ballots, of several the lowest.
-func decisive(counting []*Ballot) uint64 {
-	index, most := uint64(0), 0
-	for _, b := range counting {
-		if _, there := support(counting, b); there > most || there == most && b.Index < index {
-			index, most = b.Index, there
+// mostVotedIndex returns the index with the most ballots. Of several such indexes, it returns the lowest.
+func (v validBallots) mostVotedIndex() (index uint64) {
+	most := 0
+	for _, b := range v {
+		cast := v.supportFor(b).cast
+		winsTie := cast == most && b.Index < index
+		if cast > most || winsTie {
+			index = b.Index
+			most = cast
 		}
 	}
 	return index
 }
 
-// commonState returns the state that most ballots at an index have, how many have it, and how many
-// do not know their state.
-func commonState(counting []*Ballot, index uint64) (state cluster.Digest, having, unknown int) {
-	for _, b := range counting {
+// commonState is the state that most ballots on one entry have.
+type commonState struct {
+	digest  cluster.Digest
+	having  int // ballots with that state
+	unknown int // ballots that do not know their state
+}
+
+// commonStateAt returns the common state of the ballots at index.
+func (v validBallots) commonStateAt(index uint64) (common commonState) {
+	for _, b := range v {
 		if b.Index != index {
 			continue
 		}
-		if b.State == (cluster.Digest{}) {
-			unknown++
+		if b.State == unknownState {
+			common.unknown++
 			continue
 		}
+
 		same := 0
-		for _, other := range counting {
+		for _, other := range v {
 			if other.Index == index && other.State == b.State {
 				same++
 			}
 		}
-		if same > having {
-			state, having = b.State, same
+		if same > common.having {
+			common.digest = b.State
+			common.having = same
 		}
 	}
-	return state, having, unknown
+	return common
 }
 
-// majorityState returns the state that a majority of the voters has at an index, zero if there is
-// none. Only such a state proves another one wrong.
-func majorityState(counting []*Ballot, index uint64, voters Voters) cluster.Digest {
-	if state, having, _ := commonState(counting, index); having >= voters.Majority() {
-		return state
+// majorityState returns the state that a majority of voters has at index, or unknownState. Ballots that do not know
+// their state do not help here, because this state is used to prove another one wrong.
+func (v validBallots) majorityState(index uint64, voters Voters) cluster.Digest {
+	if common := v.commonStateAt(index); common.having >= voters.Majority() {
+		return common.digest
 	}
-	return cluster.Digest{}
+	return unknownState
 }
 
-// sameState returns the index with the most ballots, and the ballots there that have the common
-// state or do not know theirs. It returns no ballots if they are no majority.
-func sameState(counting []*Ballot, voters Voters) (index uint64, ballots []*Ballot) {
-	index = decisive(counting)
-	state, having, unknown := commonState(counting, index)
-	if having+unknown < voters.Majority() {
-		return index, nil
+// withCommonState returns the ballots at index that have the common state or do not know theirs. A node with another
+// state is wrong, so none of its results may count. It returns nil if too few ballots remain for a majority.
+func (v validBallots) withCommonState(index uint64, voters Voters) (ballots []*Ballot) {
+	common := v.commonStateAt(index)
+	if common.having+common.unknown < voters.Majority() {
+		return nil
 	}
-	for _, b := range counting {
-		if b.Index == index && (b.State == state || b.State == cluster.Digest{}) {
+	for _, b := range v {
+		if b.Index == index && b.fitsState(common.digest) {
 			ballots = append(ballots, b)
 		}
 	}
-	return index, ballots
+	return ballots
 }
 
 // Silent returns the voters without a ballot on the entry that has the most.
 func (t *Tally) Silent(voters Voters) []cluster.NodeID {
-	counting := t.counting(voters, nil)
-	index := decisive(counting)
+	valid := t.appendValid(nil, voters)
+	index := valid.mostVotedIndex()
+
 	var nodes []cluster.NodeID
 	for _, voter := range voters {
-		if !slices.ContainsFunc(counting, func(c *Ballot) bool { return c.Node == voter.Node && c.Index == index }) {
+		hasVoted := slices.ContainsFunc(valid, func(b *Ballot) bool { return b.Node == voter.Node && b.Index == index })
+		if !hasVoted {
 			nodes = append(nodes, voter.Node)
 		}
 	}

@@ -144,7 +144,7 @@ func TestTallyIgnoresOtherIncarnations(t *testing.T) {
 	equal(t, []cluster.NodeID{"n2"}, tally.Silent(voters))
 }
 
-// TestTallyIsBounded has a node vote on entries that it has made up. It fills only its own places.
+// TestTallyIsBounded has a node vote on entries that it has made up. It fills only its own share.
 func TestTallyIsBounded(t *testing.T) {
 	var tally Tally
 	for index := range uint64(1000) {

@@ -18,9 +18,11 @@ func ConfirmTime(clocks []cluster.Time, voters int) (confirmed cluster.Time, ok 
 		return cluster.Time{}, false
 	}
 
-	lower, upper := make([]time.Time, len(clocks)), make([]time.Time, len(clocks))
+	lower := make([]time.Time, len(clocks))
+	upper := make([]time.Time, len(clocks))
 	for i, clock := range clocks {
-		lower[i], upper[i] = clock.AtLeast, clock.AtMost
+		lower[i] = clock.AtLeast
+		upper[i] = clock.AtMost
 	}
 	slices.SortFunc(lower, time.Time.Compare)
 	slices.SortFunc(upper, time.Time.Compare)

@@ -26,7 +26,8 @@ func witnessesNeeded(reported, known int) int {
 // Confirmed returns the newest topology that enough of its own nodes report. It returns the known one
 // if none is newer.
 func Confirmed(known cluster.Topology, statuses map[cluster.NodeID]cluster.NodeStatus) cluster.Topology {
-	newest, before := known, len(known.Nodes(cluster.Joined, cluster.Leaving))
+	newest := known
+	before := len(known.Nodes(cluster.Joined, cluster.Leaving))
 	for _, status := range statuses {
 		reported := &status.Topology
 		needed := witnessesNeeded(len(reported.Nodes(cluster.Joined, cluster.Leaving)), before)
@@ -113,7 +114,7 @@ func lastNode(
 	return staying[0], slices.Equal(reported.Nodes(cluster.Joined, cluster.Leaving), staying)
 }
 
-// IsDouble reports whether a node has founded a cluster alone, in place of the one that it belongs to:
+// IsDouble reports whether a node has founded a cluster alone, instead of joining the one that it belongs to:
 // it never had a peer, and nodes of another cluster dial it as one that has joined theirs. callers has
 // their topologies. One such node may be astray itself.
 func IsDouble(t *cluster.Topology, callers []cluster.Topology) bool {

@@ -31,12 +31,17 @@ func (w *Writes) Polled(found bool) {
 }
 
 // Succeeded notes that a majority has answered a write. A refusal by the rules is an answer.
-func (w *Writes) Succeeded(now time.Time) { w.failures, w.succeeded, w.ended = 0, now, now }
+func (w *Writes) Succeeded(now time.Time) {
+	w.failures = 0
+	w.succeeded = now
+	w.ended = now
+}
 
 // Failed notes that no majority has answered a write.
 func (w *Writes) Failed(now time.Time) {
 	w.failures++
-	w.succeeded, w.ended = time.Time{}, now
+	w.succeeded = time.Time{}
+	w.ended = now
 }
 
 // InDoubt reports whether a success would change anything.

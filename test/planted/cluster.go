@@ -25,17 +25,17 @@ var (
 	Hasty = Simulated.add("hasty-removal", after("quorum/removal.go", "needed := Majority(len(members))", "needed = 1"))
 	// Impatient makes the leader begin a replacement before the last one has ended.
 	Impatient = Simulated.add("impatient-leader",
-		Edit{"quorum/replacement.go", "len(begun) > 0", "len(begun) > 0 && !(BUG && len(v.inOrder(cluster.Convicted)) > 0)"})
+		Edit{"quorum/replacement.go", "len(begun) > 0", "len(begun) > 0 && !(BUG && len(v.inReplacementOrder(cluster.Convicted)) > 0)"})
 	// OldIncarnation makes an emptied node return as the incarnation that was removed.
 	OldIncarnation = Simulated.add("old-incarnation",
 		before("node/storage/empty.go", "if err := writeMarker(config.Dir, marker)", "marker.Incarnation = removal.Incarnation"))
 	// Unproven makes nodes keep snapshots that no majority has confirmed.
-	Unproven = Simulated.add("unproven-snapshot", after("node/repair/replacement.go", "case own:", "return nil"))
+	Unproven = Simulated.add("unproven-snapshot", after("node/repair/confirm.go", "case own:", "return nil"))
 	// Stranded makes front ends ignore nodes that are not voters in the configuration they know.
 	Stranded = Simulated.add("stranded-front-end",
 		after("quorum/configuration.go", "isNewerBy(p *Peer) bool {", "if !c.Current(p) { return false }"))
 	// Unforgiving makes replica managers never say that a convicted node is right again.
-	Unforgiving = Simulated.add("unforgiving-manager", after("quorum/suspects.go", "statuses[i].Since); right {", "continue"))
+	Unforgiving = Simulated.add("unforgiving-manager", after("quorum/suspects.go", "status.Since); isRight {", "continue"))
 	// MajorityFounding makes a majority of empty nodes found a cluster without the others.
 	MajorityFounding = Simulated.add("majority-founding",
 		before("quorum/founding.go", "return consenting == founders", "return consenting >= Majority(founders)"),
