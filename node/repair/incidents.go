@@ -57,7 +57,8 @@ func (m *Manager) Report(report *cluster.Report, by string) error {
 		}
 	case cluster.NoMajorityReport:
 		incident.Kind = cluster.NoMajorityIncident
-		incident.Node, incident.Incarnation = "", 0
+		incident.Node = ""
+		incident.Incarnation = 0
 		incident.Detail = "no answer had a majority; the nodes disagree"
 	default:
 		return cluster.NewReplicaError(cluster.BadRequest, fmt.Errorf("unknown kind %d of report", report.Kind))
@@ -115,7 +116,7 @@ func (m *Manager) watchHealth(ctx context.Context) {
 	lags := make(map[cluster.NodeID]lag)
 	for reached := uint64(0); wait.For(ctx, healthInterval); reached = m.config.Node.Applied() {
 		statuses := m.statuses(ctx)
-		m.hear(statuses)
+		m.recordStatuses(statuses)
 		members := m.config.Node.Roster().Members
 		m.config.Clock.Compare(statuses, quorum.VotersOf(members))
 		if !m.config.Node.IsLeader() || !m.config.Node.IsReady() {
@@ -159,7 +160,7 @@ func (m *Manager) noteChange(who cluster.Incarnation, kind cluster.IncidentKind,
 		Detail: detail}, fmt.Sprintf("%v %s %d", kind, who, last.Sequence))
 }
 
-// NoteSilentLeader notes that this node leads in place of one that did not answer.
+// NoteSilentLeader notes that this node has succeeded a leader that did not answer.
 func (m *Manager) NoteSilentLeader(who cluster.Incarnation, term uint64) {
 	m.noteChange(who, cluster.SuspicionIncident, fmt.Sprintf("did not answer a majority while it led in term %d", term))
 }

@@ -15,22 +15,22 @@ const (
 	// judgeInterval is how often accusations, and verdicts that could not be given, are checked
 	// again.
 	judgeInterval = 250 * time.Millisecond
+	// allSessions asks Peer.Votes for the votes on every entry, and not only on the batches of one front end.
+	allSessions = 0
 )
 
-// watchVotes reads the votes of one node until ctx ends.
+// watchVotes adds the votes of the node id to the records until ctx ends. It subscribes again whenever the stream
+// breaks.
 func (m *Manager) watchVotes(ctx context.Context, id cluster.NodeID) {
 	for ctx.Err() == nil {
 		peer := m.peer(id)
-		if peer == nil { // ctx is about to end
+		if peer == nil { // the node has left the cluster, and the caller is about to end ctx
 			wait.For(ctx, votesPause)
 			continue
 		}
-		err := peer.Votes(ctx, 0, func(votes []cluster.Vote) error {
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			if m.suspects.Add(id, votes, m.config.Node.Applied()+quorum.Window) {
-				m.verdictDue.Set()
-			}
+
+		err := peer.Votes(ctx, allSessions, func(votes []cluster.Vote) error {
+			m.addVotes(id, votes)
 			return nil
 		})
 		m.logger.Debug("votes ended", "node", id, "error", err)
@@ -38,10 +38,24 @@ func (m *Manager) watchVotes(ctx context.Context, id cluster.NodeID) {
 	}
 }
 
-// judge gives verdicts until ctx ends.
+// addVotes records the votes that the node id has sent, and wakes judge if they may lead to a verdict.
+func (m *Manager) addVotes(id cluster.NodeID, votes []cluster.Vote) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	// A peer can be ahead of this node. But the records could not hold a vote further ahead together with this node's own.
+	lastPlausible := m.config.Node.Applied() + quorum.Window
+	if m.suspects.Add(id, votes, lastPlausible) {
+		m.verdictDue.Set()
+	}
+}
+
+// judge gives verdicts until ctx ends. A verdict is a log entry that says that a node is wrong, or right again. It
+// rests only on the votes that this node has seen itself, and takes effect only together with the verdicts of other
+// nodes.
 func (m *Manager) judge(ctx context.Context) {
 	for {
-		for _, finding := range m.due(time.Now()) {
+		for _, finding := range m.dueFindings(time.Now()) {
 			m.giveVerdict(ctx, &finding)
 		}
 		if !m.verdictDue.Wait(ctx, judgeInterval) {
@@ -50,41 +64,60 @@ func (m *Manager) judge(ctx context.Context) {
 	}
 }
 
-// due returns the findings on which a verdict is to be given now. A node that has not caught up, or
-// has no vote, judges nobody, because its view of the members may be long out of date.
-func (m *Manager) due(now time.Time) []quorum.Finding {
+// dueFindings returns the findings on which a verdict is to be given now.
+func (m *Manager) dueFindings(now time.Time) []quorum.Finding {
 	roster := m.config.Node.Roster() // before mu is held, so that entries are applied meanwhile
-	judges := m.config.Node.IsReady() && m.config.Node.IsVoter()
+
+	// A node that has not caught up may have a view of the members that is long out of date. The state machine refuses
+	// the verdicts of a nonvoter.
+	mayJudge := m.config.Node.IsReady() && m.config.Node.IsVoter()
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.suspects.SetVoters(roster.Members)
-	if !judges {
+	m.suspects.SetVoters(roster.Members) // in any case, so that the records are current once the node may judge
+	if !mayJudge {
 		return nil
 	}
 	return m.suspects.Due(now, roster.MemberStatuses, m.config.ID)
 }
 
+// giveVerdict proposes a verdict on finding to the leader, once.
 func (m *Manager) giveVerdict(ctx context.Context, finding *quorum.Finding) {
-	evidence := "results "
-	if finding.WrongState || finding.Right {
-		evidence = "state "
-	}
+	evidence := digestKind(finding)
 	err := m.propose(ctx, cluster.Entry{Kind: cluster.VerdictEntry, Verdict: cluster.Verdict{
 		Node: finding.Node, Incarnation: finding.Incarnation, By: m.config.ID, ByIncarnation: m.config.Incarnation,
 		Right: finding.Right, Index: finding.Index, Expected: evidence + finding.Expected.String(),
 		Answered: evidence + finding.Answered.String(), Time: m.Now(),
 	}})
-	if err != nil && cluster.KindOf(err) != cluster.BadRequest {
-		m.logger.Debug("verdict", "on", finding.Node, "error", err)
-		return // it is given again after judgeInterval
-	}
-	m.mu.Lock()
-	m.suspects.Given(finding, time.Now())
-	m.mu.Unlock()
-	if err != nil {
+
+	switch {
+	case err == nil:
+		m.pauseVerdict(finding)
+		m.logger.Warn("verdict given", "on", finding.Who(), "right", finding.Right, "index", finding.Index, "evidence",
+			evidence, "expected", finding.Expected, "answered", finding.Answered)
+	case cluster.KindOf(err) == cluster.BadRequest:
+		// The state machine has refused it, usually because this node's last verdict still counts, or the node is
+		// convicted already. An immediate retry would only be refused again.
+		m.pauseVerdict(finding)
 		m.logger.Debug("verdict refused", "on", finding.Node, "error", err)
-		return
+	default:
+		// It may not have reached the log, so it stays due for the next round. A duplicate would merely be refused.
+		m.logger.Debug("verdict", "on", finding.Node, "error", err)
 	}
-	m.logger.Warn("verdict given", "on", finding.Who(), "right", finding.Right, "index", finding.Index, "evidence",
-		evidence, "expected", finding.Expected, "answered", finding.Answered)
+}
+
+// pauseVerdict keeps the verdict on finding from being repeated for a while.
+func (m *Manager) pauseVerdict(finding *quorum.Finding) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.suspects.Given(finding, time.Now())
+}
+
+// digestKind returns the word that precedes the digests of finding in a verdict. It becomes part of the replicated
+// state.
+func digestKind(finding *quorum.Finding) string {
+	if finding.WrongState || finding.Right { // that a node is right again is shown by its state, too
+		return "state "
+	}
+	return "results "
 }

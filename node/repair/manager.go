@@ -35,7 +35,7 @@ type Node interface {
 	// the one with that index.
 	Change(ctx context.Context, step *quorum.Step, configuration uint64) error
 	HandOver(ctx context.Context, to cluster.NodeID) error
-	// ForceElection has the node campaign in place of a leader that does not hand over.
+	// ForceElection has the node campaign against a leader that does not hand over.
 	ForceElection(ctx context.Context, instead cluster.Suspicion)
 	// CheckBackup returns an error if a majority comes from another backup than the node.
 	CheckBackup(statuses map[cluster.NodeID]cluster.NodeStatus) error
@@ -66,7 +66,7 @@ type Manager struct {
 	removalDue     wait.Signal // the same for awaitRemoval
 	verdictDue     wait.Signal
 	notes          chan note
-	heard          heard
+	lastStatuses   lastStatuses
 
 	mu       sync.Mutex
 	suspects *quorum.Suspects
@@ -82,7 +82,7 @@ func New(config Config) *Manager {
 		config: &config, logger: config.Logger, notes: make(chan note, maxNotes),
 		replacementDue: wait.NewSignal(), removalDue: wait.NewSignal(), verdictDue: wait.NewSignal(),
 		suspects: quorum.NewSuspects(), noted: make(map[string]time.Time),
-		heard: heard{statuses: map[cluster.NodeID]cluster.NodeStatus{}, missed: map[cluster.NodeID]int{}},
+		lastStatuses: lastStatuses{statuses: map[cluster.NodeID]cluster.NodeStatus{}, missed: map[cluster.NodeID]int{}},
 	}
 }
 

@@ -33,7 +33,8 @@ func (m *Manager) checkRefusals(ctx context.Context, id cluster.NodeID, roster *
 		}
 	}
 
-	voters, newcomer := quorum.VotersOf(roster.Members), atIndex(ctx, cluster.Incarnation{Node: id})
+	voters := quorum.VotersOf(roster.Members)
+	newcomer := atIndex(ctx, cluster.Incarnation{Node: id})
 	var heard []cluster.Testimony
 	for _, said := range ask.All(ctx, voters, atIndex) {
 		heard = append(heard, said)

@@ -38,30 +38,47 @@ func (r *Replaced) Error() string {
 // tell a removed follower, and the node's own log may never say so. So it asks its peers, and
 // believes a majority.
 func (m *Manager) awaitRemoval(ctx context.Context) {
-	for fast := 0; ; {
-		interval, suspicious := idleLearnInterval, m.mayBeRemoved()
-		if suspicious || m.config.Node.Leader() == "" || !m.config.Node.IsReady() {
-			m.failpoint("learn")
-			statuses := m.statuses(ctx)
-			if err := m.config.Node.CheckBackup(statuses); err != nil {
-				m.config.Node.Stop(err)
-				return
-			}
-			if proof, err := m.proofIn(statuses); err == nil {
-				m.failpoint("learned")
-				m.config.Node.Stop(&Replaced{proof})
+	roundsExpecting := 0 // in a row
+	for {
+		// A node that was down during its replacement expects nothing. It only finds that no leader talks to it.
+		isExpected := m.mayBeRemoved()
+		if isExpected || m.config.Node.Leader() == "" || !m.config.Node.IsReady() {
+			if hasStopped := m.stopIfRemoved(ctx); hasStopped {
 				return
 			}
 		}
-		if !suspicious {
-			fast = 0
-		} else if fast++; fast <= fastQuestions {
+
+		if isExpected {
+			roundsExpecting++
+		} else {
+			roundsExpecting = 0
+		}
+		interval := idleLearnInterval
+		if isExpected && roundsExpecting <= fastQuestions {
 			interval = learnInterval
 		}
 		if !m.removalDue.Wait(ctx, interval) {
 			return
 		}
 	}
+}
+
+// stopIfRemoved asks the peers once. It stops the node if they prove its removal, or come from another backup.
+func (m *Manager) stopIfRemoved(ctx context.Context) (hasStopped bool) {
+	m.failpoint("learn")
+	statuses := m.statuses(ctx)
+	if err := m.config.Node.CheckBackup(statuses); err != nil {
+		m.config.Node.Stop(err)
+		return true
+	}
+
+	proof, err := m.proofIn(statuses)
+	if err != nil {
+		return false
+	}
+	m.failpoint("learned")
+	m.config.Node.Stop(&Replaced{proof})
+	return true
 }
 
 // mayBeRemoved reports whether, by this node's own state, its incarnation has to leave or has left.
@@ -75,7 +92,7 @@ func (m *Manager) mayBeRemoved() bool {
 // and returns true. It returns false if the peers deny that the node is being replaced, or if too
 // few have answered for silenceTimeout.
 func (m *Manager) AwaitReplacement(ctx context.Context) bool {
-	heard := time.Now()
+	lastClaim := time.Now()
 	for {
 		statuses := m.statuses(ctx)
 		if proof, err := m.proofIn(statuses); err == nil {
@@ -88,8 +105,8 @@ func (m *Manager) AwaitReplacement(ctx context.Context) bool {
 		})
 		replacing, denied := quorum.BeingReplaced(m.config.ID, len(nodes)-1, statuses)
 		if replacing {
-			heard = time.Now()
-		} else if denied || time.Since(heard) > silenceTimeout {
+			lastClaim = time.Now()
+		} else if denied || time.Since(lastClaim) > silenceTimeout {
 			return false
 		}
 		if !wait.For(ctx, learnInterval) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"dems/cluster"
@@ -30,34 +29,68 @@ const (
 	compareTimeout = 2 * time.Second
 )
 
-// replace takes replacements, additions and removals from step to step while this node leads, until
-// ctx ends. It remembers nothing between steps: the next one follows from replicated state.
+// replace carries out replacements, additions and removals step by step while this node leads, until ctx ends. Each
+// step follows from the replicated state alone, so the next leader can continue wherever this one stops.
 func (m *Manager) replace(ctx context.Context) {
-	reason, node := "", m.config.Node
-	var stubborn quorum.StubbornLeader
+	var loop replacementLoop
 	for {
 		interval := idleInterval
-		if roster := node.Roster(); !roster.Settled() || node.IsLeader() && len(roster.Changing()) > 0 {
+		roster := m.config.Node.Roster()
+
+		// A replacement concerns followers, too, because the convicted node may be the leader. Only the leader has
+		// anything to do when an operator adds or removes a node.
+		isReplacing := !roster.Settled()
+		if isReplacing || m.leadsChange(&roster) {
 			interval = busyInterval
-			leader, term := node.Leader(), node.Term()
-			if stubborn.Due(&roster, leader, m.config.ID, term, time.Now()) {
-				m.logger.Warn("the leader was convicted and does not hand over", "leader", leader, "term", term)
-				node.ForceElection(ctx, cluster.Suspicion{Leader: leader, Term: term})
-			}
-			if node.IsLeader() && node.IsReady() {
-				step := m.plan(ctx, &roster)
-				if step.Action == quorum.Wait && step.Reason != reason {
-					m.logger.Info("the replacement or change waits", "of", step.Node, "because", step.Reason)
-				}
-				reason = step.Reason
-				if err := m.act(ctx, &step, &roster); err != nil && ctx.Err() == nil {
-					m.logger.Info("replacement", "step", step.Action, "of", step.Node, "error", err)
-				}
-			}
+			m.deposeConvictedLeader(ctx, &loop, &roster)
+			m.takeNextStep(ctx, &loop, &roster)
 		}
+
 		if !m.replacementDue.Wait(ctx, interval) {
 			return
 		}
+	}
+}
+
+// replacementLoop is what replace remembers between rounds. No step depends on it.
+type replacementLoop struct {
+	convictedLeader quorum.StubbornLeader
+	lastReason      string // why the last step had to wait
+}
+
+// leadsChange reports whether this node leads while a node is being added or removed.
+func (m *Manager) leadsChange(roster *quorum.Roster) bool {
+	return m.config.Node.IsLeader() && len(roster.Changing()) > 0
+}
+
+// deposeConvictedLeader campaigns against a convicted leader that has not handed over in time. That leader's state is
+// wrong, so it may not even know of its conviction.
+func (m *Manager) deposeConvictedLeader(ctx context.Context, loop *replacementLoop, roster *quorum.Roster) {
+	node := m.config.Node
+	leader := node.Leader()
+	term := node.Term()
+	if loop.convictedLeader.Due(roster, leader, m.config.ID, term, time.Now()) {
+		m.logger.Warn("the leader was convicted and does not hand over", "leader", leader, "term", term)
+		node.ForceElection(ctx, cluster.Suspicion{Leader: leader, Term: term})
+	}
+}
+
+// takeNextStep takes one step, if this node leads. A step that fails is only logged, because the next round plans anew.
+func (m *Manager) takeNextStep(ctx context.Context, loop *replacementLoop, roster *quorum.Roster) {
+	// The roster of a leader that is still replaying its log may show a replacement that ended long ago.
+	if !m.config.Node.IsLeader() || !m.config.Node.IsReady() {
+		return
+	}
+
+	step := m.plan(ctx, roster)
+	if step.Action == quorum.Wait && step.Reason != loop.lastReason { // once, and not in every round
+		m.logger.Info("the replacement or change waits", "of", step.Node, "because", step.Reason)
+	}
+	loop.lastReason = step.Reason
+
+	err := m.carryOut(ctx, &step, roster)
+	if isStopping := ctx.Err() != nil; err != nil && !isStopping {
+		m.logger.Info("replacement", "step", step.Action, "of", step.Node, "error", err)
 	}
 }
 
@@ -65,46 +98,68 @@ func (m *Manager) replace(ctx context.Context) {
 func (m *Manager) plan(ctx context.Context, roster *quorum.Roster) quorum.Step {
 	view := m.view(ctx, roster)
 	step := quorum.Plan(view)
-	step.Planned = roster.Index
+	step.Planned = roster.Index // Node.Change drops the step if the roster has changed while the peers were asked
+
+	// The plan rests on this node's state, which may be wrong. A removal makes a node give up its data, so the other
+	// voters have to agree first.
 	if step.Action == quorum.Remove && !view.ConfirmsRemoval(step.Node) {
-		step.Action, step.Reason = quorum.Wait, "too few voters confirm that it has to leave"
+		step.Action = quorum.Wait
+		step.Reason = "too few voters confirm that it has to leave"
 	}
 	return step
 }
 
-func (m *Manager) act(ctx context.Context, step *quorum.Step, roster *quorum.Roster) error {
+// carryOut carries out step, which was planned from roster.
+func (m *Manager) carryOut(ctx context.Context, step *quorum.Step, roster *quorum.Roster) error {
 	switch step.Action {
 	case quorum.HandOver:
-		m.failpoint("hand-over")
-		why := "this node is being removed"
-		if roster.IsConvicted(m.config.ID) {
-			why = "this node was convicted"
-		}
-		m.logger.Warn(why+"; handing leadership over", "to", step.To)
-		return m.config.Node.HandOver(ctx, step.To)
+		return m.handOver(ctx, step.To, roster)
 	case quorum.Remove:
-		return m.change(ctx, step, roster, "remove", "removed")
+		return m.changeConfiguration(ctx, step, roster, "remove", "removed")
 	case quorum.AddNonvoter:
-		return m.change(ctx, step, roster, "add-nonvoter", "nonvoter-added")
+		return m.changeConfiguration(ctx, step, roster, "add-nonvoter", "nonvoter-added")
 	case quorum.Compare:
-		m.failpoint("compare")
-		equal, err := m.compare(ctx, step, roster)
-		if err != nil {
-			return err
-		}
-		if equal {
-			return m.change(ctx, step, roster, "add-voter", "voter-added")
-		}
+		return m.promoteIfRight(ctx, step, roster)
+	default: // quorum.Wait
+		return nil
+	}
+}
+
+// handOver transfers leadership to successor, which then removes this node.
+func (m *Manager) handOver(ctx context.Context, successor cluster.NodeID, roster *quorum.Roster) error {
+	m.failpoint("hand-over")
+	why := "this node is being removed"
+	if roster.IsConvicted(m.config.ID) {
+		why = "this node was convicted"
+	}
+	m.logger.Warn(why+"; handing leadership over", "to", successor)
+	return m.config.Node.HandOver(ctx, successor)
+}
+
+// promoteIfRight makes the nonvoter of step a voter if it has the majority's state.
+func (m *Manager) promoteIfRight(ctx context.Context, step *quorum.Step, roster *quorum.Roster) error {
+	m.failpoint("compare")
+	equal, err := m.compare(ctx, step, roster)
+	switch {
+	case err != nil: // it is not known yet, so the next round compares again
+		return err
+	case equal:
+		return m.changeConfiguration(ctx, step, roster, "add-voter", "voter-added")
+	default:
+		// It has started empty and is wrong again. There are no verdicts on a nonvoter, so the leader convicts it. The
+		// removal counts as automatic, so a node that keeps doing this ends up in quarantine.
 		return m.record(ctx, cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
 			Node: step.Node, Incarnation: step.Incarnation, By: string(m.config.ID), Automatic: true, Time: m.Now(),
 			Cause: "its state differs from the majority's after it has caught up",
 		}})
 	}
-	return nil
 }
 
-// change does a step that changes the configuration, between two failpoints.
-func (m *Manager) change(ctx context.Context, step *quorum.Step, roster *quorum.Roster, before, after string) error {
+// changeConfiguration carries out a step that changes Raft's configuration. before and after are the failpoints around
+// it.
+func (m *Manager) changeConfiguration(
+	ctx context.Context, step *quorum.Step, roster *quorum.Roster, before, after string,
+) error {
 	m.failpoint(before)
 	m.logger.Info("the configuration changes", "step", before,
 		"node", cluster.Incarnation{Node: step.Node, Number: step.Incarnation})
@@ -113,85 +168,58 @@ func (m *Manager) change(ctx context.Context, step *quorum.Step, roster *quorum.
 	return err
 }
 
-// compare compares the state of a new incarnation with those of the voters, at the index that this
-// node has applied. It reports whether a majority has the same digest there. An error means that
-// this is not known yet.
-//
-// The new incarnation counts as one of the voters: its state comes from the log and from a snapshot
-// that a majority has confirmed. So it can decide between two voters of which one is wrong.
+// compare compares the state of the nonvoter of step with those of the voters, at the index of roster. It reports
+// whether a majority has the same digest there. An error means that this is not known yet.
 func (m *Manager) compare(ctx context.Context, step *quorum.Step, roster *quorum.Roster) (equal bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	peer := m.peer(step.Node)
-	if peer == nil {
-		return false, fmt.Errorf("%s: %w", step.Node, errNotConfigured)
-	}
-	status, err := peer.Status(ctx)
+
+	digest, err := m.digestOfNonvoter(ctx, step, roster.Index)
 	if err != nil {
 		return false, err
 	}
-	if status.Incarnation != step.Incarnation {
-		return false, fmt.Errorf("%s runs as incarnation %d", step.Node, status.Incarnation)
-	}
-	theirs, err := confirm.DigestAt(ctx, peer, roster.Index, confirm.AnyError)
-	if err != nil {
-		return false, fmt.Errorf("its state at index %d: %w", roster.Index, err)
-	}
+
+	// The nonvoter counts as one of the voters here: its state comes from the log and from a snapshot that a majority
+	// has confirmed. So it can decide between two voters of which one is wrong.
 	voters := quorum.VotersOf(roster.Members)
-	count := quorum.NewDigestCount(theirs, len(voters)+1)
-	count.Add(theirs)
-	decided, _ := confirm.Majority(ctx, count, m.peersOf(voters), roster.Index, confirm.AnyError)
-	if !decided {
+	count := quorum.NewDigestCount(digest, len(voters)+1)
+	count.Add(digest)
+	isDecided, _ := confirm.Majority(ctx, count, m.peersOf(voters), roster.Index, confirm.AnyError)
+
+	switch {
+	case !isDecided: // no digest has a majority, which proves nothing against the nonvoter
 		return false, fmt.Errorf("%d of %d voters have its state at index %d, which is no majority", count.Same()-1,
 			len(voters), roster.Index)
-	}
-	if !count.Confirmed() {
+	case !count.Confirmed(): // another digest has
 		return false, nil
+	default: // before it votes, it also has to know which commands the voters have refused
+		return true, m.checkRefusals(ctx, step.Node, roster)
 	}
-	return true, m.checkRefusals(ctx, step.Node, roster)
 }
 
-// Confirm asks the voters among the members for their state at an index. It returns an error if a
-// majority had another state: the one with the digest is wrong. It asks voters that are not there
-// yet until the time is up.
-//
-// If too few voters know, the answer depends on whose state it is. A snapshot from the leader is
-// accepted: the cluster may need this node, and its next votes are compared. A snapshot of the
-// node's own state is not: it would cut the log, and could be all that another node gets later.
-func (m *Manager) Confirm(
-	ctx context.Context, atMost time.Duration, members []cluster.Member, index uint64, digest cluster.Digest, own bool,
-) error {
-	ctx, cancel := context.WithTimeout(ctx, atMost)
-	defer cancel()
-	defer context.AfterFunc(m.config.Work, cancel)()
-	voters := quorum.VotersOf(members)
-	count := quorum.NewDigestCount(digest, len(voters))
-	others := slices.DeleteFunc(slices.Clone(voters), func(voter cluster.Incarnation) bool {
-		return voter.Node == m.config.ID
-	})
-	if len(others) < len(voters) { // this node says nothing against a state that is not its own
-		if had, err := m.config.Node.StateAt(ctx, index); err == nil && had == digest {
-			count.Add(digest)
-		}
+// digestOfNonvoter returns the state that the nonvoter of step has at index. It waits until the node has got that far.
+func (m *Manager) digestOfNonvoter(ctx context.Context, step *quorum.Step, index uint64) (cluster.Digest, error) {
+	peer := m.peer(step.Node)
+	if peer == nil {
+		return cluster.Digest{}, fmt.Errorf("%s: %w", step.Node, errNotConfigured)
 	}
-	_, _ = confirm.Majority(ctx, count, m.peersOf(others), index, confirm.AnyError) // the count says it all
-	other, having := count.Contradicted()
-	switch {
-	case having > 0:
-		return fmt.Errorf("the state at index %d has digest %s, but %d of %d voters had %s", index, digest, having,
-			len(voters), other)
-	case count.Confirmed():
-		return nil
-	case m.config.Work.Err() != nil:
-		return cluster.ErrStopping
-	case own:
-		return fmt.Errorf("the state at index %d: %d of %d voters confirm it, %d are needed", index, count.Same(),
-			len(voters), voters.Majority())
+
+	status, err := peer.Status(ctx)
+	if err != nil {
+		return cluster.Digest{}, err
 	}
-	return nil
+	if status.Incarnation != step.Incarnation { // the state of another incarnation says nothing about this one
+		return cluster.Digest{}, fmt.Errorf("%s runs as incarnation %d", step.Node, status.Incarnation)
+	}
+
+	digest, err := confirm.DigestAt(ctx, peer, index, confirm.AnyError)
+	if err != nil {
+		return cluster.Digest{}, fmt.Errorf("its state at index %d: %w", index, err)
+	}
+	return digest, nil
 }
 
-// Replace has a node replaced because an operator asks for it. It returns when the replacement is
+// Replace has the node id replaced because the operator by asks for it. It returns when the replacement is
 // in the log, not when it is done.
 func (m *Manager) Replace(ctx context.Context, id cluster.NodeID, by string) error {
 	roster := m.config.Node.Roster()
@@ -199,6 +227,8 @@ func (m *Manager) Replace(ctx context.Context, id cluster.NodeID, by string) err
 	if !known {
 		return cluster.NewReplicaError(cluster.BadRequest, fmt.Errorf("%s has never been a member", id))
 	}
+
+	// The leader checks this again before the removal. Checking now tells the operator, who would otherwise wait in vain.
 	if reason := m.view(ctx, &roster).CannotSpare(id, true); reason != "" {
 		return cluster.NewReplicaError(cluster.BadRequest, errors.New(reason))
 	}

@@ -11,44 +11,45 @@ import (
 // silentAfter is how many answers in a row a peer misses until it counts as silent.
 const silentAfter = 3
 
-// heard is what the peers have answered to the regular questions for their status.
-type heard struct {
+// lastStatuses is what the peers have answered to the regular questions for their status.
+type lastStatuses struct {
 	mu       sync.Mutex
 	statuses map[cluster.NodeID]cluster.NodeStatus // the last of each peer
 	missed   map[cluster.NodeID]int                // answers in a row
 }
 
-// hear notes the answers to one question to all peers.
-func (m *Manager) hear(statuses map[cluster.NodeID]cluster.NodeStatus) {
-	m.heard.mu.Lock()
-	defer m.heard.mu.Unlock()
+// recordStatuses records the answers to one question to all peers.
+func (m *Manager) recordStatuses(statuses map[cluster.NodeID]cluster.NodeStatus) {
+	m.lastStatuses.mu.Lock()
+	defer m.lastStatuses.mu.Unlock()
 
 	ids := m.peers().IDs()
-	for id := range m.heard.missed {
+	for id := range m.lastStatuses.missed {
 		if !slices.Contains(ids, id) {
-			delete(m.heard.missed, id)
-			delete(m.heard.statuses, id)
+			delete(m.lastStatuses.missed, id)
+			delete(m.lastStatuses.statuses, id)
 		}
 	}
 	for _, id := range ids {
-		m.heard.missed[id]++
+		m.lastStatuses.missed[id]++
 	}
 	for id, status := range statuses {
-		m.heard.statuses[id], m.heard.missed[id] = status, 0
+		m.lastStatuses.statuses[id] = status
+		m.lastStatuses.missed[id] = 0
 	}
 }
 
 // Heard returns the last status of each peer that has ever answered, and the peers that have not
 // answered for some seconds. It asks nobody.
 func (m *Manager) Heard() (statuses map[cluster.NodeID]cluster.NodeStatus, silent []cluster.NodeID) {
-	m.heard.mu.Lock()
-	defer m.heard.mu.Unlock()
+	m.lastStatuses.mu.Lock()
+	defer m.lastStatuses.mu.Unlock()
 
-	for id, missed := range m.heard.missed {
+	for id, missed := range m.lastStatuses.missed {
 		if missed >= silentAfter {
 			silent = append(silent, id)
 		}
 	}
 	slices.Sort(silent)
-	return maps.Clone(m.heard.statuses), silent
+	return maps.Clone(m.lastStatuses.statuses), silent
 }

@@ -35,7 +35,9 @@ func (m *Manager) replaceStuck(
 		if !answers {
 			continue
 		}
-		if status.Applied >= reached || status.Incarnation != member.Incarnation || roster.IsConvicted(member.ID) {
+		hasCaughtUp := status.Applied >= reached
+		isBeingReplaced := status.Incarnation != member.Incarnation || roster.IsConvicted(member.ID)
+		if hasCaughtUp || isBeingReplaced {
 			delete(lags, member.ID)
 			continue
 		}
@@ -48,7 +50,8 @@ func (m *Manager) replaceStuck(
 		known := lags[member.ID]
 		known.rounds++
 		switch {
-		case known.rounds < stuckRounds || m.view(ctx, &roster).CannotSpare(member.ID, false) != "":
+		case known.rounds < stuckRounds: // it may still get past the entry
+		case m.view(ctx, &roster).CannotSpare(member.ID, false) != "": // the others cannot do without it
 		case !known.isCut: // that takes time, so the next round asks the member again
 			m.cutLog(member.ID)
 			known.isCut = true

@@ -64,7 +64,8 @@ func (a *Applier) CheckAgain(ctx context.Context, compact func() error) {
 func (a *Applier) repeat(ctx context.Context, name string, work func(task *bugs.Task, pause func())) {
 	a.State.Watch.Keep(name, func(task *bugs.Task) {
 		for pause := a.AuditInterval; wait.For(ctx, pause); {
-			start, pacer := time.Now(), pace.New(a.State.Applied)
+			start := time.Now()
+			pacer := pace.New(a.State.Applied)
 			work(task, pacer.Pause)
 			task.Rest()
 			pause = auditPause(a.AuditInterval, pause, time.Since(start)-pacer.Rested())
@@ -90,7 +91,8 @@ func (a *Applier) audit(ctx context.Context, task *bugs.Task, pause func()) (cha
 	defer resources.TakeSpareThread()()
 
 	taken := a.State.snapshot()
-	index, digest := taken.Index(), taken.Digest()
+	index := taken.Index()
+	digest := taken.Digest()
 	task.Step()
 	changed = taken.RecomputePaced(task.After(pause)) != digest
 	task.Rest()
@@ -125,7 +127,8 @@ func (s *State) resum(past *votes.PastStates) (index uint64, digest cluster.Dige
 	defer s.mu.Unlock()
 	s.machine.Resum()
 	s.summarizeLocked()
-	index, digest = s.machine.Index(), s.machine.Digest()
+	index = s.machine.Index()
+	digest = s.machine.Digest()
 	past.Add(index, digest)
 	return index, digest
 }

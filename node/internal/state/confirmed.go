@@ -18,7 +18,10 @@ const confirmTimeout = 2 * time.Second
 func (s *State) IsConfirmed(ctx context.Context, peers cluster.Directory) bool {
 	var index uint64
 	var digest cluster.Digest
-	s.View(func(machine *fsm.Machine) { index, digest = machine.Index(), machine.Digest() })
+	s.View(func(machine *fsm.Machine) {
+		index = machine.Index()
+		digest = machine.Digest()
+	})
 
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()

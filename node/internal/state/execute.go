@@ -9,21 +9,22 @@ import (
 	"dems/node/election"
 	"dems/node/internal/bugs"
 	"dems/node/storage"
-	"dems/quorum"
 
 	"github.com/hashicorp/raft"
 )
 
-// execute applies an entry once. After a failure the state is undefined. So before the lock is released, the state is
-// rebuilt, or the node has failed. t is nil if no command can be refused.
-func (a *Applier) execute(entry *raft.Log, t *trial) (applied fsm.Applied, err error) {
+// execute applies entry once. t is nil if no command can be refused.
+//
+// After a failure the state is undefined. So before the lock is released, the state is rebuilt and the error is
+// errRebuilt, or the node has failed.
+func (a *Applier) execute(entry *raft.Log, t *trial) (fsm.Applied, error) {
 	start := time.Now()
-	a.onTrial.Store(t)
-	hung := a.hangsBefore(entry)
-	if hung >= bugs.Chances {
-		defer a.superviseTry(entry, t)()
+	a.currentTrial.Store(t)
+	hangs := a.earlierHangs(entry)
+	if hangs >= bugs.Chances {
+		defer a.superviseSlowExecution(entry, t)()
 	}
-	a.execution.Begin(entry.Index, hung)
+	a.execution.Begin(entry.Index, hangs)
 	if a.Before != nil {
 		a.Before(a.Phase.Failed, entry.Index)
 	}
@@ -33,36 +34,44 @@ func (a *Applier) execute(entry *raft.Log, t *trial) (applied fsm.Applied, err e
 	defer s.mu.Unlock()
 
 	before := s.summary.Load().Digest
-	applied, err = s.applyLocked(a, entry, t == nil || t.ruling != quorum.AwaitPeers)
+	applied, err := s.applyLocked(a, entry, t.mayVote())
 	a.Metrics.Apply.Observe(time.Since(start).Seconds())
-	if err == nil {
-		a.observe(entry, applied.StateDigest)
-		return applied, nil
+	if err != nil {
+		return fsm.Applied{}, s.undoOrFailLocked(a, entry, t, before, err)
 	}
-	if errors.Is(err, bugs.ErrHang) || errors.Is(err, cluster.ErrFailed) { // the execution has ended too late
-		return fsm.Applied{}, err
-	}
-
-	position, inCommand := s.machine.Failed()
-	isRefusable := inCommand && t.isOpen()
-	if !isRefusable && !errors.Is(err, errDisputed) {
-		a.failEntry(err)
-		return fsm.Applied{}, err
-	}
-
-	defer s.mu.PauseLocked()()
-	if isRefusable {
-		a.report(entry, t, position, err)
-	}
-	if !s.rebuildLocked(a, entry.Index, before) {
-		a.Phase.Fail(a.adjourn(a.execution.Failure(err)))
-		return fsm.Applied{}, err
-	}
-	return fsm.Applied{}, errRebuilt
+	a.observe(entry, applied.StateDigest)
+	return applied, nil
 }
 
-// applyLocked changes the state by an entry. If the node may vote on it, all follows that must not be seen to lag
-// behind the state.
+// undoOrFailLocked handles cause, the error of an execution of entry. If the trial can continue, it returns to the
+// state with the digest before, and returns errRebuilt. Otherwise the node has failed, and it returns cause.
+func (s *State) undoOrFailLocked(a *Applier, entry *raft.Log, t *trial, before cluster.Digest, cause error) error {
+	// The node has failed already, for example because the execution ended only after it was reported as a hang.
+	if errors.Is(cause, bugs.ErrHang) || errors.Is(cause, cluster.ErrFailed) {
+		return cause
+	}
+
+	// A failure outside a command, or a second one in the same entry, leaves nothing to refuse.
+	position, isInCommand := s.machine.Failed()
+	isRefusable := isInCommand && t.canRefuse()
+	if !isRefusable && !errors.Is(cause, errDisputed) {
+		a.failEntry(cause)
+		return cause
+	}
+
+	defer s.mu.PauseLocked()() // readers stay out, while this goroutine waits for its peers
+	if isRefusable {
+		a.reportFailedCommand(entry, t, position, cause)
+	}
+	if !s.rebuildLocked(a, entry.Index, before) {
+		a.Phase.Fail(a.recordExit(a.execution.Failure(cause)))
+		return cause
+	}
+	return errRebuilt
+}
+
+// applyLocked applies entry to the state. If the node may vote on it, applyLocked also updates everything that readers
+// must see together with the new state. Otherwise it returns errDisputed, and the caller undoes the execution.
 func (s *State) applyLocked(a *Applier, entry *raft.Log, mayVote bool) (applied fsm.Applied, err error) {
 	s.machine.Sabotage(a.Halfway)
 	err = a.execution.Run(s.machine, func() (err error) {
@@ -76,7 +85,7 @@ func (s *State) applyLocked(a *Applier, entry *raft.Log, mayVote bool) (applied 
 	switch {
 	case err != nil:
 		return applied, err
-	case a.Phase.HasFailed():
+	case a.Phase.HasFailed(): // meanwhile, in another goroutine
 		return applied, cluster.ErrFailed
 	case !mayVote:
 		return applied, errDisputed
@@ -91,7 +100,7 @@ func (s *State) applyLocked(a *Applier, entry *raft.Log, mayVote bool) (applied 
 		if s.pictures.follow(entry, s.machine) { // the next changes of events are copied anyway
 			s.savepoint = s.machine.Savepoint()
 		}
-		s.meetLocked()
+		s.answerWaitingReadsLocked()
 		a.Archive.Follow(s.machine.History(), applied.Sealed)
 		s.exports.follow(s.machine)
 		s.summarizeLocked()
@@ -108,7 +117,8 @@ func (a *Applier) observe(entry *raft.Log, state cluster.Digest) {
 	refusal, _ := a.Agreement.Notes().Of(entry)
 	observed := AppliedEntry{Incarnation: a.State.node.Number, Index: entry.Index, State: state, Refusal: refusal}
 	if entry.Type == raft.LogConfiguration {
-		observed.Members, observed.Appended = election.Members(raft.DecodeConfiguration(entry.Data)), entry.AppendedAt
+		observed.Members = election.Members(raft.DecodeConfiguration(entry.Data))
+		observed.Appended = entry.AppendedAt
 	} else {
 		observed.Data = entry.Data
 	}

@@ -99,7 +99,8 @@ func (e *exports) remove(kept *export) {
 // take takes the picture, unless the export has one. The caller holds the lock of the state.
 func (e *export) take(machine *fsm.Machine) {
 	e.once.Do(func() {
-		e.picture, e.topology = machine.Picture(), machine.Topology().Index
+		e.picture = machine.Picture()
+		e.topology = machine.Topology().Index
 		close(e.taken)
 	})
 }

@@ -15,7 +15,7 @@ import (
 // Load begins with the newest snapshot of the data folder, before anybody else uses the state. It does not need
 // the archive.
 func (a *Applier) Load() error {
-	a.execution = a.State.Watch.Execute(a.hangs)
+	a.execution = a.State.Watch.Execute(a.exitOnHang)
 	a.execution.Crashes = a.Crashes
 
 	if meta := a.Folder.Newest; meta != nil {
@@ -46,11 +46,11 @@ func (a *Applier) Load() error {
 	case last.IsUnvoted && storage.HasExecuted(a.Dir, last.Index):
 		a.passed(last.Index)
 	case last.IsUnvoted:
-		a.unvoted = last.Index
+		a.previousRun.firstUnvoted = last.Index
 	}
 
 	if last := a.Record.Entry(); last.Cause == bugs.Hangs {
-		a.hung = last
+		a.previousRun.hang = last
 	}
 
 	a.revoke()

@@ -20,7 +20,10 @@ type configurations struct {
 // its log, and the last configuration in the log is newer than the applied one.
 func (c *configurations) newest(applied quorum.Configuration, ready bool) quorum.Configuration {
 	logged := c.logged.get()
-	if applied.Index == 0 || logged.Index > applied.Index && !ready {
+	if applied.Index == 0 { // it has applied none yet
+		return logged
+	}
+	if !ready && logged.Index > applied.Index {
 		return logged
 	}
 	return applied

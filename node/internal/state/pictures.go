@@ -41,7 +41,9 @@ func (s stamp) samePeriod(other stamp, period time.Duration) bool {
 // a manager reads back the plan that was just put, and a new event has its map at once. It reports whether it has.
 func (p *pictures) follow(entry *raft.Log, machine *fsm.Machine) (isTaken bool) {
 	before := p.stamp
-	p.stamp, p.applied = stamp{entry.AppendedAt.UnixMilli(), machine.Clock()}, time.Now()
+	p.stamp = stamp{leader: entry.AppendedAt.UnixMilli(), commands: machine.Clock()}
+	p.applied = time.Now()
+
 	changesPlans := p.last != nil && !p.last.HasPlansOf(machine)
 	isTaken = changesPlans || !p.stamp.samePeriod(before, PicturePeriod)
 	if isTaken {
@@ -50,11 +52,17 @@ func (p *pictures) follow(entry *raft.Log, machine *fsm.Machine) (isTaken bool) 
 	return isTaken
 }
 
-// shown returns the picture to show, or nil if that is one of the present state. Others is an index
-// for which other nodes have answered, or 0: perhaps this node does not know yet that no entry
-// follows.
+// shown returns the picture to show, or nil if the caller has to take one of the current state. index is that of the
+// current state, and others is an index for which other nodes have answered, or 0.
 func (p *pictures) shown(index, others uint64) *fsm.Picture {
-	if p.last == nil || p.last.Index() != index && (index == others || time.Since(p.applied) >= PicturePeriod) {
+	switch {
+	case p.last == nil:
+		return nil
+	case p.last.Index() == index: // it is that of the current state
+		return p.last
+	case time.Since(p.applied) >= PicturePeriod: // the log is quiet, so no entry will bring a newer picture
+		return nil
+	case index == others: // other nodes have found the log quiet a moment before this one would
 		return nil
 	}
 	return p.last

@@ -15,7 +15,8 @@ import (
 func (s *State) rebuildLocked(a *Applier, index uint64, had cluster.Digest) bool {
 	defer resources.TakeSpareThread()() // Raft and the peers need answers meanwhile
 	began := time.Now()
-	s.machine, s.pictures = fsm.New(a.Cities), pictures{}
+	s.machine = fsm.New(a.Cities)
+	s.pictures = pictures{}
 
 	var machine *fsm.Machine
 	notes := a.Agreement.Notes()
@@ -27,7 +28,8 @@ func (s *State) rebuildLocked(a *Applier, index uint64, had cluster.Digest) bool
 	})
 	if err != nil {
 		a.Logger.Warn("the state is read from the disk", "because", err)
-		machine, s.savepoint = nil, nil
+		machine = nil
+		s.savepoint = nil
 		runtime.GC() // two states may not fit into memory
 
 		err = crash.Catch(a.Logger, "the rebuilding of the state", func() (err error) {
@@ -40,7 +42,8 @@ func (s *State) rebuildLocked(a *Applier, index uint64, had cluster.Digest) bool
 		return false
 	}
 
-	s.machine, s.savepoint = machine, machine.Savepoint()
+	s.machine = machine
+	s.savepoint = machine.Savepoint()
 	a.Logger.Info("the state is rebuilt", "index", machine.Index(), "took", time.Since(began))
 	return true
 }

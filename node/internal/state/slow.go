@@ -13,44 +13,46 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// No limit can tell a hang from a slow machine. So a node never gives up an entry because it takes long. It shows that
-// it is stuck, and goes on trying with ever more time. Such a try may last for hours, so it ends when it is needless.
+// No time limit can tell a hang from a slow machine. So a node never gives up an entry because it takes long. It
+// reports that it is stuck, and keeps trying with ever more time. Such an execution may last for hours, so the node
+// abandons it as soon as its peers have decided without it.
 
 const (
-	// lookInterval is how often a node that is stuck at a slow entry asks its peers.
-	lookInterval = time.Second
-	// outrunFor is how long a try goes on after a majority has got past the entry. The leader needs half of that to
-	// replace the node, which notices it after its next start.
-	outrunFor = 20 * time.Second
+	// peerPollInterval is how often a node that is stuck at a slow entry asks its peers.
+	peerPollInterval = time.Second
+	// replacementGrace is how long an execution continues after a majority has got past the entry. The leader needs half
+	// of that to replace the node, which notices it after its next start.
+	replacementGrace = 20 * time.Second
 )
 
 // IsTryingSlowEntry reports whether the node is stuck at an entry that it keeps trying.
 func (a *Applier) IsTryingSlowEntry() bool { return a.slow.Load() != nil }
 
-// hangsBefore returns how many hangs earn entry more time. Those of one entry count for the whole replay. Otherwise two
-// slow entries would take turns to end the node.
-func (a *Applier) hangsBefore(entry *raft.Log) int {
-	if entry.Index == a.hung.Index || a.mayHaveVoted(entry) {
-		return a.hung.Ends
+// earlierHangs returns how many hangs earn entry more time. Those of one entry count for the whole replay. Otherwise
+// two slow entries would take turns to end the node.
+func (a *Applier) earlierHangs(entry *raft.Log) int {
+	hang := a.previousRun.hang
+	if entry.Index == hang.Index || a.mayHaveVoted(entry) {
+		return hang.Ends
 	}
 	return 0
 }
 
-// superviseTry follows an execution of entry that has more time than usual. It shows the node as stuck, and ends it if
-// it is to stop, or if its peers have decided without it. The caller calls done after the execution. t may be nil.
-func (a *Applier) superviseTry(entry *raft.Log, t *trial) (done func()) {
+// superviseSlowExecution watches an execution of entry that has more time than usual. It shows the node as stuck, and
+// ends the process if the node is to stop, or if its peers have decided without it. The caller calls done after the
+// execution. t may be nil.
+func (a *Applier) superviseSlowExecution(entry *raft.Log, t *trial) (done func()) {
 	var open quorum.Trial // a copy, because t changes if the execution fails
-	if t.isOpen() {
+	if t.canRefuse() {
 		open = t.Trial
 	}
-	lacksHangingCommand := t != nil && !t.isOpen() && a.hung.Command != 0
-	isKnown := entry.Index == a.hung.Index && !lacksHangingCommand
+	isExpectedToHang := a.isExpectedToHang(entry, t)
 
 	running, end := context.WithCancel(context.Background())
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		slow := a.hung
-		if !isKnown { // it is one of the other entries of the replay, most of which are quick
+		slow := a.previousRun.hang
+		if !isExpectedToHang { // most entries of a replay are quick, so the node is not stuck unless this one is not
 			if !wait.For(running, bugs.StepLimit) {
 				return
 			}
@@ -59,7 +61,7 @@ func (a *Applier) superviseTry(entry *raft.Log, t *trial) (done func()) {
 
 		a.slow.Store(&slow)
 		a.awaitDecision(running, entry, open)
-		if running.Err() == nil {
+		if running.Err() == nil { // the execution is still running, and only the end of the process stops it
 			a.State.Block(cmp.Or(context.Cause(a.Phase.Failed), bugError(slow)))
 		}
 	})
@@ -72,27 +74,40 @@ func (a *Applier) superviseTry(entry *raft.Log, t *trial) (done func()) {
 	}
 }
 
-// awaitDecision returns when a try of entry is needless, the node is to stop, or ctx ends.
+// isExpectedToHang reports whether entry has hung in the previous run, and still has the part that did. t may be nil.
+func (a *Applier) isExpectedToHang(entry *raft.Log, t *trial) bool {
+	hang := a.previousRun.hang
+	wasInCommand := hang.Command != 0
+	isCommandRefused := t != nil && t.ruling == quorum.RefuseCommand
+	if wasInCommand && isCommandRefused {
+		return false
+	}
+	return entry.Index == hang.Index
+}
+
+// awaitDecision returns when the execution of entry has become needless, the node is to stop, or ctx ends.
 func (a *Applier) awaitDecision(ctx context.Context, entry *raft.Log, open quorum.Trial) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(a.Phase.Work, cancel)()
 
-	for wait.For(ctx, lookInterval) && !a.Agreement.WouldRefuse(ctx, open) {
+	for wait.For(ctx, peerPollInterval) && !a.Agreement.WouldRefuse(ctx, open) {
 		if a.State.IsOutrun(ctx, a.Peers, entry.Index) {
-			wait.For(ctx, outrunFor)
+			wait.For(ctx, replacementGrace)
 			return
 		}
 	}
 }
 
-// hangs ends the node, because Go cannot end the execution that hangs.
-func (a *Applier) hangs(failure bugs.Failure) {
-	t := a.onTrial.Load() // it does not change while its execution runs
-	if command := a.execution.Command(); command != 0 && t.isOpen() && t.refusesHangs {
-		failure.Command, failure.IsUnvoted = command, !t.WasLogged
+// exitOnHang records failure, a hang, and ends the process, because Go cannot stop a goroutine.
+func (a *Applier) exitOnHang(failure bugs.Failure) {
+	t := a.currentTrial.Load() // it does not change while its execution runs
+	command := a.execution.Command()
+	if command != 0 && t.canRefuse() && t.canRefuseHangs { // with these fields, the next run resumes the trial
+		failure.Command = command
+		failure.IsUnvoted = !t.WasLogged
 	}
 
 	a.record(failure)
-	a.State.Block(a.adjourn(failure))
+	a.State.Block(a.recordExit(failure))
 }

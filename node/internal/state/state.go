@@ -44,11 +44,11 @@ type State struct {
 	applied appliedIndex
 	summary atomic.Pointer[Summary]
 
-	mu        stateLock
-	machine   *fsm.Machine
-	savepoint *fsm.Savepoint // at most a PicturePeriod of entries before the machine
-	pictures  pictures
-	meetings  []*meeting
+	mu           stateLock
+	machine      *fsm.Machine
+	savepoint    *fsm.Savepoint // at most a PicturePeriod of entries before the machine
+	pictures     pictures
+	waitingReads []*waitingRead
 
 	exports exports
 	long    chan struct{} // full during WorkLong
@@ -147,7 +147,8 @@ func (s *State) Roster() quorum.Roster {
 	var r quorum.Roster
 	s.View(func(machine *fsm.Machine) {
 		r = quorum.Roster{MemberStatuses: machine.MemberStatuses(), Members: machine.Members(), Index: machine.Index()}
-		r.Configuration, r.Topology = s.configurations.applied.get().Index, s.TopologyOf(machine)
+		r.Configuration = s.configurations.applied.get().Index
+		r.Topology = s.TopologyOf(machine)
 	})
 	return r
 }
@@ -231,7 +232,9 @@ func (s *State) install(machine *fsm.Machine, meta *raft.SnapshotMeta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	s.machine, s.savepoint, s.pictures = machine, machine.Savepoint(), pictures{}
+	s.machine = machine
+	s.savepoint = machine.Savepoint()
+	s.pictures = pictures{}
 	s.Watch.Scale(machine.Records())
 	s.configurations.applied.set(meta.ConfigurationIndex, meta.Configuration)
 	s.summarizeLocked()

@@ -14,9 +14,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// A bug in the state machine can make one command panic or hang on every node. No client has had a response to such a
+// command, so the nodes can agree to refuse it, and apply its entry without it. Reaching that agreement is a trial.
+// quorum.Trial has the rules, and refusals.Agreement asks the peers. This file decides when to execute the entry, and
+// when to wait.
+
 const (
-	// noteFirst is how long a node tries to agree with its peers before it rebuilds its state.
-	noteFirst = 250 * time.Millisecond
+	// waitBeforeRebuild is how long a node tries to agree with its peers before it rebuilds its state.
+	waitBeforeRebuild = 250 * time.Millisecond
 	// A command that has failed is tried again after firstRetry. That grows fourfold up to longestRetry, because each
 	// failure costs a rebuild.
 	firstRetry   = 250 * time.Millisecond
@@ -30,121 +35,186 @@ var (
 	errDisputed = errors.New("a peer has refused a command of the entry")
 )
 
-// trial is an entry whose commands can be refused, until it is applied.
+// trial is the progress of one entry whose commands can be refused. Nearly every trial ends with its first execution.
+//
+// Where a *trial is nil, nothing in the entry can be refused.
 type trial struct {
 	quorum.Trial
-	ruling   quorum.Ruling // the last one
-	attempts int           // to execute it, since the start
-	earlier  bugs.Failure  // of one of its commands, before the start; zero if there was none
+	ruling        quorum.Ruling // the latest
+	executions    int           // of the entry, since the node started
+	beforeRestart bugs.Failure  // how a command of the entry failed before the node started; zero if none did
 
-	refusesHangs bool // the level allows that
+	canRefuseHangs bool // the feature level also allows refusing a command that hangs
 }
 
-// applyOne applies an entry. If one of its commands fails, the node agrees with its peers to refuse that, or tries
+// applyOne applies entry. If one of its commands fails, the node agrees with its peers to refuse that command, or tries
 // again. After an error the node has failed, or stops.
-func (a *Applier) applyOne(entry *raft.Log) (applied fsm.Applied, err error) {
+func (a *Applier) applyOne(entry *raft.Log) (fsm.Applied, error) {
 	a.applying.Store(entry.Index)
 
+	// A configuration has no command to refuse, and at a low feature level the peers may not know refusals.
 	// Only this goroutine changes the level, so it needs no lock.
 	if entry.Type != raft.LogCommand || !feature.Has(a.State.machine.Level(), feature.FailedCommands) {
 		return a.execute(entry, nil)
 	}
 
-	for t := a.openTrial(entry); ; {
-		if t.ruling, err = a.Agreement.Await(a.Phase.Work, &t.Trial, entry, t.patience()); err != nil {
+	t := a.beginTrial(entry)
+	for {
+		// Await normally returns ExecuteEntry immediately. It waits for the peers only if a command has failed here, or
+		// if a peer says that it has refused one. That wait is also what keeps this loop from spinning.
+		ruling, err := a.Agreement.Await(a.Phase.Work, &t.Trial, entry, t.waitForPeers())
+		if err != nil { // the node is stopping, or cannot store the refusal
 			return fsm.Applied{}, err
 		}
-		if t.ruling == quorum.AwaitPeers {
-			a.recordDoubt(entry)
+		t.ruling = ruling
+
+		if ruling == quorum.AwaitPeers {
+			a.recordUndecided(entry)
 		}
-		if !t.isWorthExecuting() || a.awaitsHangingPeers(t) {
+		if !t.isWorthExecuting() || a.expectsPeersToHang(t) {
 			continue
 		}
 
-		t.attempts++
-		if applied, err = a.execute(entry, t); !errors.Is(err, errRebuilt) {
-			a.Agreement.Done()
-			return applied, err
+		t.executions++
+		applied, err := a.execute(entry, t)
+		if errors.Is(err, errRebuilt) { // the execution was undone, so the entry is still to be applied
+			continue
 		}
+		a.Agreement.Done()
+		return applied, err
 	}
 }
 
-// openTrial begins the trial of an entry, or goes on with one that a restart has interrupted.
-func (a *Applier) openTrial(entry *raft.Log) *trial {
-	t := &trial{Trial: quorum.Trial{
-		Entry: cluster.Refusal{Index: entry.Index, Term: entry.Term}, Self: a.State.node,
-		Members: a.State.configurations.applied.get().Members, WasLogged: a.mayHaveVoted(entry),
-	}}
-	t.refusesHangs = feature.Has(a.State.machine.Level(), feature.ContainedBugs)
-	if last := a.Record.Entry(); last.Index == entry.Index && last.Command != 0 {
-		t.earlier, t.Entry.Position, t.Failures = last, last.Command-1, last.Times
+// beginTrial begins the trial of entry, or resumes one that a restart has interrupted.
+func (a *Applier) beginTrial(entry *raft.Log) *trial {
+	t := &trial{
+		Trial: quorum.Trial{
+			Entry:     cluster.Refusal{Index: entry.Index, Term: entry.Term},
+			Self:      a.State.node,
+			Members:   a.State.configurations.applied.get().Members,
+			WasLogged: a.mayHaveVoted(entry),
+		},
+		canRefuseHangs: feature.Has(a.State.machine.Level(), feature.ContainedBugs),
+	}
+
+	// A hang ends the process, so its failure can count towards a refusal only through the record on disk.
+	last := a.Record.Entry()
+	wasInCommand := last.Command != 0
+	if last.Index == entry.Index && wasInCommand {
+		t.beforeRestart = last
+		t.Entry.Position = last.Command - 1 // the record counts from 1
+		t.Failures = last.Times
 	}
 	return t
 }
 
-// mayHaveVoted reports whether the node may have voted on an entry before its start.
+// mayHaveVoted reports whether the node may have voted on entry before it started. Such a node must not help to refuse
+// a command of entry, because a client may have been told that the command succeeded.
 func (a *Applier) mayHaveVoted(entry *raft.Log) bool {
-	isUnvoted := a.unvoted != 0 && entry.Index >= a.unvoted
-	return a.Folder.MayHaveExecuted(entry) && !isUnvoted
+	firstUnvoted := a.previousRun.firstUnvoted
+	if firstUnvoted != 0 && entry.Index >= firstUnvoted { // the entry was in the log, but the node never got that far
+		return false
+	}
+	return a.Folder.MayHaveExecuted(entry)
 }
 
-// recordDoubt keeps recover, which has no peers to ask, from executing an entry at which the node waits for its peers.
-func (a *Applier) recordDoubt(entry *raft.Log) {
+// recordUndecided records that a majority may have refused a command of entry. If the node stops now, demsd recover has
+// no peers to ask, and this record keeps it from executing that command.
+func (a *Applier) recordUndecided(entry *raft.Log) {
 	if err := a.Record.SetUndecided(entry.Index); err != nil {
 		a.Logger.Error("a failure is not recorded", "error", err)
 	}
 }
 
-// patience returns how long the node waits for its peers before it executes the entry.
-func (t *trial) patience() time.Duration {
+// waitForPeers returns how long the node tries to agree with its peers before it executes the entry again.
+func (t *trial) waitForPeers() time.Duration {
+	// A node without peers refuses a command when it has failed twice, so it can make the second attempt immediately.
+	// If it must not execute the entry any more, it does wait, because applyOne would spin otherwise.
 	if t.Failures > 0 && t.decidesAlone() && t.isWorthExecuting() {
 		return 0
 	}
 
-	patience := min(firstRetry<<(2*min(max(t.attempts-1, 0), 8)), longestRetry)
-	if t.earlier.IsSlow() { // the last try may have ended for a refusal that only far peers complete
-		return max(patience, refusals.FarPeers)
+	pause := retryPause(t.executions)
+	if t.beforeRestart.IsSlow() {
+		// superviseSlowExecution may have ended the last run because the peers were ready to refuse the command. The
+		// node has to wait long enough to hear the same peers again, however far they are, or it hangs once more.
+		return max(pause, refusals.FarPeers)
 	}
-	return patience
+	return pause
 }
 
-// isOpen reports whether a command of the entry can still be refused. The receiver may be nil.
-func (t *trial) isOpen() bool { return t != nil && t.ruling != quorum.RefuseCommand }
+// retryPause returns the pause after a number of executions that did not count.
+func retryPause(executions int) time.Duration {
+	pause := firstRetry
+	for i := 1; i < executions && pause < longestRetry; i++ {
+		pause *= 4
+	}
+	return min(pause, longestRetry)
+}
 
+// canRefuse reports whether a command of the entry can still be refused. An entry has at most one refusal.
+// t may be nil.
+func (t *trial) canRefuse() bool { return t != nil && t.ruling != quorum.RefuseCommand }
+
+// mayVote reports whether an execution of the entry would count. t may be nil.
+func (t *trial) mayVote() bool { return t == nil || t.ruling != quorum.AwaitPeers }
+
+// decidesAlone reports whether this node is the only member, and may refuse a command.
 func (t *trial) decidesAlone() bool { return len(t.Members) == 1 && t.MayDecide() }
 
-// isWorthExecuting reports whether an execution can lead on. While the node must not vote, only a first failure does:
-// it may complete a majority.
+// isWorthExecuting reports whether an execution of the entry can bring the trial closer to its end.
 func (t *trial) isWorthExecuting() bool {
-	if t.ruling == quorum.AwaitPeers {
-		return t.attempts == 0 && t.Failures == 0 && t.MayDecide()
+	switch t.ruling {
+	case quorum.RefuseCommand:
+		// The entry now runs without the command that fails.
+		return true
+	case quorum.AwaitPeers:
+		// A peer has refused a command, and the node must not vote, so a success would be undone. But a failure here
+		// may complete the majority for that refusal. One attempt shows that, and only if this node's failure counts.
+		isFirstAttempt := t.executions == 0 && t.Failures == 0
+		return isFirstAttempt && t.MayDecide()
+	default:
+		// The fault may have been a passing one. But a command that has repeatedly ended the process would only do so
+		// again, and the node has to stay up to agree on the refusal.
+		return !t.beforeRestart.NeedsRefusal()
 	}
-	return t.ruling == quorum.RefuseCommand || !t.earlier.NeedsRefusal()
 }
 
-// awaitsHangingPeers reports whether a node that has restarted after a hang gives its peers more time to do the same.
-func (a *Applier) awaitsHangingPeers(t *trial) bool {
-	hasHungOnce := t.earlier.Cause == bugs.Hangs && !t.earlier.IsSlow()
-	mayAgree := hasHungOnce && t.isOpen() && t.Peers > 0 && !t.decidesAlone()
-	return mayAgree && !a.Agreement.IsPassed(&t.Trial) && a.Agreement.Waited() < bugs.StepLimit
+// expectsPeersToHang reports whether a node that has restarted after a hang should keep waiting for its peers. They
+// probably hang at the same command, and report that only after their own restart. Executing the entry now would block
+// this node for another bugs.StepLimit.
+func (a *Applier) expectsPeersToHang(t *trial) bool {
+	// After repeated hangs, the node assumes that the entry is merely slow, and executes it with more time.
+	hasHungOnce := t.beforeRestart.Cause == bugs.Hangs && !t.beforeRestart.IsSlow()
+	hasPeers := t.Peers > 0 && !t.decidesAlone()
+	switch {
+	case !hasHungOnce || !hasPeers || !t.canRefuse():
+		return false
+	case a.Agreement.IsPassed(&t.Trial): // a peer has executed the entry, so the hang was this node's own
+		return false
+	default: // a peer that hangs notices it within the limit
+		return a.Agreement.Waited() < bugs.StepLimit
+	}
 }
 
-// report records that the command at position has failed, and tries to agree with the peers. The rebuild comes after
-// that, because the node may not live to see its end.
-func (a *Applier) report(entry *raft.Log, t *trial, position int, cause error) {
+// reportFailedCommand records that the command at position in entry has failed, and tries briefly to agree with the
+// peers. The caller rebuilds the state only afterwards, because the node may not survive the rebuild.
+func (a *Applier) reportFailedCommand(entry *raft.Log, t *trial, position int, cause error) {
 	a.Logger.Error("a command has failed", "index", entry.Index, "position", position, "error", cause)
 
 	failure := a.execution.Failure(cause)
-	failure.Command, failure.IsUnvoted = position+1, !t.WasLogged
+	failure.Command = position + 1 // the record counts from 1
+	failure.IsUnvoted = !t.WasLogged
 	a.record(failure)
 	a.Agreement.Failed(&t.Trial, position)
 
-	_, _ = a.Agreement.Await(a.Phase.Work, &t.Trial, entry, min(t.patience(), noteFirst)) // applyOne asks again
+	// Await stores a refusal itself, and applyOne asks for the ruling again, so the results are not needed.
+	_, _ = a.Agreement.Await(a.Phase.Work, &t.Trial, entry, min(t.waitForPeers(), waitBeforeRebuild))
 }
 
-// adjourn returns the error for a node that has to end, because of a failure that it has recorded. A trial goes on
-// after its restart.
-func (a *Applier) adjourn(failure bugs.Failure) error {
+// recordExit records that failure, which is recorded already, ends the process. It returns the error to exit with.
+// The next run resumes the trial, and uses the number of exits to decide whether to execute the entry again.
+func (a *Applier) recordExit(failure bugs.Failure) error {
 	if err := a.Record.AddEnd(); err != nil {
 		a.Logger.Error("a failure is not recorded", "error", err)
 	}

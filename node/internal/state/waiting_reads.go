@@ -8,9 +8,9 @@ import (
 	"dems/fsm"
 )
 
-// meeting is a read that waits for the first entry of the next period. All nodes find the same entry, so they answer
-// for the same index however fast the state changes.
-type meeting struct {
+// waitingRead is a read that waits for the first entry of the next period. All nodes find the same entry, so they
+// answer for the same index however fast the state changes.
+type waitingRead struct {
 	period time.Duration
 	after  stamp // of the last entry when the read came
 	look   func(*fsm.Machine)
@@ -35,15 +35,15 @@ func (s *State) Meet(ctx context.Context, period time.Duration, look func(*fsm.M
 		look(s.machine)
 		return nil
 	}
-	m := &meeting{period: period, after: s.pictures.stamp, look: look, done: make(chan struct{})}
-	s.meetings = append(s.meetings, m)
+	read := &waitingRead{period: period, after: s.pictures.stamp, look: look, done: make(chan struct{})}
+	s.waitingReads = append(s.waitingReads, read)
 	s.mu.Unlock()
 
 	// If entries go on, the next period begins within one. The second allows for their way to this node.
 	timeout := time.NewTimer(2 * period)
 	defer timeout.Stop()
 	select {
-	case <-m.done:
+	case <-read.done:
 		return nil
 	case <-timeout.C:
 	case <-ctx.Done():
@@ -51,11 +51,11 @@ func (s *State) Meet(ctx context.Context, period time.Duration, look func(*fsm.M
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at := slices.Index(s.meetings, m)
-	if at < 0 {
+	at := slices.Index(s.waitingReads, read)
+	if at < 0 { // an entry has answered it at the last moment
 		return nil
 	}
-	s.meetings = slices.Delete(s.meetings, at, at+1)
+	s.waitingReads = slices.Delete(s.waitingReads, at, at+1)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -63,14 +63,14 @@ func (s *State) Meet(ctx context.Context, period time.Duration, look func(*fsm.M
 	return nil
 }
 
-// meetLocked ends the meetings whose period the last entry has ended.
-func (s *State) meetLocked() {
-	s.meetings = slices.DeleteFunc(s.meetings, func(m *meeting) bool {
-		if s.pictures.stamp.samePeriod(m.after, m.period) {
+// answerWaitingReadsLocked answers the reads whose period the last entry has ended.
+func (s *State) answerWaitingReadsLocked() {
+	s.waitingReads = slices.DeleteFunc(s.waitingReads, func(read *waitingRead) bool {
+		if s.pictures.stamp.samePeriod(read.after, read.period) {
 			return false
 		}
-		m.look(s.machine)
-		close(m.done)
+		read.look(s.machine)
+		close(read.done)
 		return true
 	})
 }
