@@ -3,11 +3,11 @@
 // It owns the queues of reads, the first cities, and the check of the cluster's level. It never changes the
 // state, never decides between answers without a majority, and keeps no strikes.
 //
-//   - Reader.Read (queries.go) lets equal reads share one (flights.go).
+//   - Reader.Read (queries.go) lets equal reads share one (shared.go).
 //   - Reader.read (reader.go) asks every voter through its queue. Nodes decline a read whose answer takes long.
-//   - Reader.settle (apart.go) asks for such an answer apart from the queues, a few at a time.
+//   - Reader.readUntilAgreed (separate.go) asks for such an answer outside the queues, a few at a time.
 //   - reading.tally (reading.go) looks for a majority with the same answer for the same version.
 //
 // A goroutine of a work.Group runs for each node while reads wait for it, and one for each retry, each
-// request of a read that is apart, and each shared read.
+// request of a separate read, and each shared read.
 package reads

@@ -33,27 +33,32 @@ func (r *Reader) ReadPage(
 		return nil, err
 	}
 
-	key := flightKey{command: *command, after: after, limit: limit, isBrief: cost.IsBrief(ctx)}
+	key := readKey{command: *command, after: after, limit: limit, isBrief: cost.IsBrief(ctx)}
 	key.command.Time = time.Time{}
 	return r.share(ctx, &key, command.Time)
 }
 
-// operate answers a query for an operation. If the data changes so fast that no majority answers for the same
+// readOperation answers a query for an operation. If the data changes so fast that no majority answers for the same
 // version, a short read is ordered through the log like a write. The nodes meet at an index for any other.
-func (r *Reader) operate(ctx context.Context, query cluster.Query) (members.Reply, error) {
+func (r *Reader) readOperation(ctx context.Context, query cluster.Query) (members.Reply, error) {
 	query.Brief = true
 	encoded, reply, err := r.read(ctx, query)
 
 	if errors.Is(err, errUndecided) {
 		query.Log = false // the nodes have recorded it
-		if errors.Is(err, errUndecidedShort) && !query.Command.Op.Describe().Large && !query.IsSchedulePage() {
+
+		// Every node keeps the results of the log's last batches, so an answer that can be large stays out of it.
+		fitsInLog := !query.Command.Op.Describe().Large && !query.IsSchedulePage()
+		if errors.Is(err, errUndecidedShort) && fitsInLog {
 			r.metrics.Ordered.Inc()
 			return r.readInOrder(ctx, query.Command)
 		}
 	}
 	if errors.Is(err, errUndecided) || errors.Is(err, cost.ErrLong) {
-		query.Kind, query.Brief, query.Period = cluster.ListQuery, errors.Is(err, errUndecided), firstPeriod
-		encoded, reply, err = r.settle(ctx, query)
+		query.Kind = cluster.ListQuery
+		query.Brief = errors.Is(err, errUndecided) // unless the nodes have declined it as long
+		query.Period = firstPeriod
+		encoded, reply, err = r.readUntilAgreed(ctx, query)
 	}
 	if err != nil {
 		return members.Reply{}, err
@@ -87,7 +92,8 @@ func (r *Reader) browseEvent(ctx context.Context, key dems.EventKey) (dems.Resul
 	if feature.Has(r.members.View().Level(), feature.Catalogue) {
 		browse.ID = key.ID
 	} else { // a day has at most three events of a type
-		browse.From, browse.Until = key.ID.Date, key.ID.Date
+		browse.From = key.ID.Date
+		browse.Until = key.ID.Date
 	}
 
 	page, err := r.browse(ctx, browse)
@@ -138,14 +144,15 @@ func (r *Reader) browse(ctx context.Context, browse dems.Browse) (members.Reply,
 		return members.Reply{}, err
 	}
 
-	result, reply, err := readAgain(ctx, r, cluster.Query{Kind: cluster.BrowseQuery, Browse: browse}, decodeResult)
-	reply.Result, reply.Sequence = result, result.Sequence
+	result, reply, err := readAndDecode(ctx, r, cluster.Query{Kind: cluster.BrowseQuery, Browse: browse}, decodeResult)
+	reply.Result = result
+	reply.Sequence = result.Sequence
 	return reply, err
 }
 
 // Registry returns the registered nodes, front ends and cities.
 func (r *Reader) Registry(ctx context.Context) (cluster.Registry, error) {
-	registry, _, err := readAgain(ctx, r, cluster.Query{Kind: cluster.RegistryQuery}, cluster.DecodeRegistry)
+	registry, _, err := readAndDecode(ctx, r, cluster.Query{Kind: cluster.RegistryQuery}, cluster.DecodeRegistry)
 	return registry, err
 }
 
@@ -159,30 +166,30 @@ func (r *Reader) Catalogue(ctx context.Context) (dems.Catalogue, error) {
 		return dems.Catalogue{}, err
 	}
 
-	catalogue, _, err := readAgain(ctx, r, cluster.Query{Kind: cluster.CatalogueQuery}, cluster.DecodeCatalogue)
+	catalogue, _, err := readAndDecode(ctx, r, cluster.Query{Kind: cluster.CatalogueQuery}, cluster.DecodeCatalogue)
 	return catalogue, err
 }
 
 // Incidents returns the incidents from a log index on.
 func (r *Reader) Incidents(ctx context.Context, from uint64) ([]cluster.Incident, error) {
 	query := cluster.Query{Kind: cluster.IncidentsQuery, From: from}
-	incidents, _, err := readAgain(ctx, r, query, cluster.DecodeIncidents)
+	incidents, _, err := readAndDecode(ctx, r, query, cluster.DecodeIncidents)
 	return incidents, err
 }
 
 // Revocations returns the revocations by subject.
 func (r *Reader) Revocations(ctx context.Context) ([]cluster.Revocation, error) {
-	revocations, _, err := readAgain(ctx, r, cluster.Query{Kind: cluster.RevocationsQuery}, cluster.DecodeRevocations)
+	revocations, _, err := readAndDecode(ctx, r, cluster.Query{Kind: cluster.RevocationsQuery}, cluster.DecodeRevocations)
 	return revocations, err
 }
 
-// readAgain answers a query that is no operation. A majority agrees soon, because the data changes rarely or is that of
-// a moment ago.
-func readAgain[T any](
+// readAndDecode answers a query that is no operation. A majority agrees soon, because the data changes rarely or is
+// that of a moment ago.
+func readAndDecode[T any](
 	ctx context.Context, r *Reader, query cluster.Query, decode func([]byte) (T, error),
 ) (value T, reply members.Reply, err error) {
 	query.Brief = true
-	encoded, reply, err := r.settle(ctx, query)
+	encoded, reply, err := r.readUntilAgreed(ctx, query)
 	if err == nil {
 		value, err = decodeAnswer(r, &query, encoded, decode)
 	}

@@ -53,11 +53,11 @@ type Reader struct {
 	log          Orderer
 	acknowledged *members.Acknowledged
 
-	flights  flights
-	queues   members.Queues[*reading] // for the reads that are not apart
-	retries  chan struct{}            // slots for RetryLimit
-	long     chan struct{}            // slots for maxLong
-	meetings chan struct{}            // slots for maxMeetings
+	shared     sharedReads
+	queues     members.Queues[*reading] // for the reads that are not separate
+	retries    chan struct{}            // slots for RetryLimit
+	long       chan struct{}            // slots for maxLong
+	briefLists chan struct{}            // slots for maxBriefLists
 
 	cities atomic.Pointer[dems.Cities] // nil: not known yet
 }
@@ -82,8 +82,8 @@ func NewReader(
 	r := &Reader{
 		members: tracker, workers: group, metrics: counts, logger: logger,
 		judge: answers, log: log, acknowledged: acknowledged, retries: make(chan struct{}, RetryLimit),
-		flights: flights{latest: map[uint64]*flight{}},
-		long:    make(chan struct{}, maxLong), meetings: make(chan struct{}, maxMeetings),
+		shared: sharedReads{latest: map[uint64]*sharedRead{}},
+		long:   make(chan struct{}, maxLong), briefLists: make(chan struct{}, maxBriefLists),
 	}
 	r.queues = members.Queues[*reading]{Workers: group, Limit: ReadQueueLimit, Send: r.ask, Next: nextReadings}
 	return r
@@ -102,7 +102,7 @@ func (r *Reader) read(ctx context.Context, query cluster.Query) (result []byte, 
 		if err != nil {
 			return nil, members.Reply{}, err
 		}
-		result, reply, err = r.readUnder(ctx, view, query)
+		result, reply, err = r.readWithView(ctx, view, query)
 		if !errors.Is(err, errOtherVoters) {
 			return result, reply, err
 		}
@@ -112,8 +112,9 @@ func (r *Reader) read(ctx context.Context, query cluster.Query) (result []byte, 
 
 var errOtherVoters = errors.New("the voters have changed")
 
-// readUnder is read with the voters of one view. Answers of different configurations make no majority.
-func (r *Reader) readUnder(
+// readWithView is read with the voters of view. It returns errOtherVoters if they change, because answers of different
+// configurations make no majority.
+func (r *Reader) readWithView(
 	ctx context.Context, view *members.View, query cluster.Query,
 ) ([]byte, members.Reply, error) {
 	q := &reading{
@@ -121,22 +122,19 @@ func (r *Reader) readUnder(
 		answers: make(quorum.ReadTally, 0, len(view.Voters)),
 	}
 	defer q.decide(nil)
-	if isApart(&query) { // a node that is behind is spared what nobody waits for
+	if isSeparate(&query) { // a node that is behind is spared what nobody waits for
 		var cancel context.CancelFunc
-		q.apart, cancel = r.workers.Bind(ctx)
+		q.separate, cancel = r.workers.Bind(ctx)
 		defer cancel()
 	}
 	for _, n := range view.Voters {
 		r.enqueue(n, q)
 	}
 
-	began, timeout := time.Now(), time.NewTimer(ReadTimeout)
-	defer timeout.Stop()
-	isTimed := false
-	timeout.Stop() // asking again would only add to the load, so its time starts with the answers
+	undecided := newUndecidedRead()
+	defer undecided.stop()
 
-	var retrying context.Context // ends with the read
-	for rounds, latest := 0, view; ; {
+	for latest := view; ; {
 		select {
 		case <-latest.Replaced:
 			latest = r.members.View()
@@ -145,35 +143,17 @@ func (r *Reader) readUnder(
 			}
 		case <-q.answered:
 			if right, reply, ok := q.tally(view); ok {
-				r.acknowledged.Raise(reply.Sequence)
-				answers, kept := q.decide(&right)
-				for _, got := range answers {
-					r.compare(&q.query, kept, &got)
-				}
+				r.accept(q, &right, reply.Sequence)
 				return right.Result, reply, nil
 			}
-			if q.isHopeless() {
+			if q.cannotGetMajority() {
 				return nil, members.Reply{}, q.failure()
 			}
-			if !isTimed {
-				isTimed = true
-				timeout.Reset(max(ReadTimeout, time.Since(began)))
-			}
-			lagging := q.lagging(view)
-			if len(lagging) == 0 {
-				continue
-			}
-			if rounds++; rounds > maxRounds {
+			undecided.startTimeout()
+			if !r.askLaggingNodes(ctx, q, &undecided) {
 				return nil, members.Reply{}, q.failure()
 			}
-			if retrying == nil {
-				var cancel context.CancelFunc
-				retrying, cancel = r.workers.Bind(ctx)
-				defer cancel()
-			}
-			r.metrics.Rounds.Inc()
-			r.retryLagging(retrying, view, lagging, q)
-		case <-timeout.C:
+		case <-undecided.timeout.C:
 			return nil, members.Reply{}, q.failure()
 		case <-ctx.Done():
 			return nil, members.Reply{}, r.members.Unavailable()
@@ -183,24 +163,86 @@ func (r *Reader) readUnder(
 	}
 }
 
-// compare compares a node's answer to a decided read with the majority's. An answer of another
-// version proves nothing.
-func (r *Reader) compare(query *cluster.Query, right *cluster.Answer, got *quorum.ReadAnswer) {
-	name, incarnation, answered := got.Voter.Node, got.Voter.Number, shortened(got.Result)
-	switch {
-	case got.Version != right.Version:
-	case !r.members.View().Incarnations.Counts(name, incarnation):
-	case bytes.Equal(answered, right.Result):
-		r.judge.RightInTurn(name, incarnation)
-	default:
-		r.judge.WrongRead(r.log.Recheck, got.Voter, query, right.Result, answered)
+// accept ends q with right, the majority's answer at the log index sequence, and judges the answers that have come.
+func (r *Reader) accept(q *reading, right *cluster.Answer, sequence uint64) {
+	r.acknowledged.Raise(sequence) // no later read through this front end may see an older state
+	answers, kept := q.decide(right)
+	for _, got := range answers {
+		r.compare(&q.query, kept, &got)
 	}
 }
 
-// enqueue has a node asked for a read, together with others that wait for the node unless the read is apart.
+// undecidedRead limits how long, and how often, a read tries to get a majority from nodes whose answers differ.
+type undecidedRead struct {
+	began   time.Time
+	timeout *time.Timer // stopped until startTimeout
+	isTimed bool
+
+	rounds      int             // in which lagging nodes were asked again
+	retries     context.Context // of those requests; nil before the first round
+	stopRetries context.CancelFunc
+}
+
+func newUndecidedRead() undecidedRead {
+	timeout := time.NewTimer(ReadTimeout)
+	timeout.Stop()
+	return undecidedRead{began: time.Now(), timeout: timeout}
+}
+
+// startTimeout starts the timeout, unless it is running. It starts only when a majority has answered, and is longer if
+// that was slow, because starting over would only add to the load of nodes that are busy.
+func (u *undecidedRead) startTimeout() {
+	if !u.isTimed {
+		u.isTimed = true
+		u.timeout.Reset(max(ReadTimeout, time.Since(u.began)))
+	}
+}
+
+func (u *undecidedRead) stop() {
+	if u.retries != nil {
+		u.stopRetries()
+	}
+	u.timeout.Stop()
+}
+
+// askLaggingNodes asks the nodes again whose answers to q are of an older version. It reports false if that has been
+// tried too often: the data then changes faster than the nodes can agree on it.
+func (r *Reader) askLaggingNodes(ctx context.Context, q *reading, undecided *undecidedRead) bool {
+	lagging := q.lagging(q.view)
+	if len(lagging) == 0 { // the outstanding answers may still decide it
+		return true
+	}
+
+	undecided.rounds++
+	if undecided.rounds > maxRounds {
+		return false
+	}
+	if undecided.retries == nil {
+		undecided.retries, undecided.stopRetries = r.workers.Bind(ctx)
+	}
+	r.metrics.Rounds.Inc()
+	r.retryLagging(undecided.retries, q.view, lagging, q)
+	return true
+}
+
+// compare compares got, a node's answer to a decided read, with right, the majority's.
+func (r *Reader) compare(query *cluster.Query, right *cluster.Answer, got *quorum.ReadAnswer) {
+	voter := got.Voter
+	answered := shortened(got.Result)
+	switch {
+	case got.Version != right.Version: // the node has answered for another moment, which proves nothing
+	case !r.members.View().Incarnations.Counts(voter.Node, voter.Number): // it has been replaced meanwhile
+	case bytes.Equal(answered, right.Result):
+		r.judge.RightInTurn(voter.Node, voter.Number)
+	default:
+		r.judge.WrongRead(r.log.Recheck, voter, query, right.Result, answered)
+	}
+}
+
+// enqueue has a node asked for a read, together with others that wait for the node unless the read is separate.
 func (r *Reader) enqueue(n *members.Node, q *reading) {
-	if q.apart != nil {
-		r.workers.Start(func(context.Context) { r.ask(q.apart, n, []*reading{q}) })
+	if q.separate != nil {
+		r.workers.Start(func(context.Context) { r.ask(q.separate, n, []*reading{q}) })
 	} else if !r.queues.Add(n, q) {
 		r.metrics.QueueFull.Inc()
 	}
@@ -269,8 +311,9 @@ func (r *Reader) Retrying() int { return len(r.retries) }
 // a version that does not exist holds up no other read.
 func (r *Reader) retryLagging(ctx context.Context, v *members.View, lagging []quorum.ReadRetry, q *reading) {
 	for _, again := range lagging {
-		n, query := v.Find(again.Node), q.query
-		query.Log = false
+		n := v.Find(again.Node)
+		query := q.query
+		query.Log = false // the node has recorded it
 		if query.Kind == cluster.BrowseQuery {
 			query.From = again.Version
 		}

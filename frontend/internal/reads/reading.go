@@ -38,7 +38,7 @@ type reading struct {
 	view     *members.View   // its voters decide
 	enough   int             // equal answers that decide: a majority
 	answered wait.Signal     // an answer has come, and there are enough to decide
-	apart    context.Context // of its requests, if it has its own; else nil
+	separate context.Context // of its requests, if it has its own; else nil
 
 	mu       sync.Mutex
 	decided  bool
@@ -65,7 +65,10 @@ func nextReadings(waiting []*reading) (readings, rest []*reading) {
 func (q *reading) isWorthAsking(late bool) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return !q.decided || late && q.right != nil
+	if !q.decided {
+		return true
+	}
+	return late && q.right != nil
 }
 
 // add adds a node's answer. If the read is decided, it returns the majority's answer instead, by
@@ -79,7 +82,7 @@ func (q *reading) add(got quorum.ReadAnswer) (right *cluster.Answer) {
 	}
 
 	switch {
-	case q.decided && got.Declined != 0:
+	case q.decided && got.Declined != 0: // there is no answer to judge
 		return nil
 	case q.decided:
 		return q.right
@@ -105,36 +108,47 @@ func (q *reading) declineLocked(node cluster.NodeID, reason cluster.Decline) {
 	q.answers = slices.DeleteFunc(q.answers, func(a quorum.ReadAnswer) bool { return a.Voter.Node == node })
 }
 
-// isHopeless reports whether an undecided read cannot get a majority any more. One wrong node that declines does not
-// make it so.
-func (q *reading) isHopeless() bool {
+// cannotGetMajority reports whether an undecided read cannot get a majority any more. One wrong node that declines does
+// not make it so.
+func (q *reading) cannotGetMajority() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	haveMissed := q.query.Kind == cluster.ListQuery && len(q.answers)+len(q.declined) == len(q.view.Voters)
-	return haveMissed || len(q.view.Voters)-len(q.declined) < q.enough
+	// No single node is asked again for a list, so nothing more can come once all have replied.
+	voters := len(q.view.Voters)
+	haveAllReplied := len(q.answers)+len(q.declined) == voters
+	if q.query.Kind == cluster.ListQuery && haveAllReplied {
+		return true
+	}
+	return voters-len(q.declined) < q.enough
 }
 
-// failure returns why the read has no majority.
+// failure returns why the read has no majority. The error tells the caller what to try next.
 func (q *reading) failure() error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
 	reasons := slices.Collect(maps.Values(q.declined))
+	hasFailed := slices.Contains(reasons, declinedFailed)
+	isDeclinedAsLong := slices.Contains(reasons, cluster.DeclinedLong)
+	isDeclinedAsNew := slices.Contains(reasons, cluster.DeclinedNew)
+	hasMajorityAnswered := len(q.answers) >= q.enough
+
+	// In the log, a read that fails would stop the nodes. So it goes there only if it has worked on a majority, and
+	// failed on no node.
+	mayBeOrdered := hasMajorityAnswered && !hasFailed
 	isLong := func(a quorum.ReadAnswer) bool { return len(a.Result) > shortBytes }
 
-	// In the log, a read that fails would stop the nodes.
-	hasFailed := slices.Contains(reasons, declinedFailed)
-	mayBeOrdered := len(q.answers) >= q.enough && !hasFailed
-
 	switch {
-	case hasFailed && len(q.answers) < q.enough && !slices.Contains(reasons, cluster.DeclinedLong):
+	case hasFailed && !hasMajorityAnswered && !isDeclinedAsLong:
+		// The read triggers a bug. If some node had only declined it as long, the full read might still get a majority.
 		return errFailed
 	case mayBeOrdered && isAlwaysShort(&q.query):
+		// This comes before the next case, because only a wrong node would call such a read long.
 		return errUndecidedShort
-	case q.query.Brief && slices.Contains(reasons, cluster.DeclinedLong):
+	case q.query.Brief && isDeclinedAsLong:
 		return cost.ErrLong
-	case len(q.answers) < q.enough && slices.Contains(reasons, cluster.DeclinedNew):
+	case !hasMajorityAnswered && isDeclinedAsNew:
 		return errOlderNodes
 	case mayBeOrdered && !slices.ContainsFunc(q.answers, isLong):
 		return errUndecidedShort
@@ -157,7 +171,8 @@ func (q *reading) decide(right *cluster.Answer) (quorum.ReadTally, *cluster.Answ
 		return nil, nil
 	}
 	answers := q.answers
-	q.decided, q.answers = true, nil
+	q.decided = true
+	q.answers = nil
 	if right != nil { // a copy, because the result may be part of a large message
 		q.right = &cluster.Answer{Version: right.Version, Result: bytes.Clone(shortened(right.Result))}
 	}

@@ -14,26 +14,26 @@ import (
 const (
 	// maxLong is how many long reads the nodes get at once. They work on one, and have the next at hand.
 	maxLong = 2
-	// maxMeetings is how many brief reads may wait at once for the nodes to meet at an index.
-	maxMeetings = 64
+	// maxBriefLists is how many brief reads may wait at once for the nodes to meet at an index.
+	maxBriefLists = 64
 	// firstPeriod is the first Period of such a read. Nodes miss each other if one lags so much that it is in another
 	// period, so the period doubles with each attempt, up to lastPeriod.
 	firstPeriod = 25 * time.Millisecond
 	lastPeriod  = 400 * time.Millisecond
 )
 
-// isApart reports whether a query has requests of its own, so that no other read waits for it.
-func isApart(query *cluster.Query) bool { return !query.Brief || query.Kind == cluster.ListQuery }
+// isSeparate reports whether a query has requests of its own, so that no other read waits for it.
+func isSeparate(query *cluster.Query) bool { return !query.Brief || query.Kind == cluster.ListQuery }
 
-// settle repeats a read until a majority agrees. If the nodes decline it as long, it asks for the whole answer,
-// unless the context is brief.
-func (r *Reader) settle(ctx context.Context, query cluster.Query) ([]byte, members.Reply, error) {
+// readUntilAgreed repeats a read until a majority agrees. If the nodes decline it as long, it asks for the whole
+// answer, unless the context is brief.
+func (r *Reader) readUntilAgreed(ctx context.Context, query cluster.Query) ([]byte, members.Reply, error) {
 	for {
 		if !query.Brief && cost.IsBrief(ctx) {
 			return nil, members.Reply{}, cost.ErrLong
 		}
 
-		encoded, reply, err := r.readInTurn(ctx, query)
+		encoded, reply, err := r.readWithSlot(ctx, query)
 		switch {
 		case errors.Is(err, cost.ErrLong) && query.Brief:
 			query.Brief = false
@@ -43,8 +43,9 @@ func (r *Reader) settle(ctx context.Context, query cluster.Query) ([]byte, membe
 		}
 
 		pause := 10 * members.RetryPause
-		if query.Kind == cluster.ListQuery { // the nodes wait
-			pause, query.Period = members.RetryPause, min(2*query.Period, lastPeriod)
+		if query.Kind == cluster.ListQuery { // the nodes wait for the next period themselves
+			pause = members.RetryPause
+			query.Period = min(2*query.Period, lastPeriod)
 		}
 		query.Log = false // the nodes have recorded it
 		if !wait.For(ctx, pause) {
@@ -53,19 +54,20 @@ func (r *Reader) settle(ctx context.Context, query cluster.Query) ([]byte, membe
 	}
 }
 
-// readInTurn is read that first waits for room, if the query is apart. Callers get it in the order of their calls.
-func (r *Reader) readInTurn(ctx context.Context, query cluster.Query) ([]byte, members.Reply, error) {
-	if !isApart(&query) {
+// readWithSlot is read that first waits for a slot, if the query is separate. Callers get slots in the order of their
+// calls.
+func (r *Reader) readWithSlot(ctx context.Context, query cluster.Query) ([]byte, members.Reply, error) {
+	if !isSeparate(&query) {
 		return r.read(ctx, query)
 	}
 
-	room := r.long
+	slots := r.long
 	if query.Brief {
-		room = r.meetings
+		slots = r.briefLists
 	}
 	select {
-	case room <- struct{}{}:
-		defer func() { <-room }()
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
 	case <-ctx.Done():
 		return nil, members.Reply{}, r.members.Unavailable()
 	}

@@ -14,33 +14,33 @@ import (
 	"dems/internal/wait"
 )
 
-// flights lets equal reads of one user share an answer. While one is under way, later callers gather for the next.
+// sharedReads lets equal reads of one user share an answer. While one is under way, later callers gather for the next.
 // So each caller gets an answer that was asked for after its call, and shared reads are linearizable.
-type flights struct {
+type sharedReads struct {
 	mu     sync.Mutex
-	latest map[uint64]*flight // by the hash of the key, which is too large to hash for each use of the map
+	latest map[uint64]*sharedRead // by the hash of the key, which is too large to hash for each use of the map
 }
 
-var flightSeed = maphash.MakeSeed()
+var readKeySeed = maphash.MakeSeed()
 
-// flightKey is what equal reads have in common.
-type flightKey struct {
+// readKey is what equal reads have in common.
+type readKey struct {
 	command dems.Command // without its time
 	after   dems.EventKey
 	limit   int
 	isBrief bool
 }
 
-// flight is one read for all its callers.
-type flight struct {
-	key      flightKey
+// sharedRead is one read for all its callers.
+type sharedRead struct {
+	key      readKey
 	hash     uint64    // of the key
 	received time.Time // the time of its first caller's command
 
-	// These are guarded by flights.mu.
+	// These are guarded by sharedReads.mu.
 	hasBegun bool
 	callers  int                // that still wait
-	cancel   context.CancelFunc // ends a flight that has begun and has gathered its callers
+	cancel   context.CancelFunc // ends a read that has begun and has gathered its callers
 
 	done  wait.Signal // closed when the rest is set
 	reply members.Reply
@@ -48,33 +48,38 @@ type flight struct {
 }
 
 // share answers a read together with equal ones.
-func (r *Reader) share(ctx context.Context, key *flightKey, received time.Time) (*members.Reply, error) {
-	own, before := r.flights.join(key, received)
+func (r *Reader) share(ctx context.Context, key *readKey, received time.Time) (*members.Reply, error) {
+	own, before := r.shared.join(key, received)
 	switch {
 	case before == nil:
-		defer r.flights.land(own)
-		r.fly(ctx, own, 0)
+		// No equal read is under way, so this one starts immediately, in the caller's goroutine.
+		defer r.shared.finish(own)
+		r.runShared(ctx, own, 0)
 		return &own.reply, own.err
 	case before != own:
-		if !r.workers.Start(func(ctx context.Context) { r.flyAfter(ctx, before, own) }) {
+		// An equal read has begun, and its answer may be older than this call. This caller is the first of the next
+		// group. That read gets a goroutine of its own, because it has to continue if this caller leaves.
+		if !r.workers.Start(func(ctx context.Context) { r.runSharedAfter(ctx, before, own) }) {
 			own.err = &dems.Error{Code: dems.Unavailable}
-			r.flights.land(own)
+			r.shared.finish(own)
 		}
+	default:
+		// The caller has joined a group whose read has not begun yet.
 	}
 
 	select {
 	case <-own.done:
 		return &own.reply, own.err
 	case <-ctx.Done():
-		r.flights.leave(own)
+		r.shared.leave(own)
 		return nil, r.members.Unavailable()
 	}
 }
 
-// flyAfter does a read for the callers that gather until another flight is over. It does not wait long for that one,
-// which may need a leader.
-func (r *Reader) flyAfter(ctx context.Context, before, own *flight) {
-	defer r.flights.land(own)
+// runSharedAfter runs own for the callers that gather until before is over. It does not wait long for before, which may
+// need a leader.
+func (r *Reader) runSharedAfter(ctx context.Context, before, own *sharedRead) {
+	defer r.shared.finish(own)
 	before.done.Wait(ctx, ReadTimeout)
 
 	ctx, cancel := context.WithCancel(ctx)
@@ -83,69 +88,74 @@ func (r *Reader) flyAfter(ctx context.Context, before, own *flight) {
 		ctx = cost.Briefly(ctx)
 	}
 
-	if callers := r.flights.begin(own, cancel); callers > 0 {
-		r.fly(ctx, own, callers-1)
+	if callers := r.shared.begin(own, cancel); callers > 0 {
+		r.runShared(ctx, own, callers-1)
 	}
 }
 
-// fly does the read of a flight, for its first caller and some sharers.
-func (r *Reader) fly(ctx context.Context, own *flight, sharers int) {
+// runShared asks the nodes for the answer to own. sharers is the number of its callers besides the first.
+func (r *Reader) runShared(ctx context.Context, own *sharedRead, sharers int) {
 	query := cluster.Query{
 		Kind: cluster.OperationQuery, Log: true, Sharers: sharers,
 		Command: own.key.command, Browse: dems.Browse{After: own.key.after, Limit: own.key.limit},
 	}
 	query.Command.Time = own.received
 	own.err = crash.Catch(r.logger, "a read", func() (err error) {
-		own.reply, err = r.operate(ctx, query)
+		own.reply, err = r.readOperation(ctx, query)
 		return err
 	})
 }
 
-// join returns the flight of a caller, and the latest flight before the call. Without one, the caller flies alone
-// and at once. If both are the same, it has joined others. Otherwise it has to start its flight.
-func (f *flights) join(key *flightKey, received time.Time) (own, before *flight) {
-	hash := maphash.Comparable(flightSeed, *key)
+// join returns the read of a caller, and the latest equal read before the call, if there is one. They are the same if
+// the caller has joined others.
+func (s *sharedReads) join(key *readKey, received time.Time) (own, before *sharedRead) {
+	hash := maphash.Comparable(readKeySeed, *key)
 
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	if latest := f.latest[hash]; latest != nil && latest.key == *key {
-		own, before = latest, latest
+	if latest := s.latest[hash]; latest != nil && latest.key == *key { // different keys can have the same hash
+		before = latest
 	}
-	if own == nil || own.hasBegun {
-		own = &flight{key: *key, hash: hash, received: received, hasBegun: before == nil, done: make(wait.Signal)}
-		f.latest[hash] = own
+
+	if before != nil && !before.hasBegun {
+		own = before
+	} else {
+		own = &sharedRead{key: *key, hash: hash, received: received, hasBegun: before == nil, done: make(wait.Signal)}
+		s.latest[hash] = own
 	}
 	own.callers++
 	return own, before
 }
 
-// begin closes a flight to further callers, and returns how many it has.
-func (f *flights) begin(own *flight, cancel context.CancelFunc) (callers int) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+// begin closes own to more callers, and returns how many it has.
+func (s *sharedReads) begin(own *sharedRead, cancel context.CancelFunc) (callers int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	own.hasBegun, own.cancel = true, cancel
+	own.hasBegun = true
+	own.cancel = cancel
 	return own.callers
 }
 
-// leave notes that a caller has given up. The flight ends with the last.
-func (f *flights) leave(own *flight) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+// leave notes that a caller has given up. The read is cancelled when the last one has.
+func (s *sharedReads) leave(own *sharedRead) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	if own.callers--; own.callers == 0 && own.hasBegun {
+	own.callers--
+	if own.callers == 0 && own.hasBegun {
 		own.cancel()
 	}
 }
 
-// land ends a flight.
-func (f *flights) land(own *flight) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+// finish wakes the callers of own.
+func (s *sharedReads) finish(own *sharedRead) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	if f.latest[own.hash] == own {
-		delete(f.latest, own.hash)
+	if s.latest[own.hash] == own {
+		delete(s.latest, own.hash)
 	}
 	close(own.done)
 }

@@ -12,28 +12,35 @@ import (
 	"dems/quorum"
 )
 
-// answerWhole answers every request with the majority's results. A majority without results does
-// not know the session, so the batch was not executed.
+// answerWhole answers every request with the majority's results.
 func (r *batchRun) answerWhole(v *members.View, count *quorum.Count) {
-	r.noteProven()
+	r.recordLeaderProven()
+
+	// A panic here must not end the front end: a retry with the same idempotency key would bring the same results.
 	var results []dems.Result
 	var entry cluster.Digest
-	err := crash.Catch(r.proposer.logger, "the results of a batch", func() (err error) { // a key replays them
+	err := crash.Catch(r.proposer.logger, "the results of a batch", func() (err error) {
 		results, entry, err = cluster.DecodeExecuted(count.Winner.Bytes)
 		return err
 	})
-	requests := r.requestsOf(entry, len(results))
+	requests := r.requestsOfEntry(entry, len(results))
 	r.judge(r.batch.decide(v, count, requests))
+
 	switch {
-	case err == nil && len(results) == 0:
-		r.session.lost()
-		r.requeue(r.attempts() > 1)
 	case err != nil:
+		// The nodes may have executed the batch, but nobody can tell with which outcome.
 		r.proposer.logger.Error("a majority gives results that cannot be read", "batch", r.batch.number, "error", err)
 		r.answerAll(dems.Indeterminate)
+	case len(results) == 0:
+		// The nodes have forgotten the session, so they did not execute this attempt. They may have executed another
+		// one while they still knew the session.
+		r.session.lost()
+		r.requeue(r.attempts() > 1)
 	case requests == nil:
-		r.judgeChange(v, count.Winner.Index)
-		r.requeue(len(r.variants) > 0) // some of the commands may be as they were
+		// The nodes have executed something else under this batch's number. If the batch was proposed at all, that
+		// may include some of its commands.
+		r.judgeAlteredBatch(v, count.Winner.Index)
+		r.requeue(len(r.variants) > 0)
 	default:
 		for _, request := range requests {
 			own := len(request.commands)
@@ -44,7 +51,7 @@ func (r *batchRun) answerWhole(v *members.View, count *quorum.Count) {
 }
 
 // answerEach decides each command by itself, because the nodes' results for the whole batch have no
-// majority. Two nodes that are wrong in different places still leave a majority for every command.
+// majority. Two nodes that are wrong about different commands still leave a majority for every command.
 // A command without a majority gets no result.
 func (r *batchRun) answerEach(v *members.View) {
 	r.proposer.metrics.Split.Inc()
@@ -62,7 +69,7 @@ func (r *batchRun) answerEach(v *members.View) {
 		}
 		each = each[own:]
 	}
-	r.answerAll(dems.NoMajority)
+	r.answerAll(dems.NoMajority) // only the requests that have no answer yet
 }
 
 // decidedPrefix returns the results before the first command without a majority.
@@ -80,7 +87,7 @@ func decidedPrefix(commands []quorum.CommandResult) Replies {
 
 // answerStopped answers every request when the front end stops.
 func (r *batchRun) answerStopped() {
-	if r.attempts() > 0 {
+	if r.attempts() > 0 { // the nodes may still execute the batch
 		r.answerAll(dems.Indeterminate)
 		return
 	}
@@ -89,10 +96,10 @@ func (r *batchRun) answerStopped() {
 	}
 }
 
-// requestsOf returns the requests whose results an entry gave, or nil if it was never proposed. A
+// requestsOfEntry returns the requests whose results an entry gave, or nil if it was never proposed. A
 // node that denied having taken the batch may still have put it into the log, and since then
 // requests may have been abandoned.
-func (r *batchRun) requestsOf(entry cluster.Digest, results int) []*request {
+func (r *batchRun) requestsOfEntry(entry cluster.Digest, results int) []*request {
 	for _, proposed := range r.variants {
 		if proposed.entry == entry && countCommands(proposed.requests) == results {
 			return proposed.requests
@@ -101,9 +108,9 @@ func (r *batchRun) requestsOf(entry cluster.Digest, results int) []*request {
 	return nil
 }
 
-// judgeChange handles a batch under whose number the nodes executed other commands. The node to
+// judgeAlteredBatch handles a batch under whose number the nodes executed other commands. The node to
 // which it was proposed has changed it, or has ordered another batch first.
-func (r *batchRun) judgeChange(v *members.View, index uint64) {
+func (r *batchRun) judgeAlteredBatch(v *members.View, index uint64) {
 	r.proposer.logger.Error("another batch was executed than the one proposed", "batch", r.batch.number, "index", index)
 	if r.attempt == nil || r.attempts() > 1 { // it may have been any of several nodes
 		return
@@ -125,13 +132,15 @@ func (r *batchRun) answer(request *request, replies Replies, v *members.View) {
 			r.proposer.metrics.Failed.Inc()
 		}
 	}
-	r.proposer.acknowledged.Raise(replies.Sequence)
+	r.proposer.acknowledged.Raise(replies.Sequence) // before the client learns of it, so that its next read sees it
 	replies.Asked = len(v.Voters)
 
 	switch {
 	case IsSkipped(&replies.Results[0]) && request.maybeApplied.Load():
+		// "Skipped" would tell the caller that nothing has happened, but an earlier session may have applied it.
 		request.answer(answer{err: request.unproposed()})
 	case len(replies.Results) < len(request.commands):
+		// After a split vote, only the first commands of a stream have a majority.
 		request.answer(answer{replies, &dems.Error{Code: dems.NoMajority}})
 	default:
 		request.answer(answer{replies: replies})
@@ -149,23 +158,22 @@ func (r *batchRun) answerAll(code dems.Code) {
 	}
 }
 
-// requeue puts the requests of a batch back into the queue, because their session was lost or their
-// batch was changed. If they may have been applied before that, the session does not keep a command
-// from being applied twice. Then only a lone command with a key of its own goes back. Of several,
-// the next batch might take only the first, and the others would pass for never proposed.
+// requeue puts the requests of the batch back into the queue, because their session was lost or their batch was
+// altered. They get a new batch number, so the nodes cannot recognise them. maybeApplied says that they may have been
+// applied already.
 func (r *batchRun) requeue(maybeApplied bool) {
 	var requests []*request
 	for _, request := range r.batch.requests {
-		mutates := slices.ContainsFunc(request.commands, func(c dems.Command) bool { return c.Op.Mutates() })
-		if maybeApplied && mutates {
-			if len(request.commands) > 1 || request.commands[0].Key == "" {
+		if maybeApplied && request.mutates() {
+			if !request.isIdempotent() {
 				request.answer(answer{err: &dems.Error{Code: dems.Indeterminate}})
 				continue
 			}
 			request.maybeApplied.Store(true)
 		}
+
 		request.state.CompareAndSwap(isProposed, isWaiting)
-		if request.state.Load() == isWaiting {
+		if request.state.Load() == isWaiting { // its caller has not left
 			requests = append(requests, request)
 		}
 	}

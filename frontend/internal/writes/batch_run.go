@@ -39,14 +39,15 @@ const (
 type runState int
 
 const (
-	idle runState = iota
-	proposed
-	applied
-	backingOff
+	idle       runState = iota // the batch is to be proposed as soon as there is a leader
+	proposed                   // the front end waits for the reply to its proposal
+	applied                    // the reply has come, and the front end waits for a majority of votes
+	backingOff                 // the proposal has failed, and the next one follows after a pause
 )
 
 // An event maps each state that it changes to the next state. An attempt that is given up while
-// proposed may still be applied.
+// proposed may still be applied. Proposing the batch again is safe all the same, because the nodes execute each number
+// of a session only once.
 type event map[runState]runState
 
 var (
@@ -70,6 +71,29 @@ type attempt struct {
 	err     error
 }
 
+// isOutcomeUnknown reports whether the batch may be in the log although a has failed. A leader is believed when it says
+// that it has not taken the batch. A relay is not.
+func (a *attempt) isOutcomeUnknown() bool {
+	return cluster.KindOf(a.err) == cluster.UnknownOutcome || !a.target.isLeader()
+}
+
+// suggestsLostLeader reports whether the failure of a is a reason to have the other nodes check on the leader.
+func (a *attempt) suggestsLostLeader() bool {
+	refusal, isRefusal := errors.AsType[*cluster.ReplicaError](a.err)
+	if !isRefusal || a.isOutcomeUnknown() {
+		return true
+	}
+
+	switch refusal.Kind {
+	case cluster.NotApplied: // the proposal could not be sent, or the leader is overloaded or shutting down
+		return true
+	case cluster.NotLeader: // a leader that was killed and has restarted knows no leader, before its peers notice
+		return refusal.Leader == ""
+	default:
+		return false
+	}
+}
+
 // variant is a batch as it was proposed. Each variant has fewer requests than the one before,
 // because some were abandoned.
 type variant struct {
@@ -91,7 +115,7 @@ type batchRun struct {
 	since        time.Time     // when the state began
 	attempt      *attempt      // the latest; nil while idle
 	ended        chan *attempt // attempts that were answered or failed
-	timer        *time.Timer   // when to suspect the leader or, while backing off, when to go on
+	timer        *time.Timer   // when to suspect the leader or, while backing off, when to propose again
 	timeout      time.Duration // see LeaderTimeout; it doubles, which relieves a slow cluster
 	mayBeApplied int           // earlier attempts that may have been applied, or may be yet
 	variants     []variant     // what was proposed
@@ -122,34 +146,41 @@ func firstTimeout(last time.Duration) time.Duration {
 	return min(max(LeaderTimeout, 2*last), longestTimeouts*LeaderTimeout)
 }
 
-// run proposes the batch until it is decided, and answers its requests. It ends the vote only after the
-// earlier flight, so that strikes are counted, and requests put back, in the order of the batches.
+// run proposes the batch until it is decided, and answers its requests.
 func (r *batchRun) run() {
-	p, started := r.proposer, time.Now()
+	started := time.Now()
 	ticker := time.NewTicker(VoteTimeout)
 	defer ticker.Stop()
 	for {
-		view := p.members.View()
+		view := r.proposer.members.View()
 		count := r.batch.tally(view)
-		switch {
-		case count.Won:
+
+		// Both decisions wait for the earlier batch, so that strikes are counted, and requests put back, in the order
+		// of the batches.
+		if count.Won {
 			r.noteMajority(time.Since(started))
 			r.earlier.await()
 			r.answerWhole(view, &count)
 			return
-		case r.isSplit(&count):
+		}
+		if r.isSplit(&count) {
 			r.earlier.await()
 			r.answerEach(view)
 			return
-		case r.state != proposed: // otherwise the answer to the proposal brings the results
+		}
+
+		// Votes are only digests. The results normally come with the reply to the proposal, so no node is asked for
+		// them while that reply is outstanding.
+		if r.state != proposed {
 			r.ask(view.Named(count.Missing))
 		}
-		if !r.proposeIfDue(view) {
+		if hasRequests := r.proposeIfDue(view); !hasRequests {
 			return
 		}
+
 		select {
-		case <-r.batch.voted:
-		case <-view.Replaced:
+		case <-r.batch.voted: // count again
+		case <-view.Replaced: // the leader or the voters may have changed
 		case ended := <-r.ended:
 			r.handle(ended)
 		case <-r.timer.C:
@@ -158,10 +189,7 @@ func (r *batchRun) run() {
 			if r.isAbandoned() {
 				return
 			}
-			p.members.Refresh()
-			r.ask(view.Named(count.Missing))
-			r.ask(r.batch.silent(view))
-			r.checkTimeout()
+			r.chaseVotes(view, &count)
 		case <-r.ctx.Done():
 			r.answerStopped()
 			return
@@ -169,10 +197,19 @@ func (r *batchRun) run() {
 	}
 }
 
-// hearOut waits for the answer to a proposal that the followers' results have overtaken. The answer is judged, and
-// shows how long the leader takes. A leader whose call was cancelled would also have to order a barrier.
-func (r *batchRun) hearOut(ctx context.Context) {
-	if decided, _ := r.batch.Decided(); decided == nil || r.state != proposed {
+// chaseVotes is called after each VoteTimeout without a decision. The view may be outdated, a stream of votes may have
+// broken, or the proposal may be lost, and the front end cannot tell which. So it acts on all three.
+func (r *batchRun) chaseVotes(view *members.View, count *quorum.Count) {
+	r.proposer.members.Refresh()
+	r.ask(view.Named(count.Missing))
+	r.ask(r.batch.silent(view))
+	r.checkTimeout()
+}
+
+// awaitLeaderReply waits for the reply to a proposal that the followers' results have overtaken. The reply is judged,
+// and shows how long the leader takes. A leader whose call was cancelled would also have to order a barrier.
+func (r *batchRun) awaitLeaderReply(ctx context.Context) {
+	if decided, _ := r.batch.Decided(); decided == nil || r.state != proposed { // abandoned, or no reply is outstanding
 		return
 	}
 
@@ -188,11 +225,11 @@ func (r *batchRun) hearOut(ctx context.Context) {
 			return
 		}
 	}
-	r.noteProven()
+	r.recordLeaderProven()
 }
 
-// noteProven records that the leader has answered a proposal which a majority has applied.
-func (r *batchRun) noteProven() {
+// recordLeaderProven records that the leader has answered a proposal which a majority has applied.
+func (r *batchRun) recordLeaderProven() {
 	if r.state == applied {
 		r.attempt.target.Leader.Learn(func(peer *quorum.Peer) { peer.Proven = true })
 	}
@@ -211,7 +248,7 @@ func (r *batchRun) noteMajority(took time.Duration) {
 	r.proposer.metrics.Decided.Observe(took.Seconds())
 	r.session.window.decided(took)
 	if r.distance == near { // the next batch waits for this one
-		r.session.linger.answering(len(r.batch.requests), r.proposer.queue.length(), took)
+		r.session.fillWait.answering(len(r.batch.requests), r.proposer.queue.length(), took)
 	}
 }
 
@@ -222,55 +259,73 @@ func (r *batchRun) on(e event) bool {
 		return false
 	}
 	if next == idle {
-		if r.state == proposed {
+		if r.state == proposed { // cancelling the call does not take the entry out of the leader's log
 			r.attempt.stop()
 			r.mayBeApplied++
 		}
 		r.attempt = nil
 	}
-	r.state, r.since = next, time.Now()
+	r.state = next
+	r.since = time.Now()
 	return true
 }
 
-// proposeIfDue proposes the batch if the state asks for it. It reports false if all requests have
-// been abandoned, so that nothing is left to propose. After the stop it proposes nothing, because
-// that would leave the outcome of the requests unknown.
-func (r *batchRun) proposeIfDue(v *members.View) bool {
-	if v.Leader == nil || r.ctx.Err() != nil {
+// proposeIfDue proposes the batch if it is idle. It reports false if all requests have been abandoned, so that nothing
+// is left to propose.
+func (r *batchRun) proposeIfDue(v *members.View) (hasRequests bool) {
+	if v.Leader == nil {
 		return true
 	}
+	if r.ctx.Err() != nil { // the front end stops, and a proposal now would leave the outcome of the requests unknown
+		return true
+	}
+
 	to := r.proposer.targets.Choose(v)
-	if r.follow(v, to); r.state != idle {
+	r.followLeader(v, to)
+	if r.state != idle {
 		return true
 	}
+
+	// Requests whose callers have left are dropped, but only while no attempt can be in the log. After that, the nodes
+	// may return the results of that attempt, so the batch has to stay as it is.
 	if r.mayBeApplied == 0 {
-		r.batch.requests = claim(r.batch.requests)
+		r.batch.requests = markProposed(r.batch.requests)
 	}
 	if len(r.batch.requests) == 0 {
 		return false
 	}
+
 	r.propose(to, v.Term)
-	if r.distance == far {
-		r.askAhead(earlySource(v))
+	if r.distance == far { // a follower's results can arrive before the reply of a distant leader
+		r.subscribeToResults(earlyResultsNode(v))
 	}
 	return true
 }
 
-// follow compares the latest attempt with the leader of a view and the target under it.
-func (r *batchRun) follow(v *members.View, to Target) {
-	switch a := r.attempt; {
-	case a == nil:
-	case a.target.Leader != v.Leader && a.term < v.Term:
+// followLeader gives up the latest attempt if it did not go where the batch would go now: to the leader of v, by way of
+// to.
+func (r *batchRun) followLeader(v *members.View, to Target) {
+	latest := r.attempt
+	if latest == nil {
+		return
+	}
+
+	isOtherLeader := latest.target.Leader != v.Leader
+	switch {
+	case isOtherLeader && latest.term < v.Term:
+		// There has been an election, so even a pause after a failure ends.
 		r.on(newLeader)
-	case a.target.Leader != v.Leader:
+	case isOtherLeader:
+		// Only the guess about the leader has changed, as it does after each failure. The pause stays, or the batch
+		// would go from node to node without one.
 		r.on(otherLeader)
-	case a.target.isLeader() && !to.isLeader():
+	case latest.target.isLeader() && !to.isLeader():
 		r.on(leaderCutOff)
 	}
 }
 
-// claim marks requests as proposed. It returns those that are not abandoned.
-func claim(requests []*request) []*request {
+// markProposed marks requests as proposed. It returns those that are not abandoned.
+func markProposed(requests []*request) []*request {
 	isAbandoned := func(r *request) bool { return !r.state.CompareAndSwap(isWaiting, isProposed) }
 	return slices.DeleteFunc(slices.Clone(requests), isAbandoned)
 }
@@ -283,9 +338,10 @@ func (r *batchRun) propose(to Target, term uint64) {
 		Kind:  cluster.BatchEntry,
 		Batch: cluster.Batch{Session: b.session, Number: b.number, Commands: commands, Independent: b.isIndependent},
 	})
-	if n := len(r.variants); n == 0 || len(r.variants[n-1].requests) != len(b.requests) {
+	if r.isNewVariant() {
 		r.variants = append(r.variants, variant{cluster.DigestOf(entry), b.requests})
 	}
+
 	ctx, stop := context.WithCancel(r.ctx)
 	a := &attempt{target: to, term: term, started: time.Now(), stop: stop}
 	r.on(submitted)
@@ -302,38 +358,58 @@ func (r *batchRun) propose(to Target, term uint64) {
 	})
 }
 
-// handle records the outcome of an attempt and enters the next state.
+// isNewVariant reports whether the batch has not been proposed with its current requests. Requests are only ever
+// dropped, so their number identifies a variant.
+func (r *batchRun) isNewVariant() bool {
+	if len(r.variants) == 0 {
+		return true
+	}
+	last := r.variants[len(r.variants)-1]
+	return len(last.requests) != len(r.batch.requests)
+}
+
+// handle records the outcome of a and enters the next state.
 func (r *batchRun) handle(a *attempt) {
-	if a.err == nil {
+	if a.err == nil { // a reply is a vote, even if its attempt was given up
 		r.session.castReply(r.batch, a.target.Node, &a.reply)
 	}
-	if a != r.attempt { // it was given up
-		return
+
+	switch {
+	case a != r.attempt: // it was given up, and counted in mayBeApplied then
+	case a.err == nil:
+		r.handleReply(a)
+	default:
+		r.handleFailure(a)
 	}
-	if a.err == nil {
-		r.proposer.suspector.answered(time.Since(a.started))
-		r.mayBeApplied++
-		r.on(answered)
-		// A leader that is cut off from the other nodes can answer, but they never get to vote.
-		r.timer.Reset(r.proposer.suspector.voteDeadline())
-		return
-	}
+}
+
+// handleReply handles the success of a, the latest attempt. The reply is only one vote, so the batch is not decided
+// yet.
+func (r *batchRun) handleReply(a *attempt) {
+	r.proposer.suspector.answered(time.Since(a.started))
+	r.mayBeApplied++
+	r.on(answered)
+	// A leader that is cut off from the other nodes can answer, but they never get to vote.
+	r.timer.Reset(r.proposer.suspector.voteDeadline())
+}
+
+// handleFailure handles the error of a, the latest attempt.
+func (r *batchRun) handleFailure(a *attempt) {
 	r.proposer.logger.Debug("proposal failed", "node", a.target.Node.Address, "batch", r.batch.number, "error", a.err)
-	refused, ok := errors.AsType[*cluster.ReplicaError](a.err)
-	// A leader is believed when it says that it has not taken the batch. A relay is not.
-	unknown := !ok || refused.Kind == cluster.UnknownOutcome || !a.target.isLeader()
-	if unknown {
+	if a.isOutcomeUnknown() {
 		r.mayBeApplied++
 	}
-	// A leader that was killed and restarts at once refuses, too, before its peers notice.
-	if unknown || refused.Kind == cluster.NotApplied || refused.Kind == cluster.NotLeader && refused.Leader == "" {
+	if a.suggestsLostLeader() {
 		r.proposer.suspector.suspect(a.target.Leader)
 	}
+
+	// No attempt is in the log. So a caller that gives up during the pause can be told that nothing has happened.
 	if r.mayBeApplied == 0 {
 		for _, request := range r.batch.requests {
 			request.state.CompareAndSwap(isProposed, isWaiting)
 		}
 	}
+
 	r.on(failed)
 	r.timer.Reset(members.RetryPause)
 	r.proposer.targets.refused(a.target)
@@ -341,7 +417,11 @@ func (r *batchRun) handle(a *attempt) {
 
 // handleTimer ends the pause after a failure, or suspects a leader that takes too long.
 func (r *batchRun) handleTimer() {
-	if !r.on(pauseOver) && r.attempt != nil {
+	switch {
+	case r.state == backingOff:
+		r.on(pauseOver)
+	case r.attempt != nil:
+		// The attempt continues, because the leader may only be slow. If it is gone, the nodes elect another one.
 		r.proposer.suspector.suspect(r.attempt.target.Leader)
 		r.timer.Reset(SuspicionPause)
 	}
@@ -350,7 +430,12 @@ func (r *batchRun) handleTimer() {
 // checkTimeout gives up an attempt that takes too long to be answered, or to get a majority. The
 // batch is then proposed again, to another node if there is a better one.
 func (r *batchRun) checkTimeout() {
-	if last := r.attempt; time.Since(r.since) > r.timeout && r.on(overdue) {
+	if time.Since(r.since) <= r.timeout {
+		return
+	}
+
+	last := r.attempt // the transition forgets it
+	if r.on(overdue) {
 		r.proposer.targets.fail(last.target)
 		r.timeout *= 2
 	}
@@ -362,16 +447,21 @@ func (r *batchRun) isAbandoned() bool {
 }
 
 // isSplit reports whether each command has to be decided by itself, because no majority is possible
-// for the whole batch. Before that, the missing results and votes get LeaderTimeout to arrive.
+// for the whole batch.
 func (r *batchRun) isSplit(count *quorum.Count) bool {
-	switch {
-	case !count.Split && !count.Scattered:
+	if !count.Split && !count.Scattered {
 		r.splitSince = time.Time{}
 		return false
-	case r.splitSince.IsZero():
+	}
+	if r.splitSince.IsZero() {
 		r.splitSince = time.Now()
 	}
-	return count.Split && len(count.Missing) == 0 || time.Since(r.splitSince) > LeaderTimeout
+
+	if count.Split && len(count.Missing) == 0 { // the results of all nodes are here, so waiting would add nothing
+		return true
+	}
+	// Missing results and votes get some time to arrive, but a wrong node may never send them.
+	return time.Since(r.splitSince) > LeaderTimeout
 }
 
 // ask asks nodes for their results, which count as votes. A node that is being asked, or was asked
@@ -391,9 +481,9 @@ func (r *batchRun) ask(nodes []*members.Node) {
 	}
 }
 
-// askAhead has a node send its results as soon as it has applied the batch. If it does not, for example because it
-// is of an older version, those of the leader come a little later.
-func (r *batchRun) askAhead(n *members.Node) {
+// subscribeToResults has a node send its results as soon as it has applied the batch. If it does not, for example
+// because it is of an older version, those of the leader come a little later.
+func (r *batchRun) subscribeToResults(n *members.Node) {
 	if n == nil {
 		return
 	}

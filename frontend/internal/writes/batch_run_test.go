@@ -55,11 +55,11 @@ func TestBatchStates(t *testing.T) {
 				[...]runState{idle, backingOff, applied, backingOff}, 0},
 			"the timer fires": {(*batchRun).handleTimer, [...]runState{idle, proposed, applied, idle}, 0},
 			"time is up":      {(*batchRun).checkTimeout, [...]runState{idle, idle, idle, backingOff}, 1},
-			"only a relay reaches the leader": {func(r *batchRun) { r.follow(&view, relayed) },
+			"only a relay reaches the leader": {func(r *batchRun) { r.followLeader(&view, relayed) },
 				[...]runState{idle, idle, applied, backingOff}, 1},
-			"another leader": {func(r *batchRun) { r.follow(&other, Target{}) },
+			"another leader": {func(r *batchRun) { r.followLeader(&other, Target{}) },
 				[...]runState{idle, idle, idle, backingOff}, 1},
-			"another leader in a later term": {func(r *batchRun) { r.follow(&later, Target{}) },
+			"another leader in a later term": {func(r *batchRun) { r.followLeader(&later, Target{}) },
 				[...]runState{idle, idle, idle, idle}, 1},
 		} {
 			for from, want := range test.next {

@@ -40,21 +40,22 @@ func (d distance) depth() int {
 	return 1
 }
 
-// rangefinder finds the distance from round trips.
-type rangefinder struct {
+// distanceMeter finds the distance from round trips.
+type distanceMeter struct {
 	distance  distance
 	lastShort time.Time // when a round trip was last shorter than FarRoundTrip
 }
 
 // observe returns the distance after one more round trip.
-func (f *rangefinder) observe(roundTrip time.Duration, now time.Time) distance {
+func (m *distanceMeter) observe(roundTrip time.Duration, now time.Time) distance {
 	switch {
 	case roundTrip < FarRoundTrip:
-		f.distance, f.lastShort = near, now
-	case now.Sub(f.lastShort) >= FarAfter:
-		f.distance = far
+		m.distance = near
+		m.lastShort = now
+	case now.Sub(m.lastShort) >= FarAfter:
+		m.distance = far
 	}
-	return f.distance
+	return m.distance
 }
 
 // roundTripOf returns the time in which packets last came back from the leader and from a majority of the voters,
@@ -82,12 +83,13 @@ func roundTripOf(v *members.View) time.Duration {
 	return max(toLeader, times[v.Majority()-1])
 }
 
-// earlySource returns the follower whose results would be here before the leader's, or nil if none would be of use.
+// earlyResultsNode returns the follower whose results would be here before the leader's, or nil if none would be of
+// use.
 //
 // Only of three voters do the followers apply a batch before the leader, and are a majority without it. Their votes
 // are here after one and a half round trips. The answer of a near leader takes one, and that of a far leader two.
 // Both followers have to vote, so the results of the nearer one suffice.
-func earlySource(v *members.View) *members.Node {
+func earlyResultsNode(v *members.View) *members.Node {
 	if len(v.Voters) != 3 {
 		return nil
 	}
@@ -98,10 +100,13 @@ func earlySource(v *members.View) *members.Node {
 		roundTrip, isKnown := n.Replica.RoundTrip()
 		switch {
 		case !isKnown:
-		case n == v.Leader && roundTrip < FarRoundTrip:
-			return nil
-		case n != v.Leader && (nearest == nil || roundTrip < shortest):
-			nearest, shortest = n, roundTrip
+		case n == v.Leader:
+			if roundTrip < FarRoundTrip { // its own reply comes first
+				return nil
+			}
+		case nearest == nil || roundTrip < shortest:
+			nearest = n
+			shortest = roundTrip
 		}
 	}
 	return nearest

@@ -12,7 +12,7 @@ import (
 func TestRangefinder(t *testing.T) {
 	const short, long = FarRoundTrip - 1, FarRoundTrip
 
-	var finder rangefinder
+	var finder distanceMeter
 	now := time.Now()
 	for i, step := range []struct {
 		after, roundTrip time.Duration
@@ -91,7 +91,7 @@ func TestEarlySource(t *testing.T) {
 		}
 		view.Leader = view.Voters[0]
 
-		if got := slices.Index(view.Voters, earlySource(&view)); got != test.want {
+		if got := slices.Index(view.Voters, earlyResultsNode(&view)); got != test.want {
 			t.Errorf("%s: voter %d, want %d", name, got, test.want)
 		}
 	}

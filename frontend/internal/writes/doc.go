@@ -10,7 +10,7 @@
 //   - batchRun.run (batch_run.go) proposes the batch to the leader, or to a voter that relays it (target.go),
 //     until it is decided. The table at event has its states.
 //   - session.receive gets the nodes' votes, and Batch.tally (batch.go) counts them.
-//     The results come with the leader's answer or, if that would be later, from a follower (earlySource).
+//     The results come with the leader's answer or, if that would be later, from a follower (earlyResultsNode).
 //   - batchRun.answerWhole (batch_answer.go) answers each command with the results of the majority, and hands
 //     each vote to the judge.
 //

@@ -17,7 +17,7 @@ const batchTime = 4 * time.Millisecond
 // formBatches forms and answers some batches as a session does. It returns their sizes, and how long
 // each was held back.
 func formBatches(ctx context.Context, q *queue, count int) (sizes []int, held []time.Duration) {
-	var l linger
+	var l fillWait
 	for len(sizes) < count && q.wait(ctx) {
 		start := time.Now()
 		l.wait(ctx, q)

@@ -12,8 +12,8 @@ import (
 	"dems/quorum"
 )
 
-// leastPatience is how long a client has to wait until its leaving counts as a failed write.
-const leastPatience = time.Second
+// minFailedWait is how long a client has to wait until its leaving counts as a failed write.
+const minFailedWait = time.Second
 
 // writeOutcomes is quorum.Writes for concurrent use.
 type writeOutcomes struct {
@@ -32,18 +32,30 @@ func (o *writeOutcomes) update(change func(*quorum.Writes)) quorum.Writes {
 	return o.writes
 }
 
-// noteWrite notes the outcome of a write that began at a time, and after an index was acknowledged.
-func (p *Proposer) noteWrite(ctx context.Context, err error, started time.Time, acknowledged uint64) {
+// writeStart is the situation in which a write began.
+type writeStart struct {
+	time         time.Time
+	acknowledged uint64 // the highest log index that the front end had acknowledged
+}
+
+func (p *Proposer) beginWrite() writeStart {
+	return writeStart{time: time.Now(), acknowledged: p.acknowledged.Load()}
+}
+
+// noteWrite notes err, the outcome of a write, for the front end's readiness.
+func (p *Proposer) noteWrite(ctx context.Context, err error, began writeStart) {
 	switch {
 	case err == nil:
 		if p.outcomes.inDoubt.Load() {
 			p.outcomes.update(func(w *quorum.Writes) { w.Succeeded(time.Now()) })
 		}
-	case p.acknowledged.Load() != acknowledged:
+	case p.acknowledged.Load() != began.acknowledged:
 		// Other writes have succeeded meanwhile: the front end is only busy.
 	case dems.CodeOf(err) == dems.NoMajority, errors.Is(ctx.Err(), context.DeadlineExceeded),
-		time.Since(started) >= leastPatience:
+		time.Since(began.time) >= minFailedWait:
 		p.outcomes.update(func(w *quorum.Writes) { w.Failed(time.Now()) })
+	default:
+		// The client has left early, which says nothing about the cluster.
 	}
 }
 
@@ -59,9 +71,9 @@ func (p *Proposer) Probe(ctx context.Context, command dems.Command) error {
 }
 
 func (p *Proposer) write(ctx context.Context, command dems.Command, recheck bool) (members.Reply, error) {
-	started, acknowledged := time.Now(), p.acknowledged.Load()
+	began := p.beginWrite()
 	reply, err := p.submit(ctx, command, recheck)
-	p.noteWrite(ctx, err, started, acknowledged)
+	p.noteWrite(ctx, err, began)
 	return reply, err
 }
 

@@ -99,7 +99,7 @@ func (p *Proposer) submit(ctx context.Context, command dems.Command, recheck boo
 
 	commands := []dems.Command{command}
 	replies, err := p.await(ctx, &request{commands: commands, recheck: recheck})
-	for err == nil && IsSkipped(&replies.Results[0]) {
+	for err == nil && IsSkipped(&replies.Results[0]) { // it was not executed, so it can go into the next batch
 		replies, err = p.await(ctx, &request{commands: commands, recheck: recheck})
 	}
 	if err != nil {
@@ -133,7 +133,7 @@ func (p *Proposer) await(ctx context.Context, r *request) (Replies, error) {
 		return got.replies, got.err
 	default:
 	}
-	if last == isWaiting && !r.maybeApplied.Load() {
+	if last == isWaiting && !r.maybeApplied.Load() { // it is in no log, and the swap keeps it out of every batch
 		return Replies{}, p.members.Unavailable()
 	}
 	return Replies{}, &dems.Error{Code: dems.Indeterminate}
@@ -157,7 +157,8 @@ func (p *Proposer) Run(ctx context.Context) {
 // returns nil if ctx ends first.
 func (p *Proposer) openSession(ctx context.Context) *session {
 	registration := p.self
-	registration.Session, registration.Time = rand.Uint64()|1, time.Now() // 0 is no session
+	registration.Session = rand.Uint64() | 1 // 0 is no session
+	registration.Time = time.Now()
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration})
 	timeout := SessionTimeout
 	for {
@@ -195,7 +196,7 @@ func (p *Proposer) register(ctx context.Context, to Target, entry []byte, timeou
 	defer suspicion.Stop()
 	for {
 		view := p.members.View()
-		if view.Leader != to.Leader || to.isLeader() && !p.targets.Choose(view).isLeader() {
+		if p.targets.isOutdated(to, view) {
 			cancel()
 			return <-done
 		}

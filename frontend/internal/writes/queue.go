@@ -61,6 +61,16 @@ func countCommands(requests []*request) (count int) {
 	return count
 }
 
+// mutates reports whether any command of the request is a write.
+func (r *request) mutates() bool {
+	return slices.ContainsFunc(r.commands, func(c dems.Command) bool { return c.Op.Mutates() })
+}
+
+// isIdempotent reports whether the request can go into another batch although it may have been applied. Only a single
+// command with an idempotency key can. Of several, the next batch might take only the first, and the others would pass
+// for never proposed.
+func (r *request) isIdempotent() bool { return len(r.commands) == 1 && r.commands[0].Key != "" }
+
 // answer answers the request. Only the first answer counts.
 func (r *request) answer(got answer) {
 	select {
@@ -128,7 +138,7 @@ func (q *queue) remove(r *request) {
 
 // take removes and returns the requests that fit into a batch, at most limit, or nil if none wait.
 // If more wait, users take turns. A recheck is taken alone. Of a stream only the first command
-// counts here; see share.
+// counts here; see fitStreams.
 func (q *queue) take(limit int) []*request {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -136,25 +146,25 @@ func (q *queue) take(limit int) []*request {
 		return nil
 	}
 
-	if fitting(q.requests, limit) < len(q.requests) {
+	if countFitting(q.requests, limit) < len(q.requests) {
 		q.takeTurnsLocked()
 	}
-	limit = fitting(q.requests, limit)
+	limit = countFitting(q.requests, limit)
 	if at := slices.IndexFunc(q.requests[:limit], func(r *request) bool { return r.recheck }); at >= 0 {
-		limit = max(at, 1)
+		limit = max(at, 1) // the requests before the recheck or, if it is the first, the recheck alone
 	}
 	taken := slices.Clone(q.requests[:limit])
 	q.requests = slices.Delete(q.requests, 0, limit)
 	return taken
 }
 
-// fitting returns how many requests fit into a batch with their first commands.
-func fitting(requests []*request, limit int) int {
+// countFitting returns how many requests fit into a batch with their first commands.
+func countFitting(requests []*request, limit int) int {
 	requests = requests[:min(limit, len(requests))]
 
 	bytes := 0
 	for i, r := range requests {
-		bytes += roomFor(&r.commands[0])
+		bytes += batchBytesOf(&r.commands[0])
 		if bytes > cluster.MaxBatchBytes {
 			return i
 		}
@@ -171,9 +181,10 @@ const (
 	maxBatchBlockings = 4
 )
 
-// roomFor returns how much of cluster.MaxBatchBytes a command takes: its size, or its share of a batch's work if that is
-// more. A plan has a batch to itself: it may be larger, and even a short one can keep the nodes busy for milliseconds.
-func roomFor(command *dems.Command) int {
+// batchBytesOf returns how much of cluster.MaxBatchBytes a command takes: its size, or its share of a batch's work if
+// that is more. A plan has a batch to itself: it may be larger, and even a short one can keep the nodes busy for
+// milliseconds.
+func batchBytesOf(command *dems.Command) int {
 	work := min(cost.Seats(command), maxBatchSeats) * (cluster.MaxBatchBytes / maxBatchSeats)
 	work = max(work, min(len(command.OrderItems()), maxBatchItems)*(cluster.MaxBatchBytes/maxBatchItems))
 	switch {
@@ -190,9 +201,10 @@ func (q *queue) takeTurnsLocked() {
 	asked := map[dems.UserID]int{}
 	var turns [][]*request
 	for _, r := range q.requests {
-		by := turnOf(&r.commands[0])
+		by := turnOwner(&r.commands[0])
 		turn := asked[by]
-		if asked[by]++; turn == len(turns) {
+		asked[by]++
+		if turn == len(turns) {
 			turns = append(turns, nil)
 		}
 		turns[turn] = append(turns[turn], r)
@@ -200,8 +212,8 @@ func (q *queue) takeTurnsLocked() {
 	q.requests = slices.Concat(turns...)
 }
 
-// turnOf returns whose turn a command takes. A shop stands for all its customers, so each has its own.
-func turnOf(command *dems.Command) dems.UserID {
+// turnOwner returns whose turn a command takes. A shop stands for all its customers, so each has its own.
+func turnOwner(command *dems.Command) dems.UserID {
 	if command.By.IsShop() && command.Customer != (dems.UserID{}) {
 		return command.Customer
 	}
@@ -232,7 +244,8 @@ func (q *queue) waitFor(ctx context.Context, wanted int, atMost time.Duration) i
 	q.mu.Unlock()
 
 	for end := time.Now().Add(atMost); ; {
-		waiting, left := q.length(), time.Until(end)
+		waiting := q.length()
+		left := time.Until(end)
 		if waiting >= wanted || left <= 0 || !q.filled.Wait(ctx, left) {
 			return waiting
 		}

@@ -17,7 +17,7 @@ import (
 // batches, and receives the nodes' votes.
 //
 // While a batch is in flight, the next one fills. So batches grow with the load. A request waits
-// for others only right after a batch; see linger. If the nodes are far, the next batch leaves before
+// for others only right after a batch; see fillWait. If the nodes are far, the next batch leaves before
 // the earlier ones are answered; see distance and window.
 type session struct {
 	proposer *Proposer
@@ -26,11 +26,11 @@ type session struct {
 	end      func() // stops the forming of batches; run sets it before the first
 
 	// These belong to run.
-	rangefinder rangefinder
-	window      window
-	linger      linger
-	listeners   sync.WaitGroup // for votes, and for answers that come late
-	lastSingle  time.Time      // when a batch last had a request that was not a stream's
+	distanceMeter distanceMeter
+	window        window
+	fillWait      fillWait
+	listeners     sync.WaitGroup // for votes, and for answers that come late
+	lastSingle    time.Time      // when a batch last had a request that was not a stream's
 
 	mu           sync.Mutex
 	batches      map[uint64]*Batch // in flight and decided lately, by number
@@ -78,8 +78,8 @@ func (s *session) run(ctx context.Context) {
 // measure returns the distance of the nodes. No round trip is longer than a whole batch.
 func (s *session) measure() distance {
 	roundTrip := min(roundTripOf(s.proposer.members.View()), s.window.lastTook())
-	before := s.rangefinder.distance
-	found := s.rangefinder.observe(roundTrip, time.Now())
+	before := s.distanceMeter.distance
+	found := s.distanceMeter.observe(roundTrip, time.Now())
 	if found != before {
 		s.proposer.logger.Info("batches in flight", "depth", found.depth(), "roundTrip", roundTrip)
 	}
@@ -91,6 +91,8 @@ func (s *session) measure() distance {
 // begin returns a new batch, which gets the votes on its number from now on.
 func (s *session) begin(number uint64, requests []*request) *Batch {
 	b := newBatch(s.id, number, requests)
+
+	// The commands of different requests do not depend on each other, so none has to wait for one that is held back.
 	areSingles := len(requests) > 1 && len(requests) == countCommands(requests)
 	b.isIndependent = areSingles && feature.Has(s.proposer.members.View().Level(), feature.ContainedBugs)
 	if w := &s.proposer.watch; w.IsWatched() {
@@ -124,7 +126,7 @@ func (s *session) launch(ctx, listening context.Context, b *Batch, d distance) {
 		earlier.await() // a batch that nobody waits for ends out of turn
 		s.finish(b)
 		close(own)
-		r.hearOut(listening)
+		r.awaitLeaderReply(listening)
 	})
 }
 
@@ -142,12 +144,12 @@ func (s *session) lost() {
 func (s *session) collect(ctx context.Context) []*request {
 	p := s.proposer
 	for p.queue.wait(ctx) {
-		s.linger.wait(ctx, &p.queue)
+		s.fillWait.wait(ctx, &p.queue)
 		if view := p.members.View(); !view.HasLeader() {
 			p.members.Refresh()
 			view.AwaitChange(ctx)
 		} else if requests := p.queue.take(cluster.MaxBatchCommands); requests != nil {
-			share(requests, s.batchLimit(view, requests))
+			fitStreams(requests, s.batchLimit(view, requests))
 			return requests
 		}
 	}
@@ -164,13 +166,21 @@ func (s *session) finish(b *Batch) {
 	b.requests = nil
 	s.decided = append(s.decided, b)
 	s.decidedBytes += b.resultBytes()
-	for len(s.decided) > decidedLimit || len(s.decided) > 1 && s.decidedBytes > decidedByteLimit {
+	for s.keepsTooMuchLocked() {
 		oldest := s.decided[0]
 		s.decided[0] = nil
 		s.decided = s.decided[1:]
 		s.decidedBytes -= oldest.resultBytes()
 		delete(s.batches, oldest.number)
 	}
+}
+
+// keepsTooMuchLocked reports whether the oldest decided batch has to be forgotten.
+func (s *session) keepsTooMuchLocked() bool {
+	if len(s.decided) <= 1 { // the newest stays, however large it is
+		return false
+	}
+	return len(s.decided) > decidedLimit || s.decidedBytes > decidedByteLimit
 }
 
 // listen receives the votes of every node until ctx ends.
@@ -212,7 +222,8 @@ func (s *session) listenTo(ctx context.Context, n *members.Node) {
 func (s *session) receive(n *members.Node, votes []cluster.Vote) {
 	known := s.proposer.members.View().Configuration.Index
 	for i := range votes {
-		if votes[i].Session == 0 || quorum.Outdates(votes[i].Topology, known) { // the voters may have changed
+		// An entry without a session is no batch, and may have changed the voters.
+		if votes[i].Session == 0 || quorum.Outdates(votes[i].Topology, known) {
 			s.proposer.members.Refresh()
 		}
 		if votes[i].Session != s.id {
@@ -230,7 +241,7 @@ func (s *session) receive(n *members.Node, votes []cluster.Vote) {
 // cast adds a node's vote to a batch, with the node's results if they are known. If the batch is
 // decided, the vote is only judged.
 func (s *session) cast(b *Batch, n *members.Node, vote *cluster.Vote, results []byte) {
-	if !n.Is(vote.Node) {
+	if !n.Is(vote.Node) { // a wrong node must not vote in the name of another
 		return
 	}
 	if ballot := quorum.NewBallot(vote, results); !b.cast(ballot) {

@@ -34,10 +34,11 @@ type Replies struct {
 // other can reorder its commands.
 func (p *Proposer) DoSome(ctx context.Context, commands []dems.Command) (Replies, error) {
 	for {
-		started, acknowledged := time.Now(), p.acknowledged.Load()
+		began := p.beginWrite()
 		replies, err := p.await(ctx, &request{commands: commands, isStream: true})
-		p.noteWrite(ctx, err, started, acknowledged)
+		p.noteWrite(ctx, err, began)
 
+		// The stream sends the commands from the first skipped one on again.
 		for i := range replies.Results {
 			if IsSkipped(&replies.Results[i]) {
 				// Behind a user who is held back, the commands of other users are executed. They must not be sent again.
@@ -49,7 +50,7 @@ func (p *Proposer) DoSome(ctx context.Context, commands []dems.Command) (Replies
 				break
 			}
 		}
-		if len(replies.Results) > 0 || err != nil {
+		if len(replies.Results) > 0 || err != nil { // otherwise all were skipped, and go into the next batch
 			return replies, err
 		}
 	}
@@ -96,15 +97,16 @@ func (s *session) batchLimit(v *members.View, requests []*request) int {
 	return cluster.MaxStreamCommands
 }
 
-// share cuts the streams among some requests so that all fit into a batch of limit commands. Every
+// fitStreams cuts the streams among some requests so that all fit into a batch of limit commands. Every
 // request keeps its first command, and streams take turns for the room that is left.
 //
 // It moves streams to the end, so that their results never make the nodes skip a single request.
-func share(requests []*request, limit int) {
+func fitStreams(requests []*request, limit int) {
 	var streams []*request
-	singles, bytes := requests[:0], 0
+	singles := requests[:0]
+	bytes := 0
 	for _, r := range requests {
-		bytes += roomFor(&r.commands[0])
+		bytes += batchBytesOf(&r.commands[0])
 		if r.isStream {
 			streams = append(streams, r)
 		} else {
@@ -121,7 +123,7 @@ func share(requests []*request, limit int) {
 				continue
 			}
 
-			size := roomFor(&r.commands[turn])
+			size := batchBytesOf(&r.commands[turn])
 			if room == 0 || bytes+size > cluster.MaxBatchBytes {
 				r.commands = r.commands[:turn]
 				continue

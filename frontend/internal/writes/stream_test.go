@@ -35,7 +35,7 @@ func TestBatchesFit(t *testing.T) {
 
 		limit := []int{cluster.MaxBatchCommands, cluster.MaxStreamCommands}[random.IntN(2)]
 		taken := q.take(cluster.MaxBatchCommands)
-		share(taken, limit)
+		fitStreams(taken, limit)
 
 		commands := commandsOf(taken)
 		batch := cluster.Batch{Session: 1, Number: 1, Commands: commands}
@@ -84,7 +84,7 @@ func TestPlanHasABatchToItself(t *testing.T) {
 
 	for i, want := range [][]dems.Command{{other, other, other}, {plan}, {plan}, {other}} {
 		taken := q.take(cluster.MaxBatchCommands)
-		share(taken, cluster.MaxBatchCommands)
+		fitStreams(taken, cluster.MaxBatchCommands)
 		if got := commandsOf(taken); !slices.Equal(got, want) {
 			t.Errorf("batch %d is %v", i, got)
 		}
@@ -106,7 +106,7 @@ func TestWorkOfABatchIsBounded(t *testing.T) {
 		}
 		equal(t, want, len(singles.take(cluster.MaxBatchCommands)))
 
-		share([]*request{stream}, cluster.MaxStreamCommands)
+		fitStreams([]*request{stream}, cluster.MaxStreamCommands)
 		equal(t, want, len(stream.commands))
 	}
 }

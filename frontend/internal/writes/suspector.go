@@ -98,6 +98,8 @@ func (s *suspector) isDue(n *members.Node, term uint64) bool {
 	if s.leader == n && s.term == term && now.Sub(s.last) < SuspicionPause {
 		return false
 	}
-	s.leader, s.term, s.last = n, term, now
+	s.leader = n
+	s.term = term
+	s.last = now
 	return true
 }

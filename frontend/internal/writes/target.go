@@ -30,13 +30,16 @@ type Targets struct {
 
 // Choose returns the target under the leader of a view.
 func (t *Targets) Choose(v *members.View) Target {
-	chosen := Target{v.Leader, v.Leader, t.turn.Load()}
-	if leader := v.Leader.Peer(); leader.Answers || !leader.Polled {
+	chosen := Target{Leader: v.Leader, Node: v.Leader, turn: t.turn.Load()}
+	if leader := v.Leader.Peer(); leader.Answers || !leader.Polled { // nothing says that the leader is out of reach
 		return chosen
 	}
+
 	relays := make([]*members.Node, 0, len(v.Voters))
 	for _, n := range v.Voters {
-		if peer := n.Peer(); n != v.Leader && v.Configuration.Current(&peer) && peer.Status.Leader == v.Leader.Name() {
+		peer := n.Peer()
+		followsLeader := n != v.Leader && peer.Status.Leader == v.Leader.Name()
+		if followsLeader && v.Configuration.Current(&peer) {
 			relays = append(relays, n)
 		}
 	}
@@ -44,6 +47,14 @@ func (t *Targets) Choose(v *members.View) Target {
 		chosen.Node = relays[chosen.turn%uint64(len(relays))]
 	}
 	return chosen
+}
+
+// isOutdated reports whether v has another leader than to, or shows that its leader now has to be reached by a relay.
+func (t *Targets) isOutdated(to Target, v *members.View) bool {
+	if v.Leader != to.Leader {
+		return true
+	}
+	return to.isLeader() && !t.Choose(v).isLeader()
 }
 
 // use records that a batch is submitted to a target. When the first batch is relayed, the leader is

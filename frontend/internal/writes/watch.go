@@ -28,7 +28,8 @@ func (w *Watch) Join() (wrong chan *Batch, leave func()) {
 	return wrong, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if delete(w.watchers, wrong); len(w.watchers) == 0 {
+		delete(w.watchers, wrong)
+		if len(w.watchers) == 0 {
 			w.watched.Store(false)
 			w.newest.Store(nil)
 		}

@@ -40,8 +40,10 @@ func (f flight) hasEnded() bool {
 
 // add adds the flight of the next batch, and returns it with the one before.
 func (w *window) add() (own, earlier flight) {
-	own, earlier = make(flight), w.newest()
-	w.flights, w.began = append(w.flights, own), time.Now()
+	earlier = w.newest()
+	own = make(flight)
+	w.flights = append(w.flights, own)
+	w.began = time.Now()
 	return own, earlier
 }
 
