@@ -15,7 +15,7 @@ import (
 // Ticket is one booked seat. Where it is part of something that names its event, its customer or its order,
 // it leaves those out.
 type Ticket struct {
-	Number   uint64     `json:"ticket"` // never reused; Seat.Number is the same
+	Number   uint64     `json:"ticket"` // reused only after a restore from a backup; Seat.Number is the same
 	Code     TicketCode `json:"code,omitzero"`
 	Event    EventKey   `json:"event,omitzero"`
 	Customer UserID     `json:"customer,omitzero"`

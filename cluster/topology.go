@@ -15,11 +15,11 @@ type Level uint8
 const (
 	Level1 Level = 1 // version 0.1.0, byte for byte
 	Level2 Level = 2 // the cluster has an ID, and its nodes and cities can change; version 0.2.0
-	Level3 Level = 3 // events can have any number of details
+	Level3 Level = 3 // orders, tickets, categories and check-in; custom IDs and types; any number of event details
 	Level4 Level = 4 // numbered seats, and tickets that can be moved and replaced
 	Level5 Level = 5 // parties stay together, tickets change places, and a command that meets a bug is refused
 	Level6 Level = 6 // a command that hangs is refused, capacities are stated or follow, and plans have drawings
-	Level7 Level = 7 // events that are over can be archived, and are not for sale
+	Level7 Level = 7 // ticket types; events that are over can be archived, and are not for sale
 
 	// MaxLevel is the highest level that this program knows.
 	MaxLevel = Level7
