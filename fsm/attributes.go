@@ -115,7 +115,7 @@ func (a *attributes) appointment() dems.Details {
 	return values.Appointment()
 }
 
-func (e *event) placeByAttributes() place { return placeOf(dems.PlaceOf(e.key.ID, e.shown())) }
+func (e *event) startByAttributes() eventStart { return startOf(dems.PlaceOf(e.key.ID, e.shown())) }
 
 func (e *event) lastDay() dayNumber { return dayOf(dems.LastDayOf(e.key.ID, e.shown())) }
 
@@ -140,8 +140,9 @@ func (a *attributes) offerSeconds() uint32 {
 	return a.details.OfferSeconds
 }
 
-// barsPayer reports whether a user may not book, swap or cancel, because the event is paid for at a shop.
-func (a *attributes) barsPayer(user dems.UserID) bool {
+// forbidsSelfService reports whether user may not book, swap or cancel. At a paid event, customers have to go
+// through a shop, which takes and refunds the payment.
+func (a *attributes) forbidsSelfService(user dems.UserID) bool {
 	return a.isPaid() && user.IsCustomer()
 }
 
@@ -220,8 +221,8 @@ func (e *event) hash() hash {
 		return hashOf(eventSeed, e.tag, seats, e.version)
 	}
 
-	claims := uint64(e.held())<<32 | uint64(e.waiting())
-	return hashOf(eventSeed, e.tag, seats, e.version, claims, e.revision, e.captioned)
+	holdsAndWaits := uint64(e.held())<<32 | uint64(e.waiting())
+	return hashOf(eventSeed, e.tag, seats, e.version, holdsAndWaits, e.revision, e.captioned)
 }
 
 // detailsHash is the hash of the details, which are a record of their own: a booking does not hash
@@ -241,7 +242,7 @@ func (e *event) view() dems.EventView {
 		Revision: e.revision, Details: e.shown(), CheckedIn: uint32(e.checkIns.Len()), ByCategory: e.byCategory(),
 		Outside: e.outside, CapacityFollows: e.follows,
 	}
-	if e.house != nil {
+	if e.seating != nil {
 		view.Withheld = e.free() - e.available()
 	}
 	return view

@@ -39,19 +39,19 @@ func (c *customer) ticketsIn(memory []uint64, e *event) []uint64 {
 	return tickets
 }
 
-// bookedLots returns the customer's bookings of an event, in the order of their oldest tickets. The
+// bookedGroups returns the customer's bookings of an event, in the order of their oldest tickets. The
 // receiver and the event may be nil.
-func (c *customer) bookedLots(e *event) (lots []lot) {
+func (c *customer) bookedGroups(e *event) (groups []seatGroup) {
 	tickets := c.ticketsOf(e)
 	for i, number := range tickets {
 		booking, _ := e.bookings.Get(number)
-		if at := slices.IndexFunc(lots, func(l lot) bool { return l.seat == booking }); at >= 0 {
-			lots[at].tickets = append(lots[at].tickets, number)
+		if at := slices.IndexFunc(groups, func(g seatGroup) bool { return g.seat == booking }); at >= 0 {
+			groups[at].tickets = append(groups[at].tickets, number)
 		} else {
-			lots = append(lots, lot{event: e, seat: booking, tickets: tickets[i : i+1 : i+1]})
+			groups = append(groups, seatGroup{event: e, seat: booking, tickets: tickets[i : i+1 : i+1]})
 		}
 	}
-	return lots
+	return groups
 }
 
 func (s *state) bookingHash(e *event, number uint64, booking seat, c *customer) hash {
@@ -97,54 +97,54 @@ func (m *Machine) addTickets(e *event, booking seat, numbers []uint64, places []
 		home.add(seatHash(indexSeed, e, number, c))
 	}
 
-	m.occupy(state, &lot{event: e, tickets: numbers}, places)
+	m.takePlaces(state, &seatGroup{event: e, tickets: numbers}, places)
 	e.count(booking.category, len(numbers), 0)
 	m.customers.counts.gained(c, e, len(numbers))
 	m.closeCustomer(c, home)
 	m.closeEvent(state, e)
 }
 
-// unbook removes the tickets of a lot from the event and the customer.
-func (m *Machine) unbook(l *lot) {
-	state := m.city(l.event.key.ID.City)
-	e := m.openEvent(state, l.event)
-	m.forgetTickets(state, e, l)
-	opened := lot{event: e, tickets: l.tickets}
+// unbook removes the tickets of a group from the event and the customer.
+func (m *Machine) unbook(g *seatGroup) {
+	state := m.city(g.event.key.ID.City)
+	e := m.openEvent(state, g.event)
+	m.forgetTickets(state, e, g)
+	opened := seatGroup{event: e, tickets: g.tickets}
 	opened.leavePlaces(state)
 	opened.forgetTypes(state)
 
-	for _, number := range l.tickets {
-		if removed, found := e.bookings.Delete(number); !found || removed != l.seat {
-			m.fail("booking %d of %s is not that of %s", number, e.key, m.userOf(l.seat))
+	for _, number := range g.tickets {
+		if removed, found := e.bookings.Delete(number); !found || removed != g.seat {
+			m.fail("booking %d of %s is not that of %s", number, e.key, m.userOf(g.seat))
 		}
 		e.dropCheckIn(state, number)
 	}
 
-	e.count(l.category, -len(l.tickets), 0)
+	e.count(g.category, -len(g.tickets), 0)
 	m.closeEvent(state, e)
 }
 
-// forgetTickets removes the tickets of a lot from everything but its event.
-func (m *Machine) forgetTickets(state *cityState, e *event, l *lot) {
-	c, home := m.openCustomer(m.customerOf(l.seat))
-	for _, number := range l.tickets {
+// forgetTickets removes the tickets of a group from everything but its event.
+func (m *Machine) forgetTickets(state *cityState, e *event, g *seatGroup) {
+	c, home := m.openCustomer(m.customerOf(g.seat))
+	for _, number := range g.tickets {
 		m.tickets.remove(number)
 		if !removeSeat(&c.bookings, e.seatKey(c.id), packed.NewUint48(number)) {
 			m.fail("%s does not hold booking %d of %s", c.id, number, e.key)
 		}
 
-		state.sum.remove(m.bookingHash(e, number, l.seat, c))
+		state.sum.remove(m.bookingHash(e, number, g.seat, c))
 		home.remove(seatHash(indexSeed, e, number, c))
 	}
 	m.customers.counts.lost(c, e)
 	m.closeCustomer(c, home)
 }
 
-// vacate removes the tickets or the hold of a lot. The caller then serves the waiting list.
-func (m *Machine) vacate(l *lot) {
-	if l.isHeld() {
-		m.unhold(l.event, l.hold)
+// removeSeats removes the tickets or the hold of a group. The caller then serves the waiting list.
+func (m *Machine) removeSeats(g *seatGroup) {
+	if g.isHeld() {
+		m.unhold(g.event, g.hold)
 	} else {
-		m.unbook(l)
+		m.unbook(g)
 	}
 }

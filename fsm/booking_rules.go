@@ -23,7 +23,7 @@ func (m *Machine) operateBookEvent(command *dems.Command, result *dems.Result) d
 func (m *Machine) operateSwapEvent(command *dems.Command, result *dems.Result) dems.Code {
 	c := m.customer(command.Customer)
 	_, e := m.find(command.OldEvent)
-	old := c.bookedLots(e)
+	old := c.bookedGroups(e)
 
 	switch {
 	case len(old) == 0:
@@ -39,46 +39,46 @@ func (m *Machine) operateSwapEvent(command *dems.Command, result *dems.Result) d
 	return dems.OK
 }
 
-// bookFor books the event of a command if the rules allow it, instead of the old lots of a swap. It checks
+// bookFor books the event of a command if the rules allow it, instead of the old groups of a swap. It checks
 // in this order: existence, paid, in an order, category, duplicate, the seatChecks, checked in.
-func (m *Machine) bookFor(command *dems.Command, c *customer, old []lot, result *dems.Result) dems.Code {
+func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, result *dems.Result) dems.Code {
 	_, e := m.find(command.Event)
 	switch {
 	case e == nil:
 		return dems.EventNotFound
-	case e.barsPayer(command.By) || anyBarsPayer(old, command.By):
+	case e.forbidsSelfService(command.By) || anyForbidsSelfService(old, command.By):
 		return dems.ForbiddenRole
-	case slices.ContainsFunc(old, func(l lot) bool { return l.inOrder }):
+	case slices.ContainsFunc(old, func(g seatGroup) bool { return g.inOrder }):
 		return dems.InOrder
 	}
 
 	r := m.newRequest(command, c)
 	w := wantOf(command, e, command.Seats)
-	for _, l := range old {
-		r.free(l)
-		w.seats += l.size()
+	for _, g := range old {
+		r.free(g)
+		w.seats += g.size()
 	}
 	if h, held := c.plainHold(e); held {
-		r.free(h.lot(e))
-		w = m.instead(w, h)
+		r.free(h.group(e))
+		w = m.wantInsteadOfHold(w, h)
 	}
 	w.seats = max(w.seats, 1)
 
-	if code := m.judgeOne(r, w); code != dems.OK {
+	if code := m.validateOutsideOrder(r, w); code != dems.OK {
 		result.Party.Places = r.atFault
 		return code
 	}
-	if m.anyBarsCancelling(old, command.By) {
+	if m.checkInForbidsCancelling(old, command.By) {
 		return dems.AlreadyCheckedIn
 	}
 
-	customer := m.enrol(command.Customer, c)
+	customer := m.ensureCustomer(command.Customer, c)
 	for i := range r.freed {
-		m.vacate(&r.freed[i])
+		m.removeSeats(&r.freed[i])
 	}
 	m.endWait(e, customer)
 	result.Party = m.bookParty(e, seatOf(customer).in(w.category), w.seats, r.wanted[0].places)
-	m.settleFreed(r)
+	m.updateWaitlistsAfter(r)
 
 	result.Booking, result.Customer = e.key, command.Customer
 	return dems.OK
@@ -91,9 +91,9 @@ func wantOf(command *dems.Command, e *event, seats uint32) want {
 	}
 }
 
-// instead returns the want of a customer who has a hold, which fills in what the want leaves out. The hold is kept
+// wantInsteadOfHold returns the want of a customer who has a hold, which fills in what the want leaves out. The hold is kept
 // if it is exactly what is wanted, and from level 4 on also if a part of it is. Otherwise it counts as released.
-func (s *state) instead(w want, h hold) want {
+func (s *state) wantInsteadOfHold(w want, h hold) want {
 	w.seats, w.category = cmp.Or(w.seats, uint32(h.seats)), cmp.Or(w.category, h.category)
 	isPart := w.seats < uint32(h.seats) && feature.Has(s.Level(), feature.Tickets)
 	isCovered := w.seats == uint32(h.seats) || isPart
@@ -103,26 +103,26 @@ func (s *state) instead(w want, h hold) want {
 	return w
 }
 
-// judgeOne judges a request for seats outside orders, beside which the customer may have no others of the
+// validateOutsideOrder judges a request for seats outside orders, beside which the customer may have no others of the
 // event. It checks in this order: category, duplicate, the seatChecks.
-func (m *Machine) judgeOne(r *seatRequest, w want) dems.Code {
-	hasOthers := r.tally(w.event).after > 0
+func (m *Machine) validateOutsideOrder(r *seatRequest, w want) dems.Code {
+	hasOthers := r.countOf(w.event).after > 0
 	r.want(w)
 
 	switch {
-	case r.unsold() >= 0:
+	case r.indexOfUnsoldCategory() >= 0:
 		return dems.UnknownCategory
 	case hasOthers:
-		return r.customer.seated(w.event)
+		return r.customer.duplicateRefusal(w.event)
 	}
 
-	code, _ := m.judge(r)
+	code, _ := m.validateSeats(r)
 	return code
 }
 
-// seated returns AlreadyBooked or AlreadyHeld if the customer has a seat of an event, and OK
+// duplicateRefusal returns AlreadyBooked or AlreadyHeld if the customer has a seat of an event, and OK
 // otherwise. The receiver may be nil.
-func (c *customer) seated(e *event) dems.Code {
+func (c *customer) duplicateRefusal(e *event) dems.Code {
 	switch {
 	case c.hasBooked(e):
 		return dems.AlreadyBooked
@@ -132,7 +132,7 @@ func (c *customer) seated(e *event) dems.Code {
 	return dems.OK
 }
 
-// operateHoldSeat checks in this order: existence, then as judgeOne does, and the number of holds.
+// operateHoldSeat checks in this order: existence, then as validateOutsideOrder does, and the number of holds.
 func (m *Machine) operateHoldSeat(command *dems.Command, result *dems.Result) dems.Code {
 	_, e := m.find(command.Event)
 	if e == nil {
@@ -141,7 +141,7 @@ func (m *Machine) operateHoldSeat(command *dems.Command, result *dems.Result) de
 
 	c := m.customer(command.Customer)
 	r, w := m.newRequest(command, c), wantOf(command, e, command.Count())
-	if code := m.judgeOne(r, w); code != dems.OK {
+	if code := m.validateOutsideOrder(r, w); code != dems.OK {
 		result.Party.Places = r.atFault
 		return code
 	}
@@ -149,7 +149,7 @@ func (m *Machine) operateHoldSeat(command *dems.Command, result *dems.Result) de
 		return dems.TooManyHolds
 	}
 
-	customer := m.enrol(command.Customer, c)
+	customer := m.ensureCustomer(command.Customer, c)
 	m.endWait(e, customer)
 	h := m.newHold(seatOf(customer).in(w.category), w.seats, m.inSeconds(command.Seconds))
 	m.hold(e, h, r.wanted[0].places)
@@ -166,7 +166,7 @@ func (m *Machine) operateReleaseHold(command *dems.Command, result *dems.Result)
 	}
 
 	result.Outcome, result.Holds = dems.Released, []dems.Hold{m.holdView(e, h)}
-	m.cancel([]lot{h.lot(e)})
+	m.cancel([]seatGroup{h.group(e)})
 	return dems.OK
 }
 
@@ -178,53 +178,53 @@ func (m *Machine) operateCancelEvent(command *dems.Command, result *dems.Result)
 		return code
 	}
 
-	lots := c.bookedLots(e)
-	if code := m.mayCancel(lots, command.By); code != dems.OK {
+	groups := c.bookedGroups(e)
+	if code := m.mayCancel(groups, command.By); code != dems.OK {
 		return code
 	}
 
 	result.Outcome, result.Booking, result.Customer = dems.Cancelled, e.key, command.Customer
-	result.Party = m.commonParty(lots)
+	result.Party = m.commonParty(groups)
 	if e.types != nil {
-		all := lot{event: e, tickets: c.ticketsOf(e)}
+		all := seatGroup{event: e, tickets: c.ticketsOf(e)}
 		result.Party.TicketTypes = all.types()
 	}
-	if e.house != nil {
-		all := lot{event: e, tickets: c.ticketsOf(e)}
+	if e.seating != nil {
+		all := seatGroup{event: e, tickets: c.ticketsOf(e)}
 		result.Party.Places = all.placeNames()
-		result.Party.Split = m.showsSplits(e) && slices.ContainsFunc(lots, func(l lot) bool { return l.isSplit() })
+		result.Party.Split = m.showsSplits(e) && slices.ContainsFunc(groups, func(g seatGroup) bool { return g.isSplit() })
 	}
-	m.cancel(lots)
+	m.cancel(groups)
 	return dems.OK
 }
 
-// commonParty returns all seats of some lots, with their category and their order if they have the same.
-func (s *state) commonParty(lots []lot) dems.Party {
-	common, seats := lots[0].seat, uint32(0)
-	for i := range lots {
-		l := &lots[i]
-		seats += l.size()
-		if l.category != common.category {
+// commonParty returns all seats of some groups, with their category and their order if they have the same.
+func (s *state) commonParty(groups []seatGroup) dems.Party {
+	common, seats := groups[0].seat, uint32(0)
+	for i := range groups {
+		g := &groups[i]
+		seats += g.size()
+		if g.category != common.category {
 			common.category = noCategory
 		}
-		if !l.inOrder || l.owner != common.owner {
+		if !g.inOrder || g.owner != common.owner {
 			common.inOrder = false
 		}
 	}
-	return s.party(lots[0].event, common, seats)
+	return s.party(groups[0].event, common, seats)
 }
 
 // findBooked returns an event that a customer has booked. Without a type it is the one with that event
 // ID. The customer may be nil.
 func (m *Machine) findBooked(c *customer, key dems.EventKey) (found *event, code dems.Code) {
 	state := m.city(key.ID.City)
-	shelves := state.shelves
+	eventIndexes := state.eventIndexes
 	if key.Type != 0 {
-		shelves = []*shelf{state.shelf(typeOf(key))}
+		eventIndexes = []*eventIndex{state.eventIndex(typeOf(key))}
 	}
 
-	for _, on := range shelves {
-		e := m.findOn(on, key.ID)
+	for _, index := range eventIndexes {
+		e := m.findIn(index, key.ID)
 		if !c.hasBooked(e) {
 			continue
 		}
@@ -240,36 +240,36 @@ func (m *Machine) findBooked(c *customer, key dems.EventKey) (found *event, code
 	return found, dems.OK
 }
 
-// mayCancel returns the refusal of a user who gives up some lots, or OK.
-func (s *state) mayCancel(lots []lot, by dems.UserID) dems.Code {
+// mayCancel returns the refusal of a user who gives up some groups, or OK.
+func (s *state) mayCancel(groups []seatGroup, by dems.UserID) dems.Code {
 	switch {
-	case anyBarsPayer(lots, by):
+	case anyForbidsSelfService(groups, by):
 		return dems.ForbiddenRole
-	case s.anyBarsCancelling(lots, by):
+	case s.checkInForbidsCancelling(groups, by):
 		return dems.AlreadyCheckedIn
 	}
 	return dems.OK
 }
 
-// anyBarsPayer reports whether some lots have a ticket that a user may not touch because it is paid for.
-func anyBarsPayer(lots []lot, by dems.UserID) bool {
-	return slices.ContainsFunc(lots, func(l lot) bool { return !l.isHeld() && l.event.barsPayer(by) })
+// anyForbidsSelfService reports whether some groups have a ticket that a user may not touch because it is paid for.
+func anyForbidsSelfService(groups []seatGroup, by dems.UserID) bool {
+	return slices.ContainsFunc(groups, func(g seatGroup) bool { return !g.isHeld() && g.event.forbidsSelfService(by) })
 }
 
-// anyBarsCancelling reports whether some lots have a ticket that a user may not cancel because it is
+// checkInForbidsCancelling reports whether some groups have a ticket that a user may not cancel because it is
 // checked in. Managers may, and from level 4 on only those of the event's city.
-func (s *state) anyBarsCancelling(lots []lot, by dems.UserID) bool {
-	return slices.ContainsFunc(lots, func(l lot) bool {
-		isInCharge := by.City == l.event.key.ID.City || !feature.Has(s.Level(), feature.Tickets)
+func (s *state) checkInForbidsCancelling(groups []seatGroup, by dems.UserID) bool {
+	return slices.ContainsFunc(groups, func(g seatGroup) bool {
+		isInCharge := by.City == g.event.key.ID.City || !feature.Has(s.Level(), feature.Tickets)
 		mayCancelUsed := by.IsManager() && isInCharge
-		return !mayCancelUsed && slices.ContainsFunc(l.tickets, l.event.isCheckedIn)
+		return !mayCancelUsed && slices.ContainsFunc(g.tickets, g.event.isCheckedIn)
 	})
 }
 
-// cancel removes some lots of a customer for good, and gives their seats to those who wait.
-func (m *Machine) cancel(lots []lot) {
-	m.drop(lots)
-	for i := range lots {
-		m.settle(lots[i].event)
+// cancel removes some groups of a customer for good, and gives their seats to those who wait.
+func (m *Machine) cancel(groups []seatGroup) {
+	m.drop(groups)
+	for i := range groups {
+		m.updateWaitlist(groups[i].event)
 	}
 }

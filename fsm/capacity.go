@@ -5,9 +5,9 @@ import (
 	"dems/internal/feature"
 )
 
-// settleCapacity gives the next attributes of an event the capacity that follows from their plan p and their categories,
+// resolveCapacity gives the next attributes of an event the capacity that follows from their plan p and their categories,
 // unless the capacity is stated. The plan may be nil.
-func (s *state) settleCapacity(command *dems.Command, former *event, p *plan, next *attributes) {
+func (s *state) resolveCapacity(command *dems.Command, former *event, p *plan, next *attributes) {
 	if command.Capacity != 0 {
 		return
 	}
@@ -37,5 +37,5 @@ func (s *state) seemsToFollow(former *event, patch *dems.Patch) bool {
 	if !patch.Changes(dems.ParamPlan) {
 		return former.capacity == former.seatsOnSale()
 	}
-	return !s.ushers() || former.capacity >= former.plan().layoutOrNil().SeatsWith(former.categories().All())
+	return !s.hasPartySeating() || former.capacity >= former.plan().layoutOrNil().SeatsWith(former.categories().All())
 }

@@ -151,7 +151,7 @@ func (m *Machine) touchType(id typeID) {
 
 // beginCatalogue prepares the state for level 3.
 func (m *Machine) beginCatalogue() {
-	m.customers.departures = make([]uint64, departureGroups)
+	m.customers.forgottenAt = make([]uint64, forgottenGroups)
 	for _, named := range m.cities {
 		m.beginZone(named.City)
 	}
@@ -206,7 +206,7 @@ func (m *Machine) putZone(city dems.NamedCity, zone string) (done, refused strin
 }
 
 // putSettings takes no seat away and gives none: whoever the limit has barred is on no waiting list, and lists that
-// have rested wait for the next confirmed time.
+// were paused wait for the next confirmed time.
 func (m *Machine) putSettings(change *cluster.Change) (done string) {
 	former := &m.catalogue
 	next := catalogue{settings: change.Settings}

@@ -67,7 +67,7 @@ func (e *event) freeIn(c category) uint32 { return e.freeWith(c, 0) }
 func (e *event) freeWith(c category, blocked uint32) uint32 {
 	q := e.quota(c)
 	if e.isNumbered(c) {
-		return min(q.left(c), uint32(e.house.hall.Free(q.name))+blocked)
+		return min(q.left(c), uint32(e.seating.hall.Free(q.name))+blocked)
 	}
 	return q.left(c)
 }
@@ -96,15 +96,15 @@ func (e *event) available() uint32 {
 }
 
 // fits reports whether the event and the category have the free seats that a party waits for, and a gap if it needs one.
-func (e *event) fits(d demand) bool {
+func (e *event) fits(d wantedSeats) bool {
 	if uint32(d.seats) > min(e.free(), e.freeIn(d.category)) {
 		return false
 	}
-	return d.apart || !e.isNumbered(d.category) || e.house.hall.HasGap(e.quota(d.category).name, int(d.seats))
+	return d.apart || !e.isNumbered(d.category) || e.seating.hall.HasGap(e.quota(d.category).name, int(d.seats))
 }
 
 // couldFit reports whether a party would fit if no seat were taken or blocked.
-func (e *event) couldFit(d demand) bool {
+func (e *event) couldFit(d wantedSeats) bool {
 	q, most := e.quota(d.category), e.capacity
 	if e.isNumbered(d.category) {
 		numbered, _ := e.plan().layout.Category(q.name)

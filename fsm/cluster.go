@@ -79,8 +79,8 @@ func (c *membership) lastIncident() uint64 {
 // replaced would be quarantined. Keys expire by m.clock, the time of commands, alone.
 func (m *Machine) logTime() uint64 { return m.cluster.time }
 
-// advance advances the log time to that of an accepted entry.
-func (m *Machine) advance(t time.Time) {
+// advanceLogTime advances the log time to that of an accepted entry.
+func (m *Machine) advanceLogTime(t time.Time) {
 	m.cluster.time = max(m.cluster.time, uint64(max(0, t.UnixMilli())))
 }
 
@@ -92,10 +92,10 @@ func within(period time.Duration, then, now uint64) bool {
 // repetitionPeriod is the time within which equal incidents become one with a higher count.
 const repetitionPeriod = time.Minute
 
-// note adds an incident of the entry that is being applied. It replaces an earlier one that it
+// recordIncident adds an incident of the entry that is being applied. It replaces an earlier one that it
 // repeats or, if there are too many, the oldest of its share. So no number of reports, suspicions
 // and leader changes displaces what the cluster found and did, or the verdicts that led to it.
-func (m *Machine) note(applied *Applied, incident cluster.Incident) {
+func (m *Machine) recordIncident(applied *Applied, incident cluster.Incident) {
 	incident.Sequence, incident.Count = m.index, 1
 	c := &m.cluster
 	if count := len(c.incidents); count > 0 && !precedes(&c.incidents[count-1], &incident) {
@@ -105,7 +105,7 @@ func (m *Machine) note(applied *Applied, incident cluster.Incident) {
 	at := slices.IndexFunc(c.incidents, func(i cluster.Incident) bool { return repeats(&incident, &i) })
 	if at >= 0 {
 		incident.Count += c.incidents[at].Count
-	} else if held, oldest := c.held(by); held >= m.limits.incidents/places[by] {
+	} else if held, oldest := c.held(by); held >= m.limits.incidents/shareDivisors[by] {
 		at = oldest
 	}
 	if at >= 0 {
@@ -125,8 +125,8 @@ const (
 	reportShare               // everything else
 )
 
-// places is which fraction of the list each share has: a half, and two quarters.
-var places = [...]int{clusterShare: 2, verdictShare: 4, reportShare: 4}
+// shareDivisors says which fraction of the list each share has: a half, and two quarters.
+var shareDivisors = [...]int{clusterShare: 2, verdictShare: 4, reportShare: 4}
 
 func shareOf(kind cluster.IncidentKind) share {
 	switch kind {
@@ -232,7 +232,7 @@ func (m *Machine) putStatus(s status) {
 }
 
 // forgetStatus forgets the oldest status of a node that is not a member. There is one, because
-// there are never more members than places.
+// there are never more members than the limit of statuses.
 func (m *Machine) forgetStatus() {
 	c, oldest := &m.cluster, -1
 	for i := range c.statuses {

@@ -80,7 +80,7 @@ func (m *Machine) checkVerdicts() error {
 }
 
 func (m *Machine) checkIncidents() error {
-	for by, fraction := range places {
+	for by, fraction := range shareDivisors {
 		if held, _ := m.cluster.held(share(by)); held > m.limits.incidents/fraction {
 			return broken("%d incidents of share %d have more than 1/%d of the places", held, by, fraction)
 		}

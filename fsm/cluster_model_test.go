@@ -19,7 +19,7 @@ type clusterModel struct {
 	events   []string          // what the last entry brought about
 
 	incidents []cluster.Incident // that are remembered
-	places    int                // for incidents
+	slots     int                // for incidents
 }
 
 type modelNode struct {
@@ -32,7 +32,7 @@ type modelNode struct {
 func newClusterModel() *clusterModel {
 	return &clusterModel{
 		members: map[cluster.NodeID]cluster.Member{}, nodes: map[cluster.NodeID]*modelNode{}, now: time.UnixMilli(0),
-		places: comparedIncidents,
+		slots: comparedIncidents,
 	}
 }
 
@@ -227,7 +227,7 @@ func (m *clusterModel) remember(i cluster.Incident) {
 			break
 		}
 	}
-	places := map[string]int{"judgment": m.places / 2, "verdict": m.places / 4, "report": m.places / 4}
+	slots := map[string]int{"judgment": m.slots / 2, "verdict": m.slots / 4, "report": m.slots / 4}
 	var kept []cluster.Incident
 	for _, old := range slices.Backward(append(m.incidents, i)) {
 		share := "report"
@@ -237,7 +237,7 @@ func (m *clusterModel) remember(i cluster.Incident) {
 		case "verdict":
 			share = "verdict"
 		}
-		if places[share]--; places[share] >= 0 {
+		if slots[share]--; slots[share] >= 0 {
 			kept = append(kept, old)
 		}
 	}

@@ -15,9 +15,9 @@ type customerTable struct {
 	// the machine copy a customer.
 	packed.Table[customer]
 
-	// departures has, for each group of own IDs, the index of the last entry that forgot one of them. It
+	// forgottenAt has, for each group of own IDs, the index of the last entry that forgot one of them. It
 	// stands in for their versions, which must never fall. It is empty before level 3.
-	departures []uint64
+	forgottenAt []uint64
 
 	// Copies do not have the rest.
 
@@ -27,52 +27,52 @@ type customerTable struct {
 	counts seatCounts
 }
 
-// departureGroups is the length of departures. With many groups, the version of an empty schedule
+// forgottenGroups is the length of forgottenAt. With many groups, the version of an empty schedule
 // rarely changes while the nodes are asked for it.
-const departureGroups = 4096
+const forgottenGroups = 4096
 
 // customer is the bookings, holds and waits of one customer, which the events have, too. Without any, a
 // customer with a short ID is kept for its version, and one with an own ID is forgotten.
 type customer struct {
-	id         dems.UserID
-	number     uint32
-	tag        uint64 // see userTag
-	generation uint64
-	version    uint64                    // index of the last entry that touched it
-	bookings   packed.Map[packed.Uint48] // seatKey → number of the ticket
-	claims     *claims                   // nil if there are none, as most customers have
+	id            dems.UserID
+	number        uint32
+	tag           uint64 // see userTag
+	generation    uint64
+	version       uint64                    // index of the last entry that touched it
+	bookings      packed.Map[packed.Uint48] // seatKey → number of the ticket
+	holdsAndWaits *holdsAndWaits            // nil if there are none, as most customers have
 }
 
-// claims are the holds and waits of a customer, by seatKey.
-type claims struct {
+// holdsAndWaits has those of one customer, by seatKey.
+type holdsAndWaits struct {
 	holds packed.Map[hold]
 	waits packed.Map[packed.Uint48] // their numbers
 }
 
 // holds returns the customer's holds, only to read. The receiver may be nil.
 func (c *customer) holds() *packed.Map[hold] {
-	if c == nil || c.claims == nil {
-		return &noClaims.holds
+	if c == nil || c.holdsAndWaits == nil {
+		return &noHoldsOrWaits.holds
 	}
-	return &c.claims.holds
+	return &c.holdsAndWaits.holds
 }
 
 // waits returns the customer's waits, only to read. The receiver may be nil.
 func (c *customer) waits() *packed.Map[packed.Uint48] {
-	if c == nil || c.claims == nil {
-		return &noClaims.waits
+	if c == nil || c.holdsAndWaits == nil {
+		return &noHoldsOrWaits.waits
 	}
-	return &c.claims.waits
+	return &c.holdsAndWaits.waits
 }
 
-var noClaims claims
+var noHoldsOrWaits holdsAndWaits
 
-// openClaims returns the claims of an open customer to change.
-func (c *customer) openClaims() *claims {
-	if c.claims == nil {
-		c.claims = new(claims)
+// openHoldsAndWaits returns the holds and waits of an open customer to change.
+func (c *customer) openHoldsAndWaits() *holdsAndWaits {
+	if c.holdsAndWaits == nil {
+		c.holdsAndWaits = new(holdsAndWaits)
 	}
-	return c.claims
+	return c.holdsAndWaits
 }
 
 // isIdle reports whether the customer has no booking, hold or wait.
@@ -148,13 +148,13 @@ func (m *Machine) customerVersion(user dems.UserID, c *customer) uint64 {
 	case c != nil:
 		return c.version
 	case user.IsOwn():
-		return m.customers.departures[userTag(user)%departureGroups]
+		return m.customers.forgottenAt[userTag(user)%forgottenGroups]
 	}
 	return 0
 }
 
-// enrol returns the number of a user's customer c. If c is nil, it adds the customer.
-func (m *Machine) enrol(user dems.UserID, c *customer) uint32 {
+// ensureCustomer returns the number of a user's customer c. If c is nil, it adds the customer.
+func (m *Machine) ensureCustomer(user dems.UserID, c *customer) uint32 {
 	if c != nil {
 		return c.number
 	}
@@ -185,10 +185,10 @@ func (m *Machine) openCustomer(number uint32) (*customer, *sum) {
 	opened := new(*c)
 	opened.generation = m.generation
 	opened.bookings.Share()
-	if c.claims != nil {
-		opened.claims = new(*c.claims)
-		opened.claims.holds.Share()
-		opened.claims.waits.Share()
+	if c.holdsAndWaits != nil {
+		opened.holdsAndWaits = new(*c.holdsAndWaits)
+		opened.holdsAndWaits.holds.Share()
+		opened.holdsAndWaits.waits.Share()
 	}
 	m.customers.Replace(number, opened)
 	return opened, home
@@ -199,7 +199,7 @@ func (m *Machine) closeCustomer(c *customer, home *sum) {
 	home.add(c.hash())
 
 	if c.holds().Len()+c.waits().Len() == 0 {
-		c.claims = nil
+		c.holdsAndWaits = nil
 	}
 	if c.id.IsOwn() && c.isIdle() {
 		m.idle = append(m.idle, c.number)
@@ -223,10 +223,10 @@ func (m *Machine) forgetIdle() {
 		t.byID.Remove(t.hashOf(c.id), number)
 		t.Remove(number)
 
-		group := c.tag % departureGroups
-		m.common.remove(t.departureHash(group))
-		t.departures[group] = m.index
-		m.common.add(t.departureHash(group))
+		group := c.tag % forgottenGroups
+		m.common.remove(t.forgottenHash(group))
+		t.forgottenAt[group] = m.index
+		m.common.add(t.forgottenHash(group))
 	}
 	m.idle = nil
 }

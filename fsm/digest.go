@@ -76,8 +76,8 @@ const (
 	tailSeed
 	catalogueSeed
 	typeSeed
-	shelfSeed
-	departureSeed
+	eventIndexSeed
+	forgottenSeed
 	partySeed
 	orderSeed
 	checkInSeed
@@ -119,22 +119,22 @@ func seatHash(seed uint64, e *event, number uint64, c *customer) hash {
 	return hashOf(seed, e.tag, number, c.tag)
 }
 
-// departureHash is zero for a group of which nobody was forgotten.
-func (t *customerTable) departureHash(group uint64) hash {
-	if t.departures[group] == 0 {
+// forgottenHash is zero for a group of which nobody was forgotten.
+func (t *customerTable) forgottenHash(group uint64) hash {
+	if t.forgottenAt[group] == 0 {
 		return hash{}
 	}
-	return hashOf(departureSeed, group, t.departures[group])
+	return hashOf(forgottenSeed, group, t.forgottenAt[group])
 }
 
 func (c *cityState) headHash() hash {
-	city, fixed := dems.UserID{City: c.city}.Order(), c.shelves[:len(dems.EventTypes)]
+	city, fixed := dems.UserID{City: c.city}.Order(), c.eventIndexes[:len(dems.EventTypes)]
 
 	var total sum
 	total.add(hashOf(cityHeadSeed, city, fixed[0].membership, fixed[1].membership, fixed[2].membership,
 		c.records, binary.LittleEndian.Uint64(c.chain[:8]), binary.LittleEndian.Uint64(c.chain[8:])))
-	for _, own := range c.shelves[len(fixed):] {
-		total.add(hashOf(shelfSeed, city, xxh3.HashString(own.eventType.name), own.membership))
+	for _, own := range c.eventIndexes[len(fixed):] {
+		total.add(hashOf(eventIndexSeed, city, xxh3.HashString(own.eventType.name), own.membership))
 	}
 	return hash{Hi: total.high, Lo: total.low}
 }
@@ -240,8 +240,8 @@ func (s *state) sums(p *pace) (cities []sum, common sum) {
 		sumFor(c.id.City).addSum(s.customerSum(c, p))
 		p.count()
 	}
-	for group := range s.customers.departures {
-		common.add(s.customers.departureHash(uint64(group)))
+	for group := range s.customers.forgottenAt {
+		common.add(s.customers.forgottenHash(uint64(group)))
 	}
 	for _, o := range s.orders.All() {
 		common.add(s.orderHash(o))

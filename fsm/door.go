@@ -33,10 +33,10 @@ func (e *event) isCheckedIn(number uint64) bool {
 	return found
 }
 
-// used returns how many tickets of the lot are checked in.
-func (l *lot) used() (count uint32) {
-	for _, number := range l.tickets {
-		if l.event.isCheckedIn(number) {
+// used returns how many tickets of the group are checked in.
+func (g *seatGroup) used() (count uint32) {
+	for _, number := range g.tickets {
+		if g.event.isCheckedIn(number) {
 			count++
 		}
 	}
@@ -45,48 +45,48 @@ func (l *lot) used() (count uint32) {
 
 // scannedTicket returns the ticket that is shown at a door. It checks in this order: existence of the event, of the
 // ticket, its event.
-func (m *Machine) scannedTicket(command *dems.Command, result *dems.Result) (lot, dems.Code) {
+func (m *Machine) scannedTicket(command *dems.Command, result *dems.Result) (seatGroup, dems.Code) {
 	_, e := m.find(command.Event)
 	if e == nil {
-		return lot{}, dems.EventNotFound
+		return seatGroup{}, dems.EventNotFound
 	}
 
 	number := command.Ticket
 	if number == 0 {
 		number = m.codes.ticketOf(command.Code)
 	}
-	l, found := m.findTicket(number)
+	g, found := m.findTicket(number)
 	switch {
 	case !found:
-		return lot{}, dems.UnknownTicket
-	case l.event == e:
-		return l, dems.OK
+		return seatGroup{}, dems.UnknownTicket
+	case g.event == e:
+		return g, dems.OK
 	case feature.Has(m.Level(), feature.Tickets):
-		result.Booking = l.event.key
+		result.Booking = g.event.key
 	}
-	return lot{}, dems.WrongEvent
+	return seatGroup{}, dems.WrongEvent
 }
 
 func (m *Machine) operateCheckIn(command *dems.Command, result *dems.Result) dems.Code {
-	l, code := m.scannedTicket(command, result)
+	g, code := m.scannedTicket(command, result)
 	if code != dems.OK {
 		return code
 	}
 
-	scan, isUsed := l.event.checkIns.Get(l.tickets[0])
+	scan, isUsed := g.event.checkIns.Get(g.tickets[0])
 	switch {
 	case !isUsed:
 		scan = checkIn{time: packed.NewUint48(milliseconds(command.Time)), by: command.By}
 	case scan.outside:
 		scan.outside, result.Again = false, true
 	default:
-		m.answerWith(result, &l, &scan)
+		m.answerWith(result, &g, &scan)
 		return dems.AlreadyCheckedIn
 	}
 
-	m.setCheckIn(&l, &scan)
+	m.setCheckIn(&g, &scan)
 	result.Outcome = dems.CheckedIn
-	m.answerWith(result, &l, &scan)
+	m.answerWith(result, &g, &scan)
 	return dems.OK
 }
 
@@ -95,19 +95,19 @@ func (m *Machine) operateCheckOut(command *dems.Command, result *dems.Result) de
 		return m.checkOutAll(command.Event, result)
 	}
 
-	l, code := m.scannedTicket(command, result)
+	g, code := m.scannedTicket(command, result)
 	if code != dems.OK {
 		return code
 	}
-	scan, isUsed := l.event.checkIns.Get(l.tickets[0])
+	scan, isUsed := g.event.checkIns.Get(g.tickets[0])
 	if !isUsed || scan.outside {
 		return dems.NotInside
 	}
 
 	scan.outside = true
-	m.setCheckIn(&l, &scan)
+	m.setCheckIn(&g, &scan)
 	result.Outcome = dems.CheckedOut
-	m.answerWith(result, &l, &scan)
+	m.answerWith(result, &g, &scan)
 	return dems.OK
 }
 
@@ -129,14 +129,14 @@ func (m *Machine) checkOutAll(key dems.EventKey, result *dems.Result) dems.Code 
 	}
 
 	for _, number := range inside {
-		l, found := e.ticket(number)
+		g, found := e.ticket(number)
 		if !found {
 			m.fail("%s has a check-in of %d, which is no ticket", e.key, number)
 			break
 		}
 		scan, _ := e.checkIns.Get(number)
 		scan.outside = true
-		m.setCheckIn(&l, &scan)
+		m.setCheckIn(&g, &scan)
 	}
 
 	result.Outcome, result.Count = dems.CheckedOut, uint32(count)
@@ -152,29 +152,29 @@ func (m *Machine) operateUndoCheckIn(command *dems.Command, result *dems.Result)
 		return dems.NotCheckedIn
 	}
 
-	l, found := e.ticket(command.Ticket)
+	g, found := e.ticket(command.Ticket)
 	if !found {
 		m.fail("%s has a check-in of %d, which is no ticket", e.key, command.Ticket)
 		return dems.NotCheckedIn
 	}
 
-	m.setCheckIn(&l, nil)
+	m.setCheckIn(&g, nil)
 	result.Outcome = dems.Undone
-	m.answerWith(result, &l, nil)
+	m.answerWith(result, &g, nil)
 	return dems.OK
 }
 
-// setCheckIn replaces the check-in of a lot of one ticket. With nil the ticket is unused.
-func (m *Machine) setCheckIn(l *lot, scan *checkIn) {
-	state, number := m.city(l.event.key.ID.City), l.tickets[0]
-	e := m.openEvent(state, l.event)
+// setCheckIn replaces the check-in of a group of one ticket. With nil the ticket is unused.
+func (m *Machine) setCheckIn(g *seatGroup, scan *checkIn) {
+	state, number := m.city(g.event.key.ID.City), g.tickets[0]
+	e := m.openEvent(state, g.event)
 	e.dropCheckIn(state, number)
 	if scan != nil {
 		e.addCheckIn(number, *scan)
 		state.sum.add(scan.hash(e, number))
 	}
 	m.closeEvent(state, e)
-	m.touchCustomer(m.customerOf(l.seat))
+	m.touchCustomer(m.customerOf(g.seat))
 }
 
 func (e *event) addCheckIn(number uint64, scan checkIn) {

@@ -8,11 +8,11 @@ import (
 	"dems/fsm/internal/packed"
 )
 
-// eventTable gives each event a small number, by which customers, shelves and timers name it. Numbers
+// eventTable gives each event a small number, by which customers, event indexes and timers name it. Numbers
 // and seed are not part of the state. They differ between nodes, so no result may depend on them.
 type eventTable struct {
 	packed.Table[event]
-	seed uint64 // of the hashes in shelves; see secret
+	seed uint64 // of the hashes in event indexes; see secret
 }
 
 // at returns the event with a number. Only damage makes a number that no event has. The audit of the
@@ -37,7 +37,7 @@ type event struct {
 	checkIns packed.Map[checkIn] // likewise
 	holds    packed.Map[hold]    // by number
 	waits    packed.Map[wait]    // by number
-	house    *house              // nil without a plan
+	seating  *eventSeating       // nil without a plan
 	types    *seatTypes          // nil while no seat has a ticket type
 
 	// The rest follows from those.
@@ -45,7 +45,7 @@ type event struct {
 	heldSeats uint32
 	outside   uint32  // tickets that are checked out
 	quotas    []quota // by name
-	line      line
+	queues    waitQueues
 }
 
 func (e *event) booked() uint32 { return uint32(e.bookings.Len()) }
@@ -85,7 +85,7 @@ func (s *state) holdersOf(e *event) iter.Seq[uint32] {
 // none.
 func (s *state) find(key dems.EventKey) (*cityState, *event) {
 	state := s.city(key.ID.City)
-	return state, s.findOn(state.shelf(typeOf(key)), key.ID)
+	return state, s.findIn(state.eventIndex(typeOf(key)), key.ID)
 }
 
 // addEvent adds an event that does not exist. It returns the event open and without attributes.
@@ -100,7 +100,7 @@ func (m *Machine) addEvent(state *cityState, key dems.EventKey) *event {
 	return added
 }
 
-// setAttributes replaces the attributes of an open event, and moves it to its new place.
+// setAttributes replaces the attributes of an open event, and moves it to its new position.
 func (m *Machine) setAttributes(state *cityState, e *event, next attributes) {
 	former := *e
 	if e.caption() != next.caption() {
@@ -109,14 +109,14 @@ func (m *Machine) setAttributes(state *cityState, e *event, next attributes) {
 
 	m.dropDetails(state, e)
 	e.attributes = next
-	e.place = e.placeByAttributes()
+	e.start = e.startByAttributes()
 	state.sum.add(e.detailsHash())
 	for _, edge := range e.edges() {
 		m.timers.edges.Set(edge)
 	}
 
 	m.relist(state, &former, e)
-	if former.place.month() != e.place.month() {
+	if former.start.month() != e.start.month() {
 		m.changeMonth(&former, e)
 	}
 }
@@ -150,9 +150,9 @@ func (m *Machine) dropEvent(state *cityState, dropped *event) {
 	m.events.Remove(dropped.number)
 }
 
-// touchMembership notes that an event is added or removed, and returns its shelf to change.
-func (m *Machine) touchMembership(state *cityState, key dems.EventKey) *shelf {
-	opened := m.openShelf(state, typeOf(key))
+// touchMembership notes that an event is added or removed, and returns its event index to change.
+func (m *Machine) touchMembership(state *cityState, key dems.EventKey) *eventIndex {
+	opened := m.openEventIndex(state, typeOf(key))
 	opened.membership, state.changed = m.index, true
 	m.touchType(opened.eventType)
 	return opened
@@ -183,8 +183,8 @@ func (m *Machine) openEvent(state *cityState, e *event) *event {
 	opened.checkIns.Share()
 	opened.holds.Share()
 	opened.waits.Share()
-	opened.line = e.line.share()
-	opened.house = e.house.copy()
+	opened.queues = e.queues.share()
+	opened.seating = e.seating.copy()
 	if e.types != nil {
 		opened.types = new(*e.types)
 		opened.types.Share()

@@ -8,10 +8,10 @@ import (
 	"dems/internal/feature"
 )
 
-// checkEvents checks every event and every shelf, and returns the number of bookings.
+// checkEvents checks every event and every event index, and returns the number of bookings.
 func (m *Machine) checkEvents() (bookings int, err error) {
-	if max(m.lastBooking, m.lastClaim) > packed.Max48 {
-		return 0, broken("the last booking has number %d, and the last hold or wait %d", m.lastBooking, m.lastClaim)
+	if max(m.lastBooking, m.lastHoldOrWait) > packed.Max48 {
+		return 0, broken("the last booking has number %d, and the last hold or wait %d", m.lastBooking, m.lastHoldOrWait)
 	}
 
 	listings := 0
@@ -27,7 +27,7 @@ func (m *Machine) checkEvents() (bookings int, err error) {
 		}
 		bookings, listings = bookings+e.bookings.Len(), listings+count
 	}
-	return bookings, m.checkShelves(listings)
+	return bookings, m.checkEventIndexes(listings)
 }
 
 func (m *Machine) checkEvent(number uint32, e *event) error {
@@ -44,7 +44,7 @@ func (m *Machine) checkEvent(number uint32, e *event) error {
 		return broken("%s cannot exist at level %d", e.key, m.Level())
 	case e.check(e.key.ID) != dems.OK:
 		return broken("%s has a capacity of %d, or impossible details", e.key, e.capacity)
-	case e.number != number || e.tag != eventTag(e.key) || e.place != e.placeByAttributes():
+	case e.number != number || e.tag != eventTag(e.key) || e.start != e.startByAttributes():
 		return broken("%s has another number, tag or place", e.key)
 	case e.bookings.Len() > int(e.capacity):
 		return broken("%s has %d bookings and a capacity of %d", e.key, e.bookings.Len(), e.capacity)
@@ -69,7 +69,7 @@ func (m *Machine) checkEvent(number uint32, e *event) error {
 	return m.checkTypes(e)
 }
 
-// checkListed checks that an event is on its shelf, and returns the number of its listings.
+// checkListed checks that an event is in its event index, and returns the number of its listings.
 func (m *Machine) checkListed(e *event) (int, error) {
 	state, found := m.find(e.key)
 	if found != e {
@@ -78,32 +78,32 @@ func (m *Machine) checkListed(e *event) (int, error) {
 
 	listings := m.events.listingsOf(e)
 	for _, want := range listings {
-		if listed, _ := state.shelf(typeOf(e.key)).listings.Get(want); listed != want {
+		if listed, _ := state.eventIndex(typeOf(e.key)).listings.Get(want); listed != want {
 			return 0, broken("%s is missing in a list", e.key)
 		}
 	}
 	return len(listings), nil
 }
 
-// checkShelves checks that the shelves have nothing but the events and their listings.
-func (m *Machine) checkShelves(listings int) error {
+// checkEventIndexes checks that the event indexes have nothing but the events and their listings.
+func (m *Machine) checkEventIndexes(listings int) error {
 	events := m.events.Len()
 	for i := range m.states {
-		for _, on := range m.states[i].shelves {
-			isUnused := on.eventType.isOwn() && on.membership == 0
-			if isUnused || on.membership > m.index || m.catalogue.find(on.eventType) == nil {
-				return broken("%s has version %d of the type %s", m.states[i].city, on.membership, on.eventType.key())
+		for _, index := range m.states[i].eventIndexes {
+			isUnused := index.eventType.isOwn() && index.membership == 0
+			if isUnused || index.membership > m.index || m.catalogue.find(index.eventType) == nil {
+				return broken("%s has version %d of the type %s", m.states[i].city, index.membership, index.eventType.key())
 			}
 
 			var counts [listKinds]uint32
-			on.listings.Scan(func(l listing) bool {
+			index.listings.Scan(func(l listing) bool {
 				counts[min(l.list.kind(), listKinds-1)]++
 				return true
 			})
-			if counts != on.counts {
-				return broken("the lists of %s in %s are miscounted", on.eventType.key(), m.states[i].city)
+			if counts != index.counts {
+				return broken("the lists of %s in %s are miscounted", index.eventType.key(), m.states[i].city)
 			}
-			events, listings = events-on.byID.Len(), listings-on.listings.Len()
+			events, listings = events-index.byID.Len(), listings-index.listings.Len()
 		}
 	}
 
@@ -137,7 +137,7 @@ func (m *Machine) checkCustomers() (bookings int, err error) {
 	if t.byID.Len() != t.Len() {
 		return 0, broken("%d customers, and %d in their index", t.Len(), t.byID.Len())
 	}
-	if (len(t.departures) > 0) != hasCatalogue || hasCatalogue && slices.Max(t.departures) > m.index {
+	if (len(t.forgottenAt) > 0) != hasCatalogue || hasCatalogue && slices.Max(t.forgottenAt) > m.index {
 		return 0, broken("the versions of forgotten customers are missing or above the index")
 	}
 	return bookings, nil
@@ -170,13 +170,13 @@ func (m *Machine) checkCatalogue() error {
 	}
 
 	for i, t := range c.types {
-		isInPlace := i < len(dems.EventTypes) && t.id == typeID{kind: dems.EventTypes[i]}
+		isInOrder := i < len(dems.EventTypes) && t.id == typeID{kind: dems.EventTypes[i]}
 		if i >= len(dems.EventTypes) {
-			isInPlace = t.id.isOwn() && c.types[i-1].id.compare(t.id) < 0
+			isInOrder = t.id.isOwn() && c.types[i-1].id.compare(t.id) < 0
 		}
 
 		adding := dems.Command{Op: dems.AddType, Event: t.id.key(), Label: t.label}
-		if !isInPlace || m.cities.CheckParameters(&adding) != dems.OK {
+		if !isInOrder || m.cities.CheckParameters(&adding) != dems.OK {
 			return broken("type %d is malformed or out of order", i)
 		}
 	}

@@ -49,18 +49,18 @@ func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
 		return yield(line)
 	}
 
-	for _, l := range s.lots(e) {
-		line := dems.ExportLine{Kind: dems.ExportBooking, Party: s.partyOf(&l)}
+	for _, g := range s.groups(e) {
+		line := dems.ExportLine{Kind: dems.ExportBooking, Party: s.partyOf(&g)}
 		if feature.Has(s.Level(), feature.Orders) {
-			line.Tickets = new(l.appendTicketViews(nil, line.Places))
+			line.Tickets = new(g.appendTicketViews(nil, line.Places))
 		}
-		if !put(l.seat, line) {
+		if !put(g.seat, line) {
 			return false
 		}
 	}
 	for _, h := range e.holds.All() {
 		line := dems.ExportLine{Kind: dems.ExportHold, Expires: instant(h.expires), Offer: h.offer}
-		line.Party = s.partyOf(new(h.lot(e)))
+		line.Party = s.partyOf(new(h.group(e)))
 		if !put(h.seat, line) {
 			return false
 		}

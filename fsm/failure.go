@@ -67,7 +67,7 @@ func (m *Machine) attempt(command *dems.Command, result *dems.Result) {
 	}
 
 	m.oversold = nil
-	m.announceReach(command)
+	m.reportWorkOf(command)
 	m.operate(command, result)
 	m.checkOversold()
 	if m.halfway != nil {
@@ -113,7 +113,7 @@ func (m *Machine) noteFailure(command *dems.Command, applied *Applied) {
 	m.failures = append(m.failures, added)
 	m.common.add(added.hash())
 
-	m.note(applied, cluster.Incident{
+	m.recordIncident(applied, cluster.Incident{
 		Time: instant(m.clock), Kind: cluster.BugIncident, Index: m.index,
 		Detail: fmt.Sprintf("%s of %s has met a bug, and was refused.", command.Op, command.By),
 	})

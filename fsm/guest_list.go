@@ -25,12 +25,12 @@ func pageOf[T any](list iter.Seq2[uint64, T], after uint64, limit int) (page []T
 // guests returns the booked seats of an event, from a number on.
 func (s *state) guests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 	return func(yield func(uint64, dems.Seat) bool) {
-		var party lot // of the ticket before, which is mostly that of the next one
+		var party seatGroup // of the ticket before, which is mostly that of the next one
 		var isSplit bool
 		for number, booking := range e.bookings.From(from) {
 			if (party.event == nil || party.seat != booking) && s.showsSplits(e) {
-				lots := s.customers.at(s.customerOf(booking)).bookedLots(e)
-				party = lots[slices.IndexFunc(lots, func(l lot) bool { return l.seat == booking })]
+				groups := s.customers.at(s.customerOf(booking)).bookedGroups(e)
+				party = groups[slices.IndexFunc(groups, func(g seatGroup) bool { return g.seat == booking })]
 				isSplit = party.isSplit()
 			}
 
@@ -52,7 +52,7 @@ const heldSeatsApart = 128
 func (s *state) heldGuests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 	return func(yield func(uint64, dems.Seat) bool) {
 		for number, h := range e.holds.From(from / heldSeatsApart) {
-			guest, held := s.guest(e, h.seat), h.lot(e)
+			guest, held := s.guest(e, h.seat), h.group(e)
 			places, types := held.places(), slices.Collect(held.types().All())
 			guest.Split = s.showsSplits(e) && held.isSplit()
 			for i := range uint64(h.seats) {
@@ -79,7 +79,7 @@ func (s *state) guest(e *event, of seat) dems.Seat {
 // waiters returns the waiting list of an event, from a number on.
 func (s *state) waiters(e *event, from uint64) iter.Seq2[uint64, dems.Wait] {
 	return func(yield func(uint64, dems.Wait) bool) {
-		position := e.inLine(from)
+		position := e.waitPosition(from)
 		for number, w := range e.waits.From(from) {
 			if !yield(number, s.waitView(e, w, position)) {
 				return

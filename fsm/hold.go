@@ -29,7 +29,7 @@ func (s *state) holdHash(seed uint64, e *event, h hold, c *customer) hash {
 func (s *state) holdView(e *event, h hold) dems.Hold {
 	return dems.Hold{
 		Customer: s.userOf(h.seat), Event: e.key, Expires: instant(h.expires), Offer: h.offer,
-		Party: s.partyOf(new(h.lot(e))),
+		Party: s.partyOf(new(h.group(e))),
 	}
 }
 
@@ -39,11 +39,11 @@ func (h hold) timer(e *event) timer {
 
 // holdsOf returns the customer's holds of an event, oldest first. The receiver and the event may be nil.
 func (c *customer) holdsOf(e *event) (holds []hold) {
-	if c == nil || c.claims == nil || e == nil {
+	if c == nil || c.holdsAndWaits == nil || e == nil {
 		return nil
 	}
 
-	for _, h := range seatsUnder(&c.claims.holds, e.seatKey(c.id)) {
+	for _, h := range seatsUnder(&c.holdsAndWaits.holds, e.seatKey(c.id)) {
 		holds = append(holds, h)
 	}
 	slices.SortFunc(holds, func(a, b hold) int { return cmp.Compare(a.number, b.number) })
@@ -53,11 +53,11 @@ func (c *customer) holdsOf(e *event) (holds []hold) {
 // plainHold returns the customer's hold or offer of an event that is in no order. The receiver and the event
 // may be nil.
 func (c *customer) plainHold(e *event) (hold, bool) {
-	if c == nil || c.claims == nil || e == nil {
+	if c == nil || c.holdsAndWaits == nil || e == nil {
 		return hold{}, false
 	}
 
-	h, found := c.claims.holds.Get(e.seatKey(c.id)) // it is alone, so it has the first key
+	h, found := c.holdsAndWaits.holds.Get(e.seatKey(c.id)) // it is alone, so it has the first key
 	return h, found && !h.inOrder
 }
 
@@ -66,8 +66,8 @@ func (c *customer) plainHold(e *event) (hold, bool) {
 func (s *state) inSeconds(seconds uint32) uint64 { return s.now.atMost + 1000*uint64(seconds) }
 
 func (m *Machine) newHold(of seat, seats uint32, expires uint64) hold {
-	m.lastClaim++
-	return hold{number: m.lastClaim, expires: expires, seat: of, seats: uint8(seats)}
+	m.lastHoldOrWait++
+	return hold{number: m.lastHoldOrWait, expires: expires, seat: of, seats: uint8(seats)}
 }
 
 // hold adds a hold that the rules allow.
@@ -75,13 +75,13 @@ func (m *Machine) hold(e *event, h hold, places []seating.Place) {
 	state := m.city(e.key.ID.City)
 	e = m.openEvent(state, e)
 	e.holds.Set(h.number, h)
-	m.occupy(state, new(h.lot(e)), places)
+	m.takePlaces(state, new(h.group(e)), places)
 	e.count(h.category, 0, int(h.seats))
 	m.closeEvent(state, e)
 	m.timers.ends.Set(h.timer(e))
 
 	c, home := m.openCustomer(m.customerOf(h.seat))
-	if !addSeat(&c.openClaims().holds, e.seatKey(c.id), h) {
+	if !addSeat(&c.openHoldsAndWaits().holds, e.seatKey(c.id), h) {
 		m.fail("%s has too many holds of %s", c.id, e.key)
 	}
 	m.customers.counts.addHold(c, h)
@@ -99,7 +99,7 @@ func (m *Machine) unhold(e *event, h hold) {
 	if removed, _ := e.holds.Delete(h.number); removed != h {
 		m.fail("hold %d of %s is not that of %s", h.number, e.key, m.userOf(h.seat))
 	}
-	opened := h.lot(e)
+	opened := h.group(e)
 	opened.leavePlaces(state)
 	opened.forgetTypes(state)
 	e.count(h.category, 0, -int(h.seats))
@@ -112,7 +112,7 @@ func (m *Machine) forgetHold(state *cityState, e *event, h hold) {
 	m.timers.ends.Delete(h.timer(e))
 
 	c, home := m.openCustomer(m.customerOf(h.seat))
-	if !removeSeat(&c.openClaims().holds, e.seatKey(c.id), h) {
+	if !removeSeat(&c.openHoldsAndWaits().holds, e.seatKey(c.id), h) {
 		m.fail("%s does not have hold %d of %s", c.id, h.number, e.key)
 	}
 	m.customers.counts.removeHold(c, h)
@@ -123,18 +123,18 @@ func (m *Machine) forgetHold(state *cityState, e *event, h hold) {
 	home.remove(m.holdHash(holdIndexSeed, e, h, c))
 }
 
-// endingWith returns the lots that end together with a hold: those of its order, or itself.
-func (s *state) endingWith(e *event, h hold) []lot {
+// endingWith returns the groups that end together with a hold: those of its order, or itself.
+func (s *state) endingWith(e *event, h hold) []seatGroup {
 	if o := s.orderOf(h.seat); o != nil {
-		return s.lotsOf(o)
+		return s.groupsOf(o)
 	}
-	return []lot{h.lot(e)}
+	return []seatGroup{h.group(e)}
 }
 
-// release returns the effect of ending the hold of a lot.
-func (s *state) release(l *lot, reason dems.Reason) dems.SeatEffect {
+// release returns the effect of ending the hold of a group.
+func (s *state) release(g *seatGroup, reason dems.Reason) dems.SeatEffect {
 	return dems.SeatEffect{
-		Customer: s.userOf(l.seat), Event: l.event.key, Outcome: dems.Released, Reason: reason,
-		Party: s.partyOf(l),
+		Customer: s.userOf(g.seat), Event: g.event.key, Outcome: dems.Released, Reason: reason,
+		Party: s.partyOf(g),
 	}
 }

@@ -43,7 +43,7 @@ func hashOfUser(seed uint64, user dems.UserID) uint64 {
 	return packed.Hash(seed, user.Order(), user.Name)
 }
 
-// hashOf tells the IDs of one shelf apart.
+// hashOf tells the IDs of one event index apart.
 func (t *eventTable) hashOf(id dems.EventID) uint64 {
-	return packed.Hash(t.seed, uint64(placeOf(dems.Place{Date: id.Date, Slot: id.Slot})), id.Name)
+	return packed.Hash(t.seed, uint64(startOf(dems.Place{Date: id.Date, Slot: id.Slot})), id.Name)
 }

@@ -19,7 +19,7 @@ func (m *Machine) CheckInvariants() error {
 	if booked != indexed {
 		return broken("%d bookings, but %d in the customer index", booked, indexed)
 	}
-	if err := m.checkBoxOffice(); err != nil {
+	if err := m.checkHoldsAndWaits(); err != nil {
 		return err
 	}
 	if err := m.checkOrders(booked); err != nil {
@@ -126,8 +126,8 @@ func (m *Machine) checkKeyList(q *keyList) error {
 	switch {
 	case err != nil:
 		return err
-	case count != q.index.places.Len():
-		return broken("%d idempotency keys and %d in their index", count, q.index.places.Len())
+	case count != q.index.offsets.Len():
+		return broken("%d idempotency keys and %d in their index", count, q.index.offsets.Len())
 	case count == 0 || count != q.count || size != q.bytes:
 		return broken("%d idempotency keys of %d bytes, counted as %d of %d", count, size, q.count, q.bytes)
 	}

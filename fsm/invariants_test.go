@@ -21,15 +21,15 @@ var damages = map[string]func(m *Machine){
 	"event newer than type":   func(m *Machine) { m.catalogue.types[2].version = 1 },
 	"type of the future":      func(m *Machine) { m.catalogue.types[2].version = m.index + 1 },
 	"membership of the future": func(m *Machine) {
-		m.states[0].shelves[0].membership = m.index + 1
+		m.states[0].eventIndexes[0].membership = m.index + 1
 	},
 	"event in the wrong place": func(m *Machine) {
 		state, e := m.find(key("seminar", "TORM100519"))
-		state.shelves[1].list([]listing{{list: allList(false), place: e.place + 1<<dayShift, event: e.number}})
+		state.eventIndexes[1].list([]listing{{list: allList(false), start: e.start + 1<<dayShift, event: e.number}})
 	},
 	"event in no list": func(m *Machine) {
 		state, e := m.find(key("seminar", "TORM100519"))
-		state.shelves[1].unlist(m.events.listingsOf(e)[:1])
+		state.eventIndexes[1].unlist(m.events.listingsOf(e)[:1])
 	},
 	"event gone":           func(m *Machine) { _, e := m.find(key("seminar", "TORM100519")); m.events.Remove(e.number) },
 	"customer not indexed": func(m *Machine) { m.customers.byID = packed.Index{} },
@@ -70,7 +70,7 @@ var damages = map[string]func(m *Machine){
 	"key of the future": func(m *Machine) { m.clock = 1 },
 	"key not indexed": func(m *Machine) {
 		q := m.keys.first(oldestKey)
-		q.kept.index.places.Remove(q.kept.index.hash(keyName(q.kept.chunks[0].records)), q.kept.chunks[0].place)
+		q.kept.index.offsets.Remove(q.kept.index.hash(keyName(q.kept.chunks[0].records)), q.kept.chunks[0].offset)
 	},
 	"too many keys":        func(m *Machine) { m.limits.keys = 1 },
 	"members out of order": func(m *Machine) { slices.Reverse(m.cluster.members) },

@@ -9,18 +9,18 @@ import (
 // keyIndex finds the records of a queue by their names. It is not part of the state: it follows from
 // the records, and nothing depends on its order.
 type keyIndex struct {
-	seed   uint64 // see secret
-	places packed.Index
+	seed    uint64 // see secret
+	offsets packed.Index
 }
 
 func (x *keyIndex) hash(name keyName) uint64 { return xxh3.HashSeed(name[:], x.seed) }
 
-// find returns the place of a name's record. Names whose hashes begin alike are told apart by the
+// find returns the offset of a name's record. Names whose hashes begin alike are told apart by the
 // records themselves, which at returns.
 func (x *keyIndex) find(name keyName, at func(uint32) []byte) (uint32, bool) {
-	for place := range x.places.Candidates(x.hash(name)) {
-		if keyName(at(place)) == name {
-			return place, true
+	for offset := range x.offsets.Candidates(x.hash(name)) {
+		if keyName(at(offset)) == name {
+			return offset, true
 		}
 	}
 	return 0, false

@@ -53,10 +53,10 @@ type keyList struct {
 	index *keyIndex
 }
 
-// keyChunk is some records. The place of a record is the number of bytes that were pushed before it,
+// keyChunk is some records. The offset of a record is the number of bytes that were pushed before it,
 // modulo 2^32; a queue is much smaller than that.
 type keyChunk struct {
-	place   uint32 // of the first record
+	offset  uint32 // of the first record
 	dropped uint32 // bytes before it that are still in memory
 	records []byte // never empty
 }
@@ -73,21 +73,21 @@ func (q *keyList) find(name keyName) (keyRecord, bool) {
 		return keyRecord{}, false
 	}
 
-	place, found := q.index.find(name, q.at)
+	offset, found := q.index.find(name, q.at)
 	if !found {
 		return keyRecord{}, false
 	}
-	return parseKeyRecord(q.at(place)), true
+	return parseKeyRecord(q.at(offset)), true
 }
 
 // at returns the bytes from the beginning of a record on.
-func (q *keyList) at(place uint32) []byte {
-	first := q.chunks[0].place
-	at, exact := search(q.chunks, place-first, func(c keyChunk) uint32 { return c.place - first })
+func (q *keyList) at(offset uint32) []byte {
+	first := q.chunks[0].offset
+	at, exact := search(q.chunks, offset-first, func(c keyChunk) uint32 { return c.offset - first })
 	if !exact {
 		at--
 	}
-	return q.chunks[at].records[place-q.chunks[at].place:]
+	return q.chunks[at].records[offset-q.chunks[at].offset:]
 }
 
 // push appends a copy of a record, whose name must be new. Chunks grow with the queue, so a user with
@@ -100,15 +100,15 @@ func (q *keyList) push(record []byte) {
 		q.since = parseKeyRecord(record).time
 	}
 
-	place := last.place + uint32(len(last.records))
+	offset := last.offset + uint32(len(last.records))
 	if len(record) > cap(last.records)-len(last.records) {
 		size := max(len(record), min(keyChunkBytes, firstKeyChunkBytes+q.bytes/2))
-		q.chunks = append(q.chunks, keyChunk{place: place, records: slices.Grow([]byte(nil), size)})
+		q.chunks = append(q.chunks, keyChunk{offset: offset, records: slices.Grow([]byte(nil), size)})
 	}
 
 	chunk := &q.chunks[len(q.chunks)-1]
 	chunk.records = append(chunk.records, record...)
-	q.index.places.Add(q.index.hash(keyName(record)), place)
+	q.index.offsets.Add(q.index.hash(keyName(record)), offset)
 	q.count++
 	q.bytes += len(record)
 }
@@ -119,10 +119,10 @@ func (q *keyList) pop() keyRecord {
 	record := parseKeyRecord(chunk.records)
 	size := len(record.whole)
 
-	q.index.places.Remove(q.index.hash(record.name), chunk.place)
+	q.index.offsets.Remove(q.index.hash(record.name), chunk.offset)
 	q.count--
 	q.bytes -= size
-	*chunk = keyChunk{chunk.place + uint32(size), chunk.dropped + uint32(size), chunk.records[size:]}
+	*chunk = keyChunk{chunk.offset + uint32(size), chunk.dropped + uint32(size), chunk.records[size:]}
 
 	switch {
 	case len(chunk.records) == 0:

@@ -240,16 +240,16 @@ func compareKeys(t *testing.T, table *keyTable, list []keyRecord) {
 func TestKeyIndexUnderCollisions(t *testing.T) {
 	var table keyTable
 	names := make([]keyName, 10)
-	places := make([]uint32, len(names))
+	offsets := make([]uint32, len(names))
 	for i := range names {
-		names[i], places[i] = nameOfKey(user("TORC0001"), fmt.Sprint(i)), uint32(table.bytes)
+		names[i], offsets[i] = nameOfKey(user("TORC0001"), fmt.Sprint(i)), uint32(table.bytes)
 		table.push(nobody, appendKeyRecord(nil, names[i], uint64(i), 0, nil), false)
 	}
 	index := table.first(oldestKey).kept.index
 	unknown := nameOfKey(user("TORC0001"), "unknown")
-	for _, place := range places {
+	for _, offset := range offsets {
 		for _, name := range append(names, unknown) {
-			index.places.Add(index.hash(name), place)
+			index.offsets.Add(index.hash(name), offset)
 		}
 	}
 	for i, name := range names {

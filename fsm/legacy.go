@@ -66,7 +66,7 @@ func legacyDigest(s state) cluster.Digest {
 // boundIncidents forgets the oldest incidents of each share that has too many. 0efb4f2 had no shares.
 func (l *Legacy) boundIncidents() {
 	m := l.machine
-	for by, fraction := range places {
+	for by, fraction := range shareDivisors {
 		held, oldest := m.cluster.held(share(by))
 		for held > m.limits.incidents/fraction {
 			m.forgetIncident(oldest)

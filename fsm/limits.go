@@ -30,14 +30,14 @@ type limits struct {
 	// waits that it serves. It takes some milliseconds.
 	timedWork int
 	waiting   int // customers on one waiting list
-	// removedLots is how many bookings, holds and waits one removal may name, so that its result and its fact
+	// removedGroups is how many bookings, holds and waits one removal may name, so that its result and its fact
 	// can be stored. Only the other items of held orders can make it more than an event has.
-	removedLots  int
-	segmentBytes int // at which the open segment is sealed
+	removedGroups int
+	segmentBytes  int // at which the open segment is sealed
 	// places is how many all plans have together. Each takes about 40 bytes, however short the range that names it.
 	places int
 	// regroupedSeats is how many seats the orders may have that one new plan splits or joins, so that its fact can be
-	// stored. With the longest places and ticket types, they take about as much as removedLots.
+	// stored. With the longest places and ticket types, they take about as much as removedGroups.
 	regroupedSeats int
 }
 
@@ -54,7 +54,7 @@ func defaultLimits() limits {
 		expiredKeys:       2048,
 		timedWork:         4096,
 		waiting:           dems.MaxWaiting,
-		removedLots:       dems.MaxCapacity + dems.MaxWaiting,
+		removedGroups:     dems.MaxCapacity + dems.MaxWaiting,
 		segmentBytes:      cluster.SegmentBytes,
 		places:            10_000_000,
 		regroupedSeats:    200_000,

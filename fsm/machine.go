@@ -24,7 +24,7 @@ type Machine struct {
 	timers     timers
 	tickets    ticketIndex
 	trace      func(dems.Op)       // see Trace; may be nil
-	traceReach func(records int)   // see TraceReach; may be nil
+	traceWork  func(records int)   // see TraceReach; may be nil
 	pace       *pace               // of the check of a snapshot; else nil
 	halfway    func(*dems.Command) // see Sabotage; may be nil
 	isSalvaged bool                // it was read with a breach, so an oversold event is not the fault of an entry

@@ -172,13 +172,12 @@ func (m *Machine) removeOrder(o *order) {
 	m.orders.Remove(o.number)
 }
 
-// replaceItem puts other items, or none, in the place of the one that a lot belongs to. An order without
-// items is gone.
-func (m *Machine) replaceItem(l *lot, others ...item) {
-	o := m.orderOf(l.seat)
-	at := slices.Index(o.items, item{l.event.number, l.category})
+// replaceItem replaces the item that g belongs to with others, which may be none. An order without items is removed.
+func (m *Machine) replaceItem(g *seatGroup, others ...item) {
+	o := m.orderOf(g.seat)
+	at := slices.Index(o.items, item{g.event.number, g.category})
 	if at < 0 {
-		m.fail("order %q has no item of %s", o.id, l.event.key)
+		m.fail("order %q has no item of %s", o.id, g.event.key)
 		return
 	}
 
@@ -193,40 +192,40 @@ func (m *Machine) replaceItem(l *lot, others ...item) {
 	m.setOrder(o, next)
 }
 
-// lotsOf returns the seats of an order, one lot for each item. The order may be nil.
-func (s *state) lotsOf(o *order) []lot {
+// groupsOf returns the seats of an order, one group for each item. The order may be nil.
+func (s *state) groupsOf(o *order) []seatGroup {
 	if o == nil {
 		return nil
 	}
 
-	lots := make([]lot, len(o.items))
+	groups := make([]seatGroup, len(o.items))
 	for at, i := range o.items {
-		lots[at] = s.lotOf(o, i)
+		groups[at] = s.groupOf(o, i)
 	}
-	return lots
+	return groups
 }
 
-func (s *state) lotOf(o *order, i item) lot { return s.lotIn(nil, o, i) }
+func (s *state) groupOf(o *order, i item) seatGroup { return s.groupIn(nil, o, i) }
 
-// lotIn is lotOf that puts the tickets into some memory, if they fit.
-func (s *state) lotIn(memory []uint64, o *order, i item) lot {
+// groupIn is groupOf that puts the tickets into some memory, if they fit.
+func (s *state) groupIn(memory []uint64, o *order, i item) seatGroup {
 	c, e := s.customers.at(o.customer), s.events.at(i.event)
-	l := lot{event: e, seat: o.seat(i.category)}
+	g := seatGroup{event: e, seat: o.seat(i.category)}
 
 	if o.isHeld() {
 		for _, h := range seatsUnder(c.holds(), e.seatKey(c.id)) {
-			if h.seat == l.seat {
-				l.hold = h
+			if h.seat == g.seat {
+				g.hold = h
 			}
 		}
-		return l
+		return g
 	}
 
-	l.tickets = slices.DeleteFunc(c.ticketsIn(memory, e), func(number uint64) bool {
+	g.tickets = slices.DeleteFunc(c.ticketsIn(memory, e), func(number uint64) bool {
 		booking, _ := e.bookings.Get(number)
-		return booking != l.seat
+		return booking != g.seat
 	})
-	return l
+	return g
 }
 
 // orderView returns an order without codes.
@@ -250,12 +249,12 @@ func (s *state) overwriteView(view *dems.Order, o *order) {
 	var numbers [usualTickets]uint64
 	var places [usualTickets]seating.Place
 	for at, i := range o.items {
-		l := s.lotIn(numbers[:], o, i)
+		g := s.groupIn(numbers[:], o, i)
 		shown := &items[at]
-		shown.Item, shown.FormerPlaces = l.item(l.size()), ""
-		shown.Places, shown.Split = s.shownPlaces(l.event, l.placesIn(places[:]))
-		shown.TicketTypes = l.types()
-		shown.Tickets = l.appendTicketViews(shown.Tickets[:0], shown.Places)
+		shown.Item, shown.FormerPlaces = g.item(g.size()), ""
+		shown.Places, shown.Split = s.shownPlaces(g.event, g.placesIn(places[:]))
+		shown.TicketTypes = g.types()
+		shown.Tickets = g.appendTicketViews(shown.Tickets[:0], shown.Places)
 	}
 }
 
@@ -290,15 +289,15 @@ func (s *state) endedOrder(o *order) dems.Order {
 	return view
 }
 
-// drop removes some lots of a customer for good. It notes for the next fact what their orders have lost,
+// drop removes some groups of a customer for good. It notes for the next fact what their orders have lost,
 // and what is left of them.
-func (m *Machine) drop(lots []lot) {
+func (m *Machine) drop(groups []seatGroup) {
 	var touched []*order // as they were
-	for i := range lots {
-		l := &lots[i]
-		m.vacate(l)
+	for i := range groups {
+		g := &groups[i]
+		m.removeSeats(g)
 
-		o := m.orderOf(l.seat)
+		o := m.orderOf(g.seat)
 		if o == nil {
 			continue
 		}
@@ -306,9 +305,9 @@ func (m *Machine) drop(lots []lot) {
 			touched = append(touched, o)
 		}
 
-		m.dropped = append(m.dropped, l.item(l.size()))
-		if rest := m.lotOf(o, item{l.event.number, l.category}); rest.size() == 0 {
-			m.replaceItem(l)
+		m.dropped = append(m.dropped, g.item(g.size()))
+		if rest := m.groupOf(o, item{g.event.number, g.category}); rest.size() == 0 {
+			m.replaceItem(g)
 		}
 	}
 

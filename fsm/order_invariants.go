@@ -92,10 +92,10 @@ func (m *Machine) checkOrder(number uint32, o *order) error {
 	}
 
 	seats := uint32(0)
-	for at, l := range m.lotsOf(o) {
-		seats += l.size()
+	for at, g := range m.groupsOf(o) {
+		seats += g.size()
 		isDoubled := slices.Index(o.items, o.items[at]) != at
-		if l.size() == 0 || l.hold.expires != o.expires.Value() || isDoubled || seats > dems.MaxSeats {
+		if g.size() == 0 || g.hold.expires != o.expires.Value() || isDoubled || seats > dems.MaxSeats {
 			return broken("item %d of order %q of %s is impossible", at, o.id, c.id)
 		}
 	}
@@ -159,26 +159,26 @@ func (m *Machine) checkQuotas(e *event) error {
 	return nil
 }
 
-// checkLine checks that the line of an event has its waits, and that none of them fits or never can.
-func (m *Machine) checkLine(e *event) error {
+// checkWaitQueues checks that the queues of an event have its waits, and that none of them fits or never can.
+func (m *Machine) checkWaitQueues(e *event) error {
 	waits := 0
-	for i := range e.line {
-		q := &e.line[i]
+	for i := range e.queues {
+		q := &e.queues[i]
 		seats := uint32(q.seats)
 		isSold := e.sells(q.category) && e.quota(q.category).number == q.category
-		isInOrder := i == 0 || e.line[i-1].rank() < q.rank()
+		isInOrder := i == 0 || e.queues[i-1].rank() < q.rank()
 
 		switch {
 		case q.numbers.Len() == 0 || q.numbers.Rank(q.head+1) != 1 || !isInOrder:
 			return broken("the line of %s is out of order", e.key)
 		case !isSold || seats == 0 || seats > e.seatsPerCustomer():
 			return broken("somebody waits for %d seats that %s does not sell", seats, e.key)
-		case e.fits(q.demand) && !m.awaitsOpening(e):
+		case e.fits(q.wantedSeats) && !m.awaitsOpening(e):
 			return broken("%s has %d free seats, and somebody is waiting for %d", e.key, e.free(), seats)
 		}
 
 		for number := range q.numbers.All() {
-			if w, found := e.waits.Get(number); !found || w.demand != q.demand {
+			if w, found := e.waits.Get(number); !found || w.wantedSeats != q.wantedSeats {
 				return broken("the line of %s has wait %d, and its list has not", e.key, number)
 			}
 		}

@@ -31,7 +31,7 @@ func (m *Machine) operatePutOrder(command *dems.Command, result *dems.Result) de
 
 	code, at := m.requestItems(r, former)
 	if code == dems.OK {
-		code, at = m.judgeOrder(r, former)
+		code, at = m.validateOrder(r, former)
 	}
 	if code != dems.OK {
 		if at != noItem {
@@ -43,12 +43,12 @@ func (m *Machine) operatePutOrder(command *dems.Command, result *dems.Result) de
 		return code
 	}
 
-	result.Order, result.New = m.showOrder(&m.answer, m.carryOut(r, former)), former == nil
+	result.Order, result.New = m.showOrder(&m.answer, m.applyOrder(r, former)), former == nil
 	for i := range r.wanted {
 		result.Order.Items[i].FormerPlaces = r.wanted[i].formerPlaces
 	}
 	m.changedOrders = slices.Insert(m.changedOrders, 0, *result.Order)
-	m.settleFreed(r)
+	m.updateWaitlistsAfter(r)
 
 	result.Outcome = result.Order.State
 	return dems.OK
@@ -57,14 +57,14 @@ func (m *Machine) operatePutOrder(command *dems.Command, result *dems.Result) de
 // requestItems fills in the request of an order. It frees what the order and the cart have, and the holds and offers
 // that its items take over. Of these it keeps what the items want again.
 func (m *Machine) requestItems(r *seatRequest, former *order) (dems.Code, int) {
-	for _, l := range m.lotsOf(former) {
-		r.free(l)
+	for _, g := range m.groupsOf(former) {
+		r.free(g)
 	}
-	for _, l := range m.lotsOf(r.cart) {
+	for _, g := range m.groupsOf(r.cart) {
 		if r.changesOwner() {
-			r.receive(l)
+			r.receive(g)
 		} else {
-			r.free(l)
+			r.free(g)
 		}
 	}
 
@@ -74,9 +74,9 @@ func (m *Machine) requestItems(r *seatRequest, former *order) (dems.Code, int) {
 			return dems.EventNotFound, at
 		}
 
-		isFreed := slices.ContainsFunc(r.freed, func(l lot) bool { return l.event == e && !r.isOfCart(&l) })
+		isFreed := slices.ContainsFunc(r.freed, func(g seatGroup) bool { return g.event == e && !r.isOfCart(&g) })
 		if h, held := r.customer.plainHold(e); held && !isFreed {
-			r.free(h.lot(e))
+			r.free(h.group(e))
 		}
 
 		c := e.categoryNamed(wanted.Category)
@@ -85,7 +85,7 @@ func (m *Machine) requestItems(r *seatRequest, former *order) (dems.Code, int) {
 			picked: wanted.Places, apart: wanted.Apart, types: wanted.TicketTypes,
 		}
 		if r.changesOwner() {
-			passed := m.lotOf(r.cart, item{e.number, c})
+			passed := m.groupOf(r.cart, item{e.number, c})
 			w.received = w.kept - min(w.kept, r.freedIn(e, c)-passed.size())
 		}
 		r.want(w)
@@ -98,37 +98,37 @@ func (r *seatRequest) changesOwner() bool {
 	return r.cart != nil && r.command.FromOrder.Customer != r.command.Customer
 }
 
-func (r *seatRequest) isOfCart(l *lot) bool {
-	return r.cart != nil && l.seat == r.cart.seat(l.category)
+func (r *seatRequest) isOfCart(g *seatGroup) bool {
+	return r.cart != nil && g.seat == r.cart.seat(g.category)
 }
 
 // endCart ends a held order that another one takes over, and notes that for the next fact.
 func (m *Machine) endCart(cart *order) {
-	for _, l := range m.lotsOf(cart) {
-		m.effects = append(m.effects, m.release(&l, dems.ReasonOrder))
-		m.vacate(&l)
+	for _, g := range m.groupsOf(cart) {
+		m.effects = append(m.effects, m.release(&g, dems.ReasonOrder))
+		m.removeSeats(&g)
 	}
 	m.changedOrders = append(m.changedOrders, m.endedOrder(cart))
 	m.removeOrder(cart)
 }
 
-// judgeOrder checks in this order: paid, category, ticket type, whether a booked order would be held, the seatChecks,
+// validateOrder checks in this order: paid, category, ticket type, whether a booked order would be held, the seatChecks,
 // number of holds, checked in.
-func (m *Machine) judgeOrder(r *seatRequest, former *order) (dems.Code, int) {
+func (m *Machine) validateOrder(r *seatRequest, former *order) (dems.Code, int) {
 	holds := r.command.Seconds != 0
-	if at, barred := r.barredPayer(); barred && !holds {
+	if at, barred := r.forbiddenPaidChange(); barred && !holds {
 		return dems.ForbiddenRole, at
 	}
-	if at := r.unsold(); at >= 0 {
+	if at := r.indexOfUnsoldCategory(); at >= 0 {
 		return dems.UnknownCategory, at
 	}
-	if at := r.unlistedType(); at >= 0 {
+	if at := r.indexOfUnlistedType(); at >= 0 {
 		return dems.UnknownTicketType, at
 	}
 	if holds && former != nil && !former.isHeld() {
 		return dems.AlreadyBooked, noItem
 	}
-	if code, at := m.judge(r); code != dems.OK {
+	if code, at := m.validateSeats(r); code != dems.OK {
 		return code, at
 	}
 	if holds && former == nil && m.ownHolds(r.customer)-r.freedHolds() >= dems.MaxHolds {
@@ -136,30 +136,30 @@ func (m *Machine) judgeOrder(r *seatRequest, former *order) (dems.Code, int) {
 	}
 
 	for i := range r.freed {
-		l := &r.freed[i]
-		if m.anyBarsCancelling([]lot{r.givenUp(l)}, r.command.By) {
-			return dems.AlreadyCheckedIn, r.successor(l)
+		g := &r.freed[i]
+		if m.checkInForbidsCancelling([]seatGroup{r.givenUp(g)}, r.command.By) {
+			return dems.AlreadyCheckedIn, r.indexOfWantFor(g)
 		}
 	}
 	return dems.OK, noItem
 }
 
-// barredPayer reports whether booking what the request wants would change tickets that its user may not
+// forbiddenPaidChange reports whether booking what the request wants would change tickets that its user may not
 // touch because they are paid for, and for which item.
-func (r *seatRequest) barredPayer() (at int, barred bool) {
+func (r *seatRequest) forbiddenPaidChange() (at int, barred bool) {
 	by := r.command.By
 	for at, w := range r.wanted {
-		isUnchanged := func(l lot) bool {
-			hasSameSeats := l.event == w.event && l.category == w.category && len(l.tickets) == int(w.seats)
-			return hasSameSeats && !w.movesTickets(&l) && !w.retypesTickets(&l)
+		isUnchanged := func(g seatGroup) bool {
+			hasSameSeats := g.event == w.event && g.category == w.category && len(g.tickets) == int(w.seats)
+			return hasSameSeats && !w.movesTickets(&g) && !w.retypesTickets(&g)
 		}
-		if w.event.barsPayer(by) && !slices.ContainsFunc(r.freed, isUnchanged) {
+		if w.event.forbidsSelfService(by) && !slices.ContainsFunc(r.freed, isUnchanged) {
 			return at, true
 		}
 	}
 
 	for i := range r.freed {
-		if r.successor(&r.freed[i]) < 0 && anyBarsPayer(r.freed[i:i+1], by) {
+		if r.indexOfWantFor(&r.freed[i]) < 0 && anyForbidsSelfService(r.freed[i:i+1], by) {
 			return noItem, true
 		}
 	}
@@ -169,7 +169,7 @@ func (r *seatRequest) barredPayer() (at int, barred bool) {
 // freedHolds returns how many of the customer's own holds a new order takes over.
 func (r *seatRequest) freedHolds() (count int) {
 	for i := range r.freed {
-		if l := &r.freed[i]; !l.hold.offer && !l.inOrder {
+		if g := &r.freed[i]; !g.hold.offer && !g.inOrder {
 			count++
 		}
 	}
@@ -179,24 +179,24 @@ func (r *seatRequest) freedHolds() (count int) {
 	return count
 }
 
-// givenUp returns what the request does not keep of a lot. It keeps the used tickets, then those whose places are
+// givenUp returns what the request does not keep of a group. It keeps the used tickets, then those whose places are
 // picked again with their types, those whose places are picked, and those whose types it names, and of each the oldest.
 // Below level 7, picked places come first. A hold is always given up, and made anew.
-func (r *seatRequest) givenUp(l *lot) lot {
-	at := r.successor(l)
-	if l.isHeld() || at < 0 {
-		return *l
+func (r *seatRequest) givenUp(g *seatGroup) seatGroup {
+	at := r.indexOfWantFor(g)
+	if g.isHeld() || at < 0 {
+		return *g
 	}
-	w, lost := &r.wanted[at], lot{event: l.event, seat: l.seat}
-	if w.kept >= l.size() {
+	w, lost := &r.wanted[at], seatGroup{event: g.event, seat: g.seat}
+	if w.kept >= g.size() {
 		return lost
 	}
 
 	var picked, typed, others []uint64
-	named := w.namedByType(l)
-	repeated, displaced := w.namedByPlaceAndType(l)
-	for _, number := range l.tickets {
-		switch place, _ := l.event.placeOfTicket(number); {
+	named := w.namedByType(g)
+	repeated, displaced := w.namedByPlaceAndType(g)
+	for _, number := range g.tickets {
+		switch place, _ := g.event.placeOfTicket(number); {
 		case slices.Contains(repeated, number), slices.Contains(displaced, number):
 		case w.picked != "" && slices.Contains(w.places, place):
 			picked = append(picked, number)
@@ -208,9 +208,9 @@ func (r *seatRequest) givenUp(l *lot) lot {
 	}
 
 	if r.hasTypes {
-		lost.tickets = l.event.usedFirst(slices.Concat(repeated, picked, typed, displaced, others))[w.kept:]
+		lost.tickets = g.event.usedFirst(slices.Concat(repeated, picked, typed, displaced, others))[w.kept:]
 	} else {
-		lost.tickets = slices.Concat(picked, l.event.usedFirst(others))[w.kept:]
+		lost.tickets = slices.Concat(picked, g.event.usedFirst(others))[w.kept:]
 	}
 	slices.Sort(lost.tickets)
 	return lost
@@ -229,11 +229,11 @@ func (e *event) usedFirst(tickets []uint64) []uint64 {
 	return append(used, unused...)
 }
 
-// carryOut changes the seats as the request of an order says, and returns the order. Seats are given up
+// applyOrder changes the seats as the request of an order says, and returns the order. Seats are given up
 // before others are taken, so no event is ever over its capacity.
-func (m *Machine) carryOut(r *seatRequest, former *order) *order {
+func (m *Machine) applyOrder(r *seatRequest, former *order) *order {
 	r.noteHeldTypes()
-	customer := m.enrol(r.command.Customer, r.customer)
+	customer := m.ensureCustomer(r.command.Customer, r.customer)
 	next := m.nextOrder(r, former, m.customers.at(customer))
 	m.setOrder(former, next)
 	m.touchCustomer(customer)
@@ -243,16 +243,16 @@ func (m *Machine) carryOut(r *seatRequest, former *order) *order {
 
 	for _, w := range r.wanted {
 		if h, held := m.customers.at(customer).plainHold(w.event); held {
-			takenOver := h.lot(w.event)
+			takenOver := h.group(w.event)
 			m.effects = append(m.effects, m.release(&takenOver, dems.ReasonOrder))
-			m.vacate(&takenOver)
+			m.removeSeats(&takenOver)
 		}
 		m.endWait(w.event, customer)
 	}
 
 	for i := range r.freed {
-		if l := &r.freed[i]; l.inOrder && !r.isOfCart(l) {
-			m.shrink(r, l)
+		if g := &r.freed[i]; g.inOrder && !r.isOfCart(g) {
+			m.shrink(r, g)
 		}
 	}
 
@@ -273,8 +273,8 @@ func (m *Machine) fillItem(r *seatRequest, o *order, w *want) {
 	kept, places := uint32(len(r.former(w).tickets)), w.places
 	if kept > 0 && len(places) > 0 {
 		var former []seating.Place
-		places, former = m.reseat(m.lotOf(o, item{w.event.number, w.category}), w)
-		if r.ushers {
+		places, former = m.reseat(m.groupOf(o, item{w.event.number, w.category}), w)
+		if r.hasPartySeating {
 			w.formerPlaces = w.event.plan().names(former)
 		}
 	}
@@ -283,13 +283,13 @@ func (m *Machine) fillItem(r *seatRequest, o *order, w *want) {
 	}
 }
 
-// shrink gives up what an order does not keep of a lot, and notes that for the next fact.
-func (m *Machine) shrink(r *seatRequest, l *lot) {
-	if lost := r.givenUp(l); lost.size() > 0 {
-		m.vacate(&lost)
+// shrink gives up what an order does not keep of a group, and notes that for the next fact.
+func (m *Machine) shrink(r *seatRequest, g *seatGroup) {
+	if lost := r.givenUp(g); lost.size() > 0 {
+		m.removeSeats(&lost)
 	}
-	if kept := r.kept(l); kept < l.size() {
-		m.dropped = append(m.dropped, l.item(l.size()-kept))
+	if kept := r.kept(g); kept < g.size() {
+		m.dropped = append(m.dropped, g.item(g.size()-kept))
 	}
 }
 
@@ -354,12 +354,12 @@ func (m *Machine) operateCancelOrder(command *dems.Command, result *dems.Result)
 		return dems.AlreadyBooked
 	}
 
-	lots := m.lotsOf(o)
-	if code := m.mayCancel(lots, command.By); code != dems.OK {
+	groups := m.groupsOf(o)
+	if code := m.mayCancel(groups, command.By); code != dems.OK {
 		return code
 	}
 
-	m.cancel(lots)
+	m.cancel(groups)
 	result.Order = new(m.endedOrder(o))
 	result.Outcome = result.Order.State
 	return dems.OK

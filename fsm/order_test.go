@@ -152,9 +152,9 @@ func TestRemovalReleasesHeldOrders(t *testing.T) {
 		s.seats(dems.JoinWaitlist, "cat", "MTL:x*2"), s.seats(dems.JoinWaitlist, "dan", "a*3/box"))
 	s.step(dems.HasBookings, s.removal("a", dems.Refuse))
 
-	s.machine.limits.removedLots = 4
+	s.machine.limits.removedGroups = 4
 	s.want(dems.HasBookings, s.removal("a", dems.CancelBookings))
-	s.machine.limits.removedLots = 5
+	s.machine.limits.removedGroups = 5
 
 	s.wantText(len(s.ok(s.removal("a", dems.CancelBookings)).Released), "5")
 	s.wantFact("ann released x*2@o event_removed, ann released a*1/box@o event_removed, " +
@@ -214,7 +214,7 @@ func TestDamagedOrdersAreFound(t *testing.T) {
 		"a check-in of nothing": {func(_ *Machine, e *event, _ *order) { e.checkIns.Set(9, checkIn{}) }, true, true},
 		"a category's count":    {func(_ *Machine, e *event, _ *order) { e.quotas[1].booked-- }, false, true},
 		"a category's seats":    {func(_ *Machine, e *event, _ *order) { e.quotas[1].seats++ }, false, true},
-		"a lost line":           {func(_ *Machine, e *event, _ *order) { e.line = nil }, false, true},
+		"a lost line":           {func(_ *Machine, e *event, _ *order) { e.queues = nil }, false, true},
 		"a lost ticket number":  {func(m *Machine, _ *event, _ *order) { m.tickets.remove(1) }, false, true},
 		"the key of codes":      {func(m *Machine, _ *event, _ *order) { m.codes.keys[0].secret[0]++ }, true, false},
 	} {

@@ -158,8 +158,8 @@ func (c *comparison) auditOvertaking(before []dems.ExportLine, effects []dems.Se
 		line := those(before, func(l *dems.ExportLine) bool {
 			return l.Kind == dems.ExportWait && l.Event.Key == served.Event
 		})
-		place := slices.IndexFunc(line, func(l dems.ExportLine) bool { return l.Customer == served.Customer })
-		for _, ahead := range line[:place] {
+		position := slices.IndexFunc(line, func(l dems.ExportLine) bool { return l.Customer == served.Customer })
+		for _, ahead := range line[:position] {
 			hasLeft := slices.ContainsFunc(effects[:i], func(e dems.SeatEffect) bool {
 				return e.Customer == ahead.Customer && e.Event == served.Event
 			})

@@ -192,18 +192,18 @@ func TestDamageAtLevel3IsFound(t *testing.T) {
 		damage     func(*Machine, *event)
 		invariants bool // they find it, too
 	}{
-		"an event's name":    {func(_ *Machine, e *event) { e.key.ID.Name = "lear" }, true},
-		"a customer's name":  {func(m *Machine, _ *event) { m.customer(user("MTLC:a")).id.Name = "z" }, true},
-		"the owner of a key": {func(m *Machine, _ *event) { m.keys.first(oldestKey).owner.Name = "z" }, true},
-		"another date":       {func(_ *Machine, e *event) { e.details.Date.Day-- }, true},
-		"another last day":   {func(_ *Machine, e *event) { e.details.EndDate.Day++ }, true},
-		"a label":            {func(m *Machine, _ *event) { m.catalogue.types[3].label = "Drama" }, false},
-		"a type's version":   {func(m *Machine, _ *event) { m.catalogue.types[3].version-- }, true},
-		"a zone":             {func(m *Machine, _ *event) { m.catalogue.zones[0].Zone = "UTC" }, false},
-		"the limit":          {func(m *Machine, _ *event) { m.catalogue.settings.MonthlyLimit = nil }, false},
-		"a shelf's version":  {func(m *Machine, _ *event) { m.states[0].shelves[3].membership++ }, true},
-		"a group's version":  {func(m *Machine, _ *event) { m.customers.departures[7] = m.index + 1 }, true},
-		"an idle customer":   {func(m *Machine, _ *event) { m.customers.add(user("TORC:z"), 0).version = 1 }, true},
+		"an event's name":          {func(_ *Machine, e *event) { e.key.ID.Name = "lear" }, true},
+		"a customer's name":        {func(m *Machine, _ *event) { m.customer(user("MTLC:a")).id.Name = "z" }, true},
+		"the owner of a key":       {func(m *Machine, _ *event) { m.keys.first(oldestKey).owner.Name = "z" }, true},
+		"another date":             {func(_ *Machine, e *event) { e.details.Date.Day-- }, true},
+		"another last day":         {func(_ *Machine, e *event) { e.details.EndDate.Day++ }, true},
+		"a label":                  {func(m *Machine, _ *event) { m.catalogue.types[3].label = "Drama" }, false},
+		"a type's version":         {func(m *Machine, _ *event) { m.catalogue.types[3].version-- }, true},
+		"a zone":                   {func(m *Machine, _ *event) { m.catalogue.zones[0].Zone = "UTC" }, false},
+		"the limit":                {func(m *Machine, _ *event) { m.catalogue.settings.MonthlyLimit = nil }, false},
+		"an event index's version": {func(m *Machine, _ *event) { m.states[0].eventIndexes[3].membership++ }, true},
+		"a group's version":        {func(m *Machine, _ *event) { m.customers.forgottenAt[7] = m.index + 1 }, true},
+		"an idle customer":         {func(m *Machine, _ *event) { m.customers.add(user("TORC:z"), 0).version = 1 }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := catalogueMachine(t)

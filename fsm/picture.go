@@ -22,7 +22,7 @@ func (m *Machine) Picture() *Picture {
 		cities: m.cities, index: m.index, states: slices.Clone(m.states), events: m.events,
 		customers: customerTable{Table: m.customers.Table}, orders: orderTable{Table: m.orders.Table},
 		catalogue: m.catalogue.copy(), topology: m.topology, history: cluster.History{Raised: m.history.Raised},
-		plans: m.plans, lastRevision: m.lastRevision, lastClaim: m.lastClaim, now: m.now,
+		plans: m.plans, lastRevision: m.lastRevision, lastHoldOrWait: m.lastHoldOrWait, now: m.now,
 	}}}
 	p.machine.planChanges = m.planChanges
 	m.share()
@@ -118,7 +118,7 @@ func (s *state) browseEvents(b *dems.Browse, budget int, result *dems.Result) bo
 	wanted := selection{
 		city: b.City, eventType: typeID{b.Type, b.TypeName}, id: b.ID, shortOnly: b.ShortOnly,
 		from: dayOf(b.From), until: dayOf(b.Until),
-		after: position{b.After, placeOf(b.After.Place())},
+		after: position{b.After, startOf(b.After.Place())},
 	}
 
 	if b.OnSale { // past years cost nothing. An event that goes on may have begun before until

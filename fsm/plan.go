@@ -264,12 +264,12 @@ func (s *state) browsePlaces(key dems.EventKey, steps int, result *dems.Result) 
 	switch {
 	case e == nil:
 		result.Code = dems.EventNotFound
-	case e.house == nil:
+	case e.seating == nil:
 		result.Code = dems.PlanNotFound
 	case e.plan().layout.Len()/placesPerStep > steps:
 		return false
 	default:
-		result.Map = &dems.PlaceMap{Plan: e.plan().ID, State: string(e.house.hall.AppendState(nil))}
+		result.Map = &dems.PlaceMap{Plan: e.plan().ID, State: string(e.seating.hall.AppendState(nil))}
 	}
 	return true
 }

@@ -89,16 +89,16 @@ func TestRestoreRefusesAnyChangedByteAtLevel4InBulk(t *testing.T) {
 
 func TestDamageAtLevel4IsFound(t *testing.T) {
 	for want, damage := range map[string]func(*Machine, *event){
-		"is taken twice":             func(_ *Machine, e *event) { e.house.tickets.Set(1, packed.NewUint32(4)) },
-		"no place of its category":   func(_ *Machine, e *event) { e.house.tickets.Delete(1) },
-		"are not those of its seats": func(_ *Machine, e *event) { e.house.openHall().Take(0) },
+		"is taken twice":             func(_ *Machine, e *event) { e.seating.tickets.Set(1, packed.NewUint32(4)) },
+		"no place of its category":   func(_ *Machine, e *event) { e.seating.tickets.Delete(1) },
+		"are not those of its seats": func(_ *Machine, e *event) { e.seating.openHall().Take(0) },
 		"lacks its plan":             func(m *Machine, _ *event) { m.plans = nil },
 		"are outside":                func(_ *Machine, e *event) { e.outside = 0 },
 		"salt 1 of codes":            func(m *Machine, _ *event) { m.codes.salts[1].first++ },
 		"an impossible revision":     func(m *Machine, _ *event) { m.lastOrderRevision-- },
 		"somebody is waiting for 2": func(_ *Machine, e *event) {
-			e.house.openHall().Release(2)
-			e.house.seatTicket(2, 0)
+			e.seating.openHall().Release(2)
+			e.seating.seatTicket(2, 0)
 		},
 	} {
 		s := hallTill(t)

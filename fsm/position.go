@@ -11,11 +11,11 @@ import (
 // dems.EventView.Compare, in a form that is small and quick to compare.
 type position struct {
 	key   dems.EventKey
-	place place
+	start eventStart
 }
 
-// place is a day (16 bits), a slot (2) and a start time (11).
-type place uint32
+// eventStart is a dems.Place as one number: a day (16 bits), a slot (2) and a start time (11).
+type eventStart uint32
 
 // dayNumber is a year (7 bits), a month (4) and a day of it (5). Not every number is a date.
 type dayNumber uint32
@@ -26,24 +26,24 @@ func dayOf(d dems.Date) dayNumber {
 	return dayNumber(d.Year)<<9 | dayNumber(d.Month)<<5 | dayNumber(d.Day)
 }
 
-func placeOf(p dems.Place) place {
-	return place(dayOf(p.Date))<<dayShift | place(p.Slot)<<11 | place(p.Start)
+func startOf(p dems.Place) eventStart {
+	return eventStart(dayOf(p.Date))<<dayShift | eventStart(p.Slot)<<11 | eventStart(p.Start)
 }
 
-func (p place) day() dayNumber { return dayNumber(p >> dayShift) }
+func (s eventStart) day() dayNumber { return dayNumber(s >> dayShift) }
 
 // month returns a number of 11 bits that is unique to the calendar month.
-func (p place) month() int { return int(p.day() >> 5) }
+func (s eventStart) month() int { return int(s.day() >> 5) }
 
 func (a *position) compare(b *position) int {
-	if a.place != b.place {
-		return cmp.Compare(a.place, b.place)
+	if a.start != b.start {
+		return cmp.Compare(a.start, b.start)
 	}
-	return cmp.Or(a.compareShelf(b.key.ID.City, typeOf(b.key)), cmp.Compare(a.key.ID.Name, b.key.ID.Name))
+	return cmp.Or(a.compareCityAndType(b.key.ID.City, typeOf(b.key)), cmp.Compare(a.key.ID.Name, b.key.ID.Name))
 }
 
-// compareShelf compares only city and type.
-func (a *position) compareShelf(city dems.City, eventType typeID) int {
+// compareCityAndType compares only city and type.
+func (a *position) compareCityAndType(city dems.City, eventType typeID) int {
 	return cmp.Or(bytes.Compare(a.key.ID.City[:], city[:]), typeOf(a.key).compare(eventType))
 }
 

@@ -58,13 +58,13 @@ func (m *Machine) prefetchKeys(commands []dems.Command) (read uint64) {
 	}
 	for _, q := range queues {
 		if list := &q.kept; list.count > 0 {
-			read += list.index.seed + uint64(list.chunks[len(list.chunks)-1].place)
+			read += list.index.seed + uint64(list.chunks[len(list.chunks)-1].offset)
 		}
 	}
 	for _, q := range queues {
 		if list := &q.kept; list.count > 0 {
 			records := list.chunks[len(list.chunks)-1].records
-			read += list.index.places.Touch() + uint64(records[len(records)-1])
+			read += list.index.offsets.Touch() + uint64(records[len(records)-1])
 		}
 	}
 	return read

@@ -176,8 +176,8 @@ func (s *state) ticketsVersion() uint64 {
 // countOf returns how many events of a type all cities have.
 func (m *Machine) countOf(eventType typeID) (count int) {
 	for i := range m.states {
-		if on := m.states[i].shelf(eventType); on != nil {
-			count += on.byID.Len()
+		if index := m.states[i].eventIndex(eventType); index != nil {
+			count += index.byID.Len()
 		}
 	}
 	return count

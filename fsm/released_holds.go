@@ -13,76 +13,76 @@ type releasedHolds struct {
 	byEvent, byCustomer packed.Map[endedHolds]
 }
 
-func (s *state) releasedBeside(removed *event, held []lot) (r releasedHolds) {
+func (s *state) releasedBeside(removed *event, held []seatGroup) (r releasedHolds) {
 	for i := range held {
-		if l := &held[i]; l.event != removed {
-			r.add(l, s.customerOf(l.seat))
+		if g := &held[i]; g.event != removed {
+			r.add(g, s.customerOf(g.seat))
 		}
 	}
 	return r
 }
 
-func (r *releasedHolds) add(l *lot, customer uint32) {
-	ofEvent, _ := r.byEvent.Get(uint64(l.event.number))
-	r.byEvent.Set(uint64(l.event.number), append(ofEvent, l))
-	r.byCustomer.Set(uint64(customer), append(r.of(customer), l))
+func (r *releasedHolds) add(g *seatGroup, customer uint32) {
+	ofEvent, _ := r.byEvent.Get(uint64(g.event.number))
+	r.byEvent.Set(uint64(g.event.number), append(ofEvent, g))
+	r.byCustomer.Set(uint64(customer), append(r.of(customer), g))
 }
 
 func (r *releasedHolds) of(customer uint32) endedHolds {
-	lots, _ := r.byCustomer.Get(uint64(customer))
-	return lots
+	groups, _ := r.byCustomer.Get(uint64(customer))
+	return groups
 }
 
 // endedHolds are some of the releasedHolds.
-type endedHolds []*lot
+type endedHolds []*seatGroup
 
 // from returns an event with the counts and the hall that it has without the holds. The caller may change the hall.
 func (r *releasedHolds) from(e *event) *event {
-	lots, _ := r.byEvent.Get(uint64(e.number))
-	return lots.from(e)
+	groups, _ := r.byEvent.Get(uint64(e.number))
+	return groups.from(e)
 }
 
 // from is releasedHolds.from for holds of any events.
-func (lots endedHolds) from(e *event) *event {
-	if len(lots) == 0 && e.house == nil {
+func (groups endedHolds) from(e *event) *event {
+	if len(groups) == 0 && e.seating == nil {
 		return e
 	}
 
 	after := new(*e)
-	after.quotas, after.house = slices.Clone(e.quotas), e.house.copy()
-	for _, l := range lots {
-		if l.event.number != e.number {
+	after.quotas, after.seating = slices.Clone(e.quotas), e.seating.copy()
+	for _, g := range groups {
+		if g.event.number != e.number {
 			continue
 		}
 
-		after.count(l.category, 0, -int(l.size()))
-		if places := l.places(); places != nil {
-			after.house.openHall().Release(places...)
+		after.count(g.category, 0, -int(g.size()))
+		if places := g.places(); places != nil {
+			after.seating.openHall().Release(places...)
 		}
 	}
 	return after
 }
 
-// seated is customer.seated without some of the customer's holds.
-func (lots endedHolds) seated(c *customer, e *event) dems.Code {
+// duplicateRefusal is customer.seated without some of the customer's holds.
+func (groups endedHolds) duplicateRefusal(c *customer, e *event) dems.Code {
 	left := c.seatsOf(e)
-	for _, l := range lots {
-		if l.event.number == e.number {
-			left -= int(l.size())
+	for _, g := range groups {
+		if g.event.number == e.number {
+			left -= int(g.size())
 		}
 	}
 
 	if left == 0 {
 		return dems.OK
 	}
-	return c.seated(e)
+	return c.duplicateRefusal(e)
 }
 
 // fewerEventsLike returns how many events a customer loses of those that the monthly limit counts together with one.
-func (lots endedHolds) fewerEventsLike(c *customer, e *event) (fewer int) {
-	for i, l := range lots {
-		isCounted := slices.ContainsFunc(lots[:i], func(other *lot) bool { return other.event == l.event })
-		if !isCounted && l.event.countsWith(e, c.id) && lots.seated(c, l.event) == dems.OK {
+func (groups endedHolds) fewerEventsLike(c *customer, e *event) (fewer int) {
+	for i, g := range groups {
+		isCounted := slices.ContainsFunc(groups[:i], func(other *seatGroup) bool { return other.event == g.event })
+		if !isCounted && g.event.countsWith(e, c.id) && groups.duplicateRefusal(c, g.event) == dems.OK {
 			fewer++
 		}
 	}

@@ -11,9 +11,9 @@ import (
 
 // removal is what happens to the seats of an event that is removed. It is planned on the state before.
 type removal struct {
-	booked []lot  // in the order of their oldest tickets
-	moves  []move // of each of these
-	held   []lot  // the holds of the event, then those of its guests in their targets, each with its whole order
+	booked []seatGroup // in the order of their oldest tickets
+	moves  []move      // of each of these
+	held   []seatGroup // the holds of the event, then those of its guests in their targets, each with its whole order
 
 	// An archive has no moves, and held has only the holds of the event. These orders go on without the event.
 	shortened []uint32
@@ -48,7 +48,7 @@ func (m *Machine) operateRemoveEvent(command *dems.Command, result *dems.Result)
 	}
 	for i := range plan.booked {
 		if result.Archived != nil || plan.moves[i].target == nil {
-			m.forgetLot(state, &plan.booked[i])
+			m.forgetBooking(state, &plan.booked[i])
 		} else {
 			m.rebook(state, &plan.booked[i], &plan.moves[i], &result.Affected[i])
 		}
@@ -61,65 +61,65 @@ func (m *Machine) operateRemoveEvent(command *dems.Command, result *dems.Result)
 
 	for i := range plan.held {
 		if e := plan.held[i].event; e != removed {
-			m.settle(e)
+			m.updateWaitlist(e)
 		}
 	}
 	return dems.OK
 }
 
 // releaseForRemoval ends a hold of a removed event, or of another one in the same order.
-func (m *Machine) releaseForRemoval(state *cityState, removed *event, l *lot) {
-	if l.event == removed {
-		m.forgetHold(state, removed, l.hold)
+func (m *Machine) releaseForRemoval(state *cityState, removed *event, g *seatGroup) {
+	if g.event == removed {
+		m.forgetHold(state, removed, g.hold)
 	} else {
-		m.unhold(l.event, l.hold)
+		m.unhold(g.event, g.hold)
 	}
 
-	if l.inOrder {
-		m.replaceItem(l)
-	}
-}
-
-// forgetLot ends a booking of a removed event.
-func (m *Machine) forgetLot(state *cityState, l *lot) {
-	m.forgetTickets(state, l.event, l)
-	if l.inOrder {
-		m.replaceItem(l)
+	if g.inOrder {
+		m.replaceItem(g)
 	}
 }
 
-// rebook moves a lot of a removed event to its target, with its order, its category and its ticket types.
+// forgetBooking ends a booking of a removed event.
+func (m *Machine) forgetBooking(state *cityState, g *seatGroup) {
+	m.forgetTickets(state, g.event, g)
+	if g.inOrder {
+		m.replaceItem(g)
+	}
+}
+
+// rebook moves a group of a removed event to its target, with its order, its category and its ticket types.
 // From level 4 on, the tickets keep their numbers, and so their codes.
-func (m *Machine) rebook(state *cityState, l *lot, to *move, affected *dems.Affected) {
-	m.forgetTickets(state, l.event, l)
+func (m *Machine) rebook(state *cityState, g *seatGroup, to *move, affected *dems.Affected) {
+	m.forgetTickets(state, g.event, g)
 
 	target := m.events.at(to.target.event.number)
-	moved := l.seat.in(target.categoryNamed(affected.Category))
+	moved := g.seat.in(target.categoryNamed(affected.Category))
 	m.endWait(target, m.customerOf(moved))
 	if feature.Has(m.Level(), feature.Tickets) {
-		m.addTickets(target, moved, l.tickets, to.places)
-		m.setTypes(lot{event: target, tickets: l.tickets}, affected.TicketTypes)
-		affected.Ticket = l.tickets[0]
+		m.addTickets(target, moved, g.tickets, to.places)
+		m.setTypes(seatGroup{event: target, tickets: g.tickets}, affected.TicketTypes)
+		affected.Ticket = g.tickets[0]
 	} else {
-		affected.Party = m.bookParty(target, moved, l.size(), nil)
+		affected.Party = m.bookParty(target, moved, g.size(), nil)
 	}
-	if l.inOrder {
-		m.replaceItem(l, item{target.number, moved.category})
+	if g.inOrder {
+		m.replaceItem(g, item{target.number, moved.category})
 	}
 }
 
 // reviseAffected gives each order that a removal has changed, and has not ended, one new revision.
-func (m *Machine) reviseAffected(lots []lot, affected []dems.Affected) {
+func (m *Machine) reviseAffected(groups []seatGroup, affected []dems.Affected) {
 	if !feature.Has(m.Level(), feature.Tickets) {
 		return
 	}
 
 	before := m.lastOrderRevision
 	for i := range affected {
-		if !lots[i].inOrder {
+		if !groups[i].inOrder {
 			continue
 		}
-		o := m.orders.Get(lots[i].owner.Value())
+		o := m.orders.Get(groups[i].owner.Value())
 		if o != nil && o.revision.Value() <= before {
 			o = m.revise(o)
 		}
@@ -143,9 +143,9 @@ func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *
 		return removal{}, dems.HasBookings
 	}
 
-	plan := removal{booked: m.lots(removed), held: held}
-	lots := len(plan.booked) + len(plan.held) + removed.waits.Len()
-	if lots > m.limits.removedLots {
+	plan := removal{booked: m.groups(removed), held: held}
+	groups := len(plan.booked) + len(plan.held) + removed.waits.Len()
+	if groups > m.limits.removedGroups {
 		return removal{}, dems.HasBookings
 	}
 	plan.moves = make([]move, len(plan.booked))
@@ -154,9 +154,9 @@ func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *
 		m.chooseTargets(plan.booked, plan.moves, later)
 	}
 	plan.held = append(plan.held, later.carts...)
-	plan.choosePlaces(m.ushers())
+	plan.choosePlaces(m.hasPartySeating())
 	affected, released := m.affected(&plan), m.released(plan.held, removed)
-	if lots+len(later.carts)+placesAsLots(affected, released) > m.limits.removedLots {
+	if groups+len(later.carts)+placesAsGroups(affected, released) > m.limits.removedGroups {
 		return removal{}, dems.HasBookings
 	}
 
@@ -174,7 +174,7 @@ func (s *state) previewArchive(removed *event, result *dems.Result) (removal, de
 		return removal{}, dems.NotOver
 	}
 
-	plan := removal{booked: s.lots(removed)}
+	plan := removal{booked: s.groups(removed)}
 	archived := &dems.Archived{Tickets: removed.booked(), Used: uint32(removed.checkIns.Len())}
 
 	var listed packed.Map[struct{}]
@@ -194,11 +194,11 @@ func (s *state) previewArchive(removed *event, result *dems.Result) (removal, de
 	}
 
 	// A held order that goes on is not among the released ones, because consumers take that for the end of all of it.
-	var ending []lot
+	var ending []seatGroup
 	for _, h := range removed.holds.All() {
-		plan.held = append(plan.held, h.lot(removed))
+		plan.held = append(plan.held, h.group(removed))
 		if !shorten(h.seat) {
-			ending = append(ending, h.lot(removed))
+			ending = append(ending, h.group(removed))
 		}
 	}
 
@@ -206,10 +206,10 @@ func (s *state) previewArchive(removed *event, result *dems.Result) (removal, de
 	return plan, dems.OK
 }
 
-// placesAsLots returns how many lots with the longest names take as many bytes as the places and the ticket types of a
+// placesAsGroups returns how many groups with the longest names take as many bytes as the places and the ticket types of a
 // removal.
-func placesAsLots(affected []dems.Affected, released []dems.SeatEffect) int {
-	const lotBytes = 256
+func placesAsGroups(affected []dems.Affected, released []dems.SeatEffect) int {
+	const groupBytes = 256
 
 	size := 0
 	for i := range affected {
@@ -218,76 +218,76 @@ func placesAsLots(affected []dems.Affected, released []dems.SeatEffect) int {
 	for i := range released {
 		size += len(released[i].Places) + len(released[i].TicketTypes)
 	}
-	return size / lotBytes
+	return size / groupBytes
 }
 
 // heldWith returns the holds of an event in their order, each with the other items of its order.
-func (s *state) heldWith(e *event) (lots []lot) {
+func (s *state) heldWith(e *event) (groups []seatGroup) {
 	for _, h := range e.holds.All() {
 		ending := s.endingWith(e, h)
-		first := slices.IndexFunc(ending, func(l lot) bool { return l.event == e })
+		first := slices.IndexFunc(ending, func(g seatGroup) bool { return g.event == e })
 		if first >= 0 && ending[first].hold == h {
-			lots = append(lots, ending...)
+			groups = append(groups, ending...)
 		}
 	}
-	return lots
+	return groups
 }
 
-// chooseTargets fills in the move of each lot that has no target yet. A customer's seats move together, when the turn of
-// the oldest comes. A lot that is cancelled again keeps its first cause.
-func (m *Machine) chooseTargets(lots []lot, chosen []move, later *targets) {
-	var together packed.Map[move] // by customer, for those with several lots
+// chooseTargets fills in the move of each group that has no target yet. A customer's seats move together, when the turn of
+// the oldest comes. A group that is cancelled again keeps its first cause.
+func (m *Machine) chooseTargets(groups []seatGroup, chosen []move, later *targets) {
+	var together packed.Map[move] // by customer, for those with several groups
 
-	for i := range lots {
+	for i := range groups {
 		if chosen[i].target != nil {
 			continue
 		}
 
-		c := m.customers.at(m.customerOf(lots[i].seat))
+		c := m.customers.at(m.customerOf(groups[i].seat))
 		target, isChosen := together.Get(uint64(c.number))
 
 		switch {
 		case isChosen:
-		case c.seatsOf(lots[i].event) == int(lots[i].size()):
-			target = later.take(c, lots[i:i+1])
+		case c.seatsOf(groups[i].event) == int(groups[i].size()):
+			target = later.take(c, groups[i:i+1])
 		default:
-			target = later.take(c, c.bookedLots(lots[i].event))
+			target = later.take(c, c.bookedGroups(groups[i].event))
 			together.Set(uint64(c.number), target)
 		}
 		if target.target != nil || chosen[i].cause == "" {
 			chosen[i] = target
 		}
-		m.reaches(later.reachOfMove(&lots[i], target.target))
+		m.reportWork(later.workOfMove(&groups[i], target.target))
 	}
 }
 
 func (s *state) affected(plan *removal) []dems.Affected {
 	affected := make([]dems.Affected, len(plan.booked))
 	for i := range plan.booked {
-		l, a := &plan.booked[i], &affected[i]
-		a.Customer, a.Outcome, a.Party = s.userOf(l.seat), dems.Cancelled, s.partyOf(l)
+		g, a := &plan.booked[i], &affected[i]
+		a.Customer, a.Outcome, a.Party = s.userOf(g.seat), dems.Cancelled, s.partyOf(g)
 
 		to := &plan.moves[i]
 		a.Apart, a.Split = to.apart, false
 		if to.target != nil {
 			e, former := to.target.event, a.Places
 			a.Outcome, a.Event, a.Places = dems.Rebooked, e.key, e.plan().names(to.places)
-			if a.Places != former && s.ushers() {
+			if a.Places != former && s.hasPartySeating() {
 				a.FormerPlaces = former
 			}
 		}
 		if feature.Has(s.Level(), feature.Tickets) {
-			a.Tickets, a.Cause = &l.tickets, to.cause
+			a.Tickets, a.Cause = &g.tickets, to.cause
 		}
 		if feature.Has(s.Level(), feature.Seasons) {
-			a.Used = new(l.used())
+			a.Used = new(g.used())
 		}
 	}
 	return affected
 }
 
 // released returns the holds and then the waits that end when an event is removed.
-func (s *state) released(held []lot, removed *event) (effects []dems.SeatEffect) {
+func (s *state) released(held []seatGroup, removed *event) (effects []dems.SeatEffect) {
 	for i := range held {
 		effects = append(effects, s.release(&held[i], dems.ReasonEventRemoved))
 	}

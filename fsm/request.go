@@ -12,16 +12,16 @@ import (
 // takes a seat is one: a booking, a hold, a swap, an order. It is judged on the state that it would leave, before
 // anything changes.
 type seatRequest struct {
-	command  *dems.Command
-	customer *customer // nil if the state has none yet
-	freed    []lot
-	wanted   []want
-	tallies  []tally        // one for each of their events
-	atFault  dems.PlaceList // the places for which judge has refused it
-	cart     *order         // the held order that a putOrder takes over, or nil
-	ushers   bool           // as state.ushers
-	hasTypes bool           // the level has ticket types
-	pictures uint64         // as Machine.pictures
+	command         *dems.Command
+	customer        *customer // nil if the state has none yet
+	freed           []seatGroup
+	wanted          []want
+	counts          []eventCount   // one for each of their events
+	atFault         dems.PlaceList // the places for which validateSeats has refused it
+	cart            *order         // the held order that a putOrder takes over, or nil
+	hasPartySeating bool           // as state.hasPartySeating
+	hasTypes        bool           // the level has ticket types
+	pictures        uint64         // as Machine.pictures
 }
 
 // want is seats of one event and category.
@@ -36,7 +36,7 @@ type want struct {
 	apart  bool
 	types  dems.TicketTypes
 
-	// judge fills in the rest.
+	// validateSeats fills in the rest.
 	places  []seating.Place // of all its seats
 	atFault dems.PlaceList  // the picked places for which it is refused
 
@@ -44,8 +44,8 @@ type want struct {
 	held         []typedSeat    // that an order takes over, if the event has seats with types
 }
 
-// tally counts the customer's seats of one event, before and after the request.
-type tally struct {
+// eventCount counts the customer's seats of one event, before and after the request.
+type eventCount struct {
 	event         *event
 	before, after int
 	more          int // seats that the event has taken afterwards, by any customer
@@ -54,41 +54,41 @@ type tally struct {
 // newRequest returns an empty request for the customer of a command, until the next call.
 func (m *Machine) newRequest(command *dems.Command, c *customer) *seatRequest {
 	r := &m.request
-	*r = seatRequest{command: command, customer: c, freed: r.freed[:0], wanted: r.wanted[:0], tallies: r.tallies[:0]}
-	r.ushers, r.hasTypes, r.pictures = m.ushers(), feature.Has(m.Level(), feature.TicketTypes), m.pictures
+	*r = seatRequest{command: command, customer: c, freed: r.freed[:0], wanted: r.wanted[:0], counts: r.counts[:0]}
+	r.hasPartySeating, r.hasTypes, r.pictures = m.hasPartySeating(), feature.Has(m.Level(), feature.TicketTypes), m.pictures
 	return r
 }
 
-func (r *seatRequest) tally(e *event) *tally {
-	for i := range r.tallies {
-		if r.tallies[i].event == e {
-			return &r.tallies[i]
+func (r *seatRequest) countOf(e *event) *eventCount {
+	for i := range r.counts {
+		if r.counts[i].event == e {
+			return &r.counts[i]
 		}
 	}
 
 	seats := r.customer.seatsOf(e)
-	r.tallies = append(r.tallies, tally{event: e, before: seats, after: seats})
-	return &r.tallies[len(r.tallies)-1]
+	r.counts = append(r.counts, eventCount{event: e, before: seats, after: seats})
+	return &r.counts[len(r.counts)-1]
 }
 
 // free adds seats that the customer gives up, or keeps in another form.
-func (r *seatRequest) free(l lot) {
-	r.receive(l).after -= int(l.size())
+func (r *seatRequest) free(g seatGroup) {
+	r.receive(g).after -= int(g.size())
 }
 
-// receive adds seats that any customer gives up, and returns their tally.
-func (r *seatRequest) receive(l lot) *tally {
-	r.freed = append(r.freed, l)
-	t := r.tally(l.event)
-	t.more -= int(l.size())
+// receive adds seats that any customer gives up, and returns their count.
+func (r *seatRequest) receive(g seatGroup) *eventCount {
+	r.freed = append(r.freed, g)
+	t := r.countOf(g.event)
+	t.more -= int(g.size())
 	return t
 }
 
 // freedIn returns how many seats of an event and a category are freed.
 func (r *seatRequest) freedIn(e *event, c category) (seats uint32) {
 	for i := range r.freed {
-		if l := &r.freed[i]; l.event == e && l.category == c {
-			seats += l.size()
+		if g := &r.freed[i]; g.event == e && g.category == c {
+			seats += g.size()
 		}
 	}
 	return seats
@@ -97,26 +97,26 @@ func (r *seatRequest) freedIn(e *event, c category) (seats uint32) {
 // want adds seats that the customer wants.
 func (r *seatRequest) want(w want) {
 	r.wanted = append(r.wanted, w)
-	t := r.tally(w.event)
+	t := r.countOf(w.event)
 	t.after += int(w.kept - w.received)
 	t.more += int(w.kept)
 }
 
-// successor returns the place of the want with the event and the category of a lot, or -1.
-func (r *seatRequest) successor(l *lot) int {
-	return slices.IndexFunc(r.wanted, func(w want) bool { return w.event == l.event && w.category == l.category })
+// indexOfWantFor returns the place of the want with the event and the category of a group, or -1.
+func (r *seatRequest) indexOfWantFor(g *seatGroup) int {
+	return slices.IndexFunc(r.wanted, func(w want) bool { return w.event == g.event && w.category == g.category })
 }
 
-// kept returns how many seats the customer keeps of the event and the category of a freed lot.
-func (r *seatRequest) kept(l *lot) uint32 {
-	if at := r.successor(l); at >= 0 {
+// kept returns how many seats the customer keeps of the event and the category of a freed group.
+func (r *seatRequest) kept(g *seatGroup) uint32 {
+	if at := r.indexOfWantFor(g); at >= 0 {
 		return r.wanted[at].kept
 	}
 	return 0
 }
 
-// unsold returns the place of the first want with new seats of a category that its event does not sell, or -1.
-func (r *seatRequest) unsold() int {
+// indexOfUnsoldCategory returns the place of the first want with new seats of a category that its event does not sell, or -1.
+func (r *seatRequest) indexOfUnsoldCategory() int {
 	return slices.IndexFunc(r.wanted, func(w want) bool { return w.seats > w.kept && !w.event.sells(w.category) })
 }
 
@@ -126,9 +126,9 @@ var seatChecks = []dems.Code{
 	dems.MonthlyLimit,
 }
 
-// judge returns the earliest of the seatChecks that a want fails, and the first want that fails it. Kept
+// validateSeats returns the earliest of the seatChecks that a want fails, and the first want that fails it. Kept
 // seats count from the beginning, and new ones are added in the order of their wants.
-func (s *state) judge(r *seatRequest) (refusal dems.Code, at int) {
+func (s *state) validateSeats(r *seatRequest) (refusal dems.Code, at int) {
 	for i := range r.wanted {
 		code := s.addWant(r, &r.wanted[i])
 		if code == dems.OK {
@@ -149,7 +149,7 @@ func (s *state) addWant(r *seatRequest, w *want) dems.Code {
 		return r.findPlaces(w)
 	}
 
-	e, t := w.event, r.tally(w.event)
+	e, t := w.event, r.countOf(w.event)
 	t.after += added + int(w.received)
 	t.more += added
 
@@ -169,8 +169,8 @@ func (s *state) addWant(r *seatRequest, w *want) dems.Code {
 	return dems.OK
 }
 
-// findRoom checks the capacity, the category and the places for a want that its tally includes.
-func (r *seatRequest) findRoom(w *want, t *tally) dems.Code {
+// findRoom checks the capacity, the category and the places for a want that its count includes.
+func (r *seatRequest) findRoom(w *want, t *eventCount) dems.Code {
 	if w.seats == w.kept {
 		return r.findPlaces(w)
 	}
@@ -187,7 +187,7 @@ func (r *seatRequest) findRoom(w *want, t *tally) dems.Code {
 // moreEventsLike returns by how much the request changes the number of events that the monthly limit
 // counts together with one.
 func (r *seatRequest) moreEventsLike(e *event) (more int) {
-	for _, t := range r.tallies {
+	for _, t := range r.counts {
 		if t.event.countsWith(e, r.command.Customer) {
 			more += min(t.after, 1) - min(t.before, 1)
 		}
@@ -195,14 +195,14 @@ func (r *seatRequest) moreEventsLike(e *event) (more int) {
 	return more
 }
 
-// settleFreed ends a request that was carried out: the seats that it has not kept go to those who wait.
+// updateWaitlistsAfter ends a request that was carried out: the seats that it has not kept go to those who wait.
 // Other places for the same seats may have opened a gap, too.
-func (m *Machine) settleFreed(r *seatRequest) {
+func (m *Machine) updateWaitlistsAfter(r *seatRequest) {
 	for i := range r.freed {
-		l := &r.freed[i]
-		mayLeaveGap := l.event.house != nil
-		if r.kept(l) < r.freedIn(l.event, l.category) || mayLeaveGap {
-			m.settle(l.event)
+		g := &r.freed[i]
+		mayLeaveGap := g.event.seating != nil
+		if r.kept(g) < r.freedIn(g.event, g.category) || mayLeaveGap {
+			m.updateWaitlist(g.event)
 		}
 	}
 }

@@ -7,29 +7,29 @@ import (
 	"dems/internal/seating"
 )
 
-// This file has the check of places, which judge makes after that of the capacity. A request has one want for each
-// event and category, and a gap has one category, so the wants do not compete for places.
+// This file has the check of places, which validateSeats makes after that of the capacity. A request has one want for
+// each event and category, and a gap has one category, so the wants do not compete for places.
 
-// former returns the first lot that the request frees of a want's event and category, or an empty one.
-func (r *seatRequest) former(w *want) lot {
+// former returns the first group that the request frees of a want's event and category, or an empty one.
+func (r *seatRequest) former(w *want) seatGroup {
 	for i := range r.freed {
-		if l := &r.freed[i]; l.event == w.event && l.category == w.category {
-			return *l
+		if g := &r.freed[i]; g.event == w.event && g.category == w.category {
+			return *g
 		}
 	}
-	return lot{event: w.event}
+	return seatGroup{event: w.event}
 }
 
 // ownPlaces returns the places that the request frees of a want's event and category. Those of tickets come first.
 // The caller must not change them.
 func (r *seatRequest) ownPlaces(w *want) (own []seating.Place) {
 	for i := range r.freed {
-		switch l := &r.freed[i]; {
-		case l.event != w.event || l.category != w.category:
+		switch g := &r.freed[i]; {
+		case g.event != w.event || g.category != w.category:
 		case own == nil:
-			own = l.places()
+			own = g.places()
 		default:
-			own = slices.Concat(own, l.places())
+			own = slices.Concat(own, g.places())
 		}
 	}
 	return own
@@ -83,10 +83,10 @@ func (r *seatRequest) pickPlaces(w *want) dems.Code {
 
 // mayPick reports whether the request can pick a place that its customer does not have yet.
 func (r *seatRequest) mayPick(e *event, place seating.Place) bool {
-	isLocal := r.command.By.City == e.key.ID.City || !r.ushers
+	isLocal := r.command.By.City == e.key.ID.City || !r.hasPartySeating
 	isInCharge := r.command.By.IsManager() && isLocal
-	isKeptBack := e.house.hall.IsBlocked(place) && !isInCharge
-	return !e.house.hall.IsTaken(place) && !isKeptBack
+	isKeptBack := e.seating.hall.IsBlocked(place) && !isInCharge
+	return !e.seating.hall.IsTaken(place) && !isKeptBack
 }
 
 // pickedBlocked returns how many blocked places a manager picks. They do not count as free, and yet they fit.
@@ -98,7 +98,7 @@ func (r *seatRequest) pickedBlocked(w *want) (count uint32) {
 	e := w.event
 	for name := range w.picked.All() {
 		place, found := e.plan().find(name, e.quota(w.category).name)
-		if found && e.house.hall.IsBlocked(place) && r.mayPick(e, place) {
+		if found && e.seating.hall.IsBlocked(place) && r.mayPick(e, place) {
 			count++
 		}
 	}
@@ -107,7 +107,7 @@ func (r *seatRequest) pickedBlocked(w *want) (count uint32) {
 
 // choosePlaces returns the places of a want that has picked none, or nil.
 func (r *seatRequest) choosePlaces(w *want) []seating.Place {
-	chooser, category := w.event.house.hall.Chooser(r.ushers), w.event.quota(w.category).name
+	chooser, category := w.event.seating.hall.Chooser(r.hasPartySeating), w.event.quota(w.category).name
 	own, size := r.ownPlaces(w), int(w.seats)
 	if len(own) == 0 {
 		return chooser.Best(category, size, w.apart)
@@ -117,8 +117,8 @@ func (r *seatRequest) choosePlaces(w *want) []seating.Place {
 	case len(own) == size:
 		return own
 	case booked == 0:
-		if e := w.event; e.generation != r.pictures || !e.house.ownsHall { // a snapshot or a picture reads the hall
-			chooser = e.house.hall.Clone().Chooser(r.ushers)
+		if e := w.event; e.generation != r.pictures || !e.seating.ownsHall { // a snapshot or a picture reads the hall
+			chooser = e.seating.hall.Clone().Chooser(r.hasPartySeating)
 		}
 		return chooser.BestInstead(own, category, size, w.apart, r.command.Seconds == 0)
 	case booked >= size:
@@ -134,24 +134,24 @@ func (r *seatRequest) choosePlaces(w *want) []seating.Place {
 	return slices.Concat(own, more)
 }
 
-// movesTickets reports whether a want picks a place that the tickets of a lot do not have.
-func (w *want) movesTickets(l *lot) bool {
+// movesTickets reports whether a want picks a place that the tickets of a group do not have.
+func (w *want) movesTickets(g *seatGroup) bool {
 	if w.picked == "" {
 		return false
 	}
-	return !slices.Equal(slices.Sorted(w.picked.All()), slices.Sorted(l.placeNames().All()))
+	return !slices.Equal(slices.Sorted(w.picked.All()), slices.Sorted(g.placeNames().All()))
 }
 
 // reseat moves those tickets of l that are not in the places of w to those of them that no ticket has. It
 // returns the places that are left, and the former places of all tickets if one has moved.
-func (m *Machine) reseat(l lot, w *want) (left, former []seating.Place) {
-	own, places := l.places(), w.places
+func (m *Machine) reseat(g seatGroup, w *want) (left, former []seating.Place) {
+	own, places := g.places(), w.places
 	left = slices.DeleteFunc(slices.Clone(places), func(p seating.Place) bool { return slices.Contains(own, p) })
 
-	moved := lot{event: l.event}
+	moved := seatGroup{event: g.event}
 	for i, place := range own {
 		if !slices.Contains(places, place) {
-			moved.tickets = append(moved.tickets, l.tickets[i])
+			moved.tickets = append(moved.tickets, g.tickets[i])
 		}
 	}
 	if len(moved.tickets) == 0 {
@@ -163,11 +163,11 @@ func (m *Machine) reseat(l lot, w *want) (left, former []seating.Place) {
 	return left[len(moved.tickets):], own
 }
 
-// moveTickets gives each ticket of a lot a place that is free, or that one of them leaves.
-func (m *Machine) moveTickets(l lot, places []seating.Place) {
-	state := m.city(l.event.key.ID.City)
-	l.event = m.openEvent(state, l.event)
-	l.leavePlaces(state)
-	m.occupy(state, &l, places)
-	m.closeEvent(state, l.event)
+// moveTickets gives each ticket of a group a place that is free, or that one of them leaves.
+func (m *Machine) moveTickets(g seatGroup, places []seating.Place) {
+	state := m.city(g.event.key.ID.City)
+	g.event = m.openEvent(state, g.event)
+	g.leavePlaces(state)
+	m.takePlaces(state, &g, places)
+	m.closeEvent(state, g.event)
 }

@@ -52,16 +52,16 @@ func ofType(name string) func(typedSeat) bool {
 // ownSeats returns the seats that the request frees of a want's event and category, in the order of ownPlaces.
 func (r *seatRequest) ownSeats(w *want) (own []typedSeat) {
 	for i := range r.freed {
-		if l := &r.freed[i]; l.event == w.event && l.category == w.category {
-			own = append(own, typedSeats(l.typeNames(), l.places())...)
+		if g := &r.freed[i]; g.event == w.event && g.category == w.category {
+			own = append(own, typedSeats(g.typeNames(), g.places())...)
 		}
 	}
 	return own
 }
 
-// unlistedType returns the first want with a type that its event does not list, or -1. A want may keep such a type for as
+// indexOfUnlistedType returns the first want with a type that its event does not list, or -1. A want may keep such a type for as
 // many seats as have it.
-func (r *seatRequest) unlistedType() int {
+func (r *seatRequest) indexOfUnlistedType() int {
 	for at := range r.wanted {
 		w := &r.wanted[at]
 		if w.types == "" {
@@ -78,24 +78,24 @@ func (r *seatRequest) unlistedType() int {
 	return -1
 }
 
-// retypesTickets reports whether a want gives the tickets of a lot other types. It has as many seats, and moves none.
-func (w *want) retypesTickets(l *lot) bool {
+// retypesTickets reports whether a want gives the tickets of a group other types. It has as many seats, and moves none.
+func (w *want) retypesTickets(g *seatGroup) bool {
 	if w.types == "" {
 		return false
 	}
 
 	names := slices.Collect(w.types.All())
 	if w.picked == "" {
-		return !slices.Equal(names, l.typeNames())
+		return !slices.Equal(names, g.typeNames())
 	}
 
 	picked := slices.Collect(w.picked.All())
-	return slices.ContainsFunc(l.tickets, func(number uint64) bool {
-		return names[slices.Index(picked, l.event.placeName(number))] != l.event.typeOfTicket(number)
+	return slices.ContainsFunc(g.tickets, func(number uint64) bool {
+		return names[slices.Index(picked, g.event.placeName(number))] != g.event.typeOfTicket(number)
 	})
 }
 
-// askedSeats returns the seats for which a want that has been judged names types.
+// askedSeats returns the seats for which a want that has been validated names types.
 func (w *want) askedSeats() []typedSeat {
 	if w.picked == "" {
 		return typedSeats(slices.Collect(w.types.All()), nil)
@@ -105,7 +105,7 @@ func (w *want) askedSeats() []typedSeat {
 
 // namedByPlaceAndType returns the tickets of l whose places the want picks with their types. Used tickets stay anyway, and
 // count against the asked types first. The unused ones for which that leaves no seat of their type are displaced.
-func (w *want) namedByPlaceAndType(l *lot) (repeated, displaced []uint64) {
+func (w *want) namedByPlaceAndType(g *seatGroup) (repeated, displaced []uint64) {
 	if w.picked == "" || w.types == "" {
 		return nil, nil
 	}
@@ -116,20 +116,20 @@ func (w *want) namedByPlaceAndType(l *lot) (repeated, displaced []uint64) {
 		return found
 	}
 
-	own := typedSeats(l.typeNames(), l.places())
+	own := typedSeats(g.typeNames(), g.places())
 	for i, seat := range own {
 		if at := slices.IndexFunc(asked, atPlace(seat.place)); at >= 0 { // it stays there, and gets that type
 			seat = asked[at]
 		}
-		if l.event.isCheckedIn(l.tickets[i]) {
+		if g.event.isCheckedIn(g.tickets[i]) {
 			takeType(seat.name)
 		}
 	}
 
-	for i, number := range l.tickets {
+	for i, number := range g.tickets {
 		switch seat := own[i]; {
 		case !slices.Contains(asked, seat):
-		case l.event.isCheckedIn(number) || takeType(seat.name):
+		case g.event.isCheckedIn(number) || takeType(seat.name):
 			repeated = append(repeated, number)
 		default:
 			displaced = append(displaced, number)
@@ -138,16 +138,16 @@ func (w *want) namedByPlaceAndType(l *lot) (repeated, displaced []uint64) {
 	return repeated, displaced
 }
 
-// namedByType returns the tickets of a lot whose types the want names. Each type counts for one ticket, and for none of
+// namedByType returns the tickets of a group whose types the want names. Each type counts for one ticket, and for none of
 // these if a ticket has its picked place.
 //
 // Types go to the tickets in their order. So of equal tickets it prefers the used ones, then those that stand where the
 // want has their type, and then the oldest.
-func (w *want) namedByType(l *lot) (named []uint64) {
+func (w *want) namedByType(g *seatGroup) (named []uint64) {
 	asked, names := w.askedSeats(), slices.Collect(w.types.All())
 	var picked []uint64
-	for _, number := range l.tickets {
-		if place, isNumbered := l.event.placeOfTicket(number); isNumbered {
+	for _, number := range g.tickets {
+		if place, isNumbered := g.event.placeOfTicket(number); isNumbered {
 			if _, found := takeSeat(&asked, atPlace(place)); found {
 				picked = append(picked, number)
 			}
@@ -156,10 +156,10 @@ func (w *want) namedByType(l *lot) (named []uint64) {
 
 	nameIf := func(isPreferred func(number uint64, position int) bool) {
 		position := 0 // among the tickets that stay
-		for _, number := range l.tickets {
+		for _, number := range g.tickets {
 			stays := slices.Contains(picked, number) || slices.Contains(named, number)
 			if !stays && len(asked) > 0 && isPreferred(number, position) {
-				if _, stays = takeSeat(&asked, ofType(l.event.typeOfTicket(number))); stays {
+				if _, stays = takeSeat(&asked, ofType(g.event.typeOfTicket(number))); stays {
 					named = append(named, number)
 				}
 			}
@@ -168,15 +168,15 @@ func (w *want) namedByType(l *lot) (named []uint64) {
 			}
 		}
 	}
-	nameIf(func(number uint64, _ int) bool { return l.event.isCheckedIn(number) })
-	nameIf(func(number uint64, position int) bool { return names[position] == l.event.typeOfTicket(number) })
+	nameIf(func(number uint64, _ int) bool { return g.event.isCheckedIn(number) })
+	nameIf(func(number uint64, position int) bool { return names[position] == g.event.typeOfTicket(number) })
 	nameIf(func(uint64, int) bool { return true })
 	return named
 }
 
 // matchTypes returns the places of free in the order in which the tickets of moved and then new tickets get them. A printed
 // ticket keeps its type if it can, so each first gets a place that the want picks with that type.
-func (w *want) matchTypes(moved *lot, free []seating.Place) []seating.Place {
+func (w *want) matchTypes(moved *seatGroup, free []seating.Place) []seating.Place {
 	if w.picked == "" || w.types == "" {
 		return free
 	}
@@ -206,12 +206,12 @@ func (r *seatRequest) noteHeldTypes() {
 		}
 
 		for j := range r.freed {
-			switch l := &r.freed[j]; {
-			case l.event != w.event || l.category != w.category || !l.isHeld():
-			case r.isOfCart(l):
-				w.held = append(typedSeats(l.typeNames(), l.places()), w.held...)
+			switch g := &r.freed[j]; {
+			case g.event != w.event || g.category != w.category || !g.isHeld():
+			case r.isOfCart(g):
+				w.held = append(typedSeats(g.typeNames(), g.places()), w.held...)
 			default:
-				w.held = append(w.held, typedSeats(l.typeNames(), l.places())...)
+				w.held = append(w.held, typedSeats(g.typeNames(), g.places())...)
 			}
 		}
 	}
@@ -224,8 +224,8 @@ func (m *Machine) typeItem(r *seatRequest, o *order, w *want) {
 		return
 	}
 
-	l := m.lotOf(o, item{w.event.number, w.category})
-	names, places := l.typeNames(), l.places()
+	g := m.groupOf(o, item{w.event.number, w.category})
+	names, places := g.typeNames(), g.places()
 	given, first := w.held, len(r.former(w).tickets)
 	if w.types != "" {
 		given, first = w.askedSeats(), 0
@@ -244,5 +244,5 @@ func (m *Machine) typeItem(r *seatRequest, o *order, w *want) {
 	for turn, i := range rest[:min(len(rest), len(given))] {
 		names[i] = given[turn].name
 	}
-	m.setTypes(l, dems.NewTicketTypes(names...))
+	m.setTypes(g, dems.NewTicketTypes(names...))
 }

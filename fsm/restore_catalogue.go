@@ -31,35 +31,35 @@ func (in *snapshotReader) takeCatalogue(c *cluster.Codec) error {
 	m.catalogue.types = types
 	m.catalogue.zones = r.Zones
 	m.catalogue.settings = r.Settings
-	m.customers.departures = make([]uint64, departureGroups)
+	m.customers.forgottenAt = make([]uint64, forgottenGroups)
 	return nil
 }
 
-func (in *snapshotReader) takeShelf(c *cluster.Codec) error {
-	var read shelf
+func (in *snapshotReader) takeEventIndex(c *cluster.Codec) error {
+	var read eventIndex
 	var city dems.City
-	shelfFields(c, &city, &read)
+	eventIndexFields(c, &city, &read)
 
 	state := in.machine.city(city)
-	if state == nil || !read.eventType.isOwn() || in.lastShelf.compareShelf(city, read.eventType) >= 0 {
+	if state == nil || !read.eventType.isOwn() || in.lastEventIndex.compareCityAndType(city, read.eventType) >= 0 {
 		return bad("an impossible type of a city, or one out of order")
 	}
 
-	in.lastShelf.key = read.eventType.key().WithID(dems.EventID{City: city})
-	in.machine.openShelf(state, read.eventType).membership = read.membership
+	in.lastEventIndex.key = read.eventType.key().WithID(dems.EventID{City: city})
+	in.machine.openEventIndex(state, read.eventType).membership = read.membership
 	return nil
 }
 
-func (in *snapshotReader) takeDeparture(c *cluster.Codec) error {
-	var r departureRecord
-	departureFields(c, &r)
+func (in *snapshotReader) takeForgotten(c *cluster.Codec) error {
+	var r forgottenRecord
+	forgottenFields(c, &r)
 
-	departures := in.machine.customers.departures
-	if r.group < in.nextGroup || r.group >= uint64(len(departures)) || r.index == 0 {
+	forgottenAt := in.machine.customers.forgottenAt
+	if r.group < in.nextGroup || r.group >= uint64(len(forgottenAt)) || r.index == 0 {
 		return bad("an impossible group of customers, or one out of order")
 	}
 
-	departures[r.group] = r.index
+	forgottenAt[r.group] = r.index
 	in.nextGroup = r.group + 1
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"dems/fsm/internal/packed"
 )
 
-// Events are read into a list, in the order of the snapshot. They are put on their shelves at the end,
+// Events are read into a list, in the order of the snapshot. They are put in their event indexes at the end,
 // when they have their details.
 
 func (in *snapshotReader) takeEventOrBooking(c *cluster.Codec) error {
@@ -22,7 +22,7 @@ func (in *snapshotReader) takeEventOrBooking(c *cluster.Codec) error {
 		return bad("an event with an invalid key")
 	}
 
-	e.tag, e.place = eventTag(e.key), e.placeByAttributes()
+	e.tag, e.start = eventTag(e.key), e.startByAttributes()
 	if in.event != nil && !precedesInSnapshot(in.event, e) {
 		return bad("%s is out of order after %s", e.key, in.event.key)
 	}
@@ -35,7 +35,7 @@ func (in *snapshotReader) takeEventOrBooking(c *cluster.Codec) error {
 // precedesInSnapshot is the order of allEvents.
 func precedesInSnapshot(a, b *event) bool {
 	return cmp.Or(
-		a.compareShelf(b.key.ID.City, typeOf(b.key)),
+		a.compareCityAndType(b.key.ID.City, typeOf(b.key)),
 		cmp.Compare(allList(a.key.ID.IsOwn()), allList(b.key.ID.IsOwn())),
 		compareEvents(a, b),
 	) < 0
@@ -182,9 +182,9 @@ func (in *snapshotReader) index() error {
 			}
 		}
 
-		on := m.openShelf(m.city(e.key.ID.City), typeOf(e.key))
-		on.byID.Add(m.events.hashOf(e.key.ID), number)
-		on.list(m.events.listingsOf(e))
+		index := m.openEventIndex(m.city(e.key.ID.City), typeOf(e.key))
+		index.byID.Add(m.events.hashOf(e.key.ID), number)
+		index.list(m.events.listingsOf(e))
 	}
 
 	m.timers = timersOf(&m.state)

@@ -15,7 +15,7 @@ func (in *snapshotReader) readHold(c *cluster.Codec, r *holdRecord) (*event, err
 	if err != nil {
 		return nil, err
 	}
-	if !in.isNextClaim(r.user, r.number, e.holds.Last()) {
+	if !in.isNextHoldOrWait(r.user, r.number, e.holds.Last()) {
 		return nil, bad("an impossible hold of %s", r.event)
 	}
 	return e, nil
@@ -45,7 +45,7 @@ func (in *snapshotReader) takeHold(c *cluster.Codec) error {
 	h := r.holdOf(held)
 	e.holds.Set(h.number, h)
 	e.count(h.category, 0, int(h.seats))
-	if !addSeat(&holder.openClaims().holds, e.seatKey(r.user), h) {
+	if !addSeat(&holder.openHoldsAndWaits().holds, e.seatKey(r.user), h) {
 		return bad("%s has too many holds of %s", r.user, r.event)
 	}
 	return nil
@@ -58,7 +58,7 @@ func (in *snapshotReader) readWait(c *cluster.Codec, r *waitRecord) (*event, err
 	if err != nil {
 		return nil, err
 	}
-	if !in.isNextClaim(r.user, r.number, e.waits.Last()) {
+	if !in.isNextHoldOrWait(r.user, r.number, e.waits.Last()) {
 		return nil, bad("an impossible wait for %s", r.event)
 	}
 	if r.party.OrderID != "" {
@@ -91,12 +91,12 @@ func (in *snapshotReader) takeWait(c *cluster.Codec) error {
 
 	w := r.waitFor(wanted)
 	e.waits.Set(r.number, w)
-	e.line.add(r.number, w.demand)
-	waiter.openClaims().waits.Set(e.seatKey(r.user), packed.NewUint48(r.number))
+	e.queues.add(r.number, w.wantedSeats)
+	waiter.openHoldsAndWaits().waits.Set(e.seatKey(r.user), packed.NewUint48(r.number))
 	return nil
 }
 
-// isNextClaim reports whether a hold or a wait can follow the one with the last number.
-func (in *snapshotReader) isNextClaim(user dems.UserID, number, last uint64) bool {
-	return in.machine.isCustomer(user) && number > last && number <= min(in.machine.lastClaim, packed.Max48)
+// isNextHoldOrWait reports whether a hold or a wait can follow the one with the last number.
+func (in *snapshotReader) isNextHoldOrWait(user dems.UserID, number, last uint64) bool {
+	return in.machine.isCustomer(user) && number > last && number <= min(in.machine.lastHoldOrWait, packed.Max48)
 }

@@ -71,9 +71,9 @@ func (in *snapshotReader) takeTakenPlaces(c *cluster.Codec) error {
 	if p == nil {
 		return bad("%s has places, and no plan", e.key)
 	}
-	e.house = newHouse(p)
-	e.house.block(e.values().Blocked)
+	e.seating = newEventSeating(p)
+	e.seating.block(e.values().Blocked)
 
-	readTakenPlaces(c, e, e.isNumbered, p.layout.Len()-1, e.house)
+	readTakenPlaces(c, e, e.isNumbered, p.layout.Len()-1, e.seating)
 	return nil
 }

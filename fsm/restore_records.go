@@ -68,7 +68,7 @@ func (in *snapshotReader) takeBatch(c *cluster.Codec) error {
 	}
 
 	in.machine.sessions.storedBytes += len(b.results)
-	*s.place(b.number) = b
+	*s.slot(b.number) = b
 	return nil
 }
 

@@ -89,20 +89,20 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 	next := former.with(command)
 	plan, code := m.planFor(command, former, &next)
 	if code == dems.OK {
-		m.settleCapacity(command, former, plan, &next)
+		m.resolveCapacity(command, former, plan, &next)
 		code = next.check(command.Event.ID)
 	}
 	if code != dems.OK {
 		return code
 	}
 
-	house, code, places := former.houseFor(plan, next.values().Blocked)
+	nextSeating, code, places := former.seatingFor(plan, next.values().Blocked)
 	if code != dems.OK {
 		result.Party.Places = atFault(places)
 		return code
 	}
 
-	regrouped, canBeListed := m.regroupedBy(former, house)
+	regrouped, canBeListed := m.regroupedBy(former, nextSeating)
 	if !canBeListed {
 		result.Party.Places = regrouped[0].placeNames()
 		return dems.PlaceInUse
@@ -115,8 +115,8 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 	case next.capacity < e.booked()+e.held() || !haveRoom:
 		return dems.CapacityBelowBooked
 	default:
-		m.announce(e, &next)
-		m.dismissUnfit(e, &event{attributes: next, quotas: quotas, house: house})
+		m.noteRescheduling(e, &next)
+		m.cancelUnfitWaits(e, &event{attributes: next, quotas: quotas, seating: nextSeating})
 		e, result.Outcome = m.openEvent(state, e), dems.Updated
 	}
 
@@ -125,19 +125,19 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 		next.revision = m.lastRevision
 	}
 	e.quotas = quotas
-	m.setHouse(state, e, house)
+	m.setSeating(state, e, nextSeating)
 	m.setAttributes(state, e, next)
 	m.closeEvent(state, e)
 
 	m.regroup(e, regrouped)
-	m.settle(e)
+	m.updateWaitlist(e)
 	result.Event = e.view()
 	return dems.OK
 }
 
-// announce notes the former values and the holders for the next fact, if new attributes change the dates,
+// noteRescheduling notes the former values and the holders for the next fact, if new attributes change the dates,
 // the times or the venue of an event.
-func (m *Machine) announce(e *event, next *attributes) {
+func (m *Machine) noteRescheduling(e *event, next *attributes) {
 	before := e.appointment()
 	if !feature.Has(m.Level(), feature.Catalogue) || before == next.appointment() {
 		return

@@ -40,17 +40,17 @@ func (p *Savepoint) Restore() (*Machine, error) {
 	return m, nil
 }
 
-// checkCounts checks the taken seats and places of each event, and its line. They follow from its records, so the
+// checkCounts checks the taken seats and places of each event, and its wait queues. They follow from its records, so the
 // digest lacks them.
 func (m *Machine) checkCounts() error {
 	for _, e := range m.events.All() {
 		if err := m.checkQuotas(e); err != nil {
 			return err
 		}
-		if err := m.checkLine(e); err != nil {
+		if err := m.checkWaitQueues(e); err != nil {
 			return err
 		}
-		if e.house != nil && !e.hasHallOfItsPlaces() {
+		if e.seating != nil && !e.hasHallOfItsPlaces() {
 			return broken("the places of %s are not those of its seats", e.key)
 		}
 	}
@@ -58,18 +58,18 @@ func (m *Machine) checkCounts() error {
 }
 
 func (e *event) hasHallOfItsPlaces() bool {
-	taken := make([]seating.Place, 0, e.house.tickets.Len())
-	for _, place := range e.house.tickets.All() {
+	taken := make([]seating.Place, 0, e.seating.tickets.Len())
+	for _, place := range e.seating.tickets.All() {
 		taken = append(taken, seating.Place(place.Value()))
 	}
-	for _, places := range e.house.holds.All() {
+	for _, places := range e.seating.holds.All() {
 		taken = append(taken, places...)
 	}
 
-	anew := newHouse(e.plan())
+	anew := newEventSeating(e.plan())
 	anew.block(e.values().Blocked)
 	areFree := len(taken) == 0 || anew.openHall().Take(taken...)
-	return areFree && anew.hall.Equal(e.house.hall)
+	return areFree && anew.hall.Equal(e.seating.hall)
 }
 
 // indexed returns a table with the keys of a copy, which can be searched and changed.

@@ -110,7 +110,7 @@ func TestSavepointNoticesChangesInPlace(t *testing.T) {
 		"a detail":  func(e *event) { e.capacity++ },
 		"a booking": func(e *event) { e.bookings.Delete(e.bookings.Last()) },
 		"a count":   func(e *event) { e.heldSeats++ },
-		"the line":  func(e *event) { e.line.add(1, demand{seats: 1}) },
+		"the line":  func(e *event) { e.queues.add(1, wantedSeats{seats: 1}) },
 	} {
 		h := failingHarness(t)
 		h.want(dems.OK, keyedBooking("TORC0101", "a"))

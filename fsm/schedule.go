@@ -22,7 +22,7 @@ func (m *Machine) readSchedule(user dems.UserID, result *dems.Result) (version u
 }
 
 // readSchedulePage is readSchedule for the first events after a cursor. If more follow, result.Event has the key and
-// the place of the page's last event.
+// the position of the page's last event.
 func (m *Machine) readSchedulePage(user dems.UserID, page *dems.Browse, result *dems.Result) (version uint64) {
 	result.Customer = user
 	c := m.customer(user)
@@ -33,9 +33,9 @@ func (m *Machine) readSchedulePage(user dems.UserID, page *dems.Browse, result *
 
 	// A customer's lists are in order by month only, so a page is cut from whole months. Any event of those can
 	// move into the page or out of it.
-	after := position{page.After, placeOf(page.After.Place())}
+	after := position{page.After, startOf(page.After.Place())}
 	var events []*event
-	month, found := c.firstMonthFrom(after.place.month())
+	month, found := c.firstMonthFrom(after.start.month())
 	for ; found && len(events) <= page.Limit; month, found = c.firstMonthFrom(month + 1) {
 		for _, e := range m.scheduleBetween(c, uint64(month)<<monthShift, uint64(month+1)<<monthShift) {
 			version = max(version, e.captioned)
@@ -96,7 +96,7 @@ func (m *Machine) showSchedule(c *customer, events []*event, result *dems.Result
 	result.Bookings = make([]dems.EventKey, 0, len(events))
 	for _, e := range events {
 		version = max(version, e.captioned)
-		if c.claims == nil || c.hasBooked(e) {
+		if c.holdsAndWaits == nil || c.hasBooked(e) {
 			result.Bookings = append(result.Bookings, e.key)
 		}
 		for _, h := range c.holdsOf(e) {
@@ -108,7 +108,7 @@ func (m *Machine) showSchedule(c *customer, events []*event, result *dems.Result
 		if number, waits := c.wait(e); waits {
 			w, _ := e.waits.Get(number)
 			version = max(version, e.version) // others move the customer up
-			result.Waits = append(result.Waits, m.waitView(e, w, e.inLine(number)))
+			result.Waits = append(result.Waits, m.waitView(e, w, e.waitPosition(number)))
 		}
 	}
 

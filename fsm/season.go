@@ -32,28 +32,28 @@ func (s *state) isOnSale(e *event) bool {
 // isOffered reports whether e is listed as on sale. One that is over never is, whatever the settings say.
 func (s *state) isOffered(e *event) bool { return e.onSale(s.now.atLeast) && !s.isOver(e) }
 
-// rests reports whether the waiting list of e is not served, because e is over.
-func (s *state) rests(e *event) bool {
-	mayRest := s.catalogue.settings.ClosesWhenOver() || s.awaitsTime(s.now)
-	return mayRest && s.isOver(e)
+// isWaitlistPaused reports whether the waiting list of e is not served, because e is over.
+func (s *state) isWaitlistPaused(e *event) bool {
+	mayBePaused := s.catalogue.settings.ClosesWhenOver() || s.awaitsTime(s.now)
+	return mayBePaused && s.isOver(e)
 }
 
-// awaitsTime reports whether closeWhenOver may have been turned off since a time was confirmed. The lists then rest
-// until the next one: an operator's change has no time, so the offers that it made could have expired already.
+// awaitsTime reports whether closeWhenOver may have been turned off since a time was confirmed. The lists then stay
+// paused until the next one: an operator's change has no time, so the offers that it made could have expired already.
 func (s *state) awaitsTime(last confirmedTime) bool {
 	return last.version < s.catalogue.version && feature.Has(s.Level(), feature.Seasons)
 }
 
-// woken returns the events whose lists have rested at the time before, and can be served now. It visits every event, but
+// resumedWaitlists returns the events whose lists were paused at the time before, and can be served now. It visits every event, but
 // only after a change of the catalogue or a correction of the clocks.
-func (m *Machine) woken(before confirmedTime) (events []*event) {
+func (m *Machine) resumedWaitlists(before confirmedTime) (events []*event) {
 	wentBack := m.now.atLeast < before.atLeast && m.catalogue.settings.ClosesWhenOver()
 	if !wentBack && !m.awaitsTime(before) {
 		return nil
 	}
 
 	for _, e := range m.events.All() {
-		if m.canServe(e) {
+		if m.canServeWaitlist(e) {
 			events = append(events, e)
 		}
 	}
@@ -61,7 +61,7 @@ func (m *Machine) woken(before confirmedTime) (events []*event) {
 }
 
 // IsOutdated reports whether a TimeEntry with the stamp now is needed although nothing is due: other events would be
-// over, the clocks were set back, or waiting lists may rest for no reason. So an idle cluster has one such entry a day.
+// over, the clocks were set back, or waiting lists may be paused for no reason. So an idle cluster has one such entry a day.
 func (m *Machine) IsOutdated(now cluster.Time) bool {
 	if !feature.Has(m.Level(), feature.Seasons) || m.events.Len() == 0 {
 		return false

@@ -55,12 +55,12 @@ func (s *state) party(e *event, of seat, seats uint32) dems.Party {
 	return party
 }
 
-// partyOf is party for a lot, with its places and ticket types.
-func (s *state) partyOf(l *lot) dems.Party {
+// partyOf is party for a group, with its places and ticket types.
+func (s *state) partyOf(g *seatGroup) dems.Party {
 	var memory [usualTickets]seating.Place
-	party := s.party(l.event, l.seat, l.size())
-	party.Places, party.Split = s.shownPlaces(l.event, l.placesIn(memory[:]))
-	party.TicketTypes = l.types()
+	party := s.party(g.event, g.seat, g.size())
+	party.Places, party.Split = s.shownPlaces(g.event, g.placesIn(memory[:]))
+	party.TicketTypes = g.types()
 	return party
 }
 
@@ -78,52 +78,53 @@ func (s *state) withParty(h hash, e *event, of seat, seats uint32) hash {
 	return hashOf(partySeed, h.Hi, h.Lo, uint64(seats), e.quota(of.category).tag, orderTag)
 }
 
-// lot is seats that a customer has of one event, in one order and category: tickets, or a hold.
-type lot struct {
+// seatGroup is seats that one customer has of one event, in the same category and in the same order or in none. They
+// are either tickets or one hold. Comments and variables call it a group.
+type seatGroup struct {
 	event *event
 	seat
 	tickets []uint64 // oldest first
 	hold    hold
 }
 
-func (h hold) lot(e *event) lot { return lot{event: e, seat: h.seat, hold: h} }
+func (h hold) group(e *event) seatGroup { return seatGroup{event: e, seat: h.seat, hold: h} }
 
-func (l *lot) isHeld() bool { return l.hold.seats > 0 }
+func (g *seatGroup) isHeld() bool { return g.hold.seats > 0 }
 
-func (l *lot) size() uint32 { return uint32(len(l.tickets)) + uint32(l.hold.seats) }
+func (g *seatGroup) size() uint32 { return uint32(len(g.tickets)) + uint32(g.hold.seats) }
 
-// item returns some seats of the lot as the item of an order.
-func (l *lot) item(seats uint32) dems.Item {
-	return dems.Item{Event: l.event.key, Seats: seats, Category: l.event.quota(l.category).name}
+// item returns some seats of the group as the item of an order.
+func (g *seatGroup) item(seats uint32) dems.Item {
+	return dems.Item{Event: g.event.key, Seats: seats, Category: g.event.quota(g.category).name}
 }
 
-// lots returns the bookings of an event, in the order of their oldest tickets. It reads no customer, so
+// groups returns the bookings of an event, in the order of their oldest tickets. It reads no customer, so
 // pictures can use it.
-func (s *state) lots(e *event) []lot {
-	lots := make([]lot, 0, e.booked())
-	numbers := make([]uint64, 0, e.booked()) // one array for all lots of one ticket
-	var places packed.Index
+func (s *state) groups(e *event) []seatGroup {
+	groups := make([]seatGroup, 0, e.booked())
+	numbers := make([]uint64, 0, e.booked()) // one array for all groups of one ticket
+	var byOwner packed.Index
 
 	for number, booking := range e.bookings.All() {
 		name := uint64(booking.owner.Value())<<8 | uint64(booking.category)
 		hashed := packed.Hash(s.events.seed, name, "")
-		if l := findLot(lots, places.Candidates(hashed), booking); l != nil {
-			l.tickets = append(l.tickets, number)
+		if g := findGroup(groups, byOwner.Candidates(hashed), booking); g != nil {
+			g.tickets = append(g.tickets, number)
 			continue
 		}
 
 		at := len(numbers)
 		numbers = append(numbers, number)
-		places.Add(hashed, uint32(len(lots)))
-		lots = append(lots, lot{event: e, seat: booking, tickets: numbers[at : at+1 : at+1]})
+		byOwner.Add(hashed, uint32(len(groups)))
+		groups = append(groups, seatGroup{event: e, seat: booking, tickets: numbers[at : at+1 : at+1]})
 	}
-	return lots
+	return groups
 }
 
-func findLot(lots []lot, candidates iter.Seq[uint32], of seat) *lot {
+func findGroup(groups []seatGroup, candidates iter.Seq[uint32], of seat) *seatGroup {
 	for at := range candidates {
-		if lots[at].seat == of {
-			return &lots[at]
+		if groups[at].seat == of {
+			return &groups[at]
 		}
 	}
 	return nil

@@ -22,7 +22,7 @@ const (
 
 // seatKey returns the first key under which a user has a seat of the event.
 func (e *event) seatKey(user dems.UserID) uint64 {
-	key := uint64(e.place.month())<<monthShift | uint64(e.number)<<seatBits
+	key := uint64(e.start.month())<<monthShift | uint64(e.number)<<seatBits
 	if e.key.IsForeign(user) {
 		key |= foreignSeat
 	}
@@ -85,8 +85,8 @@ func (c *customer) seatsOf(e *event) (seats int) {
 	for range seatsUnder(&c.bookings, first) {
 		seats++
 	}
-	if c.claims != nil {
-		for _, h := range seatsUnder(&c.claims.holds, first) {
+	if c.holdsAndWaits != nil {
+		for _, h := range seatsUnder(&c.holdsAndWaits.holds, first) {
 			seats += int(h.seats)
 		}
 	}
@@ -95,7 +95,7 @@ func (c *customer) seatsOf(e *event) (seats int) {
 
 // countsWith reports whether a user's monthly limit counts the event where it counts another, foreign one.
 func (e *event) countsWith(other *event, user dems.UserID) bool {
-	return e.key.IsForeign(user) && e.place.month() == other.place.month()
+	return e.key.IsForeign(user) && e.start.month() == other.start.month()
 }
 
 // withinLimit reports whether the monthly limit allows a user a seat of an event, in a step after which
@@ -109,7 +109,7 @@ func (s *state) withinLimit(user dems.UserID, c *customer, e *event, more int) b
 	case c == nil:
 		return more <= limit
 	}
-	return s.customers.counts.hasAtMost(c, limit-more, e.place.month())
+	return s.customers.counts.hasAtMost(c, limit-more, e.start.month())
 }
 
 // foreignKeys returns the range of the seat keys of foreign events in a month.
@@ -164,9 +164,9 @@ func (m *Machine) changeMonth(former, e *event) {
 		from, to := former.seatKey(c.id), e.seatKey(c.id)
 
 		moveSeats(&c.bookings, from, to)
-		if c.claims != nil {
-			moveSeats(&c.claims.holds, from, to)
-			moveSeats(&c.claims.waits, from, to)
+		if c.holdsAndWaits != nil {
+			moveSeats(&c.holdsAndWaits.holds, from, to)
+			moveSeats(&c.holdsAndWaits.waits, from, to)
 		}
 		if seats := c.seatsOf(e); seats > 0 {
 			m.customers.counts.lost(c, former)

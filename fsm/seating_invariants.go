@@ -6,11 +6,11 @@ import (
 	"dems/internal/seating"
 )
 
-// checkSeating checks that each event has the house of its plan.
+// checkSeating checks that each event has the seating of its plan.
 func (m *Machine) checkSeating() error {
 	for _, e := range m.events.All() {
 		values := e.values()
-		if e.house == nil && values.Plan == "" && values.Blocked == "" {
+		if e.seating == nil && values.Plan == "" && values.Blocked == "" {
 			continue
 		}
 
@@ -21,47 +21,47 @@ func (m *Machine) checkSeating() error {
 		if merged, _ := m.withCategoriesOf(p, nil, values.Categories); merged != values.Categories {
 			return broken("%s lacks the categories of its plan", e.key)
 		}
-		if err := m.checkHouse(e); err != nil {
+		if err := m.checkEventSeating(e); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkHouse seats everybody anew: each numbered seat has a place of its category, and no place is taken twice.
-func (m *Machine) checkHouse(e *event) error {
-	anew := newHouse(e.plan())
+// checkEventSeating seats everybody anew: each numbered seat has a place of its category, and no place is taken twice.
+func (m *Machine) checkEventSeating(e *event) error {
+	anew := newEventSeating(e.plan())
 	if unknown := anew.block(e.values().Blocked); unknown != nil {
 		return broken("%s blocks %q, which its plan lacks", e.key, unknown)
 	}
 
-	lots := m.lots(e)
+	groups := m.groups(e)
 	for _, h := range e.holds.All() {
-		lots = append(lots, h.lot(e))
+		groups = append(groups, h.group(e))
 	}
 
 	layout, records := e.plan().layout, 0
-	for i := range lots {
+	for i := range groups {
 		m.pace.count()
-		l := &lots[i]
-		if !e.isNumbered(l.category) {
+		g := &groups[i]
+		if !e.isNumbered(g.category) {
 			continue
 		}
 
 		isWrong := func(p seating.Place) bool {
-			return int(p) >= layout.Len() || layout.CategoryOf(p) != e.quota(l.category).name
+			return int(p) >= layout.Len() || layout.CategoryOf(p) != e.quota(g.category).name
 		}
-		places := l.places()
-		if len(places) != int(l.size()) || slices.ContainsFunc(places, isWrong) {
+		places := g.places()
+		if len(places) != int(g.size()) || slices.ContainsFunc(places, isWrong) {
 			return broken("a seat of %s has no place of its category", e.key)
 		}
 		if !anew.openHall().Take(places...) {
-			return broken("a place of %s is taken twice: %q", e.key, l.placeNames())
+			return broken("a place of %s is taken twice: %q", e.key, g.placeNames())
 		}
-		records += max(len(l.tickets), 1)
+		records += max(len(g.tickets), 1)
 	}
 
-	if records != e.house.tickets.Len()+e.house.holds.Len() || !anew.hall.Equal(e.house.hall) {
+	if records != e.seating.tickets.Len()+e.seating.holds.Len() || !anew.hall.Equal(e.seating.hall) {
 		return broken("the places of %s are not those of its seats", e.key)
 	}
 	return nil

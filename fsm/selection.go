@@ -21,7 +21,7 @@ type selection struct {
 }
 
 // selected returns the selected events in their order. It visits no other event, and needs a few searches
-// on each selected shelf to begin.
+// on each selected event index to begin.
 func (s *state) selected(q selection) iter.Seq[*event] {
 	if q.until == 0 {
 		q.until = ^dayNumber(0)
@@ -34,7 +34,7 @@ func (s *state) selected(q selection) iter.Seq[*event] {
 		heads := s.seek(&q)
 		heap.Init(&heads)
 
-		for len(heads) > 0 && heads[0].at.place.day() <= q.until {
+		for len(heads) > 0 && heads[0].at.start.day() <= q.until {
 			if !yield(s.events.at(heads[0].at.event)) {
 				return
 			}
@@ -48,19 +48,19 @@ func (s *state) selected(q selection) iter.Seq[*event] {
 	}
 }
 
-// shelves returns the selected shelves, by city and then by type.
-func (s *state) shelves(q *selection) iter.Seq2[dems.City, *shelf] {
-	return func(yield func(dems.City, *shelf) bool) {
+// eventIndexes returns the selected event indexes, by city and then by type.
+func (s *state) eventIndexes(q *selection) iter.Seq2[dems.City, *eventIndex] {
+	return func(yield func(dems.City, *eventIndex) bool) {
 		for i := range s.states {
 			state := &s.states[i]
 			if q.from > q.until || q.city != (dems.City{}) && q.city != state.city {
 				continue
 			}
 
-			for _, on := range state.shelves {
-				isWanted := q.eventType == typeID{} || q.eventType == on.eventType
-				isHidden := q.shortOnly && on.eventType.isOwn()
-				if isWanted && !isHidden && !yield(state.city, on) {
+			for _, index := range state.eventIndexes {
+				isWanted := q.eventType == typeID{} || q.eventType == index.eventType
+				isHidden := q.shortOnly && index.eventType.isOwn()
+				if isWanted && !isHidden && !yield(state.city, index) {
 					return
 				}
 			}
@@ -73,9 +73,9 @@ func (s *state) selectedByID(q *selection) (events []*event) {
 		return nil
 	}
 
-	for _, on := range s.shelves(q) {
-		e := s.findOn(on, q.id)
-		if e != nil && e.lastDay() >= q.from && e.place.day() <= q.until && e.compare(&q.after) > 0 {
+	for _, index := range s.eventIndexes(q) {
+		e := s.findIn(index, q.id)
+		if e != nil && e.lastDay() >= q.from && e.start.day() <= q.until && e.compare(&q.after) > 0 {
 			events = append(events, e)
 		}
 	}
@@ -87,38 +87,38 @@ func (s *state) selectedByID(q *selection) (events []*event) {
 // seek returns a head for each list that has selected events.
 func (s *state) seek(q *selection) (heads heads) {
 	rank := 0
-	for city, on := range s.shelves(q) {
+	for city, index := range s.eventIndexes(q) {
 		rank++
-		resumed := q.after.next(city, on.eventType)
+		resumed := q.after.next(city, index.eventType)
 
 		for _, own := range [...]bool{false, true} {
 			if own && q.shortOnly {
 				continue
 			}
 
-			beginning := listing{place: place(q.from) << dayShift}
+			beginning := listing{start: eventStart(q.from) << dayShift}
 			if beginning.less(resumed) {
 				beginning = resumed
 			}
-			heads.add(on, rank, allList(own), beginning)
+			heads.add(index, rank, allList(own), beginning)
 
 			for size := range spanSizes {
-				heads.add(on, rank, spanList(own, size, q.from), resumed)
+				heads.add(index, rank, spanList(own, size, q.from), resumed)
 			}
 		}
 	}
 	return heads
 }
 
-// next returns the least place and name that an event of a shelf can have after the position.
+// next returns the least start and name that an event of an event index can have after the position.
 func (a *position) next(city dems.City, eventType typeID) listing {
-	switch order := a.compareShelf(city, eventType); {
+	switch order := a.compareCityAndType(city, eventType); {
 	case order < 0:
-		return listing{place: a.place}
+		return listing{start: a.start}
 	case order > 0:
-		return listing{place: a.place + 1}
+		return listing{start: a.start + 1}
 	}
-	return listing{place: a.place, name: nameAfter(a.key.ID.Name)}
+	return listing{start: a.start, name: nameAfter(a.key.ID.Name)}
 }
 
 // nameAfter returns the least text that sorts after a name.
@@ -127,7 +127,7 @@ func nameAfter(name string) string { return name + "\x00" }
 // head stands at an event of a list.
 type head struct {
 	at   listing
-	rank int // of the shelf
+	rank int // of the event index
 	rest btree.IterG[listing]
 }
 
@@ -144,14 +144,14 @@ func (h *head) advance() bool {
 // heads are ordered by their events, for container/heap.
 type heads []*head
 
-// add adds a head at the first event of a list from a place and name on, if there is one.
-func (h *heads) add(on *shelf, rank int, l list, from listing) {
-	if on.counts[l.kind()] == 0 {
+// add adds a head at the first event of a list from a start and name on, if there is one.
+func (h *heads) add(index *eventIndex, rank int, l list, from listing) {
+	if index.counts[l.kind()] == 0 {
 		return
 	}
 
 	from.list = l
-	added := &head{rank: rank, rest: on.listings.Iter()}
+	added := &head{rank: rank, rest: index.listings.Iter()}
 	if added.rest.Seek(from) && added.rest.Item().list == l {
 		added.at = added.rest.Item()
 		*h = append(*h, added)
@@ -163,8 +163,8 @@ func (h *heads) Len() int { return len(*h) }
 func (h *heads) Less(i, j int) bool {
 	a, b := (*h)[i], (*h)[j]
 	switch {
-	case a.at.place != b.at.place:
-		return a.at.place < b.at.place
+	case a.at.start != b.at.start:
+		return a.at.start < b.at.start
 	case a.rank != b.rank:
 		return a.rank < b.rank
 	}

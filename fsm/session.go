@@ -50,13 +50,13 @@ func (t *sessionTable) search(id uint64) (int, bool) {
 
 // batch returns the batch with a number, or nil if it was never applied or is forgotten.
 func (s *session) batch(number uint64) *batch {
-	if b := s.place(number); b.number == number && number != 0 {
+	if b := s.slot(number); b.number == number && number != 0 {
 		return b
 	}
 	return nil
 }
 
-func (s *session) place(number uint64) *batch { return &s.batches[number%uint64(len(s.batches))] }
+func (s *session) slot(number uint64) *batch { return &s.batches[number%uint64(len(s.batches))] }
 
 // tooOld reports whether a batch may have been applied and forgotten, so it must not be applied.
 func (s *session) tooOld(number uint64) bool {
@@ -172,7 +172,7 @@ func (m *Machine) storeBatch(s *session, number uint64, results []byte, digest c
 			m.forgetBatch(s, &s.batches[i])
 		}
 	}
-	b := s.place(number)
+	b := s.slot(number)
 	*b = batch{number: number, index: m.index, results: results, digest: digest}
 	m.common.add(b.hash(s.id))
 	m.sessions.storedBytes += len(results)

@@ -24,7 +24,7 @@ type Snapshot struct {
 func (m *Machine) Snapshot() *Snapshot {
 	s := &Snapshot{m.state}
 	s.states, s.catalogue = slices.Clone(m.states), m.catalogue.copy()
-	s.customers = customerTable{Table: m.customers.Table, departures: slices.Clone(m.customers.departures)}
+	s.customers = customerTable{Table: m.customers.Table, forgottenAt: slices.Clone(m.customers.forgottenAt)}
 	s.orders = orderTable{Table: m.orders.Table}
 	s.keys, s.sessions.open = m.keys.copy(), slices.Clone(m.sessions.open)
 	s.registry.nodes, s.registry.frontEnds = slices.Clone(m.registry.nodes), slices.Clone(m.registry.frontEnds)
@@ -86,8 +86,8 @@ const (
 	waitBlock
 	ownedKeyBlock
 	catalogueBlock // this and the following are of level 3
-	shelfBlock
-	departureBlock
+	eventIndexBlock
+	forgottenBlock
 	codeKeysBlock
 	checkInBlock
 	orderBlock
@@ -146,7 +146,7 @@ func writeBlocks(out *snapshotWriter, m *state) {
 	}
 	if feature.Has(m.Level(), feature.Catalogue) {
 		out.writeCatalogue(m)
-		out.writeDepartures(m)
+		out.writeForgotten(m)
 	}
 	if feature.Has(m.Level(), feature.Orders) {
 		out.record(codeKeysBlock, func(c *cluster.Codec) { codeKeysFields(c, &m.codes) })

@@ -61,10 +61,10 @@ func (m *Machine) checkStoredKeys() error {
 // reindex gives a list that has keys a new index.
 func (q *keyList) reindex(seed uint64, p *pace) {
 	q.index = &keyIndex{seed: seed}
-	place := q.chunks[0].place
+	offset := q.chunks[0].offset
 	q.each(func(record keyRecord) bool {
-		q.index.places.Add(q.index.hash(record.name), place)
-		place += uint32(len(record.whole))
+		q.index.offsets.Add(q.index.hash(record.name), offset)
+		offset += uint32(len(record.whole))
 		p.count()
 		return true
 	})

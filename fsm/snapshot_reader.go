@@ -36,14 +36,14 @@ type snapshotReader struct {
 	bookings uint64        // of it, still to come
 	number   uint64        // of its last booking
 
-	named        uint32 // number of the first event that the next record of this kind may name
-	lastCustomer *customer
-	lastOwner    dems.UserID // of a key
-	lastShelf    position
-	nextGroup    uint64 // of departures
-	lastOrder    *order
-	lastTypes    typesRecord
-	indexed      bool
+	named          uint32 // number of the first event that the next record of this kind may name
+	lastCustomer   *customer
+	lastOwner      dems.UserID // of a key
+	lastEventIndex position
+	nextGroup      uint64 // of forgottenAt
+	lastOrder      *order
+	lastTypes      typesRecord
+	indexed        bool
 
 	results resultChecker
 }
@@ -75,8 +75,8 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 		waitBlock:              in.takeWait,
 		ownedKeyBlock:          in.takeKey,
 		catalogueBlock:         in.takeCatalogue,
-		shelfBlock:             in.takeShelf,
-		departureBlock:         in.takeDeparture,
+		eventIndexBlock:        in.takeEventIndex,
+		forgottenBlock:         in.takeForgotten,
 		codeKeysBlock:          in.takeCodeKeys,
 		checkInBlock:           in.takeCheckIn,
 		orderBlock:             in.takeOrder,

@@ -25,7 +25,7 @@ func headFields(c *cluster.Codec, m *state, cities *string) {
 }
 
 func cityFields(c *cluster.Codec, s *cityState) {
-	c.Uints(&s.shelves[0].membership, &s.shelves[1].membership, &s.shelves[2].membership, &s.records)
+	c.Uints(&s.eventIndexes[0].membership, &s.eventIndexes[1].membership, &s.eventIndexes[2].membership, &s.records)
 	c.Fixed(s.chain[:])
 }
 
@@ -162,7 +162,7 @@ func extendedHeadFields(c *cluster.Codec, s *state) {
 
 // extendedHeadNumberFields is the extended head without the facts of the open segment, as the digest hashes it.
 func extendedHeadNumberFields(c *cluster.Codec, s *state) {
-	c.Uints(&s.lastRevision, &s.lastClaim, &s.now.atLeast, &s.now.atMost, &s.now.version)
+	c.Uints(&s.lastRevision, &s.lastHoldOrWait, &s.now.atLeast, &s.now.atMost, &s.now.version)
 	cluster.HistoryHeadFields(c, &s.history)
 }
 
@@ -227,16 +227,16 @@ func catalogueFields(c *cluster.Codec, r *catalogueRecord) {
 	}
 }
 
-func shelfFields(c *cluster.Codec, city *dems.City, s *shelf) {
+func eventIndexFields(c *cluster.Codec, city *dems.City, x *eventIndex) {
 	c.Fixed(city[:])
-	c.Type(&s.eventType.kind, &s.eventType.name)
-	c.Uint(&s.membership)
+	c.Type(&x.eventType.kind, &x.eventType.name)
+	c.Uint(&x.membership)
 }
 
-// departureRecord is an element of customerTable.departures that is not zero.
-type departureRecord struct{ group, index uint64 }
+// forgottenRecord is an element of customerTable.forgottenAt that is not zero.
+type forgottenRecord struct{ group, index uint64 }
 
-func departureFields(c *cluster.Codec, r *departureRecord) { c.Uints(&r.group, &r.index) }
+func forgottenFields(c *cluster.Codec, r *forgottenRecord) { c.Uints(&r.group, &r.index) }
 
 func codeKeysFields(c *cluster.Codec, k *codeKeys) {
 	c.Uint(&k.version)

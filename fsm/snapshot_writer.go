@@ -181,16 +181,16 @@ func (o *snapshotWriter) writeCatalogue(m *state) {
 	o.record(catalogueBlock, func(c *cluster.Codec) { catalogueFields(c, &r) })
 
 	for i := range m.states {
-		for _, own := range m.states[i].shelves[len(dems.EventTypes):] { // the built-in types are in cityFields
-			o.record(shelfBlock, func(c *cluster.Codec) { shelfFields(c, &m.states[i].city, own) })
+		for _, own := range m.states[i].eventIndexes[len(dems.EventTypes):] { // the built-in types are in cityFields
+			o.record(eventIndexBlock, func(c *cluster.Codec) { eventIndexFields(c, &m.states[i].city, own) })
 		}
 	}
 }
 
-func (o *snapshotWriter) writeDepartures(m *state) {
-	for group, index := range m.customers.departures {
+func (o *snapshotWriter) writeForgotten(m *state) {
+	for group, index := range m.customers.forgottenAt {
 		if index != 0 {
-			o.record(departureBlock, func(c *cluster.Codec) { departureFields(c, &departureRecord{uint64(group), index}) })
+			o.record(forgottenBlock, func(c *cluster.Codec) { forgottenFields(c, &forgottenRecord{uint64(group), index}) })
 		}
 	}
 }
@@ -226,17 +226,17 @@ func (o *snapshotWriter) writePlans(m *state) {
 
 func (o *snapshotWriter) writeTakenPlaces(m *state) {
 	for _, e := range m.allEvents() {
-		if e.house == nil {
+		if e.seating == nil {
 			continue
 		}
 
 		// The places of one event are one record, so that they are never split between blocks.
 		o.record(takenPlacesBlock, func(c *cluster.Codec) {
 			takenPlacesHeadFields(c, &e.key)
-			for _, place := range e.house.tickets.All() {
+			for _, place := range e.seating.tickets.All() {
 				takenPlaceFields(c, new(seating.Place(place.Value())), dems.MaxPlaces)
 			}
-			for _, places := range e.house.holds.All() {
+			for _, places := range e.seating.holds.All() {
 				for _, place := range places {
 					takenPlaceFields(c, &place, dems.MaxPlaces)
 				}

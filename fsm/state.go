@@ -33,9 +33,9 @@ type state struct {
 	failures    []failure // oldest first; shared with snapshots, so only appended to and cut
 
 	// These are zero below level 2.
-	lastRevision uint64 // of any event, so none is used twice
-	lastClaim    uint64 // number of the newest hold or wait; they are numbered in order
-	now          confirmedTime
+	lastRevision   uint64 // of any event, so none is used twice
+	lastHoldOrWait uint64 // number of the newest hold or wait; they are numbered in order
+	now            confirmedTime
 
 	lastOrderRevision uint64 // of any order, so none is used twice; 0 below level 4
 
@@ -92,21 +92,21 @@ func (s *state) city(city dems.City) *cityState {
 
 // cityState is the state that belongs to one city.
 type cityState struct {
-	city       dems.City
-	shelves    []*shelf       // its events, in the order of their types; each of the three types has one
-	generation uint64         // of the list of shelves, as for an event
-	records    uint64         // number of level-1 records in the city's log
-	chain      cluster.Digest // chain digest over them
-	sum        sum            // of the hashes of the city's records and head
-	head       hash           // hash of the head that sum includes
-	changed    bool           // the head has changed since then
+	city         dems.City
+	eventIndexes []*eventIndex  // its events, in the order of their types; each of the three types has one
+	generation   uint64         // of the list of event indexes, as for an event
+	records      uint64         // number of level-1 records in the city's log
+	chain        cluster.Digest // chain digest over them
+	sum          sum            // of the hashes of the city's records and head
+	head         hash           // hash of the head that sum includes
+	changed      bool           // the head has changed since then
 }
 
 // newCity returns the state of a city without events.
 func (m *Machine) newCity(city dems.City) cityState {
 	state := cityState{city: city, generation: m.pictures}
 	for _, eventType := range dems.EventTypes {
-		state.shelves = append(state.shelves, m.newShelf(typeID{kind: eventType}))
+		state.eventIndexes = append(state.eventIndexes, m.newEventIndex(typeID{kind: eventType}))
 	}
 
 	state.seal()

@@ -107,7 +107,7 @@ func (m *Machine) follow(id cluster.NodeID, appended time.Time, applied *Applied
 	case (s.Condition == cluster.Expelled || s.Condition == cluster.Rejoining) && member.Suffrage == cluster.Voter:
 		s.Condition, s.Incarnation, s.ByHand = cluster.Correct, member.Incarnation, false
 		m.putStatus(s)
-		m.note(applied, about(&s, appended, cluster.ReadditionIncident, s.Incarnation,
+		m.recordIncident(applied, about(&s, appended, cluster.ReadditionIncident, s.Incarnation,
 			fmt.Sprintf("Incarnation %d is a voter.", s.Incarnation)))
 	}
 }
@@ -129,10 +129,10 @@ func (m *Machine) leave(s *status, appended time.Time, applied *Applied) {
 		s.Condition = cluster.Quarantined
 	}
 	m.putStatus(*s)
-	m.note(applied, about(s, appended, cluster.RemovalIncident, left,
+	m.recordIncident(applied, about(s, appended, cluster.RemovalIncident, left,
 		fmt.Sprintf("Incarnation %d has left the configuration.", left)))
 	if quarantined {
-		m.note(applied, about(s, appended, cluster.QuarantineIncident, left, fmt.Sprintf(
+		m.recordIncident(applied, about(s, appended, cluster.QuarantineIncident, left, fmt.Sprintf(
 			"It was replaced %d times within an hour. Find out why, then replace it by hand.", len(s.removals))))
 	}
 }

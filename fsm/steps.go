@@ -67,7 +67,7 @@ func (m *Machine) stepsOfRead(q *cluster.Query) int {
 	case command.Op == dems.ListWaitlist:
 		return min(command.Limit, int(e.waiting()))
 	}
-	return int(e.booked()+e.held()+e.waiting()) + state.shelf(typeOf(e.key)).byID.Len()/skippedPerStep
+	return int(e.booked()+e.held()+e.waiting()) + state.eventIndex(typeOf(e.key)).byID.Len()/skippedPerStep
 }
 
 // entries returns how many tickets, holds and waits a customer has. The receiver may be nil.
@@ -85,7 +85,7 @@ func (c *customer) entriesOfPage(page *dems.Browse) (entries int) {
 		return 0
 	}
 
-	first, later := placeOf(page.After.Place()).month(), 0 // booked events that are certain to follow the cursor
+	first, later := startOf(page.After.Place()).month(), 0 // booked events that are certain to follow the cursor
 	month, found := c.firstMonthFrom(first)
 	for ; found && later <= page.Limit; month, found = c.firstMonthFrom(month + 1) {
 		from, until := uint64(month)<<monthShift, uint64(month+1)<<monthShift

@@ -28,13 +28,13 @@ type targets struct {
 
 	// From level 5 on, a target may have more room for one customer than for others: the seats that this customer
 	// holds, and the blocked places that it keeps.
-	reserved []*target // those of found that have holds or blocked places
-	carts    []lot     // the holds that give way to their customers' bookings
+	reserved []*target   // those of found that have holds or blocked places
+	carts    []seatGroup // the holds that give way to their customers' bookings
 
 	// The series is the list from which more targets come.
 
-	shelf *shelf  // nil once the series has ended, or if there is none
-	next  listing // where it goes on
+	eventIndex *eventIndex // nil once the series has ended, or if there is none
+	next       listing     // where it goes on
 }
 
 type target struct {
@@ -67,7 +67,7 @@ const targetsAtOnce = 64
 // targetsOf returns the targets of a removal. Unless the command names one, they are the later events of
 // the type and the city that are on sale: for a short ID those with short IDs, for an own ID those with
 // the same title. held is what the removal releases.
-func (s *state) targetsOf(command *dems.Command, removed *event, held []lot) (*targets, dems.Code) {
+func (s *state) targetsOf(command *dems.Command, removed *event, held []seatGroup) (*targets, dems.Code) {
 	t := &targets{state: s, removed: removed}
 	if t.keepsTickets() {
 		t.released = s.releasedBeside(removed, held)
@@ -87,7 +87,7 @@ func (s *state) targetsOf(command *dems.Command, removed *event, held []lot) (*t
 	case t.keepsTickets() && removed.key.ID.IsOwn() && removed.values().Title == "": // it is of no series
 	case command.Bookings == dems.Rebook:
 		city := removed.key.ID.City
-		t.shelf, t.next = s.city(city).shelf(typeOf(removed.key)), removed.next(city, typeOf(removed.key))
+		t.eventIndex, t.next = s.city(city).eventIndex(typeOf(removed.key)), removed.next(city, typeOf(removed.key))
 		t.next.list = allList(false)
 		if removed.key.ID.IsOwn() {
 			t.next.list = s.events.titleList(removed.title())
@@ -108,7 +108,7 @@ func (t *targets) add(e *event) {
 	}
 	t.last = added
 
-	if isReserved := e.held() > 0 || e.values().Blocked != ""; isReserved && t.state.ushers() {
+	if isReserved := e.held() > 0 || e.values().Blocked != ""; isReserved && t.state.hasPartySeating() {
 		t.reserved = append(t.reserved, added)
 	} else if e.full() {
 		return
@@ -131,12 +131,12 @@ func (t *targets) count(one *target) {
 
 // extend looks at more events of the series, and reports whether there were any.
 func (t *targets) extend() bool {
-	if t.shelf == nil {
+	if t.eventIndex == nil {
 		return false
 	}
 
 	looked := 0
-	for e := range t.state.listed(t.shelf, t.next) {
+	for e := range t.state.listed(t.eventIndex, t.next) {
 		isOfSeries := !t.removed.key.ID.IsOwn() || e.title() == t.removed.title()
 		wouldBeGivenAway := t.keepsTickets() && e.isPaid() && !t.removed.isPaid()
 		if isOfSeries && !wouldBeGivenAway && t.state.isOnSale(e) {
@@ -145,27 +145,27 @@ func (t *targets) extend() bool {
 
 		looked++
 		if looked == targetsAtOnce {
-			t.next.place, t.next.name = e.place, nameAfter(e.key.ID.Name)
+			t.next.start, t.next.name = e.start, nameAfter(e.key.ID.Name)
 			return true
 		}
 	}
 
-	t.shelf = nil
+	t.eventIndex = nil
 	return looked > 0
 }
 
-// take takes seats for all the lots of a customer in the first target where it can book them.
-func (t *targets) take(c *customer, lots []lot) move {
+// take takes seats for all the groups of a customer in the first target where it can book them.
+func (t *targets) take(c *customer, groups []seatGroup) move {
 	var wanted shape
 	seats := uint32(0)
-	for i := range lots {
-		wanted[lots[i].category] += uint8(lots[i].size())
-		seats += lots[i].size()
+	for i := range groups {
+		wanted[groups[i].category] += uint8(groups[i].size())
+		seats += groups[i].size()
 	}
 
 	chosen := t.first(c, &wanted, seats)
-	if len(t.reserved) > 0 && mayHaveReserved(c, lots) {
-		chosen = t.claimReserved(chosen, c, lots, &wanted, seats)
+	if len(t.reserved) > 0 && mayHaveReserved(c, groups) {
+		chosen = t.chooseWithReserved(chosen, c, groups, &wanted, seats)
 	}
 	if chosen != nil {
 		t.takeOf(chosen, &wanted, seats)
@@ -180,7 +180,7 @@ func (t *targets) take(c *customer, lots []lot) move {
 	if t.last == nil {
 		return move{cause: dems.NoTarget}
 	}
-	last, carts := t.seenBy(t.last, c, lots)
+	last, carts := t.seenBy(t.last, c, groups)
 	return move{cause: dems.Cause(t.refusal(&last, c, carts, &wanted, seats).String())}
 }
 
@@ -193,7 +193,7 @@ func (t *targets) refusal(one *target, c *customer, carts endedHolds, wanted *sh
 			return dems.UnknownCategory
 		}
 	}
-	if code := ended.seated(c, e); code != dems.OK {
+	if code := ended.duplicateRefusal(c, e); code != dems.OK {
 		return code
 	}
 	if !one.hasRoom(wanted, seats) {
@@ -220,7 +220,7 @@ func (t *targets) first(c *customer, wanted *shape, seats uint32) *target {
 			list.targets = list.targets[1:]
 		case !t.withinLimit(c, next.event, ended):
 			at = list.afterMonthOf(next.event)
-		case ended.seated(c, next.event) != dems.OK:
+		case ended.duplicateRefusal(c, next.event) != dems.OK:
 			at++
 		default:
 			return next
@@ -258,10 +258,10 @@ func (t *targets) addCandidate(list *candidates) bool {
 	return true
 }
 
-// afterMonthOf returns the place of the first candidate in a later month than an event.
+// afterMonthOf returns the index of the first candidate in a later month than an event.
 func (l *candidates) afterMonthOf(e *event) int {
-	at, _ := slices.BinarySearchFunc(l.targets, e.place.month()+1, func(t *target, month int) int {
-		return cmp.Compare(t.event.place.month(), month)
+	at, _ := slices.BinarySearchFunc(l.targets, e.start.month()+1, func(t *target, month int) int {
+		return cmp.Compare(t.event.start.month(), month)
 	})
 	return at
 }

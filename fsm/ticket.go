@@ -18,24 +18,24 @@ func (x *ticketIndex) add(number uint64, e *event) bool {
 
 func (x *ticketIndex) remove(number uint64) { x.events.Delete(number) }
 
-// findTicket returns a ticket as a lot of its own, or false if there is none with that number.
-func (m *Machine) findTicket(number uint64) (lot, bool) {
+// findTicket returns a ticket as a group of its own, or false if there is none with that number.
+func (m *Machine) findTicket(number uint64) (seatGroup, bool) {
 	low, found := m.tickets.events.Get(number)
 	for candidate := int(low); found && candidate < m.events.End(); candidate += 1 << 16 {
-		if l, found := m.events.at(uint32(candidate)).ticket(number); found {
-			return l, true
+		if g, found := m.events.at(uint32(candidate)).ticket(number); found {
+			return g, true
 		}
 	}
-	return lot{}, false
+	return seatGroup{}, false
 }
 
 // ticket is findTicket within one event.
-func (e *event) ticket(number uint64) (lot, bool) {
+func (e *event) ticket(number uint64) (seatGroup, bool) {
 	booking, found := e.bookings.Get(number)
 	if !found {
-		return lot{}, false
+		return seatGroup{}, false
 	}
-	return lot{event: e, seat: booking, tickets: []uint64{number}}, true
+	return seatGroup{event: e, seat: booking, tickets: []uint64{number}}, true
 }
 
 // ticketView returns a ticket with its number, its type and its check-in.
@@ -47,16 +47,16 @@ func (e *event) ticketView(number uint64) dems.Ticket {
 	return ticket
 }
 
-// appendTicketViews appends the tickets of a lot with their numbers, check-ins and places. A hold has none.
-func (l *lot) appendTicketViews(views []dems.Ticket, places dems.PlaceList) []dems.Ticket {
-	if l.isHeld() {
+// appendTicketViews appends the tickets of a group with their numbers, check-ins and places. A hold has none.
+func (g *seatGroup) appendTicketViews(views []dems.Ticket, places dems.PlaceList) []dems.Ticket {
+	if g.isHeld() {
 		return views
 	}
 
 	at := len(views)
-	views = slices.Grow(views, len(l.tickets))
-	for _, number := range l.tickets {
-		views = append(views, l.event.ticketView(number))
+	views = slices.Grow(views, len(g.tickets))
+	for _, number := range g.tickets {
+		views = append(views, g.event.ticketView(number))
 	}
 	for place := range places.All() {
 		views[at].Place = place
@@ -65,12 +65,12 @@ func (l *lot) appendTicketViews(views []dems.Ticket, places dems.PlaceList) []de
 	return views
 }
 
-// answerWith makes a lot of one ticket the answer of an operation, without its code.
-func (s *state) answerWith(result *dems.Result, l *lot, scan *checkIn) {
-	party := s.party(l.event, l.seat, 1)
+// answerWith makes a group of one ticket the answer of an operation, without its code.
+func (s *state) answerWith(result *dems.Result, g *seatGroup, scan *checkIn) {
+	party := s.party(g.event, g.seat, 1)
 	ticket := dems.Ticket{
-		Number: l.tickets[0], Event: l.event.key, Customer: s.userOf(l.seat), Category: party.Category,
-		OrderID: party.OrderID, Place: l.event.placeName(l.tickets[0]), TicketType: l.event.typeOfTicket(l.tickets[0]),
+		Number: g.tickets[0], Event: g.event.key, Customer: s.userOf(g.seat), Category: party.Category,
+		OrderID: party.OrderID, Place: g.event.placeName(g.tickets[0]), TicketType: g.event.typeOfTicket(g.tickets[0]),
 	}
 	if scan != nil {
 		ticket.CheckedIn, ticket.By, ticket.Outside = instant(scan.time.Value()), scan.by, scan.outside
@@ -79,46 +79,46 @@ func (s *state) answerWith(result *dems.Result, l *lot, scan *checkIn) {
 }
 
 // namedTicket returns the ticket of a command. For a customer, the tickets of others do not exist.
-func (m *Machine) namedTicket(command *dems.Command) (lot, bool) {
-	l, found := m.findTicket(command.Ticket)
-	isHidden := found && command.By.IsCustomer() && command.By != m.userOf(l.seat)
-	return l, found && !isHidden
+func (m *Machine) namedTicket(command *dems.Command) (seatGroup, bool) {
+	g, found := m.findTicket(command.Ticket)
+	isHidden := found && command.By.IsCustomer() && command.By != m.userOf(g.seat)
+	return g, found && !isHidden
 }
 
 // showTicket is answerWith for those who may see the code.
-func (s *state) showTicket(result *dems.Result, l *lot) {
-	s.answerWith(result, l, nil)
-	view := l.event.ticketView(l.tickets[0])
+func (s *state) showTicket(result *dems.Result, g *seatGroup) {
+	s.answerWith(result, g, nil)
+	view := g.event.ticketView(g.tickets[0])
 	result.Tickets[0].CheckedIn, result.Tickets[0].Outside = view.CheckedIn, view.Outside
 	s.codes.fillIn(result.Tickets)
 }
 
 // readTicket fills a ticket in and returns its version. A number never has another customer.
 func (m *Machine) readTicket(command *dems.Command, result *dems.Result) uint64 {
-	l, found := m.namedTicket(command)
+	g, found := m.namedTicket(command)
 	if !found {
 		result.Code = dems.UnknownTicket
 		return m.catalogue.lastTouched()
 	}
 
-	m.showTicket(result, &l)
-	return m.customers.at(m.customerOf(l.seat)).version
+	m.showTicket(result, &g)
+	return m.customers.at(m.customerOf(g.seat)).version
 }
 
 // operateCancelTicket checks in this order: existence, paid, checked in.
 func (m *Machine) operateCancelTicket(command *dems.Command, result *dems.Result) dems.Code {
-	l, found := m.namedTicket(command)
+	g, found := m.namedTicket(command)
 	if !found {
 		return dems.UnknownTicket
 	}
 
-	lots := []lot{l}
-	if code := m.mayCancel(lots, command.By); code != dems.OK {
+	groups := []seatGroup{g}
+	if code := m.mayCancel(groups, command.By); code != dems.OK {
 		return code
 	}
 
 	result.Outcome = dems.Cancelled
-	m.answerWith(result, &l, nil)
-	m.cancel(lots)
+	m.answerWith(result, &g, nil)
+	m.cancel(groups)
 	return dems.OK
 }

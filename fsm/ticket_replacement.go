@@ -9,14 +9,14 @@ import (
 )
 
 // operateReplaceTicket gives a seat a new number, and perhaps another customer or order. Nothing is settled in between,
-// so no waiting list gets the seat. It checks in this order: existence, role, checked in, and then as judgeReceiver does.
+// so no waiting list gets the seat. It checks in this order: existence, role, checked in, and then as validateReceiver does.
 func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Result) dems.Code {
-	l, found := m.namedTicket(command)
+	g, found := m.namedTicket(command)
 	if !found {
 		return dems.UnknownTicket
 	}
 
-	old := dems.Ticket{Number: command.Ticket, Customer: m.userOf(l.seat), OrderID: m.party(l.event, l.seat, 1).OrderID}
+	old := dems.Ticket{Number: command.Ticket, Customer: m.userOf(g.seat), OrderID: m.party(g.event, g.seat, 1).OrderID}
 	receiver, orderID := cmp.Or(command.Customer, old.Customer), cmp.Or(command.OrderID, old.OrderID)
 	isTransfer := receiver != old.Customer
 	if isTransfer && command.OrderID == "" {
@@ -27,25 +27,25 @@ func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Resul
 	switch {
 	case isTransfer && command.By.IsCustomer():
 		return dems.ForbiddenRole
-	case leaves && l.event.barsPayer(command.By): // a refund of its order would miss it
+	case leaves && g.event.forbidsSelfService(command.By): // a refund of its order would miss it
 		return dems.ForbiddenRole
-	case l.event.isCheckedIn(old.Number):
+	case g.event.isCheckedIn(old.Number):
 		return dems.AlreadyCheckedIn
 	}
 
-	places, types, next := l.places(), l.types(), l.seat
+	places, types, next := g.places(), g.types(), g.seat
 	if leaves {
-		if code := m.judgeReceiver(command, &l, m.customer(receiver), orderID); code != dems.OK {
+		if code := m.validateReceiver(command, &g, m.customer(receiver), orderID); code != dems.OK {
 			return code
 		}
-		m.drop([]lot{l})
-		next = m.joinOrder(m.enrol(receiver, m.customer(receiver)), orderID, &l)
+		m.drop([]seatGroup{g})
+		next = m.joinOrder(m.ensureCustomer(receiver, m.customer(receiver)), orderID, &g)
 	} else {
-		m.unbook(&l)
+		m.unbook(&g)
 	}
 
-	m.endWait(l.event, m.customerOf(next))
-	number := m.book(l.event, next, 1, places)
+	m.endWait(g.event, m.customerOf(next))
+	number := m.book(g.event, next, 1, places)
 	replacement, _ := m.findTicket(number)
 	m.setTypes(replacement, types)
 	if o := m.orderOf(next); o != nil {
@@ -57,40 +57,40 @@ func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Resul
 	return dems.OK
 }
 
-// judgeReceiver checks whether a lot of one ticket can join an order of a customer, which may be nil. It checks in
+// validateReceiver checks whether a group of one ticket can join an order of a customer, which may be nil. It checks in
 // this order: held order or hold, size of the order, and for another customer the seatChecks.
-func (m *Machine) judgeReceiver(command *dems.Command, l *lot, c *customer, orderID string) dems.Code {
+func (m *Machine) validateReceiver(command *dems.Command, g *seatGroup, c *customer, orderID string) dems.Code {
 	o := m.orders.find(c, orderID)
-	_, hasHold := c.plainHold(l.event)
+	_, hasHold := c.plainHold(g.event)
 	switch {
 	case hasHold, o != nil && o.isHeld():
 		return dems.AlreadyHeld
-	case o != nil && !m.hasRoomFor(o, l):
+	case o != nil && !m.hasRoomFor(o, g):
 		return dems.TooManySeats
-	case c != nil && c.number == m.customerOf(l.seat):
+	case c != nil && c.number == m.customerOf(g.seat):
 		return dems.OK
 	}
 
 	r := m.newRequest(command, c)
-	r.receive(*l)
-	r.want(want{event: l.event, category: l.category, seats: 1, kept: 1, received: 1})
-	code, _ := m.judge(r)
+	r.receive(*g)
+	r.want(want{event: g.event, category: g.category, seats: 1, kept: 1, received: 1})
+	code, _ := m.validateSeats(r)
 	return code
 }
 
-// hasRoomFor reports whether an order stays within its limits with another lot.
-func (s *state) hasRoomFor(o *order, l *lot) bool {
-	seats := l.size()
-	for _, other := range s.lotsOf(o) {
+// hasRoomFor reports whether an order stays within its limits with another group.
+func (s *state) hasRoomFor(o *order, g *seatGroup) bool {
+	seats := g.size()
+	for _, other := range s.groupsOf(o) {
 		seats += other.size()
 	}
-	fitsItems := len(o.items) < dems.MaxOrderItems || slices.Contains(o.items, item{l.event.number, l.category})
+	fitsItems := len(o.items) < dems.MaxOrderItems || slices.Contains(o.items, item{g.event.number, g.category})
 	return fitsItems && seats <= dems.MaxSeats
 }
 
-// joinOrder gives a booked order of a customer the item of a lot, and returns its seat. It begins the order if there is
+// joinOrder gives a booked order of a customer the item of a group, and returns its seat. It begins the order if there is
 // none.
-func (m *Machine) joinOrder(customer uint32, id string, l *lot) seat {
+func (m *Machine) joinOrder(customer uint32, id string, g *seatGroup) seat {
 	c := m.customers.at(customer)
 	former := m.orders.find(c, id)
 	next := &order{id: id, tag: orderTag(c, id), customer: customer}
@@ -98,9 +98,9 @@ func (m *Machine) joinOrder(customer uint32, id string, l *lot) seat {
 		*next = *former
 	}
 
-	if joining := (item{l.event.number, l.category}); !slices.Contains(next.items, joining) {
+	if joining := (item{g.event.number, g.category}); !slices.Contains(next.items, joining) {
 		next.items = append(slices.Clip(next.items), joining)
 	}
 	m.setOrder(former, next)
-	return next.seat(l.category)
+	return next.seat(g.category)
 }

@@ -186,7 +186,7 @@ func TestTicketIsFoundAmongManyEvents(t *testing.T) {
 	}
 
 	for _, number := range []uint32{1, 1<<16 + 1} {
-		if l, found := m.findTicket(uint64(number)); !found || l.event.number != number {
+		if g, found := m.findTicket(uint64(number)); !found || g.event.number != number {
 			t.Errorf("ticket %d is not found", number)
 		}
 	}

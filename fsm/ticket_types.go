@@ -40,55 +40,55 @@ func (e *event) typeOfTicket(number uint64) string {
 	return ""
 }
 
-// types returns those of the lot in the order of its places, or none if no seat has one.
-func (l *lot) types() dems.TicketTypes {
-	if l.event.types == nil {
+// types returns those of the group in the order of its places, or none if no seat has one.
+func (g *seatGroup) types() dems.TicketTypes {
+	if g.event.types == nil {
 		return ""
 	}
-	if l.isHeld() {
-		types, _ := l.event.types.Get(holdKey(l.hold.number))
+	if g.isHeld() {
+		types, _ := g.event.types.Get(holdKey(g.hold.number))
 		return types
 	}
-	return dems.NewTicketTypes(l.typeNames()...).OrNone()
+	return dems.NewTicketTypes(g.typeNames()...).OrNone()
 }
 
-// typeNames returns the type of each seat of the lot, with "" for none.
-func (l *lot) typeNames() []string {
-	names := make([]string, l.size())
-	if l.isHeld() {
-		copy(names, slices.Collect(l.types().All()))
+// typeNames returns the type of each seat of the group, with "" for none.
+func (g *seatGroup) typeNames() []string {
+	names := make([]string, g.size())
+	if g.isHeld() {
+		copy(names, slices.Collect(g.types().All()))
 	}
-	for i, number := range l.tickets {
-		names[i] = l.event.typeOfTicket(number)
+	for i, number := range g.tickets {
+		names[i] = g.event.typeOfTicket(number)
 	}
 	return names
 }
 
-// setTypes gives each seat of a lot its entry of types, or none if that is empty.
-func (m *Machine) setTypes(l lot, types dems.TicketTypes) {
-	l.event, types = m.current(l.event), types.OrNone()
-	if l.types() == types {
+// setTypes gives each seat of a group its entry of types, or none if that is empty.
+func (m *Machine) setTypes(g seatGroup, types dems.TicketTypes) {
+	g.event, types = m.current(g.event), types.OrNone()
+	if g.types() == types {
 		return
 	}
 
-	state := m.city(l.event.key.ID.City)
-	l.event = m.openEvent(state, l.event)
-	l.forgetTypes(state)
+	state := m.city(g.event.key.ID.City)
+	g.event = m.openEvent(state, g.event)
+	g.forgetTypes(state)
 
 	record := func(key uint64, some dems.TicketTypes) {
 		if some.OrNone() != "" {
-			l.event.addTypes(key, some)
-			state.sum.add(typesHash(l.event, key, some))
+			g.event.addTypes(key, some)
+			state.sum.add(typesHash(g.event, key, some))
 		}
 	}
-	if l.isHeld() {
-		record(holdKey(l.hold.number), types)
+	if g.isHeld() {
+		record(holdKey(g.hold.number), types)
 	} else {
 		for i, name := range slices.Collect(types.All()) {
-			record(ticketKey(l.tickets[i]), dems.NewTicketTypes(name))
+			record(ticketKey(g.tickets[i]), dems.NewTicketTypes(name))
 		}
 	}
-	m.closeEvent(state, l.event)
+	m.closeEvent(state, g.event)
 }
 
 // addTypes adds a record to an open event. It shares the text with the event's list if it can.
@@ -106,9 +106,9 @@ func (e *event) addTypes(key uint64, types dems.TicketTypes) {
 	e.types.Set(key, types)
 }
 
-// forgetTypes removes the types of a lot from its open event.
-func (l *lot) forgetTypes(state *cityState) {
-	e := l.event
+// forgetTypes removes the types of a group from its open event.
+func (g *seatGroup) forgetTypes(state *cityState) {
+	e := g.event
 	if e.types == nil {
 		return
 	}
@@ -118,10 +118,10 @@ func (l *lot) forgetTypes(state *cityState) {
 			state.sum.remove(typesHash(e, key, types))
 		}
 	}
-	if l.isHeld() {
-		forget(holdKey(l.hold.number))
+	if g.isHeld() {
+		forget(holdKey(g.hold.number))
 	}
-	for _, number := range l.tickets {
+	for _, number := range g.tickets {
 		forget(ticketKey(number))
 	}
 
@@ -160,13 +160,13 @@ func (m *Machine) checkTypes(e *event) error {
 	for key, types := range e.typeRecords {
 		m.pace.count()
 		number := key >> 1
-		l, _ := e.ticket(number)
+		g, _ := e.ticket(number)
 		if key == holdKey(number) {
 			h, _ := e.holds.Get(number)
-			l = h.lot(e)
+			g = h.group(e)
 		}
 
-		if !l.inOrder || types.OrNone() == "" || !types.Fit(l.size()) {
+		if !g.inOrder || types.OrNone() == "" || !types.Fit(g.size()) {
 			return broken("%s has ticket types that fit no seats of an order", e.key)
 		}
 	}

@@ -174,13 +174,13 @@ func (m *Machine) openSales(since confirmedTime, applied *Applied) {
 		return
 	}
 
-	opened := m.woken(since)
+	opened := m.resumedWaitlists(since)
 	m.timers.edges.Ascend(timer{time: since.atLeast + 1}, func(edge timer) bool {
 		if edge.time > m.now.atLeast {
 			return false
 		}
 		e := m.events.at(edge.event)
-		if opens, _ := e.opens(); opens == edge.time && m.canServe(e) {
+		if opens, _ := e.opens(); opens == edge.time && m.canServeWaitlist(e) {
 			opened = append(opened, e)
 		}
 		return true
@@ -190,7 +190,7 @@ func (m *Machine) openSales(since confirmedTime, applied *Applied) {
 	for _, e := range slices.Compact(opened) {
 		fact := m.timedFact(e)
 		fact.Timed = dems.OpenSales
-		m.serve(e)
+		m.serveWaitlist(e)
 		m.addFact(&fact, applied)
 	}
 }
@@ -204,7 +204,7 @@ func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 
 	if due.hold == 0 {
 		fact.Timed = dems.CloseSales
-		m.closeList(e)
+		m.closeWaitlist(e)
 		return len(m.effects) > 0
 	}
 
@@ -213,16 +213,16 @@ func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 		return false
 	}
 
-	lots := m.endingWith(e, h)
-	fact.Timed, fact.Command.Customer, fact.Command.Event = dems.ExpireHold, m.userOf(h.seat), lots[0].event.key
-	for i := range lots {
-		m.effects = append(m.effects, m.release(&lots[i], dems.ReasonExpired))
+	groups := m.endingWith(e, h)
+	fact.Timed, fact.Command.Customer, fact.Command.Event = dems.ExpireHold, m.userOf(h.seat), groups[0].event.key
+	for i := range groups {
+		m.effects = append(m.effects, m.release(&groups[i], dems.ReasonExpired))
 	}
-	m.drop(lots)
+	m.drop(groups)
 
 	// A list that closed before the hold expired has ended already. Any other is served.
-	for i := range lots {
-		m.serve(lots[i].event)
+	for i := range groups {
+		m.serveWaitlist(groups[i].event)
 	}
 	m.timedWork -= len(m.effects)
 	return true

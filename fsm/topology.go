@@ -98,7 +98,7 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 }
 
 func (m *Machine) noteChange(applied *Applied, at time.Time, node cluster.NodeID, by, detail string) {
-	m.note(applied, cluster.Incident{
+	m.recordIncident(applied, cluster.Incident{
 		Time: time.UnixMilli(at.UnixMilli()).UTC(), Kind: cluster.ChangeIncident, Node: node, By: by,
 		Detail: detail[:min(len(detail), cluster.MaxEvidenceBytes)], // only addresses are long, and they are ASCII
 	})

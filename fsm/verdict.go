@@ -38,7 +38,7 @@ func (m *Machine) applyVerdict(v *cluster.Verdict, applied *Applied) string {
 	if found && within(verdictLifetime, c.verdicts[at].time, now) {
 		return fmt.Sprintf("%s has given a verdict on %s within the last minute", v.By, v.Node)
 	}
-	m.advance(v.Time)
+	m.advanceLogTime(v.Time)
 	m.dropVerdicts(func(old *verdict) bool { return !within(verdictLifetime, old.time, now) })
 	at, _ = slices.BinarySearchFunc(c.verdicts, added, compareVerdicts)
 	c.verdicts = slices.Insert(c.verdicts, at, added)
@@ -59,25 +59,25 @@ func (m *Machine) convict(v *cluster.Verdict, applied *Applied) {
 		Expected: v.Expected, Answered: v.Answered,
 		Detail: fmt.Sprintf("By the records of %s it was wrong at index %d.", v.By, v.Index),
 	}
-	m.note(applied, incident)
-	found, voters := m.cluster.tally(v.Node)
+	m.recordIncident(applied, incident)
+	found, voters := m.cluster.countVerdicts(v.Node)
 	if !quorum.Convicts(found, voters) {
 		return
 	}
 	m.setCondition(v.Node, cluster.Convicted)
 	incident.Kind, incident.By = cluster.ConvictionIncident, ""
 	incident.Detail = fmt.Sprintf("%d of %d other voters found it wrong.", found, voters-1)
-	m.note(applied, incident)
+	m.recordIncident(applied, incident)
 }
 
 // lapse ends a conviction if enough voters have found the node right again.
 func (m *Machine) lapse(v *cluster.Verdict, applied *Applied) {
-	found, voters := m.cluster.tally(v.Node)
+	found, voters := m.cluster.countVerdicts(v.Node)
 	if found < quorum.Majority(voters) {
 		return
 	}
 	m.setCondition(v.Node, cluster.Correct)
-	m.note(applied, cluster.Incident{
+	m.recordIncident(applied, cluster.Incident{
 		Time: v.Time, Kind: cluster.RecoveryIncident, Node: v.Node, Incarnation: v.Incarnation, Index: v.Index,
 		Expected: v.Expected, Answered: v.Answered,
 		Detail: fmt.Sprintf("It was not replaced, and %d of %d voters find it right again. It is no longer convicted.",
@@ -96,9 +96,9 @@ func compareVerdicts(a, b verdict) int {
 	return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.by, b.by))
 }
 
-// tally returns how many voters have given a verdict on a node, and how many voters there are.
+// countVerdicts returns how many voters have given a verdict on a node, and how many voters there are.
 // Verdicts of others are never kept.
-func (c *membership) tally(node cluster.NodeID) (found, voters int) {
+func (c *membership) countVerdicts(node cluster.NodeID) (found, voters int) {
 	for i := range c.verdicts {
 		if c.verdicts[i].node == node {
 			found++
@@ -134,9 +134,9 @@ func (m *Machine) applyReplacement(r *cluster.Replacement, applied *Applied) str
 	default:
 		return fmt.Sprintf("%s is being replaced: it is %s", r.Node, s.Condition)
 	}
-	m.advance(r.Time)
+	m.advanceLogTime(r.Time)
 	m.putStatus(s)
-	m.note(applied, cluster.Incident{
+	m.recordIncident(applied, cluster.Incident{
 		Time: r.Time, Kind: cluster.ConvictionIncident, Node: r.Node, Incarnation: r.Incarnation,
 		By: r.By, Detail: r.Cause,
 	})
@@ -173,7 +173,7 @@ func (m *Machine) applyIncident(incident *cluster.Incident, applied *Applied) st
 	if known == nil || incident.Incarnation == 0 || incident.Incarnation > known.Incarnation {
 		recorded.Node, recorded.Incarnation = "", 0
 	}
-	m.advance(incident.Time)
-	m.note(applied, recorded)
+	m.advanceLogTime(incident.Time)
+	m.recordIncident(applied, recorded)
 	return ""
 }

@@ -10,13 +10,13 @@ import (
 )
 
 // A waiting list is in the order of the numbers of its waits. No wait ever fits: whatever frees a seat
-// ends with settle or serve. Serving frees no seat, so it never spreads to another event. Nobody waits
-// for an event of which they have a seat. The one exception is a list that awaits the opening of sales.
+// ends with updateWaitlist or serveWaitlist. Serving frees no seat, so it never spreads to another event. Nobody
+// waits for an event of which they have a seat. The one exception is a list that awaits the opening of sales.
 
 // wait is a party on a waiting list, as its event has it.
 type wait struct {
 	customer packed.Uint32
-	demand
+	wantedSeats
 }
 
 // seat returns the seat that the party waits for.
@@ -44,16 +44,16 @@ func (s *state) waitEffect(e *event, w wait, outcome dems.Outcome, reason dems.R
 
 // wait returns the number of the customer's wait for an event. The receiver and the event may be nil.
 func (c *customer) wait(e *event) (uint64, bool) {
-	if c == nil || c.claims == nil || e == nil {
+	if c == nil || c.holdsAndWaits == nil || e == nil {
 		return 0, false
 	}
 
-	number, found := c.claims.waits.Get(e.seatKey(c.id))
+	number, found := c.holdsAndWaits.waits.Get(e.seatKey(c.id))
 	return number.Value(), found
 }
 
-// inLine returns the position of a wait, from 1.
-func (e *event) inLine(number uint64) uint32 { return uint32(e.waits.Rank(number) + 1) }
+// waitPosition returns the position of a wait, from 1.
+func (e *event) waitPosition(number uint64) uint32 { return uint32(e.waits.Rank(number) + 1) }
 
 func (m *Machine) operateJoinWaitlist(command *dems.Command, result *dems.Result) dems.Code {
 	_, e := m.find(command.Event)
@@ -62,12 +62,12 @@ func (m *Machine) operateJoinWaitlist(command *dems.Command, result *dems.Result
 	}
 
 	user, c := command.Customer, m.customer(command.Customer)
-	wanted := demand{category: e.categoryNamed(command.Category), seats: uint8(command.Count()), apart: command.Apart}
+	wanted := wantedSeats{category: e.categoryNamed(command.Category), seats: uint8(command.Count()), apart: command.Apart}
 	if code := m.joinable(e, wanted, user, c); code != dems.OK {
 		return code
 	}
 
-	w, position := wait{packed.NewUint32(m.enrol(user, c)), wanted}, e.waiting()+1
+	w, position := wait{packed.NewUint32(m.ensureCustomer(user, c)), wanted}, e.waiting()+1
 	m.wait(e, w)
 	result.Outcome, result.Waits = dems.Waiting, []dems.Wait{m.waitView(e, w, position)}
 	return dems.OK
@@ -75,11 +75,11 @@ func (m *Machine) operateJoinWaitlist(command *dems.Command, result *dems.Result
 
 // joinable checks in this order: category, already booked, held or waiting, window, seats per customer,
 // free seats, monthly limit, length of the list. The window binds managers, too: a list ends with it.
-func (m *Machine) joinable(e *event, wanted demand, user dems.UserID, c *customer) dems.Code {
+func (m *Machine) joinable(e *event, wanted wantedSeats, user dems.UserID, c *customer) dems.Code {
 	if !e.sells(wanted.category) {
 		return dems.UnknownCategory
 	}
-	if code := c.seated(e); code != dems.OK {
+	if code := c.duplicateRefusal(e); code != dems.OK {
 		return code
 	}
 
@@ -117,18 +117,18 @@ func (m *Machine) operateLeaveWaitlist(command *dems.Command, result *dems.Resul
 // endWait ends the wait of a customer who takes seats of the event in another way, if there is one.
 func (m *Machine) endWait(e *event, customer uint32) {
 	if number, waiting := m.customers.at(customer).wait(e); waiting {
-		m.dismiss(e, number, dems.ReasonOrder)
+		m.cancelWait(e, number, dems.ReasonOrder)
 	}
 }
 
-// dismiss ends a wait without a seat, and notes that for the next fact.
-func (m *Machine) dismiss(e *event, number uint64, reason dems.Reason) {
+// cancelWait ends a wait without a seat, and notes that for the next fact.
+func (m *Machine) cancelWait(e *event, number uint64, reason dems.Reason) {
 	m.effects = append(m.effects, m.waitEffect(e, m.unwait(e, number), dems.Left, reason))
 }
 
-// dismissUnfit ends the waits that could never be served once the event has other attributes.
-func (m *Machine) dismissUnfit(e, changed *event) {
-	reasonFor := func(d demand) dems.Reason {
+// cancelUnfitWaits ends the waits that could never be served once the event has other attributes.
+func (m *Machine) cancelUnfitWaits(e, changed *event) {
+	reasonFor := func(d wantedSeats) dems.Reason {
 		switch {
 		case !changed.sells(changed.categoryNamed(e.quota(d.category).name)):
 			return dems.ReasonUnknownCategory
@@ -139,8 +139,8 @@ func (m *Machine) dismissUnfit(e, changed *event) {
 	}
 
 	var unfit []uint64
-	for i := range e.line {
-		if q := &e.line[i]; reasonFor(q.demand) != 0 {
+	for i := range e.queues {
+		if q := &e.queues[i]; reasonFor(q.wantedSeats) != 0 {
 			for number := range q.numbers.All() {
 				unfit = append(unfit, number)
 			}
@@ -150,40 +150,41 @@ func (m *Machine) dismissUnfit(e, changed *event) {
 	slices.Sort(unfit)
 	for _, number := range unfit {
 		w, _ := m.current(e).waits.Get(number)
-		m.dismiss(e, number, reasonFor(w.demand))
+		m.cancelWait(e, number, reasonFor(w.wantedSeats))
 	}
 }
 
-// settle ends a command that may have freed seats of an event or closed its sales.
-func (m *Machine) settle(e *event) {
+// updateWaitlist closes the waiting list of e if its sales have closed, and gives its free seats to those who still wait.
+// Every command that may have freed seats of e, or closed its sales, ends with it.
+func (m *Machine) updateWaitlist(e *event) {
 	if closes, set := e.closes(); set && closes <= m.now.atLeast {
-		m.closeList(e)
+		m.closeWaitlist(e)
 	}
-	m.serve(e)
+	m.serveWaitlist(e)
 }
 
-// awaitsOpening reports whether the list of an event is not served yet, or rests. openSales serves it.
+// awaitsOpening reports whether the list of an event is not served yet, or is paused. openSales serves it.
 func (s *state) awaitsOpening(e *event) bool {
 	opens, _ := e.opens()
 	isEarly := s.now.atLeast < opens && feature.Has(s.Level(), feature.Tickets)
-	return isEarly || s.rests(e)
+	return isEarly || s.isWaitlistPaused(e)
 }
 
-// canServe reports whether the list of an event has a party that can get its seats now.
-func (s *state) canServe(e *event) bool { return e.firstThatFits() != 0 && !s.awaitsOpening(e) }
+// canServeWaitlist reports whether the list of an event has a party that can get its seats now.
+func (s *state) canServeWaitlist(e *event) bool { return e.firstThatFits() != 0 && !s.awaitsOpening(e) }
 
-// serve gives the free seats of an event to the first in line who fit.
-func (m *Machine) serve(e *event) {
+// serveWaitlist gives the free seats of an event to the first in line who fit.
+func (m *Machine) serveWaitlist(e *event) {
 	e = m.current(e)
-	turns := e.turns()
+	heads := e.queueHeads()
 	for range e.waiting() {
-		number := turns.next(e)
+		number := heads.next(e)
 		if number == 0 || m.awaitsOpening(e) || m.failure != nil {
 			return
 		}
 
 		w := m.unwait(e, number)
-		m.reaches(e.reachOfSeating(uint32(w.seats)))
+		m.reportWork(e.workOfSeating(uint32(w.seats)))
 		m.effects = append(m.effects, m.seatParty(e, w))
 		e = m.current(e)
 	}
@@ -198,7 +199,7 @@ func (m *Machine) seatParty(e *event, w wait) dems.SeatEffect {
 
 	var places []seating.Place
 	if e.isNumbered(w.category) {
-		places = e.house.hall.Chooser(m.ushers()).Best(e.quota(w.category).name, int(seats), w.apart)
+		places = e.seating.hall.Chooser(m.hasPartySeating()).Best(e.quota(w.category).name, int(seats), w.apart)
 	}
 
 	effect := m.waitEffect(e, w, dems.Booked, dems.ReasonWaitlist)
@@ -215,32 +216,32 @@ func (m *Machine) seatParty(e *event, w wait) dems.SeatEffect {
 	return effect
 }
 
-// closeList ends the waits of an event, as far as the work of one entry goes. It takes them from the
+// closeWaitlist ends the waits of an event, as far as the work of one entry goes. It takes them from the
 // end, so nobody is overtaken if a seat is freed before the rest has ended.
-func (m *Machine) closeList(e *event) {
+func (m *Machine) closeWaitlist(e *event) {
 	waiting := m.current(e).waits.Len()
 	count := min(waiting, max(m.timedWork, 0))
 	m.timedWork -= count
 
 	for range count {
 		number, _ := m.current(e).waits.At(waiting - count)
-		m.dismiss(e, number, dems.ReasonSalesClosed)
+		m.cancelWait(e, number, dems.ReasonSalesClosed)
 	}
 }
 
 // wait adds a wait that the rules allow.
 func (m *Machine) wait(e *event, w wait) {
-	m.lastClaim++
-	number := m.lastClaim
+	m.lastHoldOrWait++
+	number := m.lastHoldOrWait
 
 	state := m.city(e.key.ID.City)
 	e = m.openEvent(state, e)
 	e.waits.Set(number, w)
-	e.line.add(number, w.demand)
+	e.queues.add(number, w.wantedSeats)
 	m.closeEvent(state, e)
 
 	c, home := m.openCustomer(w.customer.Value())
-	c.openClaims().waits.Set(e.seatKey(c.id), packed.NewUint48(number))
+	c.openHoldsAndWaits().waits.Set(e.seatKey(c.id), packed.NewUint48(number))
 	m.closeCustomer(c, home)
 
 	state.sum.add(m.waitHash(e, number, w, c))
@@ -255,7 +256,7 @@ func (m *Machine) unwait(e *event, number uint64) wait {
 	if !found {
 		m.fail("%s has no wait %d", e.key, number)
 	}
-	e.line.remove(number, w.demand)
+	e.queues.remove(number, w.wantedSeats)
 	m.closeEvent(state, e)
 
 	m.forgetWait(state, e, number, w)
@@ -265,7 +266,7 @@ func (m *Machine) unwait(e *event, number uint64) wait {
 // forgetWait removes a wait from everything but its event.
 func (m *Machine) forgetWait(state *cityState, e *event, number uint64, w wait) {
 	c, home := m.openCustomer(w.customer.Value())
-	removed, _ := c.openClaims().waits.Delete(e.seatKey(c.id))
+	removed, _ := c.openHoldsAndWaits().waits.Delete(e.seatKey(c.id))
 	if removed.Value() != number {
 		m.fail("%s does not have wait %d for %s", c.id, number, e.key)
 	}

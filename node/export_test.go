@@ -38,7 +38,7 @@ func (n *Node) Damage() {
 	mu.Lock()
 	defer mu.Unlock()
 	city := reflect.ValueOf(inside[*fsm.Machine](n.state, "machine")).Elem().FieldByName("states").Index(0)
-	version := city.FieldByName("shelves").Index(0).Elem().FieldByName("membership")
+	version := city.FieldByName("eventIndexes").Index(0).Elem().FieldByName("membership")
 	*(*uint64)(unsafe.Pointer(version.UnsafeAddr()))++
 }
 

@@ -57,8 +57,8 @@ func sharedBugs() []planted.Edit {
 		after(catch, `errors.New("it has panicked")`, strike),
 
 		planted.Import("fsm/order_rules.go", crash), planted.Import("fsm/order_rules.go", "os"),
-		after("fsm/order_rules.go", "code, at = m.judgeOrder(r, former)", `if command.OrderID == "oversell" { code = dems.OK }`),
-		after("fsm/order_rules.go", "m.carryOut(r, former)), former == nil", `
+		after("fsm/order_rules.go", "code, at = m.validateOrder(r, former)", `if command.OrderID == "oversell" { code = dems.OK }`),
+		after("fsm/order_rules.go", "m.applyOrder(r, former)), former == nil", `
 			crash.Strike("write", command.OrderID)
 			switch command.OrderID {
 			case "pid":

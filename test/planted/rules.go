@@ -29,14 +29,14 @@ var (
 	OversoldCategory = Simulated.add("oversold-category",
 		before("fsm/category.go", "return q.seats - q.taken()", "return q.seats - q.booked"))
 	// PartialOrder makes nodes end only one item of a held order that expires, or whose event is removed.
-	PartialOrder = Simulated.add("partial-order", before("fsm/hold.go", "return s.lotsOf(o)", "return []lot{h.lot(e)}"))
+	PartialOrder = Simulated.add("partial-order", before("fsm/hold.go", "return s.groupsOf(o)", "return []seatGroup{h.group(e)}"))
 	// Overtaken makes nodes give a freed seat to the last customer on the waiting list.
-	Overtaken = Simulated.add("last-served-first", serveBy("if e.fits(w.demand) { first = number }"))
+	Overtaken = Simulated.add("last-served-first", serveBy("if e.fits(w.wantedSeats) { first = number }"))
 	// BlockedLine makes nodes stop serving a waiting list at the first party that does not fit.
-	BlockedLine = Simulated.add("blocked-line", serveBy("if e.fits(w.demand) { first = number }; break"))
+	BlockedLine = Simulated.add("blocked-line", serveBy("if e.fits(w.wantedSeats) { first = number }; break"))
 	// SmallestFirst makes nodes serve the smallest waiting party that fits, not the first one.
 	SmallestFirst = Simulated.add("smallest-first",
-		serveBy("if best, found := e.waits.Get(first); e.fits(w.demand) && (!found || w.seats < best.seats) { first = number }"))
+		serveBy("if best, found := e.waits.Get(first); e.fits(w.wantedSeats) && (!found || w.seats < best.seats) { first = number }"))
 	// SecondScan makes nodes accept a ticket again if another user has checked it in.
 	SecondScan = Simulated.add("second-scan",
 		before("fsm/door.go", "switch {\n\tcase !isUsed:", "isUsed = isUsed && scan.by == command.By"))
@@ -45,22 +45,22 @@ var (
 		skip("fsm/order_rules.go", "m.effects = append(m.effects, m.release(&takenOver, dems.ReasonOrder))"))
 	// ForgetfulExport makes nodes leave out of exports when tickets were checked in.
 	ForgetfulExport = Simulated.add("forgetful-export",
-		after("fsm/export.go", "new(l.appendTicketViews(nil, line.Places))", "(*line.Tickets)[0].CheckedIn = dems.Ticket{}.CheckedIn"))
+		after("fsm/export.go", "new(g.appendTicketViews(nil, line.Places))", "(*line.Tickets)[0].CheckedIn = dems.Ticket{}.CheckedIn"))
 	// DoublePlace makes nodes let a request pick a place that is taken.
 	DoublePlace = Simulated.add("double-place",
 		always("fsm/request_places.go", "slices.Contains(own, place)"),
-		skip("fsm/house.go", `m.fail("a place of %s is taken twice: %q", e.key, e.plan().names(places))`))
+		skip("fsm/seating.go", `m.fail("a place of %s is taken twice: %q", e.key, e.plan().names(places))`))
 	// MissedGap makes nodes leave the waiting list alone when an order moves to other places and opens a gap.
 	MissedGap = Simulated.add("missed-gap",
-		after("fsm/request.go", "mayLeaveGap := l.event.house != nil", "mayLeaveGap = false"))
+		after("fsm/request.go", "mayLeaveGap := g.event.seating != nil", "mayLeaveGap = false"))
 	// VoidCode makes doors take the code of a replaced or cancelled ticket for that of the event's next one.
 	VoidCode = Simulated.add("void-code",
-		after("fsm/door.go", "l, found := m.findTicket(number)",
-			"if !found && number != 0 { for next := range e.bookings.From(number) { l, found = e.ticket(next); break } }"))
+		after("fsm/door.go", "g, found := m.findTicket(number)",
+			"if !found && number != 0 { for next := range e.bookings.From(number) { g, found = e.ticket(next); break } }"))
 	// KeptCode makes nodes give a replacement the number and the code of the ticket that it replaces.
 	KeptCode = Simulated.add("kept-code",
-		Edit{"fsm/ticket_replacement.go", "number := m.book(l.event, next, 1, places)", `number := old.Number
-			if BUG { m.addTickets(l.event, next, l.tickets, places) } else { number = m.book(l.event, next, 1, places) }`})
+		Edit{"fsm/ticket_replacement.go", "number := m.book(g.event, next, 1, places)", `number := old.Number
+			if BUG { m.addTickets(g.event, next, g.tickets, places) } else { number = m.book(g.event, next, 1, places) }`})
 	// SecondReturn makes nodes forget that a guest who stepped out has returned.
 	SecondReturn = Simulated.add("second-return",
 		after("fsm/door.go", "scan.outside, result.Again = false, true", "scan.outside = true"))
@@ -71,16 +71,16 @@ var (
 // countMonth keeps a second count of foreign events, which MonthlyLimit adds to each customer.
 const countMonth = `func (c *customer) countMonth(e *event) {
 	if c.months == nil { c.months = map[int]int{} }
-	if e.key.IsForeign(c.id) { c.months[e.place.month()]++ }
+	if e.key.IsForeign(c.id) { c.months[e.start.month()]++ }
 }
 `
 
 // judgeByMonths applies the monthly limit to that count, too.
 var judgeByMonths = before("fsm/seat_key.go", "return s.customers.counts.hasAtMost(",
-	"if len(c.months) > 0 && c.months[e.place.month()] >= limit { return false }")
+	"if len(c.months) > 0 && c.months[e.start.month()] >= limit { return false }")
 
 // serveBy makes a bug choose the wait to serve by a loop over all waits, oldest first.
 func serveBy(body string) Edit {
-	return after("fsm/line.go", "next(e *event) (first uint64) {",
+	return after("fsm/wait_queues.go", "next(e *event) (first uint64) {",
 		"if !e.full() { for number, w := range e.waits.All() {"+body+"} }; return first")
 }

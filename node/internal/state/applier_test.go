@@ -94,7 +94,7 @@ func (f *fixture) damage() {
 	f.State.mu.Lock()
 	defer f.State.mu.Unlock()
 	city := reflect.ValueOf(f.State.machine).Elem().FieldByName("states").Index(0)
-	version := city.FieldByName("shelves").Index(0).Elem().FieldByName("membership")
+	version := city.FieldByName("eventIndexes").Index(0).Elem().FieldByName("membership")
 	*(*uint64)(unsafe.Pointer(version.UnsafeAddr()))++
 }
 

@@ -5,30 +5,30 @@ import "dems"
 // TraceReach has Apply call a function before work that can visit many records, with about how many. One command can
 // have several such parts. Any other command takes about the same time however much is stored. No other method may run
 // meanwhile.
-func (m *Machine) TraceReach(long func(records int)) { m.traceReach = long }
+func (m *Machine) TraceReach(long func(records int)) { m.traceWork = long }
 
-// reaches announces work on about so many records.
-func (m *Machine) reaches(records int) {
-	if m.traceReach != nil {
-		m.traceReach(records)
+// reportWork tells the function of TraceReach about work on roughly that many records.
+func (m *Machine) reportWork(records int) {
+	if m.traceWork != nil {
+		m.traceWork(records)
 	}
 }
 
-// announceReach announces the records that command itself can visit. Its syntax has been checked.
-func (m *Machine) announceReach(command *dems.Command) {
+// reportWorkOf reports the records that command itself can visit. Its syntax has been checked.
+func (m *Machine) reportWorkOf(command *dems.Command) {
 	switch command.Op {
 	case dems.AddEvent:
-		m.reaches(m.guestsOf(command.Event))
+		m.reportWork(m.guestsOf(command.Event))
 	case dems.CheckOut:
 		if command.All {
-			m.reaches(m.guestsOf(command.Event))
+			m.reportWork(m.guestsOf(command.Event))
 		}
 	case dems.RemoveEvent, dems.PreviewRemoval: // it can reach other events through orders, and as targets
-		m.reaches(m.Records())
+		m.reportWork(m.Records())
 	case dems.GetBookingSchedule:
-		m.reaches(m.customer(command.Customer).entries())
+		m.reportWork(m.customer(command.Customer).entries())
 	case dems.ListEventAvailability, dems.PutPlan, dems.RemovePlan:
-		m.reaches(m.events.Len())
+		m.reportWork(m.events.Len())
 	}
 }
 
@@ -52,19 +52,20 @@ const (
 	reservedTargetsPerRecord = 8
 )
 
-// reachOfSeating returns the reach of giving a party some seats of e.
-func (e *event) reachOfSeating(seats uint32) int {
-	if e.house == nil {
+// workOfSeating estimates the work, in records, of giving a party some seats of e.
+func (e *event) workOfSeating(seats uint32) int {
+	if e.seating == nil {
 		return int(seats)
 	}
 	return int(seats) * (recordsPerPlace + len(e.plan().Rows)/linesPerRecord)
 }
 
-// reachOfMove returns the reach of finding chosen as the target of l, and of seating l there. chosen may be nil.
-func (t *targets) reachOfMove(l *lot, chosen *target) int {
+// workOfMove estimates the work, in records, of finding chosen as the target of g, and of seating g there. chosen may
+// be nil.
+func (t *targets) workOfMove(g *seatGroup, chosen *target) int {
 	records := len(t.found)/targetsPerRecord + len(t.reserved)/reservedTargetsPerRecord
-	if chosen != nil && chosen.event.house != nil {
-		records += chosen.event.reachOfSeating(l.size())
+	if chosen != nil && chosen.event.seating != nil {
+		records += chosen.event.workOfSeating(g.size())
 	}
 	return records
 }

@@ -7,11 +7,11 @@ import (
 	"dems/internal/feature"
 )
 
-// checkBoxOffice checks revisions, holds, waiting lists and their timers.
-func (m *Machine) checkBoxOffice() error {
+// checkHoldsAndWaits checks revisions, holds, waiting lists and their timers.
+func (m *Machine) checkHoldsAndWaits() error {
 	for _, e := range m.events.All() {
 		m.pace.count()
-		if err := m.checkClaims(e); err != nil {
+		if err := m.checkHoldsAndWaitsOf(e); err != nil {
 			return err
 		}
 	}
@@ -44,7 +44,7 @@ func (m *Machine) checkBoxOffice() error {
 	return nil
 }
 
-func (m *Machine) checkClaims(e *event) error {
+func (m *Machine) checkHoldsAndWaitsOf(e *event) error {
 	switch {
 	case (e.revision != 0) != feature.Has(m.Level(), feature.BoxOffice) || e.revision > m.lastRevision || e.captioned > e.version:
 		return broken("%s has revision %d", e.key, e.revision)
@@ -61,7 +61,7 @@ func (m *Machine) checkClaims(e *event) error {
 		_, isIndexed := findSeat(c.holds(), e.seatKey(c.id), h)
 		isItem, isAlone := h.inOrder && !h.offer, !h.inOrder && c.seatsOf(e) == int(h.seats)
 		isPossible := h.seats > 0 && (isItem || isAlone)
-		if !isIndexed || !isPossible || h.number != number || number > m.lastClaim {
+		if !isIndexed || !isPossible || h.number != number || number > m.lastHoldOrWait {
 			return broken("hold %d of %s is impossible, or not in the index of %s", number, e.key, c.id)
 		}
 	}
@@ -69,9 +69,9 @@ func (m *Machine) checkClaims(e *event) error {
 		m.pace.count()
 		c := m.customers.at(w.customer.Value())
 		indexed, _ := c.wait(e)
-		if indexed != number || number > m.lastClaim || c.seated(e) != dems.OK {
+		if indexed != number || number > m.lastHoldOrWait || c.duplicateRefusal(e) != dems.OK {
 			return broken("wait %d for %s is impossible, or not in the index of %s", number, e.key, c.id)
 		}
 	}
-	return m.checkLine(e)
+	return m.checkWaitQueues(e)
 }

@@ -14,7 +14,7 @@ import (
 // TestUsheringAgainstModel is TestPlacesAgainstModel for clusters that are raised from level 4 to 5 with their places.
 // Every second one goes on to level 6. It also checks the promises of those levels on exports and changes alone.
 func TestUsheringAgainstModel(t *testing.T) {
-	playClusters(t, 2, usheringSituations(), func(t *testing.T, seed uint64) *comparison {
+	playClusters(t, 2, partySeatingSituations(), func(t *testing.T, seed uint64) *comparison {
 		c := newComparison(t, seed)
 		c.raise(cluster.Level4)
 		c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
@@ -47,8 +47,8 @@ func TestUsheringAgainstModel(t *testing.T) {
 	})
 }
 
-// usheringSituations is orderSituations for the levels from 5 on.
-func usheringSituations() []string {
+// partySeatingSituations is orderSituations for the levels from 5 on.
+func partySeatingSituations() []string {
 	wanted := []string{
 		"a limit stays", "a capacity follows", "a capacity follows a plan without categories", "a party is split",
 		"a cart changes its owner",

@@ -115,10 +115,10 @@ func (c *comparison) stampOf(batch *cluster.Batch) cluster.Time {
 }
 
 // expectFact notes the fact that the model expects of a command.
-func (c *comparison) expectFact(place int, command *dems.Command, result dems.Result) {
+func (c *comparison) expectFact(position int, command *dems.Command, result dems.Result) {
 	if c.model.has(feature.BoxOffice) && command.Op.Mutates() && !result.Replayed && isUser(command.By, c.first.Cities()) {
 		sent := cluster.Append(nil, command, cluster.CommandFields) // without what the operation does not take
-		fact := cluster.Fact{ID: dems.Position{Index: c.index, Place: uint32(place)}, Result: result}
+		fact := cluster.Fact{ID: dems.Position{Index: c.index, Place: uint32(position)}, Result: result}
 		fact.Command, _ = cluster.Decode(sent, "command", cluster.CommandFields)
 		fact.Command.Code, fact.Result.Order = dems.TicketCode{}, nil // Orders has it without codes
 		fact.Result.Tickets = slices.Clone(result.Tickets)

@@ -11,8 +11,9 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// shelf is the events of one type in one city. It has only their numbers, so bookings do not change it.
-type shelf struct {
+// eventIndex finds the events of one type in one city by ID, title and day. It has only their numbers, so bookings do
+// not change it.
+type eventIndex struct {
 	eventType  typeID
 	membership uint64 // index of the last entry that added or removed an event
 	generation uint64 // as for an event
@@ -22,11 +23,11 @@ type shelf struct {
 	counts   [listKinds]uint32 // of the listings, so that empty lists need no search
 }
 
-// listing is an event in one of the lists of its shelf. Each list is in the order of events.
+// listing is an event in one of the lists of its event index. Each list is in the order of events.
 type listing struct {
 	list  list
 	name  string // of an own ID
-	place place
+	start eventStart
 	event uint32
 }
 
@@ -34,13 +35,13 @@ func (a listing) less(b listing) bool {
 	switch {
 	case a.list != b.list:
 		return a.list < b.list
-	case a.place != b.place:
-		return a.place < b.place
+	case a.start != b.start:
+		return a.start < b.start
 	}
 	return a.name < b.name
 }
 
-// list names a list: its kind is the highest byte. A shelf has these:
+// list names a list: its kind is the highest byte. An event index has these:
 //
 //   - the events with a title, for each title
 //   - all events
@@ -84,18 +85,18 @@ func (t *eventTable) titleList(title string) list {
 	return listOf(titleKind, false, packed.Hash(t.seed, 0, title)>>(64-kindShift))
 }
 
-// listingsOf returns the listings that an event has: none before it has a place.
+// listingsOf returns the listings that an event has: none before it has a start.
 func (t *eventTable) listingsOf(e *event) (listings []listing) {
-	if e.place == 0 {
+	if e.start == 0 {
 		return nil
 	}
 
-	add := func(l list) { listings = append(listings, listing{l, e.key.ID.Name, e.place, e.number}) }
+	add := func(l list) { listings = append(listings, listing{l, e.key.ID.Name, e.start, e.number}) }
 	own := e.key.ID.IsOwn()
 	add(t.titleList(e.title()))
 	add(allList(own))
 
-	for first, last := e.place.day()+1, e.lastDay(); first <= last; {
+	for first, last := e.start.day()+1, e.lastDay(); first <= last; {
 		size := min(bits.TrailingZeros32(uint32(first)), bits.Len32(uint32(last-first+1))-1)
 		add(spanList(own, size, first))
 		first += 1 << size
@@ -103,86 +104,86 @@ func (t *eventTable) listingsOf(e *event) (listings []listing) {
 	return listings
 }
 
-func (m *Machine) newShelf(eventType typeID) *shelf {
+func (m *Machine) newEventIndex(eventType typeID) *eventIndex {
 	listings := btree.NewBTreeGOptions(listing.less, btree.Options{NoLocks: true})
-	return &shelf{eventType: eventType, generation: m.pictures, listings: listings}
+	return &eventIndex{eventType: eventType, generation: m.pictures, listings: listings}
 }
 
-func (c *cityState) searchShelf(eventType typeID) (int, bool) {
-	return searchType(c.shelves, eventType, func(s *shelf) typeID { return s.eventType })
+func (c *cityState) searchEventIndex(eventType typeID) (int, bool) {
+	return searchType(c.eventIndexes, eventType, func(x *eventIndex) typeID { return x.eventType })
 }
 
-// shelf returns the shelf of a type, or nil for an own type of which the city never had an event.
-func (c *cityState) shelf(eventType typeID) *shelf {
-	at, found := c.searchShelf(eventType)
+// eventIndex returns the event index of a type, or nil for an own type of which the city never had an event.
+func (c *cityState) eventIndex(eventType typeID) *eventIndex {
+	at, found := c.searchEventIndex(eventType)
 	if !found {
 		return nil
 	}
-	return c.shelves[at]
+	return c.eventIndexes[at]
 }
 
 // membership returns the index of the last entry that added or removed an event of a type.
 func (c *cityState) membership(eventType typeID) uint64 {
-	if s := c.shelf(eventType); s != nil {
-		return s.membership
+	if x := c.eventIndex(eventType); x != nil {
+		return x.membership
 	}
 	return 0
 }
 
-// openShelf returns the shelf of a type to change: the shelf itself, a copy if a snapshot or a picture
+// openEventIndex returns the event index of a type to change: the event index itself, a copy if a snapshot or a picture
 // shares it, or a new one.
-func (m *Machine) openShelf(state *cityState, eventType typeID) *shelf {
+func (m *Machine) openEventIndex(state *cityState, eventType typeID) *eventIndex {
 	if state.generation != m.pictures {
-		state.shelves, state.generation = slices.Clone(state.shelves), m.pictures
+		state.eventIndexes, state.generation = slices.Clone(state.eventIndexes), m.pictures
 	}
 
-	at, found := state.searchShelf(eventType)
+	at, found := state.searchEventIndex(eventType)
 	if !found {
-		state.shelves = slices.Insert(state.shelves, at, m.newShelf(eventType))
+		state.eventIndexes = slices.Insert(state.eventIndexes, at, m.newEventIndex(eventType))
 	}
 
-	if shared := state.shelves[at]; shared.generation != m.pictures {
+	if shared := state.eventIndexes[at]; shared.generation != m.pictures {
 		opened := new(*shared)
 		opened.generation, opened.listings = m.pictures, shared.listings.Copy()
 		opened.byID.Share()
-		state.shelves[at] = opened
+		state.eventIndexes[at] = opened
 	}
-	return state.shelves[at]
+	return state.eventIndexes[at]
 }
 
-// relist moves an event whose attributes have changed in the lists of its shelf.
+// relist moves an event whose attributes have changed in the lists of its event index.
 func (m *Machine) relist(state *cityState, former, e *event) {
 	before, after := m.events.listingsOf(former), m.events.listingsOf(e)
 	if slices.Equal(before, after) {
 		return
 	}
 
-	opened := m.openShelf(state, typeOf(e.key))
+	opened := m.openEventIndex(state, typeOf(e.key))
 	opened.unlist(before)
 	opened.list(after)
 }
 
-func (s *shelf) list(listings []listing) {
+func (x *eventIndex) list(listings []listing) {
 	for _, l := range listings {
-		s.listings.Set(l)
-		s.counts[l.list.kind()]++
+		x.listings.Set(l)
+		x.counts[l.list.kind()]++
 	}
 }
 
-func (s *shelf) unlist(listings []listing) {
+func (x *eventIndex) unlist(listings []listing) {
 	for _, l := range listings {
-		s.listings.Delete(l)
-		s.counts[l.list.kind()]--
+		x.listings.Delete(l)
+		x.counts[l.list.kind()]--
 	}
 }
 
-// findOn returns the event with an ID, or nil. The shelf may be nil.
-func (s *state) findOn(on *shelf, id dems.EventID) *event {
-	if on == nil {
+// findIn returns the event with an ID, or nil. The event index may be nil.
+func (s *state) findIn(index *eventIndex, id dems.EventID) *event {
+	if index == nil {
 		return nil
 	}
 
-	for number := range on.byID.Candidates(s.events.hashOf(id)) {
+	for number := range index.byID.Candidates(s.events.hashOf(id)) {
 		if e := s.events.at(number); e.key.ID == id {
 			return e
 		}
@@ -191,9 +192,9 @@ func (s *state) findOn(on *shelf, id dems.EventID) *event {
 }
 
 // listed returns the events of a listing's list, from that listing on.
-func (s *state) listed(on *shelf, from listing) iter.Seq[*event] {
+func (s *state) listed(index *eventIndex, from listing) iter.Seq[*event] {
 	return func(yield func(*event) bool) {
-		on.listings.Ascend(from, func(l listing) bool { return l.list == from.list && yield(s.events.at(l.event)) })
+		index.listings.Ascend(from, func(l listing) bool { return l.list == from.list && yield(s.events.at(l.event)) })
 	}
 }
 
@@ -202,9 +203,9 @@ func (s *state) listed(on *shelf, from listing) iter.Seq[*event] {
 func (s *state) allEvents() iter.Seq2[*cityState, *event] {
 	return func(yield func(*cityState, *event) bool) {
 		for i := range s.states {
-			for _, on := range s.states[i].shelves {
+			for _, index := range s.states[i].eventIndexes {
 				for _, own := range [...]bool{false, true} {
-					for e := range s.listed(on, listing{list: allList(own)}) {
+					for e := range s.listed(index, listing{list: allList(own)}) {
 						if !yield(&s.states[i], e) {
 							return
 						}

@@ -19,7 +19,7 @@ func (s *state) planFor(command *dems.Command, former *event, next *attributes) 
 	if values.Plan != "" && (p == nil || p.ID.City() != command.Event.ID.City) {
 		return nil, dems.UnknownPlan
 	}
-	if p == nil && former.house == nil {
+	if p == nil && former.seating == nil {
 		return nil, dems.OK
 	}
 
@@ -52,7 +52,7 @@ func (s *state) withCategoriesOf(p, replaced *plan, categories dems.Categories) 
 	}
 	if p != nil && !p.has("") {
 		for _, c := range p.layout.Categories() {
-			if s.ushers() {
+			if s.hasPartySeating() {
 				c.Places = c.Limited(categories.All(), replaced.layoutOrNil())
 			}
 			add(c.Name, c.Places)
@@ -61,14 +61,14 @@ func (s *state) withCategoriesOf(p, replaced *plan, categories dems.Categories) 
 	return dems.ParseCategories(string(text))
 }
 
-// houseFor returns the house that the event would have with a plan, which may be nil, and some blocked places. A
+// seatingFor returns the seating that the event would have with a plan, which may be nil, and some blocked places. A
 // refusal comes with the places at fault.
-func (e *event) houseFor(p *plan, blocked dems.PlaceList) (*house, dems.Code, []string) {
+func (e *event) seatingFor(p *plan, blocked dems.PlaceList) (*eventSeating, dems.Code, []string) {
 	if p == e.plan() && blocked == e.values().Blocked {
-		return e.house.copy(), dems.OK, nil
+		return e.seating.copy(), dems.OK, nil
 	}
 
-	next := e.house.copy()
+	next := e.seating.copy()
 	if p != e.plan() {
 		var lacking []string
 		next, lacking = e.moveInto(p)
@@ -83,10 +83,10 @@ func (e *event) houseFor(p *plan, blocked dems.PlaceList) (*house, dems.Code, []
 	return next, dems.OK, nil
 }
 
-// hasCountedSeatsOf reports whether the event has seats without places that bar another plan: any that were taken
+// hasCountedSeatsOf reports whether the event has seats without places that rule out another plan: any that were taken
 // without a plan, or those of a category that the plan numbers.
 func (e *event) hasCountedSeatsOf(p *plan) bool {
-	if e.house == nil {
+	if e.seating == nil {
 		return e.booked()+e.held() > 0
 	}
 	return slices.ContainsFunc(e.quotas, func(q quota) bool {
@@ -94,23 +94,23 @@ func (e *event) hasCountedSeatsOf(p *plan) bool {
 	})
 }
 
-// moveInto returns a house of another plan with the event's taken places, or those that the plan lacks.
-func (e *event) moveInto(p *plan) (next *house, lacking []string) {
+// moveInto returns the seating for another plan with the event's taken places, or those that the plan lacks.
+func (e *event) moveInto(p *plan) (next *eventSeating, lacking []string) {
 	if p != nil {
-		next = newHouse(p)
+		next = newEventSeating(p)
 	}
-	if e.house == nil {
+	if e.seating == nil {
 		return next, nil
 	}
 
-	for number, place := range e.house.tickets.All() {
+	for number, place := range e.seating.tickets.All() {
 		same, others := p.sameAs(e.plan(), []seating.Place{seating.Place(place.Value())})
 		lacking = append(lacking, others...)
 		if len(lacking) == 0 {
 			next.seatTicket(number, same[0])
 		}
 	}
-	for number, places := range e.house.holds.All() {
+	for number, places := range e.seating.holds.All() {
 		same, others := p.sameAs(e.plan(), places)
 		lacking = append(lacking, others...)
 		if len(lacking) == 0 {
@@ -139,37 +139,37 @@ func (p *plan) sameAs(other *plan, places []seating.Place) (same []seating.Place
 }
 
 // block replaces the blocked places, or returns the first place or range that it cannot block. The receiver may be nil.
-func (h *house) block(blocked dems.PlaceList) (unknown []string) {
-	if h == nil {
+func (s *eventSeating) block(blocked dems.PlaceList) (unknown []string) {
+	if s == nil {
 		return slices.Collect(blocked.All())
 	}
 
-	places, unknown := h.plan.layout.ExpandAll(blocked.All())
+	places, unknown := s.plan.layout.ExpandAll(blocked.All())
 	if unknown != nil {
 		return unknown
 	}
 
-	if len(places) > 0 || h.hall != h.plan.empty {
-		h.openHall().SetBlocked(places)
+	if len(places) > 0 || s.hall != s.plan.empty {
+		s.openHall().SetBlocked(places)
 	}
 	return nil
 }
 
-// setHouse replaces the house of an open event with one from houseFor.
-func (m *Machine) setHouse(state *cityState, e *event, next *house) {
+// setSeating replaces the seating of an open event with one from seatingFor.
+func (m *Machine) setSeating(state *cityState, e *event, next *eventSeating) {
 	if next != nil && next.plan == e.plan() { // it has the same records
-		e.house = next
+		e.seating = next
 		return
 	}
 
-	if next != e.house {
+	if next != e.seating {
 		m.planChanges++
 		if feature.Has(m.Level(), feature.SplitParties) {
 			e.captioned = m.index
 		}
 	}
 	state.sum.removeSum(e.placesSum(nil))
-	e.house = next
+	e.seating = next
 	state.sum.addSum(e.placesSum(nil))
 }
 

@@ -1,0 +1,63 @@
+package fsm
+
+import (
+	"slices"
+
+	"dems"
+	"dems/fsm/internal/packed"
+	"dems/internal/feature"
+)
+
+// Another plan can put an aisle between the places of a party, or take one away. From level 7 on, its change says so.
+
+// regroupedBy returns the bookings and then the holds of e that are split in its seating and not in the next one, or the
+// reverse. It reports false if their orders have more seats than one change may list.
+func (m *Machine) regroupedBy(e *event, next *eventSeating) (groups []seatGroup, fit bool) {
+	changesPlan := e.seating != nil && next != nil && next.plan != e.plan()
+	if !changesPlan || !feature.Has(m.Level(), feature.Regrouping) {
+		return nil, true
+	}
+
+	groups = m.groups(e)
+	for _, h := range e.holds.All() {
+		groups = append(groups, h.group(e))
+	}
+
+	moved := &event{seating: next}
+	groups = slices.DeleteFunc(groups, func(g seatGroup) bool {
+		wasSplit := g.isSplit()
+		g.event = moved
+		return g.isSplit() == wasSplit
+	})
+
+	seats := 0
+	for _, o := range m.ordersOf(groups) {
+		for _, g := range m.groupsOf(o) {
+			seats += int(g.size())
+		}
+	}
+	return groups, seats <= m.limits.regroupedSeats
+}
+
+// ordersOf returns the orders of some groups, each once.
+func (s *state) ordersOf(groups []seatGroup) (orders []*order) {
+	var listed packed.Map[struct{}]
+	for i := range groups {
+		if o := s.orderOf(groups[i].seat); o != nil && !listed.Set(uint64(o.number), struct{}{}) {
+			orders = append(orders, o)
+		}
+	}
+	return orders
+}
+
+// regroup notes the groups of regroupedBy for the next fact, once e has its new plan. Their orders get new revisions.
+func (m *Machine) regroup(e *event, groups []seatGroup) {
+	for _, g := range groups {
+		g.event = e
+		m.regrouped = append(m.regrouped, dems.Regrouped{Customer: m.userOf(g.seat), Party: m.partyOf(&g)})
+	}
+	for _, o := range m.ordersOf(groups) {
+		m.touchCustomer(o.customer)
+		m.changedOrders = append(m.changedOrders, m.orderView(m.revise(o)))
+	}
+}
