@@ -60,12 +60,13 @@ func (s *state) bookingHash(e *event, number uint64, booking seat, c *customer) 
 
 // book adds seats that the rules allow. It returns the number of the first ticket; the others follow it.
 func (m *Machine) book(e *event, booking seat, seats uint32, places []seating.Place) (first uint64) {
-	first, m.issued = m.lastBooking+1, m.issued[:0]
+	first = m.lastBooking + 1
+	m.buffers.issued = m.buffers.issued[:0]
 	for range seats {
 		m.lastBooking++
-		m.issued = append(m.issued, m.lastBooking)
+		m.buffers.issued = append(m.buffers.issued, m.lastBooking)
 	}
-	m.addTickets(e, booking, m.issued, places)
+	m.addTickets(e, booking, m.buffers.issued, places)
 	return first
 }
 
@@ -93,6 +94,7 @@ func (m *Machine) addTickets(e *event, booking seat, numbers []uint64, places []
 			m.fail("%s has too many tickets of %s", c.id, e.key)
 		}
 
+		// The event and the customer each have the ticket, and each copy is hashed, so damage to either shows.
 		state.sum.add(m.bookingHash(e, number, booking, c))
 		home.add(seatHash(indexSeed, e, number, c))
 	}

@@ -39,8 +39,8 @@ func (m *Machine) operateSwapEvent(command *dems.Command, result *dems.Result) d
 	return dems.OK
 }
 
-// bookFor books the event of a command if the rules allow it, instead of the old groups of a swap. It checks
-// in this order: existence, paid, in an order, category, duplicate, the seatChecks, checked in.
+// bookFor books the event of a command for c, who may be nil, if the rules allow it. A swap passes the bookings that it
+// gives up as old. It checks in this order: existence, paid, in an order, category, duplicate, the seatChecks, checked in.
 func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, result *dems.Result) dems.Code {
 	_, e := m.find(command.Event)
 	switch {
@@ -49,20 +49,21 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, r
 	case e.forbidsSelfService(command.By) || anyForbidsSelfService(old, command.By):
 		return dems.ForbiddenRole
 	case slices.ContainsFunc(old, func(g seatGroup) bool { return g.inOrder }):
+		// A swap would take the tickets out of their order. The caller has to update the order instead.
 		return dems.InOrder
 	}
 
 	r := m.newRequest(command, c)
 	w := wantOf(command, e, command.Seats)
-	for _, g := range old {
+	for _, g := range old { // a swap names no number of seats, and wants as many as it gives up
 		r.free(g)
 		w.seats += g.size()
 	}
-	if h, held := c.plainHold(e); held {
+	if h, held := c.plainHold(e); held { // booking a held event confirms the hold
 		r.free(h.group(e))
 		w = m.wantInsteadOfHold(w, h)
 	}
-	w.seats = max(w.seats, 1)
+	w.seats = max(w.seats, 1) // the default, if neither the command, a swap nor a hold gives a number
 
 	if code := m.validateOutsideOrder(r, w); code != dems.OK {
 		result.Party.Places = r.atFault
@@ -72,6 +73,8 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, r
 		return dems.AlreadyCheckedIn
 	}
 
+	// Nothing has changed so far, and nothing can be refused from here on. Seats are given up before the new ones are
+	// booked, so the event is never over its capacity. The waiting lists come last, and get only what is left.
 	customer := m.ensureCustomer(command.Customer, c)
 	for i := range r.freed {
 		m.removeSeats(&r.freed[i])
@@ -80,7 +83,8 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, r
 	result.Party = m.bookParty(e, seatOf(customer).in(w.category), w.seats, r.wanted[0].places)
 	m.updateWaitlistsAfter(r)
 
-	result.Booking, result.Customer = e.key, command.Customer
+	result.Booking = e.key
+	result.Customer = command.Customer
 	return dems.OK
 }
 
@@ -91,28 +95,34 @@ func wantOf(command *dems.Command, e *event, seats uint32) want {
 	}
 }
 
-// wantInsteadOfHold returns the want of a customer who has a hold, which fills in what the want leaves out. The hold is kept
-// if it is exactly what is wanted, and from level 4 on also if a part of it is. Otherwise it counts as released.
+// wantInsteadOfHold completes the want of a customer who has the hold h. The hold supplies the number of seats and the
+// category if w leaves them out.
+//
+// The held seats are kept, and so cannot be refused, if they are exactly what is wanted, or from level 4 on if a part of
+// them is. Otherwise the hold counts as released, and all wanted seats are checked as new ones.
 func (s *state) wantInsteadOfHold(w want, h hold) want {
-	w.seats, w.category = cmp.Or(w.seats, uint32(h.seats)), cmp.Or(w.category, h.category)
-	isPart := w.seats < uint32(h.seats) && feature.Has(s.Level(), feature.Tickets)
-	isCovered := w.seats == uint32(h.seats) || isPart
-	if isCovered && w.category == h.category {
+	held := uint32(h.seats)
+	w.seats = cmp.Or(w.seats, held)
+	w.category = cmp.Or(w.category, h.category)
+
+	wantsAll := w.seats == held
+	wantsPart := w.seats < held && feature.Has(s.Level(), feature.Tickets)
+	if w.category == h.category && (wantsAll || wantsPart) {
 		w.kept = w.seats
 	}
 	return w
 }
 
-// validateOutsideOrder judges a request for seats outside orders, beside which the customer may have no others of the
-// event. It checks in this order: category, duplicate, the seatChecks.
+// validateOutsideOrder adds w to r, and validates r as a request for seats outside an order. Such seats must be the only
+// ones that the customer has of the event. It checks in this order: category, duplicate, the seatChecks.
 func (m *Machine) validateOutsideOrder(r *seatRequest, w want) dems.Code {
-	hasOthers := r.countOf(w.event).after > 0
+	hasOtherSeats := r.countOf(w.event).after > 0 // which the request does not free; w is not counted yet
 	r.want(w)
 
 	switch {
 	case r.indexOfUnsoldCategory() >= 0:
 		return dems.UnknownCategory
-	case hasOthers:
+	case hasOtherSeats:
 		return r.customer.duplicateRefusal(w.event)
 	}
 
@@ -251,15 +261,16 @@ func (s *state) mayCancel(groups []seatGroup, by dems.UserID) dems.Code {
 	return dems.OK
 }
 
-// anyForbidsSelfService reports whether some groups have a ticket that a user may not touch because it is paid for.
+// anyForbidsSelfService reports whether groups have a ticket that the user by may not change, because it was paid for at
+// a shop. Holds do not count, because nothing has been paid for them yet.
 func anyForbidsSelfService(groups []seatGroup, by dems.UserID) bool {
 	return slices.ContainsFunc(groups, func(g seatGroup) bool { return !g.isHeld() && g.event.forbidsSelfService(by) })
 }
 
-// checkInForbidsCancelling reports whether some groups have a ticket that a user may not cancel because it is
-// checked in. Managers may, and from level 4 on only those of the event's city.
+// checkInForbidsCancelling reports whether groups have a ticket that the user by may not cancel because it is checked in.
 func (s *state) checkInForbidsCancelling(groups []seatGroup, by dems.UserID) bool {
 	return slices.ContainsFunc(groups, func(g seatGroup) bool {
+		// Managers may cancel a used ticket. From level 4 on, only those of the event's city may.
 		isInCharge := by.City == g.event.key.ID.City || !feature.Has(s.Level(), feature.Tickets)
 		mayCancelUsed := by.IsManager() && isInCharge
 		return !mayCancelUsed && slices.ContainsFunc(g.tickets, g.event.isCheckedIn)

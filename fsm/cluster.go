@@ -20,8 +20,12 @@ type membership struct {
 // status is a node's status with the removals that may quarantine it.
 type status struct {
 	cluster.MemberStatus
-	removals [cluster.MaxReplacementsPerHour]uint64 // log times of the last automatic removals, oldest first; 0 if none
+	removals removalTimes
 }
+
+// isConvictedByCluster reports whether verdicts or an automatic request have convicted the node, and no operator has.
+// Only such a conviction can lapse, and only such a conviction counts towards quarantine.
+func (s *status) isConvictedByCluster() bool { return s.Condition == cluster.Convicted && !s.ByHand }
 
 // verdict is a verdict that counts. Its evidence is in the incident.
 type verdict struct {
@@ -101,6 +105,8 @@ func (m *Machine) recordIncident(applied *Applied, incident cluster.Incident) {
 	if count := len(c.incidents); count > 0 && !precedes(&c.incidents[count-1], &incident) {
 		m.fail("incident %s of %q does not come after the last one", incident.Kind, incident.Node)
 	}
+
+	// at becomes the index of the incident that makes room, if one has to.
 	by := shareOf(incident.Kind)
 	at := slices.IndexFunc(c.incidents, func(i cluster.Incident) bool { return repeats(&incident, &i) })
 	if at >= 0 {
@@ -164,17 +170,28 @@ func (m *Machine) forgetIncident(at int) {
 	c.incidents = slices.Concat(c.incidents[:at], c.incidents[at+1:])
 }
 
-// repeats reports whether an incident repeats an earlier one: it is of the same kind, concerns the
-// same incarnation and comes within repetitionPeriod, whoever reports it. Verdicts of different
-// nodes stay apart. A conviction by the cluster and one by an operator do, too, so the evidence is
-// kept.
+// repeats reports whether incident repeats an earlier one, so that they become one with a higher count. That takes the
+// same kind, the same incarnation and a time within repetitionPeriod, whoever reports it.
 func repeats(incident, earlier *cluster.Incident) bool {
-	return incident.Kind == earlier.Kind && incident.Kind != cluster.ChangeIncident &&
-		incident.Node == earlier.Node && incident.Incarnation == earlier.Incarnation &&
-		(incident.By == "") == (earlier.By == "") &&
-		(incident.Kind != cluster.VerdictIncident || incident.By == earlier.By) &&
-		(incident.Kind != cluster.BugIncident || incident.Detail == earlier.Detail) &&
-		incident.Time.Sub(earlier.Time).Abs() < repetitionPeriod
+	isSameSubject := incident.Node == earlier.Node && incident.Incarnation == earlier.Incarnation
+	if incident.Kind != earlier.Kind || !isSameSubject || incident.Time.Sub(earlier.Time).Abs() >= repetitionPeriod {
+		return false
+	}
+
+	// A conviction by the cluster has evidence, which one that somebody has requested must not replace.
+	if (incident.By == "") != (earlier.By == "") {
+		return false
+	}
+
+	switch incident.Kind {
+	case cluster.ChangeIncident: // each is another change of the cluster
+		return false
+	case cluster.VerdictIncident: // each voter has its own evidence
+		return incident.By == earlier.By
+	case cluster.BugIncident: // the detail names the operation and the user
+		return incident.Detail == earlier.Detail
+	}
+	return true
 }
 
 // precedes reports whether an incident precedes another: by sequence, then node, then kind.

@@ -6,7 +6,7 @@ func (m *Machine) checkCluster() error {
 	c := &m.cluster
 	for i := range c.members {
 		member := &c.members[i]
-		if !isMember(member) || member.Address != "" || i > 0 && c.members[i-1].ID >= member.ID {
+		if !isValidMember(member) || member.Address != "" || i > 0 && c.members[i-1].ID >= member.ID {
 			return broken("member %s is out of order", member.ID)
 		}
 		if c.status(member.ID) == nil {
@@ -68,7 +68,7 @@ func (m *Machine) checkVerdicts() error {
 			return broken("a verdict of %s on %s that cannot be", v.by, v.node)
 		}
 		switch s := c.status(v.node); {
-		case s.Condition == cluster.Convicted && !s.ByHand: // verdicts that it is right again
+		case s.isConvictedByCluster(): // verdicts that it is right again
 		case s.Condition != cluster.Correct || v.node == v.by:
 			return broken("a verdict of %s on %s, which is %s", v.by, v.node, s.Condition)
 		}

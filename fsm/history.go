@@ -41,41 +41,86 @@ func (m *Machine) beginHistory() {
 	}
 }
 
-// addFact appends a fact of the entry that is being applied, with the effects so far, to the history.
+// pendingFact collects what a command or a timed change does beyond its result. The rules add to it as they change the
+// state, and addFact moves it into the fact.
+type pendingFact struct {
+	effects       []dems.SeatEffect // holds that were released, and waits that ended with or without a seat
+	changedOrders []dems.Order      // as they are afterwards
+	dropped       []dems.Item       // seats that orders have lost
+	regrouped     []dems.Regrouped  // parties that a new seating plan has split or joined
+	before        *dems.Details     // the previous dates, times and venue of a rescheduled event
+	holders       []dems.UserID     // the customers who have seats of that event
+	dropsDrawing  bool              // a putPlan has dropped the plan's drawing without saying so
+}
+
+// copyTo completes f. It shares memory with p, so it must be encoded before p is reset.
+func (p *pendingFact) copyTo(f *cluster.Fact) {
+	f.Effects = p.effects
+	f.Orders = withoutCodes(p.changedOrders)
+	f.Dropped = p.dropped
+	f.Regrouped = p.regrouped
+	f.Before = p.before
+	f.Holders = p.holders
+
+	if p.dropsDrawing {
+		// Consumers of the change feed must learn that the drawing is gone, so the fact shows a command that removes it
+		// explicitly. The plan is copied because it still belongs to the real command.
+		f.Command.Plan = new(*f.Command.Plan)
+		f.Command.Plan.Drawing = new(dems.Drawing)
+	}
+}
+
+// reset empties p for the next fact. It keeps the memory of the lists that many commands use.
+func (p *pendingFact) reset() {
+	*p = pendingFact{effects: p.effects[:0], changedOrders: p.changedOrders[:0], dropped: p.dropped[:0]}
+}
+
+// addFact completes f with the pending fact, and appends it to the history and to applied.Facts.
 func (m *Machine) addFact(f *cluster.Fact, applied *Applied) {
-	h, at := &m.history, f.Command.Time
-	if h.Open.Records > 0 && h.Open.Last.Index != m.index && at.Sub(h.Open.Began) >= cluster.SegmentSpan {
+	h := &m.history
+
+	// A segment covers a limited time, so that a quiet cluster can trim its history, too. The facts of one entry always
+	// stay in one segment, so only the entry's first fact can begin a new one.
+	isFirstOfEntry := h.Open.Last.Index != m.index
+	if h.Open.Records > 0 && isFirstOfEntry && f.Command.Time.Sub(h.Open.Began) >= cluster.SegmentSpan {
 		applied.Sealed = append(applied.Sealed, m.seal())
 	}
 
-	before := len(h.Tail)
-	f.ID.Index, f.Effects, f.Before, f.Holders = m.index, m.effects, m.before, m.holders
-	f.Orders, f.Dropped = withoutCodes(m.changedOrders), m.dropped
-	f.Regrouped, m.regrouped = m.regrouped, nil
-	if m.undrawn { // the fact is that of a put which removes the drawing
-		f.Command.Plan = new(*f.Command.Plan)
-		f.Command.Plan.Drawing, m.undrawn = new(dems.Drawing), false
-	}
+	f.ID.Index = m.index
 	isRemovedEvent := f.Command.Op == dems.RemoveEvent && f.Result.Code == dems.OK
 	f.Captioned = isRemovedEvent && feature.Has(m.Level(), feature.Catalogue)
+	m.pending.copyTo(f)
+
+	start := len(h.Tail)
 	c := m.writerOf(h.Tail)
 	cluster.FactFields(c, f)
-	h.Tail, m.effects, m.before, m.holders = c.Data(), m.effects[:0], nil, nil
-	m.changedOrders, m.dropped = m.changedOrders[:0], m.dropped[:0]
+	h.Tail = c.Data()
+	m.pending.reset()
+	m.common.addSum(tailSum(h.Tail, start))
 
-	m.common.addSum(tailSum(h.Tail, before))
-	applied.Facts = slices.Clip(h.Tail[before-len(applied.Facts):])
+	// The entry's earlier facts lie directly before this one, so applied.Facts can be a part of the tail.
+	applied.Facts = slices.Clip(h.Tail[start-len(applied.Facts):])
+	m.countInOpenSegment(f)
+}
+
+// countInOpenSegment updates the description of the open segment after f was appended to it.
+func (m *Machine) countInOpenSegment(f *cluster.Fact) {
+	h, at := &m.history, f.Command.Time
+	h.Version = m.index
 
 	open := &h.Open
 	if open.Records == 0 {
-		open.First, open.Began, open.Latest = f.ID, at, at
-	}
-	if open.Latest.Before(at) {
+		open.First = f.ID
+		open.Began = at
 		open.Latest = at
 	}
-	open.Last, open.Bytes, h.Version = f.ID, uint64(len(h.Tail)), m.index
+	if open.Latest.Before(at) { // front ends have different clocks, so the last fact need not be the latest
+		open.Latest = at
+	}
+	open.Last = f.ID
+	open.Bytes = uint64(len(h.Tail))
 	open.Records++
-	if f.Result.Code == dems.OK {
+	if f.Result.Code == dems.OK { // a refusal is a fact, but not a change
 		open.LastChange = f.ID
 	}
 

@@ -37,10 +37,10 @@ func (m *Machine) fingerprintOf(command *dems.Command) uint64 {
 	request := *command
 	request.Time, request.Key = time.Time{}, ""
 
-	c := m.writerOf(m.encoded[:0])
+	c := m.writerOf(m.buffers.encoded[:0])
 	cluster.CommandFields(c, &request)
-	m.encoded = c.Data()
-	return xxh3.HashSeed(m.encoded, keySeed)
+	m.buffers.encoded = c.Data()
+	return xxh3.HashSeed(m.buffers.encoded, keySeed)
 }
 
 // keyTable is the idempotency keys. A full table forgets the oldest key of the user who has most, so

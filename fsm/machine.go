@@ -33,27 +33,27 @@ type Machine struct {
 
 	// The rest belongs to the entry that is being applied.
 
-	executing     int               // the number of the present command, from 1; 0 outside a command
-	refusal       cluster.Refusal   // counts if it has the entry's index
-	oversold      []oversoldEvent   // in the present command
-	effects       []dems.SeatEffect // since the last fact
-	before        *dems.Details     // for the next fact
-	holders       []dems.UserID     // for the next fact
-	changedOrders []dems.Order      // for the next fact
-	dropped       []dems.Item       // for the next fact
-	regrouped     []dems.Regrouped  // for the next fact
-	undrawn       bool              // for the next fact: its put has dropped a drawing without naming it
-	request       seatRequest       // see newRequest
-	idle          []uint32          // customers with own IDs that were left with nothing
-	timedWork     int               // how many more holds and waits may end because their time is over
-	timedFacts    uint32            // how many timed changes it has made; its commands are numbered after them
-	writer        cluster.Codec     // see writerOf
-	commands      []dems.Command    // zero memory for the next batch
-	results       []byte            // memory for the results of the next batch
-	answer        dems.Order        // memory for the last putOrder's result, which is encoded before the next command
-	encoded       []byte            // memory for the last request that had a key
-	issued        []uint64          // memory for the numbers of new tickets
-	prefetched    uint64            // has no meaning; the compiler would drop reads whose results nobody keeps
+	executing  int             // the number of the current command, from 1; 0 outside a command
+	refusal    cluster.Refusal // see ApplyRefusing; it counts only if it has the entry's index
+	oversold   []oversoldEvent // in the current command
+	pending    pendingFact
+	request    seatRequest // see newRequest
+	idle       []uint32    // customers with custom IDs that were left with nothing; see forgetIdle
+	timedWork  int         // how many more holds and waits may end because their time is over
+	timedFacts uint32      // how many timed changes it has made; its commands are numbered after them
+
+	buffers buffers
+}
+
+// buffers is memory that Apply reuses to avoid allocations. No result depends on what earlier commands have left in it.
+type buffers struct {
+	writer     cluster.Codec  // see writerOf
+	commands   []dems.Command // for decoding the next batch; all zero
+	results    []byte         // for encoding the results of the next batch
+	answer     dems.Order     // for the result of a putOrder, which is encoded before the next command runs
+	encoded    []byte         // for encoding a request that has an idempotency key
+	issued     []uint64       // for the numbers of new tickets
+	prefetched uint64         // has no meaning; the compiler would drop reads whose results nobody keeps
 }
 
 // Applied is the effect of one entry. The caller must not change Results, which the machine keeps.
@@ -146,34 +146,24 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 	if err := m.expect(index); err != nil {
 		return Applied{}, err
 	}
-	entry, err := cluster.DecodeEntryInto(m.commands, data)
+	entry, err := cluster.DecodeEntryInto(m.buffers.commands, data)
 	if err != nil {
-		m.commands = nil // it may have some
+		m.buffers.commands = nil // it may hold half a batch, and the next decoding needs zeros
 		return Applied{}, fmt.Errorf("index %d: %w", index, err)
 	}
-	if entry.Kind == cluster.RestoreEntry && entry.Backup != m.BackupID() {
-		return Applied{}, fmt.Errorf("index %d: %w: the log begins with %s, and this state is %s",
-			index, errOtherBackup, entry.Backup, m.BackupID())
-	}
-	if entry.Change.Level > cluster.MaxLevel {
-		return Applied{}, fmt.Errorf("index %d raises the level to %d: %w", index, entry.Change.Level, cluster.ErrNewer)
+	if err := m.checkCanApply(index, &entry); err != nil {
+		return Applied{}, err
 	}
 
-	m.index, m.timedWork, m.timedFacts = index, m.limits.timedWork, 0
 	applied := Applied{Kind: entry.Kind}
-	if entry.Salt != 0 && feature.Has(m.Level(), feature.Tickets) {
-		m.useSalt(entry.Salt)
-	}
-	if !entry.Time.IsZero() && feature.Has(m.Level(), feature.BoxOffice) {
-		before := m.now
-		m.confirm(entry.Time)
-		m.openSales(before, &applied)
-	}
+	m.beginEntry(index, &entry, &applied)
+
 	switch entry.Kind {
 	case cluster.BatchEntry:
+		// The results identify the batch as its front end proposed it, so without what the leader has stamped on it.
 		m.applyBatch(&entry.Batch, cluster.Unstamped(data), &applied)
-		m.commands = entry.Batch.Commands
-		clear(m.commands)
+		m.buffers.commands = entry.Batch.Commands
+		clear(m.buffers.commands)
 	case cluster.TimeEntry:
 		applied.Refused = m.applyTime(&applied)
 	case cluster.VerdictEntry:
@@ -188,10 +178,47 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 		applied.Refused = m.applyRevocation(entry.Revocation)
 	case cluster.ChangeEntry:
 		applied.Refused = m.applyChange(&entry.Change, &applied)
-	default:
+	default: // the remaining kinds register a node or a front end
 		applied.Refused = m.register(entry.Kind, &entry.Registration)
 	}
 	return m.finish(applied)
+}
+
+// checkCanApply returns an error if this node cannot apply an entry that other nodes can. It must stop then. Merely
+// refusing the entry would leave it with a different state from theirs.
+func (m *Machine) checkCanApply(index uint64, entry *cluster.Entry) error {
+	// The log of a restored cluster begins with the ID of its backup. This node was restored from another one.
+	if entry.Kind == cluster.RestoreEntry && entry.Backup != m.BackupID() {
+		return fmt.Errorf("index %d: %w: the log begins with %s, and this state is %s",
+			index, errOtherBackup, entry.Backup, m.BackupID())
+	}
+
+	// The cluster is raised to a level whose rules this binary does not have.
+	if entry.Change.Level > cluster.MaxLevel {
+		return fmt.Errorf("index %d raises the level to %d: %w", index, entry.Change.Level, cluster.ErrNewer)
+	}
+	return nil
+}
+
+// beginEntry makes entry the one that is being applied, and takes over what the leader has stamped on it. The stamps
+// count even if the entry is then refused, or is a batch that was applied before.
+func (m *Machine) beginEntry(index uint64, entry *cluster.Entry, applied *Applied) {
+	m.index = index
+	m.timedWork = m.limits.timedWork
+	m.timedFacts = 0
+
+	// The salt comes before anything that can issue a ticket, because the ticket's code depends on it.
+	if entry.Salt != 0 && feature.Has(m.Level(), feature.Tickets) {
+		m.useSalt(entry.Salt)
+	}
+
+	// The leader stamps the time only on entries that may depend on it. If the new time opens the sales of an event,
+	// its waiting list is served now, so that no command of this entry overtakes those who wait.
+	if !entry.Time.IsZero() && feature.Has(m.Level(), feature.BoxOffice) {
+		before := m.now
+		m.confirm(entry.Time)
+		m.openSales(before, applied)
+	}
 }
 
 // expect returns an error if the machine cannot apply an entry at an index.
@@ -205,22 +232,27 @@ func (m *Machine) expect(index uint64) error {
 	return nil
 }
 
-// finish seals the history if that is due, and updates the digest after an entry.
+// finish ends an entry: it forgets idle customers, seals the history if that is due, and updates the digest.
 func (m *Machine) finish(applied Applied) (Applied, error) {
 	if m.failure != nil {
 		return Applied{}, m.failure
 	}
 
-	// These may be long, and have names and events that are gone.
-	m.effects, m.changedOrders, m.dropped, m.request = nil, nil, nil, seatRequest{}
+	// Their memory is reused within an entry, but not kept beyond it: it may be large, and may refer to removed events.
+	m.pending = pendingFact{}
+	m.request = seatRequest{}
+
 	m.forgetIdle()
 	m.sealIfFull(&applied)
+
+	// The head of a city may change with every command, so it is hashed only once for the whole entry.
 	for i := range m.states {
 		if m.states[i].changed {
 			m.states[i].seal()
 		}
 	}
-	applied.StateDigest, applied.Topology = m.Digest(), m.topology.Index
+	applied.StateDigest = m.Digest()
+	applied.Topology = m.topology.Index
 	return applied, nil
 }
 
@@ -235,6 +267,6 @@ func (m *Machine) fail(format string, arguments ...any) {
 // writerOf returns a codec that appends to dst, until the next call. Codecs escape to the heap, and
 // each command needs two.
 func (m *Machine) writerOf(dst []byte) *cluster.Codec {
-	m.writer = *cluster.NewWriter(dst)
-	return &m.writer
+	m.buffers.writer = *cluster.NewWriter(dst)
+	return &m.buffers.writer
 }

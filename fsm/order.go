@@ -289,10 +289,10 @@ func (s *state) endedOrder(o *order) dems.Order {
 	return view
 }
 
-// drop removes some groups of a customer for good. It notes for the next fact what their orders have lost,
-// and what is left of them.
+// drop removes groups of one customer permanently. It notes for the next fact what their orders have lost, and what is
+// left of them.
 func (m *Machine) drop(groups []seatGroup) {
-	var touched []*order // as they were
+	var touched []*order // each once, as it was before
 	for i := range groups {
 		g := &groups[i]
 		m.removeSeats(g)
@@ -305,17 +305,19 @@ func (m *Machine) drop(groups []seatGroup) {
 			touched = append(touched, o)
 		}
 
-		m.dropped = append(m.dropped, g.item(g.size()))
+		// g may be only a part of its item, as when one ticket is cancelled. The item goes with its last seat.
+		m.pending.dropped = append(m.pending.dropped, g.item(g.size()))
 		if rest := m.groupOf(o, item{g.event.number, g.category}); rest.size() == 0 {
 			m.replaceItem(g)
 		}
 	}
 
+	// Each order gets one new revision, however many groups it has lost. One that has lost its last item is gone.
 	for _, former := range touched {
 		if o := m.orders.Get(former.number); o != nil {
-			m.changedOrders = append(m.changedOrders, m.orderView(m.revise(o)))
+			m.pending.changedOrders = append(m.pending.changedOrders, m.orderView(m.revise(o)))
 		} else {
-			m.changedOrders = append(m.changedOrders, m.endedOrder(former))
+			m.pending.changedOrders = append(m.pending.changedOrders, m.endedOrder(former))
 		}
 	}
 }

@@ -175,7 +175,7 @@ func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dem
 		result.Outcome = dems.Updated
 	}
 	m.addPlan(next)
-	m.undrawn = former.drawing != nil && next.drawing == nil && feature.Has(m.Level(), feature.DroppedDrawings)
+	m.pending.dropsDrawing = former.drawing != nil && next.drawing == nil && feature.Has(m.Level(), feature.DroppedDrawings)
 	return dems.OK
 }
 

@@ -18,7 +18,7 @@ const prefetchedCommands = 32
 func (m *Machine) prefetch(commands []dems.Command) {
 	commands = commands[:min(len(commands), prefetchedCommands)]
 	if len(commands) > 1 {
-		m.prefetched = m.prefetchCustomers(commands) + m.prefetchKeys(commands)
+		m.buffers.prefetched = m.prefetchCustomers(commands) + m.prefetchKeys(commands)
 	}
 }
 

@@ -14,53 +14,61 @@ type movedBooking struct {
 	to *move
 }
 
-func (a movedBooking) categoryName() string { return a.event.quota(a.category).name }
+func (b movedBooking) categoryName() string { return b.event.quota(b.category).name }
 
-func (a movedBooking) targetSeating() *eventSeating { return a.to.target.event.seating }
+func (b movedBooking) targetSeating() *eventSeating { return b.to.target.event.seating }
 
-func (a movedBooking) lacksPlaces() bool {
-	return a.to.places == nil && a.targetSeating().plan.has(a.categoryName())
+func (b movedBooking) lacksPlaces() bool {
+	return b.to.places == nil && b.targetSeating().plan.has(b.categoryName())
 }
 
-func (a movedBooking) take(places []seating.Place) {
-	a.to.places = places
-	a.targetSeating().openHall().Take(places...)
+func (b movedBooking) take(places []seating.Place) {
+	b.to.places = places
+	b.targetSeating().openHall().Take(places...)
 }
 
-// adjacentBookings is arrivals that belong side by side: one, or from level 5 on those of an order that have been neighbours.
+// adjacentBookings are moved bookings that should sit side by side. That is a single booking, or from level 5 on those of
+// one order that were neighbours at the removed event, such as a wheelchair user and a companion in two categories.
 type adjacentBookings []movedBooking
 
 // places returns those that the bookings have in their target so far.
-func (c adjacentBookings) places() (places []seating.Place) {
-	for _, a := range c {
-		places = append(places, a.to.places...)
+func (party adjacentBookings) places() (places []seating.Place) {
+	for _, b := range party {
+		places = append(places, b.to.places...)
 	}
 	return places
 }
 
-// choosePlaces seats the bookings in their targets. Those that can keep their former places get them first.
-// The targets have counted the seats, so the others find places, if not always together.
+// choosePlaces seats the bookings whose targets have a seating plan. It takes the places in the targets' copies of their
+// halls, so the state does not change. The targets have counted the seats, so everybody finds places, if not always
+// together.
 func (r *removal) choosePlaces(hasPartySeating bool) {
+	// Those who can keep their places get them first, before an older booking is given one of them.
 	var bookings []movedBooking
 	for i := range r.booked {
-		if a := (movedBooking{&r.booked[i], &r.moves[i]}); a.to.target != nil && a.targetSeating() != nil {
-			same, _ := a.targetSeating().samePlaces(a.seatGroup, hasPartySeating)
-			a.take(same)
-			bookings = append(bookings, a)
+		b := movedBooking{&r.booked[i], &r.moves[i]}
+		if b.to.target == nil || b.targetSeating() == nil {
+			continue
 		}
+
+		same, _ := b.targetSeating().samePlaces(b.seatGroup, hasPartySeating)
+		b.take(same)
+		bookings = append(bookings, b)
 	}
 
-	for _, c := range groupAdjacent(bookings, hasPartySeating) {
-		slices.SortFunc(c, func(a, b movedBooking) int { return cmp.Compare(a.tickets[0], b.tickets[0]) })
-		if len(c) > 1 && slices.ContainsFunc(c, movedBooking.lacksPlaces) {
-			c.seatTogether()
+	for _, party := range groupAdjacent(bookings, hasPartySeating) {
+		slices.SortFunc(party, func(x, y movedBooking) int { return cmp.Compare(x.tickets[0], y.tickets[0]) })
+
+		// Several categories need one search for all of them. A single booking is seated side by side anyway.
+		if len(party) > 1 && slices.ContainsFunc(party, movedBooking.lacksPlaces) {
+			party.seatTogether()
 		}
-		c.seatRest(hasPartySeating)
+		party.seatRest(hasPartySeating)
 	}
 }
 
-// samePlaces returns the places that a group has at another event if it can have them all here, and how many of them are
-// blocked. From level 5 on it can have those that both events block. The receiver may be nil.
+// samePlaces returns the places here that have the names and the category of those that g has at another event, and how
+// many of them are blocked. It returns nil unless g can have them all. The receiver may be nil.
 func (s *eventSeating) samePlaces(g *seatGroup, hasPartySeating bool) (same []seating.Place, blocked uint32) {
 	former := g.places()
 	if s == nil || len(former) == 0 {
@@ -72,59 +80,73 @@ func (s *eventSeating) samePlaces(g *seatGroup, hasPartySeating bool) (same []se
 		return nil, 0
 	}
 	for i, place := range same {
-		switch {
-		case !s.hall.IsBlocked(place):
-		case hasPartySeating && g.event.seating.hall.IsBlocked(former[i]):
-			blocked++
-		default:
+		if !s.hall.IsBlocked(place) {
+			continue
+		}
+
+		// A place that both events block, such as a wheelchair space, was the guest's despite the block. From level 5 on
+		// the guest keeps it. One that only this event blocks is kept back for another reason.
+		mayKeep := hasPartySeating && g.event.seating.hall.IsBlocked(former[i])
+		if !mayKeep {
 			return nil, 0
 		}
+		blocked++
 	}
 	return same, blocked
 }
 
-// groupAdjacent groups arrivals, oldest first.
+// groupAdjacent divides bookings into those that should sit side by side, oldest first.
 func groupAdjacent(bookings []movedBooking, hasPartySeating bool) (all []adjacentBookings) {
-	var ofOrder packed.Map[[]int] // indexes in all
-	for i, a := range bookings {
-		all = append(all, bookings[i:i+1:i+1])
-		if !hasPartySeating || !a.inOrder || a.event.seating == nil {
+	var ofOrder packed.Map[[]int] // for each order, the indexes of its bookings in all
+	for i, b := range bookings {
+		all = append(all, bookings[i:i+1:i+1]) // each begins alone
+		canHaveNeighbours := hasPartySeating && b.inOrder && b.event.seating != nil
+		if !canHaveNeighbours {
 			continue
 		}
 
-		// It may link several companies. Each joins the next older one.
-		earlier, _ := ofOrder.Get(uint64(a.owner.Value()))
+		// A booking may have sat between two earlier ones, and so link them. Each set is merged into the next older one
+		// that the booking touches, and leaves nil behind.
+		earlier, _ := ofOrder.Get(uint64(b.owner.Value()))
 		own := i
 		for _, at := range slices.Backward(earlier) {
-			if slices.ContainsFunc(all[at], a.wasBeside) {
-				all[at], all[own] = append(all[at], all[own]...), nil
+			if slices.ContainsFunc(all[at], b.wasBeside) {
+				all[at] = append(all[at], all[own]...)
+				all[own] = nil
 				own = at
 			}
 		}
-		ofOrder.Set(uint64(a.owner.Value()), append(earlier, i))
+		ofOrder.Set(uint64(b.owner.Value()), append(earlier, i))
 	}
-	return slices.DeleteFunc(all, func(c adjacentBookings) bool { return c == nil })
+	return slices.DeleteFunc(all, func(party adjacentBookings) bool { return party == nil })
 }
 
 // wasBeside reports whether two bookings have neighbouring places at the removed event.
-func (a movedBooking) wasBeside(other movedBooking) bool {
-	layout, these, those := a.event.plan().layout, a.places(), other.places()
+func (b movedBooking) wasBeside(other movedBooking) bool {
+	layout, these, those := b.event.plan().layout, b.places(), other.places()
+
+	// A run is a stretch of neighbours. There are fewer of them together than apart exactly if two runs touch.
 	return len(layout.Runs(slices.Concat(these, those))) < len(layout.Runs(these))+len(layout.Runs(those))
 }
 
-// seatTogether seats a company of several categories side by side, if it can: around the places that it has kept, or
-// else without them. It never gives up blocked ones, because the target has counted no free places for those.
-func (c adjacentBookings) seatTogether() {
-	var categories []string
-	for _, a := range c {
-		categories = append(categories, slices.Repeat([]string{a.categoryName()}, int(a.size()))...)
+// seatTogether seats bookings of several categories side by side. If it finds no such places, it changes nothing.
+func (party adjacentBookings) seatTogether() {
+	var categories []string // of each seat
+	for _, b := range party {
+		categories = append(categories, slices.Repeat([]string{b.categoryName()}, int(b.size()))...)
 	}
 	slices.Sort(categories)
 
-	hall, kept := c[0].targetSeating().openHall(), c.places()
+	// The first choice is a run around the places that some of them have kept.
+	hall := party[0].targetSeating().openHall()
 	chooser := seating.Usher{Hall: hall}
+	kept := party.places()
 	run := chooser.Mixed(categories, kept)
-	if run == nil && len(kept) > 0 && !slices.ContainsFunc(kept, hall.IsBlocked) {
+
+	// The second is a run anywhere, for which the kept places count as free. Blocked ones are never given up, because
+	// the target has counted no free places for those seats.
+	mayGiveUpKept := len(kept) > 0 && !slices.ContainsFunc(kept, hall.IsBlocked)
+	if run == nil && mayGiveUpKept {
 		hall.Release(kept...)
 		run = chooser.Mixed(categories, nil)
 		hall.Take(kept...)
@@ -133,33 +155,38 @@ func (c adjacentBookings) seatTogether() {
 		return
 	}
 
-	for _, a := range c {
-		isOther := func(p seating.Place) bool { return hall.Plan().CategoryOf(p) != a.categoryName() }
+	// Each booking gets the places of its category. If it has exactly those, each of its tickets stays where it is.
+	for _, b := range party {
+		isOther := func(p seating.Place) bool { return hall.Plan().CategoryOf(p) != b.categoryName() }
 		own := slices.DeleteFunc(slices.Clone(run), isOther)
-		if !slices.Equal(own, slices.Sorted(slices.Values(a.to.places))) {
-			hall.Release(a.to.places...)
-			a.take(own)
+		if !slices.Equal(own, slices.Sorted(slices.Values(b.to.places))) {
+			hall.Release(b.to.places...)
+			b.take(own)
 		}
 	}
 }
 
-// seatRest seats the bookings that have no places yet, near the others. It notes whether the company sits apart.
-func (c adjacentBookings) seatRest(hasPartySeating bool) {
-	hall, seats := c[0].targetSeating().openHall(), 0
-	for _, a := range c {
-		size := int(a.size())
+// seatRest seats the bookings that have no places yet, and notes whether they all sit side by side.
+func (party adjacentBookings) seatRest(hasPartySeating bool) {
+	hall := party[0].targetSeating().openHall()
+	seats := 0
+	for _, b := range party {
+		size := int(b.size())
 		seats += size
-		if others := c.places(); a.lacksPlaces() && len(others) > 0 {
-			a.take(seating.Usher{Hall: hall}.Near(others, a.categoryName(), size, size))
+
+		// The first choice is one gap near the others. Failing that, any places are better than a cancellation.
+		if others := party.places(); b.lacksPlaces() && len(others) > 0 {
+			b.take(seating.Usher{Hall: hall}.Near(others, b.categoryName(), size, size))
 		}
-		if a.lacksPlaces() {
-			a.take(hall.Chooser(hasPartySeating).Best(a.categoryName(), size, true))
+		if b.lacksPlaces() {
+			b.take(hall.Chooser(hasPartySeating).Best(b.categoryName(), size, true))
 		}
 	}
 
-	places := c.places()
+	// There are fewer places than seats if the target only counts one of the categories. Such a booking is not marked.
+	places := party.places()
 	isApart := len(places) < seats || !hall.Plan().SideBySide(places)
-	for _, a := range c {
-		a.to.apart = isApart && a.to.places != nil
+	for _, b := range party {
+		b.to.apart = isApart && b.to.places != nil
 	}
 }

@@ -8,54 +8,66 @@ import (
 	"dems/internal/seating"
 )
 
-// seatRequest is a change of one customer's seats: what it gives up, and what it wants instead. Every operation that
-// takes a seat is one: a booking, a hold, a swap, an order. It is judged on the state that it would leave, before
-// anything changes.
+// seatRequest is a change of one customer's seats: what the customer gives up, and what it wants instead. Every operation
+// that takes a seat builds one: a booking, a hold, a swap, an order. The request is validated against the state that it
+// would leave, before anything changes, so a refusal has nothing to undo.
+//
+// Seats that merely stay, or change from held to booked, are both freed and wanted. want.kept says how many those are.
 type seatRequest struct {
-	command         *dems.Command
-	customer        *customer // nil if the state has none yet
-	freed           []seatGroup
-	wanted          []want
-	counts          []eventCount   // one for each of their events
-	atFault         dems.PlaceList // the places for which validateSeats has refused it
-	cart            *order         // the held order that a putOrder takes over, or nil
-	hasPartySeating bool           // as state.hasPartySeating
-	hasTypes        bool           // the level has ticket types
-	pictures        uint64         // as Machine.pictures
+	command  *dems.Command
+	customer *customer // nil if the state has none yet
+	freed    []seatGroup
+	wanted   []want
+	counts   []eventCount   // one for each event in freed and wanted
+	atFault  dems.PlaceList // the places because of which validateSeats has refused it
+
+	// cart is the held order that a putOrder takes over with fromOrder, or nil. It may be another customer's, as when a
+	// visitor fills a cart and signs in afterwards.
+	cart *order
+
+	hasPartySeating bool   // as state.hasPartySeating
+	hasTypes        bool   // the level has ticket types
+	pictures        uint64 // as Machine.pictures
 }
 
-// want is seats of one event and category.
+// want is the seats of one event and category that the customer is to have afterwards.
 type want struct {
 	event    *event
 	category category
 	seats    uint32
-	kept     uint32 // those that the customer has already; they cannot be refused
-	received uint32 // of those, the ones that were another customer's; only the receiver's limits can refuse them
 
-	picked dems.PlaceList
-	apart  bool
+	// kept is how many of seats the request frees itself. They need no free capacity and no open sales window.
+	kept uint32
+	// received is how many of kept come from another customer's cart. They count against this customer's limits.
+	received uint32
+
+	picked dems.PlaceList // the places that the command names; "" lets DEMS choose
+	apart  bool           // the party accepts places that are not side by side
 	types  dems.TicketTypes
 
-	// validateSeats fills in the rest.
+	// validateSeats fills these in.
 	places  []seating.Place // of all its seats
-	atFault dems.PlaceList  // the picked places for which it is refused
+	atFault dems.PlaceList  // the picked places because of which it is refused
 
-	formerPlaces dems.PlaceList // of the tickets that an order keeps, once it has moved one
-	held         []typedSeat    // that an order takes over, if the event has seats with types
+	// applyOrder fills these in.
+	formerPlaces dems.PlaceList // of the tickets that an order keeps, if it has moved one
+	held         []typedSeat    // the held seats that an order takes over, if the event has seats with types
 }
 
-// eventCount counts the customer's seats of one event, before and after the request.
+// eventCount counts what a request does to the seats of one event.
 type eventCount struct {
 	event         *event
-	before, after int
-	more          int // seats that the event has taken afterwards, by any customer
+	before, after int // the customer's seats
+	more          int // by how much the taken seats of all customers grow; negative if they shrink
 }
 
-// newRequest returns an empty request for the customer of a command, until the next call.
+// newRequest returns an empty request for c, the customer of command. It is valid until the next call.
 func (m *Machine) newRequest(command *dems.Command, c *customer) *seatRequest {
 	r := &m.request
 	*r = seatRequest{command: command, customer: c, freed: r.freed[:0], wanted: r.wanted[:0], counts: r.counts[:0]}
-	r.hasPartySeating, r.hasTypes, r.pictures = m.hasPartySeating(), feature.Has(m.Level(), feature.TicketTypes), m.pictures
+	r.hasPartySeating = m.hasPartySeating()
+	r.hasTypes = feature.Has(m.Level(), feature.TicketTypes)
+	r.pictures = m.pictures
 	return r
 }
 
@@ -73,15 +85,16 @@ func (r *seatRequest) countOf(e *event) *eventCount {
 
 // free adds seats that the customer gives up, or keeps in another form.
 func (r *seatRequest) free(g seatGroup) {
-	r.receive(g).after -= int(g.size())
+	r.freed = append(r.freed, g)
+	count := r.countOf(g.event)
+	count.after -= int(g.size())
+	count.more -= int(g.size())
 }
 
-// receive adds seats that any customer gives up, and returns their count.
-func (r *seatRequest) receive(g seatGroup) *eventCount {
+// freeOfOther adds seats that another customer gives up. They make room at the event, but were never this customer's.
+func (r *seatRequest) freeOfOther(g seatGroup) {
 	r.freed = append(r.freed, g)
-	t := r.countOf(g.event)
-	t.more -= int(g.size())
-	return t
+	r.countOf(g.event).more -= int(g.size())
 }
 
 // freedIn returns how many seats of an event and a category are freed.
@@ -94,17 +107,26 @@ func (r *seatRequest) freedIn(e *event, c category) (seats uint32) {
 	return seats
 }
 
-// want adds seats that the customer wants.
+// want adds seats that the customer wants. It counts only those that the customer has already. addWant counts the others
+// one want at a time, so a refusal names the first want that exceeds a limit.
 func (r *seatRequest) want(w want) {
 	r.wanted = append(r.wanted, w)
-	t := r.countOf(w.event)
-	t.after += int(w.kept - w.received)
-	t.more += int(w.kept)
+	count := r.countOf(w.event)
+	count.after += int(w.kept - w.received)
+	count.more += int(w.kept)
 }
 
-// indexOfWantFor returns the place of the want with the event and the category of a group, or -1.
+// matches reports whether g has the event and the category of w.
+func (w *want) matches(g *seatGroup) bool { return g.event == w.event && g.category == w.category }
+
+// indexOfWantFor returns the index of the want with the event and the category of g, or -1.
 func (r *seatRequest) indexOfWantFor(g *seatGroup) int {
-	return slices.IndexFunc(r.wanted, func(w want) bool { return w.event == g.event && w.category == g.category })
+	for at := range r.wanted {
+		if r.wanted[at].matches(g) {
+			return at
+		}
+	}
+	return -1
 }
 
 // kept returns how many seats the customer keeps of the event and the category of a freed group.
@@ -115,7 +137,8 @@ func (r *seatRequest) kept(g *seatGroup) uint32 {
 	return 0
 }
 
-// indexOfUnsoldCategory returns the place of the first want with new seats of a category that its event does not sell, or -1.
+// indexOfUnsoldCategory returns the index of the first want with new seats of a category that its event does not sell,
+// or -1. Kept seats are exempt: those that were sold before the event had categories stay valid.
 func (r *seatRequest) indexOfUnsoldCategory() int {
 	return slices.IndexFunc(r.wanted, func(w want) bool { return w.seats > w.kept && !w.event.sells(w.category) })
 }
@@ -126,8 +149,8 @@ var seatChecks = []dems.Code{
 	dems.MonthlyLimit,
 }
 
-// validateSeats returns the earliest of the seatChecks that a want fails, and the first want that fails it. Kept
-// seats count from the beginning, and new ones are added in the order of their wants.
+// validateSeats returns the earliest of the seatChecks that any want fails, and the index of the first want that fails
+// it. If there is none, every want has its places. It looks at all wants, because a later one may fail an earlier check.
 func (s *state) validateSeats(r *seatRequest) (refusal dems.Code, at int) {
 	for i := range r.wanted {
 		code := s.addWant(r, &r.wanted[i])
@@ -136,31 +159,37 @@ func (s *state) validateSeats(r *seatRequest) (refusal dems.Code, at int) {
 		}
 
 		if refusal == dems.OK || slices.Index(seatChecks, code) < slices.Index(seatChecks, refusal) {
-			refusal, at, r.atFault = code, i, r.wanted[i].atFault
+			refusal = code
+			at = i
+			r.atFault = r.wanted[i].atFault
 		}
 	}
 	return refusal, at
 }
 
-// addWant counts the new seats of a want, and checks them. The window does not bind managers.
+// addWant counts the seats of w that are new to the customer, and makes the seatChecks for them.
 func (s *state) addWant(r *seatRequest, w *want) dems.Code {
 	added := int(w.seats - w.kept)
 	if added == 0 && w.received == 0 {
+		// The customer has all these seats already, and keeps them even if sales have closed or a limit was lowered since.
+		// The want may still pick other places.
 		return r.findPlaces(w)
 	}
 
-	e, t := w.event, r.countOf(w.event)
-	t.after += added + int(w.received)
-	t.more += added
+	e := w.event
+	count := r.countOf(e)
+	count.after += added + int(w.received)
+	count.more += added
 
+	// Managers may sell outside the sales window. Seats from a cart are held already, so they are not a new sale.
 	isBoundByWindow := !r.command.By.IsManager() && added > 0
 	switch {
 	case isBoundByWindow && !s.isOnSale(e):
 		return dems.SalesClosed
-	case t.after > int(e.seatsPerCustomer()):
+	case count.after > int(e.seatsPerCustomer()):
 		return dems.TooManySeats
 	}
-	if code := r.findRoom(w, t); code != dems.OK {
+	if code := r.findRoom(w, count); code != dems.OK {
 		return code
 	}
 	if !s.withinLimit(r.command.Customer, r.customer, e, r.moreEventsLike(e)) {
@@ -169,14 +198,15 @@ func (s *state) addWant(r *seatRequest, w *want) dems.Code {
 	return dems.OK
 }
 
-// findRoom checks the capacity, the category and the places for a want that its count includes.
-func (r *seatRequest) findRoom(w *want, t *eventCount) dems.Code {
-	if w.seats == w.kept {
+// findRoom checks that the event and the category have room for w, and finds its places. count includes w.
+func (r *seatRequest) findRoom(w *want, count *eventCount) dems.Code {
+	if w.seats == w.kept { // all come from the customer or a cart, so the event has counted them already
 		return r.findPlaces(w)
 	}
 
+	// Seats that the request frees count as room, so an exchange works at a full event.
 	e := w.event
-	fitsEvent := t.more <= int(e.free())
+	fitsEvent := count.more <= int(e.free())
 	fitsCategory := w.seats <= e.freeWith(w.category, r.pickedBlocked(w))+r.freedIn(e, w.category)
 	if !fitsEvent || !fitsCategory {
 		return dems.EventFull
@@ -184,24 +214,26 @@ func (r *seatRequest) findRoom(w *want, t *eventCount) dems.Code {
 	return r.findPlaces(w)
 }
 
-// moreEventsLike returns by how much the request changes the number of events that the monthly limit
-// counts together with one.
+// moreEventsLike returns by how much the request changes the number of the customer's events that the monthly limit
+// counts together with e. An event counts once, however many seats the customer has of it.
 func (r *seatRequest) moreEventsLike(e *event) (more int) {
-	for _, t := range r.counts {
-		if t.event.countsWith(e, r.command.Customer) {
-			more += min(t.after, 1) - min(t.before, 1)
+	for _, count := range r.counts {
+		if count.event.countsWith(e, r.command.Customer) {
+			more += min(count.after, 1) - min(count.before, 1)
 		}
 	}
 	return more
 }
 
-// updateWaitlistsAfter ends a request that was carried out: the seats that it has not kept go to those who wait.
-// Other places for the same seats may have opened a gap, too.
+// updateWaitlistsAfter offers the room that an applied request has left to those who wait.
 func (m *Machine) updateWaitlistsAfter(r *seatRequest) {
 	for i := range r.freed {
 		g := &r.freed[i]
+		hasFreedSeats := r.kept(g) < r.freedIn(g.event, g.category)
+
+		// With a seating plan, the same number of seats in other places can open a gap that fits a waiting party.
 		mayLeaveGap := g.event.seating != nil
-		if r.kept(g) < r.freedIn(g.event, g.category) || mayLeaveGap {
+		if hasFreedSeats || mayLeaveGap {
 			m.updateWaitlist(g.event)
 		}
 	}

@@ -10,37 +10,41 @@ import (
 // This file has the check of places, which validateSeats makes after that of the capacity. A request has one want for
 // each event and category, and a gap has one category, so the wants do not compete for places.
 
-// former returns the first group that the request frees of a want's event and category, or an empty one.
+// former returns the first freed group that matches w, or an empty one. An order frees its own seats first, so if it has
+// tickets for w, these are they.
 func (r *seatRequest) former(w *want) seatGroup {
 	for i := range r.freed {
-		if g := &r.freed[i]; g.event == w.event && g.category == w.category {
+		if g := &r.freed[i]; w.matches(g) {
 			return *g
 		}
 	}
 	return seatGroup{event: w.event}
 }
 
-// ownPlaces returns the places that the request frees of a want's event and category. Those of tickets come first.
-// The caller must not change them.
+// ownPlaces returns the places of the freed groups that match w. Those of tickets come first. The caller must not change
+// them.
 func (r *seatRequest) ownPlaces(w *want) (own []seating.Place) {
 	for i := range r.freed {
-		switch g := &r.freed[i]; {
-		case g.event != w.event || g.category != w.category:
-		case own == nil:
+		g := &r.freed[i]
+		if !w.matches(g) {
+			continue
+		}
+
+		if own == nil { // there is usually one group, whose places need no copy
 			own = g.places()
-		default:
+		} else {
 			own = slices.Concat(own, g.places())
 		}
 	}
 	return own
 }
 
-// findPlaces gives a want its places, or returns why it cannot have any.
+// findPlaces gives w its places, or returns why it cannot have any. It does not take them yet.
 func (r *seatRequest) findPlaces(w *want) dems.Code {
 	switch {
 	case w.picked != "":
 		return r.pickPlaces(w)
-	case !w.event.isNumbered(w.category):
+	case !w.event.isNumbered(w.category): // its seats are only counted
 		return dems.OK
 	}
 
@@ -48,12 +52,15 @@ func (r *seatRequest) findPlaces(w *want) dems.Code {
 	switch {
 	case w.places != nil:
 		return dems.OK
-	case w.apart: // its own places were counted as free, but are blocked
+	case w.apart:
+		// Any free places would do, and findRoom has counted enough. But it has counted the places that the request
+		// frees, and some of those were blocked after they were taken, so they cannot be chosen again.
 		return dems.EventFull
 	}
 	return dems.NotTogether
 }
 
+// pickPlaces gives w the places that it names. A place that the request frees can be picked again, even if it is blocked.
 func (r *seatRequest) pickPlaces(w *want) dems.Code {
 	e, own := w.event, r.ownPlaces(w)
 
@@ -83,10 +90,12 @@ func (r *seatRequest) pickPlaces(w *want) dems.Code {
 
 // mayPick reports whether the request can pick a place that its customer does not have yet.
 func (r *seatRequest) mayPick(e *event, place seating.Place) bool {
-	isLocal := r.command.By.City == e.key.ID.City || !r.hasPartySeating
-	isInCharge := r.command.By.IsManager() && isLocal
-	isKeptBack := e.seating.hall.IsBlocked(place) && !isInCharge
-	return !e.seating.hall.IsTaken(place) && !isKeptBack
+	// Managers may hand out blocked places. From level 5 on, only those of the event's city may.
+	isInCharge := r.command.By.City == e.key.ID.City || !r.hasPartySeating
+	mayPickBlocked := r.command.By.IsManager() && isInCharge
+
+	hall := e.seating.hall
+	return !hall.IsTaken(place) && (mayPickBlocked || !hall.IsBlocked(place))
 }
 
 // pickedBlocked returns how many blocked places a manager picks. They do not count as free, and yet they fit.
@@ -105,28 +114,45 @@ func (r *seatRequest) pickedBlocked(w *want) (count uint32) {
 	return count
 }
 
-// choosePlaces returns the places of a want that has picked none, or nil.
+// choosePlaces returns the places for a want that has picked none, or nil if there are none. Tickets never move, because
+// they may have been printed. Held seats can.
 func (r *seatRequest) choosePlaces(w *want) []seating.Place {
-	chooser, category := w.event.seating.hall.Chooser(r.hasPartySeating), w.event.quota(w.category).name
-	own, size := r.ownPlaces(w), int(w.seats)
-	if len(own) == 0 {
+	e := w.event
+	chooser := e.seating.hall.Chooser(r.hasPartySeating)
+	category := e.quota(w.category).name
+	size := int(w.seats)
+
+	own := r.ownPlaces(w)
+	if len(own) == 0 { // it is a new party
 		return chooser.Best(category, size, w.apart)
 	}
 
-	switch booked := len(r.former(w).tickets); {
+	booked := len(r.former(w).tickets) // own[:booked] are the places of tickets, and the rest are held
+	switch {
 	case len(own) == size:
+		// The party stays as it is, or confirms its hold.
 		return own
+
 	case booked == 0:
-		if e := w.event; e.generation != r.pictures || !e.seating.ownsHall { // a snapshot or a picture reads the hall
+		// A held party changes its size, and is seated again with its own places counted as free. BestInstead frees them
+		// in the hall while it searches, so it needs a copy if a snapshot or a picture may be reading the hall.
+		if isShared := e.generation != r.pictures || !e.seating.ownsHall; isShared {
 			chooser = e.seating.hall.Clone().Chooser(r.hasPartySeating)
 		}
-		return chooser.BestInstead(own, category, size, w.apart, r.command.Seconds == 0)
+		confirms := r.command.Seconds == 0
+		return chooser.BestInstead(own, category, size, w.apart, confirms)
+
 	case booked >= size:
-		return own // each ticket that stays keeps its place
-	case len(own) > size: // it takes a part of a cart
-		return slices.Concat(own[:booked], w.event.plan().layout.Joining(own[:booked], own[booked:], size-booked))
+		// The tickets are enough, or too many. givenUp decides which ones stay, and each keeps its place. So own may be
+		// longer than size: no ticket is added that would use the rest.
+		return own
+
+	case len(own) > size:
+		// A booked party grows by some of the held seats that it takes over, preferably those beside its tickets.
+		return slices.Concat(own[:booked], e.plan().layout.Joining(own[:booked], own[booked:], size-booked))
 	}
 
+	// A booked party grows by more than it holds.
 	more := chooser.Added(own, category, size-len(own), w.apart)
 	if more == nil {
 		return nil
@@ -142,15 +168,15 @@ func (w *want) movesTickets(g *seatGroup) bool {
 	return !slices.Equal(slices.Sorted(w.picked.All()), slices.Sorted(g.placeNames().All()))
 }
 
-// reseat moves those tickets of l that are not in the places of w to those of them that no ticket has. It
-// returns the places that are left, and the former places of all tickets if one has moved.
+// reseat moves each ticket of g whose place is not among those of w to one that is, and that no ticket has. It returns
+// the places of w that are left for new tickets, and the previous places of all tickets if one has moved.
 func (m *Machine) reseat(g seatGroup, w *want) (left, former []seating.Place) {
-	own, places := g.places(), w.places
-	left = slices.DeleteFunc(slices.Clone(places), func(p seating.Place) bool { return slices.Contains(own, p) })
+	own := g.places()
+	left = slices.DeleteFunc(slices.Clone(w.places), func(p seating.Place) bool { return slices.Contains(own, p) })
 
 	moved := seatGroup{event: g.event}
 	for i, place := range own {
-		if !slices.Contains(places, place) {
+		if !slices.Contains(w.places, place) {
 			moved.tickets = append(moved.tickets, g.tickets[i])
 		}
 	}
@@ -158,6 +184,7 @@ func (m *Machine) reseat(g seatGroup, w *want) (left, former []seating.Place) {
 		return left, nil
 	}
 
+	// The order has given up its surplus tickets already, so there are enough places for those that move.
 	left = w.matchTypes(&moved, left)
 	m.moveTickets(moved, left[:len(moved.tickets)])
 	return left[len(moved.tickets):], own

@@ -52,15 +52,15 @@ func ofType(name string) func(typedSeat) bool {
 // ownSeats returns the seats that the request frees of a want's event and category, in the order of ownPlaces.
 func (r *seatRequest) ownSeats(w *want) (own []typedSeat) {
 	for i := range r.freed {
-		if g := &r.freed[i]; g.event == w.event && g.category == w.category {
+		if g := &r.freed[i]; w.matches(g) {
 			own = append(own, typedSeats(g.typeNames(), g.places())...)
 		}
 	}
 	return own
 }
 
-// indexOfUnlistedType returns the first want with a type that its event does not list, or -1. A want may keep such a type for as
-// many seats as have it.
+// indexOfUnlistedType returns the index of the first want with a ticket type that its event does not list, or -1. An
+// event may have stopped listing a type, so a want can keep one for as many seats as have it.
 func (r *seatRequest) indexOfUnlistedType() int {
 	for at := range r.wanted {
 		w := &r.wanted[at]
@@ -68,9 +68,12 @@ func (r *seatRequest) indexOfUnlistedType() int {
 			continue
 		}
 
-		listed, own := slices.Collect(w.event.listedTypes().All()), r.ownSeats(w)
+		listed := slices.Collect(w.event.listedTypes().All())
+		own := r.ownSeats(w)
 		for name := range w.types.All() {
-			if _, isKept := takeSeat(&own, ofType(name)); !isKept && name != "" && !slices.Contains(listed, name) {
+			_, isKept := takeSeat(&own, ofType(name))
+			isAllowed := isKept || name == "" || slices.Contains(listed, name) // "" is a seat without a type
+			if !isAllowed {
 				return at
 			}
 		}
@@ -78,24 +81,26 @@ func (r *seatRequest) indexOfUnlistedType() int {
 	return -1
 }
 
-// retypesTickets reports whether a want gives the tickets of a group other types. It has as many seats, and moves none.
+// retypesTickets reports whether w gives the tickets of g other types. w must have as many seats as g, and move none.
 func (w *want) retypesTickets(g *seatGroup) bool {
-	if w.types == "" {
+	if w.types == "" { // the tickets keep theirs
 		return false
 	}
 
 	names := slices.Collect(w.types.All())
-	if w.picked == "" {
+	if w.picked == "" { // the types are in the order of the tickets
 		return !slices.Equal(names, g.typeNames())
 	}
 
+	// The types are in the order of the picked places.
 	picked := slices.Collect(w.picked.All())
 	return slices.ContainsFunc(g.tickets, func(number uint64) bool {
 		return names[slices.Index(picked, g.event.placeName(number))] != g.event.typeOfTicket(number)
 	})
 }
 
-// askedSeats returns the seats for which a want that has been validated names types.
+// askedSeats returns the types that a validated want names. Each has a place only if the want has picked it: a place that
+// DEMS has chosen says nothing about which type belongs there.
 func (w *want) askedSeats() []typedSeat {
 	if w.picked == "" {
 		return typedSeats(slices.Collect(w.types.All()), nil)
@@ -103,14 +108,18 @@ func (w *want) askedSeats() []typedSeat {
 	return typedSeats(slices.Collect(w.types.All()), w.places)
 }
 
-// namedByPlaceAndType returns the tickets of l whose places the want picks with their types. Used tickets stay anyway, and
-// count against the asked types first. The unused ones for which that leaves no seat of their type are displaced.
+// namedByPlaceAndType returns the tickets of g that w names exactly: it picks their place, with the type that they have.
+//
+// Used tickets stay in any case, so they use up the asked types first. An exactly named ticket is repeated if it is used
+// or a seat of its type is left for it, and displaced otherwise. For example, w asks for one Adult and one Child, and
+// names an unused Child ticket, but another Child ticket is used. Keeping both would turn one into an Adult.
 func (w *want) namedByPlaceAndType(g *seatGroup) (repeated, displaced []uint64) {
 	if w.picked == "" || w.types == "" {
 		return nil, nil
 	}
 
-	asked, left := w.askedSeats(), w.askedSeats()
+	asked := w.askedSeats()
+	left := w.askedSeats()
 	takeType := func(name string) bool {
 		_, found := takeSeat(&left, ofType(name))
 		return found
@@ -118,33 +127,33 @@ func (w *want) namedByPlaceAndType(g *seatGroup) (repeated, displaced []uint64) 
 
 	own := typedSeats(g.typeNames(), g.places())
 	for i, seat := range own {
-		if at := slices.IndexFunc(asked, atPlace(seat.place)); at >= 0 { // it stays there, and gets that type
+		if !g.event.isCheckedIn(g.tickets[i]) {
+			continue
+		}
+		if at := slices.IndexFunc(asked, atPlace(seat.place)); at >= 0 { // it stays there, and gets the type asked for there
 			seat = asked[at]
 		}
-		if g.event.isCheckedIn(g.tickets[i]) {
-			takeType(seat.name)
-		}
+		takeType(seat.name)
 	}
 
 	for i, number := range g.tickets {
-		switch seat := own[i]; {
-		case !slices.Contains(asked, seat):
-		case g.event.isCheckedIn(number) || takeType(seat.name):
+		if !slices.Contains(asked, own[i]) {
+			continue
+		}
+
+		if g.event.isCheckedIn(number) || takeType(own[i].name) { // a used one has taken its type above
 			repeated = append(repeated, number)
-		default:
+		} else {
 			displaced = append(displaced, number)
 		}
 	}
 	return repeated, displaced
 }
 
-// namedByType returns the tickets of a group whose types the want names. Each type counts for one ticket, and for none of
-// these if a ticket has its picked place.
-//
-// Types go to the tickets in their order. So of equal tickets it prefers the used ones, then those that stand where the
-// want has their type, and then the oldest.
+// namedByType returns the tickets of g that w names by their type alone. Each asked type stands for one ticket. A type
+// whose picked place has a ticket stands for that one, which is not returned.
 func (w *want) namedByType(g *seatGroup) (named []uint64) {
-	asked, names := w.askedSeats(), slices.Collect(w.types.All())
+	asked := w.askedSeats() // those that stand for no ticket yet
 	var picked []uint64
 	for _, number := range g.tickets {
 		if place, isNumbered := g.event.placeOfTicket(number); isNumbered {
@@ -154,12 +163,15 @@ func (w *want) namedByType(g *seatGroup) (named []uint64) {
 		}
 	}
 
+	// nameIf goes through the tickets, oldest first, and names each preferred one whose type is still asked for. position
+	// is the index that the ticket would have among those that stay.
 	nameIf := func(isPreferred func(number uint64, position int) bool) {
-		position := 0 // among the tickets that stay
+		position := 0
 		for _, number := range g.tickets {
 			stays := slices.Contains(picked, number) || slices.Contains(named, number)
 			if !stays && len(asked) > 0 && isPreferred(number, position) {
-				if _, stays = takeSeat(&asked, ofType(g.event.typeOfTicket(number))); stays {
+				_, stays = takeSeat(&asked, ofType(g.event.typeOfTicket(number)))
+				if stays {
 					named = append(named, number)
 				}
 			}
@@ -168,8 +180,13 @@ func (w *want) namedByType(g *seatGroup) (named []uint64) {
 			}
 		}
 	}
+
+	// Of several tickets with one type, the used ones come first, because they stay in any case.
 	nameIf(func(number uint64, _ int) bool { return g.event.isCheckedIn(number) })
+	// typeItem hands the types out in the order of the tickets. So a ticket at the position of its type keeps that type.
+	names := slices.Collect(w.types.All())
 	nameIf(func(number uint64, position int) bool { return names[position] == g.event.typeOfTicket(number) })
+	// The oldest tickets take the types that remain.
 	nameIf(func(uint64, int) bool { return true })
 	return named
 }
@@ -190,47 +207,58 @@ func (w *want) matchTypes(moved *seatGroup, free []seating.Place) []seating.Plac
 		}
 	}
 
+	// The tickets that have found no place of their type, and then the new ones, get the rest.
 	for _, seat := range open {
 		places[slices.Index(places, noPlace)] = seat.place
 	}
 	return places
 }
 
-// noteHeldTypes notes the held seats that each want takes over, before their holds end. Those of the cart come first,
-// because they are the buyer's latest choice.
+// noteHeldTypes fills in want.held. Ending a hold forgets its types, so this has to run before.
 func (r *seatRequest) noteHeldTypes() {
 	for i := range r.wanted {
 		w := &r.wanted[i]
-		if w.event.types == nil {
+		if w.event.types == nil { // no seat of the event has a type
 			continue
 		}
 
 		for j := range r.freed {
-			switch g := &r.freed[j]; {
-			case g.event != w.event || g.category != w.category || !g.isHeld():
-			case r.isOfCart(g):
-				w.held = append(typedSeats(g.typeNames(), g.places()), w.held...)
-			default:
-				w.held = append(w.held, typedSeats(g.typeNames(), g.places())...)
+			g := &r.freed[j]
+			if !w.matches(g) || !g.isHeld() {
+				continue
+			}
+
+			seats := typedSeats(g.typeNames(), g.places())
+			if r.isOfCart(g) { // the cart is the customer's latest choice, so its types are handed out first
+				w.held = append(seats, w.held...)
+			} else {
+				w.held = append(w.held, seats...)
 			}
 		}
 	}
 }
 
-// typeItem gives types to the seats that an order has for a want. If the want names none, its tickets keep theirs, and
-// the other seats get those of the held ones. A type goes to the seat that has its place, and the rest go in their order.
+// typeItem gives ticket types to the seats that o has for w.
 func (m *Machine) typeItem(r *seatRequest, o *order, w *want) {
-	if w.types == "" && len(w.held) == 0 {
+	var given []typedSeat // the types to hand out
+	var first int         // the index of the first seat that gets one
+	switch {
+	case w.types != "":
+		// The command names the type of every seat.
+		given = w.askedSeats()
+	case len(w.held) > 0:
+		// It names none. The order's tickets keep theirs, and the seats after them inherit those of the holds.
+		given = w.held
+		first = len(r.former(w).tickets)
+	default:
 		return
 	}
 
 	g := m.groupOf(o, item{w.event.number, w.category})
-	names, places := g.typeNames(), g.places()
-	given, first := w.held, len(r.former(w).tickets)
-	if w.types != "" {
-		given, first = w.askedSeats(), 0
-	}
+	names := g.typeNames()
+	places := g.places()
 
+	// A type that comes with a place goes to the seat in that place.
 	var rest []int
 	for i := first; i < len(names); i++ {
 		found := false
@@ -241,6 +269,8 @@ func (m *Machine) typeItem(r *seatRequest, o *order, w *want) {
 			rest = append(rest, i)
 		}
 	}
+
+	// The other types go to the other seats in their order. If a held party has grown, its last seats get none.
 	for turn, i := range rest[:min(len(rest), len(given))] {
 		names[i] = given[turn].name
 	}

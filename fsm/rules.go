@@ -143,8 +143,8 @@ func (m *Machine) noteRescheduling(e *event, next *attributes) {
 		return
 	}
 
-	m.before = new(before)
+	m.pending.before = new(before)
 	for number := range m.holdersOf(e) {
-		m.holders = append(m.holders, m.customers.at(number).id)
+		m.pending.holders = append(m.pending.holders, m.customers.at(number).id)
 	}
 }

@@ -44,8 +44,8 @@ func (s *state) awaitsTime(last confirmedTime) bool {
 	return last.version < s.catalogue.version && feature.Has(s.Level(), feature.Seasons)
 }
 
-// resumedWaitlists returns the events whose lists were paused at the time before, and can be served now. It visits every event, but
-// only after a change of the catalogue or a correction of the clocks.
+// resumedWaitlists returns the events whose lists were paused at the time before, and can be served now. It visits
+// every event, but only after a change of the catalogue or a correction of the clocks.
 func (m *Machine) resumedWaitlists(before confirmedTime) (events []*event) {
 	wentBack := m.now.atLeast < before.atLeast && m.catalogue.settings.ClosesWhenOver()
 	if !wentBack && !m.awaitsTime(before) {

@@ -54,10 +54,10 @@ func (s *state) ordersOf(groups []seatGroup) (orders []*order) {
 func (m *Machine) regroup(e *event, groups []seatGroup) {
 	for _, g := range groups {
 		g.event = e
-		m.regrouped = append(m.regrouped, dems.Regrouped{Customer: m.userOf(g.seat), Party: m.partyOf(&g)})
+		m.pending.regrouped = append(m.pending.regrouped, dems.Regrouped{Customer: m.userOf(g.seat), Party: m.partyOf(&g)})
 	}
 	for _, o := range m.ordersOf(groups) {
 		m.touchCustomer(o.customer)
-		m.changedOrders = append(m.changedOrders, m.orderView(m.revise(o)))
+		m.pending.changedOrders = append(m.pending.changedOrders, m.orderView(m.revise(o)))
 	}
 }

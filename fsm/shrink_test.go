@@ -61,7 +61,7 @@ func (s *shrinking) settled() int64 {
 	}
 	s.machine.trimHistory(workloadTime(0).AddDate(1, 0, 0))
 	s.machine.history.Tail = nil // it is empty
-	s.machine.commands, s.machine.results, s.machine.writer = nil, nil, cluster.Codec{}
+	s.machine.buffers.commands, s.machine.buffers.results, s.machine.buffers.writer = nil, nil, cluster.Codec{}
 
 	live := liveHeap()
 	runtime.KeepAlive(s)

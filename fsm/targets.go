@@ -10,52 +10,54 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// targets are the events to which the bookings of a removed event can move, with the seats that are left.
-// An event that has no room for a shape is not tried for it again, unless a cart is released. Beyond that, a customer
-// without holds and blocked places passes over no more events and months than it has seats.
+// targets are the events to which the bookings of a removed event can move, with the seats that each has left as the
+// plan fills it.
+//
+// A removal can have a million bookings and many later events, so not every pair is tried. Events are looked at only when
+// the earlier ones do not suffice, and one that has no room for a seatsByCategory is not tried for it again, unless a cart
+// is released. Beyond that, a customer without holds and blocked places skips no more events and months than it has seats.
 type targets struct {
 	state    *state
 	removed  *event
 	released releasedHolds
 	found    []*target // in order, without those that stay full
 	last     *target   // the latest so far, full or not
-	shapes   btree.Map[string, *candidates]
+	taken    []*event  // those that have got a booking
 
-	lastShape shape // of the last call of candidatesFor
-	lastList  *candidates
-
-	taken []*event // those that got a booking
+	candidates     btree.Map[string, *candidates] // by the bytes of a seatsByCategory
+	lastWanted     seatsByCategory                // of the last call of candidatesFor
+	lastCandidates *candidates                    // its result
 
 	// From level 5 on, a target may have more room for one customer than for others: the seats that this customer
 	// holds, and the blocked places that it keeps.
 	reserved []*target   // those of found that have holds or blocked places
 	carts    []seatGroup // the holds that give way to their customers' bookings
 
-	// The series is the list from which more targets come.
-
+	// The series is the list of later events from which extend adds more targets.
 	eventIndex *eventIndex // nil once the series has ended, or if there is none
-	next       listing     // where it goes on
+	next       listing     // where it continues
 }
 
+// target is an event that can take bookings, with the room that the plan has left in it so far.
 type target struct {
-	event *event // from releasedHolds
-	turn  int    // in found
-	left  uint32
-	most  uint32 // of one customer
+	event *event // as it is once the releasedHolds have ended; it may be a copy
+	turn  int    // its index in targets.found
+	left  uint32 // free seats
+	most  uint32 // the most seats that one customer may bring
 
 	// leftIn has the seats that are left in the categories of the removed event, by their numbers there. It is 0
 	// for those that this event does not sell.
 	leftIn [dems.MaxCategories + 1]uint32
 
-	// These count the seats that have arrived, and those among them that keep blocked places.
+	// These count the seats that the plan has moved here, and those among them that keep blocked places.
 	arrived           uint32
 	arrivedIn, keptIn [dems.MaxCategories + 1]uint32
 }
 
-// shape is how many seats a customer has in each category of the removed event.
-type shape [dems.MaxCategories + 1]uint8
+// seatsByCategory is how many seats a customer has in each category of the removed event.
+type seatsByCategory [dems.MaxCategories + 1]uint8
 
-// candidates are the targets that had room for one shape when they were last tried.
+// candidates are the targets that had room for one seatsByCategory when they were last tried.
 type candidates struct {
 	targets []*target // in order
 	seen    int       // how many of those found were tried
@@ -65,7 +67,7 @@ type candidates struct {
 const targetsAtOnce = 64
 
 // targetsOf returns the targets of a removal. Unless the command names one, they are the later events of
-// the type and the city that are on sale: for a short ID those with short IDs, for an own ID those with
+// the type and the city that are on sale: for a short ID those with short IDs, for a custom ID those with
 // the same title. held is what the removal releases.
 func (s *state) targetsOf(command *dems.Command, removed *event, held []seatGroup) (*targets, dems.Code) {
 	t := &targets{state: s, removed: removed}
@@ -73,27 +75,41 @@ func (s *state) targetsOf(command *dems.Command, removed *event, held []seatGrou
 		t.released = s.releasedBeside(removed, held)
 	}
 
+	isUntitled := removed.key.ID.IsOwn() && removed.values().Title == ""
 	switch {
 	case command.To == removed.key:
 		return nil, dems.SameEvent
 
 	case command.To != dems.EventKey{}:
+		// The manager has chosen the only target. It may be earlier, or not on sale.
 		_, named := s.find(command.To)
 		if named == nil {
 			return nil, dems.EventNotFound
 		}
 		t.add(named)
 
-	case t.keepsTickets() && removed.key.ID.IsOwn() && removed.values().Title == "": // it is of no series
-	case command.Bookings == dems.Rebook:
-		city := removed.key.ID.City
-		t.eventIndex, t.next = s.city(city).eventIndex(typeOf(removed.key)), removed.next(city, typeOf(removed.key))
-		t.next.list = allList(false)
-		if removed.key.ID.IsOwn() {
-			t.next.list = s.events.titleList(removed.title())
-		}
+	case command.Bookings != dems.Rebook:
+		// Nothing is to move, so there are no targets.
+
+	case isUntitled && t.keepsTickets():
+		// Events without a title have nothing in common, so from level 4 on they are not a series.
+
+	default:
+		t.beginSeries()
 	}
 	return t, dems.OK
+}
+
+// beginSeries makes extend start at the first event after the removed one.
+func (t *targets) beginSeries() {
+	key := t.removed.key
+	t.eventIndex = t.state.city(key.ID.City).eventIndex(typeOf(key))
+	t.next = t.removed.next(key.ID.City, typeOf(key))
+	if key.ID.IsOwn() {
+		t.next.list = t.state.events.titleList(t.removed.title())
+	} else {
+		t.next.list = allList(false)
+	}
 }
 
 // keepsTickets reports whether the removal follows the rules of level 4.
@@ -103,14 +119,16 @@ func (t *targets) keepsTickets() bool { return feature.Has(t.state.Level(), feat
 func (t *targets) add(e *event) {
 	e = t.released.from(e)
 	added := &target{event: e, turn: len(t.found), most: e.seatsPerCustomer()}
-	if t.keepsTickets() {
+	if t.keepsTickets() { // from level 4 on, nobody loses a booking to the target's seatsPerCustomer
 		added.most = dems.MaxSeats
 	}
 	t.last = added
 
-	if isReserved := e.held() > 0 || e.values().Blocked != ""; isReserved && t.state.hasPartySeating() {
+	hasReservedRoom := t.state.hasPartySeating() && (e.held() > 0 || e.values().Blocked != "")
+	switch {
+	case hasReservedRoom: // even if it is full, it may take the customers for whom that room is reserved
 		t.reserved = append(t.reserved, added)
-	} else if e.full() {
+	case e.full(): // it can take nobody
 		return
 	}
 	t.count(added)
@@ -137,15 +155,18 @@ func (t *targets) extend() bool {
 
 	looked := 0
 	for e := range t.state.listed(t.eventIndex, t.next) {
+		// The list of a title is found by a hash, so it can have events with another title.
 		isOfSeries := !t.removed.key.ID.IsOwn() || e.title() == t.removed.title()
+		// The guests of a free event have not paid, so they do not get the seats of a paid one.
 		wouldBeGivenAway := t.keepsTickets() && e.isPaid() && !t.removed.isPaid()
 		if isOfSeries && !wouldBeGivenAway && t.state.isOnSale(e) {
 			t.add(e)
 		}
 
 		looked++
-		if looked == targetsAtOnce {
-			t.next.start, t.next.name = e.start, nameAfter(e.key.ID.Name)
+		if looked == targetsAtOnce { // the next call continues directly after e
+			t.next.start = e.start
+			t.next.name = nameAfter(e.key.ID.Name)
 			return true
 		}
 	}
@@ -154,15 +175,17 @@ func (t *targets) extend() bool {
 	return looked > 0
 }
 
-// take takes seats for all the groups of a customer in the first target where it can book them.
+// take finds the first target where c can book all of groups, and counts their seats as taken there. If there is none,
+// the move has no target, and from level 4 on a cause.
 func (t *targets) take(c *customer, groups []seatGroup) move {
-	var wanted shape
+	var wanted seatsByCategory
 	seats := uint32(0)
 	for i := range groups {
 		wanted[groups[i].category] += uint8(groups[i].size())
 		seats += groups[i].size()
 	}
 
+	// first knows only the room that everybody has. A customer with room of its own may fit into another target.
 	chosen := t.first(c, &wanted, seats)
 	if len(t.reserved) > 0 && mayHaveReserved(c, groups) {
 		chosen = t.chooseWithReserved(chosen, c, groups, &wanted, seats)
@@ -175,7 +198,8 @@ func (t *targets) take(c *customer, groups []seatGroup) move {
 		return move{}
 	}
 
-	for t.extend() { // first may have stopped before the last target
+	// The cause is the refusal of the last target in the series, and first may have stopped before that one.
+	for t.extend() {
 	}
 	if t.last == nil {
 		return move{cause: dems.NoTarget}
@@ -186,7 +210,7 @@ func (t *targets) take(c *customer, groups []seatGroup) move {
 
 // refusal returns why a target does not take a customer who gives up some carts, or OK. It checks in the order of
 // a booking: category, duplicate, capacity, monthly limit.
-func (t *targets) refusal(one *target, c *customer, carts endedHolds, wanted *shape, seats uint32) dems.Code {
+func (t *targets) refusal(one *target, c *customer, carts endedHolds, wanted *seatsByCategory, seats uint32) dems.Code {
 	e, ended := one.event, slices.Concat(t.released.of(c.number), carts)
 	for number, count := range wanted {
 		if count > 0 && !e.sells(e.categoryNamed(t.removed.quota(category(number)).name)) {
@@ -205,22 +229,29 @@ func (t *targets) refusal(one *target, c *customer, carts endedHolds, wanted *sh
 	return dems.OK
 }
 
-// first returns the first target where a customer can book some seats, or nil.
-func (t *targets) first(c *customer, wanted *shape, seats uint32) *target {
-	if limit, limited := t.state.catalogue.monthlyLimit(); limited && limit == 0 && t.removed.key.IsForeign(c.id) {
-		return nil // in every month
+// first returns the first target where c can book the wanted seats without reserved room, or nil.
+func (t *targets) first(c *customer, wanted *seatsByCategory, seats uint32) *target {
+	// With a monthly limit of 0, no month has room for a customer of another city, so the search is pointless.
+	limit, isLimited := t.state.catalogue.monthlyLimit()
+	if isLimited && limit == 0 && t.removed.key.IsForeign(c.id) {
+		return nil
 	}
 
-	list, ended := t.candidatesFor(wanted), t.released.of(c.number)
+	list := t.candidatesFor(wanted)
+	ended := t.released.of(c.number)
 	for at := 0; at < len(list.targets) || t.addCandidate(list); {
 		next := list.targets[at]
 		switch {
 		case !next.hasRoom(wanted, seats):
-			copy(list.targets[1:], list.targets[:at]) // those before it are few, and those after it may be many
+			// Targets only fill up, so no later customer with the same seats fits either, and it leaves the list. The few
+			// targets before it are shifted, not the many after it. The index at then belongs to the following one.
+			copy(list.targets[1:], list.targets[:at])
 			list.targets = list.targets[1:]
 		case !t.withinLimit(c, next.event, ended):
+			// The monthly limit rules out the rest of that month, but only for this customer.
 			at = list.afterMonthOf(next.event)
 		case ended.duplicateRefusal(c, next.event) != dems.OK:
+			// This customer has seats there already.
 			at++
 		default:
 			return next
@@ -229,19 +260,20 @@ func (t *targets) first(c *customer, wanted *shape, seats uint32) *target {
 	return nil
 }
 
-func (t *targets) candidatesFor(wanted *shape) *candidates {
-	if t.lastList != nil && t.lastShape == *wanted { // most customers have what the one before has
-		return t.lastList
+func (t *targets) candidatesFor(wanted *seatsByCategory) *candidates {
+	if t.lastCandidates != nil && t.lastWanted == *wanted { // most customers have what the one before has
+		return t.lastCandidates
 	}
 
 	name := string(wanted[:])
-	list, found := t.shapes.Get(name)
+	list, found := t.candidates.Get(name)
 	if !found {
 		list = new(candidates)
-		t.shapes.Set(name, list)
+		t.candidates.Set(name, list)
 	}
 
-	t.lastShape, t.lastList = *wanted, list
+	t.lastWanted = *wanted
+	t.lastCandidates = list
 	return list
 }
 
@@ -266,16 +298,17 @@ func (l *candidates) afterMonthOf(e *event) int {
 	return at
 }
 
-// withinLimit reports whether the monthly limit allows a customer an event instead of the removed one.
+// withinLimit reports whether the monthly limit allows c to have e instead of the removed event, once the holds in ended
+// are gone.
 func (t *targets) withinLimit(c *customer, e *event, ended endedHolds) bool {
 	more := 1 - ended.fewerEventsLike(c, e)
-	if t.removed.countsWith(e, c.id) {
+	if t.removed.countsWith(e, c.id) { // it is in the same month, and makes way for e
 		more--
 	}
 	return t.state.withinLimit(c.id, c, e, more)
 }
 
-func (t *target) hasRoom(wanted *shape, seats uint32) bool {
+func (t *target) hasRoom(wanted *seatsByCategory, seats uint32) bool {
 	for c, count := range wanted {
 		if uint32(count) > t.leftIn[c] {
 			return false
@@ -284,7 +317,7 @@ func (t *target) hasRoom(wanted *shape, seats uint32) bool {
 	return seats <= min(t.left, t.most)
 }
 
-func (t *targets) takeOf(chosen *target, wanted *shape, seats uint32) {
+func (t *targets) takeOf(chosen *target, wanted *seatsByCategory, seats uint32) {
 	if chosen.arrived == 0 {
 		t.taken = append(t.taken, chosen.event)
 	}

@@ -19,48 +19,64 @@ func hasBlocked(groups []seatGroup) bool {
 	})
 }
 
-// chooseWithReserved returns the first target that takes a customer, and makes the customer's reserved room there free.
-// usual is the first that takes it without such room. Both may be nil. A cart ends only if the booking would otherwise,
-// because its customer may be paying for it.
-func (t *targets) chooseWithReserved(usual *target, c *customer, groups []seatGroup, wanted *shape, seats uint32) *target {
-	chosen, mayKeepPlaces := usual, hasBlocked(groups)
+// chooseWithReserved returns the target for the groups of c when the room that is reserved for c counts, too, and makes
+// that room free there. usual is the first target that takes c without such room. It may be nil, and so may the result.
+//
+// The first target that takes c without ending a cart wins. A cart ends only if the booking would otherwise be cancelled,
+// because its customer may be paying for it right now.
+func (t *targets) chooseWithReserved(
+	usual *target, c *customer, groups []seatGroup, wanted *seatsByCategory, seats uint32,
+) *target {
+	mayKeepPlaces := hasBlocked(groups)
+	var endingCarts *target // the first target that takes c if its carts there end
+
 	for _, one := range t.reserved {
 		if usual != nil && one.turn > usual.turn {
-			break
+			break // usual is earlier than the rest
 		}
+
+		// seenBy is expensive, so targets that cannot have enough room are skipped without it.
 		own := uint32(c.seatsOf(one.event))
 		mayHaveRoom := own > 0 || mayKeepPlaces || one.hasRoom(wanted, seats)
 		if one.left+own < seats || !mayHaveRoom {
 			continue
 		}
 
-		switch seen, carts := t.seenBy(one, c, groups); {
-		case t.refusal(&seen, c, carts, wanted, seats) != dems.OK:
-		case len(carts) == 0:
-			*one = seen
+		seen, carts := t.seenBy(one, c, groups)
+		if t.refusal(&seen, c, carts, wanted, seats) != dems.OK {
+			continue
+		}
+		if len(carts) == 0 {
+			*one = seen // which counts the blocked places that c keeps as room
 			return one
-		case chosen == nil:
-			chosen = one
+		}
+		if endingCarts == nil {
+			endingCarts = one
 		}
 	}
 
-	if chosen != usual {
-		var carts endedHolds
-		*chosen, carts = t.seenBy(chosen, c, groups)
-		t.release(carts, c, chosen)
+	if usual != nil || endingCarts == nil {
+		return usual
 	}
-	return chosen
+
+	seen, carts := t.seenBy(endingCarts, c, groups)
+	*endingCarts = seen
+	t.release(carts, c, endingCarts)
+	return endingCarts
 }
 
-// seenBy returns a target with the room that it has for the groups of a customer, and the holds that end for that.
+// seenBy returns a copy of the target one with the room that it has for the groups of c, and the holds that have to end
+// for that. It changes nothing.
 func (t *targets) seenBy(one *target, c *customer, groups []seatGroup) (seen target, carts endedHolds) {
 	seen = *one
-	if !t.state.hasPartySeating() {
+	if !t.state.hasPartySeating() { // below level 5, every customer sees the same room
 		return seen, nil
 	}
 
+	// one.event may be a copy, and the holds that end must refer to the real event.
 	e := t.state.events.at(one.event.number)
 	for _, h := range c.holdsOf(e) {
+		// A hold must not be counted twice. The removal may release it already, or it is in the order of an earlier one.
 		isIt := func(g *seatGroup) bool { return g.hold == h }
 		if slices.ContainsFunc(t.released.of(c.number), isIt) || slices.ContainsFunc(carts, isIt) {
 			continue
@@ -73,6 +89,7 @@ func (t *targets) seenBy(one *target, c *customer, groups []seatGroup) (seen tar
 		seen.event = carts.from(seen.event)
 	}
 
+	// Blocked places are not free, but a guest who has one at the removed event can keep it.
 	for i := range groups {
 		_, blocked := seen.event.seating.samePlaces(&groups[i], true)
 		seen.keptIn[groups[i].category] += blocked
@@ -87,6 +104,8 @@ func (t *targets) release(carts endedHolds, c *customer, counted *target) {
 		t.released.add(g, c.number)
 		t.carts = append(t.carts, *g)
 	}
+
+	// A cart can have seats at other targets, too, which get that room now.
 	for _, one := range t.reserved {
 		isHere := func(g *seatGroup) bool { return g.event.number == one.event.number }
 		if one != counted && slices.ContainsFunc(carts, isHere) {
@@ -95,6 +114,7 @@ func (t *targets) release(carts endedHolds, c *customer, counted *target) {
 		}
 	}
 
-	t.shapes.Clear()
-	t.lastList = nil
+	// Targets that have left the lists of candidates for lack of room may have some again.
+	t.candidates.Clear()
+	t.lastCandidates = nil
 }

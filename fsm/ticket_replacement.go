@@ -8,40 +8,47 @@ import (
 	"dems"
 )
 
-// operateReplaceTicket gives a seat a new number, and perhaps another customer or order. Nothing is settled in between,
-// so no waiting list gets the seat. It checks in this order: existence, role, checked in, and then as validateReceiver does.
+// operateReplaceTicket gives a seat a new ticket number, and perhaps another customer or order. The waiting list is not
+// served in between, so nobody else gets the seat. It checks in this order: existence, role, checked in, and then as
+// validateReceiver does.
 func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Result) dems.Code {
 	g, found := m.namedTicket(command)
 	if !found {
 		return dems.UnknownTicket
 	}
 
+	// The customer and the order stay unless the command names others.
 	old := dems.Ticket{Number: command.Ticket, Customer: m.userOf(g.seat), OrderID: m.party(g.event, g.seat, 1).OrderID}
-	receiver, orderID := cmp.Or(command.Customer, old.Customer), cmp.Or(command.OrderID, old.OrderID)
+	receiver := cmp.Or(command.Customer, old.Customer)
+	orderID := cmp.Or(command.OrderID, old.OrderID)
 	isTransfer := receiver != old.Customer
 	if isTransfer && command.OrderID == "" {
+		// The receiver may have other seats of the event, which only an order allows. It is named after the new ticket.
 		orderID = "ticket-" + strconv.FormatUint(m.lastBooking+1, 10)
 	}
-	leaves := isTransfer || orderID != old.OrderID
+	leavesOrder := isTransfer || orderID != old.OrderID
 
 	switch {
-	case isTransfer && command.By.IsCustomer():
+	case isTransfer && command.By.IsCustomer(): // customers act only for themselves
 		return dems.ForbiddenRole
-	case leaves && g.event.forbidsSelfService(command.By): // a refund of its order would miss it
+	case leavesOrder && g.event.forbidsSelfService(command.By): // a refund of its order would miss it
 		return dems.ForbiddenRole
-	case g.event.isCheckedIn(old.Number):
+	case g.event.isCheckedIn(old.Number): // the new ticket would admit a second guest
 		return dems.AlreadyCheckedIn
 	}
 
-	places, types, next := g.places(), g.types(), g.seat
-	if leaves {
+	// Removing the old ticket forgets its place and its type, so they are read first.
+	places := g.places()
+	types := g.types()
+	next := g.seat
+	if leavesOrder {
 		if code := m.validateReceiver(command, &g, m.customer(receiver), orderID); code != dems.OK {
 			return code
 		}
 		m.drop([]seatGroup{g})
 		next = m.joinOrder(m.ensureCustomer(receiver, m.customer(receiver)), orderID, &g)
 	} else {
-		m.unbook(&g)
+		m.unbook(&g) // and not drop, because its order loses nothing
 	}
 
 	m.endWait(g.event, m.customerOf(next))
@@ -49,11 +56,12 @@ func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Resul
 	replacement, _ := m.findTicket(number)
 	m.setTypes(replacement, types)
 	if o := m.orderOf(next); o != nil {
-		m.changedOrders = append(m.changedOrders, m.orderView(m.revise(o)))
+		m.pending.changedOrders = append(m.pending.changedOrders, m.orderView(m.revise(o)))
 	}
 
 	m.showTicket(result, &replacement)
-	result.Outcome, result.Tickets = dems.Replaced, append(result.Tickets, old)
+	result.Outcome = dems.Replaced
+	result.Tickets = append(result.Tickets, old)
 	return dems.OK
 }
 
@@ -64,15 +72,17 @@ func (m *Machine) validateReceiver(command *dems.Command, g *seatGroup, c *custo
 	_, hasHold := c.plainHold(g.event)
 	switch {
 	case hasHold, o != nil && o.isHeld():
+		// A hold outside orders must be the customer's only seats of the event, and a held order cannot have tickets.
 		return dems.AlreadyHeld
 	case o != nil && !m.hasRoomFor(o, g):
 		return dems.TooManySeats
 	case c != nil && c.number == m.customerOf(g.seat):
+		// The ticket only moves between orders of one customer, so no limit is affected.
 		return dems.OK
 	}
 
 	r := m.newRequest(command, c)
-	r.receive(*g)
+	r.freeOfOther(*g)
 	r.want(want{event: g.event, category: g.category, seats: 1, kept: 1, received: 1})
 	code, _ := m.validateSeats(r)
 	return code

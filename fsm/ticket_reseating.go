@@ -23,7 +23,7 @@ func (m *Machine) operateReseatTicket(command *dems.Command, result *dems.Result
 	r.free(g)
 	moved, former := g, g.places()
 	if other, found := g.partner(command); found {
-		r.receive(other)
+		r.freeOfOther(other)
 		moved.tickets = slices.Concat(g.tickets, other.tickets)
 	}
 
@@ -65,7 +65,7 @@ func (m *Machine) reviseReseated(groups []seatGroup) (tickets []dems.Ticket) {
 		m.touchCustomer(m.customerOf(g.seat))
 		isRevised := i > 0 && g.seat == groups[0].seat
 		if o := m.orderOf(g.seat); o != nil && !isRevised {
-			m.changedOrders = append(m.changedOrders, m.orderView(m.revise(o)))
+			m.pending.changedOrders = append(m.pending.changedOrders, m.orderView(m.revise(o)))
 		}
 
 		var shown dems.Result

@@ -205,7 +205,7 @@ func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 	if due.hold == 0 {
 		fact.Timed = dems.CloseSales
 		m.closeWaitlist(e)
-		return len(m.effects) > 0
+		return len(m.pending.effects) > 0
 	}
 
 	h, found := e.holds.Get(due.hold)
@@ -216,7 +216,7 @@ func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 	groups := m.endingWith(e, h)
 	fact.Timed, fact.Command.Customer, fact.Command.Event = dems.ExpireHold, m.userOf(h.seat), groups[0].event.key
 	for i := range groups {
-		m.effects = append(m.effects, m.release(&groups[i], dems.ReasonExpired))
+		m.pending.effects = append(m.pending.effects, m.release(&groups[i], dems.ReasonExpired))
 	}
 	m.drop(groups)
 
@@ -224,6 +224,6 @@ func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 	for i := range groups {
 		m.serveWaitlist(groups[i].event)
 	}
-	m.timedWork -= len(m.effects)
+	m.timedWork -= len(m.pending.effects)
 	return true
 }

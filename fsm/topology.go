@@ -136,7 +136,7 @@ func (m *Machine) raise(change *cluster.Change) (done, refused string) {
 func (m *Machine) firstTopology(change *cluster.Change) (first cluster.Topology, refused string) {
 	given := cluster.Topology{Sites: change.Sites}
 	first = cluster.Topology{Cluster: change.Cluster, FirstCities: m.cities.String()}
-	for _, id := range m.everyone() {
+	for _, id := range m.knownNodes() {
 		address := given.Site(id).Address
 		if address == "" {
 			return first, fmt.Sprintf("the leader knows no address of %s", id)
@@ -229,7 +229,7 @@ func (m *Machine) checkTopology() error {
 			return broken("the site of %s is out of order", site.Node)
 		}
 	}
-	for _, id := range m.everyone() {
+	for _, id := range m.knownNodes() {
 		phase := t.Site(id).Phase
 		if t.HasID() && (phase == "" || phase == cluster.Removed) {
 			return broken("%s has a status and is no node of the cluster", id)

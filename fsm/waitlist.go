@@ -123,7 +123,7 @@ func (m *Machine) endWait(e *event, customer uint32) {
 
 // cancelWait ends a wait without a seat, and notes that for the next fact.
 func (m *Machine) cancelWait(e *event, number uint64, reason dems.Reason) {
-	m.effects = append(m.effects, m.waitEffect(e, m.unwait(e, number), dems.Left, reason))
+	m.pending.effects = append(m.pending.effects, m.waitEffect(e, m.unwait(e, number), dems.Left, reason))
 }
 
 // cancelUnfitWaits ends the waits that could never be served once the event has other attributes.
@@ -185,7 +185,7 @@ func (m *Machine) serveWaitlist(e *event) {
 
 		w := m.unwait(e, number)
 		m.reportWork(e.workOfSeating(uint32(w.seats)))
-		m.effects = append(m.effects, m.seatParty(e, w))
+		m.pending.effects = append(m.pending.effects, m.seatParty(e, w))
 		e = m.current(e)
 	}
 }

@@ -216,7 +216,7 @@ func largestOrder() scene {
 	}
 }
 
-// barredList has the longest waiting list, with every demand. The monthly limit bars all on it, so a free seat is
+// barredList has the longest waiting list, with every kind of party. The monthly limit bars all on it, so a free seat is
 // offered to one after the other.
 func barredList() scene {
 	const kinds, singles = 2 * dems.MaxCategories * dems.MaxSeats, dems.MaxWaiting - 1 - 2*dems.MaxCategories*dems.MaxSeats

@@ -58,7 +58,7 @@ func sharedBugs() []planted.Edit {
 
 		planted.Import("fsm/order_rules.go", crash), planted.Import("fsm/order_rules.go", "os"),
 		after("fsm/order_rules.go", "code, at = m.validateOrder(r, former)", `if command.OrderID == "oversell" { code = dems.OK }`),
-		after("fsm/order_rules.go", "m.applyOrder(r, former)), former == nil", `
+		after("fsm/order_rules.go", "result.New = former == nil", `
 			crash.Strike("write", command.OrderID)
 			switch command.OrderID {
 			case "pid":
@@ -77,7 +77,7 @@ func sharedBugs() []planted.Edit {
 		planted.Import("fsm/customer.go", crash),
 		after("fsm/customer.go", "closeCustomer(c *customer, home *sum) {", `crash.Strike("middle", m.key)`),
 		planted.Import("fsm/batch.go", crash),
-		after("fsm/batch.go", "m.addFact(fact, applied)", `crash.Strike("after", m.key)`),
+		after("fsm/batch.go", "m.addFact(x.fact, applied)", `crash.Strike("after", m.key)`),
 
 		planted.Import("fsm/digest.go", crash),
 		after("fsm/digest.go", "common.add(s.orderHash(o))", `crash.Strike("other", o.id)`),

@@ -42,7 +42,7 @@ var (
 		before("fsm/door.go", "switch {\n\tcase !isUsed:", "isUsed = isUsed && scan.by == command.By"))
 	// SilentTakeover makes nodes leave out of a change that an order has taken a hold over.
 	SilentTakeover = Simulated.add("silent-takeover",
-		skip("fsm/order_rules.go", "m.effects = append(m.effects, m.release(&takenOver, dems.ReasonOrder))"))
+		skip("fsm/order_apply.go", "m.pending.effects = append(m.pending.effects, m.release(&takenOver, dems.ReasonOrder))"))
 	// ForgetfulExport makes nodes leave out of exports when tickets were checked in.
 	ForgetfulExport = Simulated.add("forgetful-export",
 		after("fsm/export.go", "new(g.appendTicketViews(nil, line.Places))", "(*line.Tickets)[0].CheckedIn = dems.Ticket{}.CheckedIn"))

@@ -83,7 +83,7 @@ func BenchmarkRepeatedBug(b *testing.B) {
 // BenchmarkEndlessLoop has an order loop on every node, and reports how long the others wait: until all nodes have
 // noticed it, and until they have loaded their state again and refused the order.
 func BenchmarkEndlessLoop(b *testing.B) {
-	const head = "m.applyOrder(r, former)), former == nil"
+	const head = "result.New = former == nil"
 	demsd := harness.DemsdWith(b, planted.Edit{File: "fsm/order_rules.go", Old: head, New: head + `; for command.OrderID == "loop" {}`})
 
 	for _, size := range []struct{ nodes, tickets int }{{1, 100_000}, {3, 100_000}, {5, 100_000}, {3, 2_000_000}} {
