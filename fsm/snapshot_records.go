@@ -109,7 +109,7 @@ func storedKeyFields(c *cluster.Codec, r *storedKeyRecord, kind blockKind) {
 	c.Fixed(r.name[:])
 	c.Fixed(fingerprint[:])
 	c.Uint(&r.time)
-	c.Bytes(&r.result, maxBlockBytes)
+	cluster.Text(c, &r.result, maxBlockBytes) // with c.Bytes, the compiler would allocate every record
 	r.whole = data[:len(data)-len(c.Data())]
 }
 
