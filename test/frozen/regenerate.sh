@@ -240,6 +240,42 @@ level6_pages() {
 	page VANS:web /v1/customers/VANC:lou/bookings
 }
 
+matinee=play/VAN:matinee
+
+# past_event adds an event that is over, and sells Mia an order with a seat there and one at the matinee.
+past_event() {
+	demsctl --user VANM:eve event add "play/VAN:$1" --date 2021-03-01 --capacity 5
+	demsctl --user VANM:eve order put "$1" "play/VAN:$1=1" $matinee=1 --customer VANC:mia
+}
+
+archive() { demsctl --user VANM:eve event archive --before 2022-01-01 --to archive --yes; }
+
+# level7_snapshots makes what the snapshots have of level 7: ticket types, and an order that an archive has shortened.
+level7_snapshots() {
+	demsctl --user VANM:eve event add $matinee --date 2031-07-01 --capacity 9 --seats-per-customer 4 --ticket-types Adult,Child,Élève
+	shop order put family $matinee=3 --ticket-types Adult,Élève,Child --customer VANC:ned
+	shop order put pair $matinee=2 --ticket-types Adult,Child --customer VANC:oda --hold-seconds 3600
+	past_event spring
+	archive
+}
+
+# level7_tails makes what the tails of the logs have of level 7. It leaves a type that the event no longer lists.
+level7_tails() {
+	demsctl --user VANM:eve event add $matinee --ticket-types Adult,Child
+	shop order put pair $matinee=2 --customer VANC:oda
+	past_event summer
+	archive
+	demsctl settings --close-when-over
+}
+
+level7_pages() {
+	page VANS:web /v1/events/$matinee
+	page VANS:web /v1/customers/VANC:ned/orders/family
+	page VANS:web /v1/customers/VANC:oda/orders/pair
+	page VANS:web /v1/customers/VANC:mia/orders/spring
+	page VANS:web /v1/customers/VANC:mia/orders/summer
+}
+
 cd "$work"
 mkdir -p "$out" source bin
 git -C "$here/../.." archive "$commit" | tar -x -C source
@@ -269,6 +305,7 @@ demsctl cluster replace n3
 ((level < 4)) || level4_snapshots
 ((level < 5)) || level5_snapshots
 ((level < 6)) || level6_snapshots
+((level < 7)) || level7_snapshots
 for node in "${nodes[@]}"; do await has_snapshot "$node"; done
 stop
 unset DEMSD_SNAPSHOT_INTERVAL DEMSD_SNAPSHOT_THRESHOLD DEMSD_TRAILING_LOGS
@@ -283,11 +320,13 @@ demsctl --user MTLC0002 schedule
 ((level < 4)) || level4_tails
 ((level < 5)) || level5_tails
 ((level < 6)) || level6_tails
+((level < 7)) || level7_tails
 ((level < 2)) || level2_tails
 ((level < 3)) || level3_pages >>"$out/pages.ndjson"
 ((level < 4)) || level4_pages >>"$out/pages.ndjson"
 ((level < 5)) || level5_pages >>"$out/pages.ndjson"
 ((level < 6)) || level6_pages >>"$out/pages.ndjson"
+((level < 7)) || level7_pages >>"$out/pages.ndjson"
 demsctl -o json snapshot save cluster.backup >"$out/backup.json"
 install -m 644 cluster.backup "$out"
 await all_equal

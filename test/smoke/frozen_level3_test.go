@@ -24,6 +24,21 @@ func expectReleasedTickets(c *harness.Cluster, r release.Release) {
 	if r.Level >= 6 {
 		expectReleasedRecital(c)
 	}
+	if r.Level >= 7 {
+		expectReleasedMatinee(c)
+	}
+}
+
+// expectReleasedMatinee checks that an order keeps a ticket type which its event no longer lists, and that the archived
+// events stay forgotten.
+func expectReleasedMatinee(c *harness.Cluster) {
+	kept := c.Demsctl("--user", "VANC:ned", "order", "put", "family", "play/VAN:matinee=4")
+	if !strings.Contains(kept, "Élève") {
+		c.T.Errorf("want a ticket of the type Élève:\n%s", kept)
+	}
+	for _, event := range []string{"play/VAN:spring", "play/VAN:summer"} {
+		harness.ExpectRefusal(c.T, c.Try("--user", "VANM:eve", "event", "show", event), 1, "event_not_found")
+	}
 }
 
 // expectReleasedRecital checks that the order which hung stays refused, and that the recital's capacity still follows its
