@@ -35,7 +35,8 @@ func (m *Machine) operateSwapEvent(command *dems.Command, result *dems.Result) d
 		return code
 	}
 
-	result.Outcome, result.Old = dems.Swapped, command.OldEvent
+	result.Outcome = dems.Swapped
+	result.Old = command.OldEvent
 	return dems.OK
 }
 
@@ -150,7 +151,8 @@ func (m *Machine) operateHoldSeat(command *dems.Command, result *dems.Result) de
 	}
 
 	c := m.customer(command.Customer)
-	r, w := m.newRequest(command, c), wantOf(command, e, command.Count())
+	r := m.newRequest(command, c)
+	w := wantOf(command, e, command.Count())
 	if code := m.validateOutsideOrder(r, w); code != dems.OK {
 		result.Party.Places = r.atFault
 		return code
@@ -164,7 +166,8 @@ func (m *Machine) operateHoldSeat(command *dems.Command, result *dems.Result) de
 	h := m.newHold(seatOf(customer).in(w.category), w.seats, m.inSeconds(command.Seconds))
 	m.hold(e, h, r.wanted[0].places)
 
-	result.Outcome, result.Holds = dems.Held, []dems.Hold{m.holdView(m.current(e), h)}
+	result.Outcome = dems.Held
+	result.Holds = []dems.Hold{m.holdView(m.current(e), h)}
 	return dems.OK
 }
 
@@ -175,7 +178,8 @@ func (m *Machine) operateReleaseHold(command *dems.Command, result *dems.Result)
 		return dems.NotHeld
 	}
 
-	result.Outcome, result.Holds = dems.Released, []dems.Hold{m.holdView(e, h)}
+	result.Outcome = dems.Released
+	result.Holds = []dems.Hold{m.holdView(e, h)}
 	m.cancel([]seatGroup{h.group(e)})
 	return dems.OK
 }
@@ -193,7 +197,12 @@ func (m *Machine) operateCancelEvent(command *dems.Command, result *dems.Result)
 		return code
 	}
 
-	result.Outcome, result.Booking, result.Customer = dems.Cancelled, e.key, command.Customer
+	result.Outcome = dems.Cancelled
+	result.Booking = e.key
+	result.Customer = command.Customer
+
+	// The result describes the tickets, so it is made before they are removed. It lists types and places in the order of
+	// the tickets, across all groups.
 	result.Party = m.commonParty(groups)
 	if e.types != nil {
 		all := seatGroup{event: e, tickets: c.ticketsOf(e)}
@@ -229,7 +238,7 @@ func (s *state) commonParty(groups []seatGroup) dems.Party {
 func (m *Machine) findBooked(c *customer, key dems.EventKey) (found *event, code dems.Code) {
 	state := m.city(key.ID.City)
 	eventIndexes := state.eventIndexes
-	if key.Type != 0 {
+	if key.Type != 0 { // otherwise all types of the city are searched
 		eventIndexes = []*eventIndex{state.eventIndex(typeOf(key))}
 	}
 

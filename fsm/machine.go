@@ -101,7 +101,8 @@ func New(cities dems.Cities) *Machine {
 
 // beginWith gives a machine without events its cities.
 func (m *Machine) beginWith(cities dems.Cities) {
-	m.cities, m.states = slices.Clone(cities), make([]cityState, len(cities))
+	m.cities = slices.Clone(cities)
+	m.states = make([]cityState, len(cities))
 	for i := range m.states {
 		m.states[i] = m.newCity(cities[i].City)
 	}

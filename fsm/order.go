@@ -54,7 +54,7 @@ func (s *state) revisionOf(o *order) uint64 {
 	if o == nil || !feature.Has(s.Level(), feature.Tickets) {
 		return 0
 	}
-	return max(o.revision.Value(), 1)
+	return max(o.revision.Value(), 1) // an order from before level 4 stores 0 until it changes
 }
 
 // nextOrderRevision returns a revision that no order has had, or 0 below level 4.
@@ -104,7 +104,7 @@ func (t *orderTable) find(c *customer, id string) *order {
 	return nil
 }
 
-// add gives an order that does not exist its number. The seed counts if it is the first.
+// add gives the new order o its number. An empty table takes seed for its index; later calls ignore it.
 func (t *orderTable) add(o *order, seed uint64) {
 	if t.Len() == 0 {
 		t.seed = seed
@@ -116,7 +116,8 @@ func (t *orderTable) add(o *order, seed uint64) {
 
 // reseed builds the index anew.
 func (t *orderTable) reseed(seed uint64, p *pace) {
-	t.byID, t.seed = packed.Index{}, seed
+	t.byID = packed.Index{}
+	t.seed = seed
 	for number, o := range t.All() {
 		t.byID.Add(t.hashOf(o.customer, o.id), number)
 		p.count()
@@ -144,7 +145,9 @@ func (s *state) compareOrders(a, b *order) int {
 // orderHash needs the events and the categories of the items, so an order changes before those go.
 func (s *state) orderHash(o *order) hash {
 	h := hashOf(orderSeed, orderTag(s.customers.at(o.customer), o.id), o.began.Value(), o.expires.Value())
-	if o.revision.Value()|o.offered.Value() != 0 {
+
+	// Both are zero below level 4. They count only once they are set, so the raise changes the hash of no order.
+	if o.revision.Value() != 0 || o.offered.Value() != 0 {
 		h = hashOf(orderSeed, h.Hi, h.Lo, o.revision.Value(), o.offered.Value())
 	}
 	for _, i := range o.items {
@@ -205,13 +208,15 @@ func (s *state) groupsOf(o *order) []seatGroup {
 	return groups
 }
 
+// groupOf returns the seats that o has for its item i. The group is empty if there are none.
 func (s *state) groupOf(o *order, i item) seatGroup { return s.groupIn(nil, o, i) }
 
-// groupIn is groupOf that puts the tickets into some memory, if they fit.
+// groupIn is like groupOf, but reuses memory for the tickets if they fit.
 func (s *state) groupIn(memory []uint64, o *order, i item) seatGroup {
 	c, e := s.customers.at(o.customer), s.events.at(i.event)
 	g := seatGroup{event: e, seat: o.seat(i.category)}
 
+	// An order does not list its seats. They are those of the customer's seats of e that name the order and the category.
 	if o.isHeld() {
 		for _, h := range seatsUnder(c.holds(), e.seatKey(c.id)) {
 			if h.seat == g.seat {
@@ -243,7 +248,8 @@ func (s *state) overwriteView(view *dems.Order, o *order) {
 	*view = dems.Order{ID: o.id, Customer: s.customers.at(o.customer).id, State: dems.Booked, Items: items}
 	view.Revision = s.revisionOf(o)
 	if o.isHeld() {
-		view.State, view.Expires = dems.Held, instant(o.expires.Value())
+		view.State = dems.Held
+		view.Expires = instant(o.expires.Value())
 	}
 
 	var numbers [usualTickets]uint64
@@ -251,7 +257,8 @@ func (s *state) overwriteView(view *dems.Order, o *order) {
 	for at, i := range o.items {
 		g := s.groupIn(numbers[:], o, i)
 		shown := &items[at]
-		shown.Item, shown.FormerPlaces = g.item(g.size()), ""
+		shown.Item = g.item(g.size())
+		shown.FormerPlaces = ""
 		shown.Places, shown.Split = s.shownPlaces(g.event, g.placesIn(places[:]))
 		shown.TicketTypes = g.types()
 		shown.Tickets = g.appendTicketViews(shown.Tickets[:0], shown.Places)

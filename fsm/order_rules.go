@@ -127,6 +127,7 @@ func (r *seatRequest) changesOwner() bool {
 	return r.cart != nil && r.command.FromOrder.Customer != r.command.Customer
 }
 
+// isOfCart reports whether the freed group g belongs to the cart that the request takes over.
 func (r *seatRequest) isOfCart(g *seatGroup) bool {
 	return r.cart != nil && g.seat == r.cart.seat(g.category)
 }

@@ -44,12 +44,13 @@ func (r *releasedHolds) from(e *event) *event {
 
 // from is releasedHolds.from for holds of any events.
 func (groups endedHolds) from(e *event) *event {
-	if len(groups) == 0 && e.seating == nil {
+	if len(groups) == 0 && e.seating == nil { // the plan takes places in the hall, so an event with one is always copied
 		return e
 	}
 
 	after := new(*e)
-	after.quotas, after.seating = slices.Clone(e.quotas), e.seating.copy()
+	after.quotas = slices.Clone(e.quotas)
+	after.seating = e.seating.copy()
 	for _, g := range groups {
 		if g.event.number != e.number {
 			continue
@@ -63,7 +64,7 @@ func (groups endedHolds) from(e *event) *event {
 	return after
 }
 
-// duplicateRefusal is customer.seated without some of the customer's holds.
+// duplicateRefusal is customer.duplicateRefusal without some of the customer's holds.
 func (groups endedHolds) duplicateRefusal(c *customer, e *event) dems.Code {
 	left := c.seatsOf(e)
 	for _, g := range groups {
@@ -81,6 +82,7 @@ func (groups endedHolds) duplicateRefusal(c *customer, e *event) dems.Code {
 // fewerEventsLike returns how many events a customer loses of those that the monthly limit counts together with one.
 func (groups endedHolds) fewerEventsLike(c *customer, e *event) (fewer int) {
 	for i, g := range groups {
+		// An event is lost if none of its seats is left. It may have several of the holds, and counts only once.
 		isCounted := slices.ContainsFunc(groups[:i], func(other *seatGroup) bool { return other.event == g.event })
 		if !isCounted && g.event.countsWith(e, c.id) && groups.duplicateRefusal(c, g.event) == dems.OK {
 			fewer++

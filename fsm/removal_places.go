@@ -18,6 +18,7 @@ func (b movedBooking) categoryName() string { return b.event.quota(b.category).n
 
 func (b movedBooking) targetSeating() *eventSeating { return b.to.target.event.seating }
 
+// lacksPlaces reports whether b needs places in its target and has none yet. A category that is only counted needs none.
 func (b movedBooking) lacksPlaces() bool {
 	return b.to.places == nil && b.targetSeating().plan.has(b.categoryName())
 }

@@ -71,6 +71,7 @@ func (m *Machine) newRequest(command *dems.Command, c *customer) *seatRequest {
 	return r
 }
 
+// countOf returns the eventCount of e, and adds it if the request has none yet. It is valid until the next call.
 func (r *seatRequest) countOf(e *event) *eventCount {
 	for i := range r.counts {
 		if r.counts[i].event == e {

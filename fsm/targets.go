@@ -260,6 +260,7 @@ func (t *targets) first(c *customer, wanted *seatsByCategory, seats uint32) *tar
 	return nil
 }
 
+// candidatesFor returns the list of candidates for wanted, and begins one if there is none.
 func (t *targets) candidatesFor(wanted *seatsByCategory) *candidates {
 	if t.lastCandidates != nil && t.lastWanted == *wanted { // most customers have what the one before has
 		return t.lastCandidates
@@ -317,6 +318,7 @@ func (t *target) hasRoom(wanted *seatsByCategory, seats uint32) bool {
 	return seats <= min(t.left, t.most)
 }
 
+// takeOf counts the wanted seats as taken in chosen.
 func (t *targets) takeOf(chosen *target, wanted *seatsByCategory, seats uint32) {
 	if chosen.arrived == 0 {
 		t.taken = append(t.taken, chosen.event)
