@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -8,8 +9,33 @@ import (
 
 	"dems"
 	"dems/internal/program/input"
+	"dems/internal/program/zone"
 	"dems/node/storage"
 )
+
+// winterZones are names that people use for a place's time all year, and that the tz database takes literally.
+var winterZones = map[string]string{"GMT": "Europe/London", "EST": "America/New_York", "MST": "America/Denver"}
+
+// parseCityAndZone parses the values of --city and --zone. It returns the zone as the tz database spells it.
+func parseCityAndZone(cityText, zoneText string) (dems.NamedCity, string, error) {
+	if len(input.List(cityText)) > 1 || strings.Count(cityText, "=") > 1 {
+		return dems.NamedCity{}, "", errors.New("--city: specify one city, without a comma; add others later with demsctl city add")
+	}
+	cities, err := parseCities(cityText)
+	if err != nil {
+		return dems.NamedCity{}, "", fmt.Errorf("--city: %w", err)
+	}
+
+	name, ok := zone.Parse(zoneText)
+	if !ok {
+		return dems.NamedCity{}, "", fmt.Errorf("--zone %q: specify a time zone from the tz database, such as Europe/London; "+
+			"timedatectl list-timezones lists them all", zoneText)
+	}
+	if meant, isFixed := winterZones[name]; isFixed {
+		return dems.NamedCity{}, "", fmt.Errorf("--zone %s has no summer time: specify a location, such as %s", name, meant)
+	}
+	return cities[0], name, nil
+}
 
 // parseCities parses the value of --cities.
 func parseCities(text string) (dems.Cities, error) {

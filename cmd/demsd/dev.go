@@ -47,6 +47,11 @@ type dev struct {
 	cityLogs                cityLogFlags
 	admission               frontEndFlags // only those of addAdmissionFlags
 	stdout, stderr          io.Writer
+
+	cityGiven bool           // --city or --zone was passed
+	cityText  string         // the value of --city
+	city      dems.NamedCity // parsed from cityText, or taken from dev.json
+	zone      string         // "" unless the cluster has the settings of demsd setup
 }
 
 func newDevCommand() *cobra.Command {
@@ -54,20 +59,31 @@ func newDevCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a whole cluster on this machine",
-		Long: `dev runs nodes and front ends on this machine, each a process, for development and for a first look. It
-makes their certificates, prints "ready: URL" once everything answers, starts a process again when it dies, and keeps
-its data: the next start with the same folder continues where the last one ended. A majority of the nodes is enough:
-where another one does not start, dev says why and how to mend it. Nodes can be made to misbehave, for drills: see
-demsctl fault.
+		Long: `dev runs a complete cluster on this machine, for development and for trying DEMS out. Each node and
+front end is a separate process. dev creates their certificates, prints "ready: URL" once the cluster
+responds, and restarts any process that exits. The data is kept, so the next start with the same
+--data-dir continues where the last one stopped.
 
-After the cluster's nodes have changed, dev starts each member that has a folder of its name in --data-dir, unless
-another process uses that folder. It never starts a removed node.`,
+By default, the cluster has three sample cities and a monthly limit on bookings outside a customer's
+home city, and past events stay on sale. To develop under the same rules as in production, pass --city
+and --zone. A new cluster then gets the settings of demsd setup: one city with its time zone, no monthly
+limit, and no sales for events that are over. You can omit both flags when you restart that cluster,
+and any settings that you have changed since are kept. To let visitors browse without signing in, as
+they can after demsd setup, also pass --public-events.
+
+The cluster starts as long as a majority of its nodes do. If a node fails to start, dev explains why
+and how to repair it. You can make nodes misbehave on purpose with demsctl fault and demsctl drill.
+
+If you have added or removed nodes, dev starts every member that has a directory of the same name in
+--data-dir, unless another process is using that directory. It never starts a removed node.`,
 		Example: `  demsd dev
+  demsd dev --city BRS=Bristol --zone Europe/London
   demsd dev --frontends 2
   demsd dev --listen 127.0.0.1:0 --nodes 5 --data-dir /tmp/dems`,
 		RunE: func(command *cobra.Command, _ []string) error {
 			d.level, d.format = command.Flag("log-level").Value.String(), logFormat(command)
 			d.citiesGiven = command.Flags().Changed("cities")
+			d.cityGiven = command.Flags().Changed("city") || command.Flags().Changed("zone")
 
 			outliveReaders()
 			stdout := logqueue.New(afterLog{command.OutOrStdout()}, droppedLines.Inc)
@@ -81,14 +97,17 @@ another process uses that folder. It never starts a removed node.`,
 	}
 	set := command.Flags()
 	set.StringVar(&d.listen, "listen", defaultListen,
-		"HOST:PORT to serve REST on; further front ends take the next ports; port 0 takes free ones")
-	set.StringVar(&d.dataDir, "data-dir", "dems-data", "the folder that keeps the cluster's data")
+		"HOST:PORT for the API and the console; additional front ends use the next ports; port 0 picks free ones")
+	set.StringVar(&d.dataDir, "data-dir", "dems-data", "the directory for the cluster's data")
 	set.BoolVar(&d.auth, "auth", false,
-		"make clients send tokens, signed with pki/tokens.key in --data-dir; --issuers implies this flag")
-	set.IntVar(&d.nodes, "nodes", 3, "the number of nodes of a new cluster, 1 to 9; give the same number at each later start")
-	set.IntVar(&d.frontEnds, "frontends", 1, "how many front ends, 1 to 9; kill one, and clients use another")
+		"require tokens, signed with pki/tokens.key in --data-dir; --issuers implies this flag")
+	set.IntVar(&d.nodes, "nodes", 3, "the number of nodes of a new cluster, 1 to 9; pass the same number when you restart it")
+	set.IntVar(&d.frontEnds, "frontends", 1, "the number of front ends, 1 to 9; if one fails, clients use another")
 	set.StringVar(&d.cities, "cities", dems.DefaultCities().String(),
-		"the cities of a new cluster; an existing or restored folder has its own")
+		"the cities of a new cluster; an existing or restored cluster keeps its own")
+	set.StringVar(&d.cityText, "city", "",
+		"give a new cluster the settings of demsd setup and this one city, such as BRS=Bristol; needs --zone")
+	set.StringVar(&d.zone, "zone", "", "the time zone of --city, such as Europe/London")
 	d.admission.addAdmissionFlags(command)
 	addLevelFlag(command, &d.foundingLevel)
 	d.cityLogs.add(command)
@@ -100,6 +119,10 @@ type devMarker struct {
 	Version int    `json:"version"`
 	Nodes   int    `json:"nodes"`
 	Cities  string `json:"cities"`
+
+	// City and Zone are set if the directory was created with --city and --zone.
+	City dems.City `json:"city,omitzero"`
+	Zone string    `json:"zone,omitzero"`
 }
 
 func (d *dev) run(ctx context.Context) error {
@@ -230,6 +253,9 @@ func (d *dev) check() error {
 		return err
 	}
 	d.dataDir = folder
+	if err := d.checkCity(); err != nil {
+		return err
+	}
 	cities, err := parseCities(d.cities)
 	if err != nil {
 		return fmt.Errorf("--cities: %w", err)
@@ -287,6 +313,11 @@ func (d *dev) checkMarker() error {
 	case !d.citiesGiven || d.cities == d.storedTopology().Cities:
 		d.cities = have.Cities
 	}
+
+	if err := d.settleCity(marked, have.Cities); err != nil {
+		return err
+	}
+	have.City, have.Zone = d.city.City, d.zone
 
 	if have != d.marker() {
 		return d.mismatch(have)
@@ -353,7 +384,9 @@ func (d *dev) mismatch(have devMarker) error {
 		"(to change a running cluster, use %s)", d.dataDir, strings.Join(flags, " "), strings.Join(commands, ", and "))
 }
 
-func (d *dev) marker() devMarker { return devMarker{Version: 1, Nodes: d.nodes, Cities: d.cities} }
+func (d *dev) marker() devMarker {
+	return devMarker{Version: 1, Nodes: d.nodes, Cities: d.cities, City: d.city.City, Zone: d.zone}
+}
 
 // readMarker reads dev.json. It returns the zero marker if there is none.
 func (d *dev) readMarker(file string) (devMarker, error) {
@@ -371,8 +404,9 @@ func (d *dev) readMarker(file string) (devMarker, error) {
 		err = errors.New("no cities")
 	}
 	if err != nil {
+		expected, _ := json.Marshal(d.marker()) // its fields have been checked
 		return devMarker{}, fmt.Errorf("%s is damaged (%w); start with another --data-dir, or restore the file: "+
-			"it says %+v for a cluster as asked for now", file, err, d.marker())
+			"for the current flags, it would contain %s", file, err, expected)
 	}
 	return marker, nil
 }

@@ -22,15 +22,11 @@ import (
 	"dems/cmd/demsd/internal/acme"
 	"dems/cmd/demsd/internal/host"
 	"dems/internal/program/input"
-	"dems/internal/program/zone"
 	"dems/transport"
 )
 
 // rootVariable names a folder that stands for the machine, in tests of the commands that manage it.
 const rootVariable = "DEMSD_TEST_ROOT"
-
-// winterZones are names that people use for a place's time all year, and that the tz database takes literally.
-var winterZones = map[string]string{"GMT": "Europe/London", "EST": "America/New_York", "MST": "America/Denver"}
 
 type setupFlags struct {
 	host.Options
@@ -141,27 +137,13 @@ func variableOf(flag string) string {
 	return "DEMSD_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-func (f *setupFlags) parseVenue() error {
-	if len(input.List(f.city)) > 1 || strings.Count(f.city, "=") > 1 {
-		return errors.New("--city: name one city, without a comma; demsctl city add adds others later")
+func (f *setupFlags) parseVenue() (err error) {
+	if f.City, f.Zone, err = parseCityAndZone(f.city, f.Zone); err != nil {
+		return err
 	}
-	cities, err := parseCities(f.city)
-	if err != nil {
-		return fmt.Errorf("--city: %w", err)
-	}
-	f.City = cities[0]
-
-	name, ok := zone.Parse(f.Zone)
-	if !ok {
-		return fmt.Errorf("--zone %q: name a time zone of the tz database, as in Europe/London; "+
-			"timedatectl list-timezones has them all", f.Zone)
-	}
-	if meant, isFixed := winterZones[name]; isFixed {
-		return fmt.Errorf("--zone %s has no summer time: name a place, as in %s", name, meant)
-	}
-	f.Zone = name
 
 	prefix := f.City.City.String() + "M:"
+	var ok bool
 	if f.Manager, ok = dems.ParseUserID(prefix + strings.TrimPrefix(f.manager, prefix)); !ok {
 		return fmt.Errorf("--manager %q: write a name without spaces or accents, as in maria", f.manager)
 	}

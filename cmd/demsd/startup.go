@@ -171,13 +171,18 @@ func (s *startup) noMajorityLocked(what string) error {
 	return errors.New(text.String())
 }
 
-// announce waits until the cluster is ready. It returns an error if no majority is healthy in time.
-func (s *startup) announce(ctx context.Context) error {
-	config := client.Config{Endpoints: s.urls, Timeout: healthTimeout}
+// clientConfig returns the configuration of an operator's client.
+func (s *startup) clientConfig(timeout time.Duration) client.Config {
+	config := client.Config{Endpoints: s.urls, Timeout: timeout}
 	if s.token != "" {
 		config.Token = func(dems.UserID) (string, error) { return s.token, nil }
 	}
-	api, err := client.New(config)
+	return config
+}
+
+// announce waits until the cluster is ready. It returns an error if no majority is healthy in time.
+func (s *startup) announce(ctx context.Context) error {
+	api, err := client.New(s.clientConfig(healthTimeout))
 	if err != nil {
 		return err
 	}
@@ -196,6 +201,7 @@ func (s *startup) await(ctx context.Context, look func() (cluster.Status, bool))
 	var majority time.Time // since when there is one
 	isStuck := false       // a majority is, and that has been reported
 	asked := time.Now()    // whether nodes load their folders
+	isPrepared := false    // prepareCity has run
 	loading := map[cluster.NodeID]bool{}
 	for began := time.Now(); ; {
 		status, serves := look()
@@ -219,6 +225,12 @@ func (s *startup) await(ctx context.Context, look func() (cluster.Status, bool))
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			return s.noMajorityLocked(fmt.Sprintf("no majority of the nodes is healthy after %v", readyTimeout))
+		case !majority.IsZero() && !isPrepared:
+			if err := s.prepareCity(ctx, status.Level); err != nil {
+				return err
+			}
+			isPrepared = true
+			continue
 		case !majority.IsZero():
 			if ready, err := s.begin(status, time.Since(majority) > lateTimeout); ready || err != nil {
 				return err

@@ -10,7 +10,7 @@ import (
 
 	"dems"
 	"dems/access"
-	"dems/client"
+	"dems/cmd/demsd/internal/production"
 	"dems/internal/program/envfile"
 	"dems/internal/program/quote"
 	"dems/internal/stored/memberfile"
@@ -187,47 +187,19 @@ func (s *setup) prepareCluster(ctx context.Context) error {
 	}
 	defer api.Close()
 
-	var registry *client.RegistryView
-	zone := func() string {
-		catalogue := dems.Catalogue{Zones: registry.Zones}
-		return catalogue.Zone(s.City.City)
-	}
-	// An operator who has tried things out may have emptied the data folder since the last setup.
-	wasPrepared := func() bool { return s.wasFinished() && zone() != "" }
+	var notes []string
 	err = s.await(ctx, frontEndUnit, func(ctx context.Context) (err error) {
-		if registry, err = api.Registry(ctx); err != nil || wasPrepared() {
-			return err
-		}
-		return s.changeDefaults(ctx, api)
+		notes, err = production.Prepare(ctx, api, s.City, s.Zone, !s.wasFinished())
+		return err
 	})
 	if err != nil {
 		return err
 	}
 
-	if wasPrepared() && zone() != s.Zone {
-		fmt.Fprintf(s.Out, "  The zone stays %q. To change it: demsctl city add %s --zone %s\n", zone(), s.City.City, s.Zone)
-	}
-	if i := registry.Cities.Index(s.City.City); i >= 0 && registry.Cities[i].Name != s.City.Name {
-		fmt.Fprintf(s.Out, "  The city's name stays %q. To change it: demsctl city add %s %s\n",
-			registry.Cities[i].Name, s.City.City, quote.Shell(s.City.Name))
+	for _, note := range notes {
+		fmt.Fprintf(s.Out, "  %s\n", note)
 	}
 	return s.write(clientConf, 0o600, s.found.client, s.wanted.client)
-}
-
-// changeDefaults sets the zone, turns off the monthly limit unless an operator has chosen one, and turns on closeWhenOver.
-func (s *setup) changeDefaults(ctx context.Context, api *client.Client) error {
-	if _, err := api.PutCityZone(ctx, s.City.City, "", s.Zone); err != nil {
-		return err
-	}
-
-	settings, err := api.Settings(ctx)
-	if err == nil && settings.MonthlyLimit != nil && *settings.MonthlyLimit == *dems.DefaultSettings().MonthlyLimit {
-		_, err = api.PutSettings(ctx, dems.Settings{})
-	}
-	if err == nil && settings.CloseWhenOver != nil { // the cluster's level has it
-		_, err = api.PutCloseWhenOver(ctx, true)
-	}
-	return err
 }
 
 // welcome prints the manager's link, and what to do next.

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// startWith prepares dataDir as a start with these flags does. An empty city stands for a start without them.
+func startWith(t *testing.T, dataDir, city, zone string) (*dev, error) {
+	t.Helper()
+	d := newTestDev(t)
+	d.dataDir, d.foundingLevel = dataDir, 7
+	d.cityGiven, d.cityText, d.zone = city != "", city, zone
+	if err := d.check(); err != nil {
+		t.Fatal(err)
+	}
+	return d, d.checkMarker()
+}
+
+func TestDevRejectsWrongCityFlags(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--city BRS=Bristol":                                 "must be used together",
+		"--zone Europe/London":                               "must be used together",
+		"--city Bristol --zone UTC":                          "--city: ",
+		"--city BRS=Bristol,BTH=Bath --zone UTC":             "specify one city",
+		"--city BRS=Bristol --zone Europe/Bristol":           "tz database",
+		"--city BRS=Bristol --zone GMT":                      "Europe/London",
+		"--city BRS=Bristol --zone UTC --cities BRS=Bristol": "cannot be combined",
+		"--city BRS=Bristol --zone Europe/London --level 2":  "--level 3 or higher",
+	} {
+		dir := filepath.Join(t.TempDir(), "data")
+		arguments := append([]string{"dev", "--data-dir", dir, "--listen", "127.0.0.1:0"}, strings.Fields(flags)...)
+		if status, _, stderr := runDemsd(t, arguments...); status != statusUsage || !strings.Contains(stderr, want) {
+			t.Errorf("%s: status %d, %q, want %q", flags, status, stderr, want)
+		}
+	}
+}
+
+// TestRestartKnowsCityAndZone shows that a start without the flags can complete a first start that was interrupted
+// before it applied the settings.
+func TestRestartKnowsCityAndZone(t *testing.T) {
+	dir := t.TempDir()
+	for _, flags := range [][2]string{{"brs=Bristol", "europe/london"}, {}, {"BRS=Brizzle", "Europe/London"}, {}} {
+		d, err := startWith(t, dir, flags[0], flags[1])
+		if err != nil || d.cities != "BRS=Bristol" || d.city.City.String() != "BRS" || d.zone != "Europe/London" {
+			t.Errorf("with %q: cities %s, city %s, zone %q, %v", flags, d.cities, d.city.City, d.zone, err)
+		}
+	}
+}
+
+func TestCityFlagsThatContradictTheData(t *testing.T) {
+	for name, test := range map[string]struct{ first, second, want string }{
+		"another city":     {"BRS=Bristol", "BTH=Bath", "was created for BRS=Bristol, not for BTH"},
+		"default settings": {"", "TOR=Toronto", "was created without --city and --zone"},
+	} {
+		dir, zone := t.TempDir(), ""
+		if test.first != "" {
+			zone = "UTC"
+		}
+		if _, err := startWith(t, dir, test.first, zone); err != nil {
+			t.Fatal(err)
+		}
+		before := fingerprintTree(t, dir)
+
+		if _, err := startWith(t, dir, test.second, "UTC"); err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: %v, want %q", name, err, test.want)
+		}
+		if fingerprintTree(t, dir) != before {
+			t.Errorf("%s: the data directory was changed", name)
+		}
+	}
+}
