@@ -3,7 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -17,48 +19,115 @@ import (
 func logCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "log CITY",
-		Short: "Print a city's log: its ordered operations",
-		Long: `Print the ordered operations in a city's log, as a majority of the nodes has them.
-With -o json the records are printed as they stand in the log, a line each. --timeout is for one
-page of the log. Records that were trimmed or lost are named on standard error.`,
+		Short: "Print a city's log of write operations",
+		Long: `Print the write operations in a city's log, oldest first, as a majority of the nodes recorded them.
+Each line shows the time, the sequence number (seq), the user, the operation and its result. With
+-o json, each record is printed as one line of JSON.
+
+To start at a sequence number that you see in the output, pass it to --from-seq. Sequence numbers
+are shared by all cities, so they have gaps, and operations from the same batch have the same one.
+--from is different: it counts the records in this city's log, so --from 10 skips the first ten.
+
+Records that were trimmed or lost are reported on standard error. --timeout applies to each page
+of the log.`,
 		Example: `  demsctl log TOR
+  demsctl log TOR --from-seq 812
   demsctl log Toronto --from 1000 -o json
   demsctl log TOR --follow`,
 	}
 	var following following
-	following.addFlags(command, "number of the first record, counted from 0", "records")
-	command.RunE = func(command *cobra.Command, arguments []string) error {
-		api, err := p.Connect()
-		if err != nil {
+	reader := &logReader{p: p}
+	following.addFlags(command, "skip this many records; this is not the sequence number that the log shows", "records")
+	command.Flags().Uint64Var(&reader.minSeq, "from-seq", 0, "start at this sequence number, as shown in the log")
+
+	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
+		if following.from != 0 && reader.minSeq != 0 {
+			return errors.New("--from and --from-seq cannot be combined: pass one of them")
+		}
+		if reader.api, err = p.Connect(); err != nil {
 			return err
 		}
+		reader.next = following.from
 
-		var city dems.City
+		hasStarted := false
 		return following.run(command.Context(), p, func(ctx context.Context) error {
-			if !city.Valid() { // in here, so that --follow outlasts an outage at its start
-				city, err = cli.FindCity(ctx, api, arguments[0])
-				if err != nil {
+			if !hasStarted { // in here, so that --follow outlasts an outage at its start
+				if err := reader.start(ctx, arguments[0]); err != nil {
 					return err
 				}
+				hasStarted = true
 			}
-			return printLog(p, ctx, api, city, &following.from)
+			return reader.print(ctx)
 		})
 	}
 	return command
 }
 
-// printLog prints the records from a number on, up to the end that the log has at first, and moves
-// the number there.
-func printLog(p *cli.Program, ctx context.Context, api *client.Client, city dems.City, from *uint64) error {
-	for total := *from + 1; *from < total; {
-		page, err := api.CityLog(ctx, city, *from)
+// logReader prints a city's log. The API addresses records by their position in the log, counted from 0.
+type logReader struct {
+	p      *cli.Program
+	api    *client.Client
+	city   dems.City
+	next   uint64 // the position of the next record to read
+	minSeq uint64 // records with a lower sequence number are not printed
+
+	hasRead bool // a page has arrived
+}
+
+// start looks up the city, and moves next close to the first record with minSeq.
+func (r *logReader) start(ctx context.Context, city string) (err error) {
+	r.city, err = cli.FindCity(ctx, r.api, city)
+	if err != nil || r.minSeq == 0 {
+		return err
+	}
+
+	// Sequence numbers never decrease, so a binary search needs only a few pages of a long log. All records before
+	// next are too old, and none from end on is. The first page tells how long the log is.
+	for probe, end := r.next, ^uint64(0); r.next < end; probe = r.next + (end-r.next)/2 {
+		page, err := r.api.CityLog(ctx, r.city, probe)
 		if err != nil {
 			return err
 		}
 
-		if page.First > *from {
-			fmt.Fprintf(p.Stderr, "demsctl: records %d to %d of %s were trimmed or lost\n", *from, page.First-1, city)
-			*from = page.First
+		old := slices.IndexFunc(page.Records, r.wants)
+		switch {
+		case old > 0:
+			r.next = page.First + uint64(old)
+			return nil
+		case old == 0 || len(page.Records) == 0:
+			end = probe
+		default:
+			r.next = page.First + uint64(len(page.Records))
+			end = min(end, page.Total)
+		}
+	}
+	return nil
+}
+
+// wants reports whether record has at least the sequence number minSeq.
+func (r *logReader) wants(record []byte) bool {
+	var head struct {
+		Seq uint64 `json:"seq"`
+	}
+	// An unreadable record is printed, because it may be one of those that the user wants.
+	return r.minSeq == 0 || json.Unmarshal(record, &head) != nil || head.Seq >= r.minSeq
+}
+
+// print prints the records from next to the end of the log, and moves next there.
+func (r *logReader) print(ctx context.Context) error {
+	for total := r.next + 1; r.next < total; {
+		page, err := r.api.CityLog(ctx, r.city, r.next)
+		if err != nil {
+			return err
+		}
+		if !r.hasRead {
+			r.noteBeyondEnd(page)
+		}
+		r.hasRead = true
+
+		if page.First > r.next {
+			fmt.Fprintf(r.p.Stderr, "demsctl: records %d to %d of %s were trimmed or lost\n", r.next, page.First-1, r.city)
+			r.next = page.First
 		}
 		if len(page.Records) == 0 {
 			return nil
@@ -67,36 +136,59 @@ func printLog(p *cli.Program, ctx context.Context, api *client.Client, city dems
 		total = page.Total
 		var text strings.Builder
 		for _, record := range page.Records {
-			text.WriteString(formatRecord(p, record) + "\n")
+			if r.wants(record) {
+				text.WriteString(formatRecord(r.p, record) + "\n")
+			}
 		}
-		if err := p.Print(text.String()); err != nil {
+		if err := r.p.Print(text.String()); err != nil {
 			return err
 		}
-		*from += uint64(len(page.Records))
+		r.next += uint64(len(page.Records))
 	}
 	return nil
 }
 
-// formatRecord returns a record as one line for people, or as it stands where it cannot be read.
-func formatRecord(p *cli.Program, record []byte) string {
-	var r struct {
-		Time, Op, By, CustomerID, EventType, EventID, NewEventType, NewEventID, OrderID, Status string
-
-		Seq      uint64
-		Response struct{ Code, Text string }
+// noteBeyondEnd explains an empty first page after --from, whose value was probably meant as a sequence number.
+func (r *logReader) noteBeyondEnd(page *client.CityLogPage) {
+	if r.minSeq == 0 && r.next > 0 && r.next >= page.Total {
+		r.p.Note(fmt.Sprintf("--from %[1]d skips every record in the log of %[2]s, which has %[3]d. "+
+			"To start at the sequence number shown in the log, use --from-seq %[1]d.", r.next, r.city, page.Total))
 	}
+}
+
+// logRecord has the fields of a record that formatRecord shows.
+type logRecord struct {
+	Time, Op, By, CustomerID, EventType, EventID, NewEventType, NewEventID, OrderID, PlanID, Status string
+
+	Seq, Ticket uint64
+	Response    struct{ Code, Text string }
+}
+
+// subject returns the event, type, order, seating plan or ticket that the operation applies to, or "".
+func (r *logRecord) subject() string {
+	event := strings.Trim(r.EventType+r.NewEventType+"/"+r.EventID+r.NewEventID, "/")
+	ticket := ""
+	if r.Ticket != 0 {
+		ticket = fmt.Sprint("ticket ", r.Ticket)
+	}
+	return cmp.Or(event, ticket, r.OrderID, r.PlanID)
+}
+
+// formatRecord returns a record as one line for people, or unchanged if it cannot be parsed.
+func formatRecord(p *cli.Program, record []byte) string {
 	if p.Output == "json" {
 		return string(record)
 	}
+	var r logRecord
 	if err := json.Unmarshal(record, &r, json.MatchCaseInsensitiveNames(true)); err != nil || r.Op == "" {
 		return cli.Printable(string(record))
 	}
+
 	who := cmp.Or(r.By, "time") // nobody asks for a timed change
 	if r.CustomerID != "" && r.CustomerID != r.By {
 		who += " for " + r.CustomerID
 	}
-	event := strings.Trim(r.EventType+r.NewEventType+"/"+r.EventID+r.NewEventID, "/")
-	event = cmp.Or(event, r.OrderID)
+	what := strings.TrimSpace(r.Op + " " + r.subject())
 	result := strings.TrimSpace(r.Status + " " + r.Response.Code)
-	return cli.Printable(fmt.Sprintf("%s %7d  %s %s %s: %s: %s", r.Time, r.Seq, who, r.Op, event, result, r.Response.Text))
+	return cli.Printable(fmt.Sprintf("%s %7d  %s %s: %s: %s", r.Time, r.Seq, who, what, result, r.Response.Text))
 }

@@ -159,7 +159,7 @@ func TestMalformedLogRecords(t *testing.T) {
 	for record, want := range map[string]string{
 		"nonsense\x1b[0m":                         "nonsense\uFFFD[0m",
 		`{"seq":1}`:                               `{"seq":1}`,
-		`{"op":"a","by":"b","status":"\u001b"}`:   "       0  b a : \uFFFD: ",
+		`{"op":"a","by":"b","status":"\u001b"}`:   "       0  b a: \uFFFD: ",
 		`{"op":"a","by":"b","eventType":"party"}`: "       0  b a party: : ",
 	} {
 		if got := strings.TrimSpace(string(formatRecord(p, []byte(record)))); got != strings.TrimSpace(want) {
