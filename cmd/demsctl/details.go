@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"dems"
+	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/field"
 	"dems/internal/importing/sheet"
@@ -37,28 +38,43 @@ func addCommand(p *cli.Program) *cobra.Command {
 			}
 			return readAddition(c, command.Flags())
 		})
-	command.Long = `Add an event, or change one that exists. What you leave out keeps its value, so --capacity is
-needed only for a new event. --clear, or an empty value, removes a detail.
+	command.Long = `Add an event, or update an existing one. Any detail that you omit keeps its value, so --capacity is
+required only for a new event. To remove a detail, use --clear or pass an empty value.
 
-A new event with an own ID, as in TOR:hamlet-0115, needs --date. A later command with another --date
-moves the event, and all guests keep their seats. An event with a short ID has the date of that ID.
+By default, each customer can book only one seat per event. Use --seats-per-customer to allow more.
 
---categories replaces all categories, so name those that stay, too. --paid=false ends --paid.
+A new event with a custom ID, such as TOR:hamlet-0115, needs --date. To move the event, run the command
+again with another --date; all guests keep their seats. An event with a short ID takes its date from the ID.
 
-With --plan the event has numbered seats. Its capacity follows the plan and the categories, unless you
-have stated one; --capacity auto lets it follow again. --blocked replaces all blocked places.
+--categories replaces all categories, so also list the ones that you want to keep. Use --paid=false to
+turn --paid off.
 
-To avoid overwriting a colleague's change, give --if-revision the revision that "event show" printed.`
+--plan gives the event numbered seats. Its capacity is then calculated from the seating plan and the
+categories, unless you have set a fixed capacity; --capacity auto makes it automatic again. --blocked
+replaces the whole list of blocked seats.
+
+To avoid overwriting a colleague's change, pass --if-revision with the revision that "event show" printed.`
 
 	flags := command.Flags()
-	flags.String("capacity", "", "seats, from 1 to 1000000, or auto")
+	flags.String("capacity", "", "the number of seats, from 1 to 1000000, or auto")
 	for _, detail := range field.Table {
 		addDetailFlag(flags, &detail)
 	}
 	flags.StringSlice("clear", nil, "`details` to remove, as in venue,closes")
-	flags.Bool("if-absent", false, "only add: refuse if the event exists")
+	flags.Bool("if-absent", false, "fail if the event already exists")
 	addIfRevision(flags, "event")
 	return command
+}
+
+// noteSeatLimit mentions the default limit of one seat per customer when an event is created with it. Events with short
+// IDs are left out: they are the classic one-seat bookings, for which the limit is no surprise.
+func noteSeatLimit(p *cli.Program, asked *dems.Command, result *client.Result) {
+	isNew := asked.Op == dems.AddEvent && result.Outcome == dems.Created
+	isChosen := asked.Patch.Changes(dems.ParamSeatsPerCustomer)
+	if isNew && asked.Event.ID.IsOwn() && !isChosen && result.Event.Capacity > 1 {
+		p.Note("by default, each customer can book only one seat at this event. " +
+			"To allow more, run event add again with --seats-per-customer.")
+	}
 }
 
 func addDetailFlag(flags *pflag.FlagSet, detail *field.Field) {
