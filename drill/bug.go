@@ -18,8 +18,9 @@ const SharedBug = "shared-bug"
 // hangTimeout is enough for nodes with a million tickets to notice a hang, and to start again.
 const hangTimeout = 5 * time.Minute
 
-var sharedBug = scenario{SharedBug, "has one order panic or hang half-way on every node. The cluster refuses it with " +
-	"command_failed and sells its seat to the next buyer. No other request fails, and no node is replaced.", true, meetBug}
+var sharedBug = scenario{SharedBug, "makes one order panic or hang halfway through on every node. The cluster rejects " +
+	"it with command_failed and sells its seat to the next customer. No other request fails, and no node is " +
+	"replaced.", true, meetBug}
 
 // lastSeat is an event with one seat, and its manager.
 type lastSeat struct {
@@ -42,9 +43,9 @@ func meetBug(ctx context.Context, r *round) (err error) {
 		_, err := r.awaitIncident(ctx, effectTimeout, notDone, cluster.BugIncident, cluster.Incarnation{})
 		return err
 	}
-	id, what := cluster.BugOrderID, "had an order panic on every node"
+	id, what := cluster.BugOrderID, "made an order panic on every node"
 	if r.Hang {
-		id, what = cluster.HangOrderID, "had an order hang on every node"
+		id, what = cluster.HangOrderID, "made an order hang on every node"
 	}
 	r.breaks("", what)
 	return inOrder(ctx, r.inject(cluster.Fault{Kind: cluster.Bug}, r.Target.Nodes()...),
@@ -56,7 +57,7 @@ func meetBug(ctx context.Context, r *round) (err error) {
 func addLastSeat(ctx context.Context, front *client.Client) (*lastSeat, error) {
 	registry, err := front.Registry(ctx)
 	if err != nil || len(registry.Cities) == 0 {
-		return nil, errors.Join(errors.New("the cities cannot be learned from the registry"), err)
+		return nil, errors.Join(errors.New("the cities cannot be read from the registry"), err)
 	}
 
 	// These texts are valid, because the city is.
@@ -78,7 +79,7 @@ func (s *lastSeat) order(id string, want dems.Code) step {
 	return func(ctx context.Context) error {
 		_, err := s.manager.PutOrder(ctx, s.buyer, id, []dems.Item{{Event: s.event, Seats: 1}}, 0)
 		if got := dems.CodeOf(err); got != want {
-			return errors.Join(fmt.Errorf("the order %s has got %s, and not %s", id, got, want), err)
+			return errors.Join(fmt.Errorf("the order %s returned %s instead of %s", id, got, want), err)
 		}
 		return nil
 	}

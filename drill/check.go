@@ -16,8 +16,8 @@ import (
 )
 
 // startAdvice says how a cluster is started for drills.
-const startAdvice = "demsd dev starts its nodes and front end for drills; others need --enable-faults, containers " +
-	"DEMSD_ENABLE_FAULTS=true make up"
+const startAdvice = "demsd dev enables faults automatically; start other nodes and front ends with --enable-faults, and " +
+	"containers with DEMSD_ENABLE_FAULTS=true make up"
 
 // check makes sure that the cluster is the target's, whole, and can be broken as scenarios need.
 func (d *drill) check(ctx context.Context) error {
@@ -33,10 +33,11 @@ func (d *drill) check(ctx context.Context) error {
 		return err
 	}
 	if d.Scenario == SharedBug && !feature.Has(d.level(), feature.FailedCommands) {
-		return fmt.Errorf("%s would stop a cluster at level %d; raise it with demsctl cluster upgrade", SharedBug, d.level())
+		return fmt.Errorf("%s would stop a cluster at feature level %d; raise the level with demsctl cluster upgrade", SharedBug, d.level())
 	}
 	if d.Hang && !feature.Has(d.level(), feature.ContainedBugs) {
-		return fmt.Errorf("a cluster at level %d refuses no order that hangs; raise it with demsctl cluster upgrade", d.level())
+		return fmt.Errorf("a cluster at feature level %d cannot reject an order that hangs; raise the level with "+
+			"demsctl cluster upgrade", d.level())
 	}
 	if slices.ContainsFunc(d.scenarios, func(s scenario) bool { return s.faults }) {
 		if err := d.checkFaults(ctx); err != nil {
@@ -99,8 +100,8 @@ func (d *drill) checkWhole(ctx context.Context) error {
 			return err
 		}
 		if !wait.For(ctx, retryInterval) {
-			return &client.Error{Code: dems.Unavailable, Err: err, Detail: "The cluster is not whole (" + problem +
-				"); a drill begins when every node is a healthy voter: look at demsctl cluster status."}
+			return &client.Error{Code: dems.Unavailable, Err: err, Detail: "The cluster is not fully healthy (" + problem +
+				"). A drill needs every node to be a healthy voting member; see demsctl cluster status."}
 		}
 	}
 }
@@ -110,10 +111,10 @@ func (d *drill) checkFaults(ctx context.Context) error {
 	for _, id := range d.Target.Nodes() {
 		_, err := d.api.InjectFault(ctx, id, cluster.Fault{Kind: cluster.Slow, Delay: time.Millisecond, Requests: 1})
 		if dems.CodeOf(err) == dems.NotFound {
-			return fmt.Errorf("%s needs a cluster that was started for drills: %v; %s", d.Scenario, err, startAdvice)
+			return fmt.Errorf("%s needs a cluster with faults enabled: %v; %s", d.Scenario, err, startAdvice)
 		}
 		if err != nil {
-			return fmt.Errorf("does %s take faults? %w", id, err)
+			return fmt.Errorf("check whether %s has faults enabled: %w", id, err)
 		}
 	}
 	return d.endFaults(ctx)

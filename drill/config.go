@@ -69,11 +69,11 @@ func (c Config) Validate() error {
 			wrong = append(wrong, fmt.Errorf("drill: "+format, arguments...))
 		}
 	}
-	check(slices.Contains(append(Scenarios(), SharedBug, OnSale, All), c.Scenario), "%q is no scenario: write %s or %s",
+	check(slices.Contains(append(Scenarios(), SharedBug, OnSale, All), c.Scenario), "%q is not a scenario: use %s or %s",
 		c.Scenario, strings.Join(append(Scenarios(), SharedBug, OnSale), ", "), All)
 	check(c.Rounds >= 0, "rounds: 1 or more")
 	check(c.Duration >= 0 && c.Duration <= maxDuration, "duration: up to %v", maxDuration)
-	check(c.Clients >= 0, "clients: more than none")
+	check(c.Clients >= 0, "clients: 1 or more")
 	check(c.Rate >= 0 && c.Rate <= maxRate, "rate: up to %d a second", maxRate)
 	check(c.Rate*c.Duration.Seconds() <= maxOfHistory, "%v operations a second for %v are more than the %d that a "+
 		"history holds; choose a lower rate or a shorter duration", c.Rate, c.Duration, maxOfHistory)

@@ -19,7 +19,7 @@ func TestConfig(t *testing.T) {
 		"nothing else": {func(*Config) {}, ""},
 		"all":          {func(c *Config) { c.Scenario = All }, ""},
 		"another scenario": {func(c *Config) { c.Scenario = "earthquake" },
-			`"earthquake" is no scenario: write leader-kill, `},
+			`"earthquake" is not a scenario: use leader-kill, `},
 		"fewer rounds than none":   {func(c *Config) { c.Rounds = -1 }, "rounds: 1 or more"},
 		"a negative duration":      {func(c *Config) { c.Duration = -1 }, "duration: up to 24h"},
 		"too long":                 {func(c *Config) { c.Duration = 25 * time.Hour }, "duration: up to 24h"},

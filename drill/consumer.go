@@ -61,13 +61,15 @@ func toldBy(change *dems.Change) told {
 func newConsumer(ctx context.Context, feeds []feed, each func(*dems.Change)) (*consumer, error) {
 	c := &consumer{
 		feeds: feeds, each: each, keyed: make(map[string]told),
-		missed: report.Invariant{Name: "changes missed or repeated", Meaning: "A consumer that changes front ends " +
-			"gets every acknowledged operation once, as it was answered, and none that was refused."},
-		rules: report.Invariant{Name: "changes against the rules", Meaning: "No change oversells an event or a " +
-			"category, takes a place twice, passes over a waiting request that fits, splits an order, lets a ticket in " +
-			"twice or ends a hold early; and holds do end."},
-		differs: report.Invariant{Name: "consumer differs", Meaning: "The events, bookings, holds and waiting lists " +
-			"that follow from the changes are those of the cluster."},
+		missed: report.Invariant{Name: "changes missed or repeated", Meaning: "The change feed has each write once. A " +
+			"reader that switches between front ends must see every acknowledged operation exactly once, with the " +
+			"result that its client got, and no rejected one."},
+		rules: report.Invariant{Name: "changes against the rules", Meaning: "The change feed obeys the booking rules. " +
+			"No change may oversell an event or category, assign a numbered seat twice, skip a waiting-list entry " +
+			"that fits, split an order, admit a ticket twice or release a hold early, and every hold must expire."},
+		differs: report.Invariant{Name: "consumer differs", Meaning: "The change feed rebuilds the same data. The drill " +
+			"replays the feed as a consumer would, and the resulting events, bookings, holds and waiting lists " +
+			"must match an export from the cluster."},
 	}
 
 	exported, lines, err := c.export(ctx)
@@ -93,7 +95,7 @@ func (c *consumer) run(ctx context.Context) {
 		timer := time.AfterFunc(consumerTurn, cancel) // a deadline would make the client give up a moment earlier
 		err := c.read(limited, c.feeds[turn%len(c.feeds)], nil)
 		if limited.Err() == nil {
-			c.missed.Break("the changes end after %s: %v", c.ledger.Position(), err)
+			c.missed.Break("the change feed stopped after %s: %v", c.ledger.Position(), err)
 			wait.For(ctx, consumerTurn)
 		}
 
@@ -117,7 +119,7 @@ func (c *consumer) read(ctx context.Context, from feed, until *dems.Position) er
 func (c *consumer) take(change *dems.Change) {
 	_, isRepeated := c.keyed[change.By.String()+change.Key]
 	if isRepeated || change.ID.Compare(c.ledger.Position()) <= 0 {
-		c.missed.Break("the change %s, with the key %q, comes again after %s",
+		c.missed.Break("the change %s, with the idempotency key %q, appeared again after %s",
 			change.ID, change.Key, c.ledger.Position())
 		return
 	}
@@ -150,7 +152,7 @@ func (c *consumer) compare(ctx context.Context) error {
 	}
 	for _, line := range lines {
 		if late := asked.Sub(line.Expires); line.Kind == dems.ExportHold && late > overdue {
-			c.rules.Break("%s still holds %s, %v after the end", line.Customer, line.Event.Key, late.Round(time.Second))
+			c.rules.Break("%s still holds %s, %v after the hold should have expired", line.Customer, line.Event.Key, late.Round(time.Second))
 		}
 	}
 	return nil
@@ -167,11 +169,11 @@ func (c *consumer) findings(operations []history.Operation) []report.Invariant {
 		change, isThere := c.keyed[o.Command.By.String()+o.Command.Key]
 		switch isDone := o.Outcome == history.Answered && o.Result.Code == dems.OK; {
 		case isDone && !isThere:
-			c.missed.Break("there is no change for %s", o)
+			c.missed.Break("the change feed has no entry for %s", o)
 		case !isDone && isThere:
-			c.missed.Break("there is a change at %d for %s", change.index, o)
+			c.missed.Break("the change feed has an unexpected entry at %d for %s", change.index, o)
 		case isDone && !change.matches(o):
-			c.missed.Break("the change at %d says something else than the answer to %s", change.index, o)
+			c.missed.Break("the change at %d differs from the response to %s", change.index, o)
 		}
 	}
 	return []report.Invariant{c.missed, c.rules, c.differs}

@@ -187,7 +187,7 @@ func (d *drill) drive(ctx context.Context) {
 	clients.Go(func() {
 		err := d.load.Run(working)
 		if err == nil {
-			err = errors.New("the clients stopped by themselves")
+			err = errors.New("the clients stopped unexpectedly")
 		}
 		end(err)
 	})
@@ -195,17 +195,17 @@ func (d *drill) drive(ctx context.Context) {
 	err := inOrder(rounds, pause(warmUp), d.awaitAnswers, d.awaitWhole, d.rounds, d.awaitSoldOut)
 	switch {
 	case ctx.Err() != nil:
-		d.note("The drill was interrupted after %d rounds.", len(d.report.Rounds))
+		d.note("The drill was interrupted. Rounds started: %d.", len(d.report.Rounds))
 	case errors.Is(err, traffic.ErrFull) && d.Duration > 0:
 		d.note("The rounds ended early: %v.", err)
 	case err != nil:
 		d.found[notDone].Break("the rounds ended early: %v", err)
 	}
 	if err := d.heal(ctx); err != nil {
-		d.found[notDone].Break("what was broken is not all mended; look at the cluster: %v", err)
+		d.found[notDone].Break("some faults could not be undone, so check the cluster: %v", err)
 	}
 	stop()
-	d.does("waiting for the last answers")
+	d.does("waiting for the last responses")
 	clients.Wait()
 }
 
@@ -259,7 +259,7 @@ func (d *drill) round(ctx context.Context, s scenario, number int) error {
 // recover repairs everything after a round that failed, and waits until the cluster is whole. After
 // an error no other round can follow.
 func (d *drill) recover(ctx context.Context, r *round, err error) error {
-	d.does("mending")
+	d.does("undoing the faults")
 	err = errors.Join(err, d.heal(ctx))
 	r.healed()
 	if ctx.Err() != nil {
@@ -271,9 +271,9 @@ func (d *drill) recover(ctx context.Context, r *round, err error) error {
 	}
 	d.found[broken].Break("%s, round %d: %v", r.Scenario, r.Number, err)
 	if d.failed++; d.failed == maxFailed {
-		return fmt.Errorf("%d rounds in a row failed, the last one so: %w", maxFailed, err)
+		return fmt.Errorf("%d rounds in a row failed, the last one with: %w", maxFailed, err)
 	}
-	d.does("waiting until the cluster is whole again")
+	d.does("waiting until every node is healthy again")
 	return d.awaitWhole(ctx)
 }
 
@@ -290,7 +290,7 @@ func (d *drill) settle(ctx context.Context) {
 	defer cancel()
 	settling, cancelSettling := context.WithTimeout(ctx, settleTimeout)
 	defer cancelSettling()
-	d.does("learning the outcome of every operation")
+	d.does("checking the outcome of every operation")
 	if err := d.load.Settle(settling); err != nil {
 		d.found[notDone].Break("clients could not learn every outcome: %v", err)
 	}
@@ -300,9 +300,9 @@ func (d *drill) settle(ctx context.Context) {
 	}
 	d.unfollow()
 	if d.consumer != nil {
-		d.does("comparing the changes with the state")
+		d.does("comparing the change feed with the data")
 		if err := d.consumer.compare(ctx); err != nil {
-			d.found[notDone].Break("the changes could not be compared with the state: %v", err)
+			d.found[notDone].Break("the change feed could not be compared with the data: %v", err)
 		}
 	}
 	if err := d.watch.readIncidents(ctx); err != nil {
@@ -312,7 +312,7 @@ func (d *drill) settle(ctx context.Context) {
 	d.restoreLimit(ctx)
 	d.does("removing the events")
 	if err := d.load.Clear(ctx); err != nil {
-		d.note("Some events of the clients could not be removed: %v", err)
+		d.note("Some of the drill's events could not be removed: %v", err)
 	}
 }
 

@@ -186,7 +186,7 @@ func TestQuarantine(t *testing.T) {
 		}
 	})
 	expectPassed(t, r, 10)
-	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "let in again by hand") ||
+	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "replaced manually") ||
 		!strings.Contains(r.Rounds[9].What, "quarantined") {
 		t.Errorf("notes %q, last round %+v", r.Notes, r.Rounds[9])
 	}
@@ -250,7 +250,7 @@ func TestNothingWasBroken(t *testing.T) {
 	if len(r.Rounds) != 0 {
 		t.Fatalf("%d rounds", len(r.Rounds))
 	}
-	expectBroken(t, r, "nothing was broken", notDone)
+	expectBroken(t, r, "no failure was injected", notDone)
 }
 
 func TestSeedRepeatsADrill(t *testing.T) {

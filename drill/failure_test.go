@@ -52,7 +52,7 @@ func TestInterrupted(t *testing.T) {
 						t.Errorf("%s, interrupted by %s: %+v", name, at, a)
 					}
 				}
-				if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "interrupted after 1 round") || len(r.Rounds) != 1 ||
+				if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "interrupted. Rounds started: 1.") || len(r.Rounds) != 1 ||
 					r.Operations.Acknowledged == 0 {
 					t.Errorf("%s, interrupted by %s: notes %q, %d rounds, %+v", name, at, r.Notes, len(r.Rounds), r.Operations)
 				}
@@ -72,7 +72,7 @@ func TestInterruptedBeforeTheFirstRound(t *testing.T) {
 		if err != nil || len(r.Rounds) != 0 || len(r.Notes) != 1 {
 			t.Errorf("%+v, %v", r, err)
 		}
-		expectBroken(t, r, "nothing was broken", notDone)
+		expectBroken(t, r, "no failure was injected", notDone)
 		if did := w.scenarioActions(); slices.ContainsFunc(did, func(what string) bool { return strings.HasPrefix(what, "pause") }) {
 			t.Errorf("%q", did)
 		}
@@ -97,17 +97,17 @@ func TestBrokenInvariants(t *testing.T) {
 		want           []invariant
 	}{
 		{"nobody is elected", "leader-kill", func(w *fakeCluster, _ *drill) { w.elects = false },
-			"leader-kill, round 1: not within 30s: a leader-change, after the drill killed the leader n1", []invariant{notResumed}},
+			"leader-kill, round 1: timed out after 30s waiting for a leader-change, after the drill killed the leader n1", []invariant{notResumed}},
 		{"clients are not answered", "node-kill", func(w *fakeCluster, _ *drill) {
 			during(w, "kill", func() { w.frozen = true })
 			w.after(3*time.Minute, func() { w.frozen = false })
-		}, "clients are answered", []invariant{notResumed, unanswered}},
+		}, "clients to get responses", []invariant{notResumed, unanswered}},
 		{"a node does not come back", "pause", func(w *fakeCluster, _ *drill) {
 			during(w, "resume", func() { w.nodes[0].down = true })
 			w.failures["heal"] = errors.New("cannot")
-		}, "every node is a healthy voter (n1 is down, suffrage voter)", []invariant{notResumed, notDone, differingStates}},
+		}, "every node to be a healthy voting member (n1 is down, suffrage voter)", []invariant{notResumed, notDone, differingStates}},
 		{"nobody is convicted", "wrong-results", func(w *fakeCluster, _ *drill) { w.ignored[cluster.WrongResults] = true },
-			"not within 30s: the conviction of n3, incarnation 1", []invariant{notReplaced}},
+			"timed out after 30s waiting for the conviction of n3, incarnation 1", []invariant{notReplaced}},
 		{"a correct node is accused, too", "wrong-state", func(w *fakeCluster, _ *drill) {
 			during(w, "wrong-state", func() { w.addIncident(cluster.ConvictionIncident, w.nodes[0], "") })
 		}, "conviction of n1, incarnation 1, which is correct", []invariant{accused}},
@@ -141,7 +141,7 @@ func TestBrokenInvariants(t *testing.T) {
 			func(w *fakeCluster, _ *drill) { w.failures["lead"] = errors.New("no") },
 			"hand leadership over to n3: no", []invariant{notDone}},
 		{"the cluster cannot be healed", "leader-kill", func(w *fakeCluster, _ *drill) { w.failures["heal"] = errors.New("docker is gone") },
-			"what was broken is not all mended; look at the cluster: docker is gone", []invariant{notDone}},
+			"some faults could not be undone, so check the cluster: docker is gone", []invariant{notDone}},
 		{"the history is full", "slow-network", func(w *fakeCluster, _ *drill) { during(w, "latency", func() { w.full = true }) },
 			"the rounds ended early: the history is full", []invariant{notDone}},
 		{"outcomes stay unknown", "slow-network", func(w *fakeCluster, _ *drill) { w.settleErr = errors.New("3 are unknown") },
@@ -262,7 +262,7 @@ func TestClusterThatIsNotReady(t *testing.T) {
 		{"one node not for drills", "partition", 3, func(w *fakeCluster) { w.failures["slow n2"] = notFound },
 			"Node n2 takes no faults", dems.Internal},
 		{"a node does not answer", "partition", 3,
-			func(w *fakeCluster) { w.failures["slow n2"] = &client.Error{Code: dems.Unavailable} }, "does n2 take faults?", dems.Unavailable},
+			func(w *fakeCluster) { w.failures["slow n2"] = &client.Error{Code: dems.Unavailable} }, "whether n2 has faults enabled", dems.Unavailable},
 		{"no events can be made", "pause", 3, func(w *fakeCluster) { w.failures["prepare"] = errors.New("no cities") }, "no cities",
 			dems.Internal},
 	} {

@@ -31,11 +31,11 @@ func newFolder(path string) (*folder, error) {
 	if err == nil {
 		var entries []os.DirEntry
 		if entries, err = os.ReadDir(path); len(entries) > 0 {
-			err = fmt.Errorf("it has %s in it already", entries[0].Name())
+			err = fmt.Errorf("it already contains %s", entries[0].Name())
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("nothing can be kept in %s (%w); name another folder with --keep", path, err)
+		return nil, fmt.Errorf("the report cannot be saved in %s (%w); pass another directory to --keep", path, err)
 	}
 	return &folder{path: path}, nil
 }

@@ -36,19 +36,20 @@ const (
 )
 
 var invariants = [invariantCount]report.Invariant{
-	unanswered: {Name: "unanswered", Meaning: "No operation fails, or stays without a definite answer, as long as a " +
-		"majority of the nodes is there."},
-	differingStates: {Name: "differing states", Meaning: "Nodes that are not wrong on purpose have the same state at " +
-		"the same index, and all have at the end."},
-	accused: {Name: "correct nodes accused", Meaning: "No correct node is accused, convicted or removed, " +
-		"however late it is."},
-	notReplaced: {Name: "wrong nodes not replaced", Meaning: "Every node that is made wrong is convicted, removed, " +
-		"and votes again with the right state."},
-	noMajority: {Name: "answers without a majority", Meaning: "As long as at most one node is wrong, every question " +
-		"has an answer that most nodes gave."},
-	notResumed: {Name: "not resumed", Meaning: "After every failure somebody leads, clients are answered, and every " +
-		"node is a healthy voter again."},
-	notDone: {Name: "rounds not done", Meaning: "Every round broke something as planned, and mended it."},
+	unanswered: {Name: "unanswered", Meaning: "Every request got a definite result. No operation may fail or have an " +
+		"unknown outcome while a majority of the nodes is available."},
+	differingStates: {Name: "differing states", Meaning: "All correct nodes hold the same data. They are compared at " +
+		"equal log indexes during the drill, and all nodes must agree at the end."},
+	accused: {Name: "correct nodes accused", Meaning: "No correct node was treated as faulty. A node that is only slow " +
+		"or unreachable must never be accused, convicted or removed."},
+	notReplaced: {Name: "wrong nodes not replaced", Meaning: "Every faulty node was replaced. It must be convicted and " +
+		"removed, and then rejoin with the correct data."},
+	noMajority: {Name: "answers without a majority", Meaning: "A majority agreed on every result. This must hold as " +
+		"long as at most one node is faulty."},
+	notResumed: {Name: "not resumed", Meaning: "Service resumed after every failure. There must be a leader again, " +
+		"clients must get responses, and every node must be a healthy voting member."},
+	notDone: {Name: "rounds not done", Meaning: "Every round ran as planned. The drill must be able to inject each " +
+		"failure, undo it, and complete its checks."},
 }
 
 // Judgement is the result of the checks of a history.
@@ -68,8 +69,9 @@ func Judge(ctx context.Context, operations []history.Operation) Judgement {
 			Checked: found.Groups, Operations: found.Operations, NotLinearizable: len(found.Violations),
 			Undecided: len(found.Undecided), Seconds: found.Duration.Seconds(),
 		},
-		Wrong: report.Invariant{Name: "wrong answers", Meaning: "The clients of each group of events got answers " +
-			"that one server could have given, doing one thing after the other."},
+		Wrong: report.Invariant{Name: "wrong answers", Meaning: "Responses match those of one server. For each group of " +
+			"events, a single server processing one request at a time could have given the same responses " +
+			"(linearizability)."},
 		Order:      judgeOrder(operations),
 		Violations: found.Violations,
 	}
@@ -83,8 +85,8 @@ func Judge(ctx context.Context, operations []history.Operation) Judgement {
 }
 
 func judgeOrder(operations []history.Operation) report.Invariant {
-	order := report.Invariant{Name: "log out of order", Meaning: "An operation that was answered before a change " +
-		"was sent comes before that change in the log."}
+	order := report.Invariant{Name: "log out of order", Meaning: "The log keeps the order of requests. If one operation " +
+		"completed before a write was sent, it must come before that write in the log."}
 	for _, disorder := range linearizability.CheckSequences(operations) {
 		order.Break("%s", disorder)
 	}
@@ -103,11 +105,11 @@ func (d *drill) conclude(operations []history.Operation, judged Judgement) {
 	}
 	d.watch.read(d.concludeObservation)
 	if len(d.byHand) > 0 {
-		d.note("Nodes were removed more than %d times within an hour and put into quarantine, as they have to be: %d "+
-			"times one was let in again by hand.", cluster.MaxReplacementsPerHour, len(d.byHand))
+		d.note("A node that is removed more than %d times within an hour is quarantined, as intended. Quarantined nodes "+
+			"that the drill replaced manually: %d.", cluster.MaxReplacementsPerHour, len(d.byHand))
 	}
 	if len(d.report.Rounds) == 0 && d.found[notDone].Broken == 0 {
-		d.found[notDone].Break("nothing was broken, so the drill shows nothing")
+		d.found[notDone].Break("no failure was injected, so the drill proves nothing")
 	}
 	d.report.Notes = append(d.report.Notes, d.load.Notes()...)
 
@@ -152,7 +154,7 @@ func (d *drill) concludeObservation(o *observation) {
 		}
 	}
 	if left := len(o.incidents) - len(d.report.Incidents); left > 0 {
-		d.note("%d further incidents are not in the report.", left)
+		d.note("The report omits %d more incidents.", left)
 	}
 	for _, index := range slices.Sorted(maps.Keys(o.differing)) {
 		d.found[differingStates].Break("%s", o.differing[index])

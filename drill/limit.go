@@ -66,7 +66,7 @@ func (d *drill) restoreLimit(ctx context.Context) {
 	}
 
 	if _, err := d.settingsAPI.PutSettings(ctx, *d.settings); err != nil {
-		d.found[notDone].Break("the settings could not be put back to %s: %v", history.JSON(d.settings), err)
+		d.found[notDone].Break("the settings could not be reset to %s: %v", history.JSON(d.settings), err)
 	}
 }
 

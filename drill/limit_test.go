@@ -71,7 +71,7 @@ func TestLimitThatIsNotPutBack(t *testing.T) {
 	config := Config{Scenario: "leader-kill", Rounds: 1, ChangeLimit: true}
 	r, _ := play(t, 3, config, func(w *fakeCluster, d *drill) { w.level, d.settingsAPI = cluster.MaxLevel, settings })
 
-	expectBroken(t, r, `put back to {"monthlyLimit":7}`, notDone, unanswered)
+	expectBroken(t, r, `reset to {"monthlyLimit":7}`, notDone, unanswered)
 }
 
 func TestLimitNeedsLevel3(t *testing.T) {

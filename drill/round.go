@@ -128,7 +128,7 @@ func (r *round) awaitElection(ctx context.Context) error {
 // awaitDown waits until front ends call the broken node down.
 func (r *round) awaitDown(ctx context.Context) error {
 	id := cluster.NodeID(r.Node)
-	return r.watch.await(ctx, effectTimeout, notDone, r.Node+" is down", func(o *observation) string {
+	return r.watch.await(ctx, effectTimeout, notDone, r.Node+" to be reported as down", func(o *observation) string {
 		if state := o.node(id).State; state != cluster.Down || o.asked <= r.at {
 			return r.Node + " is " + string(state)
 		}
@@ -147,7 +147,7 @@ func (r *round) awaitIncident(ctx context.Context, limit time.Duration, broken i
 	err = r.watch.await(ctx, limit, broken, what, func(o *observation) string {
 		var happened bool
 		if found, happened = o.incident(kind, about, r.since); !happened {
-			return "no such incident"
+			return "no such incident was recorded"
 		}
 		return ""
 	})
@@ -169,7 +169,7 @@ func (r *round) awaitRepaired(ctx context.Context) error {
 // about the nodes shows.
 func (d *drill) awaitWhole(ctx context.Context) error {
 	index, since := uint64(0), d.recorder.Elapsed()
-	return d.watch.await(ctx, wholeTimeout, notResumed, "every node is a healthy voter", func(o *observation) string {
+	return d.watch.await(ctx, wholeTimeout, notResumed, "every node to be a healthy voting member", func(o *observation) string {
 		if index == 0 && o.asked > since {
 			index = o.applied()
 		}
@@ -180,9 +180,9 @@ func (d *drill) awaitWhole(ctx context.Context) error {
 // awaitAnswers waits until clients have got as many answers as in about a quarter of a second.
 func (d *drill) awaitAnswers(ctx context.Context) error {
 	first, wanted := d.recorder.Counts().Answered(), uint64(min(max(d.Rate/4, 5), 100))
-	return d.watch.await(ctx, effectTimeout, notResumed, "clients are answered", func(*observation) string {
+	return d.watch.await(ctx, effectTimeout, notResumed, "clients to get responses", func(*observation) string {
 		if got := d.recorder.Counts().Answered() - first; got < wanted {
-			return fmt.Sprintf("%d answers, %d wanted", got, wanted)
+			return fmt.Sprintf("%d of %d responses", got, wanted)
 		}
 		return ""
 	})
@@ -194,7 +194,7 @@ func (d *drill) endFaults(ctx context.Context) error {
 	if err == nil || dems.CodeOf(err) == dems.NotFound { // a cluster that takes no faults has none
 		return nil
 	}
-	return fmt.Errorf("end all faults: %w", err)
+	return fmt.Errorf("clear all faults: %w", err)
 }
 
 // transfer hands leadership over to a node. If another one is elected, which happens where

@@ -18,10 +18,10 @@ import (
 // OnSale is a scenario with a load of its own, so All does not have it.
 const OnSale = "on-sale"
 
-const aboutSale = "has many customers want few seats, while the leader is killed and then a node answers wrongly. " +
-	"One shop sells two events with three categories in orders of 1 to 6 seats, of which a third " +
-	"are abandoned. Nothing is oversold, and no order is partly there. Then two doors scan every ticket, at the " +
-	"first two endpoints, and it passes once."
+const aboutSale = "lets many customers compete for few seats, while the leader is killed and then a node returns wrong " +
+	"results. One shop sells two events with three categories, in orders of 1 to 6 seats, of which a third are " +
+	"abandoned. Nothing may be oversold, and every order must be complete. Two door scanners then scan every " +
+	"ticket at the first two endpoints, and each ticket must be admitted once."
 
 // The size of a sale at level 2, unless the configuration has another.
 const (
@@ -75,7 +75,7 @@ func (d *drill) prepareSale(ctx context.Context, config traffic.Config) (load, e
 	}
 
 	if d.Places && !feature.Has(d.level(), feature.Seating) {
-		return nil, fmt.Errorf("a sale of places needs level 4: %s", dems.UpgradeRequired.Advice())
+		return nil, fmt.Errorf("a sale of numbered seats needs level 4: %s", dems.UpgradeRequired.Advice())
 	}
 	config.Places = d.Places
 
@@ -129,7 +129,7 @@ func (d *drill) concludeSale() {
 
 	for _, round := range d.report.Rounds {
 		if figures.Sold == figures.Seats && figures.LastSoldAt < round.At {
-			d.note("The seats were sold before the drill %s; a larger sale lasts longer.", round.What)
+			d.note("The seats sold out before the drill %s. Use a larger sale to make it last longer.", round.What)
 			return
 		}
 	}

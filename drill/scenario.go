@@ -27,23 +27,24 @@ type scenario struct {
 
 // scenarios are in the order in which All has them.
 var scenarios = []scenario{
-	{"leader-kill", "kills the leader's process (SIGKILL). Another node leads, and the one that was killed comes " +
-		"back with its data.", false, killLeader},
-	{"node-kill", "kills the process of any node, the leader's among them.", false, killNode},
-	{"pause", "stops the leader's process without ending it (SIGSTOP; containers: pause), then a follower's, in " +
-		"turns, and lets it go on. The others do not wait for it.", false, stop},
-	{"partition", "breaks the network in five ways, in turns. It isolates the leader; cuts a minority with the leader " +
-		"off from the other nodes; drops what the leader sends; drops what is sent to it; or cuts it off from the front " +
-		"ends only. If the majority cannot reach the leader, it elects another. No node is convicted for being cut off.",
+	{"leader-kill", "kills the leader's process (SIGKILL). Another node takes over, and the killed one restarts with " +
+		"its data.", false, killLeader},
+	{"node-kill", "kills a random node, which may be the leader.", false, killNode},
+	{"pause", "freezes the leader or a follower, in alternate rounds (SIGSTOP, or docker pause), and then resumes it. " +
+		"The other nodes don't wait for it.", false, stop},
+	{"partition", "breaks the network in a different way in each of five rounds: it isolates the leader, separates a " +
+		"minority that includes the leader, drops the leader's outgoing traffic, drops its incoming traffic, or " +
+		"cuts it off from the front ends only. If the majority cannot reach the leader, it elects another. No " +
+		"node is convicted for being unreachable.",
 		true, partition},
-	{"slow-network", "delays everything that a follower sends and gets, then the leader, then all nodes, in turns.",
+	{"slow-network", "delays all traffic of a follower, then of the leader, then of all nodes, in successive rounds.",
 		true, slowNetwork},
-	{"wrong-results", "has the leader answer wrongly, then a follower, in turns. Clients get the right answers; the " +
-		"others convict the node, and replace it.", true, wrongResults},
-	{"wrong-state", "silently alters a record in the leader's state, then in a follower's, in turns. The others " +
-		"notice, convict the node, and replace it.", true, wrongState},
-	{"rolling-restart", "restarts every node in order (SIGTERM), one after the other, each when the cluster is whole " +
-		"again. Leaders hand over first.", false, restart},
+	{"wrong-results", "makes the leader or a follower return wrong results, in alternate rounds. Clients still get " +
+		"correct responses, and the other nodes convict and replace the faulty one.", true, wrongResults},
+	{"wrong-state", "silently alters a record on the leader or a follower, in alternate rounds. The other nodes notice, " +
+		"and convict and replace the faulty one.", true, wrongState},
+	{"rolling-restart", "restarts the nodes one at a time (SIGTERM), and waits for a healthy cluster after each. A " +
+		"leader hands over its role first.", false, restart},
 }
 
 // chosen returns the scenarios with that name.
@@ -89,7 +90,7 @@ func (r *round) kill(ctx context.Context, id cluster.NodeID) error {
 // stop stops a process, and lets it go on once clients are answered without it.
 func stop(ctx context.Context, r *round) error {
 	id := []cluster.NodeID{r.leader(), r.followers()[0]}[r.variant(2)]
-	r.breaks(id, "stopped %s")
+	r.breaks(id, "paused %s")
 	return inOrder(ctx, r.do(target.Pause, id), r.awaitElection, r.awaitDown, r.awaitAnswers, r.do(target.Resume, id),
 		r.awaitRepaired)
 }
@@ -123,13 +124,13 @@ func partition(ctx context.Context, r *round) error {
 	everybody := append([]string{cluster.FrontEnds}, others...)
 	switch r.variant(5) {
 	case 0:
-		return r.cut(ctx, "cut %s off from everybody", cluster.BothWays, everybody)
+		return r.cut(ctx, "cut %s off from all other nodes and front ends", cluster.BothWays, everybody)
 	case 1:
 		return r.cutMinority(ctx)
 	case 2:
-		return r.cut(ctx, "lost what %s sends", cluster.Outgoing, everybody)
+		return r.cut(ctx, "dropped all traffic from %s", cluster.Outgoing, everybody)
 	case 3:
-		return r.cut(ctx, "lost what is sent to %s", cluster.Incoming, everybody)
+		return r.cut(ctx, "dropped all traffic to %s", cluster.Incoming, everybody)
 	}
 	return r.cut(ctx, "cut %s off from the front ends", cluster.BothWays, everybody[:1])
 }
@@ -186,7 +187,7 @@ func slowNetwork(ctx context.Context, r *round) error {
 }
 
 func wrongResults(ctx context.Context, r *round) error {
-	return r.makeWrong(ctx, cluster.WrongResults, "had %s answer wrongly")
+	return r.makeWrong(ctx, cluster.WrongResults, "made %s return wrong results")
 }
 
 func wrongState(ctx context.Context, r *round) error {
@@ -236,7 +237,7 @@ func (r *round) awaitReplaced(ctx context.Context, wrong cluster.Incarnation) er
 	next := cluster.Incarnation{Node: wrong.Node, Number: wrong.Number + 1}
 	if _, quarantined := r.watch.incident(cluster.QuarantineIncident, wrong, r.since); quarantined {
 		r.byHand[next] = true // the wish of an operator is recorded as a conviction
-		r.What += "; quarantined, " + string(wrong.Node) + " was let in again by hand"
+		r.What += "; " + string(wrong.Node) + " was quarantined, and then replaced manually"
 		if err := r.replaceByHand(ctx, wrong.Node); err != nil {
 			return err
 		}

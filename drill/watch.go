@@ -110,7 +110,7 @@ type lateError struct {
 }
 
 func (e *lateError) Error() string {
-	return fmt.Sprintf("not within %v: %s (%s)", e.limit, e.what, e.problem)
+	return fmt.Sprintf("timed out after %v waiting for %s (%s)", e.limit, e.what, e.problem)
 }
 
 // await waits until problem returns "" for what was seen. After the limit it returns a lateError.
@@ -242,7 +242,7 @@ func (o *observation) applied() uint64 {
 // a healthy voter that had applied an index, and one of them led.
 func (o *observation) unwell(nodes []cluster.NodeID, after time.Duration, index uint64) string {
 	if o.asked <= after && after > 0 {
-		return "nothing was seen of the nodes since"
+		return "no newer status of the nodes has arrived"
 	}
 	for _, id := range nodes {
 		switch node := o.node(id); {
@@ -253,7 +253,7 @@ func (o *observation) unwell(nodes []cluster.NodeID, after time.Duration, index 
 		}
 	}
 	if len(o.view.Nodes) != len(nodes) {
-		return fmt.Sprintf("there are %d nodes, and not the %d that were named", len(o.view.Nodes), len(nodes))
+		return fmt.Sprintf("there are %d nodes instead of the expected %d", len(o.view.Nodes), len(nodes))
 	}
 	if !slices.Contains(nodes, o.view.Leader) {
 		return "no leader is known"

@@ -92,7 +92,7 @@ func TestTokens(t *testing.T) {
 		{"DEMS_KEY " + key, true, "--user OTWC0007 schedule", cli.ExitDone, "no bookings", "OTWC0007 /v1/identity, OTWC0007 /v1/customers/OTWC0007/bookings"},
 		{"DEMS_KEY " + key + " USER alice DEMS_USER TORM0001", false, "revoke MTLC0001", cli.ExitDone, "everything issued to MTLC0001 before 20", "operator/alice /v1/revocations"},
 		{"DEMS_KEY " + key, false, "revocations", cli.ExitDone, "ISSUED BEFORE", "operator/demsctl /v1/revocations"},
-		{"DEMS_TOKEN " + token, false, "bench", cli.ExitUsage, "name a tokens.key in DEMS_KEY", "MTLC0001 /v1/identity"},
+		{"DEMS_TOKEN " + token, false, "bench", cli.ExitUsage, "set DEMS_KEY to a tokens.key", "MTLC0001 /v1/identity"},
 		{"DEMS_KEY " + key, false, smallBench, cli.ExitDone, "20 operations", "operator/demsctl /v1/identity, operator/demsctl /v1/registry, …"},
 		{"DEMS_KEY " + key, true, smallBench, cli.ExitDone, "20 operations", "operator/demsctl /v1/identity,  /v1/registry, …"},
 		{"DEMS_TOKEN " + token, false, "cluster status", cli.ExitRefused, "forbidden_role", "MTLC0001 /v1/cluster"},

@@ -63,7 +63,7 @@ type Undecided struct {
 }
 
 func (u Undecided) String() string {
-	return fmt.Sprintf("Group %d, with %d operations of which %d have an unknown outcome, could not be decided: %s.",
+	return fmt.Sprintf("The check of group %d (%d operations, %d with an unknown outcome) did not finish: %s.",
 		u.Group, u.Operations, u.Unknown, u.Reason)
 }
 
@@ -72,7 +72,8 @@ func (u Undecided) String() string {
 func Check(ctx context.Context, operations []history.Operation, options Options) Result {
 	began := time.Now()
 	options = options.withDefaults()
-	timed, cancel := context.WithTimeoutCause(ctx, options.Timeout, errors.New("the time for all groups was up"))
+	timed, cancel := context.WithTimeoutCause(ctx, options.Timeout, errors.New("the time limit for all groups was "+
+		"reached"))
 	defer cancel()
 	groups := split(operations)
 	findings := make([]finding, len(groups))
@@ -219,7 +220,7 @@ type Disorder struct {
 }
 
 func (d Disorder) String() string {
-	return fmt.Sprintf("%s was answered before %s was sent, but has sequence %d, and the later one %d.",
+	return fmt.Sprintf("%s completed before %s was sent, but has sequence %d, while the later one has %d.",
 		&d.Earlier, &d.Later, d.Earlier.Result.Sequence, d.Later.Result.Sequence)
 }
 

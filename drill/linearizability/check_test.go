@@ -216,7 +216,7 @@ func memoryOfEachSearch(bytes int64) Options {
 // TestMemoryBound shows that a group with too many orders is undecided, and that the others are
 // decided.
 func TestMemoryBound(t *testing.T) {
-	const reason = "there are too many orders to try them all"
+	const reason = "there are too many possible orderings to try them all"
 	operations := append(simulate(t, 1, 4, 60, 0, 1), hard(t, 2)...)
 	result := Check(t.Context(), append(operations, simulate(t, 3, 4, 60, 0, 1)...), memoryOfEachSearch(512<<10))
 	want := []Undecided{{Group: 2, Operations: 42, Reason: reason}}
@@ -224,7 +224,7 @@ func TestMemoryBound(t *testing.T) {
 		result.Groups != 3 {
 		t.Fatalf("%d groups, violations %v, undecided (-want +got):\n%s", result.Groups, result.Violations, difference)
 	}
-	if text := result.Undecided[0].String(); !strings.HasPrefix(text, "Group 2, with 42 operations") ||
+	if text := result.Undecided[0].String(); !strings.HasPrefix(text, "The check of group 2 (42 operations") ||
 		!strings.Contains(text, reason) {
 		t.Error(text)
 	}
@@ -245,7 +245,7 @@ func TestTimeoutOfOneGroup(t *testing.T) {
 		ctx, options := slowContext{t.Context()}, memoryOfEachSearch(64<<20)
 		options.GroupTimeout = 5 * time.Second
 		difficult, easy := group{1, hard(t, 1)}, group{2, simulate(t, 2, 4, 60, 0, 1)}
-		want := finding{verdict: undecided, reason: "the time for one group was up"}
+		want := finding{verdict: undecided, reason: "the time limit for one group was reached"}
 		if got := difficult.check(ctx, options); got != want {
 			t.Errorf("the difficult group: %+v", got)
 		}
@@ -266,8 +266,8 @@ func TestTimeoutOfAllGroups(t *testing.T) {
 		reason  string
 	}{
 		{ended, Options{}, "context canceled"},
-		{t.Context(), Options{Timeout: -1}, "the time for all groups was up"},
-		{t.Context(), Options{GroupTimeout: -1}, "the time for one group was up"},
+		{t.Context(), Options{Timeout: -1}, "the time limit for all groups was reached"},
+		{t.Context(), Options{GroupTimeout: -1}, "the time limit for one group was reached"},
 	} {
 		result := Check(test.ctx, operations, test.options)
 		if len(result.Undecided) != 2 || len(result.Violations) != 0 {

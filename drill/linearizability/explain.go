@@ -25,9 +25,9 @@ type Violation struct {
 }
 
 func (v Violation) String() string {
-	text := fmt.Sprintf("No order explains the answers of group %d.", v.Group)
+	text := fmt.Sprintf("No ordering of the operations explains the responses in group %d.", v.Group)
 	if v.AlongLog {
-		text = fmt.Sprintf("No order along the log explains the answers of group %d.", v.Group)
+		text = fmt.Sprintf("No ordering that follows the log explains the responses in group %d.", v.Group)
 	}
 	return strings.TrimSpace(text + " " + v.Explanation)
 }
@@ -51,8 +51,8 @@ func (v *Violation) explain(ctx context.Context, g group, options Options) {
 	command := v.Unplaced.Command
 	command.Time = v.Unplaced.Sent
 	_, rules := at.possible[0].state.Do(&command)
-	v.Explanation = fmt.Sprintf("One explains %d of %d, and then this does not fit: %s. There the state is: %s. The "+
-		"rules answer: %s.", at.answered, s.answered, &v.Unplaced, at.possible[0].state, history.JSON(rules))
+	v.Explanation = fmt.Sprintf("The best one explains %d of %d, and then fails at %s. At that point, the state is: %s. "+
+		"The booking rules would return: %s.", at.answered, s.answered, &v.Unplaced, at.possible[0].state, history.JSON(rules))
 }
 
 // firstLeftOut returns the operation that was answered first of those that are missing in an order.

@@ -50,23 +50,27 @@ func TestExplanation(t *testing.T) {
 	}{
 		"one answer is right": {
 			func() { add(2); book(3, 4, first, dems.OK); read(5, 6, 0, 2); book(7, 8, second, dems.OK) },
-			"No order explains the answers of group 4. One explains 2 of 4, and then this does not fit: <3>. There the state " +
-				`is: seminar/MTLM010326 1 of 2 [MTLC0001]. The rules answer: {"event":{"key":"seminar/MTLM010326","capacity":2,"booked":1}}.`,
+			"No ordering of the operations explains the responses in group 4. " +
+				"The best one explains 2 of 4, and then fails at <3>. At that point, the state " +
+				`is: seminar/MTLM010326 1 of 2 [MTLC0001]. The booking rules would return: {"event":{"key":"seminar/MTLM010326","capacity":2,"booked":1}}.`,
 		},
 		"another one would be wrong": {
 			func() { add(1); book(3, 6, first, dems.OK); book(4, 7, second, dems.OK) },
-			"No order explains the answers of group 4. One explains 2 of 3, and then this does not fit: <3>. There the state " +
-				`is: seminar/MTLM010326 1 of 1 [MTLC0001]. The rules answer: {"code":"event_full"}.`,
+			"No ordering of the operations explains the responses in group 4. " +
+				"The best one explains 2 of 3, and then fails at <3>. At that point, the state " +
+				`is: seminar/MTLM010326 1 of 1 [MTLC0001]. The booking rules would return: {"code":"event_full"}.`,
 		},
 		"others saw that it was done": {
 			func() { add(1); book(3, 7, first, dems.EventFull); read(4, 6, 1, 1) },
-			"No order explains the answers of group 4. One explains 1 of 3, and then this does not fit: <3>. There the state " +
-				`is: seminar/MTLM010326 0 of 1. The rules answer: {"event":{"key":"seminar/MTLM010326","capacity":1,"booked":0}}.`,
+			"No ordering of the operations explains the responses in group 4. " +
+				"The best one explains 1 of 3, and then fails at <3>. At that point, the state " +
+				`is: seminar/MTLM010326 0 of 1. The booking rules would return: {"event":{"key":"seminar/MTLM010326","capacity":1,"booked":0}}.`,
 		},
 		"nothing fits": {
 			func() { read(1, 2, 1, 1) },
-			"No order explains the answers of group 4. One explains 0 of 1, and then this does not fit: <1>. There the state " +
-				`is: no events. The rules answer: {"code":"event_not_found"}.`,
+			"No ordering of the operations explains the responses in group 4. " +
+				"The best one explains 0 of 1, and then fails at <1>. At that point, the state " +
+				`is: no events. The booking rules would return: {"code":"event_not_found"}.`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

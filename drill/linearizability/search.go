@@ -50,12 +50,12 @@ func (s *search) spent() bool {
 	switch {
 	case s.reason != "":
 	case s.memory < 0:
-		s.reason = "there are too many orders to try them all"
+		s.reason = "there are too many possible orderings to try them all"
 	case s.steps%clockSteps != 1:
 	case s.ctx.Err() != nil:
 		s.reason = context.Cause(s.ctx).Error()
 	case !time.Now().Before(s.deadline):
-		s.reason = "the time for one group was up"
+		s.reason = "the time limit for one group was reached"
 	}
 	return s.reason != ""
 }

@@ -84,7 +84,7 @@ func TestSequencesOfACorrectServer(t *testing.T) {
 		if len(disorders) != 1 || disorders[0].Later.Number != operations[at].Number {
 			t.Fatalf("seed %d: %v", seed, disorders)
 		}
-		want := fmt.Sprintf("and the later one %d.", operations[at].Result.Sequence)
+		want := fmt.Sprintf("while the later one has %d.", operations[at].Result.Sequence)
 		if text := disorders[0].String(); !strings.HasPrefix(text, "operation ") || !strings.HasSuffix(text, want) {
 			t.Error(text)
 		}

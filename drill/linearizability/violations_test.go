@@ -357,7 +357,7 @@ func TestLateAnswers(t *testing.T) {
 		}
 		v := result.Violations[0]
 		if !v.AlongLog || v.Unplaced.Number != uint64(len(s.operations)) || !strings.HasPrefix(v.String(),
-			"No order along the log explains the answers of") {
+			"No ordering that follows the log explains the responses in") {
 			t.Errorf("seed %d: %t %s", seed, v.AlongLog, v)
 		}
 	}

@@ -68,7 +68,7 @@ func Page(w io.Writer, r *Report) error {
 	v := view{Report: &shown, Style: pageStyle}
 	shown.Rounds = first(&v, r.Rounds, maxRounds, "rounds")
 	shown.Incidents = first(&v, r.Incidents, maxIncidents, "incidents")
-	shown.Leaders = first(&v, r.Leaders, maxLeaders, "changes of the leader")
+	shown.Leaders = first(&v, r.Leaders, maxLeaders, "leader changes")
 	v.Timeline = newTimeline(&shown)
 	var page bytes.Buffer
 	if err := pageTemplate.ExecuteTemplate(&page, "page", v); err != nil {
@@ -83,7 +83,7 @@ func first[T any](v *view, list []T, most int, name string) []T {
 	if len(list) <= most {
 		return list
 	}
-	v.Omitted = append(v.Omitted, fmt.Sprintf("Of %s %s the first %s are shown.", number(len(list)), name,
+	v.Omitted = append(v.Omitted, fmt.Sprintf("Of %s %s, the first %s are shown.", number(len(list)), name,
 		number(most)))
 	return list[:most]
 }

@@ -181,7 +181,7 @@ func TestPageOfAPassedDrill(t *testing.T) {
 	}
 	d := checkPage(t, rendered(t, "passed", report))
 	header := text(d.tags("header")[0])
-	if want := "✓ PASSED Drill all seed 7 Whatever was broken, what has to hold held."; header != want {
+	if want := "✓ PASSED Drill all seed 7 The cluster recovered from every failure, and every check succeeded."; header != want {
 		t.Errorf("the header is %q, want %q", header, want)
 	}
 	if got := text(d.tags("title")[0]); got != "PASSED · drill all · seed 7" {
@@ -189,9 +189,10 @@ func TestPageOfAPassedDrill(t *testing.T) {
 	}
 	body := text(d.tags("body")[0])
 	for _, want := range []string{
-		"Run it again demsctl drill all --seed 7 --duration 1m", "Nodes n1, n2, n3", "Began Sun, 22 Nov 2026 11:35:37 UTC",
+		"Run it again demsctl drill all --seed 7 --duration 1m", "Nodes n1, n2, n3", "Started Sun, 22 Nov 2026 11:35:37 UTC",
 		"lost 0 double-applied 0 oversold 0 wrong answers 0 nodes that differ 0 not linearizable 0 undecided 0",
-		"tried " + number(report.Operations.Tried), "pause of writes " + took(report.Writes.LongestPauseMS),
+		"sent " + number(report.Operations.Tried), "expected rejections " + number(report.Operations.Refused),
+		"write pause " + took(report.Writes.LongestPauseMS),
 		"to repair " + took(report.Total().Repair.MaxMS), "history.jsonl",
 	} {
 		if !strings.Contains(body, want) {
@@ -223,10 +224,10 @@ func TestPageOfAFailedDrill(t *testing.T) {
 	}; !slices.Equal(rows[3], want) {
 		t.Errorf("the row of the broken invariant is %q", rows[3])
 	}
-	if last := d.rows("rounds")[7]; last[7] != "not ended" {
+	if last := d.rows("rounds")[7]; last[7] != "not recovered" {
 		t.Errorf("the row of the round that did not end is %q", last)
 	}
-	if row := d.rows("scenarios")[1]; row[0] != "leader-kill" || row[1] != "3 1 not ended" {
+	if row := d.rows("scenarios")[1]; row[0] != "leader-kill" || row[1] != "3 1 not recovered" {
 		t.Errorf("the summary of the round that did not end is %q", row)
 	}
 }
@@ -250,18 +251,18 @@ func TestTables(t *testing.T) {
 	d := checkPage(t, rendered(t, "full", fullReport()))
 	for id, want := range map[string][][]string{
 		"latency": {
-			{"kind", "tried", "answered", "p50", "p99", "p99.9", "slowest", "longest pause"},
+			{"kind", "sent", "answered", "p50", "p99", "p99.9", "slowest", "longest pause"},
 			{"writes", "60", "58", "3.00 ms", "40.0 ms", "300 ms", "812 ms", "800 ms"},
 			{"reads", "40", "39", "1.00 ms", "4.00 ms", "100 ms", "150 ms", "120 ms"},
 		},
 		"scenarios": {
-			{"scenario", "rounds", "to elect", "to convict", "to repair", "pause of writes", "pause of reads", "unanswered"},
+			{"scenario", "rounds", "to elect", "to convict", "to repair", "write pause", "read pause", "unanswered"},
 			{"leader-kill", "1", "300 ms", "1.20 s", "4.50 s", "800 ms", "120 ms", "3"},
 		},
 		"rounds": {
 			{
-				"no.", "at", "scenario", "what", "to elect", "to convict", "to repair", "until all is well", "pause of writes",
-				"pause of reads", "slowest write", "slowest read", "unanswered",
+				"no.", "at", "scenario", "failure", "to elect", "to convict", "to repair", "to full recovery", "write pause",
+				"read pause", "slowest write", "slowest read", "unanswered",
 			},
 			{
 				"1", "0:02.0", "leader-kill 1", "killed the leader n2", "300 ms", "1.20 s", "4.50 s", "4.50 s", "800 ms", "120 ms",
@@ -272,15 +273,15 @@ func TestTables(t *testing.T) {
 			{"at", "sequence", "kind", "node", "by", "detail", "round"},
 			{"0:02.5", "17", "suspicion", "n2", "n1", "n2 does not answer", "1"},
 		},
-		"leaders": {{"from", "to", "leader", "term", "for"}, {"0:00.1", "0:02.0", "n2", "3", "1.90 s"}},
+		"leaders": {{"from", "to", "leader", "term", "duration"}, {"0:00.1", "0:02.0", "n2", "3", "1.90 s"}},
 		"invariants": {
-			{"invariant", "meaning", "broken"},
+			{"invariant", "what must be true", "violations"},
 			{"lost", "Every acknowledged booking is still there at the end. booking of MTLC0001", "1"},
 			{
-				"linearizable", "Each history of a group of events and customers has an order that explains all its answers. 4 " +
+				"linearizable", "The operations in each history can be put in an order that explains all of their responses. 4 " +
 					"histories with 100 operations checked in 500 ms. group 3", "1",
 			},
-			{"decided", "The check for linearizability came to an end in the time that it had.", "1"},
+			{"decided", "Every history was checked within the time limit.", "1"},
 		},
 	} {
 		if got := d.rows(id); !reflect.DeepEqual(got, want) {
@@ -360,7 +361,7 @@ func TestPageIsBounded(t *testing.T) {
 		}
 	}
 	omitted := text(d.byID("timeline").Parent)
-	for _, want := range []string{"the JSON form of the report has it all", "Of 5,007 rounds the first 2,000 are shown."} {
+	for _, want := range []string{"See report.json for the full data", "Of 5,007 rounds, the first 2,000 are shown."} {
 		if !strings.Contains(omitted, want) {
 			t.Errorf("the page does not say %q, but %q", want, omitted[max(0, len(omitted)-800):])
 		}

@@ -64,20 +64,20 @@ type Sale struct {
 // String returns the figures in words.
 func (s *Sale) String() string {
 	if s.Events > 0 {
-		return fmt.Sprintf("%d of %d seats were sold after %.0f s. %d customers asked, %d joined a waiting list, "+
-			"and %d got an offer. %d orders were held, %d confirmed and %d released; %d orders and offers expired. "+
-			"Of %d scans, %d passed.", s.Sold, s.Seats, s.LastSoldAt, s.Arrived, s.Joined, s.Offers,
+		return fmt.Sprintf("%d of %d seats were sold after %.0f s. %d customers requested seats, %d joined a waiting "+
+			"list, and %d got an offer. %d orders were held, %d confirmed and %d released; %d orders and offers "+
+			"expired. Of %d scans, %d admitted a guest.", s.Sold, s.Seats, s.LastSoldAt, s.Arrived, s.Joined, s.Offers,
 			s.Orders, s.Confirmed, s.Released, s.Expired, s.Scans, s.Admitted)
 	}
-	return fmt.Sprintf("%d of %d seats were sold after %.0f s. %d customers asked, %d joined the waiting list, "+
-		"%d got an offer, and %d holds expired.",
+	return fmt.Sprintf("%d of %d seats were sold after %.0f s. %d customers requested seats, %d joined the waiting "+
+		"list, %d got an offer, and %d holds expired.",
 		s.Sold, s.Seats, s.LastSoldAt, s.Arrived, s.Joined, s.Offers, s.Expired)
 }
 
 // Invariant is something that has to hold whatever is broken.
 type Invariant struct {
 	Name     string   `json:"name"`               // lost, double-applied, oversold, wrong answers, …
-	Meaning  string   `json:"meaning"`            // one sentence
+	Meaning  string   `json:"meaning"`            // its first sentence is a summary of up to 40 characters
 	Broken   uint64   `json:"broken"`             // how often
 	Examples []string `json:"examples,omitempty"` // the first few
 }

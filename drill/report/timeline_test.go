@@ -147,7 +147,7 @@ func TestPositionsInTheTimeline(t *testing.T) {
 		}
 	}
 	texts := byClass(d, "texts")[0]
-	if got := text(texts.FirstChild); got != "0:00.0 to 0:01.0\nanswers a second: 60 writes, 40 reads\np50 1.00 ms, "+
+	if got := text(texts.FirstChild); got != "0:00.0 to 0:01.0\nresponses per second: 60 writes, 40 reads\np50 1.00 ms, "+
 		"p99 10.0 ms\nslowest write 100 ms, slowest read 1.00 ms" {
 		t.Errorf("the first slice is %q", got)
 	}

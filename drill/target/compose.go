@@ -46,7 +46,7 @@ func OpenCompose(ctx context.Context, project string) (*Compose, error) {
 	for line := range strings.Lines(listed) {
 		fields := strings.Split(strings.TrimSpace(line), "|")
 		if len(fields) != 4 {
-			return nil, fmt.Errorf("docker ps says %q of a container; use a newer demsctl", line)
+			return nil, fmt.Errorf("unexpected output from docker ps: %q; use a newer demsctl", line)
 		}
 		if slices.Contains(strings.Fields(strings.Trim(fields[2], `"`)), "node") {
 			c.nodes[cluster.NodeID(fields[1])] = fields[0]
@@ -54,7 +54,7 @@ func OpenCompose(ctx context.Context, project string) (*Compose, error) {
 		c.ports += fields[3] + " "
 	}
 	if len(c.nodes) == 0 {
-		return nil, fmt.Errorf("no container of compose project %q runs demsd node; make up brings a cluster up, and "+
+		return nil, fmt.Errorf("no container of compose project %q runs demsd node; make up starts a cluster, and "+
 			"docker ps --all --format '{{.Label \"com.docker.compose.project\"}}' lists the projects", project)
 	}
 	return c, nil
@@ -72,7 +72,7 @@ func (c *Compose) Serves(endpoints []string) error {
 	for _, endpoint := range endpoints {
 		if port, local := localPort(endpoint); local && !strings.Contains(c.ports, ":"+port+"->") {
 			return fmt.Errorf("%s is not a front end of compose project %s, which is reached at these ports of this "+
-				"machine: %s; give its --endpoint", endpoint, c.project, strings.TrimSpace(c.ports))
+				"machine: %s; pass one of them as --endpoint", endpoint, c.project, strings.TrimSpace(c.ports))
 		}
 	}
 	return nil
@@ -105,7 +105,7 @@ func docker(ctx context.Context, arguments ...string) (string, error) {
 		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(string(exit.Stderr)))
 	}
 	if ctx.Err() != nil {
-		err = fmt.Errorf("it did not end in time (%w)", context.Cause(ctx))
+		err = fmt.Errorf("it did not finish in time (%w)", context.Cause(ctx))
 	}
 	return "", fmt.Errorf("docker %s: %w; look at docker info and docker ps --all", strings.Join(arguments, " "), err)
 }

@@ -194,7 +194,7 @@ func TestEngineErrors(t *testing.T) {
 	}{
 		{"", t.Context(), "executable file not found"},
 		{"#!/bin/sh\nexit 3\n", t.Context(), "exit status 3"},
-		{"#!/bin/sh\nexec sleep 60\n", ended, "did not end in time"},
+		{"#!/bin/sh\nexec sleep 60\n", ended, "did not finish in time"},
 	} {
 		folder := t.TempDir()
 		if test.script != "" {

@@ -55,8 +55,8 @@ func OpenDev(dataDir string) (*Dev, error) {
 
 	files, err := fs.Glob(os.DirFS(folder), "n[1-9]/pid")
 	if err != nil || len(files) == 0 {
-		return nil, fmt.Errorf("%s is not the data folder of a demsd dev; name that of the one that runs with "+
-			"--data-dir, or a compose project with --compose", dataDir)
+		return nil, fmt.Errorf("%s is not the data directory of a demsd dev cluster; pass the right one with "+
+			"--data-dir, or a Compose project with --compose", dataDir)
 	}
 	for _, file := range files {
 		d.nodes = append(d.nodes, cluster.NodeID(filepath.Base(filepath.Dir(file))))
@@ -65,7 +65,7 @@ func OpenDev(dataDir string) (*Dev, error) {
 }
 
 func (d *Dev) Description() string {
-	return fmt.Sprintf("%d nodes of demsd dev, data folder %s", len(d.nodes), d.folder)
+	return fmt.Sprintf("%d nodes of demsd dev, data directory %s", len(d.nodes), d.folder)
 }
 
 func (d *Dev) Nodes() []cluster.NodeID { return slices.Clone(d.nodes) }
@@ -87,8 +87,8 @@ func (d *Dev) Serves(endpoints []string) error {
 	}
 	for _, endpoint := range endpoints {
 		if at, local := localPort(endpoint); !local || !slices.Contains(ports, at) {
-			return fmt.Errorf("%s is no front end of %s, which has http://127.0.0.1:%s: give that as --endpoint, or "+
-				"another --data-dir", endpoint, d.folder, strings.Join(ports, " and "))
+			return fmt.Errorf("%s is not a front end of %s, which listens on http://127.0.0.1:%s: pass that as "+
+				"--endpoint, or use another --data-dir", endpoint, d.folder, strings.Join(ports, " and "))
 		}
 	}
 	return nil
@@ -144,7 +144,7 @@ func (d *Dev) await(ctx context.Context, id cluster.NodeID, wanted func(pid int)
 			return nil
 		}
 		if !wait.For(ctx, checkInterval) {
-			return fmt.Errorf("demsd dev has not ended or started %s in time, process %d (%v); see its log, and %s", id,
+			return fmt.Errorf("demsd dev did not stop or start %s in time, process %d (%v); see its log, and %s", id,
 				pid, err, filepath.Join(d.folder, string(id), "log"))
 		}
 	}
@@ -158,11 +158,11 @@ func (d *Dev) find(name string) (*os.Process, commandLine, error) {
 	folder := filepath.Join(d.folder, name)
 	data, err := os.ReadFile(filepath.Join(folder, "pid"))
 	if err != nil {
-		return nil, "", fmt.Errorf("%s does not run (%w); %s", name, err, start)
+		return nil, "", fmt.Errorf("%s is not running (%w); %s", name, err, start)
 	}
 	pid, err := strconv.Atoi(strings.TrimSpace(string(data)))
 	if err != nil || pid <= 1 {
-		return nil, "", fmt.Errorf("%s/pid names no process; %s again", folder, start)
+		return nil, "", fmt.Errorf("%s/pid contains no process ID; %s again", folder, start)
 	}
 	// before the command line is read: where the system has handles, it stays this process
 	process, err := os.FindProcess(pid)
@@ -171,7 +171,7 @@ func (d *Dev) find(name string) (*os.Process, commandLine, error) {
 	}
 	line := commandOf(d.system, pid)
 	if !line.namesFolder("--data-dir", folder) && !line.namesFolder("--pid-dir", folder) {
-		return nil, "", fmt.Errorf("%s does not run: process %d, which its pid file names, is another one; %s",
+		return nil, "", fmt.Errorf("%s is not running: process %d, from its pid file, is a different program; %s",
 			name, pid, start)
 	}
 	return process, line, nil

@@ -36,7 +36,7 @@ func TestDevFindsProcessesInAnyFolder(t *testing.T) {
 			}
 
 			err = d.Do(timeoutContext(t), Resume, "n2")
-			if err == nil || !strings.Contains(err.Error(), "is another one") {
+			if err == nil || !strings.Contains(err.Error(), "is a different program") {
 				t.Errorf("%s, %s: a stale pid file: %v", system, path, err)
 			}
 		}

@@ -194,7 +194,7 @@ func TestDevSignalsOnlyItsNodes(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
-	if err := d.Heal(ended); err == nil || !strings.Contains(err.Error(), "started n1 in time") {
+	if err := d.Heal(ended); err == nil || !strings.Contains(err.Error(), "start n1 in time") {
 		t.Errorf("healing a node that does not run: %v", err)
 	}
 	for _, pid := range []int{p.pid("n2"), other.pid("n1")} {
@@ -213,7 +213,7 @@ func TestDevRestartTimesOut(t *testing.T) {
 	ctx, cancel := context.WithCancel(timeoutContext(t))
 	check(t, d.Do(ctx, Pause, "n1")) // so that it does not end when it is asked to
 	cancel()
-	if err := d.Do(ctx, Restart, "n1"); err == nil || !strings.Contains(err.Error(), "has not ended or started n1") {
+	if err := d.Do(ctx, Restart, "n1"); err == nil || !strings.Contains(err.Error(), "did not stop or start n1") {
 		t.Errorf("restart: %v", err)
 	}
 	check(t, syscall.Kill(p.pid("n1"), syscall.SIGKILL))
@@ -227,14 +227,14 @@ func TestDevServes(t *testing.T) {
 	} {
 		if err := d.Serves([]string{"http://127.0.0.1:7000", endpoint}); (err == nil) != serves {
 			t.Errorf("%s: %v", endpoint, err)
-		} else if err != nil && !strings.Contains(err.Error(), "has http://127.0.0.1:7000") {
+		} else if err != nil && !strings.Contains(err.Error(), "listens on http://127.0.0.1:7000") {
 			t.Errorf("%s: the error does not say where it is: %v", endpoint, err)
 		}
 	}
 	if err := os.Remove(filepath.Join(p.folder, "fe1", "pid")); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.Serves(nil); err == nil || !strings.Contains(err.Error(), "fe1 does not run") {
+	if err := d.Serves(nil); err == nil || !strings.Contains(err.Error(), "fe1 is not running") {
 		t.Errorf("without a front end: %v", err)
 	}
 	if got := d.Description(); !strings.Contains(got, p.folder) {

@@ -13,8 +13,8 @@ import (
 func Members(c Cluster, ids []cluster.NodeID) (Cluster, error) {
 	for _, id := range ids {
 		if !slices.Contains(c.Nodes(), id) {
-			return nil, fmt.Errorf("node %[1]s is none of the %[2]s, so a drill could not restart it; demsd dev "+
-				"takes over a stopped node at its next start, if its --data-dir has the folder %[1]s", id, c.Description())
+			return nil, fmt.Errorf("node %[1]s is not one of the %[2]s, so a drill could not restart it; demsd dev "+
+				"takes over a stopped node at its next start, if its --data-dir contains the directory %[1]s", id, c.Description())
 		}
 	}
 

@@ -41,10 +41,10 @@ var errNoRoom = errors.New("traffic: events exist up to December 2099; remove th
 func NewCalendar(ctx context.Context, api *client.Client, seed uint64) (*Calendar, error) {
 	registry, err := api.Registry(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("the cities cannot be learned from the registry: %w", err)
+		return nil, fmt.Errorf("the cities cannot be read from the registry: %w", err)
 	}
 	if len(registry.Cities) == 0 {
-		return nil, errors.New("the registry knows no cities; wait until a node has registered")
+		return nil, errors.New("the registry lists no cities; wait until a node has registered")
 	}
 
 	c := newCalendar(registry.Cities, nil, seed)
@@ -60,7 +60,7 @@ func NewCalendar(ctx context.Context, api *client.Client, seed uint64) (*Calenda
 func (c *Calendar) avoidType(ctx context.Context, api *client.Client, name string) error {
 	listed, err := api.As(manager(c.cities[0].City, 1)).ListEventsOfType(ctx, name)
 	if err != nil {
-		return fmt.Errorf("the events that exist cannot be listed: %w", err)
+		return fmt.Errorf("the existing events cannot be listed: %w", err)
 	}
 
 	for _, event := range listed.Events {

@@ -38,7 +38,7 @@ func exchange(ctx context.Context, api *client.Client, c *dems.Command) attempt 
 	}
 	got := attempt{outcome: history.Answered, result: resultOf(c, &answer.ResultBody)}
 	if !fits(c, &got.result) || !sameBody(got.result.Body(c.Op), answer.ResultBody) {
-		got.problem = "impossible answer " + withoutCodes(string(answer.Body))
+		got.problem = "impossible response " + withoutCodes(string(answer.Body))
 	}
 	got.codes = takeCodes(&got.result)
 	got.result.Sequence, got.result.Replayed = answer.Sequence, answer.Replayed

@@ -151,7 +151,7 @@ func refusalOf(c *dems.Command, failure *client.Error) attempt {
 
 	got := attempt{outcome: history.Answered, result: result}
 	if item := failure.Item; item != nil && uint(*item) >= uint(len(c.OrderItems())) {
-		got.problem, got.result.Item = fmt.Sprintf("the refusal names item %d, which does not exist", *item), nil
+		got.problem, got.result.Item = fmt.Sprintf("the error refers to item %d, which does not exist", *item), nil
 	}
 	return got
 }

@@ -24,13 +24,15 @@ const (
 
 // invariants are what has to hold, one for each kind of finding.
 var invariants = [findingCount]report.Invariant{
-	lost: {Name: "lost", Meaning: "Every booking that was acknowledged is there at the end."},
-	doubled: {Name: "double-applied", Meaning: "Every request takes effect once, however often it is sent: nobody " +
-		"holds two seats of an event, no code is issued twice, and asking again under a key brings the same answer."},
-	oversold: {Name: "oversold", Meaning: "No event or category ever has more bookings and holds than seats, " +
-		"and the seats taken are those in the schedules."},
-	impossible: {Name: "impossible answers", Meaning: "Every answer can be read, is about what was asked, and is one " +
-		"that the rules can give; none says that the front end failed inside."},
+	lost: {Name: "lost", Meaning: "No acknowledged booking is missing. All bookings are read back at the end of the " +
+		"drill."},
+	doubled: {Name: "double-applied", Meaning: "No request took effect twice. However often a request is retried, " +
+		"nobody gets a second seat, no ticket code is issued twice, and the same idempotency key returns the same " +
+		"response."},
+	oversold: {Name: "oversold", Meaning: "No event or category was oversold. Bookings and holds must never exceed the " +
+		"capacity, and the booked seats must match the customers' schedules."},
+	impossible: {Name: "impossible answers", Meaning: "Every response was valid. It must be readable, match its " +
+		"request, be possible under the booking rules, and not report an internal error."},
 }
 
 // Findings returns what the direct checks have found. It is complete after Settle.
@@ -58,11 +60,11 @@ func (t *Traffic) inspect(k *task, r *dems.Result) {
 		case taken > view.Capacity:
 			t.found(oversold, k, "%s has %d bookings and holds for %d seats", view.Key, taken, view.Capacity)
 		case taken < view.Capacity && view.Waiting > 0 && fitsAnybody(&view):
-			t.found(impossible, k, "%s has a free seat while %d wait", view.Key, view.Waiting)
+			t.found(impossible, k, "%s has a free seat, although %d customers are on its waiting list", view.Key, view.Waiting)
 		}
 		t.inspectCategories(k, &view)
 		if seen[view.Key] {
-			t.found(impossible, k, "it lists %s twice", view.Key)
+			t.found(impossible, k, "the response lists %s twice", view.Key)
 		}
 		seen[view.Key] = true
 	}
@@ -76,9 +78,9 @@ func (t *Traffic) inspect(k *task, r *dems.Result) {
 	switch {
 	case !unique || k.Command.Op != dems.BookEvent:
 	case r.Code == dems.AlreadyBooked:
-		t.found(doubled, k, "answered already_booked, but nobody else asked for this booking")
+		t.found(doubled, k, "the response was already_booked, but no other request made this booking")
 	case r.Code != dems.OK && r.Code != dems.EventFull:
-		t.found(impossible, k, "answered %s", r.Code)
+		t.found(impossible, k, "the response was %s", r.Code)
 	}
 }
 
@@ -92,7 +94,7 @@ func (t *Traffic) inspectCodes(k *task) {
 	}
 	for number, code := range k.codes {
 		if cmp.Or(t.issued[code], number) != number || cmp.Or(t.codes[number], code) != code {
-			t.findings[doubled].Break("%s: ticket %d has a second code, or that of another", k, number)
+			t.findings[doubled].Break("%s: ticket %d has a second code, or the code of another ticket", k, number)
 		}
 		t.issued[code], t.codes[number] = number, code
 	}
@@ -166,7 +168,7 @@ func (t *Traffic) concludeUnique(g *group) {
 				t.found(lost, k, "at the end the schedule of %s has no such booking", k.Command.Customer)
 			}
 		case there:
-			t.found(impossible, k, "at the end the booking is there")
+			t.found(impossible, k, "at the end the booking exists, although it should not")
 		case code == dems.EventFull:
 			full++
 		}
@@ -180,7 +182,7 @@ func (t *Traffic) concludeUnique(g *group) {
 	}
 	booked := int(last.Event.Booked)
 	if acknowledged > uniqueSeats {
-		t.found(oversold, g, "at the end %d bookings of %s are acknowledged, which has %d seats", acknowledged, event,
+		t.found(oversold, g, "at the end %d bookings of %s are acknowledged, but it has only %d seats", acknowledged, event,
 			uniqueSeats)
 	}
 	if booked > acknowledged+unknown {
@@ -188,7 +190,7 @@ func (t *Traffic) concludeUnique(g *group) {
 			event, booked, acknowledged, unknown)
 	}
 	if full > 0 && booked < uniqueSeats {
-		t.found(impossible, g, "at the end %d of %d seats of %s are taken, but %d bookings were refused as if "+
-			"it were full", booked, uniqueSeats, event, full)
+		t.found(impossible, g, "at the end %d of %d seats of %s are taken, but %d bookings were rejected as if it were "+
+			"full", booked, uniqueSeats, event, full)
 	}
 }

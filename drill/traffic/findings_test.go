@@ -58,7 +58,7 @@ func TestFindings(t *testing.T) {
 					return answer
 				}
 			},
-			finds: []string{"double-applied"}, example: "answered already_booked, but nobody else asked",
+			finds: []string{"double-applied"}, example: "was already_booked, but no other request",
 		},
 		"keys that are ignored": {
 			plant: func() func(*http.Request, forwardTo) *http.Response {
@@ -67,7 +67,7 @@ func TestFindings(t *testing.T) {
 					return forward(request)
 				}
 			},
-			finds: []string{"double-applied"}, example: "asked again under its key",
+			finds: []string{"double-applied"}, example: "a retry with the same idempotency key",
 		},
 		"two seats for one request": {
 			plant: func() func(*http.Request, forwardTo) *http.Response {
@@ -139,7 +139,7 @@ func TestFindings(t *testing.T) {
 					return forward(request)
 				}
 			},
-			finds: []string{"impossible answers"}, example: "were refused as if it were full",
+			finds: []string{"impossible answers"}, example: "were rejected as if it were full",
 		},
 		"a refusal of what was done": {
 			plant: func() func(*http.Request, forwardTo) *http.Response {
@@ -152,7 +152,7 @@ func TestFindings(t *testing.T) {
 					return answer
 				}
 			},
-			finds: []string{"impossible answers", "double-applied"}, example: "at the end the booking is there",
+			finds: []string{"impossible answers", "double-applied"}, example: "at the end the booking exists",
 		},
 		"a failure of what was done": {
 			plant: func() func(*http.Request, forwardTo) *http.Response {
@@ -164,7 +164,7 @@ func TestFindings(t *testing.T) {
 					return answer
 				}
 			},
-			finds: []string{"impossible answers", "double-applied"}, example: "at the end the booking is there",
+			finds: []string{"impossible answers", "double-applied"}, example: "at the end the booking exists",
 		},
 		"a rule that does not exist": {
 			plant: func() func(*http.Request, forwardTo) *http.Response {
@@ -177,7 +177,7 @@ func TestFindings(t *testing.T) {
 				}
 			},
 			// The same request, sent again under the same key, gets the seat.
-			finds: []string{"impossible answers", "double-applied"}, example: "answered monthly_limit",
+			finds: []string{"impossible answers", "double-applied"}, example: "the response was monthly_limit",
 		},
 		"a front end that fails inside": {
 			plant: func() func(*http.Request, forwardTo) *http.Response {
@@ -203,7 +203,7 @@ func TestFindings(t *testing.T) {
 					return answer
 				}
 			},
-			finds: []string{"impossible answers", "double-applied"}, example: "impossible answer",
+			finds: []string{"impossible answers", "double-applied"}, example: "impossible response",
 		},
 		"an answer that cannot be decoded": {
 			plant: func() func(*http.Request, forwardTo) *http.Response {

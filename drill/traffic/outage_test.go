@@ -277,7 +277,7 @@ func TestUnsettledGroupHasNoSuccessor(t *testing.T) {
 			return forward(request)
 		}
 		runRequests(t, w, traffic, 2000)
-		if notes := traffic.Notes(); len(notes) != 1 || !strings.Contains(notes[0], "has operations of unknown outcome") {
+		if notes := traffic.Notes(); len(notes) != 1 || !strings.Contains(notes[0], "has operations with an unknown outcome") {
 			t.Errorf("notes %q", notes)
 		}
 		contended := make(map[int]bool)

@@ -29,7 +29,7 @@ func (t *Traffic) addOwnType(ctx context.Context) error {
 
 	_, err := t.API.As(manager(t.calendar.cities[0].City, 1)).AddType(ctx, ownType, "")
 	if dems.CodeOf(err) == dems.TooManyTypes {
-		t.note("The cluster has no room for the type %s, so the clients used no own type.", ownType)
+		t.note("The cluster has no room for the event type %s, so the clients used only the built-in types.", ownType)
 		return nil
 	}
 	if err != nil {

@@ -115,7 +115,7 @@ func (t *Traffic) openSale(u until, g *group, event dems.EventKey, seats uint32,
 		If:    dems.Precondition{Absent: true},
 	})
 	if k.Result.Outcome != dems.Created {
-		return fmt.Errorf("traffic: the event of the sale was not made: %s", k)
+		return fmt.Errorf("traffic: the event for the sale could not be created: %s", k)
 	}
 	return nil
 }
@@ -267,8 +267,8 @@ func (s *selling) Notes() []string { return s.traffic.Notes() }
 
 // Findings returns what the direct checks have found. It is complete after Settle.
 func (s *Sale) Findings() []report.Invariant {
-	sold := report.Invariant{Name: soldOnce, Meaning: "Every seat of the sale is booked once: the " +
-		"event, the acknowledged bookings and the changes all have that number."}
+	sold := report.Invariant{Name: soldOnce, Meaning: "Every seat was sold exactly once. The event, the acknowledged " +
+		"bookings and the change feed must all show the same number."}
 
 	acknowledged := 0
 	for _, o := range s.traffic.Recorder.Operations() {
@@ -283,7 +283,8 @@ func (s *Sale) Findings() []report.Invariant {
 	f := &s.figures
 	isOver := f.Sold >= f.Seats // an interrupted sale is not
 	if int(s.last.Booked) != acknowledged || f.Sold != acknowledged || isOver && f.Sold != f.Seats {
-		sold.Break("of %d seats the event has %d booked, %d bookings were acknowledged, and the changes have %d",
+		sold.Break("of %d seats, the event shows %d as booked, %d bookings were acknowledged, and the change feed has "+
+			"%d",
 			f.Seats, s.last.Booked, acknowledged, f.Sold)
 	}
 	return append(s.traffic.Findings(), sold)

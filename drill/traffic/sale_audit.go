@@ -39,11 +39,13 @@ func newAudit(stock stock) *audit {
 
 	return &audit{
 		stock: stock, asked: make(map[string][]dems.Item), counted: make(map[dems.EventKey]int),
-		answers: newAccount("the answers"), changes: newAccount("the changes"), exports: newAccount("the export"),
-		partial: report.Invariant{Name: "orders partly there", Meaning: "In the answers, the changes and the export, " +
-			"an order has all the seats that the shop asked for, and a booked one has a ticket for each."},
-		door: report.Invariant{Name: "tickets not admitted once", Meaning: "Of two scans of a ticket at the same " +
-			"moment one passes, and the other learns of it. The changes and the export have that one check-in."},
+		answers: newAccount("the responses"), changes: newAccount("the change feed"), exports: newAccount("the export"),
+		partial: report.Invariant{Name: "orders partly there", Meaning: "Every order is complete. In the responses, the " +
+			"change feed and the export, an order must have all the seats that the shop asked for, and a booked " +
+			"order must have a ticket for each."},
+		door: report.Invariant{Name: "tickets not admitted once", Meaning: "Every ticket was admitted exactly once. Of " +
+			"two simultaneous scans, one must succeed and the other must report it. The change feed and the " +
+			"export must show that one check-in."},
 	}
 }
 
@@ -146,10 +148,10 @@ func (a *audit) scan(ticket uint64, answers []dems.Result) {
 	switch {
 	case len(answers) < doors: // the drill reports operations without an answer
 	case len(passes) != 1 || len(refusals) != doors-1:
-		a.door.Break("ticket %d passed %d times; the doors were answered %s", ticket, len(passes),
+		a.door.Break("ticket %d was admitted %d times; the door scanners received %s", ticket, len(passes),
 			history.JSON(answers))
 	case refusals[0].By != passes[0].By || !refusals[0].CheckedIn.Equal(passes[0].CheckedIn):
-		a.door.Break("the doors disagree on who admitted ticket %d, or when: %s", ticket, history.JSON(answers))
+		a.door.Break("the door scanners disagree on who admitted ticket %d, or when: %s", ticket, history.JSON(answers))
 	}
 }
 
@@ -176,7 +178,7 @@ func (a *audit) checkWholeLocked(in *account, order *dems.Order) {
 	}
 
 	if !isWhole {
-		a.partial.Break("the shop asked for %s, and by %s it has %s", history.JSON(asked), in.source,
+		a.partial.Break("the shop asked for %s, but according to %s it has %s", history.JSON(asked), in.source,
 			history.JSON(order))
 	}
 }
@@ -204,7 +206,7 @@ func (a *audit) takeLocked(in *account, item dems.Item) {
 	for _, b := range []block{{event: item.Event}, {item.Event, item.Category}} {
 		in.taken[b] += int(item.Seats)
 		if in.taken[b] > a.stock[b] {
-			a.oversold.Break("by %s, %d seats of %s are taken, which has %d", in.source, in.taken[b], b, a.stock[b])
+			a.oversold.Break("according to %s, %d seats of %s are taken, but it has only %d", in.source, in.taken[b], b, a.stock[b])
 		}
 	}
 }
@@ -224,13 +226,13 @@ func (in *account) sold(once *report.Invariant) map[uint64]seat {
 		for _, item := range order.Items {
 			for _, ticket := range item.Tickets {
 				if other, isSold := seats[ticket.Number]; isSold {
-					once.Break("by %s, ticket %d is in %s and in %s", in.source, ticket.Number, other.order, order.ID)
+					once.Break("according to %s, ticket %d is in both %s and %s", in.source, ticket.Number, other.order, order.ID)
 				}
 				seats[ticket.Number] = seat{block{item.Event, item.Category}, order.ID, order.Customer, ticket.Place}
 
 				place := seat{block: block{event: item.Event}, place: ticket.Place}
 				if other, isTaken := sitting[place]; isTaken && ticket.Place != "" {
-					once.Break("by %s, tickets %d and %d have the place %q", in.source, other, ticket.Number, ticket.Place)
+					once.Break("according to %s, tickets %d and %d both have seat %q", in.source, other, ticket.Number, ticket.Place)
 				}
 				sitting[place] = ticket.Number
 			}
@@ -245,8 +247,8 @@ func (a *audit) findings(found []report.Invariant, isOver bool) []report.Invaria
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	once := report.Invariant{Name: soldOnce, Meaning: "Every seat of the sale is booked once: the answers, the " +
-		"changes and the export have the same tickets in the same orders, and the events have that number."}
+	once := report.Invariant{Name: soldOnce, Meaning: "Every seat was sold exactly once. The responses, the change feed " +
+		"and the export must have the same tickets in the same orders, and the events must show that number."}
 	door := a.door
 	others := []*account{a.changes}
 	if a.isExported {
@@ -261,13 +263,13 @@ func (a *audit) findings(found []report.Invariant, isOver bool) []report.Invaria
 				found[lost].Break("the shop has ticket %d in %s, unlike %s", number, told[number].order, other.source)
 			}
 			if passes := a.answers.checkIns[number]; other.checkIns[number] != passes {
-				door.Break("ticket %d passed %d times, but by %s %d times", number, passes, other.source,
+				door.Break("ticket %d was admitted %d times, but according to %s %d times", number, passes, other.source,
 					other.checkIns[number])
 			}
 		}
 		for _, number := range slices.Sorted(maps.Keys(has)) {
 			if _, isTold := told[number]; !isTold {
-				once.Break("by %s, %s has ticket %d, which the shop never got", other.source, has[number].order, number)
+				once.Break("according to %s, %s has ticket %d, which the shop never received", other.source, has[number].order, number)
 			}
 		}
 	}

@@ -71,26 +71,26 @@ func TestAuditReadsEachSource(t *testing.T) {
 	}
 
 	for found, spoil := range map[string]func(e *evidence){
-		`^oversold: by the answers, 3 seats`: func(e *evidence) { e.told.Items[0].Seats++ },
-		`^oversold: by the changes, 4 seats`: func(e *evidence) {
+		`^oversold: according to the responses, 3 seats`: func(e *evidence) { e.told.Items[0].Seats++ },
+		`^oversold: according to the change feed, 4 seats`: func(e *evidence) {
 			held := dems.Order{ID: "b", State: dems.Held, Items: []dems.OrderItem{{Item: e.asked[0]}}}
 			e.changes = append(e.changes, dems.Change{Orders: []dems.Order{held}})
 		},
-		`^oversold: by the export, 3 seats of \S+ stalls`: func(e *evidence) {
+		`^oversold: according to the export, 3 seats of \S+ stalls`: func(e *evidence) {
 			offer := dems.ExportLine{Kind: dems.ExportHold, Event: e.export[1].Event}
 			offer.Category = "stalls"
 			e.export = append(e.export, offer)
 		},
-		`^orders partly there: .* by the answers`: func(e *evidence) { e.told.Items[0].Tickets = nil },
-		`^orders partly there: .* by the changes`: func(e *evidence) { e.changes[0].Orders[0].State = dems.Released },
-		`^orders partly there: .* by the export`:  func(e *evidence) { e.export[1].Seats-- },
-		`^lost: .* unlike the changes`:            func(e *evidence) { e.changes = e.changes[1:] },
-		`^lost: .* unlike the export`:             func(e *evidence) { e.export[1].OrderID = "b" },
+		`^orders partly there: .* according to the responses`:   func(e *evidence) { e.told.Items[0].Tickets = nil },
+		`^orders partly there: .* according to the change feed`: func(e *evidence) { e.changes[0].Orders[0].State = dems.Released },
+		`^orders partly there: .* according to the export`:      func(e *evidence) { e.export[1].Seats-- },
+		`^lost: .* unlike the change feed`:                      func(e *evidence) { e.changes = e.changes[1:] },
+		`^lost: .* unlike the export`:                           func(e *evidence) { e.export[1].OrderID = "b" },
 
-		`^seats not sold once: by the export, a has ticket 7`: func(e *evidence) {
+		`^seats not sold once: according to the export, a has ticket 7`: func(e *evidence) {
 			(*e.export[1].Tickets)[0].Number = 7
 		},
-		`^seats not sold once: by the answers, ticket 1 is`: func(e *evidence) {
+		`^seats not sold once: according to the responses, ticket 1 is`: func(e *evidence) {
 			e.told.Items[0].Tickets[1].Number = 1
 		},
 		`^seats not sold once: of 2 seats \S+ has 1 booked`: func(e *evidence) {
@@ -100,19 +100,19 @@ func TestAuditReadsEachSource(t *testing.T) {
 			e.stock[block{event: e.asked[0].Event}]++
 		},
 
-		`^tickets not admitted once: ticket 2 passed 2 times;`: func(e *evidence) {
+		`^tickets not admitted once: ticket 2 was admitted 2 times;`: func(e *evidence) {
 			e.scans[1][1].Code = dems.OK
 		},
-		`^tickets not admitted once: ticket 2 passed 1 times;`: func(e *evidence) {
+		`^tickets not admitted once: ticket 2 was admitted 1 times;`: func(e *evidence) {
 			e.scans[1][1].Code = dems.WrongEvent
 		},
-		`^tickets not admitted once: the doors disagree`: func(e *evidence) {
+		`^tickets not admitted once: the door scanners disagree`: func(e *evidence) {
 			e.scans[0][1].Tickets[0].By.Name = "x"
 		},
-		`^tickets not admitted once: .* by the changes 2`: func(e *evidence) {
+		`^tickets not admitted once: .* according to the change feed 2`: func(e *evidence) {
 			e.changes = append(e.changes, e.changes[1])
 		},
-		`^tickets not admitted once: .* by the export 0`: func(e *evidence) {
+		`^tickets not admitted once: .* according to the export 0`: func(e *evidence) {
 			(*e.export[1].Tickets)[0].CheckedIn = time.Time{}
 		},
 	} {

@@ -31,7 +31,7 @@ func (s scan) answers() (answers []dems.Result) {
 func (s *OrderSale) admit(u until) {
 	tickets, workers := s.tickets(), s.traffic.workers
 	if len(s.frontEnds) < doors && u.begin.Err() == nil {
-		s.traffic.note("Both doors used the same front end, because the drill has only one endpoint.")
+		s.traffic.note("Both door scanners used the same front end, because the drill has only one endpoint.")
 	}
 
 	lanes := len(workers) / doors // each has a client at every door

@@ -140,7 +140,7 @@ func (s *OrderSale) open(u until) error {
 		if s.traffic.Places {
 			details.Plan = s.group.plans[i].ID
 			if k := s.traffic.workers[0].perform(u, s.group, putPlan(s.group.plans[i])); k.Result.Outcome != dems.Created {
-				return fmt.Errorf("traffic: the plan of the sale was not made: %s", cmp.Or(k.Error, k.Result.Code.String()))
+				return fmt.Errorf("traffic: the seating plan for the sale could not be uploaded: %s", cmp.Or(k.Error, k.Result.Code.String()))
 			}
 		}
 		if err := s.traffic.openSale(u, s.group, event, uint32(s.stock[block{event: event}]), details); err != nil {

@@ -246,21 +246,21 @@ func TestOrderSaleFindsWrongClusters(t *testing.T) {
 		found   string
 	}{
 		"it ignores the capacity": {
-			misreading(`"capacity":\d+`, `"capacity":1000`), `^oversold: .* of \S+ are taken, which has 20$`,
+			misreading(`"capacity":\d+`, `"capacity":1000`), `^oversold: .* of \S+ are taken, but it has only 20$`,
 		},
 		"it ignores a category": {
-			misreading(`"student":\d+`, `"student":1000`), `^oversold: .* student are taken, which has 3$`,
+			misreading(`"student":\d+`, `"student":1000`), `^oversold: .* student are taken, but it has only 3$`,
 		},
-		"it drops items": {misreading(`\},\{[^\]]*\]`, `}]`), `^orders partly there: .* by the answers`},
+		"it drops items": {misreading(`\},\{[^\]]*\]`, `}]`), `^orders partly there: .* according to the responses`},
 		"it knows no code": {
-			misreading(`"code":"\w+"`, `"code":"none"`), `^tickets not admitted once: ticket \d+ passed 0 times`,
+			misreading(`"code":"\w+"`, `"code":"none"`), `^tickets not admitted once: ticket \d+ was admitted 0 times`,
 		},
 		"it forgets check-ins": {undoing(func(request *http.Request, answer string) string {
 			if number := ticket.FindStringSubmatch(answer); number != nil && isScan(request) {
 				return request.URL.Path + "/" + number[1]
 			}
 			return ""
-		}), `^tickets not admitted once: ticket \d+ passed 2 times`},
+		}), `^tickets not admitted once: ticket \d+ was admitted 2 times`},
 		"it forgets orders": {undoing(func(request *http.Request, answer string) string {
 			if request.Method == http.MethodPut && ticket.MatchString(answer) {
 				return request.URL.EscapedPath()
@@ -327,7 +327,7 @@ func TestSaleOfPlaces(t *testing.T) {
 			}
 			ticket.Place = "stalls/2/1"
 		}
-		expectBroken(t, s.Findings(), `by the changes, tickets \d+ and \d+ have the place`)
+		expectBroken(t, s.Findings(), `according to the change feed, tickets \d+ and \d+ both have seat`)
 
 		if err := s.Clear(t.Context()); err != nil {
 			t.Fatal(err)

@@ -41,8 +41,7 @@ const (
 )
 
 // ErrFull says that clients have begun Config.MaxOperations operations.
-var ErrFull = errors.New("the history is full: end the drill, or let it last less long, with fewer clients or a " +
-	"lower rate")
+var ErrFull = errors.New("the history is full: use a shorter duration, fewer clients or a lower rate")
 
 type Config struct {
 	API      *client.Client    // without a user; its timeout bounds one attempt
@@ -191,7 +190,7 @@ func (t *team) run(u until) {
 	for u.begin.Err() == nil {
 		g, ok := t.next()
 		if !ok {
-			t.note("The dates are used up: %d clients stopped early.", len(t.workers))
+			t.note("There are no free dates left for new events, so %d clients stopped early.", len(t.workers))
 			return
 		}
 		t.work(u, g)
@@ -199,7 +198,7 @@ func (t *team) run(u until) {
 		// an operation that is still to be applied would disturb the next group
 		if g.unique == nil && g.unsettled() > 0 {
 			if u.begin.Err() == nil {
-				t.note("Group %d has operations of unknown outcome: %d clients stopped early.", g.number,
+				t.note("Group %d has operations with an unknown outcome, so %d clients stopped early.", g.number,
 					len(t.workers))
 			}
 			return

@@ -38,10 +38,10 @@ func TestPrepareChangesNothing(t *testing.T) {
 
 func TestPrepareErrors(t *testing.T) {
 	for text, planted := range map[string]func(*http.Request, forwardTo) *http.Response{
-		"cities cannot be learned": func(*http.Request, forwardTo) *http.Response {
+		"cities cannot be read": func(*http.Request, forwardTo) *http.Response {
 			return answerOf(500, `{"code":"internal"}`)
 		},
-		"knows no cities": func(*http.Request, forwardTo) *http.Response { return answerOf(200, `{}`) },
+		"lists no cities": func(*http.Request, forwardTo) *http.Response { return answerOf(200, `{}`) },
 		"cannot be listed": func(request *http.Request, forward forwardTo) *http.Response {
 			if request.URL.Path == "/v1/events/seminar" {
 				return answerOf(401, `{"code":"unauthenticated"}`)

@@ -152,11 +152,11 @@ func (w *worker) repeat(ctx context.Context, k *task) {
 		again.Sequence, first.Sequence = 0, 0
 	}
 	if got.problem != "" {
-		w.found(impossible, k, "asked again: %s", got.problem)
+		w.found(impossible, k, "on a retry: %s", got.problem)
 	} else if got.outcome == history.Answered && history.JSON(again) != history.JSON(first) {
-		w.found(doubled, k, "asked again under its key, it was answered %s", history.JSON(got.result))
+		w.found(doubled, k, "a retry with the same idempotency key returned %s", history.JSON(got.result))
 	} else if got.outcome == history.Answered && !maps.Equal(got.codes, k.codes) {
-		w.found(doubled, k, "asked again under its key, its tickets had other codes")
+		w.found(doubled, k, "a retry with the same idempotency key returned different ticket codes")
 	}
 }
 

@@ -93,7 +93,7 @@ func TestDevFollowsChanges(t *testing.T) {
 	east := startByHand(&c.Cluster, "east", address, append(peersOf(&c.Cluster), "east="+address)...)
 	c.Demsctl("cluster", "add", "east", address)
 	got, _ := drill(c, "leader-kill")
-	if got.Status == 0 || !strings.Contains(got.Stderr, "node east is none of") {
+	if got.Status == 0 || !strings.Contains(got.Stderr, "node east is not one of") {
 		t.Errorf("a drill has to refuse a node that nobody restarts; %v", got)
 	}
 

@@ -25,25 +25,25 @@ const saleCustomers = 100_000_000
 func BenchCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "bench",
-		Short: "Put a front end under load and report",
-		Long: `Make events, do operations on them over many connections, remove the events, and
-report rates, latencies, refusals and failures. It acts as made-up managers and customers, so if
-the cluster demands tokens, name a tokens.key in DEMS_KEY. Every connection has one request at a
-time; nothing is asked again, and neither a refusal nor a failure counts as an operation done.
+		Short: "Run a load test",
+		Long: `Create events, run operations on them over many connections, remove the events, and report
+throughput, latencies, rejections and failures. bench acts as made-up managers and customers, so if the
+cluster requires tokens, set DEMS_KEY to its tokens.key. Each connection sends one request at a time.
+Requests are never retried, and only successful operations count towards the throughput.
 
-With --batch each connection is one stream through /v1/batch, with thousands of operations on
-their way, and there is one connection unless --connections says otherwise.
+With --batch, each connection is one stream to /v1/batch with thousands of operations in flight. There
+is only one connection unless you pass --connections.
 
-With --mix orders each operation books or cancels an order of four seats: two at one event, and two
-at another. With --events 2 all orders are for the same two events. With --shop one shop sends all
-operations for its customers.
+With --mix orders, each operation books or cancels an order of four seats, two at each of two events.
+With --events 2, all orders are for the same two events. With --shop, one shop sends all operations on
+behalf of its customers.
 
-With --mix sale each operation is a new customer's order of four seats of one event, in two
+With --mix sale, each operation is an order by a new customer for four seats at one event, in two
 categories. Nothing is cancelled, so an event is full after 250,000 orders. The report compares the
-seats booked with the orders. It implies --ids own. With --places each event has
-a hall of 100,000 numbered seats, and is full after 25,000 orders for the best ones.
+booked seats with the orders. This mix implies --ids own. With --places, each event has 100,000
+numbered seats, and is full after 25,000 orders for the best available ones.
 
-The exit status is 0 if at least one operation was done.`,
+The exit status is 0 if at least one operation succeeded.`,
 		Example: `  demsctl bench --connections 64 --duration 10s
   demsctl bench --mix read --duration 10s -o json
   demsctl bench --batch --duration 10s
@@ -56,23 +56,23 @@ The exit status is 0 if at least one operation was done.`,
 	}
 	config := load.Defaults
 	flags := command.Flags()
-	flags.IntVar(&config.Connections, "connections", config.Connections, "connections, each with one request at a time")
+	flags.IntVar(&config.Connections, "connections", config.Connections, "number of connections, each sending one request at a time")
 	flags.DurationVar(&config.Duration, "duration", config.Duration, "how long the load lasts after the warm-up")
 	flags.Uint64Var(&config.Operations, "operations", 0,
-		"end after so many operations; without --duration there is no other end")
-	flags.DurationVar(&config.Warmup, "warmup", config.Warmup, "how long operations are done before any is counted")
-	flags.Float64Var(&config.Rate, "rate", 0, "operations started each second; 0 means as many as possible")
+		"stop after this many operations; without --duration, there is no time limit")
+	flags.DurationVar(&config.Warmup, "warmup", config.Warmup, "how long to run before measuring")
+	flags.Float64Var(&config.Rate, "rate", 0, "operations per second; 0 means as many as possible")
 	flags.StringVar((*string)(&config.Mix), "mix", string(config.Mix),
 		"book, read (schedules and single events), mixed (half and half), orders (of four seats) or sale")
-	flags.IntVar(&config.Events, "events", config.Events, "events that the load is spread over")
-	flags.IntVar(&config.Customers, "customers", config.Customers, "customers of each city; with short IDs at most 10000")
+	flags.IntVar(&config.Events, "events", config.Events, "number of events to spread the load over")
+	flags.IntVar(&config.Customers, "customers", config.Customers, "number of customers per city; at most 10000 with short IDs")
 	flags.StringVar((*string)(&config.IDs), "ids", string(config.IDs),
-		"IDs of the events and customers: short or own")
+		"kind of IDs for events and customers: short, or own for custom IDs")
 	flags.BoolVar(&config.Batch, "batch", false, "send the operations of each connection as one batch stream")
-	flags.BoolVar(&config.Shop, "shop", false, "send all operations as one shop, and not as the customers")
-	flags.BoolVar(&config.Places, "places", false, "sell numbered seats; the mix is then sale")
+	flags.BoolVar(&config.Shop, "shop", false, "send all operations as one shop instead of as the customers")
+	flags.BoolVar(&config.Places, "places", false, "sell numbered seats; implies --mix sale")
 	flags.BoolVar(&config.Keep, "keep", false, "do not remove the events afterwards")
-	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the choice of dates, events and customers; 0: a random one")
+	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the choice of dates, events and customers; 0 picks a random one")
 	acceptLegacyBenchFlags(command, &config)
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		config.Endpoints, config.Timeout = p.Endpoints, p.Timeout
@@ -115,7 +115,7 @@ func players(p *cli.Program, ctx context.Context) (load.Tokens, error) {
 		err = cli.Authenticate(ctx, &config)
 	}
 	if err == nil && config.Token != nil && p.Setting("DEMS_KEY") == "" {
-		err = errors.New("a token is for one user, and this needs many: name a tokens.key in DEMS_KEY")
+		err = errors.New("this command acts as many users, so one token is not enough: set DEMS_KEY to a tokens.key")
 	}
 	return config.Token, err
 }
@@ -138,7 +138,7 @@ func bench(p *cli.Program, command *cobra.Command, config load.Config) error {
 		return err
 	}
 	if report.Operations == 0 {
-		return &client.Error{Code: dems.Unavailable, Detail: "No operation was done; the report says why."}
+		return &client.Error{Code: dems.Unavailable, Detail: "No operation succeeded; see the report for the reason."}
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ type drillFlags struct{ dataDir, project string }
 func DrillCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:     "drill SCENARIO",
-		Short:   "Break a cluster on purpose, under load, and report what clients saw",
+		Short:   "Inject failures under load, and check every response",
 		Long:    drillHelp(),
 		Example: drillExamples,
 	}
@@ -42,30 +42,30 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 	)
 	flags := command.Flags()
 	flags.IntVar(&config.Rounds, "rounds", 3,
-		"rounds of each scenario; unless given, as many as fit into --duration, and 1 for on-sale")
+		"rounds per scenario; if omitted, as many as fit into --duration, and 1 for on-sale")
 	flags.DurationVar(&config.Duration, "duration", 0,
-		"begin rounds for so long, up to 24h; with --rounds, whichever ends first")
-	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the failures and the requests of clients; 0: a random one")
+		"keep starting rounds for this long, up to 24h; with --rounds, the first limit applies")
+	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the failures and requests; 0 picks a random one")
 	flags.IntVar(&config.Clients, "clients", 24,
-		"clients, each with one request at a time; unless given, 256 for on-sale")
+		"number of clients, each sending one request at a time; 256 for on-sale if omitted")
 	flags.Float64Var(&config.Rate, "rate", 0,
-		"operations started each second; 0 means 400, or fewer for a long --duration, so that the history fits")
+		"operations per second; 0 means 400, or fewer for a long --duration, so that the history fits")
 	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers,
-		"on-sale: customers (default: four for each seat; 20000 at level 2)")
+		"on-sale: number of customers (default: four for each seat; 20000 at level 2)")
 	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats,
-		"on-sale: seats in all (default: 50000, or a quarter of --customers if you give that; 1000 at level 2)")
+		"on-sale: total seats (default: 50000, or a quarter of --customers if you pass that; 1000 at level 2)")
 	// The usage names the defaults, which depend on the level. "0" keeps pflag from printing another.
 	flags.Lookup("customers").DefValue, flags.Lookup("seats").DefValue = "0", "0"
-	flags.BoolVar(&config.Hang, "hang", false, "shared-bug: the order hangs, so all requests wait until the nodes have restarted")
-	flags.BoolVar(&config.Places, "places", false, "on-sale: sell numbered seats, the best together")
+	flags.BoolVar(&config.Hang, "hang", false, "shared-bug: make the order hang, so all requests wait until the nodes have restarted")
+	flags.BoolVar(&config.Places, "places", false, "on-sale: sell numbered seats, choosing the best adjacent ones")
 	flags.BoolVar(&config.ChangeLimit, "change-limit", false,
-		"change the cluster's monthly limit before each round, and put it back at the end")
+		"change the cluster's monthly limit before each round, and reset it at the end")
 	flags.StringVar(&more.dataDir, "data-dir", "dems-data",
-		"data folder of the demsd dev on this machine whose nodes are broken")
+		"data directory of the local demsd dev cluster to test")
 	flags.StringVar(&more.project, "compose", "",
-		"instead of --data-dir: the compose project whose containers are broken")
+		"Docker Compose project to test, instead of --data-dir")
 	flags.StringVar(&config.Keep, "keep", "",
-		"folder for the report and the history (default ./dems-drill-YYYYMMDD-HHMMSS)")
+		"directory for the report and the history (default ./dems-drill-YYYYMMDD-HHMMSS)")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		config.Scenario = strings.ToLower(arguments[0])
 		isSale := config.Scenario == drill.OnSale
@@ -73,10 +73,10 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 			config.Rounds = 0
 		}
 		if !isSale && (flags.Changed("customers") || flags.Changed("seats")) {
-			return errors.New("--customers and --seats are for the scenario " + drill.OnSale)
+			return errors.New("--customers and --seats apply only to the scenario " + drill.OnSale)
 		}
 		if config.Customers == 0 || config.Seats == 0 {
-			return errors.New("--customers and --seats: write 1 or more")
+			return errors.New("--customers and --seats: use 1 or more")
 		}
 		if !flags.Changed("customers") { // the default depends on the cluster's level
 			config.Customers = 0
@@ -91,10 +91,10 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 			config.Clients = 0
 		}
 		if flags.Changed("rounds") && config.Rounds < 1 {
-			return fmt.Errorf("--rounds %d: write 1 or more", config.Rounds)
+			return fmt.Errorf("--rounds %d: use 1 or more", config.Rounds)
 		}
 		if more.project != "" && flags.Changed("data-dir") {
-			return errors.New("--data-dir is for a demsd dev, --compose for containers: give one of them")
+			return errors.New("--data-dir is for demsd dev, and --compose for containers: pass one of them")
 		}
 		if config.Seed == 0 {
 			if err := flags.Set("seed", strconv.FormatUint(traffic.NewSeed(), 10)); err != nil {
@@ -117,51 +117,53 @@ const drillExamples = `  demsd dev --data-dir /tmp/dems                         
   demsctl drill leader-kill --rounds 10 --data-dir /tmp/dems
   demsctl drill all --duration 10m --data-dir /tmp/dems
   demsctl drill on-sale --data-dir /tmp/dems
-  demsctl drill partition --rounds 4 --compose dems                   # a cluster of DEMSD_ENABLE_FAULTS=true make up
-  demsctl drill all --seed 42 --keep /tmp/drill --data-dir /tmp/dems  # the same failures as with seed 42 before`
+  demsctl drill partition --rounds 4 --compose dems                   # after DEMSD_ENABLE_FAULTS=true make up
+  demsctl drill all --seed 42 --keep /tmp/drill --data-dir /tmp/dems  # repeats the failures of seed 42`
 
 // drillHelp returns the long help of the command.
 func drillHelp() string {
 	var text strings.Builder
-	text.WriteString(`Break the nodes of a cluster, one after the other, while clients use it, and
-report what the clients saw. Every request is unique, so a lost or repeated one is noticed. SCENARIO
-is one of
+	text.WriteString(`Inject failures into a cluster, one at a time, while simulated clients use it, and check every
+response. Every request is unique, so the drill notices if one is lost or applied twice. Never run a
+drill on a cluster whose data matters, or that has events after the year 2050. SCENARIO is one of:
 
 `)
 	for _, name := range drill.Scenarios() {
 		text.WriteString(cli.Fold(fmt.Sprintf("  %-15s  ", name), drill.About(name)) + "\n")
 	}
-	fmt.Fprintf(&text, "  %-15s  does all of the above in turns, but not the two below.\n", drill.All)
+	fmt.Fprintf(&text, "  %-15s  runs each of the above in turn, but not the two below.\n", drill.All)
 	for _, name := range []string{drill.SharedBug, drill.OnSale} {
 		text.WriteString(cli.Fold(fmt.Sprintf("  %-15s  ", name), drill.About(name)) + "\n")
 	}
 	text.WriteString(`
-A round begins when every node is a healthy voter. It breaks something, waits
-for the effect and until clients are answered, mends it, and ends when every node is a healthy voter
-again. At the end clients learn the outcome of every request and read everything, the states of all
-nodes are compared, the history of every group of events is checked for linearizability, and the
-clients' events are removed. Clients also hold seats and wait for them, and a consumer
-rebuilds everything from the changes, at each endpoint in turn; the result has to equal an export.
-Clients use own IDs, change dates, and remove events, whose bookings then move to an event with the
-same title or to a named one. The drill adds an event type called drill, which stays afterwards.
-The drill works under any monthly limit, and changes the limit only
-with --change-limit. Clients also take numbered seats, pass tickets on and step out.
+Each round starts when every node is a healthy voting member. The drill injects a failure, waits until
+it takes effect and clients get responses again, undoes it, and waits for the cluster to recover.
 
-The processes are those of a demsd dev on this machine (--data-dir), or of containers that compose
-brought up (--compose), and --endpoint leads to a front end of that cluster. All scenarios but those
-that kill, stop and restart need nodes and front ends that were started with --enable-faults, as
-those of demsd dev are. Where the cluster demands tokens, DEMS_KEY has to name a tokens.key: the
-drill signs for its users, and for an operator. Never run it where data matters, or where somebody
-else makes events in years after 2050. A node that is made wrong more than three times within an
-hour goes into quarantine, and the drill then orders its replacement.
+The clients book, hold and wait for seats, choose numbered seats, transfer tickets and check out at the
+door. They also use custom IDs, change dates, and remove events, whose bookings then move to other
+events. Meanwhile, the drill reads the change feed from each endpoint in turn.
 
-If you interrupt it, it ends its faults and prints the report. A second interrupt stops it at once,
-and leaves the faults in place.
+At the end, the drill finds out the outcome of every request and reads all data back. It compares the
+nodes with each other, and the change feed with an export. It also checks that a single server could
+have given the same responses (linearizability). It then removes its events. The event type "drill"
+remains, but the console hides types without events from visitors. The drill works with any monthly
+limit, and changes the limit only if you pass --change-limit.
 
-Exit status: 0 all checks passed; 1 a check failed, or could not be decided; 2 wrong usage, or the
-cluster is not the one named or cannot run the scenario; 3 the cluster cannot be reached, or was not
-healthy at the beginning. --timeout is how long an operation may take with all its retries before it
-counts as failed or unknown.`)
+The cluster must be a demsd dev cluster on this machine (--data-dir) or a Docker Compose project
+(--compose), and --endpoint must be one of its front ends. Except for the scenarios that kill, pause
+or restart nodes, the nodes and front ends need --enable-faults, which demsd dev sets. If the cluster
+requires tokens, set DEMS_KEY to its tokens.key, so that the drill can sign tokens for its users and
+for an operator. A node that is faulty more than three times within an hour is quarantined, and the
+drill then requests its replacement.
+
+If you interrupt the drill, it undoes its faults and prints the report. A second interrupt stops it
+immediately, and leaves the faults in place.
+
+--timeout is how long an operation may take, including retries, before it counts as failed or unknown.
+
+Exit status: 0 all checks passed; 1 a check failed or did not finish; 2 wrong usage, or the cluster is
+not the one specified or cannot run the scenario; 3 the cluster is unreachable, or was not healthy at
+the start.`)
 	return text.String()
 }
 
@@ -213,7 +215,7 @@ func openTarget(ctx context.Context, more drillFlags) (target.Cluster, error) {
 // outcome counts as a cluster that cannot be reached.
 func notBegun(err error) error {
 	if cli.Passes(err) {
-		return &client.Error{Code: dems.Unavailable, Detail: "The drill could not begin, and nothing was broken.",
+		return &client.Error{Code: dems.Unavailable, Detail: "The drill could not start. No failure was injected.",
 			Err: err}
 	}
 	return err

@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,10 +19,11 @@ func drillCheckCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "check FILE",
 		Short: "Check the saved history of a drill again",
-		Long: `Check a history.jsonl that a drill has kept, or the one in a folder, for linearizability.
-It needs no cluster. It does not repeat the drill's other checks, because the file lacks their data.
+		Long: `Check the history.jsonl that a drill has saved for linearizability: could a single server have given
+the same responses? FILE can also be the directory that contains it. No cluster is needed. The drill's
+other checks are not repeated, because the file lacks the data for them.
 
-Exit status: 0 linearizable; 1 not, or it could not be decided; 2 the file cannot be read.`,
+Exit status: 0 linearizable; 1 not linearizable, or the check did not finish; 2 the file cannot be read.`,
 		Example: `  demsctl drill check dems-drill-20260301-120000/history.jsonl
   demsctl drill check dems-drill-20260301-120000 -o json`,
 		RunE: func(command *cobra.Command, arguments []string) error {
@@ -48,13 +48,10 @@ func checkHistory(p *cli.Program, ctx context.Context, path string) error {
 
 	err = p.EmitValue(found.Histories, func(page io.Writer) {
 		h := &found.Histories
-		fmt.Fprintf(page, "%d operations of %d groups; checked in %.1f s\n\n", h.Operations, h.Checked, h.Seconds)
+		writeVerdict(page, objections)
+		fmt.Fprintf(page, "\n%d operations in %s, checked in %.1f s\n\n", h.Operations, count(h.Checked, "group"), h.Seconds)
 		writeJudgement(page, found.Invariants, h)
-		if len(objections) == 0 {
-			fmt.Fprintln(page, "Passed")
-		} else {
-			fmt.Fprintln(page, cli.Fold("Not passed: ", strings.Join(objections, "; ")))
-		}
+		writeVerdict(page, objections)
 	})
 	if err == nil && len(objections) > 0 {
 		return &cli.VerdictError{Objections: objections}

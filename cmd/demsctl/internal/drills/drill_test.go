@@ -22,7 +22,7 @@ func passedReport() *report.Report {
 	return &report.Report{
 		Scenario: "leader-kill", Seed: 7, Cluster: "3 nodes of demsd dev", Seconds: 12.4, Passed: true,
 		Operations: history.Counts{Tried: 1347, Acknowledged: 1013, Refused: 334},
-		Invariants: []report.Invariant{{Name: "lost", Meaning: "Nothing is lost."},
+		Invariants: []report.Invariant{{Name: "lost", Meaning: "Nothing is lost. Not even one."},
 			{Name: "correct nodes accused", Meaning: "No correct node is accused."}},
 		Histories: report.Histories{Checked: 9, Operations: 1347, Seconds: 0.25},
 		Writes:    report.Service{Answered: 752, P50MS: 6.83, P99MS: 82.51, MaxMS: 93.3, LongestPauseMS: 86.8},
@@ -39,24 +39,35 @@ func passedReport() *report.Report {
 
 func TestDrillTable(t *testing.T) {
 	got := printed(t, false, func(page io.Writer) { writeDrill(page, passedReport()) })
-	want := `Drill leader-kill, 2 rounds in 12 s, seed 7
+	want := `Passed
+The cluster recovered from every failure, and every check below succeeded.
+
+Drill leader-kill, 2 rounds in 12 s, seed 7
 3 nodes of demsd dev
 
-Median/largest times of the rounds, and their longest pauses, in ms:
+1347 operations: 1013 acknowledged, 334 expected rejections, 0 failed, 0 unknown
+The clients compete for a few seats and test the booking rules on purpose, so
+rejections such as event_full are normal. Failed means that the cluster could
+not process an operation, and unknown that its client never learned the outcome.
+
+Milliseconds (median/longest) from each failure until a new leader was elected,
+a faulty node was convicted by the others, and the node was repaired. WRITES and
+READS show how long those paused.
 SCENARIO     ROUNDS  ELECTED  CONVICTED  REPAIRED   WRITES  READS
 leader-kill  1       173/173  -          1459/1459  87/87   0/0
 wrong-state  1       -        20/20      330/330    0/0     5/5
 
-1347 operations: 1013 acknowledged, 334 refused, 0 failed, 0 unknown
-
+Response times over the whole drill, including retries:
 ANSWERED  COUNT  P50 MS  P99 MS  MAX MS  LONGEST PAUSE MS
 writes    752    6.8     82.5    93.3    86.8
 reads     595    3.4     13.4    118.6   6.7
 
-INVARIANT              BROKEN
-lost                   0
-correct nodes accused  0
-undecided histories    0 of 9
+Checks, each of which must show 0:
+INVARIANT              BROKEN  WHAT MUST BE TRUE
+lost                   0       Nothing is lost
+correct nodes accused  0       No correct node is accused
+undecided histories    0 of 9  Every history was checked in time
+A history is the record of the requests and responses for one group of events.
 
 Kept: kept/report.html
 Passed
@@ -75,10 +86,13 @@ func TestDrillTableOfAFailedDrill(t *testing.T) {
 	r.Histories.Undecided, r.Histories.Examples = 1, []string{"Group 3 could not be decided."}
 	r.Notes = []string{"The drill was interrupted."}
 	got := printed(t, true, func(page io.Writer) { writeDrill(page, r) })
+	const verdict = "\x1b[31mNot passed\x1b[0m: lost: 2 times; undecided: 1 of 9 histories\n"
+	if !strings.HasPrefix(got, verdict) || !strings.HasSuffix(got, verdict) {
+		t.Errorf("the verdict is not the first and the last line of\n%s", got)
+	}
 	for _, want := range []string{
-		"\nlost: Nothing is lost.\n  operation 7\uFFFD[2J\n  operation 8\n", "\nGroup 3 could not be decided.\n",
-		"\nNote: The drill was interrupted.\n", "undecided histories    1 of 9\n",
-		"\x1b[31mNot passed\x1b[0m: lost: 2 times; undecided: 1 of 9 histories\n",
+		"\nlost: Nothing is lost. Not even one.\n  operation 7\uFFFD[2J\n  operation 8\n", "\nGroup 3 could not be decided.\n",
+		"\nNote: The drill was interrupted.\n", "undecided histories    1 of 9 ", " 334 rejections,",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in\n%s", want, got)
@@ -90,9 +104,9 @@ func TestDescribeRound(t *testing.T) {
 	r := passedReport().Rounds
 	r[1].EndedAt = 0
 	for i, want := range []string{
-		"leader-kill, round 1: killed the leader n3; elected after 173ms; repaired after 1.459s",
-		"wrong-state, round 10: altered the state of the follower n1; convicted after 20ms; repaired after 330ms; not " +
-			"whole again",
+		"leader-kill, round 1: killed the leader n3; new leader elected after 173ms; healthy again after 1.459s",
+		"wrong-state, round 10: altered the state of the follower n1; outvoted and convicted after 20ms; " +
+			"replaced after 330ms; the cluster did not recover",
 	} {
 		if got := describeRound(&r[i]); got != want {
 			t.Errorf("%q, want %q", got, want)
