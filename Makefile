@@ -106,14 +106,11 @@ image: ## the container image dems, from programs compiled on this machine
 up: image build ## a cluster in containers, see docs/operating/containers.md; returns once it is ready
 	$(COMPOSE) up -d
 	$(COMPOSE) exec -T fe1 demsd health frontend --wait 1m
-	@url="http://$$($(COMPOSE) port fe1 8080)"; token="$$($(TOKEN) --user TORM2345)"; \
-	printf '%s\n' "ready: $$url" '' "Next, as a manager of Toronto; make token makes tokens for others:" \
-		"  export DEMS_ENDPOINTS=$$url DEMS_TOKEN=$$token" \
-		"  bin/demsctl event add TORM100519 seminar --capacity 3" "  bin/demsctl event list seminar"
+	@sh packaging/next-steps.sh "http://$$($(COMPOSE) port fe1 8080)"
 
 .PHONY: token
 WHO := --operator $(or $(USER),operator)
-token: ## a token for that cluster: make token WHO='--user MTLC0001', else for an operator
+token: ## an operator's token for that cluster, or a user's: make token WHO='--user MTLC0001'
 	@$(TOKEN) $(WHO)
 
 .PHONY: down

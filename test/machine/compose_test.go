@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -162,18 +163,37 @@ func (c *composeCluster) setCapacity(capacity int) {
 	c.Must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM100519", "eventType": "seminar", "capacity": capacity})
 }
 
-// TestCompose starts the cluster as the README describes, books a seat, and makes a node
+// followMakeUp runs make up, and then the commands that it prints, unchanged and in one shell.
+func (c *composeCluster) followMakeUp() {
+	imageMutex.Lock()
+	defer imageMutex.Unlock()
+	defer c.try("docker", "rmi", c.image+"-drill")
+
+	_, advice, _ := strings.Cut(c.run("make", "up"), "\nready: http://")
+	var script strings.Builder
+	for line := range strings.Lines(advice) {
+		if command, isIndented := strings.CutPrefix(line, "  "); isIndented {
+			script.WriteString(command)
+		}
+	}
+
+	// The variables keep the user logs and the drill's report out of the home directory and the checkout.
+	output := c.run("env", "DEMS_LOG_DIR=none", "DEMSCTL_KEEP="+c.T.TempDir(), "sh", "-e", "-c", script.String())
+	for _, want := range []string{`(?m)^Booked: .* for MTLC0001$`, `"outcome":"booked"`, `(?m)^n3 .* healthy `, `(?m)^Passed$`} {
+		if !regexp.MustCompile(want).MatchString(output) {
+			c.T.Fatalf("no %s in the output of\n%s\n%s", want, &script, output)
+		}
+	}
+}
+
+// TestCompose starts the cluster as the README describes, follows the printed steps, and makes a node
 // unavailable in each way that the engine offers.
 func TestCompose(t *testing.T) {
 	t.Parallel()
 	c := newComposeCluster(t)
-	started := time.Now()
 	t.Cleanup(c.remove)
-	c.makeImage()
+	c.followMakeUp()
 	c.up()
-	c.control("--user", "TORM0001", "event", "add", "TORM100519", "seminar", "--capacity", "3")
-	c.control("--user", "MTLC0001", "book", "TORM100519", "seminar")
-	t.Logf("a seat booked %v after the start, the image included", time.Since(started).Round(time.Millisecond))
 	c.WaitEqual(harness.ReadyDeadline)
 	for _, part := range []struct {
 		name string
