@@ -161,6 +161,24 @@ func testPageLongList(_ *testing.T, p *consoleProxy) {
 	w.has(2, ".ev")
 }
 
+// testPageEmptyTypes shows that the filter lists only types with events, including those whose events are not on the page.
+func testPageEmptyTypes(_ *testing.T, p *consoleProxy) {
+	const options = `[...document.querySelectorAll('[name=eventType] option')].map(({value}) => value).sort().join()`
+	p.raise()
+	p.must("TORM0002", http.MethodPut, "/v1/types/drill", `{"label":"Drill"}`)
+	p.must("TORM0002", http.MethodPut, "/v1/types/play", `{"label":"Play"}`)
+	p.put("play/TOR:lear", eventFields{"date": "2033-06-03", "capacity": 5})
+	p.add("seminar/TORM100519", 5, 0)
+
+	w := p.open("TORC0001", 1400)
+	w.has(1, ".ev")
+	w.until(options + ` === ',play,seminar'`)
+
+	// The README links to its event of 2019 in this way.
+	evaluate[string](w, `location.hash = '#events/seminar/TORM100519'`)
+	w.has(1, `[id="2019-05-10"] .ev`)
+}
+
 // testPageNextUser changes the user in the middle of a swap that is being repeated.
 func testPageNextUser(t *testing.T, p *consoleProxy) {
 	p.add("seminar/TORM200533", 5, 1)
@@ -168,6 +186,7 @@ func testPageNextUser(t *testing.T, p *consoleProxy) {
 	w := p.open("TORM0001", 1400)
 	w.click("Events")
 	w.fill("#customer", "TORC0001")
+	w.has(1, "[name=eventType] [value=seminar]")
 	w.fill("[name=eventType]", "seminar")
 	w.click("Swap Seminar, Toronto, Fri 20 May, morning")
 	p.on("POST", dropConnection)

@@ -232,6 +232,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"customer's loads", testPageCustomerLoads},
 		{"past days", testPagePastDays},
 		{"long list", testPageLongList},
+		{"empty types", testPageEmptyTypes},
 		{"nearest months", testPageNearestMonths},
 		{"survivor", testPageSurvivor},
 		{"next user", testPageNextUser},

@@ -12,6 +12,7 @@ import {loaded, note} from '../common/parts.js';
 import {row} from './row.js';
 import {hasPaused, searchIn} from '../common/search.js';
 import {freeIn} from '../common/seats.js';
+import {pause} from '../common/time.js';
 import {
   canHaveEvents, count, day, daysOf, defaultTypes, monthName, monthOffset, slots, today,
 } from '../common/words.js';
@@ -21,6 +22,12 @@ const pageSize = 100;
 
 /** monthSize replaces it below level 3, where a day has at most nine events in a city. */
 const monthSize = 1000;
+
+/** typesInterval is how often the filter checks which types have events, in milliseconds. */
+const typesInterval = 60_000;
+
+/** typePause is the time between two of those checks, so that many types don't exhaust a visitor's rate limit. */
+const typePause = 40;
 
 /** @typedef {import('../common/types.js').EventPage} EventPage */
 /** @typedef {import('../common/types.js').Listed} Listed */
@@ -47,6 +54,8 @@ export class Listing {
   events = new Load(() => this.#query(), (query, signal) => this.#loadPage(query, signal));
   /** @type {Load<Record<string, string>, {month?: string}>} the next month with such events, if this one has none */
   later = new Load(() => this.#laterQuery(), (query, signal) => this.#findLater(query, signal));
+  /** @type {Load<string[], string[]>} the event types that have at least one event */
+  usedTypes = new Load(() => this.#typeNames(), (names, signal) => this.#findUsedTypes(names, signal));
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
@@ -126,6 +135,7 @@ export class Listing {
   start(signal) {
     this.opening.once(signal);
     this.later.once(signal);
+    this.usedTypes.watch(typesInterval, signal);
     this.events.watch(this.session.isKnown ? 400 : 2000, signal); // strangers at one address share a bounded rate
   }
 
@@ -213,6 +223,56 @@ export class Listing {
     return {month: events[0] && firstDayFrom(events[0], query.from).slice(0, 7)};
   }
 
+  /** @returns {string[] | undefined} */
+  #typeNames() {
+    const hasFilter = this.opening.value && this.isShown() && !linkedEvent();
+    return hasFilter ? this.session.types.map(([name]) => name) : undefined;
+  }
+
+  /**
+   * @param {string[]} names
+   * @param {AbortSignal} signal
+   */
+  async #findUsedTypes(names, signal) {
+    const used = [];
+    for (const eventType of names) {
+      await pause(typePause);
+      if (this.#isOnPage(eventType) || await this.#hasEvents(eventType, signal)) {
+        used.push(eventType);
+      }
+    }
+    return used;
+  }
+
+  /**
+   * @param {string} eventType
+   * @param {AbortSignal} signal
+   */
+  async #hasEvents(eventType, signal) {
+    /** @type {EventPage} */
+    const {events} = await this.session.api.get('/v1/events', {eventType, limit: 1}, signal);
+    return events.length > 0;
+  }
+
+  /** @param {string} eventType */
+  #isOnPage(eventType) {
+    return Boolean(this.events.value?.events.some((event) => event.eventType === eventType));
+  }
+
+  /**
+   * offersType reports whether the filter lists a type. It hides those without events, such as the one that a drill
+   * leaves behind.
+   * @param {string} eventType
+   */
+  #offersType(eventType) {
+    if (eventType === this.filter.eventType || this.#isOnPage(eventType)) {
+      return true;
+    }
+    // Without any answer, or after a failure, a type must not look empty.
+    const {value, state} = this.usedTypes;
+    return value?.includes(eventType) ?? (state === 'failed' || !this.events.value);
+  }
+
   /** dates returns the days that are listed. */
   #dates() {
     const from = this.month === thisMonth() && !this.showsEarlierDays ? today() : '';
@@ -248,7 +308,7 @@ export class Listing {
     const near = Array.from({length: 19}, (_, index) => monthOffset(this.month, index - 6));
     const months = [...new Set([...near, thisMonth()])].filter(canHaveEvents).sort();
     // Only the plurals of the default labels are known.
-    const plurals = this.session.types.map(([eventType, label]) => {
+    const plurals = this.session.types.filter(([eventType]) => this.#offersType(eventType)).map(([eventType, label]) => {
       return [eventType, label === defaultTypes[eventType] ? `${nounOf(this.session, {eventType})}s` : label];
     });
     const hasEarlierDays = this.month === thisMonth() && !today().endsWith('-01') && !this.search;
