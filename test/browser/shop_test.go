@@ -39,7 +39,8 @@ func TestExampleShop(t *testing.T) {
 	reserved, err := net.Listen("tcp", "127.0.0.1:0")
 	harness.MustSucceed(t, err)
 	origin := "http://" + reserved.Addr().String()
-	c := harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_AUTH=true", "DEMSD_PUBLIC_EVENTS=true", "DEMSD_CORS_ORIGINS="+origin)
+	c := harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_AUTH=true", "DEMSD_PUBLIC_EVENTS=true", "DEMSD_CORS_ORIGINS="+origin,
+		"DEMSD_CITY=TOR=Toronto", "DEMSD_ZONE=America/Toronto")
 	reserved.Close()
 	startShop(t, reserved.Addr().String(), []string{"DEMS_KEY=" + c.TokenKey()}, "-endpoint", c.URL)
 
@@ -78,7 +79,8 @@ func TestFamilyOnPhone(t *testing.T) {
 	reserved, err := net.Listen("tcp", "127.0.0.1:0")
 	harness.MustSucceed(t, err)
 	origin := "http://" + reserved.Addr().String()
-	c := harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_PUBLIC_EVENTS=true", "DEMSD_CORS_ORIGINS="+origin)
+	c := harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_PUBLIC_EVENTS=true", "DEMSD_CORS_ORIGINS="+origin,
+		"DEMSD_CITY=TOR=Toronto", "DEMSD_ZONE=America/Toronto")
 	reserved.Close()
 
 	putAsManager(t, c.URL+"/v1/plans/TOR:theatre", theatre())
