@@ -8,6 +8,7 @@
 package fakecluster
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -141,6 +142,22 @@ func (c *Cluster) requireLocked(needed cluster.Level) error {
 		return &dems.Error{Code: dems.UpgradeRequired}
 	}
 	return nil
+}
+
+// Restart replaces the state with what a snapshot of it restores.
+func (c *Cluster) Restart() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	var snapshot bytes.Buffer
+	if _, err := c.machine.Snapshot().WriteTo(&snapshot); err != nil {
+		return err
+	}
+	restored, err := fsm.Restore(&snapshot, dems.DefaultCities())
+	if err == nil {
+		c.machine = restored
+	}
+	return err
 }
 
 // Check checks the digest and the invariants of the state.

@@ -8,6 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"dems"
+	"dems/test/draw"
 )
 
 func TestFrequentAnswersAreThoseOfTheLibrary(t *testing.T) {
@@ -26,7 +27,15 @@ func TestFrequentAnswersAreThoseOfTheLibrary(t *testing.T) {
 	}
 
 	customer := dems.UserID{City: toronto, Role: dems.Customer, Name: "a|B"}
+	// The tickets of an order leave out what the order and its item say. Every other field is set, also a new one.
+	full := draw.FullOrder(t)
+	ticket := &full.Items[0].Tickets[0]
+	ticket.Event, ticket.Customer, ticket.By = dems.EventKey{}, dems.UserID{}, dems.UserID{}
+	ticket.Category, ticket.OrderID = "", ""
+
 	for _, result := range []dems.Result{
+		{Outcome: dems.Held, Order: &full},
+		{Outcome: dems.Booked, Customer: customer, Booking: items[0].Event, Party: draw.FullParty(t)},
 		{Order: &dems.Order{ID: "A:1", Customer: customer, State: dems.Booked, Items: items, Revision: 7}},
 		{Outcome: dems.Held, Order: &dems.Order{ID: "b", Customer: customer, State: dems.Held, Expires: at, Items: items[:1]}},
 		{Outcome: dems.Released, Order: &dems.Order{ID: "c", Customer: customer, State: dems.Released}},

@@ -10,10 +10,12 @@ import (
 	"pgregory.net/rapid"
 
 	"dems"
+	"dems/test/draw"
 )
 
-// drawSchedule draws a result as nodes make it. It fills every field that a schedule shows.
-func drawSchedule(t *rapid.T) dems.Result {
+// drawSchedule draws a result as nodes make it. It fills every field that a schedule shows. full has every field of a
+// ticket.
+func drawSchedule(t *rapid.T, full dems.Ticket) dems.Result {
 	toronto, at := dems.City{'T', 'O', 'R'}, time.UnixMilli(1_900_000_000_120).UTC()
 	result := dems.Result{Customer: dems.UserID{City: toronto, Role: dems.Customer, Name: "a|B"}}
 	word, sometimes := rapid.SampledFrom([]string{"", "a", "b"}), func() bool { return rapid.Bool().Draw(t, "has") }
@@ -44,11 +46,14 @@ func drawSchedule(t *rapid.T) dems.Result {
 			result.Bookings = append(result.Bookings, event)
 		}
 		for number := range uint64(rapid.IntRange(1, 3).Draw(t, "tickets")) {
-			ticket := dems.Ticket{Number: number + 1, Event: event, Category: word.Draw(t, "category"), OrderID: word.Draw(t, "order")}
+			var ticket dems.Ticket
 			if sometimes() {
-				ticket.Code, ticket.CheckedIn = dems.TicketCode{0xff, 15: 7}, at
+				ticket = full
+				ticket.Customer, ticket.By = dems.UserID{}, dems.UserID{} // no schedule has them
 				ticket.Outside = sometimes()
 			}
+			ticket.Number, ticket.Event = number+1, event
+			ticket.Category, ticket.OrderID = word.Draw(t, "category"), word.Draw(t, "order")
 			ticket.Place = rapid.SampledFrom([]string{"", "//1", `"Süd"/\/東`}).Draw(t, "place")
 			result.Tickets = append(result.Tickets, ticket)
 		}
@@ -61,8 +66,9 @@ func drawSchedule(t *rapid.T) dems.Result {
 }
 
 func TestSchedulesAreThoseOfTheLibrary(t *testing.T) {
+	full := draw.FullTicket(t)
 	rapid.Check(t, func(t *rapid.T) {
-		result := drawSchedule(t)
+		result := drawSchedule(t, full)
 		var text bytes.Buffer
 		if err := WriteSchedule(&text, nil, &result); err != nil {
 			t.Fatal(err)
