@@ -17,8 +17,6 @@ import (
 const (
 	// maxProblems is how many problems a node may report: one for each city log, and some more.
 	maxProblems = dems.MaxCities + 32
-	// maxDetailBytes bounds the detail of a problem. The node cuts a longer one.
-	maxDetailBytes = 1024
 )
 
 var healthRPC = unary("health", nothingFields, healthFields,
@@ -40,7 +38,7 @@ func healthFields(c *cluster.Codec, health *cluster.Health) {
 
 func problemFields(c *cluster.Codec, problem *cluster.Problem) {
 	cluster.Text(c, &problem.Code, cluster.MaxNameBytes)
-	cluster.Text(c, &problem.Detail, maxDetailBytes)
+	cluster.Text(c, &problem.Detail, oneline.MaxDetailBytes)
 	c.Check(isLine(string(problem.Code)) && isLine(problem.Detail), "a problem that is no line of text")
 }
 
@@ -58,8 +56,8 @@ func isLine(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
-// oneLine returns a text that meets isLine and maxDetailBytes.
-func oneLine(text string) string { return oneline.Of(text, maxDetailBytes) }
+// oneLine returns a text that meets isLine and oneline.MaxDetailBytes.
+func oneLine(text string) string { return oneline.Of(text, oneline.MaxDetailBytes) }
 
 // CertificateExpiry returns when the certificate expires that the endpoint shows to new connections.
 func (e *Endpoint) CertificateExpiry() time.Time { return e.config.Credentials.NotAfter() }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"dems/cluster"
+	"dems/internal/oneline"
 )
 
 var testHealth = cluster.Health{
@@ -22,7 +23,7 @@ func TestHealthCarriesOnlyLinesOfText(t *testing.T) {
 		if _, err := read([]byte(strings.Replace(string(encoded), "M", bad, 1)), healthFields); err == nil {
 			t.Errorf("a detail with %q is accepted", bad)
 		}
-		if line := oneLine(bad + strings.Repeat("é", maxDetailBytes)); line != strings.Repeat("é", maxDetailBytes/2-1) {
+		if line := oneLine(bad + strings.Repeat("é", oneline.MaxDetailBytes)); line != strings.Repeat("é", oneline.MaxDetailBytes/2-1) {
 			t.Errorf("a node would send %q", line)
 		}
 	}

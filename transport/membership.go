@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"dems/cluster"
+	"dems/internal/oneline"
 	"dems/internal/peer/replica"
 
 	"github.com/quic-go/quic-go"
@@ -147,7 +148,7 @@ func changedFields(c *cluster.Codec, changed *cluster.Changed) {
 	c.Uint(&changed.Index)
 	c.Flag(&changed.Created)
 	cluster.Byte(c, &changed.Code)
-	cluster.Text(c, &changed.Detail, maxDetailBytes)
+	cluster.Text(c, &changed.Detail, oneline.MaxDetailBytes)
 	cluster.TrimmedFields(c, &changed.Trimmed)
 	c.Check(changed.Code.Valid() && isLine(changed.Detail), "an impossible refusal")
 }

@@ -50,11 +50,12 @@ draws it for a phone's camera. A link is valid for 12 hours, and is as secret as
 				if !hasLifetime {
 					lifetime = dems.MaxTokenLifetime
 				}
-				token, err = signMonitorToken(p, monitor, lifetime)
+				token, err = signToken(p, access.Identity{Role: access.Monitor, Name: monitor}, lifetime,
+					"--monitor signs a new token: name a tokens.key in DEMS_KEY")
 			case hasLifetime:
-				token, err = signToken(p, config.User, lifetime)
+				token, err = signUserToken(p, config.User, lifetime)
 			case isLink:
-				token, err = signToken(p, config.User, linkLifetime)
+				token, err = signUserToken(p, config.User, linkLifetime)
 			default:
 				token, err = config.Token(config.User)
 			}
@@ -76,16 +77,17 @@ draws it for a phone's camera. A link is valid for 12 hours, and is as secret as
 	return command
 }
 
-func signMonitorToken(p *cli.Program, name string, lifetime time.Duration) (string, error) {
+// signToken signs a new token for identity with the key in DEMS_KEY. withoutKey is the error message if there is none.
+func signToken(p *cli.Program, identity access.Identity, lifetime time.Duration, withoutKey string) (string, error) {
 	key := input.Setting(input.Variable(p.Getenv, "DEMS_KEY"))
 	if key == "" {
-		return "", errors.New("--monitor signs a new token: name a tokens.key in DEMS_KEY")
+		return "", errors.New(withoutKey)
 	}
 	signer, err := access.LoadSigner(key)
 	if err != nil {
 		return "", err
 	}
-	return signer.Sign(access.Identity{Role: access.Monitor, Name: name}, lifetime)
+	return signer.Sign(identity, lifetime)
 }
 
 func revokeCommand(p *cli.Program) *cobra.Command {

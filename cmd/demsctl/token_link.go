@@ -14,27 +14,20 @@ import (
 	"dems/access"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/program/input"
 	"dems/internal/qrpicture"
 )
 
 // linkLifetime is how long the token of a link is valid by default: it has to outlast an evening.
 const linkLifetime = 12 * time.Hour
 
-// signToken signs a new token for a user. It never returns the caller's own token from DEMS_TOKEN, which a link
+// signUserToken signs a new token for user. It never returns the caller's own token from DEMS_TOKEN, which a link
 // would hand to a volunteer.
-func signToken(p *cli.Program, user dems.UserID, lifetime time.Duration) (string, error) {
-	key := input.Setting(input.Variable(p.Getenv, "DEMS_KEY"))
-	if key == "" || user == (dems.UserID{}) {
-		return "", errors.New("--link, --qr and --for sign a new token: name its user with --user, " +
-			"and a tokens.key in DEMS_KEY")
+func signUserToken(p *cli.Program, user dems.UserID, lifetime time.Duration) (string, error) {
+	const incomplete = "--link, --qr and --for sign a new token: name its user with --user, and a tokens.key in DEMS_KEY"
+	if user == (dems.UserID{}) {
+		return "", errors.New(incomplete)
 	}
-
-	signer, err := access.LoadSigner(key)
-	if err != nil {
-		return "", err
-	}
-	return signer.Sign(access.UserIdentity(user), lifetime)
+	return signToken(p, access.UserIdentity(user), lifetime, incomplete)
 }
 
 // printLink prints the address of the first endpoint's console with a token, and may draw it first.

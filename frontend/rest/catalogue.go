@@ -18,9 +18,8 @@ type knownCatalogue struct {
 	cities   *knownCities
 	cluster  catalogueSource
 	reads    *sharedRead[catalogueState]
-	types    atomic.Pointer[[]dems.NamedType] // of the last read; empty before the first
-	last     atomic.Pointer[catalogueState]   // of the last read; nil before the first
-	hasAsked atomic.Bool                      // a request has had the types read
+	last     atomic.Pointer[catalogueState] // of the last read; nil before the first
+	hasAsked atomic.Bool                    // a request has had the types read
 }
 
 type catalogueSource interface {
@@ -37,7 +36,6 @@ type catalogueState struct {
 func newKnownCatalogue(source catalogueSource, cities *knownCities) *knownCatalogue {
 	k := &knownCatalogue{cities: cities, cluster: source}
 	k.reads = newSharedRead(k.read)
-	k.types.Store(new([]dems.NamedType))
 	return k
 }
 
@@ -52,9 +50,16 @@ func (k *knownCatalogue) read(ctx context.Context) (catalogueState, error) {
 		return catalogueState{}, err
 	}
 
-	k.types.Store(&catalogue.Types)
 	k.last.Store(&catalogueState{Catalogue: catalogue})
 	return catalogueState{Catalogue: catalogue}, nil
+}
+
+// types returns the types of the last read. There are none before the first, or if the level has no catalogue.
+func (k *knownCatalogue) types() []dems.NamedType {
+	if last := k.last.Load(); last != nil && !last.isFixed {
+		return last.Types
+	}
+	return nil
 }
 
 // fixedCatalogue returns what a cluster has before it can have more.
@@ -77,7 +82,7 @@ func (k *knownCatalogue) get(ctx context.Context, wanted ...dems.City) (dems.Cat
 	if err == nil {
 		k.readOnce(ctx)
 	}
-	return dems.Catalogue{Cities: cities, Types: *k.types.Load()}, err
+	return dems.Catalogue{Cities: cities, Types: k.types()}, err
 }
 
 // readOnce has the first request read the types. So the front end knows whether its cluster has own ones
@@ -111,7 +116,7 @@ func (k *knownCatalogue) FreshTypes(ctx context.Context) ([]dems.NamedType, erro
 		return nil, nil
 	}
 
-	if known := *k.types.Load(); len(known) == len(dems.EventTypes) {
+	if known := k.types(); len(known) == len(dems.EventTypes) {
 		return known, nil
 	}
 	return nil, dems.Errorf(dems.Unavailable,

@@ -6,6 +6,9 @@ import (
 	"unicode"
 )
 
+// MaxDetailBytes is the longest detail of a problem or an error that one server sends to another.
+const MaxDetailBytes = 1024
+
 // Of returns the first maxBytes of text as valid UTF-8, with a space in place of control characters.
 func Of(text string, maxBytes int) string {
 	text = strings.ToValidUTF8(text[:min(len(text), maxBytes)], "")

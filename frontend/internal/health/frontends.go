@@ -20,8 +20,6 @@ const (
 	postInterval = 2 * time.Second
 	// missedAfter is how long a front end may be silent, as for a restart.
 	missedAfter = 15 * time.Second
-	// maxDetailBytes is how much of a problem reaches the other front ends.
-	maxDetailBytes = 1024
 )
 
 // ExchangeBulletins keeps this front end and the others informed of each other, until ctx ends.
@@ -99,7 +97,7 @@ func (c *Checker) ownBulletin() (own cluster.Bulletin) {
 func (c *Checker) frontEnds(own cluster.Bulletin) []cluster.FrontEndView {
 	own.FrontEnd = c.FrontEnd
 	for i, problem := range own.Problems { // it may quote another server, such as a certificate authority
-		own.Problems[i].Detail = oneline.Of(problem.Detail, maxDetailBytes)
+		own.Problems[i].Detail = oneline.Of(problem.Detail, oneline.MaxDetailBytes)
 	}
 
 	all := []cluster.Bulletin{own}

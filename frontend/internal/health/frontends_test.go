@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/oneline"
 )
 
 func TestProblemsOfFrontEnds(t *testing.T) {
@@ -72,7 +73,7 @@ func TestOwnProblemsAreLines(t *testing.T) {
 	c := &Checker{FrontEnd: "a", Void: func() map[string]time.Time { return nil }}
 	own := cluster.Bulletin{Problems: []cluster.Problem{{Code: cluster.RenewalFailing, Detail: page}}}
 	shown, err := c.frontEnds(own)[0].Problems.MarshalJSON()
-	if err != nil || len(shown) > 2*maxDetailBytes || strings.Contains(string(shown), `\n`) {
+	if err != nil || len(shown) > 2*oneline.MaxDetailBytes || strings.Contains(string(shown), `\n`) {
 		t.Errorf("%v: %.200s", err, shown)
 	}
 }

@@ -299,9 +299,7 @@ func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 		code = dems.MalformedRequest
 	case p.ledger == nil:
 	case command.Op == dems.AddEvent:
-		if code, places = p.enterEvent(step); code == dems.CapacityBelowBooked {
-			return &dems.Error{Code: code, Detail: step.Command.Advice(code)}
-		}
+		code, places = p.enterEvent(step)
 	default:
 		p.ledger.expect(step, items)
 	}

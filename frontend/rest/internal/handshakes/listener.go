@@ -9,6 +9,7 @@
 package handshakes
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -17,19 +18,22 @@ import (
 	"net/http"
 	"os"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"dems/internal/network/connlimit"
+
+	"github.com/pires/go-proxyproto"
 )
 
 // crowdFactor lengthens Config.Timeout in a crowd, whose packets are lost and sent again more often.
 const crowdFactor = 4
 
-// proxyHeaders are the beginnings of both versions of the PROXY protocol.
-var proxyHeaders = []string{"PROXY", "\r\n\r\n\x00"}
+// isProxyHeader reports whether first, the first bytes of a connection, begin either version of the PROXY protocol.
+func isProxyHeader(first []byte) bool {
+	return bytes.HasPrefix(proxyproto.SIGV1, first) || bytes.HasPrefix(proxyproto.SIGV2, first)
+}
 
 // Config configures a listener. All fields are required.
 type Config struct {
@@ -147,7 +151,7 @@ func (l *listener) admit(a *arrival) {
 	a.plain.endTurn() // if it has failed before its answer
 
 	record, isNoTLS := errors.AsType[tls.RecordHeaderError](err) // the server tells a client that speaks plain HTTP
-	if isNoTLS && slices.Contains(proxyHeaders, string(record.RecordHeader[:])) {
+	if isNoTLS && isProxyHeader(record.RecordHeader[:]) {
 		l.warnings.Log(time.Hour, "a PROXY header is refused; if it comes from your load balancer, name its address in "+
 			"--proxy-protocol", "address", conn.RemoteAddr())
 	}
