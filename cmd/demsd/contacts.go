@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"dems/cluster"
 	"dems/frontend"
 	"dems/internal/stored/memberfile"
 )
@@ -29,6 +30,10 @@ func (f *frontEndFlags) countFrontEnds(ctx context.Context, core *frontend.Core)
 	registry, err := core.Registry(ctx)
 	if err != nil {
 		return len(f.contacts())
+	}
+	isOwn := func(frontEnd cluster.Registration) bool { return frontEnd.ID == f.id }
+	if !slices.ContainsFunc(registry.FrontEnds, isOwn) { // it has only just started
+		return len(registry.FrontEnds) + 1
 	}
 	return len(registry.FrontEnds)
 }

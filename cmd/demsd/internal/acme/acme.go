@@ -54,6 +54,8 @@ type Manager struct {
 	file      string     // holds key and chain, so that a crash cannot part them
 	spread    float64    // from 0 to 1; keeps front ends with the same certificate from ordering together
 
+	recountAfter time.Duration // registrationTime, except in tests
+
 	// standIn is shown until there is a certificate. Nobody trusts it, but health checks get an answer.
 	standIn *tls.Certificate
 	current atomic.Pointer[tls.Certificate]
@@ -81,7 +83,7 @@ func New(config Config) (*Manager, error) {
 	}
 	m := &Manager{
 		config: config, authority: fileName(directory), spread: rand.Float64(), standIn: standIn,
-		advice: advice{askAt: time.Now().Add(firstAdviceAfter)},
+		advice: advice{askAt: time.Now().Add(firstAdviceAfter)}, recountAfter: registrationTime,
 	}
 	m.client, m.transport = newClient(config)
 	_ = m.loadAccount() // Run tries again, and reports the failure

@@ -4,12 +4,16 @@ import (
 	"context"
 	"crypto/x509"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode/utf8"
+
+	protocol "github.com/mholt/acmez/v3/acme"
 
 	"dems/test/pebble"
 	"dems/test/testport"
@@ -23,6 +27,7 @@ func TestFailuresOfAnHour(t *testing.T) {
 		config := configFor(t, authority)
 		config.HasHTTP, config.FrontEnds = true, func(context.Context) int { return frontEnds }
 		m := open(t, config)
+		m.recountAfter = 0
 
 		authority.Orders.Store(0)
 		for elapsed, pause := time.Duration(0), time.Duration(0); elapsed < time.Hour; elapsed += pause {
@@ -32,6 +37,40 @@ func TestFailuresOfAnHour(t *testing.T) {
 			t.Errorf("%d front ends fail %d times, want %d", frontEnds, got, want)
 		}
 	}
+}
+
+// Each of three front ends that start together finds only itself in the registry at first.
+func TestFrontEndsThatStartTogether(t *testing.T) {
+	nobody := testport.Address(t)
+	authority := pebble.Start(t, pebble.Config{HTTP: nobody, HTTPS: nobody, Lifetime: time.Hour})
+	for range 3 {
+		config, registered := configFor(t, authority), 1
+		config.HasHTTP = true
+		config.FrontEnds = func(context.Context) int {
+			defer func() { registered = 3 }()
+			return registered
+		}
+		m := open(t, config)
+		m.recountAfter = time.Millisecond
+		_ = wantFailure(t, m, "does not find this server")
+	}
+	if got := authority.Orders.Load(); got != 3 {
+		t.Errorf("three front ends fail %d times, want 3", got)
+	}
+}
+
+func TestPauseGrowsWithFrontEndsThatStartLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		m := &Manager{transport: &transport{}, config: Config{
+			Domains: []string{domain}, Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+			FrontEnds: func(context.Context) int { return min(1+int(time.Since(began)/time.Minute), 3) },
+		}}
+		pause := m.backOff(t.Context(), 0, protocol.Problem{Type: protocol.ProblemTypeConnection})
+		if pause != time.Hour || time.Since(began) != time.Hour {
+			t.Errorf("it waits %v and returns %v, want an hour", time.Since(began), pause)
+		}
+	})
 }
 
 // The registry may still list a front end that is long gone.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/mholt/acmez/v3"
 	protocol "github.com/mholt/acmez/v3/acme"
+
+	"dems/internal/wait"
 )
 
 const (
@@ -19,6 +21,8 @@ const (
 	tlsRound = 4
 	// mostFrontEnds bounds their count, which includes such former ones.
 	mostFrontEnds = 5
+	// registrationTime is how long front ends that start together may take to appear in that count.
+	registrationTime = 5 * time.Second
 )
 
 // order gets a certificate for a new key. It also returns both as PEM.
@@ -86,12 +90,21 @@ func (m *Manager) obtain(ctx context.Context, wanted acmez.OrderParameters) ([]p
 		return chains, err
 	}
 
-	if m.frontEnds(ctx) > 1 {
+	if !m.isAlone(ctx) {
 		m.failures++
 	} else if chains, err := try(protocol.ChallengeTypeTLSALPN01, &m.proofs); err == nil {
 		return chains, nil
 	}
 	return nil, err
+}
+
+// isAlone reports whether no other front end shares the account. Front ends that start together may not have registered
+// yet, so it counts a second time before it says yes.
+func (m *Manager) isAlone(ctx context.Context) bool {
+	if m.config.FrontEnds == nil {
+		return true
+	}
+	return m.frontEnds(ctx) == 1 && wait.For(ctx, m.recountAfter) && m.frontEnds(ctx) == 1
 }
 
 // frontEnds returns how many front ends share the account, at least this one.

@@ -46,22 +46,36 @@ func (m *Manager) Run(ctx context.Context) {
 			m.problem.Store(nil)
 			m.rest(ctx, min(m.untilDue(), time.Until(m.advice.askAt), longestPause)) // the clock may be set meanwhile
 		case ctx.Err() == nil:
-			pause, err = m.nextPause(ctx, pause, err), shortError{err}
-			m.problem.Store(&err)
-			m.config.Logger.Error("cannot get a certificate", "domain", m.config.Domains[0], "error", err, "retry", pause)
-			m.rest(ctx, pause)
+			pause = m.backOff(ctx, pause, err)
 		}
 	}
 }
 
-// rest waits until pause has passed, or an operator asks for a certificate.
-func (m *Manager) rest(ctx context.Context, pause time.Duration) {
+// backOff reports the failure err, and waits until the next attempt. It takes the previous pause, and returns this one.
+func (m *Manager) backOff(ctx context.Context, last time.Duration, err error) time.Duration {
+	pause := m.nextPause(ctx, last, err)
+	var shown error = shortError{err}
+	m.problem.Store(&shown)
+	m.config.Logger.Error("cannot get a certificate", "domain", m.config.Domains[0], "error", shown, "retry", pause)
+	if isRequested := m.rest(ctx, pause); isRequested {
+		return pause
+	}
+
+	// Front ends that have started meanwhile use up the same limit, so the pause grows with their number.
+	longer := max(pause, m.nextPause(ctx, last, err))
+	m.rest(ctx, longer-pause)
+	return longer
+}
+
+// rest waits until pause has passed, or an operator asks for a certificate. It reports whether one has asked.
+func (m *Manager) rest(ctx context.Context, pause time.Duration) bool {
 	for end := time.Now().Add(pause); time.Now().Before(end) && wait.For(ctx, min(time.Until(end), lookInterval)); {
 		if os.Remove(filepath.Join(m.config.Dir, renewFile)) == nil {
 			m.isForced, m.failures = true, 0
-			return
+			return true
 		}
 	}
+	return false
 }
 
 // nextPause returns how long to wait after one more failure.
