@@ -57,7 +57,8 @@ func newJoinCommand() *cobra.Command {
 		Short: "Make this machine a further server of a box office",
 		Long: `join is for root on a server with the Debian package, and reads the output of demsd invite.
 It first checks the version, the clock, the disk, the ports, and UDP in both directions. Then it
-starts a node, a front end and the backups, waits until the node votes, and says what to add to DNS.
+starts a node, a front end and the backups, waits until the node votes, and says what to add to DNS or
+to your load balancer.
 Sales go on meanwhile. Two servers are less safe than one, so go on to the third at once.
 
 You can run it again, also after an interruption. It never overwrites data. If it fails before the new

@@ -59,6 +59,11 @@ func (c *config) url() string      { return c.frontEnd.Get("DEMSD_URL") }
 func (c *config) hasOneNode() bool { return len(input.List(c.node.Get("DEMSD_PEERS"))) == 1 }
 func (c *config) usesACME() bool   { return c.frontEnd.Get("DEMSD_ACME_DOMAIN") != "" }
 
+// isBehindBalancer reports whether DNS points to a load balancer, and not to the servers.
+func (c *config) isBehindBalancer() bool {
+	return len(input.List(c.frontEnd.Get("DEMSD_PROXY_PROTOCOL"))) > 0
+}
+
 func (c *config) nodeID() cluster.NodeID { return cluster.NodeID(c.node.Get("DEMSD_ID")) }
 func (c *config) frontEndID() string {
 	return cmp.Or(c.frontEnd.Get("DEMSD_ID"), frontEndOf(firstNode))

@@ -248,17 +248,27 @@ func (j *join) startBackups(ctx context.Context) error {
 	return err
 }
 
-// welcome says what remains to do.
-func (j *join) welcome() error {
-	servers, public := len(j.nodes.addresses), "this server's public address"
-	if ip := net.ParseIP(hostOf(j.Address)); ip.IsGlobalUnicast() && !ip.IsPrivate() {
+// routingAdvice says how to get visitors to the server whose node has address.
+func (c *config) routingAdvice(address string) string {
+	if c.isBehindBalancer() {
+		return "add this server to your load balancer, with the PROXY protocol turned on."
+	}
+
+	public := "this server's public address"
+	if ip := net.ParseIP(hostOf(address)); ip.IsGlobalUnicast() && !ip.IsPrivate() {
 		public = ip.String()
 	}
+	return fmt.Sprintf("add %s to the DNS records of %s.", public, strings.Join(c.domains(), " and "))
+}
+
+// welcome says what remains to do.
+func (j *join) welcome() error {
+	servers := len(j.nodes.addresses)
 
 	var text strings.Builder
 	fmt.Fprintf(&text, "joined: %s votes at %s, and %s serves %s. Servers: %d.\n",
 		j.wanted.nodeID(), j.Address, j.wanted.frontEndID(), j.wanted.url(), servers)
-	fmt.Fprintf(&text, "Next: add %s to the DNS records of %s.\n", public, strings.Join(j.wanted.domains(), " and "))
+	fmt.Fprintln(&text, "Next:", j.wanted.routingAdvice(j.Address))
 	for _, note := range j.invitation.Notes {
 		fmt.Fprintln(&text, "note:", note)
 	}

@@ -158,3 +158,15 @@ func TestNewcomerIsNotAlone(t *testing.T) {
 		t.Error("only n1 sells without asking anybody")
 	}
 }
+
+func TestRoutingAdvice(t *testing.T) {
+	c := &config{frontEnd: newFile("demsd frontend").With(map[string]string{"DEMSD_ACME_DOMAIN": "tickets.example.org"})}
+	if got := c.routingAdvice("203.0.113.2:7000"); got != "add 203.0.113.2 to the DNS records of tickets.example.org." {
+		t.Error(got)
+	}
+
+	c.frontEnd = c.frontEnd.With(map[string]string{"DEMSD_PROXY_PROTOCOL": "10.0.0.9"})
+	if got := c.routingAdvice("203.0.113.2:7000"); !strings.Contains(got, "load balancer") || strings.Contains(got, "DNS") {
+		t.Error(got)
+	}
+}
