@@ -117,6 +117,30 @@ func wantAll(t *testing.T, text string, parts ...string) {
 	}
 }
 
+func TestArchiveRemovesWhatAKilledRunHasLeft(t *testing.T) {
+	t.Parallel()
+	s := newPastSeason(t)
+	want := map[string]string{galaFile: galaList, talkFile: talkList, "notes.tmp": "half"}
+
+	for range 2 { // the second run finds no event to archive
+		if err := os.MkdirAll(s.folder, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range []string{".dems-1.tmp", "notes.tmp"} {
+			if err := os.WriteFile(filepath.Join(s.folder, name), []byte("half"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		s.run(cli.ExitDone, nil, s.archiving("--dry-run")...)
+		if s.files()[".dems-1.tmp"] == "" {
+			t.Error("a dry run has removed a file")
+		}
+		s.run(cli.ExitDone, nil, s.archiving("--yes")...)
+		s.wantFiles(want)
+	}
+}
+
 func TestArchiveAsksAndSaves(t *testing.T) {
 	t.Parallel()
 	s := newPastSeason(t)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,6 +16,7 @@ import (
 	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"
+	"dems/internal/stored/durable"
 	"dems/internal/wait"
 )
 
@@ -125,6 +127,12 @@ func (j *archiveJob) run(ctx context.Context) (err error) {
 		return cli.Failuref(dems.ForbiddenRole, "Only managers archive events, those of their own city.")
 	}
 
+	if !j.dryRun { // also if no event is left to archive
+		if err := removeUnfinished(j.folder); err != nil {
+			return fmt.Errorf("--to: %w; nothing was archived", err)
+		}
+	}
+
 	events, err := j.survey(ctx)
 	if err != nil {
 		return err
@@ -220,7 +228,7 @@ func (j *archiveJob) confirm(ctx context.Context, events []pastEvent) error {
 
 // archiveAll archives the events one by one. It goes on after those that have changed, and after no other failure.
 func (j *archiveJob) archiveAll(ctx context.Context, events []pastEvent) error {
-	if err := prepareFolder(j.folder); err != nil {
+	if err := durable.MakeFolder(filepath.Clean(j.folder)); err != nil {
 		return fmt.Errorf("--to: %w; nothing was archived", err)
 	}
 

@@ -7,34 +7,34 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
 
 	"dems/internal/stored/durable"
 )
 
-// abandonedAfter is the age of an unfinished file at which no other run can still be writing it.
-const abandonedAfter = time.Hour
-
-// prepareFolder makes the folder of the lists. It removes what a killed run has left half written.
-func prepareFolder(folder string) error {
-	if err := durable.MakeFolder(filepath.Clean(folder)); err != nil {
-		return err
-	}
-
+// removeUnfinished removes what a killed run has left half written in folder, which need not exist. It cannot tell those
+// files from one that another run is writing. That run then writes its file again.
+func removeUnfinished(folder string) error {
 	entries, err := os.ReadDir(folder)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
 	for _, entry := range entries {
-		if isUnfinished, _ := filepath.Match(durable.UnfinishedPattern, entry.Name()); isUnfinished && isAbandoned(entry) {
-			if failed := os.Remove(filepath.Join(folder, entry.Name())); !errors.Is(failed, fs.ErrNotExist) {
-				err = errors.Join(err, failed)
-			}
+		if isUnfinished, _ := filepath.Match(durable.UnfinishedPattern, entry.Name()); isUnfinished {
+			_ = os.Remove(filepath.Join(folder, entry.Name())) // a file that stays is no reason to archive nothing
 		}
 	}
 	return err
 }
 
-func isAbandoned(entry fs.DirEntry) bool {
-	info, err := entry.Info()
-	return err == nil && time.Since(info.ModTime()) > abandonedAfter
+// create is durable.Create, and starts again if another run has removed its unfinished file.
+func create(path string, content []byte) (err error) {
+	const attempts = 3 // each run removes files once, and a missing directory must not cause an endless loop
+	for range attempts {
+		if err = durable.Create(path, content); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+	}
+	return err
 }
 
 // saveOnce returns the path of a durable file with the content: name.csv, or else name.2.csv and so on. It replaces no
@@ -46,7 +46,7 @@ func saveOnce(folder, name string, content []byte) (path string, err error) {
 			path = filepath.Join(folder, fmt.Sprintf("%s.%d.csv", name, number))
 		}
 
-		if err := durable.Create(path, content); !errors.Is(err, fs.ErrExist) {
+		if err := create(path, content); !errors.Is(err, fs.ErrExist) {
 			return path, err
 		}
 		if found, err := os.ReadFile(path); err == nil && bytes.Equal(found, content) {
