@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,7 @@ import (
 	"dems/cluster"
 	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/feature"
+	"dems/internal/program/commandline"
 )
 
 // upgradeCaveats returns what an operator has to know of a raise to a level.
@@ -46,7 +48,8 @@ func clusterUpgradeCommand(p *cli.Program) *cobra.Command {
 		Short: "Raise the cluster's level, once every server runs the new version",
 		Long: `Raise the cluster's level to the highest one, or to that of --to. The level decides which features
 the cluster has. Every node and front end must be running and support the level; a refusal names the
-server that does not.
+server that does not. If the cluster has the level already, the command says so, lists the servers that
+still run an older version, and exits with status 0.
 
 ` + upgradeCaveats(cluster.MaxLevel),
 		Example: "  demsctl cluster upgrade --yes\n  demsctl cluster upgrade --yes --to 2",
@@ -60,17 +63,98 @@ server that does not.
 			return errors.New("nothing was changed: confirm the upgrade with --yes.\n" + upgradeCaveats(level))
 		}
 
-		upgrade := (*client.Client).UpgradeCluster
+		u := &upgrade{program: p, version: commandline.VersionOf(command)}
 		if command.Flags().Changed("to") {
-			upgrade = func(api *client.Client, ctx context.Context) (*client.Upgraded, error) {
-				return api.UpgradeClusterTo(ctx, cluster.Level(*to))
-			}
+			u.to = new(cluster.Level(*to))
 		}
-		return cli.Show(p, upgrade, func(page io.Writer, upgraded *client.Upgraded) {
-			fmt.Fprintf(page, "Upgraded: the cluster is at level %d\n\n%s\n", upgraded.Level, upgradeCaveats(upgraded.Level))
-		})(command, nil)
+		return cli.Show(p, u.run, u.write)(command, nil)
 	}
 	return command
+}
+
+// upgrade is one run of cluster upgrade.
+type upgrade struct {
+	program *cli.Program
+	version string         // of this demsctl
+	to      *cluster.Level // nil: the highest that the front end knows
+
+	isUnchanged bool
+	advice      string // about the servers that run another version; "" if there are none
+}
+
+// run raises the level. A front end reports success also if the cluster had the level already, so that the request is safe
+// to retry. Only the level from before tells the two cases apart.
+func (u *upgrade) run(api *client.Client, ctx context.Context) (upgraded *client.Upgraded, err error) {
+	before, err := api.ClusterStatus(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if u.to != nil {
+		upgraded, err = api.UpgradeClusterTo(ctx, *u.to)
+	} else {
+		upgraded, err = api.UpgradeCluster(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	u.isUnchanged = before.Level == upgraded.Level
+	if u.to == nil && (u.isUnchanged || upgraded.Level < cluster.MaxLevel) {
+		u.advice = u.checkVersions(ctx, api)
+	}
+	if u.program.Output == "json" && u.isUnchanged { // the response itself does not show it
+		fmt.Fprint(u.program.Stderr, "demsctl: nothing was changed: the cluster already had this level\n", u.advice)
+	}
+	return upgraded, nil
+}
+
+func (u *upgrade) checkVersions(ctx context.Context, api *client.Client) string {
+	registry, err := api.Registry(ctx)
+	if err != nil { // the raise has succeeded, so the command must not fail
+		return fmt.Sprintf("\nThe servers' versions could not be checked (%v). Run demsctl registry to see them.\n", err)
+	}
+	return describeOldServers(u.version, slices.Concat(registry.Nodes, registry.FrontEnds))
+}
+
+func (u *upgrade) write(page io.Writer, upgraded *client.Upgraded) {
+	if u.isUnchanged {
+		fmt.Fprintf(page, "Unchanged: the cluster is already at level %d, so nothing was changed\n", upgraded.Level)
+	} else {
+		fmt.Fprintf(page, "Upgraded: the cluster is at level %d\n\n%s\n", upgraded.Level, upgradeCaveats(upgraded.Level))
+	}
+	fmt.Fprint(page, u.advice)
+}
+
+// describeOldServers lists the servers that do not run the newest version, which is own unless a server has a later
+// release. It returns "" if all run it.
+func describeOldServers(own string, servers []cluster.Registration) string {
+	newest := own
+	for _, server := range servers {
+		if slices.Compare(releaseOf(server.Version), releaseOf(newest)) > 0 {
+			newest = server.Version
+		}
+	}
+
+	var old strings.Builder
+	for _, server := range servers {
+		if server.Version != newest {
+			fmt.Fprintf(&old, "  %s runs %s\n", server.ID, cli.Printable(server.Version))
+		}
+	}
+	if old.Len() == 0 {
+		return ""
+	}
+	return fmt.Sprintf("\nThese servers do not run version %s yet:\n%s"+
+		"Install it on them and restart their services, one server at a time. Then run this command again.\n"+
+		"Installing the package does not restart them: run systemctl try-restart dems-node dems-frontend.\n",
+		cli.Printable(newest), &old)
+}
+
+// releaseOf returns the three numbers of a version such as 0.7.0+e57261c.
+func releaseOf(version string) []int {
+	numbers := make([]int, 3)
+	_, _ = fmt.Sscanf(version, "%d.%d.%d", &numbers[0], &numbers[1], &numbers[2]) // any other version counts as the oldest
+	return numbers
 }
 
 // writeLevel prints the level, and whether it can be raised.
