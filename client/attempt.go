@@ -214,6 +214,9 @@ func (c *Client) question(ctx context.Context, endpoint string, r *request) (*ht
 	}
 	question.Header.Set("Accept", r.accept+", "+problemType)
 	question.Header.Set("User-Agent", userAgent)
+	if c.config.Unattended {
+		question.Header.Set("Dems-Unattended", "true")
+	}
 	if r.body != nil {
 		question.Header.Set("Content-Type", jsonType)
 	}

@@ -31,6 +31,9 @@ type Config struct {
 	// everything else: the cluster, incidents, backups. It is called for every attempt. Nil where
 	// authentication is off.
 	Token func(dems.UserID) (string, error)
+	// Unattended tells front ends that no person watches this client. The cluster status then
+	// announces the expiry of a manager's, auditor's or operator's token, as it does for a shop's.
+	Unattended bool
 	// Timeout is how long one operation may take with all its retries, unless its context ends
 	// earlier. Default 10 s. If it is shorter than an election (some seconds on bad days),
 	// operations fail that would have succeeded.

@@ -54,6 +54,12 @@ const (
 	TokenEnding       ProblemCode = "token_ending"       // a shop or a monitor uses a token that is in its last two weeks
 )
 
+// Problems that announce an expiry, or explain one. A node can also have CertificateEnding.
+const (
+	CAExpiring   ProblemCode = "ca_expiring"   // the cluster's CA, as a node or a front end has it, expires within 100 days
+	TokenExpired ProblemCode = "token_expired" // a program sends a token that the front end has not accepted within a day
+)
+
 // Problems of the cluster.
 const (
 	TwoServers  ProblemCode = "two_servers"  // it has two nodes, and stops without either
@@ -65,7 +71,7 @@ func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
 		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack, SlowDisk, WrongClock,
-		Stuck, BrokenState, WorkFailed,
+		Stuck, BrokenState, WorkFailed, CertificateEnding, CAExpiring,
 	}
 }
 

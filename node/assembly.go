@@ -178,7 +178,7 @@ func (n *Node) assembleHealth() *health.Reporter {
 	n.watch = &health.Watch{
 		Self: n.state.Node(), Logger: config.Logger, Phase: n.phase, Raft: n.raft, Shortage: shortage, Peers: n.peers,
 		State: n.state, Archive: n.archive, Heard: n.manager.Heard, KnowsNothing: reporter.KnowsNothing,
-		IsAwaitedFounder: n.founders.AwaitsSelf, CertificateExpiry: config.Endpoint.CertificateExpiry,
+		IsAwaitedFounder: n.founders.AwaitsSelf, Certificate: config.Endpoint.CertificateProblems,
 		SnapshotFailure: n.applier.SnapshotFailure, Contradiction: n.guard.Note, RolledBack: n.former.Kept,
 		WrongClock: n.clock.Problem, TwoClusters: n.split.Problem, Bugs: n.applier.Problems,
 	}

@@ -66,7 +66,7 @@ groups:
       - alert: DemsNodeProblem
         expr: >-
           max without (instance)
-          (dems_frontend_node_problem{code=~"survivor|certificate_expired|low_disk|low_memory|snapshots_failing"}) == 1
+          (dems_frontend_node_problem{code=~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing"}) == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} has the problem {{ $labels.code }}; see demsctl cluster status."
@@ -74,7 +74,7 @@ groups:
       - alert: DemsNodeProblem
         expr: >-
           max without (instance)
-          (dems_frontend_node_problem{code!~"survivor|certificate_expired|low_disk|low_memory|snapshots_failing"}) == 1
+          (dems_frontend_node_problem{code!~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -185,7 +185,7 @@ groups:
           summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}; see demsctl cluster status."
 
       - alert: DemsServerProblem
-        expr: dems_frontend_server_problem{code=~"renewal_failing"} == 1
+        expr: dems_frontend_server_problem{code=~"renewal_failing|ca_expiring|token_expired"} == 1
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -34,6 +34,8 @@ type identification struct {
 	files       []byte // their content
 	certificate tls.Certificate
 	authorities *x509.CertPool
+	// authorityExpires is when the last of the authorities expires that accept the certificate.
+	authorityExpires time.Time
 }
 
 // LoadCredentials reads dir/ca.crt, dir/<name>.crt and dir/<name>.key. It checks that the key
@@ -82,6 +84,7 @@ func (c *Credentials) Reload() (changed bool, err error) {
 	if err := c.verify(next, time.Now()); err != nil {
 		return false, fmt.Errorf("%s.crt: %w", path, err)
 	}
+	next.authorityExpires = lastExpiry(authorities, next.certificate.Leaf)
 	c.current.Store(next)
 	if changed := c.changed.Load(); changed != nil {
 		(*changed)()
@@ -119,9 +122,6 @@ func (c *Credentials) missing(err error) error {
 	return fmt.Errorf("the certificate of %s %s is missing: "+
 		"make it with `demsd pki issue --dir %s --role %s --id %s`: %w", c.role, c.name, c.dir, c.role, c.name, err)
 }
-
-// NotAfter returns when the certificate expires; from then on no new connection succeeds.
-func (c *Credentials) NotAfter() time.Time { return c.current.Load().certificate.Leaf.NotAfter }
 
 // resetKey returns the secret with which this server, after a restart, tells its peers at once that
 // their old connections are dead. It comes from the certificate's key: with a new one, peers find

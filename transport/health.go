@@ -61,3 +61,6 @@ func oneLine(text string) string { return oneline.Of(text, oneline.MaxDetailByte
 
 // CertificateExpiry returns when the certificate expires that the endpoint shows to new connections.
 func (e *Endpoint) CertificateExpiry() time.Time { return e.config.Credentials.NotAfter() }
+
+// CertificateProblems returns the Problems of the endpoint's credentials.
+func (e *Endpoint) CertificateProblems() []cluster.Problem { return e.config.Credentials.Problems() }

@@ -5,7 +5,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/binary"
@@ -43,41 +42,10 @@ const (
 	clockSkew = time.Hour
 )
 
-// CreateAuthority makes a cluster's authority, which is valid for ten years: dir/ca.crt, which
-// every server needs, and dir/ca.key (mode 0600), which only Issue needs and which is better kept
-// off the servers. It creates dir if necessary and never replaces an authority: if only ca.key is
-// there, it certifies that key again, and the servers' certificates stay valid.
-func CreateAuthority(dir string) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("create the authority's folder: %w", err)
-	}
-	path := filepath.Join(dir, authorityName)
-	if _, err := os.Lstat(path + ".crt"); err == nil {
-		return fmt.Errorf("%s.crt exists already; make another authority in another folder", path)
-	}
-	template := &x509.Certificate{
-		Subject:                     pkix.Name{CommonName: "DEMS cluster authority"},
-		NotAfter:                    time.Now().Add(authorityLifetime),
-		KeyUsage:                    x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
-		BasicConstraintsValid:       true,
-		IsCA:                        true,
-		MaxPathLenZero:              true,
-		PermittedDNSDomainsCritical: true,
-		PermittedDNSDomains:         []string{domain},
-	}
-	key, err := keyfile.Read[*ecdsa.PrivateKey](path+".key", x509.ParsePKCS8PrivateKey)
-	if errors.Is(err, fs.ErrNotExist) {
-		key, err = newKey(path + ".key")
-	}
-	if err != nil {
-		return err
-	}
-	return certify(path+".crt", template, key.Public(), template, key)
-}
-
 // Issue makes dir/<name>.crt, which is valid for two years, and dir/<name>.key (mode 0600). If
 // there is a certificate, it renews that for the same key, which need not be there. It needs the
-// authority's key in authorityDir, and puts a copy of its ca.crt into dir if there is none.
+// authority's key in authorityDir, and puts a copy of its ca.crt into dir if there is none, or only
+// an earlier version. The certificate does not outlive the authority.
 func Issue(authorityDir, dir string, role Role, name string) error {
 	if err := checkIdentity(role, name); err != nil {
 		return err
@@ -114,26 +82,6 @@ func Issue(authorityDir, dir string, role Role, name string) error {
 		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
 	return certify(filepath.Join(dir, name+".crt"), template, key, authority.Leaf, authority.PrivateKey)
-}
-
-// publish makes sure that an authority is one of those that the servers in dir trust.
-func publish(authority *x509.Certificate, authorityDir, dir string) error {
-	trusted, err := readAuthorities(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		data, err := keyfile.ReadPEM(filepath.Join(authorityDir, authorityName+".crt"))
-		if err == nil {
-			err = os.MkdirAll(dir, 0o700)
-		}
-		if err != nil {
-			return err
-		}
-		return durable.Write(filepath.Join(dir, authorityName+".crt"), 0o644, data)
-	}
-	if err == nil && !slices.ContainsFunc(trusted, authority.Equal) {
-		return fmt.Errorf("the authority in %s is not among those in %s: add it there, and on every server, first",
-			authorityDir, filepath.Join(dir, authorityName+".crt"))
-	}
-	return err
 }
 
 // RenewalPeriod is how long before its end a certificate should be renewed.
@@ -193,51 +141,6 @@ func checkIdentity(role Role, name string) error {
 	return nil
 }
 
-// loadAuthority reads the authority that signs: of those in ca.crt the one that ca.key belongs to.
-func loadAuthority(dir string) (authority tls.Certificate, err error) {
-	all, err := readAuthorities(dir)
-	if err != nil {
-		return authority, err
-	}
-	path := filepath.Join(dir, authorityName+".key")
-	key, err := keyfile.ReadPEM(path)
-	if err != nil {
-		return authority, fmt.Errorf("the authority's key, without which nothing can be issued: %w", err)
-	}
-	for _, certificate := range all {
-		if authority, err = tls.X509KeyPair(encode("CERTIFICATE", certificate.Raw), key); err == nil {
-			return authority, nil
-		}
-	}
-	return authority, fmt.Errorf("%s is not the key of %s.crt next to it: %w", path, authorityName, err)
-}
-
-// readAuthorities reads the authorities in dir/ca.crt that have not expired. There is at least one.
-func readAuthorities(dir string) (valid []*x509.Certificate, err error) {
-	path := filepath.Join(dir, authorityName+".crt")
-	all, err := keyfile.ReadCertificates(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("the cluster's authority is missing: "+
-			"make it with `demsd pki init --dir %s`, or copy %s.crt there: %w", dir, authorityName, err)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("the cluster's authority: %w", err)
-	}
-	for _, certificate := range all {
-		if !certificate.IsCA {
-			return nil, fmt.Errorf("%s is not the certificate of an authority", path)
-		}
-		if time.Now().Before(certificate.NotAfter) {
-			valid = append(valid, certificate)
-		}
-	}
-	if len(valid) == 0 {
-		return nil, fmt.Errorf("%s: the cluster's authority expired on %s: make a new one in another folder "+
-			"with `demsd pki init`, and new certificates for every server", path, all[0].NotAfter.Format(time.DateOnly))
-	}
-	return valid, nil
-}
-
 func encode(kind string, data []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data})
 }
@@ -252,21 +155,46 @@ func newKey(path string) (*ecdsa.PrivateKey, error) {
 	return key, keyfile.Write(path, 0o600, "PRIVATE KEY", x509.MarshalPKCS8PrivateKey, key)
 }
 
-// certify writes a file with a new certificate for a key. The upper half of the serial number is
-// the moment of issue in Unix milliseconds, the lower half is random.
+// certify writes a file with a new certificate for a key.
 func certify(
 	path string, template *x509.Certificate, key crypto.PublicKey, parent *x509.Certificate, by crypto.PrivateKey,
 ) error {
+	certificate, err := sign(template, key, parent, by)
+	if err != nil {
+		return fmt.Errorf("sign %s: %w", path, err)
+	}
+	return writeCertificates(path, certificate)
+}
+
+// sign returns a new certificate for a key. The upper half of the serial number is the moment of
+// issue in Unix milliseconds, the lower half is random.
+func sign(
+	template *x509.Certificate, key crypto.PublicKey, parent *x509.Certificate, by crypto.PrivateKey,
+) (*x509.Certificate, error) {
 	now, serial := time.Now(), make([]byte, 16)
 	rand.Read(serial) // never fails
 	binary.BigEndian.PutUint64(serial, uint64(now.UnixMilli()))
 	template.SerialNumber = new(big.Int).SetBytes(serial)
-	template.NotBefore = now.Add(-clockSkew)
+	if template.NotBefore.IsZero() {
+		template.NotBefore = now.Add(-clockSkew)
+	}
 	signed, err := x509.CreateCertificate(rand.Reader, template, parent, key, by)
 	if err != nil {
-		return fmt.Errorf("sign %s: %w", path, err)
+		return nil, err
 	}
-	return durable.Write(path, 0o644, encode("CERTIFICATE", signed))
+	return x509.ParseCertificate(signed)
+}
+
+func writeCertificates(path string, certificates ...*x509.Certificate) error {
+	var data []byte
+	for _, certificate := range certificates {
+		data = append(data, encode("CERTIFICATE", certificate.Raw)...)
+	}
+	if err := durable.Write(path, 0o644, data); err != nil {
+		return err
+	}
+	// Servers often run as another user. With a strict umask, a renewal would keep them from starting again.
+	return os.Chmod(path, 0o644)
 }
 
 // issued returns when a certificate was issued, in milliseconds.

@@ -9,6 +9,7 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/internal/stored/shortage"
+	"dems/transport"
 )
 
 const (
@@ -97,11 +98,15 @@ func (w *serverWatch) certificateProblems() (problems []cluster.Problem) {
 	}
 
 	for _, each := range w.certificates.all {
+		if credentials, ok := each.certificate.(*transport.Credentials); ok {
+			problems = append(problems, credentials.Problems()...)
+			continue
+		}
+
+		const advice = "Replace the files of --tls-cert and --tls-key"
 		ends, notice := each.NotAfter(), endingWithin
-		advice := "Run demsd pki renew; after demsd setup, see journalctl -u dems-renew"
 		if web, ok := each.certificate.(*webCertificate); ok {
 			notice = min(notice, ends.Sub(web.current.Load().Leaf.NotBefore)/4) // some last only days
-			advice = "Replace the files of --tls-cert and --tls-key"
 		}
 
 		switch left, at := time.Until(ends), ends.UTC().Format(time.RFC3339); {

@@ -62,7 +62,7 @@ func TestProblemOfShortBackups(t *testing.T) {
 func TestProblemsOfCertificates(t *testing.T) {
 	for days, want := range map[int]string{22: "", 20: "certificate_ending", -1: "certificate_expired"} {
 		all := &certificates{logger: slog.New(slog.DiscardHandler), registry: newRegistry()}
-		all.add("servers", &plannedCertificate{expires: time.Now().AddDate(0, 0, days)})
+		all.add("clients", &plannedCertificate{expires: time.Now().AddDate(0, 0, days)})
 		wantProblem(t, &serverWatch{certificates: all}, want)
 	}
 }

@@ -13,8 +13,12 @@ import (
 	"dems/cluster"
 )
 
-// unattendedRoles are those of programs. No person sees that their tokens end.
-var unattendedRoles = []access.Role{access.Shop, access.Monitor}
+var (
+	// programRoles are the roles that only programs have. No person sees that their tokens expire.
+	programRoles = []access.Role{access.Shop, access.Monitor}
+	// staffRoles are those of people, and of programs that declare themselves unattended, such as the webhook relay.
+	staffRoles = []access.Role{access.Manager, access.Auditor, access.Operator}
+)
 
 const (
 	// A token is announced in its last tokenNotice, while it has been used within tokenInUse. One that was issued for
@@ -28,73 +32,155 @@ const (
 	maxNamedTokens  = 6
 )
 
-// endingTokens notes the long-lived tokens that programs use shortly before their end. It is safe for concurrent use.
+// endingTokens notes the long-lived tokens that programs use shortly before they expire, or afterwards. It is safe for
+// concurrent use.
 type endingTokens struct {
-	check func(token string) (access.Identity, error)
+	check func(token string, at time.Time) (access.Identity, error) // as access.Verifier.VerifyAt
 
-	mu   sync.Mutex
-	used map[string]tokenUse // by token
+	mu     sync.Mutex
+	used   map[string]tokenUse // by token
+	newest map[string]tokenUse // by subject: the accepted token that was issued last, whenever it expires
 }
 
+// tokenUse is what this front end has seen of one token.
 type tokenUse struct {
-	subject  string
-	ends, at time.Time
+	subject         string
+	issued, expires time.Time
+	first, last     time.Time // requests with the token, accepted or not
+	accepted        time.Time // the last one that was accepted; zero if there was none
 }
 
-func newEndingTokens(check func(token string) (access.Identity, error)) *endingTokens {
-	return &endingTokens{check: check, used: map[string]tokenUse{}}
+// with returns u after one more request by who.
+func (u tokenUse) with(who access.Identity, now time.Time) tokenUse {
+	if !u.issued.Equal(who.Issued) {
+		u = tokenUse{subject: who.Subject(), issued: who.Issued, expires: who.Expires, first: now}
+	}
+	u.last = now
+	if now.Before(u.expires) {
+		u.accepted = now
+	}
+	return u
 }
 
-// verify is check that notes the use.
+func newEndingTokens(check func(token string, at time.Time) (access.Identity, error)) *endingTokens {
+	return &endingTokens{check: check, used: map[string]tokenUse{}, newest: map[string]tokenUse{}}
+}
+
+// verify checks a token, and notes its use if its role is that of a program.
 func (e *endingTokens) verify(token string) (access.Identity, error) {
-	who, err := e.check(token)
-	if err != nil || !slices.Contains(unattendedRoles, who.Role) {
-		return who, err
-	}
-
 	now := time.Now()
-	if who.Expires.Sub(who.Issued) > shortTokenLife && who.Expires.Sub(now) < tokenNotice+tokenInUse {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		if _, isKnown := e.used[token]; isKnown || len(e.used) < maxEndingTokens {
-			e.used[strings.Clone(token)] = tokenUse{who.Subject(), who.Expires, now} // it is part of a header
-		}
+	who, err := e.check(token, now)
+	if slices.Contains(programRoles, who.Role) {
+		e.note(token, who, err == nil, now)
 	}
-	return who, nil
+	return who, err
 }
 
-// inUse returns the uses to announce, the soonest end first. It forgets tokens that are no longer used or were revoked.
-// One that has ended stays for the rest of its day: it is why the sale has stopped.
-func (e *endingTokens) inUse() []tokenUse {
+// verifyUnattended is verify for a request that says it comes from a program.
+func (e *endingTokens) verifyUnattended(token string) (access.Identity, error) {
+	who, err := e.verify(token)
+	if slices.Contains(staffRoles, who.Role) {
+		e.note(token, who, err == nil, time.Now())
+	}
+	return who, err
+}
+
+// note records a request with a correctly signed token. Any other token has no role.
+func (e *endingTokens) note(token string, who access.Identity, isAccepted bool, now time.Time) {
+	if !isAccepted && now.Before(who.Expires) { // it was rejected for another reason
+		return
+	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
-	now := time.Now()
-	maps.DeleteFunc(e.used, func(token string, use tokenUse) bool {
-		_, err := e.check(token)
-		isRevoked := err != nil && now.Before(use.ends)
-		return isRevoked || now.Sub(use.at) > tokenInUse
-	})
+	subject := who.Subject()
+	newest, isKnown := e.newest[subject]
+	if isAccepted && !who.Issued.Before(newest.issued) && (isKnown || len(e.newest) < maxEndingTokens) {
+		e.newest[subject] = newest.with(who, now)
+	}
 
-	uses := slices.SortedFunc(maps.Values(e.used), func(a, b tokenUse) int {
-		return cmp.Or(a.ends.Compare(b.ends), cmp.Compare(a.subject, b.subject))
-	})
-	return slices.DeleteFunc(uses, func(use tokenUse) bool { return use.ends.Sub(now) > tokenNotice })
+	// The record begins a day early, so that a token that is used daily is announced from the start of its notice.
+	if who.Expires.Sub(who.Issued) <= shortTokenLife || who.Expires.Sub(now) >= tokenNotice+tokenInUse {
+		return
+	}
+	if use, isKnown := e.used[token]; isKnown || len(e.used) < maxEndingTokens {
+		e.used[strings.Clone(token)] = use.with(who, now) // it is part of a header
+	}
 }
 
-func (e *endingTokens) problems() []cluster.Problem {
+// inUse returns the uses to announce, the earliest expiry first. It forgets tokens that are no longer used or were revoked.
+func (e *endingTokens) inUse(now time.Time) (uses []tokenUse) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	maps.DeleteFunc(e.newest, func(_ string, use tokenUse) bool { return now.Sub(use.last) > tokenInUse })
+	maps.DeleteFunc(e.used, func(token string, use tokenUse) bool {
+		// In the token's last valid moment, only a revocation or a removed key can be the reason for an error.
+		_, err := e.check(token, use.expires.Add(-time.Millisecond))
+		return err != nil || now.Sub(use.last) > tokenInUse
+	})
+
+	for _, use := range e.used {
+		if use.expires.Sub(now) <= tokenNotice && !e.isReplacedLocked(use, now) {
+			uses = append(uses, use)
+		}
+	}
+	slices.SortFunc(uses, func(a, b tokenUse) int {
+		return cmp.Or(a.expires.Compare(b.expires), cmp.Compare(a.subject, b.subject))
+	})
+	return uses
+}
+
+// isReplacedLocked reports whether the user of old has changed to a newer token.
+func (e *endingTokens) isReplacedLocked(old tokenUse, now time.Time) bool {
+	newer := e.newest[old.subject]
+	switch {
+	case !newer.issued.After(old.issued):
+		return false
+	case old.last.Before(newer.first):
+		return true
+	case now.Before(old.expires):
+		return false // both are in use, so one instance of the program still depends on the old one
+	}
+	return now.Before(newer.expires)
+}
+
+// problems returns TokenEnding, which raises the alarm, for the tokens that were accepted within a day. Other tokens get
+// TokenExpired, which does not. Otherwise anybody who finds an old token could raise the alarm.
+func (e *endingTokens) problems() (problems []cluster.Problem) {
+	now := time.Now()
+	var working, dead []tokenUse
+	for _, use := range e.inUse(now) {
+		if now.Sub(use.accepted) <= tokenInUse {
+			working = append(working, use)
+		} else {
+			dead = append(dead, use)
+		}
+	}
+
+	const advice = "Give the program a new token, from demsctl token or demsd pki token. This clears when the new token is used, " +
+		"or a day after the old one was last used."
+	if len(working) > 0 {
+		problems = append(problems, cluster.Problemf(cluster.TokenEnding,
+			"A program depends on a token that expires soon or has just expired: %s. %s", listTokens(working), advice))
+	}
+	if len(dead) > 0 {
+		problems = append(problems, cluster.Problemf(cluster.TokenExpired,
+			"Requests are rejected because a program's token has expired: %s. %s", listTokens(dead), advice))
+	}
+	return problems
+}
+
+func listTokens(uses []tokenUse) string {
 	var names []string
-	for _, use := range e.inUse() {
-		names = append(names, fmt.Sprintf("%s at %s", use.subject, use.ends.UTC().Format(time.RFC3339)))
+	for _, use := range uses {
+		names = append(names, fmt.Sprintf("that of %s at %s", use.subject, use.expires.UTC().Format(time.RFC3339)))
 	}
-	if names = slices.Compact(names); len(names) == 0 {
-		return nil
-	}
+	names = slices.Compact(names)
 
 	if more := len(names) - maxNamedTokens; more > 0 {
 		names = append(names[:maxNamedTokens], fmt.Sprintf("those of %d more", more))
 	}
-	return []cluster.Problem{cluster.Problemf(cluster.TokenEnding, "A token that is in use ends: that of %s. Give the program "+
-		"a new one, from demsctl token or demsd pki token. This warning ends a day after the old one was last used.",
-		strings.Join(names, ", "))}
+	return strings.Join(names, ", ")
 }

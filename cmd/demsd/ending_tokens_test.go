@@ -14,19 +14,19 @@ import (
 
 const oneDay = 24 * time.Hour
 
-// issuedTokens stands in for a verifier. A token is its user's ID.
+// issuedTokens stands in for a verifier. A token is its user's ID, and any text after a space.
 type issuedTokens map[string]access.Identity
 
-func (all issuedTokens) issue(user string, life, left time.Duration) {
-	id, _ := dems.ParseUserID(user)
+func (all issuedTokens) issue(token string, life, left time.Duration) {
+	id, _ := dems.ParseUserID(strings.Fields(token)[0])
 	who := access.UserIdentity(id)
 	who.Expires = time.Now().Add(left)
 	who.Issued = who.Expires.Add(-life)
-	all[user] = who
+	all[token] = who
 }
 
-func (all issuedTokens) check(token string) (access.Identity, error) {
-	if who := all[token]; time.Now().Before(who.Expires) {
+func (all issuedTokens) check(token string, at time.Time) (access.Identity, error) {
+	if who := all[token]; at.Before(who.Expires) {
 		return who, nil
 	}
 	return all[token], errors.New("refused")
@@ -47,8 +47,11 @@ func TestWhichTokensAreAnnounced(t *testing.T) {
 		{"TORS:web", 31 * oneDay, time.Hour, "token_ending"},
 		{"TORS:web", 90 * oneDay, 14*oneDay + time.Hour, ""},
 		{"TORS:web", 30 * oneDay, time.Hour, ""},
-		{"TORS:web", 90 * oneDay, -time.Hour, ""},
+		{"TORS:web", 90 * oneDay, -time.Hour, "token_expired"},
+		{"TORS:web", 90 * oneDay, -200 * oneDay, "token_expired"},
+		{"TORS:web", 30 * oneDay, -time.Hour, ""},
 		{"TORM:maria", 90 * oneDay, time.Hour, ""},
+		{"TORM:maria", 90 * oneDay, -time.Hour, ""},
 	} {
 		all, w := watchTokens()
 		all.issue(test.user, test.life, test.left)
@@ -71,7 +74,9 @@ func TestATokenIsAnnouncedWhileItIsInUse(t *testing.T) {
 			{false, 23 * time.Hour, ""},
 			{false, 13*oneDay - time.Hour, ""},
 			{true, 2 * time.Hour, "token_ending"}, // it has just ended
-			{true, oneDay, ""},
+			{true, 21 * time.Hour, "token_ending"},
+			{true, 2 * time.Hour, "token_expired"}, // it was last accepted over a day ago
+			{false, 23 * time.Hour, ""},
 		} {
 			if step.isUsed {
 				_, _ = w.tokens.verify("TORS:web")
@@ -83,6 +88,73 @@ func TestATokenIsAnnouncedWhileItIsInUse(t *testing.T) {
 		all.issue("TORS:web", 90*oneDay, oneDay)
 		_, _ = w.tokens.verify("TORS:web")
 		delete(all, "TORS:web") // revoked
+		wantProblem(t, w, "")
+	})
+}
+
+func TestTokensOfUnattendedPrograms(t *testing.T) {
+	for user, want := range map[string]string{"TORM:relay": "token_ending", "TORS:web": "token_ending", "TORC:ann": "", "TORD:gate": ""} {
+		all, w := watchTokens()
+		all.issue(user, 90*oneDay, oneDay)
+		_, _ = w.tokens.verifyUnattended(user)
+		wantProblem(t, w, want)
+	}
+}
+
+func TestANewerTokenClearsTheProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all, w := watchTokens()
+		all.issue("TORS:web old", 90*oneDay, time.Hour)
+		all.issue("TORS:web new", 90*oneDay, 90*oneDay)
+		all.issue("TORS:other", 90*oneDay, 90*oneDay)
+		for _, step := range []struct {
+			token string
+			pause time.Duration
+			want  string
+		}{
+			{"TORS:web old", time.Minute, "token_ending"},
+			{"TORS:other", time.Minute, "token_ending"},
+			{"TORS:web new", time.Minute, ""},
+			{"TORS:web old", time.Minute, "token_ending"}, // a second instance still needs it
+			{"TORS:web new", time.Minute, "token_ending"},
+			{"TORS:web new", time.Hour, ""}, // the old one has expired
+			{"TORS:web old", 22 * time.Hour, ""},
+			{"TORS:web old", 2 * time.Hour, "token_expired"}, // the new one is no longer in use
+		} {
+			_, _ = w.tokens.verify(step.token)
+			time.Sleep(step.pause)
+			wantProblem(t, w, step.want)
+		}
+	})
+}
+
+// A verifier gives the same error for an expired token whether or not it is also revoked.
+func TestExpiredTokensWithARealVerifier(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sign := func(dir string) string {
+			_, token, _ := runDemsd(t, "pki", "token", "--dir", dir, "--monitor", "prometheus")
+			return strings.TrimSpace(token)
+		}
+		own, foreign := t.TempDir(), t.TempDir()
+		makeAll(t, own, own)
+		makeAll(t, foreign, foreign)
+		token, forged := sign(own), sign(foreign)
+		verifier, err := access.NewVerifier(access.VerifierConfig{Dir: own})
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := &serverWatch{certificates: &certificates{}, tokens: newEndingTokens(verifier.VerifyAt)}
+		time.Sleep(120 * oneDay)
+
+		_, _ = w.tokens.verify(forged)
+		wantProblem(t, w, "")
+		if _, err := w.tokens.verify(token); dems.CodeOf(err) != dems.Unauthenticated {
+			t.Errorf("the expired token gets %v", err)
+		}
+		wantProblem(t, w, "token_expired")
+
+		verifier.SetRevocations(map[string]time.Time{"monitor/prometheus": time.Now()})
+		_, _ = w.tokens.verify(token)
 		wantProblem(t, w, "")
 	})
 }

@@ -247,8 +247,9 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 			endpoint.Revoke(void)
 			verifier.SetRevocations(void)
 		}
-		watch.verifier, watch.tokens = verifier, newEndingTokens(verifier.Verify)
+		watch.verifier, watch.tokens = verifier, newEndingTokens(verifier.VerifyAt)
 		flags.serving.Verify, flags.serving.SignIns = watch.tokens.verify, verifier.SignIns
+		flags.serving.VerifyUnattended = watch.tokens.verifyUnattended
 		background = append(background, verifier.Run)
 	}
 	if core, err = frontend.NewCore(config); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"dems/cmd/demsd/internal/host"
 	"dems/transport"
 )
 
@@ -22,6 +23,8 @@ type certificateStore struct {
 	authorityDir string // has the authority; may be dir
 	dir          string // gets what servers need
 }
+
+var errNoCertificate = errors.New("no certificate of a server")
 
 // identity is the server that a certificate names.
 type identity struct {
@@ -49,7 +52,7 @@ the machines of the cluster: a server needs ca.crt, tokens.pub and its own two f
 	set.StringVar(&flags.authorityDir, "authority-dir", "",
 		"the folder with the authority and its key (default: that of --dir)")
 	command.AddCommand(newPKIInitCommand(&flags), newPKIIssueCommand(&flags), newPKIRenewCommand(&flags),
-		newPKIAllCommand(&flags), newPKITokenCommand(&flags), newPKITokenKeyCommand(&flags))
+		newPKIRenewCACommand(&flags), newPKIAllCommand(&flags), newPKITokenCommand(&flags), newPKITokenKeyCommand(&flags))
 	return command
 }
 
@@ -90,30 +93,6 @@ other servers stay as they are, and none of them has to be restarted.`,
 	issue.Flags().StringVar((*string)(&who.role), "role", "node", "node or frontend")
 	issue.Flags().StringVar(&who.id, "id", "", "the ID of the node or front end (required)")
 	return issue
-}
-
-func newPKIRenewCommand(flags *certificateStore) *cobra.Command {
-	var onlyDue bool
-	renew := &cobra.Command{
-		Use:   "renew",
-		Short: "Renew every certificate in a folder",
-		Long: `renew makes new certificates for the keys of all servers whose certificates are in the folder. The
-keys need not be there. Servers read their certificates again by themselves: nothing has to be restarted.`,
-		Example: "  demsd pki renew --dir dems-pki",
-		RunE: func(command *cobra.Command, _ []string) error {
-			store := flags.withDefault()
-			servers, err := store.servers()
-			if onlyDue && len(servers) > 0 { // a stray file must not let the servers' certificates expire
-				return errors.Join(store.issue(command.OutOrStdout(), slices.DeleteFunc(servers, store.lastsLong)), err)
-			}
-			if err != nil {
-				return err
-			}
-			return store.issue(command.OutOrStdout(), servers)
-		},
-	}
-	renew.Flags().BoolVar(&onlyDue, "due", false, "renew only the certificates that end within 60 days")
-	return renew
 }
 
 func newPKIAllCommand(flags *certificateStore) *cobra.Command {
@@ -179,6 +158,17 @@ func (s *certificateStore) withDefault() certificateStore {
 	return certificateStore{authorityDir: cmp.Or(s.authorityDir, s.dir), dir: s.dir}
 }
 
+// ofMachine is withDefault for commands that need existing keys. On a server set up with demsd setup, they find its keys
+// without any flag.
+func (s *certificateStore) ofMachine(command *cobra.Command) certificateStore {
+	authorityDir, dir, isSetUp := host.KeyDirs(os.Getenv(rootVariable))
+	isChosen := command.Flags().Changed("dir") || s.dir != defaultPKIDir || s.authorityDir != ""
+	if _, err := os.Stat(defaultPKIDir); isSetUp && !isChosen && errors.Is(err, fs.ErrNotExist) {
+		return certificateStore{authorityDir, dir}
+	}
+	return s.withDefault()
+}
+
 // servers returns the servers whose certificates are in the folder, also beside an error about other files.
 func (s certificateStore) servers() (all []identity, err error) {
 	files, err := fs.Glob(os.DirFS(filepath.Clean(s.dir)), "*.crt")
@@ -200,7 +190,7 @@ func (s certificateStore) servers() (all []identity, err error) {
 		all = append(all, who)
 	}
 	if len(all) == 0 && err == nil {
-		return nil, fmt.Errorf("no certificate of a server is in %s", s.dir)
+		return nil, fmt.Errorf("%w is in %s", errNoCertificate, s.dir)
 	}
 	return all, err
 }
@@ -220,7 +210,17 @@ func (s certificateStore) issue(said io.Writer, servers []identity) error {
 			return err
 		}
 	}
-	return nil
+
+	// A new certificate is cut short if the CA expires before it would.
+	if len(servers) == 0 || s.canExtend(servers[0]) {
+		return nil
+	}
+	expires, err := transport.AuthorityExpires(s.authorityDir)
+	if err == nil {
+		_, err = fmt.Fprintf(said, "warning: the certificates are valid only until %s, when the certificate authority (CA) expires. %s\n",
+			expires.Format(time.DateOnly), renewCAAdvice)
+	}
+	return err
 }
 
 // complete makes what is missing for servers with different IDs, renews what ends soon, and checks
@@ -236,8 +236,15 @@ func (s certificateStore) complete(said io.Writer, wanted []identity) error {
 		issued = issued || !expires.IsZero()
 		if time.Until(expires) < transport.RenewalPeriod {
 			due = append(due, who)
-		} else if _, err := transport.LoadCredentials(s.dir, who.role, who.id); err != nil {
+			continue
+		}
+
+		credentials, err := transport.LoadCredentials(s.dir, who.role, who.id)
+		if err != nil {
 			return err
+		}
+		if len(credentials.Problems()) > 0 && s.canExtend(who) { // the CA was renewed, and s.dir has the old one
+			due = append(due, who)
 		}
 	}
 	if len(due) == 0 {

@@ -82,7 +82,7 @@ who has it can act as the person it names: give it to nobody else, and keep it o
 				lifetime = dems.MaxTokenLifetime
 			}
 			if key == "" {
-				key = filepath.Join(flags.withDefault().authorityDir, defaultTokenKey+".key")
+				key = filepath.Join(flags.ofMachine(command).authorityDir, defaultTokenKey+".key")
 			}
 			signer, err := access.LoadSigner(key)
 			if err != nil {

@@ -79,6 +79,9 @@ type Config struct {
 	// token. Default: authentication is off. Then the header Dems-User is believed, and everybody
 	// is also an operator.
 	Verify func(token string) (access.Identity, error)
+	// VerifyUnattended takes the place of Verify for requests with the header Dems-Unattended, by
+	// which a program asks to have the expiry of its token announced. Default: Verify.
+	VerifyUnattended func(token string) (access.Identity, error)
 	// SignIns returns the identity providers at which the console signs people in. Default: none.
 	SignIns func() []access.SignIn
 	// Origins are the web pages that may use the front end besides its own, for example

@@ -71,7 +71,8 @@ func assemble(c *fullCluster, config Config) *Handler {
 	names := newKnownCatalogue(c, cities)
 	advice := &adviser{cluster: c, catalogue: names}
 	callers := &authenticator{
-		check: config.Verify, signIns: config.SignIns, faults: config.EnableFaults, cities: cities,
+		check: config.Verify, checkUnattended: config.VerifyUnattended,
+		signIns: config.SignIns, faults: config.EnableFaults, cities: cities,
 		publicEvents: config.PublicEvents, venue: venue{SiteName: config.SiteName, HowToBuy: config.HowToBuy},
 	}
 

@@ -14,10 +14,11 @@ import (
 
 // authenticator finds out who asks.
 type authenticator struct {
-	check   func(token string) (access.Identity, error) // Config.Verify; nil: authentication is off
-	signIns func() []access.SignIn
-	faults  bool // Config.EnableFaults
-	cities  *knownCities
+	check           func(token string) (access.Identity, error) // Config.Verify; nil: authentication is off
+	checkUnattended func(token string) (access.Identity, error) // Config.VerifyUnattended; may be nil
+	signIns         func() []access.SignIn
+	faults          bool // Config.EnableFaults
+	cities          *knownCities
 
 	publicEvents bool // Config.PublicEvents
 	venue        venue
@@ -76,7 +77,7 @@ const startTimeout = 2 * time.Second
 // verify checks the token of a request.
 func (a *authenticator) verify(x *exchange) (err error) {
 	_ = wait.While(x.request.Context(), dems.Unavailable, startTimeout, func() error {
-		x.who, err = a.check(x.token)
+		x.who, err = a.checkToken(x)
 		if errors.Is(err, access.ErrKeysNotFetched) {
 			return nil // there is no fetch to wait for; err is the answer
 		}
@@ -90,6 +91,13 @@ func (a *authenticator) verify(x *exchange) (err error) {
 		return a.verifyNewcomer(x)
 	}
 	return err
+}
+
+func (a *authenticator) checkToken(x *exchange) (access.Identity, error) {
+	if a.checkUnattended != nil && x.request.Header.Get("Dems-Unattended") == "true" {
+		return a.checkUnattended(x.token)
+	}
+	return a.check(x.token)
 }
 
 // identityBody is the answer of GET /v1/identity.
@@ -177,7 +185,7 @@ func (a *authenticator) verifyAgain(ctx context.Context, x *exchange) error {
 	}
 
 	err := wait.While(ctx, dems.Unavailable, startTimeout, func() error {
-		_, err := a.check(x.token)
+		_, err := a.checkToken(x)
 		return err
 	})
 	if dems.CodeOf(err) == dems.Unauthenticated && !x.begun {

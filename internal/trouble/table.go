@@ -78,6 +78,8 @@ var table = []row{
 	{cluster.TwoServers, Immediate, twoServers},
 
 	{cluster.RenewalFailing, Notice, ""}, // CertificateEnding joins it when little time is left
+	{cluster.CAExpiring, Notice, ""},     // it turns into CertificateEnding when little time is left
+	{cluster.TokenExpired, Notice, ""},   // anybody who finds an old token can cause it
 	{cluster.HistoryMissing, Notice, ""},
 	{cluster.WorkFailed, Notice, ""},
 	{cluster.SlowDisk, Notice, ""},
@@ -108,8 +110,9 @@ func Codes() []cluster.ProblemCode {
 
 // ServerCodes returns the codes that a front end can report about itself, its server or the whole cluster.
 func ServerCodes() []cluster.ProblemCode {
+	ofCertificates := []cluster.ProblemCode{cluster.CertificateExpired, cluster.CertificateEnding, cluster.CAExpiring}
 	return slices.DeleteFunc(Codes(), func(code cluster.ProblemCode) bool {
-		return slices.Contains(cluster.ProblemCodes(), code) && code != cluster.CertificateExpired
+		return slices.Contains(cluster.ProblemCodes(), code) && !slices.Contains(ofCertificates, code)
 	})
 }
 

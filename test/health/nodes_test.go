@@ -110,7 +110,12 @@ func (h *harness) cut(a, b cluster.NodeID) {
 func TestExpiredCertificate(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.issue("n3", 5*time.Second)
-		h.start()
+		for _, id := range h.IDs() {
+			h.StartNode(id)
+		}
+		h.awaitStates("healthy, healthy, healthy certificate_ending")
+		h.write(1)
+		h.must(h.core.Transfer(h.t.Context(), "n1"))
 
 		h.awaitStates("healthy, healthy, down certificate_expired")
 		h.wantShown("n3", "certificate_expired", "expired")

@@ -42,16 +42,16 @@ type Watch struct {
 	}
 
 	// Heard returns the last status of each peer, and the peers that are silent.
-	Heard             func() (statuses map[cluster.NodeID]cluster.NodeStatus, silent []cluster.NodeID)
-	KnowsNothing      func() bool // of a cluster
-	IsAwaitedFounder  func() bool
-	CertificateExpiry func() time.Time
-	Bugs              func() []cluster.Problem
-	SnapshotFailure   func() error
-	WrongClock        func() *cluster.Problem // nil if it is right
-	TwoClusters       func() *cluster.Problem // nil if no second one is known
-	Contradiction     func() *rollback.Note   // of entries that this node has committed; nil if there is none
-	RolledBack        func() []string         // the folders of former data with entries that the cluster has lost
+	Heard            func() (statuses map[cluster.NodeID]cluster.NodeStatus, silent []cluster.NodeID)
+	KnowsNothing     func() bool // of a cluster
+	IsAwaitedFounder func() bool
+	Certificate      func() []cluster.Problem
+	Bugs             func() []cluster.Problem
+	SnapshotFailure  func() error
+	WrongClock       func() *cluster.Problem // nil if it is right
+	TwoClusters      func() *cluster.Problem // nil if no second one is known
+	Contradiction    func() *rollback.Note   // of entries that this node has committed; nil if there is none
+	RolledBack       func() []string         // the folders of former data with entries that the cluster has lost
 
 	observed atomic.Pointer[[]cluster.Problem] // what Run has found last
 }
@@ -73,14 +73,9 @@ func (w *Watch) Health(context.Context) (cluster.Health, error) {
 
 // localProblems returns the problems that no other server can see in this node's status.
 func (w *Watch) localProblems() []cluster.Problem {
-	var problems []cluster.Problem
+	problems := w.Certificate()
 	add := func(code cluster.ProblemCode, format string, arguments ...any) {
 		problems = append(problems, cluster.Problemf(code, format, arguments...))
-	}
-
-	if expiry := w.CertificateExpiry(); time.Now().After(expiry) {
-		add(cluster.CertificateExpired, "Its certificate expired at %s, so no new connection succeeds; "+
-			"run demsd pki renew.", expiry.UTC().Format(time.RFC3339))
 	}
 
 	if write := w.Raft.Member().SlowDisk(); write > 0 {

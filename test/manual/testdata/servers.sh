@@ -29,6 +29,13 @@ sells_on() {
 	done
 }
 
+# join_three is for the pages that begin with three servers.
+join_three() {
+	ssh root@first demsd invite | ssh root@second demsd join
+	ssh root@first demsd invite | ssh root@third demsd join
+	sells_on third
+}
+
 for machine in "${!ports[@]}"; do ssh "root@$machine" apt install; done
 trap 'for machine in "${!ports[@]}"; do lose $machine; done' EXIT
 

@@ -110,6 +110,20 @@ func (f *changesFlags) read(command *cobra.Command) error {
 	return err
 }
 
+// connect returns the client for f. A relay declares itself unattended, so that the expiry of its token is announced
+// whatever its role.
+func connect(p *cli.Program, f *changesFlags) (*client.Client, error) {
+	if f.post == "" {
+		return p.Connect()
+	}
+	config, err := p.ClientConfig()
+	if err != nil {
+		return nil, err
+	}
+	config.Unattended = true
+	return client.New(config)
+}
+
 // runChanges prints or relays the changes, and moves the cursor past them.
 func runChanges(p *cli.Program, ctx context.Context, f *changesFlags) (err error) {
 	deliver := (&changePrinter{program: p, named: map[string]bool{}}).print
@@ -131,7 +145,7 @@ func runChanges(p *cli.Program, ctx context.Context, f *changesFlags) (err error
 		defer place.close()
 	}
 
-	api, err := p.Connect()
+	api, err := connect(p, f)
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,12 @@ func (j *join) checkVacant(ctx context.Context) error {
 
 // hasOtherKeys reports whether the invitation would replace a key or an authority of this machine.
 func (j *join) hasOtherKeys() bool {
-	for _, name := range []string{authorityKey, tokenKey, pkiDir + "/ca.crt"} {
+	// Each server renews the CA certificate independently, so the certificate is compared only if the key is missing.
+	authority := authorityKey
+	if !j.has(authorityKey) {
+		authority = pkiDir + "/ca.crt"
+	}
+	for _, name := range []string{authority, tokenKey} {
 		if own, err := os.ReadFile(j.Root + name); err == nil && !bytes.Equal(own, j.invitation.Files[name]) {
 			return true
 		}

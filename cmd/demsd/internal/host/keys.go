@@ -50,3 +50,9 @@ func (h *Host) giveToServers(paths ...string) error {
 	}
 	return err
 }
+
+// KeyDirs returns the directories with the CA and with the servers' certificates, if the machine at root was set up or
+// has joined a cluster.
+func KeyDirs(root string) (authority, pki string, ok bool) {
+	return root + authorityDir, root + pkiDir, exists(root + authorityDir)
+}

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dems/transport"
+)
+
+const renewCAAdvice = "Renew the CA with demsd pki renew-ca; see docs/operating/certificates.md"
+
+func newPKIRenewCommand(flags *certificateStore) *cobra.Command {
+	var onlyDue bool
+	renew := &cobra.Command{
+		Use:   "renew",
+		Short: "Renew every server certificate in a directory",
+		Long: `renew issues new certificates for all servers that have one in the directory. Their private keys stay
+the same, and are not needed. Servers reload their certificates automatically, without a restart.
+
+No certificate outlives the certificate authority (CA). If that leaves nothing to extend, renew fails:
+use renew-ca. On a server set up with demsd setup, you can omit --dir and --authority-dir.`,
+		Example: "  demsd pki renew --dir dems-pki",
+		RunE: func(command *cobra.Command, _ []string) error {
+			store := flags.ofMachine(command)
+			servers, err := store.servers()
+			if onlyDue && len(servers) > 0 { // a stray file must not let the servers' certificates expire
+				return errors.Join(store.renew(command.OutOrStdout(), slices.DeleteFunc(servers, store.lastsLong)), err)
+			}
+			if err != nil {
+				return err
+			}
+			return store.renew(command.OutOrStdout(), servers)
+		},
+	}
+	renew.Flags().BoolVar(&onlyDue, "due", false, "renew only the certificates that expire within 60 days")
+	return renew
+}
+
+func newPKIRenewCACommand(flags *certificateStore) *cobra.Command {
+	return &cobra.Command{
+		Use:   "renew-ca",
+		Short: "Extend the certificate authority by ten years",
+		Long: `renew-ca makes the cluster's certificate authority (CA) valid for ten years from now, and renews every
+server certificate in the directory. All keys stay the same, so servers with the old and the new files
+accept each other. Servers reload the files automatically, without a restart.
+
+On servers set up with demsd setup, run it on each server, without flags. In a manually deployed
+cluster, run it where ca.key is, then copy ca.crt and each server's own certificate to that server.`,
+		Example: `  demsd pki renew-ca
+  demsd pki renew-ca --dir dems-pki`,
+		RunE: func(command *cobra.Command, _ []string) error {
+			return flags.ofMachine(command).renewAuthority(command.OutOrStdout())
+		},
+	}
+}
+
+// renew is issue for existing certificates. It fails, and changes nothing, if none of them can be extended.
+func (s certificateStore) renew(said io.Writer, servers []identity) error {
+	if len(servers) == 0 || slices.ContainsFunc(servers, s.canExtend) {
+		return s.issue(said, servers)
+	}
+
+	expires, err := transport.AuthorityExpires(s.authorityDir)
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("nothing was renewed: the certificate authority (CA) expires on %s, and no certificate can outlive it. %s",
+		expires.Format(time.DateOnly), renewCAAdvice)
+}
+
+// canExtend reports whether the certificate of who expires before the CA. It returns false if either cannot be read.
+func (s certificateStore) canExtend(who identity) bool {
+	expires, err := transport.Expires(s.dir, who.role, who.id)
+	limit, limitErr := transport.AuthorityExpires(s.authorityDir)
+	return err == nil && limitErr == nil && expires.Before(limit)
+}
+
+// renewAuthority renews the CA, and then the certificates that it has limited.
+func (s certificateStore) renewAuthority(said io.Writer) error {
+	servers, stray := s.servers()
+	if errors.Is(stray, errNoCertificate) && s.dir == s.authorityDir {
+		stray = nil // the CA has a directory of its own, and pki renew takes it to the servers' directories
+	}
+	if len(servers) == 0 && stray != nil {
+		return stray
+	}
+
+	if err := transport.RenewAuthority(s.authorityDir); err != nil {
+		return err
+	}
+	expires, err := transport.AuthorityExpires(s.authorityDir)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(said, "renewed the certificate authority in %s until %s\n", s.authorityDir, expires.Format(time.DateOnly))
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.issue(said, servers), stray)
+}

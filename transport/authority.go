@@ -1,0 +1,194 @@
+package transport
+
+import (
+	"bytes"
+	"crypto/ecdsa"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"dems/internal/stored/keyfile"
+)
+
+// CreateAuthority makes a cluster's authority, which is valid for ten years: dir/ca.crt, which
+// every server needs, and dir/ca.key (mode 0600), which only Issue needs and which is better kept
+// off the servers. It creates dir if necessary and never replaces an authority: if only ca.key is
+// there, it certifies that key again, and the servers' certificates stay valid.
+func CreateAuthority(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return fmt.Errorf("create the authority's folder: %w", err)
+	}
+	path := filepath.Join(dir, authorityName)
+	if _, err := os.Lstat(path + ".crt"); err == nil {
+		return fmt.Errorf("%s.crt exists already; make another authority in another folder", path)
+	}
+	template := authorityTemplate()
+	key, err := keyfile.Read[*ecdsa.PrivateKey](path+".key", x509.ParsePKCS8PrivateKey)
+	if errors.Is(err, fs.ErrNotExist) {
+		key, err = newKey(path + ".key")
+	}
+	if err != nil {
+		return err
+	}
+	return certify(path+".crt", template, key.Public(), template, key)
+}
+
+func authorityTemplate() *x509.Certificate {
+	return &x509.Certificate{
+		Subject:                     pkix.Name{CommonName: "DEMS cluster authority"},
+		NotAfter:                    time.Now().Add(authorityLifetime),
+		KeyUsage:                    x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		BasicConstraintsValid:       true,
+		IsCA:                        true,
+		MaxPathLenZero:              true,
+		PermittedDNSDomainsCritical: true,
+		PermittedDNSDomains:         []string{domain},
+	}
+}
+
+// RenewAuthority signs the CA certificate in dir again, so that it is valid for ten years from now. It also works after
+// the certificate has expired. The key and the name stay the same, so the old and the new CA certificate accept the same
+// server certificates, and servers can switch in any order. Other CAs in dir/ca.crt are kept.
+func RenewAuthority(dir string) error {
+	all, err := readAllAuthorities(dir)
+	if err != nil {
+		return err
+	}
+	current, err := withAuthorityKey(dir, all)
+	if err != nil {
+		return err
+	}
+
+	template := authorityTemplate()
+	template.RawSubject = current.Leaf.RawSubject
+	template.SubjectKeyId = current.Leaf.SubjectKeyId
+	// Credentials.trusts checks an expired server certificate at a time in the past.
+	template.NotBefore = current.Leaf.NotBefore
+	if template.NotAfter.Before(current.Leaf.NotAfter) || time.Now().Before(template.NotBefore) {
+		return fmt.Errorf("the CA in %s is valid from %s to %s, so renewing it now would not extend it: check this machine's clock",
+			dir, current.Leaf.NotBefore.Format(time.DateOnly), current.Leaf.NotAfter.Format(time.DateOnly))
+	}
+
+	renewed, err := sign(template, current.Leaf.PublicKey, template, current.PrivateKey)
+	if err != nil {
+		return err
+	}
+	return replaceAuthority(dir, all, renewed)
+}
+
+// AuthorityExpires returns when the CA expires whose key is in dir. It issues no certificate that is valid for longer.
+func AuthorityExpires(dir string) (time.Time, error) {
+	authority, err := loadAuthority(dir)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return authority.Leaf.NotAfter, nil
+}
+
+// publish checks that the servers in dir trust authority. If their copy of it has been renewed since, publish updates
+// the copy. It never adds a CA to those that they trust already.
+func publish(authority *x509.Certificate, authorityDir, dir string) error {
+	trusted, err := readAllAuthorities(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		all, err := readAllAuthorities(authorityDir)
+		if err == nil {
+			err = os.MkdirAll(dir, 0o700)
+		}
+		if err != nil {
+			return err
+		}
+		return writeCertificates(authorityFile(dir), all...)
+	}
+	if err != nil {
+		return err
+	}
+
+	i := slices.IndexFunc(trusted, isVersionOf(authority))
+	switch {
+	case i < 0:
+		return fmt.Errorf("the authority in %s is not among those in %s: add it there, and on every server, first",
+			authorityDir, authorityFile(dir))
+	case trusted[i].NotAfter.Before(authority.NotAfter):
+		return replaceAuthority(dir, trusted, authority)
+	}
+	return nil
+}
+
+// isVersionOf returns a test for the certificates that have the key and the name of authority.
+func isVersionOf(authority *x509.Certificate) func(*x509.Certificate) bool {
+	return func(other *x509.Certificate) bool {
+		return bytes.Equal(other.RawSubjectPublicKeyInfo, authority.RawSubjectPublicKeyInfo) &&
+			bytes.Equal(other.RawSubject, authority.RawSubject)
+	}
+}
+
+// replaceAuthority writes all to dir/ca.crt, with renewed in place of its earlier versions.
+func replaceAuthority(dir string, all []*x509.Certificate, renewed *x509.Certificate) error {
+	others := slices.DeleteFunc(slices.Clone(all), isVersionOf(renewed))
+	return writeCertificates(authorityFile(dir), slices.Insert(others, 0, renewed)...)
+}
+
+func authorityFile(dir string) string { return filepath.Join(dir, authorityName+".crt") }
+
+// loadAuthority reads the authority that signs: of those in ca.crt the one that ca.key belongs to.
+func loadAuthority(dir string) (tls.Certificate, error) {
+	valid, err := readAuthorities(dir)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return withAuthorityKey(dir, valid)
+}
+
+// withAuthorityKey returns the first of candidates that dir/ca.key belongs to, with that key.
+func withAuthorityKey(dir string, candidates []*x509.Certificate) (authority tls.Certificate, err error) {
+	path := filepath.Join(dir, authorityName+".key")
+	key, err := keyfile.ReadPEM(path)
+	if err != nil {
+		return authority, fmt.Errorf("the authority's key, without which nothing can be issued: %w", err)
+	}
+	for _, certificate := range candidates {
+		if authority, err = tls.X509KeyPair(encode("CERTIFICATE", certificate.Raw), key); err == nil {
+			return authority, nil
+		}
+	}
+	return authority, fmt.Errorf("%s is not the key of %s.crt next to it: %w", path, authorityName, err)
+}
+
+// readAuthorities reads the authorities in dir/ca.crt that have not expired. There is at least one.
+func readAuthorities(dir string) ([]*x509.Certificate, error) {
+	all, err := readAllAuthorities(dir)
+	if err != nil {
+		return nil, err
+	}
+	if last := all[0].NotAfter; !time.Now().Before(last) {
+		return nil, fmt.Errorf("%s: the cluster's authority expired on %s: run `demsd pki renew-ca` where ca.key is; see %s",
+			authorityFile(dir), last.Format(time.DateOnly), certificatesPage)
+	}
+	return slices.DeleteFunc(all, func(each *x509.Certificate) bool { return !time.Now().Before(each.NotAfter) }), nil
+}
+
+// readAllAuthorities reads dir/ca.crt. The authority that expires last comes first. There is at least one.
+func readAllAuthorities(dir string) ([]*x509.Certificate, error) {
+	all, err := keyfile.ReadCertificates(authorityFile(dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("the cluster's authority is missing: "+
+			"make it with `demsd pki init --dir %s`, or copy %s.crt there: %w", dir, authorityName, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the cluster's authority: %w", err)
+	}
+	for _, certificate := range all {
+		if !certificate.IsCA {
+			return nil, fmt.Errorf("%s is not the certificate of an authority", authorityFile(dir))
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *x509.Certificate) int { return b.NotAfter.Compare(a.NotAfter) })
+	return all, nil
+}
