@@ -23,10 +23,16 @@ ROOMS := $(addprefix dems/test/,faults machine release browser manual)
 STORIES := $(addprefix dems/test/,lifecycle health feed boxoffice)
 SIMULATION := dems/test/simulation
 # All other packages have unit and property tests.
-UNITS = $(filter-out dems/test/smoke dems/test/reliability $(ROOMS) $(STORIES) $(SIMULATION),$(shell go list -e -find ./...))
+UNITS = $(filter-out dems/test/smoke dems/test/reliability $(ROOMS) $(STORIES) $(SIMULATION),$(TESTED))
+TESTED = $(shell go list -e -find -tags machine -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
+# The packages with a Go file that matches a regular expression.
+MATCHING = $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' $(1) .)))
 # Those of them that need the race detector, because their code or their tests start goroutines or share data with some.
-CONCURRENT = $(filter $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' \
-	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"$$' .))),$(UNITS))
+CONCURRENT = $(filter $(call MATCHING, \
+	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"$$'),$(UNITS))
+# The tests of those packages and of test/smoke that make test leaves to make test-full, and the units that have some.
+LONG = $(subst $() ,|,$(shell grep '^Test' test/long-tests.txt))
+WITH_LONG = $(filter $(call MATCHING,'^func ($(LONG))[^[:alnum:]]'),$(UNITS))
 # The largest of those. Like the stories, their tests must have no deadline on the real clock.
 PATIENT := dems/fsm dems/frontend dems/node
 # The names of tests that are long because of their data, not their goroutines. The detector sees them only in make race.
@@ -151,14 +157,12 @@ lint-rest: overlay ## lint what make lint does not compile: the planted bugs, ma
 # Real processes are not part of a test's binary, so a cached result says nothing (-count=1).
 # lint does what -vet=off leaves out.
 .PHONY: test
+test: QUICK = -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE) -skip '^($(LONG))$$' $(TESTFLAGS)
 test: ## unit and property tests, and the main tests of real processes; needs only Go, make and a shell
-	$(GO) test -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE) $(TESTFLAGS) $(UNITS)
-	go test -vet=off -count=1 -parallel $(AT_ONCE) $(TESTFLAGS) ./test/smoke
-	@printf '%s\n' '' 'make test has passed. It leaves out:' \
-		'  the linters, the race detector, the simulation, and the stories of clusters in virtual time;' \
-		'  the tests that need root or other programs: browser, containers, disks, nginx, HAProxy, alert rules, generated clients;' \
-		'  the released programs, the manual with its examples, and the longer tests of real processes.' \
-		'make test-full has all of that. make tools says what it needs.'
+	@echo 'Running the unit tests, and then the tests of real processes. The first run also compiles everything.'
+	@go run ./test/internal/progress GOGC=300 $(QUICK) $(UNITS) then $(QUICK) -count=1 ./test/smoke
+	@printf '%s\n' '' 'make test has passed. make test-full adds the linters, the race detector, the simulation, the long tests,' \
+		'and the tests that need root or other programs. make tools says what it needs.'
 
 # Two parts run side by side. The output of the second is kept until both have ended, so that their lines do not mix.
 .PHONY: test-full
@@ -170,6 +174,9 @@ test-full: tools ## the linters, and every behaviour that make test leaves out; 
 # jobs of this one.
 .PHONY: in-real-time
 in-real-time:
+	@echo 'go test: the tests in test/long-tests.txt'
+	@MAKEFLAGS= $(GO) test -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE) $(TESTFLAGS) -run '^($(LONG))$$' $(WITH_LONG)
+	@MAKEFLAGS= go test -vet=off -count=1 -parallel $(AT_ONCE) $(TESTFLAGS) -run '^($(LONG))$$' ./test/smoke
 	MAKEFLAGS= go test -vet=off -count=1 -timeout 20m -p 1 -parallel $(AT_ONCE) $(TESTFLAGS) \
 		-skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' $(ROOMS)
 	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) -skip '$(BULKY)' $(filter-out $(PATIENT),$(CONCURRENT))

@@ -1,0 +1,56 @@
+package structure
+
+import (
+	"go/ast"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestLongTestsLeaveEveryPackageSome checks test/long-tests.txt: every name is that of a test, and no package has all its
+// tests on the list, because make test would then no longer cover it.
+func TestLongTestsLeaveEveryPackageSome(t *testing.T) {
+	list, err := os.ReadFile(filepath.Join(root, "test", "long-tests.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	isDeclared := map[string]bool{} // has the long tests
+	for line := range strings.Lines(string(list)) {
+		if name := strings.TrimSpace(line); name != "" && !strings.HasPrefix(name, "#") {
+			isDeclared[name] = false
+		}
+	}
+
+	hasQuickTest := map[string]bool{} // has the directories with tests
+	for _, f := range load(t) {
+		for _, name := range f.testNames() {
+			_, isLong := isDeclared[name]
+			if isLong {
+				isDeclared[name] = true
+			}
+			hasQuickTest[f.directory] = hasQuickTest[f.directory] || !isLong
+		}
+	}
+
+	for name, found := range isDeclared {
+		if !found {
+			t.Errorf("test/long-tests.txt lists %s, which is not a test", name)
+		}
+	}
+	for directory, found := range hasQuickTest {
+		if !found {
+			t.Errorf("test/long-tests.txt lists all tests of %s", directory)
+		}
+	}
+}
+
+func (f file) testNames() (names []string) {
+	for _, declaration := range f.syntax.Decls {
+		function, isFunction := declaration.(*ast.FuncDecl)
+		if f.test && isFunction && strings.HasPrefix(function.Name.Name, "Test") && function.Name.Name != "TestMain" {
+			names = append(names, function.Name.Name)
+		}
+	}
+	return names
+}
