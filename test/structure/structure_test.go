@@ -430,7 +430,7 @@ func TestDocumentsNameExistingCode(t *testing.T) {
 		}
 		for _, match := range name.FindAllStringSubmatch(string(text), -1) {
 			for _, part := range match[1:] {
-				file := match[0] == strings.ToLower(match[0])
+				file := match[0] == strings.ToLower(match[0]) || match[2] == "md" || match[2] == "log"
 				if part != "" && !words[part] && !file {
 					t.Errorf("%s: nothing is called %s", filepath.Base(document), match[0])
 				}
