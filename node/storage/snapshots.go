@@ -39,8 +39,9 @@ type Snapshots struct {
 	marking *marking
 	turn    chan struct{} // full while a snapshot gets its name
 
-	mu    sync.Mutex
-	known []*raft.SnapshotMeta // as they were when they were written or the folder was opened; newest first
+	mu         sync.Mutex
+	known      []*raft.SnapshotMeta     // as they were when they were written or the folder was opened; newest first
+	unfinished map[string]*snapshotSink // the open sinks, by ID
 }
 
 func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshots, error) {
@@ -48,7 +49,8 @@ func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshot
 	if err != nil {
 		return nil, fmt.Errorf("data folder %s: %w", dir, err)
 	}
-	return &Snapshots{store: store, dir: dir, fail: fail, turn: make(chan struct{}, 1)}, nil
+	return &Snapshots{store: store, dir: dir, fail: fail, turn: make(chan struct{}, 1),
+		unfinished: map[string]*snapshotSink{}}, nil
 }
 
 // Create implements raft.SnapshotStore. A node may take and receive a snapshot of the same index at
@@ -64,7 +66,10 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 		s.fail(WriteError("snapshot", s.dir, err))
 		return nil, err
 	}
-	return &snapshotSink{SnapshotSink: sink, snapshots: s, sync: durable.SyncFolder}, nil
+
+	created := &snapshotSink{SnapshotSink: sink, snapshots: s, sync: durable.SyncFolder}
+	s.track(created)
+	return created, nil
 }
 
 func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
@@ -190,8 +195,10 @@ type snapshotSink struct {
 	snapshots *Snapshots
 	sync      func(path string) error
 	head      snapshotHead
-	unsynced  int  // bytes
-	isClosed  bool // Raft closes a sink again after the state machine has
+	written   int64  // bytes
+	tail      []byte // the last of them, for ReadUnfinished
+	unsynced  int    // bytes
+	isClosed  bool   // Raft closes a sink again after the state machine has
 }
 
 // syncedBytes is how much of a snapshot goes to the disk at a time. The log's writes would wait behind
@@ -206,6 +213,7 @@ func (s *snapshotSink) Write(data []byte) (int, error) {
 
 	_, _ = s.head.Write(data) // never fails
 	n, err := s.SnapshotSink.Write(data)
+	s.noteWritten(data[:n])
 	s.unsynced += n
 	if err == nil && s.unsynced >= syncedBytes {
 		s.unsynced = 0
@@ -225,6 +233,7 @@ func (s *snapshotSink) Close() error {
 		return nil
 	}
 	s.isClosed = true
+	s.snapshots.untrack(s)
 
 	if err := s.snapshots.marking.raise(s.head.level()); err != nil {
 		return errors.Join(s.report(err), s.Cancel())
@@ -237,6 +246,12 @@ func (s *snapshotSink) Close() error {
 		return s.report(err)
 	}
 	return s.report(s.snapshots.keep(s.ID()))
+}
+
+// Cancel deletes the unfinished snapshot.
+func (s *snapshotSink) Cancel() error {
+	s.snapshots.untrack(s)
+	return s.SnapshotSink.Cancel()
 }
 
 func (s *snapshotSink) report(err error) error {

@@ -56,7 +56,7 @@ func TestOversoldCategory(t *testing.T) {
 		h.expect(http.StatusCreated, http.MethodPut, orderPath("oversell"), items("box", 5))
 		h.sold = append(h.sold, "oversell")
 		h.sell(20)
-		h.awaitProblem(cluster.BrokenState, "TORM100531", "Sales go on")
+		h.awaitProblem(cluster.BrokenState, "TORM100531", "Sales continue")
 		refused := h.Try("snapshot", "save", "--timeout", "5s", filepath.Join(t.TempDir(), "backup"))
 		harness.MustSucceed(t, lacking(refused.Stderr, "a bug has broken its state", "docs/operating/bugs.md"))
 		_, answer := h.send(http.MethodPut, orderPath("one-more"), items("box", 1))

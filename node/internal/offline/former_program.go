@@ -164,7 +164,8 @@ func CheckProgram(dir string, folder *storage.Folder, cities dems.Cities, logger
 	}
 	if err = errors.Join(err, former.check()); err != nil {
 		return fmt.Errorf("data folder %s has the problem broken_state from another program, and this one could lose "+
-			"acknowledged orders (%v): start the former program, and end the problem first; see docs/operating/bugs.md", dir, err)
+			"acknowledged orders (%v): start the former program, and clear the problem first. If most nodes are healthy and "+
+			"do not report it, replace this node instead; see docs/operating/bugs.md", dir, err)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ type Applier struct {
 
 	// snapshotFailure is why the last snapshot was not kept; nil if it was.
 	snapshotFailure atomic.Pointer[error]
-	breach          atomic.Pointer[fsm.Breach] // the last one found, until a snapshot covers it
+	broken          atomic.Pointer[brokenState] // the last one found, until a snapshot covers it
 	execution       *bugs.Execution
 	applying        atomic.Uint64                // the index of the present entry, or 0
 	currentTrial    atomic.Pointer[trial]        // of the present execution, or nil

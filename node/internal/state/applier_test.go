@@ -52,7 +52,7 @@ func newFixture(t *testing.T) *fixture {
 		t.Fatal(err)
 	}
 	f := &fixture{&Applier{
-		Dir: dir, Cities: cities, Logger: quiet, Phase: phase, Folder: folder,
+		Dir: dir, Cities: cities, Logger: quiet, Phase: phase, Folder: folder, Peers: noPeers{},
 		State: New(cluster.Incarnation{Node: "n1", Number: 1}, cities, cluster.BackupID{}, phase, bugs.NewWatch(quiet)), Record: bugs.OpenRecord(dir, 1),
 		Recent: votes.NewRecent(), Past: votes.NewPastStates(votes.MaxPastStates), Committed: rollback.OpenCommitted(dir, 1, folder.Log, nil),
 		MembersChanged: func() {}, Revoked: func(map[string]time.Time) {},
@@ -124,13 +124,8 @@ func configurationOf(index uint64, ids ...string) *raft.Log {
 // to Restore.
 func (f *fixture) take(t *testing.T, index uint64, change func([]byte) []byte) io.ReadCloser {
 	t.Helper()
-	taken, err := f.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer taken.Release()
 	var content bytes.Buffer
-	if err := taken.Persist(&memorySink{Buffer: &content}); err != nil {
+	if _, err := f.State.snapshot().WriteTo(&content); err != nil {
 		t.Fatal(err)
 	}
 	_, transport := raft.NewInmemTransport("n1")
@@ -157,14 +152,6 @@ func (f *fixture) take(t *testing.T, index uint64, change func([]byte) []byte) i
 type wrapped struct{ io.ReadCloser }
 
 func (w wrapped) WrappedReadCloser() io.ReadCloser { return w.ReadCloser }
-
-type memorySink struct{ *bytes.Buffer }
-
-func (*memorySink) Close() error { return nil }
-
-func (*memorySink) Cancel() error { return nil }
-
-func (*memorySink) ID() string { return "memory" }
 
 func same(data []byte) []byte { return data }
 
@@ -368,13 +355,8 @@ func TestContradictedStateIsNotSnapshot(t *testing.T) {
 	f.ApplyBatch([]*raft.Log{configurationOf(1, "n1.1", "n2.1", "n3.1"), entry(2, 0), entry(5, 1)})
 	for _, answer := range []error{nil, errContradicted} {
 		asked := f.answering(answer)
-		taken, err := f.Snapshot()
-		if err != nil {
-			t.Fatal(err)
-		}
-		var content bytes.Buffer
-		if err := taken.Persist(&memorySink{Buffer: &content}); !errors.Is(err, answer) || (content.Len() > 0) != (answer == nil) {
-			t.Errorf("%v: %v, %d bytes", answer, err, content.Len())
+		if isKept, err := f.persist(t, same); !errors.Is(err, answer) || isKept != (answer == nil) {
+			t.Errorf("%v: %v, kept %v", answer, err, isKept)
 		}
 		if want := (question{3, 5, f.State.machine.Digest(), true}); len(*asked) != 1 || (*asked)[0] != want {
 			t.Errorf("asked %+v, want %+v", *asked, want)
@@ -390,13 +372,8 @@ func TestDamagedStateIsNotSnapshot(t *testing.T) {
 	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
 	f.damage()
 	asked := f.answering(nil)
-	taken, err := f.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var content bytes.Buffer
-	if err := taken.Persist(&memorySink{Buffer: &content}); err == nil || content.Len() > 0 || len(*asked) != 0 || f.Phase.HasFailed() {
-		t.Errorf("%v, %d bytes, asked %+v", err, content.Len(), *asked)
+	if isKept, err := f.persist(t, same); err == nil || isKept || len(*asked) != 0 || f.Phase.HasFailed() {
+		t.Errorf("%v, kept %v, asked %+v", err, isKept, *asked)
 	}
 }
 

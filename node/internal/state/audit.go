@@ -49,11 +49,10 @@ func (a *Applier) CheckAgain(ctx context.Context, compact func() error) {
 
 		defer resources.TakeSpareThread()()
 		task.Step()
-		isSound := a.checkInvariants(taken, task.After(pause)) == nil // a breach is a problem of the node
+		isSound := a.checkInvariants(ctx, taken, task.After(pause)) == nil // a breach is a problem of the node
 		task.Rest()
 
-		wasBroken := a.breach.Load() != nil || a.Record.Broken() != 0
-		if isSound && wasBroken && compact() != nil {
+		if isSound && a.isBroken() && compact() != nil {
 			return // Raft has logged it, and the next round tries again
 		}
 		checked = taken.Index()

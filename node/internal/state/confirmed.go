@@ -22,7 +22,11 @@ func (s *State) IsConfirmed(ctx context.Context, peers cluster.Directory) bool {
 		index = machine.Index()
 		digest = machine.Digest()
 	})
+	return s.countVoters(ctx, peers, index, digest).Confirmed()
+}
 
+// countVoters asks the voters which state they had at index, where this node had digest.
+func (s *State) countVoters(ctx context.Context, peers cluster.Directory, index uint64, digest cluster.Digest) *quorum.DigestCount {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 
@@ -39,5 +43,5 @@ func (s *State) IsConfirmed(ctx context.Context, peers cluster.Directory) bool {
 	}
 
 	_, _ = confirm.Majority(ctx, count, others, index, confirm.AnyError) // the count says it all
-	return count.Confirmed()
+	return count
 }

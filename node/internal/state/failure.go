@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"dems"
 	"dems/cluster"
-	"dems/fsm"
 	"dems/internal/peer/ask"
 	"dems/node/internal/bugs"
 )
@@ -142,39 +140,6 @@ func (s *State) IsOutrun(ctx context.Context, peers cluster.Directory, index uin
 	return false
 }
 
-// checkInvariants checks a state of this node, and keeps a breach for Problems.
-func (a *Applier) checkInvariants(taken *fsm.Snapshot, pause func()) error {
-	err := taken.CheckInvariants(pause)
-	breach, isBroken := errors.AsType[*fsm.Breach](err)
-	if !isBroken {
-		return err
-	}
-
-	if err := a.Record.SetBroken(taken.Index(), taken.Digest()); err != nil {
-		a.Logger.Error("a failure is not recorded", "error", err)
-	}
-	if a.breach.Swap(breach) == nil {
-		a.Logger.Error("the state breaks an invariant", "index", taken.Index(), "error", err)
-	}
-	return err
-}
-
-// CheckForBackup is checkInvariants with an error for whoever wants a backup. The text of a breach is only in the log.
-func (a *Applier) CheckForBackup(taken *fsm.Snapshot) error {
-	err := a.checkInvariants(taken, func() {})
-	if _, isBroken := errors.AsType[*fsm.Breach](err); isBroken {
-		return fmt.Errorf("a bug has broken its state, which nobody could restore; keep the older backups, and see %s", bugsPage)
-	}
-	return err
-}
-
-// covered forgets a broken state that a snapshot has taken the place of.
-func (a *Applier) covered(index uint64) {
-	if err := a.Record.Covered(index); err != nil {
-		a.Logger.Warn("a past failure stays recorded", "error", err)
-	}
-}
-
 // whyStuck describes the entry at which the node is stuck, or returns "".
 func (a *Applier) whyStuck() string {
 	if slow := a.slow.Load(); slow != nil {
@@ -203,15 +168,8 @@ func (a *Applier) Problems() (problems []cluster.Problem) {
 			"see %s, stop all nodes, and run %s", failure, bugsPage, recoverCommand))
 	}
 
-	if breach := a.breach.Load(); breach != nil || a.Record.Broken() != 0 {
-		// The text of a breach can name customers, so only the log has it.
-		what := "its state"
-		if breach != nil && breach.Event != (dems.EventKey{}) {
-			what = "the event " + breach.Event.String()
-		}
-		problems = append(problems, cluster.Problemf(cluster.BrokenState, "A bug has broken %s; its log says how. "+
-			"It keeps no snapshot, so its Raft log grows. Sales go on while the disk lasts. Before you change the "+
-			"program, see %s, stop all nodes, and run %s", what, bugsPage, recoverCommand))
+	if a.isBroken() {
+		problems = append(problems, a.brokenProblem())
 	}
 
 	if failed := a.State.Watch.Failed(); failed != "" {

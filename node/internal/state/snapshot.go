@@ -31,7 +31,7 @@ func (a *Applier) Snapshot() (raft.FSMSnapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &snapshot{taken, a, a.breach.Load()}, nil
+	return &snapshot{taken, a, a.broken.Load()}, nil
 }
 
 // Restore implements raft.FSM for a snapshot that the leader sent. It deletes a snapshot that
@@ -73,7 +73,7 @@ func (a *Applier) Restore(reader io.ReadCloser) error {
 	a.Archive.Installed(machine)
 	a.snapshotFailure.Store(nil)
 	a.covered(machine.Index())
-	a.breach.Store(nil)
+	a.broken.Store(nil)
 	a.Agreement.Restored(machine.Index(), machine.Refusals())
 	a.passed(machine.Index())
 	a.revoke()
@@ -87,7 +87,7 @@ func (a *Applier) Restore(reader io.ReadCloser) error {
 type snapshot struct {
 	*fsm.Snapshot
 	of     *Applier
-	covers *fsm.Breach // of an earlier state, or nil
+	covers *brokenState // of an earlier state, or nil
 }
 
 const (
@@ -107,7 +107,8 @@ const (
 //
 // It refuses a snapshot whose state does not fit its digest or is not what a majority of the voters
 // had. So a wrong state does not spread. The node goes on until its peers have judged it. It also refuses one
-// that breaks an invariant: no node could read it, and the log would be gone.
+// that breaks an invariant, or whose bytes do not give that state back: no node could load it, and the log would be gone.
+// After an error, Raft deletes the file, and keeps the log and the previous snapshot.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	err := s.of.State.Watch.Do("the snapshot", func(task *bugs.Task) error {
 		task.Rest()
@@ -120,7 +121,7 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 
 	s.of.snapshotFailure.Store(nil)
 	s.of.covered(s.Index())
-	s.of.breach.CompareAndSwap(s.covers, nil)
+	s.of.broken.CompareAndSwap(s.covers, nil)
 	return nil
 }
 
@@ -143,15 +144,48 @@ func (s *snapshot) persist(sink raft.SnapshotSink, task *bugs.Task) error {
 	}
 
 	task.Step()
-	if err := s.of.checkInvariants(s.Snapshot, task.After(pacer.Pause)); err != nil {
+	if err := s.of.checkInvariants(ctx, s.Snapshot, task.After(pacer.Pause)); err != nil {
 		return err
 	}
 	if _, err := s.WriteTo(task.Writer(pacer.Writer(sink))); err != nil {
 		return err
 	}
+	if err := s.readBack(sink.ID(), task.After(pacer.Pause), task); err != nil {
+		return fmt.Errorf("the snapshot was written, but failed its check when it was read back: %w", err)
+	}
 
 	task.Rest()
 	return sink.Close()
+}
+
+// readBack returns an error unless the records in the unfinished snapshot id have the digest that the voters confirmed.
+// Checksums cannot show that, because a writer with a bug computes them over its own wrong bytes.
+func (s *snapshot) readBack(id string, pause func(), task *bugs.Task) error {
+	return s.of.Folder.Snapshots.ReadUnfinished(id, func(written io.Reader) error {
+		outline, err := fsm.ReadOutline(pausingReader{written, task, pause}, s.of.Cities)
+		switch {
+		case err != nil:
+			return err
+		case outline.BackupID() != s.BackupID():
+			return fmt.Errorf("it holds %s, not %s", outline.BackupID(), s.BackupID())
+		case outline.Cities().String() != s.Cities().String(): // the digest does not cover the names in the head
+			return fmt.Errorf("it has the cities %s, not %s", outline.Cities(), s.Cities())
+		}
+		return nil
+	})
+}
+
+// pausingReader rests its task during each read, because a slow disk is no hang. Then it calls pause.
+type pausingReader struct {
+	from  io.Reader
+	task  *bugs.Task
+	pause func()
+}
+
+func (r pausingReader) Read(data []byte) (int, error) {
+	r.task.Rest()
+	defer r.pause()
+	return r.from.Read(data)
 }
 
 func (s *snapshot) Release() {}

@@ -1,0 +1,127 @@
+package state
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm"
+)
+
+// standing is what the other voters say about a state of this node.
+type standing uint8
+
+const (
+	undecided standing = iota // too few of them respond, or remember that index
+	confirmed                 // a majority had the same state
+	outvoted                  // a majority had another state
+)
+
+// brokenState is a breach in the state of this node. It concerns the whole cluster only if that state is confirmed.
+type brokenState struct {
+	breach   *fsm.Breach
+	standing standing
+}
+
+// checkInvariants checks a state of this node, and keeps a breach for Problems. It calls pause between its steps.
+func (a *Applier) checkInvariants(ctx context.Context, taken *fsm.Snapshot, pause func()) error {
+	err := taken.CheckInvariants(pause)
+	breach, isBroken := errors.AsType[*fsm.Breach](err)
+	if !isBroken {
+		return err
+	}
+
+	// The record stops another binary from starting, because its replay could drop acknowledged orders. It is written
+	// first, since the node may stop while it asks the voters.
+	if err := a.Record.SetBroken(taken.Index(), taken.Digest()); err != nil {
+		a.Logger.Error("a failure is not recorded", "error", err)
+	}
+
+	found := &brokenState{breach, a.standingOf(ctx, taken, pause)}
+	before := a.broken.Load()
+	if before == nil {
+		a.Logger.Error("the state breaks an invariant", "index", taken.Index(), "error", err)
+	} else if found.standing == undecided { // silence does not take back what the voters have said
+		found.standing = before.standing
+	}
+
+	// No client has had a response from an outvoted state, so a fixed binary is welcome to compute another one.
+	if found.standing == outvoted {
+		a.covered(taken.Index())
+	}
+	a.broken.Store(found)
+	return err
+}
+
+// standingOf asks the voters about taken.
+func (a *Applier) standingOf(ctx context.Context, taken *fsm.Snapshot, pause func()) standing {
+	count := a.State.countVoters(ctx, a.Peers, taken.Index(), taken.Digest())
+	_, contradicting := count.Contradicted()
+	roster := a.State.Roster()
+	own, _ := roster.Of(a.State.node.Node)
+	isFoundWrong := own.Condition != cluster.Correct && own.Condition != cluster.Rejoining
+
+	switch {
+	case contradicting > 0:
+		return outvoted
+	case count.Confirmed() && taken.RecomputePaced(pause) == taken.Digest():
+		// The voters confirm only the digest. If this node's memory has changed by itself, its records differ from theirs.
+		return confirmed
+	case !count.Confirmed() && isFoundWrong:
+		// A quarantined node stays at an old index, which the voters forget.
+		return outvoted
+	default:
+		return undecided
+	}
+}
+
+// CheckForBackup is checkInvariants with an error for whoever wants a backup. The text of a breach is only in the log.
+func (a *Applier) CheckForBackup(taken *fsm.Snapshot) error {
+	err := a.checkInvariants(a.Phase.Work, taken, func() {})
+	if _, isBroken := errors.AsType[*fsm.Breach](err); isBroken {
+		return fmt.Errorf("a bug has broken its state, so a backup of it could not be restored; keep the older backups, "+
+			"and see %s", bugsPage)
+	}
+	return err
+}
+
+// covered deletes the record of a broken state up to index, which no replay has to reproduce any more.
+func (a *Applier) covered(index uint64) {
+	if err := a.Record.Covered(index); err != nil {
+		a.Logger.Warn("a past failure stays recorded", "error", err)
+	}
+}
+
+// isBroken reports whether a breach was found, also before the start, and no snapshot has replaced that state yet.
+func (a *Applier) isBroken() bool { return a.broken.Load() != nil || a.Record.Broken() != 0 }
+
+// brokenProblem describes the broken state. Only a confirmed one is a reason to stop the cluster.
+func (a *Applier) brokenProblem() cluster.Problem {
+	// After a restart there is only the record, until the next check.
+	what, said := "its state", undecided
+	if broken := a.broken.Load(); broken != nil {
+		said = broken.standing
+		// The text of a breach can identify customers, so only the log has it.
+		if broken.breach.Event != (dems.EventKey{}) {
+			what = "the event " + broken.breach.Event.String()
+		}
+	}
+
+	var advice string
+	switch said {
+	case outvoted:
+		return cluster.Problemf(cluster.BrokenState, "A bug has broken %s on this node only; its log has the details. "+
+			"The cluster's data is not affected. Repair this node, then run demsctl cluster replace %s.",
+			what, a.State.node.Node)
+	case confirmed:
+		advice = "Sales continue until the disk is full. If only this node reports the problem, replace it. If most " +
+			"nodes do, keep the current binary, stop all nodes, and run " + recoverCommand + "."
+	case undecided:
+		advice = "No majority has confirmed this state, so the other nodes may not be affected. Start any node that " +
+			"is down, and keep the current binary."
+	}
+	return cluster.Problemf(cluster.BrokenState, "A bug has broken %s; its log has the details. It keeps no Raft "+
+		"snapshot, so its Raft log grows. %s See %s.", what, advice, bugsPage)
+}

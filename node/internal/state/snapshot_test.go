@@ -1,0 +1,76 @@
+package state
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+)
+
+// changingSink stands for a writer with a bug.
+type changingSink struct {
+	raft.SnapshotSink
+	change func([]byte) []byte
+}
+
+func (s changingSink) Write(data []byte) (int, error) {
+	_, err := s.SnapshotSink.Write(s.change(slices.Clone(data)))
+	return len(data), err
+}
+
+// persist takes a snapshot as Raft does, and passes each write through change.
+func (f *fixture) persist(t *testing.T, change func([]byte) []byte) (isKept bool, err error) {
+	t.Helper()
+	taken, err := f.Snapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Release()
+
+	_, transport := raft.NewInmemTransport("n1")
+	sink, err := f.Folder.Snapshots.Create(1, f.State.Applied(), 3, raft.Configuration{}, 1, transport)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err = taken.Persist(changingSink{sink, change}); err != nil {
+		if err := sink.Cancel(); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	kept, _ := f.Folder.Snapshots.List() // never fails
+	return slices.ContainsFunc(kept, func(meta *raft.SnapshotMeta) bool { return meta.ID == sink.ID() }), err
+}
+
+func TestSnapshotIsReadBack(t *testing.T) {
+	f := newFixture(t)
+	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
+	var older bytes.Buffer
+	if isKept, err := f.persist(t, func(data []byte) []byte { older.Write(data); return data }); !isKept {
+		t.Fatal(err)
+	}
+
+	// This snapshot is larger than Raft's buffer, so most of it is read from the file.
+	for number := uint64(2); number < 200; number++ {
+		f.Apply(entry(number+4, number))
+	}
+	for cause, change := range map[string]func([]byte) []byte{
+		"it is truncated": func([]byte) []byte { return nil },
+		"wrong checksum":  func(data []byte) []byte { data[len(data)/2] ^= byte(min(1, len(data)/100)); return data },
+		"it holds":        func([]byte) []byte { return older.Next(older.Len()) }, // intact, but of another state
+	} {
+		isKept, err := f.persist(t, change)
+		if isKept || err == nil || !strings.Contains(err.Error(), cause) || f.SnapshotFailure() == nil {
+			t.Errorf("%s: kept %v, %v", cause, isKept, err)
+		}
+		if kept, _ := f.Folder.Snapshots.List(); len(kept) != 1 || kept[0].Index != 5 || f.Phase.HasFailed() || f.isBroken() {
+			t.Errorf("%s: the node keeps %v, and has the problems %v", cause, kept, f.Problems())
+		}
+	}
+
+	if isKept, err := f.persist(t, same); !isKept || f.SnapshotFailure() != nil {
+		t.Errorf("an intact snapshot: %v", err)
+	}
+}
