@@ -27,6 +27,7 @@ const (
 	twoClusters     = "two sets of servers may be selling the same seats"
 	dataDamaged     = "data has been lost or damaged"
 	serverDown      = "a server is down"
+	serverFaulty    = "one server is faulty"
 	cannotSell      = "a server cannot take bookings"
 	diskFilling     = "a disk is filling up"
 	memoryShort     = "a server is short of memory"

@@ -29,8 +29,9 @@ func findingsOf(status cluster.Status) []finding {
 	}
 
 	add("cluster", rowsOf(status.Problems))
+	isStateBroken := IsStateBroken(status.Nodes)
 	for _, node := range status.Nodes {
-		add("node/"+cmp.Or(string(node.ID), node.Address), rowsOfNode(node))
+		add("node/"+cmp.Or(string(node.ID), node.Address), confine(rowsOfNode(node), node, isStateBroken))
 	}
 	for _, frontEnd := range status.FrontEnds {
 		add("frontend/"+frontEnd.ID, rowsOf(frontEnd.Problems))
@@ -94,7 +95,7 @@ func Sentence(status cluster.Status) string {
 // alarm, provided that it lasted.
 func Words(status cluster.Status) (words []string) {
 	found := findingsOf(status)
-	for _, r := range slices.Concat(table, []row{unknown}) {
+	for _, r := range slices.Concat(table, []row{{summary: serverFaulty}, unknown}) {
 		isFound := slices.ContainsFunc(found, func(f finding) bool { return f.summary == r.summary })
 		if isFound && !slices.Contains(words, r.summary) {
 			words = append(words, r.summary)

@@ -14,6 +14,7 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
+	"dems/internal/trouble"
 	"dems/quorum"
 )
 
@@ -87,6 +88,8 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 		status.Nodes = slices.DeleteFunc(status.Nodes, isRumoured)
 		slices.SortFunc(status.Nodes, func(a, b cluster.NodeView) int { return cmp.Compare(a.ID, b.ID) })
 	}
+
+	trouble.AdviseOnConvicted(status.Nodes)
 
 	status.Term, status.ID = view.Term, view.Configuration.Topology.Cluster
 	if view.Leader != nil {

@@ -1,0 +1,70 @@
+package trouble
+
+import (
+	"slices"
+
+	"dems/cluster"
+)
+
+// A node judges the data by its own state. If that state is wrong, so is its judgement.
+
+// isOutvoted reports whether the results or the state of node have differed from the majority's.
+func isOutvoted(node cluster.NodeView) bool {
+	return node.State == cluster.Suspected || node.State == cluster.Incorrect || node.State == cluster.Replacing
+}
+
+// BrokenNodes returns the nodes that report a broken state, and have not been outvoted.
+func BrokenNodes(nodes []cluster.NodeView) (broken []cluster.NodeID) {
+	for _, node := range nodes {
+		if node.Problems.Has(cluster.BrokenState) && !isOutvoted(node) {
+			broken = append(broken, node.ID)
+		}
+	}
+	return broken
+}
+
+// IsStateBroken reports whether the cluster's data is broken, and not only one node's copy of it. The word of a minority
+// is not enough even if it agrees with the others in every vote, because the bug may be in its check. Half of the nodes
+// are enough, because no majority is then free of the problem.
+func IsStateBroken(nodes []cluster.NodeView) bool {
+	broken, trusted := BrokenNodes(nodes), slices.DeleteFunc(slices.Clone(nodes), isOutvoted)
+	return len(broken) > 0 && 2*len(broken) >= len(trusted)
+}
+
+// ownStateCodes are the problems that a node derives from its own state, and that a wrong state therefore causes.
+var ownStateCodes = []cluster.ProblemCode{cluster.BrokenState, cluster.HistoryLost, cluster.SnapshotsFailing}
+
+// confine corrects the rows of node, so that one wrong node does not count as damaged data. isStateBroken is the result
+// of IsStateBroken.
+func confine(rows []row, node cluster.NodeView, isStateBroken bool) []row {
+	if node.State == cluster.Incorrect || node.State == cluster.Replacing {
+		// A replacement clears these. If none follows, the node's state raises the alarm.
+		return slices.DeleteFunc(rows, func(r row) bool { return slices.Contains(ownStateCodes, r.code) })
+	}
+
+	for i := range rows {
+		if rows[i].code == cluster.BrokenState && !isStateBroken {
+			rows[i].summary = serverFaulty
+		}
+	}
+	return rows
+}
+
+// AdviseOnConvicted replaces what convicted nodes say about the cluster's data with the advice to replace them. Such a
+// node would have the operator trim the history or, if it runs version 0.7.0, stop the cluster.
+func AdviseOnConvicted(nodes []cluster.NodeView) {
+	for i, node := range nodes {
+		if node.State != cluster.Incorrect && node.State != cluster.Replacing {
+			continue
+		}
+
+		problems := node.Problems.All()
+		for j, problem := range problems {
+			if problem.Code == cluster.BrokenState || problem.Code == cluster.HistoryLost {
+				problems[j] = cluster.Problemf(problem.Code, "This node was outvoted, so the problem says nothing about the "+
+					"cluster's data. Unless it is already being replaced, repair it, then run demsctl cluster replace %s.", node.ID)
+			}
+		}
+		nodes[i].Problems = cluster.NewProblems(problems...)
+	}
+}

@@ -1,0 +1,44 @@
+package trouble
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"dems/cluster"
+)
+
+func TestOneWrongNodeIsOnlyOneWrongNode(t *testing.T) {
+	view := func(state cluster.NodeState, codes ...cluster.ProblemCode) cluster.NodeView {
+		var problems []cluster.Problem
+		for _, code := range codes {
+			problems = append(problems, cluster.Problem{Code: code, Detail: "stop all nodes"})
+		}
+		return cluster.NodeView{ID: "n3", State: state, Suffrage: cluster.Voter, Problems: cluster.NewProblems(problems...)}
+	}
+	sound, broken := view(cluster.Healthy), view(cluster.Healthy, cluster.BrokenState)
+	convicted := view(cluster.Incorrect, cluster.BrokenState, cluster.HistoryLost, cluster.SnapshotsFailing)
+
+	for name, test := range map[string]struct {
+		nodes []cluster.NodeView
+		words []string
+	}{
+		"convicted":          {[]cluster.NodeView{sound, sound, convicted}, []string{serverDown}},
+		"suspected":          {[]cluster.NodeView{sound, sound, view(cluster.Suspected, cluster.BrokenState)}, []string{serverFaulty}},
+		"one wrong check":    {[]cluster.NodeView{sound, sound, broken}, []string{serverFaulty}},
+		"a majority":         {[]cluster.NodeView{sound, broken, broken}, []string{dataDamaged}},
+		"a single server":    {[]cluster.NodeView{broken}, []string{dataDamaged}},
+		"beside a convicted": {[]cluster.NodeView{broken, broken, convicted}, []string{dataDamaged, serverDown}},
+	} {
+		words := Words(cluster.Status{Nodes: test.nodes})
+		if !slices.Equal(words, test.words) || IsStateBroken(test.nodes) != (test.words[0] == dataDamaged) {
+			t.Errorf("%s: %q, broken: %v", name, words, IsStateBroken(test.nodes))
+		}
+	}
+
+	nodes := []cluster.NodeView{broken, convicted}
+	AdviseOnConvicted(nodes)
+	if advice := nodes[1].Problems.All(); nodes[0] != broken || !strings.Contains(advice[0].Detail, "cluster replace n3") || advice[1].Detail != advice[0].Detail {
+		t.Errorf("%+v", nodes)
+	}
+}
