@@ -77,3 +77,11 @@ func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir st
 func RestoreContents(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Contents, error) {
 	return offline.Restore(ctx, from, cities, dir)
 }
+
+// RestoreInspected is RestoreContents for a backup that the caller has checked, which needs little memory. contents is
+// the result of backup.Inspect, or of backup.InspectAny unless that is Newer. The latter does not check the invariants,
+// so a node may then refuse to start with the folder.
+func RestoreInspected(ctx context.Context, from io.ReadSeeker, contents backup.Contents, cities dems.Cities,
+	dir string) (backup.Contents, error) {
+	return offline.RestoreInspected(ctx, from, contents, cities, dir)
+}

@@ -27,7 +27,7 @@ func collectorPercent(live, scanned uint64) int {
 	return int(min(garbagePercent, 100*room/max(1, live)))
 }
 
-func nodePercent(m memory) int { return collectorPercent(m.live, m.scanned) }
+func nodePercent(m heapSizes) int { return collectorPercent(m.live, m.scanned) }
 
 // A front end collects as Go would, until a crowd's connections take most of frontEndBytes. Unlike GOMEMLIMIT, that
 // bound gives way, so a front end that needs more does not spend all its time collecting.
@@ -37,32 +37,32 @@ const (
 )
 
 // frontEndPercent returns the GOGC with which heap and stacks stay within frontEndBytes.
-func frontEndPercent(m memory) int {
+func frontEndPercent(m heapSizes) int {
 	used := max(1, m.live+m.stacks)
 	room := frontEndBytes - min(used, frontEndBytes)
 	return int(min(max(100*room/used, leastFrontEndPercent), 100))
 }
 
-// memory is what a collection has left, in bytes.
-type memory struct{ live, scanned, stacks uint64 }
+// heapSizes is what a collection has left, in bytes.
+type heapSizes struct{ live, scanned, stacks uint64 }
 
 var tuning sync.Once
 
 // tuneCollector has choose set GOGC after each collection from now on, unless the environment sets it.
-func tuneCollector(choose func(memory) int) {
+func tuneCollector(choose func(heapSizes) int) {
 	if os.Getenv("GOGC") == "" {
 		tuning.Do(func() { adjustCollector(choose, 0) })
 	}
 }
 
 // adjustCollector replaces the present GOGC, and has itself called after the next collection.
-func adjustCollector(choose func(memory) int, present int) {
+func adjustCollector(choose func(heapSizes) int, present int) {
 	heap := []metrics.Sample{
 		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"},
 	}
 	metrics.Read(heap)
 
-	percent := choose(memory{heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64()})
+	percent := choose(heapSizes{heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64()})
 	if percent != present { // setting it stops all goroutines for a moment
 		debug.SetGCPercent(percent)
 	}

@@ -23,7 +23,7 @@ func TestCollectorPercent(t *testing.T) {
 
 func TestFrontEndPercent(t *testing.T) {
 	for mebibytes, want := range map[uint64]int{0: 100, 320: 100, 400: 60, 600: 15, 5000: 15} {
-		if got := frontEndPercent(memory{live: mebibytes << 19, stacks: mebibytes << 19}); got != want {
+		if got := frontEndPercent(heapSizes{live: mebibytes << 19, stacks: mebibytes << 19}); got != want {
 			t.Errorf("%d MiB: %d %%, want %d", mebibytes, got, want)
 		}
 	}

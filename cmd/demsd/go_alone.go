@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"math"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -15,6 +12,7 @@ import (
 
 	"dems/cmd/demsd/internal/host"
 	"dems/internal/program/commandline"
+	"dems/internal/program/memory"
 	"dems/node"
 )
 
@@ -66,12 +64,14 @@ func rebuildFolder(ctx context.Context, former, dir string) (node.Recovered, err
 		return node.Recovered{}, err
 	}
 
-	recovered, err := node.Recover(ctx, former, file)
+	recovered, err := recoverWithinMemory(ctx, former, 0, file)
+	if errors.Is(err, memory.ErrShort) {
+		return recovered, err
+	}
 	if err != nil {
 		return recovered, fmt.Errorf("%w\nStop the node, and see what demsd recover can save of %s", err, former)
 	}
-	runtime.GC() // the restore builds the state again, and two may not fit into memory
-	_, err = node.RestoreContents(ctx, io.NewSectionReader(file, 0, math.MaxInt64), nil, dir)
+	_, err = restoreFile(ctx, file, nil, dir, checkWhole)
 	return recovered, err
 }
 

@@ -156,7 +156,7 @@ func restoreDev(command *cobra.Command, nodes int) error {
 	var restored backup.Contents
 	var err error
 	for i := range nodes {
-		restored, err = restoreFolder(command.Context(), from, folder(i), flagText(command, "cities"))
+		restored, err = restoreFolder(command.Context(), from, folder(i), flagText(command, "cities"), checkWhole)
 		if err != nil {
 			_ = os.Remove(folder(i)) // it is empty, or was never made
 			for made := range i {

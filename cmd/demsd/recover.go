@@ -6,17 +6,15 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"dems/backup"
 	"dems/cluster"
+	"dems/internal/program/memory"
 	"dems/internal/program/quote"
 	"dems/internal/stored/durable"
 	"dems/node"
@@ -24,7 +22,7 @@ import (
 )
 
 // damagePage is where the manual explains damage.
-const damagePage = `"A damaged folder" in docs/operating/backup-and-recovery.md`
+const damagePage = `"Recover a damaged data directory" in docs/operating/disaster-recovery.md`
 
 func newRecoverCommand() *cobra.Command {
 	var dataDir, to string
@@ -51,6 +49,7 @@ A node that was replaced keeps its former data for a day in replaced/ within its
 reads that folder too, even while the node runs. With the problem rolled_back, the folder stays until
 you move it away.
 
+recover needs as much memory as a node. If there is not enough, it fails and says what to stop.
 The file appears when the backup is whole, verified and on the disk. It never replaces another file.`,
 		Example: `  demsd recover --data-dir data/n1 --to survivor.backup
   demsd recover --data-dir data/n1/replaced --to former.backup`,
@@ -133,7 +132,7 @@ func recoverToFile(ctx context.Context, dataDir, to string, before uint64) (node
 	defer os.Remove(file.Name())
 	defer file.Close() // Sync reports failed writes
 
-	recovered, err := node.RecoverBefore(ctx, dataDir, before, file)
+	recovered, err := recoverWithinMemory(ctx, dataDir, before, file)
 	if obstacle, found := errors.AsType[*node.Obstacle](err); found {
 		return node.Recovered{}, adviseOnBug(obstacle, dataDir, to)
 	}
@@ -144,8 +143,7 @@ func recoverToFile(ctx context.Context, dataDir, to string, before uint64) (node
 		return node.Recovered{}, err
 	}
 
-	runtime.GC() // Verify builds the state again, and two may not fit into memory
-	contents, err := backup.Inspect(io.NewSectionReader(file, 0, math.MaxInt64))
+	contents, err := checkWhole(ctx, file)
 	if err != nil {
 		return node.Recovered{}, fmt.Errorf("verify %s: %w", to, err)
 	}
@@ -158,6 +156,13 @@ func recoverToFile(ctx context.Context, dataDir, to string, before uint64) (node
 		recovered.Notes = append(recovered.Notes, "to keep that history, see "+damagePage)
 	}
 	return recovered, publishBackup(file.Name(), to)
+}
+
+// recoverWithinMemory is node.RecoverBefore under memory.Guard.
+func recoverWithinMemory(ctx context.Context, dataDir string, before uint64, to io.Writer) (node.Recovered, error) {
+	return memory.Guard(ctx, func(ctx context.Context) (node.Recovered, error) {
+		return node.RecoverBefore(ctx, dataDir, before, to)
+	})
 }
 
 // adviseOnBug says what a backup without an entry would lack, and how to make it.
@@ -209,7 +214,9 @@ Next: keep the data folder, and see %[7]s. To leave these entries out:
 
 // adviseOnDamage adds the next step to an error of node.Recover, unless its cause is no damage.
 func adviseOnDamage(err error, dataDir, output string) error {
-	others := []error{storage.ErrNoData, storage.ErrAboveNodes, storage.ErrInUse, cluster.ErrNewer, fs.ErrPermission}
+	others := []error{
+		storage.ErrNoData, storage.ErrAboveNodes, storage.ErrInUse, cluster.ErrNewer, fs.ErrPermission, memory.ErrShort,
+	}
 	for _, other := range others {
 		if errors.Is(err, other) {
 			return err

@@ -75,7 +75,7 @@ func TestRecoverRefuses(t *testing.T) {
 		if status != test.status || stdout != "" || !strings.Contains(stderr, test.want) {
 			t.Errorf("%+v: status %d\n%s%s", test, status, stdout, stderr)
 		}
-		if strings.Contains(stderr, `see "A damaged folder"`) != strings.Contains(test.want, "damaged") {
+		if strings.Contains(stderr, `see "Recover a damaged data directory"`) != strings.Contains(test.want, "damaged") {
 			t.Errorf("%+v: wrong advice: %s", test, stderr)
 		}
 	}

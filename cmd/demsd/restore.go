@@ -39,8 +39,11 @@ the level of the backup and a new ID, and does not know the former nodes and fro
 On a server of demsd setup, --in-place does everything: it checks and unpacks the backup, stops
 the services, sets the former data aside, and starts them. If the backup fails its check, or the
 restored node does not start, the server keeps the data that it had.
-If the cluster has several servers, give --others-stopped: this server
-then runs alone. Take the others out of DNS first, and join them again afterwards.`,
+If the cluster has several servers, pass --others-stopped: this server
+then runs alone. Take the others out of DNS first, and join them again afterwards.
+
+With --data-dir, the check needs as much memory as a node. If there is not enough, the command fails
+and says what to stop. --in-place also works on a server that has memory for only one copy of the data.`,
 		Example: `  demsd restore --from tonight.backup --in-place
   demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,
@@ -74,7 +77,7 @@ then runs alone. Take the others out of DNS first, and join them again afterward
 }
 
 // restoreFolder makes one data folder. Wanted is the value of --cities.
-func restoreFolder(ctx context.Context, from, dataDir, wanted string) (backup.Contents, error) {
+func restoreFolder(ctx context.Context, from, dataDir, wanted string, check backupCheck) (backup.Contents, error) {
 	var cities dems.Cities
 	var err error
 	if wanted != "" {
@@ -89,15 +92,24 @@ func restoreFolder(ctx context.Context, from, dataDir, wanted string) (backup.Co
 	}
 	defer file.Close() // only read
 
-	restored, err := node.RestoreContents(ctx, file, cities, dataDir)
+	restored, err := restoreFile(ctx, file, cities, dataDir, check)
 	if err != nil {
 		return backup.Contents{}, fmt.Errorf("restore %s: %w", from, err)
 	}
 	return restored, nil
 }
 
+// restoreFile checks the backup in file before it writes anything to dataDir.
+func restoreFile(ctx context.Context, file *os.File, cities dems.Cities, dataDir string, check backupCheck) (backup.Contents, error) {
+	contents, err := check(ctx, file)
+	if err != nil {
+		return backup.Contents{}, err
+	}
+	return node.RestoreInspected(ctx, file, contents, cities, dataDir)
+}
+
 func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer) error {
-	restored, err := restoreFolder(ctx, from, dataDir, wanted)
+	restored, err := restoreFolder(ctx, from, dataDir, wanted, checkWhole)
 	if err != nil {
 		return err
 	}

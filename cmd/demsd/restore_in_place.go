@@ -24,7 +24,7 @@ func restoreInPlace(command *cobra.Command, from, cities string, othersStopped b
 
 	var contents backup.Contents
 	restored, err := newHost(command, restoreTimeout).Restore(ctx, othersStopped, func(dir string) (err error) {
-		contents, err = restoreFolder(ctx, from, dir, cities)
+		contents, err = restoreFolder(ctx, from, dir, cities, checkBesideNode)
 		return err
 	})
 	if restored == nil {

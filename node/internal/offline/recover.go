@@ -49,7 +49,9 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 	r, err := rebuildDespiteDamage(ctx, dir, folder, cmp.Or(before, math.MaxUint64))
 	if err == nil && r.breach != nil {
 		r.close()
-		err = findSound(ctx, dir, folder, r.machine.Index(), r.breach)
+		broken := r.machine.Index()
+		r.machine = nil // the search builds other states, and two may not fit into memory
+		err = findSound(ctx, dir, folder, broken, r.breach)
 	}
 	if obstacle, found := errors.AsType[*Obstacle](err); found && obstacle.Before != 0 {
 		if obstacle.LeftOut, err = describeLeftOut(ctx, folder, obstacle.Before); err == nil {

@@ -25,13 +25,19 @@ func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir st
 	}
 
 	contents, err := backup.Inspect(source)
-	head := &contents.Head
-	if err == nil && len(cities) > 0 && cities.String() != head.Cities.String() {
-		err = fmt.Errorf("the backup is of a cluster with the cities %s, not %s: "+
-			"the cities of a cluster do not change in a restore", head.Cities, cities)
-	}
 	if err != nil {
 		return backup.Contents{}, err
+	}
+	return RestoreInspected(ctx, from, contents, cities, dir)
+}
+
+// RestoreInspected is Restore after its check. The comment of node.RestoreInspected is its contract.
+func RestoreInspected(ctx context.Context, from io.ReadSeeker, contents backup.Contents, cities dems.Cities,
+	dir string) (backup.Contents, error) {
+	head := &contents.Head
+	if len(cities) > 0 && cities.String() != head.Cities.String() {
+		return backup.Contents{}, fmt.Errorf("the backup is of a cluster with the cities %s, not %s: "+
+			"the cities of a cluster do not change in a restore", head.Cities, cities)
 	}
 
 	restoration, err := storage.BeginRestore(ctx, dir, head.ID, head.Cities)

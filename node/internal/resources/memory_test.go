@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"dems/internal/program/memory"
 )
 
 func TestMemoryIsScarce(t *testing.T) {
@@ -73,7 +75,7 @@ func TestMemoryIsScarce(t *testing.T) {
 			root[name] = &fstest.MapFile{Data: []byte(text)}
 		}
 
-		if got := findMemory(root).isScarce(); got != test.want {
+		if got := isScarce(memory.Find(root)); got != test.want {
 			t.Errorf("%s: scarce is %v", test.name, got)
 		}
 	}
@@ -82,10 +84,10 @@ func TestMemoryIsScarce(t *testing.T) {
 func TestMemoryIsAnnouncedBeforeItIsScarce(t *testing.T) {
 	for mebibytes, want := range map[int]struct{ warns, isShort bool }{300: {}, 200: {warns: true}, 100: {isShort: true}} {
 		meminfo := fmt.Appendf(nil, "MemTotal: 1000000 kB\nMemAvailable: %d kB\n", mebibytes<<10)
-		m := findMemory(fstest.MapFS{"proc/meminfo": {Data: meminfo}})
+		m := memory.Find(fstest.MapFS{"proc/meminfo": {Data: meminfo}})
 		s := &Shortage{
-			Look:          func() string { return map[bool]string{true: "memory"}[m.isScarce()] },
-			IsMemoryTight: func() bool { return m.hasLessThan(2) }, Logger: slog.New(slog.DiscardHandler),
+			Look:          func() string { return map[bool]string{true: "memory"}[isScarce(m)] },
+			IsMemoryTight: func() bool { return hasLessThan(m, 2) }, Logger: slog.New(slog.DiscardHandler),
 		}
 
 		s.Note()

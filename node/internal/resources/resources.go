@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/program/memory"
 	"dems/internal/wait"
 )
 
@@ -81,7 +82,7 @@ func ShortOf(disk *Disk) string {
 	if short := disk.Short(); short != "" {
 		return short
 	}
-	if ownMemory().isScarce() {
+	if isScarce(memory.Own()) {
 		return "memory"
 	}
 	return ""

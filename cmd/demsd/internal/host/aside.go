@@ -66,7 +66,7 @@ func realPath(dir string) string {
 
 func mountPointError(dir string) error {
 	return fmt.Errorf("%s is a mount point, which cannot be set aside: first move the data into a folder on that disk.\n"+
-		`The commands are under "Data on its own disk" in /usr/share/doc/dems/docs/operating/backup-and-recovery.md`, dir)
+		`The commands are under "If the data is on its own disk" in /usr/share/doc/dems/docs/operating/restore.md`, dir)
 }
 
 // nameBefore returns a new name for what path has held until now.

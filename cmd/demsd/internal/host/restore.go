@@ -134,7 +134,7 @@ func (h *Host) stopAndExchange(ctx context.Context, dir, spare string) error {
 	}
 	if err := exchangeNames(dir, spare); err != nil {
 		return fmt.Errorf("%s cannot be exchanged (%w): restore with --data-dir "+
-			"as docs/operating/backup-and-recovery.md shows", dir, err)
+			"as docs/operating/restore.md shows", dir, err)
 	}
 	return nil
 }

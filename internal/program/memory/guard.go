@@ -1,0 +1,115 @@
+package memory
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"runtime/debug"
+	"time"
+)
+
+const (
+	// guardInterval is how often Guard measures. A state that is being built grows by a few megabytes in that time.
+	guardInterval = 10 * time.Millisecond
+
+	// Guard leaves a third of what the other processes use available to them, within these bounds. On a small server, the
+	// upper one is above the reserve at which a node stops selling. A large server raises it to one part in marginShare.
+	leastMargin = 32 << 20
+	mostMargin  = 192 << 20
+	marginShare = 16
+
+	// leastHeap is a heap that is not worth collecting sooner.
+	leastHeap = 64 << 20
+)
+
+// ErrShort is the error of work that Guard has abandoned.
+var ErrShort = errors.New("there is not enough memory")
+
+// Guard calls work, which builds a whole state, and abandons it before the kernel would kill this process or a node
+// beside it. It measures instead of estimating, because the size of a state in memory depends on what it holds.
+//
+// Guard returns as soon as it abandons the work or ctx is done, although work may still be running. So the caller must
+// exit after an error. After a success, the memory that work no longer uses is available to other processes.
+func Guard[T any](ctx context.Context, work func(context.Context) (T, error)) (T, error) {
+	return guard(ctx, Own(), work)
+}
+
+func guard[T any](ctx context.Context, meter *Meter, work func(context.Context) (T, error)) (T, error) {
+	// Without a limit, garbage would take as much memory again as the state.
+	before := debug.SetMemoryLimit(-1)
+	debug.SetMemoryLimit(min(before, meter.heapLimit()))
+	defer debug.SetMemoryLimit(before)
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	type outcome struct {
+		result T
+		err    error
+	}
+	done := make(chan outcome, 1)
+	go func() {
+		result, err := work(ctx)
+		done <- outcome{result, err}
+	}()
+
+	ticker := time.NewTicker(guardInterval)
+	defer ticker.Stop()
+	var none T
+	for {
+		select {
+		case got := <-done:
+			debug.FreeOSMemory()
+			return got.result, got.err
+		case <-ctx.Done():
+			return none, ctx.Err()
+		case <-ticker.C:
+			if err := meter.checkRoom(); err != nil {
+				return none, err
+			}
+		}
+	}
+}
+
+// Fits reports whether this process can use so many more bytes without Guard abandoning it.
+func Fits(bytes uint64) bool { return bytes <= Own().room() }
+
+// room returns how many more bytes this process can use.
+func (m *Meter) room() uint64 {
+	own, least := m.used(), uint64(math.MaxInt64)
+	for _, pool := range m.Pools() {
+		least = min(least, pool.left()-min(pool.left(), pool.margin(own)))
+	}
+	return least
+}
+
+// heapLimit returns the limit for Go's collector, which is somewhat below the point at which Guard gives up.
+func (m *Meter) heapLimit() int64 {
+	return int64(max(leastHeap, (m.used()+m.room())/8*7))
+}
+
+// checkRoom returns ErrShort if this process has to stop growing.
+func (m *Meter) checkRoom() error {
+	own := m.used()
+	for _, pool := range m.Pools() {
+		// A process that is smaller than what is left has not caused the shortage, so a small state is still accepted.
+		if pool.left() < min(pool.margin(own), own) {
+			return fmt.Errorf("%w: this command needs more than %d MiB to load the data, and other programs use %d of the "+
+				"%d MiB.\nIf DEMS is running on this machine, stop it, and run this command again. With the Debian package:\n"+
+				"  systemctl stop dems-frontend dems-node\nOtherwise add memory, or run the command on a larger machine",
+				ErrShort, own>>20, pool.others(own)>>20, pool.Total>>20)
+		}
+	}
+	return nil
+}
+
+// left returns the bytes that can be used before the kernel kills a process.
+func (p Pool) left() uint64 { return p.Available + p.swap }
+
+// others returns the bytes that other processes use, if this one uses own.
+func (p Pool) others(own uint64) uint64 { return p.Total - min(p.Total, p.Available+own) }
+
+func (p Pool) margin(own uint64) uint64 {
+	return min(max(p.others(own)/3, leastMargin), max(mostMargin, p.Total/marginShare))
+}

@@ -1,0 +1,56 @@
+package memory
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"testing/synctest"
+	"time"
+)
+
+// server returns the meter of a machine with 1,000 MiB.
+func server(others, own, swap int) *Meter {
+	return Find(fstest.MapFS{
+		"proc/meminfo":     {Data: fmt.Appendf(nil, "MemTotal: %d kB\nMemAvailable: %d kB\nSwapFree: %d kB\n", 1000<<10, (1000-others-own)<<10, swap<<10)},
+		"proc/self/status": {Data: fmt.Appendf(nil, "Name:\tdemsd\nRssAnon:\t  %d kB\n", own<<10)},
+	})
+}
+
+func TestGuard(t *testing.T) {
+	for name, test := range map[string]struct {
+		meter   *Meter
+		isShort bool
+	}{
+		"no Linux":                        {Find(fstest.MapFS{}), false},
+		"room beside a node":              {server(600, 200, 0), false},
+		"the node would stop selling":     {server(600, 220, 0), true},
+		"swap":                            {server(600, 350, 1000), false},
+		"a large state after the stop":    {server(100, 850, 0), false},
+		"too large for the machine":       {server(100, 880, 0), true},
+		"a small state on a full machine": {server(900, 20, 0), false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			got, err := guard(t.Context(), test.meter, func(ctx context.Context) (string, error) {
+				select {
+				case <-ctx.Done():
+					return "", ctx.Err()
+				case <-time.After(time.Second):
+					return "done", nil
+				}
+			})
+			isShort := errors.Is(err, ErrShort) && strings.Contains(err.Error(), "systemctl stop")
+			if isShort != test.isShort || (got == "done") == test.isShort {
+				t.Errorf("%s: %q, %v", name, got, err)
+			}
+		})
+	}
+}
+
+func TestGarbageIsCollectedBeforeGuardGivesUp(t *testing.T) {
+	if limit := server(600, 10, 0).heapLimit() >> 20; limit != (400-192)/8*7 {
+		t.Errorf("the limit is %d MiB", limit)
+	}
+}
