@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -16,11 +17,17 @@ import (
 	"dems/cluster"
 	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/feature"
+	"dems/internal/program/memory"
+	"dems/internal/program/quote"
+	"dems/internal/trouble"
 )
 
 // backupTimeout is the default of --timeout for a backup: nodes check their whole state before they
 // send it.
 const backupTimeout = time.Minute
+
+// statusAfterBackupTimeout bounds the question for the cluster status, which only adds a warning to a saved backup.
+const statusAfterBackupTimeout = 10 * time.Second
 
 // backupGarbagePercent is GOGC while a backup is saved, perhaps beside a node. What is kept of a state has few pointers,
 // so collecting often costs little.
@@ -59,7 +66,8 @@ confirmed, and is on the disk; if anything fails before, or it is interrupted, n
 demsd restore makes a new cluster from it. It gives up if no data arrives for --timeout (default here 1m).
 
 History that no node can supply is left out, with a warning on standard error. A backup that is
-newer than this demsctl is kept if its checksum is right, with a warning, too.`,
+newer than this demsctl is kept if its checksum is right, with a warning, too. It also warns if a node
+reports broken_state, because a node before version 0.7.0 may then send a backup that cannot be restored.`,
 		Example: `  demsctl snapshot save tonight.backup
   demsctl snapshot save --no-history small.backup
   demsctl snapshot save --force latest.backup -o json`,
@@ -98,9 +106,28 @@ newer than this demsctl is kept if its checksum is right, with a warning, too.`,
 			fmt.Fprintf(p.Stderr, "demsctl: warning: %s. No node has supplied that history: look at "+
 				"demsctl cluster status\n", view.History.Lack())
 		}
+		warnOfBrokenState(command.Context(), p, api, arguments[0])
 		return emitBackup(p, arguments[0], view)
 	}
 	return command
+}
+
+// warnOfBrokenState warns if the backup at path may break an invariant. Saving does not check those, and nodes before
+// version 0.7.0 send such a backup. It is kept all the same, because nothing else may have the latest sales.
+func warnOfBrokenState(ctx context.Context, p *cli.Program, api *client.Client, path string) {
+	ctx, cancel := context.WithTimeout(ctx, statusAfterBackupTimeout)
+	defer cancel()
+
+	status, err := api.ClusterStatus(ctx)
+	if err != nil {
+		fmt.Fprintf(p.Stderr, "demsctl: warning: the backup is saved, but the cluster status is unavailable: %v\n", err)
+		return
+	}
+
+	if broken := trouble.BrokenNodes(status.Nodes); len(broken) > 0 {
+		fmt.Fprintf(p.Stderr, "demsctl: warning: %s reports broken_state, so this backup may be impossible to restore. "+
+			"Keep your older backups, and check this one with demsctl snapshot verify %s\n", broken[0], quote.Shell(path))
+	}
 }
 
 func snapshotVerifyCommand(p *cli.Program) *cobra.Command {
@@ -109,11 +136,15 @@ func snapshotVerifyCommand(p *cli.Program) *cobra.Command {
 		Short: "Check a backup, without a cluster",
 		Long: `Check a whole backup: every checksum, the digest of its records, and that its history belongs to its
 state. It says which history the backup lacks. It asks no front end: saving the backup made sure that a majority of the
-nodes had that state. It ends with status 2 where the file is damaged or is no backup.`,
+nodes had that state. It exits with status 2 if the file is damaged or is not a backup.
+
+The check needs as much memory as a node. If there is not enough, the command fails and says what to stop.`,
 		Example: `  demsctl snapshot verify tonight.backup
   demsctl snapshot verify tonight.backup -o json`,
-		RunE: func(_ *cobra.Command, arguments []string) error {
-			view, err := client.VerifyBackup(arguments[0])
+		RunE: func(command *cobra.Command, arguments []string) error {
+			view, err := memory.Guard(command.Context(), func(context.Context) (*client.BackupView, error) {
+				return client.VerifyBackup(arguments[0])
+			})
 			if err != nil {
 				return err
 			}

@@ -23,8 +23,8 @@ func snapshotRotateCommand(p *cli.Program) *cobra.Command {
 The timer dems-backup of the Debian package runs this every hour.
 
 Of this cluster's backups in FOLDER, it keeps the newest 48, one a day for 30 days, and one a month
-for 12 months. Days and months without a backup are not counted. It never deletes other files, and
-deletes nothing if the cluster is at level 1 or does not tell its ID.
+for 12 months, including the current one. Days and months without a backup are not counted.
+It never deletes other files, and deletes nothing if the cluster is at level 1 or does not tell its ID.
 
 A backup is sound unless it lacks history, may have a broken state, or comes from a newer version of
 DEMS than this demsctl. An unsound backup is saved and copied, but never displaces a sound one. The
@@ -35,7 +35,8 @@ The command also leaves room for a node on the same disk, before and after savin
 For that it deletes hourly backups first, then daily and then monthly ones, but only if that makes
 enough room. It always keeps the newest sound backup, and one for today and each of the seven days before.
 If the new backup does not fit, the command measures it by downloading it without storing it. Then it
-makes room, and tries once more.`,
+makes room, and tries once more. If deleting a backup frees no space, as on a file system with
+snapshots, it deletes no more for room during the next 24 hours.`,
 		Example: `  demsctl snapshot rotate backups
   demsctl snapshot rotate backups --copy 'cp "$1" newest.backup'`,
 	}
@@ -106,7 +107,8 @@ one a day for 30 days, and one a month for 12 months. It asks no front end, and 
 
 A restore gives the cluster a new ID. The command deletes only backups with the same ID as the newest
 one, so those from before a restore stay. It first checks each backup with that ID. One that is damaged
-or lacks history gets a warning, and never displaces an intact one.`,
+or lacks history gets a warning, and never displaces an intact one. If all of them are damaged, the
+command deletes nothing and fails.`,
 		Example: `  demsctl snapshot thin backups`,
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			warn := func(err error) { fmt.Fprintf(p.Stderr, "demsctl: warning: %v\n", err) }

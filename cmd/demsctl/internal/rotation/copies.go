@@ -10,7 +10,8 @@ import (
 // ThinCopies applies the rule to a folder of copies, without a cluster. It thins out those of the cluster that has the
 // newest one, and returns how many of them it has kept and deleted.
 //
-// A copy may have broken off, so it checks each, and calls warn for those that are not sound.
+// A copy may have broken off, so it checks each, and calls warn for those that are not sound. If all of them are
+// damaged, it deletes nothing and fails.
 func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 	files, err := list(dir, time.Now())
 	if err != nil {
@@ -23,26 +24,34 @@ func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 		return 0, 0, fmt.Errorf("%s has no backup to thin out: snapshot rotate names them, from level 2 on", dir)
 	}
 
+	isAnyIntact := false
 	for _, f := range files {
-		if err := checkCopy(f.path); err != nil {
+		isIntact, doubt := checkCopy(f.path)
+		isAnyIntact = isAnyIntact || isIntact
+		if doubt != nil {
 			f.isDoubtful = true
-			warn(fmt.Errorf("%w; it takes the place of no other backup", err))
+			warn(fmt.Errorf("%w; it takes the place of no other backup", doubt))
 		}
+	}
+	if !isAnyIntact {
+		return 0, 0, fmt.Errorf("all %d backups of the current cluster in %s are damaged or unreadable, so none was "+
+			"deleted: check the command that copies them, and this disk", len(files), dir)
 	}
 
 	removed, err = removeSurplus(files)
 	return len(files) - removed, removed, err
 }
 
-func checkCopy(path string) error {
+// checkCopy returns why the backup at path is doubtful, or nil. A doubtful backup can still be intact.
+func checkCopy(path string) (isIntact bool, doubt error) {
 	view, err := client.CheckBackup(path)
 	switch {
 	case err != nil:
-		return err
+		return false, err
 	case view.Newer:
-		return fmt.Errorf("%s: it is newer than this demsctl", path)
+		return true, fmt.Errorf("%s: it is newer than this demsctl", path)
 	case !view.History.IsWhole():
-		return fmt.Errorf("%s: %s", path, view.History.Lack())
+		return true, fmt.Errorf("%s: %s", path, view.History.Lack())
 	}
-	return nil
+	return true, nil
 }

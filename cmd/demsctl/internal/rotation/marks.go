@@ -47,7 +47,7 @@ func (f *file) checkOnce() {
 		return
 	}
 
-	err := checkCopy(f.path)
+	_, err := checkCopy(f.path)
 	f.isDoubtful, f.isChecked = err != nil, true
 	if _, isUnread := errors.AsType[*fs.PathError](err); !isUnread {
 		_ = f.writeMark() // a disk that is too full for that must still be thinned out

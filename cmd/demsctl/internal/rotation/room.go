@@ -8,14 +8,18 @@ import (
 )
 
 // space is the bytes of a file system. Some on the network do not know them, and have zeros.
-type space struct{ free, all uint64 }
+type space struct {
+	free, all uint64
+	unused    uint64 // free, and what is reserved for root: it also grows while free stays at 0
+}
 
 func spaceOf(dir string) space {
 	var disk syscall.Statfs_t
 	if syscall.Statfs(dir, &disk) != nil {
 		return space{}
 	}
-	return space{uint64(disk.Bavail) * uint64(disk.Bsize), disk.Blocks * uint64(disk.Bsize)}
+	block := uint64(disk.Bsize)
+	return space{free: uint64(disk.Bavail) * block, all: disk.Blocks * block, unused: disk.Bfree * block}
 }
 
 // share is a twentieth of the disk, up to 512 MiB.
@@ -50,7 +54,8 @@ func victims(files []*file, missing uint64) (chosen []*file, areEnough bool) {
 
 // dispensable returns the backups that a full disk may lose. It keeps the newest one, the newest sound one, and a sound
 // one of today and of each of the seven days before. Those are days of the calendar: while no new backup fits, the old
-// ones must come free. If the clock is ahead, they come free too early, but are still the last to go.
+// ones must come free. If the clock is ahead, they come free too early, but are still the last to go. It also keeps
+// those that have another hard link, because deleting them frees nothing.
 func dispensable(files []*file, now time.Time) []*file {
 	var newestSound *file
 	for _, f := range files {
@@ -62,7 +67,7 @@ func dispensable(files []*file, now time.Time) []*file {
 	firstDay := now.UTC().Truncate(24*time.Hour).AddDate(0, 0, 1-essentialDays)
 	return slices.DeleteFunc(slices.Clone(files), func(f *file) bool {
 		isOfThisWeek := f.worth == essential && !f.isDoubtful && !f.at.Before(firstDay)
-		return f == files[len(files)-1] || f == newestSound || isOfThisWeek
+		return f == files[len(files)-1] || f == newestSound || isOfThisWeek || f.isLinked
 	})
 }
 

@@ -1,5 +1,5 @@
 // Package rotation keeps a folder of backups: it names them by time and cluster, and thins them out, by age (rule.go)
-// and to leave room for a node on the same disk (room.go). It never replaces a backup, and never deletes one of another
+// and to leave room for a node on the same disk (room.go, futile.go). It never replaces a backup, and never deletes one of another
 // cluster. It starts no goroutine.
 package rotation
 
@@ -17,6 +17,7 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/internal/stored/durable"
+	"dems/internal/trouble"
 )
 
 // unfinished begins the name of a backup that is being saved.
@@ -49,6 +50,7 @@ type Rotation struct {
 	size    uint64    // of the next backup, as far as it is known
 	hasLost bool      // a backup that the rule keeps was deleted for room
 
+	isFutile    bool // a deletion of this rotation has freed no space
 	sparesSound bool // the next backup is known to be doubtful, so no sound one makes way for it
 }
 
@@ -174,13 +176,7 @@ func (r *Rotation) makeRoom(ctx context.Context, goal func(space, uint64) uint64
 	if !areEnough || r.sparesSound && slices.ContainsFunc(chosen, func(f *file) bool { return !f.isExpendable() }) {
 		return false, nil
 	}
-	for _, f := range chosen {
-		r.hasLost = r.hasLost || f.worth != surplus
-		if err := f.remove(); err != nil {
-			return false, err
-		}
-	}
-	return true, nil
+	return r.removeForRoom(ctx, chosen)
 }
 
 // demandRoom makes room for a backup, or returns errNoRoom.
@@ -194,6 +190,11 @@ func (r *Rotation) demandRoom(ctx context.Context) error {
 
 func (r *Rotation) noRoomFor(size uint64) error {
 	disk, kept := r.space(r.Dir), "those of the last seven days"
+	if r.isDeletingFutile() {
+		return fmt.Errorf("%w in %s: %d MiB are free, and %d are needed. Deleting a backup freed no space, so no more "+
+			"are deleted for a day. If snapshots of the file system hold deleted files, remove some of them; otherwise "+
+			"enlarge the disk", errNoRoom, r.Dir, disk.free>>20, disk.wantedFor(size)>>20+1)
+	}
 	if r.sparesSound {
 		kept = "the sound ones, which this one would not be,"
 	}
@@ -269,11 +270,10 @@ func (r *Rotation) freeName(at time.Time) string {
 
 // doubtOf returns Rotation.Doubt. Nodes give no backup of a broken state, but those of version 0.6.0 do.
 func doubtOf(view *client.BackupView, status *client.ClusterView) string {
-	isBroken := func(node cluster.NodeView) bool { return node.Problems.Has(cluster.BrokenState) }
 	switch {
 	case view.Newer:
 		return "it is newer than this demsctl"
-	case slices.ContainsFunc(status.Nodes, isBroken):
+	case trouble.IsStateBroken(status.Nodes):
 		return "its state may be broken"
 	case !view.History.IsWhole():
 		return "it lacks history"

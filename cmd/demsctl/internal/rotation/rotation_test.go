@@ -35,6 +35,7 @@ type server struct {
 	meanwhile func() error
 	others    uint64 // bytes on the disk that are not in the folder
 	isUnsized bool   // the disk does not tell its size
+	held      uint64 // bytes of the folder that a snapshot of the file system keeps in use
 	shortage  string
 	measured  int // backups
 }
@@ -72,14 +73,15 @@ func (s *server) space(string) space {
 		return space{}
 	}
 
-	used := s.others
+	var files uint64
 	entries, _ := os.ReadDir(s.dir)
 	for _, entry := range entries {
 		info, _ := entry.Info()
-		used += uint64(info.Size())
+		files += uint64(info.Size())
 	}
 	const all = 20 << 30
-	return space{all - min(all, used), all}
+	used := s.others + max(files, s.held)
+	return space{free: all - min(all, used), all: all, unused: 2*all - used}
 }
 
 // leave fills the disk until so many bytes are free.
@@ -227,6 +229,17 @@ func TestDoubtfulBackupsDisplaceNoSoundOne(t *testing.T) {
 	}
 }
 
+func TestOneWrongNodeMakesNoBackupDoubtful(t *testing.T) {
+	for _, state := range []cluster.NodeState{cluster.Incorrect, cluster.Healthy} {
+		s := newServer(t, 1)
+		s.status.Nodes = []cluster.NodeView{{}, {}, {State: state, Problems: cluster.NewProblems(cluster.Problem{Code: cluster.BrokenState})}}
+		r := &Rotation{Source: s, Dir: s.dir, space: s.space}
+		if err := r.Run(t.Context()); err != nil || r.Path == "" || r.Doubt != "" {
+			t.Errorf("%s: %v, %q", state, err, r.Doubt)
+		}
+	}
+}
+
 // The node and its backups grow for a year, and a fifth of the backups fail.
 func TestASmallDiskServesForAYear(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -281,6 +294,67 @@ func TestNothingIsDeletedInVain(t *testing.T) {
 		if err := s.try(); !errors.Is(err, errNoRoom) || s.space("").free != least {
 			t.Errorf("%v: %d of %d are kept", err, len(s.names()), len(before))
 		}
+	})
+}
+
+func TestDeletingStopsWhenItFreesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, 1)
+		before := s.fillYear()
+		s.held = uint64(len(before)) * 100 * mebibyte
+		s.leave(s.wanted() - 500*mebibyte)
+
+		for range 10 {
+			if err := s.try(); !errors.Is(err, errNoRoom) || !strings.Contains(err.Error(), "freed no space") || s.shortage == "" {
+				t.Fatalf("%v: %s", err, s.shortage)
+			}
+			time.Sleep(time.Hour)
+		}
+		if kept := len(s.names()); kept != len(before)-1 {
+			t.Errorf("%d of %d are kept", kept, len(before))
+		}
+
+		// The snapshot has expired, and the next day's attempt finds that out.
+		s.held = 0
+		time.Sleep(day)
+		s.rotate(1, 0)
+	})
+}
+
+func TestSpaceThatComesFreeLateCounts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, 1)
+		s.held = uint64(len(s.fillYear())) * 100 * mebibyte
+		s.leave(s.wanted() - 500*mebibyte)
+
+		late := time.Now().Add(freeingTimeout / 2)
+		r := &Rotation{Source: s, Dir: s.dir, space: func(dir string) space {
+			if time.Now().After(late) {
+				s.held = 0
+			}
+			return s.space(dir)
+		}}
+		if err := r.Run(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestHardLinkedBackupsAreNotDeletedForRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, elsewhere := newServer(t, 1), t.TempDir()
+		before := s.fillYear()
+		for _, name := range before {
+			if err := os.Link(filepath.Join(s.dir, name), filepath.Join(elsewhere, name)); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		s.leave(s.wanted() - 500*mebibyte)
+		if err := s.try(); !errors.Is(err, errNoRoom) {
+			t.Error(err)
+		}
+		s.wantKept(before)
 	})
 }
 
@@ -468,5 +542,20 @@ func TestCopiesAreThinnedByTheRule(t *testing.T) {
 	kept, removed, err := ThinCopies(s.dir, func(error) { warnings++ })
 	if err != nil || kept != 51 || removed != 45 || warnings != 1 || !slices.Equal(s.names(), wanted) {
 		t.Errorf("%d kept, %d removed, %d warnings, %v: %q", kept, removed, warnings, err, s.names())
+	}
+}
+
+func TestThinningFailsIfAllCopiesAreDamaged(t *testing.T) {
+	s, whole := newServer(t, 1), smallBackup(t)
+	for hour := range 4 * 24 {
+		name := nameOf(time.Date(2020, 1, 1, hour, 0, 0, 0, time.UTC), s.status.ID)
+		if err := os.WriteFile(filepath.Join(s.dir, name), whole[:len(whole)-1], 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	_, _, err := ThinCopies(s.dir, func(error) {})
+	if err == nil || !strings.Contains(err.Error(), "all 96 backups") || len(s.names()) != 96 {
+		t.Errorf("%v, and %d are kept", err, len(s.names()))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"dems/cluster"
@@ -43,10 +44,11 @@ var periods = [...]struct {
 
 // file is a backup in a folder.
 type file struct {
-	path    string
-	at      time.Time
-	cluster string // its ID
-	bytes   uint64
+	path     string
+	at       time.Time
+	cluster  string // its ID
+	bytes    uint64
+	isLinked bool // the file has another name, too
 
 	// isDoubtful says that it may be less than it should be. Such a backup never takes the place of a sound one.
 	isDoubtful bool
@@ -80,6 +82,9 @@ func list(dir string, until time.Time) ([]*file, error) {
 		}
 
 		f := &file{path: filepath.Join(dir, entry.Name()), at: at, cluster: id, bytes: uint64(info.Size())}
+		if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+			f.isLinked = stat.Nlink > 1
+		}
 		f.readMark()
 		files = append(files, f)
 	}
