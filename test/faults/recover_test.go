@@ -18,7 +18,8 @@ import (
 // followRecoveryPage runs the commands of the manual that name the calling test, in a folder.
 func followRecoveryPage(t *testing.T, dir string) harness.Outcome {
 	t.Helper()
-	return runScript(t, dir, harness.Programs, strings.Join(manualBlocks(t, "backup-and-recovery.md", t.Name()), ""))
+	blocks := append(manualBlocks(t, "disaster-recovery.md", t.Name()), manualBlocks(t, "rolled-back-disks.md", t.Name())...)
+	return runScript(t, dir, harness.Programs, strings.Join(blocks, ""))
 }
 
 // manualBlocks returns the commands of an operators' page that name a test.

@@ -268,7 +268,7 @@ func testObstacles(t *testing.T, file string) {
 		d.run("mount --bind /var/lib/dems /var/lib/dems")
 		d.keeps(listServers, func() { d.fails("demsd restore --in-place --from empty.backup", "mount point") })
 	})
-	for _, script := range scriptsOfPage(t, "../../docs/operating/backup-and-recovery.md") {
+	for _, script := range scriptsOfPage(t, "../../docs/operating/restore.md") {
 		if strings.Contains(script, "/var/lib/dems/data") {
 			d.run(script)
 		}
