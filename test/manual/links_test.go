@@ -87,13 +87,10 @@ func TestPathsOfPages(t *testing.T) {
 }
 
 func TestIndexListsEveryPage(t *testing.T) {
-	for _, name := range pagePaths(t) {
-		index := "docs/README.md"
-		if strings.HasPrefix(name, "docs/operating/upgrade-from-") {
-			index = "docs/operating/upgrade.md" // old versions mean nothing to a new reader
-		}
+	const index = "docs/README.md"
+	listed := readPage(t, index).links()
 
-		listed := readPage(t, index).links()
+	for _, name := range pagePaths(t) {
 		found := slices.Contains(listed, name) || slices.Contains(listed, path.Dir(name))
 		if strings.HasPrefix(name, "docs/") && name != index && !found {
 			t.Errorf("%s has no link to %s", index, name)
