@@ -66,7 +66,8 @@ groups:
       - alert: DemsNodeProblem
         expr: >-
           max without (instance)
-          (dems_frontend_node_problem{code=~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing"}) == 1
+          (dems_frontend_node_problem{code=~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing"}
+            unless (dems_frontend_node_problem{code="snapshots_failing"} and ignoring (code) dems_frontend_node_healthy == 0)) == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} has the problem {{ $labels.code }}; see demsctl cluster status."
@@ -86,8 +87,12 @@ groups:
         annotations:
           summary: "Two sets of servers may be selling the same seats. Run demsctl cluster status immediately."
 
+      # An unhealthy node may have been outvoted, so its history_lost, broken_state and snapshots_failing are left to
+      # DemsAlarm, which can tell.
       - alert: DemsHistoryLost
-        expr: max without (instance, node, code) (dems_frontend_node_problem{code="history_lost"}) == 1
+        expr: >-
+          max without (instance, node, code)
+          (dems_frontend_node_problem{code="history_lost"} unless ignoring (code) dems_frontend_node_healthy == 0) == 1
         labels: {severity: critical}
         annotations:
           summary: "No node has a part of the history; see demsctl cluster status."
@@ -111,7 +116,9 @@ groups:
           summary: "{{ $labels.node }} cannot get past an entry. Keep its data folder; see demsctl cluster status."
 
       - alert: DemsBrokenState
-        expr: max without (instance, code) (dems_frontend_node_problem{code="broken_state"}) == 1
+        expr: >-
+          max without (instance, code)
+          (dems_frontend_node_problem{code="broken_state"} unless ignoring (code) dems_frontend_node_healthy == 0) == 1
         labels: {severity: critical}
         annotations:
           summary: "A bug has broken the state of {{ $labels.node }}. Sales go on while the disk lasts; see demsctl cluster status."

@@ -191,9 +191,16 @@ tests:
     input_series:
       - {series: 'dems_frontend_node_problem{instance="a",node="n1",code="stuck"}', values: 0x9 1x30}
       - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="broken_state"}', values: 0x9 1x30}
+      # n3 was outvoted.
+      - {series: 'dems_frontend_node_problem{instance="a",node="n3",code="broken_state"}', values: 1x40}
+      - {series: 'dems_frontend_node_problem{instance="a",node="n3",code="history_lost"}', values: 1x40}
+      - {series: 'dems_frontend_node_problem{instance="a",node="n3",code="snapshots_failing"}', values: 1x40}
+      - {series: 'dems_frontend_node_healthy{instance="a",node="n3"}', values: 0x40}
     alert_rule_test:
       - {alertname: DemsNodeStuck, eval_time: 9m, exp_alerts: []}
       - {alertname: DemsBrokenState, eval_time: 9m, exp_alerts: []}
+      - {alertname: DemsHistoryLost, eval_time: 9m, exp_alerts: []}
+      - {alertname: DemsNodeProblem, eval_time: 4m, exp_alerts: []}
       - alertname: DemsNodeStuck
         eval_time: 10m
         exp_alerts:
