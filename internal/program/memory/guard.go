@@ -96,7 +96,7 @@ func (m *Meter) checkRoom() error {
 		// A process that is smaller than what is left has not caused the shortage, so a small state is still accepted.
 		if pool.left() < min(pool.margin(own), own) {
 			return fmt.Errorf("%w: this command needs more than %d MiB to load the data, and other programs use %d of the "+
-				"%d MiB.\nIf DEMS is running on this machine, stop it, and run this command again. With the Debian package:\n"+
+				"%d MiB.\nIf DEMS is running on this machine, stop it while you run this command. With the Debian package:\n"+
 				"  systemctl stop dems-frontend dems-node\nOtherwise add memory, or run the command on a larger machine",
 				ErrShort, own>>20, pool.others(own)>>20, pool.Total>>20)
 		}

@@ -113,7 +113,7 @@ func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before ui
 	}
 
 	r := &recovery{dir: dir, notes: notes, machine: fsm.New(folder.Cities), segments: segmentFiles{dir: dir}}
-	err = folder.ReadSnapshot(r.restore)
+	err = folder.ReadSnapshot(func(state io.Reader) (uint64, error) { return r.restore(&interruptible{ctx, state}) })
 	if err == nil {
 		r.former = formerRunIn(dir, r.machine.Index())
 		err = r.openLogs(ctx)

@@ -23,6 +23,9 @@ const maxLost = 10_000
 func rebuildDespiteDamage(ctx context.Context, dir string, folder *storage.Stopped, before uint64) (*recovery, error) {
 	r, err := rebuild(ctx, dir, folder, before)
 	for err != nil {
+		if ctx.Err() != nil { // an interrupted read looks like a damaged snapshot
+			return nil, ctx.Err()
+		}
 		if err := folder.SkipSnapshot(ctx, err); err != nil {
 			return nil, err
 		}
