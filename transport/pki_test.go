@@ -318,7 +318,7 @@ func TestIssueRenews(t *testing.T) {
 	})
 }
 
-// TestChangeOfAuthority replaces the authority as docs/operating/access.md says, while two servers run.
+// TestChangeOfAuthority replaces the authority as docs/operating/certificates.md says, while two servers run.
 // They can connect to each other after every step.
 func TestChangeOfAuthority(t *testing.T) {
 	next := members(t)
