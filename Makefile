@@ -201,6 +201,11 @@ reference: ## write openapi.json and docs/reference again, from the tables and t
 	go test -count=1 -run '^TestOpenAPIIsGenerated$$' ./frontend/rest -args -update
 	go test -count=1 -run '^TestReference$$' ./test/manual -args -update
 
+.PHONY: bundle
+bundle: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
+bundle: ## bundle the console again, after a change in frontend/console; needs only Go
+	go run ./frontend/console/internal/bundler frontend/console frontend/internal/assets/bundle
+
 .PHONY: screenshot
 screenshot: ## take the pictures of the README and the manual again (needs chromium and pngquant)
 	DEMS_SCREENSHOT=$(CURDIR)/docs go test -count=1 -run '^TestConsole(BehindProxy)?$$/^(guide|operator)$$' ./test/browser

@@ -1,9 +1,10 @@
-// Package console holds the page for people that every front end serves: static files that are
-// embedded as they are. The page is a client of the REST interface and of nothing else.
+// Package console holds the sources of the page for people that every front end serves. The page is a client of the
+// REST interface and of nothing else. Front ends serve a bundle of these sources: run make bundle after each change.
 //
 // Modules and styles are in folders by reader: visitor, manager, door and operator. No such folder imports from
 // another. The parts that several need are in common, which imports from none of them. console.js, who.js and link.js
-// are the frame: console.js makes a Session and its views for each user.
+// are the frame: console.js makes a Session and its views for each user. It loads staff.js, and with it the folders
+// manager, door and operator, only when they are needed. visitor.css, staff.css and element.css list the style sheets.
 //
 // In common, a view reads through Load (load.js), writes through Action (action.js), and shows the states of both with
 // parts.js. Only the operator's stream of votes and sample bookings use the Api directly. Only ids.js takes an ID
@@ -24,23 +25,12 @@
 package console
 
 import (
-	"crypto/sha256"
-	"embed"
-	"encoding/hex"
-	"encoding/json"
-	"fmt"
-	"io/fs"
-	"mime"
 	"net/url"
-	"path"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
-)
 
-//go:embed *.html *.css *.js *.svg */*.css */*.js
-var embedded embed.FS
+	"dems/frontend/internal/assets"
+)
 
 // File is one of the files that a browser loads.
 type File struct {
@@ -49,36 +39,13 @@ type File struct {
 	Data []byte
 }
 
-// commentOrIndent matches the parts of a style sheet that only its authors read.
-var commentOrIndent = regexp.MustCompile(`(?ms)/\*.*?\*/|^ +`)
-
-// files returns every file by name.
-var files = sync.OnceValue(func() map[string]File {
-	all := map[string]File{}
-	for _, pattern := range []string{"*.*", "*/*.*"} {
-		names, _ := fs.Glob(embedded, pattern) // the patterns are well-formed
-		for _, name := range names {
-			data, _ := embedded.ReadFile(name) // embedded files can always be read
-			all[name] = newFile(mime.TypeByExtension(path.Ext(name)), data)
-		}
-	}
-
-	// A shop's content security policy may forbid foreign style sheets, so the element gets its own as a module.
-	sheet := string(all["hall.css"].Data) + string(all["common/hall.css"].Data)
-	styles, _ := json.Marshal(commentOrIndent.ReplaceAllString(sheet, "")) // any string works
-	all["hallstyles.js"] = newFile(all["hall.js"].Type, fmt.Appendf(nil, "export default %s;\n", styles))
-	return all
-})
-
-func newFile(mediaType string, data []byte) File {
-	sum := sha256.Sum256(data)
-	return File{Type: mediaType, Tag: `"` + hex.EncodeToString(sum[:8]) + `"`, Data: data}
-}
-
-// Find returns a file by its name, as in "common/api.js". The page itself is index.html.
+// Find returns the file that is served as /console/name. The page itself is index.html.
 func Find(name string) (file File, found bool) {
-	file, found = files()[name]
-	return file, found
+	asset, found := assets.Find(name)
+	if !found {
+		return File{}, false
+	}
+	return File{Type: asset.Type, Tag: asset.Tag, Data: asset.Plain()}, true
 }
 
 // Policy returns the content security policy of the page: it runs and shows what its own front end
@@ -93,6 +60,7 @@ func Policy(addresses []string) string {
 		speaksTo = append(speaksTo, parsed.Scheme+"://"+parsed.Host)
 	}
 	slices.Sort(speaksTo)
-	return "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src " +
-		strings.Join(slices.Compact(speaksTo), " ") + "; form-action 'none'; frame-ancestors 'none'; base-uri 'none'"
+	return "default-src 'none'; script-src 'self' " + assets.InlineScript() + "; style-src 'self'; img-src 'self'; " +
+		"connect-src " + strings.Join(slices.Compact(speaksTo), " ") +
+		"; form-action 'none'; frame-ancestors 'none'; base-uri 'none'"
 }

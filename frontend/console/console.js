@@ -1,20 +1,18 @@
 // The frame of the console: which view is shown, and to whom.
 
-import {CityView} from './manager/city.js';
-import {ClusterView} from './operator/cluster.js';
 import {Credentials, bearer, signOuts} from './common/credentials.js';
-import {DoorView} from './door/door.js';
 import {EventsView} from './visitor/events.js';
 import {Failure, asFailure} from './common/failure.js';
-import {ImportView} from './manager/import.js';
 import {listen} from './common/input.js';
 import {LinkView, takeToken} from './link.js';
-import {mark} from './operator/loom.js';
+import {mark} from './mark.js';
 import {changed, html, render} from './common/markup.js';
 import {Notices} from './notices.js';
+import {loaded} from './common/parts.js';
 import {finishSignIn} from './common/provider.js';
 import {Session} from './common/session.js';
 import {tab} from './common/storage.js';
+import visitorStyles from './visitor.css';
 import {WhoView} from './who.js';
 
 const header = /** @type {HTMLElement} */ (document.getElementById('top'));
@@ -27,12 +25,56 @@ const wishKey = 'dems-wish';
 /** @type {string | undefined} the token of a link, until the user has accepted or declined it */
 let offered = takeToken();
 
+// The styles are part of the script, so the page never runs with styles that are missing or of another version.
+const sheet = new CSSStyleSheet();
+sheet.replaceSync(visitorStyles);
+document.adoptedStyleSheets = [sheet];
+
+/** @type {typeof import('./staff.js') | undefined} */
+let staff;
+let isLoadingStaff = false;
+
+/** loadStaff fetches the views for staff, once. */
+async function loadStaff() {
+  if (isLoadingStaff) {
+    return;
+  }
+
+  isLoadingStaff = true;
+  try {
+    staff = await import('./staff.js');
+  } catch {
+    dispatchEvent(new Event('filemissing')); // see recovery.js
+    return;
+  }
+  sheet.replaceSync(staff.styles);
+  changed();
+}
+
+/**
+ * placeholder stands in for a view of staff.js until that is loaded.
+ * @param {() => string} title
+ * @returns {import('./common/types.js').View}
+ */
+function placeholder(title) {
+  return {
+    get title() {
+      return title();
+    },
+    handlers: {},
+    start: loadStaff,
+    render: () => loaded({}, 'this page', () => ''),
+  };
+}
+
 /** Frame holds a session and its views. */
 class Frame {
   /** @type {import('./common/types.js').View | undefined} */
   shown = undefined;
   /** @type {LinkView | undefined} */
   #link = undefined;
+  /** @type {ReturnType<typeof import('./staff.js').viewsFor> | undefined} */
+  #staffViews = undefined;
   #left = new AbortController();
 
   /**
@@ -42,16 +84,14 @@ class Frame {
   constructor(credentials, problem) {
     this.session = new Session(credentials, (failure) => this.#reject(failure));
     this.notices = new Notices(this.session);
-    this.cluster = new ClusterView(this.session);
-    const city = new CityView(this.session);
 
     /** @type {Record<string, import('./common/types.js').View>} */
     this.views = {
-      city,
-      import: new ImportView(this.session, (month) => city.showMonth(month)),
+      city: placeholder(() => this.session.cityName(this.session.homeCity)),
+      import: placeholder(() => 'Import'),
       events: new EventsView(this.session),
-      door: new DoorView(this.session),
-      cluster: this.cluster,
+      door: placeholder(() => 'Door'),
+      cluster: placeholder(() => 'Cluster'),
       who: new WhoView(this.session, enter, problem),
     };
   }
@@ -64,6 +104,7 @@ class Frame {
 
   /** draw shows the view that the address names, if the user may see it. */
   draw() {
+    this.#addStaffViews();
     offered = takeToken() ?? offered;
     const name = offered ? 'who' : this.#route();
     const view = offered ? this.#linkView(offered) : this.views[name];
@@ -81,6 +122,17 @@ class Frame {
     render(header, this.#header());
     render(notices, this.notices.render());
     render(main, view.render());
+  }
+
+  #addStaffViews() {
+    // A manager who starts in the events view would otherwise need the network, or even a reload, in mid-sale.
+    if (this.session.role === 'manager') {
+      loadStaff();
+    }
+    if (staff && !this.#staffViews) {
+      this.#staffViews = staff.viewsFor(this.session);
+      Object.assign(this.views, this.#staffViews);
+    }
   }
 
   /** route returns the name of the view to show, and corrects the address. */
@@ -153,11 +205,12 @@ class Frame {
 
   #header() {
     const {user, role, identity, isStranger, siteName} = this.session;
+    const nodes = this.#staffViews?.cluster.columns() ?? [];
     const nobody = html`<b>${isStranger ? 'Sign in' : 'Who are you?'}</b>`;
     const current = (/** @type {string} */ name) => this.views[name] === this.shown && html`aria-current="page"`;
     return html`
       ${siteName ? html`<a class="brand venue" href="#${this.#home()}"><bdi>${siteName}</bdi></a>` : html`
-        <a class="brand" href="#${this.#home()}" aria-label="DEMS">${mark(this.cluster.columns())} DEMS</a>`}
+        <a class="brand" href="#${this.#home()}" aria-label="DEMS">${mark(nodes)} DEMS</a>`}
       <nav aria-label="Main">${this.#tabs().map((name) => html`
         <a data-key="${name}" href="#${name}" ${current(name)}>${this.views[name].title}</a>`)}</nav>
       ${identity.value && html`

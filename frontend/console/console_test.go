@@ -1,26 +1,52 @@
 package console
 
 import (
-	"bytes"
-	"compress/gzip"
+	"crypto/sha256"
+	"fmt"
+	"os"
 	"path"
+	"path/filepath"
 	"regexp"
-	"slices"
+	"strings"
 	"testing"
+
+	"dems/frontend/internal/assets"
 )
+
+func readFile(t *testing.T, name string) string {
+	t.Helper()
+	content, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(content)
+}
+
+// TestBundleIsFresh compares the sources with those that the bundle was made from. A new source matters only once
+// another one imports it. TestBundleIsReproducible in test/browser also checks the bundle's content.
+func TestBundleIsFresh(t *testing.T) {
+	list := readFile(t, "../internal/assets/bundle/sources.sha256")
+	for line := range strings.SplitSeq(strings.TrimSpace(list), "\n") {
+		sum, name, _ := strings.Cut(line, "  ")
+		content, err := os.ReadFile(name)
+		if err != nil || fmt.Sprintf("%x", sha256.Sum256(content)) != sum {
+			t.Errorf("%q has changed since the console was bundled; run make bundle", name)
+		}
+	}
+}
 
 // TestImportsGoDown checks the imports of code and of types, which tsc follows wherever they lead.
 func TestImportsGoDown(t *testing.T) {
 	imported := regexp.MustCompile(`(?:from |import\()'(\.[^']+)'`)
 
 	imports := 0
-	for name, file := range files() {
-		folder := path.Dir(name)
-		for _, match := range imported.FindAllStringSubmatch(string(file.Data), -1) {
+	names, _ := filepath.Glob("*/*.js") // the frame, in this folder, may import from any other
+	for _, name := range names {
+		folder := filepath.Dir(name)
+		for _, match := range imported.FindAllStringSubmatch(readFile(t, name), -1) {
 			imports++
 			target := path.Join(folder, match[1])
-			isFrame := folder == "."
-			if other := path.Dir(target); !isFrame && other != folder && other != "common" {
+			if other := path.Dir(target); other != folder && other != "common" {
 				t.Errorf("%s imports %s; move the shared part to common", name, target)
 			}
 		}
@@ -30,30 +56,31 @@ func TestImportsGoDown(t *testing.T) {
 	}
 }
 
-// TestElementIsSmall adds up the modules that the page of a shop loads.
-func TestElementIsSmall(t *testing.T) {
-	imported := regexp.MustCompile(`from '(\.[^']+)'`)
-
-	var packed bytes.Buffer
-	names := []string{"hall.js"}
-	for i := 0; i < len(names); i++ {
-		file, found := Find(names[i])
-		if !found {
-			t.Fatalf("%s is missing", names[i])
+// TestStyleSheetsAreListed expects all sheets in staff.css, and only those for visitors in visitor.css.
+func TestStyleSheetsAreListed(t *testing.T) {
+	staff, visitor := readFile(t, "staff.css"), readFile(t, "visitor.css")
+	names, _ := filepath.Glob("*/*.css") // the pattern is well-formed
+	for _, name := range append(names, "base.css") {
+		rule := fmt.Sprintf("@import './%s';", filepath.ToSlash(name))
+		if !strings.Contains(staff, rule) {
+			t.Errorf("staff.css lacks %s", rule)
 		}
-		packer := gzip.NewWriter(&packed)
-		_, _ = packer.Write(file.Data) // a buffer takes everything
-		_ = packer.Close()
 
-		for _, match := range imported.FindAllSubmatch(file.Data, -1) {
-			if name := path.Join(path.Dir(names[i]), string(match[1])); !slices.Contains(names, name) {
-				names = append(names, name)
-			}
+		folder := filepath.Dir(name)
+		isForVisitors := folder == "." || folder == "common" || folder == "visitor"
+		if listed := strings.Contains(visitor, rule); listed != isForVisitors {
+			t.Errorf("visitor.css has %s: %t, want %t", rule, listed, isForVisitors)
 		}
 	}
+}
 
-	t.Logf("%s: %d bytes compressed", names, packed.Len())
-	if packed.Len() >= 40<<10 || !slices.Contains(names, "common/hallmap.js") {
-		t.Error("the element has to load the console's map, in less than 40 KiB")
+// TestElementIsSmall checks the one file that the page of a shop loads.
+func TestElementIsSmall(t *testing.T) {
+	element, found := assets.Find(assets.Element)
+	if !found {
+		t.Fatal("the bundle has no element")
+	}
+	if size := len(element.Gzip()); size >= 40<<10 {
+		t.Errorf("the element has %d bytes when compressed, want less than 40 KiB", size)
 	}
 }

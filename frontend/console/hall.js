@@ -5,7 +5,7 @@ import {placeWords, statesIn} from './common/hall.js';
 import {HallCart} from './hallcart.js';
 import {HallMap} from './common/hallmap.js';
 import {HallReader} from './hallreader.js';
-import styles from './hallstyles.js';
+import styles from './element.css';
 import {fill, hallWords} from './common/hallwords.js';
 import {eventOf, keyOf} from './common/keys.js';
 import {html, render} from './common/markup.js';
@@ -41,6 +41,7 @@ const defaultWords = {
   notAllowed: 'This page may not show the hall. Start the front end with --cors-origins {origin}.',
 };
 
+// A shop's content security policy may forbid foreign style sheets, but not one that a script constructs.
 const sheet = new CSSStyleSheet();
 sheet.replaceSync(styles);
 

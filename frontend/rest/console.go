@@ -1,25 +1,23 @@
 package rest
 
 import (
-	"bytes"
 	"cmp"
-	"compress/gzip"
 	"context"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
-	"sync"
 
 	"dems"
 	"dems/access"
 	"dems/frontend/console"
+	"dems/frontend/internal/assets"
 	"dems/frontend/rest/internal/api"
 )
 
 // consoleFiles serves the console.
 type consoleFiles struct {
 	signIns func() []access.SignIn // the identity providers at which it signs people in
-	packed  sync.Map               // the gzip of a module, by its ETag
 }
 
 // routes returns the routes of the console. They are for people, so openapi.json leaves them out.
@@ -34,70 +32,87 @@ func (c *consoleFiles) routes() []route {
 }
 
 // lend serves a module to a page of any origin, so that <dems-hall> can say if that origin may not read events.
-func (c *consoleFiles) lend(ctx context.Context, x *exchange) error {
-	if !strings.HasSuffix(x.variables["file"], ".js") {
+func (c *consoleFiles) lend(_ context.Context, x *exchange) error {
+	name := fileName(x)
+	if !strings.HasSuffix(name, ".js") {
 		return &dems.Error{Code: dems.NotFound}
+	}
+	if name == "hall.js" {
+		name = assets.Element
 	}
 
 	x.header.Set("Access-Control-Allow-Origin", "*")
-	x.header.Set("Vary", "Accept-Encoding")
-	if err := c.serve(ctx, x); err != nil {
-		return err
-	}
-
-	encodings := strings.Split(strings.ReplaceAll(x.request.Header.Get("Accept-Encoding"), " ", ""), ",")
-	if slices.Contains(encodings, "gzip") {
-		c.compress(x)
-	}
-	return nil
-}
-
-// compress replaces the file in a response with its gzip, which is made once.
-func (c *consoleFiles) compress(x *exchange) {
-	tag := x.header.Get("Etag")
-	x.header.Set("Etag", "W/"+tag)
-	if x.status == http.StatusNotModified {
-		return
-	}
-
-	packed, found := c.packed.Load(tag)
-	if !found {
-		var buffer bytes.Buffer
-		packer := gzip.NewWriter(&buffer)
-		_, _ = packer.Write(x.output) // a buffer takes everything
-		_ = packer.Close()
-		packed, _ = c.packed.LoadOrStore(tag, buffer.Bytes())
-	}
-	x.header.Set("Content-Encoding", "gzip")
-	x.output = append(x.output[:0], packed.([]byte)...)
+	return c.sendFile(x, name)
 }
 
 // serve serves a file of the console. It reveals nothing, so every page may lead there: identity
 // providers do, and add parameters of their own.
 func (c *consoleFiles) serve(_ context.Context, x *exchange) error {
-	name := cmp.Or(x.variables["file"], "index.html")
+	return c.sendFile(x, fileName(x))
+}
+
+func fileName(x *exchange) string {
+	name := cmp.Or(x.variables["file"], assets.Page)
 	if folder := x.variables["folder"]; folder != "" {
-		name = folder + "/" + name
+		return folder + "/" + name
+	}
+	return name
+}
+
+// sendFile makes a file the response. All requests share its bytes, so a crowd costs no copies and no compression.
+func (c *consoleFiles) sendFile(x *exchange, name string) error {
+	file, found := assets.Find(name)
+	if !found {
+		return &dems.Error{Code: dems.NotFound} // with no-store, because another front end may have the file
 	}
 
-	file, found := console.Find(name)
-	if !found {
-		return &dems.Error{Code: dems.NotFound}
+	content, tag := file.Plain, file.Tag
+	isPacked := acceptsGzip(x.request.Header)
+	if isPacked {
+		content, tag = file.Gzip, "W/"+file.Tag
 	}
-	var addresses []string
-	for _, provider := range c.signIns() {
-		addresses = append(addresses, provider.Token)
+	lifetime := "no-cache"
+	if file.IsImmutable {
+		lifetime = "public, max-age=31536000, immutable"
 	}
-	x.header.Set("Content-Security-Policy", console.Policy(addresses))
+
+	x.header.Set("Content-Security-Policy", c.policy())
 	x.header.Set("Referrer-Policy", "no-referrer")
 	x.header.Set("X-Content-Type-Options", "nosniff")
-	x.header.Set("Cache-Control", "no-cache")
-	x.header.Set("Etag", file.Tag)
+	x.header.Set("Cache-Control", lifetime)
+	x.header.Add("Vary", "Accept-Encoding")
+	x.header.Set("Etag", tag)
 	if slices.Contains(api.OriginalTags(x.precondition("If-None-Match")), strings.Trim(file.Tag, `"`)) {
 		x.status = http.StatusNotModified
 		return nil
 	}
+
+	if isPacked {
+		x.header.Set("Content-Encoding", "gzip")
+	}
 	x.header.Set("Content-Type", file.Type)
-	x.output = append(x.output, file.Data...)
+	x.output = slices.Clip(content())
 	return nil
+}
+
+func (c *consoleFiles) policy() string {
+	var addresses []string
+	for _, provider := range c.signIns() {
+		addresses = append(addresses, provider.Token)
+	}
+	return console.Policy(addresses)
+}
+
+// acceptsGzip reports whether Accept-Encoding lists gzip, with a weight above zero if it has one.
+func acceptsGzip(header http.Header) bool {
+	for _, list := range header["Accept-Encoding"] {
+		for item := range strings.SplitSeq(strings.ToLower(list), ",") {
+			coding, parameter, hasWeight := strings.Cut(item, ";")
+			if strings.TrimSpace(coding) == "gzip" {
+				weight, _ := strconv.ParseFloat(strings.TrimPrefix(strings.TrimSpace(parameter), "q="), 64) // 0 if malformed
+				return !hasWeight || weight > 0
+			}
+		}
+	}
+	return false
 }

@@ -1,9 +1,12 @@
 package rest
 
 import (
+	"compress/gzip"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,12 +28,23 @@ func TestConsole(t *testing.T) {
 	if response.StatusCode != 200 || !strings.Contains(policy, "connect-src 'self' https://id.example.org:8443;") || strings.Contains(policy, "unsafe") {
 		t.Errorf("%d, policy %q", response.StatusCode, policy)
 	}
-	files := regexp.MustCompile(`/console/[a-z/]+\.[a-z]+`).FindAllString(body, -1)
-	if len(files) < 5 {
+	files := regexp.MustCompile(`/console/bundle/[\w.-]+`).FindAllString(body, -1)
+	if len(files) < 2 {
 		t.Fatalf("the page names %v", files)
 	}
-	for _, file := range files {
+	for _, file := range append(files, "/", "/embed/hall.js", "/console/console.js", "/console/base.css", "/embed/hallstyles.js") {
 		response, content := load(file)
+		lifetime := "no-cache"
+		if slices.Contains(files, file) {
+			lifetime = "public, max-age=31536000, immutable"
+		}
+		if response.Header.Get("Cache-Control") != lifetime || response.Header.Get("Vary") != "Accept-Encoding" {
+			t.Errorf("%s: %v, want it cached as %s for each encoding", file, response.Header, lifetime)
+		}
+		if _, packed := load(file, "Accept-Encoding", "gzip"); gunzip(t, packed) != content {
+			t.Errorf("%s has another content when it is compressed", file)
+		}
+
 		tag := response.Header.Get("Etag")
 		if response.StatusCode != 200 || content == "" || tag == "" || response.Header.Get("X-Content-Type-Options") != "nosniff" {
 			t.Errorf("%s: %d %v", file, response.StatusCode, response.Header)
@@ -48,7 +62,33 @@ func TestConsole(t *testing.T) {
 	if lent.Header.Get("Access-Control-Allow-Origin") != "*" || len(packed) > len(plain)/2 || !strings.Contains(plain, "dems-hall") {
 		t.Errorf("the element has %d bytes, and %d with %v", len(plain), len(packed), lent.Header)
 	}
-	if response, body := load("/console/console.go"); response.StatusCode != 404 {
-		t.Errorf("%d %s", response.StatusCode, body)
+	for _, file := range []string{"/console/console.go", "/console/bundle/console-AAAAAAAA.js", "/embed/base.css"} {
+		if response, _ := load(file); response.StatusCode != 404 || response.Header.Get("Cache-Control") != "no-store" {
+			t.Errorf("%s: %d %v", file, response.StatusCode, response.Header)
+		}
+	}
+}
+
+func gunzip(t *testing.T, packed string) string {
+	t.Helper()
+	reader, err := gzip.NewReader(strings.NewReader(packed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	plain, err := io.ReadAll(reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(plain)
+}
+
+func TestAcceptsGzip(t *testing.T) {
+	for value, want := range map[string]bool{
+		"gzip, deflate, br, zstd": true, "br;q=1.0, GZIP; q=0.5": true,
+		"": false, "identity": false, "gzip;q=0": false, "br, gzip;q=0.000": false,
+	} {
+		if got := acceptsGzip(http.Header{"Accept-Encoding": {value}}); got != want {
+			t.Errorf("%q: %t, want %t", value, got, want)
+		}
 	}
 }

@@ -26,7 +26,7 @@ func testPageCutChanges(t *testing.T, p *consoleProxy) {
 	w.has(1, "[data-do=choose]")
 
 	const read = `Boolean(window.outcome = '', (async () => {
-	  const [{Api}, {readChanges}] = await Promise.all([import('./console/common/api.js'), import('./console/common/feed.js')]);
+	  const [{Api}, {readChanges}] = await Promise.all([import('./sources/common/api.js'), import('./sources/common/feed.js')]);
 	  const {signal} = new AbortController();
 	  const api = new Api({current: async () => ({'Dems-User': 'TORM0001'})}, signal, () => {});
 	  window.outcome = await readChanges(api, {filter: {}, last: 77}, signal).then(
@@ -94,7 +94,7 @@ func expectOnlyWholeFiles(t *testing.T, p *consoleProxy, w *window, pattern, but
 func testPageChecksum(t *testing.T, p *consoleProxy) {
 	w := p.open("TORC0001", 1400)
 	evaluate[bool](w, `Boolean((async () => {
-	  const {endsWithChecksum} = await import('./console/common/checksum.js');
+	  const {endsWithChecksum} = await import('./sources/common/checksum.js');
 	  const wrong = [];
 	  for (const size of [0, 1, 55, 56, 63, 64, 119, 120, 2 ** 20 - 9, 2 ** 20 - 8, 2 ** 21 + 1]) {
 	    const content = new Uint8Array(size).map((_, i) => i % 251);

@@ -85,7 +85,7 @@ func testPageReadsPlans(t *testing.T, p *consoleProxy) {
 	}
 
 	w := p.open(visitor, desk)
-	evaluate[bool](w, `Boolean(import('./console/common/hall.js').then((module) => Object.assign(window, module)))`)
+	evaluate[bool](w, `Boolean(import('./sources/common/hall.js').then((module) => Object.assign(window, module)))`)
 	w.until(`'hallOf' in window`)
 	got := evaluate[[]string](w, `(window.places = hallOf(`+planOf(rows)+`).places).map((p) => p.name + p.followsAisle)`)
 	if len(got) != plan.Len() {

@@ -25,6 +25,8 @@ import (
 // consolePrefix is the path under which the proxy serves the front end. It serves nothing else.
 const consolePrefix = "/dems"
 
+const consoleSources = "../../frontend/console"
+
 // pageClock makes it noon on Sunday 15 May 2033 in a page. The variable ahead moves its clock.
 const pageClock = `
   var ahead = new Date(2033, 4, 15, 12) - Date.now();
@@ -67,6 +69,7 @@ func startConsoleProxy(t *testing.T, browser context.Context, config rest.Config
 	p := &consoleProxy{t: t, browser: browser, cluster: cluster, frontEnd: rest.NewHandler(cluster, config)}
 	p.faults = map[string]proxyFault{
 		"GET /v1/trouble": answerWith(http.StatusOK, "application/json", "{}"), // one node of the fake is always down
+		"GET /sources/":   serveSource,
 	}
 	server := httptest.NewUnstartedServer(http.StripPrefix(consolePrefix, p))
 	server.Config.SetKeepAlivesEnabled(false) // else the browser itself repeats a request whose connection is cut
@@ -120,6 +123,11 @@ func (p *consoleProxy) delay(pattern string) (release func()) {
 }
 
 func passOn(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) { frontEnd.ServeHTTP(w, r) }
+
+// serveSource serves a module as it is written, to the tests that call its functions. No front end serves these.
+func serveSource(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+	http.StripPrefix("/sources/", http.FileServer(http.Dir(consoleSources))).ServeHTTP(w, r)
+}
 
 func dropConnection(http.ResponseWriter, *http.Request, http.Handler) { panic(http.ErrAbortHandler) }
 

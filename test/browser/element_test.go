@@ -30,11 +30,15 @@ func (p *consoleProxy) serveShopPage(markup string) (origin string) {
 
 // admitStrangers gives the requests of pages to a front end that accepts no token.
 func (p *consoleProxy) admitStrangers(config rest.Config) {
+	guarded := p.frontEndForStrangers(config)
+	p.on("/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { guarded.ServeHTTP(w, r) })
+}
+
+func (p *consoleProxy) frontEndForStrangers(config rest.Config) http.Handler {
 	config.Verify = func(string) (access.Identity, error) {
 		return access.Identity{}, &dems.Error{Code: dems.Unauthenticated}
 	}
-	guarded := rest.NewHandler(p.cluster, config)
-	p.on("/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { guarded.ServeHTTP(w, r) })
+	return rest.NewHandler(p.cluster, config)
 }
 
 // placeIn returns an expression for a place in a <dems-hall>.

@@ -74,7 +74,8 @@ func (w *window) inspectLooks(view, selector string, widths ...int64) {
 // inspect audits the view as it is shown, and saves its picture.
 func (w *window) inspect(view string) {
 	w.t.Helper()
-	// A new page has its elements before its styles, but the browser shows nothing until then.
+	// A new page has its elements before its styles. Those of the console come with its script.
+	w.until(`!document.querySelector('main.view') || document.adoptedStyleSheets.length > 0`)
 	w.until(`[...document.querySelectorAll('link[rel=stylesheet]')].every(({sheet}) => sheet !== null)`)
 	if evaluate[bool](w, `document.querySelector('.floor') !== null`) {
 		w.awaitFrames() // a map fits itself to a new width only then

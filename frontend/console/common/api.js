@@ -6,7 +6,7 @@ import {Connection} from './connection.js';
 import {Failure} from './failure.js';
 import {deadline, either} from './time.js';
 
-/** root is the address of the front end. A proxy may serve it under any path. */
+/** root is the address of the front end. A proxy may serve it under any path. Scripts are in console/bundle/. */
 const root = new URL('../../', import.meta.url);
 
 const connection = new Connection(root.href);

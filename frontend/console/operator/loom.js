@@ -7,16 +7,6 @@ import {operations} from '../common/words.js';
 /** @typedef {import('./compare.js').Column} Column */
 
 /**
- * mark is the cluster in the corner of every page: a bar a node.
- * @param {Column[]} columns none where the nodes are not known
- */
-export function mark(columns) {
-  const looks = columns.length > 0 ? columns.map(({look}) => look) : ['', '', ''];
-  return html`<svg class="mark" viewBox="0 0 ${looks.length * 9 - 3} 20" aria-hidden="true">
-    ${looks.map((look, index) => html`<rect x="${index * 9}" width="6" height="20" class="${look}"/>`)}</svg>`;
-}
-
-/**
  * @param {Column[]} columns
  * @param {string} leader
  * @param {import('./tape.js').Tape} tape

@@ -1,0 +1,174 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/template"
+
+	"github.com/evanw/esbuild/pkg/api"
+	"github.com/go-json-experiment/json"
+)
+
+// servedFolder is the folder below /console/ in which front ends serve the files whose names have a hash.
+const servedFolder = "bundle"
+
+// browsers are the oldest versions that index.html promises to work in.
+var browsers = []api.Engine{
+	{Name: api.EngineSafari, Version: "16.4"},
+	{Name: api.EngineFirefox, Version: "121"},
+	{Name: api.EngineChrome, Version: "111"},
+}
+
+// staffFolders have the code and styles that visitors must not load.
+var staffFolders = []string{"manager", "door", "operator"}
+
+// page has the values for the template index.html. Paths are relative to /console/.
+type page struct {
+	Icon     string
+	Script   string
+	Imports  []string // of Script; the page lists them so that browsers fetch everything in one round trip
+	Recovery string   // the text of the inline script
+}
+
+// output is what esbuild's metafile says about a file that it has built.
+type output struct {
+	EntryPoint string              `json:"entryPoint"`
+	Inputs     map[string]struct{} `json:"inputs"`
+	Imports    []struct {
+		Path string `json:"path"`
+		Kind string `json:"kind"`
+	} `json:"imports"`
+}
+
+// bundle returns the content of each file to serve, by name.
+func bundle(sources string) (map[string][]byte, error) {
+	options := optionsFor(sources, "console.js", "mark.svg")
+	options.Splitting = true
+	options.Metafile = true
+	options.EntryNames = "[name]-[hash]"
+	result, err := build(options)
+	if err != nil {
+		return nil, err
+	}
+	values, err := describePage(result.Metafile)
+	if err != nil {
+		return nil, err
+	}
+
+	files := map[string][]byte{}
+	for _, file := range result.OutputFiles {
+		files[filepath.Base(file.Path)] = file.Contents
+	}
+
+	// The element shares no file with the console, so it works whichever version answers a shop's one request.
+	if files["element.js"], err = buildOne(optionsFor(sources, "hall.js")); err != nil {
+		return nil, err
+	}
+	files["index.html"], err = renderPage(sources, values)
+	return files, err
+}
+
+// describePage finds the files that every visitor loads, and fails if they contain code for staff.
+func describePage(metafile string) (values page, err error) {
+	var meta struct {
+		Outputs map[string]output `json:"outputs"`
+	}
+	if err := json.Unmarshal([]byte(metafile), &meta); err != nil {
+		return page{}, err
+	}
+	for name, file := range meta.Outputs {
+		switch {
+		case file.EntryPoint == "console.js":
+			values.Script = name
+		case path.Ext(name) == ".svg":
+			values.Icon = name
+		}
+	}
+
+	loaded := []string{values.Script}
+	for i := 0; i < len(loaded); i++ {
+		file := meta.Outputs[loaded[i]]
+		for source := range file.Inputs {
+			if slices.Contains(staffFolders, path.Dir(source)) {
+				return page{}, fmt.Errorf("visitors would load %s; import it only through staff.js", source)
+			}
+		}
+		for _, imported := range file.Imports {
+			if imported.Kind == "import-statement" && !slices.Contains(loaded, imported.Path) {
+				loaded = append(loaded, imported.Path)
+			}
+		}
+	}
+	values.Imports = loaded[1:]
+	return values, nil
+}
+
+func renderPage(sources string, values page) ([]byte, error) {
+	options := optionsFor(sources, "recovery.js")
+	options.Format = api.FormatIIFE
+	recovery, err := buildOne(options)
+	if err != nil {
+		return nil, err
+	}
+	values.Recovery = string(bytes.TrimSpace(recovery))
+
+	index, err := template.ParseFiles(filepath.Join(sources, "index.html"))
+	if err != nil {
+		return nil, err
+	}
+	var text bytes.Buffer
+	err = index.Execute(&text, values)
+	return text.Bytes(), err
+}
+
+func optionsFor(sources string, entryPoints ...string) api.BuildOptions {
+	return api.BuildOptions{
+		AbsWorkingDir:     sources,
+		EntryPoints:       entryPoints,
+		Outdir:            servedFolder, // only for the names: esbuild writes nothing
+		Bundle:            true,
+		Format:            api.FormatESModule,
+		Engines:           browsers,
+		MinifyWhitespace:  true,
+		MinifyIdentifiers: true,
+		MinifySyntax:      true,
+		Loader:            map[string]api.Loader{".svg": api.LoaderCopy},
+		Plugins:           []api.Plugin{stylesAsText(sources)},
+	}
+}
+
+// stylesAsText gives a script that imports a style sheet the text of that sheet, bundled and minified.
+func stylesAsText(sources string) api.Plugin {
+	load := func(file api.OnLoadArgs) (api.OnLoadResult, error) {
+		options := optionsFor(sources, file.Path)
+		options.Plugins = nil
+		styles, err := buildOne(options)
+		return api.OnLoadResult{Contents: new(string(styles)), Loader: api.LoaderText}, err
+	}
+	return api.Plugin{Name: "styles as text", Setup: func(plugin api.PluginBuild) {
+		plugin.OnLoad(api.OnLoadOptions{Filter: `\.css$`}, load)
+	}}
+}
+
+// build runs esbuild, and treats its warnings as errors.
+func build(options api.BuildOptions) (api.BuildResult, error) {
+	result := api.Build(options)
+	if problems := slices.Concat(result.Errors, result.Warnings); len(problems) > 0 {
+		return result, errors.New(strings.Join(api.FormatMessages(problems, api.FormatMessagesOptions{}), ""))
+	}
+	return result, nil
+}
+
+// buildOne is build for options that produce a single file.
+func buildOne(options api.BuildOptions) ([]byte, error) {
+	result, err := build(options)
+	if err != nil {
+		return nil, err
+	}
+	return result.OutputFiles[0].Contents, nil
+}

@@ -1,0 +1,53 @@
+// Recovery from a missing script. During an upgrade, the page can come from one version, and a front end of another
+// version then doesn't have its files. This script is part of the page itself, because any file could be missing.
+//
+// A reload loses no seats: the cluster keeps the holds, and the tab keeps the sign-in.
+
+/** hasSwitched is true once this page has tried the files of another version. */
+let hasSwitched = false;
+
+/** pause waits between a half and one and a half seconds, so that a crowd doesn't retry in step. */
+function pause() {
+  return new Promise((resolve) => setTimeout(resolve, 500 + Math.random() * 1000));
+}
+
+/** currentPage returns the page of whichever front end serves the files. It waits for as long as none does. */
+async function currentPage() {
+  for (;;) {
+    const response = await fetch('./console/index.html', {cache: 'no-store'}).catch(() => undefined);
+    const text = response?.ok && await response.text().catch(() => undefined);
+    if (text) {
+      return new DOMParser().parseFromString(text, 'text/html');
+    }
+    await pause();
+  }
+}
+
+/** reload is the only way to retry a module, because browsers remember a failure for as long as the page lives. */
+async function reload() {
+  await pause();
+  await currentPage(); // without a front end, the browser would show its own error page, which never retries
+  location.reload();
+}
+
+/**
+ * switchVersion starts the console from the files of the other version. A reload would not help for as long as a
+ * cache or a proxy keeps returning this page.
+ * @param {HTMLScriptElement} failed
+ */
+async function switchVersion(failed) {
+  const page = await currentPage();
+  const source = page.querySelector('script[src]')?.getAttribute('src');
+  if (hasSwitched || !source || source === failed.getAttribute('src')) {
+    await reload();
+    return;
+  }
+
+  hasSwitched = true;
+  const script = Object.assign(document.createElement('script'), {type: 'module', src: source});
+  document.body.replaceWith(page.body);
+  document.head.append(...page.querySelectorAll('link'), script);
+}
+
+addEventListener('error', ({target}) => target instanceof HTMLScriptElement && switchVersion(target), {capture: true});
+addEventListener('filemissing', reload);

@@ -1,0 +1,122 @@
+// Package assets holds the files that a front end serves to browsers. It starts no goroutine.
+//
+// The directory bundle is generated from frontend/console by make bundle, and is already compressed.
+//
+// console-0.7.0.zip has the files of the last version that served its modules one by one, under names without a hash.
+// During an upgrade, a page of that version gets each module from whichever front end answers. Modules of two versions
+// don't fit together, so those names keep their content, and the archive never changes.
+package assets
+
+import (
+	"archive/zip"
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"embed"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"io/fs"
+	"mime"
+	"path"
+	"strings"
+	"sync"
+)
+
+// The files of the bundle whose names have no hash, because their addresses are fixed.
+const (
+	Page    = "index.html"
+	Element = "element.js" // <dems-hall>
+)
+
+//go:embed bundle/*.gz
+var bundle embed.FS
+
+//go:embed console-0.7.0.zip
+var releasedArchive []byte
+
+// File is a file for browsers. Callers share its content, and must not change it.
+type File struct {
+	Type        string // media type
+	Tag         string // an ETag: it changes with the content
+	IsImmutable bool   // its name contains a hash of its content
+
+	// Plain and Gzip return the content. The form that is not embedded is computed once, on first use.
+	Plain, Gzip func() []byte
+}
+
+// Find returns the file that is served as /console/name.
+func Find(name string) (file *File, found bool) {
+	if file, found = bundled()[name]; !found {
+		file, found = released()[name]
+	}
+	return file, found
+}
+
+// InlineScript returns the source expression with which a content security policy allows the script inside the page.
+var InlineScript = sync.OnceValue(func() string {
+	_, rest, _ := bytes.Cut(bundled()[Page].Plain(), []byte("<script>"))
+	script, _, _ := bytes.Cut(rest, []byte("</script>"))
+	sum := sha256.Sum256(script)
+	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
+})
+
+var bundled = sync.OnceValue(func() map[string]*File {
+	files := map[string]*File{}
+	for _, entry := range must(bundle.ReadDir("bundle")) {
+		packed := must(bundle.ReadFile("bundle/" + entry.Name()))
+		name := strings.TrimSuffix(entry.Name(), ".gz")
+		file := &File{
+			Type:        mime.TypeByExtension(path.Ext(name)),
+			Tag:         tagOf(packed),
+			IsImmutable: name != Page && name != Element,
+			Plain:       sync.OnceValue(func() []byte { return decompress(packed) }),
+			Gzip:        func() []byte { return packed },
+		}
+		if file.IsImmutable {
+			name = "bundle/" + name
+		}
+		files[name] = file
+	}
+	return files
+})
+
+var released = sync.OnceValue(func() map[string]*File {
+	archive := must(zip.NewReader(bytes.NewReader(releasedArchive), int64(len(releasedArchive))))
+	files := map[string]*File{}
+	for _, entry := range archive.File {
+		plain := must(fs.ReadFile(archive, entry.Name))
+		files[entry.Name] = &File{
+			Type:  mime.TypeByExtension(path.Ext(entry.Name)),
+			Tag:   tagOf(plain),
+			Plain: func() []byte { return plain },
+			Gzip:  sync.OnceValue(func() []byte { return compress(plain) }),
+		}
+	}
+	return files
+})
+
+func tagOf(content []byte) string {
+	sum := sha256.Sum256(content)
+	return fmt.Sprintf(`"%x"`, sum[:8])
+}
+
+func compress(plain []byte) []byte {
+	var packed bytes.Buffer
+	packer := gzip.NewWriter(&packed)
+	_, _ = packer.Write(plain) // a buffer takes everything
+	_ = packer.Close()
+	return packed.Bytes()
+}
+
+func decompress(packed []byte) []byte {
+	return must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(packed)))))
+}
+
+// must is for reading embedded files, which fails only if the binary was built from a damaged source tree.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(fmt.Errorf("assets: %w", err))
+	}
+	return value
+}

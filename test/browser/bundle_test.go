@@ -1,0 +1,246 @@
+//go:build linux
+
+package browser
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"dems/frontend/rest"
+	"dems/test/internal/harness"
+	"dems/test/internal/release"
+	"dems/test/internal/visit"
+)
+
+const consoleAssets = "../../frontend/internal/assets"
+
+// TestBundleIsReproducible bundles the sources again. It compares uncompressed content, because another version of Go
+// may compress differently.
+func TestBundleIsReproducible(t *testing.T) {
+	output := t.TempDir()
+	harness.RunTool(t, consoleSources, "go", "run", "./internal/bundler", ".", output)
+
+	content := func(folder string) map[string]string {
+		files := map[string]string{}
+		entries, err := os.ReadDir(folder)
+		harness.MustSucceed(t, err)
+		for _, entry := range entries {
+			files[entry.Name()] = harness.RunTool(t, folder, "gzip", "--decompress", "--stdout", "--force", entry.Name())
+		}
+		return files
+	}
+	if !maps.Equal(content(output), content(filepath.Join(consoleAssets, "bundle"))) {
+		t.Error("the bundle differs from what the sources give; run make bundle")
+	}
+}
+
+// traffic is what a browser has requested from a front end.
+type traffic struct {
+	mu    sync.Mutex
+	files []string
+	bytes int // of the responses with files, including their headers
+	reads []string
+}
+
+// watchTraffic gives all requests to a front end, and notes them.
+func (p *consoleProxy) watchTraffic(frontEnd http.Handler) *traffic {
+	seen := new(traffic)
+	p.on("/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		response := httptest.NewRecorder()
+		frontEnd.ServeHTTP(response, r)
+		seen.note(r, response)
+
+		maps.Copy(w.Header(), response.Header())
+		w.WriteHeader(response.Code)
+		_, _ = response.Body.WriteTo(w) // the browser may have gone
+	})
+	return seen
+}
+
+func (s *traffic) note(r *http.Request, response *httptest.ResponseRecorder) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !isFile(r) {
+		s.reads = append(s.reads, r.URL.RequestURI())
+		return
+	}
+
+	var header bytes.Buffer
+	_ = response.Header().Write(&header) // a buffer takes everything
+	s.files = append(s.files, r.URL.Path)
+	s.bytes += header.Len() + response.Body.Len()
+}
+
+// take returns the traffic since its last call.
+func (s *traffic) take() (files []string, size int, reads []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	files, size, reads = s.files, s.bytes, s.reads
+	s.files, s.bytes, s.reads = nil, 0, nil
+	return files, size, reads
+}
+
+func isFile(r *http.Request) bool { return !strings.HasPrefix(r.URL.Path, "/v1/") }
+
+// TestPageIsLight counts what Chromium fetches from a front end under a sub-path.
+func TestPageIsLight(t *testing.T) {
+	browser := startBrowser(t)
+	t.Run("programme", func(t *testing.T) { testProgrammeIsLight(t, startConsoleProxy(t, browser, rest.Config{})) })
+	t.Run("element", func(t *testing.T) { testElementIsLight(t, startConsoleProxy(t, browser, rest.Config{})) })
+}
+
+func testProgrammeIsLight(t *testing.T, p *consoleProxy) {
+	p.stageOperaHouse()
+	seen := p.watchTraffic(p.frontEnd)
+	w := p.open(visitor, phone)
+	w.shows("Tosca")
+
+	files, size, reads := seen.take()
+	t.Logf("the first visit fetches %d bytes in %q, and reads %q", size, files, reads)
+	if len(files) > 12 || size > 120_000 {
+		t.Errorf("the first visit fetches %d bytes in %d files, want at most 120 kB in 12", size, len(files))
+	}
+
+	// The bundler makes sure that the files which the page lists contain no code for staff.
+	rounds, err := visit.Files(func(path string) ([]byte, error) { return []byte(p.must("", http.MethodGet, path, "")), nil })
+	harness.MustSucceed(t, err)
+	if listed := slices.Concat(rounds...); len(rounds) != 2 || !slices.Equal(withoutIcon(files), withoutIcon(listed)) {
+		t.Errorf("Chromium fetches %q, but the page lists %q, and the benchmark fetches those", files, rounds)
+	}
+
+	w.do(chromedp.Navigate(p.url + "/"))
+	w.shows("Tosca")
+	if files, _, _ := seen.take(); len(files) > 2 || !slices.Contains(files, "/") {
+		t.Errorf("a repeat visit requests %q, want the page and at most one other file", files)
+	}
+}
+
+// withoutIcon returns the sorted paths except for the icon, which a browser fetches whenever it likes.
+func withoutIcon(paths []string) []string {
+	return slices.DeleteFunc(slices.Sorted(slices.Values(paths)), func(path string) bool { return strings.HasSuffix(path, ".svg") })
+}
+
+func testElementIsLight(t *testing.T, p *consoleProxy) {
+	p.stageHall(smallHall)
+	p.put(concert, eventFields{"plan": "TOR:main"})
+	origin := p.serveShopPage(`<dems-hall id="hall" event="` + concert + `"></dems-hall>`)
+	seen := p.watchTraffic(p.frontEndForStrangers(rest.Config{PublicEvents: true, Origins: []string{origin}}))
+
+	w := openWindow(t, p.browser, origin, phone, p.url)
+	w.until(placeIn("hall", "Stalls, row B, place 1") + `.offsetHeight >= 26`)
+	if files, _, _ := seen.take(); len(files) > 4 || !slices.Contains(files, "/embed/hall.js") {
+		t.Errorf("the element fetches %q, want at most 4 files", files)
+	}
+}
+
+// TestPageDuringUpgrade serves the page and its files from different versions, to a customer who holds seats.
+func TestPageDuringUpgrade(t *testing.T) {
+	browser := startBrowser(t)
+	released := startUnbundledRelease(t)
+	t.Run("archive", func(t *testing.T) { testArchiveIsReleased(t, startConsoleProxy(t, browser, rest.Config{}), released) })
+
+	// Each case says whether the release answers a request, which is the nth for a file.
+	for name, isReleased := range map[string]func(path string, n int64) bool{
+		"released page, current files": func(path string, _ int64) bool { return path == "/" },
+		"current page, released files": func(path string, _ int64) bool { return path != "/" },
+		"in turns, released page":      func(_ string, n int64) bool { return n%2 == 1 },
+		"in turns, current page":       func(_ string, n int64) bool { return n%2 == 0 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := startHoldingCustomer(t, browser)
+			var requests, fromRelease atomic.Int64
+			p.on("GET /($|console/)", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+				if isReleased(r.URL.Path, requests.Add(1)) {
+					fromRelease.Add(1)
+					frontEnd = released
+				}
+				frontEnd.ServeHTTP(w, r)
+			})
+
+			p.expectHeldSeats(p.open(visitor, desk))
+			if fromRelease.Load() == 0 || fromRelease.Load() == requests.Load() {
+				t.Error("only one version has answered")
+			}
+		})
+	}
+
+	t.Run("page of another bundle", func(t *testing.T) { testPageOfAnotherBundle(t, startHoldingCustomer(t, browser)) })
+	t.Run("open page", func(t *testing.T) { testOpenPageMissesFile(t, startHoldingCustomer(t, browser), released) })
+}
+
+// startUnbundledRelease returns a front end of the last version that served its modules one by one.
+func startUnbundledRelease(t *testing.T) http.Handler {
+	index := slices.IndexFunc(release.All, func(r release.Release) bool { return r.Version == "0.7.0" })
+	program := filepath.Join(harness.ReleasedPrograms(t, release.All[index]), "demsd")
+	address, err := url.Parse(harness.StartDevWith(t, program, 3, t.TempDir()).URL)
+	harness.MustSucceed(t, err)
+	return httputil.NewSingleHostReverseProxy(address)
+}
+
+// testArchiveIsReleased expects each address of the release to have the same content today.
+func testArchiveIsReleased(t *testing.T, p *consoleProxy, released http.Handler) {
+	archive, err := zip.OpenReader(filepath.Join(consoleAssets, "console-0.7.0.zip"))
+	harness.MustSucceed(t, err)
+	defer archive.Close()
+
+	for _, file := range archive.File {
+		want := httptest.NewRecorder()
+		released.ServeHTTP(want, httptest.NewRequest(http.MethodGet, "http://127.0.0.1/console/"+file.Name, nil))
+		if p.must("", http.MethodGet, "/console/"+file.Name, "") != want.Body.String() {
+			t.Errorf("%s is not that of the release", file.Name)
+		}
+	}
+}
+
+func startHoldingCustomer(t *testing.T, browser context.Context) *consoleProxy {
+	p := startConsoleProxy(t, browser, rest.Config{})
+	p.stageOperaHouse()
+	p.order(visitor, "cart", 600, orderItem(recital, 2, ""))
+	return p
+}
+
+// expectHeldSeats expects a page with styles that shows the customer's hold, and that has changed nothing.
+func (p *consoleProxy) expectHeldSeats(w *window) {
+	p.t.Helper()
+	w.until(`document.querySelector('.tickets')?.innerText.includes('Recital')`)
+	w.until(`getComputedStyle(document.querySelector('.top')).display !== 'block'`)
+	p.expectEvent(recital, `"held":2`)
+	p.expectChanges(0)
+}
+
+// testPageOfAnotherBundle serves a page whose files have other hashes, as those of a later version will.
+func testPageOfAnotherBundle(_ *testing.T, p *consoleProxy) {
+	other := strings.ReplaceAll(p.must("", http.MethodGet, "/", ""), "/bundle/", "/bundle/other-")
+	p.on("GET /$", answerWith(http.StatusOK, "text/html", other))
+	w := p.open(visitor, desk)
+	p.expectHeldSeats(w)
+	w.has(1, `script[src*="other-"]`)
+}
+
+// testOpenPageMissesFile replaces the front end under an open page, which then needs the code for staff.
+func testOpenPageMissesFile(_ *testing.T, p *consoleProxy, released http.Handler) {
+	w := p.open(visitor, desk)
+	p.expectHeldSeats(w)
+	evaluate[bool](w, `window.isFirstLoad = true`)
+
+	p.on("GET /($|console/)", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { released.ServeHTTP(w, r) })
+	w.click("Cluster")
+	w.until(`!window.isFirstLoad && document.querySelector('.loom') !== null`)
+	w.click("Events")
+	p.expectHeldSeats(w)
+}
