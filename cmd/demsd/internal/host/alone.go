@@ -97,7 +97,7 @@ func (h *Host) nameOnlySelf(c *config) error {
 // public ones where others has private ones, so a second address of one kind counts, too.
 func publishedWithOthers(ctx context.Context, c *config, others map[cluster.NodeID]string) []string {
 	domains := c.domains()
-	if len(domains) == 0 || len(others) == 0 {
+	if len(domains) == 0 || len(others) == 0 || c.isBehindBalancer() { // a balancer may have several addresses
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)

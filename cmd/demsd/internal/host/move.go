@@ -57,7 +57,11 @@ func (h *Host) Move(ctx context.Context, addresses []string) error {
 		}
 		fmt.Fprintf(h.Out, "moved: %s is at %s.\n", move.Node, move.Address)
 	}
-	_, err = fmt.Fprintln(h.Out, "Next: correct the domain's DNS records if they have changed, too. Give every server a fixed address.")
+	outdated := "the domain's DNS records"
+	if c.isBehindBalancer() {
+		outdated = "the servers' addresses in your load balancer"
+	}
+	_, err = fmt.Fprintf(h.Out, "Next: correct %s if they have changed, too. Give every server a fixed address.\n", outdated)
 	return err
 }
 
