@@ -23,6 +23,9 @@ import (
 // bugDeadline is enough for two hangs on a busy machine.
 const bugDeadline = 3 * time.Minute
 
+// stepLimit is how long the nodes with sharedBugs let a step take.
+var stepLimit = testscale.Of(4*time.Second, 15*time.Second)
+
 var eagerSnapshots = []string{"DEMSD_SNAPSHOT_INTERVAL=50ms", "DEMSD_SNAPSHOT_THRESHOLD=8", "DEMSD_TRAILING_LOGS=2"}
 
 // sharedBugs are set off by IDs of orders, such as write-panic or read-hang. With n2-panic, a write panics on n2 alone.
@@ -52,11 +55,12 @@ func sharedBugs() []planted.Edit {
 	const catch, crash = "internal/program/crash/catch.go", "dems/internal/program/crash"
 
 	return []planted.Edit{
-		{File: "node/internal/bugs/watch.go", Old: "15 * time.Second", New: testscale.Of("4", "15") + " * time.Second"},
+		{File: "node/internal/bugs/watch.go", Old: "15 * time.Second", New: fmt.Sprint(int64(stepLimit), " * time.Nanosecond")},
 		planted.Import(catch, "os"), planted.Import(catch, "strings"), planted.Import(catch, "time"),
 		after(catch, `errors.New("it has panicked")`, strike),
 
 		planted.Import("fsm/order_rules.go", crash), planted.Import("fsm/order_rules.go", "os"),
+		planted.Import("fsm/order_rules.go", "time"),
 		after("fsm/order_rules.go", "code, at = m.validateOrder(r, former)", `if command.OrderID == "oversell" { code = dems.OK }`),
 		after("fsm/order_rules.go", "result.New = former == nil", `
 			crash.Strike("write", command.OrderID)
@@ -67,6 +71,10 @@ func sharedBugs() []planted.Edit {
 			case "in-place":
 				m.orders.at(0).id = "overwritten"
 				panic("planted")
+			case "slow":
+				for _, err := os.Stat(os.Getenv("SLOW_WHILE")); err == nil; _, err = os.Stat(os.Getenv("SLOW_WHILE")) {
+					time.Sleep(50 * time.Millisecond)
+				}
 			case "breach":
 				m.lastRevision = 0
 			}`),

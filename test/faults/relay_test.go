@@ -10,7 +10,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"dems"
+	"dems/access"
 	"dems/test/internal/harness"
 )
 
@@ -69,6 +73,43 @@ func TestKilledRelayLosesNothing(t *testing.T) {
 	if want := strings.Split(strings.TrimSpace(all.Stdout), "\n"); !slices.Equal(accepted, want) {
 		t.Errorf("the receiver has\n%s\nand the cluster\n%v", strings.Join(accepted, "\n"), all)
 	}
+}
+
+// A manager's token is announced if a relay uses it, but not if a person does. An old token raises no alarm.
+func TestTokenOfARelayIsAnnounced(t *testing.T) {
+	t.Parallel()
+	c, folder := harness.StartProcesses(t, 1), t.TempDir()
+	signer, err := access.LoadSigner(c.TokenKey())
+	harness.MustSucceed(t, err)
+
+	changesAs := func(user string, daysLeft int, flags ...string) harness.Outcome {
+		id, _ := dems.ParseUserID(user)
+		issued, token := time.Now().AddDate(0, 0, daysLeft-90), ""
+		synctest.Test(t, func(t *testing.T) { // its clock begins in the past
+			time.Sleep(time.Until(issued))
+			token, err = signer.Sign(access.UserIdentity(id), dems.MaxTokenLifetime)
+			harness.MustSucceed(t, err)
+		})
+		return harness.RunProgram(t, "env", append([]string{"DEMS_TOKEN=" + token, harness.Demsctl(), "changes", "--endpoint", c.URL}, flags...)...)
+	}
+	expect := func(command harness.Outcome, wantCommand, wantCheck int, want ...string) {
+		t.Helper()
+		check := c.Try("cluster", "status", "--check")
+		if command.Status != wantCommand || check.Status != wantCheck || strings.Contains(check.Stdout, "maria") {
+			t.Fatalf("%v\nand then: %v", command, check)
+		}
+		harness.MustSucceed(t, lacking(check.Stdout, want...))
+	}
+
+	secret := filepath.Join(folder, "secret")
+	harness.MustSucceed(t, os.WriteFile(secret, []byte(harness.RelaySecret+"\n"), 0o600))
+	url, _ := harness.ReceiveWebhooks(t)
+	asRelay := []string{"--post", url, "--cursor", filepath.Join(folder, "cursor"), "--secret-file", secret}
+
+	expect(changesAs("TORM:maria", 5), 0, 0)
+	expect(changesAs("TORS:web", -30), 1, 0, "token_expired", "TORS:web")
+	expect(changesAs("TORM:relay", 5, asRelay...), 0, 1, "token_ending", "TORM:relay")
+	expect(changesAs("TORM:relay", 80, asRelay...), 0, 0)
 }
 
 func expectCursorInUse(t *testing.T, command []string) {
