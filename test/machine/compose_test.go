@@ -108,6 +108,12 @@ func (c *composeCluster) up() {
 	c.T.Helper()
 	c.compose("up", "-d")
 	c.compose("exec", "-T", "fe1", "demsd", "health", "frontend", "--wait", "1m")
+	c.connect()
+}
+
+// connect learns the address of the running cluster, and fetches its token-signing key.
+func (c *composeCluster) connect() {
+	c.T.Helper()
 	c.URL = "http://" + c.compose("port", "fe1", "8080")
 	if _, err := os.Stat(c.TokenKey()); err != nil {
 		if err := os.MkdirAll(filepath.Dir(c.TokenKey()), 0o700); err != nil {
@@ -193,7 +199,7 @@ func TestCompose(t *testing.T) {
 	c := newComposeCluster(t)
 	t.Cleanup(c.remove)
 	c.followMakeUp()
-	c.up()
+	c.connect()
 	c.WaitEqual(harness.ReadyDeadline)
 	for _, part := range []struct {
 		name string

@@ -307,8 +307,9 @@ export class Listing {
   #question() {
     const near = Array.from({length: 19}, (_, index) => monthOffset(this.month, index - 6));
     const months = [...new Set([...near, thisMonth()])].filter(canHaveEvents).sort();
+    const offered = this.session.types.filter(([eventType]) => this.#offersType(eventType));
     // Only the plurals of the default labels are known.
-    const plurals = this.session.types.filter(([eventType]) => this.#offersType(eventType)).map(([eventType, label]) => {
+    const plurals = offered.map(([eventType, label]) => {
       return [eventType, label === defaultTypes[eventType] ? `${nounOf(this.session, {eventType})}s` : label];
     });
     const hasEarlierDays = this.month === thisMonth() && !today().endsWith('-01') && !this.search;
