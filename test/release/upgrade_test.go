@@ -5,6 +5,7 @@ package release
 import (
 	"crypto/rand"
 	"errors"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -167,9 +168,23 @@ func (c *rollingUpgrade) upgrade() {
 	c.ExpectLevel(c.from.Level)
 }
 
+// expectNoAlarm polls /healthz/all of both front ends until stop is called. Early releases lack that route.
+func (c *rollingUpgrade) expectNoAlarm() (stop func()) {
+	stopNewer := c.newer.ExpectNoAlarm()
+	if status, _, _ := c.Get("/healthz/all"); status == http.StatusNotFound {
+		return stopNewer
+	}
+
+	stopOlder := c.ExpectNoAlarm()
+	return func() {
+		stopOlder()
+		stopNewer()
+	}
+}
+
 // TestRollingUpgrade runs a cluster of each release, replaces its nodes by this version one after the
 // other, goes back, upgrades again and raises the level if that is due, under load through a front end
-// of either version. The data folders stay. No request fails.
+// of either version. The data folders stay. No request fails, and no alarm is raised.
 func TestRollingUpgrade(t *testing.T) { harness.EachRelease(t, upgradeFrom) }
 
 func upgradeFrom(t *testing.T, r release.Release) {
@@ -186,6 +201,8 @@ func upgradeFrom(t *testing.T, r release.Release) {
 
 	c.newer = c.AddFrontEnd("fe2")
 	c.newer.WaitHealthy(harness.ReadyDeadline)
+	stopPolling := c.expectNoAlarm()
+	defer stopPolling()
 	after := harness.NewTrafficFrom(t, harness.TrafficWriters/2, harness.TrafficWriters/2, c.newer.REST())
 	before.Finish()
 	c.expectMonitorUnknown()
@@ -206,6 +223,7 @@ func upgradeFrom(t *testing.T, r release.Release) {
 	expectSnapshots(c.ProcessCluster)
 	if r.Level < harness.HighestLevel {
 		c.upgradeAndRaise()
+		stopPolling()
 		expectOldServersRefused(c.ProcessCluster, old)
 		if r.Level >= 2 {
 			expectCalledNewer(c.ProcessCluster, harness.ReleasedPrograms(t, r), r.Level)

@@ -19,6 +19,7 @@ import (
 func TestOneCustomerOnManyConnections(t *testing.T) {
 	const connections = 600
 	c := harness.StartProcesses(t, 3)
+	defer c.ExpectNoAlarm()()
 	tr := harness.NewTraffic(t, 8, c.REST())
 	tr.Every = 20 * time.Millisecond
 	tr.Start()

@@ -69,6 +69,8 @@ type Options struct {
 	// faults of all kinds, and never more than a minority is wrong.
 	Wrong int
 	Level slog.Level // of the trace
+
+	hasBulletins bool // the front ends tell each other their problems
 }
 
 // Outcome is the result of a run.
@@ -138,10 +140,14 @@ func newSimulation(t *testing.T, options Options, handler slog.Handler) *simulat
 		down: make(map[cluster.NodeID]bool), lying: make(map[cluster.NodeID]bool),
 		unwanted: make(map[cluster.NodeID]bool),
 	}
-	s.Cluster = testcluster.New(t, testcluster.Config{
+	config := testcluster.Config{
 		Nodes: nodes, Seed: options.Seed, Change: s.configure, Replaced: s.history.emptied,
 		Logger: func(string) slog.Handler { return handler },
-	})
+	}
+	if options.hasBulletins {
+		config.Bulletin = func() cluster.Bulletin { return cluster.Bulletin{} }
+	}
+	s.Cluster = testcluster.New(t, config)
 	s.verifier, s.token = tokens(t)
 	s.hostile = newHostile(s)
 	t.Cleanup(s.hostile.close)

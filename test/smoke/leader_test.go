@@ -15,6 +15,7 @@ import (
 func TestLeaderKilled(t *testing.T) {
 	harness.AloneIfMeasured(t)
 	c := harness.StartDev(t, t.TempDir())
+	defer c.ExpectNoAlarm()()
 	o := c.Outages()
 	o.OfLeader(testscale.Of(2, 50), func(leader string) {
 		before := c.Signal(leader, syscall.SIGKILL)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,11 +36,20 @@ func TestMonitor(t *testing.T) {
 	}
 
 	await(0, "Leader: n")
-	c.Kill(c.Leader())
+	leader := c.Leader()
+	c.Kill(leader)
 	await(1, "the check has not passed: a server is down")
 	if status, _, err := c.Get("/healthz/all"); status != http.StatusOK {
 		t.Errorf("it may be a restart, but an uptime service gets %d, %v", status, err)
 	}
+
+	second := c.Nodes[(slices.Index(c.Nodes, leader)+1)%len(c.Nodes)]
+	c.Kill(second)
+	await(1, "fe1: cannot_write: ")
+	c.Start(leader)
+	c.Start(second)
+	await(0, "Leader: n")
+
 	c.Demsctl("revoke", "monitor/uptime")
 	await(1, "is void")
 

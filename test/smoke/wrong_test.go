@@ -18,6 +18,7 @@ import (
 func TestThreeWrongAnswersConvict(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDev(t, t.TempDir())
+	defer c.ExpectNoAlarm()()
 	for i, test := range []struct {
 		role, op string
 	}{{"follower", "bookEvent"}, {"leader", "bookEvent"}, {"follower", "getBookingSchedule"}, {"leader", "getBookingSchedule"}} {

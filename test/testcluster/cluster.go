@@ -40,6 +40,7 @@ type Config struct {
 	Logger   func(name string) slog.Handler // handles the log of a server; nil: no log
 	Seed     uint64                         // of the network in memory
 	Replaced func(*node.Replaced)           // called before the folder of a removed node is emptied; may be nil
+	Bulletin func() cluster.Bulletin        // of every front end; nil: they exchange none
 }
 
 // Cluster is a cluster. Only the goroutine of the test may call its methods, except those of

@@ -26,7 +26,8 @@ func (c *Cluster) Core(id string) *frontend.Core {
 	}
 	core, err := frontend.NewCore(frontend.Config{
 		ID: id, Address: "http://" + id, Version: "test", Nodes: addresses, Logger: c.logger(id),
-		Dial: func(address string) cluster.Replica { return endpoint.Replica(address) },
+		Dial:     func(address string) cluster.Replica { return endpoint.Replica(address) },
+		Bulletin: c.config.Bulletin,
 	})
 	if err != nil {
 		c.t.Fatal(err)

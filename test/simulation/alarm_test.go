@@ -1,0 +1,243 @@
+package simulation
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/cluster"
+	"dems/test/faultnet"
+)
+
+// lastingTime is how long a fault lasts, so that the alarm is due.
+const lastingTime = alarmDeadline + 15*time.Second
+
+// seedAtHighestLevel returns the first seed whose cluster is founded at the highest level.
+func seedAtHighestLevel() uint64 {
+	var s simulation
+	for s.foundingLevel() != cluster.MaxLevel {
+		s.options.Seed++
+	}
+	return s.options.Seed
+}
+
+// expectation is what a lasting fault has to lead to, besides what every witness checks.
+type expectation int
+
+const (
+	anything   expectation = iota
+	outage                 // all writes to fe1 fail, and it raises the alarm
+	everywhere             // the same, and fe2 also raises it, although its own writes succeed
+	degraded               // writes succeed, but the alarm is raised
+	noAlarm
+)
+
+// alarmRun is a cluster whose alarm is watched.
+type alarmRun struct {
+	*simulation
+	t         *testing.T
+	witnesses []*witness
+}
+
+// lastingFault is a fault that does not end for minutes. The seeds end theirs after seconds.
+type lastingFault struct {
+	want   expectation
+	length time.Duration // default: lastingTime
+	nodes  int           // default: 3
+	begin  func(r *alarmRun)
+	repeat func(r *alarmRun) // may be nil
+}
+
+var lastingFaults = map[string]lastingFault{
+	"most nodes are killed": {want: outage, begin: func(r *alarmRun) { r.stop("n1", true); r.stop("n2", true) }},
+	"the only node is killed": {
+		want: outage, nodes: 1, length: lastingTime + rebootAllowance, begin: func(r *alarmRun) { r.stop("n1", true) },
+	},
+	"the nodes do not reach each other": {want: outage, begin: (*alarmRun).cutBetweenNodes},
+	"only a liar names a leader": {want: outage, begin: func(r *alarmRun) {
+		r.lie("n1", r.random)
+		r.cutBetweenNodes()
+	}},
+	"a front end is cut off one way": {want: outage, begin: func(r *alarmRun) { r.cut([]string{"fe1:7000"}, true) }},
+	"most packets are lost":          {want: outage, begin: func(r *alarmRun) { r.slow(faultnet.Link{Loss: 0.9}) }},
+	"all disks are very slow":        {want: outage, begin: func(r *alarmRun) { r.disks.set(5 * time.Second) }},
+	"all state machines hang": {want: outage, begin: func(r *alarmRun) {
+		for _, id := range r.IDs() {
+			r.hangs.set(id, lastingTime, 1000)
+		}
+	}},
+	"most nodes are wrong": {repeat: func(r *alarmRun) {
+		for _, id := range r.running()[1:] {
+			r.inject(r.t.Context(), id, cluster.Fault{Kind: cluster.WrongResults})
+		}
+	}},
+	"every write hits a bug": {want: outage, begin: func(r *alarmRun) {
+		for _, w := range r.witnesses {
+			w.hitsBugs.Store(true)
+		}
+	}},
+	"a front end's clock is ahead": {want: everywhere, begin: func(r *alarmRun) { r.witnesses[0].skew.Store(int64(time.Hour)) }},
+	"the leader's clock is behind, and cannot be outvoted": {want: outage, begin: func(r *alarmRun) {
+		leader := r.WaitLeader()
+		r.stop(r.besides([]cluster.NodeID{leader})[0], true)
+		time.Sleep(clockMemory)
+		r.wrongClock.Store(&wrongClock{leader, -time.Hour})
+	}},
+
+	"a node crashes in a loop": {want: degraded, length: 8 * time.Minute, repeat: func(r *alarmRun) {
+		r.stop("n1", true)
+		time.Sleep(40 * time.Second)
+		r.start("n1")
+		time.Sleep(10 * time.Second)
+	}},
+
+	"one clock is wrong": {want: noAlarm, begin: func(r *alarmRun) { r.wrongClock.Store(&wrongClock{r.WaitLeader(), -time.Hour}) }},
+	"the leader is killed ten times": {want: noAlarm, length: 100 * time.Second, repeat: func(r *alarmRun) {
+		leader := r.WaitLeader()
+		r.stop(leader, true)
+		time.Sleep(3 * time.Second)
+		r.start(leader)
+		time.Sleep(6 * time.Second)
+	}},
+	"a wrong node is replaced": {want: noAlarm, begin: func(r *alarmRun) {
+		r.inject(r.t.Context(), r.WaitLeader(), cluster.Fault{Kind: cluster.WrongState})
+	}},
+	"a rush": {want: noAlarm, repeat: (*alarmRun).rush},
+}
+
+func (r *alarmRun) cutBetweenNodes() {
+	for _, from := range r.IDs() {
+		for _, to := range r.besides([]cluster.NodeID{from}) {
+			r.Network.SetLink(r.Address(from), r.Address(to), faultnet.Link{Cut: true})
+		}
+	}
+}
+
+// rush sends a wave of writes that the nodes cannot serve before those clients give up.
+func (r *alarmRun) rush() {
+	r.disks.set(300 * time.Millisecond)
+	var failed atomic.Int32
+	var writing sync.WaitGroup
+	for range 10 {
+		r.probes++
+		number := 1000 + r.probes
+		writing.Go(func() {
+			if r.witnesses[0].write(r.t.Context(), number, time.Second) != nil {
+				failed.Add(1)
+			}
+		})
+	}
+	writing.Wait()
+	if failed.Load() == 0 {
+		r.t.Error("no write of the rush has failed")
+	}
+}
+
+// TestAlarm checks the alarm against what clients see. It lets each kind of fault last, and also the faults with which
+// some seeds end.
+func TestAlarm(t *testing.T) {
+	var outages, cleared atomic.Int32
+	run := func(t *testing.T, name string, options Options, fault lastingFault) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				sawOutage, sawCleared := playLasting(t, options, fault)
+				outages.Add(int32(sawOutage))
+				cleared.Add(int32(sawCleared))
+			})
+		})
+	}
+
+	t.Run("faults", func(t *testing.T) {
+		for name, fault := range lastingFaults {
+			run(t, name, Options{Seed: seedAtHighestLevel(), Nodes: cmp.Or(fault.nodes, 3)}, fault)
+		}
+		for seed := range max(1, *seeds/10) {
+			run(t, fmt.Sprint("seed ", seed), Options{Seed: uint64(seed)}, lastingFault{})
+		}
+	})
+
+	t.Logf("%d front ends have raised the alarm in an outage, and %d have cleared it", outages.Load(), cleared.Load())
+	if outages.Load() == 0 || cleared.Load() == 0 {
+		t.Error("one of these has never happened")
+	}
+}
+
+// playLasting plays fault or, if that does nothing, the faults of the seed. It returns how many front ends had an outage,
+// and how many have cleared their alarm afterwards.
+func playLasting(t *testing.T, options Options, fault lastingFault) (outages, cleared int) {
+	awaitSeason(options.Seed)
+	options.hasBulletins = true
+	trace, handler := newTrace(slog.LevelInfo)
+	r, ctx := &alarmRun{simulation: newSimulation(t, options, handler), t: t}, t.Context()
+	defer func() {
+		for _, id := range r.running() {
+			r.stop(id, true)
+		}
+		if t.Failed() {
+			fmt.Print(trace)
+		}
+	}()
+
+	if len(r.frontEnds) == 1 {
+		r.frontEnds = append(r.frontEnds, r.Core("fe2"))
+	}
+	r.found()
+	if err := cmp.Or(r.awaitHealth(ctx, startTimeout), r.probe(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	if fault.begin == nil && fault.repeat == nil {
+		r.leaveFaults(ctx)
+	}
+
+	var stopWatching func()
+	r.witnesses, stopWatching = r.watchAlarm(ctx)
+	defer stopWatching()
+	if fault.begin != nil {
+		fault.begin(r)
+	}
+	r.witnessFor(ctx, cmp.Or(fault.length, lastingTime), r.witnesses, func() {
+		if fault.repeat != nil {
+			fault.repeat(r)
+		}
+	})
+	r.expect(fault.want)
+
+	cleared, err := r.awaitAlarmCleared(ctx, r.witnesses)
+	if err := cmp.Or(r.history.found(), err); err != nil {
+		t.Error(err)
+	}
+	return len(slices.DeleteFunc(slices.Clone(r.witnesses), func(w *witness) bool { return !w.sawOutage })), cleared
+}
+
+// leaveFaults injects the faults of the seed under load, and does not end the last of them.
+func (r *alarmRun) leaveFaults(ctx context.Context) {
+	r.spread()
+	defer r.startClients(ctx)()
+	office := r.openOffice(ctx)
+	defer office.dismiss()
+	r.injectFaults(ctx, office)
+}
+
+// expect checks that a fault has had the effect for which it is played.
+func (r *alarmRun) expect(want expectation) {
+	first, second := r.witnesses[0], r.witnesses[1]
+	isMet := map[expectation]bool{
+		anything:   true,
+		outage:     first.sawOutage,
+		everywhere: first.sawOutage && !second.sawOutage && second.sawAlarm,
+		degraded:   !first.sawOutage && first.sawAlarm && second.sawAlarm,
+		noAlarm:    !first.sawAlarm && !second.sawAlarm,
+	}
+	if !isMet[want] {
+		r.t.Errorf("fe1 had an outage: %t, and an alarm: %t; fe2 had an outage: %t, and an alarm: %t",
+			first.sawOutage, first.sawAlarm, second.sawOutage, second.sawAlarm)
+	}
+}

@@ -1,0 +1,165 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/frontend"
+	"dems/frontend/rest"
+	"dems/internal/trouble"
+	"dems/internal/wait"
+)
+
+const (
+	// alarmDeadline is how long all writes to a front end may fail before it raises the alarm: a minute, and the time to
+	// notice the failure and to look at the status.
+	alarmDeadline = time.Minute + 15*time.Second
+	// rebootAllowance is added to it on a single server.
+	rebootAllowance = 4 * time.Minute
+	// clearDeadline is how long the alarm may outlast the recovery of the cluster.
+	clearDeadline = 2 * time.Minute
+	// witnessPause is the time between two writes of a witness.
+	witnessPause = 2 * time.Second
+)
+
+// witness sends valid writes to one front end, and compares what it gets with /healthz/all of that front end.
+type witness struct {
+	simulation *simulation
+	name       string
+	core       *frontend.Core
+	handler    *rest.Handler
+	deadline   time.Duration // see alarmDeadline
+
+	skew     atomic.Int64 // of the front end's clock, in nanoseconds
+	hitsBugs atomic.Bool  // every write triggers a bug
+
+	// These belong to run.
+	sawOutage bool // all writes have failed for longer than the deadline
+	sawAlarm  bool
+}
+
+// watchAlarm gives each front end its REST layer, whose timers run until stop is called, and a witness.
+func (s *simulation) watchAlarm(ctx context.Context) (witnesses []*witness, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	for number, core := range s.frontEnds {
+		w := &witness{
+			simulation: s, name: frontEndName(number), core: core, handler: rest.NewHandler(core, rest.Config{}),
+			deadline: alarmDeadline,
+		}
+		if len(s.history.roster().Members) == 1 {
+			w.deadline += rebootAllowance
+		}
+		witnesses = append(witnesses, w)
+		watching.Go(func() { w.handler.Watch(ctx) })
+	}
+
+	return witnesses, func() {
+		cancel()
+		watching.Wait()
+	}
+}
+
+func (w *witness) isRaised() bool {
+	response := httptest.NewRecorder()
+	w.handler.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "http://localhost/healthz/all", nil))
+	if response.Code != http.StatusOK && response.Code != http.StatusServiceUnavailable {
+		w.simulation.history.fail("/healthz/all of %s returns %d", w.name, response.Code)
+	}
+	return response.Code != http.StatusOK
+}
+
+// run writes and polls until ctx ends.
+func (w *witness) run(ctx context.Context) {
+	var failingSince time.Time
+	for sent := 0; wait.For(ctx, witnessPause); sent++ {
+		err := w.write(ctx, sent, commandTimeout)
+		if err == nil || ctx.Err() != nil {
+			failingSince = time.Time{}
+		} else if failingSince.IsZero() {
+			failingSince = time.Now()
+		}
+
+		isRaised := w.isRaised()
+		w.sawAlarm = w.sawAlarm || isRaised
+		if !failingSince.IsZero() && time.Since(failingSince) > w.deadline {
+			w.sawOutage = true
+			if !isRaised {
+				w.simulation.history.fail("every write to %s has failed for %v, the last with %q, and there is no alarm",
+					w.name, time.Since(failingSince), err)
+			}
+		}
+	}
+}
+
+// write adds an event. Each number has another one, so that the nodes hold no write back after a bug.
+func (w *witness) write(ctx context.Context, number int, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	event := testEvent(0)
+	event.ID.Date = dems.Date{Year: 40, Month: uint8(1 + number/28%12), Day: uint8(1 + number%28)}
+	command := dems.Command{
+		Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 100, Key: fmt.Sprint("witness-", w.name, "-", number),
+	}
+	if w.hitsBugs.Load() {
+		command.Key = bugKey + command.Key
+	}
+	w.simulation.history.stamp(&command, time.Duration(w.skew.Load()))
+
+	reply, err := w.core.Do(ctx, command)
+	if code := reply.Result.Code; err == nil && (code == dems.CommandFailed || code == dems.Internal) {
+		return &dems.Error{Code: code}
+	}
+	return err
+}
+
+// witnessFor lets the witnesses write for a while. Meanwhile it restarts nodes that end by themselves, and calls
+// disturb again and again.
+func (s *simulation) witnessFor(ctx context.Context, length time.Duration, witnesses []*witness, disturb func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	for _, w := range witnesses {
+		running.Go(func() { w.run(ctx) })
+	}
+
+	s.await(length, faultInterval, func() bool {
+		disturb()
+		return false
+	})
+	cancel()
+	running.Wait()
+}
+
+// awaitAlarmCleared ends all faults. The alarm has to clear, although no client writes. It returns how many front ends
+// had raised it before.
+func (s *simulation) awaitAlarmCleared(ctx context.Context, witnesses []*witness) (cleared int, err error) {
+	s.wrongClock.Store(nil)
+	s.endFaults(ctx)
+	if err := s.awaitHealth(ctx, RecoveryTime); err != nil {
+		return 0, fmt.Errorf("%v after all faults were over: %w", RecoveryTime, err)
+	}
+	if len(s.IDs()) == 2 { // this needs an operator, who adds a third
+		return 0, nil
+	}
+
+	for number, w := range witnesses {
+		if w.core != s.frontEnds[number] { // the operator has restarted it
+			continue
+		}
+		isClear := func() bool { return !w.isRaised() && trouble.Sentence(w.core.Status(ctx)) == "" }
+		if !s.await(clearDeadline, witnessPause, isClear) {
+			return 0, fmt.Errorf("the cluster has been healthy for %v, and %s still reports %+v", clearDeadline, w.name, w.core.Status(ctx))
+		}
+		if w.sawAlarm {
+			cleared++
+		}
+	}
+	return cleared, nil
+}
