@@ -48,6 +48,17 @@ func TestIdleFrontEndKnowsThatItCannotWrite(t *testing.T) {
 	}
 }
 
+func TestWritesThatSucceedOutweighPolls(t *testing.T) {
+	ready(t, 3, func(h *harness) {
+		h.must(addEvent(1, 5), 0)
+		h.eachNode(func(n *fakeNode) { h.w.setLies(n, lies{status: func(s *cluster.NodeStatus) { s.Ready = false }}) })
+		h.wantWriteProblem("")
+
+		time.Sleep(3 * time.Second)
+		h.wantWriteProblem("only 0 of 3")
+	})
+}
+
 func TestOneFailedWriteIsFollowedUpUntilWritesWork(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.swallowProposals()

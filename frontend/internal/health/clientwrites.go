@@ -17,13 +17,16 @@ const (
 	// failureMemory is how long the last failure counts. It is well below the delay of the alarm, so a few failures in an
 	// otherwise idle cluster raise none.
 	failureMemory = 20 * time.Second
+	// successMemory is how long a success shows that writes work.
+	successMemory = 2 * time.Second
 )
 
 // ClientWrites follows what clients get for their writes. It notices failures that neither polls nor probes show, such
 // as a bug that every booking hits. Those do not affect /readyz, because a load balancer would drop all front ends,
 // although they still serve reads. The zero value is ready for concurrent use.
 type ClientWrites struct {
-	successes atomic.Uint64
+	successes   atomic.Uint64
+	succeededAt atomic.Int64 // the last success, in Unix milliseconds
 
 	mu       sync.Mutex
 	after    uint64 // the value of successes when the failures began
@@ -53,6 +56,7 @@ func (a Attempt) Answered(code dems.Code) bool {
 	}
 	// A rejection by the booking rules is a success: in a sold-out rush there is no other kind.
 	a.writes.successes.Add(1)
+	a.writes.succeededAt.Store(time.Now().UnixMilli())
 	return true
 }
 
@@ -78,6 +82,11 @@ func (a Attempt) fail(code dems.Code) {
 	w.failures++
 	w.lastAt = time.Now()
 	w.lastCode = code
+}
+
+// areSucceeding reports whether a write has just succeeded.
+func (w *ClientWrites) areSucceeding() bool {
+	return time.Since(time.UnixMilli(w.succeededAt.Load())).Abs() < successMemory // the clock may have been set back
 }
 
 // keepFailing reports whether the latest writes have all failed, and returns the error code of the last one.

@@ -30,8 +30,10 @@ func (c *Checker) writeProblems() []cluster.Problem {
 // this also works while nobody writes.
 func (c *Checker) obstacle(view *members.View) string {
 	writes := c.Writes.Outcomes()
-	trustsPolls := !writes.OutweighPolls(time.Now())
 	ready := view.Configuration.Ready(view.Peers())
+
+	// In a rush or on a slow link, polls can time out although writes succeed.
+	trustsPolls := !writes.OutweighPolls(time.Now()) && !c.ClientWrites.areSucceeding()
 
 	// These go by a majority, so that no single node can cause the problem or hide it.
 	followsLeader := func(status *cluster.NodeStatus) bool { return view.HasLeader() && view.Leader.Is(status.Leader) }
