@@ -29,7 +29,11 @@ func (c *rollingUpgrade) expectMonitorUnknown() {
 	node := endpoint.Replica(c.Addresses["n1"])
 	defer node.Close()
 
-	for role, want := range map[access.Role][3]int{access.Auditor: {200, 200, 200}, access.Monitor: {401, 403, 200}} {
+	refusal, kindOfRefusal := http.StatusUnauthorized, cluster.Unauthenticated
+	if c.from.Level >= 7 { // these releases know the role
+		refusal, kindOfRefusal = http.StatusForbidden, cluster.BadRequest
+	}
+	for role, want := range map[access.Role][3]int{access.Auditor: {200, 200, 200}, access.Monitor: {refusal, 403, 200}} {
 		token, err := signer.Sign(access.Identity{Role: role, Name: "watch"}, time.Hour)
 		harness.MustSucceed(t, err)
 
@@ -41,7 +45,7 @@ func (c *rollingUpgrade) expectMonitorUnknown() {
 		}
 
 		err = node.Backup(access.WithBearer(t.Context(), token), 0, func(cluster.BackupPart) error { return nil })
-		if isRefused := cluster.KindOf(err) == cluster.Unauthenticated; isRefused != (role == access.Monitor) {
+		if isRefused := cluster.KindOf(err) == kindOfRefusal; isRefused != (role == access.Monitor) {
 			t.Errorf("the %s asks a node for a backup: %v", role, err)
 		}
 	}
