@@ -189,7 +189,7 @@ func (r *batchRun) run() {
 			if r.isAbandoned() {
 				return
 			}
-			r.chaseVotes(view, &count)
+			r.handleVoteTimeout(view, &count)
 		case <-r.ctx.Done():
 			r.answerStopped()
 			return
@@ -197,9 +197,9 @@ func (r *batchRun) run() {
 	}
 }
 
-// chaseVotes is called after each VoteTimeout without a decision. The view may be outdated, a stream of votes may have
+// handleVoteTimeout is called after each VoteTimeout without a decision. The view may be outdated, a stream of votes may have
 // broken, or the proposal may be lost, and the front end cannot tell which. So it acts on all three.
-func (r *batchRun) chaseVotes(view *members.View, count *quorum.Count) {
+func (r *batchRun) handleVoteTimeout(view *members.View, count *quorum.Count) {
 	r.proposer.members.Refresh()
 	r.ask(view.Named(count.Missing))
 	r.ask(r.batch.silent(view))
@@ -302,8 +302,7 @@ func (r *batchRun) proposeIfDue(v *members.View) (hasRequests bool) {
 	return true
 }
 
-// followLeader gives up the latest attempt if it did not go where the batch would go now: to the leader of v, by way of
-// to.
+// followLeader gives up the latest attempt if its target is outdated. to is the target that v gives the batch now.
 func (r *batchRun) followLeader(v *members.View, to Target) {
 	latest := r.attempt
 	if latest == nil {
@@ -383,8 +382,7 @@ func (r *batchRun) handle(a *attempt) {
 	}
 }
 
-// handleReply handles the success of a, the latest attempt. The reply is only one vote, so the batch is not decided
-// yet.
+// handleReply handles the success of a, the latest attempt. The reply is only one vote, and decides nothing yet.
 func (r *batchRun) handleReply(a *attempt) {
 	r.proposer.suspector.answered(time.Since(a.started))
 	r.mayBeApplied++

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// maxLinger is the longest time for which a batch waits for the clients of the one before.
-	maxLinger = 10 * time.Millisecond
+	// maxFillWait is the longest time for which a batch waits for the clients of the one before.
+	maxFillWait = 10 * time.Millisecond
 	// maxSkipped is how many batches in a row do not wait, at most, because clients have not come back.
 	maxSkipped = 64
 )
@@ -34,7 +34,7 @@ type fillWait struct {
 func (l *fillWait) answering(answered, waiting int, took time.Duration) {
 	l.answered = answered
 	l.waiting = waiting
-	l.until = time.Now().Add(min(2*took, maxLinger))
+	l.until = time.Now().Add(min(2*took, maxFillWait))
 }
 
 // wait waits for the clients that were just answered. It is called when a request is in the queue.

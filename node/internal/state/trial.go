@@ -173,7 +173,7 @@ func (t *trial) isWorthExecuting() bool {
 		// may complete the majority for that refusal. One attempt shows that, and only if this node's failure counts.
 		isFirstAttempt := t.executions == 0 && t.Failures == 0
 		return isFirstAttempt && t.MayDecide()
-	default:
+	default: // quorum.ExecuteEntry
 		// The fault may have been a passing one. But a command that has repeatedly ended the process would only do so
 		// again, and the node has to stay up to agree on the refusal.
 		return !t.beforeRestart.NeedsRefusal()
