@@ -20,14 +20,19 @@ type settingsKey struct{}
 
 // AdviceFor returns the advice for a command that the nodes have refused. A result does not have the limit or the
 // choices that would have worked, so it looks them up. If that fails, the advice is the plain one.
+//
+// A replay gets the plain advice, too. It repeats a decision about an earlier state, which the current limits and
+// choices may contradict.
 func (a *adviser) AdviceFor(ctx context.Context, command *dems.Command, result *dems.Result) string {
 	plain := a.plainAdvice(command, result.Code)
-	switch result.Code {
-	case dems.MonthlyLimit:
-		return a.withMonthlyLimit(ctx, result.Sequence, plain)
-	case dems.UnknownPlan:
+	switch {
+	case result.Code == dems.MonthlyLimit:
+		return a.withMonthlyLimit(ctx, result, plain)
+	case result.Replayed:
+		return plain
+	case result.Code == dems.UnknownPlan:
 		return a.withPlans(ctx, command.Event.ID.City, result.Sequence, plain)
-	case dems.AmbiguousEventType:
+	case result.Code == dems.AmbiguousEventType:
 		return a.withBookedTypes(ctx, command, result.Sequence, plain)
 	}
 
@@ -102,8 +107,8 @@ func (a *adviser) withBookedTypes(ctx context.Context, command *dems.Command, se
 	return plain + " Choose from " + advice.Choices(types) + "."
 }
 
-func (a *adviser) withMonthlyLimit(ctx context.Context, sequence uint64, plain string) string {
-	state, found := lookups.Get(ctx, &a.lookups, settingsKey{}, sequence, a.catalogue.fresh)
+func (a *adviser) withMonthlyLimit(ctx context.Context, result *dems.Result, plain string) string {
+	state, found := lookups.Get(ctx, &a.lookups, settingsKey{}, result.Sequence, a.catalogue.fresh)
 	if last := a.catalogue.last.Load(); !found && last != nil { // so that a failed read does not change a replayed answer
 		state, found = *last, true
 	}
@@ -113,6 +118,8 @@ func (a *adviser) withMonthlyLimit(ctx context.Context, sequence uint64, plain s
 		return plain
 	case state.isFixed: // the plain advice knows whether the level has holds
 		return fmt.Sprintf("%s The limit is %d.", plain, *limit)
+	case result.Replayed: // an operator may have changed the limit since
+		return plain
 	default:
 		return advice.OnMonthlyLimit(*limit)
 	}

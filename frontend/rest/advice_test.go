@@ -73,6 +73,27 @@ func TestSalesDoNotChangeAReplayedRefusal(t *testing.T) {
 	}
 }
 
+func TestAReplayedRefusalQuotesNothingOfTheCurrentState(t *testing.T) {
+	const bookings, seminar = "POST /v1/customers/MTLC0001/bookings", `{"eventType":"seminar","eventID":"TORM100599"`
+	const event, settings = "PUT /v1/events/seminar/TORM100599", "PUT /v1/settings"
+
+	for _, c := range []struct{ changed, before, after, request, body, first, stale string }{
+		{event, `{"seatsPerCustomer":1}`, `{"seatsPerCustomer":4}`, bookings, seminar + `,"seats":2}`, "at most 1 seat", "at most"},
+		{event, `{"categories":{"box":2}}`, `{"categories":{"yard":2}}`, bookings, seminar + "}", "choose from box", "yard"},
+		{event, `{"opens":"2098-01-01T00:00:00Z"}`, `{"opens":"2099-01-01T00:00:00Z"}`, bookings, seminar + "}", "2098", "2099-01"},
+		{settings, `{"monthlyLimit":0}`, `{"monthlyLimit":5}`, bookings, seminar + "}", "limit is 0", "at most"},
+	} {
+		s := newSite(t, 7)
+		s.expect(201, event, `{"capacity":9}`)
+		s.expect(200, c.changed, c.before)
+
+		retrying := s.as("MTLC0001").with("Idempotency-Key", "once")
+		retrying.expect(409, c.request, c.body, c.first)
+		s.expect(200, c.changed, c.after)
+		retrying.expect(409, c.request, c.body, "!"+c.stale)
+	}
+}
+
 func TestRefusalsNameSettingsTypesAndPlans(t *testing.T) {
 	s := newSite(t, 7)
 	s.expect(201, "PUT /v1/types/play", "{}")

@@ -2,7 +2,7 @@
 // that would have worked. Front ends and the dry run of an import share it. It reads nothing, and starts no goroutine.
 //
 // It names only what every user sees in the list of events, the types, the plans and the settings. It names no count of free
-// or taken seats, because then every sale would change the text of a replayed refusal.
+// or taken seats, because the next sale would make that wrong.
 package advice
 
 import (
