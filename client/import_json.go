@@ -30,6 +30,8 @@ type ImportPreview struct {
 	LastDate  dems.Date      `json:"lastDate"`
 	// Over is how many events with own IDs it would create although they are over, or change so that they become over.
 	Over int `json:"over"`
+	// Unfinished says that an interrupted import has left temporary ticket types. Import removes them, even if no row changes.
+	Unfinished bool `json:"unfinished"`
 }
 
 // ImportCounts counts the rows of a file by outcome.

@@ -31,7 +31,6 @@ const (
 	hasTooManySeats
 	isOverLimit
 	isSecondBooking
-	hasUnlistedType
 	lossCount
 )
 
@@ -41,7 +40,6 @@ var lossAdvice = [lossCount]string{
 	"have more seats than their events' seatsPerCustomer: import the events with --set seatsPerCustomer=100 first",
 	"are beyond the monthly limit: have an operator raise it for the import",
 	"were passed on to customers who have other seats of the event without an order: give each of these rows an orderID",
-	"have ticket types that their events do not list: add those to the events' ticketTypes first",
 }
 
 type loss struct {
@@ -80,8 +78,6 @@ func (a *Audit) Add(line *dems.ExportLine) {
 	switch _, sold := r.quota(line.Category); {
 	case !sold && line.Places == "":
 		lost = &a.losses[lacksCategory]
-	case firstUnlisted(line.TicketTypes, r.types) != "":
-		lost = &a.losses[hasUnlistedType]
 	case int(had.seats)+int(line.Count()) > r.perCustomer:
 		lost = &a.losses[hasTooManySeats]
 	case had.hasBooking && line.OrderID == "":

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -94,7 +95,8 @@ func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
 func (p *Plan) findHalls() (own Query, foreign []dems.EventKey) {
 	var keys []dems.EventKey
 	namesPlaces := p.halls.hasPlaces || p.reading.PlaceQuestions != nil
-	if namesPlaces || p.ledger != nil {
+	mayDescribeSeats := len(p.seats) > 0 // for the labels of their categories
+	if namesPlaces || mayDescribeSeats || p.ledger != nil {
 		keys = slices.Collect(maps.Keys(p.booked))
 	}
 	for t := range p.validTargets() {
@@ -157,7 +159,7 @@ func (p *Plan) keepLayout(plan *dems.Plan) error {
 	if err != nil {
 		return err
 	}
-	p.halls.layouts[plan.ID] = &layout{Plan: compiled}
+	p.halls.layouts[plan.ID] = &layout{Plan: compiled, styles: cmp.Or(plan.Drawing, new(dems.Drawing)).Categories}
 	p.keptBytes += bytesOfPlace*compiled.Len() + bytesOfLine*len(plan.Rows)
 	return p.checkKept()
 }

@@ -14,7 +14,8 @@ import (
 // layout is the plan of a hall. A nil *layout has no places.
 type layout struct {
 	*seating.Plan
-	loose map[string]seating.Place // see findLoosely
+	styles map[string]dems.CategoryStyle // that its drawing gives the categories
+	loose  map[string]seating.Place      // see findLoosely
 }
 
 // has reports whether the layout has places of a category.

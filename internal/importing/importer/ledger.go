@@ -38,7 +38,6 @@ type stock struct {
 type rules struct {
 	perCustomer   int
 	categories    dems.Categories
-	types         dems.TicketTypes
 	month         int
 	opens, closes time.Time
 	lastDay       dems.Date
@@ -53,7 +52,7 @@ func rulesOf(id dems.EventID, details *dems.Details) rules {
 	return rules{
 		perCustomer: int(max(details.SeatsPerCustomer, 1)), categories: details.Categories,
 		month: cmp.Or(id.Date, details.Date).MonthNumber(), opens: details.Opens, closes: details.Closes,
-		lastDay: dems.LastDayOf(id, details), types: details.TicketTypes,
+		lastDay: dems.LastDayOf(id, details),
 	}
 }
 

@@ -34,6 +34,17 @@ func (e *examples) add(format string, arguments ...any) {
 	}
 }
 
+// String names the first event, and counts the others.
+func (e *examples) String() string {
+	switch e.count {
+	case 1:
+		return e.first
+	case 2:
+		return e.first + ", and 1 more event"
+	}
+	return fmt.Sprintf("%s, and %d more events", e.first, e.count-1)
+}
+
 // ending is what a row says about the last day of an event with an own ID.
 type ending struct {
 	lastDay     dems.Date // not valid if the row has no date

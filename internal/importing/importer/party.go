@@ -29,6 +29,8 @@ type party struct {
 	turn      *turn
 	scheduled int // of its parts
 
+	isExported bool // DEMS has written the rows, so their ticket types were valid once
+
 	isImplied bool        // the rows name no order, and have one for their ticket types
 	refusal   *dems.Error // see markDoubledGuests
 
@@ -98,6 +100,7 @@ func (p *Plan) join(row *sheet.Row) {
 		p.note("%s has the guest and the ticket type of an earlier row, and adds to its seats", row.Place)
 	}
 
+	joined.isExported = joined.isExported || row.Exported
 	joined.isImplied = joined.isImplied || row.LacksOrder
 	joined.parts = append(joined.parts, Part{Place: row.Place, Index: row.Index, Item: item, ticket: command.Ticket})
 	joined.seconds = max(joined.seconds, command.Seconds)
@@ -228,7 +231,7 @@ func (p *Plan) partyStep(o *party) Step {
 			p.keptBytes += len(part.Places)
 		}
 		if part.TicketTypes != "" {
-			lost = cmp.Or(lost, p.completeTypes(part))
+			lost = cmp.Or(lost, p.completeTypes(o, part))
 			p.keptBytes += len(part.TicketTypes)
 		}
 		if p.checkKept() != nil || p.file.Proceed() != nil { // makeSteps reports it
@@ -249,7 +252,7 @@ func (p *Plan) partyStep(o *party) Step {
 		step.Command.Places = items[0].Places
 		p.compareBooking(&step)
 	default:
-		o.compareOrder(&step, items)
+		p.compareOrder(o, &step, items)
 		if feature.Has(p.options.Level, feature.Tickets) { // a put replaces all items, so it could undo a refund or a sale
 			step.Command.If = dems.Precondition{Revision: o.revision, Absent: o.present == nil}
 		}
@@ -257,7 +260,15 @@ func (p *Plan) partyStep(o *party) Step {
 
 	if !step.Unchanged && step.Refusal == nil {
 		added := slices.DeleteFunc(o.items(), o.isPresent)
-		if step.Refusal = p.checkListed(added...); step.Refusal == nil {
+		var checked []dems.Item
+		for _, item := range added {
+			if item.TicketTypes != "" && p.mayListTypes(o, item.Event) {
+				step.exportedItems = append(step.exportedItems, item)
+			} else {
+				checked = append(checked, item)
+			}
+		}
+		if step.Refusal = p.checkListed(checked...); step.Refusal == nil {
 			step.Refusal = p.foresee(&step, nil, added)
 		}
 	}
@@ -273,7 +284,7 @@ func (o *party) checkPlaces(items []dems.Item) *dems.Error {
 	for _, item := range items {
 		if !item.Places.CanPick(item.Seats) {
 			return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
-				"The rows say %s. Name one place for each seat, or none.", DescribeSeats(dems.Party{Seats: item.Seats, Places: item.Places}))}
+				"The rows say %s. Name one place for each seat, or none.", describeSeats(dems.Party{Seats: item.Seats, Places: item.Places}))}
 		}
 	}
 	return nil
@@ -299,7 +310,7 @@ func checkSize(items []dems.Item) *dems.Error {
 
 // compareOrder completes the step of an order. Rows may add items to a booked order, since each city exports only
 // its own. They confirm a held one if they have all its items. No item that the order has is changed.
-func (o *party) compareOrder(step *Step, items []dems.Item) {
+func (p *Plan) compareOrder(o *party, step *Step, items []dems.Item) {
 	step.Command.Op, step.Command.Seconds = dems.PutOrder, o.seconds
 	if o.seconds != 0 {
 		step.Expected = dems.Held
@@ -310,7 +321,7 @@ func (o *party) compareOrder(step *Step, items []dems.Item) {
 		wouldConfirm := o.isHeld && o.seconds == 0
 		isSaid := slices.ContainsFunc(items, func(item dems.Item) bool { return isAsSaid(has, item) })
 		if (isNamed || wouldConfirm) && !isSaid {
-			step.Refusal = o.refuseChange(has, items)
+			step.Refusal = p.refuseChange(o, has, items)
 			return
 		}
 	}
@@ -321,7 +332,7 @@ func (o *party) compareOrder(step *Step, items []dems.Item) {
 	step.Refusal = checkSize(step.Command.OrderItems())
 }
 
-func (o *party) refuseChange(has dems.Item, items []dems.Item) *dems.Error {
+func (p *Plan) refuseChange(o *party, has dems.Item, items []dems.Item) *dems.Error {
 	code, verb, said := dems.AlreadyBooked, "has", "none"
 	if o.isHeld {
 		code, verb = dems.AlreadyHeld, "holds"
@@ -330,7 +341,7 @@ func (o *party) refuseChange(has dems.Item, items []dems.Item) *dems.Error {
 		said = cmp.Or(string(items[at].Places), fmt.Sprint(items[at].Seats)) + describeTypes(items[at].TicketTypes)
 	}
 
-	seats := DescribeSeats(dems.Party{
+	seats := p.DescribeSeats(has.Event, dems.Party{
 		Seats: has.Seats, Category: has.Category, OrderID: o.orderID, Places: has.Places, TicketTypes: has.TicketTypes,
 	})
 	return &dems.Error{Code: code, Detail: fmt.Sprintf("%s %s %s for %s, and the rows say %s. Import changes no seats: "+

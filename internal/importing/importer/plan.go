@@ -55,6 +55,7 @@ type Plan struct {
 	past    pastEvents
 
 	types  ticketTypes
+	former formerTypes
 	halls  halls
 	ledger *ledger // nil unless it is a dry run of a table
 
@@ -73,7 +74,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(keyIndex[*packedEvent]),
 		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
 		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party), early: newEarlyRows(),
-		types: ticketTypes{named: make(map[int]dems.TicketTypes)},
+		types: ticketTypes{named: make(map[int]dems.TicketTypes), ofLines: make(map[dems.EventKey]dems.TicketTypes)},
 		halls: halls{
 			named: make(map[int]dems.PlanID), quotas: make(map[int]dems.Categories),
 			layouts: make(map[dems.PlanID]*layout), current: make(map[dems.EventKey]dems.PlanID),
@@ -111,6 +112,9 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 	if err := p.readBookings(ctx, cluster); err != nil {
 		return p, err
 	}
+	if err := p.readFormerTypes(ctx, cluster); err != nil {
+		return nil, err
+	}
 	if file.Format == sheet.NDJSON {
 		return p, p.noteHallsOfLines(ctx, cluster)
 	}
@@ -121,14 +125,17 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		options.Columns = slices.Concat(options.Columns, reading.TypeColumns)
 		return Prepare(ctx, file, options, cluster)
 	}
-	p.markDoubledGuests()
 
 	if options.DryRun {
 		if err := p.ask(ctx, cluster, p.openLedger()); err != nil {
 			return nil, err
 		}
 	}
-	return p, p.readHalls(ctx, cluster)
+	if err := p.readHalls(ctx, cluster); err != nil {
+		return p, err
+	}
+	p.markDoubledGuests()
+	return p, nil
 }
 
 // Notes name what is left out or assumed, beside the notes of the file.
@@ -199,6 +206,7 @@ func (p *Plan) collect() error {
 			p.usedTypes[command.Event.TypeName] = true
 			p.seeLine(row)
 			p.seeSeatsOfLine(row)
+			p.seeTypesOfLine(command)
 		case command.Op == dems.BookEvent && command.Event.ID.Valid():
 			if isForeignList && !row.LacksOrder && p.hasAnswered(row) { // join notes the others
 				p.note("%s has the guest of an earlier row, and adds no seat", row.Place)

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -214,7 +215,7 @@ func (p *Plan) compareBooking(step *Step) {
 		step.Refusal = &dems.Error{Code: dems.AlreadyBooked, Detail: fmt.Sprintf(
 			"%s has %s, from before or from an earlier row, and this row says %s. Import changes no seats: "+
 				"correct the row, cancel the booking first, or give further seats an orderID.",
-			g.customer, describeLots(lots), DescribeSeats(command.Party))}
+			g.customer, p.describeLots(g.event, lots), p.DescribeSeats(g.event, command.Party))}
 	}
 }
 
@@ -229,8 +230,16 @@ func agrees(row dems.Party, lots []dems.Party, isLeftOut func(dems.Party) bool) 
 	return seats > 0 && (row.Seats == 0 || row.Seats == seats) && placesAgree(row.Places, places)
 }
 
-// DescribeSeats describes a party to people, as in "2 seats (stalls) in order a1".
-func DescribeSeats(party dems.Party) string {
+// DescribeSeats is describeSeats with the label of the category, if the plan has read the event's layout.
+func (p *Plan) DescribeSeats(event dems.EventKey, party dems.Party) string {
+	if l := p.layoutAfter(event); l != nil {
+		party.Category = cmp.Or(l.styles[party.Category].Label, party.Category)
+	}
+	return describeSeats(party)
+}
+
+// describeSeats describes a party to people, as in "2 seats (stalls) in order a1".
+func describeSeats(party dems.Party) string {
 	text := "1 seat"
 	if party.Seats > 1 {
 		text = fmt.Sprintf("%d seats", party.Seats)
@@ -256,10 +265,10 @@ func describeTypes(types dems.TicketTypes) string {
 	return " as " + types.String()
 }
 
-func describeLots(lots []dems.Party) string {
+func (p *Plan) describeLots(event dems.EventKey, lots []dems.Party) string {
 	texts := make([]string, len(lots))
 	for i, l := range lots {
-		texts[i] = DescribeSeats(l)
+		texts[i] = p.DescribeSeats(event, l)
 	}
 	return strings.Join(texts, " and ")
 }

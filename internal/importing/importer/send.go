@@ -48,11 +48,12 @@ type Tally struct {
 	Stopped sheet.Place      // the row at which sending failed, if it failed at one
 
 	listener Listener
+	extended map[dems.EventKey]bool // the events on which former ticket types were listed
 }
 
 // NewTally returns the tally of a plan before its first step.
 func (p *Plan) NewTally(listener Listener) *Tally {
-	return &Tally{Counts: p.Skipped(), listener: listener}
+	return &Tally{Counts: p.Skipped(), listener: listener, extended: make(map[dems.EventKey]bool)}
 }
 
 // refuse counts each row of a step as refused.
@@ -80,6 +81,8 @@ func (t *Tally) foretell(step Step) error {
 // count enters the reply to a step.
 func (t *Tally) count(step Step, reply Reply) error {
 	switch {
+	case step.listing != 0:
+		return t.countListing(step, reply)
 	case reply.Code == dems.OK && reply.Replayed && step.Command.Key != "":
 		t.Unchanged += step.Rows()
 	case reply.Code == dems.OK:
@@ -98,7 +101,7 @@ func (p *Plan) Preview(tally *Tally) error {
 
 	for step, err := range p.Steps() {
 		switch {
-		case err != nil:
+		case err != nil, step.listing != 0:
 		case step.Unchanged:
 			tally.Unchanged += step.Rows()
 		case step.Refusal != nil:
@@ -176,7 +179,8 @@ type stepQueue struct {
 func (q *stepQueue) commands(steps iter.Seq2[Step, error], keyPrefix string) iter.Seq[dems.Command] {
 	return func(yield func(dems.Command) bool) {
 		for step, err := range steps {
-			if keyPrefix != "" && step.Command.Key == "" && step.Command.Op.Mutates() {
+			// A step that sets a list of ticket types must take effect in every attempt, so it gets no key.
+			if keyPrefix != "" && step.Command.Key == "" && step.Command.Op.Mutates() && step.listing == 0 {
 				step.Command.Key = keyPrefix + strconv.Itoa(step.Index)
 			}
 			q.put(step, err)

@@ -34,10 +34,18 @@ type Step struct {
 	categoryFlag *sheet.Flag // see sheet.Reading
 	newSeats     []dems.Item // that the ledger has yet to judge
 	followsLater bool        // once the command has given its event a capacity, another lets that follow
+
+	exportedItems []dems.Item // new ones, whose ticket types the event may no longer list
+	listing       listing
 }
 
 // Rows returns the number of rows that the step stands for.
-func (s *Step) Rows() int { return max(len(s.Parts), 1) }
+func (s *Step) Rows() int {
+	if s.listing != 0 {
+		return 0
+	}
+	return max(len(s.Parts), 1)
+}
 
 // Counts says what became of the rows of a file.
 type Counts struct {
@@ -88,7 +96,7 @@ func (p *Plan) NewTypes() (types []dems.NamedType) {
 
 // Steps returns a step for each row that is neither cancelled nor invalid, in the order of the file, but with
 // events before bookings. The rows of a party have one step, for which later rows of its events wait. Range over
-// it once, unless KeepSteps was called.
+// it once, unless KeepSteps was called. The steps that list former ticket types stand for no row.
 func (p *Plan) Steps() iter.Seq2[Step, error] {
 	if p.kept == nil {
 		return p.makeSteps()
@@ -118,7 +126,9 @@ func (p *Plan) KeepSteps() error {
 	return nil
 }
 
-func (p *Plan) makeSteps() iter.Seq2[Step, error] {
+func (p *Plan) makeSteps() iter.Seq2[Step, error] { return p.listingFormerTypes(p.stepsOfRows()) }
+
+func (p *Plan) stepsOfRows() iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
 		rounds := []dems.Op{0} // any
 		if p.reading.HasEvents() && p.reading.HasBookings() {

@@ -15,7 +15,16 @@ import (
 type ticketTypes struct {
 	areAsked bool                               // a row of bookings has types
 	named    map[int]dems.TicketTypes           // by the index of a row of events
+	ofLines  map[dems.EventKey]dems.TicketTypes // that the last line of NDJSON with types gives each event
 	foreign  map[dems.EventKey]dems.TicketTypes // of the booked events that the user does not manage
+}
+
+// seeTypesOfLine notes the types that a line of NDJSON gives an event.
+func (p *Plan) seeTypesOfLine(command *dems.Command) {
+	if command.Op == dems.AddEvent && command.Patch.Changes(dems.ParamTicketTypes) {
+		p.types.ofLines[command.Event] = command.Patch.Details.TicketTypes
+		p.keptBytes += len(command.Patch.Details.TicketTypes)
+	}
 }
 
 // readTicketTypes calls readForeignTypes if rows may need the types.
@@ -108,12 +117,16 @@ func (p *Plan) isBookedType(name string) bool {
 	return false
 }
 
-// completeTypes gives each seat of a row its type as the event spells it. A row that does not say how many seats it
+// completeTypes gives each seat of a row of o its type as the event spells it. A row that does not say how many seats it
 // wants gets one for each type.
-func (p *Plan) completeTypes(part *Part) *dems.Error {
+func (p *Plan) completeTypes(o *party, part *Part) *dems.Error {
 	listed, _ := p.typesAfter(part.Event)
+	if o.isExported { // its types are exact: "early" may be a former type beside a listed "Early"
+		listed = part.TicketTypes
+	}
+
 	names := slices.Collect(part.TicketTypes.All())
-	if _, isListed := spellType(names[0], listed); len(names) == 1 && !isListed && p.file.Format != sheet.NDJSON {
+	if _, isListed := spellType(names[0], listed); len(names) == 1 && !isListed {
 		if several, valid := dems.ParseTicketTypes(names[0]); valid {
 			names = slices.Collect(several.All())
 		}
@@ -134,7 +147,7 @@ func (p *Plan) completeTypes(part *Part) *dems.Error {
 	if len(names) != int(part.Seats) && part.Seats <= dems.MaxSeats {
 		return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
 			"%s has %d ticket types for %s. Name one type for all seats, or one for each.",
-			part.Place, len(names), DescribeSeats(dems.Party{Seats: part.Seats}))}
+			part.Place, len(names), describeSeats(dems.Party{Seats: part.Seats}))}
 	}
 	return nil
 }
@@ -250,7 +263,7 @@ func (p *Plan) markDoubledGuests() {
 			if lots := p.seatsOf(guest{part.Event, o.customer}); len(lots) > 0 {
 				o.refusal = &dems.Error{Code: dems.AlreadyBooked, Detail: fmt.Sprintf(
 					"%s has %s already. Import changes no seats: cancel the booking first, or give further seats an orderID.",
-					o.customer, describeLots(lots))}
+					o.customer, p.describeLots(part.Event, lots))}
 			}
 		}
 	}

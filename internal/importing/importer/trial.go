@@ -19,6 +19,8 @@ type Trial struct {
 	First   string `json:"first,omitzero"`
 	Refusal string `json:"refusal,omitzero"`
 
+	plan *Plan // while it is previewed
+
 	lacksCategory bool // a row is refused for that
 	lacksEvent    bool // likewise
 	hasBlank      bool // a flag has one, so the event or the day is a stand-in
@@ -26,9 +28,10 @@ type Trial struct {
 
 // try previews a plan.
 func (p *Plan) try(hasBlank bool) (*Trial, error) {
-	trial := &Trial{hasBlank: hasBlank}
+	trial := &Trial{plan: p, hasBlank: hasBlank}
 	tally := p.NewTally(trial)
 	err := p.Preview(tally)
+	trial.plan = nil
 
 	for _, group := range p.Problems.Groups { // only --skip-invalid causes these, so the first run has not named them
 		if first := group.Examples[0]; first.Kind == kindParty && trial.Refusal == "" {
@@ -61,9 +64,9 @@ func (t *Trial) Planned(row Step) error {
 	parts := []string{cmp.Or(c.Event.String(), c.Op.String())}
 	switch place := dems.PlaceOf(c.Event.ID, &after); {
 	case c.Customer.Valid() && t.hasBlank:
-		parts = []string{DescribeSeats(c.Party) + " for " + c.Customer.String()}
+		parts = []string{t.plan.DescribeSeats(c.Event, c.Party) + " for " + c.Customer.String()}
 	case c.Customer.Valid():
-		parts = []string{DescribeSeats(c.Party) + " for " + c.Customer.String(), "at " + c.Event.String()}
+		parts = []string{t.plan.DescribeSeats(c.Event, c.Party) + " for " + c.Customer.String(), "at " + c.Event.String()}
 	case place.Date.Valid():
 		parts = []string{describe(after.Title, after.StartTime, after.Venue)}
 		if !t.hasBlank {

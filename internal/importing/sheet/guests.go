@@ -32,6 +32,8 @@ var (
 	likeCount = regexp.MustCompile(`howmany|people|persons|personen|personnes|party|adults|attend|tickets|seats|` +
 		`pax|count$|anzahl|places`)
 	likeOthers    = regexp.MustCompile(`guests|guestcount|child|kids|kinder|enfants|compan[iy]on|accompa|begleit`)
+	likeEscorts   = regexp.MustCompile(`compan[iy]on|accompa|begleit`) // these never include the guest
+	likeRowNumber = regexp.MustCompile(`^(?:#|n|no|nr|lfdnr|row|line|index|seq|sequence|pos|position|rank)?$`)
 	likeQuestion  = regexp.MustCompile(`^howmany|you|rsvp$`)
 	likeAttending = regexp.MustCompile(`attend|rsvp|coming|going|status|confirm|answer|reply|komm|teiln|zusage|presen|particip|asist`)
 	likeCondition = regexp.MustCompile(`^(?:is|has)?(?:paid|approved|accepted|confirmed|valid)$|status`)
@@ -142,16 +144,36 @@ func (l *layout) isGuestList() bool {
 		id >= 0 && !gives(colCapacity) && !(describesEvents && likeStaff.MatchString(l.folded[id])):
 		return true
 	case l.given[colEventID] != "":
-		return l.rows > 1 || id >= 0 || hasOrders || hasMail || len(names) > 0
+		return id >= 0 || hasOrders || hasMail || len(names) > 0 || !l.hasOnlyEventDetails()
 	case hasGuests && (hasOrders || hasAnswers):
 		return true
 	case gives(colEventID):
-		return hasGuests && !hasDates && !gives(colCapacity) && !hasTitles
+		sellsType := len(l.columnsLike(likeOneTicketType)) > 0 && slices.ContainsFunc(l.columnsLike(anyHeading), l.mayBeQuantity)
+		return (hasGuests && !gives(colCapacity) || sellsType) && !hasDates && !hasTitles
 	case hasDates:
 		return hasMail && len(names) > 0 && !describesEvents && !gives(colCapacity) && l.given[colDate] == ""
 	}
 	return !describesEvents && (hasGuests || hasOrders || hasAnswers || len(names) > 0 && !gives(colCapacity)) ||
 		hasGuests && !gives(colStartTime)
+}
+
+// hasOnlyEventDetails reports whether every column with values can only describe an event. Seats and ticket types do not
+// qualify, because a guest list has them, too, and reading a party as an event would replace the event's capacity or types.
+func (l *layout) hasOnlyEventDetails() bool {
+	for i, meaning := range l.meanings {
+		isLeftOut := l.profiles[i].filled == 0 || meaning.column == colIgnored && meaning.standing == mapped
+		isOfGuests := slices.Contains(partyColumns, meaning.column) || l.mayBeQuantity(i) ||
+			meaning.standing != mapped && likeOneTicketType.MatchString(l.folded[i])
+		if !isLeftOut && (isOfGuests || meaning.column == colIgnored) {
+			return false
+		}
+	}
+	return true
+}
+
+// mayBeQuantity reports whether a column, such as Seats, is the capacity in a programme and the quantity in a guest list.
+func (l *layout) mayBeQuantity(index int) bool {
+	return l.meanings[index].column == colCapacity && !strings.Contains(l.folded[index], "capac")
 }
 
 // findCustomers gives a guest list its customers, or advises how. An ID comes first, then the order, and then an ID
@@ -176,7 +198,8 @@ func (l *layout) findCustomers() {
 		l.refuse(fix, "the column customerID is missing, but the column %s (%s) shows that these are bookings: give %s; "+
 			"if they are events, give %s", Excerpt(l.heading(at)), l.profiles[at].examples(), fix, l.flag(at, colIgnored, ""))
 	case len(people) == 0:
-		l.refuse(nil, "the column customerID is missing: add one, or name it with --column 'HEADING=customerID'")
+		l.refuse(nil, "the column customerID is missing: add one, or name it with --column 'HEADING=customerID'; "+
+			"if the file is not a guest list but describes events, use the headings eventID, capacity and ticketTypes")
 	default:
 		for _, i := range people {
 			fix := l.personFlag(i)
@@ -219,22 +242,23 @@ func (l *layout) checkUnread(options *Options) {
 			(values.numbered < len(values.samples) || values.repeats || likeCount.MatchString(name) || likeOthers.MatchString(name))
 		countsType := likeTypeCount.MatchString(name) && values.mostly(isFewPeople) // even if each row has one child
 		counts = counts || countsType
+		mayCount := l.mayCountPeople(i)
 		ofEvents := l.meanings[i].column != colIgnored && l.meanings[i].column != colEventID && strings.HasPrefix(name, "event")
 
 		fix := l.flag(i, colIgnored, "leaves out the column, which has "+l.countValues(i))
 		switch {
 		case ofEvents && l.given[colEventID] != "" && len(values.samples) > 1:
 			fix = nil
-		case likeName.MatchString(name), likeCategory.MatchString(name), likeGuestID.MatchString(name), l.exported,
-			isPartOfPlace(name) && l.meanings[i].column != colSeats,
-			likeAside.MatchString(name) && !likeQuestion.MatchString(name) && !(counts && likeCount.MatchString(name)):
+		case l.exported, likeCategory.MatchString(name), isPartOfPlace(name) && l.meanings[i].column != colSeats,
+			(likeName.MatchString(name) || likeGuestID.MatchString(name)) && !(mayCount && l.namesKindOfGuest(i)),
+			likeAside.MatchString(name) && !likeQuestion.MatchString(name) && !countsType && !(mayCount && likeCount.MatchString(name)):
 			continue
 		case objects && values.mostly(isStatus) && slices.ContainsFunc(values.samples, namesCancelling),
 			objects && likeCondition.MatchString(name):
 			fix = l.suggest(i, colStatus)
 		case objects && likeAttending.MatchString(name) && !hasAnswer: // a second question is about a dinner, say
 			fix, hasAnswer = l.suggest(i, colStatus), true
-		case counts && likeOthers.MatchString(name) &&
+		case counts && likeEscorts.MatchString(name), counts && likeOthers.MatchString(name) &&
 			(hasQuantity || countsType && !likeCount.MatchString(name) || slices.Contains(values.samples, "0") || values.filled < l.rows):
 			fix = l.flag(i, colCompanions, "a guess: books seats for so many people beside the guest: "+l.countValues(i))
 		case counts && likeCount.MatchString(name) && hasQuantity: // either may be the one that counts
@@ -242,23 +266,54 @@ func (l *layout) checkUnread(options *Options) {
 		case counts && (likeCount.MatchString(name) || likeOthers.MatchString(name)):
 			hasQuantity = true
 			fix = l.flag(i, colSeats, "a guess: books so many seats; write companions if the guest is not counted: "+l.countValues(i))
-		case countsType:
+		case countsType, mayCount: // leaving the column out could leave guests without seats, so only the user may do that
 			fix = nil
 		case !objects && !counts && l.given[colEventID] == "":
 			continue
 		}
 
-		meanings, aboutTypes := "quantity, companions", ""
+		meanings, aboutCounts := "quantity, companions", ""
 		switch {
-		case hasTypes && counts:
-			aboutTypes = "; if it counts the seats of a ticket type, give each type its own row, with the columns ticketType and quantity"
+		case hasTypes && (counts || mayCount):
+			aboutCounts = "; " + addingColumns +
+				"; if it counts the seats of a ticket type, give each type its own row, with the columns ticketType and quantity"
+		case counts || mayCount:
+			aboutCounts = "; " + addingColumns
 		case hasTypes:
 			meanings += ", " + colTicketType.String()
 		}
 		l.refuse(fix, "the column %s may say who comes, or with how many: it has %s; say what it means with "+
 			"--column '%s=status', %s or ignore, or choose rows with --only%s",
-			Excerpt(l.heading(i)), l.countValues(i), l.key(i), meanings, aboutTypes)
+			Excerpt(l.heading(i)), l.countValues(i), l.key(i), meanings, aboutCounts)
 	}
+}
+
+// addingColumns says how to read a guest list that counts people in several columns.
+const addingColumns = "to add up several columns, read one as quantity and the others as companions"
+
+// leadingCount matches a value such as "2 (aged 5 and 7)".
+var leadingCount = regexp.MustCompile(`^[1-9]\d{0,2}(?:$|[\s(+,])`)
+
+// mayCountPeople reports whether a column may have a number of guests. Under an unknown heading, any small numbers may.
+// That includes 1 in every row, and 1, 2, 3, so that a short list is not read differently from a long one.
+func (l *layout) mayCountPeople(index int) bool {
+	name, values := l.folded[index], &l.profiles[index]
+	isSomebody := func(text string) bool { return isFewPeople(text) && text != "0" }
+	beginsWithCount := func(text string) bool { return leadingCount.MatchString(text) && !isDate(text) && !isTime(text) }
+
+	switch {
+	case likeRowNumber.MatchString(name) && values.numbered == len(values.samples):
+		return false
+	case likeCount.MatchString(name), likeOthers.MatchString(name), likeTypeCount.MatchString(name):
+		return slices.ContainsFunc(values.samples, isSomebody) || slices.ContainsFunc(values.samples, beginsWithCount)
+	}
+	return values.mostly(isFewPeople) && slices.ContainsFunc(values.samples, isSomebody)
+}
+
+// namesKindOfGuest reports whether a heading is a bare word such as Member, which may head a count as well as an ID.
+func (l *layout) namesKindOfGuest(index int) bool {
+	match := likeGuestID.FindStringSubmatch(l.folded[index])
+	return match != nil && match[1] == "" && !strings.Contains(l.cells[index].text, "#")
 }
 
 // namesCancelling is mayCancel without the words for no, which may answer any question.

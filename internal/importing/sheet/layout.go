@@ -247,6 +247,14 @@ func (l *layout) refuseDoubled(c column, candidates []int) {
 		}
 
 		left, right := min(kept, other), max(kept, other)
+		if c == colSeats { // they may count different guests, so leaving one out is not advised
+			l.refuse(nil, "the columns %s (%s) and %s (%s) both give the %s: one has %s, the other %s; %s, as in %s, or leave one out with %s",
+				Excerpt(l.heading(left)), columnLetters(left), Excerpt(l.heading(right)), columnLetters(right), c,
+				l.profiles[left].examples(), l.profiles[right].examples(), addingColumns,
+				l.flag(other, colCompanions, ""), l.flag(other, colIgnored, ""))
+			continue
+		}
+
 		fix := l.flag(other, colIgnored, fmt.Sprintf("takes the %s from %s", c, Excerpt(l.heading(kept))))
 		l.refuse(fix, "the columns %s (%s) and %s (%s) both give the %s: one has %s, the other %s; leave one out with %s",
 			Excerpt(l.heading(left)), columnLetters(left), Excerpt(l.heading(right)), columnLetters(right), c,

@@ -179,6 +179,43 @@ func TestOnlyThoseWhoComeGetSeats(t *testing.T) {
 	})
 }
 
+func TestOneRowMeansWhatTwoDo(t *testing.T) {
+	const event = "set=event=seminar/TOR:a"
+
+	for _, c := range []struct{ header, row, flags, want string }{
+		{"School,Seats,Ticket Type", "Hillside,28,Child", event, "header?"},
+		{"School,Places", "Hillside,28", event, "header?"},
+		{"Seats", "28", event, "header?"},
+		{"Title,Seats", "Hillside,28", event, "header?"},
+		{"Ticket Type", "Child", event, "header?"},
+		{"Event,School,Seats,Ticket Type", "seminar/TOR:a,Hillside,28,Child", "", "header?"},
+		{"Title,Capacity", "Hamlet,28", event, "Hamlet"},
+	} {
+		one, two := meaningOf(t, c.header+"\n"+c.row, c.flags), meaningOf(t, c.header+"\n"+c.row+"\n"+c.row, c.flags)
+		if !slices.Equal(one, []string{c.want}) || !slices.Equal(slices.Compact(two), one) {
+			t.Errorf("%s: one row is %q, two are %q, want %q", c.header, one, two, c.want)
+		}
+	}
+}
+
+func TestAdviceLeavesOutNoColumnThatMayCountGuests(t *testing.T) {
+	const event = "set=event=seminar/TOR:a"
+
+	expectMeanings(t, []example{
+		{"customer,Quantity,Infants\n1,2,1", event, "header?"},
+		{"customer,Pupils,Teachers\n1,25,1\n2,30,2", event, "header?; header?"},
+		{"customer,event,Quantity,Teachers\n1,a,25,1", "", "header?"},
+		{"customer,Quantity,Student,Member\n1,2,1,3", event, "header?; header?"},
+		{"customer,Quantity,Total children\n1,2,3", event, "header?--column 'Total children=companions'"},
+		{"customer,Quantity,Children\n1,2,2 (aged 5 and 7)", event, "header?"},
+		{"customer,Number of tickets A,Number of tickets B\n1,2,1", event, "header?"},
+		{"customer,Men,Women\n1,2,3", event + "|column=Men=quantity|column=Women=quantity", "header?"},
+		{"customer,Men,Women\n1,2,3\n2,0,2\n3,0,0", event + "|column=Men=quantity|column=Women=companions", "TORC:1 5; TORC:2 2; ?"},
+		{"customer,Accompanying adults\n1,2", event, "header?--column 'Accompanying adults=companions'"},
+		{"No.,customer\n1,7\n2,8", event, "header?--column 'No.=ignore'"},
+	})
+}
+
 func TestGuestListsOfOtherPrograms(t *testing.T) {
 	const event = "set=event=seminar/TOR:a"
 	const eventbrite = "Order #,Order Date,First Name,Last Name,Email,Quantity,Ticket Type,Attendee #,Total Paid,Attendee Status\n" +

@@ -39,6 +39,7 @@ func (r *Reading) parseLine(text string, row *Row) *Problem {
 	if err == nil {
 		exported.complete(&command, &r.options)
 		row.Command, row.Cancelled = command, exported.hasExpired(r.options.Today)
+		row.Exported = exported.orderID != ""
 		return nil
 	}
 

@@ -24,6 +24,8 @@ type Row struct {
 	//
 	// An addEvent with both a capacity and CapacityFollows takes two requests: the number, and then null.
 	Command dems.Command
+	// Exported says that the row is an item of an order in a file that DEMS has written.
+	Exported bool
 
 	// The rest is of tables. A field is zero if the row does not have it.
 

@@ -17,16 +17,7 @@ var partyColumns = []column{colPerson, colSeats, colCompanions, colCategory, col
 func (p *rowParser) readParty() {
 	party := &p.row.Command.Party
 
-	if text := p.text(colSeats); text != "" {
-		seats, err := parseCount(text, 1, dems.MaxSeats, p.separator == ';')
-		p.check(colSeats, err)
-		party.Seats = seats
-	}
-
-	if p.has(colCompanions) {
-		party.Seats = max(party.Seats, 1) + p.companions()
-	}
-
+	party.Seats = p.seats()
 	party.Places = p.bookedPlaces()
 	party.Category = strings.ToLower(p.identifier(colCategory))
 	if at := p.index[colCategory]; at >= 0 && likeCategory.MatchString(p.folded[at]) { // Early Bird is early-bird
@@ -50,8 +41,30 @@ func (p *rowParser) readParty() {
 	p.readTicketTypes()
 }
 
+// seats returns the quantity plus the companions, or 0 if the row does not say.
+func (p *rowParser) seats() uint32 {
+	text, companions := p.text(colSeats), p.companions()
+	switch {
+	case text == "" && p.has(colCompanions):
+		return 1 + companions
+	case text == "":
+		return 0
+	}
+
+	quantity, err := parseCount(text, 1, dems.MaxSeats, p.separator == ';')
+	if err != nil && companions > 0 { // a party may have no adults and two children
+		quantity, err = parseCount(text, 0, dems.MaxSeats, p.separator == ';')
+	}
+	p.check(colSeats, err)
+	return quantity + companions
+}
+
 // companions adds up how many people come with the guest. Yes is one.
 func (p *rowParser) companions() (sum uint32) {
+	if !p.has(colCompanions) {
+		return 0
+	}
+
 	add := func(heading, text string) {
 		count, err := parseCount(text, 0, dems.MaxSeats-1, p.separator == ';')
 		if yes, known := parseBoolean(text); yes {

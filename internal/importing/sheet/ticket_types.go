@@ -12,8 +12,11 @@ import (
 // likeTicketType matches the folded heading of a column of ticket types.
 var likeTicketType = regexp.MustCompile(`^tickettypes?$`)
 
+// likeOneTicketType matches that heading in the singular. An event has a list of types, so it suggests a guest list.
+var likeOneTicketType = regexp.MustCompile(`^tickettype$`)
+
 // likeTypeCount matches the folded heading of a column that counts the seats of one ticket type.
-var likeTypeCount = regexp.MustCompile(`^(?:howmany|(?:number|no)of)?(?:adults?|child(?:ren)?|kids|kinder|enfants|` +
+var likeTypeCount = regexp.MustCompile(`^(?:howmany|total|(?:total)?(?:number|no)of)?(?:adults?|child(?:ren)?|kids|kinder|enfants|` +
 	`students|seniors?|concessions?)(?:tickets|seats)?$`)
 
 // findTicketTypes decides which column of a table of bookings has the ticket types. Other programs have their products
@@ -111,6 +114,15 @@ func ParseListedTypes(text string) (dems.TicketTypes, bool) {
 	return details.TicketTypes, valid && len(names) > 0 && details.Validate() == nil
 }
 
+// doorListColumns begin the door list that the console writes for an event with orders.
+var doorListColumns = []string{"customerID", "eventID", "eventType", "title", "seats", "category", "orderID"}
+
+// beginsWith reports whether a header begins with exactly these headings.
+func beginsWith(header []cell, headings []string) bool {
+	isHeaded := func(c cell, heading string) bool { return c.text == heading }
+	return len(header) >= len(headings) && slices.EqualFunc(header[:len(headings)], headings, isHeaded)
+}
+
 // readTicketTypes reads the types of a booking's seats: one for all, or one for each. A cell that may be one type stays
 // whole, because only the event knows whether "Child, under 12" is one.
 //
@@ -124,7 +136,10 @@ func (p *rowParser) readTicketTypes() {
 		return
 	}
 
-	isList := p.exported || strings.HasPrefix(text, "[") && types.Len() > 0 || strings.Contains(text, "\n")
+	isDoorList := beginsWith(p.cells, doorListColumns)
+	p.row.Exported = command.OrderID != "" && (p.exported || isDoorList || beginsWith(p.cells, guestColumns))
+
+	isList := p.exported || isDoorList || strings.HasPrefix(text, "[") && types.Len() > 0 || strings.Contains(text, "\n")
 	if whole := dems.NewTicketTypes(text); !isList && whole.Valid() {
 		types = whole
 	}

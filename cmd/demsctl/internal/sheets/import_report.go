@@ -20,6 +20,7 @@ import (
 // importReport prints rows as they come, and the counts at the end. With -o json all of it is one
 // object. The buffer keeps the first error of the output.
 type importReport struct {
+	plan      *importer.Plan
 	tally     *importer.Tally
 	dryRun    bool
 	asJSON    bool
@@ -59,7 +60,7 @@ type rowParty struct{ dems.Party }
 
 func newImportReport(p *cli.Program, j *importJob) *importReport {
 	r := &importReport{
-		dryRun: j.dryRun, asJSON: p.Output == "json", problems: &j.plan.Problems, isInDoubt: j.plan.Doubt() != "",
+		plan: j.plan, dryRun: j.dryRun, asJSON: p.Output == "json", problems: &j.plan.Problems, isInDoubt: j.plan.Doubt() != "",
 		notes: append(append([]string{}, j.file.Notes...), j.plan.Notes()...), output: bufio.NewWriter(p.Stdout), meter: j.meter,
 	}
 	r.tally = j.plan.NewTally(r)
@@ -94,7 +95,7 @@ func (r *importReport) Planned(step importer.Step) error {
 	row.Capacity, row.Details = c.Capacity, c.Patch.Apply(dems.Details{})
 
 	text := "would " + cmp.Or(plannedVerbs[step.Expected], "send "+c.Op.String()) + " " + subject(c) + r.day.describe(place)
-	if changes := describeChanges(&step); changes != "" {
+	if changes := r.describeChanges(&step); changes != "" {
 		text += ": " + changes
 	}
 	return r.print(row, text)
@@ -114,10 +115,10 @@ func subject(c *dems.Command) string {
 }
 
 // describeChanges lists the values that a command sets, with those that they replace.
-func describeChanges(step *importer.Step) string {
+func (r *importReport) describeChanges(step *importer.Step) string {
 	var changes []string
 	if c := &step.Command; c.Seats > 1 || c.Category != "" || c.OrderID != "" || c.Places != "" {
-		changes = append(changes, importer.DescribeSeats(c.Party))
+		changes = append(changes, r.plan.DescribeSeats(c.Event, c.Party))
 	}
 
 	for _, change := range step.Changes() {

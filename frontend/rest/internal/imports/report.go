@@ -24,6 +24,8 @@ type Preview struct {
 	FirstDate dems.Date `json:"firstDate,omitzero"` // of the events that rows would change
 	LastDate  dems.Date `json:"lastDate,omitzero"`
 	Over      int       `json:"over,omitzero"` // events with own IDs that it would put into the past
+
+	Unfinished bool `json:"unfinished,omitzero"` // see importer.Plan.IsUnfinished
 }
 
 // FileReport says how a file is read.
@@ -199,6 +201,7 @@ func describeFile(file *sheet.File, plan *importer.Plan) *Preview {
 	preview := &Preview{FileReport: reportOn(file.Sheets, notes, &plan.Problems), Summary: Summary{Counts: plan.Skipped()}}
 	preview.Format, preview.Rows, preview.Tables = file.Format, file.Rows, plan.Tables()
 	preview.Over = plan.Over()
+	preview.Unfinished = plan.IsUnfinished()
 	return preview
 }
 

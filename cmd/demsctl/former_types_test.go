@@ -1,0 +1,203 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"dems"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/test/testscale"
+)
+
+// oddTypes are ticket types that an import could misread, or mistake for each other.
+var oddTypes = []string{"Adult", "adult", "Child", "Child, under 12", "Adult; Child", "=1+1", "None", "1.0", "[x]", `"Élève"`}
+
+func jsonList(names []string) string {
+	text, _ := dems.NewTicketTypes(names...).MarshalJSON()
+	return string(text)
+}
+
+// drawTypes returns a list for an event. Every fourth one is full.
+func drawTypes(random *rand.Rand) (names []string) {
+	for _, i := range random.Perm(len(oddTypes))[:random.IntN(5)] {
+		names = append(names, oddTypes[i])
+	}
+	for isFull := random.IntN(4) == 0; isFull && len(names) < dems.MaxTicketTypes; {
+		names = append(names, fmt.Sprint("Fare ", len(names)))
+	}
+	return names
+}
+
+// drawSales returns lines of NDJSON that sell seats of three events, whose lists of types keep changing. It also reports
+// whether a seat ends up with a type that its event no longer lists.
+func drawSales(random *rand.Rand) (lines string, hasFormerType bool) {
+	events := []struct{ id, details, seats string }{
+		{"TORM010331", `"capacity":99`, ""},
+		{"TORM020331", `"capacity":99,"categories":{"yard":99}`, `,"category":"yard"`},
+		{"TORM030331", `"plan":"TOR:hall"`, ""},
+	}
+	listed, sold := make([][]string, len(events)), make([][]string, len(events))
+	relist := func(i int, details string) {
+		listed[i] = drawTypes(random)
+		lines += fmt.Sprintf(`{"op":"addEvent","eventType":"seminar","eventID":%q,%s"ticketTypes":%s}`+"\n",
+			events[i].id, details, strings.Replace(jsonList(listed[i]), "[]", "null", 1))
+	}
+
+	lines = `{"op":"putPlan","planID":"TOR:hall","rows":[{"row":"A","places":"1-99"}]}` + "\n"
+	for i, event := range events {
+		relist(i, event.details+`,"seatsPerCustomer":99,`)
+	}
+	lines += `{"op":"bookEvent","customerID":"TORC:0","eventType":"seminar","eventID":"TORM010331","seats":2}` + "\n"
+
+	for order := range 10 {
+		var items []string
+		for _, i := range random.Perm(len(events))[:1+random.IntN(2)] {
+			choices, names := append([]string{""}, listed[i]...), make([]string, 1+random.IntN(4))
+			for seat := range names {
+				names[seat] = choices[random.IntN(len(choices))]
+			}
+			sold[i] = append(sold[i], names...)
+			items = append(items, fmt.Sprintf(`{"eventType":"seminar","eventID":%q%s,"seats":%d,"ticketTypes":%s}`,
+				events[i].id, events[i].seats, len(names), jsonList(names)))
+		}
+		lines += fmt.Sprintf(`{"op":"putOrder","customerID":"TORC:%d","orderID":"o%d","items":[%s]}`+"\n",
+			random.IntN(4), order, strings.Join(items, ","))
+
+		if random.IntN(2) == 0 {
+			relist(random.IntN(len(events)), "")
+		}
+	}
+
+	for i := range events {
+		isFormer := func(name string) bool { return name != "" && !slices.Contains(listed[i], name) }
+		hasFormerType = hasFormerType || slices.ContainsFunc(sold[i], isFormer)
+	}
+	return lines, hasFormerType
+}
+
+func (b *boxOffice) exported(kind, format string) string {
+	b.t.Helper()
+	stdout, _ := b.run(cli.ExitDone, "export "+kind+" --format "+format, "")
+	return stdout
+}
+
+// contents returns the plans, the events and, sorted, the seats of each customer and order.
+func (b *boxOffice) contents() string {
+	b.t.Helper()
+	bookings := slices.Sorted(strings.Lines(b.exported("bookings", "ndjson")))
+	return b.exported("events", "ndjson") + strings.Join(bookings, "")
+}
+
+func TestRandomStatesSurviveExportAndImport(t *testing.T) {
+	t.Parallel()
+
+	withFormerTypes := 0
+	for seed := range uint64(testscale.Of(4, 200)) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			sales, hasFormerType := drawSales(rand.New(rand.NewPCG(seed, 0)))
+			source := newBoxOffice(t).raised()
+			source.run(cli.ExitDone, "import -", sales)
+			want, plans := source.contents(), source.exported("plans", "ndjson")
+			if hasFormerType {
+				withFormerTypes++
+			}
+
+			ways := map[string][]string{"REST": {source.wholeExport()}}
+			for _, format := range []string{"csv", "xlsx", "ndjson"} {
+				ways[format] = []string{plans, source.exported("events", format), source.exported("bookings", format)}
+			}
+			for way, files := range ways {
+				target, said := newBoxOffice(t).raised(), ""
+				for _, file := range files {
+					said = target.says(cli.ExitDone, "import -", file)
+				}
+				if got := target.contents(); got != want {
+					t.Errorf("%s gives\n%s\nwant\n%s", way, got, want)
+				}
+				if strings.Contains(said, "temporarily") != hasFormerType {
+					t.Errorf("%s: former types: %t, but the import says\n%s", way, hasFormerType, said)
+				}
+			}
+		})
+	}
+	if withFormerTypes == 0 {
+		t.Error("no state has a type that its event no longer lists")
+	}
+}
+
+// importUntil runs an import that is interrupted once the cluster has got some of its changes.
+func (b *boxOffice) importUntil(changes int, file string) {
+	b.t.Helper()
+	target, err := url.Parse(b.variables["DEMS_ENDPOINTS"])
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	ctx, interrupt := context.WithCancel(b.t.Context())
+	defer interrupt()
+
+	var wasCut atomic.Bool
+	frontEnd := httputil.NewSingleHostReverseProxy(target)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/batch" {
+			frontEnd.ServeHTTP(w, r)
+			return
+		}
+
+		var lines []string
+		for scanner := bufio.NewScanner(r.Body); scanner.Scan(); {
+			lines = append(lines, scanner.Text()+"\n")
+		}
+		if slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, `"putOrder"`) }) {
+			lines, w = lines[:changes], httptest.NewRecorder()
+			wasCut.Store(true)
+			defer interrupt()
+		}
+		r.Body = io.NopCloser(strings.NewReader(strings.Join(lines, "")))
+		r.ContentLength = -1
+		frontEnd.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+
+	status := run(ctx, []string{"import", "-"}, strings.NewReader(file), io.Discard, io.Discard, boxOfficeAt(b.t, proxy.URL).getenv)
+	if status == cli.ExitDone || !wasCut.Load() {
+		b.t.Fatalf("the import was not interrupted: exit status %d", status)
+	}
+}
+
+func TestInterruptedImportRestoresTheListOfTypes(t *testing.T) {
+	t.Parallel()
+
+	const event = "event add " + pan + " --capacity 9 --seats-per-customer 9 --ticket-types "
+	source := newBoxOffice(t).raised()
+	for _, line := range []string{
+		event + "Adult,Early", "order put a --customer TORC:1 " + pan + "=2 --ticket-types Early,Adult",
+		"order put a --customer TORC:2 " + pan + " --ticket-types Early", event + "Adult,Child",
+	} {
+		source.run(cli.ExitDone, line, "")
+	}
+	want, file := source.contents(), source.exported("bookings", "csv")
+
+	for changes := 1; changes <= 3; changes++ { // the list and two orders
+		target := newBoxOffice(t).raised()
+		target.run(cli.ExitDone, event+"Adult,Child", "")
+		target.says(cli.ExitDone, "import - --dry-run", file, "no longer lists (Early at "+pan+")", "2 booked")
+
+		target.importUntil(changes, file)
+		target.says(cli.ExitDone, "event show "+pan, "", "Adult, Child, (import in progress), Early")
+		target.says(cli.ExitDone, "import -", file, "an interrupted import has left temporary ticket types")
+		if got := target.contents(); got != want {
+			t.Errorf("after %d changes, the second import gives\n%s\nwant\n%s", changes, got, want)
+		}
+	}
+}
