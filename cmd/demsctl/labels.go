@@ -3,78 +3,28 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
-	"time"
 
 	"dems"
 	"dems/client"
 	"dems/cmd/demsctl/internal/cli"
 )
 
-// labelTimeout is how long an answer waits for the labels of its categories. Without them it has their IDs.
-const labelTimeout = 2 * time.Second
+// labels puts the labels of categories into the results of operations.
+type labels struct{ *cli.Labels }
 
-// labelPause is how long nothing is asked after a failure, so that a queue at the door does not wait at every scan.
-const labelPause = time.Minute
-
-// labels finds the labels that the drawings of plans give their categories. Every role may read those, doors too.
-type labels struct {
-	api    *client.Client
-	plans  map[dems.EventKey]dems.PlanID // "" for an event without one
-	styles map[dems.PlanID]map[string]dems.CategoryStyle
-	failed time.Time // when a request last did
-}
-
-func newLabels(api *client.Client) *labels {
-	return &labels{
-		api: api, plans: map[dems.EventKey]dems.PlanID{}, styles: map[dems.PlanID]map[string]dems.CategoryStyle{"": nil},
-	}
-}
-
-// of returns the label of an event's category, or "". It asks once for each event and plan, unless that fails.
-func (l *labels) of(ctx context.Context, event dems.EventKey, category string) string {
-	if category == "" || ctx.Err() != nil {
-		return ""
-	}
-
-	mayAsk := time.Since(l.failed) >= labelPause
-
-	id, known := l.plans[event]
-	if !known && mayAsk {
-		view, err := l.api.Places(ctx, event)
-		switch {
-		case err == nil:
-			id = view.Plan
-		case errors.Is(err, dems.PlanNotFound):
-		default:
-			l.failed = time.Now()
-			return ""
-		}
-		l.plans[event] = id
-	}
-
-	if _, known := l.styles[id]; !known && mayAsk {
-		view, err := l.api.GetPlan(ctx, id)
-		if err != nil {
-			l.failed = time.Now()
-			return ""
-		}
-		l.styles[id] = cmp.Or(view.Plan.Drawing, new(dems.Drawing)).Categories
-	}
-	return l.styles[id][category].Label
-}
+func newLabels(api *client.Client) labels { return labels{cli.NewLabels(api)} }
 
 // apply replaces the categories of an answer with their labels, unless it is printed as JSON. Those of the event itself
 // keep their IDs, too, because commands need them.
-func (l *labels) apply(ctx context.Context, p *cli.Program, asked *dems.Command, result *dems.ResultBody) {
+func (l labels) apply(ctx context.Context, p *cli.Program, asked *dems.Command, result *dems.ResultBody) {
 	if p.Output == "json" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, labelTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cli.LabelTimeout)
 	defer cancel()
 
 	if event := &result.Event; event.Key().Valid() {
-		l.plans[event.Key()] = event.Plan
+		l.SetPlan(event.Key(), event.Plan)
 		l.addTo(ctx, event)
 	}
 	for i := range result.Events {
@@ -86,22 +36,22 @@ func (l *labels) apply(ctx context.Context, p *cli.Program, asked *dems.Command,
 		if !event.Valid() {
 			event = cmp.Or(result.Event.Key(), asked.Event)
 		}
-		if _, known := l.plans[event]; known || mayHavePlan {
-			*category = cmp.Or(l.of(ctx, event, *category), *category)
+		if l.KnowsPlan(event) || mayHavePlan {
+			*category = l.Name(ctx, event, *category)
 		}
 	}
 	eachCategory(result, relabel)
 }
 
 // addTo writes the labels after the IDs of an event's own categories, with a space between them.
-func (l *labels) addTo(ctx context.Context, event *dems.EventBody) {
+func (l labels) addTo(ctx context.Context, event *dems.EventBody) {
 	if event.Plan == "" {
 		return
 	}
 
-	l.plans[event.Key()] = event.Plan
+	l.SetPlan(event.Key(), event.Plan)
 	for i, category := range categoriesOf(event) {
-		if label := l.of(ctx, event.Key(), category.Name); label != "" && label != category.Name {
+		if label := l.Name(ctx, event.Key(), category.Name); label != category.Name {
 			(*event.ByCategory)[i].Name += " (" + label + ")"
 		}
 	}

@@ -86,7 +86,8 @@ func eventCommand(p *cli.Program) *cobra.Command {
   demsctl --user TORM2345 event show TORM100519 seminar`, cli.ReadEvent)
 	command := &cobra.Command{Use: "event", Short: "Look at events; managers add, remove and archive them",
 		Example: "  demsctl --user MTLC0001 event list"}
-	command.AddCommand(addCommand(p), eventRemoveCommand(p), sheets.ArchiveCommand(p), show, listCommand(p), bookingsCommand(p))
+	command.AddCommand(addCommand(p), eventRemoveCommand(p), sheets.ArchiveCommand(p), show, listCommand(p), bookingsCommand(p),
+		totalsCommand(p))
 	return command
 }
 
@@ -210,6 +211,9 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 			}
 		}
 		if err := keepLimit(command.Context(), api, &asked); err != nil {
+			return err
+		}
+		if err := keepTicketTypes(command.Context(), p, api, &asked); err != nil {
 			return err
 		}
 		if err := confirmRemoval(p, command, api, &asked); err != nil {

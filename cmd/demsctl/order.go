@@ -68,8 +68,9 @@ item, as for a subscription.
 --ticket-types lists one type for each seat of the order, item after item. Or it lists the types of one
 item, and all items get those. An empty entry means no type. Without the flag, the seats that stay keep
 their types, but an item that shrinks loses its newest unused tickets, whatever their types. To keep a
-child's ticket when an adult drops out, name the types that stay: --ticket-types Adult,Child. List them
-in the same sequence as the places that you pick, or else as the tickets, so that no two seats exchange types.
+child's ticket when an adult drops out, name the types that stay: --ticket-types Adult,Child. If you
+pick places, list the types in the same sequence. Otherwise demsctl sends them in the sequence of the
+existing tickets, so that no two tickets exchange types. To change one ticket, use "ticket set-type".
 
 With --hold-seconds the seats are held, or the hold is extended. Without it they are booked: that
 confirms a held order, and exchanges the seats of a booked one. With --if-revision, a late confirmation

@@ -22,7 +22,7 @@ const rescanPause = 200 * time.Millisecond
 type scanner struct {
 	*cli.Program
 	api    *client.Client
-	labels *labels
+	labels labels
 	event  dems.EventKey
 	direction
 }

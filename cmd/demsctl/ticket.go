@@ -33,7 +33,7 @@ The seat stays with its customer and order. A ticket that has been used cannot b
 	command := &cobra.Command{
 		Use: "ticket", Short: "Show, reseat, replace, transfer and cancel single tickets", Example: show.Example,
 	}
-	command.AddCommand(show, ticketReseatCommand(p), replace, ticketTransferCommand(p), cancel, ticketQRCommand(p))
+	command.AddCommand(show, ticketSetTypeCommand(p), ticketReseatCommand(p), replace, ticketTransferCommand(p), cancel, ticketQRCommand(p))
 	return command
 }
 

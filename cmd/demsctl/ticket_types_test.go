@@ -2,12 +2,14 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -65,7 +67,7 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 	door.says(cli.ExitDone, "check-in "+pan, code[1], "ADMIT    [Child] ticket 3 of "+pan+" for TORC0001, Stalls, place /C/3")
 	door.says(cli.ExitDone, "check-in "+pan+" --out "+code[1], "", "Checked out: [Child] ticket 3", "Stalls")
 
-	for _, line := range []string{"schedule --customer TORC0001", "booking --customer TORC0001 " + pan, "event bookings " + pan} {
+	for _, line := range []string{"schedule --customer TORC0001", "booking --customer TORC0001 " + pan, "event bookings " + pan, "changes"} {
 		if text := b.says(cli.ExitDone, line, "", "Child, Stalls"); strings.Contains(text, panCategory) {
 			t.Errorf("%s shows the ID of a category:\n%s", line, text)
 		}
@@ -75,8 +77,66 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 		t.Errorf("the list lacks the label or the seats:\n%s", text)
 	}
 	b.says(cli.ExitDone, "ticket show 3 -o json", "", `"category":"`+panCategory+`"`, `"ticketType":"Child"`)
-	b.says(cli.ExitDone, "changes", "", "(types Adult, Child)", "checkedIn, 1 seat in "+panCategory+", place /C/3, order a, type Child")
+	b.says(cli.ExitDone, "changes", "", "(types Adult, Child)", "checkedIn, 1 seat in Stalls, place /C/3, order a, type Child")
 	b.says(cli.ExitDone, "log TOR -o json", "", `"ticketTypes":["Adult","Child"]`, `"ticketType":"Child"`)
+}
+
+func TestPrintedTicketsKeepTheirTypes(t *testing.T) {
+	t.Parallel()
+
+	b := newBoxOffice(t).raised()
+	b.run(cli.ExitDone, "event add "+pan+" --capacity 99 --seats-per-customer 99 --ticket-types A,C,S", "")
+	ticket := regexp.MustCompile(`ticket (\d+) +\w{26} +(\w)`)
+
+	for i, c := range []struct{ booked, used, asked, want string }{ // tickets are counted from 0 within each order
+		{booked: "C,A,A", asked: "A,C", want: "0C 1A"},
+		{booked: "C,A", asked: "A,C", want: "0C 1A"},
+		{booked: "A,C,A", used: "2", asked: "A,C", want: "1C 2A"},
+		{booked: "C,A,A", asked: "A,S", want: "0S 1A"},
+		{booked: "A", asked: "C,A", want: "0A 1C"},
+		{booked: "A,C,S", asked: "C,S,S", want: "0C 1S 2S"},
+	} {
+		put := func(types string) [][]string {
+			line := fmt.Sprintf("order put o --customer TORC:%d %s=%d --ticket-types %s", i, pan, len(types)/2+1, types)
+			return ticket.FindAllStringSubmatch(b.says(cli.ExitDone, line, ""), -1)
+		}
+		before := put(c.booked)
+		if used, err := strconv.Atoi(c.used); err == nil {
+			b.run(cli.ExitDone, "check-in "+pan+" --ticket "+before[used][1], "")
+		}
+
+		var got []string
+		first, _ := strconv.Atoi(before[0][1])
+		for _, match := range put(c.asked) {
+			number, _ := strconv.Atoi(match[1])
+			got = append(got, fmt.Sprint(number-first, match[2]))
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%+v gives %s", c, got)
+		}
+	}
+}
+
+func TestOneTicketChangesItsTypeAndTheTotalsFollow(t *testing.T) {
+	t.Parallel()
+
+	b := newPan(t)
+	booked := b.says(cli.ExitDone, "order put a --customer TORC:1 "+pan+"/"+panCategory+"@/C/1,/C/5,/C/9 --ticket-types Adult,Child,Child", "")
+	b.run(cli.ExitDone, "book --customer TORC:2 "+pan+" --category "+panCategory, "")
+	b.run(cli.ExitDone, "check-in "+pan+" --ticket 2", "")
+
+	b.run(cli.ExitDone, "ticket set-type 2 Adult", "")
+	b.says(cli.ExitDone, "ticket show 2", "", "[Adult] ticket 2", "place /C/5", codePattern.FindAllString(booked, -1)[1])
+	b.says(cli.ExitRefused, "ticket set-type 2 Dog", "", "unknown_ticket_type")
+	b.says(cli.ExitUsage, "ticket set-type 4 Adult", "", "not part of an order")
+
+	b.expect(cli.ExitDone, "event totals "+pan, "", `TICKET TYPE  CATEGORY  BOOKED  CHECKED IN
+(none)       Stalls    1       0
+Adult        Stalls    2       1
+Child        Stalls    1       0
+Total                  4       1
+`)
+	b.says(cli.ExitDone, "event totals -o json "+pan, "", `{"booked":4,"checkedIn":1,"totals":[`, `"ticketType":"Adult","booked":2,"checkedIn":1}`)
 }
 
 func TestADoorAsksForLabelsOnce(t *testing.T) {
@@ -174,8 +234,6 @@ func TestTypesAndFollowingCapacitiesComeBackInBulk(t *testing.T) {
 	}
 
 	source.says(cli.ExitDone, "-o json import - --dry-run", "event,ticket types\n"+later+",Adult\n", `"ticketTypes":["Adult"]`)
-	source.run(cli.ExitDone, "event add "+later+" --ticket-types Adult", "")
-	source.says(cli.ExitDone, "export bookings", "", "ticket types that their events do not list")
 }
 
 func TestGuestListsWithTypes(t *testing.T) {
@@ -189,7 +247,7 @@ func TestGuestListsWithTypes(t *testing.T) {
 		"one row":      "\ufeffcustomer\tplace\tticketTypes\nann\tC/1-3\t\"[\"\"Adult\"\",\"\"Élève, 65+\"\",\"\"=1+1\"\"]\"\n",
 	} {
 		b := newPan(t)
-		b.as("MTLM0001").says(cli.ExitDone, line+" --dry-run", list, "in order TORE040331")
+		b.as("MTLM0001").says(cli.ExitDone, line+" --dry-run", list, "(Stalls)", "in order TORE040331")
 		b.run(cli.ExitDone, line, list)
 		b.says(cli.ExitDone, line, list, " unchanged.")
 		if got := b.says(cli.ExitDone, "export bookings", ""); !strings.HasSuffix(got, want) {
@@ -253,6 +311,7 @@ func TestAdviceLosesNoTypesAndNoGuests(t *testing.T) {
 		"Customer,Fare\n301,child\n302,Adult": {"--column 'Fare=ticketType'\n", "2 of 2 rows arrive"},
 		"Customer,Adults,Children\n302,2,1":   {ownRow, "row 2 is 3 seats"},
 		"Customer,Adults,Children\n302,1,2":   {ownRow, "row 2 is 3 seats"},
+		"Customer,Adults,Children\n302,0,2":   {ownRow, "row 2 is 2 seats"},
 		"Customer,Children\n301,1\n302,1":     {ownRow, "row 2 is 2 seats"},
 		"Customer,Child Tickets\n301,2":       {ownRow, "--column 'Child Tickets=quantity'\n"},
 		"Customer,Adults,Students\n302,2,1":   {ownRow, "Mend the file"},

@@ -126,7 +126,8 @@ func connect(p *cli.Program, f *changesFlags) (*client.Client, error) {
 
 // runChanges prints or relays the changes, and moves the cursor past them.
 func runChanges(p *cli.Program, ctx context.Context, f *changesFlags) (err error) {
-	deliver := (&changePrinter{program: p, named: map[string]bool{}}).print
+	printer := &changePrinter{program: p, named: map[string]bool{}}
+	deliver := printer.print
 	if f.post != "" {
 		r, err := newRelay(p, f.post, f.secretFile, f.partBytes)
 		if err != nil {
@@ -150,6 +151,8 @@ func runChanges(p *cli.Program, ctx context.Context, f *changesFlags) (err error
 		return err
 	}
 	defer api.Close()
+	printer.labels = cli.NewLabels(api)
+
 	query, err := changesQuery(p, ctx, api, f, place)
 	if err != nil {
 		return err

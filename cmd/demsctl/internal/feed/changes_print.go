@@ -18,11 +18,12 @@ import (
 // changePrinter prints changes.
 type changePrinter struct {
 	program *cli.Program
+	labels  *cli.Labels
 	named   map[string]bool // unknown members that a warning has named
 }
 
 // print prints a page, a line for each change and for each of its consequences.
-func (c *changePrinter) print(_ context.Context, page *client.ChangePage, _ *cursor) error {
+func (c *changePrinter) print(ctx context.Context, page *client.ChangePage, _ *cursor) error {
 	p := c.program
 	if len(page.Changes) == 0 {
 		return nil
@@ -34,6 +35,7 @@ func (c *changePrinter) print(_ context.Context, page *client.ChangePage, _ *cur
 	var text strings.Builder
 	for i := range page.Changes {
 		if c.canDescribe(page.Unknown[i]) {
+			c.relabel(ctx, &page.Changes[i])
 			writeChange(&text, &page.Changes[i])
 		} else {
 			writeNewerChange(&text, &page.Changes[i], page.Unknown[i], page.Lines[i])

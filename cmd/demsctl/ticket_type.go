@@ -1,0 +1,167 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+)
+
+func ticketSetTypeCommand(p *cli.Program) *cobra.Command {
+	return &cobra.Command{
+		Use:   "set-type TICKET TYPE",
+		Short: "Change a ticket's type, and keep its number and code",
+		Long: `Change the type of one ticket, for example when a student can't show a card and pays the difference.
+The ticket keeps its number and code, and the rest of its order is unchanged. Pass "" to remove the type.
+Only tickets that are part of an order can have a type.`,
+		Example: "  demsctl --user TORM2345 ticket set-type 4 Adult",
+		RunE: func(command *cobra.Command, arguments []string) error {
+			number, err := parseTicket(arguments[0])
+			if err != nil {
+				return err
+			}
+			api, err := p.ConnectUser(command.Context())
+			if err != nil {
+				return err
+			}
+
+			update, err := retypingOrder(command.Context(), api, number, arguments[1])
+			if err != nil {
+				return err
+			}
+			return perform(p, command.Context(), api, update)
+		},
+	}
+}
+
+// retypingOrder returns the command that repeats a ticket's order with another type for that ticket. It fails if the order
+// changes in between, so it cannot undo a refund.
+func retypingOrder(ctx context.Context, api *client.Client, number uint64, name string) (dems.Command, error) {
+	found, err := api.Do(ctx, dems.Command{Op: dems.GetTicket, Party: dems.Party{Ticket: number}})
+	if err != nil {
+		return dems.Command{}, err
+	}
+	if found.Ticket == nil || found.Ticket.OrderID == "" {
+		return dems.Command{}, errors.New("this ticket is not part of an order, so it can't have a type: " +
+			"cancel it, and sell the seat again with order put")
+	}
+
+	customer, id := found.Ticket.Customer, found.Ticket.OrderID
+	current, err := api.GetOrder(ctx, customer, id)
+	if err != nil {
+		return dems.Command{}, err
+	}
+
+	var items []dems.Item
+	hasTicket := false
+	for _, body := range current.Order.Items {
+		item := dems.Item{Event: body.Item().Event, Seats: body.Seats, Category: body.Category} // it keeps its places and types
+		if at := slices.IndexFunc(body.Tickets, func(t dems.TicketBody) bool { return t.Number == number }); at >= 0 {
+			names := typesOfTickets(body.Tickets)
+			names[at] = name
+			item.TicketTypes = dems.NewTicketTypes(names...)
+			hasTicket = true
+		}
+		items = append(items, item)
+	}
+	if !hasTicket {
+		return dems.Command{}, cli.Failuref(dems.UnknownTicket, "Ticket %d has just been cancelled or replaced.", number)
+	}
+
+	return dems.Command{
+		Op: dems.PutOrder, Customer: customer, Party: dems.Party{OrderID: id}, Items: &items,
+		If: dems.Precondition{Revision: current.Order.Revision},
+	}, nil
+}
+
+func typesOfTickets(tickets []dems.TicketBody) []string {
+	names := make([]string, len(tickets))
+	for i := range tickets {
+		names[i] = tickets[i].TicketType
+	}
+	return names
+}
+
+// keepTicketTypes rearranges the types in a putOrder so that the tickets that stay keep theirs. The cluster hands out
+// types in ticket order, so Adult,Child would otherwise exchange the types of two printed tickets for a child and an adult.
+func keepTicketTypes(ctx context.Context, p *cli.Program, api *client.Client, asked *dems.Command) error {
+	items := asked.OrderItems()
+	isByTicket := func(item dems.Item) bool { return item.TicketTypes.Len() > 1 && item.Places == "" }
+	if asked.Op != dems.PutOrder || !slices.ContainsFunc(items, isByTicket) {
+		return nil
+	}
+
+	current, err := api.GetOrder(ctx, asked.Customer, asked.OrderID)
+	if cli.ExitStatus(err) == cli.ExitRefused { // the order is new, or the request itself will be rejected
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	for i := range items {
+		item := &items[i]
+		at := slices.IndexFunc(current.Order.Items, func(has dems.ItemBody) bool {
+			return has.Item().Event == item.Event && has.Category == item.Category
+		})
+		if at < 0 || !isByTicket(*item) {
+			continue
+		}
+
+		types := dems.NewTicketTypes(inTicketOrder(slices.Collect(item.TicketTypes.All()), current.Order.Items[at].Tickets)...)
+		if types != item.TicketTypes {
+			item.TicketTypes = types
+			p.Note(fmt.Sprintf("sending the types as %s, so that the tickets keep theirs; to change one ticket, use ticket set-type", types))
+		}
+	}
+	return nil
+}
+
+// inTicketOrder returns names in the sequence in which as many of tickets as possible keep their types. Other types for the
+// same number of seats are a deliberate change of certain tickets, and stay as they are.
+func inTicketOrder(names []string, tickets []dems.TicketBody) []string {
+	isRetyping := len(names) == len(tickets) &&
+		!slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(typesOfTickets(tickets))))
+	if isRetyping {
+		return names
+	}
+
+	// The cluster keeps used tickets first, then those whose types are asked for, and then the oldest.
+	left := slices.Clone(names)
+	keepsType := make(map[uint64]bool) // has the numbers of the tickets that stay
+	keep := func(isPreferred func(*dems.TicketBody) bool) {
+		for i := range tickets {
+			ticket := &tickets[i]
+			if _, stays := keepsType[ticket.Number]; stays || len(keepsType) == len(names) || !isPreferred(ticket) {
+				continue
+			}
+
+			at := slices.Index(left, ticket.TicketType)
+			keepsType[ticket.Number] = at >= 0
+			if at >= 0 {
+				left = slices.Delete(left, at, at+1)
+			}
+		}
+	}
+	keep(func(t *dems.TicketBody) bool { return !t.CheckedIn.IsZero() })
+	keep(func(t *dems.TicketBody) bool { return slices.Contains(left, t.TicketType) })
+	keep(func(*dems.TicketBody) bool { return true })
+
+	var ordered []string
+	for _, ticket := range tickets {
+		switch keeps, stays := keepsType[ticket.Number]; {
+		case keeps:
+			ordered = append(ordered, ticket.TicketType)
+		case stays:
+			ordered = append(ordered, left[0])
+			left = left[1:]
+		}
+	}
+	return append(ordered, left...) // for new seats
+}
