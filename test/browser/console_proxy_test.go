@@ -311,6 +311,8 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"labels", testPageLabels},
 		{"hall and seats", testPageHallAndSeats},
 		{"ticket types at the counter", testPageSellsTypes},
+		{"school class", testPageSchoolClass},
+		{"offer with ticket types", testPageOfferAsksForTypes},
 		{"visitor's ticket types", testPageVisitorsTypes},
 		{"swap without ticket types", testPageSwapHasNoTypes},
 		{"counter before its hall", testPageCounterBeforeHall},

@@ -5,6 +5,7 @@ package browser
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,6 +25,93 @@ func (w *window) chooseType(root, seat, ticketType string) {
 	w.until(fmt.Sprintf(`%s.value === %q`, typeField(root, seat), ticketType))
 }
 
+// countType types the number of seats that have a ticket type.
+func (w *window) countType(ticketType, seats string) {
+	w.t.Helper()
+	w.clickOn(fmt.Sprintf("[data-type=%q]", ticketType))
+	w.typeKeys(seats)
+}
+
+// testPageSchoolClass sells tickets to a school class, changes the type of one, and counts the till.
+func testPageSchoolClass(t *testing.T, p *consoleProxy) {
+	p.raise()
+	p.put(concert, eventFields{
+		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "capacity": 300, "seatsPerCustomer": 40,
+		"ticketTypes": []string{"Adult", "Child", "Student"},
+	})
+	w := p.open("TORM0001", desk)
+	w.clickOn(".entry")
+	w.click("Sell at the counter")
+	w.countType("Child", "25")
+	w.countType("Adult", "3")
+	w.fill("#buyer", "Hillside")
+	w.has(0, ".ticket-types select")
+	w.inspectLooks("class-counter", ".panel")
+	w.click("Sell 28 seats")
+	w.has(28, ".qr")
+
+	// The first type gets the seats that are left, and counts that contradict the number of seats sell nothing.
+	w.click("Next sale")
+	w.clickOn("[name=seats]")
+	w.typeKeys("2")
+	w.countType("Student", "3")
+	w.shows("The ticket types add up to 3, but the number of seats is 2.")
+	w.has(1, "[data-submit=sell] .main[aria-disabled]")
+	w.typeKeys(kb.Backspace + "1")
+	w.click("Sell 2 seats")
+	w.has(2, ".qr")
+	w.click("Back")
+
+	codes := p.codesOf("TORC:Hillside")
+	w.click("Find a guest")
+	w.typeKeys("Hillside" + kb.Enter)
+	w.click("Change type of ticket 4")
+	w.until(`document.activeElement.id === 'newType'`)
+	w.typeKeys("S")
+	w.inspectLooks("class-retype", "[data-submit=saveType]")
+	w.click("Save the type")
+	w.shows("Ticket 4 is now Student.")
+	if after := p.codesOf("TORC:Hillside"); len(codes) != 28 || !slices.Equal(after, codes) {
+		t.Errorf("the codes were %q, and are %q", codes, after)
+	}
+	if ticket := p.must("TORM0001", http.MethodGet, "/v1/tickets/4", ""); !strings.Contains(ticket, `"ticketType":"Student"`) {
+		t.Errorf("the ticket is %s", ticket)
+	}
+
+	p.must("TORM0001", http.MethodPost, "/v1/events/"+concert+"/check-ins", `{"ticket":5}`)
+	w.clickOn(".entry")
+	w.click("Ticket totals")
+	w.shows("Adult\t4\t0\nChild\t24\t1\nStudent\t2\t0\nTotal\t30\t1")
+	w.inspectLooks("class-totals", ".panel")
+}
+
+// testPageOfferAsksForTypes accepts an offer from the waiting list, whose tickets could not get types afterwards.
+func testPageOfferAsksForTypes(t *testing.T, p *consoleProxy) {
+	const seats = `{"eventType":"seminar","eventID":"TOR:concert","seats":3}`
+	p.raise()
+	p.put(concert, eventFields{
+		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "capacity": 3, "seatsPerCustomer": 3,
+		"offerSeconds": 3600, "ticketTypes": []string{"Adult", "Child"},
+	})
+	p.must("TORC:bob", http.MethodPost, "/v1/customers/TORC:bob/bookings", seats)
+	p.must(visitor, http.MethodPost, "/v1/customers/"+visitor+"/waits", seats)
+	p.cancel("TORC:bob", concert)
+
+	w := p.open(visitor, phone)
+	w.shows("Offered from the waiting list")
+	w.clickOn(".ev [data-do=book]") // the button in the programme must not book without types either
+	w.until(`document.activeElement.dataset.type === 'Adult'`)
+	w.countType("Child", "2")
+	w.inspectLooks("types-offer", ".holds")
+	p.expectChanges(0)
+
+	w.clickOn("[data-do=take]")
+	w.shows("3 seats, 1 × Adult, 2 × Child")
+	if schedule := p.must(visitor, http.MethodGet, "/v1/customers/"+visitor+"/bookings", ""); strings.Contains(schedule, `"expires"`) {
+		t.Errorf("the offer is still held: %s", schedule)
+	}
+}
+
 // testPageSellsTypes lists types that look like markup and a formula, and follows them from the counter to the door.
 func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 	p.stageHall(smallHall)
@@ -31,7 +119,15 @@ func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 	w := p.open("TORM0001", desk)
 	w.clickOn(".entry")
 	w.click("Ticket types")
-	w.typeKeys("Adult; <b> ,=1+1")
+	w.typeKeys("Child, under 12")
+	w.shows("“Child, under 12” is one type.")
+	w.click("Save")
+	w.shows("Ticket types: “Child, under 12”")
+
+	p.put(concert, eventFields{"ticketTypes": nil})
+	w.until(`!document.body.innerText.includes('Ticket types:')`)
+	w.click("Ticket types")
+	w.typeKeys("Adult" + kb.Enter + " <b> " + kb.Enter + "=1+1")
 	w.inspectLooks("types-edit", ".panel")
 	w.click("Save")
 	w.shows("Ticket types: Adult, <b>, =1+1")
@@ -99,20 +195,20 @@ func testPageVisitorsTypes(t *testing.T, p *consoleProxy) {
 	w.clickOn(".ev [data-do=book]")
 	w.clickOn("#party")
 	w.typeKeys("2")
-	w.chooseType("document", " 1", "Child")
+	w.countType("Child", "1")
 	w.inspectLooks("types-visitor", ".chooser")
 	w.click("Book 2 seats")
 	w.shows("2 seats, 1 × Adult, 1 × Child")
 
 	w.click("Add a seat to " + concertLabel)
-	w.chooseType("document", " 0", "Student")
+	w.countType("Student", "1")
 	w.click("Book a seat")
 	w.shows("3 seats, 1 × Adult, 1 × Child, 1 × Student")
 
 	w.click("Add a seat to " + concertLabel)
 	w.clickOn("#party")
 	w.typeKeys("2")
-	w.chooseType("document", " 1", "Child")
+	w.countType("Child", "1")
 	w.click("Add to order")
 	w.until(`document.querySelector('.order').innerText.includes('1 × Adult, 1 × Child')`)
 

@@ -34,12 +34,12 @@ export class Picks {
     this.buyer = buyer;
     this.occupancy = new Occupancy(session.api, buyer.event);
     this.map = new HallMap(() => this.occupancy.hall, (place) => this.#toggle(place));
-    this.types = new TicketTypes(() => buyer.event()?.ticketTypes);
+    this.types = new TicketTypes(() => buyer.event()?.ticketTypes, buyer.most);
 
     /** @type {import('./types.js').Handlers} */
     this.handlers = {
       ...this.map.handlers,
-      ticketType: (select) => this.types.choose(select),
+      ticketType: (field) => this.types.choose(field),
       clearPicks: () => {
         this.#choice.set([]);
         this.types.clear();

@@ -101,12 +101,17 @@ export class CounterPanel {
     return this.picks.areMade ? this.picks.parties : this.#counted();
   }
 
-  /** counted returns the numbers in the fields. An empty one means one seat if it is the only field, and else none. */
+  /**
+   * counted returns the numbers in the fields. An empty one means the sum of its ticket types. Without that, it means
+   * one seat if it is the only field, and else none.
+   */
   #counted() {
     const names = this.picks.inPlanOrder([...freeByCategory(this.#event).keys()]);
     const kinds = names.length > 0 ? names : [''];
     const first = kinds.length === 1 ? 1 : 0;
-    return kinds.map((category) => ({category, seats: this.#typed?.get(category) ?? first}));
+    return kinds.map((category) => {
+      return {category, seats: this.#typed?.get(category) ?? (this.picks.types.enteredIn(category) || first)};
+    });
   }
 
   /** obstacle says why the wanted seats cannot be sold, if that is known. */
@@ -123,7 +128,7 @@ export class CounterPanel {
       const advice = 'Make several sales, or go back and raise the limit under “Categories”.';
       return `One customer may have ${count(seatsPerCustomer, 'seat')} of this event. ${advice}`;
     }
-    return seats > 0 ? '' : 'Choose at least one seat.';
+    return seats > 0 ? this.picks.types.mismatch(this.#parties()) : 'Choose at least one seat.';
   }
 
   /** @param {HTMLFormElement} form */
@@ -194,6 +199,7 @@ export class CounterPanel {
       body: {eventType, eventID, seats: party.seats, category: party.category || undefined, apart},
       done: ({wait}) => {
         form.reset();
+        this.picks.types.clear();
         this.#typed = undefined;
         focusOn('[name=seats]');
         return {title: `${customer} waits for ${aSeat(party.seats)}, at position ${wait.position}.`};
@@ -251,7 +257,7 @@ export class CounterPanel {
           ${hasOrder && rows}${event.plan && apartField}
         </fieldset>
         ${event.plan && html`<div data-key="map">${this.picks.render()}${this.reseating.render()}</div>`}
-        ${!obstacle && this.picks.types.render(parties, this.picks.map)}
+        ${this.picks.types.render(parties, this.picks.map)}
         <div data-key="buyer">
           <label class="lab" for="buyer">Name or ID of the customer, or empty for a walk-in</label>
           <input id="buyer" name="customer" autocapitalize="off" spellcheck="false" autocomplete="off">

@@ -21,6 +21,7 @@ import {PlacesPanel} from './placespanel.js';
 import {Recent} from './recent.js';
 import {Removal} from './removal.js';
 import {ReprintPanel} from './reprints.js';
+import {TotalsPanel} from './totals.js';
 import {Waitlist} from './waitlist.js';
 import {count, keyOf} from '../common/words.js';
 
@@ -61,6 +62,7 @@ export class EventPanel {
     places: () => this.#leaveFor(new PlacesPanel(this)),
     reprints: () => this.#leaveFor(new ReprintPanel(this.view, this)),
     guestList: () => this.#leaveFor(new GuestListPanel(this)),
+    totals: () => this.#leaveFor(new TotalsPanel(this)),
     keep: () => {
       const opener = this.editor.overtaken ? '[data-submit=save] input' : '[data-do=remove]';
       this.removal.asked = undefined;
@@ -187,7 +189,7 @@ export class EventPanel {
       ${categories.length > 0 && html`<ul class="categories small soft" data-key="categories">${categories}</ul>`}
       ${terms.some(Boolean) && html`<p class="small soft" data-key="terms">${terms}</p>`}
       ${ticketTypes.length > 0 && html`
-        <p class="small soft" data-key="types">Ticket types: ${ticketTypes.map(isolated).join(', ')}</p>`}
+        <p class="small soft" data-key="types">Ticket types: ${ticketTypes.map(typeName).join(', ')}</p>`}
       ${unplacedNote(session, event, hall)}${unsoldNote(event, hall)}`;
   }
 
@@ -221,4 +223,12 @@ export class EventPanel {
         ${Boolean(event.revision) && event.booked > 0 && this.doorList.render()}
       </section>`;
   }
+}
+
+/**
+ * typeName quotes a ticket type that would look like two in a list.
+ * @param {string} type
+ */
+function typeName(type) {
+  return type.includes(',') ? `“${isolated(type)}”` : isolated(type);
 }

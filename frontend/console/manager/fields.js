@@ -120,8 +120,8 @@ function valueOf(name, text) {
       return Object.fromEntries([...text.matchAll(/([^ ,]+) (\d+)/g)].map(([, key, seats]) => [key, Number(seats)]));
     case 'paid':
       return true;
-    case 'lines': // people also type a list in one line
-      return text.split(/\n/.test(text.trim()) ? '\n' : /[,;\t]/).map((line) => line.trim()).filter(Boolean);
+    case 'lines': // a row of cells that was pasted has tabs, which no type can contain
+      return text.split(/[\n\t]/).map((line) => line.trim()).filter(Boolean);
     default:
       return name === 'description' ? text : text.replaceAll('\t', ' ').trim(); // a pasted cell may bring a tab
   }
@@ -278,6 +278,7 @@ export function appointmentFields(texts, form) {
  * @param {Texts} texts
  */
 export function ticketTypeFields(texts) {
+  const listLike = texts.ticketTypes?.split('\n').find((line) => /[,;]/.test(line));
   return html`
     <div class="fields" data-key="ticket types">
       <div>
@@ -288,6 +289,8 @@ export function ticketTypeFields(texts) {
       <p class="small soft" id="typing">
         Such as Adult, Child and Student. The first of several is proposed for each seat. Sold tickets keep their types.
       </p>
+      <p class="small" role="status">${listLike && html`
+        “<bdi>${listLike.trim()}</bdi>” is one type. For several types, put each on its own line.`}</p>
     </div>`;
 }
 

@@ -12,12 +12,15 @@ import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, confirmation, loaded, pastTag} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
+import {Retype} from './retype.js';
 import {aSeat} from '../common/seats.js';
+import {KnownTerms} from '../common/terms.js';
 import {Transfer} from './transfer.js';
 import {keyOf} from '../common/words.js';
 
 /** @typedef {import('./cancellations.js').Cancellation} Cancellation */
-/** @typedef {import('../common/types.js').Schedule} Schedule */
+/** @typedef {import('../common/terms.js').Terms} Terms */
+/** @typedef {import('../common/types.js').Schedule & {terms: Record<string, Terms | undefined>}} Schedule */
 
 export class GuestPanel {
   opener = '.title [data-do=guests]';
@@ -26,12 +29,18 @@ export class GuestPanel {
   /** handedOut is the key of the booking whose tickets are shown, or empty. */
   handedOut = '';
   transfer = new Transfer(this);
+  retype = new Retype(this);
 
   /** @type {Load<string, Schedule>} */
   schedule = new Load(() => this.customer || undefined, async (customer, signal) => {
-    const schedule = await this.view.session.api.get(`${customerPath(customer)}/bookings`, {}, signal);
-    this.view.session.halls.markSplits(schedule.bookings);
-    return schedule;
+    const {api, halls, hasTicketTypes} = this.view.session;
+    /** @type {import('../common/types.js').Schedule} */
+    const schedule = await api.get(`${customerPath(customer)}/bookings`, {}, signal);
+    halls.markSplits(schedule.bookings);
+
+    const ordered = schedule.bookings.filter(({tickets}) => tickets?.some(({orderID}) => orderID));
+    const known = this.former ? [this.former.shown] : [];
+    return {...schedule, terms: hasTicketTypes ? await this.terms.of(ordered, known, signal) : {}};
   });
 
   /** @type {Load<string, import('./finder.js').Seat[]>} those of the last event whose names resemble a vain search */
@@ -44,6 +53,7 @@ export class GuestPanel {
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     ...this.transfer.handlers,
+    ...this.retype.handlers,
     findGuest: (form) => {
       const field = form.elements.customer;
       this.customer = customerIn(field, this.view.session.homeCity) ?? '';
@@ -79,6 +89,7 @@ export class GuestPanel {
     this.customer = customer;
     this.former = former;
     this.key = former?.key;
+    this.terms = new KnownTerms(view.session.api);
     this.passes = new Passes(view.session, () => {
       return this.schedule.value?.bookings.filter((booking) => keyOf(booking) === this.handedOut) ?? [];
     });
@@ -91,6 +102,7 @@ export class GuestPanel {
   /** @param {AbortSignal} signal */
   watch(signal) {
     this.schedule.watch(1000, signal);
+    this.retype.order.watch(1000, signal);
     this.similar.watch(60_000, signal);
     this.passes.pictures.once(signal);
   }
@@ -194,15 +206,18 @@ export class GuestPanel {
     const {tickets = []} = booking;
     const all = this.#cancellations.booking(booking);
     const isShown = key === this.handedOut;
+    const types = this.schedule.value?.terms[key]?.ticketTypes ?? [];
     const lines = tickets.map((ticket) => {
       const seat = [placeWords([ticket.place]), this.view.session.halls.partyOf(booking, ticket)];
       const facts = [`Ticket ${ticket.ticket}`, ...seat, ticket.checkedIn && 'checked in'];
       const one = this.#cancellations.ticket(booking, ticket);
+      const cancel = tickets.length > 1 && this.#button(one, 'Cancel');
+      const buttons = [this.retype.button(ticket, types), this.transfer.button(ticket), cancel];
       return html`
         <li data-key="${ticket.ticket}">
           <span>${facts.filter(Boolean).join(', ')}</span>
-          <span>${this.transfer.button(ticket)}${tickets.length > 1 && this.#button(one, 'Cancel')}</span>
-          ${this.#question(one)}${this.transfer.form(ticket)}
+          <span>${buttons}</span>
+          ${this.#question(one)}${this.retype.form(ticket, types)}${this.transfer.form(ticket)}
         </li>`;
     });
 

@@ -222,7 +222,7 @@ export class ImportView {
       done: (/** @type {Summary} */ summary) => {
         this.finished = {summary, month: preview.firstDate?.slice(0, 7)};
         this.file = undefined;
-        return report(file.name, summary, action.state === 'unknown');
+        return report(file.name, summary, action.state === 'unknown', preview.unfinished);
       },
       refused: (failure) => {
         // A refusal speaks of its own attempt only.
@@ -304,6 +304,7 @@ export class ImportView {
     }
 
     const rows = changedRows(preview);
+    const idle = preview.unfinished ? 'No row would change' : 'Nothing would change';
     const isBlocked = this.action.busy || this.action.state === 'unknown';
     const question = this.isAsked && confirmation({
       title: `Put ${count(preview.over ?? 0, 'event')} into the past?`,
@@ -315,13 +316,15 @@ export class ImportView {
     });
     return html`
       <div class="summary" data-key="summary">
-        <p role="status"><b>${rows > 0 ? deeds(preview) : 'Nothing would change'}.</b> ${rest(preview)}</p>
+        <p role="status"><b>${rows > 0 ? deeds(preview) : idle}.</b> ${rest(preview)}</p>
         ${rows > 0 && html`
           <button class="main" data-do="${preview.over ? 'askOver' : 'confirm'}" ${blockedIf(isBlocked)}
             >Import ${count(rows, 'row')}</button>`}
+        ${rows === 0 && preview.unfinished && html`
+          <button class="main" data-do="confirm" ${blockedIf(isBlocked)}>Finish the interrupted import</button>`}
       </div>
       ${question}
-      ${refusals(preview)}${problems(preview)}${changes(preview)}`;
+      ${refusals(preview)}${problems(preview)}${changes(preview, this.session.halls)}`;
   }
 
   #result() {
@@ -367,14 +370,15 @@ const invitation = html`
  * @param {string} name of the file
  * @param {Summary} summary
  * @param {boolean} wasInDoubt
+ * @param {boolean} [wasUnfinished] an interrupted import had left something to do
  */
-function report(name, summary, wasInDoubt) {
+function report(name, summary, wasInDoubt, wasUnfinished) {
   const lost = wasInDoubt ? 'An earlier attempt got no answer. ' : '';
   if (changedRows(summary) > 0) {
     return {title: `${name} is imported: ${deeds(summary)}.`, text: `${lost}${rest(summary)}`};
   }
 
   const isWhole = summary.counts.refused === 0;
-  const title = wasInDoubt && isWhole ? `${name} is imported.` : 'Nothing more was imported.';
+  const title = (wasInDoubt || wasUnfinished) && isWhole ? `${name} is imported.` : 'Nothing more was imported.';
   return {title, text: `${lost}${rest(summary)}`};
 }

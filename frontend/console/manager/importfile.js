@@ -47,6 +47,7 @@ const settleTime = 200;
  * @property {string} [firstDate]
  * @property {string} [lastDate]
  * @property {number} [over] how many events would be created in the past, or moved there
+ * @property {boolean} [unfinished] an interrupted import has left temporary ticket types
  * @property {string} query that has given this preview
  * @property {string[]} guessed the keys of the columns whose meanings are guesses
  */

@@ -4,13 +4,13 @@ import {dayInFull, whenInFull} from '../common/dates.js';
 import {settledByAnswer} from './importquestions.js';
 import {isAboutColumns, labelOf, placeOf, plain} from './importwords.js';
 import {html} from '../common/markup.js';
-import {partyOf} from '../common/seats.js';
 import {count, list} from '../common/words.js';
 
 /** @typedef {import('./importfile.js').Preview} Preview */
 /** @typedef {import('./importfile.js').Summary} Summary */
 /** @typedef {import('./importfile.js').Row} Row */
 /** @typedef {import('./importfile.js').Change} Change */
+/** @typedef {import('../common/halls.js').Halls} Halls */
 
 /**
  * changedRows returns how many rows change something.
@@ -135,22 +135,26 @@ export function notes(preview) {
 /**
  * changes lists the first rows that would be sent. Those that change an event come first.
  * @param {Preview} preview
+ * @param {Halls} halls
  */
-export function changes(preview) {
+export function changes(preview, halls) {
   const isUpdate = (/** @type {Change} */ change) => change.outcome === 'updated';
   const listed = [...preview.changes.filter(isUpdate), ...preview.changes.filter((change) => !isUpdate(change))];
   const unlisted = changedRows(preview) - listed.length;
 
   return listed.length > 0 && html`
-    <ul class="changes">${listed.map(changeRow)}</ul>
+    <ul class="changes">${listed.map((change) => changeRow(change, halls))}</ul>
     ${unlisted > 0 && html`<p class="more soft">And ${count(unlisted, 'more row')}.</p>`}`;
 }
 
 /** @type {Record<string, string>} */
 const verbs = {created: 'New', updated: 'Changed', booked: 'Booking', held: 'Hold'};
 
-/** @param {Change} change */
-function changeRow(change) {
+/**
+ * @param {Change} change
+ * @param {Halls} halls
+ */
+function changeRow(change, halls) {
   const {outcome = '', eventID = '', date, startTime} = change;
   const time = date && whenInFull({eventType: '', eventID, date, startTime});
   return html`
@@ -158,7 +162,7 @@ function changeRow(change) {
       <p class="origin soft small">${placeOf(change)}</p>
       <p class="verb"><small class="tag">${verbs[outcome] ?? change.op}</small></p>
       <p class="subject"><b>${nameOf(change)}</b> <span>${time}</span></p>
-      <div class="how">${particulars(change)}</div>
+      <div class="how">${particulars(change, halls)}</div>
     </li>`;
 }
 
@@ -167,11 +171,15 @@ function nameOf({title, eventID, eventType}) {
   return title ?? eventID ?? eventType ?? '';
 }
 
-/** @param {Change} change */
-function particulars({outcome, fields, customerID, seats = 1, category, orderID, ticketTypes}) {
+/**
+ * @param {Change} change
+ * @param {Halls} halls
+ */
+function particulars(change, halls) {
+  const {outcome, fields, eventType = '', eventID = '', customerID, seats = 1, category, orderID, ticketTypes} = change;
   if (customerID) {
-    return [customerID, seats === 1 && '1 seat', partyOf({seats, category, orderID, ticketTypes})]
-      .filter(Boolean).join(', ');
+    const party = halls.partyOf({eventType, eventID}, {seats, category, orderID, ticketTypes});
+    return [customerID, seats === 1 && '1 seat', party].filter(Boolean).join(', ');
   }
   if (outcome === 'updated') {
     return fields.map(({field, before, after}) => html`

@@ -17,7 +17,8 @@ import {count, keyOf} from '../common/words.js';
 export class Chooser {
   /** @type {Event | undefined} as it was when the choice began */
   #opened = undefined;
-  #seats = 1;
+  /** seats is 0 while its field is empty. */
+  #seats = 0;
   #category = '';
   #isApart = false;
 
@@ -88,7 +89,7 @@ export class Chooser {
       const roomy = proposed.filter(([, available]) => available >= this.view.seatsWanted).map(([name]) => name);
       const owned = this.view.bookingOf(event)?.tickets?.map(({category = ''}) => category) ?? [];
       this.#category = owned.find((name) => roomy.includes(name)) ?? roomy[0] ?? '';
-      this.#seats = 1;
+      this.#seats = 0;
       this.#isApart = false;
       this.picks.reset();
     }
@@ -110,7 +111,7 @@ export class Chooser {
     this.#category = String(given.get('category') ?? this.#category);
     this.#isApart = given.has('apart');
     if (given.has('seats') && form.checkValidity()) {
-      this.#seats = Number(given.get('seats') || 1);
+      this.#seats = Number(given.get('seats'));
     }
   }
 
@@ -130,7 +131,7 @@ export class Chooser {
     const party = this.#party(event);
     switch (this.#next(event)) {
       case 'book':
-        return view.book(event, [types.addTo(party)], collects);
+        return !types.mismatch([party]) && view.book(event, [types.addTo(party)], collects);
       case 'wait':
         return view.claims.join(event, party);
       default:
@@ -144,8 +145,9 @@ export class Chooser {
    */
   #party(event) {
     const names = categoriesOf(event).map(([name]) => name);
-    const seats = this.#choosesNumber(event) ? this.#seats : this.view.seatsWanted;
     const category = names.includes(this.#category) ? this.#category : names.at(0);
+    const entered = this.#seats || this.picks.types.enteredIn(category) || 1;
+    const seats = this.#choosesNumber(event) ? entered : this.view.seatsWanted;
     return {seats, category: category || undefined, apart: this.#isApart || undefined};
   }
 
@@ -195,7 +197,7 @@ export class Chooser {
     }
 
     const next = this.#next(event);
-    const {areMade, parties} = this.picks;
+    const {areMade, parties, types} = this.picks;
     const party = this.#party(event);
     const seats = aSeat(seatsIn(areMade ? parties : [party]));
     const isRefusedTogether = view.action.state === 'refused' && view.action.failure?.code === 'not_together';
@@ -204,8 +206,12 @@ export class Chooser {
     const anew = choosesAnew && 'The places in your order are chosen anew with these. To keep them, pick on the map.';
     const take = view.order.isOpen ? `Add ${seats} to the order` : `Book ${seats}`;
     const mayBeginOrder = next === 'book' && !view.swapping && !view.order.isOpen;
+    const mismatch = next === 'book' && !areMade && !view.swapping && types.mismatch([party]);
+    const isBlocked = this.#isBlocked || Boolean(mismatch);
+    // Counts that add up to more than is free must stay in reach, so that they can be lowered.
+    const asksForTypes = !view.swapping && (next === 'book' || types.enteredIn(party.category) > 0);
     const {words, advice} = {
-      book: {words: view.swapping ? 'Swap to this category' : take, advice: anew},
+      book: {words: view.swapping ? 'Swap to this category' : take, advice: mismatch || anew},
       wait: {words: `Wait for ${seats}`, advice: `${this.#shortage(event)} You can join the waiting list.`},
       buy: {words: '', advice: ['That many are free now. ', howToBuy(view.session, event)]},
       nothing: {words: '', advice: !areMade && this.#shortage(event)},
@@ -219,12 +225,12 @@ export class Chooser {
         <fieldset class="row" data-key="best" ${areMade && html`disabled`}>
           ${this.#categoryField(event)}${this.#numberField(event)}${event.plan && party.seats > 1 && apartField}
         </fieldset>
-        ${next === 'book' && !view.swapping && this.picks.types.render(areMade ? parties : [party], this.picks.map)}
+        ${asksForTypes && types.render(areMade ? parties : [party], this.picks.map)}
         <p role="status" data-key="advice">${advice}</p>
         <p class="do" data-key="do">
-          ${words && html`<button class="main" data-key="${next}" ${blockedIf(this.#isBlocked)}>${words}</button>`}
+          ${words && html`<button class="main" data-key="${next}" ${blockedIf(isBlocked)}>${words}</button>`}
           ${mayBeginOrder && html`
-            <button type="button" data-key="collect" data-do="chosenForOrder" ${blockedIf(this.#isBlocked)}
+            <button type="button" data-key="collect" data-do="chosenForOrder" ${blockedIf(isBlocked)}
               >Add to order</button>`}
           ${mayLackNeighbours && !areMade && this.#mayWait(event) && this.picks.couldSitTogether(party) && html`
             <button type="button" data-key="together" data-do="waitTogether">Wait for ${seats} together</button>`}
@@ -254,7 +260,7 @@ export class Chooser {
     return this.#choosesNumber(event) && html`
       <div data-key="seats">
         <label class="lab" for="party">Seats, up to ${most}</label>
-        <input id="party" type="number" name="seats" min="1" max="${most}" placeholder="1">
+        <input id="party" type="number" name="seats" min="1" max="${most}" placeholder="${this.#party(event).seats}">
       </div>`;
   }
 }

@@ -4,6 +4,7 @@ import {howToBuy} from '../common/buying.js';
 import {duration} from '../common/captions.js';
 import {groupBy} from '../common/groups.js';
 import {seatingOf} from '../common/hall.js';
+import {HoldTypes} from './holdtypes.js';
 import {catchFocus} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {plainItem} from './order.js';
@@ -39,7 +40,7 @@ export class Claims {
         act: () => this.#leave({key, place}),
       });
     },
-    take: (button) => this.#sendFromSide('Booking', 'POST', 'bookings', eventOf(button.value)),
+    take: (button) => this.#take(eventOf(button.value)),
     release: (button) => {
       const key = button.value;
       this.askToRelease(button, key, () => this.#sendFromSide('Releasing', 'DELETE', `holds/${key}`, eventOf(key)));
@@ -54,6 +55,8 @@ export class Claims {
   /** @param {import('./events.js').EventsView} view */
   constructor(view) {
     this.view = view;
+    this.types = new HoldTypes(view);
+    Object.assign(this.handlers, this.types.handlers);
   }
 
   /** @returns {Hold[]} */
@@ -94,6 +97,15 @@ export class Claims {
     const body = {eventType: event.eventType, eventID: event.eventID, ...party};
     await this.view.send(`Joining the waiting list of ${this.view.label(event, party)}`, 'POST', 'waits', body);
     catchFocus(`.ev button[value="${keyOf(event)}"]`);
+  }
+
+  /** @param {EventKey} event of a hold that is not in an order */
+  #take(event) {
+    const hold = this.holdOn(event);
+    if (hold && this.types.areNeeded(hold)) {
+      return this.types.book(hold);
+    }
+    return this.#sendFromSide('Booking', 'POST', 'bookings', event);
   }
 
   /**
@@ -220,6 +232,7 @@ export class Claims {
         <li data-key="${entryKey(first)}">
           ${holds.map((hold) => this.#item(hold))}
           <p class="claim">${first.offer ? 'Offered from the waiting list' : kind}: ${this.timeLeft(first)}</p>
+          ${this.types.render(first)}
           ${this.view.question.render(entryKey(first)) || this.#holdButtons(holds)}
         </li>`;
     });

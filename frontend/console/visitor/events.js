@@ -22,7 +22,7 @@ import {Order} from './order.js';
 import {blockedIf, outcome} from '../common/parts.js';
 import {Question} from './question.js';
 import {tab} from '../common/storage.js';
-import {KnownTerms} from './terms.js';
+import {KnownTerms} from '../common/terms.js';
 import {Tickets} from './tickets.js';
 import {either, repeat} from '../common/time.js';
 import {eventOf, keyOf} from '../common/words.js';
@@ -36,7 +36,7 @@ const resumeKey = 'dems-place';
 /** @typedef {import('../common/types.js').EventKey} EventKey */
 /** @typedef {import('../common/types.js').Captioned} Captioned */
 /** @typedef {import('../common/types.js').Event} Event */
-/** @typedef {import('./terms.js').Terms} Terms */
+/** @typedef {import('../common/terms.js').Terms} Terms */
 /** @typedef {import('../common/types.js').Schedule & {terms: Record<string, Terms | undefined>}} Schedule */
 
 export class EventsView {
@@ -236,7 +236,7 @@ export class EventsView {
   #choose(button, collects) {
     const event = eventOf(button.value);
     this.askedAt = button.dataset.from ?? button.value;
-    return this.asksForSeats(event) || this.book(event, [], collects);
+    return this.claims.types.ask(event) || this.asksForSeats(event) || this.book(event, [], collects);
   }
 
   /**

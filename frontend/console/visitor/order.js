@@ -146,6 +146,16 @@ export class Order {
   }
 
   /**
+   * bookHeld books the seats of a hold that is not in an order, as a new order.
+   * @param {Item} item
+   */
+  bookHeld(item) {
+    const id = this.#nextID;
+    const steps = ifUnchanged(this.view, id, [], 'booked');
+    return this.view.send(`Booking ${this.#label([item])}`, 'PUT', `orders/${id}`, {items: [plainItem(item)]}, steps);
+  }
+
+  /**
    * @param {string} id of an order
    * @returns {Item[]} with their places in the order of the tickets
    */

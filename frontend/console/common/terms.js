@@ -1,19 +1,19 @@
 // The terms of sale of a customer's events. A schedule does not have them, and the listing has only one page.
 
-import {Failure, asFailure} from '../common/failure.js';
-import {keyOf} from '../common/words.js';
+import {Failure, asFailure} from './failure.js';
+import {keyOf} from './words.js';
 
 /** lifetime is for how many milliseconds an answer is believed. */
 const lifetime = 60_000;
 
-/** @typedef {import('../common/types.js').EventKey} EventKey */
-/** @typedef {{paid?: boolean, seatsPerCustomer?: number}} Terms */
+/** @typedef {import('./types.js').EventKey} EventKey */
+/** @typedef {{paid?: boolean, seatsPerCustomer?: number, ticketTypes?: string[]}} Terms */
 
 export class KnownTerms {
   /** @type {Map<string, {terms: Terms, learned: number}>} by key */
   #known = new Map();
 
-  /** @param {import('../common/api.js').Api} api */
+  /** @param {import('./api.js').Api} api */
   constructor(api) {
     this.api = api;
   }
@@ -21,7 +21,7 @@ export class KnownTerms {
   /**
    * of returns the terms of events by their keys. If a look-up fails, the cluster's refusal has to tell.
    * @param {EventKey[]} events
-   * @param {import('../common/types.js').Event[]} listed need no look-up
+   * @param {import('./types.js').Event[]} listed need no look-up
    * @param {AbortSignal} signal
    * @returns {Promise<Record<string, Terms | undefined>>}
    */
@@ -53,7 +53,7 @@ export class KnownTerms {
    * @param {EventKey} event
    * @param {Terms} terms
    */
-  #learn(event, {paid, seatsPerCustomer}) {
-    this.#known.set(keyOf(event), {terms: {paid, seatsPerCustomer}, learned: performance.now()});
+  #learn(event, {paid, seatsPerCustomer, ticketTypes}) {
+    this.#known.set(keyOf(event), {terms: {paid, seatsPerCustomer, ticketTypes}, learned: performance.now()});
   }
 }
