@@ -189,7 +189,7 @@ func TestInterruptedImportRestoresTheListOfTypes(t *testing.T) {
 	want, file := source.contents(), source.exported("bookings", "csv")
 
 	for changes := 1; changes <= 3; changes++ { // the list and two orders
-		target := newBoxOffice(t).raised()
+		target := newRealBoxOffice(t) // a dry run needs the level, which a fake does not report
 		target.run(cli.ExitDone, event+"Adult,Child", "")
 		target.says(cli.ExitDone, "import - --dry-run", file, "no longer lists (Early at "+pan+")", "2 booked")
 

@@ -67,7 +67,7 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 	door.says(cli.ExitDone, "check-in "+pan, code[1], "ADMIT    [Child] ticket 3 of "+pan+" for TORC0001, Stalls, place /C/3")
 	door.says(cli.ExitDone, "check-in "+pan+" --out "+code[1], "", "Checked out: [Child] ticket 3", "Stalls")
 
-	for _, line := range []string{"schedule --customer TORC0001", "booking --customer TORC0001 " + pan, "event bookings " + pan, "changes"} {
+	for _, line := range []string{"schedule --customer TORC0001", "booking --customer TORC0001 " + pan, "event bookings " + pan} {
 		if text := b.says(cli.ExitDone, line, "", "Child, Stalls"); strings.Contains(text, panCategory) {
 			t.Errorf("%s shows the ID of a category:\n%s", line, text)
 		}
@@ -77,7 +77,10 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 		t.Errorf("the list lacks the label or the seats:\n%s", text)
 	}
 	b.says(cli.ExitDone, "ticket show 3 -o json", "", `"category":"`+panCategory+`"`, `"ticketType":"Child"`)
-	b.says(cli.ExitDone, "changes", "", "(types Adult, Child)", "checkedIn, 1 seat in Stalls, place /C/3, order a, type Child")
+	changes := b.says(cli.ExitDone, "changes", "", "(types Adult, Child)", "checkedIn, 1 seat in Stalls, place /C/3, order a, type Child")
+	if strings.Contains(changes, panCategory) {
+		t.Errorf("the changes show the ID of a category:\n%s", changes)
+	}
 	b.says(cli.ExitDone, "log TOR -o json", "", `"ticketTypes":["Adult","Child"]`, `"ticketType":"Child"`)
 }
 

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/importing/sheet"
 )
 
@@ -59,7 +58,7 @@ func withTypes(set []string, types dems.TicketTypes) []string {
 // mayListTypes reports whether the plan may list former types on an event for the rows of o. The types of other
 // programs' files are checked instead, because an unlisted one is more likely a typing error there.
 func (p *Plan) mayListTypes(o *party, event dems.EventKey) bool {
-	return o.isExported && event.ID.Valid() && p.manages(event.ID.City) && feature.Has(p.options.Level, feature.TicketTypes)
+	return o.isExported && event.ID.Valid() && p.manages(event.ID.City)
 }
 
 // readFormerTypes reads the lists that the plan may have to change, and notes what it will do with them.

@@ -6,8 +6,7 @@ import (
 	"dems"
 )
 
-// relabel replaces the categories of the seats in a change with their labels. The categories that addEvent sets keep
-// their IDs, because commands need those.
+// relabel replaces the categories of the seats in a change with their labels.
 func (c *changePrinter) relabel(ctx context.Context, change *dems.Change) {
 	// The feed also tells the plans of events that have been removed since, and when a label has changed.
 	if change.Op == dems.AddEvent && change.Patch.Changes(dems.ParamPlan) {

@@ -35,8 +35,9 @@ func (c *changePrinter) print(ctx context.Context, page *client.ChangePage, _ *c
 	var text strings.Builder
 	for i := range page.Changes {
 		if c.canDescribe(page.Unknown[i]) {
-			c.relabel(ctx, &page.Changes[i])
-			writeChange(&text, &page.Changes[i])
+			change := &page.Changes[i]
+			c.relabel(ctx, change)
+			writeChange(&text, change, func(category string) string { return c.labels.Name(ctx, change.Event, category) })
 		} else {
 			writeNewerChange(&text, &page.Changes[i], page.Unknown[i], page.Lines[i])
 		}
@@ -79,8 +80,9 @@ func writeNewerChange(text *strings.Builder, c *dems.Change, unknown client.Unkn
 	fmt.Fprintf(text, "%-12s %s  %-8s  %-13s  %s\n", c.ID, cli.Instant(c.Time), unknown.Text("/by", c.By), c.Name(), line)
 }
 
-func writeChange(text *strings.Builder, c *dems.Change) {
-	line := fmt.Sprintf("%-12s %s  %-8s  %-13s  %s", c.ID, cli.Instant(c.Time), c.By, c.Name(), changeSubject(c))
+// writeChange prints a change. nameOf returns the label of a category that the change gives its event.
+func writeChange(text *strings.Builder, c *dems.Change, nameOf func(string) string) {
+	line := fmt.Sprintf("%-12s %s  %-8s  %-13s  %s", c.ID, cli.Instant(c.Time), c.By, c.Name(), changeSubject(c, nameOf))
 	fmt.Fprintln(text, strings.TrimRight(line, " "))
 
 	if c.Before != nil {
@@ -146,7 +148,7 @@ func describeOrder(order *dems.Order) string {
 }
 
 // changeSubject says what a change did to which event. A customer does not learn that of another's operation.
-func changeSubject(c *dems.Change) string {
+func changeSubject(c *dems.Change, nameOf func(string) string) string {
 	switch {
 	case c.Plan != nil && c.Plan.Drawing != nil && c.Plan.Drawing.IsEmpty():
 		return fmt.Sprintf("plan %s: %s, without a drawing%s", c.Plan.ID, c.Outcome, cli.Prefixed(", name ", c.Plan.Name))
@@ -186,7 +188,7 @@ func changeSubject(c *dems.Change) string {
 		subject += fmt.Sprintf(", position %d", c.Position)
 	}
 	if c.Op == dems.AddEvent {
-		subject += fmt.Sprintf(", capacity %d%s", c.Capacity, describePatch(c.Patch))
+		subject += fmt.Sprintf(", capacity %d%s", c.Capacity, describePatch(c.Patch, nameOf))
 	}
 	if c.Title != "" {
 		subject += ", title " + c.Title
@@ -215,7 +217,7 @@ func describeFormer(before *dems.Details, patch *dems.Patch) string {
 }
 
 // describePatch lists what a patch changes, each after a comma. Long texts do not fit.
-func describePatch(patch *dems.Patch) (text string) {
+func describePatch(patch *dems.Patch, nameOf func(string) string) (text string) {
 	for p := range dems.ParameterSet(field.Parameters).All() {
 		if !patch.Changes(p) {
 			continue
@@ -227,6 +229,12 @@ func describePatch(patch *dems.Patch) (text string) {
 			value = "cleared"
 		case field.Of(p).Long:
 			value = "set"
+		case p == dems.ParamCategories:
+			var quotas []string
+			for name, seats := range patch.Details.Categories.All() {
+				quotas = append(quotas, fmt.Sprintf("%s=%d", nameOf(name), seats))
+			}
+			value = strings.Join(quotas, ",")
 		}
 		text += fmt.Sprintf(", %s %s", p, value)
 	}
