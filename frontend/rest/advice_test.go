@@ -83,14 +83,16 @@ func TestAReplayedRefusalQuotesNothingOfTheCurrentState(t *testing.T) {
 		{event, `{"opens":"2098-01-01T00:00:00Z"}`, `{"opens":"2099-01-01T00:00:00Z"}`, bookings, seminar + "}", "2098", "2099-01"},
 		{settings, `{"monthlyLimit":0}`, `{"monthlyLimit":5}`, bookings, seminar + "}", "limit is 0", "at most"},
 	} {
-		s := newSite(t, 7)
-		s.expect(201, event, `{"capacity":9}`)
-		s.expect(200, c.changed, c.before)
+		t.Run(c.first, func(t *testing.T) {
+			s := newSite(t, 7)
+			s.expect(201, event, `{"capacity":9}`)
+			s.expect(200, c.changed, c.before)
 
-		retrying := s.as("MTLC0001").with("Idempotency-Key", "once")
-		retrying.expect(409, c.request, c.body, c.first)
-		s.expect(200, c.changed, c.after)
-		retrying.expect(409, c.request, c.body, "!"+c.stale)
+			retrying := s.as("MTLC0001").with("Idempotency-Key", "once")
+			retrying.expect(409, c.request, c.body, c.first)
+			s.expect(200, c.changed, c.after)
+			retrying.expect(409, c.request, c.body, "!"+c.stale)
+		})
 	}
 }
 

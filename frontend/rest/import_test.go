@@ -189,6 +189,35 @@ func TestImportThatStops(t *testing.T) {
 	s.expect(200, s.confirmation("", twoShows), twoShows, `"created":1`, `"unchanged":1`)
 }
 
+// falteringAtLevel7 is faltering and atLevel7 in one.
+type falteringAtLevel7 struct{ faltering }
+
+func (f falteringAtLevel7) Standing() frontend.Standing { return atLevel7{f.Cluster}.Standing() }
+
+func TestUploadFinishesAnImportOfFormerTypes(t *testing.T) {
+	const event, exported = "/v1/events/seminar/TORE040331", "customerID,eventID,eventType,seats,category,orderID,place,ticketType\n"
+	const file = exported + "TORC:ann,TORE040331,seminar,1,,a,,Early\n"
+	s, writes := newSite(t, 7), new(atomic.Int32)
+	s = s.through(falteringAtLevel7{faltering{s.cluster, writes}})
+	stopBeforeRestoring := func(file string) {
+		confirm := s.confirmation("", file, "lists those types temporarily", `"booked":1`, "!unfinished")
+		writes.Store(3)
+		s.expect(504, confirm, file)
+	}
+
+	s.expect(201, "PUT "+event, `{"capacity":9}`)
+	stopBeforeRestoring(file)
+	s.expect(200, s.confirmation("", file, `"unfinished":true`, `"unchanged":1`), file)
+	s.expect(200, "GET "+event, "", "!ticketTypes")
+
+	// A full list has to lose types, and the second run can only say so.
+	const other = exported + "TORC:bob,TORE040331,seminar,1,,a,,Early\n"
+	s.expect(200, "PUT "+event, `{"ticketTypes":["`+strings.Join(strings.Split("abcdefghijklmnop", ""), `","`)+`"]}`)
+	stopBeforeRestoring(other)
+	s.expect(200, s.confirmation("", other, "import the events again"), other)
+	s.expect(200, "GET "+event, "", `"m","n"]`)
+}
+
 func TestImportEndsWithItsToken(t *testing.T) {
 	s := newSite(t, 3)
 	confirm, applied := s.confirmation("", twoShows), s.cluster.Applied()

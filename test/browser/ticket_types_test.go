@@ -99,8 +99,10 @@ func testPageOfferAsksForTypes(t *testing.T, p *consoleProxy) {
 
 	w := p.open(visitor, phone)
 	w.shows("Offered from the waiting list")
-	w.clickOn(".ev [data-do=book]") // the button in the programme must not book without types either
-	w.until(`document.activeElement.dataset.type === 'Adult'`)
+	for _, button := range []string{".ev [data-do=book]", "[data-do=accept]"} { // the programme and the notice lead to the types
+		w.clickOn(button)
+		w.until(`document.activeElement.dataset.type === 'Adult'`)
+	}
 	w.countType("Child", "2")
 	w.inspectLooks("types-offer", ".holds")
 	p.expectChanges(0)

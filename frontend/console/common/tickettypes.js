@@ -141,10 +141,11 @@ export class TicketTypes {
         this.#seatFields(party, names, handled);
     });
 
-    const hasTypes = this.offered().length > 0 || this.#isStated || wanted.some((party) => this.#isCounted(party));
+    const hasCounts = wanted.some((party) => this.#isCounted(party));
+    const hasTypes = this.offered().length > 0 || this.#isStated || hasCounts;
     return hasTypes && fields.length > 0 && html`
       <fieldset class="ticket-types" data-key="ticket types" aria-label="${names.words.ticketTypes}"
-        ${isDisabled && html`disabled`}>${fields}</fieldset>`;
+        ${isDisabled && html`disabled`}>${hasCounts && html`<legend>Seats by ticket type</legend>`}${fields}</fieldset>`;
   }
 
   /**

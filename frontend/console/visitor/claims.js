@@ -41,6 +41,8 @@ export class Claims {
       });
     },
     take: (button) => this.#take(eventOf(button.value)),
+    // A notice is far from the fields for ticket types, so it leads there first.
+    accept: (button) => this.types.ask(eventOf(button.value)) || this.#take(eventOf(button.value)),
     release: (button) => {
       const key = button.value;
       this.askToRelease(button, key, () => this.#sendFromSide('Releasing', 'DELETE', `holds/${key}`, eventOf(key)));

@@ -199,7 +199,7 @@ export class News {
         ${notice.target && this.session.hasCatalogue && (notice.keepsTickets ? ticketsKept : ticketsVoid)}
         ${moments}
         ${isBookable && html`
-          <button class="main" data-do="take" value="${keyOf(event)}" ${blockedIf(this.view.action.busy)}
+          <button class="main" data-do="accept" value="${keyOf(event)}" ${blockedIf(this.view.action.busy)}
             >Book ${(hold.seats ?? 1) > 1 ? 'these seats' : 'this seat'}</button>`}
       </li>`;
   }
