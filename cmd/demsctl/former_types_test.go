@@ -175,6 +175,26 @@ func (b *boxOffice) importUntil(changes int, file string) {
 	}
 }
 
+func TestOnlyOwnFilesMayHaveFormerTypes(t *testing.T) {
+	t.Parallel()
+
+	const row = "TORC:ann,TORE040331,seminar,"
+	for file, want := range map[string]int{
+		"customerID,eventID,eventType,seats,category,orderID,place,ticketType,\n" + row + `2,,a,,"Early, Adult",`: cli.ExitDone,
+		"customerID,eventID,eventType,title,seats,category,orderID,ticketType\n" + row + `,2,,a,"Early, Adult"`:   cli.ExitDone,
+		"eventType,eventID,date,title,customerID,orderID,category,place,ticket,checkedIn,ticketType\n" +
+			"seminar,TORE040331,,,TORC:ann,a,,,1,,Early\nseminar,TORE040331,,,TORC:ann,a,,,2,,Adult": cli.ExitDone,
+		"Customer,Event,Type,Order ID,ticketType\n" + row + "a,Early": cli.ExitRefused,
+	} {
+		b := newBoxOffice(t).raised()
+		b.run(cli.ExitDone, "event add "+pan+" --capacity 9 --seats-per-customer 9 --ticket-types Adult", "")
+		b.run(want, "import -", file)
+		if state := b.contents(); !strings.Contains(state, `["Adult"]`) || strings.Contains(state, `["Early","Adult"]`) != (want == cli.ExitDone) {
+			t.Errorf("%s\ngives\n%s", file, state)
+		}
+	}
+}
+
 func TestInterruptedImportRestoresTheListOfTypes(t *testing.T) {
 	t.Parallel()
 

@@ -180,7 +180,8 @@ func (p *Plan) checkListed(items ...dems.Item) *dems.Error {
 		listed, known := p.typesAfter(item.Event)
 		if name := firstUnlisted(item.TicketTypes, listed); known && name != "" {
 			return &dems.Error{Code: dems.UnknownTicketType, Detail: fmt.Sprintf(
-				"%s has no ticket type %q; it lists %s. If the column says something else, give --column HEADING=ignore.",
+				"%s has no ticket type %q; it lists %s. Correct the row, or add the type to the event. "+
+					"If the column says something else, give --column HEADING=ignore.",
 				item.Event, name, cmp.Or(listed.String(), "none"))}
 		}
 	}

@@ -114,8 +114,12 @@ func ParseListedTypes(text string) (dems.TicketTypes, bool) {
 	return details.TicketTypes, valid && len(names) > 0 && details.Validate() == nil
 }
 
-// doorListColumns begin the door list that the console writes for an event with orders.
-var doorListColumns = []string{"customerID", "eventID", "eventType", "title", "seats", "category", "orderID"}
+// These begin the tables in which DEMS writes a list of types for each item: the export of bookings, and the console's
+// door list. A spreadsheet may have added columns after them.
+var (
+	exportedItemColumns = []string{"customerID", "eventID", "eventType", "seats", "category", "orderID", "place", "ticketType"}
+	doorListColumns     = []string{"customerID", "eventID", "eventType", "title", "seats", "category", "orderID"}
+)
 
 // beginsWith reports whether a header begins with exactly these headings.
 func beginsWith(header []cell, headings []string) bool {
@@ -136,10 +140,10 @@ func (p *rowParser) readTicketTypes() {
 		return
 	}
 
-	isDoorList := beginsWith(p.cells, doorListColumns)
-	p.row.Exported = command.OrderID != "" && (p.exported || isDoorList || beginsWith(p.cells, guestColumns))
+	hasLists := p.exported || beginsWith(p.cells, exportedItemColumns) || beginsWith(p.cells, doorListColumns)
+	p.row.Exported = command.OrderID != "" && (hasLists || beginsWith(p.cells, guestColumns))
 
-	isList := p.exported || isDoorList || strings.HasPrefix(text, "[") && types.Len() > 0 || strings.Contains(text, "\n")
+	isList := hasLists || strings.HasPrefix(text, "[") && types.Len() > 0 || strings.Contains(text, "\n")
 	if whole := dems.NewTicketTypes(text); !isList && whole.Valid() {
 		types = whole
 	}
