@@ -143,9 +143,10 @@ export class TicketTypes {
 
     const hasCounts = wanted.some((party) => this.#isCounted(party));
     const hasTypes = this.offered().length > 0 || this.#isStated || hasCounts;
+    const legend = hasCounts && html`<legend>Seats by ticket type</legend>`;
     return hasTypes && fields.length > 0 && html`
       <fieldset class="ticket-types" data-key="ticket types" aria-label="${names.words.ticketTypes}"
-        ${isDisabled && html`disabled`}>${hasCounts && html`<legend>Seats by ticket type</legend>`}${fields}</fieldset>`;
+        ${isDisabled && html`disabled`}>${legend}${fields}</fieldset>`;
   }
 
   /**
