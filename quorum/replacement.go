@@ -169,8 +169,12 @@ func (v *View) continueReplacement(s *cluster.MemberStatus) Step {
 // other four of five.
 func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 	voters := VotersOf(v.Members)
+
+	// The second node of a cluster has one peer, and the proof of its removal takes two. Its replacement would never end,
+	// so an operator's request is refused. An automatic one is not: the faulty node is then removed like any nonvoter,
+	// and stays expelled until an operator removes it permanently.
 	isJoiningSingleVoter := len(voters) == 1 && v.Topology.Site(id).Phase == cluster.Joining
-	if byHand && isJoiningSingleVoter { // one voter is no majority of two nodes, so the replacement would never end
+	if byHand && isJoiningSingleVoter {
 		return "a node empties its folder only on the word of two others; remove it, and add another"
 	}
 	if !voters.Has(id) { // no majority depends on a nonvoter
@@ -180,8 +184,9 @@ func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 	others := len(voters) - 1
 	healthy, leaving := v.countHealthyVotersBesides(id, byHand)
 	if byHand && healthy < others {
-		// One voter is unhealthy already. If this node and a leaving one then went at the same time, too few would
-		// remain to tell the front ends of that. An operator's request can wait, so the leaving ones do not count.
+		// A front end believes a new topology only if enough nodes report it: three, if it knows five (see Confirmed).
+		// With one of five unhealthy, one leaving and this one replaced, two would remain, and writes would stop. So the
+		// leaving ones do not count, and the operator has to wait. If all others are healthy, three remain.
 		healthy -= leaving
 	}
 

@@ -114,6 +114,8 @@ func (s *Strikes) Prove(node cluster.NodeID, incarnation, index uint64, now time
 	if ended == nil || ended.incarnation != incarnation {
 		return cluster.Report{}, false
 	}
+	// The repeated read follows the accusation closely. A much later wrong vote is another fault, and must not revive
+	// the strikes of a streak that has ended.
 	isTooLate := now.Sub(ended.accusedAt) > proofTime
 	if index == 0 || isTooLate {
 		return cluster.Report{}, false

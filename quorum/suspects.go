@@ -72,7 +72,8 @@ func (s *Suspects) Add(from cluster.NodeID, votes []cluster.Vote, last uint64) (
 }
 
 // suspectIfProven makes suspects of the nodes whose findings are enough without an accusation. One wrong state is,
-// because a state does not heal. Wrong results may be a passing fault, so it takes several in a row.
+// because later entries build on it. Only a restart or a snapshot may correct it, which dropSettledSuspects and
+// rightAgain allow for. Wrong results may be a passing fault, so it takes several in a row.
 func (s *Suspects) suspectIfProven(findings []Finding) {
 	for _, finding := range findings {
 		if finding.WrongState || finding.Run >= WrongRun {

@@ -106,8 +106,9 @@ func (s support) beats(best support, majority int) bool {
 		// Nothing has a majority yet, so the larger group leads.
 		return s.agreeing > best.agreeing
 	case s.ballot.Index == best.ballot.Index:
-		// Two majorities on one entry overlap, so they have the same results. They differ only in which ballots
-		// know their state, and the larger one includes more of those.
+		// Two majorities on one entry overlap, so they have the same results, and the larger one is kept. Their states
+		// can differ, because a ballot with an unknown state supports both. Decide therefore takes the state from
+		// majorityState, and not from the winner.
 		return s.agreeing > best.agreeing
 	default:
 		// The batch is in the log twice. If both copies have a majority, the earlier one wins even with fewer

@@ -146,8 +146,9 @@ func (m *Manager) promoteIfRight(ctx context.Context, step *quorum.Step, roster 
 	case equal:
 		return m.changeConfiguration(ctx, step, roster, "add-voter", "voter-added")
 	default:
-		// It has started empty and is wrong again. There are no verdicts on a nonvoter, so the leader convicts it. The
-		// removal counts as automatic, so a node that keeps doing this ends up in quarantine.
+		// The node has started empty, as a replacement or as a new node, and has reached a wrong state. There are no
+		// verdicts on a nonvoter, so the leader convicts it. The removal counts as automatic, so a node that keeps doing
+		// this ends up in quarantine.
 		return m.record(ctx, cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
 			Node: step.Node, Incarnation: step.Incarnation, By: string(m.config.ID), Automatic: true, Time: m.Now(),
 			Cause: "its state differs from the majority's after it has caught up",

@@ -249,8 +249,8 @@ func (a *Applier) isReplayed(entry *raft.Log) bool {
 
 // ballot returns this node's vote on entry: the digests of its results and of the state after it.
 //
-// A front end gets the votes that have its session, and finds the batch by its number. Entries that are no batch have
-// session 0 and batch 0, so only their state is compared.
+// A front end finds its batch by the session and the number in the vote. Any other entry has empty results, and is
+// batch 0 of session 0, unless it registers a front end.
 func (a *Applier) ballot(entry *raft.Log, applied *fsm.Applied) votes.Ballot {
 	b := votes.Ballot{Results: applied.Results, Vote: cluster.Vote{
 		Node: a.State.node.Node, Incarnation: a.State.node.Number, Index: entry.Index, Session: applied.Session,
@@ -262,7 +262,9 @@ func (a *Applier) ballot(entry *raft.Log, applied *fsm.Applied) votes.Ballot {
 	case cluster.BatchEntry:
 		a.Faults.Spoil(applied.Commands, &b) // does nothing unless a drill has made this node answer wrongly
 	case cluster.RegisterFrontEndEntry:
-		// A registration counts as batch 0 of the session that it opens.
+		// A registration counts as batch 0 of the session that it opens. A node that relays it to the leader finds its
+		// own ballot by that. applied has a session only for batches, so the entry is decoded again. The state machine
+		// has just decoded the same bytes, so that cannot fail.
 		if decoded, err := cluster.DecodeEntry(entry.Data); err == nil {
 			b.Vote.Session = decoded.Registration.Session
 		}
@@ -270,7 +272,8 @@ func (a *Applier) ballot(entry *raft.Log, applied *fsm.Applied) votes.Ballot {
 	return b
 }
 
-// followTopology passes the topology of the state on, before any other server can learn of the state.
+// followTopology passes the topology of the state to KeepTopology. It runs before the node publishes its vote and
+// advances its applied index. The node's status may show the new topology a moment earlier.
 func (a *Applier) followTopology() {
 	var topology cluster.Topology
 	a.State.View(func(machine *fsm.Machine) { topology = a.State.TopologyOf(machine) })

@@ -60,8 +60,9 @@ func (a *Applier) applyOne(entry *raft.Log) (fsm.Applied, error) {
 
 	t := a.beginTrial(entry)
 	for {
-		// Await normally returns ExecuteEntry immediately. It waits for the peers only if a command has failed here, or
-		// if a peer says that it has refused one. That wait is also what keeps this loop from spinning.
+		// Await normally returns ExecuteEntry immediately. After a start, or if the node may be behind, it first asks
+		// the peers for their refusals. It waits for an agreement only if a command has failed here, or if a peer says
+		// that it has refused one. That wait is also what keeps this loop from spinning.
 		ruling, err := a.Agreement.Await(a.Phase.Work, &t.Trial, entry, t.waitForPeers())
 		if err != nil { // the node is stopping, or cannot store the refusal
 			return fsm.Applied{}, err
