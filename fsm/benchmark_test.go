@@ -276,6 +276,14 @@ func BenchmarkSnapshot(b *testing.B) {
 		b.SetBytes(size)
 		b.ReportMetric(float64(size)/(1<<20), "MiB")
 	})
+	b.Run("read-back", func(b *testing.B) {
+		data := snapshotBytes(b, m.Snapshot())
+		for b.Loop() {
+			if _, err := ReadOutline(bytes.NewReader(data), m.Cities()); err != nil {
+				b.Fatal(err)
+			}
+		}
+	})
 	b.Run("booking-after", func(b *testing.B) { // the first 512 bookings after each snapshot
 		var elapsed time.Duration
 		for range b.N {
