@@ -24,8 +24,8 @@ var quietBugs = []planted.Edit{
 		New: "put func(*cluster.Codec)) {\nif kind == typesBlock { return }",
 	},
 	{
-		File: "fsm/waitlist.go", Old: "func (m *Machine) serve(e *event) {",
-		New: "func (m *Machine) serve(e *event) {\nif e != nil { return }",
+		File: "fsm/waitlist.go", Old: "func (m *Machine) serveWaitlist(e *event) {",
+		New: "func (m *Machine) serveWaitlist(e *event) {\nif e != nil { return }",
 	},
 }
 
