@@ -6,6 +6,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -86,13 +87,31 @@ func (s *traffic) note(r *http.Request, response *httptest.ResponseRecorder) {
 	s.bytes += header.Len() + response.Body.Len()
 }
 
-// take returns the traffic since its last call.
-func (s *traffic) take() (files []string, size int, reads []string) {
+// take returns the files since its last call.
+func (s *traffic) take() (files []string, size int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	files, size, reads = s.files, s.bytes, s.reads
-	s.files, s.bytes, s.reads = nil, 0, nil
-	return files, size, reads
+	files, size = s.files, s.bytes
+	s.files, s.bytes = nil, 0
+	return files, size
+}
+
+// compareReads fails unless the browser has made all calls in want, and has used no other route.
+func (s *traffic) compareReads(want []string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, read := range want {
+		if !slices.Contains(s.reads, read) {
+			return fmt.Errorf("the browser has not read %s, only %q", read, s.reads)
+		}
+	}
+	for _, read := range s.reads {
+		route, _, _ := strings.Cut(read, "?")
+		if !slices.ContainsFunc(want, func(wanted string) bool { return strings.HasPrefix(wanted, route+"?") }) {
+			return fmt.Errorf("the browser also reads %s", read)
+		}
+	}
+	return nil
 }
 
 func isFile(r *http.Request) bool { return !strings.HasPrefix(r.URL.Path, "/v1/") }
@@ -110,8 +129,12 @@ func testProgrammeIsLight(t *testing.T, p *consoleProxy) {
 	w := p.open(visitor, phone)
 	w.shows("Tosca")
 
-	files, size, reads := seen.take()
-	t.Logf("the first visit fetches %d bytes in %q, and reads %q", size, files, reads)
+	harness.Eventually(t, windowDeadline, "the API calls that the benchmark makes", func() error {
+		return seen.compareReads(slices.Concat(visit.Reads(visitor, "2033-05-15")...))
+	})
+
+	files, size := seen.take()
+	t.Logf("the first visit fetches %d bytes in %q", size, files)
 	if len(files) > 12 || size > 120_000 {
 		t.Errorf("the first visit fetches %d bytes in %d files, want at most 120 kB in 12", size, len(files))
 	}
@@ -125,7 +148,7 @@ func testProgrammeIsLight(t *testing.T, p *consoleProxy) {
 
 	w.do(chromedp.Navigate(p.url + "/"))
 	w.shows("Tosca")
-	if files, _, _ := seen.take(); len(files) > 2 || !slices.Contains(files, "/") {
+	if files, _ := seen.take(); len(files) > 2 || !slices.Contains(files, "/") {
 		t.Errorf("a repeat visit requests %q, want the page and at most one other file", files)
 	}
 }
@@ -143,7 +166,7 @@ func testElementIsLight(t *testing.T, p *consoleProxy) {
 
 	w := openWindow(t, p.browser, origin, phone, p.url)
 	w.until(placeIn("hall", "Stalls, row B, place 1") + `.offsetHeight >= 26`)
-	if files, _, _ := seen.take(); len(files) > 4 || !slices.Contains(files, "/embed/hall.js") {
+	if files, _ := seen.take(); len(files) > 4 || !slices.Contains(files, "/embed/hall.js") {
 		t.Errorf("the element fetches %q, want at most 4 files", files)
 	}
 }
@@ -217,16 +240,20 @@ func startHoldingCustomer(t *testing.T, browser context.Context) *consoleProxy {
 // expectHeldSeats expects a page with styles that shows the customer's hold, and that has changed nothing.
 func (p *consoleProxy) expectHeldSeats(w *window) {
 	p.t.Helper()
-	w.until(`document.querySelector('.tickets')?.innerText.includes('Recital')`)
+	w.shows("Order cart is held")
 	w.until(`getComputedStyle(document.querySelector('.top')).display !== 'block'`)
 	p.expectEvent(recital, `"held":2`)
 	p.expectChanges(0)
 }
 
-// testPageOfAnotherBundle serves a page whose files have other hashes, as those of a later version will.
+// pageOfAnotherBundle answers with a page whose files have other names, as those of a later version will.
+func (p *consoleProxy) pageOfAnotherBundle() proxyFault {
+	page := p.must("", http.MethodGet, "/", "")
+	return answerWith(http.StatusOK, "text/html", strings.ReplaceAll(page, "/bundle/", "/bundle/other-"))
+}
+
 func testPageOfAnotherBundle(_ *testing.T, p *consoleProxy) {
-	other := strings.ReplaceAll(p.must("", http.MethodGet, "/", ""), "/bundle/", "/bundle/other-")
-	p.on("GET /$", answerWith(http.StatusOK, "text/html", other))
+	p.on("GET /$", p.pageOfAnotherBundle())
 	w := p.open(visitor, desk)
 	p.expectHeldSeats(w)
 	w.has(1, `script[src*="other-"]`)

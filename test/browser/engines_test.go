@@ -31,7 +31,13 @@ func (e engine) must(command string, parameters object) {
 // until waits until an expression is truthy, and returns its value.
 func (e engine) until(expression string) (value json.RawMessage) {
 	e.t.Helper()
-	script := `const value = (` + expression + `); if (!value) throw new Error(document.body.innerText); return value;`
+	script := `try {
+	  const value = (` + expression + `);
+	  if (!value) throw new Error('it is false');
+	  return value;
+	} catch (error) {
+	  throw new Error(error + '; ' + location.href + ' shows: ' + document.body.innerText);
+	}`
 	harness.Eventually(e.t, engineDeadline, expression, func() (err error) {
 		value, err = e.send("ExecuteScript", object{"script": script, "args": []any{}})
 		return err
@@ -78,10 +84,18 @@ func TestOtherEngines(t *testing.T) {
 			p.put(concert, eventFields{"plan": "TOR:main", "date": day(-1), "endDate": day(1), "seatsPerCustomer": 30})
 
 			e := engine{t, start(t)}
+			e.switchVersion(startConsoleProxy(t, t.Context(), rest.Config{}))
 			e.sellAndScan(p)
 			e.pickInShop(p)
 		})
 	}
+}
+
+// switchVersion opens a page whose files are missing, as during an upgrade.
+func (e engine) switchVersion(p *consoleProxy) {
+	p.on("GET /$", p.pageOfAnotherBundle())
+	e.must("Navigate", object{"url": p.url + "/#who"})
+	e.until(`document.querySelector('script[src*="other-"]') && document.querySelector('[name=role]') !== null`)
 }
 
 func (e engine) sellAndScan(p *consoleProxy) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"dems/test/compare/internal/arrivals"
@@ -20,6 +21,7 @@ const (
 	connectRate   figure = "handshakes a second"
 	medianWait    figure = "median wait, s"
 	lastWait      figure = "longest wait, s"
+	lastOfAPI     figure = "longest wait, % of that of api"
 	medianOfLast  figure = "median, % of the longest"
 	openOrderP99  figure = "orders on open connections, p99 ms"
 	openScanP99   figure = "scans on open connections, p99 ms"
@@ -33,30 +35,56 @@ const (
 )
 
 var arrivalFigures = []figure{
-	unseated, refusalWait, connectRate, medianWait, lastWait, medianOfLast, openOrderP99, openScanP99, interruptions, nodesMissed,
-	entranceCost, buyerNodeCost, loadCost, loadShare, frontEndPeak,
+	unseated, refusalWait, connectRate, medianWait, lastWait, lastOfAPI, medianOfLast, openOrderP99, openScanP99, interruptions,
+	nodesMissed, entranceCost, buyerNodeCost, loadCost, loadShare, frontEndPeak,
 }
 
-// runArrivals measures each crowd at each entrance of each version, in turns.
+// arrivalSide is one column of the table.
+type arrivalSide struct {
+	system   system
+	entrance string
+	client   arrivals.Client
+}
+
+func (side arrivalSide) String() string {
+	return fmt.Sprintf("%s, %s, %s", side.system.name, side.entrance, side.client)
+}
+
+func (s *settings) setClients(list string) error {
+	s.clients = nil
+	for name := range strings.SplitSeq(list, ",") {
+		client := arrivals.Client(strings.TrimSpace(name))
+		if !slices.Contains(arrivals.Clients, client) {
+			return fmt.Errorf("%q is not one of %s", client, arrivals.Clients)
+		}
+		s.clients = append(s.clients, client)
+	}
+	return nil
+}
+
+// runArrivals measures each crowd with each client at each entrance of each version, in turns.
 func runArrivals(ctx context.Context, s settings, dir string, stdout, stderr io.Writer) error {
 	defer debug.SetGCPercent(debug.SetGCPercent(generatorGC))
 	systems, err := versions(ctx, s, dir, stderr)
 	if err != nil {
 		return err
 	}
-	var names []string
+	var sides []arrivalSide
 	for _, system := range systems {
 		for _, kind := range s.entrances {
-			names = append(names, system.name+", "+kind)
+			for _, client := range s.clients {
+				sides = append(sides, arrivalSide{system, kind, client})
+			}
 		}
 	}
 
 	for _, buyers := range s.arrivals {
-		turns, err := allInTurns(len(names), s.rounds, stderr, func(side int, f figures) error {
-			return systems[side/len(s.entrances)].serve(ctx, func(running service) error {
-				return withEntrance(ctx, running, s.entrances[side%len(s.entrances)], func(e *entrance) error {
+		turns, err := allInTurns(len(sides), s.rounds, stderr, func(index int, f figures) error {
+			side := sides[index]
+			return side.system.serve(ctx, func(running service) error {
+				return withEntrance(ctx, running, side.entrance, func(e *entrance) error {
 					return whileBusy(s.busy, 19, func() error {
-						return measureArrivals(ctx, s, fmt.Sprint(names[side], ", ", buyers), buyers, e, f, stderr)
+						return measureArrivals(ctx, s, side, buyers, e, f, stderr)
 					})
 				})
 			})
@@ -64,16 +92,33 @@ func runArrivals(ctx context.Context, s settings, dir string, stdout, stderr io.
 		if err != nil {
 			return err
 		}
-		if err := writeArrivals(stdout, buyers, names, turns); err != nil {
+		compareWithAPI(sides, turns)
+		if err := writeArrivals(stdout, buyers, sides, turns); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func measureArrivals(ctx context.Context, s settings, name string, buyers int, e *entrance, f figures, stderr io.Writer) error {
+// compareWithAPI relates each longest wait to that of the API clients of the same round, version and entrance.
+func compareWithAPI(sides []arrivalSide, turns []turn) {
+	for index, side := range sides {
+		base := slices.IndexFunc(sides, func(other arrivalSide) bool {
+			return other.client == arrivals.API && other.system.name == side.system.name && other.entrance == side.entrance
+		})
+		if base < 0 {
+			continue
+		}
+		for _, t := range turns {
+			t[index][lastOfAPI] = 100 * t[index][lastWait] / t[base][lastWait]
+		}
+	}
+}
+
+func measureArrivals(ctx context.Context, s settings, side arrivalSide, buyers int, e *entrance, f figures, stderr io.Writer) error {
+	name := fmt.Sprint(side, ", ", buyers)
 	crowd := arrivals.Crowd{
-		Buyers: buyers, Silent: s.silent, Stalled: s.stalled, Distance: s.distance,
+		Buyers: buyers, Client: side.client, Silent: s.silent, Stalled: s.stalled, Distance: s.distance,
 		Addresses: e.addresses, Office: e.url, Signer: e.signer,
 	}
 	crowd.Observe = func(sale func()) error {
@@ -111,12 +156,19 @@ func measureArrivals(ctx context.Context, s settings, name string, buyers int, e
 }
 
 // writeArrivals prints the median of each figure, and its worst round: a median would hide one with failures.
-func writeArrivals(w io.Writer, buyers int, names []string, turns []turn) error {
+func writeArrivals(w io.Writer, buyers int, sides []arrivalSide, turns []turn) error {
+	header := []string{fmt.Sprint(buyers, " buyers: median (worst)")}
+	for _, side := range sides {
+		header = append(header, side.String())
+	}
 	var text strings.Builder
-	_ = writeHeader(&text, append([]string{fmt.Sprint(buyers, " buyers: median (worst)")}, names...)...) // a Builder does not fail
+	_ = writeHeader(&text, header...) // a Builder does not fail
 	for _, row := range arrivalFigures {
+		if _, isKnown := turns[0][0][row]; row == lastOfAPI && !isKnown {
+			continue // -clients has no api
+		}
 		cells := []string{string(row)}
-		for side := range names {
+		for side := range sides {
 			worst := 0.0
 			for _, t := range turns {
 				worst = max(worst, t[side][row])

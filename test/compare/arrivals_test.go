@@ -4,6 +4,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"dems/test/compare/internal/arrivals"
 )
 
 func TestEveryArrivalGetsASeat(t *testing.T) {
@@ -14,7 +16,7 @@ func TestEveryArrivalGetsASeat(t *testing.T) {
 	err := run(t.Context(), []string{"-arrivals", "300", "-silent", "100", "-stalled", "100", "-distance", "50ms",
 		"-rounds", "1", "-dir", t.TempDir()}, nil, &table, &log)
 	for _, row := range []figure{unseated, interruptions} {
-		if err != nil || !strings.Contains(table.String(), string(row)+" | 0 (0) | 0 (0) | 0 (0) |") {
+		if err != nil || !strings.Contains(table.String(), string(row)+" |"+strings.Repeat(" 0 (0) |", len(entranceKinds)*len(arrivals.Clients))) {
 			t.Fatalf("%v\n%s\n%s", err, &table, &log)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"dems/test/compare/internal/arrivals"
 	"dems/test/compare/internal/costly"
 	"dems/test/compare/internal/rush"
 )
@@ -44,6 +45,7 @@ type settings struct {
 
 	arrivals  counts // of buyers
 	entrances []string
+	clients   []arrivals.Client
 	silent    int
 	stalled   int
 	distance  time.Duration // the buyers' round trip
@@ -63,7 +65,10 @@ type settings struct {
 }
 
 func parseSettings(args []string, stderr io.Writer) (settings, error) {
-	s := settings{points: counts{1, 4, 16, 64, 400}, sizes: counts{1_000_000, 10_000_000}, entrances: entranceKinds}
+	s := settings{
+		points: counts{1, 4, 16, 64, 400}, sizes: counts{1_000_000, 10_000_000},
+		entrances: entranceKinds, clients: arrivals.Clients,
+	}
 	s.shapes = shapes{{Clients: 64}, {Clients: 3000}, {Clients: 8000}, {Clients: 3000, Shop: true}}
 	flags := s.flags()
 	flags.SetOutput(stderr)
@@ -148,6 +153,8 @@ func (s *settings) flags() *flag.FlagSet {
 	flags.Var(&s.arrivals, "arrivals", "measure the first second of a sale over HTTPS, with these `numbers` of buyers")
 	flags.Func("entrances", "`what` serves TLS during -arrivals: one front end, three, or nginx (default one,three,nginx)",
 		s.setEntrances)
+	flags.Func("clients", "`what` the buyers of -arrivals fetch first: the console's page with its API calls, "+
+		"only its files, or only the API's events (default page,files,api)", s.setClients)
 	flags.IntVar(&s.silent, "silent", 0, "so many `connections` send nothing during -arrivals")
 	flags.IntVar(&s.stalled, "stalled", 0, "so many `connections` stall in their handshake during -arrivals")
 	flags.DurationVar(&s.distance, "distance", 0, "the round trip between the buyers of -arrivals and the servers")

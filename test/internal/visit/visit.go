@@ -3,6 +3,7 @@
 package visit
 
 import (
+	"net/url"
 	"path"
 	"regexp"
 	"slices"
@@ -33,4 +34,15 @@ func Files(get func(path string) ([]byte, error)) (rounds [][]string, err error)
 		round = next
 	}
 	return rounds, nil
+}
+
+// Reads returns the API calls with which the console shows the programme to a customer who is signed in, in rounds.
+// today is a date such as 2033-05-15. It leaves out the polls and the checks that follow in the background.
+func Reads(customer, today string) [][]string {
+	customer = url.QueryEscape(customer)
+	return [][]string{
+		{"/v1/identity?"},
+		{"/v1/registry?", "/v1/events?from=" + today + "&limit=1", "/v1/customers/" + customer + "/bookings?"},
+		{"/v1/types?", "/v1/settings?", "/v1/events?from=" + today + "&limit=100", "/v1/changes?customerID=" + customer + "&last=100"},
+	}
 }

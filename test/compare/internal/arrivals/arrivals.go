@@ -1,5 +1,5 @@
-// Package arrivals is the first second of a sale. Each buyer opens a connection with TLS and HTTP/2, asks for the page
-// of events, orders one seat with a token of its own, and stays connected. Nobody tries twice.
+// Package arrivals is the first second of a sale. Each buyer opens a connection with TLS and HTTP/2, looks at the
+// events as its Client does, orders one seat with a token of its own, and stays connected. Nobody tries twice.
 //
 // Meanwhile a shop orders and a door scans, over connections that were open before.
 package arrivals
@@ -32,6 +32,7 @@ var ticketCode = regexp.MustCompile(`"code":"\w+"`)
 // Crowd describes the load.
 type Crowd struct {
 	Buyers    int
+	Client    Client
 	Silent    int           // connections that come first, and send nothing
 	Stalled   int           // connections that come first, and send only their ClientHello
 	Distance  time.Duration // the buyers' round trip
@@ -66,7 +67,11 @@ func (c *Crowd) Run(ctx context.Context) (result Result, err error) {
 		}
 	}
 
-	all := c.gather(ctx, &buyers)
+	files, err := c.pageFiles(ctx)
+	if err != nil {
+		return result, err
+	}
+	all := c.gather(ctx, &buyers, files)
 	regular, err := c.openConnections(ctx)
 	if err != nil {
 		return result, err
@@ -98,7 +103,7 @@ type buyer struct {
 }
 
 // gather starts the buyers, and returns when each has its token and its keys.
-func (c *Crowd) gather(ctx context.Context, running *sync.WaitGroup) []buyer {
+func (c *Crowd) gather(ctx context.Context, running *sync.WaitGroup, files [][]string) []buyer {
 	all := make([]buyer, c.Buyers)
 	var preparing sync.WaitGroup
 	defer preparing.Wait()
@@ -119,7 +124,7 @@ func (c *Crowd) gather(ctx context.Context, running *sync.WaitGroup) []buyer {
 			})
 			if err == nil {
 				b.connected = time.Now()
-				_, err = conn.ask(http.MethodGet, "/v1/events?eventType=seminar", token, "")
+				err = c.browse(conn, files, customer, token)
 			}
 			if err == nil {
 				_, err = conn.order(customer, token, sale)

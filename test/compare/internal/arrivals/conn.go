@@ -6,7 +6,10 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -21,6 +24,8 @@ const (
 	patience = 2 * time.Minute
 	// windowBytes is more than all answers on one connection, so the window never has to be opened again.
 	windowBytes = 1 << 30
+	// mostStreams is how many requests a connection sends together. Servers allow at least so many.
+	mostStreams = 100
 )
 
 // browserTLS offers Go's key exchanges, which are those of browsers. Checking the chain would only cost the load time.
@@ -86,7 +91,7 @@ func dial(ctx context.Context, address string) (net.Conn, error) {
 	return conn, conn.SetDeadline(time.Now().Add(patience))
 }
 
-// conn speaks HTTP/2 over TLS, one request at a time and without a goroutine. It repeats nothing.
+// conn speaks HTTP/2 over TLS, without a goroutine. It repeats nothing.
 type conn struct {
 	secure  *tls.Conn
 	frames  *http2.Framer // writes into output, which does not fail
@@ -114,22 +119,46 @@ func connect(ctx context.Context, address string, roundTrip time.Duration, await
 	c.frames, c.encoder = http2.NewFramer(&c.output, c.secure), hpack.NewEncoder(&c.head)
 	c.frames.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	c.output.WriteString(http2.ClientPreface)
-	return c, errors.Join(c.frames.WriteSettings(), c.frames.WriteWindowUpdate(0, windowBytes))
+	window := http2.Setting{ID: http2.SettingInitialWindowSize, Val: windowBytes}
+	return c, errors.Join(c.frames.WriteSettings(window), c.frames.WriteWindowUpdate(0, windowBytes))
 }
 
 // ask returns the body of a success. Any other answer is an error.
 func (c *conn) ask(method, path, token, body string) ([]byte, error) {
-	fields := [][2]string{
-		{":method", method}, {":scheme", "https"}, {":authority", "localhost"}, {":path", path}, {"authorization", "Bearer " + token},
-	}
+	fields := [][2]string{{"authorization", "Bearer " + token}}
 	if body != "" {
 		fields = append(fields, [][2]string{
 			{"content-type", "application/json"}, {"content-length", strconv.Itoa(len(body))},
 			{"idempotency-key", fmt.Sprint(c.next)},
 		}...)
 	}
+	c.queue(method, path, fields, body)
+
+	var answer bytes.Buffer
+	err := c.exchange(1, &answer)
+	return answer.Bytes(), err
+}
+
+// fetch gets the paths of each round together, as a browser does. It discards the content of the answers.
+func (c *conn) fetch(rounds [][]string, fields [][2]string) error {
+	for _, round := range rounds {
+		for paths := range slices.Chunk(round, mostStreams) {
+			for _, path := range paths {
+				c.queue(http.MethodGet, path, fields, "")
+			}
+			if err := c.exchange(len(paths), io.Discard); err != nil {
+				return fmt.Errorf("one of %s: %w", paths, err)
+			}
+		}
+	}
+	return nil
+}
+
+// queue prepares a request for the next exchange.
+func (c *conn) queue(method, path string, fields [][2]string, body string) {
+	target := [][2]string{{":method", method}, {":scheme", "https"}, {":authority", "localhost"}, {":path", path}}
 	c.head.Reset()
-	for _, field := range fields {
+	for _, field := range append(target, fields...) {
 		_ = c.encoder.WriteField(hpack.HeaderField{Name: field[0], Value: field[1]})
 	}
 
@@ -140,35 +169,53 @@ func (c *conn) ask(method, path, token, body string) ([]byte, error) {
 		_ = c.frames.WriteData(c.next, true, []byte(body))
 	}
 	c.next += 2
-	if _, err := c.output.WriteTo(c.secure); err != nil {
-		return nil, err
-	}
-	return c.answer()
 }
 
-func (c *conn) answer() (body []byte, err error) {
-	status := ""
-	for hasEnded := false; !hasEnded; {
+// exchange sends the queued requests, and copies the bodies of their answers to content. It fails unless all succeed.
+func (c *conn) exchange(requests int, content io.Writer) error {
+	if _, err := c.output.WriteTo(c.secure); err != nil {
+		return err
+	}
+
+	var failure struct { // the first answer that is no success
+		stream uint32
+		status string
+		body   []byte
+	}
+	for requests > 0 {
 		frame, err := c.frames.ReadFrame()
 		if err != nil {
-			return nil, err
+			return err
 		}
+
+		hasEnded := false
 		switch frame := frame.(type) {
 		case *http2.MetaHeadersFrame:
-			status, hasEnded = frame.PseudoValue("status"), frame.StreamEnded()
+			hasEnded = frame.StreamEnded()
+			if status := frame.PseudoValue("status"); failure.stream == 0 && status != "200" && status != "201" {
+				failure.stream = frame.StreamID
+				failure.status = status
+			}
 		case *http2.DataFrame:
-			body, hasEnded = append(body, frame.Data()...), frame.StreamEnded()
+			hasEnded = frame.StreamEnded()
+			_, _ = content.Write(frame.Data()) // it is in memory
+			if frame.StreamID == failure.stream {
+				failure.body = append(failure.body, frame.Data()...)
+			}
 		case *http2.SettingsFrame:
 			if !frame.IsAck() {
 				_ = c.frames.WriteSettingsAck() // goes with the next request
 			}
 		case *http2.RSTStreamFrame:
-			return nil, fmt.Errorf("the request was reset: %v", frame.ErrCode)
+			return fmt.Errorf("the request was reset: %v", frame.ErrCode)
+		}
+		if hasEnded {
+			requests--
 		}
 	}
 
-	if status != "200" && status != "201" {
-		return nil, fmt.Errorf("status %s: %s", status, body)
+	if failure.stream != 0 {
+		return fmt.Errorf("status %s: %s", failure.status, failure.body)
 	}
-	return body, nil
+	return nil
 }
