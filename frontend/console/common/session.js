@@ -38,7 +38,7 @@ export class Session {
     /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[], level?: number}>} */
     this.registry = new Load(() => this.isKnown || undefined, () => this.api.get('/v1/registry'));
     /** @type {Load<true, boolean>} whether the cluster has level 2, which it never loses */
-    this.boxOffice = new Load(() => this.browses || undefined, async (_, __, had) => {
+    this.boxOffice = new Load(() => this.#mayFindBoxOffice || undefined, async (_, __, had) => {
       return had || this.hasCatalogue || this.#findBoxOffice();
     });
     /** @type {Load<true, {types: {eventType: string, label?: string}[]}>} */
@@ -82,6 +82,11 @@ export class Session {
         tab.set(viewsKey, {...tab.get(viewsKey), [name]: values()});
       }
     }, {signal: this.#ended.signal});
+  }
+
+  /** mayFindBoxOffice waits for the registry, which usually has the answer and so saves each visitor a request. */
+  get #mayFindBoxOffice() {
+    return this.isStranger || (this.isKnown && this.registry.state !== 'loading');
   }
 
   /** findBoxOffice asks in ways that every role may: the registry names the level only from level 3 on. */
