@@ -19,6 +19,7 @@ func problemsOf(codes ...cluster.ProblemCode) cluster.Problems {
 var nodesByLetter = map[rune]cluster.NodeView{
 	'h': {State: cluster.Healthy, Suffrage: cluster.Voter},
 	'?': {State: cluster.Suspected, Suffrage: cluster.Voter},
+	'!': {State: cluster.Suspected, Suffrage: cluster.Voter, Problems: problemsOf(cluster.BrokenState, cluster.SnapshotsFailing)},
 	'd': {State: cluster.Down, Suffrage: cluster.Voter, Problems: problemsOf(cluster.Unreachable)},
 	'c': {State: cluster.Down, Suffrage: cluster.Voter, Problems: problemsOf(cluster.CatchingUp)},
 	's': {State: cluster.Down, Suffrage: cluster.Voter, Problems: problemsOf(cluster.Stuck)},
@@ -66,6 +67,8 @@ func TestAlarm(t *testing.T) {
 		"ten elections":                {slices.Repeat(phases{{"dhh1", 5}, {"hhh", 10}}, 10), nil},
 		"two front ends in turn":       {phases{{"hhh1", 50}, {"hhh2", 50}}, nil},
 		"a long replacement":           {phases{{"qhh", 5}, {"xhh", 5}, {"rhh", 3600}}, nil},
+		"a wrong node that notices it": {phases{{"!hh", 20}, {"qhh", 5}, {"rhh", 60}, {"hhh", 100}}, nil},
+		"a wrong node that stays":      {phases{{"!hh", 600}}, []int{300}},
 		"a new node":                   {phases{{"hhhj", 3600}}, nil},
 		"a strike in an idle cluster":  {phases{{"?hh", 3600}}, nil},
 		"a notice":                     {phases{{"whh", 3600}}, nil},

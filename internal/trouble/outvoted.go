@@ -42,19 +42,25 @@ func confine(rows []row, node cluster.NodeView, isStateBroken bool) []row {
 		return slices.DeleteFunc(rows, func(r row) bool { return slices.Contains(ownStateCodes, r.code) })
 	}
 
-	for i := range rows {
-		if rows[i].code == cluster.BrokenState && !isStateBroken {
+	for i, r := range rows {
+		switch {
+		case node.State == cluster.Suspected && slices.Contains(ownStateCodes, r.code):
+			// A wrong node is suspected before it is convicted and replaced, which needs nobody. If the problem is the
+			// cluster's, the other nodes report it too.
+			rows[i].urgency = Degraded
+			rows[i].summary = serverFaulty
+		case r.code == cluster.BrokenState && !isStateBroken:
 			rows[i].summary = serverFaulty
 		}
 	}
 	return rows
 }
 
-// AdviseOnConvicted replaces what convicted nodes say about the cluster's data with the advice to replace them. Such a
+// AdviseOnOutvoted replaces what outvoted nodes say about the cluster's data with the advice to replace them. Such a
 // node would have the operator trim the history or, if it runs version 0.7.0, stop the cluster.
-func AdviseOnConvicted(nodes []cluster.NodeView) {
+func AdviseOnOutvoted(nodes []cluster.NodeView) {
 	for i, node := range nodes {
-		if node.State != cluster.Incorrect && node.State != cluster.Replacing {
+		if !isOutvoted(node) {
 			continue
 		}
 

@@ -18,13 +18,14 @@ func TestOneWrongNodeIsOnlyOneWrongNode(t *testing.T) {
 	}
 	sound, broken := view(cluster.Healthy), view(cluster.Healthy, cluster.BrokenState)
 	convicted := view(cluster.Incorrect, cluster.BrokenState, cluster.HistoryLost, cluster.SnapshotsFailing)
+	suspected := view(cluster.Suspected, cluster.BrokenState, cluster.HistoryLost, cluster.SnapshotsFailing)
 
 	for name, test := range map[string]struct {
 		nodes []cluster.NodeView
 		words []string
 	}{
 		"convicted":          {[]cluster.NodeView{sound, sound, convicted}, []string{serverDown}},
-		"suspected":          {[]cluster.NodeView{sound, sound, view(cluster.Suspected, cluster.BrokenState)}, []string{serverFaulty}},
+		"suspected":          {[]cluster.NodeView{sound, sound, suspected}, []string{serverFaulty}},
 		"one wrong check":    {[]cluster.NodeView{sound, sound, broken}, []string{serverFaulty}},
 		"a majority":         {[]cluster.NodeView{sound, broken, broken}, []string{dataDamaged}},
 		"a single server":    {[]cluster.NodeView{broken}, []string{dataDamaged}},
@@ -36,9 +37,12 @@ func TestOneWrongNodeIsOnlyOneWrongNode(t *testing.T) {
 		}
 	}
 
-	nodes := []cluster.NodeView{broken, convicted}
-	AdviseOnConvicted(nodes)
-	if advice := nodes[1].Problems.All(); nodes[0] != broken || !strings.Contains(advice[0].Detail, "cluster replace n3") || advice[1].Detail != advice[0].Detail {
-		t.Errorf("%+v", nodes)
+	for _, outvoted := range []cluster.NodeView{convicted, suspected} {
+		nodes := []cluster.NodeView{broken, outvoted}
+		AdviseOnOutvoted(nodes)
+		advice := nodes[1].Problems.All()
+		if nodes[0] != broken || !strings.Contains(advice[0].Detail, "cluster replace n3") || advice[1].Detail != advice[0].Detail {
+			t.Errorf("%+v", nodes)
+		}
 	}
 }

@@ -89,7 +89,7 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 		slices.SortFunc(status.Nodes, func(a, b cluster.NodeView) int { return cmp.Compare(a.ID, b.ID) })
 	}
 
-	trouble.AdviseOnConvicted(status.Nodes)
+	trouble.AdviseOnOutvoted(status.Nodes)
 
 	status.Term, status.ID = view.Term, view.Configuration.Topology.Cluster
 	if view.Leader != nil {
