@@ -42,7 +42,7 @@ func TestClusterStatus(t *testing.T) {
 	}
 	want := cluster.NodeView{ID: "n3", Incarnation: 2, State: "down", Suffrage: cluster.Voter, Strikes: 1,
 		MaxLevel: cluster.MaxLevel}
-	want.Problems = cluster.NewProblems(cluster.Problemf(cluster.Unreachable, "It does not answer this front end."))
+	want.Problems = cluster.NewProblems(cluster.Problemf(cluster.Unreachable, "It does not respond to this front end."))
 	check(t, err, want, view.Nodes[2])
 }
 

@@ -31,7 +31,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus."
+          summary: "{{ $labels.instance }} does not respond to Prometheus."
 
       # A single server gets four more minutes, for a reboot.
       - alert: DemsFrontEndNotReady
@@ -61,7 +61,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.node }} could not carry the cluster; see demsctl cluster status."
+          summary: "{{ $labels.node }} is not healthy; see demsctl cluster status."
 
       - alert: DemsNodeProblem
         expr: >-
@@ -107,13 +107,13 @@ groups:
         expr: sum without (instance) (increase(dems_frontend_commands_failed_total[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A request has met a bug and was refused. Sales go on; see demsctl incidents."
+          summary: "A request failed because of a bug in DEMS. Sales continue; see demsctl incidents."
 
       - alert: DemsNodeStuck
         expr: max without (instance, code) (dems_frontend_node_problem{code="stuck"}) == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.node }} cannot get past an entry. Keep its data folder; see demsctl cluster status."
+          summary: "{{ $labels.node }} cannot get past an entry. Keep its data directory; see demsctl cluster status."
 
       - alert: DemsBrokenState
         expr: >-
@@ -121,7 +121,7 @@ groups:
           (dems_frontend_node_problem{code="broken_state"} unless ignoring (code) dems_frontend_node_healthy == 0) == 1
         labels: {severity: critical}
         annotations:
-          summary: "A bug has broken the state of {{ $labels.node }}. Sales go on while the disk lasts; see demsctl cluster status."
+          summary: "A bug has broken the state of {{ $labels.node }}. Sales continue until the disk is full; see demsctl cluster status."
 
       - alert: DemsKeysForgottenEarly
         expr: >-

@@ -14,7 +14,7 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
-            exp_annotations: {summary: "a does not answer Prometheus."}
+            exp_annotations: {summary: "a does not respond to Prometheus."}
 
   - interval: 1m
     input_series:
@@ -53,7 +53,7 @@ tests:
         eval_time: 15m
         exp_alerts:
           - exp_labels: {severity: critical, node: n2}
-            exp_annotations: {summary: "n2 could not carry the cluster; see demsctl cluster status."}
+            exp_annotations: {summary: "n2 is not healthy; see demsctl cluster status."}
 
   - interval: 1m
     input_series:
@@ -206,13 +206,13 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, node: n1}
             exp_annotations:
-              summary: "n1 cannot get past an entry. Keep its data folder; see demsctl cluster status."
+              summary: "n1 cannot get past an entry. Keep its data directory; see demsctl cluster status."
       - alertname: DemsBrokenState
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: critical, node: n2}
             exp_annotations:
-              summary: "A bug has broken the state of n2. Sales go on while the disk lasts; see demsctl cluster status."
+              summary: "A bug has broken the state of n2. Sales continue until the disk is full; see demsctl cluster status."
 
   - interval: 1m
     input_series:
@@ -224,7 +224,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: "A request has met a bug and was refused. Sales go on; see demsctl incidents."
+              summary: "A request failed because of a bug in DEMS. Sales continue; see demsctl incidents."
       - {alertname: DemsCommandFailed, eval_time: 30m, exp_alerts: []}
 
   - interval: 1m

@@ -78,5 +78,5 @@ func (c *Configuration) cutOff(peers []Peer, of *Peer, reports map[cluster.NodeI
 		return nil
 	}
 	return []cluster.Problem{cluster.Problemf(cluster.CutOff,
-		"It does not reach %s, so it would find no majority without the leader.", strings.Join(lost, ", "))}
+		"It cannot reach %s, so it could not form a majority if the leader failed.", strings.Join(lost, ", "))}
 }

@@ -127,8 +127,8 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 	// Such a node never catches up or finds a leader, so no other problem may tell people to wait for that.
 	isLeaderless := !status.Fresh && status.Leader == "" && now.Sub(known.led) > electionLimit
 	if isLeaderless && c.isSuperseded(peers, of) {
-		add(cluster.NoVote, "Its data folder is from before a replacement: its incarnation %d never votes again. "+
-			"Start it with its present folder or, if that is lost, run demsctl cluster replace %s",
+		add(cluster.NoVote, "Its data directory is from before a replacement, so its incarnation %d can never be a voting "+
+			"member again. Start it with its current directory or, if that is lost, run demsctl cluster replace %s",
 			status.Incarnation, of.ID)
 		return problems
 	}
@@ -136,32 +136,32 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 	empty := lostMajority(peers, status)
 	switch {
 	case len(empty) > 0:
-		add(cluster.Survivor, "It holds data, but too many nodes are empty for a majority: %s. Keep its data folder: "+
-			"it may be the only copy. Start the others with their own folders or, if those are lost, "+
+		add(cluster.Survivor, "It holds data, but too many nodes are empty to form a majority: %s. Keep its data directory: "+
+			"it may be the only copy. Start the other nodes with their own directories or, if those are lost, "+
 			"use demsd recover.", strings.Join(empty, ", "))
 	case status.Fresh:
-		add(cluster.Waiting, "It is new or empty, and waits to found or join the cluster.")
+		add(cluster.Waiting, "It is new or empty, and is waiting to bootstrap or join the cluster.")
 	case known.isStalled(now):
-		add(cluster.NoProgress, "It has made no progress for %v or more: it has applied entry %d, a majority %d.",
+		add(cluster.NoProgress, "It has made no progress for %v or more: it has applied entry %d, but a majority is at entry %d.",
 			StallLimit, status.Applied, c.Applied(peers))
 	case !status.Ready:
-		add(cluster.CatchingUp, "It has not caught up since its start: it has applied entry %d.", status.Applied)
+		add(cluster.CatchingUp, "It has not caught up since it started: it has applied entry %d.", status.Applied)
 	case !known.keepsUp:
-		add(cluster.CatchingUp, "It has applied entry %d, a majority %d.", status.Applied, c.Applied(peers))
+		add(cluster.CatchingUp, "It has applied entry %d, but a majority is at entry %d.", status.Applied, c.Applied(peers))
 	}
 
 	if isLeaderless {
-		add(cluster.NoLeader, "It follows no leader.")
+		add(cluster.NoLeader, "It has no leader.")
 	}
 	if !status.Fresh && !c.Current(of) {
-		add(cluster.NoVote, "Its incarnation %d is no voter.", status.Incarnation)
+		add(cluster.NoVote, "Its incarnation %d is not a voting member.", status.Incarnation)
 	}
 
 	switch status.Short {
 	case "disk", cluster.LogDisk:
-		add(cluster.LowDisk, "It has nearly no %s left, besides the room that its snapshots need.", status.Short)
+		add(cluster.LowDisk, "It has nearly no %s left, apart from the space that its Raft snapshots need.", status.Short)
 	case "memory":
-		add(cluster.LowMemory, "It has nearly no memory left. Free that of past events with demsctl event archive, or add memory.")
+		add(cluster.LowMemory, "It has nearly no memory left. Archive past events with demsctl event archive, or add memory.")
 	}
 	return problems
 }

@@ -55,7 +55,7 @@ func (w *serverWatch) backupProblems() []cluster.Problem {
 	}
 
 	succeeded := touched(w.backupStamp)
-	since, last := succeeded, "The last good one is from "+succeeded.UTC().Format(time.RFC3339)
+	since, last := succeeded, "The last successful backup was at "+succeeded.UTC().Format(time.RFC3339)
 	if succeeded.IsZero() {
 		since, last = w.started, "None has ever succeeded"
 		if tried := touched(filepath.Dir(w.backupStamp)); !tried.IsZero() && tried.Before(since) {
@@ -66,7 +66,7 @@ func (w *serverWatch) backupProblems() []cluster.Problem {
 	switch {
 	case touched(w.backupStamp + failedSuffix).After(succeeded):
 		return []cluster.Problem{cluster.Problemf(cluster.BackupFailing,
-			"The last backup on its server, or the copy of it, has failed. %s; see journalctl -u dems-backup there.", last)}
+			"The last backup on its server failed, or could not be copied. %s; see journalctl -u dems-backup there.", last)}
 	case time.Since(since) > backupOverdueAfter:
 		return []cluster.Problem{cluster.Problemf(cluster.BackupOverdue,
 			"The hourly backup on its server is overdue. %s; see systemctl status 'dems-backup.*' there.", last)}
@@ -79,8 +79,8 @@ func (w *serverWatch) roomProblems() []cluster.Problem {
 	if sentence == "" {
 		return nil
 	}
-	return []cluster.Problem{cluster.Problemf(cluster.BackupsShort, "%s Enlarge the disk of its server, or move away the "+
-		"backups from before a restore. demsctl event archive and demsctl history trim make backups smaller.", sentence)}
+	return []cluster.Problem{cluster.Problemf(cluster.BackupsShort, "%s Enlarge its server's disk, or move the backups "+
+		"from before a restore elsewhere. demsctl event archive and demsctl history trim make backups smaller.", sentence)}
 }
 
 // touched returns when a file was last changed, or the zero time.
@@ -113,7 +113,7 @@ func (w *serverWatch) certificateProblems() (problems []cluster.Problem) {
 		case left < 0:
 			add(cluster.CertificateExpired, "Its certificate for %s expired at %s. %s.", each.towards, at, advice)
 		case left < notice:
-			add(cluster.CertificateEnding, "Its certificate for %s ends at %s. %s.", each.towards, at, advice)
+			add(cluster.CertificateEnding, "Its certificate for %s expires at %s. %s.", each.towards, at, advice)
 		}
 	}
 

@@ -122,7 +122,7 @@ func (c *Cluster) Status(context.Context) cluster.Status {
 		if member.Node == down {
 			view.State, view.Strikes = cluster.Down, 1
 			view.Problems = cluster.NewProblems(
-				cluster.Problemf(cluster.Unreachable, "It does not answer this front end."))
+				cluster.Problemf(cluster.Unreachable, "It does not respond to this front end."))
 		} else {
 			view.State = cluster.StateOf(true, member.Condition, 0)
 			view.Applied, view.Digest = c.machine.Index(), c.machine.Digest()

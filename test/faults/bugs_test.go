@@ -199,7 +199,7 @@ func TestBadUpgrade(t *testing.T) {
 	logs := t.TempDir()
 	upgraded := harness.StartChild(t, logs, nil, h.program, "dev", "--data-dir", h.DataDir, "--listen", "127.0.0.1:0")
 	harness.Eventually(t, bugDeadline, "dev says that the nodes are stuck", func() error {
-		return lacking(harness.Tail(filepath.Join(logs, "log")), "is stuck", "start the former program")
+		return lacking(harness.Tail(filepath.Join(logs, "log")), "is stuck", "start the previous version")
 	})
 	harness.MustSucceed(t, upgraded.End(syscall.SIGTERM))
 

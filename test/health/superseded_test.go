@@ -56,7 +56,7 @@ func TestPresentFolderReturnsAfterAnEarlierOne(t *testing.T) {
 		h.kill("n3")
 		putBackEarlier()
 		h.StartNode("n3")
-		h.wantShown("n3", "no_vote", "Start it with its present folder")
+		h.wantShown("n3", "no_vote", "Start it with its current directory")
 
 		h.kill("n3")
 		putBackPresent()

@@ -38,7 +38,7 @@ func testSurvivor(h *harness) {
 		h.awaitStates("down survivor no_leader, down waiting, down waiting")
 
 		_, checks := get(h.handler, "/readyz?verbose")
-		h.wantLine(checks, "[!]node n1 survivor: It holds data", "n2, n3", "Keep its data folder", "demsd recover")
+		h.wantLine(checks, "[!]node n1 survivor: It holds data", "n2, n3", "Keep its data directory", "demsd recover")
 		h.wantNone(checks, "0 of 0", "--nodes", "[+]writes")
 		h.handler = rest.NewHandler(h.RestartCore("fe1"), rest.Config{})
 	}
@@ -57,7 +57,7 @@ func TestFounderThatNeverStartedIsCounted(t *testing.T) {
 		h.awaitStates("down waiting, down waiting, down unreachable")
 
 		_, checks := get(h.handler, "/readyz?verbose")
-		h.wantLine(checks, "[!]nodes: 1 of 3 never answered")
+		h.wantLine(checks, "[!]nodes: 1 of 3 have never responded")
 		h.wantNone(checks, h.Address("n3"))
 	})
 }

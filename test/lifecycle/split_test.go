@@ -237,7 +237,7 @@ func TestFalseAlarmStopsNothing(t *testing.T) {
 			}
 		}
 		time.Sleep(2 * time.Second)
-		if !strings.Contains(s.alarm(), "n9:7000, which says so") {
+		if !strings.Contains(s.alarm(), "n9:7000, which reported this") {
 			t.Errorf("the alarm is %q", s.alarm())
 		}
 		s.awaitHealth()

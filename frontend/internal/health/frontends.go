@@ -146,7 +146,7 @@ func keyProblems(own cluster.Bulletin, running []cluster.Bulletin) (problems []c
 
 	if others := outvoting(own.TokenKeys, tokenKeys); others != "" {
 		problems = append(problems, cluster.Problemf(cluster.KeysDiffer, "Its token keys differ from those of %s, so a "+
-			"sign-in may work on some servers only. Give every server the same tokens*.pub.", others))
+			"sign-in may work on only some servers. Copy the same tokens*.pub files to every server.", others))
 	}
 	if others := outvoting(own.Account, accounts); others != "" {
 		problems = append(problems, cluster.Problemf(cluster.KeysDiffer, "Its ACME account differs from that of %s, so "+
@@ -180,5 +180,5 @@ func clusterProblems(nodes []cluster.NodeView) cluster.Problems {
 		return cluster.Problems{}
 	}
 	return cluster.NewProblems(cluster.Problemf(cluster.TwoServers, "Two servers are less safe than one: losing either "+
-		"stops sales. Add a third, with demsd join or demsctl cluster add. If one is lost for good, see demsd go-alone --help."))
+		"stops sales. Add a third with demsd join or demsctl cluster add. If one is permanently lost, see demsd go-alone --help."))
 }

@@ -48,7 +48,7 @@ func (c *Checker) Checks(ctx context.Context) []Check {
 	}
 
 	if unknown > 0 {
-		warning := fmt.Sprintf("%d of %d never answered this front end; see demsctl cluster status.",
+		warning := fmt.Sprintf("%d of %d have never responded to this front end; see demsctl cluster status.",
 			unknown, len(status.Nodes))
 		checks = append(checks, Check{Name: "nodes", Warning: warning})
 	}
@@ -75,7 +75,7 @@ func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 
 	shortfall := "no majority of the nodes has reported the voters"
 	if view.HasVoters() {
-		shortfall = fmt.Sprintf("%d of %d voters answer and are ready", ready, len(view.Voters))
+		shortfall = fmt.Sprintf("%d of %d voters respond and are ready", ready, len(view.Voters))
 	}
 	checks := []Check{
 		polled("majority", isMajority(view, ready), shortfall),
@@ -84,11 +84,11 @@ func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 			"the nodes have not opened a session for this front end yet"),
 		check("cities", c.Cities() != nil, "the registry has not been read yet"),
 		check("revocations", c.KnowsVoid(),
-			"no majority has said yet which tokens are void"),
+			"no majority has reported yet which tokens are revoked"),
 	}
 
 	// Writes that nobody has tried have not failed, but they are not known to work either.
-	written := check("writes", !writes.KeepFailing(), "no majority has answered the last writes")
+	written := check("writes", !writes.KeepFailing(), "no majority has confirmed the last writes")
 	if written.Err == nil && slices.ContainsFunc(checks, func(other Check) bool { return other.Err != nil }) {
 		written.Warning = "not expected to succeed while a check above fails"
 	}

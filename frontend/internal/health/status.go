@@ -116,14 +116,15 @@ func whyNoAnswer(err error, hasLeader bool) cluster.Problem {
 
 	if kind := cluster.KindOf(err); kind == cluster.NotReady || kind == cluster.OtherCluster {
 		_, reason := members.Refusal(err)
-		return cluster.Problemf(cluster.Unreachable, "It gives no status: %.200q.", reason)
+		return cluster.Problemf(cluster.Unreachable, "It did not return its status: %.200q.", reason)
 	}
 
 	cure := `If servers have new addresses, see "demsd move --help".`
 	if hasLeader {
-		cure = `If it has a new address, record that with "demsctl cluster move ID HOST:PORT".`
+		cure = `If it has a new address, record it with "demsctl cluster move ID HOST:PORT".`
 	}
-	return cluster.Problemf(cluster.Unreachable, "It does not answer this front end: check its process, its log and its UDP port. %s", cure)
+	return cluster.Problemf(cluster.Unreachable, "It does not respond to this front end. "+
+		"Check its process, its log and its UDP port. %s", cure)
 }
 
 // nodeView describes a node by its last status.

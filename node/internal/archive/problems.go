@@ -36,7 +36,7 @@ func (a *Archive) Problems() (problems []cluster.Problem) {
 	gaps := a.segments.Gaps()
 	if len(gaps.Missing) > 0 {
 		problems = append(problems, cluster.Problemf(cluster.HistoryMissing,
-			"It lacks history and is fetching it from its peers: %s.", describeSegments(gaps.Missing)))
+			"It is missing part of the history, and is fetching it from the other nodes: %s.", describeSegments(gaps.Missing)))
 	}
 	if len(gaps.Lost) > 0 {
 		problems = append(problems, lostProblem(gaps.Lost, &kept))
@@ -60,8 +60,8 @@ func lostProblem(lost []cluster.Segment, kept *cluster.History) cluster.Problem 
 		}
 	}
 
-	return cluster.Problemf(cluster.HistoryLost, "No node has this history any more: %s. Put a copy back, "+
-		"or drop it and all earlier history: %s", describeSegments(lost), trimCommand(latest))
+	return cluster.Problemf(cluster.HistoryLost, "No node has this history any more: %s. Restore a copy, "+
+		"or delete it and all earlier history with: %s", describeSegments(lost), trimCommand(latest))
 }
 
 // trimCommand returns the command that drops the history up to and including a time. It lacks --yes, so
@@ -79,13 +79,13 @@ func level1Problem(gap citylog.Gap, kept *cluster.History) cluster.Problem {
 
 	switch {
 	case isRaised && gap.Lost:
-		return cluster.Problemf(cluster.HistoryLost, "No node has all records of %s any more. Put a copy back, "+
-			"or drop all records from before the raise: %s", file, trimCommand(kept.Level1End))
+		return cluster.Problemf(cluster.HistoryLost, "No node has all records of %s any more. Restore a copy, "+
+			"or delete all records from feature level 1 with: %s", file, trimCommand(kept.Level1End))
 	case !isRaised && gap.Lasting:
-		return cluster.Problemf(cluster.HistoryMissing, "%s lacks records, and no peer has supplied them. The node "+
-			"takes no snapshot; put a copy of the file back, or raise the level.", file)
+		return cluster.Problemf(cluster.HistoryMissing, "%s is missing records, and no other node has supplied them. "+
+			"The node takes no Raft snapshots until you restore a copy of the file or raise the feature level.", file)
 	}
-	return cluster.Problemf(cluster.HistoryMissing, "%s lacks records and is being repaired.", file)
+	return cluster.Problemf(cluster.HistoryMissing, "%s is missing records and is being repaired.", file)
 }
 
 // describeSegments names the first of some segments, and counts the rest.

@@ -47,7 +47,7 @@ func judge(own time.Time, confirmed cluster.Time) *cluster.Problem {
 	problem := func(format string, by time.Duration) *cluster.Problem {
 		return new(cluster.Problemf(cluster.WrongClock, format, by.Round(time.Second)))
 	}
-	const advice = " the majority's. If another node fails, holds can end and sales open that much later; set the clock."
+	const advice = " the majority's. If another node fails, holds may expire and sales may open that much later. Set the clock."
 
 	switch ahead, behind := own.Sub(confirmed.AtMost), confirmed.AtLeast.Sub(own); {
 	case ahead > tolerance:
@@ -55,8 +55,8 @@ func judge(own time.Time, confirmed cluster.Time) *cluster.Problem {
 	case behind > tolerance:
 		return problem("Its clock is %v behind"+advice, behind)
 	case width(confirmed) > tolerance+farTimeout:
-		return problem("The clocks differ by %v, and too few nodes answer to say which is right. Holds can end and "+
-			"sales open that much later; set the clocks.", width(confirmed))
+		return problem("The clocks differ by %v, and too few nodes respond to tell which is right. Holds may expire and "+
+			"sales may open that much later. Set the clocks.", width(confirmed))
 	}
 	return nil
 }

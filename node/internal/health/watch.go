@@ -80,7 +80,7 @@ func (w *Watch) localProblems() []cluster.Problem {
 
 	if write := w.Raft.Member().SlowDisk(); write > 0 {
 		add(cluster.SlowDisk, "Its disk is slow: a write to the Raft log takes %v. That delays every booking and "+
-			"election that needs this node; check the disk of its data folder.", write.Round(time.Millisecond))
+			"election that needs this node. Check the disk that holds its data directory.", write.Round(time.Millisecond))
 	}
 
 	if wrong := w.WrongClock(); wrong != nil {
@@ -99,7 +99,7 @@ func (w *Watch) localProblems() []cluster.Problem {
 	isHindered := w.Archive.HindersSnapshots()
 	_, isBreach := errors.AsType[*fsm.Breach](failure) // which is a problem of its own
 	if failure != nil && !isBreach && (isHindered || !errors.Is(failure, citylog.ErrGap)) {
-		add(cluster.SnapshotsFailing, "Its last snapshot failed, so its Raft log grows; the node's log says why.")
+		add(cluster.SnapshotsFailing, "Its last Raft snapshot failed, so its Raft log keeps growing. See the node's log for the cause.")
 	}
 	return problems
 }
@@ -175,20 +175,20 @@ const noteGrace = 5 * time.Second
 
 // rollbackProblems returns the problem of a node that has committed entries which its peers have lost.
 func (w *Watch) rollbackProblems() (problems []cluster.Problem) {
-	const cause = "Data folders of other nodes have returned from an earlier moment"
+	const cause = "The data directories of other nodes were rolled back to an earlier moment"
 
 	if note := w.Contradiction(); note != nil && time.Since(note.Found) >= noteGrace {
 		problems = append(problems, cluster.Problemf(cluster.RolledBack, "%s, and contradict entries that this node "+
-			"has committed. Keep its data folder: it may be the only copy of acknowledged operations, which demsd "+
-			"recover reads. Start the others with their present folders, or have it join them and keep its data "+
-			"in replaced/: demsctl cluster replace %s", cause, w.Self.Node))
+			"has committed. Keep its data directory: it may be the only copy of acknowledged operations, and demsd "+
+			"recover can read them. Start the other nodes with their current directories. Or make this node rejoin them, "+
+			"which keeps its data in replaced/, with: demsctl cluster replace %s", cause, w.Self.Node))
 	}
 
 	if kept := w.RolledBack(); len(kept) > 0 {
 		folders := strings.Join(kept, "/, ") + "/"
 		command := fmt.Sprintf("demsd recover --data-dir DATA-DIR/%s --to FILE", kept[0])
 		problems = append(problems, cluster.Problemf(cluster.RolledBack, "%s, so the cluster has lost acknowledged "+
-			"operations. This node keeps them in %s. Save them with %s, then move %s out of its data folder.",
+			"operations. This node keeps them in %s. Save them with %s, then move %s out of its data directory.",
 			cause, folders, command, folders))
 	}
 	return problems

@@ -221,21 +221,22 @@ func describeRivals(own []string, sources ...rivals) string {
 	var cause string
 	switch {
 	case blamesOurs && blamesTheirs:
-		cause = fmt.Sprintf("The servers at %s sell the same seats as this cluster at %s, and the reports disagree on which side "+
-			"should stop. First find out which servers were given up or have gone back in time.", theirs, ours)
+		cause = fmt.Sprintf("The servers at %s are selling the same seats as this cluster at %s, and the reports disagree on which "+
+			"side should stop. First find out which servers were given up or rolled back.", theirs, ours)
 	case blamesOurs:
-		cause = fmt.Sprintf("The servers at %s were given up or have gone back in time, and sell the same seats as the cluster at %s, "+
-			"which says so. Check that there.", ours, theirs)
+		cause = fmt.Sprintf("The servers at %s were given up or rolled back, and are selling the same seats as the cluster at %s, "+
+			"which reported this. Check the cluster status there to confirm it.", ours, theirs)
 	default:
-		cause = fmt.Sprintf("The servers at %s were given up or have gone back in time, and sell the same seats as this cluster.", theirs)
+		cause = fmt.Sprintf("The servers at %s were given up or rolled back, and are selling the same seats as this cluster.", theirs)
 	}
 
-	lines := "the lines that the logs of the other side lack"
+	lines := "the lines that are missing from the other side's logs"
 	if since > 0 {
 		lines = fmt.Sprint("the lines with a seq above ", since)
 	}
-	return fmt.Sprintf(`%s Take those servers out of DNS, and run "systemctl disable --now dems-node dems-frontend" on each, as root. `+
-		`What they have sold is in logs/ of their data folders: %s. Then they can return with "demsd join --set-aside".`, cause, lines)
+	return fmt.Sprintf(`%s Remove those servers from DNS, and run "systemctl disable --now dems-node dems-frontend" on each, as root. `+
+		`To find what they have sold, look in logs/ in their data directories for %s. `+
+		`They can then rejoin with "demsd join --set-aside".`, cause, lines)
 }
 
 // following returns the addresses of this node and of the peers that follow leader, too.

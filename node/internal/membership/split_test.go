@@ -10,12 +10,12 @@ import (
 
 func TestNoSingleAlarmDecidesForAll(t *testing.T) {
 	for want, sources := range map[string][]rivals{
-		"at a and b were given up": {{"a": {}}, {"a": {}, "b": {}}},
-		"at own were given up":     {{"a": {IsGivenUp: true}}},
-		"at a and b sell":          {{"a": {IsGivenUp: true}, "b": {}}},
-		"reports disagree":         {{"a": {IsGivenUp: true}}, {"a": {}}},
-		"seq above 812.":           {{"a": {Since: 900}, "b": {Since: 812}}},
-		"other side lack":          {{"a": {Since: 900}, "b": {}}},
+		"at a and b were given up":    {{"a": {}}, {"a": {}, "b": {}}},
+		"at own were given up":        {{"a": {IsGivenUp: true}}},
+		"at a and b are selling":      {{"a": {IsGivenUp: true}, "b": {}}},
+		"reports disagree":            {{"a": {IsGivenUp: true}}, {"a": {}}},
+		"seq above 812.":              {{"a": {Since: 900}, "b": {Since: 812}}},
+		"missing from the other side": {{"a": {Since: 900}, "b": {}}},
 	} {
 		if got := describeRivals([]string{"own"}, sources...); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)

@@ -59,7 +59,7 @@ func (s *Shortage) Warnings() []cluster.Problem {
 		return nil
 	}
 	return []cluster.Problem{cluster.Problemf(cluster.LowMemory, "Its memory is filling up, and sales stop when it is "+
-		"nearly full. Free that of past events with demsctl event archive, or add memory.")}
+		"nearly full. Archive past events with demsctl event archive, or add memory.")}
 }
 
 // Run keeps looking until ctx ends. Size estimates the bytes of the state.

@@ -143,7 +143,7 @@ func (s *State) IsOutrun(ctx context.Context, peers cluster.Directory, index uin
 // whyStuck describes the entry at which the node is stuck, or returns "".
 func (a *Applier) whyStuck() string {
 	if slow := a.slow.Load(); slow != nil {
-		return slow.String() + "; it keeps trying with more time, so give a slow machine more processor time, and " +
+		return slow.String() + "; it keeps trying with more time. If the machine is slow, give it more processor time. Also " +
 			"start any node that is down"
 	}
 
@@ -151,21 +151,21 @@ func (a *Applier) whyStuck() string {
 	case index == 0:
 		return ""
 	case index != failure.Index:
-		return fmt.Sprintf("a peer has refused a command of entry %d, and a majority may have; "+
+		return fmt.Sprintf("another node has rejected a command in entry %d, and a majority may have done the same; "+
 			"start any node that is down", index)
 	case failure.IsFinal():
 		return failure.String()
 	default:
-		return failure.String() + ", and no majority can refuse it; start any node that is down"
+		return failure.String() + ", and no majority is available to reject it; start any node that is down"
 	}
 }
 
 // Problems returns the problems that bugs have caused. It needs no lock.
 func (a *Applier) Problems() (problems []cluster.Problem) {
 	if failure := a.whyStuck(); failure != "" {
-		problems = append(problems, cluster.Problemf(cluster.Stuck, "It takes no more entries, because %s. "+
-			"Keep its data folder. After an upgrade, start the former program. Otherwise, if a majority is stuck or lost, "+
-			"see %s, stop all nodes, and run %s", failure, bugsPage, recoverCommand))
+		problems = append(problems, cluster.Problemf(cluster.Stuck, "It has stopped applying entries, because %s. "+
+			"Keep its data directory. If this began after an upgrade, start the previous version. Otherwise, if a majority "+
+			"is stuck or lost, see %s, stop all nodes, and run %s", failure, bugsPage, recoverCommand))
 	}
 
 	if a.isBroken() {
@@ -174,7 +174,7 @@ func (a *Applier) Problems() (problems []cluster.Problem) {
 
 	if failed := a.State.Watch.Failed(); failed != "" {
 		problems = append(problems, cluster.Problemf(cluster.WorkFailed, "A bug has stopped some of its work: %s. "+
-			"Sales go on, and its log has the stack. A restart tries again; see %s.", failed, bugsPage))
+			"Sales continue, and its log has the stack trace. Restart the node to try again, and see %s.", failed, bugsPage))
 	}
 	return problems
 }
