@@ -34,8 +34,10 @@ func (c *Checker) ExchangeBulletins(ctx context.Context) {
 			continue
 		}
 
-		known = remember(heard, known, time.Since(knownAt))
-		knownAt = time.Now()
+		// One reading of the clock serves both lines. If an age fell behind, a revoked front end would count as down again.
+		now := time.Now()
+		known = remember(heard, known, now.Sub(knownAt))
+		knownAt = now
 		c.heard.Store(new(known))
 	}
 }
