@@ -140,11 +140,11 @@ func (p *part) add(s slot) {
 		p.resize(max(2, 2*len(p.slots)))
 	}
 
-	p.place(s)
+	p.insertSlot(s)
 	p.count++
 }
 
-func (p *part) place(s slot) {
+func (p *part) insertSlot(s slot) {
 	at := p.home(s)
 	for p.slots[at] != 0 {
 		at = p.next(at)
@@ -157,7 +157,7 @@ func (p *part) resize(size int) {
 	p.slots = make([]slot, size)
 	for _, s := range former {
 		if s != 0 {
-			p.place(s)
+			p.insertSlot(s)
 		}
 	}
 }

@@ -132,7 +132,7 @@ func (n *node[V]) width() int {
 	return len(n.entries)
 }
 
-// search returns the place of a key in a leaf. Numbers are mostly added in order, so it tries the end
+// search returns the index of a key in a leaf. Numbers are mostly added in order, so it tries the end
 // first.
 func (n *node[V]) search(key uint64) (at int, found bool) {
 	low, high := 0, len(n.entries)

@@ -25,8 +25,8 @@ type run struct {
 	values  []uint16
 }
 
-// place returns the bit of a number, and where its value is or belongs.
-func (r *run) place(number uint64) (bit uint64, at int) {
+// locate returns the bit of a number, and where its value is or belongs.
+func (r *run) locate(number uint64) (bit uint64, at int) {
 	bit = 1 << (number % runLength)
 	return bit, bits.OnesCount64(r.present & (bit - 1))
 }
@@ -41,7 +41,7 @@ func (s *Sparse) Get(number uint64) (value uint16, found bool) {
 		return 0, false
 	}
 
-	bit, at := r.place(number)
+	bit, at := r.locate(number)
 	if r.present&bit == 0 {
 		return 0, false
 	}
@@ -51,7 +51,7 @@ func (s *Sparse) Get(number uint64) (value uint16, found bool) {
 // Set adds an entry or replaces its value, and reports whether it has replaced one.
 func (s *Sparse) Set(number uint64, value uint16) (replaced bool) {
 	r := s.open(number / runLength)
-	bit, at := r.place(number)
+	bit, at := r.locate(number)
 	if r.present&bit != 0 {
 		r.values[at] = value
 		return true
@@ -84,7 +84,7 @@ func (s *Sparse) Delete(number uint64) {
 		return
 	}
 
-	bit, at := r.place(number)
+	bit, at := r.locate(number)
 	if r.present&bit == 0 {
 		return
 	}

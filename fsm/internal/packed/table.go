@@ -61,9 +61,9 @@ func (t *Table[T]) All() iter.Seq2[uint32, *T] {
 	return func(yield func(uint32, *T) bool) {
 		for at, b := range t.books {
 			for rest := b.present; rest != 0; rest &= rest - 1 {
-				place := bits.TrailingZeros64(rest)
-				for i, value := range b.pages[place] {
-					if value != nil && !yield(uint32(at*bookWidth+place*fanOut+i), value) {
+				pageIndex := bits.TrailingZeros64(rest)
+				for i, value := range b.pages[pageIndex] {
+					if value != nil && !yield(uint32(at*bookWidth+pageIndex*fanOut+i), value) {
 						return
 					}
 				}
@@ -145,17 +145,17 @@ func (t *Table[T]) open(number uint32) (*book[T], *page[T], uint64) {
 		b.pages = new(*b.pages)
 	}
 
-	place := number / fanOut % fanOut
-	bit := uint64(1) << place
+	pageIndex := number / fanOut % fanOut
+	bit := uint64(1) << pageIndex
 	switch {
 	case b.present&bit == 0:
-		b.pages[place] = new(page[T])
+		b.pages[pageIndex] = new(page[T])
 	case b.sharedPages&bit != 0:
-		b.pages[place] = new(*b.pages[place])
+		b.pages[pageIndex] = new(*b.pages[pageIndex])
 	}
 
 	b.shared = false
 	b.present |= bit
 	b.sharedPages &^= bit
-	return b, b.pages[place], bit
+	return b, b.pages[pageIndex], bit
 }

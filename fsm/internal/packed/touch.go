@@ -52,7 +52,7 @@ func (x *Index) Touch() (read uint64) {
 	return read
 }
 
-// Touch reads the places where a search of the map begins.
+// Touch reads the memory where a search of the map begins.
 func (m *Map[V]) Touch() uint64 {
 	if b := m.root.branch; b != nil {
 		return b.bounds[0] + uint64(b.children[0].count)
