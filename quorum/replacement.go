@@ -187,6 +187,9 @@ func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 		// A front end believes a new topology only if enough nodes report it: three, if it knows five (see Confirmed).
 		// With one of five unhealthy, one leaving and this one replaced, two would remain, and writes would stop. So the
 		// leaving ones do not count, and the operator has to wait. If all others are healthy, three remain.
+		//
+		// An automatic replacement does count them. Otherwise it and the removal would both wait for the unhealthy node,
+		// and the wrong one would stay for as long as that is dead.
 		healthy -= leaving
 	}
 

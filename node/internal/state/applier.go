@@ -135,7 +135,7 @@ func (a *Applier) ApplyBatch(entries []*raft.Log) []any {
 			continue
 		}
 		applied, err := a.applyOne(entry)
-		if err != nil { // from now on, stopsBefore is true
+		if err != nil { // the node has failed, or Await has marked it as stuck, so stopsBefore is true from now on
 			responses[i] = cluster.ErrFailed
 			continue
 		}
@@ -231,6 +231,7 @@ func (a *Applier) notify(entry *raft.Log, applied *fsm.Applied) {
 	}
 
 	// Batches of commands are nearly all entries, and never concern the members. Any other entry may.
+	// A configuration has no Kind; the test of entry.Type only makes that case explicit.
 	isBatch := entry.Type != raft.LogConfiguration && applied.Kind == cluster.BatchEntry
 	if !isBatch {
 		a.MembersChanged()
