@@ -62,7 +62,7 @@ func DefaultSettings() Settings { return Settings{MonthlyLimit: new(MaxForeignBo
 // Validate returns an *Error that names a setting with a value that it cannot have.
 func (s Settings) Validate() error {
 	if s.MonthlyLimit != nil && (*s.MonthlyLimit < 0 || *s.MonthlyLimit > MaxMonthlyLimit) {
-		return newError(MalformedRequest, "monthlyLimit is a whole number from 0 to 1000, or null for no limit.")
+		return newError(MalformedRequest, "monthlyLimit must be a whole number from 0 to 1000, or null for no limit.")
 	}
 	return nil
 }
@@ -175,19 +175,19 @@ func (c *Catalogue) ParseBrowse(r Request) (b Browse, _ error) {
 		return Browse{}, c.Cities.explain(ParamEventID, r.EventID)
 	}
 	if b.City, known = ParseCity(r.City); r.City != "" && (!known || !c.Cities.Has(b.City)) {
-		return Browse{}, newError(MalformedRequest, "city is one of the cluster's cities: "+c.Cities.codes()+".")
+		return Browse{}, newError(MalformedRequest, "city must be one of the cluster's cities: "+c.Cities.codes()+".")
 	}
 	if b.From, known = ParseDate(r.From); r.From != "" && !known {
-		return Browse{}, newError(MalformedRequest, "from is a day from 2000 to 2099, as in 2019-05-01.")
+		return Browse{}, newError(MalformedRequest, "from must be a date between 2000 and 2099, such as 2019-05-01.")
 	}
 	if b.Until, known = ParseDate(r.Until); r.Until != "" && !known {
-		return Browse{}, newError(MalformedRequest, "until is a day from 2000 to 2099, as in 2019-05-31.")
+		return Browse{}, newError(MalformedRequest, "until must be a date between 2000 and 2099, such as 2019-05-31.")
 	}
 	if b.Available, known = parseFlag(r.Available); r.Available != "" && !known {
-		return Browse{}, newError(MalformedRequest, "available is true or false.")
+		return Browse{}, newError(MalformedRequest, "available must be true or false.")
 	}
 	if b.OnSale, known = parseFlag(r.OnSale); r.OnSale != "" && !known {
-		return Browse{}, newError(MalformedRequest, "onSale is true or false.")
+		return Browse{}, newError(MalformedRequest, "onSale must be true or false.")
 	}
 	if err := b.After.UnmarshalText([]byte(r.After)); r.After != "" && (err != nil || !isCursor(b.After)) {
 		return Browse{}, newError(MalformedRequest, wrongAfter)
@@ -208,8 +208,8 @@ func isCursor(key EventKey) bool { return key.Valid() && key.Place() != Place{} 
 
 const (
 	wrongAfter = "after must be the value of next from the previous page."
-	wrongQuery = "q is text of at most 200 characters, without line breaks or other control characters."
-	wrongLimit = "limit is a whole number from 1 to 1000."
+	wrongQuery = "q must be text of at most 200 characters, without line breaks or other control characters."
+	wrongLimit = "limit must be a whole number from 1 to 1000."
 )
 
 // parseFlag parses true or false as programming languages print them: in any case, or as 1 or 0.

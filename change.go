@@ -537,7 +537,8 @@ func (p Position) MarshalText() ([]byte, error) { return p.AppendText(nil), nil 
 
 // UnmarshalText is the inverse of MarshalText.
 func (p *Position) UnmarshalText(text []byte) error {
-	return unmarshal(p, text, ParsePosition, newError(MalformedRequest, "A position is written as in 812.17, or is 0."))
+	return unmarshal(p, text, ParsePosition, newError(MalformedRequest, "A position must be two numbers separated by a dot, such "+
+		"as 812.17, or 0."))
 }
 
 // ExportKind says what a line of an export describes.

@@ -212,9 +212,10 @@ var descriptions = [opCount]Description{
 			SeatsAvailable, MonthlyLimit, WaitlistFull,
 		},
 		advice: map[Code]string{
-			TooManySeats: "The party is larger than seatsPerCustomer allows, or than the event could ever seat; ask for fewer, " +
-				"or accept places apart.",
-			AlreadyBooked: "A customer who has seats of an event cannot wait for more; add them to an order once they are free.",
+			TooManySeats: "The party is larger than seatsPerCustomer allows, or than the event could ever seat. " +
+				"Request fewer seats, or accept seats that are not next to each other.",
+			AlreadyBooked: "A customer who already has seats at an event cannot join its waiting list. " +
+				"When more seats become free, add them to an order.",
 		},
 	},
 	LeaveWaitlist: {
@@ -266,7 +267,8 @@ var descriptions = [opCount]Description{
 			PreconditionFailed, OrderNotFound, UnknownTicketType,
 		},
 		advice: map[Code]string{
-			OrderNotFound: "fromOrder names no held order; it may have expired, or have been booked or taken over.",
+			OrderNotFound: "The order in fromOrder does not exist or is not held. It may have expired, or been booked or taken " +
+				"over by another order.",
 		},
 	},
 	GetOrder: {
@@ -346,10 +348,13 @@ var descriptions = [opCount]Description{
 		OtherTicket: "replaced",
 		rules:       []Code{UnknownTicket, AlreadyCheckedIn, AlreadyHeld, TooManySeats, MonthlyLimit},
 		advice: map[Code]string{
-			ForbiddenRole:    "A customer can get a new code. Only shops and managers pass a ticket on.",
-			AlreadyCheckedIn: "The ticket has been used, so it cannot be replaced. If that was a mistake, undo its check-in.",
-			AlreadyHeld:      "The receiver holds a seat of this event, or the named order is only held; book or release that first.",
-			TooManySeats:     "The receiver would have more seats than seatsPerCustomer allows, or the named order is full.",
+			ForbiddenRole: "Only shops and managers can transfer a ticket. Customers can only get a new code for their " +
+				"own tickets.",
+			AlreadyCheckedIn: "The ticket has been used, so it cannot be replaced. If it was checked in by mistake, undo the " +
+				"check-in first.",
+			AlreadyHeld: "The recipient has a hold for this event, or the specified order is held rather than booked. " +
+				"Book or release those seats first.",
+			TooManySeats: "The recipient would have more seats than seatsPerCustomer allows, or the specified order is full.",
 		},
 	},
 	CheckOut: {
@@ -398,10 +403,13 @@ var descriptions = [opCount]Description{
 		OtherTicket: "exchanged",
 		rules:       []Code{UnknownTicket, ForbiddenCity, UnknownPlace, PlaceTaken},
 		advice: map[Code]string{
-			ForbiddenRole: "Only managers exchange places. At a paid event, only shops and managers reseat a ticket.",
-			ForbiddenCity: "Only a manager of the event's city exchanges places.",
-			UnknownPlace:  "The ticket's category has no such place; name one of that category as its plan does, as in Stalls/A/7.",
-			PlaceTaken:    "The place is booked, held or blocked; pick another one. A manager can exchange two booked places.",
+			ForbiddenRole: "Only managers can exchange the seats of two tickets. At a paid event, only shops and managers can " +
+				"move a ticket to another seat.",
+			ForbiddenCity: "Only a manager in the event's city can exchange the seats of two tickets.",
+			UnknownPlace: "That seat does not exist in the ticket's category. Use a seat number from the seating plan, such as " +
+				"Stalls/A/7, in the same category.",
+			PlaceTaken: "The seat is booked, held or blocked. Choose another seat, or ask a manager to exchange the two seats " +
+				"if it is booked.",
 		},
 	},
 }

@@ -380,7 +380,7 @@ func (t TimeOfDay) MarshalText() ([]byte, error) { return []byte(t.String()), ni
 
 // UnmarshalText is the inverse of MarshalText.
 func (t *TimeOfDay) UnmarshalText(text []byte) error {
-	return unmarshal(t, text, ParseTimeOfDay, newError(MalformedRequest, "A time is written as in 19:30."))
+	return unmarshal(t, text, ParseTimeOfDay, newError(MalformedRequest, "A time must be in HH:MM format, such as 19:30."))
 }
 
 // Patch changes some details of an event. Set and Later name the fields that change; the others are
@@ -532,19 +532,20 @@ func (p *Patch) adviceForOwnEvent() string {
 	var causes []string
 	switch {
 	case setsAlone(ParamDate, ParamEndDate):
-		causes = append(causes, "The date must not be after the endDate that the event has; give both.")
+		causes = append(causes, "The date must not be after the event's current endDate. To move the event, set both.")
 	case sets(ParamDate):
 	case p.Changes(ParamDate):
-		return "An event with an own ID needs its date, so that cannot be cleared."
+		return "The date of an event with a custom ID cannot be cleared."
 	default:
-		causes = append(causes, "A new event with an own ID needs a date.")
+		causes = append(causes, "A new event with a custom ID needs a date.")
 	}
 
 	if setsAlone(ParamEndDate, ParamDate) {
-		causes = append(causes, "The endDate must not be before the date that the event has.")
+		causes = append(causes, "The endDate must not be before the event's current date.")
 	}
 	if setsAlone(ParamOpens, ParamCloses) || setsAlone(ParamCloses, ParamOpens) {
-		causes = append(causes, "In the sales window, opens must precede closes, and the one that is left out keeps its value.")
+		causes = append(causes, "In the sales window, opens must be earlier than closes. "+
+			"If you omit one of them, it keeps its current value.")
 	}
 	return cmp.Or(strings.Join(causes, " "), MalformedRequest.Advice())
 }

@@ -48,11 +48,11 @@ func (d *Drawing) IsEmpty() bool {
 }
 
 const (
-	wrongDrawing = `drawing is null, or has a position for each place, as in {"positions":[[0,0],[25,0]]}, ` +
-		"and fits into 1 MiB with the rows."
-	wrongCoordinate = "coordinates and lengths are whole numbers from -1000000 to 1000000."
-	wrongColor      = "a colour is written as #rrggbb."
-	wrongShownText  = "a text or a label may have at most 200 characters, without line breaks or other control characters."
+	wrongDrawing = `drawing must be null, or have one position for each seat, such as {"positions":[[0,0],[25,0]]}. ` +
+		"The drawing and the rows together must not exceed 1 MiB."
+	wrongCoordinate = "coordinates and lengths must be whole numbers from -1000000 to 1000000."
+	wrongColor      = "a colour must be in #rrggbb format."
+	wrongShownText  = "a text or label can have at most 200 characters, without line breaks or other control characters."
 )
 
 // checkDrawing checks all but the number of positions, which only the compiled rows tell.
@@ -65,7 +65,8 @@ func (p Plan) checkDrawing() error {
 		return tooManyShapes()
 	}
 	if len(d.Positions) > MaxPlaces {
-		return Errorf(MalformedRequest, "The drawing has %d positions, but a plan may have at most %d places.", len(d.Positions), MaxPlaces)
+		return Errorf(MalformedRequest, "The drawing has %d positions, but a seating plan can have at "+
+			"most %d seats.", len(d.Positions), MaxPlaces)
 	}
 
 	if at := slices.IndexFunc(d.Positions, Point.isFar); at >= 0 {
@@ -86,13 +87,13 @@ func (p Plan) checkDrawing() error {
 	}
 
 	if size > MaxPlanBytes {
-		return newError(MalformedRequest, "The rows and the drawing have more than 1 MiB together.")
+		return newError(MalformedRequest, "The rows and the drawing together exceed 1 MiB.")
 	}
 	return nil
 }
 
 func tooManyShapes() error {
-	return Errorf(MalformedRequest, "A drawing has at most %d shapes and %d categories.", MaxShapes, MaxCategories)
+	return Errorf(MalformedRequest, "A drawing can have at most %d shapes and %d categories.", MaxShapes, MaxCategories)
 }
 
 func (p Point) isFar() bool {
@@ -114,7 +115,7 @@ func (s *Shape) mistake() string {
 	case s.At.isFar(), Point{s.Width, s.Height}.isFar(), slices.ContainsFunc(s.Points, Point.isFar):
 		return wrongCoordinate
 	case s.Rotation < -360 || s.Rotation > 360:
-		return "rotation is a whole number of degrees from -360 to 360."
+		return "rotation must be a whole number of degrees from -360 to 360."
 	case !validColor(s.Color), !validColor(s.Border):
 		return wrongColor
 	case !validText(s.Text, MaxTitleCharacters, ""):
@@ -132,10 +133,10 @@ func (s *Shape) mistake() string {
 		}
 	case "text":
 		if s.Text == "" || s.Height < 1 || len(s.Points) > 0 {
-			return "a shape of the kind text needs the field text and a height above 0, and must have no points."
+			return "a text shape needs the text field and a height above 0, and must have no points."
 		}
 	default:
-		return "kind is rectangle, ellipse, polygon or text."
+		return "kind must be rectangle, ellipse, polygon or text."
 	}
 	return ""
 }
@@ -197,7 +198,8 @@ func screenDrawing(text string) error {
 }
 
 func wrongValueAt(path jsontext.Pointer) error {
-	return Errorf(MalformedRequest, "The drawing has a wrong value at %.80q. Texts and colours are strings, a position is [x,y], and %s",
+	return Errorf(MalformedRequest, "The drawing has an invalid value at %.80q. Texts and colours must be strings, a position "+
+		"must be [x,y], and %s",
 		path, wrongCoordinate)
 }
 

@@ -87,139 +87,143 @@ const (
 var codes = [codeCount]struct{ name, title, advice string }{
 	OK: {"ok", "Done", ""},
 	MalformedRequest: {"malformed_request", "Malformed request",
-		"The request could not be read; correct it and send it again."},
+		"The request is malformed. Correct it and send it again."},
 	InvalidUserID: {"invalid_user_id", "Invalid user ID",
-		"A user ID is a city of this cluster, C for a customer or M for a manager, and then four digits or a colon " +
-			"and a name, as in TORC0001 or TORC:48213. A shop is TORS:name, and a door TORD:name."},
+		"A user ID starts with one of the cluster's cities and then C (customer) or M (manager), followed by either four digits " +
+			"or a colon and a name, such as TORC0001 or TORC:48213. Shops use IDs like TORS:name, and door scanners use IDs " +
+			"like TORD:name."},
 	InvalidEventID: {"invalid_event_id", "Invalid event ID",
-		"An event ID is a city of this cluster, a colon and a name, as in TOR:hamlet-0115. Or it is a city, " +
-			"then M, A or E for morning, afternoon or evening, and a date as ddmmyy, as in TORM100519."},
+		"An event ID starts with one of the cluster's cities. A custom ID continues with a colon and a name, such as " +
+			"TOR:hamlet-0115. A short ID continues with M, A or E (morning, afternoon or evening) and a date in ddmmyy format, " +
+			"such as TORM100519."},
 	InvalidEventType: {"invalid_event_type", "Invalid event type",
-		"An event type is conference, seminar, tradeshow, or one that a manager has added with demsctl type add."},
+		"The event type must be conference, seminar, tradeshow, or a type that a manager has added with demsctl type add."},
 	InvalidCapacity: {"invalid_capacity", "Invalid capacity",
-		"A capacity is a whole number from 1 to 1000000."},
+		"The capacity must be a whole number from 1 to 1000000."},
 	InvalidIdempotencyKey: {"invalid_idempotency_key", "Invalid idempotency key",
-		"An idempotency key has 1 to 128 visible ASCII characters."},
+		"An idempotency key must consist of 1 to 128 visible ASCII characters."},
 	Unauthenticated: {"unauthenticated", "Unauthenticated",
-		"Say who is asking: send the header Dems-User."},
+		"The request does not identify a user. Send the Dems-User header."},
 	ForbiddenRole: {"forbidden_role", "Wrong role",
-		"This operation is for managers; ask one of the event's city."},
-	ForbiddenCity: {"forbidden_city", "Another city's event",
-		"Managers add and remove events of their own city only; ask a manager of the event's city."},
-	ForbiddenCustomer: {"forbidden_customer", "Another customer",
-		"Customers act for themselves only; ask a manager to act for another customer."},
+		"Only managers can do this. Ask a manager in the event's city."},
+	ForbiddenCity: {"forbidden_city", "Event in another city",
+		"Managers can add and remove events only in their own city. Ask a manager in the event's city."},
+	ForbiddenCustomer: {"forbidden_customer", "Wrong customer",
+		"Customers can act only for themselves. To act for another customer, ask a manager."},
 	EventNotFound: {"event_not_found", "No such event",
-		"No event of that type has that ID; list the events of the type to see which there are."},
+		"There is no event with that type and ID. List the events to see which ones exist."},
 	NotBooked: {"not_booked", "Not booked",
-		"The customer has no such booking; look at the customer's schedule."},
+		"The customer does not have that booking. Check the customer's schedule."},
+	// Released clients recognise a front end that lacks a route by this exact sentence, so it must not change.
 	NotFound: {"not_found", "Not found",
 		"Nothing is served under this address; /openapi.json lists what is."},
 	MethodNotAllowed: {"method_not_allowed", "Method not allowed",
-		"The Allow header lists the methods of this address."},
+		"This URL does not support that method. The Allow header lists the methods that it supports."},
 	PayloadTooLarge: {"payload_too_large", "Payload too large",
-		"Send a smaller body."},
+		"The request body is too large. Send a smaller one."},
 	UnsupportedMediaType: {"unsupported_media_type", "Unsupported media type",
-		"Send the body as application/json."},
+		"The media type is not supported. Send the body as application/json."},
 	AlreadyBooked: {"already_booked", "Already booked",
-		"The customer has a booking of this event already; nothing needs to be done."},
+		"The customer has already booked this event, so there is nothing more to do."},
 	EventFull: {"event_full", "Event full",
-		"Every seat is taken; choose another event or ask again after a cancellation."},
+		"All seats are taken. Choose another event, or try again after someone cancels."},
 	MonthlyLimit: {"monthly_limit", "Monthly limit reached",
-		"The customer has as many events outside the home city in that month as the limit allows; cancel one or " +
-			"choose another month."},
+		"The customer has reached the monthly limit for events outside their home city. " +
+			"Cancel one of those bookings, or choose an event in another month."},
 	CapacityBelowBooked: {"capacity_below_booked", "Capacity below bookings",
-		"More seats are booked than that; choose a capacity of at least the seats booked."},
+		"The capacity cannot be lower than the number of booked seats. Choose a higher capacity."},
 	HasBookings: {"has_bookings", "Event has bookings",
-		"The event has bookings; remove it with bookings=rebook or bookings=cancel."},
+		"The event has bookings. To remove it anyway, use bookings=rebook or bookings=cancel."},
 	AmbiguousEventType: {"ambiguous_event_type", "Ambiguous event type",
-		"The customer has several bookings with that event ID; name the event type."},
+		"The customer has several bookings with that event ID. Specify the event type."},
 	SameEvent: {"same_event", "Same event",
-		"The old and the new event are the same; nothing needs to be done."},
+		"The old event and the new event are the same, so there is nothing to do."},
 	IdempotencyKeyReused: {"idempotency_key_reused", "Idempotency key reused",
-		"This key was used for another request; use a new key for a new request."},
+		"This idempotency key has already been used for a different request. Use a new key for each new request."},
 	RateLimited: {"rate_limited", "Rate limited",
-		"Too many requests; wait as long as Retry-After says."},
+		"There are too many requests. Wait for the number of seconds in the Retry-After header, then retry."},
 	Unavailable: {"unavailable", "Unavailable",
-		"The request was not applied because no majority of the nodes answers; send it again later."},
+		"The request was not applied, because a majority of the nodes could not be reached. Retry later."},
 	NoMajority: {"no_majority", "No majority",
-		"The nodes disagree and no answer has a majority; an operator has to look at the cluster."},
+		"The nodes disagree, and no result has a majority. Ask an operator to check the cluster."},
 	Indeterminate: {"indeterminate", "Outcome unknown",
-		"The request may have been applied; send it again with the same idempotency key to learn the outcome."},
+		"The request may or may not have been applied. To find out, retry it with the same idempotency key."},
 	Internal: {"internal", "Internal error",
-		"Something went wrong in the front end; its log has the details."},
-	ForbiddenOrigin: {"forbidden_origin", "Foreign web page",
-		"A web page of another origin may not do this; an operator can name the origin with --cors-origins."},
+		"An internal error occurred in the front end. See the front end's log for details."},
+	ForbiddenOrigin: {"forbidden_origin", "Origin not allowed",
+		"Web pages from another origin are not allowed to do this. An operator can allow the origin with --cors-origins."},
 	UpgradeBlocked: {"upgrade_blocked", "Upgrade blocked",
-		"A server has not confirmed that it supports the new level; run the new version on every node and front end."},
+		"A server has not confirmed that it supports the new feature level. Run the new version on every node and front end."},
 	UpgradeRequired: {"upgrade_required", "Upgrade required",
-		"This needs a higher level of the cluster; an operator raises it with demsctl cluster upgrade --yes."},
+		"This request needs a higher feature level. An operator can raise the cluster's level with demsctl cluster upgrade --yes."},
 	UnsafeChange: {"unsafe_change", "Unsafe change",
-		"The change would endanger the cluster, and nothing was changed; look at GET /v1/cluster."},
-	HistoryGone: {"history_gone", "History gone",
-		"The cluster does not have the changes after that position; start again from GET /v1/export."},
+		"The change was rejected because it would put the cluster at risk. Check the cluster status with GET /v1/cluster."},
+	HistoryGone: {"history_gone", "History no longer available",
+		"The changes after that position are not available in this cluster. Start again from GET /v1/export."},
 	PreconditionFailed: {"precondition_failed", "Precondition failed",
-		"The event is not as the request expects, and nothing was changed; read it again."},
+		"The event does not match the request's precondition, so nothing was changed. Read the event again."},
 	SalesClosed: {"sales_closed", "Not on sale",
-		"The event is not on sale now: its sales have not opened yet or have ended, or the event is over."},
+		"The event is not on sale. Either sales have not opened yet, they have closed, or the event is over."},
 	AlreadyHeld: {"already_held", "Already held",
-		"The customer holds a seat of this event already; book it or release it."},
+		"The customer already has a hold for this event. Book or release the held seat."},
 	TooManyHolds: {"too_many_holds", "Too many holds",
-		"The customer has ten holds or held orders; book or release one of them first."},
+		"The customer already has ten holds or held orders. Book or release one of them first."},
 	NotHeld: {"not_held", "Not held",
-		"The customer holds no seat of this event; the hold may have expired."},
+		"The customer has no hold for this event. The hold may have expired."},
 	AlreadyWaiting: {"already_waiting", "Already waiting",
-		"The customer is on the waiting list of this event already, and can wait only once; " +
-			"to wait for other seats, leave the list and join it again."},
+		"The customer is already on the waiting list for this event. To wait for different seats, leave the list and join it again."},
 	SeatsAvailable: {"seats_available", "Seats available",
-		"The event has a free seat; book it instead of waiting."},
+		"The event has a free seat. Book it instead of joining the waiting list."},
 	WaitlistFull: {"waitlist_full", "Waiting list full",
-		"The waiting list has 100000 customers; choose another event or ask again later."},
+		"The waiting list has reached its limit of 100000 customers. Choose another event, or try again later."},
 	NotWaiting: {"not_waiting", "Not waiting",
-		"The customer is not on the waiting list of this event; look at the customer's schedule."},
+		"The customer is not on the waiting list for this event. Check the customer's schedule."},
 	TooManyTypes: {"too_many_types", "Too many types",
-		"A cluster has at most 255 types; use one of those that GET /v1/types lists."},
+		"A cluster can have at most 255 event types. Use one of the existing types, which GET /v1/types lists."},
 	TooManySeats: {"too_many_seats", "Too many seats",
-		"The customer would have more seats of this event than its seatsPerCustomer allows; ask for fewer."},
+		"The customer would have more seats at this event than its seatsPerCustomer limit allows. Request fewer seats."},
 	UnknownCategory: {"unknown_category", "Unknown category",
-		"Name one of the event's categories, which the list of events shows. If it has none, leave the category out."},
+		"Specify one of the event's categories, which are shown in the list of events. " +
+			"If the event has no categories, omit the category."},
 	InOrder: {"in_order", "Seats are in an order",
-		"The seats belong to an order; exchange them by changing the order."},
+		"The seats belong to an order, so they cannot be swapped. Update the order instead."},
 	OrderNotFound: {"order_not_found", "No such order",
-		"The customer has no order with that ID; a held order is gone once it has expired."},
+		"The customer has no order with that ID. If the order was held, it may have expired."},
 	UnknownTicket: {"unknown_ticket", "Unknown ticket",
-		"There is no such ticket, or it has been cancelled or replaced."},
-	WrongEvent: {"wrong_event", "Ticket of another event",
+		"The ticket does not exist, or it has been cancelled or replaced."},
+	WrongEvent: {"wrong_event", "Ticket for another event",
 		"The ticket is valid, but for another event."},
 	AlreadyCheckedIn: {"already_checked_in", "Already checked in",
-		"The ticket has been checked in before."},
+		"The ticket has already been checked in."},
 	NotCheckedIn: {"not_checked_in", "Not checked in",
-		"The ticket is not checked in, or is not one of this event."},
+		"The ticket is not checked in, or it is not for this event."},
 	NotInside: {"not_inside", "Not inside",
-		"The ticket has not been checked in, or has been checked out already."},
-	UnknownPlan: {"unknown_plan", "Unknown plan",
-		"The event's city has no plan with that ID; name another one, or add it first with demsctl plan put."},
-	PlanNotFound: {"plan_not_found", "No such plan",
-		"No plan has that ID, or the event has no plan; list the plans to see which there are."},
-	PlanInUse: {"plan_in_use", "Plan in use",
-		"An event uses the plan, so it cannot be changed or removed; save the new plan under another ID, " +
-			"and give that plan to the events."},
-	TooManyPlans: {"too_many_plans", "Too many plans",
-		"A cluster has at most 4096 plans, with 10000000 places together; remove one that no event uses."},
-	PlaceInUse: {"place_in_use", "Place in use",
-		"Some taken seats do not fit the new plan: it lacks their places or has them in another category, " +
-			"or they were taken as unnumbered seats. Move or cancel them first."},
-	UnknownPlace: {"unknown_place", "Unknown place",
-		"The event has no such place in that category; name each place as its plan does, as in Stalls/A/7."},
-	PlaceTaken: {"place_taken", "Place taken",
-		"A place is taken or blocked; pick another one."},
-	NotTogether: {"not_together", "No places together",
-		"Enough places are free, but not side by side; accept places apart, pick places, or ask for fewer."},
+		"The ticket has not been checked in, or it has already been checked out."},
+	UnknownPlan: {"unknown_plan", "Unknown seating plan",
+		"The event's city has no seating plan with that ID. Choose another plan, or upload this one first with demsctl plan put."},
+	PlanNotFound: {"plan_not_found", "No such seating plan",
+		"There is no seating plan with that ID, or the event has no seating plan. List the plans to see which ones exist."},
+	PlanInUse: {"plan_in_use", "Seating plan in use",
+		"The seating plan cannot be changed or removed while an event uses it. " +
+			"Upload the new plan with a different ID, then assign it to the events."},
+	TooManyPlans: {"too_many_plans", "Too many seating plans",
+		"A cluster can have at most 4096 seating plans, with 10000000 seats in total. Remove a plan that no event uses."},
+	PlaceInUse: {"place_in_use", "Seat in use",
+		"Some seats that are already taken do not fit the new seating plan. They are missing from it, are in another category, " +
+			"or were taken as unnumbered seats. Move or cancel them first."},
+	UnknownPlace: {"unknown_place", "Unknown seat",
+		"The event has no such seat in that category. Write each seat number as it appears in the seating plan, such as Stalls/A/7."},
+	PlaceTaken: {"place_taken", "Seat taken",
+		"One of the requested seats is taken or blocked. Choose another seat."},
+	NotTogether: {"not_together", "No seats together",
+		"There are enough free seats, but they are not next to each other. " +
+			"Accept separate seats, choose specific seats, or request fewer."},
 	CommandFailed: {"command_failed", "Command failed",
-		"The request has met a bug in DEMS and has changed nothing; do not repeat it, and tell the cluster's operator."},
+		"The request failed because of a bug in DEMS, and nothing was changed. Do not retry it, and tell the cluster's operator."},
 	NotOver: {"not_over", "Event not over",
-		"An event can be archived from 12:00 UTC on the day after its last date; to call it off, use bookings=cancel."},
+		"An event cannot be archived until 12:00 UTC on the day after its last date. To call the event off, use bookings=cancel."},
 	UnknownTicketType: {"unknown_ticket_type", "Unknown ticket type",
-		"Name one of the ticket types that the event lists, or none."},
+		"Specify one of the event's ticket types, or omit the ticket type."},
 }
 
 // Valid reports whether the code exists.
@@ -315,7 +319,7 @@ func (c Cities) explain(p Parameter, text string) *Error {
 
 	why, wrong := c.judge(code, text)
 	if !wrong && p == ParamCustomerID {
-		why = ": a customer is asked for, as in TORC0001."
+		why = ": it must be a customer ID, such as TORC0001."
 	}
 	return invalid(code, text, why)
 }
@@ -365,28 +369,28 @@ func (c Cities) judge(code Code, value string) (why string, wrong bool) {
 		user, valid = ParseUserID(value)
 		city = user.City
 		if _, name, own := cutOwn(value); own && !validUserName(name) {
-			return misspelling(code, value) + ": after the colon come 1 to 64 of A-Z a-z 0-9 . _ - : |", true
+			return misspelling(code, value) + ": the name after the colon must be 1 to 64 characters from A-Z a-z 0-9 . _ - : |", true
 		}
 	case InvalidEventID:
 		var event EventID
 		event, valid = ParseEventID(value)
 		city = event.City
 		if _, name, own := cutOwn(value); own && !validEventName(strings.Map(lowerASCII, name)) {
-			return misspelling(code, value) + ": after the colon come 1 to 64 of a-z 0-9 . _ -", true
+			return misspelling(code, value) + ": the name after the colon must be 1 to 64 characters from a-z 0-9 . _ -", true
 		}
 		if date := event.Date; !valid && city.Valid() && event.Slot != 0 {
-			return fmt.Sprintf(": there is no day 20%02d-%02d-%02d.", date.Year, date.Month, date.Day), true
+			return fmt.Sprintf(": the date 20%02d-%02d-%02d does not exist.", date.Year, date.Month, date.Day), true
 		}
 	case InvalidEventType:
 		_, valid = parseAnyType(value)
 		if !valid && misspelling(code, value) == "" {
-			return ": the name of a type has 2 to 32 letters and digits. " + code.Advice(), true
+			return ": a type name must consist of 2 to 32 letters and digits. " + code.Advice(), true
 		}
 	}
 	if !valid || city == (City{}) || c == nil || c.Has(city) {
 		return "", !valid
 	}
-	return fmt.Sprintf(": the cluster has no city %s, but %s.", city, c.codes()), true
+	return fmt.Sprintf(": the cluster has no city %s. Its cities are %s.", city, c.codes()), true
 }
 
 // codes returns the three letters of each city, as a list in a sentence.

@@ -70,7 +70,7 @@ func (r Reason) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 // UnmarshalText is the inverse of MarshalText.
 func (r *Reason) UnmarshalText(text []byte) error {
 	parse := func(name string) (Reason, bool) { return Named[Reason](reasonNames[:], name) }
-	return unmarshal(r, text, parse, newError(MalformedRequest, "There is no reason of that name."))
+	return unmarshal(r, text, parse, newError(MalformedRequest, "There is no reason with that name."))
 }
 
 // HoldBody is a hold in JSON.

@@ -418,20 +418,20 @@ func ParseCities(text string) (Cities, error) {
 		code, name, ok := strings.Cut(strings.TrimSpace(part), "=")
 		city, valid := ParseCity(code)
 		if !ok || !valid || strings.TrimSpace(name) == "" {
-			return nil, fmt.Errorf("city %q: write three letters, an equals sign and a name, as in TOR=Toronto", part)
+			return nil, fmt.Errorf("city %q: write three letters, an equals sign and a name, such as TOR=Toronto", part)
 		}
 		name = strings.TrimSpace(name)
 		if len(name) > MaxCityNameBytes {
-			return nil, fmt.Errorf("city %s: a name has at most %d bytes", city, MaxCityNameBytes)
+			return nil, fmt.Errorf("city %s: the name can have at most %d bytes", city, MaxCityNameBytes)
 		}
 		if !printable(name) {
-			return nil, fmt.Errorf("city %s: a name consists of printable characters", city)
+			return nil, fmt.Errorf("city %s: the name must consist of printable characters", city)
 		}
 		if cities.Has(city) {
 			return nil, fmt.Errorf("city %s is listed twice", city)
 		}
 		if cities = append(cities, NamedCity{city, name}); len(cities) > MaxCities {
-			return nil, fmt.Errorf("a cluster has at most %d cities", MaxCities)
+			return nil, fmt.Errorf("a cluster can have at most %d cities", MaxCities)
 		}
 	}
 	slices.SortFunc(cities, func(a, b NamedCity) int { return cmp.Compare(a.City.order(), b.City.order()) })

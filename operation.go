@@ -259,51 +259,54 @@ func (c *Command) hasOwnNames() bool {
 func (c *Command) Advice(code Code) string {
 	switch {
 	case code == InvalidCapacity && c.Patch.Changes(ParamPlan) && c.Patch.Details.Plan != "":
-		return "The plan and the other categories have more than 1000000 seats together; give a capacity."
+		return "The seating plan and the other categories have more than 1000000 seats in total. Set a fixed capacity."
 	case code == UnknownCategory && c.Op == AddEvent:
-		return "An event has at most 32 categories, those of its plan included."
+		return "An event can have at most 32 categories, including those in its seating plan."
 	case code == UnknownPlace && c.Op == AddEvent:
-		return "The list blocked names a place that the event's plan lacks, or its ranges overlap too much; correct it."
+		return "The blocked list contains a seat that is not in the event's seating plan, or its ranges overlap too much. " +
+			"Correct the list."
 	case code == PreconditionFailed && c.OrderID != "":
-		return "The order is not as the request expects, and nothing was changed; read it again."
+		return "The order does not match the request's precondition, so nothing was changed. Read the order again."
 	case code == PreconditionFailed && c.Version != 0:
-		return "The event or its guest list has changed since that version, and nothing was removed; read the list again."
+		return "The event or its guest list has changed since that version, so nothing was removed. Read the guest list again."
 	case code == PlanInUse && c.Extensions().Has(ParamDrawing):
-		return "An event uses the plan, so only its drawing can change, and this one has another name or other rows. " +
-			"Put it under a new ID, and give that plan to the events."
+		return "While an event uses a seating plan, only its drawing can change, but this request also changes its name or rows. " +
+			"Upload the plan with a new ID, then assign it to the events."
 	case code == ForbiddenCity && c.Plan != nil:
-		return "Managers put and remove the plans of their own city only."
+		return "Managers can upload and remove seating plans only in their own city."
 	case code == ForbiddenRole && c.isScanWithoutCode():
-		return "Only a manager checks guests in or out without their codes."
+		return "Only a manager can check guests in or out without their ticket codes."
 	case code == ForbiddenRole && c.FromOrder != nil:
-		return "Only shops and managers take over an order with fromOrder."
+		return "Only shops and managers can take over an order with fromOrder."
 	case c.Op.description().advice[code] != "":
 		return c.Op.description().advice[code]
 	case code == InvalidCapacity && (c.CapacityFollows || c.keepsCapacity() && c.Patch.Changes(ParamCategories)):
-		return "A new event needs a plan, a capacity from 1 to 1000000, or categories with a capacity of null (auto). " +
-			"A capacity that follows needs a plan or categories with 1 to 1000000 seats in all."
+		return "A new event needs a seating plan, a capacity from 1 to 1000000, or categories together with a capacity of null " +
+			"(auto). An automatic capacity needs a seating plan or categories with 1 to 1000000 seats in total."
 	case code == InvalidCapacity && c.keepsCapacity():
 		return "The event does not exist yet, so it needs a capacity from 1 to 1000000."
 	case code == MalformedRequest && c.Op == AddEvent && c.Event.ID.IsOwn():
 		return c.Patch.adviceForOwnEvent()
 	case code == AlreadyBooked && c.OrderID != "":
-		return "The order is booked, so it cannot be held or released; change it, or cancel it without state=held."
+		return "The order is already booked, so it cannot be held or released. Update it without holdSeconds, or cancel it " +
+			"without state=held."
 	case code == CapacityBelowBooked && c.Patch.Changes(ParamCategories):
-		return "More seats are taken than that; the event and each category need at least the seats booked and held."
+		return "The event's capacity and each category's limit must be at least the number of seats that are already booked or held."
 	case code == ForbiddenRole && c.By.IsDoor():
-		return "A door browses events and checks tickets in, and does nothing else."
+		return "The door role can only browse events and check tickets in and out."
 	case code == ForbiddenRole && c.By.IsCustomer() && !c.Op.ForManagers():
-		return "The event is paid, so only shops and managers book, swap and cancel; a customer may hold and wait."
+		return "This is a paid event, so only shops and managers can book, swap and cancel. " +
+			"Customers can hold seats and join the waiting list."
 	case code == ForbiddenCity && c.Op.description().Permission == DoorOfCity:
-		return "Doors and managers check tickets in for the events of their own city only."
+		return "Door staff and managers can check tickets in only for events in their own city."
 	case code == AlreadyCheckedIn && c.Op != CheckIn:
-		return "A ticket is checked in, so only a manager of the event's city can cancel it."
+		return "A ticket has been checked in, so only a manager in the event's city can cancel it."
 	case code == EventNotFound && c.hasTarget():
-		return "Either the event or the one in the parameter to does not exist."
+		return "Either the event to be removed or the target event (the to parameter) does not exist."
 	case code == SameEvent && c.hasTarget():
-		return "The parameter to names the event that is removed; name another one."
+		return "The target event (the to parameter) is the event being removed. Choose a different target."
 	case code == MalformedRequest && c.Patch != nil:
-		return "opens must precede closes; a field that the request leaves out keeps its value."
+		return "opens must be earlier than closes. If you omit one of them, it keeps its current value."
 	case code == MalformedRequest:
 		if wrong := Cities(nil).refused(c, c.Op.Parameters()); wrong != 0 {
 			return cmp.Or(firstChecked(wrong).description().advice, code.Advice())
@@ -376,7 +379,7 @@ func (c Cities) Parse(r Request) (Command, error) {
 func (c *Catalogue) Parse(r Request) (Command, error) {
 	op, known := ParseOp(r.Op)
 	if !known {
-		return Command{}, newError(MalformedRequest, "There is no operation of that name.")
+		return Command{}, newError(MalformedRequest, "There is no operation with that name.")
 	}
 
 	by, valid := ParseUserID(r.By)

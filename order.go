@@ -210,11 +210,12 @@ func (p Party) appendMembers(dst []byte) []byte {
 }
 
 const (
-	wrongItems = `items is a list of 1 to 20 items with 100 seats at most in all, as in ` +
+	wrongItems = "items must be a list of 1 to 20 items with at most 100 seats in total, such as " +
 		`[{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}].`
-	doubledItem = "An order may name each event and category only once; add the seats up in one item."
-	largeOrder  = "An order has at most 100 seats in all."
-	wrongItem   = "An item is a JSON object with eventType, eventID, and perhaps seats, category, places, apart and ticketTypes."
+	doubledItem = "Each combination of event and category can appear only once in an order. Combine the seats into one item."
+	largeOrder  = "An order can have at most 100 seats in total."
+	wrongItem   = "An item must be a JSON object with eventType and eventID, and optionally seats, category, places, apart and " +
+		"ticketTypes."
 )
 
 // OrderItems returns the items of a putOrder. The caller must not change them.

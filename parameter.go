@@ -133,7 +133,7 @@ var parameters = withDetails(parameterTable{
 	ParamOldEventID:   {name: "oldEventID", code: InvalidEventID},
 	ParamOldEventType: {name: "oldEventType", code: InvalidEventType},
 	ParamCapacity:     {name: "capacity", json: asNumber, max: MaxCapacity, code: InvalidCapacity, extends: feature.StatedCapacity},
-	ParamBookings:     {name: "bookings", advice: "bookings is rebook, cancel, refuse or archive."},
+	ParamBookings:     {name: "bookings", advice: "bookings must be rebook, cancel, refuse or archive."},
 	ParamLimit:        {name: "limit", json: asNumber, fallback: strconv.Itoa(DefaultPage), advice: wrongLimit},
 	ParamAfter:        {name: "after", advice: wrongAfter},
 	ParamIfMatch:      {name: "ifMatch", extends: feature.BoxOffice, advice: wrongIfMatch},
@@ -149,14 +149,14 @@ var parameters = withDetails(parameterTable{
 	ParamState:        {name: "state", extends: feature.Orders, advice: wrongState},
 	ParamTicket:       {name: "ticket", json: asNumber, extends: feature.Tickets, advice: wrongTicket},
 	ParamCode:         {name: "code", advice: wrongCode},
-	ParamAll:          {name: "all", json: asValue, advice: "all is true or false."},
+	ParamAll:          {name: "all", json: asValue, advice: "all must be true or false."},
 	ParamPlaces:       {name: "places", json: asValue, extends: feature.Seating, advice: wrongPlaces},
 	ParamApart:        {name: "apart", json: asValue, extends: feature.Seating, advice: wrongApart},
 	ParamPlanID:       {name: "planID", advice: wrongPlanID},
 	ParamName:         {name: "name", json: asText, max: MaxTitleCharacters, advice: wrongName},
 	ParamRows:         {name: "rows", json: asValue, advice: wrongRows},
 	ParamPlace:        {name: "place", json: asText, valid: seating.ValidName, stored: canonicalPlace, advice: wrongPlace},
-	ParamExchange:     {name: "exchange", json: asValue, advice: "exchange is true or false."},
+	ParamExchange:     {name: "exchange", json: asValue, advice: "exchange must be true or false."},
 	ParamFromOrder:    {name: "fromOrder", json: asValue, extends: feature.Ushering, advice: wrongFromOrder},
 	ParamDrawing:      {name: "drawing", json: asValue, extends: feature.Drawings, advice: wrongDrawing},
 	ParamVersion:      {name: "version", json: asNumber, extends: feature.Seasons, advice: wrongVersion},
@@ -178,32 +178,33 @@ func withDetails(table parameterTable) parameterTable {
 }
 
 const (
-	wrongIfMatch     = `If-Match (ifMatch) is one revision in quotes, as in "7", or *.`
+	wrongIfMatch     = `If-Match (ifMatch) must be either * or one revision in quotes, such as "7".`
 	wrongIfNoneMatch = "If-None-Match (ifNoneMatch) can only be *."
-	wrongSeconds     = "seconds is a whole number from 1 to 3600, or to 1209600 for shops and managers."
-	wrongLabel       = "label is text of at most 200 characters, without line breaks or other control characters."
-	wrongTo          = "The parameter to names an event of the same city by its type and ID, as in " +
-		"seminar/TORM110519. It goes with bookings=rebook only."
-	wrongOrderID     = "orderID has 1 to 64 of the characters A-Z a-z 0-9 . _ - : | and must not consist of dots alone."
-	wrongHoldSeconds = "holdSeconds is a whole number from 1 to 3600, or to 1209600 for shops and managers; " +
-		"without it the order is booked."
-	wrongSeats    = "seats is a whole number from 1 to 100."
-	wrongCategory = "category has 1 to 64 of a-z 0-9 . _ -"
-	wrongState    = "state can only be held; otherwise leave it out."
-	wrongTicket   = "ticket is the number of a ticket, as in 812."
-	wrongCode     = "Give exactly one of these fields: code, with the 26 characters of a ticket's code; or, as a manager, " +
-		"ticket with its number, or all to check everybody out."
+	wrongSeconds     = "seconds must be a whole number from 1 to 3600, or up to 1209600 for shops and managers."
+	wrongLabel       = "label must be text of at most 200 characters, without line breaks or other control characters."
+	wrongTo          = "The to parameter must be the type and ID of an event in the same city, such as seminar/TORM110519. " +
+		"It can only be used with bookings=rebook."
+	wrongOrderID     = "orderID must be 1 to 64 characters from A-Z a-z 0-9 . _ - : | and must not consist only of dots."
+	wrongHoldSeconds = "holdSeconds must be a whole number from 1 to 3600, or up to 1209600 for shops and managers. " +
+		"To book the order, omit it."
+	wrongSeats    = "seats must be a whole number from 1 to 100."
+	wrongCategory = "category must be 1 to 64 characters from a-z 0-9 . _ -"
+	wrongState    = "state must be either held or omitted."
+	wrongTicket   = "ticket must be a ticket number, such as 812."
+	wrongCode     = "Send exactly one of these fields: code (the 26-character ticket code), ticket (the ticket number) or all " +
+		"(to check everybody out). Only managers can use ticket and all."
 
-	wrongPlaces = `places is a list with a different place for each seat, as in ["Stalls/A/7","Stalls/A/5"].`
-	wrongPlace  = "place is one place, as in Stalls/A/7."
-	wrongApart  = "apart is true or false."
-	wrongPlanID = "planID is a city of this cluster, a colon and 1 to 64 of a-z 0-9 . _ - as in TOR:main."
-	wrongName   = "name is text of at most 200 characters, without line breaks or other control characters."
-	wrongRank   = "rank is a whole number from 1 to 100000."
-	wrongRows   = `rows is a list of lines of at most 1 MiB, as in ` +
+	wrongPlaces = `places must be a list with a different seat number for each seat, such as ["Stalls/A/7","Stalls/A/5"].`
+	wrongPlace  = "place must be a single seat number, such as Stalls/A/7."
+	wrongApart  = "apart must be true or false."
+	wrongPlanID = "planID must be one of the cluster's cities, a colon and a name, such as TOR:main. " +
+		"The name must be 1 to 64 characters from a-z 0-9 . _ -"
+	wrongName = "name must be text of at most 200 characters, without line breaks or other control characters."
+	wrongRank = "rank must be a whole number from 1 to 100000."
+	wrongRows = "rows must be a list of at most 1 MiB in total, such as " +
 		`[{"section":"Stalls","row":"A","category":"stalls","places":"1-16","rank":1}].`
 
-	wrongFromOrder = `fromOrder names another order, as in {"customerID":"TORC:guest-7","orderID":"cart"}.`
+	wrongFromOrder = `fromOrder must identify another order, such as {"customerID":"TORC:guest-7","orderID":"cart"}.`
 	wrongVersion   = "version must be the value of version from the event's guest list."
 )
 

@@ -382,7 +382,7 @@ func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
 // *Error.
 
 func (c *City) UnmarshalText(text []byte) error {
-	return unmarshal(c, text, ParseCity, newError(MalformedRequest, "A city is three letters, as in TOR."))
+	return unmarshal(c, text, ParseCity, newError(MalformedRequest, "A city must be three letters, such as TOR."))
 }
 
 func (u *UserID) UnmarshalText(text []byte) error {
@@ -394,13 +394,13 @@ func (e *EventID) UnmarshalText(text []byte) error {
 }
 
 func (s *Slot) UnmarshalText(text []byte) error {
-	return unmarshal(s, text, parseSlot, newError(MalformedRequest, "A slot is morning, afternoon or evening."))
+	return unmarshal(s, text, parseSlot, newError(MalformedRequest, "A slot must be morning, afternoon or evening."))
 }
 
 func parseSlot(name string) (Slot, bool) { return Named[Slot](slotNames[:], name) }
 
 func (d *Date) UnmarshalText(text []byte) error {
-	return unmarshal(d, text, ParseDate, newError(MalformedRequest, "A date is written as in 2019-05-10."))
+	return unmarshal(d, text, ParseDate, newError(MalformedRequest, "A date must be in YYYY-MM-DD format, such as 2019-05-10."))
 }
 
 func (t *EventType) UnmarshalText(text []byte) error {
@@ -449,19 +449,19 @@ func (k *EventKey) unmarshalType(name string) error {
 }
 
 func (o *Op) UnmarshalText(text []byte) error {
-	return unmarshal(o, text, ParseOp, newError(MalformedRequest, "There is no operation of that name."))
+	return unmarshal(o, text, ParseOp, newError(MalformedRequest, "There is no operation with that name."))
 }
 
 func (p *BookingPolicy) UnmarshalText(text []byte) error {
-	return unmarshal(p, text, ParseBookingPolicy, newError(MalformedRequest, "bookings is rebook, cancel, refuse or archive."))
+	return unmarshal(p, text, ParseBookingPolicy, newError(MalformedRequest, "bookings must be rebook, cancel, refuse or archive."))
 }
 
 func (o *Outcome) UnmarshalText(text []byte) error {
-	return unmarshal(o, text, parseOutcome, newError(MalformedRequest, "There is no outcome of that name."))
+	return unmarshal(o, text, parseOutcome, newError(MalformedRequest, "There is no outcome with that name."))
 }
 
 func (c *Code) UnmarshalText(text []byte) error {
-	return unmarshal(c, text, ParseCode, newError(MalformedRequest, "There is no code of that name."))
+	return unmarshal(c, text, ParseCode, newError(MalformedRequest, "There is no error code with that name."))
 }
 
 func unmarshal[T any](target *T, text []byte, parse func(string) (T, bool), refusal *Error) error {

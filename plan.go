@@ -77,7 +77,8 @@ func (p *Plan) Validate() error {
 	}
 
 	if !p.Drawing.IsEmpty() && len(p.Drawing.Positions) != layout.Len() {
-		return Errorf(MalformedRequest, "The drawing has %d positions, and the rows have %d places; give one for each place.",
+		return Errorf(MalformedRequest, "The drawing has %d positions, but the rows have %d seats. "+
+			"Provide one position for each seat.",
 			len(p.Drawing.Positions), layout.Len())
 	}
 	return p.checkDrawing()

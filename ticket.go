@@ -92,7 +92,7 @@ func (c TicketCode) MarshalText() ([]byte, error) { return c.AppendText(nil), ni
 
 // UnmarshalText is the inverse of MarshalText.
 func (c *TicketCode) UnmarshalText(text []byte) error {
-	return unmarshal(c, text, ParseTicketCode, newError(MalformedRequest, "A code has 26 letters and digits."))
+	return unmarshal(c, text, ParseTicketCode, newError(MalformedRequest, "A ticket code must consist of 26 letters and digits."))
 }
 
 // TicketBody is a ticket in JSON.
@@ -159,8 +159,8 @@ func (t *Ticket) appendMembers(dst []byte) []byte {
 // a line feed. JSON has it as a list, with null for none.
 type TicketTypes string
 
-const wrongTicketTypes = `ticketTypes is a list with one type or null for each of the item's seats, as in ["Adult","Child"]. ` +
-	"A type has 1 to 32 characters, without line breaks or other control characters."
+const wrongTicketTypes = "ticketTypes must be a list with one ticket type or null for each seat in the item, such as " +
+	`["Adult","Child"]. Each type must have 1 to 32 characters, without line breaks or other control characters.`
 
 // NewTicketTypes returns the list of some types. It checks nothing.
 func NewTicketTypes(names ...string) TicketTypes {
@@ -296,7 +296,7 @@ func (t *TicketTypes) UnmarshalJSON(text []byte) error {
 // adviceOnListed returns the detail of UnknownTicketType at an event that offers these types.
 func (t TicketTypes) adviceOnListed() string {
 	if t == "" {
-		return "The event has no ticket types; leave ticketTypes out, or have a manager list them."
+		return "The event has no ticket types. Omit ticketTypes, or ask a manager to add ticket types to the event."
 	}
-	return "The event has no such ticket type; choose from " + string(t.appendJSON(nil)) + "."
+	return "The event has no such ticket type. Choose from " + string(t.appendJSON(nil)) + "."
 }

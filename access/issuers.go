@@ -80,7 +80,7 @@ func readIssuers(path string, known map[string]*issuer) (map[string]*issuer, err
 		e.trim()
 		issuer, err := e.issuer()
 		if err == nil && issuers[e.Issuer] != nil {
-			err = errors.New("there is another entry for it")
+			err = errors.New("this issuer is listed more than once")
 		}
 		if err == nil {
 			err = issuer.findKeys(e.Keys, filepath.Dir(path), known[e.Issuer])
@@ -121,7 +121,7 @@ func withoutGoTypes(wrong *json.SemanticError) error {
 	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "a list in brackets"}
 	wanted := cmp.Or(kinds[wrong.GoType.Kind()], "an object in braces")
 	if wrong.JSONPointer == "" {
-		return fmt.Errorf("the file must hold %s", wanted)
+		return fmt.Errorf("the file must contain %s", wanted)
 	}
 	return fmt.Errorf("the value at %s must be %s", wrong.JSONPointer, wanted)
 }
@@ -167,8 +167,8 @@ func (e *entry) issuer() (*issuer, error) {
 		}
 	}
 	if e.Prefix != "" && !beginsOwnID(e.Prefix) {
-		return nil, fmt.Errorf("prefix: %q is not the beginning of an own user ID; as in TORC:, write a city, "+
-			"C, M, S or D, and a colon", e.Prefix)
+		return nil, fmt.Errorf("prefix: %q is not the start of a custom user ID; write a city, then C, M, S or D, then a colon, "+
+			"such as TORC:", e.Prefix)
 	}
 	issuer := &issuer{name: e.Issuer, audience: e.Audience, user: e.User, prefix: e.Prefix}
 	issuer.signIn = SignIn{Issuer: e.Issuer, Client: e.Client, Scope: cmp.Or(e.Scope, defaultScope), Audience: e.Audience}
@@ -192,7 +192,7 @@ func (e *entry) roles() (roles []Role, _ error) {
 	for _, name := range e.May {
 		at := slices.IndexFunc(userRoles, func(role Role) bool { return role.String() == name })
 		if at < 0 {
-			return nil, fmt.Errorf("may: %q is neither customer nor manager, shop or door", name)
+			return nil, fmt.Errorf("may: %q is not one of customer, manager, shop and door", name)
 		}
 		roles = append(roles, userRoles[at])
 	}
@@ -228,8 +228,8 @@ func checkAddress(address string) error {
 		net.ParseIP(host).IsLoopback())) {
 		return nil
 	}
-	return fmt.Errorf("%q: keys are fetched from addresses with https only, or from this machine; name a file in keys "+
-		"otherwise", address)
+	return fmt.Errorf("%q: keys can be fetched only over https or from this machine; otherwise, set keys to the "+
+		"path of a file", address)
 }
 
 // parseKeys returns the keys of a JSON Web Key Set that check signatures.
@@ -260,7 +260,7 @@ func parseKeys(data []byte) ([]jose.JSONWebKey, error) {
 	}
 
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("there is no public key that checks signatures: %w", cause)
+		return nil, fmt.Errorf("there is no public key for verifying signatures: %w", cause)
 	}
 	return keys, nil
 }
@@ -279,7 +279,7 @@ func fetchKeys(
 		return found, nil, err
 	}
 	if found.Issuer != issuer {
-		return found, nil, fmt.Errorf("the provider calls itself %q; write it that way", found.Issuer)
+		return found, nil, fmt.Errorf("the provider reports its issuer as %q; use exactly that value", found.Issuer)
 	}
 	if err := checkAddress(found.KeysURL); err != nil {
 		return found, nil, err

@@ -10,7 +10,7 @@ import (
 func TestIssuersFileIsExplainedInItsOwnTerms(t *testing.T) {
 	for text, want := range map[string]string{
 		`[{"issuer":"shop",` + "\n" + `"mya":[]}]`: `unknown field "mya" (line 2)`,
-		`{"issuer":"shop"}`:                        "the file must hold a list in brackets (line 1)",
+		`{"issuer":"shop"}`:                        "the file must contain a list in brackets (line 1)",
 		`[{"issuer":7}]`:                           "the value at /0/issuer must be a string (line 1)",
 		`["shop"]`:                                 "the value at /0 must be an object in braces (line 1)",
 	} {

@@ -95,9 +95,9 @@ func TestIdentityProvider(t *testing.T) {
 			{map[string]any{"dems_user": "TORM2345\u200b"}, "claim dems_user"},
 			{map[string]any{"dems_user": "\u00a0TORM2345"}, "claim dems_user"},
 			{map[string]any{"sub": "alice", "role": "operator"}, "claim dems_user"},
-			{map[string]any{"dems_user": "TORM2345", "aud": []string{"account"}}, "not valid here"},
-			{map[string]any{"dems_user": "TORM2345", "iss": issuerURL + "/"}, "not valid here"},
-			{map[string]any{"sub": "TORM2345", "iss": ""}, "not valid here"},
+			{map[string]any{"dems_user": "TORM2345", "aud": []string{"account"}}, "not valid for this cluster"},
+			{map[string]any{"dems_user": "TORM2345", "iss": issuerURL + "/"}, "not valid for this cluster"},
+			{map[string]any{"sub": "TORM2345", "iss": ""}, "not valid for this cluster"},
 		} {
 			test.claims["iat"], test.claims["exp"] = claims["iat"], claims["exp"]
 			wantRefused(t, a.verifier, l.token(t, test.claims), test.detail)
@@ -137,8 +137,8 @@ func TestIssuerForCustomersOnly(t *testing.T) {
 		return signer.signClaims(t, map[string]any{"iss": issuer, "aud": "dems", "sub": user, "iat": now, "exp": now + 60})
 	}
 	wantAccepted(t, v, token("shop", "MTLC0001"), "MTLC0001")
-	wantRefused(t, v, token("shop", "MTLM0001"), "may not name a manager")
-	wantRefused(t, v, token("", "MTLC0001"), "not valid here")
+	wantRefused(t, v, token("shop", "MTLM0001"), "not allowed to issue tokens for the manager role")
+	wantRefused(t, v, token("", "MTLC0001"), "not valid for this cluster")
 }
 
 func TestInvalidIssuersFile(t *testing.T) {
@@ -148,18 +148,18 @@ func TestInvalidIssuersFile(t *testing.T) {
 		``:                       "EOF",
 		`[{"issuer":"shop"}]`:    "required",
 		oneShop[:len(oneShop)-1]: "EOF",
-		`[` + oneShop[1:len(oneShop)-1] + `,` + oneShop[1:]:             "another entry",
+		`[` + oneShop[1:len(oneShop)-1] + `,` + oneShop[1:]:             "listed more than once",
 		strings.Replace(oneShop, "may", "mey", 1):                       "mey",
 		strings.Replace(oneShop, `"may"`, `"may":["manager"],"may"`, 1): "duplicate",
 		oneShop + `[]`:            "after",
 		"[\r{\r\"scopes\":\"\"}]": "(line 3)",
 		"[\r\n{,}]":               "(line 2)",
-		strings.Replace(oneShop, `"customer"`, `"operator"`, 1):                               "neither customer nor manager",
+		strings.Replace(oneShop, `"customer"`, `"operator"`, 1):                               "not one of customer, manager",
 		strings.Replace(oneShop, "shop.jwks", "absent", 1):                                    "no such file",
 		strings.Replace(oneShop, "shop.jwks.json", "tokens.pub", 1):                           "invalid character",
-		`[{"issuer":"http://id.example.org","audience":"dems","user":"sub"}]`:                 "https only",
+		`[{"issuer":"http://id.example.org","audience":"dems","user":"sub"}]`:                 "only over https",
 		`[{"issuer":"","keys":"shop.jwks.json","audience":"dems","user":"sub"}]`:              "required",
-		`[{"issuer":"file:///etc/passwd","audience":"dems","user":"sub","client":"console"}]`: "https only",
+		`[{"issuer":"file:///etc/passwd","audience":"dems","user":"sub","client":"console"}]`: "only over https",
 	} {
 		if _, err := NewVerifier(VerifierConfig{Dir: a.dir, IssuersFile: a.writeIssuers(t, text)}); err == nil || !strings.Contains(err.Error(), detail) {
 			t.Errorf("%s: %v, want %q", text, err, detail)
@@ -176,7 +176,7 @@ func TestIssuersFileIsReloaded(t *testing.T) {
 		log := runVerifier(t, a, nil, a.writeIssuers(t, `[]`))
 		now := time.Now().Unix()
 		token := signer.signClaims(t, map[string]any{"iss": "shop", "aud": "dems", "sub": "MTLC0001", "iat": now, "exp": now + 60})
-		wantRefused(t, a.verifier, token, "not valid here")
+		wantRefused(t, a.verifier, token, "not valid for this cluster")
 		a.writeIssuers(t, oneShop)
 		waitForReload()
 		wantAccepted(t, a.verifier, token, "MTLC0001")
@@ -188,15 +188,15 @@ func TestIssuersFileIsReloaded(t *testing.T) {
 		}
 		a.writeIssuers(t, `[]`)
 		waitForReload()
-		wantRefused(t, a.verifier, token, "not valid here")
+		wantRefused(t, a.verifier, token, "not valid for this cluster")
 	})
 }
 
 // TestInvalidProviders shows that the error says why no keys were fetched.
 func TestInvalidProviders(t *testing.T) {
 	for name, test := range map[string]struct{ discovery, detail string }{
-		"another issuer":    {`{"issuer":"https://evil.example.org","jwks_uri":"` + issuerURL + `/keys"}`, "calls itself"},
-		"keys over http":    {`{"issuer":"` + issuerURL + `","jwks_uri":"http://id.example.org/keys"}`, "https only"},
+		"another issuer":    {`{"issuer":"https://evil.example.org","jwks_uri":"` + issuerURL + `/keys"}`, "reports its issuer as"},
+		"keys over http":    {`{"issuer":"` + issuerURL + `","jwks_uri":"http://id.example.org/keys"}`, "only over https"},
 		"no JSON":           {`<html>`, "invalid character"},
 		"keys without keys": {`{"issuer":"` + issuerURL + `","jwks_uri":"` + issuerURL + `/x"}`, "no public key"},
 	} {

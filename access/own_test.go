@@ -46,7 +46,7 @@ func shopWithPrefix(prefix string) string {
 }
 
 func TestPrefixIsPutBeforeTheClaim(t *testing.T) {
-	const noID = "claim sub makes no user ID"
+	const noID = "sub claim does not form a valid user ID"
 	a := newAuthority(t, nil)
 	shop := &authority{signer: newShopSigner(t, a)}
 
@@ -63,9 +63,9 @@ func TestPrefixIsPutBeforeTheClaim(t *testing.T) {
 		{prefix: "TORC:", claim: "TORM:alice", subject: "TORC:TORM:alice"},
 		{prefix: "", claim: "torc:Ann", subject: "TORC:Ann"},
 
-		{prefix: "TORM:", claim: "alice", refusal: "may not name a manager"},
-		{prefix: "", claim: "TORM:alice", refusal: "may not name a manager"},
-		{prefix: "", claim: "TORC:ann\u200b", refusal: "holds no user ID"},
+		{prefix: "TORM:", claim: "alice", refusal: "not allowed to issue tokens for the manager role"},
+		{prefix: "", claim: "TORM:alice", refusal: "not allowed to issue tokens for the manager role"},
+		{prefix: "", claim: "TORC:ann\u200b", refusal: "does not contain a user ID"},
 		{prefix: "TORC:shop-", claim: "", refusal: noID},
 		{prefix: "TORC:shop-", claim: nil, refusal: noID},
 		{prefix: "TORC:", claim: "ann ", refusal: noID},
@@ -127,7 +127,7 @@ func TestShopsAndDoorsHaveToBeAskedFor(t *testing.T) {
 				"iss": "shop", "aud": "dems", "sub": cmp.Or(claim, id), "iat": now, "exp": now + 60,
 			})
 			if claim == "" {
-				wantRefused(t, v, token, "may not name a "+role.String())
+				wantRefused(t, v, token, "not allowed to issue tokens for the "+role.String())
 			} else {
 				wantAccepted(t, v, token, id)
 			}

@@ -24,22 +24,23 @@ var (
 var reasons = map[*dems.Error]string{
 	errTooLong:       fmt.Sprintf("The token is too long: it has more than %d bytes.", maxTokenBytes),
 	errNotAToken:     "The token is malformed, or opaque: it is not a signed JWT.",
-	errAlgorithm:     "The token's algorithm (alg) is not one with a public key.",
+	errAlgorithm:     "The token's algorithm (alg) is not a public-key algorithm.",
 	errUnknownIssuer: "The token's issuer (iss) is unknown.",
-	errAudience:      "The token's audience (aud) is not the one in the issuers file.",
+	errAudience:      "The token's audience (aud) does not match the one in the issuers file.",
 	errUnknownKey:    "The token is signed with an unknown key.",
-	errSignature:     "The token's signature is wrong.",
+	errSignature:     "The token's signature is invalid.",
 }
 
 // ErrKeysNotFetched is the error for a token whose key may be a new one of an identity provider that
 // cannot be asked now. Its code is Unavailable, and a retry within moments does not help.
 var ErrKeysNotFetched = dems.Errorf(dems.Unavailable,
-	"The token's key is unknown, and the keys of its issuer cannot be fetched now; ask again in %v.", retryInterval)
+	"The token's signing key is unknown, and its issuer's keys cannot be fetched right now. Retry in %v.", retryInterval)
 
-var errFetchingKeys = dems.Errorf(dems.Unavailable, "The keys of the token's issuer have not arrived yet; ask again.")
+var errFetchingKeys = dems.Errorf(dems.Unavailable, "The signing keys of the token's issuer are still being fetched. "+
+	"Retry in a moment.")
 
 func invalid() *dems.Error {
-	return &dems.Error{Code: dems.Unauthenticated, Detail: "The token is not valid here; get a new one."}
+	return &dems.Error{Code: dems.Unauthenticated, Detail: "The token is not valid for this cluster. Get a new token."}
 }
 
 func refuse(format string, args ...any) error {

@@ -21,7 +21,7 @@ func TestReasonsDifferAndAnswersDoNot(t *testing.T) {
 			"signature":   good[:strings.LastIndex(good, ".")] + ".AAAA",
 		} {
 			err := verifyAfterFetch(a.verifier, token)
-			if err == nil || err.Error() != "unauthenticated: The token is not valid here; get a new one." {
+			if err == nil || err.Error() != "unauthenticated: The token is not valid for this cluster. Get a new token." {
 				t.Errorf("%s: the client gets %v", reason, err)
 			}
 			if !strings.Contains(Reason(err), reason) {
@@ -47,7 +47,7 @@ func TestRevocationAllowsForTheClockOfAProvider(t *testing.T) {
 
 		time.Sleep(61 * time.Second)
 		for _, token := range early {
-			wantRefused(t, a.verifier, token, "is void; get a new token from 2000-01-01T00:01:01Z on")
+			wantRefused(t, a.verifier, token, "has been revoked. Get a new token at 2000-01-01T00:01:01Z or later")
 		}
 		wantAccepted(t, a.verifier, l.customerToken(t), "MTLC0001")
 	})

@@ -28,7 +28,7 @@ type Signer struct{ signer jose.Signer }
 // dir/<name>.pub, which servers need to check them. The name begins with tokens.
 func CreateKey(authorityDir, dir, name string) error {
 	if !strings.HasPrefix(name, "tokens") || name != filepath.Base(name) {
-		return fmt.Errorf("the name %q: servers look for keys whose names begin with tokens", name)
+		return fmt.Errorf("invalid file name %q: servers only find keys whose names begin with tokens", name)
 	}
 	path := filepath.Join(authorityDir, name+".key")
 	private, err := readPrivateKey(path)
@@ -52,7 +52,7 @@ func readPrivateKey(path string) (ed25519.PrivateKey, error) {
 func LoadSigner(path string) (*Signer, error) {
 	private, err := readPrivateKey(path)
 	if err != nil {
-		return nil, fmt.Errorf("the key that signs tokens: %w", err)
+		return nil, fmt.Errorf("token-signing key: %w", err)
 	}
 	key := jose.JSONWebKey{Key: private, KeyID: keyID(private.Public().(ed25519.PublicKey))}
 	options := new(jose.SignerOptions).WithType("JWT")
@@ -87,9 +87,9 @@ func (s *Signer) Sign(identity Identity, lifetime time.Duration) (string, error)
 	}
 	subject := identity.Subject()
 	if _, ok := ParseSubject(subject); !ok || identity.Role == Nobody {
-		return "", fmt.Errorf("%q cannot have a token: name a user such as TORM2345 or TORC:48213, or an operator, auditor or "+
-			"monitor by up to 64 ASCII letters (no accents), digits, dots, hyphens, underscores and @, "+
-			"beginning with a letter or digit", subject)
+		return "", fmt.Errorf("cannot issue a token to %q: specify a user ID such as TORM2345 or TORC:48213, or the name of an "+
+			"operator, auditor or monitor, which has up to 64 ASCII letters (no accents), digits, dots, hyphens, underscores and "+
+			"@ signs, and begins with a letter or digit", subject)
 	}
 	now := time.Now()
 	claims := ownClaims{

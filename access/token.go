@@ -164,8 +164,8 @@ func verify(token string, issuers map[string]*issuer, now time.Time) (*verified,
 
 	issued, expires := content.moment("iat"), content.moment("exp")
 	if issued.IsZero() || expires.IsZero() || expires.Sub(issued) > dems.MaxTokenLifetime {
-		return nil, refuse("The token has to say in iat and exp when it was issued and when it ends, " +
-			"at most 90 days later; get another one.")
+		return nil, refuse("The token must have iat and exp claims, and must expire at most 90 days after it was issued. " +
+			"Get another token.")
 	}
 	identity, err := from.identity(content)
 	if err != nil {
@@ -194,7 +194,7 @@ func (i *issuer) identity(content claims) (Identity, error) {
 				return identity, nil
 			}
 		}
-		return Identity{}, refuse("The token's claims role and sub name no auditor, operator or monitor.")
+		return Identity{}, refuse("The token's role and sub claims do not identify an auditor, operator or monitor.")
 	}
 
 	user, err := i.userOf(content)
@@ -203,7 +203,7 @@ func (i *issuer) identity(content claims) (Identity, error) {
 	}
 	identity := UserIdentity(user)
 	if !slices.Contains(i.roles, identity.Role) {
-		return Identity{}, refuse("The token's issuer may not name a %s.", identity.Role)
+		return Identity{}, refuse("The token's issuer is not allowed to issue tokens for the %s role.", identity.Role)
 	}
 	return identity, nil
 }
@@ -213,7 +213,7 @@ func (i *issuer) userOf(content claims) (dems.UserID, error) {
 	if i.prefix == "" {
 		user, ok := parseExactly(strings.Trim(content.text(i.user), " \t\r\n"))
 		if !ok {
-			return user, refuse("The token's claim %s holds no user ID, such as TORC0001 or TORC:48213.", i.user)
+			return user, refuse("The token's %s claim does not contain a user ID, such as TORC0001 or TORC:48213.", i.user)
 		}
 		return user, nil
 	}
@@ -221,8 +221,8 @@ func (i *issuer) userOf(content claims) (dems.UserID, error) {
 	name := content.name(i.user)
 	user, ok := parseExactly(i.prefix + name)
 	if !ok || name == "" {
-		return user, refuse("The token's claim %s makes no user ID after %s; the part after the colon has 1 to %d "+
-			"of A-Z a-z 0-9 . _ - : |.", i.user, i.prefix, dems.MaxOwnNameBytes)
+		return user, refuse("The token's %s claim does not form a valid user ID with the prefix %s. "+
+			"The part after the colon must be 1 to %d characters from A-Z a-z 0-9 . _ - : |.", i.user, i.prefix, dems.MaxOwnNameBytes)
 	}
 	return user, nil
 }

@@ -189,10 +189,10 @@ func TestEveryChangedByte(t *testing.T) {
 			if other == token[i] {
 				continue
 			}
-			wantRefused(t, a.verifier, token[:i]+string([]byte{other})+token[i+1:], "not valid here")
+			wantRefused(t, a.verifier, token[:i]+string([]byte{other})+token[i+1:], "not valid for this cluster")
 		}
-		wantRefused(t, a.verifier, token[:i]+token[i+1:], "not valid here")
-		wantRefused(t, a.verifier, token[:i]+"\n"+token[i:], "not valid here")
+		wantRefused(t, a.verifier, token[:i]+token[i+1:], "not valid for this cluster")
+		wantRefused(t, a.verifier, token[:i]+"\n"+token[i:], "not valid for this cluster")
 	}
 }
 
@@ -239,13 +239,13 @@ func TestForgeries(t *testing.T) {
 	}
 	for name, test := range map[string]struct{ token, detail string }{
 		"none at all":               {"", "Authorization: Bearer"},
-		"alg none":                  {header(`{"alg":"none"}`), "not valid here"},
-		"alg none with a signature": {header(`{"alg":"none"}`) + good[strings.LastIndexByte(good, '.')+1:], "not valid here"},
-		"HS256 with the key":        {shared(key), "not valid here"},
-		"HS256 with the key's file": {shared(spki), "not valid here"},
-		"a key that it brings":      {embeddedToken, "not valid here"},
-		"another cluster's key":     {sign(t, other.signer, user(t, "TORM2345"), time.Hour), "not valid here"},
-		"another issuer":            {a.signClaims(t, map[string]any{"iss": "x", "sub": "TORM2345", "iat": now, "exp": now + 60}), "not valid here"},
+		"alg none":                  {header(`{"alg":"none"}`), "not valid for this cluster"},
+		"alg none with a signature": {header(`{"alg":"none"}`) + good[strings.LastIndexByte(good, '.')+1:], "not valid for this cluster"},
+		"HS256 with the key":        {shared(key), "not valid for this cluster"},
+		"HS256 with the key's file": {shared(spki), "not valid for this cluster"},
+		"a key that it brings":      {embeddedToken, "not valid for this cluster"},
+		"another cluster's key":     {sign(t, other.signer, user(t, "TORM2345"), time.Hour), "not valid for this cluster"},
+		"another issuer":            {a.signClaims(t, map[string]any{"iss": "x", "sub": "TORM2345", "iat": now, "exp": now + 60}), "not valid for this cluster"},
 		"no claims":                 {a.signClaims(t, nil), "iat and exp"},
 		"no end":                    {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": now}), "iat and exp"},
 		"no beginning":              {a.signClaims(t, map[string]any{"sub": "TORM2345", "exp": now + 60}), "iat and exp"},
@@ -254,11 +254,11 @@ func TestForgeries(t *testing.T) {
 		"an end out of range":       {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": now, "exp": 1e300}), "iat and exp"},
 		"expired":                   {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": 1.7e9, "exp": 1.7e9 + 60}), "expired at 2023-11-14T22:14:20Z"},
 		"from the future":           {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": 4e9, "exp": 4e9 + 60}), "valid from 2096-10-02T07:06:40Z"},
-		"not yet":                   {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": now, "nbf": now + 600, "exp": now + 900}), "valid from"},
-		"no user":                   {a.signClaims(t, map[string]any{"sub": "alice", "iat": now, "exp": now + 60}), "claim sub holds no user ID"},
+		"not yet":                   {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": now, "nbf": now + 600, "exp": now + 900}), "not valid until"},
+		"no user":                   {a.signClaims(t, map[string]any{"sub": "alice", "iat": now, "exp": now + 60}), "sub claim does not contain a user ID"},
 		"an unknown role":           {a.signClaims(t, map[string]any{"sub": "alice", "role": "root", "iat": now, "exp": now + 60}), "role and sub"},
 		"a name with a line feed":   {a.signClaims(t, map[string]any{"sub": "a\nb", "role": "operator", "iat": now, "exp": now + 60}), "role and sub"},
-		"too long":                  {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": now, "exp": now + 60, "x": strings.Repeat("x", maxTokenBytes)}), "not valid here"},
+		"too long":                  {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": now, "exp": now + 60, "x": strings.Repeat("x", maxTokenBytes)}), "not valid for this cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for range 2 { // the second time it may be known

@@ -145,7 +145,7 @@ func (v *Verifier) take(result fetched) {
 
 	err := result.err
 	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
-		err = fmt.Errorf("%w: name its CA with --issuers-ca-file", err)
+		err = fmt.Errorf("%w: pass its CA with --issuers-ca-file", err)
 	}
 	v.config.Logger.Warn("the keys of an identity provider cannot be fetched; those that are there stay",
 		"issuer", result.issuer.name, "keys", len(result.issuer.keys), "error", err)
@@ -201,7 +201,7 @@ func (v *Verifier) load() error {
 func (v *Verifier) readKeys() (map[string]ed25519.PublicKey, error) {
 	names, err := fs.Glob(os.DirFS(v.config.Dir), "tokens*.pub")
 	if err == nil && len(names) == 0 {
-		err = fmt.Errorf("no tokens*.pub in %s: copy tokens.pub there, which `demsd pki all` makes", v.config.Dir)
+		err = fmt.Errorf("no tokens*.pub in %s: copy tokens.pub there (`demsd pki all` creates it)", v.config.Dir)
 	}
 	keys := map[string]ed25519.PublicKey{}
 	for _, name := range names {
@@ -265,7 +265,7 @@ func (v *Verifier) Verify(token string) (Identity, error) { return v.VerifyAt(to
 // VerifyAt is Verify for servers that know the time better than their own clock.
 func (v *Verifier) VerifyAt(token string, now time.Time) (Identity, error) {
 	if token == "" {
-		return Identity{}, refuse("Say who is asking: send a token, as in Authorization: Bearer TOKEN.")
+		return Identity{}, refuse("The request has no token. Send one in the header Authorization: Bearer TOKEN.")
 	}
 	trust := v.trust.Load()
 	known := trust.known.get(token)
@@ -288,19 +288,19 @@ func (v *Verifier) current(token *verified, now time.Time) error {
 	revocations := *v.revocations.Load()
 	switch {
 	case !now.Before(token.identity.Expires):
-		return refuse("The token expired at %s; get a new one.", token.identity.Expires.UTC().Format(time.RFC3339))
+		return refuse("The token expired at %s. Get a new token.", token.identity.Expires.UTC().Format(time.RFC3339))
 	case token.from.After(now.Add(clockSkew)):
-		return refuse("The token is valid from %s on; use it then, or correct the clock of its issuer.",
+		return refuse("The token is not valid until %s. Wait until then, or correct its issuer's clock.",
 			token.from.UTC().Format(time.RFC3339))
 	case IsVoid(revocations, token.folded, token.identity.Issued.Add(-token.allowance)):
 		return token.void(revocations[token.folded].UTC())
 	case revocations == nil:
-		return &dems.Error{Code: dems.Unavailable, Detail: "This front end has just started, and no majority of " +
-			"the nodes has told it yet which tokens are void; ask again, or ask another front end."}
+		return &dems.Error{Code: dems.Unavailable, Detail: "This front end has just started, and has not yet learned from a " +
+			"majority of the nodes which tokens are revoked. Retry, or use another front end."}
 	}
 	if v.config.Cities != nil && token.identity.User != (dems.UserID{}) {
 		if cities, known := v.config.Cities(); known && !cities.Has(token.identity.User.City) {
-			return refuse("The token names %s, and this cluster has no such city; it has %s.", token.subject, cities)
+			return refuse("The token identifies %s, but this cluster has no such city. Its cities are %s.", token.subject, cities)
 		}
 	}
 	return nil
@@ -308,10 +308,10 @@ func (v *Verifier) current(token *verified, now time.Time) error {
 
 // void returns the refusal of a token whose subject was revoked at that moment.
 func (t *verified) void(revoked time.Time) error {
-	advice := "get a new token"
+	advice := "Get a new token"
 	if t.allowance > 0 {
 		from := revoked.Add(t.allowance + time.Second - 1).Truncate(time.Second) // providers write whole seconds
-		advice += " from " + from.Format(time.RFC3339) + " on, because the clock of its issuer may be ahead"
+		advice += " at " + from.Format(time.RFC3339) + " or later, because its issuer's clock may be ahead"
 	}
-	return refuse("Everything issued to %s before %s is void; %s.", t.subject, revoked.Format(time.RFC3339), advice)
+	return refuse("Everything issued to %s before %s has been revoked. %s.", t.subject, revoked.Format(time.RFC3339), advice)
 }

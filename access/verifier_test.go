@@ -101,7 +101,7 @@ func TestKeyRotation(t *testing.T) {
 		old := sign(t, a.signer, user(t, "TORM2345"), time.Hour)
 		second := a.addKey(t, "tokens-2")
 		fresh := sign(t, second, user(t, "TORM2345"), time.Hour)
-		wantRefused(t, a.verifier, fresh, "not valid here")
+		wantRefused(t, a.verifier, fresh, "not valid for this cluster")
 		waitForReload()
 		for _, token := range []string{old, fresh} {
 			if _, err := a.verifier.Verify(token); err != nil {
@@ -112,7 +112,7 @@ func TestKeyRotation(t *testing.T) {
 			t.Fatal(err)
 		}
 		waitForReload()
-		wantRefused(t, a.verifier, old, "not valid here")
+		wantRefused(t, a.verifier, old, "not valid for this cluster")
 		if _, err := a.verifier.Verify(fresh); err != nil {
 			t.Error(err)
 		}

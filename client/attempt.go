@@ -156,7 +156,7 @@ func (c *Client) exchange(ctx context.Context, endpoint string, r *request) (*re
 		return nil, unreachable(endpoint, err, true)
 	case len(body) > most:
 		return nil, &failure{err: &Error{Code: dems.Internal, Status: answer.StatusCode,
-			Detail: fmt.Sprintf("The answer has more than the %d bytes that this client reads.", most)}}
+			Detail: fmt.Sprintf("The response is larger than this client's limit of %d bytes.", most)}}
 	case success:
 		return r.receive(&response{endpoint: endpoint, header: answer.Header, body: body})
 	}
@@ -193,8 +193,8 @@ func (c *Client) nameProxy(question *http.Request, failed *failure) *failure {
 	name := proxy.Of(c.http.Transport, question)
 	if name != "" {
 		failed.err.Err = proxy.Explain(c.http.Transport, question, failed.err.Err)
-		failed.err.Detail = fmt.Sprintf("No front end answers through the proxy %s; check the proxy and the "+
-			"endpoints, or HTTP_PROXY, HTTPS_PROXY and NO_PROXY.", name)
+		failed.err.Detail = fmt.Sprintf("No front end can be reached through the proxy %s. "+
+			"Check the proxy and the endpoints, or the variables HTTP_PROXY, HTTPS_PROXY and NO_PROXY.", name)
 	}
 	return failed
 }
@@ -236,7 +236,7 @@ func (c *Client) question(ctx context.Context, endpoint string, r *request) (*ht
 		token, err := c.config.Token(r.user)
 		unprintable := func(r rune) bool { return r <= ' ' || r > '~' }
 		if err == nil && (token == "" || strings.ContainsFunc(token, unprintable)) {
-			err = errors.New("it is empty, or holds characters that a header cannot")
+			err = errors.New("it is empty, or contains characters that are not allowed in a header")
 		}
 		question.Header.Set("Authorization", "Bearer "+token)
 		return question, err
@@ -253,12 +253,12 @@ func unreachable(endpoint string, err error, uncertain bool) *failure {
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		late, err = wrapped.Timeout(), wrapped.Err // without the method and the URL, which are known
 	}
-	detail := "No front end can be reached; check the endpoints and that a front end runs there."
+	detail := "No front end can be reached. Check the endpoints, and that a front end is running there."
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		detail = "No front end answered in time; look at the cluster, or allow more time."
+		detail = "No front end responded in time. Check the cluster status, or increase the timeout."
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		detail = "The answer broke off; ask again, and check the front ends and any proxy before them."
+		detail = "The response was cut off. Retry, and check the front ends and any proxy in front of them."
 	}
 	return &failure{again: later, uncertain: uncertain, refused: !uncertain && !late, err: &Error{
 		Code: dems.Unavailable, Detail: detail, Err: fmt.Errorf("%s: %w", endpoint, err),
@@ -269,15 +269,14 @@ func unreachable(endpoint string, err error, uncertain bool) *failure {
 // status from 502 to 504, and a success in an unknown form may still be a success.
 func notDEMS(endpoint string, status int, mediaType string) *failure {
 	failed := &failure{again: elsewhere, uncertain: status/100 == 2 || status/100 == 5, err: &Error{
-		Code: dems.Unavailable, Status: status, Detail: "There is no DEMS front end at this address; check the " +
-			"endpoints.",
-		Err: fmt.Errorf("%s: the answer is not a front end's: status %d, content type %q", endpoint, status, mediaType),
+		Code: dems.Unavailable, Status: status, Detail: "There is no DEMS front end at this address. Check the endpoints.",
+		Err: fmt.Errorf("%s: the response is not from a front end: status %d, content type %q", endpoint, status, mediaType),
 	}}
 	if status/100 == 5 {
 		failed.again = later
 	}
 	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout {
-		failed.err.Detail = "A proxy at this address reaches no DEMS front end; check the front ends behind it."
+		failed.err.Detail = "The proxy at this address cannot reach a DEMS front end. Check the front ends behind it."
 	}
 	return failed
 }
@@ -293,10 +292,10 @@ func judgeProblem(answer *http.Response, body []byte) *failure {
 	switch {
 	case !known:
 		code, unknownCode = codeOfStatus(answer.StatusCode), problem.Code
-		problem.Detail = cmp.Or(problem.Detail, problem.Title, "The front end gives no reason.")
+		problem.Detail = cmp.Or(problem.Detail, problem.Title, "The front end did not give a reason.")
 	case code == dems.OK:
 		known, code = false, dems.Internal
-		problem.Detail = fmt.Sprintf("The front end refuses with the code ok (%s); look at its log.", problem.Detail)
+		problem.Detail = fmt.Sprintf("The front end returned an error with the code ok (%s). Check its log.", problem.Detail)
 	}
 	failed := &failure{err: &Error{
 		Code: code, Status: answer.StatusCode, Detail: problem.Detail, Sequence: problem.Sequence,

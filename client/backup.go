@@ -133,7 +133,7 @@ func viewOf(contents *backup.Contents) *BackupView {
 // checkFree returns an error if a file has the name already and must not be replaced.
 func checkFree(path string, overwrite bool) error {
 	if path == "" {
-		return errors.New("the name of the backup is empty: name a file")
+		return errors.New("the backup's file name is empty: specify a file")
 	}
 	info, err := os.Lstat(path)
 	switch {
@@ -142,9 +142,9 @@ func checkFree(path string, overwrite bool) error {
 	case err != nil:
 		return notWritten(err)
 	case !info.Mode().IsRegular():
-		return fmt.Errorf("%s is no file: choose another name for the backup", path)
+		return fmt.Errorf("%s is not a regular file: choose another name for the backup", path)
 	case !overwrite:
-		return fmt.Errorf("%s: %w: choose another name, or have it overwritten", path, fs.ErrExist)
+		return fmt.Errorf("%s: %w: choose another name, or allow it to be overwritten", path, fs.ErrExist)
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ type saving struct {
 	err     error // about the file: asking again does not help
 }
 
-var errStalled = errors.New("nothing arrives")
+var errStalled = errors.New("no data is arriving")
 
 // run asks front ends until one has sent a whole backup.
 func (s *saving) run(ctx context.Context) (*BackupView, error) {
@@ -197,7 +197,7 @@ func (s *saving) run(ctx context.Context) (*BackupView, error) {
 		return nil, notWritten(s.err)
 	}
 	if failed, ok := errors.AsType[*Error](err); ok && failed.Status == 0 && errors.Is(context.Cause(ctx), errStalled) {
-		failed.Detail = fmt.Sprintf("Nothing of a backup came for %v; look at the cluster, or allow more time.",
+		failed.Detail = fmt.Sprintf("No backup data arrived for %v. Check the cluster status, or increase the timeout.",
 			timeout)
 	}
 	return s.view, err
@@ -212,7 +212,7 @@ func (s *saving) take(endpoint string, answer *http.Response) *failure {
 	}
 	failed := &failure{again: later, err: &Error{
 		Code: dems.Unavailable, Err: fmt.Errorf("%s: %w", endpoint, err),
-		Detail: "The backup arrived damaged or incomplete, and nothing was saved; look at the cluster's status, and ask again.",
+		Detail: "The backup arrived damaged or incomplete, so nothing was saved. Check the cluster status, then try again.",
 	}}
 	if s.broken++; s.broken >= maxBroken || s.err != nil {
 		failed.again = never

@@ -180,7 +180,7 @@ func TestFailedBackupLeavesNoFile(t *testing.T) {
 	s.inBubble(t, func(t *testing.T) {
 		_, err := s.SaveBackup(t.Context(), path, client.SaveOptions{})
 		wantError(t, err, dems.Unavailable)
-		if !strings.Contains(err.Error(), "Nothing of a backup came for 300ms") {
+		if !strings.Contains(err.Error(), "No backup data arrived for 300ms") {
 			t.Error(err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
@@ -194,7 +194,7 @@ func TestFailedBackupLeavesNoFile(t *testing.T) {
 func TestBackupWithoutAName(t *testing.T) {
 	s := start(t, "", 1, nil)
 	s.frontEnds[0].Fault(fakecluster.Hang) // it is not even asked
-	if _, err := s.SaveBackup(t.Context(), "", client.SaveOptions{}); err == nil || !strings.Contains(err.Error(), "name a file") {
+	if _, err := s.SaveBackup(t.Context(), "", client.SaveOptions{}); err == nil || !strings.Contains(err.Error(), "specify a file") {
 		t.Error(err)
 	}
 }

@@ -37,7 +37,7 @@ func (a *BatchAnswer) Result() (*Result, error) {
 	if err != nil {
 		return nil, &Error{
 			Code: dems.Internal, Status: a.Status, Sequence: a.Sequence, Key: a.Key, Endpoint: a.Endpoint, Err: err,
-			Detail: "The operation was done, but Body is not a result that this client reads.",
+			Detail: "The operation succeeded, but this client cannot decode the result in Body.",
 		}
 	}
 	return result, nil
@@ -73,7 +73,7 @@ func (c *Client) BatchLines(ctx context.Context, lines io.Reader) iter.Seq2[Batc
 const sourceTimeout = time.Second
 
 // errLeft means that the caller has left the loop over the answers.
-var errLeft = errors.New("the caller takes no more answers")
+var errLeft = errors.New("the caller stopped reading responses")
 
 // batch is one call of Batch or BatchLines. Its fields belong to the caller's goroutine.
 type batch struct {
@@ -205,7 +205,7 @@ func (b *batch) giveUp(ctx context.Context, last *Error) *Error {
 func (b *batch) record(ctx context.Context, entry *logEntry, err error) {
 	failed, _ := errors.AsType[*Error](err)
 	if err == errLeft {
-		failed = &Error{Code: dems.Indeterminate, Detail: fmt.Sprintf("Stopped after %d answers.", b.answered)}
+		failed = &Error{Code: dems.Indeterminate, Detail: fmt.Sprintf("Stopped after %d responses.", b.answered)}
 	}
 
 	counts := &Reply{Body: fmt.Appendf(nil, `{"answered":%d,"refused":%d}`, b.answered, b.refused)}

@@ -158,7 +158,7 @@ func (a *batchAttempt) readAnswers(ctx context.Context, response io.Reader) *fai
 		*line = answerLine{}
 		err := json.Unmarshal(lines.Bytes(), line, jsontext.AllowDuplicateNames(true))
 		if err != nil || line.Line != count+1 {
-			err = cmp.Or(context.Cause(ctx), lines.Err(), err, fmt.Errorf("answer %d is missing", count+1))
+			err = cmp.Or(context.Cause(ctx), lines.Err(), err, fmt.Errorf("response %d is missing", count+1))
 			return unreachable(a.endpoint, err, true)
 		}
 		if failed := a.take(line); failed != nil {
@@ -189,7 +189,7 @@ func (a *batchAttempt) take(line *answerLine) *failure {
 		failed := judgeProblem(&http.Response{StatusCode: line.Status}, line.Body)
 		switch {
 		case failed == nil:
-			return unreachable(a.endpoint, fmt.Errorf("answer %d is neither a result nor a problem", line.Line), true)
+			return unreachable(a.endpoint, fmt.Errorf("response %d is neither a result nor an error", line.Line), true)
 		case line.Status == http.StatusUnauthorized:
 			failed.again = later // Config.Token may have a new one
 			return failed
@@ -201,7 +201,7 @@ func (a *batchAttempt) take(line *answerLine) *failure {
 
 	asks, wasSent := a.body.remove()
 	if !wasSent {
-		return unreachable(a.endpoint, errors.New("there are more answers than lines"), true)
+		return unreachable(a.endpoint, errors.New("there are more responses than request lines"), true)
 	}
 	answer.Line, answer.Key = asks.number, asks.key
 	a.answered++

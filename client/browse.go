@@ -26,7 +26,8 @@ type EventPage struct {
 // A page is longer than the limit if it would end with an event whose key Next cannot hold.
 func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, error) {
 	if browse.Subject != dems.BrowseEvents {
-		return nil, &Error{Code: dems.MalformedRequest, Detail: "Browse returns events; call Plans, GetPlan or Places."}
+		return nil, &Error{Code: dems.MalformedRequest, Detail: "Browse only returns events. For seating plans and seats, call " +
+			"Plans, GetPlan or Places."}
 	}
 
 	query := url.Values{"limit": {strconv.Itoa(cmp.Or(browse.Limit, dems.DefaultPage))}}

@@ -51,7 +51,7 @@ func parseType(name string) (dems.EventKey, error) {
 	ofType, valid := catalogue.ParseType(name)
 	if !valid {
 		return dems.EventKey{}, &Error{Code: dems.InvalidEventType, Detail: fmt.Sprintf(
-			"%.40q is not valid: the name of a type has 2 to %d letters and digits.", name, dems.MaxTypeNameBytes)}
+			"%.40q is not valid: a type name must consist of 2 to %d letters and digits.", name, dems.MaxTypeNameBytes)}
 	}
 	return ofType, nil
 }
@@ -88,7 +88,7 @@ func (c *Client) putSettings(ctx context.Context, body any) (*SettingsView, erro
 // without one the city must exist. It is for operators, and safe to repeat.
 func (c *Client) PutCityZone(ctx context.Context, city dems.City, name, zone string) (*CityChange, error) {
 	if !utf8.ValidString(zone) {
-		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf("The zone %.64q is not UTF-8.", zone)}
+		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf("The time zone %.64q is not valid UTF-8.", zone)}
 	}
 
 	body := map[string]string{"zone": zone}

@@ -84,7 +84,7 @@ func (c *Client) RemoveNode(ctx context.Context, id cluster.NodeID) (*NodeChange
 func (c *Client) changeNode(ctx context.Context, method string, id cluster.NodeID, body any) (*NodeChange, error) {
 	if !cluster.ValidName(string(id)) { // it must not become a part of an address
 		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
-			"%.40q is no node ID; use 1 to 32 of a-z, 0-9 and hyphen, beginning with a letter.", string(id))}
+			"%.40q is not a valid node ID. Use 1 to 32 lowercase letters, digits and hyphens, beginning with a letter.", string(id))}
 	}
 
 	r := &request{method: method, path: "/v1/cluster/nodes/" + string(id), body: body}
@@ -100,10 +100,10 @@ func (c *Client) PutCity(ctx context.Context, city dems.City, name string) (*Cit
 
 func (c *Client) putCity(ctx context.Context, city dems.City, body map[string]string) (*CityChange, error) {
 	if !city.Valid() {
-		return nil, &Error{Code: dems.MalformedRequest, Detail: "A city is three letters, as in VAN."}
+		return nil, &Error{Code: dems.MalformedRequest, Detail: "A city must be three letters, such as VAN."}
 	}
 	if name := body["name"]; !utf8.ValidString(name) { // the encoder would replace its bytes without a word
-		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf("The name %.64q is not UTF-8.", name)}
+		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf("The name %.64q is not valid UTF-8.", name)}
 	}
 
 	r := &request{method: http.MethodPut, path: "/v1/cities/" + city.String(), body: body}
@@ -141,6 +141,6 @@ func explainOlderParameter(err error, name string) error {
 
 func olderFrontEnd(failed *Error, code dems.Code) error {
 	return &Error{Code: code, Status: failed.Status, Endpoint: failed.Endpoint, Key: failed.Key, Detail: fmt.Sprintf(
-		"The front end at %s does not know this request. Run the new version on every node and front end, "+
-			"then demsctl cluster upgrade --yes.", failed.Endpoint)}
+		"The front end at %s does not support this request. Run the new version on every node and front end, then run demsctl "+
+			"cluster upgrade --yes.", failed.Endpoint)}
 }

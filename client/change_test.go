@@ -92,7 +92,7 @@ func TestOlderFrontEndIsNamed(t *testing.T) {
 
 func TestFrontEndWithoutOnSaleIsNamed(t *testing.T) {
 	for detail, want := range map[string]dems.Code{
-		`There is an unknown query parameter "onSale"; /openapi.json lists the parameters.`: dems.UpgradeRequired, // as 0.6.0 says
+		`There is an unknown query parameter "onSale". See /openapi.json for the valid parameters.`: dems.UpgradeRequired, // as 0.6.0 says
 		"limit is from 1 to 1000.": dems.MalformedRequest,
 	} {
 		frontEnd := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

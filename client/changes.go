@@ -146,7 +146,8 @@ func (c *Client) newFeed(query ChangesQuery) (*feed, error) {
 	if query.Bookmark != "" {
 		position, _, ok := bookmark.Parse(query.Bookmark)
 		if !ok {
-			return nil, &Error{Code: dems.MalformedRequest, Detail: "The bookmark is not one of a page or an export."}
+			return nil, &Error{Code: dems.MalformedRequest, Detail: "The bookmark is not valid. Use one that came from a page of " +
+				"changes or from an export."}
 		}
 		query.After = &position
 	}
@@ -250,8 +251,8 @@ func (f *feed) checkCluster(answer *http.Response) *failure {
 
 	return &failure{err: &Error{
 		Code: dems.HistoryGone, Status: answer.StatusCode, Err: ErrClusterChanged,
-		Detail: fmt.Sprintf("The position belongs to the cluster %s, and this is %s; check the endpoints or, "+
-			"after a restore, begin again with an export.", f.query.Cluster, named),
+		Detail: fmt.Sprintf("The position belongs to the cluster %s, but this cluster is %s. Check the endpoints. "+
+			"If the cluster was restored from a backup, start again from an export.", f.query.Cluster, named),
 	}}
 }
 
@@ -294,9 +295,9 @@ func checkWhole(header http.Header, body []byte) error {
 
 	switch {
 	case err == nil && lines < announced:
-		return fmt.Errorf("the page was cut after %d of %d changes: %w", lines, announced, io.ErrUnexpectedEOF)
+		return fmt.Errorf("the page was cut off after %d of %d changes: %w", lines, announced, io.ErrUnexpectedEOF)
 	case len(body) > 0 && body[len(body)-1] != '\n':
-		return fmt.Errorf("the page was cut within a change: %w", io.ErrUnexpectedEOF)
+		return fmt.Errorf("the page was cut off in the middle of a change: %w", io.ErrUnexpectedEOF)
 	}
 	return nil
 }
@@ -318,7 +319,7 @@ func (p *ChangePage) decode(body []byte, after *dems.Position) error {
 	}
 
 	if after != nil && p.Position.Compare(*after) < 0 {
-		return fmt.Errorf("the position %s lies before %s", p.Position, after)
+		return fmt.Errorf("the position %s is before %s", p.Position, after)
 	}
 	return nil
 }
@@ -327,7 +328,7 @@ func (p *ChangePage) decode(body []byte, after *dems.Position) error {
 func placeOf(header http.Header) (cluster string, position dems.Position, err error) {
 	cluster = header.Get("Dems-Cluster")
 	if cluster == "" || position.UnmarshalText([]byte(header.Get("Dems-Position"))) != nil {
-		return "", position, errors.New("the header Dems-Cluster or Dems-Position is missing or wrong")
+		return "", position, errors.New("the Dems-Cluster or Dems-Position header is missing or invalid")
 	}
 	return cluster, position, nil
 }
@@ -345,6 +346,7 @@ func bookmarkOf(header http.Header, position dems.Position) string {
 func unreadable(endpoint string, cause error) *failure {
 	return &failure{again: elsewhere, err: &Error{
 		Code: dems.Internal, Status: http.StatusOK, Err: fmt.Errorf("%s: %w", endpoint, cause),
-		Detail: "The answer cannot be read; use a client of the front end's version, and let proxies pass headers on.",
+		Detail: "The response cannot be read. Use a client of the same version as the front end, and make sure that proxies " +
+			"forward all headers.",
 	}}
 }

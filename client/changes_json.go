@@ -79,7 +79,7 @@ func (b *changeBody) field(name string) any {
 func (b *changeBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	token, err := decoder.ReadToken()
 	if err == nil && token.Kind() != '{' {
-		return errors.New("a change is an object")
+		return errors.New("a change must be a JSON object")
 	}
 
 	for err == nil {
@@ -249,7 +249,7 @@ func ReadChange(data []byte) (dems.Change, Unknown, error) {
 		}
 	}
 	if body.op == "" {
-		return dems.Change{}, nil, errors.New("a change names no operation")
+		return dems.Change{}, nil, errors.New("a change has no operation")
 	}
 
 	body.complete()

@@ -75,7 +75,7 @@ func DefaultConfig() Config {
 func (c Config) Validate() error {
 	var wrong []error
 	if len(c.Endpoints) == 0 {
-		wrong = append(wrong, errors.New("client: no endpoint; give the URL of a front end"))
+		wrong = append(wrong, errors.New("client: no endpoint; specify the URL of a front end"))
 	}
 	for _, endpoint := range c.Endpoints {
 		if _, err := normalEndpoint(endpoint); err != nil {
@@ -86,7 +86,7 @@ func (c Config) Validate() error {
 		wrong = append(wrong, errors.New("client: the user is not a well-formed user ID"))
 	}
 	if min(c.Timeout, c.AttemptTimeout, c.MinBackoff) < 0 {
-		wrong = append(wrong, errors.New("client: a time is negative"))
+		wrong = append(wrong, errors.New("client: a duration is negative"))
 	}
 	return errors.Join(wrong...)
 }
@@ -174,11 +174,11 @@ func normalEndpoint(endpoint string) (string, error) {
 	endpoint = strings.TrimSpace(endpoint) // lists are written with blanks after the commas, too
 	parsed, err := url.Parse(endpoint)
 	if err != nil || parsed.Host == "" || (parsed.Scheme != "http" && parsed.Scheme != "https") {
-		return "", fmt.Errorf("endpoint %q: write a URL with http or https and a host, as in http://127.0.0.1:8080",
+		return "", fmt.Errorf("endpoint %q: use an http or https URL with a host, such as http://127.0.0.1:8080",
 			endpoint)
 	}
 	if parsed.User != nil || parsed.RawQuery != "" || parsed.Fragment != "" {
-		return "", fmt.Errorf("endpoint %q: a front end's URL has no user, query or fragment", endpoint)
+		return "", fmt.Errorf("endpoint %q: a front end's URL must not have a user, query or fragment", endpoint)
 	}
 	return strings.TrimRight(endpoint, "/"), nil
 }

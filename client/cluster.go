@@ -63,7 +63,7 @@ func (c *Client) Incidents(ctx context.Context, from uint64) (*IncidentList, err
 func (c *Client) ReplaceNode(ctx context.Context, id cluster.NodeID) (*Replacing, error) {
 	if !cluster.ValidName(string(id)) { // it must not become a part of an address
 		return nil, &Error{Code: dems.NotFound,
-			Detail: fmt.Sprintf("There is no node %.40q; look at the cluster for the nodes.", string(id))}
+			Detail: fmt.Sprintf("There is no node %.40q. The cluster status lists the nodes.", string(id))}
 	}
 	return fetch[Replacing](ctx, c, &request{method: http.MethodPost,
 		path: "/v1/cluster/nodes/" + string(id) + "/replace", once: true})
@@ -75,7 +75,7 @@ func (c *Client) ReplaceNode(ctx context.Context, id cluster.NodeID) (*Replacing
 func (c *Client) InjectFault(ctx context.Context, id cluster.NodeID, fault cluster.Fault) (*Injected, error) {
 	if (fault.Delay%time.Millisecond + fault.Jitter%time.Millisecond + fault.Lasts%time.Millisecond) != 0 {
 		return nil, &Error{Code: dems.MalformedRequest,
-			Detail: "Delays, and how long a fault lasts, are in whole milliseconds."}
+			Detail: "A fault's delays and duration must be whole milliseconds."}
 	}
 	return fetch[Injected](ctx, c, &request{method: http.MethodPost, path: "/v1/faults", body: fault.Body(id),
 		once: true})
@@ -110,7 +110,7 @@ func (c *Client) Revocations(ctx context.Context) (*RevocationList, error) {
 // the log. First is greater than from if the records between them were trimmed or lost.
 func (c *Client) CityLog(ctx context.Context, city dems.City, from uint64) (*CityLogPage, error) {
 	if !city.Valid() {
-		return nil, &Error{Code: dems.MalformedRequest, Detail: "A city is three letters, as in TOR."}
+		return nil, &Error{Code: dems.MalformedRequest, Detail: "A city must be three letters, such as TOR."}
 	}
 	r := &request{method: http.MethodGet, path: fmt.Sprintf("/v1/logs/%s?from=%d", city, from), accept: linesType,
 		decode: checkLogEnd}
@@ -130,8 +130,8 @@ func (c *Client) CityLog(ctx context.Context, city dems.City, from uint64) (*Cit
 	}
 	if page.First < from && len(page.Records) > 0 {
 		return nil, &Error{Code: dems.Internal, Status: http.StatusOK, Endpoint: answer.endpoint,
-			Detail: fmt.Sprintf("Records from %d were asked for and records from %d came; use a client of the front "+
-				"end's version.", from, page.First)}
+			Detail: fmt.Sprintf("The client requested records starting at %d, but received records starting at %d. "+
+				"Use a client of the same version as the front end.", from, page.First)}
 	}
 	return page, nil
 }

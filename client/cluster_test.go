@@ -243,7 +243,7 @@ func TestNonIdempotentRequestsAreNotRepeated(t *testing.T) {
 					if dems.CodeOf(err) != test.want {
 						t.Errorf("got %v, want %s", err, test.want)
 					}
-					if test.want == dems.Indeterminate && test.codes == nil && !strings.Contains(err.Error(), "look at the cluster before you ask again") {
+					if test.want == dems.Indeterminate && test.codes == nil && !strings.Contains(err.Error(), "Check the cluster status before you retry") {
 						t.Errorf("the error does not say what to do: %v", err)
 					}
 					if sent := len(s.frontEnds[0].Requests()) + len(s.frontEnds[1].Requests()); sent != test.requests {

@@ -10,14 +10,18 @@ import (
 )
 
 const (
-	wrongTarget = "The target of a removal has a type and an ID, and is in the same city. Only rebooking has one."
+	wrongTarget = "The target event for a removal must have a type and an ID, and be in the same city. " +
+		"A target is allowed only when rebooking."
 
-	wrongExtension = "Details are for addEvent, preconditions for writes of events and orders, a target for removals, " +
-		"seats and a category for booking, holding and waiting, and places for booking and holding; leave them out."
+	wrongExtension = "The command has a field that its operation does not accept. " +
+		"Details are only for addEvent, preconditions for writing events and orders, a target for removing an event, seats and a " +
+		"category for booking, holding and joining a waiting list, and places for booking and holding."
 
-	wrongItems  = "An order has 1 to 20 items with 100 seats at most in all, and each event and category once."
-	wrongTypes  = "Only the items of an order have ticket types: one or none for each seat, of up to 32 characters."
-	wrongPlanID = "The ID of a plan is a city, a colon and 1 to 64 of a-z 0-9 . _ - as in TOR:main."
+	wrongItems = "An order must have 1 to 20 items with at most 100 seats in total, and each combination of event and category " +
+		"can appear only once."
+	wrongTypes  = "Only the items of an order can have ticket types. Each seat can have at most one type, of up to 32 characters."
+	wrongPlanID = "A seating plan ID must be a city, a colon and a name, such as TOR:main. " +
+		"The name must be 1 to 64 characters from a-z 0-9 . _ -"
 )
 
 // explainRefusal returns the error for a command that is not well-formed. It names the wrong parameter.

@@ -79,7 +79,7 @@ func (e *exporting) take(endpoint string, answer *http.Response) *failure {
 
 	failed := &failure{again: later, err: &Error{
 		Code: dems.Unavailable, Status: answer.StatusCode, Err: fmt.Errorf("%s: %w", endpoint, err),
-		Detail: "The export arrived damaged or incomplete; discard it and ask again.",
+		Detail: "The export arrived damaged or incomplete. Discard it and try again.",
 	}}
 	if e.Lines > 0 {
 		failed.again = never

@@ -219,7 +219,7 @@ func fetch[T any, A answer[T]](ctx context.Context, c *Client, r *request) (*T, 
 		return nil, &Error{
 			Code: dems.Internal, Status: http.StatusOK, Sequence: reply.Sequence, Key: r.key,
 			Endpoint: came.endpoint, Err: wrong,
-			Detail: "The operation was done, but its answer cannot be read; use a client of the front end's version.",
+			Detail: "The operation succeeded, but its response cannot be read. Use a client of the same version as the front end.",
 		}
 	}
 	return decoded, nil

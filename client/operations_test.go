@@ -145,8 +145,8 @@ func TestRefusalNamesTheWrongParameter(t *testing.T) {
 	s := start(t, "TORM0001", 1, nil)
 	event, customer := eventKey(t, dems.Seminar, "TORM100519"), userID(t, "TORC0001")
 	for want, command := range map[string]dems.Command{
-		"place is one place": {Op: dems.ReseatTicket, Event: event, Party: dems.Party{Ticket: 1}, Place: "7"},
-		"fromOrder names another order": {
+		"place must be a single seat number": {Op: dems.ReseatTicket, Event: event, Party: dems.Party{Ticket: 1}, Place: "7"},
+		"fromOrder must identify another order": {
 			Op: dems.PutOrder, Customer: customer, Party: dems.Party{OrderID: "cart"},
 			Items: &[]dems.Item{{Event: event, Seats: 1}}, FromOrder: &dems.OrderKey{Customer: customer},
 		},

@@ -99,7 +99,7 @@ type heldState bool
 // UnmarshalText accepts held.
 func (s *heldState) UnmarshalText(text []byte) error {
 	if string(text) != dems.Held.String() {
-		return fmt.Errorf("%.40q is not a state that a request can name", text)
+		return fmt.Errorf("%.40q is not a valid state for a request", text)
 	}
 
 	*s = true

@@ -63,13 +63,13 @@ func TestMalformedOrdersAreExplained(t *testing.T) {
 		return err
 	}
 
-	const wrongList = `100 seats at most in all, as in [{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}].`
+	const wrongList = `at most 100 seats in total, such as [{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}].`
 	for _, test := range []struct {
 		err  error
 		want string
 	}{
-		{put("..", 0, good), "must not consist of dots alone."},
-		{put("o", dems.MaxShopHoldSeconds+1, good), "1209600 for shops and managers; without it the order is booked."},
+		{put("..", 0, good), "must not consist only of dots."},
+		{put("o", dems.MaxShopHoldSeconds+1, good), "1209600 for shops and managers. To book the order, omit it."},
 		{put("o", 0), wrongList},
 		{put("o", 0, good, dems.Item{Event: gala, Seats: 41, Category: "a"}), wrongList},
 		{put("o", 0, good, good), "category once. (items[1])"},

@@ -108,7 +108,7 @@ func giveUp(ctx context.Context, r *request, last *Error, uncertain bool) *Error
 	if last == nil {
 		return &Error{
 			Code: dems.Unavailable, Key: r.key, Err: context.Cause(ctx),
-			Detail: "The operation was stopped before it was sent; send it again.",
+			Detail: "The operation was stopped before it was sent. Send it again.",
 		}
 	}
 	if !r.mutates() || !uncertain || last.Code == dems.Indeterminate || last.Code == dems.NoMajority ||
@@ -119,11 +119,11 @@ func giveUp(ctx context.Context, r *request, last *Error, uncertain bool) *Error
 	if unknown.Err == nil {
 		unknown.Err = last
 	}
-	unknown.Detail = "No definite answer came in time and the operation may have been applied; ask again with the " +
-		"same idempotency key to learn the outcome."
+	unknown.Detail = "No definite response arrived in time, so the operation may have been applied. " +
+		"To find out, retry it with the same idempotency key."
 	if r.key == "" {
-		unknown.Detail = "No definite answer came in time and it may have been done; look at the cluster before you " +
-			"ask again."
+		unknown.Detail = "No definite response arrived in time, so the operation may have been applied. " +
+			"Check the cluster status before you retry."
 	}
 	return unknown
 }

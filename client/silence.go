@@ -27,7 +27,7 @@ func (c *Client) attemptWatched(ctx context.Context, endpoint string, r *request
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	alarm := time.AfterFunc(r.quiet+patience, func() {
-		cancel(fmt.Errorf("nothing arrives: %w", context.DeadlineExceeded))
+		cancel(fmt.Errorf("no data is arriving: %w", context.DeadlineExceeded))
 	})
 	defer alarm.Stop()
 

@@ -42,7 +42,7 @@ func TokensFromEnvironment(getenv func(string) string) (func(dems.UserID) (strin
 	case token+file == "":
 		return SignedTokens(key, input.Trim(getenv("USER")))
 	}
-	return nil, errors.New("DEMS_TOKEN, DEMS_TOKEN_FILE and DEMS_KEY contradict each other: set one of them")
+	return nil, errors.New("DEMS_TOKEN, DEMS_TOKEN_FILE and DEMS_KEY contradict each other: set only one of them")
 }
 
 var (
@@ -60,11 +60,11 @@ func parseToken(source, text string) (string, error) {
 	case token == "":
 		return "", fmt.Errorf("%s is empty", source)
 	case strings.HasPrefix(token, "-----BEGIN"):
-		return "", fmt.Errorf("%s holds a key or a certificate, not a token; name a tokens.key in DEMS_KEY", source)
+		return "", fmt.Errorf("%s contains a key or a certificate, not a token; to use a tokens.key file, set DEMS_KEY", source)
 	case strings.ContainsRune(token, 0):
-		return "", fmt.Errorf("%s holds NUL bytes, as UTF-16 without a byte order mark does; save it as UTF-8", source)
+		return "", fmt.Errorf("%s contains NUL bytes, so it may be UTF-16 without a byte order mark; save it as UTF-8", source)
 	case !bearerToken.MatchString(token):
-		return "", fmt.Errorf("%s must hold one token on one line, and nothing else", source)
+		return "", fmt.Errorf("%s must contain one token on one line, and nothing else", source)
 	}
 	return token, nil
 }

@@ -55,7 +55,7 @@ func TestTokensFromEnvironment(t *testing.T) {
 		{[]string{"DEMS_TOKEN_FILE", file}, "from.a.file", ""},
 		{[]string{"DEMS_KEY", key, "USER", "alice"}, "operator/alice", ""},
 		{[]string{"DEMS_KEY", key, "USER", "a b"}, "operator/demsctl", ""},
-		{[]string{"DEMS_KEY", file}, "", "the key that signs tokens"},
+		{[]string{"DEMS_KEY", file}, "", "token-signing key"},
 		{[]string{"DEMS_TOKEN", "a.b.c", "DEMS_KEY", key}, "", "contradict"},
 	} {
 		tokens, err := client.TokensFromEnvironment(environment(test.environment...))
@@ -157,10 +157,10 @@ func TestTokensAsPeopleSaveThem(t *testing.T) {
 		"\"Bearer a.b\"\n":                    "",
 		"Authorization: bearer 'a.b'":         "",
 		"Bearer \n":                           " is empty",
-		"a.b\na.b\n":                          " must hold one token",
-		`{"access_token":"a.b"}`:              " must hold one token",
-		"a\x00.\x00b\x00":                     " holds NUL bytes",
-		"-----BEGIN PRIVATE KEY-----\na.b":    " holds a key",
+		"a.b\na.b\n":                          " must contain one token",
+		`{"access_token":"a.b"}`:              " must contain one token",
+		"a\x00.\x00b\x00":                     " contains NUL bytes",
+		"-----BEGIN PRIVATE KEY-----\na.b":    " contains a key",
 	} {
 		if err := os.WriteFile(file, []byte(saved), 0o600); err != nil {
 			t.Fatal(err)

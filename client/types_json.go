@@ -12,7 +12,7 @@ type typeName string
 // UnmarshalText accepts only the one spelling that a cluster has for a type.
 func (n *typeName) UnmarshalText(text []byte) error {
 	if !dems.KeyOf(string(text), dems.EventID{}).ValidType() {
-		return fmt.Errorf("%.40q is not the name of a type", text)
+		return fmt.Errorf("%.40q is not a valid type name", text)
 	}
 
 	*n = typeName(text)
@@ -30,7 +30,7 @@ func decodeResult(data []byte, result *dems.ResultBody) (Unknown, error) {
 	}
 	unknown, err := decode(data, &body, newNames)
 	if id, found := unknown["/event/eventID"]; found && err == nil {
-		return nil, fmt.Errorf("%.80q is not the event that the request has named", id)
+		return nil, fmt.Errorf("%.80q is not the event that was requested", id)
 	}
 
 	ofType := body.Name.key(dems.EventID{})

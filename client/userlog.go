@@ -44,7 +44,7 @@ func notRecorded(path string, err error) error {
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		err = failed.Err
 	}
-	return fmt.Errorf("cannot write the user log %s: %w; choose a folder that can be written", path, err)
+	return fmt.Errorf("cannot write the user log %s: %w; choose a writable directory", path, err)
 }
 
 // OpenUserLog returns the user log in a folder, which it makes where it is missing, for its owner
@@ -70,7 +70,7 @@ func DefaultLogFolder(getenv func(string) string) (string, error) {
 	}
 	home := getenv("HOME")
 	if home == "" {
-		return "", errors.New("there is no folder for user logs: none of DEMS_LOG_DIR, XDG_STATE_HOME and HOME is set")
+		return "", errors.New("there is no directory for user logs: none of DEMS_LOG_DIR, XDG_STATE_HOME and HOME is set")
 	}
 	return filepath.Join(home, ".local", "state", "dems", "logs"), nil
 }

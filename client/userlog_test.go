@@ -233,7 +233,7 @@ func TestLogFolderThatCannotBeMade(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := client.OpenUserLog(filepath.Join(file, "logs"))
-	if err == nil || !strings.Contains(err.Error(), "choose a folder") {
+	if err == nil || !strings.Contains(err.Error(), "choose a writable directory") {
 		t.Errorf("error %v", err)
 	}
 }

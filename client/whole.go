@@ -38,7 +38,7 @@ func (b *measuredBody) Read(buffer []byte) (int, error) {
 	b.read += int64(count)
 
 	if err == io.EOF && b.read < b.length {
-		err = fmt.Errorf("the answer was cut after %d of %d bytes: %w", b.read, b.length, io.ErrUnexpectedEOF)
+		err = fmt.Errorf("the response was cut off after %d of %d bytes: %w", b.read, b.length, io.ErrUnexpectedEOF)
 	}
 	return count, err
 }
@@ -47,7 +47,7 @@ func (b *measuredBody) Read(buffer []byte) (int, error) {
 func checkJSONEnd(body []byte) error {
 	_, err := jsontext.NewDecoder(bytes.NewBuffer(body)).ReadValue()
 	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("the answer was cut after %d bytes: %w", len(body), io.ErrUnexpectedEOF)
+		return fmt.Errorf("the response was cut off after %d bytes: %w", len(body), io.ErrUnexpectedEOF)
 	}
 	return nil
 }
@@ -61,7 +61,7 @@ func checkLogEnd(page *response) error {
 
 	hasRecords := headerNumber(page.header, "Dems-Log-First") < headerNumber(page.header, "Dems-Log-Total")
 	if hasRecords && !bytes.HasSuffix(page.body, []byte("\n")) {
-		return fmt.Errorf("the page was cut after %d bytes: %w", len(page.body), io.ErrUnexpectedEOF)
+		return fmt.Errorf("the page was cut off after %d bytes: %w", len(page.body), io.ErrUnexpectedEOF)
 	}
 	return nil
 }

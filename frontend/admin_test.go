@@ -161,17 +161,17 @@ func TestRefusedReplacement(t *testing.T) {
 func TestReplacementIsRequestedOnce(t *testing.T) {
 	withAdminCalls(t, func(h *harness, c *adminCalls) {
 		c.replace = func(context.Context, bool) error { return &cluster.ReplicaError{Kind: cluster.UnknownOutcome} }
-		wantCode(t, h.replace("n3"), dems.Indeterminate, "before you ask again")
+		wantCode(t, h.replace("n3"), dems.Indeterminate, "before you retry")
 		equal(t, 1, len(c.asked()))
 		c.replace = func(ctx context.Context, _ bool) error {
 			<-ctx.Done()
 			return ctx.Err()
 		}
-		wantCode(t, h.replace("n3"), dems.Indeterminate, "before you ask again")
+		wantCode(t, h.replace("n3"), dems.Indeterminate, "before you retry")
 		equal(t, 2, len(c.asked()))
 		// A request that was certainly not taken is repeated until the context ends.
 		c.replace = func(context.Context, bool) error { return &cluster.ReplicaError{Kind: cluster.NotApplied} }
-		wantCode(t, h.replace("n3"), dems.Unavailable, "No leader answers")
+		wantCode(t, h.replace("n3"), dems.Unavailable, "No leader is responding")
 		if asked := len(c.asked()); asked < 4 || asked > 100 {
 			t.Errorf("asked %d times", asked-2)
 		}
@@ -194,10 +194,10 @@ func TestInjection(t *testing.T) {
 		}{
 			{&cluster.ReplicaError{Kind: cluster.BadRequest, Err: errors.New("not started for drills")}, dems.NotFound,
 				"not started for drills"},
-			{&cluster.ReplicaError{Kind: cluster.NotApplied}, dems.Unavailable, "No answer from n2"},
-			{&cluster.ReplicaError{Kind: cluster.UnknownOutcome}, dems.Indeterminate, "may have the fault or not"},
-			{errors.New("anything"), dems.Indeterminate, "may have the fault or not"},
-			{errHangs, dems.Indeterminate, "may have the fault or not"},
+			{&cluster.ReplicaError{Kind: cluster.NotApplied}, dems.Unavailable, "No response from n2"},
+			{&cluster.ReplicaError{Kind: cluster.UnknownOutcome}, dems.Indeterminate, "the fault may or may not be active"},
+			{errors.New("anything"), dems.Indeterminate, "the fault may or may not be active"},
+			{errHangs, dems.Indeterminate, "the fault may or may not be active"},
 		} {
 			c.inject[h.node(2).address] = test.err
 			wantCode(t, inject("n2"), test.code, test.detail)
@@ -219,8 +219,8 @@ func TestEndFaults(t *testing.T) {
 		{[3]error{gone, nil, gone}, dems.OK, 1, ""},
 		{[3]error{refusal, nil, gone}, dems.OK, 1, ""},
 		{[3]error{refusal, gone, refusal}, dems.NotFound, 0, "not started for drills"},
-		{[3]error{gone, gone, gone}, dems.Unavailable, 0, "No answer from n1, n2, n3"},
-		{[3]error{nil, errHangs, nil}, dems.Indeterminate, 2, "n2 did not answer in time"},
+		{[3]error{gone, gone, gone}, dems.Unavailable, 0, "No response from n1, n2, n3"},
+		{[3]error{nil, errHangs, nil}, dems.Indeterminate, 2, "n2 did not respond in time"},
 	} {
 		withAdminCalls(t, func(h *harness, c *adminCalls) {
 			for i, answer := range test.answers {

@@ -47,7 +47,7 @@ func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
 	short := g.members.View().Short
 	if short != "" && g.adds(ctx, command) || short == cluster.LogDisk && !g.removes(ctx, command) {
 		return Reply{}, dems.Errorf(dems.Unavailable,
-			"The nodes have nearly no %s left, so nothing can be added; ask an operator, or remove something.", short)
+			"The nodes have almost no %s left, so nothing can be added. Ask an operator for help, or remove something.", short)
 	}
 
 	reply, err := g.writes.Do(ctx, command)

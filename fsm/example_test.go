@@ -50,6 +50,6 @@ func Example() {
 	// Output:
 	// seminar/TORM100519 created with capacity 1.
 	// Booked seminar/TORM100519 for MTLC0001.
-	// Every seat is taken; choose another event or ask again after a cancellation.
+	// All seats are taken. Choose another event, or try again after someone cancels.
 	// 5 records in city logs; the digest is right: true
 }

@@ -31,7 +31,7 @@ func newMetrics() *metrics {
 		Name: "dems_node_apply_seconds", Help: "Time to apply one log entry.", Buckets: latencies,
 	})
 	m.store = m.factory.NewHistogram(prometheus.HistogramOpts{
-		Name: "dems_node_store_seconds", Help: "Time to write log entries durably, once per write.",
+		Name: "dems_node_store_seconds", Help: "Time taken by each durable write of log entries.",
 		Buckets: latencies,
 	})
 	m.applying.Incidents = m.factory.NewCounterVec(prometheus.CounterOpts{
@@ -43,11 +43,11 @@ func newMetrics() *metrics {
 
 	m.applying.EarlyKeys = m.factory.NewCounter(prometheus.CounterOpts{
 		Name: "dems_node_keys_forgotten_early_total",
-		Help: "Idempotency keys that a full table has forgotten before their 24 hours, since the node started.",
+		Help: "Idempotency keys that were discarded before 24 hours had passed because the table was full, since the node started.",
 	})
 	m.applying.EarlyKeyAge = m.factory.NewGauge(prometheus.GaugeOpts{
 		Name: "dems_node_key_forgotten_early_age_seconds",
-		Help: "Age of the last key that was forgotten early; 0 if none was since the node started.",
+		Help: "Age of the last idempotency key that was discarded early, or 0 if none has been since the node started.",
 	})
 	return m
 }
@@ -64,14 +64,14 @@ func (n *Node) registerMetrics() error {
 	gauge("term", "Raft term.", nil, func() float64 { return float64(n.raft.Member().Term()) })
 	gauge("is_leader", "1 while the node is the leader.", nil,
 		func() float64 { return oneIf(n.raft.Member().IsLeader()) })
-	gauge("is_ready", "1 once the node has caught up with what it knew before its start.", nil,
+	gauge("is_ready", "1 once the node has caught up to where it was before it started.", nil,
 		func() float64 { return oneIf(n.phase.Ready.Load()) })
-	gauge("proposals_in_flight", "Proposals that wait for Raft.", nil,
+	gauge("proposals_in_flight", "Number of proposals that are waiting for Raft.", nil,
 		func() float64 { return float64(n.raft.Member().Calls()) })
-	gauge("queries_waiting", "Query calls being served.", nil, func() float64 { return float64(len(n.queries)) })
+	gauge("queries_waiting", "Number of queries in progress.", nil, func() float64 { return float64(len(n.queries)) })
 	recentBytes := func() float64 { return float64(n.applier.Recent.Size()) }
-	gauge("recent_votes_bytes", "Results kept for recent votes.", nil, recentBytes)
-	gauge("ring_bytes", "The former name of dems_node_recent_votes_bytes.", nil, recentBytes)
+	gauge("recent_votes_bytes", "Size of the results that are kept for recent votes.", nil, recentBytes)
+	gauge("ring_bytes", "The previous name of dems_node_recent_votes_bytes.", nil, recentBytes)
 	m.watchHistory(n.archive, gauge)
 	m.MustRegister(cityLogSizes(n.state.Cities, n.archive.CityLogSize))
 	for _, code := range cluster.ProblemCodes() {
@@ -91,23 +91,23 @@ func (n *Node) registerMetrics() error {
 
 // watchHistory adds the metrics of the history.
 func (m *metrics) watchHistory(a *archive.Archive, gauge func(string, string, prometheus.Labels, func() float64)) {
-	gauge("history_segments", "Sealed segments that the history has.", nil,
+	gauge("history_segments", "Number of sealed (completed) segments in the history.", nil,
 		func() float64 { return float64(len(a.History().Sealed)) })
-	gauge("history_missing_segments", "Sealed segments that the node lacks.", nil,
+	gauge("history_missing_segments", "Number of sealed history segments that are missing on this node.", nil,
 		func() float64 { return float64(a.MissingSegments()) })
-	gauge("history_bytes", "Size of the files of sealed segments.", nil,
+	gauge("history_bytes", "Total size of the sealed history segments on disk.", nil,
 		func() float64 { return float64(a.SegmentBytes()) })
-	gauge("city_log_rendered_index", "Log index up to which all city logs are written.", nil,
+	gauge("city_log_rendered_index", "Log index up to which all city logs have been written.", nil,
 		func() float64 { return float64(a.Rendered()) })
 
 	m.factory.NewCounterFunc(prometheus.CounterOpts{
-		Name: "dems_node_history_fetched_segments_total", Help: "Segments that the node has fetched from its peers.",
+		Name: "dems_node_history_fetched_segments_total", Help: "History segments that the node has fetched from other nodes.",
 	}, func() float64 { return float64(a.FetchedSegments()) })
 }
 
 // cityLogSizes has a gauge for each city that the state has when the metrics are read.
 func cityLogSizes(cities func() dems.Cities, sizeOf func(dems.City) int64) prometheus.CollectorFunc {
-	description := prometheus.NewDesc("dems_node_city_log_bytes", "Size of a city log.", []string{"city"}, nil)
+	description := prometheus.NewDesc("dems_node_city_log_bytes", "Size of each city's log.", []string{"city"}, nil)
 
 	return func(gauges chan<- prometheus.Metric) {
 		for _, named := range cities() {

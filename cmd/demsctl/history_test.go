@@ -28,7 +28,7 @@ func TestHistoryTrim(t *testing.T) {
 		"no --yes":    {[]string{"--before", "2020-01-31 6pm UTC"}, false, cli.ExitUsage, "before 2020-01-31T18:00:00Z"},
 		"in an hour":  {[]string{"--before", "2000-01-01T01:00Z"}, false, cli.ExitUsage, "in the future, so all of it"},
 		"exact":       {[]string{"--before", "2020-01-31T18:00:00.073Z"}, false, cli.ExitUsage, "18:00:00.073Z"},
-		"a typo":      {[]string{"--before", "2099-01-31", "--yes"}, false, cli.ExitUsage, "lies in the future"},
+		"a typo":      {[]string{"--before", "2099-01-31", "--yes"}, false, cli.ExitUsage, "is in the future"},
 		"at level 1":  {[]string{"--before", "90d", "--yes"}, true, cli.ExitRefused, "upgrade_required"},
 		"nothing old": {[]string{"--before", "90 days ago", "--yes"}, false, cli.ExitDone, "Nothing was dropped"},
 	} {

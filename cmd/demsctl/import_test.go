@@ -213,7 +213,7 @@ func TestDryRunForeseesRefusals(t *testing.T) {
 
 	b.run(cli.ExitDone, "event add seminar/MTLM040331 --capacity 3 --opens 2031-02-01T00:00:00Z", "")
 	stdout, _ = b.run(cli.ExitRefused, line, "event,closes\nMTLM040331,2031-01-01T00:00:00Z\n")
-	wantText(t, stdout, "row 2: refused seminar/MTLM040331: malformed_request: opens must precede closes")
+	wantText(t, stdout, "row 2: refused seminar/MTLM040331: malformed_request: opens must be earlier than closes")
 }
 
 // manyEvents returns a table with more events than import asks for one by one.

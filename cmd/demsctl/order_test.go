@@ -95,7 +95,7 @@ func TestAnOrderFromHoldToCancellation(t *testing.T) {
 	const put = "--user TORS:shop order put cart --customer TORC:1 seminar/TORM100531 "
 
 	wantText(t, h.do(cli.ExitRefused, put+"seminar/TOR:gala/box=3"),
-		"demsctl: event_full: seminar/TOR:gala/box=3: The event or the category has too few free seats")
+		"demsctl: event_full: seminar/TOR:gala/box=3: The event or the category does not have enough free seats")
 	wantText(t, h.do(cli.ExitUsage, put+"seminar/TORM100531=2"), "malformed_request: seminar/TORM100531=2: ")
 	wantText(t, h.do(cli.ExitUsage, put+"seminar/TORM100531 -o json"), `"item":1`)
 	wantText(t, h.do(cli.ExitUsage, put+"--hold-seconds ''"), "from 1 to 3600")

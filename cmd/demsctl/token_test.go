@@ -86,7 +86,7 @@ func TestTokens(t *testing.T) {
 		{"DEMS_TOKEN " + token, false, "schedule", cli.ExitDone, "no bookings", "MTLC0001 /v1/identity, MTLC0001 /v1/customers/MTLC0001/bookings"},
 		{"DEMS_TOKEN_FILE " + file, false, "schedule", cli.ExitDone, "no bookings", "MTLC0001 /v1/identity, MTLC0001 /v1/customers/MTLC0001/bookings"},
 		{"DEMS_TOKEN " + token, false, "--user OTWC0007 schedule", cli.ExitUsage, "the token names MTLC0001", "MTLC0001 /v1/identity"},
-		{"DEMS_TOKEN " + token + "x", false, "schedule", cli.ExitRefused, "not valid here", " /v1/identity"},
+		{"DEMS_TOKEN " + token + "x", false, "schedule", cli.ExitRefused, "not valid for this cluster", " /v1/identity"},
 		{"DEMS_KEY " + key, false, "--user OTWC0007 schedule", cli.ExitDone, "no bookings", "OTWC0007 /v1/identity, OTWC0007 /v1/customers/OTWC0007/bookings"},
 		{"DEMS_KEY " + key, false, "schedule", cli.ExitUsage, "Say who is asking", "operator/demsctl /v1/identity"},
 		{"DEMS_KEY " + key, true, "--user OTWC0007 schedule", cli.ExitDone, "no bookings", "OTWC0007 /v1/identity, OTWC0007 /v1/customers/OTWC0007/bookings"},
@@ -98,7 +98,7 @@ func TestTokens(t *testing.T) {
 		{"DEMS_TOKEN " + token, false, "cluster status", cli.ExitRefused, "forbidden_role", "MTLC0001 /v1/cluster"},
 		{"", false, "cluster status", cli.ExitRefused, "give a token in DEMS_TOKEN", " /v1/cluster"},
 		{"", false, "token", cli.ExitUsage, "DEMS_KEY", ""},
-		{"DEMS_KEY " + file, false, "token", cli.ExitUsage, "the key that signs tokens", ""},
+		{"DEMS_KEY " + file, false, "token", cli.ExitUsage, "token-signing key", ""},
 	} {
 		d := newTokenFrontEnd(t, verifier, test.off)
 		server := httptest.NewServer(d)

@@ -7,7 +7,8 @@ import "github.com/prometheus/client_golang/prometheus"
 func backupStamp(path string) prometheus.Collector {
 	options := prometheus.GaugeOpts{
 		Name: "dems_backup_success_timestamp_seconds",
-		Help: "When the last backup on this machine was saved and copied, by --backup-stamp; 0 if there was none.",
+		Help: "When this server's last backup was saved and copied, according to the --backup-stamp file, or 0 if there " +
+			"has been none.",
 	}
 	return prometheus.NewGaugeFunc(options, func() float64 { return float64(max(touched(path).Unix(), 0)) })
 }

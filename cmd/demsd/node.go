@@ -313,7 +313,7 @@ func newRegistry() *prometheus.Registry {
 	registry.MustRegister(droppedLines, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	promauto.With(registry).NewGauge(prometheus.GaugeOpts{
-		Name: "dems_build_info", Help: "Always 1; the labels name what runs.",
+		Name: "dems_build_info", Help: "Always 1. The labels show the running version.",
 		ConstLabels: prometheus.Labels{"version": programVersion(), "goversion": runtime.Version()},
 	}).Set(1)
 	return registry

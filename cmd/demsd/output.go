@@ -22,7 +22,7 @@ var (
 	logQueue     atomic.Pointer[logqueue.Queue] // of that logger
 	droppedLines = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "dems_log_lines_dropped_total",
-		Help: "Lines that are missing in the log, because standard error was too slow or has failed.",
+		Help: "Log lines that were dropped because writing to standard error was too slow or failed.",
 	})
 )
 

@@ -49,10 +49,10 @@ func TestTokens(t *testing.T) {
 		{nil, statusUsage, "one of --user, --operator, --auditor and --monitor"},
 		{[]string{"--monitor", "a", "--auditor", "a"}, statusUsage, "use one of"},
 		{[]string{"--user", "TORM2345", "--operator", "alice"}, statusUsage, "use one of"},
-		{[]string{"--user", "alice"}, statusUsage, "A user ID is"},
-		{[]string{"--operator", "a b"}, statusUsage, "cannot have a token"},
+		{[]string{"--user", "alice"}, statusUsage, "A user ID starts with"},
+		{[]string{"--operator", "a b"}, statusUsage, "cannot issue a token to"},
 		{[]string{"--user", "TORM2345", "--for", "2161h"}, statusUsage, "cannot be valid for"},
-		{[]string{"--user", "TORM2345", "--authority-dir", dir}, statusFailed, "the key that signs tokens"},
+		{[]string{"--user", "TORM2345", "--authority-dir", dir}, statusFailed, "token-signing key"},
 	} {
 		if status, stdout, stderr := token(test.args...); status != test.status || stdout != "" || !strings.Contains(stderr, test.said) {
 			t.Errorf("%v: status %d, said %q and %q, want %d and %q", test.args, status, stdout, stderr, test.status, test.said)

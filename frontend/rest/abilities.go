@@ -62,7 +62,7 @@ func ability[A any](c frontend.Cluster) A {
 type standIn struct{ cluster frontend.Cluster }
 
 func (standIn) Change(context.Context, cluster.Change) (cluster.Changed, error) {
-	return cluster.Changed{}, dems.Errorf(dems.Unavailable, "This front end cannot change the cluster; ask another.")
+	return cluster.Changed{}, dems.Errorf(dems.Unavailable, "This front end cannot change the cluster. Try another front end.")
 }
 
 func (s standIn) FreshCities(ctx context.Context) (dems.Cities, error) {
@@ -86,7 +86,7 @@ func (standIn) Export(context.Context, dems.City, func(frontend.Export) (io.Writ
 }
 
 func (standIn) BackupState(context.Context, func(frontend.Backup) (io.Writer, error)) error {
-	return dems.Errorf(dems.Unavailable, "This front end gives no backup without history; ask another.")
+	return dems.Errorf(dems.Unavailable, "This front end cannot take a backup without the history. Try another front end.")
 }
 
 func (s standIn) DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error) {
@@ -99,7 +99,7 @@ func (standIn) Standing() frontend.Standing {
 
 func (standIn) ReadSchedule(context.Context, dems.Command, dems.EventKey, int) (frontend.Reply, error) {
 	return frontend.Reply{}, dems.Errorf(dems.UpgradeRequired,
-		"This front end gives no pages of a schedule; ask without limit and after.")
+		"This front end cannot return a schedule in pages. Omit limit and after.")
 }
 
 func (standIn) LogIndex() uint64 { return 0 }

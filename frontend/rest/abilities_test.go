@@ -19,7 +19,7 @@ func TestClusterWithoutLaterAbilities(t *testing.T) {
 		detail         string
 	}{
 		{"POST", "/v1/cluster/upgrade", 503, "cannot change the cluster"},
-		{"GET", "/v1/snapshot?history=false", 503, "no backup without history"},
+		{"GET", "/v1/snapshot?history=false", 503, "cannot take a backup without the history"},
 		{"GET", "/v1/changes", 409, "upgrade_required"},
 		{"GET", "/v1/export", 409, "upgrade_required"},
 		{"GET", "/v1/logs/VAN", 404, "no such city"},

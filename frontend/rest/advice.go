@@ -28,31 +28,30 @@ type adviceSource interface {
 // adviceWithHolds replaces the advice of codes from level 2 on, where holds count as bookings do. The
 // codes' own sentences are those of level 1, which do not change.
 var adviceWithHolds = map[dems.Code]string{
-	dems.MonthlyLimit: "The customer has three bookings or holds outside the home city in that month; " +
-		"give one up or choose another month.",
-	dems.CapacityBelowBooked: "More seats are booked or held than that; " +
-		"choose a capacity of at least the seats booked and held.",
-	dems.HasBookings: "The event has bookings or holds; remove it with bookings=rebook or bookings=cancel.",
+	dems.MonthlyLimit: "The customer already has three bookings or holds outside their home city in that month. " +
+		"Cancel or release one, or choose an event in another month.",
+	dems.CapacityBelowBooked: "The capacity cannot be lower than the number of seats that are booked or held. Choose a higher capacity.",
+	dems.HasBookings:         "The event has bookings or holds. To remove it anyway, use bookings=rebook or bookings=cancel.",
 }
 
 // adviceWithSettings is that for the monthly limit where operators can change it.
-const adviceWithSettings = "The customer has bookings or holds in as many events outside the home city in that " +
-	"month as the limit allows, which GET /v1/settings shows; give one up or choose another month."
+const adviceWithSettings = "The customer's bookings and holds outside their home city have reached the monthly limit, which GET " +
+	"/v1/settings shows. Cancel or release one, or choose an event in another month."
 
 // adviceWithOrders is that about holds from level 3 on, where a hold can be part of an order.
 var adviceWithOrders = map[dems.Code]string{
-	dems.AlreadyHeld: "The customer holds seats of this event already; book or release them, " +
-		"or, if an order holds them, put or cancel that order.",
-	dems.NotHeld: "The customer has no hold of this event; it may have expired. " +
-		"Seats that an order holds are released by cancelling the order.",
-	dems.TooManyHolds: "The customer has ten holds and held orders; book or release one of them first.",
+	dems.AlreadyHeld: "The customer already holds seats at this event. Book or release them. " +
+		"If they are part of an order, confirm, update or cancel that order.",
+	dems.NotHeld: "The customer has no hold for this event. The hold may have expired. " +
+		"To release seats that are held in an order, cancel the order.",
+	dems.TooManyHolds: "The customer already has a total of ten holds and held orders. Book or release one of them first.",
 }
 
 // adviceForParties is that for requests which name seats or a category. The codes' own sentences speak of one seat.
 var adviceForParties = map[dems.Code]string{
 	dems.EventFull:      advice.TooFewSeats,
-	dems.AlreadyBooked:  "The customer has a booking of this event already; to add seats, put an order.",
-	dems.SeatsAvailable: "Enough seats are free; book them instead of waiting.",
+	dems.AlreadyBooked:  "The customer has already booked this event. To add more seats, use an order.",
+	dems.SeatsAvailable: "There are enough free seats. Book them instead of joining the waiting list.",
 }
 
 // plainAdvice returns the advice for a command that was refused with a code. It asks no node.
@@ -78,8 +77,8 @@ func (a *adviser) plainAdvice(command *dems.Command, code dems.Code) string {
 }
 
 // adviceAfterBugs is for a command that the nodes hold back.
-const adviceAfterBugs = "Requests like this one keep meeting a bug, so they are held back for a minute or more. " +
-	"This one has changed nothing; tell the operator."
+const adviceAfterBugs = "Requests like this one keep triggering a bug, so they are being rejected for a minute or more. " +
+	"Nothing was changed. Tell the cluster's operator."
 
 // isForParty reports whether a refusal may be about more than one seat without a category.
 func isForParty(command *dems.Command, code dems.Code) bool {

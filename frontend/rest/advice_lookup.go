@@ -139,5 +139,5 @@ func (a *adviser) withPlans(ctx context.Context, city dems.City, sequence uint64
 	if len(ids) == 0 {
 		return plain
 	}
-	return plain + " The city has " + advice.Choices(ids) + "."
+	return plain + " The city's seating plans are " + advice.Choices(ids) + "."
 }

@@ -36,14 +36,14 @@ func TestRefusalsNameWhatWouldHaveWorked(t *testing.T) {
 	s.expect(201, "PUT /v1/events/seminar/TORA100531", `{"capacity":1}`)
 	ann := s.as("TORC:ann")
 
-	ann.expectAdvice(5, "stalls", "at most 4 seats of this event")
+	ann.expectAdvice(5, "stalls", "at most 4 seats at this event")
 	ann.expectAdvice(1, "gallery", "no category gallery; choose from box, stalls.")
-	ann.expectAdvice(1, "", "needs a category; choose from box, stalls.")
+	ann.expectAdvice(1, "", "needs a category. Choose from box, stalls.")
 	ann.expect(409, annBookings, `{"eventType":"seminar","eventID":"TORA100531","category":"box"}`, "has no categories")
 
 	// Each refusal shows the change before it.
 	s.expect(200, "PUT "+show, `{"seatsPerCustomer":1}`)
-	ann.expectAdvice(2, "stalls", "at most 1 seat of this event")
+	ann.expectAdvice(2, "stalls", "at most 1 seat at this event")
 	s.expect(200, "PUT "+show, `{"opens":"2099-05-01T09:00:00-04:00"}`)
 	ann.expectAdvice(1, "stalls", "not on sale yet: sales open at 2099-05-01T13:00:00")
 	ann.expect(409, annBookings, fmt.Sprintf(showSeats, 1, "box"), "!ales closed")
@@ -103,7 +103,7 @@ func TestRefusalsNameSettingsTypesAndPlans(t *testing.T) {
 	s.expect(400, "PUT "+annOrder, `{"items":[{"eventType":"opera","eventID":"TOR:aida"}]}`, "This cluster has ", `"item":0`)
 
 	s.expect(201, "PUT /v1/plans/TOR:main", `{"rows":[{"row":"A","places":"1-4"}]}`)
-	s.expect(409, "PUT "+show, `{"plan":"TOR:mian"}`, "The city has TOR:main.")
+	s.expect(409, "PUT "+show, `{"plan":"TOR:mian"}`, "The city's seating plans are TOR:main.")
 
 	for _, event := range []string{"seminar/TORM100599", "play/TORM100599", "seminar/TORM100519"} {
 		s.expect(201, "PUT /v1/events/"+event, `{"capacity":2,"seatsPerCustomer":3}`)
@@ -113,7 +113,7 @@ func TestRefusalsNameSettingsTypesAndPlans(t *testing.T) {
 	s.expect(409, "DELETE /v1/customers/MTLC0001/bookings/TORM100599", "", "Choose from play, seminar.")
 
 	const seminar = `{"eventType":"seminar","eventID":"TORM100599"`
-	s.expect(409, "POST /v1/customers/TORC0001/waits", seminar+`,"seats":3}`, "wait for at most 2 seats")
+	s.expect(409, "POST /v1/customers/TORC0001/waits", seminar+`,"seats":3}`, "waiting list for at most 2 seats")
 	s.expect(200, "PUT /v1/settings", `{"monthlyLimit":1,"closeWhenOver":true}`)
 	s.take("bookings", "MTLC0002", "play/TORM100599")
 	s.expect(409, "POST /v1/customers/MTLC0002/bookings", seminar+"}", "at most 1 event a month")

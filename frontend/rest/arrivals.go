@@ -35,11 +35,11 @@ func newArrivals(config Config, inFlight func() float64) *arrivals {
 	waiting := new(atomic.Int64)
 	with := promauto.With(config.Registry)
 	with.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "dems_frontend_handshakes_waiting", Help: "New connections that wait for their TLS handshake.",
+		Name: "dems_frontend_handshakes_waiting", Help: "Number of new connections that are waiting for their TLS handshake.",
 	}, func() float64 { return float64(waiting.Load()) })
 	turnedAway := with.NewCounterVec(prometheus.CounterOpts{
 		Name: "dems_frontend_connections_turned_away_total",
-		Help: "New connections that were turned away, by reason: limit, no_turn or too_slow.",
+		Help: "New connections that were rejected, by reason: limit, no_turn or too_slow.",
 	}, []string{"reason"})
 
 	warnings := &connlimit.Warnings{Logger: config.Logger}

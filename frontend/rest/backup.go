@@ -61,7 +61,7 @@ func (b *backups) backupFor(x *exchange) (backupFunc, error) {
 	text := x.query.Get("history")
 	withHistory, err := strconv.ParseBool(strings.ToLower(input.Trim(text)))
 	if err != nil {
-		return nil, api.Malformed("history is %s; write true or false.", api.Shown(text))
+		return nil, api.Malformed("history must be true or false, not %s.", api.Shown(text))
 	}
 	x.asked = []any{"history", withHistory}
 	if withHistory {

@@ -79,7 +79,7 @@ func (k *knownCatalogue) userOf(ctx context.Context, x *exchange) (dems.UserID, 
 func checkLinesType(header http.Header) error {
 	mediaType, parameters, err := mime.ParseMediaType(header.Get("Content-Type"))
 	if err != nil || mediaType != api.LinesType || len(header["Content-Type"]) != 1 {
-		return dems.Errorf(dems.UnsupportedMediaType, "Send a batch as %s, one JSON object a line.", api.LinesType)
+		return dems.Errorf(dems.UnsupportedMediaType, "Send a batch as %s, with one JSON object per line.", api.LinesType)
 	}
 
 	asJSON := http.Header{
@@ -88,7 +88,7 @@ func checkLinesType(header http.Header) error {
 	}
 	if _, err := checkMediaType(asJSON); err != nil {
 		return dems.Errorf(dems.UnsupportedMediaType,
-			"Send a batch uncompressed and in UTF-8, as %s with no parameter but charset.", api.LinesType)
+			"Send a batch uncompressed and in UTF-8, as %s with no parameter other than charset.", api.LinesType)
 	}
 	return nil
 }

@@ -109,9 +109,9 @@ func TestWrongDetailsAndPreconditionsAreNamed(t *testing.T) {
 		{putting(seats, "If-Match", strings.Repeat(`"7", `, 33)), "at most 32 tags"},
 		{putting(seats, "If-None-Match", `"7"`), "If-None-Match"},
 		{putting(seats, "If-None-Match", " "), "If-None-Match"},
-		{holding("0"), "seconds is a whole number"},
-		{holding("3601"), "seconds is a whole number"},
-		{call{method: "GET", target: "/v1/events?q=%0Aa%00"}, "q is text"},
+		{holding("0"), "seconds must be a whole number"},
+		{holding("3601"), "seconds must be a whole number"},
+		{call{method: "GET", target: "/v1/events?q=%0Aa%00"}, "q must be text"},
 	} {
 		fake := new(restFake)
 		response, body := send(t, newRESTTest(fake), test.call)
@@ -153,8 +153,8 @@ func TestEventsShowDetailsAndRevision(t *testing.T) {
 func TestRefusalsOfAChangeSayWhatIsMissing(t *testing.T) {
 	for code, want := range map[dems.Code]string{
 		dems.InvalidCapacity:    "does not exist yet",
-		dems.MalformedRequest:   "opens must precede closes",
-		dems.PreconditionFailed: "read it again",
+		dems.MalformedRequest:   "opens must be earlier than closes",
+		dems.PreconditionFailed: "Read the event again",
 	} {
 		response, body := send(t, answering(dems.Result{Code: code}), putting(`{"closes":"2019-05-01T09:00:00Z"}`))
 		if response.StatusCode != api.StatusOf(code) || !strings.Contains(body, want) {

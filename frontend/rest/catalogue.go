@@ -120,8 +120,8 @@ func (k *knownCatalogue) FreshTypes(ctx context.Context) ([]dems.NamedType, erro
 		return known, nil
 	}
 	return nil, dems.Errorf(dems.Unavailable,
-		"The request names a type that this front end does not know, and no majority says whether it is new; "+
-			"check the type, or ask again.")
+		"This front end does not know the event type in the request, and cannot reach a majority of the nodes to check whether "+
+			"it was added recently. Check the type, or retry.")
 }
 
 // mayHaveOwnNames reports whether the cluster's level allows own IDs and types.

@@ -257,7 +257,7 @@ func TestZones(t *testing.T) {
 	s := newSite(t, 3)
 	s.expect(200, "GET /v1/registry", "", `{"city":"MTL","name":"Montreal","zone":"America/Toronto"}`)
 
-	s.expect(400, "PUT /v1/cities/VAN", `{"zone":"America/Vancouver"}`, "needs its name")
+	s.expect(400, "PUT /v1/cities/VAN", `{"zone":"America/Vancouver"}`, "must also include its name")
 	s.expect(201, "PUT /v1/cities/VAN", `{"name":"Vancouver","zone":"America/Vancouver"}`, "America/Vancouver")
 	s.expect(201, "PUT /v1/cities/NYC", `{"name":"New York"}`, "!zone")
 	for typed, zone := range map[string]string{

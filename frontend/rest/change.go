@@ -24,7 +24,8 @@ func (a *administration) upgrade(ctx context.Context, x *exchange) error {
 	if x.query.Has("to") {
 		to, err := strconv.ParseUint(x.query.Get("to"), 10, 8)
 		if err != nil || !feature.Has(uint8(to), feature.Topology) { // every raise gives the cluster an ID
-			return api.Malformed("The query parameter to is a level from 2 on; this front end knows up to %d.",
+			return api.Malformed("The to query parameter must be a feature level from 2 to %d, the highest that this front "+
+				"end supports.",
 				cluster.MaxLevel)
 		}
 		level = cluster.Level(to)

@@ -37,7 +37,7 @@ type feeds struct {
 // register registers the metric of the consumers.
 func (f *feeds) register(registry *prometheus.Registry, gate *admission.Gate) {
 	promauto.With(registry).NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "dems_frontend_feed_consumers", Help: "Requests for changes and exports in progress.",
+		Name: "dems_frontend_feed_consumers", Help: "Number of change feed and export requests in progress.",
 	}, gate.Gauge(admission.Consumers))
 }
 
@@ -152,7 +152,7 @@ func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.C
 
 	switch {
 	case c.running.Err() != nil:
-		return page, dems.Errorf(dems.Unavailable, "The front end is stopping; ask another one.")
+		return page, dems.Errorf(dems.Unavailable, "The front end is shutting down. Try another front end.")
 	case err != nil:
 		return page, err
 	}

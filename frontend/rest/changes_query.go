@@ -60,12 +60,12 @@ func (x *exchange) parseStart(query *frontend.ChangesQuery) (err error) {
 		query.Start = frontend.StartRecent
 	case x.query.Has("after"):
 		query.Start = frontend.StartAfter
-		err = parseAfter(query, after, "after is a bookmark, the id of a change, as in 812.17, or 0, or now")
+		err = parseAfter(query, after, "after must be a bookmark, a change ID such as 812.17, 0 or now")
 	}
 
 	if resumed := x.request.Header.Get("Last-Event-Id"); resumed != "" && err == nil {
 		query.Start = frontend.StartAfter
-		err = parseAfter(query, resumed, "Last-Event-ID is the id of an event or of a change, as in 812.17")
+		err = parseAfter(query, resumed, "Last-Event-ID must be the ID of a server-sent event or of a change, such as 812.17")
 	}
 	return err
 }
@@ -74,7 +74,7 @@ func (x *exchange) parseStart(query *frontend.ChangesQuery) (err error) {
 func parseAfter(query *frontend.ChangesQuery, text, advice string) error {
 	position, check, ok := bookmark.Parse(text)
 	if !ok {
-		return api.Malformed("%s is no position: %s.", api.Shown(text), advice)
+		return api.Malformed("%s is not a valid position: %s.", api.Shown(text), advice)
 	}
 
 	query.After, query.Check = position, check
@@ -89,7 +89,7 @@ func (x *exchange) count(name string, absent, most int) (int, error) {
 
 	count, err := strconv.Atoi(strings.TrimSpace(x.query.Get(name)))
 	if err != nil || count < 1 || count > most {
-		return 0, api.Malformed("%s is a whole number from 1 to %d.", name, most)
+		return 0, api.Malformed("%s must be a whole number from 1 to %d.", name, most)
 	}
 	return count, nil
 }
@@ -107,7 +107,7 @@ func (x *exchange) waitTime() (time.Duration, error) {
 
 	duration, err := time.ParseDuration(text)
 	if err != nil || duration < 0 || duration > maxWait {
-		return 0, api.Malformed("wait is a time of at most %d minutes, as in 30s.", maxWait/time.Minute)
+		return 0, api.Malformed("wait must be a duration of at most %d minutes, such as 30s.", maxWait/time.Minute)
 	}
 	return min(duration, longestPoll), nil
 }
@@ -177,13 +177,13 @@ func narrow(filter dems.ChangeFilter, who access.Identity) (dems.ChangeFilter, e
 	case access.Customer:
 		if cmp.Or(filter.Customer, own) != own {
 			return filter, dems.Errorf(dems.ForbiddenCustomer,
-				"Customers follow their own changes only; leave customerID out.")
+				"Customers can follow only their own changes. Omit customerID.")
 		}
 		filter.Customer = own
 	case access.Manager:
 		if cmp.Or(filter.City, own.City) != own.City || cmp.Or(filter.ID.City, own.City) != own.City {
 			return filter, dems.Errorf(dems.ForbiddenCity,
-				"Managers follow and export the events of their own city only; ask an auditor for another one.")
+				"Managers can follow and export only the events in their own city. For another city, ask an auditor.")
 		}
 		filter.City = own.City
 	}

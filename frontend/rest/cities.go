@@ -69,8 +69,8 @@ func (k *knownCities) complete(ctx context.Context, known dems.Cities, wanted ..
 		return known, nil
 	}
 	return nil, dems.Errorf(dems.Unavailable,
-		"The request names a city that this front end does not know, and no majority says whether it is new; "+
-			"check the city, or ask again.")
+		"This front end does not know the city in the request, and cannot reach a majority of the nodes to check whether it was "+
+			"added recently. Check the city, or retry.")
 }
 
 // atHand returns the cities that the front end knows now, and whether it knows any. It does not wait.

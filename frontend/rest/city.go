@@ -66,7 +66,7 @@ func (x *exchange) cityChange() (cluster.Change, error) {
 
 	code, ok := dems.ParseCity(x.variables["city"])
 	if !ok {
-		return cluster.Change{}, api.Malformed("%s is no city; write three letters, as in VAN.",
+		return cluster.Change{}, api.Malformed("%s is not a valid city. Use three letters, such as VAN.",
 			api.Shown(x.variables["city"]))
 	}
 
@@ -78,7 +78,7 @@ func (x *exchange) cityChange() (cluster.Change, error) {
 	change.Kind = cluster.PutZone
 	if change.Zone, ok = zone.Parse(*body.Zone); !ok {
 		return cluster.Change{}, api.Malformed(
-			"%s is no time zone; write its name in the tz database, as in America/Vancouver.", api.Shown(*body.Zone))
+			"%s is not a known time zone. Use a name from the tz database, such as America/Vancouver.", api.Shown(*body.Zone))
 	}
 	x.asked = append(x.asked, "zone", change.Zone)
 	return change, nil
@@ -93,7 +93,7 @@ func (a *administration) nameOf(ctx context.Context, city dems.City) (string, er
 
 	at := slices.IndexFunc(cities, func(named dems.NamedCity) bool { return named.City == city })
 	if at < 0 {
-		return "", api.Malformed("The cluster has no city %s yet, so the body needs its name, too.", city)
+		return "", api.Malformed("The city %s does not exist yet, so the body must also include its name.", city)
 	}
 	return cities[at].Name, nil
 }

@@ -66,7 +66,7 @@ func (a *administration) replace(ctx context.Context, x *exchange) error {
 }
 
 func noSuchNode(id cluster.NodeID) error {
-	return dems.Errorf(dems.NotFound, "There is no node %s; GET /v1/cluster lists the nodes.",
+	return dems.Errorf(dems.NotFound, "There is no node %s. GET /v1/cluster lists the nodes.",
 		api.Shown(string(id)))
 }
 
@@ -78,7 +78,7 @@ func (a *administration) inject(ctx context.Context, x *exchange) error {
 	case problem != "":
 		return api.Malformed("%s", problem)
 	case body.Node == "":
-		return api.Malformed("Name the node that is to misbehave.")
+		return api.Malformed("Specify the node to inject the fault into.")
 	case !cluster.ValidName(string(body.Node)):
 		return noSuchNode(body.Node)
 	}

@@ -69,7 +69,7 @@ func TestTransfer(t *testing.T) {
 		{`{"to":"n2"}`, nil, "n2", `{"leader":"n2"}`},
 		{`{"to":""}`, nil, "", `{"leader":"n3"}`},
 		{`{}`, nil, "", `{"leader":"n3"}`},
-		{`{"to":"n9"}`, &dems.Error{Code: dems.NotFound, Detail: `There is no node "n9"; GET /v1/cluster lists the nodes.`}, "n9", `"detail":"There is no node \"n9\"; GET /v1/cluster lists the nodes.","code":"not_found"}`},
+		{`{"to":"n9"}`, &dems.Error{Code: dems.NotFound, Detail: `There is no node "n9". GET /v1/cluster lists the nodes.`}, "n9", `"detail":"There is no node \"n9\". GET /v1/cluster lists the nodes.","code":"not_found"}`},
 		{`{"to":"n2"}`, &dems.Error{Code: dems.Unavailable, Detail: "No node leads."}, "n2", `"detail":"No node leads.","code":"unavailable"}`},
 		{`{"to":"n2"}`, context.DeadlineExceeded, "n2", `"code":"indeterminate"}`},
 		{`{"to":"n2"}`, errors.New("secret"), "n2", `"code":"internal"}`},
@@ -323,7 +323,7 @@ func TestInjectFault(t *testing.T) {
 		{`{"node":"n2","kind":"partition","lastsMilliseconds":1,"direction":"in"}`, injection{}, "The direction is"},
 		{`{"node":"n2","kind":"latency"}`, injection{}, "needs milliseconds"},
 		{`{"node":"n2","kind":"latency","milliseconds":50,"jitterMilliseconds":9951}`, injection{}, "at most 10000"},
-		{`{"node":"n2","kind":"latency","milliseconds":50,"jitterMilliseconds":-1}`, injection{}, "whole and not too large"},
+		{`{"node":"n2","kind":"latency","milliseconds":50,"jitterMilliseconds":-1}`, injection{}, "whole JSON number that is not too large"},
 		{`{"node":"n2","kind":"latency","milliseconds":50,"requests":3}`, injection{}, "not after a number of requests"},
 		{`{"node":"n2","kind":"mute","peers":["n1"]}`, injection{}, "Only partition and latency"},
 		{`{"node":"n1","kind":"slow"}`, injection{}, "needs milliseconds"},
@@ -335,7 +335,7 @@ func TestInjectFault(t *testing.T) {
 		{`{"node":"n1","kind":"none"}`, injection{}, "The kind is"},
 		{`{"node":"n1","kind":""}`, injection{}, "The kind is"},
 		{`{"node":"n1"}`, injection{}, "The kind is"},
-		{`{"kind":"mute"}`, injection{}, "Name the node"},
+		{`{"kind":"mute"}`, injection{}, "Specify the node"},
 	} {
 		var got []injection
 		h := newRESTTest(&restFake{inject: func(_ context.Context, id cluster.NodeID, fault cluster.Fault) error {

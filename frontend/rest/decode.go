@@ -94,14 +94,14 @@ func decodeBody(data []byte, target any) error {
 	err := json.Unmarshal(data, target, options)
 	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		if errors.Is(broken, jsontext.ErrDuplicateName) {
-			return api.Malformed("The body has the field %s twice; send it once.",
+			return api.Malformed("The field %s appears twice in the body. Send it only once.",
 				api.Shown(broken.JSONPointer.LastToken()))
 		}
 		if bytes.IndexByte(data, 0) >= 0 {
-			return api.Malformed("The body is not valid JSON: it has zero bytes, as UTF-16 without a byte order mark " +
-				"has; send UTF-8.")
+			return api.Malformed("The body is not valid JSON: it contains zero bytes, so it may be UTF-16 without a byte order " +
+				"mark. Send UTF-8.")
 		}
-		return api.Malformed("The body is not valid JSON: %v (offset %d); correct it and send it again.",
+		return api.Malformed("The body is not valid JSON: %v (offset %d). Correct it and send it again.",
 			broken.Err, broken.ByteOffset)
 	}
 	wrong, ok := errors.AsType[*json.SemanticError](err)
@@ -112,11 +112,11 @@ func decodeBody(data []byte, target any) error {
 	null, isNull := errors.AsType[nullError](err)
 	switch {
 	case errors.Is(err, json.ErrUnknownName):
-		return api.Malformed("The body has an unknown field %s; /openapi.json lists the fields.", field)
+		return api.Malformed("The body has an unknown field %s. See /openapi.json for the valid fields.", field)
 	case wrong.JSONPointer == "":
-		return api.Malformed("The body must be one JSON object; /openapi.json describes it.")
+		return api.Malformed("The body must be a single JSON object, as described in /openapi.json.")
 	case isNull:
-		return api.Malformed("The field %s is null; it must be %s.", field, wanted(null.field))
+		return api.Malformed("The field %s is null, but it must be %s.", field, wanted(null.field))
 	}
 	return api.Malformed("The field %s must be %s.", field, wanted(wrong.GoType))
 }
@@ -137,7 +137,7 @@ func wanted(field reflect.Type) string {
 	case reflect.Slice:
 		return "a JSON array of strings"
 	}
-	return "a JSON number, whole and not too large"
+	return "a whole JSON number that is not too large"
 }
 
 // decodeQuery reads the query of a URL. It accepts the named parameters only, and each at most
@@ -148,15 +148,15 @@ func decodeQuery(text string, names []string, repeatable ...string) (url.Values,
 	}
 	query, err := url.ParseQuery(text)
 	if err != nil {
-		return nil, api.Malformed("The query cannot be read; write it percent-encoded, as in name=value&name=value.")
+		return nil, api.Malformed("The query string cannot be parsed. Use the form name=value&name=value, with percent-encoding.")
 	}
 	for name, values := range query {
 		switch {
 		case !slices.Contains(names, name):
-			return nil, api.Malformed("There is an unknown query parameter %s; /openapi.json lists the parameters.",
+			return nil, api.Malformed("There is an unknown query parameter %s. See /openapi.json for the valid parameters.",
 				api.Shown(name))
 		case len(values) > 1 && !slices.Contains(repeatable, name):
-			return nil, api.Malformed("The query parameter %s was sent %d times; send it once.", name, len(values))
+			return nil, api.Malformed("The query parameter %s was sent %d times. Send it only once.", name, len(values))
 		}
 	}
 	return query, nil

@@ -89,15 +89,15 @@ func (x *exchange) readBody() error {
 	if err != nil {
 		x.header.Set("Connection", "close")
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			return api.Malformed("The body did not arrive in time; send it again.")
+			return api.Malformed("The body did not arrive in time. Send the request again.")
 		}
-		return api.Malformed("The body ended early, or is not as long as the header says; send it again.")
+		return api.Malformed("The body ended early, or its length does not match the Content-Length header. Send the request again.")
 	}
 
 	x.isRead = true
 	if wide && utf8.Valid(data) { // no byte order mark of UTF-16 or UTF-32 is valid UTF-8
 		return dems.Errorf(dems.UnsupportedMediaType,
-			"The charset is UTF-16 or UTF-32, but the body lacks its byte order mark; send UTF-8.")
+			"The charset is UTF-16 or UTF-32, but the body has no byte order mark. Send UTF-8.")
 	}
 
 	x.body = x.route.body()
@@ -130,7 +130,7 @@ func (x *exchange) readNothing() error {
 		return nil
 	}
 	x.header.Set("Connection", "close")
-	return api.Malformed("%s takes no body; send none.", x.request.Method)
+	return api.Malformed("This %s request must not have a body.", x.request.Method)
 }
 
 // parameter returns a query parameter that may be left out. An empty one is not the same as none:

@@ -271,16 +271,16 @@ func (h *Handler) whyNotFound(request *http.Request) string {
 
 	switch {
 	case path == faultsPath:
-		return "There are faults only where front ends and nodes were started for drills, with --enable-faults."
+		return "Faults are available only if the front ends and nodes were started with --enable-faults, which is meant for drills."
 	case strings.Contains(path, "//"):
-		return "The path has two slashes in a row; remove one, or put the missing identifier between them."
+		return "The path has two slashes in a row. Remove one, or add the missing identifier between them."
 	case strings.HasSuffix(path, "/") && served(strings.TrimSuffix(path, "/")):
-		return "The path has a trailing slash; ask for " + api.Shown(strings.TrimSuffix(path, "/")) +
+		return "The path has a trailing slash. Use " + api.Shown(strings.TrimSuffix(path, "/")) +
 			", or add the identifier if one is missing."
 	case served("/v1" + path):
-		return "The path lacks its version; ask for " + api.Shown("/v1"+path) + "."
+		return "The path is missing the API version. Use " + api.Shown("/v1"+path) + "."
 	case served(strings.ToLower(path)):
-		return "The fixed parts of a path are in lower case; ask for " + api.Shown(strings.ToLower(path)) + "."
+		return "The fixed parts of a path must be lowercase. Use " + api.Shown(strings.ToLower(path)) + "."
 	}
 	return ""
 }

@@ -31,7 +31,8 @@ func checkMediaType(header http.Header) (wide bool, err error) {
 	charset := parameters["charset"]
 	delete(parameters, "charset")
 	if len(parameters) > 0 {
-		return false, dems.Errorf(dems.UnsupportedMediaType, "Send application/json with no parameter but charset.")
+		return false, dems.Errorf(dems.UnsupportedMediaType, "Send the body as application/json, with no parameter other "+
+			"than charset.")
 	}
 	if charset == "" || strings.EqualFold(charset, "utf-8") {
 		return false, nil
@@ -43,7 +44,7 @@ func checkMediaType(header http.Header) (wide bool, err error) {
 	case "utf16", "utf16le", "utf16be", "utf32", "utf32le", "utf32be":
 		return true, nil
 	}
-	return false, dems.Errorf(dems.UnsupportedMediaType, "The charset %s is not read; send UTF-8.", api.Shown(charset))
+	return false, dems.Errorf(dems.UnsupportedMediaType, "The charset %s is not supported. Send UTF-8.", api.Shown(charset))
 }
 
 var withoutSeparators = strings.NewReplacer("-", "", "_", "")

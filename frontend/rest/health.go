@@ -63,7 +63,7 @@ func (m *monitoring) check(ctx context.Context) []frontend.Check {
 func (m *monitoring) ready(ctx context.Context, x *exchange) error {
 	verbose := x.query.Has("verbose")
 	if value := x.query.Get("verbose"); value != "" && !strings.EqualFold(value, "true") && value != "1" {
-		return api.Malformed("verbose takes no value, or true.")
+		return api.Malformed("verbose must either have no value or be true.")
 	}
 	failed, hasSurvivor := false, false
 	for _, check := range m.check(ctx) {

@@ -37,7 +37,7 @@ func (a *authenticator) checkUser(x *exchange) error {
 func (a *authenticator) identify(x *exchange) error {
 	users, tokens := x.request.Header["Dems-User"], x.request.Header["Authorization"]
 	if len(users) > 1 || len(tokens) > 1 {
-		return api.Malformed("Say once who is asking: there are %d headers Dems-User and %d Authorization.", len(users),
+		return api.Malformed("The request has %d Dems-User and %d Authorization headers. Send each of them at most once.", len(users),
 			len(tokens))
 	}
 	user := strings.TrimSpace(headerText(x.request.Header.Get("Dems-User")))
@@ -61,11 +61,11 @@ func (a *authenticator) identify(x *exchange) error {
 	}
 	x.by = x.who.Subject()
 	if claimed, _ := dems.ParseUserID(user); user != "" && claimed.String() != x.by {
-		return api.Malformed("The token names %s, and the header Dems-User somebody else; leave the header out.", x.by)
+		return api.Malformed("The token identifies %s, but the Dems-User header identifies someone else. Omit the header.", x.by)
 	}
 	if !x.route.may.has(x.who.Role) {
 		return dems.Errorf(dems.ForbiddenRole,
-			"This is for the role %s, and the token's is %s; use another token.", x.route.may, x.who.Role)
+			"This request needs a token with the role %s, but your token has the role %s. Use another token.", x.route.may, x.who.Role)
 	}
 	return nil
 }

@@ -121,8 +121,8 @@ func TestCredentials(t *testing.T) {
 		{[]string{"Authorization", "Bearer nonsense"}, 401, "false"},
 		{[]string{"Authorization", "Basic customer-token"}, 401, "false"},
 		{[]string{"Authorization", "customer-token, customer-token"}, 401, "false"},
-		{[]string{"Authorization", "Bearer customer-token", "Dems-User", "MTLC0002"}, 400, "somebody else"},
-		{[]string{"Authorization", "Bearer operator-token", "Dems-User", "MTLC0001"}, 400, "somebody else"},
+		{[]string{"Authorization", "Bearer customer-token", "Dems-User", "MTLC0002"}, 400, "someone else"},
+		{[]string{"Authorization", "Bearer operator-token", "Dems-User", "MTLC0001"}, 400, "someone else"},
 		{[]string{"Authorization", "Bearer customer-token", "Authorization", "Bearer manager-token"}, 400, "2 Authorization"},
 		{[]string{"Authorization", "Bearer operator-token"}, 403, "customer or manager"},
 	} {
@@ -249,7 +249,7 @@ func TestKeysNotFetched(t *testing.T) {
 		}
 
 		h.Flush()
-		if !strings.Contains(log.String(), `reason="The token's key is unknown`) {
+		if !strings.Contains(log.String(), `reason="The token's signing key is unknown`) {
 			t.Errorf("the log says %s", &log)
 		}
 	})

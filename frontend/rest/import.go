@@ -96,7 +96,7 @@ func (i *importRoutes) check(ctx context.Context, x *exchange) (dems.UserID, err
 		return dems.UserID{}, err
 	}
 	if !user.IsManager() { // while authentication is off, nothing has checked that
-		return dems.UserID{}, dems.Errorf(dems.ForbiddenRole, "Only managers import files.")
+		return dems.UserID{}, dems.Errorf(dems.ForbiddenRole, "Only managers can import files.")
 	}
 	return user, imports.CheckHead(x.request)
 }

@@ -62,7 +62,7 @@ func TestGuestListIsPreviewedAsItIsImported(t *testing.T) {
 		`"first":"row 2 is 2 seats for TORC:17, at seminar/TOR:gala"`)
 
 	outcome := []string{`"booked":1`, `"refused":2`, `"unchosen":1`, `"code":"too_many_seats"`, `"code":"event_full"`,
-		"at most 2 seats of this event", "too few free seats"}
+		"at most 2 seats at this event", "does not have enough free seats"}
 	s.expect(200, s.confirmation(event+"&only=RSVP%3DYes", guests, outcome...), guests, outcome...)
 }
 
@@ -91,12 +91,12 @@ func TestImportDoesOnlyWhatWasShown(t *testing.T) {
 	confirm := s.confirmation("", twoShows, `"created":1,"updated":1`,
 		`"fields":[{"field":"capacity","before":"5","after":"30"},{"field":"title","before":"Amleth","after":"Hamlet"}]`)
 
-	s.expect(412, confirm, strings.Replace(twoShows, "30", "31", 1), "not those of the preview")
-	s.expect(412, confirm+"&shorten=true", twoShows, "not those of the preview")
-	s.as("TORM0002").expect(412, confirm, twoShows, "not those of the preview")
+	s.expect(412, confirm, strings.Replace(twoShows, "30", "31", 1), "differ from those of the preview")
+	s.expect(412, confirm+"&shorten=true", twoShows, "differ from those of the preview")
+	s.as("TORM0002").expect(412, confirm, twoShows, "differ from those of the preview")
 
 	s.expect(200, "PUT /v1/events/seminar/TOR:hamlet", `{"capacity":50}`)
-	s.expect(412, confirm, twoShows, "The cluster has changed")
+	s.expect(412, confirm, twoShows, "The cluster's data has changed")
 	s.expect(200, "GET /v1/export", "", "!lear")
 
 	// Sales do not outdate a preview, and another front end takes its plan.
@@ -238,7 +238,7 @@ func TestImportRefusals(t *testing.T) {
 	s := newSite(t, 3)
 
 	for query, cause := range map[string]string{
-		"surprise=1": "unknown query parameter", "type=a&type=b": "send it once", "plan=x": "unknown query parameter",
+		"surprise=1": "unknown query parameter", "type=a&type=b": "Send it only once", "plan=x": "unknown query parameter",
 		"capacity=many": "--capacity", "year=31": "from 2000 to 2099", "date-order=ymd": "dmy or mdy",
 		"similar=maybe": "update or add", "ids=mine": "own or auto", "shorten=1": "true or false",
 		"type=": "needs a value", "name=%FF": "UTF-8", "sheet=One": "no workbook",
@@ -250,13 +250,13 @@ func TestImportRefusals(t *testing.T) {
 
 	for file, cause := range map[string]string{
 		"": "empty", "%PDF-1.4": "PDF", "PK\x03\x04rubbish": "damaged", "one\ntwo\n": "No header",
-		`{"op":"getEvent","eventType":"seminar","eventID":"TORM040331"}`: "changes nothing",
+		`{"op":"getEvent","eventType":"seminar","eventID":"TORM040331"}`: "only reads data",
 	} {
 		s.expect(400, previewImport, file, cause)
 	}
 
 	s.expect(400, previewImport+"type=seminar", `{"op":"addType","eventType":"play"}`, "this is NDJSON")
-	s.expect(400, "POST /v1/import", twoShows, "parameter plan")
+	s.expect(400, "POST /v1/import", twoShows, "plan parameter")
 	s.with("Content-Encoding", "gzip").expect(http.StatusUnsupportedMediaType, previewImport, twoShows, "uncompressed")
 }
 

@@ -420,7 +420,7 @@ func TestOrderOfChecks(t *testing.T) {
 		{call{method: "PUT", target: "/v1/events/party/x?x=%", user: "x", body: huge, contentType: "text/plain", headers: key}, "unsupported_media_type"},
 		{call{method: "PUT", target: "/v1/events/party/x?x=%", user: "x", body: huge, headers: key}, "payload_too_large"},
 		{call{method: "PUT", target: "/v1/events/party/x?x=%", user: "x", body: "{", headers: key}, "The body is not valid JSON"},
-		{call{method: "PUT", target: "/v1/events/party/x?x=%", user: "x", body: "{}", headers: key}, "The query cannot be read"},
+		{call{method: "PUT", target: "/v1/events/party/x?x=%", user: "x", body: "{}", headers: key}, "The query string cannot be parsed"},
 		{call{method: "PUT", target: "/v1/events/party/x", user: "x", body: "{}", headers: key}, "invalid_user_id"},
 		{call{method: "PUT", target: "/v1/events/party/x", user: "TORM0001", body: "{}", headers: key}, "invalid_event_id"},
 		{call{method: "PUT", target: "/v1/events/party/TORM100519", user: "TORM0001", body: "{}", headers: key}, "invalid_event_type"},

@@ -21,20 +21,20 @@ type restMetrics struct {
 func newRESTMetrics(registry *prometheus.Registry, inFlight func() float64) *restMetrics {
 	with := promauto.With(registry)
 	with.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "dems_frontend_requests_in_flight", Help: "Requests under /v1 in progress.",
+		Name: "dems_frontend_requests_in_flight", Help: "Number of requests to /v1 routes that are in progress.",
 	}, inFlight)
 	m := &restMetrics{
 		requests: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "dems_frontend_requests_total",
-			Help: "Requests answered, by route template, method and class of status.",
+			Help: "Completed requests, by route template, method and HTTP status class.",
 		}, []string{"route", "method", "class"}),
 		durations: with.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "dems_frontend_request_duration_seconds",
-			Help:    "Time from the end of a request's head to the end of its response.",
+			Help:    "Time from receiving a request's headers to sending the end of its response.",
 			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 		}, []string{"route", "method"}),
 		problems: with.NewCounterVec(prometheus.CounterOpts{
-			Name: "dems_frontend_problems_total", Help: "Requests answered with a problem, by code.",
+			Name: "dems_frontend_problems_total", Help: "Requests that returned an error, by error code.",
 		}, []string{"code"}),
 	}
 	for _, code := range dems.Codes() {

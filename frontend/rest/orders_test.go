@@ -87,8 +87,8 @@ func TestRefusalNamesTheItem(t *testing.T) {
 		{`{"eventType":"seminar","eventID":"TORA100531","seats":0}`, 400, "malformed_request"},
 		{`{"eventType":"seminar","eventID":"TORA100531","quantity":2}`, 400, `unknown field \"quantity\"`},
 		{`{"eventType":"seminar","eventID":42}`, 400, "eventID must be a JSON string"},
-		{`"seminar/TORA100531"`, 400, "An item is a JSON object"},
-		{`{"eventType":"seminar","eventID":"TORA100531","seats":99}`, 400, "at most 100 seats in all"},
+		{`"seminar/TORA100531"`, 400, "An item must be a JSON object"},
+		{`{"eventType":"seminar","eventID":"TORA100531","seats":99}`, 400, "at most 100 seats in total"},
 		{showItem, 400, "malformed_request"},
 	} {
 		items := `"items":[` + showItem + "," + test.second + "]"
@@ -111,20 +111,20 @@ func TestAdviceFitsPartiesAndOrders(t *testing.T) {
 	const ann, bob = "/v1/customers/TORC:ann", "/v1/customers/TORC:bob"
 	const threeInBox = `{"eventType":"seminar","eventID":"TORM100531","seats":3,"category":"box"}`
 
-	s.expect(409, "POST "+bob+"/bookings", threeInBox, "event_full", "too few free seats")
-	s.expect(409, "PUT "+annOrder, `{"items":[`+threeInBox+`]}`, "event_full", "too few free seats")
-	s.expect(409, "POST "+bob+"/waits", showItem, "seats_available", "Enough seats are free")
+	s.expect(409, "POST "+bob+"/bookings", threeInBox, "event_full", "does not have enough free seats")
+	s.expect(409, "PUT "+annOrder, `{"items":[`+threeInBox+`]}`, "event_full", "does not have enough free seats")
+	s.expect(409, "POST "+bob+"/waits", showItem, "seats_available", "There are enough free seats")
 
 	s.expect(201, "POST "+bob+"/bookings", showItem)
-	s.expect(409, "POST "+bob+"/bookings", showItem, "already_booked", "to add seats, put an order")
+	s.expect(409, "POST "+bob+"/bookings", showItem, "already_booked", "To add more seats, use an order")
 
 	held := `{"items":[` + showItem + `],"holdSeconds":600}`
 	s.expect(201, "PUT "+annOrder, held)
-	s.expect(409, "POST "+ann+"/bookings", showItem, "already_held", "put or cancel that order")
-	s.expect(404, "DELETE "+ann+"/holds/seminar/TORM100531", "", "not_held", "cancelling the order")
+	s.expect(409, "POST "+ann+"/bookings", showItem, "already_held", "confirm, update or cancel that order")
+	s.expect(404, "DELETE "+ann+"/holds/seminar/TORM100531", "", "not_held", "held in an order, cancel the order")
 
 	s.buy(annOrder, showItem)
-	s.expect(409, "PUT "+annOrder, held, "already_booked", "The order is booked")
+	s.expect(409, "PUT "+annOrder, held, "already_booked", "The order is already booked")
 }
 
 func TestBadItems(t *testing.T) {
@@ -138,7 +138,7 @@ func TestBadItems(t *testing.T) {
 		s.expectBatch("400", `{"op":"putOrder","customerID":"TORC:ann","orderID":"a","items":`+items+"}")
 	}
 
-	s.expect(400, "PUT "+annOrder, "{}", "items is a list")
+	s.expect(400, "PUT "+annOrder, "{}", "items must be a list")
 	s.expect(400, "PUT "+annOrder, `{"items":[`+showItem+`],"holdSeconds":0}`, "holdSeconds")
 	s.expect(400, "PUT /v1/customers/TORC:ann/orders/...", `{"items":[`+showItem+`]}`, "orderID")
 }

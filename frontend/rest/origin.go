@@ -38,8 +38,8 @@ func newOrigins(named []string) (*http.CrossOriginProtection, error) {
 // front end, and would not be foreign any more. So no names are served then but localhost.
 func (o *originPolicy) checkOrigin(x *exchange) error {
 	if !o.authenticates && !isAddress(x.request.Host) {
-		return &dems.Error{Code: dems.ForbiddenOrigin, Detail: "While authentication is off, a front end is served " +
-			"under its IP address and localhost only; use one of these."}
+		return &dems.Error{Code: dems.ForbiddenOrigin, Detail: "While authentication is off, a front end accepts only requests " +
+			"that are addressed to its IP address or to localhost. Use one of those in the URL."}
 	}
 	if x.route.may == everybody {
 		return nil

@@ -91,11 +91,11 @@ func (o *overview) cityLog(ctx context.Context, x *exchange) error {
 	}
 	if !ok || !cities.Has(city) {
 		return &dems.Error{Code: dems.NotFound,
-			Detail: "The cluster has no such city; GET /v1/registry lists the cities."}
+			Detail: "The cluster has no such city. GET /v1/registry lists the cities."}
 	}
 	if x.who.Role == access.Manager && x.who.User.City != city {
 		return &dems.Error{Code: dems.ForbiddenCity,
-			Detail: "Managers read the log of their own city only; ask an auditor for another one."}
+			Detail: "Managers can read only their own city's log. For another city, ask an auditor."}
 	}
 	page, err := o.cluster.CityLog(ctx, city, first)
 	if err != nil {
@@ -116,7 +116,7 @@ func (x *exchange) from() (uint64, error) {
 	}
 	from, err := strconv.ParseUint(x.query.Get("from"), 10, 64)
 	if err != nil {
-		return 0, api.Malformed("The query parameter from is a whole number, the first one to show.")
+		return 0, api.Malformed("The from query parameter must be a whole number. It specifies the first record to return.")
 	}
 	return from, nil
 }

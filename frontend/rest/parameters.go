@@ -146,8 +146,8 @@ func (x *exchange) checkConditions() error {
 	for _, name := range writeConditions {
 		if x.request.Header[name] != nil && !x.route.judges(name) {
 			return api.Malformed("This request cannot be made conditional with %s, so nothing was done. "+
-				"Only PUT and DELETE of an event or an order take If-Match and If-None-Match; their lines in a "+
-				"batch take ifMatch and ifNoneMatch.", name)
+				"Only PUT and DELETE requests for an event or an order accept If-Match and If-None-Match. "+
+				"In a batch, use ifMatch and ifNoneMatch instead.", name)
 		}
 	}
 	return nil

@@ -39,8 +39,8 @@ func TestProblem(t *testing.T) {
 		want     string
 	}{
 		{dems.EventFull, "", 812, `{"type":"urn:dems:error:event_full","title":"Event full","status":409,` +
-			`"detail":"Every seat is taken; choose another event or ask again after a cancellation.","code":"event_full","sequence":812}`},
-		{dems.ForbiddenCity, "No.", 0, `{"type":"urn:dems:error:forbidden_city","title":"Another city's event","status":403,` +
+			`"detail":"All seats are taken. Choose another event, or try again after someone cancels.","code":"event_full","sequence":812}`},
+		{dems.ForbiddenCity, "No.", 0, `{"type":"urn:dems:error:forbidden_city","title":"Event in another city","status":403,` +
 			`"detail":"No.","code":"forbidden_city"}`},
 		{dems.MalformedRequest, "a \"b\" \\ \n é\xff", 0, `{"type":"urn:dems:error:malformed_request","title":"Malformed request","status":400,` +
 			`"detail":"a \"b\" \\ \n é\ufffd","code":"malformed_request"}`},

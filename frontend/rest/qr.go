@@ -77,7 +77,7 @@ func (q *qrCodes) draw(_ context.Context, x *exchange) error {
 // parse returns the codes. Its errors repeat none of them.
 func (r *qrRequest) parse() ([]dems.TicketCode, error) {
 	if len(r.Codes) == 0 || len(r.Codes) > dems.MaxSeats {
-		return nil, api.Malformed("The body needs codes: 1 to %d codes of tickets. It has %d.",
+		return nil, api.Malformed("The codes field must contain 1 to %d ticket codes, but it contains %d.",
 			dems.MaxSeats, len(r.Codes))
 	}
 
@@ -85,8 +85,8 @@ func (r *qrRequest) parse() ([]dems.TicketCode, error) {
 	for i, text := range r.Codes {
 		code, valid := dems.ParseTicketCode(text)
 		if !valid || code == (dems.TicketCode{}) {
-			return nil, api.Malformed("Element %d of codes, counted from 0, is not the code of a ticket; "+
-				"send the 26 letters and digits that its order or booking has.", i)
+			return nil, api.Malformed("codes[%d] is not a ticket code. Send the 26 letters and digits from the ticket's "+
+				"order or booking.", i)
 		}
 		codes[i] = code
 	}
@@ -106,7 +106,7 @@ func (c *qrCode) addFile(format string) error {
 		}
 		c.PNG = file.Bytes()
 	default:
-		return api.Malformed("The format must be png or svg, or be left out.")
+		return api.Malformed("The format must be png or svg, or be omitted.")
 	}
 	return nil
 }

@@ -35,14 +35,14 @@ func (q *qrScans) scan(ctx context.Context, x *exchange) error {
 		return err
 	}
 	if user, isNamed := dems.ParseUserID(x.by); isNamed && !user.IsDoor() && !user.IsManager() {
-		return dems.Errorf(dems.ForbiddenRole, "Only doors and managers may send camera frames to be scanned.")
+		return dems.Errorf(dems.ForbiddenRole, "Only door scanners and managers can send camera frames to be scanned.")
 	}
 
 	var text string
 	err := x.pass.During(ctx, admission.Frames, func() error {
 		file, err := base64.StdEncoding.DecodeString(x.body.(*scanRequest).Frame)
 		if err != nil || len(file) == 0 {
-			return api.Malformed("The body needs frame: a JPEG or PNG file in base64.")
+			return api.Malformed("The frame field must contain a base64-encoded JPEG or PNG file.")
 		}
 
 		text, err = frames.Read(file)

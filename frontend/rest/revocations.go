@@ -21,8 +21,9 @@ type revocationBody struct {
 func (a *administration) revoke(ctx context.Context, x *exchange) error {
 	subject, ok := access.ParseSubject(input.Trim(x.body.(*revocationBody).Subject))
 	if !ok {
-		return api.Malformed("The subject is a user ID, or as operator/alice, auditor/backup, monitor/prometheus, " +
-			"frontend/fe2, node/n4. A name has up to 64 ASCII letters (no accents), digits, dots, hyphens, underscores and @.")
+		return api.Malformed("The subject must be a user ID, or have a form such as operator/alice, auditor/backup, " +
+			"monitor/prometheus, frontend/fe2 or node/n4. A name can have up to 64 ASCII letters (no accents), digits, dots, " +
+			"hyphens, underscores and @ signs.")
 	}
 	x.asked = []any{"subject", subject}
 

@@ -62,7 +62,7 @@ func (b *browser) plans(ctx context.Context, x *exchange) error {
 	if text, isNamed := x.variables["planID"]; isNamed {
 		id, valid := dems.ParsePlanID(text)
 		if !valid {
-			return api.Malformed("%s is not the ID of a plan, which is a city, a colon and a name, as in TOR:main.",
+			return api.Malformed("%s is not a valid seating plan ID. Use a city, a colon and a name, such as TOR:main.",
 				api.Shown(text))
 		}
 		browse.Plan = id
@@ -88,7 +88,7 @@ func (x *exchange) readExpand() error {
 	text := x.query.Get("expand")
 	expands, err := strconv.ParseBool(strings.ToLower(input.Trim(text)))
 	if err != nil {
-		return api.Malformed("expand is %s; write true or false.", api.Shown(text))
+		return api.Malformed("expand must be true or false, not %s.", api.Shown(text))
 	}
 
 	x.request.URL.RawQuery = ""

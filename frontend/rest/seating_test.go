@@ -136,7 +136,7 @@ func TestPlansBelowTheirLevel(t *testing.T) {
 func TestBadRows(t *testing.T) {
 	s := newSite(t, 4)
 	for rows, want := range map[string]string{
-		`null`: "null", `[]`: "rows is a list", `{}`: "rows is a list", `"1-3"`: "rows is a list",
+		`null`: "null", `[]`: "rows must be a list", `{}`: "rows must be a list", `"1-3"`: "rows must be a list",
 		`[{"places":3}]`:                 "places must be a JSON string",
 		`[{"seats":"1-3"}]`:              `unknown field \"seats\"`,
 		`[{"places":"1-100001"}]`:        "100",

@@ -208,8 +208,8 @@ func TestSlowClients(t *testing.T) {
 	}{
 		"nothing":       {"", 5 * time.Second, ""},
 		"half a head":   {"POST /v1/customers/MTLC0001/bookings HTTP/1.1\r\nHost: x", 5 * time.Second, ""},
-		"half a body":   {bookHead("Content-Length: 50\r\n") + `{"event`, 10 * time.Second, "The body did not arrive in time;"},
-		"half chunks":   {bookHead("Transfer-Encoding: chunked\r\n") + "5\r\n{\"eve", 10 * time.Second, "The body did not arrive in time;"},
+		"half a body":   {bookHead("Content-Length: 50\r\n") + `{"event`, 10 * time.Second, "The body did not arrive in time."},
+		"half chunks":   {bookHead("Transfer-Encoding: chunked\r\n") + "5\r\n{\"eve", 10 * time.Second, "The body did not arrive in time."},
 		"idle for long": {bookText(), 2 * time.Minute, `{"outcome":"booked"`},
 	} {
 		synctest.Test(t, func(t *testing.T) {

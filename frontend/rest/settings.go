@@ -104,8 +104,8 @@ func (b *settingsBody) change() (cluster.Change, error) {
 
 	limit, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
-		return change, api.Malformed("The body needs monthlyLimit: a whole number from 0 to %d, or null for no limit. "+
-			"It may have closeWhenOver instead or as well: true or false.", dems.MaxMonthlyLimit)
+		return change, api.Malformed("The body must contain monthlyLimit (a whole number from 0 to %d, or null for no limit), "+
+			"closeWhenOver (true or false), or both.", dems.MaxMonthlyLimit)
 	}
 
 	change.Settings.MonthlyLimit = new(int(limit))

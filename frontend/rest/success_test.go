@@ -164,13 +164,13 @@ Dems-Votes: 2/3
 Content-Type: application/problem+json
 Dems-Sequence: 812
 Dems-Votes: 2/3
-{"type":"urn:dems:error:event_full","title":"Event full","status":409,"detail":"Every seat is taken; choose another event or ask again after a cancellation.","code":"event_full","sequence":812}`},
+{"type":"urn:dems:error:event_full","title":"Event full","status":409,"detail":"All seats are taken. Choose another event, or try again after someone cancels.","code":"event_full","sequence":812}`},
 		{"refusal replayed", "swapEvent", dems.Result{Code: dems.SameEvent, Replayed: true}, `409
 Content-Type: application/problem+json
 Dems-Sequence: 812
 Dems-Votes: 2/3
 Idempotency-Replayed: true
-{"type":"urn:dems:error:same_event","title":"Same event","status":409,"detail":"The old and the new event are the same; nothing needs to be done.","code":"same_event","sequence":812}`},
+{"type":"urn:dems:error:same_event","title":"Same event","status":409,"detail":"The old event and the new event are the same, so there is nothing to do.","code":"same_event","sequence":812}`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			h := newRESTTest(&restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) {

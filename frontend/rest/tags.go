@@ -20,7 +20,7 @@ func (o *operations) doChange(ctx context.Context, x *exchange, command dems.Com
 
 	value := x.precondition("If-Match")
 	if len(api.OriginalTags(value)) > maxTags {
-		return frontend.Reply{}, api.Malformed("If-Match has at most %d tags; send the newest one.", maxTags)
+		return frontend.Reply{}, api.Malformed("If-Match can have at most %d tags. Send only the newest one.", maxTags)
 	}
 
 	if _, revisions := api.ReadIfMatch(value); len(revisions) > 1 {

@@ -165,7 +165,7 @@ func TestFalseConditionStopsEveryOperation(t *testing.T) {
 					}
 
 					answer := s.expectBatch(fmt.Sprint(want), line+"}")
-					if want == 400 && !strings.Contains(answer, "does not take") {
+					if want == 400 && !strings.Contains(answer, "does not accept") {
 						t.Errorf("%s: %s", line, answer)
 					}
 				}

@@ -27,7 +27,7 @@ func TestOrdersHaveTags(t *testing.T) {
 
 	paid := s.with("If-Match", `"99", W/`+held+`, "1"`).expectHeader(200, "PUT "+annOrder, booked, "ETag")
 	s.expect(200, "GET "+annOrder, "", `"revision":`+strings.Trim(paid, `"`))
-	s.with("If-Match", held).expect(412, "DELETE "+annOrder, "", "The order is not as")
+	s.with("If-Match", held).expect(412, "DELETE "+annOrder, "", "The order does not match")
 	s.with("If-Match", `"99", `+paid).expect(200, "DELETE "+annOrder, "")
 	s.with("If-Match", held+","+paid).expect(412, "PUT "+annOrder, booked)
 }
@@ -151,7 +151,7 @@ func TestAdviceAboutWaitingCanBeFollowed(t *testing.T) {
 	answers := s.expectBatch("409 201 409 201 409", line("bookEvent", "TORC:ann", "5"), line("bookEvent", "TORC:ann", "4"),
 		line("joinWaitlist", "TORC:ann", "3"), line("joinWaitlist", "TORC:bob", "3"), line("joinWaitlist", "TORC:bob", "4"))
 	for advice, isRight := range map[string]bool{
-		"join the waiting list": false, "nothing needs": false, "cannot wait for more": true, "leave the list": true,
+		"join the waiting list": false, "nothing more to do": false, "cannot join its waiting list": true, "leave the list": true,
 	} {
 		if strings.Contains(answers, advice) != isRight {
 			t.Errorf("whether the answers say %q is not %t:\n%s", advice, isRight, answers)

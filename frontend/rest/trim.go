@@ -63,13 +63,13 @@ func trimTime(text string, now time.Time) (time.Time, error) {
 	before, err := time.Parse(time.RFC3339, strings.Replace(strings.ToUpper(text), " ", "T", 1))
 	switch {
 	case text == "":
-		return time.Time{}, api.Malformed(`before is missing; send {"before":"2026-01-31T00:00:00Z"}.`)
+		return time.Time{}, api.Malformed(`before is missing. Send a body such as {"before":"2026-01-31T00:00:00Z"}.`)
 	case err != nil || before.UnixMilli() <= 0:
-		return time.Time{}, api.Malformed("before is %s; write a time after 1970 with its zone, as in "+
+		return time.Time{}, api.Malformed("before cannot be %s. Use a time after 1970 that includes its zone, such as "+
 			"2026-01-31T00:00:00Z.", api.Shown(text))
 	case before.After(now.Add(maxTrimAhead)):
-		return time.Time{}, dems.Errorf(dems.MalformedRequest, "%s lies in the future, so nothing was dropped. "+
-			"Check the date; to drop all history, name the present time.", before.UTC().Format(time.RFC3339))
+		return time.Time{}, dems.Errorf(dems.MalformedRequest, "%s is in the future, so nothing was deleted. Check the date. "+
+			"To delete all history, pass the current time.", before.UTC().Format(time.RFC3339))
 	}
 	return before.UTC().Truncate(time.Millisecond), nil
 }

@@ -36,9 +36,9 @@ func TestTrim(t *testing.T) {
 
 	for bad, says := range map[string]string{
 		`{}`:                                "before is missing",
-		`{"before":"2020-01-31"}`:           "with its zone",
+		`{"before":"2020-01-31"}`:           "includes its zone",
 		`{"before":"0001-01-01T00:00:00Z"}`: "after 1970",
-		`{"before":"2962-01-31T00:00:00Z"}`: "lies in the future",
+		`{"before":"2962-01-31T00:00:00Z"}`: "is in the future",
 	} {
 		response, body := trim(bad)
 		if response.StatusCode != http.StatusBadRequest || !strings.Contains(body, says) || len(got) != 1 {
@@ -57,7 +57,7 @@ func (savingFake) BackupState(ctx context.Context, begin func(frontend.Backup) (
 func TestSnapshotWithoutHistory(t *testing.T) {
 	h := NewHandler(savingFake{fakeBackup(nil, "everything")}, Config{})
 	for value, want := range map[string]string{
-		"true": "everything", "False": "state", "0": "state", "": "write true or false", "some": "write true or false",
+		"true": "everything", "False": "state", "0": "state", "": "must be true or false", "some": "must be true or false",
 	} {
 		_, body := send(t, h, call{method: "GET", target: "/v1/snapshot?history=" + value})
 		if !strings.Contains(body, want) {

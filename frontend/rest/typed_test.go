@@ -130,15 +130,15 @@ func TestRefusalsNameTheCause(t *testing.T) {
 		code  dems.Code
 		cause string
 	}{
-		{get("/v1/events/"), dems.NotFound, `trailing slash; ask for \"/v1/events\"`},
+		{get("/v1/events/"), dems.NotFound, `trailing slash. Use \"/v1/events\"`},
 		{get("/v1/customers/MTLC0001/swaps/"), dems.NotFound, "trailing slash"},
 		{get("/v1/customers//bookings"), dems.NotFound, "two slashes"},
 		{get("/events"), dems.NotFound, `ask for \"/v1/events\"`},
-		{get("/v1/Events"), dems.NotFound, "lower case"},
+		{get("/v1/Events"), dems.NotFound, "lowercase"},
 		{get("/v1/nothing/"), dems.NotFound, dems.NotFound.Advice()},
-		{get("/v1/events?from=01/05/2030"), dems.MalformedRequest, "as in 2019-05-01"},
-		{get("/v1/events?from=30-5-1"), dems.MalformedRequest, "as in 2019-05-01"},
-		{book(`{"eventType":null}`, ""), dems.MalformedRequest, `\"eventType\" is null; it must be a JSON string`},
+		{get("/v1/events?from=01/05/2030"), dems.MalformedRequest, "such as 2019-05-01"},
+		{get("/v1/events?from=30-5-1"), dems.MalformedRequest, "such as 2019-05-01"},
+		{book(`{"eventType":null}`, ""), dems.MalformedRequest, `\"eventType\" is null, but it must be a JSON string`},
 		{book(`{"eventID":"TORM100519"}`, ""), dems.InvalidEventType, "eventType is missing"},
 		{book(`{"eventID":"TORM\u200b100519"}`, ""), dems.InvalidEventID, `TORM\\u200b100519`},
 		{book(`{"eventID":"TOR\u041c100519"}`, ""), dems.InvalidEventID, "U+041C is not ASCII"},

@@ -18,7 +18,8 @@ import (
 const maxChoices = dems.MaxCategories
 
 // TooFewSeats is the advice for dems.EventFull if a request names several seats or a category.
-const TooFewSeats = "The event or the category has too few free seats; ask for fewer or other seats, or again after a cancellation."
+const TooFewSeats = "The event or the category does not have enough free seats. Request fewer or different seats, or try again " +
+	"after someone cancels."
 
 // Refusal is a refusal that concerns one event.
 type Refusal struct {
@@ -72,7 +73,7 @@ func (r *Refusal) onSales(event *dems.EventView, details *dems.Details, now time
 	case now.Before(details.Opens):
 		return "The event is not on sale yet: sales open at " + details.Text(dems.ParamOpens) + "."
 	case event.IsOver(now):
-		return "The event is no longer on sale: it is over, since its last day was " + event.LastDay().String() + "."
+		return "The event is no longer on sale because it is over. Its last day was " + event.LastDay().String() + "."
 	}
 	return r.Plain
 }
@@ -80,7 +81,7 @@ func (r *Refusal) onSales(event *dems.EventView, details *dems.Details, now time
 func (r *Refusal) onLimit(event *dems.EventView, limit uint32) string {
 	switch {
 	case r.Op == dems.ReplaceTicket:
-		return fmt.Sprintf("%s The event's seatsPerCustomer is %d, and an order has at most %d items and %d seats.",
+		return fmt.Sprintf("%s The event's seatsPerCustomer is %d, and an order can have at most %d items and %d seats.",
 			r.Plain, limit, dems.MaxOrderItems, dems.MaxSeats)
 	case r.Op == dems.JoinWaitlist && r.Wanted.Seats <= limit:
 		seats := event.Capacity
@@ -90,12 +91,14 @@ func (r *Refusal) onLimit(event *dems.EventView, limit uint32) string {
 			}
 		}
 		if r.Wanted.Seats > seats {
-			return fmt.Sprintf("The event could never seat this party; wait for at most %s.", counted(seats, "seat"))
+			return fmt.Sprintf("The event could never seat a party of this size. "+
+				"Join the waiting list for at most %s.", counted(seats, "seat"))
 		}
-		return "The event has too few places for this party, or no row is long enough; ask for fewer, or accept places apart."
+		return "The event has too few numbered seats for this party, or no row is long enough. " +
+			"Request fewer seats, or accept seats that are not next to each other."
 	}
-	return fmt.Sprintf("One customer may have at most %s of this event, booked and held together; ask for fewer. "+
-		"The event's seatsPerCustomer sets that limit.", counted(limit, "seat"))
+	return fmt.Sprintf("Each customer can have at most %s at this event, counting both booked and held seats. "+
+		"Request fewer seats. The limit is set by the event's seatsPerCustomer.", counted(limit, "seat"))
 }
 
 func (r *Refusal) onCategories(categories dems.Categories) string {
@@ -108,20 +111,20 @@ func (r *Refusal) onCategories(categories dems.Categories) string {
 	case slices.Contains(names, wanted), wanted == "" && len(names) == 0:
 		return r.Plain
 	case len(names) == 0:
-		return "The event has no categories; leave the category out."
+		return "The event has no categories. Omit the category."
 	case wanted == "":
-		return "The request needs a category; choose from " + Choices(names) + "."
+		return "The request needs a category. Choose from " + Choices(names) + "."
 	}
-	return "The event has no category " + r.Wanted.Category + "; choose from " + Choices(names) + "."
+	return "The event has no category " + r.Wanted.Category + ". Choose from " + Choices(names) + "."
 }
 
 // OnMonthlyLimit returns the advice for dems.MonthlyLimit.
 func OnMonthlyLimit(limit int) string {
 	if limit == 0 {
-		return "The monthly limit is 0, so customers can have no seats outside their home city."
+		return "The monthly limit is 0, so customers cannot book or hold seats outside their home city."
 	}
-	return fmt.Sprintf("A customer may have seats in at most %s a month outside the home city; "+
-		"give up a booking or a hold, or choose another month.", counted(uint32(limit), "event"))
+	return fmt.Sprintf("A customer can have seats at no more than %s a month outside their home city. "+
+		"Cancel a booking, release a hold, or choose an event in another month.", counted(uint32(limit), "event"))
 }
 
 // Choices returns names as a list in a sentence. It cuts a long list, and says so.

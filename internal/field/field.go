@@ -117,38 +117,39 @@ func (f *Field) Flag() string {
 
 // Advice returns the sentence that says which values the field accepts.
 func (f *Field) Advice() string {
-	const instant = " is an RFC 3339 time from 1970 on, with an offset, as in 2031-05-10T09:00:00-04:00"
-	const day = " is a day from 2000 to 2099, as in 2031-05-10"
+	const instant = " must be an RFC 3339 time in 1970 or later, with an offset, such as 2031-05-10T09:00:00-04:00"
+	const day = " must be a date between 2000 and 2099, such as 2031-05-10"
 
 	switch {
 	case f.Kind == Text && f.Long:
-		return fmt.Sprintf("%s is text of at most %d characters; line breaks and tabs are the only control "+
-			"characters allowed.", f.Name, f.Max)
+		return fmt.Sprintf("%s must be text of at most %d characters. The only control characters allowed are line "+
+			"breaks and tabs.", f.Name, f.Max)
 	case f.Kind == Text:
-		return fmt.Sprintf("%s is text of at most %d characters, without line breaks or other control characters.",
+		return fmt.Sprintf("%s must be text of at most %d characters, without line breaks or other control characters.",
 			f.Name, f.Max)
 	case f.Kind == Quotas:
-		return f.Name + ` is an object with at most 32 names, each with 0 to 1000000 seats, as in {"stalls":300}. ` +
-			"A name has 1 to 64 of a-z 0-9 . _ -"
+		return f.Name + ` must be an object that maps up to 32 names to 0 to 1000000 seats each, such as {"stalls":300}. ` +
+			"Each name must be 1 to 64 characters from a-z 0-9 . _ -"
 	case f.Kind == PlanID:
-		return f.Name + " is a city, a colon and the name of a plan, as in TOR:main."
+		return f.Name + " must be a city, a colon and the name of a seating plan, such as TOR:main."
 	case f.Kind == Places:
-		return fmt.Sprintf(`%s is a list of places or ranges of at most %d KiB, as in ["Stalls/B/1-4"].`, f.Name, f.Max>>10)
+		return fmt.Sprintf("%s must be a list of seat numbers or ranges, at most %d KiB in total, such as "+
+			`["Stalls/B/1-4"].`, f.Name, f.Max>>10)
 	case f.Kind == Names:
-		return f.Name + ` is a list of at most 16 different texts, as in ["Adult","Child"]. ` +
-			"Each has 1 to 32 characters, without line breaks or other control characters."
+		return f.Name + ` must be a list of at most 16 different names, such as ["Adult","Child"]. ` +
+			"Each must have 1 to 32 characters, without line breaks or other control characters."
 	case f.Kind == Switch:
-		return f.Name + " is true or false."
+		return f.Name + " must be true or false."
 	case f.Kind == TimeOfDay:
-		return f.Name + " is HH:MM from 00:00 to 23:59, as in 19:30."
+		return f.Name + " must be a time from 00:00 to 23:59 in HH:MM format, such as 19:30."
 	case f.Kind == Day && f.After != 0:
-		return f.Name + day + ", not before " + Table[f.After].Name + "."
+		return f.Name + day + ", and not before " + Table[f.After].Name + "."
 	case f.Kind == Day:
-		return f.Name + day + ". An event with a short ID has the day of that ID."
+		return f.Name + day + ". For an event with a short ID, it must be the date in the ID."
 	case f.Kind == Instant && f.After != 0:
-		return f.Name + instant + ", later than " + Table[f.After].Name + "."
+		return f.Name + instant + ", and later than " + Table[f.After].Name + "."
 	case f.Kind == Instant:
 		return f.Name + instant + "."
 	}
-	return fmt.Sprintf("%s is a whole number from %d to %d.", f.Name, f.Min, f.Max)
+	return fmt.Sprintf("%s must be a whole number from %d to %d.", f.Name, f.Min, f.Max)
 }

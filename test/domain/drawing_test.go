@@ -18,16 +18,16 @@ func TestMistakesOfADrawingAreNamed(t *testing.T) {
 	polygon := `{"kind":"polygon","points":[` + strings.Repeat("[999999,999999],", 999) + `[0,0]]}`
 
 	for _, e := range [][2]string{
-		{ending(""), "has 2 positions, and the rows have 3 places"},
+		{ending(""), "has 2 positions, but the rows have 3 seats"},
 		{ending(",[1,1],[2,2]"), "has 4 positions"},
 		{ending(",[1,null]"), `"/positions/2/1"`},
 		{ending(",[1e999,0]"), `"/positions/2/0"`},
 		{ending(`,["NaN",0]`), `"/positions/2/0"`},
 		{ending(",[0.5,0]"), "whole numbers"},
-		{ending(",[1]"), "a position is [x,y]"},
+		{ending(",[1]"), "a position must be [x,y]"},
 		{ending(",[0,-1000001]"), "Position 3 of the drawing is out of range"},
-		{`{}`, "a position for each place"},
-		{`[]`, "a position for each place"},
+		{`{}`, "one position for each seat"},
+		{`[]`, "one position for each seat"},
 		{with(`"svg":""`), `unknown field at "/svg"`},
 		{with(`"categories":{"stalls":{"color":"url(#a)"}}`), `Category "stalls" of the drawing: a colour`},
 		{shapes(1, `{"kind":"image"}`), "Shape 1 of the drawing: kind is"},
@@ -35,7 +35,7 @@ func TestMistakesOfADrawingAreNamed(t *testing.T) {
 		{shapes(1, `{"kind":"text","height":5,"text":"a\nb"}`), "without line breaks"},
 		{shapes(dems.MaxShapes+1, `{}`), "at most 1000 shapes"},
 		{shapes(300_000, `{}`), "at most 1000 shapes"},
-		{shapes(70, polygon), "more than 1 MiB"},
+		{shapes(70, polygon), "together exceed 1 MiB"},
 	} {
 		request := draw.ExampleRequest(dems.PutPlan)
 		request.Drawing = e[0]

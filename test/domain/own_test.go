@@ -212,14 +212,14 @@ func TestAdviceNamesTheSumThatACapacityFollows(t *testing.T) {
 		{Op: dems.AddEvent, CapacityFollows: true},
 		{Op: dems.AddEvent, Patch: dems.NewPatch(dems.Details{Categories: "a=1000000,b=4"})},
 	} {
-		if advice := command.Advice(dems.InvalidCapacity); !strings.Contains(advice, "seats in all") {
+		if advice := command.Advice(dems.InvalidCapacity); !strings.Contains(advice, "seats in total") {
 			t.Errorf("%+v: %s", command, advice)
 		}
 	}
 }
 
 func TestAdviceNamesOnlyWhatAPatchCanGetWrong(t *testing.T) {
-	const undated, cleared, late, early, window = "needs a date", "cleared", "after the endDate", "before the date", "opens"
+	const undated, cleared, late, early, window = "needs a date", "cleared", "after the event's current endDate", "before the event's current date", "opens"
 	day, moment := dems.Date{Year: 31, Month: 5, Day: 10}, time.Date(2031, 5, 1, 0, 0, 0, 0, time.UTC)
 	hamlet, _ := dems.ParseEventID("TOR:hamlet")
 

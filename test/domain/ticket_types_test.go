@@ -45,7 +45,7 @@ func TestTicketTypesOfRequests(t *testing.T) {
 
 		for request, isValid := range map[*dems.Request]bool{&event: c.ofEvent, &order: c.ofSeats2} {
 			command, err := draw.Cities.Parse(*request)
-			if isValid && (err != nil || command.Level() != 7) || !isValid && !strings.Contains(fmt.Sprint(err), "ticketTypes is a list") {
+			if isValid && (err != nil || command.Level() != 7) || !isValid && !strings.Contains(fmt.Sprint(err), "ticketTypes must be a list") {
 				t.Errorf("%s with %s: level %d, %v", request.Op, c.list, command.Level(), err)
 			}
 		}

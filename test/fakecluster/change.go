@@ -45,7 +45,7 @@ func (c *Cluster) Change(_ context.Context, change cluster.Change) (cluster.Chan
 		change.Sites = append(change.Sites, site)
 	}
 	if _, err := c.applyLocked(cluster.Entry{Kind: cluster.ChangeEntry, Change: change}); err != nil {
-		return cluster.Changed{}, dems.Errorf(dems.UnsafeChange, "The nodes refuse the change: %v.", err)
+		return cluster.Changed{}, dems.Errorf(dems.UnsafeChange, "The nodes rejected the change: %v.", err)
 	}
 	return cluster.Changed{Index: c.machine.Index(), Created: isNewNode || isNewCity}, nil
 }

@@ -78,7 +78,7 @@ func TestOneCopyOfASegmentIsEnough(t *testing.T) {
 		other = serve(s.t, s.RestartCore("fe2")) // with an empty cache
 		other.refused(http.StatusServiceUnavailable, dems.Unavailable, auditor, "/v1/changes")
 		_, problem := other.get(http.StatusServiceUnavailable, auditor, "/v1/changes")
-		if !bytes.Contains(problem, []byte("put a copy back or trim")) {
+		if !bytes.Contains(problem, []byte("restore a copy of the missing history or trim")) {
 			s.t.Errorf("the answer shows no way out: %s", problem)
 		}
 		other.get(http.StatusOK, auditor, "/v1/changes?after=now")

@@ -294,7 +294,7 @@ func TestReadersGetEverythingAroundALostSegment(t *testing.T) {
 
 		next := lost.First + lost.Records
 		_, err = s.core.CityLog(s.t.Context(), city, lost.First)
-		if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("begin at record %d.", next)) {
+		if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("start at record %d.", next)) {
 			s.t.Errorf("the records in the gap: %v", err)
 		}
 		records, err = s.core.CityLog(s.t.Context(), city, next)

@@ -100,7 +100,7 @@ func (s *sale) fill(resource string) {
 	}
 
 	s.T.Logf("%d events are sold", len(s.sold))
-	if err == nil || len(s.sold) == 0 || !strings.Contains(err.Error(), "nearly no "+resource) {
+	if err == nil || len(s.sold) == 0 || !strings.Contains(err.Error(), "almost no "+resource) {
 		s.T.Fatalf("the sale ends with: %v", err)
 	}
 }

@@ -51,7 +51,7 @@ func TestMonitor(t *testing.T) {
 	await(0, "Leader: n")
 
 	c.Demsctl("revoke", "monitor/uptime")
-	await(1, "is void")
+	await(1, "has been revoked")
 
 	c.Close()
 	requests := 0

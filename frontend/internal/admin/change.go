@@ -56,7 +56,7 @@ func (o *Operator) Change(ctx context.Context, change cluster.Change) (cluster.C
 	if err == nil && o.awaitTopology(ctx, changed.Index) {
 		return changed, nil
 	}
-	return cluster.Changed{}, dems.Errorf(dems.Indeterminate, "The change may have been made; it is safe to repeat it.")
+	return cluster.Changed{}, dems.Errorf(dems.Indeterminate, "The change may or may not have been made. It is safe to retry.")
 }
 
 // askChange asks the leader for a change. A refusal is no error.
@@ -92,7 +92,7 @@ func (o *Operator) askChange(
 	}
 	if cluster.KindOf(err) == cluster.BadRequest {
 		_, reason := members.Refusal(err)
-		return cluster.Refusef(dems.UnsafeChange, "The nodes refuse the change: %s.", reason), nil
+		return cluster.Refusef(dems.UnsafeChange, "The nodes rejected the change: %s.", reason), nil
 	}
 	return changed, err
 }

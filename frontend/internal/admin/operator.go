@@ -56,7 +56,7 @@ func (o *Operator) Replace(ctx context.Context, id cluster.NodeID) error {
 			return dems.Errorf(dems.Unavailable, "Node %s cannot be replaced now: %s.", id, reason), nil
 		case cluster.UnknownOutcome:
 			return dems.Errorf(dems.Indeterminate,
-				"It is not known whether node %s is being replaced; look at GET /v1/cluster before you ask again.", id), nil
+				"It is not known whether node %s is being replaced. Check GET /v1/cluster before you retry.", id), nil
 		}
 		return nil, err
 	})
@@ -72,7 +72,7 @@ func (o *Operator) askLeader(
 	for {
 		view, ok := o.Members.Await(ctx, (*members.View).HasLeader)
 		if !ok {
-			return dems.Errorf(dems.Unavailable, "No leader answers; look at GET /v1/cluster and try again.")
+			return dems.Errorf(dems.Unavailable, "No leader is responding. Check GET /v1/cluster, then try again.")
 		}
 		asking, stop := o.whileLeading(ctx, view.Leader)
 		final, retry := ask(asking, view.Leader)
@@ -147,12 +147,12 @@ func (o *Operator) inject(ctx context.Context, nodes []*members.Node, fault clus
 		}
 		switch kind, reason := members.Refusal(got.Err); kind {
 		case cluster.BadRequest:
-			refused = dems.Errorf(dems.NotFound, "Node %s takes no faults: %s.", n.Name(), reason)
+			refused = dems.Errorf(dems.NotFound, "Node %s does not accept faults: %s.", n.Name(), reason)
 		case cluster.Unauthenticated:
 			refused = dems.Errorf(dems.Unauthenticated, "The nodes do not accept the token: %s", reason)
 		case cluster.UnknownOutcome:
 			unknown = dems.Errorf(dems.Indeterminate,
-				"Node %s did not answer in time, so it may have the fault or not; end all faults before you go on.",
+				"Node %s did not respond in time, so the fault may or may not be active. Clear all faults before you continue.",
 				n.Name())
 		default:
 			silent = append(silent, string(n.Name()))
@@ -163,7 +163,7 @@ func (o *Operator) inject(ctx context.Context, nodes []*members.Node, fault clus
 	}
 	slices.Sort(silent)
 	return cmp.Or(unknown, refused,
-		dems.Errorf(dems.Unavailable, "No answer from %s; look at GET /v1/cluster.", strings.Join(silent, ", ")))
+		dems.Errorf(dems.Unavailable, "No response from %s. Check GET /v1/cluster.", strings.Join(silent, ", ")))
 }
 
 // awaitNode returns the node with an ID. It waits until the nodes are known.
@@ -175,5 +175,5 @@ func (o *Operator) awaitNode(ctx context.Context, id cluster.NodeID) (*members.N
 	if n := view.Find(id); n != nil {
 		return n, nil
 	}
-	return nil, dems.Errorf(dems.NotFound, "There is no node %s; GET /v1/cluster lists the nodes.", id)
+	return nil, dems.Errorf(dems.NotFound, "There is no node %s. GET /v1/cluster lists the nodes.", id)
 }

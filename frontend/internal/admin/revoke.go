@@ -35,7 +35,7 @@ func (o *Operator) Revoke(ctx context.Context, revocation cluster.Revocation) (s
 		return nil, err
 	})
 	if err != nil && mayBeApplied {
-		return 0, dems.Errorf(dems.Indeterminate, "It is not known whether the revocation was stored; ask again.")
+		return 0, dems.Errorf(dems.Indeterminate, "It is not known whether the revocation was stored. Retry the request.")
 	}
 	return sequence, err
 }

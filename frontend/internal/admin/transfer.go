@@ -50,7 +50,8 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 			return cannotLead(to, reason), nil
 		case cluster.UnknownOutcome:
 			return dems.Errorf(dems.Indeterminate,
-				"Node %s may have handed over or not; look at GET /v1/cluster before you ask again.", leader.Name()), nil
+				"It is not known whether node %s has transferred leadership. "+
+					"Check GET /v1/cluster before you retry.", leader.Name()), nil
 		}
 		return nil, err
 	})
@@ -70,9 +71,10 @@ func checkSuccessor(ctx context.Context, successor *members.Node, leader *cluste
 	id, roster := successor.Name(), quorum.Roster{MemberStatuses: leader.MemberStatuses}
 	switch {
 	case !quorum.VotersOf(leader.Members).Has(id):
-		return dems.Errorf(dems.NotFound, "Node %s cannot lead: it is no voter of the cluster.", id)
+		return dems.Errorf(dems.NotFound, "Node %s cannot become the leader: it is not a voting member of the cluster.", id)
 	case roster.IsConvicted(id):
-		return dems.Errorf(dems.NotFound, "Node %s cannot lead: it is to be replaced, and would hand over at once.", id)
+		return dems.Errorf(dems.NotFound, "Node %s cannot become the leader: it is due to be replaced, and would give up "+
+			"leadership immediately.", id)
 	}
 
 	if _, err := members.AskStatus(ctx, successor); err != nil {
@@ -83,9 +85,9 @@ func checkSuccessor(ctx context.Context, successor *members.Node, leader *cluste
 
 func cannotLead(id cluster.NodeID, reason string) error {
 	if id == "" {
-		return dems.Errorf(dems.UnsafeChange, "No other node can lead now: %s. The leader stays.", reason)
+		return dems.Errorf(dems.UnsafeChange, "No other node can become the leader now: %s. The leader has not changed.", reason)
 	}
-	return dems.Errorf(dems.UnsafeChange, "Node %s cannot lead now: %s. The leader stays.", id, reason)
+	return dems.Errorf(dems.UnsafeChange, "Node %s cannot become the leader now: %s. The leader has not changed.", id, reason)
 }
 
 // awaitLeader waits until this front end knows the leader that an operator has asked for.
@@ -95,7 +97,7 @@ func (o *Operator) awaitLeader(ctx context.Context, isWanted func(leader *member
 
 	o.Members.Burst()
 	if _, ok := o.Members.Await(ctx, func(v *members.View) bool { return v.HasLeader() && isWanted(v.Leader) }); !ok {
-		return dems.Errorf(dems.Unavailable, "The leader has handed over, but no new leader is known yet.")
+		return dems.Errorf(dems.Unavailable, "The leader has stepped down, but no new leader is known yet.")
 	}
 	return nil
 }

@@ -61,14 +61,14 @@ func (s *Saver) Save(ctx context.Context, withHistory bool, begin func(Backup) (
 
 	index, err := s.LatestIndex(ctx)
 	if err == nil && !withHistory && !feature.Has(s.Members.View().Level(), feature.History) {
-		return dems.Errorf(dems.UpgradeRequired, "At level 1 every backup has the city logs; save one with history, "+
-			"or run demsctl cluster upgrade --yes.")
+		return dems.Errorf(dems.UpgradeRequired, "At feature level 1, every backup includes the city logs. "+
+			"Take a backup with the history, or run demsctl cluster upgrade --yes.")
 	}
 	if err == nil {
 		err = s.backupSince(ctx, index, withHistory, begin)
 	}
 	if err != nil && s.Workers.Stopping() {
-		return dems.Errorf(dems.Unavailable, "The front end is stopping; ask another one.")
+		return dems.Errorf(dems.Unavailable, "The front end is shutting down. Try another front end.")
 	}
 	return err
 }
@@ -94,7 +94,7 @@ func (s *Saver) backupSince(ctx context.Context, index uint64, withHistory bool,
 			code = dems.NoMajority
 		}
 	}
-	return dems.Errorf(code, "No node gives a backup that a majority confirms (%s).", strings.Join(failures, "; "))
+	return dems.Errorf(code, "No node could provide a backup that a majority confirms (%s).", strings.Join(failures, "; "))
 }
 
 // bySuitability returns the voters in the order in which they are asked for a backup: first

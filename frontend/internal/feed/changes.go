@@ -129,8 +129,8 @@ func (f *Follower) reach(ctx context.Context, history *knownHistory, at dems.Pos
 
 	for at.Index > max(history.end.Index, history.applied) {
 		if at.Index > history.ordered {
-			return nil, dems.Errorf(dems.HistoryGone, "This cluster has never ordered %s; its history ends at %s. "+
-				"If it was restored or put back, begin again with GET /v1/export.", at, history.end)
+			return nil, dems.Errorf(dems.HistoryGone, "The position %s does not exist in this cluster, whose history ends at %s. "+
+				"If the cluster was restored or rolled back, start again from GET /v1/export.", at, history.end)
 		}
 
 		var err error

@@ -15,8 +15,8 @@ func checkCluster(clusterID string, at dems.Position, check string) error {
 	if check == "" || strings.HasPrefix(check, bookmark.OfCluster(clusterID)) {
 		return nil
 	}
-	return dems.Errorf(dems.HistoryGone, "The position %s belongs to another cluster than this one, %s; check the "+
-		"address or, after a restore, begin again with GET /v1/export.", at, clusterID)
+	return dems.Errorf(dems.HistoryGone, "The position %s belongs to a different cluster than this one (%s). Check the address. "+
+		"If the cluster was restored from a backup, start again from GET /v1/export.", at, clusterID)
 }
 
 // verify returns HistoryGone if a consumer's check is not that of its position in a history. Otherwise it
@@ -65,8 +65,8 @@ func (f *Follower) verify(
 }
 
 func errWentBack(at dems.Position) error {
-	return dems.Errorf(dems.HistoryGone, "The history up to %s is not the one that you have read: the nodes were "+
-		"put back to an earlier moment, and use positions again. Begin again with GET /v1/export.", at)
+	return dems.Errorf(dems.HistoryGone, "The history up to %s differs from the one that you have read, because the nodes were "+
+		"rolled back and are reusing positions. Start again from GET /v1/export.", at)
 }
 
 // segmentOf returns the sealed segment that would have the change at a position, or nil if the open one would.

@@ -49,8 +49,8 @@ func (f *Follower) CityLog(ctx context.Context, city dems.City, first uint64) (c
 		return f.renderedRecords(ctx, log, first)
 	case err != nil || len(page.Records) == 0:
 		return cluster.CityLogPage{}, dems.Errorf(cmp.Or(dems.CodeOf(err), dems.Unavailable),
-			"No majority of the nodes gives the same records from before the upgrade now; try again later, "+
-				"or begin at record %d.", log.level1)
+			"The records from before the upgrade cannot be confirmed by a majority of the nodes right now. "+
+				"Try again later, or start at record %d.", log.level1)
 	}
 
 	page.Total = log.total
@@ -118,8 +118,8 @@ func (f *Follower) renderedRecords(ctx context.Context, log *cityHistory, first 
 			return page, nil
 		case dems.CodeOf(err) == dems.Unavailable && ctx.Err() == nil:
 			next := records.First + records.Records
-			return cluster.CityLogPage{}, dems.Errorf(dems.Unavailable, "No node gives the records %d to %d now; "+
-				"try again later, or begin at record %d. GET /v1/cluster shows whether the nodes have lost them.",
+			return cluster.CityLogPage{}, dems.Errorf(dems.Unavailable, "No node can provide records %d to %d right now. "+
+				"Try again later, or start at record %d. GET /v1/cluster shows whether the nodes have lost them.",
 				records.First, next-1, next)
 		default:
 			return cluster.CityLogPage{}, err
@@ -197,7 +197,7 @@ func (f *Follower) storedRecords(
 	switch {
 	case settled:
 	case !view.HasVoters() || len(pages) < view.Majority():
-		err = dems.Errorf(dems.Unavailable, "No majority of the nodes answers; try again later.")
+		err = dems.Errorf(dems.Unavailable, "A majority of the nodes could not be reached. Try again later.")
 		return cluster.CityLogPage{}, lost, err
 	case len(confirmed.Records) == 0 && confirmed.Total > first:
 		return cluster.CityLogPage{}, lost, &dems.Error{Code: dems.NoMajority}

@@ -65,7 +65,7 @@ func (f *Follower) Export(ctx context.Context, city dems.City, begin func(Export
 			break
 		}
 	}
-	return dems.Errorf(dems.NoMajority, "No majority of the nodes gives the same export now; try again later.")
+	return dems.Errorf(dems.NoMajority, "The export cannot be confirmed by a majority of the nodes right now. Try again later.")
 }
 
 // exportRun is one attempt to have an export confirmed, and its transfer.
@@ -157,7 +157,7 @@ func (r *exportRun) transfer(
 		})
 		if err != nil {
 			r.follower.logger.Warn("no node gives a part of an export", "part", number, "error", err)
-			return dems.Errorf(dems.Unavailable, "The nodes that made the export do not answer any more; ask again.")
+			return dems.Errorf(dems.Unavailable, "The nodes that created the export have stopped responding. Try again.")
 		}
 
 		if _, err := to.Write(lines); err != nil {

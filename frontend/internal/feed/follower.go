@@ -106,7 +106,7 @@ func (f *Follower) await(ctx context.Context, r *refresh) (*knownHistory, error)
 }
 
 func errStopping() error {
-	return dems.Errorf(dems.Unavailable, "The front end is stopping; ask another one.")
+	return dems.Errorf(dems.Unavailable, "The front end is shutting down. Try another front end.")
 }
 
 // Run makes the refreshes that consumers wait for, until ctx ends.
@@ -166,7 +166,7 @@ func (f *Follower) refresh(ctx context.Context) error {
 	}
 
 	if answered {
-		return dems.Errorf(dems.NoMajority, "The nodes that answer differ in their history; try again later.")
+		return dems.Errorf(dems.NoMajority, "The nodes that are responding disagree about the history. Try again later.")
 	}
 	return f.members.Unavailable()
 }

@@ -72,8 +72,8 @@ func (h *knownHistory) keeps(after dems.Position) error {
 	if after.Compare(h.floor()) >= 0 {
 		return nil
 	}
-	return dems.Errorf(dems.HistoryGone, "The history is kept only after %s, so changes after %s are missing; "+
-		"begin with GET /v1/export, or leave after out to begin with the oldest change.", h.floor(), after)
+	return dems.Errorf(dems.HistoryGone, "Only the history after %s has been kept, so some changes after %s are missing. "+
+		"Start again from GET /v1/export, or omit after to start with the oldest available change.", h.floor(), after)
 }
 
 // sealedAfter returns the sealed segments from the first that has a change after a position.

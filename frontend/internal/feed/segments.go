@@ -314,9 +314,9 @@ func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, int
 		if c.failing.Swap(described.Number) != described.Number { // consumers ask again and again
 			c.logger.Warn("no node gives a segment of the history", "segment", described.Number, "error", err)
 		}
-		return dems.Errorf(dems.Unavailable, "No node gives the history from %s to %s now; try again later. "+
-			"If GET /v1/cluster shows history_lost, an operator has to put a copy back or trim the history; "+
-			"to go on without these changes, begin again with GET /v1/export.", described.First, described.Last)
+		return dems.Errorf(dems.Unavailable, "No node can provide the history from %s to %s right now. Try again later. "+
+			"If GET /v1/cluster reports history_lost, an operator has to restore a copy of the missing history or trim it. "+
+			"To continue without these changes, start again from GET /v1/export.", described.First, described.Last)
 	}
 
 	c.failing.CompareAndSwap(described.Number, 0)

@@ -11,13 +11,13 @@ import (
 
 var (
 	nodeHealthyMetric = prometheus.NewDesc("dems_frontend_node_healthy",
-		"1 while a node could carry the cluster if another one died, by node.", []string{"node"}, nil)
+		"1 while a node is healthy enough to keep the cluster running if another node fails, by node.", []string{"node"}, nil)
 	nodeDegradedMetric = prometheus.NewDesc("dems_frontend_node_degraded",
 		"1 while a node is unhealthy in a way that raises the alarm after five minutes, by node.", []string{"node"}, nil)
 	nodeProblemMetric = prometheus.NewDesc("dems_frontend_node_problem",
 		"1 while a node has a problem, by node and code.", []string{"node", "code"}, nil)
 	serverProblemMetric = prometheus.NewDesc("dems_frontend_server_problem",
-		"1 while this front end or its server has a problem, or the whole cluster has one, by code.", []string{"code"}, nil)
+		"1 while this front end, its server or the whole cluster has a problem, by code.", []string{"code"}, nil)
 	readyMetric = prometheus.NewDesc("dems_frontend_ready", "1 while the checks of /readyz pass.", nil, nil)
 )
 

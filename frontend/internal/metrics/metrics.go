@@ -38,27 +38,34 @@ func New(registerer prometheus.Registerer) *Set {
 		})
 	}
 	m := &Set{
-		BatchSize:  histogram("batch_commands", "Commands in a batch.", 1, 10),
-		Decided:    histogram("batch_seconds", "Time from the first proposal of a batch to its majority.", 0.0005, 14),
-		Split:      counter("batches_split_total", "Batches decided command by command for want of a majority."),
-		NoMajority: counter("no_majority_total", "Batches with at least one command that had no majority."),
-		Failed:     counter("commands_failed_total", "Commands refused because they have met a bug on a majority."),
-		Relayed:    counter("batches_relayed_total", "Batches relayed by a voter because the leader did not answer."),
-		Suspicions: counter("suspicions_total", "Times that the leader did not answer in time."),
-		Rounds:     counter("reads_retried_total", "Times that a read asked lagging nodes again."),
-		Ordered:    counter("reads_ordered_total", "Reads ordered through the log for want of a majority."),
-		QueueFull:  counter("reads_queue_full_total", "Reads sent to fewer nodes because too many waited for one."),
+		BatchSize: histogram("batch_commands", "Number of commands in each batch.", 1, 10),
+		Decided: histogram("batch_seconds", "Time from first proposing a batch until a majority agrees on "+
+			"its results.", 0.0005, 14),
+		Split: counter("batches_split_total", "Batches that had to be decided one command at a time, because no majority "+
+			"agreed on the whole batch."),
+		NoMajority: counter("no_majority_total", "Batches with at least one command on whose result no majority agreed."),
+		Failed: counter("commands_failed_total", "Commands that were rejected because they triggered a bug on a majority "+
+			"of the nodes."),
+		Relayed: counter("batches_relayed_total", "Batches that were relayed through another voting node because the leader "+
+			"did not respond."),
+		Suspicions: counter("suspicions_total", "Number of times that the leader did not respond in time."),
+		Rounds:     counter("reads_retried_total", "Number of times that a read was sent again to nodes that were lagging behind."),
+		Ordered: counter("reads_ordered_total", "Reads that had to go through the Raft log because no majority agreed "+
+			"on the result."),
+		QueueFull: counter("reads_queue_full_total", "Reads that were sent to fewer nodes because a node's queue was full."),
 		Depth: with.NewGauge(prometheus.GaugeOpts{
-			Name: "dems_frontend_batch_depth", Help: "Batches that may be in flight: 1, or more if the nodes are far.",
+			Name: "dems_frontend_batch_depth", Help: "Maximum number of batches in flight: 1, or more if the latency to the " +
+				"nodes is high.",
 		}),
 		Reports: with.NewCounterVec(prometheus.CounterOpts{
-			Name: "dems_frontend_reports_total", Help: "Reports about wrong nodes and missing majorities, by kind.",
+			Name: "dems_frontend_reports_total", Help: "Reports of incorrect nodes and missing majorities, by kind.",
 		}, []string{"kind"}),
 		Wrong: with.NewCounterVec(prometheus.CounterOpts{
-			Name: "dems_frontend_wrong_answers_total", Help: "Requests answered unlike the majority, by node.",
+			Name: "dems_frontend_wrong_answers_total", Help: "Requests for which a node's result differed from the " +
+				"majority's, by node.",
 		}, []string{"node"}),
 		Strikes: with.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "dems_frontend_strikes", Help: "Wrong answers since the last right one, by node.",
+			Name: "dems_frontend_strikes", Help: "Number of incorrect results since the last correct one, by node.",
 		}, []string{"node"}),
 	}
 	m.Depth.Set(1)
@@ -84,7 +91,7 @@ type renamed struct {
 
 // formerName keeps dashboards working that use the name that a metric had in commit 0efb4f2.
 func formerName(former, name string, metric prometheus.Metric) prometheus.Collector {
-	help := "The former name of dems_frontend_" + name + "."
+	help := "The previous name of dems_frontend_" + name + "."
 	return renamed{metric, prometheus.NewDesc("dems_frontend_"+former, help, nil, nil)}
 }
 

@@ -14,7 +14,8 @@ import (
 // foundingTimeout is how long a request waits for a new cluster to get its level.
 const foundingTimeout = time.Second
 
-var errFounding = dems.Errorf(dems.Unavailable, "The cluster is being founded and waits for all its nodes; try again.")
+var errFounding = dems.Errorf(dems.Unavailable, "The cluster is bootstrapping and is waiting for all of its initial "+
+	"nodes. Try again.")
 
 // Require returns upgrade_required unless the cluster has a feature, as RequireLevel does.
 func (r *Reader) Require(ctx context.Context, needed feature.Feature) error {
@@ -48,8 +49,8 @@ func (r *Reader) RequireLevel(ctx context.Context, level cluster.Level) error {
 		// A cluster that stays at level 1 gets no ID. Its founding ends when the first front end registers.
 		isFounded := view.Configuration.Topology.HasID() || len(registry.FrontEnds) > 0
 		if isFounded {
-			return dems.Errorf(dems.UpgradeRequired, "This needs level %d, and the cluster is at level %d; "+
-				"an operator raises it with demsctl cluster upgrade --yes.", level, view.Level())
+			return dems.Errorf(dems.UpgradeRequired, "This request needs feature level %d, but the cluster is at level %d. "+
+				"An operator can raise the level with demsctl cluster upgrade --yes.", level, view.Level())
 		}
 		if time.Now().After(deadline) || !wait.For(ctx, members.RetryPause) {
 			return errFounding

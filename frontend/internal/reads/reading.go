@@ -26,11 +26,11 @@ const shortBytes = 16 << 10
 // declinedFailed stands for the zero answer: the read has panicked or hangs on that node.
 const declinedFailed cluster.Decline = math.MaxUint8
 
-var errFailed = dems.Errorf(dems.Internal, "This read has met a bug in the nodes; their logs say where.")
+var errFailed = dems.Errorf(dems.Internal, "This read failed because of a bug in the nodes. See their logs for details.")
 
 // errOlderNodes ends a read that too many nodes decline as new.
 var errOlderNodes = dems.Errorf(dems.UpgradeRequired,
-	"Most nodes are too old for pages of a schedule; upgrade them, or ask without limit and after.")
+	"Most nodes are too old to return a schedule in pages. Upgrade them, or omit limit and after.")
 
 // reading is one read and the nodes' answers to it.
 type reading struct {

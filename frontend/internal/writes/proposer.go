@@ -116,7 +116,7 @@ func (p *Proposer) submit(ctx context.Context, command dems.Command, recheck boo
 func (p *Proposer) await(ctx context.Context, r *request) (Replies, error) {
 	r.done = make(chan answer, 1)
 	if !p.queue.add(r) {
-		return Replies{}, dems.Errorf(dems.Unavailable, "Too many requests wait for the nodes; send it again later.")
+		return Replies{}, dems.Errorf(dems.Unavailable, "Too many requests are waiting for the nodes. Retry later.")
 	}
 	select {
 	case got := <-r.done:

@@ -15,19 +15,22 @@ const IndexHeader = "dems city log index 1 "
 // maxLineBytes is more than any record has.
 const maxLineBytes = 64 << 10
 
-// endings are the ends of the records that level 1 has reworded.
+// endings are the ends of the records that level 1 has reworded. Digests cover both wordings, so they are
+// spelled out here, and do not follow the advice that clients get.
 var endings = []ending{
-	endingOf(dems.ForbiddenCity,
+	endingOf("Managers add and remove events of their own city only; ask a manager of the event's city.",
 		"A manager adds and removes events of the own city only; ask a manager of the event's city."),
-	endingOf(dems.ForbiddenCustomer, "A customer acts for itself only; ask a manager to act for somebody else."),
-	endingOf(dems.IdempotencyKeyReused, "This key came with another request before; use a new key for a new request."),
+	endingOf("Customers act for themselves only; ask a manager to act for another customer.",
+		"A customer acts for itself only; ask a manager to act for somebody else."),
+	endingOf("This key was used for another request; use a new key for a new request.",
+		"This key came with another request before; use a new key for a new request."),
 }
 
 type ending struct{ level1, legacy []byte }
 
-func endingOf(code dems.Code, sentence string) ending {
+func endingOf(level1, legacy string) ending {
 	const end = "\"}}\n"
-	return ending{level1: []byte(code.Advice() + end), legacy: []byte(sentence + end)}
+	return ending{level1: []byte(level1 + end), legacy: []byte(legacy + end)}
 }
 
 // Reword returns a record of level 1 as 0efb4f2 wrote it. It does not change its argument.

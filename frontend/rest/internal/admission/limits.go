@@ -65,27 +65,27 @@ var Limits = [limitCount]Row{
 	// More wait, so that the requests of others are not behind them.
 	Served: {What: "requests being served", One: 8, Shop: 3584, Patience: UntilDeadline},
 	// The other half is for writes, so that no crowd of readers keeps anybody from booking or scanning.
-	Reads: {What: "reads of users in progress", All: 2048, Patience: 2 * time.Second},
+	Reads: {What: "reads in progress for users", All: 2048, Patience: 2 * time.Second},
 
 	// A list of 320,000 events takes 10 MB until it is read.
 	Large: {What: "long requests", All: 16, One: 4, Shop: 8, Patience: UntilDeadline, isSlot: true},
 	// Otherwise those of a shop could take all Reads.
-	Queued: {What: "long requests that wait", One: 512},
+	Queued: {What: "waiting long requests", One: 512},
 	// Each backup or export makes nodes keep an old state in memory.
 	Backups: {What: "backups", All: 2, One: 2, Patience: UntilDeadline, isSlot: true},
 	Exports: {What: "exports", All: 8, One: 4, Shop: 8, Patience: UntilDeadline, isSlot: true},
 
 	Consumers: {
-		What: "consumers of changes", All: 4096, One: 512, Shop: 3584, Reserved: 64,
-		advice: "close one, or ask another front end", replaces: []Limit{Requests, Served, Reads},
+		What: "change feed consumers", All: 4096, One: 512, Shop: 3584, Reserved: 64,
+		advice: "Close one, or use another front end", replaces: []Limit{Requests, Served, Reads},
 	},
 	// Each may hold 16 MiB of answers.
 	Streams: {
 		What: "batch streams", All: 64, One: 8, Shop: 56,
-		advice: "end one, or send this one again later", replaces: []Limit{Served},
+		advice: "Close one, or retry this request later", replaces: []Limit{Served},
 	},
 	// One is below that of Served, so that nobody who watches is kept from everything else.
-	Watchers: {What: "watchers of votes", All: 32, One: 4, advice: "close one, or ask another front end"},
+	Watchers: {What: "open vote streams", All: 32, One: 4, advice: "Close one, or use another front end"},
 
 	// A page asks again before its abandoned upload has ended.
 	Uploads: {What: "uploaded files", All: 8, One: 2, advice: importAdvice, replaces: []Limit{Served}},
@@ -95,26 +95,26 @@ var Limits = [limitCount]Row{
 	// Most processors are left to bookings. After a second, the camera has a better frame.
 	Frames: {
 		What: "camera frames being read", All: max(1, runtime.GOMAXPROCS(0)/4), Patience: time.Second,
-		advice: "send the next one", rate: FrameRate,
+		advice: "Send the next frame", rate: FrameRate,
 	},
 	// The console sends up to four.
-	FrameRate: {What: "camera frames a second", One: 20, advice: "send fewer, or give each door its own ID"},
+	FrameRate: {What: "camera frames per second", One: 20, advice: "Send fewer, or give each door scanner its own ID"},
 	// Equal requests share their answer. 500 visitors behind one address send one each, and up to four as they arrive.
-	PublicRate:  {What: "different requests a second without a token", One: 50},
-	PublicPolls: {What: "requests a second without a token", One: 2000},
+	PublicRate:  {What: "different requests per second without a token", One: 50},
+	PublicPolls: {What: "requests per second without a token", One: 2000},
 
 	// More would make requests on open connections wait longer, and fewer would let new buyers in more slowly on a
 	// machine with other work. Package handshakes gives the turns.
 	Handshakes: {What: "TLS handshakes", All: 8 * runtime.GOMAXPROCS(0), Patience: time.Minute},
 }
 
-const importAdvice = "send this one again later, or use demsctl import"
+const importAdvice = "Retry this request later, or use demsctl import"
 
 // Whose limit a refusal names.
 const ofAll, ofCaller = "this front end", "one caller"
 
 // refusal returns the error for a request beyond one of the row's numbers.
 func (r *Row) refusal(whose string, most int) error {
-	return dems.Errorf(dems.RateLimited, "The limit on %s is %d for %s; %s.",
-		r.What, most, whose, cmp.Or(r.advice, "ask again in a moment"))
+	return dems.Errorf(dems.RateLimited, "The limit on %s is %d for %s. %s.",
+		r.What, most, whose, cmp.Or(r.advice, "Retry in a moment"))
 }

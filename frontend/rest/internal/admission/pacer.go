@@ -22,7 +22,8 @@ const (
 
 // errCostly refuses a request whose time is over before its caller has rested.
 var errCostly = dems.Errorf(dems.RateLimited,
-	"While others book, the limit on costly requests is 1/%d of the time for one caller; ask for less at once, or again later.",
+	"While other users are booking, the limit on expensive requests is 1/%d of the time for one caller. "+
+		"Request less data at once, or retry later.",
 	1+restRatio)
 
 // pacer limits each identity by what its long work costs, while others write. Otherwise nobody

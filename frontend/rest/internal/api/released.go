@@ -24,9 +24,9 @@ func IsReleasedClient(request *http.Request) bool {
 
 // ClientTooOld returns the refusal of an answer that has to be whole, and is not short.
 func ClientTooOld() error {
-	return dems.Errorf(dems.UpgradeRequired, "This client is too old for the answer, which has own IDs, own types, "+
-		"orders, several seats of one customer, plans or the opening of sales; "+
-		"use the Go client or demsctl of version 0.3.0 or later.")
+	return dems.Errorf(dems.UpgradeRequired, "This client is too old to read the response, which contains custom IDs, custom "+
+		"event types, orders, several seats for one customer, seating plans or the opening of sales. "+
+		"Use version 0.3.0 or later of the Go client or demsctl.")
 }
 
 // Shorten leaves out of a result what a released client cannot parse. The counts of events stay as they are. It
@@ -141,8 +141,8 @@ const maxBriefLineBytes = 64 << 10
 func CheckBriefLines(lines []byte) error {
 	for line := range bytes.Lines(lines) {
 		if len(line) > maxBriefLineBytes {
-			return dems.Errorf(dems.UpgradeRequired, "This client is too old for the export, which has a plan or "+
-				"a list of places of more than 64 KiB; use the Go client or demsctl of version 0.4.0 or later.")
+			return dems.Errorf(dems.UpgradeRequired, "This client is too old to read the export, which contains a seating plan "+
+				"or a list of seats larger than 64 KiB. Use version 0.4.0 or later of the Go client or demsctl.")
 		}
 	}
 	return nil

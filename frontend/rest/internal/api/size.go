@@ -33,17 +33,18 @@ func BodyLimit(op dems.Op, content []byte) int {
 // TooLarge refuses a body of an operation that is beyond its BodyLimit. Its content may be unread.
 func TooLarge(op dems.Op) error {
 	if op == dems.AddEvent {
-		return dems.Errorf(dems.PayloadTooLarge, "A body has at most %d bytes, or %d with blocked places; send a smaller one.",
+		return dems.Errorf(dems.PayloadTooLarge, "The body can have at most %d bytes, or %d if it lists blocked seats. "+
+			"Send a smaller body.",
 			MaxBodyBytes, maxBlockingBytes)
 	}
-	return dems.Errorf(dems.PayloadTooLarge, "A body has at most %d bytes; send a smaller one.", LargestBody(op))
+	return dems.Errorf(dems.PayloadTooLarge, "The body can have at most %d bytes. Send a smaller body.", LargestBody(op))
 }
 
 // CheckPlanner refuses a plan from a user who is no manager. The nodes would do so too, but only after the plan has
 // been read, compiled and stored in the log. It leaves a malformed user to Parse.
 func CheckPlanner(by string) error {
 	if user, valid := dems.ParseUserID(by); valid && !user.IsManager() {
-		return dems.Errorf(dems.ForbiddenRole, "Only the managers of its city put a plan.")
+		return dems.Errorf(dems.ForbiddenRole, "Only a manager in the plan's city can upload a seating plan.")
 	}
 	return nil
 }

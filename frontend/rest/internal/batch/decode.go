@@ -46,12 +46,12 @@ func (d *lineDecoder) decode(data []byte) (*dems.Request, error) {
 
 	at := slices.IndexFunc(d.members, func(m member) bool { return m.name == "op" })
 	if at < 0 || d.members[at].kind != '"' {
-		return nil, api.Malformed(`The line needs the field "op" with the name of an operation, as in "bookEvent".`)
+		return nil, api.Malformed(`The line needs an "op" field with the name of an operation, such as "bookEvent".`)
 	}
 	d.request = dems.Request{Op: d.members[at].text}
 	op, known := dems.ParseOp(d.request.Op)
 	if !known && d.request.Op != browseName {
-		return nil, api.Malformed("There is no operation %s; /openapi.json lists them.", api.Shown(d.request.Op))
+		return nil, api.Malformed("There is no operation %s. See /openapi.json for the valid operations.", api.Shown(d.request.Op))
 	}
 
 	for i := range d.members {
@@ -85,7 +85,7 @@ func (d *lineDecoder) split(data []byte) error {
 		return brokenLine(err)
 	}
 	if open.Kind() != '{' {
-		return api.Malformed("A line must be one JSON object; /openapi.json describes it.")
+		return api.Malformed("Each line must be a single JSON object, as described in /openapi.json.")
 	}
 
 	for d.tokens.PeekKind() != '}' {
@@ -98,10 +98,10 @@ func (d *lineDecoder) split(data []byte) error {
 		}
 
 		if slices.ContainsFunc(d.members, func(other member) bool { return other.name == m.name }) {
-			return api.Malformed("The line has the field %s twice; send it once.", api.Shown(m.name))
+			return api.Malformed("The field %s appears twice in the line. Send it only once.", api.Shown(m.name))
 		}
 		if len(d.members) == maxMembers {
-			return api.Malformed("The line has more fields than any operation; /openapi.json lists them.")
+			return api.Malformed("The line has more fields than any operation accepts. See /openapi.json for the valid fields.")
 		}
 		d.members = append(d.members, m)
 	}
@@ -110,7 +110,7 @@ func (d *lineDecoder) split(data []byte) error {
 		return brokenLine(err)
 	}
 	if strings.Trim(text[d.tokens.InputOffset():], " \t\r\n") != "" {
-		return api.Malformed("The line goes on after its object; send one operation a line, without a comma.")
+		return api.Malformed("The line continues after its JSON object. Send one operation per line, without a trailing comma.")
 	}
 	return nil
 }
@@ -140,9 +140,9 @@ func (d *lineDecoder) value(line string) (jsontext.Kind, string, error) {
 func brokenLine(err error) error {
 	broken, ok := errors.AsType[*jsontext.SyntacticError](err)
 	if !ok || errors.Is(err, io.ErrUnexpectedEOF) {
-		return api.Malformed("The line ends inside its JSON; write each operation on one line.")
+		return api.Malformed("The line ends in the middle of its JSON. Write each operation on a single line.")
 	}
-	return api.Malformed("The line is not valid JSON: %v (offset %d); correct it and send it again.",
+	return api.Malformed("The line is not valid JSON: %v (offset %d). Correct it and send it again.",
 		broken.Err, broken.ByteOffset)
 }
 
@@ -223,13 +223,13 @@ func (d *lineDecoder) setBrowse(m *member) error {
 }
 
 func (d *lineDecoder) unknown(m *member) error {
-	return api.Malformed("The line has a field %s that %s does not take; /openapi.json lists the fields.",
+	return api.Malformed("The line has a field %s that %s does not accept. See /openapi.json for the valid fields.",
 		api.Shown(m.name), d.request.Op)
 }
 
 func wrongKind(m *member, wanted string) error {
 	if m.kind == 'n' {
-		return api.Malformed("The field %s is null; it must be %s.", api.Shown(m.name), wanted)
+		return api.Malformed("The field %s is null, but it must be %s.", api.Shown(m.name), wanted)
 	}
 	return api.Malformed("The field %s must be %s.", api.Shown(m.name), wanted)
 }

@@ -48,7 +48,7 @@ func (r *lineReader) readLines() {
 
 		l, command := line{number: number}, dems.Command{}
 		if err != nil {
-			l.err = dems.Errorf(dems.Unavailable, "The request broke off; send the lines from this one on again.")
+			l.err = dems.Errorf(dems.Unavailable, "The request was interrupted. Resend this line and all the lines after it.")
 		} else {
 			command, l.browse, l.err = r.parse(data)
 		}
@@ -92,7 +92,7 @@ func (r *lineReader) parse(data []byte) (dems.Command, *dems.Browse, error) {
 }
 
 var errLongLine = dems.Errorf(dems.PayloadTooLarge,
-	"A line has at most %d bytes, or %d with blocked places and %d with a plan; send one operation a line.",
+	"A line can have at most %d bytes, or %d with blocked seats, or %d with a seating plan. Send one operation per line.",
 	MaxLineBytes, api.LargestBody(dems.AddEvent), api.LargestBody(dems.PutPlan))
 
 // decode returns the operation of a line, unless the line is too long for that operation.

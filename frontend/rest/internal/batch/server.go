@@ -88,9 +88,9 @@ type Server struct {
 func NewServer(config Config, registry *prometheus.Registry) *Server {
 	b, with := &Server{config: config}, promauto.With(registry)
 	b.lines = with.NewCounter(prometheus.CounterOpts{
-		Name: "dems_frontend_stream_lines_total", Help: "Lines of batch streams that were answered.",
+		Name: "dems_frontend_stream_lines_total", Help: "Lines in batch streams for which a response was sent.",
 	})
-	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "dems_frontend_streams", Help: "Batch streams in progress."}, config.Open)
+	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "dems_frontend_streams", Help: "Number of batch streams in progress."}, config.Open)
 	return b
 }
 

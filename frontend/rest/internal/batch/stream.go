@@ -150,7 +150,7 @@ func (s *stream) supervise(written wait.Signal) {
 		case <-s.alive.Done():
 			return
 		case <-stopping:
-			s.end(dems.Errorf(dems.Unavailable, "The front end shuts down; send the lines from this one on again."))
+			s.end(dems.Errorf(dems.Unavailable, "The front end is shutting down. Resend this line and all the lines after it."))
 			stopping = nil
 		case <-ticker.C:
 		}
@@ -175,11 +175,11 @@ func (s *stream) checkProgress(quiet time.Duration) {
 		s.abort(errStalled)
 	case quiet >= IdleTimeout:
 		s.end(dems.Errorf(dems.Unavailable,
-			"The stream was idle for %v; send the lines from this one on in a new one.", IdleTimeout))
+			"The stream was idle for %v. Resend this line and all the lines after it in a new stream.", IdleTimeout))
 	case quiet >= ProxyTimeout && s.isReading.Load() && !s.request.HTTP.ProtoAtLeast(1, 1):
 		s.end(dems.Errorf(dems.Unavailable,
-			"The rest of the request does not come, as from a proxy that stops sending when answers begin; "+
-				"send the lines from this one on again, or have the proxy use HTTP/2."))
+			"The rest of the request has not arrived. Some proxies stop sending a request once the response begins. "+
+				"Resend this line and all the lines after it, or configure the proxy to use HTTP/2."))
 	}
 }
 

@@ -29,7 +29,7 @@ var (
 	pngSignature = []byte("\x89PNG")
 	startOfScan  = []byte{0xff, 0xda}
 
-	errDamaged = api.Malformed("The frame is damaged, or is neither JPEG nor PNG; send another.")
+	errDamaged = api.Malformed("The frame is damaged, or is neither JPEG nor PNG. Send another frame.")
 )
 
 // Read returns the text of a QR code in a JPEG or PNG file, or "" if it finds none. Of several codes it returns
@@ -48,7 +48,7 @@ func decode(file []byte) (image.Image, error) {
 	if bytes.HasPrefix(file, pngSignature) {
 		readHeader, readPicture = png.DecodeConfig, png.Decode
 	} else if bytes.Count(file, startOfScan) > maxScans {
-		return nil, api.Malformed("The frame is a progressive JPEG with more than %d passes; send a baseline JPEG.", maxScans)
+		return nil, api.Malformed("The frame is a progressive JPEG with more than %d passes. Send a baseline JPEG.", maxScans)
 	}
 
 	header, err := readHeader(bytes.NewReader(file))
@@ -56,7 +56,7 @@ func decode(file []byte) (image.Image, error) {
 		return nil, errDamaged
 	}
 	if max(header.Width, header.Height) > maxSide {
-		return nil, dems.Errorf(dems.PayloadTooLarge, "The frame has %d by %d pixels; send at most %d a side.",
+		return nil, dems.Errorf(dems.PayloadTooLarge, "The frame is %d by %d pixels. Send one with at most %d pixels per side.",
 			header.Width, header.Height, maxSide)
 	}
 

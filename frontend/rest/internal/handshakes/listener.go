@@ -175,8 +175,8 @@ func (l *listener) admit(a *arrival) {
 func (l *listener) shake(a *arrival) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			l.config.Logger.Error("a TLS handshake has met a bug", "panic", cause, "stack", string(debug.Stack()))
-			err = errors.New("it has met a bug")
+			l.config.Logger.Error("a TLS handshake failed because of a bug", "panic", cause, "stack", string(debug.Stack()))
+			err = errors.New("the handshake failed because of a bug")
 		}
 	}()
 	l.startTimeout(a.conn)

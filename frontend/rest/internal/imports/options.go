@@ -34,7 +34,7 @@ var (
 func parseOptions(query url.Values, parameters []string, set func(sheet.Flag) error) error {
 	for _, name := range Repeatable {
 		if len(query[name]) > maxMappings {
-			return api.Malformed("The parameter %s was sent too often: the limit is %d.", name, maxMappings)
+			return api.Malformed("The parameter %s was sent too many times: the limit is %d.", name, maxMappings)
 		}
 	}
 
@@ -55,7 +55,7 @@ func setOption(set func(sheet.Flag) error, name, value string) error {
 	case value == "" || !utf8.ValidString(value) || len(value) > maxSentence:
 		return api.Malformed("The parameter %s needs a value of at most %d bytes in UTF-8.", name, maxSentence)
 	case isSwitch && value != "true" && value != "false":
-		return api.Malformed("The parameter %s is true or false.", name)
+		return api.Malformed("The parameter %s must be true or false.", name)
 	case isSwitch && value == "false", name == nameParameter, name == sheetParameter:
 		return nil
 	}

@@ -139,7 +139,7 @@ func (r *recorder) Refused(step importer.Step, code, detail string) error {
 // Planned implements importer.Listener.
 func (r *recorder) Planned(step importer.Step) error {
 	if !step.Command.Op.Mutates() {
-		return api.Malformed("The operation %s in %s changes nothing; remove it, or use POST /v1/batch.",
+		return api.Malformed("The operation %s in %s only reads data, so it cannot be imported. Remove it, or use POST /v1/batch.",
 			step.Command.Op, step.Place)
 	}
 

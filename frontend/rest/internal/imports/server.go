@@ -80,7 +80,7 @@ func (s *Server) Import(ctx context.Context, request Request) (summary *Summary,
 	}
 	if shown.input != inputDigest(request.User, request.Query, request.File) {
 		return nil, dems.Errorf(dems.PreconditionFailed,
-			"The file, the options or the user are not those of the preview; ask for a new preview.")
+			"The file, the options or the user differ from those of the preview. Request a new preview.")
 	}
 
 	err = s.withPlan(ctx, &request, func(ctx context.Context, j *job) error {
@@ -198,8 +198,8 @@ func (j *job) preview(ctx context.Context) (*Preview, error) {
 
 // check refuses a plan that would send anything but what was shown. One that would send nothing is harmless.
 func (j *job) check(shown token) error {
-	changed := dems.Errorf(dems.PreconditionFailed, "The cluster has changed since the preview, perhaps by an earlier "+
-		"attempt at this import. This request has changed nothing; ask for a new preview, which shows what is left to do.")
+	changed := dems.Errorf(dems.PreconditionFailed, "The cluster's data has changed since the preview, possibly because of an "+
+		"earlier attempt at this import. This request changed nothing. Request a new preview to see what is left to import.")
 	if j.plan.Blocked() {
 		return changed
 	}
@@ -236,8 +236,8 @@ func (j *job) send(ctx context.Context, shown token) (*Summary, error) {
 	if !j.session.hasChanged {
 		return nil, sendError{explain(context.Background(), err)}
 	}
-	return nil, sendError{dems.Errorf(dems.Indeterminate, "The import stopped after %d of %d rows, and some more may be "+
-		"done. Ask for a new preview, which shows what is left to do.", tally.Total(), j.file.Rows)}
+	return nil, sendError{dems.Errorf(dems.Indeterminate, "The import stopped after %d of %d rows, although a few more may have "+
+		"been imported. Request a new preview to see what is left to import.", tally.Total(), j.file.Rows)}
 }
 
 var errPlanTime = sheet.Beyond("the file takes too long to read and compare: the limit is %v; split it", planTimeout)

@@ -32,7 +32,7 @@ var tokenPattern = regexp.MustCompile(`^([0-9A-Z]{26})\.([0-9a-f]{32})\.([0-9a-f
 func parseToken(text string) (token, error) {
 	parts := tokenPattern.FindStringSubmatch(text)
 	if parts == nil {
-		return token{}, api.Malformed("The parameter plan needs the value that POST /v1/import/preview has given.")
+		return token{}, api.Malformed("The plan parameter must be the value returned by POST /v1/import/preview.")
 	}
 	return token{parts[1], parts[2], parts[3]}, nil
 }

@@ -21,7 +21,7 @@ func CheckHead(request *http.Request) error {
 	switch {
 	case strings.HasPrefix(mediaType, "multipart/") || request.Header["Content-Encoding"] != nil:
 		return dems.Errorf(dems.UnsupportedMediaType,
-			"Send the file itself as the body, uncompressed and not in a form, as curl --data-binary @FILE does.")
+			"Send the file itself as the request body, uncompressed and not as part of a form. With curl, use --data-binary @FILE.")
 	case request.ContentLength > MaxFileBytes:
 		return errFileSize()
 	}
@@ -33,7 +33,7 @@ func errFileSize() error {
 }
 
 // useCommand ends each refusal at a limit.
-const useCommand = "The command demsctl import takes much larger files, as does demsctl plan put."
+const useCommand = "The commands demsctl import and demsctl plan put accept much larger files."
 
 // ReadFile reads the body of a request. It gives up on a client that is slow.
 func ReadFile(request *http.Request, connection *http.ResponseController) ([]byte, error) {
@@ -44,10 +44,10 @@ func ReadFile(request *http.Request, connection *http.ResponseController) ([]byt
 	case len(file) > MaxFileBytes:
 		return nil, errFileSize()
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return nil, api.Malformed("The file did not arrive in time: the limit is %v, and %v without a byte; "+
-			"send it again, or use demsctl import.", UploadTimeout, StallTimeout)
+		return nil, api.Malformed("The file did not arrive in time: an upload can take at most %v, and can pause for at most %v. "+
+			"Send the file again, or use demsctl import.", UploadTimeout, StallTimeout)
 	case err != nil:
-		return nil, api.Malformed("The file ended early, or is not as long as the header says; send it again.")
+		return nil, api.Malformed("The file ended early, or its length does not match the Content-Length header. Send it again.")
 	}
 
 	_ = connection.SetReadDeadline(time.Time{}) // net/http would take the client for gone

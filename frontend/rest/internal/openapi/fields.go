@@ -34,15 +34,15 @@ func requestField(f *field.Field) object {
 	case field.Text:
 		schema = object{{"maxLength", f.Max}}
 		if f.Long {
-			description += " No control characters but line breaks and tabs."
+			description += " The only control characters allowed are line breaks and tabs."
 		} else {
-			description += " No control characters."
+			description += " Control characters are not allowed."
 		}
 	case field.TimeOfDay:
-		description = "HH:MM at the venue."
+		description = "The local time at the venue, in HH:MM format."
 	case field.Instant:
 		schema = object{{"format", "date-time"}}
-		description += " RFC 3339, with an offset."
+		description += " Use RFC 3339 format, with an offset."
 	case field.Day:
 		schema = object{{"format", "date"}}
 	case field.Number:
@@ -59,7 +59,8 @@ func requestField(f *field.Field) object {
 }
 
 // changedField is the schema of every field in a change, but for its type.
-var changedField = object{{"description", "Of addEvent, if it names the field; null: cleared."}}
+var changedField = object{{"description", "Present if an addEvent request set this field. " +
+	"A null value means that the field was cleared."}}
 
 // answerField returns the schema of a field in an answer, which leaves out a zero value.
 func answerField(f *field.Field) object {

@@ -18,7 +18,7 @@ var derivations = map[string]func(g *generator) object{
 	"codes":            func(*generator) object { return object{{"enum", names(dems.Codes())}} },
 	"changeNames":      func(*generator) object { return object{{"description", changeNames()}} },
 	"changeParameters": (*generator).changeParameters,
-	"eventFields":      func(g *generator) object { return g.fields(" Left out of lists without pages.") },
+	"eventFields":      func(g *generator) object { return g.fields(" Omitted from lists that are not paginated.") },
 	"exportedFields":   func(g *generator) object { return g.fields("") },
 	"captionFields":    (*generator).captionFields,
 	"partyFields":      (*generator).partyFields,
@@ -144,8 +144,8 @@ func (g *generator) partyFields() object {
 		properties = properties.with(p.String(), typed(p, g.Values[p.String()].Answer))
 	}
 	properties = properties.with("ticketTypes", object{{"type", "array"}}.merge(seatTypes).
-		with("description", "The type of each seat, or null. Absent if none has one."))
-	return properties.with("split", object{{"type", "boolean"}, {"description", "The places are not all neighbours."}})
+		with("description", "The ticket type of each seat, or null for a seat without one. Omitted if no seat has a type."))
+	return properties.with("split", object{{"type", "boolean"}, {"description", "True if the seats are not all next to each other."}})
 }
 
 // typed adds the type of a parameter to its schema, unless that is a reference.
@@ -186,6 +186,6 @@ func changeNames() string {
 			all = append(all, op.String())
 		}
 	}
-	return fmt.Sprintf("%s, or a timed change: %s, %s or %s.", strings.Join(all, ", "),
+	return fmt.Sprintf("The operation (%s), or a timed change (%s, %s or %s).", strings.Join(all, ", "),
 		dems.ExpireHold, dems.OpenSales, dems.CloseSales)
 }
