@@ -8,58 +8,58 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// ResultBody is the result of a successful operation in JSON: what front ends answer and clients
-// read. Which fields are set depends on the operation, as in Result.
+// ResultBody is the JSON form of a successful operation's result, as front ends send it to clients. As in Result, the
+// operation determines which fields are set.
 type ResultBody struct {
-	Outcome  Outcome        `json:"outcome,omitzero"`    // of an operation that changes something
-	Event    EventBody      `json:"event,omitzero"`      // of operations for managers; before a removal
+	Outcome  Outcome        `json:"outcome,omitzero"`    // set for writes
+	Event    EventBody      `json:"event,omitzero"`      // managers' operations; for a removal, the event as it was before
 	Affected []AffectedBody `json:"affected,omitzero"`   // removeEvent, previewRemoval, in booking order
 	Booking  BookingBody    `json:"booking,omitzero"`    // bookEvent, cancelEvent, getBooking
-	Old      BookingBody    `json:"old,omitzero"`        // swapEvent: the event given up
-	New      BookingBody    `json:"new,omitzero"`        // swapEvent: the event booked instead
+	Old      BookingBody    `json:"old,omitzero"`        // swapEvent: the cancelled booking
+	New      BookingBody    `json:"new,omitzero"`        // swapEvent: the new booking
 	Type     EventType      `json:"eventType,omitzero"`  // listEventAvailability
 	Events   []EventBody    `json:"events,omitzero"`     // listEventAvailability, in chronological order
 	Customer UserID         `json:"customerID,omitzero"` // getBookingSchedule
-	// Bookings are in chronological order (getBookingSchedule), or in booking order and have the
-	// customers only (listBookings).
+	// For getBookingSchedule, Bookings is in chronological order. For listBookings, it is in booking order, and
+	// identifies only the customers, not the event.
 	Bookings []BookingBody `json:"bookings,omitzero"`
-	// Next is the value of after for the next page, 0 on the last page (listBookings, listWaitlist).
+	// Next is the after value for the next page of listBookings or listWaitlist. It is 0 on the last page.
 	Next uint64 `json:"next,omitzero,string"`
 
 	Hold     HoldBody     `json:"hold,omitzero"`     // holdSeat, releaseHold
 	Wait     WaitBody     `json:"wait,omitzero"`     // joinWaitlist, leaveWaitlist
 	Holds    []HoldBody   `json:"holds,omitzero"`    // getBookingSchedule
 	Waits    []WaitBody   `json:"waits,omitzero"`    // getBookingSchedule, listWaitlist
-	Released []EffectBody `json:"released,omitzero"` // removeEvent, previewRemoval: holds and waits that end
+	Released []EffectBody `json:"released,omitzero"` // removeEvent, previewRemoval: the holds and waiting-list entries removed
 
-	// TypeName is set if Type is OwnType. The API has it as eventType, which front ends and package client
-	// translate.
+	// TypeName is set if Type is OwnType. In the API, the name appears in eventType, and front ends and package client
+	// convert between the two forms.
 	TypeName  string    `json:"typeName,omitzero"`
 	NamedType NamedType `json:"type,omitzero"` // addType
 
 	Order  *OrderBody  `json:"order,omitzero"`  // putOrder, getOrder, cancelOrder
-	Ticket *TicketBody `json:"ticket,omitzero"` // operations on one ticket; for replaceTicket the new one
+	Ticket *TicketBody `json:"ticket,omitzero"` // operations on a ticket; for replaceTicket, the new ticket
 
 	Again bool    `json:"again,omitzero"` // checkIn: the ticket had been checked out
-	Count *uint32 `json:"count,omitzero"` // checkOut of all
+	Count *uint32 `json:"count,omitzero"` // checkOut with all: the number of guests
 	Plan  *Plan   `json:"plan,omitzero"`  // putPlan, removePlan: without its rows
 
-	FormerPlaces PlaceList   `json:"formerPlaces,omitzero"` // reseatTicket: the one that has been left, if any
-	Exchanged    *TicketBody `json:"exchanged,omitzero"`    // reseatTicket: the ticket that has that place now
+	FormerPlaces PlaceList   `json:"formerPlaces,omitzero"` // reseatTicket: the ticket's previous seat, if it moved
+	Exchanged    *TicketBody `json:"exchanged,omitzero"`    // reseatTicket: the other ticket in an exchange
 
 	Archived *Archived `json:"archived,omitzero"` // removeEvent, previewRemoval: with the policy Archive
-	Version  uint64    `json:"version,omitzero"`  // listBookings, from level 7 on; see Result
+	Version  uint64    `json:"version,omitzero"`  // listBookings, from feature level 7; see Result
 }
 
-// PageBody is a page of events in JSON.
+// PageBody is the JSON form of a page of events.
 type PageBody struct {
 	Events   []EventBody `json:"events"`        // in chronological order
-	Sequence uint64      `json:"sequence"`      // log index at which the page holds
-	Next     EventKey    `json:"next,omitzero"` // value of after for the next page; absent on the last page
+	Sequence uint64      `json:"sequence"`      // the Raft log index at which the page was read
+	Next     EventKey    `json:"next,omitzero"` // the after value for the next page; omitted on the last page
 }
 
-// PageBody returns the answer to Browse as clients see it. A result with more events than a page
-// has means that there is another page.
+// PageBody converts the result of a Browse to the form that clients receive. If the result has more than limit events,
+// there is another page.
 func (r *Result) PageBody(limit int) PageBody {
 	body := PageBody{Events: make([]EventBody, min(limit, len(r.Events))), Sequence: r.Sequence}
 	for i := range body.Events {
@@ -73,45 +73,45 @@ func (r *Result) PageBody(limit int) PageBody {
 	return body
 }
 
-// EventBody is an event with its seats.
+// EventBody is the JSON form of an event and its seat counts.
 type EventBody struct {
 	ID        EventID   `json:"eventID"`
 	Type      EventType `json:"eventType"`
 	City      City      `json:"city"`
-	Date      Date      `json:"date,omitzero"` // of own IDs, and of all in browseEvents, as is Slot
+	Date      Date      `json:"date,omitzero"` // like Slot, set for custom IDs, and for all events in browseEvents
 	Slot      Slot      `json:"slot,omitzero"`
 	Capacity  uint32    `json:"capacity"`
 	Booked    uint32    `json:"booked"`
 	Available uint32    `json:"available"`
 	Held      uint32    `json:"held"`
 	Waiting   uint32    `json:"waiting"`
-	Revision  uint64    `json:"revision,omitzero"` // from level 2 on; only addEvent raises it
-	TypeName  string    `json:"typeName,omitzero"` // if Type is OwnType
+	Revision  uint64    `json:"revision,omitzero"` // from feature level 2; only addEvent increases it
+	TypeName  string    `json:"typeName,omitzero"` // set if Type is OwnType
 	Details
 
 	CheckedIn  uint32      `json:"checkedIn"`
 	ByCategory *ByCategory `json:"byCategory,omitzero"`
-	Inside     uint32      `json:"inside"` // checked in, and not checked out since
+	Inside     uint32      `json:"inside"` // tickets that are checked in and not checked out
 
-	CapacityFollows bool `json:"capacityFollows,omitzero"` // the plan and the categories; else it is stated
+	CapacityFollows bool `json:"capacityFollows,omitzero"` // the capacity is automatic rather than fixed
 }
 
-// Key returns what identifies the event.
+// Key returns the event's type and ID.
 func (e EventBody) Key() EventKey { return EventKey{Type: e.Type, TypeName: e.TypeName, ID: e.ID} }
 
-// BookingBody is a booked event.
+// BookingBody is the JSON form of a booking.
 type BookingBody struct {
-	Customer UserID    `json:"customerID,omitzero"` // all but getBookingSchedule
-	ID       EventID   `json:"eventID,omitzero"`    // all but listBookings, as is Type
+	Customer UserID    `json:"customerID,omitzero"` // all operations except getBookingSchedule
+	ID       EventID   `json:"eventID,omitzero"`    // like Type, set by all operations except listBookings
 	Type     EventType `json:"eventType,omitzero"`
-	City     City      `json:"city,omitzero"`     // getBookingSchedule, as is Caption
-	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
+	City     City      `json:"city,omitzero"`     // like Caption, set by getBookingSchedule
+	TypeName string    `json:"typeName,omitzero"` // set if Type is OwnType
 	Caption
 	Party
 
-	Tickets   *[]TicketBody `json:"tickets,omitzero"`   // getBookingSchedule and getBooking, from level 3 on
+	Tickets   *[]TicketBody `json:"tickets,omitzero"`   // getBookingSchedule and getBooking, from feature level 3
 	CheckedIn time.Time     `json:"checkedIn,omitzero"` // listBookings
-	Expires   time.Time     `json:"expires,omitzero"`   // listBookings of holds
+	Expires   time.Time     `json:"expires,omitzero"`   // listBookings, for held seats
 	Outside   bool          `json:"outside,omitzero"`   // listBookings
 	Place     string        `json:"place,omitzero"`     // listBookings
 
@@ -160,32 +160,32 @@ func (s *Seat) body() BookingBody {
 	return body
 }
 
-// Key returns what identifies the event.
+// Key returns the event's type and ID.
 func (b BookingBody) Key() EventKey { return EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID} }
 
 func bookingOf(customer UserID, event EventKey) BookingBody {
 	return BookingBody{Customer: customer, ID: event.ID, Type: event.Type, TypeName: event.TypeName}
 }
 
-// AffectedBody is one booking of a removed event.
+// AffectedBody is the JSON form of what happened to one booking when its event was removed.
 type AffectedBody struct {
 	Customer UserID  `json:"customerID"`
 	Outcome  Outcome `json:"outcome"`          // Rebooked or Cancelled
-	ID       EventID `json:"eventID,omitzero"` // the event that a rebooked one moved to
-	// Type is that of the event, if the removed one had another.
+	ID       EventID `json:"eventID,omitzero"` // the event that the booking was moved to
+	// Type is the new event's type, if it differs from the removed event's.
 	Type     EventType `json:"eventType,omitzero"`
-	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
-	Title    string    `json:"title,omitzero"`    // of the event, from level 3 on
-	Date     Date      `json:"date,omitzero"`     // of the event, if it has an own ID
+	TypeName string    `json:"typeName,omitzero"` // set if Type is OwnType
+	Title    string    `json:"title,omitzero"`    // the new event's title, from feature level 3
+	Date     Date      `json:"date,omitzero"`     // the new event's date, if it has a custom ID
 	Party
 
-	// From level 4 on; see Affected.
+	// The following fields are set from feature level 4. See Affected.
 	Tickets  *[]uint64 `json:"tickets,omitzero"`
 	Cause    Cause     `json:"cause,omitzero"`
 	Revision uint64    `json:"revision,omitzero"`
 
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
-	Used         *uint32   `json:"used,omitzero"` // from level 7 on
+	Used         *uint32   `json:"used,omitzero"` // from feature level 7
 }
 
 // affectedBodies returns the bookings of a removed event, each with the title of its new event.
@@ -214,7 +214,7 @@ func (r *Result) captions() map[EventKey]Caption {
 	return captions
 }
 
-// Body returns the result of an operation as clients see it.
+// Body converts the result of op to the form that clients receive.
 func (r *Result) Body(op Op) ResultBody {
 	body := ResultBody{Outcome: r.Outcome}
 	switch op {
@@ -318,7 +318,7 @@ func bodies[T, B any](list []T, body func(*T) B) []B {
 	return converted
 }
 
-// Body returns the event as clients see it.
+// Body converts the event to the form that clients receive.
 func (e EventView) Body() EventBody { return e.body() }
 
 func (e *EventView) body() EventBody {
@@ -337,32 +337,34 @@ func (e *EventView) body() EventBody {
 	return body
 }
 
-// Problem is a refusal or a failure in JSON, as RFC 9457 has it.
+// Problem is the JSON form of an error, as defined by RFC 9457.
 type Problem struct {
 	Type     string `json:"type"`
 	Title    string `json:"title"`
-	Status   int    `json:"status,omitzero"` // of HTTP; 0 where no front end answered
-	Detail   string `json:"detail"`          // a sentence that says what to do
+	Status   int    `json:"status,omitzero"` // the HTTP status; 0 if no front end responded
+	Detail   string `json:"detail"`          // what happened and what to do next
 	Code     string `json:"code"`
-	Sequence uint64 `json:"sequence,omitzero"` // the log index that ordered the request; 0 where it is not known
+	Sequence uint64 `json:"sequence,omitzero"` // the request's index in the Raft log; 0 if not known
 
-	Item *int `json:"item,omitzero"` // the item of an order that was refused, counted from 0
-	// Ticket, CheckedIn and By say which ticket checkIn has found checked in, since when, and by whom.
+	Item *int `json:"item,omitzero"` // the index of the order item that was rejected, counting from 0
+	// If checkIn fails with AlreadyCheckedIn, Ticket, CheckedIn and By report which ticket it is, when it was checked
+	// in, and by whom.
 	Ticket    uint64    `json:"ticket,omitzero"`
 	CheckedIn time.Time `json:"checkedIn,omitzero"`
 	By        UserID    `json:"by,omitzero"`
 
-	// Places are those that are unknown, taken or in use: the first 100.
+	// Places lists the seat numbers that are unknown, taken or in use, up to the first 100.
 	Places PlaceList `json:"places,omitzero"`
-	// EventType and EventID name the event of a ticket that was shown at another one, from level 4 on.
+	// If a ticket was scanned at the wrong event, EventType and EventID identify the event that it is valid for. They
+	// are set from feature level 4.
 	EventType string  `json:"eventType,omitzero"`
 	EventID   EventID `json:"eventID,omitzero"`
 
-	// TicketTypes are those that the event lists, if the request has named another.
+	// TicketTypes lists the event's valid ticket types, if the request specified a different one.
 	TicketTypes TicketTypes `json:"ticketTypes,omitzero"`
 }
 
-// With returns the problem with what a refusal by the nodes says beside its code.
+// With returns the problem with the additional details from r, a result that the nodes rejected.
 func (p Problem) With(r *Result) Problem {
 	p.Item, p.Places = r.Item, r.Party.Places
 	if r.Code == UnknownTicketType {
@@ -378,7 +380,7 @@ func (p Problem) With(r *Result) Problem {
 	return p
 }
 
-// Problem returns the code as clients see it. Without a detail it gives the code's advice.
+// Problem returns the error that clients receive for the code. If detail is empty, it uses the code's advice.
 func (c Code) Problem(status int, detail string) Problem {
 	if detail == "" {
 		detail = c.Advice()
@@ -422,7 +424,7 @@ func unmarshalTyped[B any](decoder *jsontext.Decoder, body *B, eventType *EventT
 	return nil
 }
 
-// MarshalJSONTo writes the body as the API has it.
+// MarshalJSONTo encodes the body in the API's JSON format.
 func (e *EventBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
 	type plain EventBody
 	return marshalTyped(encoder, (*plain)(e), e.TypeName)
@@ -444,7 +446,7 @@ func (e *EventBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	return err
 }
 
-// MarshalJSONTo writes the body as the API has it.
+// MarshalJSONTo encodes the body in the API's JSON format.
 func (b *BookingBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
 	type plain BookingBody
 	return marshalTyped(encoder, (*plain)(b), b.TypeName)
@@ -456,7 +458,7 @@ func (b *BookingBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	return unmarshalTyped(decoder, (*plain)(b), &b.Type, &b.TypeName)
 }
 
-// MarshalJSONTo writes the body as the API has it.
+// MarshalJSONTo encodes the body in the API's JSON format.
 func (b *AffectedBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
 	type plain AffectedBody
 	return marshalTyped(encoder, (*plain)(b), b.TypeName)
@@ -468,7 +470,7 @@ func (b *AffectedBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	return unmarshalTyped(decoder, (*plain)(b), &b.Type, &b.TypeName)
 }
 
-// MarshalJSONTo writes the body as the API has it.
+// MarshalJSONTo encodes the body in the API's JSON format.
 func (h *HoldBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
 	type plain HoldBody
 	return marshalTyped(encoder, (*plain)(h), h.TypeName)
@@ -480,7 +482,7 @@ func (h *HoldBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	return unmarshalTyped(decoder, (*plain)(h), &h.Type, &h.TypeName)
 }
 
-// MarshalJSONTo writes the body as the API has it.
+// MarshalJSONTo encodes the body in the API's JSON format.
 func (w *WaitBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
 	type plain WaitBody
 	return marshalTyped(encoder, (*plain)(w), w.TypeName)
@@ -492,7 +494,7 @@ func (w *WaitBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	return unmarshalTyped(decoder, (*plain)(w), &w.Type, &w.TypeName)
 }
 
-// MarshalJSONTo writes the body as the API has it.
+// MarshalJSONTo encodes the body in the API's JSON format.
 func (e *EffectBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
 	type plain EffectBody
 	return marshalTyped(encoder, (*plain)(e), e.TypeName)
@@ -504,7 +506,7 @@ func (e *EffectBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	return unmarshalTyped(decoder, (*plain)(e), &e.Type, &e.TypeName)
 }
 
-// MarshalJSONTo writes the body as the API has it.
+// MarshalJSONTo encodes the body in the API's JSON format.
 func (b *ItemBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
 	type plain ItemBody
 	return marshalTyped(encoder, (*plain)(b), b.TypeName)
@@ -516,7 +518,7 @@ func (b *ItemBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	return unmarshalTyped(decoder, (*plain)(b), &b.Type, &b.TypeName)
 }
 
-// MarshalJSONTo writes the body as the API has it.
+// MarshalJSONTo encodes the body in the API's JSON format.
 func (b *TicketBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
 	type plain TicketBody
 	return marshalTyped(encoder, (*plain)(b), b.TypeName)

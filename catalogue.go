@@ -11,26 +11,26 @@ import (
 	"dems/internal/feature"
 )
 
-// Catalogue is what the owner of a cluster has set up for its events. Its lists are shared, so they must
-// not be changed.
+// Catalogue contains a cluster's cities, event types, time zones and settings. Its slices are shared, and must not be
+// modified.
 type Catalogue struct {
 	Cities   Cities
-	Types    []NamedType // the three, then the own ones by name; without it, the three
-	Zones    []CityZone  // of the cities that have one, in their order
+	Types    []NamedType // the built-in types, then the custom ones by name; if empty, only the built-in types
+	Zones    []CityZone  // for the cities that have a time zone, in the order of Cities
 	Settings Settings
 
-	// AnyType makes the parsers accept every well-formed name of a type. It is for clients, which leave
-	// the decision to a front end.
+	// AnyType makes the Parse methods accept any well-formed type name. Clients use it to leave the decision to a front
+	// end.
 	AnyType bool
 }
 
 // CityZone is the time zone of a city.
 type CityZone struct {
 	City City
-	Zone string // its name in the tz database, as in America/Toronto
+	Zone string // the name in the tz database, such as America/Toronto
 }
 
-// DefaultZone is the zone with which the three default cities begin.
+// DefaultZone is the initial time zone of the three default cities.
 const DefaultZone = "America/Toronto"
 
 // Zone returns the name of a city's time zone, or "" if it has none.
@@ -43,23 +43,23 @@ func (c *Catalogue) Zone(city City) string {
 	return ""
 }
 
-// Settings are the rules that operators can change.
+// Settings contains the cluster-wide rules that operators can change.
 type Settings struct {
-	// MonthlyLimit is in how many events of one calendar month outside the home city a customer may have
-	// seats: 0 to MaxMonthlyLimit, or nil for no limit.
+	// MonthlyLimit is the maximum number of events outside their home city at which a customer can have seats in one
+	// calendar month. It ranges from 0 to MaxMonthlyLimit, and nil means that there is no limit.
 	MonthlyLimit *int `json:"monthlyLimit"`
-	// CloseWhenOver puts an event that is over outside its sales window. It is nil below level 7, and in a change
-	// that keeps it.
+	// CloseWhenOver closes an event's sales automatically once the event is over. It is nil below feature level 7. In
+	// an update, nil keeps the current value.
 	CloseWhenOver *bool `json:"closeWhenOver,omitzero"`
 }
 
 // ClosesWhenOver reports whether CloseWhenOver is on.
 func (s Settings) ClosesWhenOver() bool { return s.CloseWhenOver != nil && *s.CloseWhenOver }
 
-// DefaultSettings returns those with which a cluster begins.
+// DefaultSettings returns the settings of a new cluster.
 func DefaultSettings() Settings { return Settings{MonthlyLimit: new(MaxForeignBookingsPerMonth)} }
 
-// Validate returns an *Error that names a setting with a value that it cannot have.
+// Validate returns an *Error that identifies an invalid setting, or nil if there is none.
 func (s Settings) Validate() error {
 	if s.MonthlyLimit != nil && (*s.MonthlyLimit < 0 || *s.MonthlyLimit > MaxMonthlyLimit) {
 		return newError(MalformedRequest, "monthlyLimit must be a whole number from 0 to 1000, or null for no limit.")
@@ -67,8 +67,8 @@ func (s Settings) Validate() error {
 	return nil
 }
 
-// ParseType parses the name of a type as ParseEventType does, and knows the own types, too. A name that
-// exists wins over the reading of its s as a plural. The key has no ID.
+// ParseType is like ParseEventType, but also recognises custom types. If text ends in s and is itself the name of a
+// type, it is not treated as a plural. The returned key has no ID.
 func (c *Catalogue) ParseType(text string) (EventKey, bool) {
 	key, valid := parseAnyType(text)
 	if !valid || !c.resolve(&key) {
@@ -107,41 +107,41 @@ func (c *Catalogue) unknownTypes(command *Command) (unknown ParameterSet) {
 	return unknown
 }
 
-// Browse asks for a page of events, in chronological order. Its zero fields ask for everything. It
-// is comparable.
+// Browse is a request for a page of events in chronological order. Filters that are zero match all events. Browse is
+// comparable.
 type Browse struct {
 	City        City
 	Type        EventType
-	From, Until Date     // only events that touch these days, or one between them
+	From, Until Date     // only events that take place at least partly within these dates, inclusive
 	Available   bool     // only events with a free seat
-	After       EventKey // Next of the page before
+	After       EventKey // the previous page's Next
 	Limit       int      // 1 to MaxPage
-	Query       string   // a part of the title or the venue, in any letter case; it needs level 2
+	Query       string   // case-insensitive text to find in the title or venue; requires feature level 2
 
 	// The rest needs level 3.
 
-	TypeName  string  // if Type is OwnType
+	TypeName  string  // set if Type is OwnType
 	ID        EventID // only the events with this ID
 	ShortOnly bool    // only events for which EventKey.IsShort holds; front ends set it for older clients
 
-	// The rest needs level 4.
+	// The following fields require feature level 4.
 	Subject BrowseSubject
 	Plan    PlanID
 
-	OnSale bool // only events that are inside their sales window, and not over; it needs level 7
+	OnSale bool // only events that are within their sales window and not over; requires feature level 7
 }
 
-// BrowseSubject says what a Browse asks for.
+// BrowseSubject specifies what kind of data a Browse requests.
 type BrowseSubject uint8
 
-// The subjects. Their numbers are part of the protocol: append, never renumber.
+// The browse subjects. Their numbers are part of the protocol, so append new ones and never renumber them.
 const (
 	BrowseEvents BrowseSubject = iota
-	BrowsePlans                // the Plan with its rows or, if none is named, all plans of the City without rows
-	BrowsePlaces               // the PlaceMap of the event with the Type and the ID
+	BrowsePlans                // the given Plan with its rows, or else all of the City's plans without rows
+	BrowsePlaces               // the PlaceMap of the event with the given Type and ID
 )
 
-// Level returns the level that a cluster needs for the request.
+// Level returns the feature level that the request requires.
 func (b *Browse) Level() uint8 {
 	switch {
 	case b.OnSale:
@@ -156,14 +156,14 @@ func (b *Browse) Level() uint8 {
 	return 1
 }
 
-// ParseBrowse checks the parameters of a request for events. The error is always an *Error. It knows only
-// the three types; Catalogue.ParseBrowse knows own ones, too.
+// ParseBrowse parses and validates the parameters of a request to browse events. Any error is an *Error. It recognises
+// only the three built-in event types. For custom types, use Catalogue.ParseBrowse.
 func (c Cities) ParseBrowse(r Request) (b Browse, _ error) {
 	catalogue := Catalogue{Cities: c}
 	return catalogue.ParseBrowse(r)
 }
 
-// ParseBrowse is Cities.ParseBrowse for a cluster that may have own types.
+// ParseBrowse is like Cities.ParseBrowse, but also recognises custom event types.
 func (c *Catalogue) ParseBrowse(r Request) (b Browse, _ error) {
 	ofType, known := c.ParseType(r.EventType)
 	if r.EventType != "" && !known {
@@ -230,8 +230,8 @@ func parseLimit(text string) int {
 	return limit
 }
 
-// Range returns the least and the largest EventKey.Order of the short events that are asked for,
-// unless they have an endDate.
+// Range returns the lowest and highest EventKey.Order that a matching event with a short key can have. Events with an
+// endDate can fall outside this range.
 func (b *Browse) Range() (first, last uint64) {
 	first, last = EventKey{ID: EventID{Date: b.From}}.Order(), math.MaxUint64
 	if b.After != (EventKey{}) {
@@ -243,14 +243,15 @@ func (b *Browse) Range() (first, last uint64) {
 	return first, last
 }
 
-// Place is where an event stands in the chronological order, before its city, type and ID count.
+// Place is an event's position in chronological order, before ties are broken by city, type and ID. It is unrelated to
+// numbered seats.
 type Place struct {
 	Date  Date
 	Slot  Slot
-	Start TimeOfDay // none for a short ID, whatever its details say
+	Start TimeOfDay // zero for a short ID, even if the event has a start time
 }
 
-// PlaceOf returns the place of an event. The details may be nil.
+// PlaceOf returns an event's position in chronological order. The details can be nil.
 func PlaceOf(id EventID, details *Details) Place {
 	if !id.IsOwn() || details == nil {
 		return Place{Date: id.Date, Slot: id.Slot}
@@ -263,8 +264,8 @@ func (p Place) Compare(other Place) int {
 	return cmp.Or(p.Date.Compare(other.Date), cmp.Compare(p.Slot, other.Slot), cmp.Compare(p.Start, other.Start))
 }
 
-// Slot returns the part of the day: afternoons begin at 12:00 and evenings at 17:00. Without a time it is
-// the morning.
+// Slot returns the time slot that contains the time. Afternoon begins at 12:00, and evening at 17:00. The zero
+// TimeOfDay counts as morning.
 func (t TimeOfDay) Slot() Slot {
 	switch {
 	case t >= NewTimeOfDay(17, 0):
@@ -275,7 +276,7 @@ func (t TimeOfDay) Slot() Slot {
 	return Morning
 }
 
-// Compare orders dates. The zero Date is before all.
+// Compare orders dates. The zero Date sorts before all others.
 func (d Date) Compare(other Date) int {
 	return cmp.Or(cmp.Compare(d.MonthNumber(), other.MonthNumber()), cmp.Compare(d.Day, other.Day))
 }
@@ -289,8 +290,8 @@ func (d Date) next() Date {
 	return Date{Year: uint8(day.Year() - 2000), Month: uint8(day.Month()), Day: uint8(day.Day())}
 }
 
-// LastDayOf returns the last day that an event touches. That is its endDate. Without one, an own event
-// touches the next day if it ends after midnight. The details may be nil.
+// LastDayOf returns the last day on which an event takes place, which is its endDate if it has one. If an event has a
+// custom ID and no endDate, and ends after midnight, its last day is the day after it starts. The details can be nil.
 func LastDayOf(id EventID, details *Details) Date {
 	first := PlaceOf(id, details).Date
 	if details == nil {
@@ -307,15 +308,15 @@ func LastDayOf(id EventID, details *Details) Date {
 	return first
 }
 
-// Place returns where the event stands in the chronological order.
+// Place returns the event's position in chronological order.
 func (e EventView) Place() Place { return PlaceOf(e.Key.ID, e.Details) }
 
-// LastDay returns the last day that the event touches.
+// LastDay returns the last day on which the event takes place.
 func (e EventView) LastDay() Date { return LastDayOf(e.Key.ID, e.Details) }
 
-// FirstDayNotOver returns the earliest last day of the events that are not over at the time now. An event is over from
-// 12:00 UTC on the day after its last day, because that day has then ended in every time zone. The result is the zero
-// Date before 2000, and lies in 2100 for all later times.
+// FirstDayNotOver returns the earliest date on which an event can end without being over at the time now. An event is
+// over from 12:00 UTC on the day after its last day, because by then that day has ended in every time zone. For times
+// before 2000, the result is the zero Date. For times after 2099, it is a date in 2100.
 func FirstDayNotOver(now time.Time) Date {
 	year, month, day := now.UTC().Add(-12 * time.Hour).Date()
 	if year < 2000 {
@@ -324,18 +325,19 @@ func FirstDayNotOver(now time.Time) Date {
 	return Date{Year: uint8(min(year-2000, 100)), Month: uint8(month), Day: uint8(day)}
 }
 
-// IsOver reports whether the event is over at the time now. Only the cluster's confirmed time decides a request.
+// IsOver reports whether the event is over at the time now. When the cluster decides a request, it uses only its own
+// confirmed time.
 func (e EventView) IsOver(now time.Time) bool { return e.LastDay().Compare(FirstDayNotOver(now)) < 0 }
 
 // Compare orders events chronologically: date, slot, start time, city, type, ID.
 func (e EventView) Compare(other EventView) int { return e.Cursor().Compare(other.Cursor()) }
 
-// Cursor returns the value of Browse.After that continues after the event, even if the event is moved or
-// removed meanwhile.
+// Cursor returns the Browse.After value for continuing after this event. It remains valid even if the event is
+// rescheduled or removed.
 func (e EventView) Cursor() EventKey { return e.Key.At(e.Place()) }
 
-// At returns the key as a cursor: one that also has the place of an own event. A short ID has its place
-// anyway.
+// At returns the key as a cursor, which also records the chronological position of an event with a custom ID. A short
+// ID already contains its position.
 func (k EventKey) At(place Place) EventKey {
 	if k.ID.IsOwn() {
 		k.place = place
@@ -343,7 +345,8 @@ func (k EventKey) At(place Place) EventKey {
 	return k
 }
 
-// Place returns the place of a short ID or of a cursor. An own ID alone has the zero Place.
+// Place returns the chronological position of a short ID or a cursor. For a custom ID that is not a cursor, it returns
+// the zero Place.
 func (k EventKey) Place() Place {
 	if k.ID.IsOwn() {
 		return k.place

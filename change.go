@@ -9,57 +9,63 @@ import (
 	"time"
 )
 
-// Change is one successful operation, or something that time did, with all its consequences. To follow
-// the state, apply the operation, then Affected, then Effects. Its lists are shared, so they must not
-// be changed. Its JSON is not that of its fields: read it with ParseChange of package client.
+// Change is an entry in the change feed. It describes a successful operation or a timed change, such as a hold
+// expiring, along with all of its consequences. To update your copy of the data, apply the operation first, then
+// Affected, and then Effects.
+//
+// Its slices are shared, and must not be modified. Its JSON form doesn't mirror its fields, so decode it with
+// ParseChange in package client.
 type Change struct {
 	ID Position
-	// Command is the operation. A cancellation has its event's type, and addEvent the capacity that it
-	// leaves. A timed change has no operation and no user. From level 3 on, Party has the seats that were
-	// booked, held, waited for or given up, and an operation on a ticket has its event and customer.
+	// Command is the operation. For a cancellation, it always includes the event's type, and for addEvent, it has the
+	// resulting capacity. A timed change has no operation and no user. From feature level 3, Party describes the seats
+	// that were booked, held, waited for or given up, and an operation on a ticket includes the ticket's event and
+	// customer.
 	Command
 	Timed    Timed
 	Outcome  Outcome
-	Position uint32     // joinWaitlist: the place on the list
-	Revision uint64     // addEvent: the one that it gives the event
+	Position uint32     // joinWaitlist: the position on the waiting list
+	Revision uint64     // addEvent: the event's new revision
 	Expires  time.Time  // holdSeat
 	Affected []Affected // removeEvent, in booking order
 	Effects  []SeatEffect
 
-	// Before is set if addEvent has changed an event's dates, times or venue, from level 3 on. It has the
-	// former values of all of these. Holders then has the customers with a seat: booked ones, then held ones.
+	// Before is set, from feature level 3, if addEvent changed an event's dates, times or venue. It contains the
+	// previous values of all those fields. Holders then lists the customers who have seats, first those with bookings
+	// and then those with holds.
 	Before  *Details
 	Holders []UserID
 
-	Title string // removeEvent: that of the event
-	Date  Date   // removeEvent: that of the event
+	Title string // removeEvent: the event's title
+	Date  Date   // removeEvent: the event's date
 
-	// Orders are those that the operation or the expiry has changed, as they are afterwards and without codes.
-	// Dropped are the seats that they have lost. A removal has neither: Affected, Archived and Effects name
-	// the orders.
-	// An order that putOrder takes over follows its own, and its seats are in Effects.
+	// Orders contains the new state of the orders that the operation or expiry changed, without ticket codes. Dropped
+	// lists the seats that were removed from them. Neither is set when an event is removed, because Affected, Archived
+	// and Effects identify the orders. If putOrder took over another order, that order is listed second, and its seats
+	// are in Effects.
 	Orders    []Order
 	Dropped   []Item
-	CheckedIn time.Time // checkIn and checkOut: the first time
+	CheckedIn time.Time // checkIn and checkOut: when the ticket was first checked in
 
 	Again  bool   // checkIn: the ticket had been checked out
-	Inside uint32 // checkOut of all: how many it has checked out
-	// Replaced has the number, the customer and the order of the ticket that replaceTicket has ended. The Command
-	// has those of the new one.
+	Inside uint32 // checkOut with all: the number of guests checked out
+	// Replaced contains the number, customer and order of the ticket that replaceTicket invalidated. Command has the
+	// same information for the new ticket.
 	Replaced *Ticket
 
-	FormerPlaces PlaceList // reseatTicket: the one that the ticket has left, if any
-	// Exchanged has the number, the customer, the order, the check-in and the new place of the ticket that has made way.
+	FormerPlaces PlaceList // reseatTicket: the ticket's previous seat, if it moved
+	// Exchanged contains the number, customer, order, check-in status and new seat of the other ticket in an exchange.
 	Exchanged *Ticket
 
-	Archived *Archived // removeEvent with the policy Archive, which has no Affected
+	Archived *Archived // removeEvent with the Archive policy; Affected is then empty
 
-	TicketType string // an operation on a ticket: its type
-	// Regrouped has the parties that the new plan of addEvent has split or joined, from level 7 on. Orders has their orders.
+	TicketType string // operations on a ticket: its ticket type
+	// Regrouped lists the parties whose seats were separated or brought together when addEvent assigned a new seating
+	// plan. Their orders are in Orders. It is set from feature level 7.
 	Regrouped []Regrouped
 }
 
-// Regrouped is a booking or a hold whose places have ceased to be all neighbours, or have become so.
+// Regrouped is a booking or hold whose seats are no longer all next to each other, or now are.
 type Regrouped struct {
 	Customer UserID `json:"customerID"`
 	Party
@@ -109,8 +115,8 @@ func (c *Change) members(dst []byte, spill func([]byte) []byte, isWanted func(na
 	return dst, wanted
 }
 
-// Member returns a pointer to the field that holds a member of the change's JSON, or nil if there is no such member.
-// Command.Field has the parameters.
+// Member returns a pointer to the struct field that holds the named JSON field of the change, or nil if there is none.
+// For the operation's parameters, use Command.Field.
 func (c *Change) Member(name string) any {
 	_, field := c.members(nil, nil, func(member string) bool { return member == name })
 	return field
@@ -128,17 +134,17 @@ func (p *ticketPlace) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Timed names a change that no request has caused.
+// Timed is the name of a change that was caused by the passage of time rather than by a request.
 type Timed string
 
 // The timed changes.
 const (
 	ExpireHold Timed = "expireHold"
 	CloseSales Timed = "closeSales"
-	OpenSales  Timed = "openSales" // a waiting list is served as sales open
+	OpenSales  Timed = "openSales" // sales opened, and customers on the waiting list got seats
 )
 
-// Name returns the name of the operation, or that of the timed change.
+// Name returns the name of the operation or timed change.
 func (c *Change) Name() string {
 	if c.Timed != "" {
 		return string(c.Timed)
@@ -146,8 +152,8 @@ func (c *Change) Name() string {
 	return c.Op.String()
 }
 
-// SeenBy returns the change as a customer may see it. It names no other customer, and has neither the
-// key of another user nor the parameters of another customer's operation.
+// SeenBy returns the part of the change that customer is allowed to see. It omits other customers' IDs, other users'
+// idempotency keys, and the parameters of other customers' operations.
 func (c *Change) SeenBy(customer UserID) Change {
 	seen := *c
 	if c.By != customer {
@@ -207,20 +213,21 @@ func kept[T any](list []T, keep func(T) bool) (some []T) {
 	return some
 }
 
-// ChangeFilter selects changes. Its zero fields select everything.
+// ChangeFilter selects changes. Fields that are zero match all changes.
 type ChangeFilter struct {
-	City     City // of the event
+	City     City // the event's city
 	Type     EventType
 	ID       EventID
 	Customer UserID
-	TypeName string // if Type is OwnType
+	TypeName string // set if Type is OwnType
 }
 
 // IsZero reports whether the filter selects all changes.
 func (f ChangeFilter) IsZero() bool { return f == ChangeFilter{} }
 
-// Matches reports whether a change touches a selected event for the selected customer. Both are
-// judged together, so a customer learns nothing from filters about events that others have touched.
+// Matches reports whether the change involves the selected customer at a selected event. Both conditions must apply to
+// the same part of the change, so that customers cannot use filters to find out which events other customers were
+// involved in.
 func (f *ChangeFilter) Matches(c *Change) bool {
 	if c.Op == AddType { // a type belongs to every city
 		return f.selects(UserID{}, c.Event.WithID(EventID{City: f.City})) && f.ID == EventID{}
@@ -269,8 +276,9 @@ func (f *ChangeFilter) selects(customer UserID, event EventKey) bool {
 // seatParameters are those that a timed change or an operation on a ticket shows.
 var seatParameters = setOf(ParamCustomerID, ParamEventID, ParamEventType) | partyParameters
 
-// AppendJSON appends the change as the feed shows it. A removal can affect a million bookings, so
-// spill, unless it is nil, is called between the elements of lists. It returns where to go on appending.
+// AppendJSON appends the change to dst in the change feed's JSON format. Removing an event can affect a million
+// bookings, so if spill is not nil, it is called between list elements to let the caller flush the buffer. It returns
+// the buffer to continue appending to.
 func (c *Change) AppendJSON(dst []byte, spill func([]byte) []byte) []byte {
 	dst = append(c.ID.AppendText(append(dst, `{"id":"`...)), '"')
 	dst = appendInstantMember(dst, "time", c.Time)
@@ -483,17 +491,17 @@ func appendEventMembers(dst []byte, event EventKey) []byte {
 	return appendWordMember(dst, "eventType", event.TypeString())
 }
 
-// MarshalJSON returns the change as the feed shows it. ParseChange of package client is the inverse.
+// MarshalJSON returns the change in the change feed's JSON format. To decode it, use ParseChange in package client.
 func (c Change) MarshalJSON() ([]byte, error) { return c.AppendJSON(nil, nil), nil }
 
-// Position is a place in the order of all changes, written 812.17. The zero Position, written 0, is
-// the beginning.
+// Position is a position in the change feed, written as two numbers, such as 812.17. The zero Position, written 0, is
+// the very beginning.
 type Position struct {
-	Index uint64 // of the log entry
-	Place uint32 // within the entry
+	Index uint64 // the index of the Raft log entry
+	Place uint32 // the change's position within that entry
 }
 
-// ParsePosition parses the form that String returns, with spaces around it.
+// ParsePosition parses the format that String returns, ignoring surrounding spaces.
 func ParsePosition(text string) (Position, bool) {
 	text = canonical(text)
 	if text == "0" {
@@ -512,7 +520,7 @@ func ParsePosition(text string) (Position, bool) {
 // IsZero reports whether the position is the beginning.
 func (p Position) IsZero() bool { return p == Position{} }
 
-// Compare orders positions as the changes were made.
+// Compare orders positions from the earliest change to the latest.
 func (p Position) Compare(other Position) int {
 	if p.Index != other.Index {
 		return cmp.Compare(p.Index, other.Index)
@@ -520,7 +528,7 @@ func (p Position) Compare(other Position) int {
 	return cmp.Compare(p.Place, other.Place)
 }
 
-// String returns the index and the place with a full stop between them, or 0.
+// String returns Index and Place separated by a dot, or "0" for the zero Position.
 func (p Position) String() string { return string(p.AppendText(nil)) }
 
 // AppendText appends the text of String to dst.
@@ -541,10 +549,10 @@ func (p *Position) UnmarshalText(text []byte) error {
 		"as 812.17, or 0."))
 }
 
-// ExportKind says what a line of an export describes.
+// ExportKind specifies what a line of an export describes.
 type ExportKind string
 
-// The kinds of line.
+// The kinds of export line.
 const (
 	ExportEvent   ExportKind = "event"
 	ExportBooking ExportKind = "booking"
@@ -554,7 +562,7 @@ const (
 	ExportPlan    ExportKind = "plan"
 )
 
-// Op returns the operation that makes what the line describes, or 0 for an unknown kind.
+// Op returns the operation that would create what the line describes, or 0 for an unknown kind.
 func (k ExportKind) Op() Op {
 	switch k {
 	case ExportEvent:
@@ -573,28 +581,28 @@ func (k ExportKind) Op() Op {
 	return 0
 }
 
-// ExportLine is a type, a plan, an event, a booking, a hold or a wait in an export. The types that managers have
-// added or labelled come first, and then the plans. Each event comes before its bookings, holds and waits, and
-// these come in their order.
+// ExportLine is one line of an export. It describes an event type, seating plan, event, booking, hold or waiting-list
+// entry. The types that managers have added or labelled come first, followed by the seating plans. After that, each
+// event is followed by its bookings, holds and waiting-list entries, in their original order.
 type ExportLine struct {
 	Kind     ExportKind
-	Event    EventView // the other kinds have only its Key, and types a Key without an ID
-	Customer UserID    // all but events and types
+	Event    EventView // other kinds of line set only Key; for a type, the Key has no ID
+	Customer UserID    // all kinds except events and types
 	Expires  time.Time // holds
-	Offer    bool      // holds: it came from the waiting list
-	Position uint32    // waits: 1 is next
+	Offer    bool      // holds: it is a waiting-list offer
+	Position uint32    // waiting-list entries: 1 is next in line
 	Label    string    // types
 
-	// Party has the seats, the category and the order of a booking, a hold or a wait. A customer has a line
-	// for each order and category. Bookings are in the order of their oldest tickets.
+	// Party contains the seats, category and order of a booking, hold or waiting-list entry. A customer has a separate
+	// line for each order and category. Bookings are sorted by their oldest ticket.
 	Party
-	Tickets *[]Ticket // bookings, from level 3 on: Number, CheckedIn, Outside, Place and TicketType
+	Tickets *[]Ticket // bookings, from feature level 3: Number, CheckedIn, Outside, Place and TicketType
 
-	Revision uint64 // bookings and holds in an order, from level 4 on: that of the order
-	Plan     *Plan  // plans, which have nothing else
+	Revision uint64 // bookings and holds in an order, from feature level 4: the order's revision
+	Plan     *Plan  // seating plans, which set no other field
 }
 
-// AppendJSON appends the line as an export has it, without a line break.
+// AppendJSON appends the line to dst in the export's JSON format, without a line break.
 func (l *ExportLine) AppendJSON(dst []byte) []byte {
 	dst = append(append(append(dst, `{"kind":"`...), l.Kind...), '"')
 	dst = appendWordMember(dst, "op", l.Kind.Op().String())
@@ -652,5 +660,5 @@ func (e *EventView) appendExported(dst []byte) []byte {
 	return appendNumberMember(dst, "revision", e.Revision)
 }
 
-// MarshalJSON returns the line as an export has it. ParseExportLine of package client is the inverse.
+// MarshalJSON returns the line in the export's JSON format. To decode it, use ParseExportLine in package client.
 func (l ExportLine) MarshalJSON() ([]byte, error) { return l.AppendJSON(nil), nil }

@@ -5,38 +5,39 @@ import (
 	"strings"
 )
 
-// Description describes an operation. The parser, the permission check, the codec, both logs, the
-// routes, the client and the low-space guard read it, and openapi.json is generated from it.
+// Description describes an operation. It is used by the parser, the permission check, the codec, both logs, the routes,
+// the client and the low-space guard, and to generate openapi.json.
 type Description struct {
-	Name       string // in logs, and the operationId of OpenAPI
+	Name       string // the name in logs, and the operationId in OpenAPI
 	Permission Permission
 	Effect     Effect
-	Level      uint8 // that a cluster needs for it, if that is above 1
+	Level      uint8 // the feature level that it requires, if above 1
 
-	// Parameters also decides the bytes of log entries and city logs, so it is fixed once released,
-	// except for what Command.Extensions reports.
+	// Parameters lists the operation's parameters. It also determines the bytes in log entries and city logs, so it
+	// cannot change after a release, except for the parameters that Command.Extensions reports.
 	Parameters ParameterSet
-	Optional   ParameterSet // those that a request may leave out
+	Optional   ParameterSet // the parameters that a request can omit
 	ofManagers ParameterSet // the flags that only managers may set
 
-	// Method and Path are the HTTP route. The path names parameters in braces. The other parameters
-	// are in the body of a PUT or a POST, and in the query otherwise; preconditions are headers.
+	// Method and Path form the HTTP route. Path parameters appear in braces. The other parameters go in the body for
+	// PUT and POST, and in the query string for other methods. Preconditions go in headers.
 	Method, Path string
-	Large        bool // the answer has no pages and can be large, so a front end makes few at once
+	Large        bool // the response is not paginated and can be large, so a front end builds few at a time
 
 	// Lookup is the read that finds what the operation adds or removes.
 	Lookup Op
-	// Creates is the operation whose route is the address of what this one makes of a ticket, such as a check-in.
+	// Creates is the operation whose route is the URL of the resource that this operation creates for a ticket, such as
+	// a check-in.
 	Creates Op
-	// OtherTicket names the member of a change that has the second ticket of the result.
+	// OtherTicket is the name of the JSON field in a change that holds the result's second ticket.
 	OtherTicket string
 
 	rules  []Code          // the refusals that depend on the state
 	advice map[Code]string // for the refusals that mean something else here than elsewhere
 }
 
-// Effect says what a successful operation does to the size of the state. Front ends decide by it
-// what to refuse while the nodes are low on space.
+// Effect describes how a successful operation affects the size of the state. Front ends use it to decide which requests
+// to reject while the nodes are low on space.
 type Effect uint8
 
 // The effects.
@@ -414,7 +415,7 @@ var descriptions = [opCount]Description{
 	},
 }
 
-// Ops returns every operation, in the order of their numbers.
+// Ops returns all operations in numerical order.
 func Ops() []Op {
 	all := make([]Op, 0, opCount-1)
 	for op := Op(1); op < opCount; op++ {
@@ -434,8 +435,8 @@ func (o Op) description() *Description {
 	return &descriptions[o]
 }
 
-// Valid reports whether the operation exists. An operation with an incomplete description does not,
-// so it is never parsed, decoded, executed or sent.
+// Valid reports whether the operation exists. An operation with an incomplete description is treated as nonexistent, so
+// it is never parsed, decoded, executed or sent.
 func (o Op) Valid() bool {
 	d := o.description()
 	return d.Name != "" && d.Permission != 0 && d.Effect != 0 && d.Method != "" && d.Path != ""
@@ -447,13 +448,13 @@ func (o Op) Parameters() ParameterSet { return o.description().Parameters }
 // Mutates reports whether the operation can change the state.
 func (o Op) Mutates() bool { return o.description().Effect > Reads }
 
-// ForManagers reports whether managers may request the operation, and customers may not.
+// ForManagers reports whether the operation is available to managers but not to customers.
 func (o Op) ForManagers() bool {
 	permission := o.description().Permission
 	return permission == AnyManager || permission == ManagerOrShop || o.ForOwnCity()
 }
 
-// ForOwnCity reports whether managers may request the operation only for events of their own city.
+// ForOwnCity reports whether managers can use the operation only for events in their own city.
 func (o Op) ForOwnCity() bool {
 	permission := o.description().Permission
 	return permission == ManagerOfCity || permission == DoorOfCity
@@ -464,8 +465,8 @@ func (o Op) ForCustomer() bool {
 	return (o.Parameters() &^ o.description().Optional).Has(ParamCustomerID)
 }
 
-// Refusals returns the codes with which the operation can be refused for its user, its parameters,
-// its idempotency key, its level, the booking rules or a bug, in the order of their numbers.
+// Refusals returns, in numerical order, the codes with which the operation can be rejected because of its user,
+// parameters, idempotency key or feature level, or because of the booking rules or a bug.
 func (o Op) Refusals() []Code {
 	if !o.Valid() {
 		return nil
@@ -503,7 +504,8 @@ func (c *Command) Lookup() Command {
 	return lookup
 }
 
-// Places says where an HTTP request has the parameters of an operation.
+// Places specifies which part of an HTTP request carries each of an operation's parameters. It is unrelated to numbered
+// seats.
 type Places struct {
 	Path, Query, Body ParameterSet
 	Header            ParameterSet // see Precondition.Headers
@@ -559,7 +561,7 @@ func (o Op) route() *route {
 	return &routes[o]
 }
 
-// Places returns where an HTTP request has the parameters of the operation.
+// Places returns which part of an HTTP request carries each of the operation's parameters.
 func (o Op) Places() Places { return o.route().places }
 
 // Target returns the path and the query of the HTTP request for a command that

@@ -13,35 +13,39 @@ import (
 	"dems/internal/field"
 )
 
-// Details are what a manager may set of an event beside its capacity. A zero field is not set.
-// Details behind a pointer are shared, so they must not be changed.
+// Details contains the event fields that a manager can set, other than the capacity. A zero field is not set. Details
+// that you reach through a pointer are shared, and must not be modified.
 type Details struct {
 	Title       string    `json:"title,omitzero"`
 	Venue       string    `json:"venue,omitzero"`
 	Description string    `json:"description,omitzero"`
 	StartTime   TimeOfDay `json:"startTime,omitzero"`
 	EndTime     TimeOfDay `json:"endTime,omitzero"`
-	Opens       time.Time `json:"opens,omitzero"`  // when sales begin: UTC, to the millisecond
-	Closes      time.Time `json:"closes,omitzero"` // when they end
-	// OfferSeconds is how long a freed seat is held for the first customer in line. With 0 it is booked.
+	Opens       time.Time `json:"opens,omitzero"`  // when sales open, in UTC with millisecond precision
+	Closes      time.Time `json:"closes,omitzero"` // when sales close
+	// OfferSeconds is how long a seat that becomes free is held for the first customer on the waiting list. If it is 0,
+	// the seat is booked for them immediately.
 	OfferSeconds uint32 `json:"offerSeconds,omitzero"`
-	// Date is the day of an event with an own ID. An event with a short ID does not store one.
+	// Date is the date of an event with a custom ID. An event with a short ID doesn't store one, because the date is in
+	// its ID.
 	Date    Date `json:"date,omitzero"`
 	EndDate Date `json:"endDate,omitzero"` // the last day
-	// SeatsPerCustomer is how many seats one customer may have booked and held together. 0 means 1.
+	// SeatsPerCustomer is the maximum number of seats that one customer can have, counting both booked and held seats.
+	// A value of 0 means 1.
 	SeatsPerCustomer uint32     `json:"seatsPerCustomer,omitzero"`
 	Categories       Categories `json:"categories,omitzero"`
-	Paid             bool       `json:"paid,omitzero"` // only shops and managers book, swap and cancel
+	Paid             bool       `json:"paid,omitzero"` // only shops and managers can book, swap and cancel
 
-	// Plan has the event's places. Its categories are among Categories, with the plan's number of seats.
+	// Plan is the event's seating plan. The plan's categories also appear in Categories, with the number of seats that
+	// they have in the plan.
 	Plan    PlanID    `json:"plan,omitzero"`
-	Blocked PlaceList `json:"blocked,omitzero"` // places and ranges that only managers can pick; lists omit it
+	Blocked PlaceList `json:"blocked,omitzero"` // seats and ranges that only managers can select; omitted from lists
 
-	TicketTypes TicketTypes `json:"ticketTypes,omitzero"` // that orders can give its seats
+	TicketTypes TicketTypes `json:"ticketTypes,omitzero"` // the ticket types that orders can assign to seats
 }
 
-// Field returns the field that holds a parameter: a *string, *TimeOfDay, *time.Time, *uint32, *Date,
-// *Categories, *bool, *PlanID, *PlaceList or *TicketTypes. It returns nil for a parameter that is no detail.
+// Field returns the field that holds a parameter: a *string, *TimeOfDay, *time.Time, *uint32, *Date, *Categories,
+// *bool, *PlanID, *PlaceList or *TicketTypes. It returns nil if p is not a field of Details.
 func (d *Details) Field(p Parameter) any {
 	// This is all that the table of fields cannot say: a function in it would move details to the heap.
 	switch p {
@@ -81,45 +85,46 @@ func (d *Details) Field(p Parameter) any {
 	return nil
 }
 
-// Caption is what a schedule shows of an event's details.
+// Caption is the part of an event's details that appears in schedules.
 type Caption struct {
 	Title     string    `json:"title,omitzero"`
 	Venue     string    `json:"venue,omitzero"`
 	StartTime TimeOfDay `json:"startTime,omitzero"`
 	EndTime   TimeOfDay `json:"endTime,omitzero"`
-	Date      Date      `json:"date,omitzero"` // of an own ID
+	Date      Date      `json:"date,omitzero"` // set for a custom ID
 	EndDate   Date      `json:"endDate,omitzero"`
 }
 
-// Caption returns the part that schedules show.
+// Caption returns the part of the details that appears in schedules.
 func (d *Details) Caption() Caption {
 	return Caption{
 		Title: d.Title, Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime, Date: d.Date, EndDate: d.EndDate,
 	}
 }
 
-// Details returns the details that have the caption and nothing else.
+// Details returns a Details value in which only the caption's fields are set.
 func (c *Caption) Details() Details {
 	return Details{
 		Title: c.Title, Venue: c.Venue, StartTime: c.StartTime, EndTime: c.EndTime, Date: c.Date, EndDate: c.EndDate,
 	}
 }
 
-// Appointment returns the details that say when and where: dates, times and venue. A change of these
-// concerns everybody who has a seat.
+// Appointment returns only the event's dates, times and venue. A change to any of these affects everyone who has a
+// seat.
 func (d *Details) Appointment() Details {
 	return Details{Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime, Date: d.Date, EndDate: d.EndDate}
 }
 
 const (
-	// DetailParameters has a parameter for each of the first eight fields of Details, which level 2 has.
+	// DetailParameters contains a parameter for each of the first eight fields of Details, which were introduced in
+	// feature level 2.
 	DetailParameters ParameterSet = 1<<(ParamOfferSeconds+1) - 1<<ParamTitle
 
 	laterDetails ParameterSet = 1 << field.LaterParameter
 	allDetails                = DetailParameters | laterDetails
 )
 
-// Fields returns those of the DetailParameters whose fields are set.
+// Fields returns the DetailParameters whose fields are set.
 func (d *Details) Fields() ParameterSet {
 	var set ParameterSet
 	for p := range DetailParameters.All() {
@@ -214,7 +219,7 @@ func (d *Details) take(p Parameter, from *Details) {
 	}
 }
 
-// Validate returns an *Error that names the first field with a value that events cannot have.
+// Validate returns an *Error that identifies the first invalid field, or nil if there is none.
 func (d *Details) Validate() error {
 	for p := range allDetails.All() {
 		if !d.accepts(p) {
@@ -343,13 +348,14 @@ func validInstant(t time.Time) bool {
 	return year >= 1970 && year <= 9999
 }
 
-// TimeOfDay is a time at an event's venue, to the minute. The zero TimeOfDay is no time; midnight is 1.
+// TimeOfDay is a local time at an event's venue, with minute precision. The zero TimeOfDay means that no time is set,
+// and midnight is 1.
 type TimeOfDay uint16
 
 // lastTimeOfDay is 23:59.
 const lastTimeOfDay TimeOfDay = 24 * 60
 
-// NewTimeOfDay returns the time with an hour from 0 to 23 and a minute from 0 to 59.
+// NewTimeOfDay returns the given time. The hour must be from 0 to 23, and the minute from 0 to 59.
 func NewTimeOfDay(hour, minute int) TimeOfDay { return TimeOfDay(hour*60 + minute + 1) }
 
 // ParseTimeOfDay parses HH:MM. The hour may have one digit.
@@ -361,10 +367,10 @@ func ParseTimeOfDay(text string) (TimeOfDay, bool) {
 	return NewTimeOfDay(parsed.Hour(), parsed.Minute()), true
 }
 
-// Clock returns the hour and the minute of a time that is not zero.
+// Clock returns the hour and minute. The time must not be zero.
 func (t TimeOfDay) Clock() (hour, minute int) { return int(t-1) / 60, int(t-1) % 60 }
 
-// String returns HH:MM, or "" for no time.
+// String returns the time as HH:MM, or "" for the zero TimeOfDay.
 func (t TimeOfDay) String() string {
 	if t == 0 {
 		return ""
@@ -383,17 +389,17 @@ func (t *TimeOfDay) UnmarshalText(text []byte) error {
 	return unmarshal(t, text, ParseTimeOfDay, newError(MalformedRequest, "A time must be in HH:MM format, such as 19:30."))
 }
 
-// Patch changes some details of an event. Set and Later name the fields that change; the others are
-// zero in Details.
+// Patch changes some of an event's details. Set and Later specify which fields change. All other fields in Details are
+// zero.
 type Patch struct {
-	Set     ParameterSet `json:"set"`     // of the DetailParameters
-	Details Details      `json:"details"` // the new values; a zero one clears the field
+	Set     ParameterSet `json:"set"`     // a subset of DetailParameters
+	Details Details      `json:"details"` // the new values; a zero value clears the field
 	// Later has a bit for each field after the first eight. NewPatch sets them, and Changes reads them.
 	Later [3]uint64 `json:"later,omitzero"`
 }
 
-// NewPatch returns the patch that sets the fields of d that are not zero, and clears some others.
-// It returns nil if that changes nothing. Times are cut to milliseconds.
+// NewPatch returns a patch that sets the non-zero fields of d and clears the fields in cleared. It returns nil if the
+// patch would change nothing. Times are truncated to milliseconds.
 func NewPatch(d Details, cleared ...Parameter) *Patch {
 	patch := Patch{Details: d}
 	for p := range allDetails.All() {
@@ -468,7 +474,7 @@ func (p *Patch) level() (level uint8) {
 	return level
 }
 
-// Apply returns details with the changes of the patch. The receiver may be nil.
+// Apply returns d with the patch applied. The receiver may be nil.
 func (p *Patch) Apply(d Details) Details {
 	if p == nil {
 		return d
@@ -550,8 +556,8 @@ func (p *Patch) adviceForOwnEvent() string {
 	return cmp.Or(strings.Join(causes, " "), MalformedRequest.Advice())
 }
 
-// Precondition says what an event or an order has to be for a write of it to go ahead. The zero
-// Precondition asks for nothing.
+// Precondition is a condition that an event or order must meet for a write to be applied. The zero Precondition is
+// always met.
 type Precondition struct {
 	Exists   bool   `json:"exists,omitzero"`   // If-Match: *
 	Revision uint64 `json:"revision,omitzero"` // If-Match: the event exists and has this revision
@@ -561,8 +567,8 @@ type Precondition struct {
 // noRevision stands for an entity tag that no event can have.
 const noRevision = math.MaxUint64
 
-// Holds reports whether an event with a revision meets the precondition. An event that does not
-// exist has revision 0.
+// Holds reports whether an event with the given revision meets the precondition. An event that does not exist has
+// revision 0.
 func (p Precondition) Holds(revision uint64) bool {
 	if revision == 0 {
 		return !p.Exists && p.Revision == 0
@@ -570,7 +576,7 @@ func (p Precondition) Holds(revision uint64) bool {
 	return !p.Absent && (p.Revision == 0 || p.Revision == revision)
 }
 
-// Headers returns the values of If-Match and If-None-Match, "" for one that is not sent.
+// Headers returns the values of the If-Match and If-None-Match headers. A header that should not be sent is "".
 func (p Precondition) Headers() (ifMatch, ifNoneMatch string) {
 	switch {
 	case p.Revision != 0:

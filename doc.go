@@ -1,7 +1,11 @@
-// Package dems is the domain of DEMS, a highly available, software-failure-tolerant store for
-// events and bookings: users, events and their identifiers, the operations with their results,
-// error codes, and limits.
+// Package dems defines the core types of DEMS, a highly available store for events and bookings that tolerates software
+// failures. It contains users, events and their identifiers, as well as operations, results, error codes and limits. To
+// send requests to a cluster, use package client.
 //
-// It depends on nothing but the standard library and the module of encoding/json/v2. It does no I/O,
-// reads no clock and starts no goroutine.
+// Some Go names differ from the terms in the manual. An "own" ID or type, as in IsOwn and OwnType, is a custom ID or
+// custom event type. A "place", as in PlaceList, is usually a numbered seat. A Plan is a seating plan, and a Wait is a
+// waiting-list entry. In comments on fields, names such as bookEvent are the operations that use the field.
+//
+// The package depends only on the standard library and the module that provides encoding/json/v2. It does no I/O, never
+// reads the clock, and starts no goroutines.
 package dems

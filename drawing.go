@@ -12,37 +12,38 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Drawing says how the hall of a plan looks. No rule reads it. Its lengths have any one unit, and its colours are
-// written as #rrggbb. It is shared, so it must not be changed.
+// Drawing is the picture of a seating plan's hall, for display on a seat map. It has no effect on the booking rules.
+// Lengths can be in any unit, as long as it is the same throughout, and colours are in #rrggbb format. A Drawing is
+// shared, and must not be modified.
 type Drawing struct {
-	Positions  []Point                  `json:"positions"`            // of the middle of each place, line by line
-	Shapes     []Shape                  `json:"shapes,omitempty"`     // later ones cover earlier ones
-	Categories map[string]CategoryStyle `json:"categories,omitempty"` // by name
+	Positions  []Point                  `json:"positions"`            // the centre of each seat, in the order of the plan's rows
+	Shapes     []Shape                  `json:"shapes,omitempty"`     // later shapes are drawn on top of earlier ones
+	Categories map[string]CategoryStyle `json:"categories,omitempty"` // keyed by category name
 }
 
-// Point is x, which grows to the right, and y, which grows downwards.
+// Point is a pair of coordinates, where x increases to the right and y increases downwards.
 type Point [2]int32
 
-// Shape is a part of a drawing that is no place, such as the stage.
+// Shape is a part of a drawing other than a seat, such as the stage.
 type Shape struct {
 	Kind     string  `json:"kind"`              // rectangle, ellipse, polygon or text
-	At       Point   `json:"at"`                // its middle; the points of a polygon count from here
-	Width    int32   `json:"width,omitzero"`    // of a rectangle or an ellipse
-	Height   int32   `json:"height,omitzero"`   // of those, and of the letters of a text
+	At       Point   `json:"at"`                // the centre; a polygon's points are relative to it
+	Width    int32   `json:"width,omitzero"`    // for a rectangle or an ellipse
+	Height   int32   `json:"height,omitzero"`   // for a rectangle, an ellipse or the letters of a text
 	Rotation int32   `json:"rotation,omitzero"` // in degrees, clockwise around At
 	Points   []Point `json:"points,omitempty"`
 	Text     string  `json:"text,omitzero"`
 	Color    string  `json:"color,omitzero"`
-	Border   string  `json:"border,omitzero"` // a colour
+	Border   string  `json:"border,omitzero"` // the colour of the border
 }
 
-// CategoryStyle is how a map shows a category.
+// CategoryStyle specifies how a seat map displays a category.
 type CategoryStyle struct {
 	Label string `json:"label,omitzero"`
 	Color string `json:"color,omitzero"`
 }
 
-// IsEmpty reports whether the drawing is nil or has nothing.
+// IsEmpty reports whether the drawing is nil or has no contents.
 func (d *Drawing) IsEmpty() bool {
 	return d == nil || len(d.Positions)+len(d.Shapes)+len(d.Categories) == 0
 }
@@ -157,7 +158,8 @@ func validColor(text string) bool {
 	return text == "" || len(text) == len("#rrggbb") && strings.TrimRight(text, "0123456789abcdefABCDEF") == "#"
 }
 
-// ParseDrawing reads a JSON object, or null as an empty drawing. The error is an *Error. Plan.Validate checks the values.
+// ParseDrawing parses a JSON object, treating null as an empty drawing. Any error is an *Error. To check the values,
+// use Plan.Validate.
 func ParseDrawing(text string) (*Drawing, error) {
 	drawing := new(Drawing)
 	if text == "" || text == "null" {

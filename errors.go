@@ -8,11 +8,11 @@ import (
 	"unicode"
 )
 
-// Code says why a request was refused or failed. Clients decide by the code only. The zero Code
-// means success.
+// Code identifies why a request was rejected or failed. Clients should base their decisions only on the code, not on
+// the message. The zero Code means success.
 type Code uint8
 
-// The codes. Their numbers are part of the format of results and snapshots: append, never renumber.
+// The error codes. Their numbers are stored in results and snapshots, so append new ones and never renumber them.
 const (
 	OK Code = iota
 	MalformedRequest
@@ -246,13 +246,13 @@ func (c Code) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
 // an *Error, never a Code.
 func (c Code) Error() string { return c.String() }
 
-// Title returns a short title for people. It is the same for every error with the code.
+// Title returns a short, human-readable title. It is the same for every error with this code.
 func (c Code) Title() string { return c.text().title }
 
-// Advice returns a sentence that says what to do.
+// Advice returns the default message for the code, which says what happened and what to do next.
 func (c Code) Advice() string { return c.text().advice }
 
-// Codes returns every code but OK, in the order of their numbers.
+// Codes returns all codes except OK, in numerical order.
 func Codes() []Code {
 	all := make([]Code, 0, codeCount-1)
 	for code := OK + 1; code < codeCount; code++ {
@@ -261,7 +261,7 @@ func Codes() []Code {
 	return all
 }
 
-// ParseCode returns the code with a name.
+// ParseCode returns the code with the given name, and reports whether there is one.
 func ParseCode(name string) (Code, bool) {
 	for code := OK; code < codeCount; code++ {
 		if codes[code].name == name {
@@ -271,11 +271,11 @@ func ParseCode(name string) (Code, bool) {
 	return 0, false
 }
 
-// Error is a refusal or a failure.
+// Error describes why a request was rejected or failed.
 type Error struct {
 	Code   Code
-	Detail string // what to do; if empty, the code's advice
-	Item   *int   // the item of an order that was refused, counted from 0
+	Detail string // what happened and what to do; if empty, the code's advice applies
+	Item   *int   // the index of the order item that was rejected, counting from 0
 }
 
 func (e *Error) Error() string {
@@ -296,7 +296,7 @@ func Errorf(code Code, format string, args ...any) error {
 	return newError(code, fmt.Sprintf(format, args...))
 }
 
-// CodeOf returns the code of an error: OK for nil, and Internal if it wraps no *Error.
+// CodeOf returns the code of err. It returns OK if err is nil, and Internal if err doesn't wrap an *Error.
 func CodeOf(err error) Code {
 	if err == nil {
 		return OK

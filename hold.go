@@ -2,20 +2,20 @@ package dems
 
 import "time"
 
-// Hold keeps a seat for a customer until it is booked or released, or until it expires.
+// Hold reserves seats for a customer until they are booked or released, or until the hold expires.
 type Hold struct {
 	Customer UserID    `json:"customer"`
 	Event    EventKey  `json:"event"`
-	Expires  time.Time `json:"expires"`        // UTC, to the millisecond; the hold never ends earlier by itself
-	Offer    bool      `json:"offer,omitzero"` // it came from the waiting list
+	Expires  time.Time `json:"expires"`        // in UTC with millisecond precision; the hold never expires earlier
+	Offer    bool      `json:"offer,omitzero"` // the hold is a waiting-list offer
 	Party
 }
 
-// Wait is a customer's place on the waiting list of an event.
+// Wait is a customer's entry on an event's waiting list.
 type Wait struct {
 	Customer UserID   `json:"customer"`
 	Event    EventKey `json:"event"`
-	Position uint32   `json:"position"` // 1 is next
+	Position uint32   `json:"position"` // 1 is next in line
 	Party
 }
 
@@ -25,31 +25,31 @@ type EventCaption struct {
 	Caption
 }
 
-// SeatEffect is what a change did to a hold or a wait that its command does not name.
+// SeatEffect is a side effect of a change on a hold or waiting-list entry that the command didn't refer to.
 type SeatEffect struct {
 	Customer UserID   `json:"customer"`
 	Event    EventKey `json:"event"`
-	// Outcome is Booked or Held if the customer was served from the waiting list, Released if a hold
-	// has ended, and Left if a wait has ended without a seat.
+	// Outcome is Booked or Held if the customer got seats from the waiting list, Released if a hold was released, and
+	// Left if the customer was removed from the waiting list without getting a seat.
 	Outcome Outcome   `json:"outcome"`
 	Reason  Reason    `json:"reason"`
-	Expires time.Time `json:"expires,omitzero"` // of the offer, if the outcome is Held
+	Expires time.Time `json:"expires,omitzero"` // when the offer expires, if Outcome is Held
 	Party
 }
 
 // Reason says why a SeatEffect happened.
 type Reason uint8
 
-// The reasons. Their numbers are part of the format of results and history: append, never renumber.
+// The reasons. Their numbers are stored in results and the history, so append new ones and never renumber them.
 const (
 	ReasonWaitlist     Reason = iota + 1 // the customer was first in line for a free seat
-	ReasonExpired                        // the hold's time was over
-	ReasonMonthlyLimit                   // the monthly limit barred the customer when its turn came
-	ReasonSalesClosed                    // the waiting list ended with the sales window
+	ReasonExpired                        // the hold expired
+	ReasonMonthlyLimit                   // the customer had reached the monthly limit when their turn came
+	ReasonSalesClosed                    // the waiting list was cleared because sales closed
 	ReasonEventRemoved
-	ReasonOrder           // an order has taken the hold over, or has ended the wait
-	ReasonTooManySeats    // the event's seatsPerCustomer barred the party when its turn came
-	ReasonUnknownCategory // the event's categories have changed, so the party can never fit
+	ReasonOrder           // an order took over the hold, or replaced the waiting-list entry
+	ReasonTooManySeats    // the party exceeded the event's seatsPerCustomer when its turn came
+	ReasonUnknownCategory // the event's categories changed, so the party can never be seated
 	reasonCount
 )
 
@@ -73,22 +73,22 @@ func (r *Reason) UnmarshalText(text []byte) error {
 	return unmarshal(r, text, parse, newError(MalformedRequest, "There is no reason with that name."))
 }
 
-// HoldBody is a hold in JSON.
+// HoldBody is the JSON form of a hold.
 type HoldBody struct {
 	Customer UserID    `json:"customerID"`
 	ID       EventID   `json:"eventID"`
 	Type     EventType `json:"eventType"`
 	Expires  time.Time `json:"expires,omitzero"`
 	Offer    bool      `json:"offer,omitzero"`
-	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
+	TypeName string    `json:"typeName,omitzero"` // set if Type is OwnType
 	Party
 	Caption // getBookingSchedule
 }
 
-// Key returns what identifies the event.
+// Key returns the event's type and ID.
 func (h HoldBody) Key() EventKey { return EventKey{Type: h.Type, TypeName: h.TypeName, ID: h.ID} }
 
-// Body returns the hold as clients see it.
+// Body converts the hold to the form that clients receive.
 func (h *Hold) Body() HoldBody {
 	return HoldBody{
 		Customer: h.Customer, ID: h.Event.ID, Type: h.Event.Type, TypeName: h.Event.TypeName, Expires: h.Expires,
@@ -96,21 +96,21 @@ func (h *Hold) Body() HoldBody {
 	}
 }
 
-// WaitBody is a place on a waiting list in JSON.
+// WaitBody is the JSON form of a waiting-list entry.
 type WaitBody struct {
 	Customer UserID    `json:"customerID"`
-	ID       EventID   `json:"eventID,omitzero"` // all but listWaitlist, as is Type
+	ID       EventID   `json:"eventID,omitzero"` // like Type, set by all operations except listWaitlist
 	Type     EventType `json:"eventType,omitzero"`
 	Position uint32    `json:"position,omitzero"`
-	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
+	TypeName string    `json:"typeName,omitzero"` // set if Type is OwnType
 	Party
 	Caption // getBookingSchedule
 }
 
-// Key returns what identifies the event.
+// Key returns the event's type and ID.
 func (w WaitBody) Key() EventKey { return EventKey{Type: w.Type, TypeName: w.TypeName, ID: w.ID} }
 
-// Body returns the wait as clients see it.
+// Body converts the waiting-list entry to the form that clients receive.
 func (w *Wait) Body() WaitBody {
 	return WaitBody{
 		Customer: w.Customer, ID: w.Event.ID, Type: w.Event.Type, TypeName: w.Event.TypeName, Position: w.Position,
@@ -118,7 +118,7 @@ func (w *Wait) Body() WaitBody {
 	}
 }
 
-// EffectBody is a SeatEffect in JSON.
+// EffectBody is the JSON form of a SeatEffect.
 type EffectBody struct {
 	Customer UserID    `json:"customerID"`
 	ID       EventID   `json:"eventID"`
@@ -126,14 +126,14 @@ type EffectBody struct {
 	Outcome  Outcome   `json:"outcome"`
 	Reason   Reason    `json:"reason"`
 	Expires  time.Time `json:"expires,omitzero"`
-	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
+	TypeName string    `json:"typeName,omitzero"` // set if Type is OwnType
 	Party
 }
 
-// Key returns what identifies the event.
+// Key returns the event's type and ID.
 func (e EffectBody) Key() EventKey { return EventKey{Type: e.Type, TypeName: e.TypeName, ID: e.ID} }
 
-// Body returns the effect as clients see it.
+// Body converts the effect to the form that clients receive.
 func (e *SeatEffect) Body() EffectBody {
 	return EffectBody{
 		Customer: e.Customer, ID: e.Event.ID, Type: e.Event.Type, TypeName: e.Event.TypeName, Outcome: e.Outcome,

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// City is the three capital letters of a city, for example TOR. The zero City is no city.
+// City is the three-letter uppercase prefix of every ID, such as TOR. The zero City means no city.
 type City [3]byte
 
 // String returns the three letters, or "" for the zero City.
@@ -23,8 +23,8 @@ func (c City) String() string {
 
 func (c City) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
 
-// ParseCity parses three letters in either case, with spaces around them. It does not check that
-// the city exists; Cities.Has does.
+// ParseCity parses three letters in either case, ignoring surrounding spaces. To check that the city exists, use
+// Cities.Has.
 func ParseCity(text string) (City, bool) {
 	text = canonical(text)
 	if len(text) != 3 {
@@ -47,25 +47,26 @@ func (c City) Valid() bool {
 // Role is the role of a user.
 type Role byte
 
-// The roles. Each is the letter that user IDs have.
+// The roles. Each value is the letter that represents the role in user IDs.
 const (
 	Manager  Role = 'M'
 	Customer Role = 'C'
-	Shop     Role = 'S' // acts for any customer; it has an own ID
-	Door     Role = 'D' // checks tickets in, in its city; it has an own ID
+	Shop     Role = 'S' // acts on behalf of any customer; always has a custom ID
+	Door     Role = 'D' // checks tickets in for events in its city; always has a custom ID
 )
 
-// UserID identifies a user, by a short ID such as TORM2345 or by an own one such as
-// TORC:48213. It is comparable. The zero UserID is no user.
+// UserID identifies a user, either by a short ID such as TORM2345 or by a custom ID such as TORC:48213. It is
+// comparable. The zero UserID means no user.
 type UserID struct {
 	City   City
 	Role   Role
-	Number uint16 // of a short ID: 0 to 9999
-	Name   string // of an own ID: what follows the colon
+	Number uint16 // for a short ID: 0 to 9999
+	Name   string // for a custom ID: the part after the colon
 }
 
-// ParseUserID parses a city, M or C and four digits, or a city, M, C, S or D, a colon and a name. Letter
-// case counts only in the name. There may be spaces around the ID.
+// ParseUserID parses a short or custom user ID. A short ID consists of a city, M or C, and four digits. A custom ID
+// consists of a city, M, C, S or D, a colon and a name. Only the name is case-sensitive, and surrounding spaces are
+// ignored.
 func ParseUserID(text string) (UserID, bool) {
 	if prefix, name, own := cutOwn(text); own {
 		return parseOwnUserID(prefix, name)
@@ -105,7 +106,7 @@ func (u UserID) IsCustomer() bool { return u.Role == Customer }
 // IsShop reports whether the user is a shop.
 func (u UserID) IsShop() bool { return u.Role == Shop }
 
-// IsDoor reports whether the user is a door.
+// IsDoor reports whether the user has the door role.
 func (u UserID) IsDoor() bool { return u.Role == Door }
 
 // String returns the canonical form, or "" for the zero UserID.
@@ -127,14 +128,15 @@ func (u UserID) AppendText(dst []byte) []byte {
 
 func (u UserID) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
 
-// Compare orders users by city and role, then short IDs by number, then own ones by name.
+// Compare orders users by city and role. Within those, short IDs come first, sorted by number, followed by custom IDs,
+// sorted by name.
 func (u UserID) Compare(other UserID) int {
 	return cmp.Or(cmp.Compare(u.City.order(), other.City.order()), cmp.Compare(u.Role, other.Role),
 		cmp.Compare(u.Name, other.Name), cmp.Compare(u.Number, other.Number))
 }
 
-// Order returns an integer that is unique to a short ID and sorts by city, role and number. It does not
-// tell own IDs apart.
+// Order returns an integer that is unique to a short ID and sorts by city, role and number. It is not unique for custom
+// IDs.
 func (u UserID) Order() uint64 {
 	return u.City.order()<<16<<8 | uint64(u.Role)<<16 | uint64(u.Number)
 }
@@ -153,10 +155,10 @@ func cityFromOrder(order uint64) City {
 	return City{byte(order >> 16), byte(order >> 8), byte(order)}
 }
 
-// Slot is a part of a day.
+// Slot is a time slot: morning, afternoon or evening.
 type Slot uint8
 
-// The slots of a day, in their order.
+// The time slots, in chronological order.
 const (
 	Morning   Slot = 1
 	Afternoon Slot = 2
@@ -179,8 +181,8 @@ type Date struct {
 	Day   uint8 // 1 to 31
 }
 
-// ParseDate parses a date that begins with its year, such as 2019-05-10, 2019-5-10 or 2019/05/10,
-// with spaces around it.
+// ParseDate parses a date that begins with the year, such as 2019-05-10, 2019-5-10 or 2019/05/10, ignoring surrounding
+// spaces.
 func ParseDate(text string) (Date, bool) {
 	text = strings.Map(func(r rune) rune {
 		if r == '/' || r == '.' || isDash(r) {
@@ -221,18 +223,18 @@ func (d Date) Valid() bool {
 // MonthNumber returns a number that is unique to the calendar month.
 func (d Date) MonthNumber() int { return int(d.Year)*12 + int(d.Month) }
 
-// EventID identifies an event among those of its type. A short ID such as TORM100519 has city, slot, and
-// day, month and year. An own one such as TOR:hamlet-0115 has city and name, and the event's details have
-// its date.
+// EventID identifies an event among the events of the same type. A short ID, such as TORM100519, consists of a city, a
+// time slot and a date in ddmmyy format. A custom ID, such as TOR:hamlet-0115, consists of a city and a name, and the
+// event's date is in its Details.
 type EventID struct {
 	City City
-	Slot Slot   // of a short ID
-	Date Date   // of a short ID
-	Name string // of an own ID: what follows the colon
+	Slot Slot   // for a short ID
+	Date Date   // for a short ID
+	Name string // for a custom ID: the part after the colon
 }
 
-// ParseEventID parses a city, and then M, A or E and ddmmyy, or a colon and a name. It reads either case,
-// and there may be spaces around the ID.
+// ParseEventID parses a short or custom event ID. After the city, a short ID has M, A or E and a date in ddmmyy format,
+// and a custom ID has a colon and a name. Case and surrounding spaces are ignored.
 func ParseEventID(text string) (EventID, bool) {
 	if prefix, name, own := cutOwn(text); own {
 		return parseOwnEventID(prefix, name)
@@ -292,10 +294,10 @@ type EventKey struct {
 	Type     EventType
 	place    Place // of a cursor: see At
 	ID       EventID
-	TypeName string // if Type is OwnType
+	TypeName string // set if Type is OwnType
 }
 
-// Equal is ==. With it, packages that compare by reflection need not read the unexported field.
+// Equal is equivalent to ==. It lets packages that compare by reflection avoid reading the unexported field.
 func (k EventKey) Equal(other EventKey) bool { return k == other }
 
 // Valid reports whether the key has a type and an ID that are well formed.
@@ -311,7 +313,7 @@ func (k EventKey) String() string {
 
 func (k EventKey) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
-// AppendText appends type/ID of a well-formed EventKey to dst, and the place of a cursor.
+// AppendText appends a well-formed key to dst as type/ID. For a cursor, it also appends the chronological position.
 func (k EventKey) AppendText(dst []byte) []byte {
 	dst = k.ID.AppendText(append(append(dst, k.TypeString()...), '/'))
 	if k.place != (Place{}) {
@@ -320,8 +322,8 @@ func (k EventKey) AppendText(dst []byte) []byte {
 	return dst
 }
 
-// Compare orders keys by place, city, type and ID. That is chronological for short IDs and cursors. An own
-// ID alone has no place, so it comes first; EventView.Compare knows its place.
+// Compare orders keys by Place, city, type and ID. This order is chronological for short IDs and cursors. A custom ID
+// that is not a cursor has no Place, so it sorts first. To sort such events chronologically, use EventView.Compare.
 func (k EventKey) Compare(other EventKey) int {
 	if k.IsShort() && other.IsShort() {
 		return cmp.Compare(k.Order(), other.Order())
@@ -330,8 +332,8 @@ func (k EventKey) Compare(other EventKey) int {
 		compareTypes(k, other), cmp.Compare(k.ID.Name, other.ID.Name))
 }
 
-// Order returns an integer that is unique to a key for which IsShort holds, and sorts as Compare does.
-// Without a type it sorts before all events with the same ID. It does not tell other keys apart.
+// Order returns an integer that sorts in the same way as Compare. It is unique only among keys for which IsShort is
+// true. A key without a type sorts before all events with the same ID.
 func (k EventKey) Order() uint64 {
 	date := uint64(k.ID.Date.Year)<<9 | uint64(k.ID.Date.Month)<<5 | uint64(k.ID.Date.Day)
 	return (date<<2|uint64(k.ID.Slot))<<26 | k.ID.City.order()<<2 | uint64(k.Type&3)
@@ -397,8 +399,7 @@ type NamedCity struct {
 	Name string `json:"name"`
 }
 
-// Cities are the cities of a cluster, in the order of their letters. All nodes of a cluster must
-// have the same.
+// Cities lists a cluster's cities, sorted by their three letters. All nodes in a cluster must have the same list.
 type Cities []NamedCity
 
 // DefaultCities returns Montreal, Ottawa and Toronto.
@@ -410,8 +411,7 @@ func DefaultCities() Cities {
 	}
 }
 
-// ParseCities parses a list such as TOR=Toronto,MTL=Montreal and returns it in the order of the
-// letters.
+// ParseCities parses a list such as TOR=Toronto,MTL=Montreal, and returns the cities sorted by their three letters.
 func ParseCities(text string) (Cities, error) {
 	var cities Cities
 	for part := range strings.SplitSeq(text, ",") {
@@ -443,7 +443,7 @@ func printable(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
-// Has reports whether the cluster has a city.
+// Has reports whether city is in the list.
 func (c Cities) Has(city City) bool { return c.Index(city) >= 0 }
 
 // String returns the form that ParseCities reads.
@@ -455,7 +455,7 @@ func (c Cities) String() string {
 	return strings.Join(parts, ",")
 }
 
-// Index returns the position of a city, or -1.
+// Index returns the index of city in the list, or -1 if it is not there.
 func (c Cities) Index(city City) int {
 	return slices.IndexFunc(c, func(named NamedCity) bool { return named.City == city })
 }
@@ -494,13 +494,13 @@ func parseOwnEventID(prefix, name string) (EventID, bool) {
 	return id, id.Valid()
 }
 
-// IsOwn reports whether the ID is an own one, as in TORC:48213.
+// IsOwn reports whether the ID is a custom ID, such as TORC:48213.
 func (u UserID) IsOwn() bool { return u.Name != "" }
 
-// IsOwn reports whether the ID is an own one, as in TOR:hamlet-0115.
+// IsOwn reports whether the ID is a custom ID, such as TOR:hamlet-0115.
 func (e EventID) IsOwn() bool { return e.Name != "" }
 
-// IsShort reports whether the key has neither an own ID nor an own type.
+// IsShort reports whether the key has neither a custom ID nor a custom type.
 func (k EventKey) IsShort() bool { return !k.ID.IsOwn() && k.Type != OwnType }
 
 func validUserName(name string) bool { return validName(name, isUserNameByte) }
@@ -545,8 +545,7 @@ func lowerASCII(r rune) rune {
 	return r
 }
 
-// EventType is a kind of event: one of the three that every cluster has, or OwnType. The zero EventType
-// is none.
+// EventType is one of the three built-in event types, or OwnType for a custom type. The zero EventType means no type.
 type EventType uint8
 
 // The event types, in the order in which events of the same slot and city are listed.
@@ -555,11 +554,11 @@ const (
 	Seminar    EventType = 2
 	TradeShow  EventType = 3
 
-	// OwnType stands for every type that a manager has added. A field TypeName beside it says which.
+	// OwnType represents any custom type that a manager has added. The accompanying TypeName field specifies which one.
 	OwnType EventType = 255
 )
 
-// EventTypes lists the three types that every cluster has, in order.
+// EventTypes lists the three built-in event types, in order.
 var EventTypes = [...]EventType{Conference, Seminar, TradeShow}
 
 var eventTypeNames = [...]string{"", "conference", "seminar", "tradeshow"}
@@ -567,8 +566,8 @@ var eventTypeNames = [...]string{"", "conference", "seminar", "tradeshow"}
 // ownTypeText is the text of OwnType. It is the name of no type.
 const ownTypeText = "(own)"
 
-// ParseEventType parses the name of one of the three types. It ignores case, spaces, hyphens,
-// underscores and a plural s. Catalogue.ParseType knows own types, too.
+// ParseEventType parses the name of a built-in event type. It ignores case, spaces, hyphens, underscores and a plural
+// s. For custom types, use Catalogue.ParseType.
 func ParseEventType(text string) (EventType, bool) {
 	name := strings.TrimSuffix(foldType(text), "s")
 	for _, eventType := range EventTypes {
@@ -619,11 +618,12 @@ func validTypeName(name string) bool {
 	return len(name) >= 2 && len(name) <= MaxTypeNameBytes && validName(name, isLowerOrDigit)
 }
 
-// Valid reports whether the type is one of the three. EventKey.ValidType knows own types, too.
+// Valid reports whether the type is one of the three built-in types. To accept custom types too, use
+// EventKey.ValidType.
 func (t EventType) Valid() bool { return t >= Conference && t <= TradeShow }
 
-// String returns the name of one of the three types, "(own)" for OwnType, or "" for none.
-// EventKey.TypeString returns the name of any type.
+// String returns the name of a built-in type, "(own)" for OwnType, or "" for the zero EventType. To get the name of any
+// type, use EventKey.TypeString.
 func (t EventType) String() string {
 	switch {
 	case t == OwnType:
@@ -636,8 +636,8 @@ func (t EventType) String() string {
 
 func (t EventType) MarshalText() ([]byte, error) { return []byte(t.String()), nil }
 
-// KeyOf returns the key of an event, given the name of its type as answers have it. With "" the key has
-// no type. It checks nothing.
+// KeyOf returns an event's key, given its ID and its type name as it appears in responses. If typeName is empty, the
+// key has no type. KeyOf doesn't validate its arguments.
 func KeyOf(typeName string, id EventID) EventKey {
 	if eventType, known := Named[EventType](eventTypeNames[:], typeName); known {
 		return EventKey{Type: eventType, ID: id}
@@ -645,7 +645,7 @@ func KeyOf(typeName string, id EventID) EventKey {
 	return EventKey{Type: OwnType, TypeName: typeName, ID: id}
 }
 
-// WithID returns the key of the event that has the same type and another ID.
+// WithID returns a key with the same type and the given ID.
 func (k EventKey) WithID(id EventID) EventKey {
 	return EventKey{Type: k.Type, TypeName: k.TypeName, ID: id}
 }
@@ -658,7 +658,7 @@ func (k EventKey) TypeString() string {
 	return k.Type.String()
 }
 
-// ValidType reports whether the key has one of the three types, or an own one with a well-formed name.
+// ValidType reports whether the key has a built-in type, or a custom type with a well-formed name.
 func (k EventKey) ValidType() bool {
 	if k.Type == OwnType {
 		return validTypeName(k.TypeName)
@@ -676,7 +676,7 @@ func compareTypes(a, b EventKey) int {
 	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.TypeName, b.TypeName))
 }
 
-// NamedType is a type with the label that people see.
+// NamedType is an event type together with its display label.
 type NamedType struct {
 	Name  string `json:"eventType"`
 	Label string `json:"label,omitzero"`

@@ -6,79 +6,82 @@ import (
 	"dems/internal/seating"
 )
 
-// The limits. Everything that can grow has one.
+// The limits. Everything that can grow has a limit.
 const (
 	// MaxCapacity is the largest capacity of an event, in seats.
 	MaxCapacity = 1_000_000
-	// MaxForeignBookingsPerMonth is how many bookings outside the home city a customer may have
-	// among the events of one calendar month, unless Settings say otherwise.
+	// MaxForeignBookingsPerMonth is the default monthly limit: the number of events outside their home city that a
+	// customer can book in one calendar month. Settings can override it.
 	MaxForeignBookingsPerMonth = 3
-	// MaxMonthlyLimit is the highest limit that Settings can have.
+	// MaxMonthlyLimit is the highest value of Settings.MonthlyLimit.
 	MaxMonthlyLimit = 1000
-	// MaxOwnNameBytes is the longest name in an own ID, in bytes.
+	// MaxOwnNameBytes is the maximum length of the name in a custom ID, in bytes.
 	MaxOwnNameBytes = 64
-	// MaxTypes is how many types a cluster may have, the three included.
+	// MaxTypes is the maximum number of event types in a cluster, including the three built-in ones.
 	MaxTypes = 255
-	// MaxTypeNameBytes is the longest name of a type, in bytes.
+	// MaxTypeNameBytes is the maximum length of an event type's name, in bytes.
 	MaxTypeNameBytes = 32
-	// MaxZoneBytes is the longest name of a time zone, in bytes.
+	// MaxZoneBytes is the maximum length of a time zone's name, in bytes.
 	MaxZoneBytes = 64
-	// MaxKeyBytes is the longest idempotency key, in bytes.
+	// MaxKeyBytes is the maximum length of an idempotency key, in bytes.
 	MaxKeyBytes = 128
-	// MaxKeys is how many idempotency keys the replicated state remembers. A new one replaces the
-	// oldest: from level 2 on, the oldest of the user who has most.
+	// MaxKeys is the maximum number of idempotency keys that the cluster stores. When the table is full, a new key
+	// replaces the oldest one. From feature level 2, it replaces the oldest key of the user who has the most.
 	MaxKeys = 1_000_000
-	// KeyLifetime is how long a key is remembered, unless the table is full. It is measured
-	// by the times of commands.
+	// KeyLifetime is how long an idempotency key is kept, unless the table is full. It is measured using the commands'
+	// timestamps.
 	KeyLifetime = 24 * time.Hour
-	// MaxPage is how many elements a page has at most, and DefaultPage how many it has unless the
-	// client says otherwise. A thousand events take 170 KB.
+	// MaxPage is the maximum number of entries per page, and DefaultPage is the default. A page of a thousand events is
+	// about 170 KB.
 	MaxPage     = 1000
 	DefaultPage = 100
-	// MaxTitleCharacters is the longest title, venue, label and search text, and MaxDescriptionCharacters
-	// the longest description, in Unicode code points.
+	// MaxTitleCharacters is the maximum length of a title, venue, label or search text, and MaxDescriptionCharacters is
+	// the maximum length of a description. Both are in Unicode code points.
 	MaxTitleCharacters       = 200
 	MaxDescriptionCharacters = 2000
-	// MaxHoldSeconds is a customer's longest hold, and DefaultHoldSeconds its length unless the client says
-	// otherwise: enough for a payment.
+	// MaxHoldSeconds is the longest hold that a customer can request. DefaultHoldSeconds is the default, which leaves
+	// enough time to pay.
 	MaxHoldSeconds     = 3600
 	DefaultHoldSeconds = 600
-	// MaxShopHoldSeconds is the longest hold by a shop or a manager: 14 days, as a bank transfer needs.
+	// MaxShopHoldSeconds is the longest hold that a shop or manager can request. It is 14 days, which leaves time for a
+	// bank transfer.
 	MaxShopHoldSeconds = 1_209_600
-	// MaxOfferSeconds is the longest time that a customer from the waiting list has to book: a week.
+	// MaxOfferSeconds is the longest that a waiting-list offer can last, which is one week.
 	MaxOfferSeconds = 604_800
-	// MaxHolds is how many holds a customer may have, offers not counted, so nobody blocks many seats.
+	// MaxHolds is the maximum number of holds per customer, not counting waiting-list offers. It stops one customer
+	// from tying up many seats.
 	MaxHolds = 10
-	// MaxSeats is the most seats of one request, of one order, and of one customer at one event.
+	// MaxSeats is the maximum number of seats per request, per order, and per customer at one event.
 	MaxSeats = 100
-	// MaxOrderItems is how many items an order has at most.
+	// MaxOrderItems is the maximum number of items in an order.
 	MaxOrderItems = 20
-	// MaxCategories is how many categories an event has at most.
+	// MaxCategories is the maximum number of categories in an event.
 	MaxCategories = 32
-	// MaxTicketTypes is how many ticket types an event lists at most, and MaxTicketTypeCharacters the longest one, in
-	// Unicode code points. A door shows it in large letters.
+	// MaxTicketTypes is the maximum number of ticket types in an event. MaxTicketTypeCharacters is the maximum length
+	// of each, in Unicode code points. Door scanners display the type in large letters.
 	MaxTicketTypes          = 16
 	MaxTicketTypeCharacters = 32
-	// MaxPlaces is how many places a plan has at most, and MaxPlanBytes how large its JSON may be.
+	// MaxPlaces is the maximum number of seats in a seating plan, and MaxPlanBytes is the maximum size of its JSON.
 	MaxPlaces    = seating.MaxPlaces
 	MaxPlanBytes = 1 << 20
-	// MaxShapes is how many shapes a drawing has at most, and MaxShapePoints how many points one of them. A phone
-	// draws them all at once.
+	// MaxShapes is the maximum number of shapes in a drawing, and MaxShapePoints is the maximum number of points in a
+	// shape. A phone has to be able to draw all of them at once.
 	MaxShapes      = 1000
 	MaxShapePoints = 1000
-	// MaxCoordinate bounds the numbers of a drawing in both directions. It is a kilometre in millimetres.
+	// MaxCoordinate is the largest absolute value of a number in a drawing. If the unit is millimetres, it equals one
+	// kilometre.
 	MaxCoordinate = 1_000_000
-	// MaxPlans is how many plans a cluster may have. Their list has no pages.
+	// MaxPlans is the maximum number of seating plans in a cluster. The list of plans is not paginated.
 	MaxPlans = 4096
-	// MaxWaiting is how many customers a waiting list has at most.
+	// MaxWaiting is the maximum number of customers on a waiting list.
 	MaxWaiting = 100_000
-	// MaxTokenLifetime is how long a token may be valid.
+	// MaxTokenLifetime is the longest that a token can be valid.
 	MaxTokenLifetime = 90 * 24 * time.Hour
-	// MaxCities is how many cities a cluster may have.
+	// MaxCities is the maximum number of cities in a cluster.
 	MaxCities = 64
-	// MaxCityNameBytes is the longest name of a city, in bytes.
+	// MaxCityNameBytes is the maximum length of a city's name, in bytes.
 	MaxCityNameBytes = 64
-	// MaxCitiesBytes is the longest text of Cities.String, in bytes: each city has its letters, an
-	// equals sign, its name and a comma.
+	// MaxCitiesBytes is the maximum length of the result of Cities.String, in bytes. Each city takes up its three
+	// letters, an equals sign, its name and a comma.
 	MaxCitiesBytes = MaxCities * (MaxCityNameBytes + 5)
 )

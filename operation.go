@@ -12,7 +12,7 @@ import (
 // Op is an operation. Describe returns its description.
 type Op uint8
 
-// The operations. Their numbers are part of the format of log entries: append, never renumber.
+// The operations. Their numbers are stored in log entries, so append new ones and never renumber them.
 const (
 	AddEvent Op = iota + 1
 	RemoveEvent
@@ -21,16 +21,16 @@ const (
 	GetBookingSchedule
 	CancelEvent
 	SwapEvent
-	GetEvent       // availability of one event
-	GetBooking     // one booking of a customer
-	ListBookings   // a page of the bookings of an event
-	PreviewRemoval // what removeEvent would do now
+	GetEvent       // returns an event and its availability
+	GetBooking     // returns one of a customer's bookings
+	ListBookings   // returns a page of an event's bookings
+	PreviewRemoval // returns what removeEvent would do now
 	HoldSeat
 	ReleaseHold
 	JoinWaitlist
 	LeaveWaitlist
-	ListWaitlist // a page of the waiting list of an event
-	AddType      // adds a type, or gives it another label
+	ListWaitlist // returns a page of an event's waiting list
+	AddType      // adds an event type, or changes its label
 	PutOrder
 	GetOrder
 	CancelOrder
@@ -38,15 +38,15 @@ const (
 	CheckIn
 	UndoCheckIn
 	GetTicket
-	ReplaceTicket // gives a seat a new number and code, and perhaps another customer
+	ReplaceTicket // issues a new ticket for a seat, optionally to another customer
 	CheckOut
 	PutPlan
 	RemovePlan
-	ReseatTicket // gives a ticket another place
+	ReseatTicket // moves a ticket to another seat
 	opCount
 )
 
-// NameOf returns the name of a value, or unknown if it does not exist.
+// NameOf returns the name of value in names, or "unknown" if it has none.
 func NameOf[T ~uint8](names []string, value T) string {
 	if int(value) >= len(names) {
 		return "unknown"
@@ -54,7 +54,7 @@ func NameOf[T ~uint8](names []string, value T) string {
 	return names[value]
 }
 
-// Named returns the value with a name, if there is one.
+// Named returns the value that has the given name in names, and reports whether there is one.
 func Named[T ~uint8](names []string, name string) (T, bool) {
 	at := slices.Index(names, name)
 	return T(max(at, 0)), at >= 0 && name != "unknown"
@@ -65,7 +65,7 @@ func (o Op) String() string { return cmp.Or(o.description().Name, "unknown") }
 
 func (o Op) MarshalText() ([]byte, error) { return []byte(o.String()), nil }
 
-// ParseOp returns the operation with that name; case counts.
+// ParseOp returns the operation with the given name, which is case-sensitive.
 func ParseOp(name string) (Op, bool) {
 	for op := range opCount {
 		if descriptions[op].Name == name && op.Valid() {
@@ -75,15 +75,15 @@ func ParseOp(name string) (Op, bool) {
 	return 0, false
 }
 
-// BookingPolicy says what to do with the bookings of an event that is removed.
+// BookingPolicy determines what happens to an event's bookings when the event is removed.
 type BookingPolicy uint8
 
 // The policies.
 const (
-	Rebook         BookingPolicy = iota // move each to the next later event of the type in the city, or cancel it
-	CancelBookings                      // cancel all
-	Refuse                              // do not remove an event with bookings
-	Archive                             // forget them; the event has to be over. It needs level 7
+	Rebook         BookingPolicy = iota // move each booking to the next event of the same type in the city, or cancel it
+	CancelBookings                      // cancel all bookings
+	Refuse                              // reject the request if the event has bookings
+	Archive                             // delete the bookings; the event must be over; requires feature level 7
 	policyCount
 )
 
@@ -97,56 +97,57 @@ func (p BookingPolicy) String() string { return NameOf(policyNames[:], p) }
 
 func (p BookingPolicy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// ParseBookingPolicy returns the policy with that name; "" is rebook.
+// ParseBookingPolicy returns the policy with the given name. An empty name means Rebook.
 func ParseBookingPolicy(name string) (BookingPolicy, bool) {
 	policy, known := Named[BookingPolicy](policyNames[:], name)
 	return policy, known || name == ""
 }
 
-// Command is an operation with parsed parameters. Copies share nothing mutable.
+// Command is an operation together with its parsed parameters. Copies of a Command share no mutable data.
 type Command struct {
 	Op       Op        `json:"op"`
-	Time     time.Time `json:"time,omitzero"`     // when the front end received it, UTC, to the millisecond
-	By       UserID    `json:"by,omitzero"`       // the user who asks
+	Time     time.Time `json:"time,omitzero"`     // when the front end received it, in UTC with millisecond precision
+	By       UserID    `json:"by,omitzero"`       // the user who made the request
 	Key      string    `json:"key,omitempty"`     // idempotency key that the client sent, or ""
-	Customer UserID    `json:"customer,omitzero"` // for whom, where the operation is for a customer
-	// Event is the event; the type alone for lists and addType; the new event for swaps. For cancelEvent and
-	// getBooking the type may be absent.
+	Customer UserID    `json:"customer,omitzero"` // the customer, for operations that act on one
+	// Event is the event to act on. For lists and addType, only the type is set. For a swap, it is the new event. For
+	// cancelEvent and getBooking, the type is optional.
 	Event    EventKey      `json:"event,omitzero"`
 	OldEvent EventKey      `json:"oldEvent,omitzero"` // swaps only
-	Capacity uint32        `json:"capacity,omitzero"` // addEvent only, in seats; 0 with a Patch keeps it
+	Capacity uint32        `json:"capacity,omitzero"` // addEvent only, in seats; 0 together with a Patch keeps the current capacity
 	Bookings BookingPolicy `json:"bookings,omitzero"`
 	Limit    int           `json:"limit,omitzero"`   // listBookings and listWaitlist: 1 to MaxPage
-	After    uint64        `json:"after,omitzero"`   // listBookings and listWaitlist: Next of the page before
-	Seconds  uint32        `json:"seconds,omitzero"` // holdSeat: from 1; putOrder: those, or 0 to book
-	Patch    *Patch        `json:"patch,omitzero"`   // addEvent only; nil changes no detail. It is never changed
-	If       Precondition  `json:"if,omitzero"`      // writes of events and of orders
-	Label    string        `json:"label,omitzero"`   // addType only; "" keeps it
-	To       EventKey      `json:"to,omitzero"`      // removeEvent and previewRemoval: the one event to rebook to
+	After    uint64        `json:"after,omitzero"`   // listBookings and listWaitlist: the previous page's Next
+	Seconds  uint32        `json:"seconds,omitzero"` // how long to hold: at least 1 for holdSeat; for putOrder, 0 books the order
+	Patch    *Patch        `json:"patch,omitzero"`   // addEvent only; nil keeps all details; must not be modified
+	If       Precondition  `json:"if,omitzero"`      // writes to events and orders
+	Label    string        `json:"label,omitzero"`   // addType only; "" keeps the current label
+	To       EventKey      `json:"to,omitzero"`      // removeEvent and previewRemoval: the event to move bookings to
 
-	// Party has those of seats, category, orderID, ticket, places and apart that the operation takes. Seats
-	// is 0 if the client left out both it and the places.
+	// Party contains the parameters seats, category, orderID, ticket, places and apart, as far as the operation takes
+	// them. Seats is 0 if the client sent neither seats nor places.
 	Party
-	Items    *[]Item    `json:"items,omitzero"`    // putOrder only. They are never changed
+	Items    *[]Item    `json:"items,omitzero"`    // putOrder only; must not be modified
 	OnlyHeld bool       `json:"onlyHeld,omitzero"` // cancelOrder and listBookings: state=held
 	Code     TicketCode `json:"code,omitzero"`     // checkIn and checkOut
-	All      bool       `json:"all,omitzero"`      // checkOut: everybody who is inside
-	Plan     *Plan      `json:"plan,omitzero"`     // putPlan; removePlan has only its ID. It is never changed
+	All      bool       `json:"all,omitzero"`      // checkOut: check out everyone who is inside
+	Plan     *Plan      `json:"plan,omitzero"`     // putPlan, and removePlan with only the ID set; must not be modified
 
 	Place     string    `json:"place,omitzero"`     // reseatTicket
-	Exchange  bool      `json:"exchange,omitzero"`  // reseatTicket: the ticket that has the place gets the former one
-	FromOrder *OrderKey `json:"fromOrder,omitzero"` // putOrder: the held order that it takes over. It is never changed
+	Exchange  bool      `json:"exchange,omitzero"`  // reseatTicket: exchange seats with the ticket that has Place
+	FromOrder *OrderKey `json:"fromOrder,omitzero"` // putOrder: the held order to take over; must not be modified
 
-	// CapacityFollows is the capacity null of addEvent, with Capacity 0: from now on the capacity follows the plan and
-	// the categories. In a Change it says that the Capacity does so.
+	// CapacityFollows makes addEvent set an automatic capacity, which is calculated from the seating plan and the
+	// categories. It corresponds to a capacity of null in the API, and Capacity must be 0. In a Change, it reports that
+	// Capacity is automatic.
 	CapacityFollows bool `json:"capacityFollows,omitzero"`
 
-	// Version makes removeEvent go ahead only if the event's guest list still has this Result.Version.
+	// Version makes removeEvent fail unless the event's guest list still has this Result.Version.
 	Version uint64 `json:"version,omitzero"`
 }
 
-// Extensions returns the details, the preconditions and the other parameters that the command uses and
-// that its operation did not have from the beginning.
+// Extensions returns the parameters, including details and preconditions, that the command uses and that were added to
+// its operation after the operation was first released.
 func (c *Command) Extensions() ParameterSet {
 	var set ParameterSet
 	if c.Patch != nil {
@@ -194,7 +195,7 @@ func (c *Command) Extensions() ParameterSet {
 	return set
 }
 
-// Level returns the level that a cluster needs for the command.
+// Level returns the feature level that the command requires.
 func (c *Command) Level() uint8 {
 	level := max(1, c.Op.description().Level)
 	extensions := c.Extensions()
@@ -254,8 +255,8 @@ func (c *Command) hasOwnNames() bool {
 	return c.By.IsOwn() || c.Customer.IsOwn() || !c.Event.IsShort() || !c.OldEvent.IsShort()
 }
 
-// Advice returns what to do about a refusal of the command by the nodes. It is the code's advice,
-// unless that would mislead.
+// Advice returns the message to show if the nodes reject the command with code. It is the code's default advice, unless
+// that would be misleading for this command.
 func (c *Command) Advice(code Code) string {
 	switch {
 	case code == InvalidCapacity && c.Patch.Changes(ParamPlan) && c.Patch.Details.Plan != "":
@@ -315,8 +316,8 @@ func (c *Command) Advice(code Code) string {
 	return code.Advice()
 }
 
-// Request is an operation as a client wrote it. Nothing is checked. It has many fields because each
-// parameter of any operation is one.
+// Request is an operation as the client sent it, before any validation. It has a field for every parameter of every
+// operation.
 type Request struct {
 	Op                       string
 	By                       string
@@ -329,14 +330,14 @@ type Request struct {
 	City, From, Until        string
 	Available, Limit, After  string
 	Key                      string
-	KeyGiven                 bool // the client sent a key, perhaps an empty one
+	KeyGiven                 bool // the client sent an idempotency key, even an empty one
 
 	Title, Venue, Description string
 	StartTime, EndTime        string
 	Opens, Closes             string
 	OfferSeconds, Seconds     string // as JSON numbers
 	IfMatch, IfNoneMatch      string
-	Query                     string // q of browseEvents
+	Query                     string // the q parameter of browseEvents
 	Label, To                 string
 
 	OrderID, Category, State, Code string
@@ -353,7 +354,7 @@ type Request struct {
 	Drawing   string // as a JSON object, or null
 
 	Version string // as a JSON number
-	OnSale  string // of browseEvents: true or false
+	OnSale  string // for browseEvents: true or false
 
 	// later has the details after the first eight. Field and Give reach them.
 	later [field.Later]struct {
@@ -361,21 +362,21 @@ type Request struct {
 		given bool
 	}
 
-	// Given has the parameters that the client sent. It matters for those whose text is empty, as that
-	// of null is: such a detail is cleared, and such a capacity is refused.
+	// Given contains the parameters that the client sent. It distinguishes an omitted parameter from an empty or null
+	// one. An empty detail clears the field, and an empty capacity is rejected.
 	Given ParameterSet
 }
 
-// Parse checks the syntax of a request and returns the command, without a time. It checks the user,
-// the customer, event IDs, event types, the capacity and the rest, in this order. It ignores
-// parameters that the operation does not have. The error is always an *Error.
-// It knows only the three types; Catalogue.Parse knows own ones, too.
+// Parse checks a request's syntax and returns the corresponding command, with no Time set. It checks the user, the
+// customer, event IDs, event types, the capacity and then all other parameters, in that order. It ignores parameters
+// that the operation doesn't take. Any error is an *Error. It recognises only the three built-in event types. For
+// custom types, use Catalogue.Parse.
 func (c Cities) Parse(r Request) (Command, error) {
 	catalogue := Catalogue{Cities: c}
 	return catalogue.Parse(r)
 }
 
-// Parse is Cities.Parse for a cluster that may have own types.
+// Parse is like Cities.Parse, but also recognises custom event types.
 func (c *Catalogue) Parse(r Request) (Command, error) {
 	op, known := ParseOp(r.Op)
 	if !known {
@@ -466,8 +467,8 @@ func ValidKey(key string) bool {
 	return len(key) >= 1 && len(key) <= MaxKeyBytes
 }
 
-// Check checks the syntax of a command in the order of Parse and returns the code of the first
-// check that fails. The state machine calls it for every command.
+// Check checks a command's syntax in the same order as Parse, and returns the code of the first check that fails. The
+// state machine calls it for every command.
 func (c Cities) Check(command *Command) Code {
 	if !command.Op.Valid() {
 		return MalformedRequest
@@ -488,8 +489,8 @@ func (c Cities) Check(command *Command) Code {
 	return OK
 }
 
-// CheckParameters is the part of Check about the operation, the customer, the events, the
-// capacity and the details. Without cities it accepts every city.
+// CheckParameters is the part of Check that covers the operation, the customer, the events, the capacity and the
+// details. If there are no cities in the list, it accepts any city.
 func (c Cities) CheckParameters(command *Command) Code {
 	if !command.Op.Valid() {
 		return MalformedRequest
@@ -519,16 +520,16 @@ func (c Cities) refused(command *Command, set ParameterSet) ParameterSet {
 	return wrong
 }
 
-// Permission says who may request an operation. The zero Permission allows nobody.
+// Permission specifies who can request an operation. The zero Permission allows nobody.
 type Permission uint8
 
 // The permissions.
 const (
-	CustomerOrManager Permission = iota + 1 // the customer that the operation names, any manager, or any shop
+	CustomerOrManager Permission = iota + 1 // the customer that the operation is for, any manager, or any shop
 	AnyManager
-	ManagerOfCity // of the event's city
+	ManagerOfCity // a manager in the event's city
 	ManagerOrShop
-	DoorOfCity   // a door or a manager of the event's city
+	DoorOfCity   // a door scanner or a manager in the event's city
 	TicketHolder // the customer who has the ticket, any manager, or any shop
 )
 
@@ -540,8 +541,8 @@ var permissionNames = []string{
 // String returns the permission in words.
 func (p Permission) String() string { return NameOf(permissionNames, p) }
 
-// Permit checks role, city and customer, as far as the command alone decides. It refuses whatever no
-// permission allows.
+// Permit checks the caller's role and city and the customer, as far as that is possible from the command alone. It
+// rejects anything that no permission explicitly allows.
 func (c *Command) Permit() Code {
 	by := c.By
 	forAll := by.IsManager() || by.IsShop()

@@ -12,61 +12,65 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Party is some seats that one customer has or wants of one event. Below level 3 it is zero, which stands
-// for one seat.
+// Party describes the seats that one customer has or wants at one event. Below feature level 3, it is always zero,
+// which means one seat.
 type Party struct {
 	Seats    uint32 `json:"seats,omitzero"`
-	Apart    bool   `json:"apart,omitzero"` // the party accepts places that are not side by side; in Affected, it gets such
-	Split    bool   `json:"split,omitzero"` // its places are not all neighbours; never in requests and Affected
+	Apart    bool   `json:"apart,omitzero"` // the party accepts seats that aren't together; in Affected, it gets such seats
+	Split    bool   `json:"split,omitzero"` // the seats aren't all next to each other; never set in requests or Affected
 	Category string `json:"category,omitzero"`
 	OrderID  string `json:"orderID,omitzero"`
-	// Ticket is the number of one ticket. Where seats have just been booked it is that of the first, and
-	// the others follow without a gap.
+	// Ticket is a ticket number. If several seats have just been booked, it is the first ticket's number, and the
+	// others are numbered consecutively.
 	Ticket uint64 `json:"ticket,omitzero"`
-	// Places has one place for each seat, in the order of the tickets. It is empty for seats that are only counted.
+	// Places contains the seat numbers, in the same order as the tickets. It is empty for unnumbered seats.
 	Places PlaceList `json:"places,omitzero"`
-	// TicketTypes is in the same order. It is empty if no seat has a type, and in requests: only items can ask for types.
+	// TicketTypes contains each seat's ticket type, in the same order. It is empty if no seat has a type. It is also
+	// empty in requests, because only order items can specify ticket types.
 	TicketTypes TicketTypes `json:"ticketTypes,omitzero"`
 }
 
 // Count returns the number of seats.
 func (p Party) Count() uint32 { return max(p.Seats, 1) }
 
-// Item is the seats of one event and category in an order.
+// Item is the part of an order that covers one event and category.
 type Item struct {
 	Event    EventKey `json:"event"`
 	Seats    uint32   `json:"seats"`
 	Category string   `json:"category,omitzero"`
 
-	// Places has one place for each seat, in the order of the tickets. A request without it gets the best ones.
+	// Places contains the seat numbers, in the same order as the tickets. If a request leaves it empty, DEMS chooses
+	// the best available seats.
 	Places PlaceList `json:"places,omitzero"`
-	Apart  bool      `json:"apart,omitzero"` // requests only: the places need not be side by side
+	Apart  bool      `json:"apart,omitzero"` // requests only: the seats don't have to be next to each other
 
-	// TicketTypes has a type or none for each seat, in the order of Places, or else of the tickets. A request without it
-	// keeps the types that the seats have.
+	// TicketTypes contains a ticket type, or none, for each seat. It is in the same order as Places, or as the tickets
+	// if Places is empty. If a request leaves it empty, the seats keep their types.
 	TicketTypes TicketTypes `json:"ticketTypes,omitzero"`
 }
 
-// Order is a customer's seats under a name that the shop has chosen.
+// Order is a set of seats that a customer holds or books together, with an ID that the caller chooses.
 type Order struct {
 	ID       string `json:"orderID"`
 	Customer UserID `json:"customer"`
-	// State is Held or Booked. An order that has just ended is Released or Cancelled, and has no items.
+	// State is Held or Booked. In the result of the operation that removed the order, it is Released or Cancelled, and
+	// the order has no items.
 	State   Outcome     `json:"state"`
-	Expires time.Time   `json:"expires,omitzero"` // of a held order: UTC, to the millisecond
-	Items   []OrderItem `json:"items,omitzero"`   // as the last putOrder listed them
-	// Revision grows with every putOrder, and whenever the order's seats change. It is 0 below level 4.
+	Expires time.Time   `json:"expires,omitzero"` // for a held order, in UTC with millisecond precision
+	Items   []OrderItem `json:"items,omitzero"`   // as listed in the most recent putOrder
+	// Revision increases with every putOrder, and whenever the order's seats change. It is 0 below feature level 4.
 	Revision uint64 `json:"revision,omitzero"`
 }
 
-// OrderItem is an item with its tickets. Only a booked one has any.
+// OrderItem is an item together with its tickets. Only the items of a booked order have tickets.
 type OrderItem struct {
 	Item
-	Tickets []Ticket `json:"tickets,omitzero"` // oldest first; they leave out what the order says
+	Tickets []Ticket `json:"tickets,omitzero"` // oldest first; fields that the order already has are omitted
 
-	Split bool `json:"split,omitzero"` // its places are not all neighbours
-	// FormerPlaces is set by the putOrder that gives a ticket of the item another place. It has the places that the first
-	// tickets had, moved or not. Further tickets are new.
+	Split bool `json:"split,omitzero"` // the seats aren't all next to each other
+	// FormerPlaces is set if putOrder moved one of the item's tickets to another seat. It contains the previous seat
+	// numbers in ticket order, including those of tickets that didn't move. If there are more tickets than entries, the
+	// additional tickets are new.
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
 }
 
@@ -88,51 +92,53 @@ func (k *OrderKey) appendMembers(dst []byte) []byte {
 	return appendWordMember(dst, "orderID", k.ID)
 }
 
-// ValidOrderID reports whether an order can have an ID: 1 to 64 of the characters of an own user ID, and
-// not only dots.
+// ValidOrderID reports whether id is a valid order ID. It must consist of 1 to 64 of the characters that are allowed in
+// a custom user ID, and must not consist only of dots.
 func ValidOrderID(id string) bool { return validUserName(id) && strings.Trim(id, ".") != "" }
 
-// OrderBody is an order in JSON.
+// OrderBody is the JSON form of an order.
 type OrderBody struct {
 	ID       string     `json:"orderID"`
 	Customer UserID     `json:"customerID"`
 	State    Outcome    `json:"state"`
 	Expires  time.Time  `json:"expires,omitzero"`
 	Items    []ItemBody `json:"items"`
-	Revision uint64     `json:"revision,omitzero"` // from level 4 on
+	Revision uint64     `json:"revision,omitzero"` // from feature level 4
 }
 
-// ItemBody is an item of an order in JSON.
+// ItemBody is the JSON form of an order item.
 type ItemBody struct {
 	Type     EventType    `json:"eventType"`
 	ID       EventID      `json:"eventID"`
 	Seats    uint32       `json:"seats"`
 	Category string       `json:"category,omitzero"`
 	Tickets  []TicketBody `json:"tickets,omitzero"`
-	TypeName string       `json:"typeName,omitzero"` // if Type is OwnType
+	TypeName string       `json:"typeName,omitzero"` // set if Type is OwnType
 	Places   PlaceList    `json:"places,omitzero"`
 
 	// See OrderItem.
 	Split        bool      `json:"split,omitzero"`
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
 
-	TicketTypes TicketTypes `json:"ticketTypes,omitzero"` // absent if no seat has a type
+	TicketTypes TicketTypes `json:"ticketTypes,omitzero"` // omitted if no seat has a type
 }
 
-// TypedItem is Item with the ticket types. They have to be changed together with its seats and places.
+// TypedItem is like Item, but includes the ticket types. If you change the item's Seats or Places, you must update its
+// TicketTypes to match.
 func (b ItemBody) TypedItem() Item {
 	item := b.Item()
 	item.TicketTypes = b.TicketTypes
 	return item
 }
 
-// Item returns the item without its tickets and their types. A put of it keeps the types, also with other seats or places.
+// Item returns the item without its tickets and ticket types. If you send it in putOrder, the seats keep their ticket
+// types, even if you change Seats or Places.
 func (b ItemBody) Item() Item {
 	event := EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID}
 	return Item{Event: event, Seats: b.Seats, Category: b.Category, Places: b.Places}
 }
 
-// Body returns the order as clients see it.
+// Body converts the order to the form that clients receive.
 func (o *Order) Body() OrderBody {
 	return OrderBody{
 		ID: o.ID, Customer: o.Customer, State: o.State, Expires: o.Expires, Items: bodies(o.Items, (*OrderItem).body),

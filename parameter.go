@@ -11,11 +11,11 @@ import (
 	"dems/internal/seating"
 )
 
-// Parameter is a parameter of operations.
+// Parameter identifies a parameter of an operation.
 type Parameter uint8
 
-// The parameters. Log entries and city logs have them in this order: append, never reorder.
-// Details after the first eight are not in this list: their numbers begin at 63.
+// The parameters. Log entries and city logs store them in this order, so append new ones and never reorder them. Event
+// details after the first eight are not in this list, and are numbered from 63.
 const (
 	ParamCustomerID Parameter = iota + 1
 	ParamEventID
@@ -78,7 +78,7 @@ const (
 )
 
 const (
-	// PreconditionParameters are those of a Precondition.
+	// PreconditionParameters contains the parameters of a Precondition.
 	PreconditionParameters ParameterSet = 1<<ParamIfMatch | 1<<ParamIfNoneMatch
 	// ExtensionParameters are the optional parameters that level 2 adds to operations of level 1.
 	ExtensionParameters = DetailParameters | PreconditionParameters
@@ -218,11 +218,11 @@ func (p Parameter) description() *parameterDescription {
 // String returns the name that requests and logs use, for example eventID.
 func (p Parameter) String() string { return p.description().name }
 
-// IsNumber reports whether JSON has the parameter as a number.
+// IsNumber reports whether the parameter is a number in JSON.
 func (p Parameter) IsNumber() bool { return p.description().json == asNumber }
 
-// IsValue reports whether JSON has the parameter as a list, an object, or true or false. A Request has its
-// JSON text. Parameters that are neither that nor numbers are strings.
+// IsValue reports whether the parameter is a list, an object or a Boolean in JSON. A Request stores such a parameter as
+// JSON text. All other parameters are either numbers or strings.
 func (p Parameter) IsValue() bool { return p.description().json == asValue }
 
 // refusal returns the code that refuses a wrong value.
@@ -231,8 +231,8 @@ func (p Parameter) refusal() Code { return cmp.Or(p.description().code, Malforme
 // isDetail reports whether the parameter is a field of Details.
 func (p Parameter) isDetail() bool { return allDetails.Has(p) && int(p) < len(parameters) }
 
-// ParameterSet is a set of parameters. Its last bit stands for all details after the first eight, so
-// it has all of these or none.
+// ParameterSet is a set of parameters. Its last bit represents all event details after the first eight, so a set
+// contains either all of those or none.
 type ParameterSet uint64
 
 func setOf(members ...Parameter) ParameterSet {
@@ -246,7 +246,7 @@ func setOf(members ...Parameter) ParameterSet {
 // Has reports whether a parameter is in the set.
 func (s ParameterSet) Has(p Parameter) bool { return s&(1<<min(p, field.LaterParameter)) != 0 }
 
-// With returns the set with one more parameter.
+// With returns the set with p added.
 func (s ParameterSet) With(p Parameter) ParameterSet { return s | 1<<min(p, field.LaterParameter) }
 
 // All returns the parameters of the set in their order.
@@ -372,8 +372,8 @@ var (
 	noCommand Command
 )
 
-// Field returns a pointer to the field that holds a parameter. Some parameters share one, as those of a plan do. It
-// returns nil if there is no such parameter, and for a detail, which Details.Field has.
+// Field returns a pointer to the field that holds p. Some parameters, such as those of a seating plan, share a field.
+// It returns nil if there is no such parameter, or if p is an event detail. For details, use Details.Field.
 func (c *Command) Field(p Parameter) any {
 	_, value := p.fields(&noRequest, c)
 	return value
@@ -388,8 +388,8 @@ func (r *Request) Field(p Parameter) *string {
 	return text
 }
 
-// Give sets a parameter as one that the client sent, even if its text is empty. It panics if there is
-// no such parameter.
+// Give sets p to text and marks it as sent by the client, even if text is empty. It panics if there is no such
+// parameter.
 func (r *Request) Give(p Parameter, text string) {
 	*r.Field(p) = text
 	if p < field.LaterParameter {
@@ -407,7 +407,8 @@ func (r *Request) gives(p Parameter) bool {
 	return r.later[p-field.LaterParameter].given
 }
 
-// LoggedParameters returns those that logs show: all but the code of a ticket, and the rows and the drawing of a plan.
+// LoggedParameters returns the parameters that appear in logs. It excludes ticket codes, and a seating plan's rows and
+// drawing.
 func (o Op) LoggedParameters() ParameterSet {
 	return o.Parameters() &^ (1<<ParamCode | 1<<ParamRows | 1<<ParamDrawing)
 }

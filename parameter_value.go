@@ -347,9 +347,9 @@ func appendIf(dst []byte, condition bool, text string) []byte {
 	return append(dst, text...)
 }
 
-// AppendMembers appends parameters as members of a JSON object, each after a comma. It leaves out
-// what is absent, and malformed identifiers. A detail that is cleared is null. The city logs of level 1
-// have these bytes, so they must never change.
+// AppendMembers appends the parameters in set to dst as JSON object fields, each preceded by a comma. It omits absent
+// parameters and malformed identifiers, and writes a cleared detail as null. The city logs of feature level 1 contain
+// these exact bytes, so the output must never change.
 func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
 	for p := range (set &^ c.unused()).All() {
 		if p.isDetail() {
@@ -411,8 +411,8 @@ func (t *EventType) UnmarshalText(text []byte) error {
 	return unmarshal(t, text, ParseEventType, newError(InvalidEventType, ""))
 }
 
-// UnmarshalText accepts a key without a type or without an ID, as in seminar/ and /TORM100519, one with
-// an own type, and a cursor.
+// UnmarshalText parses a key. It also accepts a key without a type or without an ID, such as /TORM100519 or seminar/, a
+// key with a custom type, and a cursor.
 func (k *EventKey) UnmarshalText(text []byte) error {
 	eventType, id, found := strings.Cut(string(text), "/")
 	key := EventKey{}

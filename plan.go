@@ -15,7 +15,7 @@ import (
 	"dems/internal/seating"
 )
 
-// PlanID identifies a plan. It is formed as an own ID of an event is, as in TOR:main.
+// PlanID identifies a seating plan. It has the same format as a custom event ID, such as TOR:main.
 type PlanID string
 
 // ParsePlanID parses a city, a colon and a name, in either case.
@@ -38,34 +38,35 @@ func (p PlanID) City() City {
 	return City{p[0], p[1], p[2]}
 }
 
-// Plan is the numbered seats of a hall, which are called places. Its rows are shared, so they must not be changed.
+// Plan is a seating plan, which describes the numbered seats in a hall. The API calls these seats places. The plan's
+// rows are shared, and must not be modified.
 type Plan struct {
 	ID     PlanID    `json:"planID"`
 	Name   string    `json:"name,omitzero"`
-	Places uint32    `json:"places"`        // their number; only answers have it
-	Rows   []PlanRow `json:"rows,omitzero"` // from front to back; lists of plans leave them out
+	Places uint32    `json:"places"`        // the number of seats; set only in responses
+	Rows   []PlanRow `json:"rows,omitzero"` // from front to back; omitted from lists of plans
 
-	// Drawing needs level 6, and lists of plans leave it out. In a put, nil keeps the drawing if the places are
-	// unchanged, and an empty one removes it.
+	// Drawing requires feature level 6, and is omitted from lists of plans. When you upload a plan, nil keeps the
+	// existing drawing as long as the seats are unchanged, and an empty Drawing removes it.
 	Drawing *Drawing `json:"drawing,omitzero"`
 }
 
-// PlanRow is one line of a plan. A further line of the same section and row continues that row.
+// PlanRow is one entry in a seating plan. If a later entry has the same section and row, it continues that row.
 type PlanRow struct {
 	Section  string `json:"section,omitzero"`
 	Row      string `json:"row,omitzero"`
-	Category string `json:"category,omitzero"` // either all lines of a plan have one, or none
-	Places   string `json:"places"`            // from left to right: labels, ranges, and | for an aisle, as in "9,7,5 | 1-4"
-	Rank     uint32 `json:"rank,omitzero"`     // lower ones are sold first; 0 means 1
+	Category string `json:"category,omitzero"` // either every entry in a plan has a category, or none does
+	Places   string `json:"places"`            // from left to right: labels, ranges, and | for an aisle, such as "9,7,5 | 1-4"
+	Rank     uint32 `json:"rank,omitzero"`     // seats with a lower rank are sold first; 0 means 1
 }
 
-// PlaceMap says which places of an event are free.
+// PlaceMap reports which of an event's numbered seats are free.
 type PlaceMap struct {
 	Plan  PlanID `json:"plan"`
-	State string `json:"state"` // a letter for each place, line by line: . free, x taken, # blocked
+	State string `json:"state"` // one character per seat, in plan order: . free, x taken, # blocked
 }
 
-// Validate returns an *Error that names the first mistake in the rows or the drawing of the plan.
+// Validate returns an *Error that identifies the first mistake in the plan's rows or drawing, or nil if there is none.
 func (p *Plan) Validate() error {
 	if refusal := checkRows(p.Rows); refusal != nil {
 		return refusal
@@ -151,15 +152,15 @@ func (r *PlanRow) appendJSON(dst []byte) []byte {
 	return appendObject(dst, members)
 }
 
-// PlaceList is some numbered seats, each as section, row and label, as in "Stalls/A/7,Stalls/A/5". It is a text so
-// that commands and bodies stay comparable. JSON has it as a list.
+// PlaceList is a list of seat numbers, each consisting of a section, a row and a label, such as
+// "Stalls/A/7,Stalls/A/5". It is a string so that commands and bodies stay comparable. In JSON, it is a list.
 type PlaceList string
 
-// NewPlaceList returns the list of some places. It checks nothing.
+// NewPlaceList returns a list of the given seat numbers. It doesn't validate them.
 func NewPlaceList(places ...string) PlaceList { return PlaceList(strings.Join(places, ",")) }
 
-// ParsePlaceList parses a JSON list, or places with commas between them. A place may leave out an empty section,
-// and then an empty row.
+// ParsePlaceList parses a JSON list or a comma-separated list of seat numbers. A seat number can omit its section if
+// that is empty, and also its row if both are empty.
 func ParsePlaceList(text string) (PlaceList, bool) {
 	var places []string
 	if json.Unmarshal([]byte(text), &places) != nil {
@@ -185,7 +186,7 @@ func canonicalPlaces(places []string) (PlaceList, bool) {
 	return NewPlaceList(places...), true
 }
 
-// Len returns the number of places. A range counts as one.
+// Len returns the number of entries in the list. A range counts as one entry.
 func (l PlaceList) Len() int {
 	if l == "" {
 		return 0
@@ -193,7 +194,7 @@ func (l PlaceList) Len() int {
 	return strings.Count(string(l), ",") + 1
 }
 
-// All returns the places in their order.
+// All yields the seat numbers in order.
 func (l PlaceList) All() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for rest := string(l); rest != ""; {
@@ -206,7 +207,8 @@ func (l PlaceList) All() iter.Seq[string] {
 	}
 }
 
-// Valid reports whether each place has its three parts. It does not check that a plan has them.
+// Valid reports whether each seat number has a section, a row and a label. It doesn't check that the seats exist in a
+// seating plan.
 func (l PlaceList) Valid() bool {
 	for place := range l.All() {
 		if !seating.ValidName(place) {
@@ -216,7 +218,8 @@ func (l PlaceList) Valid() bool {
 	return !strings.HasSuffix(string(l), ",")
 }
 
-// CanPick reports whether a request for some seats can have the list: it is empty, or has a different place for each.
+// CanPick reports whether the list is valid in a request for the given number of seats. It must either be empty, or
+// have a different seat number for each seat.
 func (l PlaceList) CanPick(seats uint32) bool {
 	if l == "" {
 		return true
@@ -266,11 +269,13 @@ func (l *PlaceList) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// Categories are the categories of an event with their seats, by name, as in "stalls=300,student=50". They
-// are a text so that Details stay comparable. ParseCategories makes it canonical. JSON has them as an object.
+// Categories lists an event's categories and their numbers of seats, sorted by name, such as "stalls=300,student=50".
+// It is a string so that Details stays comparable. ParseCategories returns the canonical form. In JSON, it is an
+// object.
 type Categories string
 
-// ValidCategory reports whether a category can have a name: 1 to 64 of the characters of an own event ID.
+// ValidCategory reports whether name is a valid category name. It must consist of 1 to 64 of the characters that are
+// allowed in a custom event ID.
 func ValidCategory(name string) bool { return validEventName(name) }
 
 type category struct {
@@ -278,8 +283,8 @@ type category struct {
 	seats uint32
 }
 
-// ParseCategories parses a JSON object such as {"stalls":300}, or a list such as stalls=300, student=50.
-// Names may have capitals, and come in any order.
+// ParseCategories parses a JSON object such as {"stalls":300}, or a list such as stalls=300, student=50. Names can
+// contain uppercase letters, and can be in any order.
 func ParseCategories(text string) (Categories, bool) {
 	text = strings.TrimFunc(text, isBlank)
 	parse := parseCategoryList
@@ -349,7 +354,7 @@ func (c Categories) Valid() bool {
 	return count <= MaxCategories
 }
 
-// All returns the names and seats of valid categories, by name.
+// All yields each category's name and number of seats, sorted by name. The categories must be valid.
 func (c Categories) All() iter.Seq2[string, uint32] {
 	return func(yield func(string, uint32) bool) {
 		for rest := string(c); rest != ""; {
@@ -373,7 +378,7 @@ func (c Categories) appendJSON(dst []byte) []byte {
 	return appendObject(dst, members)
 }
 
-// MarshalJSON returns an object with the seats of each name.
+// MarshalJSON returns an object that maps each name to its number of seats.
 func (c Categories) MarshalJSON() ([]byte, error) {
 	if !c.Valid() {
 		return nil, newError(MalformedRequest, ParamCategories.description().advice)
@@ -390,19 +395,19 @@ func (c *Categories) UnmarshalJSON(text []byte) error {
 	return unmarshal(c, text, ParseCategories, newError(MalformedRequest, ParamCategories.description().advice))
 }
 
-// CategoryView is the seats of one category as clients see them.
+// CategoryView contains the seat counts for one category, as clients see them.
 type CategoryView struct {
 	Name      string `json:"-"`
 	Booked    uint32 `json:"booked"`
 	Held      uint32 `json:"held"`
-	Available uint32 `json:"available"` // free in the category and in the event
+	Available uint32 `json:"available"` // limited by both the category and the event's capacity
 }
 
-// ByCategory is the seats of an event's categories, by name. JSON has it as an object. Behind a pointer it
-// is shared, so it must not be changed.
+// ByCategory contains the seat counts for an event's categories, sorted by name. In JSON, it is an object. A ByCategory
+// that you reach through a pointer is shared, and must not be modified.
 type ByCategory []CategoryView
 
-// MarshalJSON returns an object with a member for each category.
+// MarshalJSON returns an object with a field for each category.
 func (b ByCategory) MarshalJSON() ([]byte, error) {
 	object := make(map[string]CategoryView, len(b))
 	for _, view := range b {

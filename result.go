@@ -10,22 +10,22 @@ import (
 // Outcome says what a successful operation did.
 type Outcome uint8
 
-// The outcomes. Their numbers are part of the format of results: append, never renumber.
+// The outcomes. Their numbers are stored in results, so append new ones and never renumber them.
 const (
-	NoOutcome Outcome = iota // reads and refusals
+	NoOutcome Outcome = iota // reads and rejected requests
 	Created
 	Updated
 	Removed
 	Booked
 	Cancelled
 	Swapped
-	Rebooked // a booking of a removed event
+	Rebooked // a booking was moved because its event was removed
 	Held
 	Released
 	Waiting
-	Left // the waiting list
+	Left // the customer left the waiting list
 	CheckedIn
-	Undone // a check-in
+	Undone // a check-in was undone
 	Replaced
 	CheckedOut
 	Reseated
@@ -42,7 +42,7 @@ func (o Outcome) Valid() bool { return o < outcomeCount }
 // String returns the outcome as clients see it.
 func (o Outcome) String() string { return NameOf(outcomeNames[:], o) }
 
-// Title returns the outcome as the first word of a sentence.
+// Title returns the outcome capitalised, for use at the start of a sentence.
 func (o Outcome) Title() string {
 	name := o.String()
 	return strings.ToUpper(name[:min(1, len(name))]) + name[min(1, len(name)):]
@@ -60,144 +60,151 @@ type EventView struct {
 	Booked   uint32   `json:"booked"`
 	Held     uint32   `json:"held,omitzero"`
 	Waiting  uint32   `json:"waiting,omitzero"`
-	Revision uint64   `json:"revision,omitzero"` // 0 at level 1
+	Revision uint64   `json:"revision,omitzero"` // 0 at feature level 1
 	Details  *Details `json:"details,omitzero"`  // nil if none is set
 
 	CheckedIn  uint32      `json:"checkedIn,omitzero"`
 	ByCategory *ByCategory `json:"byCategory,omitzero"` // nil if it has no categories
 
-	Outside  uint32 `json:"outside,omitzero"`  // of those that are checked in: checked out since
-	Withheld uint32 `json:"withheld,omitzero"` // seats of the capacity that are blocked, or that its plan lacks
+	Outside  uint32 `json:"outside,omitzero"`  // checked-in tickets that have since been checked out
+	Withheld uint32 `json:"withheld,omitzero"` // seats in the capacity that are blocked, or missing from the seating plan
 
-	CapacityFollows bool `json:"capacityFollows,omitzero"` // the plan and the categories; else it is stated
+	CapacityFollows bool `json:"capacityFollows,omitzero"` // the capacity is automatic rather than fixed
 }
 
 // Available returns the number of free seats.
 func (e EventView) Available() uint32 { return e.Capacity - e.Booked - e.Held - e.Withheld }
 
-// Affected is the outcome for one booking of a removed event: the seats that a customer has in one order
-// and category.
+// Affected describes what happened to one booking when its event was removed. Here, a booking is the set of seats that
+// a customer has in one order and category.
 type Affected struct {
 	Customer UserID   `json:"customer"`
 	Outcome  Outcome  `json:"outcome"`        // Rebooked or Cancelled
-	Event    EventKey `json:"event,omitzero"` // where it was rebooked to
-	// Party has the first ticket and the places in the new event; previews have no ticket. A booking that is
-	// cancelled has the places that it had.
+	Event    EventKey `json:"event,omitzero"` // the event that the booking was moved to
+	// Party contains the first ticket number and the seat numbers at the new event. In a preview, it has no ticket
+	// number. For a cancelled booking, it contains the seat numbers that the booking had.
 	Party
 
-	// The rest needs level 4, from which tickets keep their numbers. Those need not follow each other.
+	// The following fields require feature level 4, from which tickets keep their numbers when they are moved. The
+	// numbers are not necessarily consecutive.
 	Tickets  *[]uint64 `json:"tickets,omitzero"`  // oldest first
-	Cause    Cause     `json:"cause,omitzero"`    // of a cancellation
-	Revision uint64    `json:"revision,omitzero"` // that it gives the order, unless that ends; previews have none
+	Cause    Cause     `json:"cause,omitzero"`    // why the booking was cancelled
+	Revision uint64    `json:"revision,omitzero"` // the order's new revision, if the order still exists; not set in previews
 
-	// FormerPlaces has the place that each ticket had, if one that is rebooked gets another or none. It needs level 5.
+	// FormerPlaces contains each ticket's previous seat number. It is set if a moved ticket gets a different seat
+	// number, or no longer has one. It requires feature level 5.
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
 
-	Used *uint32 `json:"used,omitzero"` // how many of the tickets were checked in; nil below level 7
+	Used *uint32 `json:"used,omitzero"` // the number of tickets that were checked in; nil below feature level 7
 }
 
-// Archived is what a removal with the policy Archive has forgotten.
+// Archived describes what was deleted when an event was removed with the Archive policy.
 type Archived struct {
 	Tickets uint32 `json:"tickets"`
-	Used    uint32 `json:"used"` // of these, the ones that were checked in
-	// Orders are those that go on with their other events: the booked ones in booking order, then the held ones.
+	Used    uint32 `json:"used"` // how many of those tickets were checked in
+	// Orders lists the orders that still exist because they have items for other events. Booked orders come first, in
+	// booking order, followed by held orders.
 	Orders []ShortenedOrder `json:"orders"`
 }
 
-// ShortenedOrder is an order that has lost the items of an archived event, and keeps the others.
+// ShortenedOrder is an order whose items for an archived event were removed. It keeps its other items.
 type ShortenedOrder struct {
 	OrderKey
-	Revision uint64 `json:"revision,omitzero"` // the new one; previews have none
+	Revision uint64 `json:"revision,omitzero"` // the new revision; not set in previews
 }
 
-// Cause says why a removal cancels a booking: NoTarget, or the name of the Code with which the last target refused.
+// Cause explains why a booking was cancelled when its event was removed. It is either NoTarget, or the name of the Code
+// with which the last alternative event rejected the booking.
 type Cause string
 
-// NoTarget means that there is no event to which the booking could move.
+// NoTarget means that there was no alternative event to move the booking to.
 const NoTarget Cause = "no_target"
 
 // Seat is one booked or held seat of an event.
 type Seat struct {
-	Number   uint64 `json:"number"` // counts all bookings that were ever made
+	Number   uint64 `json:"number"` // a serial number across all bookings ever made
 	Customer UserID `json:"customer"`
 
 	Category  string    `json:"category,omitzero"`
 	OrderID   string    `json:"orderID,omitzero"`
 	CheckedIn time.Time `json:"checkedIn,omitzero"`
-	Expires   time.Time `json:"expires,omitzero"` // of a held seat, whose Number only orders the list
+	Expires   time.Time `json:"expires,omitzero"` // for a held seat, whose Number is used only for sorting
 	Outside   bool      `json:"outside,omitzero"`
 	Place     string    `json:"place,omitzero"`
-	Split     bool      `json:"split,omitzero"` // the places of its party are not all neighbours; from level 6 on
+	Split     bool      `json:"split,omitzero"` // the party's seats aren't all next to each other; from feature level 6
 
 	TicketType string `json:"ticketType,omitzero"`
 }
 
-// Result is the answer to one command. The operation decides which fields are set. A refusal has
-// only Code, Sequence and Replayed, and perhaps Item, Tickets, the places at fault or the event's ticket types in
-// Party, or the right event in Booking.
+// Result is the result of one command. The operation determines which fields are set.
+//
+// If the command was rejected, only Code, Sequence and Replayed are always meaningful. Depending on the code, the
+// result can also have Item, Tickets, the offending seat numbers or the event's ticket types in Party, or the ticket's
+// actual event in Booking.
 type Result struct {
 	Code     Code    `json:"code,omitzero"`
 	Outcome  Outcome `json:"outcome,omitzero"`
-	Replayed bool    `json:"replayed,omitzero"` // stored earlier for the same idempotency key
-	// Sequence is the log index that ordered the request; of a replay, the first one; 0 for reads
-	// that are not ordered.
+	Replayed bool    `json:"replayed,omitzero"` // this is the stored result of an earlier request with the same idempotency key
+	// Sequence is the request's index in the Raft log. For a replayed result, it is the index of the original request.
+	// It is 0 for reads that didn't go through the log.
 	Sequence uint64 `json:"sequence,omitzero"`
-	// Event is the event that the operation is about; for removeEvent, as it was before.
+	// Event is the event that the operation applies to. For removeEvent, it is the event as it was before the removal.
 	Event EventView `json:"event,omitzero"`
-	// Booking is the event of bookEvent, that of cancelEvent and getBooking with its type, and the
-	// new one of swapEvent.
+	// Booking is the event of the booking, including its type, for bookEvent, cancelEvent and getBooking. For
+	// swapEvent, it is the new event.
 	Booking  EventKey    `json:"booking,omitzero"`
-	Old      EventKey    `json:"old,omitzero"`      // swapEvent: the event given up
-	Customer UserID      `json:"customer,omitzero"` // of the bookings
+	Old      EventKey    `json:"old,omitzero"`      // swapEvent: the event of the cancelled booking
+	Customer UserID      `json:"customer,omitzero"` // the customer who has the bookings
 	Type     EventType   `json:"type,omitzero"`     // listEventAvailability, addType
 	Affected []Affected  `json:"affected,omitzero"` // removeEvent and previewRemoval, in booking order
 	Events   []EventView `json:"events,omitzero"`
 	Bookings []EventKey  `json:"bookings,omitzero"`
 	Seats    []Seat      `json:"seats,omitzero"` // listBookings, in booking order
-	Next     uint64      `json:"next,omitzero"`  // listBookings, listWaitlist: After of the next page, if there is one
-	// Holds has the one hold of holdSeat and releaseHold, or those of a schedule in chronological order.
+	Next     uint64      `json:"next,omitzero"`  // listBookings, listWaitlist: the After value for the next page, if there is one
+	// Holds contains the hold for holdSeat and releaseHold, or a schedule's holds in chronological order.
 	Holds []Hold `json:"holds,omitzero"`
-	// Waits has the one wait of joinWaitlist and leaveWaitlist, those of a schedule in chronological
-	// order, or a page of listWaitlist.
+	// Waits contains the waiting-list entry for joinWaitlist and leaveWaitlist, a schedule's entries in chronological
+	// order, or a page of entries for listWaitlist.
 	Waits []Wait `json:"waits,omitzero"`
-	// Released has the holds and waits that removeEvent ends, or that previewRemoval would.
+	// Released lists the holds and waiting-list entries that removeEvent removed, or that it would remove in
+	// previewRemoval.
 	Released []SeatEffect `json:"released,omitzero"`
-	// Captions has those events of a schedule that have one, each once. From level 3 on it has those that
-	// the bookings of a removed event move to.
+	// Captions contains the caption of each event in a schedule that has one, without duplicates. From feature level 3,
+	// it also contains the captions of the events that a removed event's bookings are moved to.
 	Captions []EventCaption `json:"captions,omitzero"`
 
-	TypeName string `json:"typeName,omitzero"` // if Type is OwnType
-	Label    string `json:"label,omitzero"`    // addType: the one that the type has now
+	TypeName string `json:"typeName,omitzero"` // set if Type is OwnType
+	Label    string `json:"label,omitzero"`    // addType: the type's current label
 
-	// Party is what bookEvent and swapEvent have booked, and what cancelEvent has cancelled.
+	// Party describes the seats that bookEvent or swapEvent booked, or that cancelEvent cancelled.
 	Party Party  `json:"party,omitzero"`
-	Order *Order `json:"order,omitzero"` // putOrder, getOrder and cancelOrder: as it is afterwards
-	New   bool   `json:"new,omitzero"`   // putOrder: there was no such order
-	Item  *int   `json:"item,omitzero"`  // putOrder: the one that was refused, counted from 0
-	// Tickets has those of a schedule or of getBooking, with events and codes, each event's together. Or it
-	// has the one of an operation on a ticket, also if checkIn finds it checked in already. For replaceTicket it
-	// has the new one, and then the number, the customer and the order of the old one. After an exchange of places
-	// it has the named ticket, and then the other.
+	Order *Order `json:"order,omitzero"` // putOrder, getOrder and cancelOrder: the order after the operation
+	New   bool   `json:"new,omitzero"`   // putOrder: the order was created
+	Item  *int   `json:"item,omitzero"`  // putOrder: the index of the rejected item, counting from 0
+	// For a schedule or getBooking, Tickets contains the tickets with their events and codes, grouped by event. For an
+	// operation on a ticket, it contains that ticket, even if checkIn finds that it has already been checked in. For
+	// replaceTicket, it contains the new ticket, followed by the number, customer and order of the old one. After an
+	// exchange of seats, it contains the requested ticket, followed by the other one.
 	Tickets []Ticket `json:"tickets,omitzero"`
 
 	Again bool      `json:"again,omitzero"` // checkIn: the ticket had been checked out
-	Count uint32    `json:"count,omitzero"` // checkOut of all: how many were inside
-	Plans []Plan    `json:"plans,omitzero"` // those that were browsed, or that of putPlan and removePlan without its rows
+	Count uint32    `json:"count,omitzero"` // checkOut with all: the number of guests who were inside
+	Plans []Plan    `json:"plans,omitzero"` // the browsed plans, or the plan of putPlan or removePlan without its rows
 	Map   *PlaceMap `json:"map,omitzero"`   // BrowsePlaces
 
-	FormerPlaces PlaceList `json:"formerPlaces,omitzero"` // reseatTicket: the one that the ticket has left, if any
+	FormerPlaces PlaceList `json:"formerPlaces,omitzero"` // reseatTicket: the ticket's previous seat, if it moved
 
 	Archived *Archived `json:"archived,omitzero"` // removeEvent and previewRemoval with the policy Archive
-	// Version is that of the guest list of listBookings, from level 7 on. It grows with every change of the event or of
-	// its seats. A list that is read in the middle of a log entry which changes it has none.
+	// Version is the guest list's version, which listBookings returns from feature level 7. It increases whenever the
+	// event or its seats change. It is 0 if the list was read in the middle of a log entry that changes it.
 	Version uint64 `json:"version,omitzero"`
 }
 
-// Text returns a sentence for people: what happened, or what to do about a refusal. It depends only
-// on the command and the result, so all nodes log the same text.
+// Text returns a human-readable message that says what happened, or what to do if the command was rejected. It depends
+// only on the command and the result, so all nodes log the same text.
 func (r *Result) Text(command *Command) string { return string(r.AppendText(nil, command)) }
 
-// AppendText appends the sentence of Text to dst. It has no characters that JSON escapes.
+// AppendText appends the result of Text to dst. The text contains no characters that need escaping in JSON.
 func (r *Result) AppendText(dst []byte, command *Command) []byte {
 	if r.Code != OK {
 		return append(dst, command.Advice(r.Code)...)

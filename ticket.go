@@ -12,29 +12,30 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Ticket is one booked seat. Where it is part of something that names its event, its customer or its order,
-// it leaves those out.
+// Ticket is a ticket for one booked seat. If the enclosing value already identifies the event, customer or order, the
+// ticket omits those fields.
 type Ticket struct {
-	Number   uint64     `json:"ticket"` // reused only after a restore from a backup; Seat.Number is the same
+	Number   uint64     `json:"ticket"` // the same as Seat.Number; reused only after a restore from a backup
 	Code     TicketCode `json:"code,omitzero"`
 	Event    EventKey   `json:"event,omitzero"`
 	Customer UserID     `json:"customer,omitzero"`
 	Category string     `json:"category,omitzero"`
 	OrderID  string     `json:"orderID,omitzero"`
 
-	CheckedIn time.Time `json:"checkedIn,omitzero"` // UTC, to the millisecond
-	By        UserID    `json:"by,omitzero"`        // who checked it in; only the answers at the door have it
-	Outside   bool      `json:"outside,omitzero"`   // it has been checked out since
+	CheckedIn time.Time `json:"checkedIn,omitzero"` // in UTC with millisecond precision
+	By        UserID    `json:"by,omitzero"`        // the user who checked it in; set only in responses to scans
+	Outside   bool      `json:"outside,omitzero"`   // the ticket has since been checked out
 
-	Place string `json:"place,omitzero"` // if the seat is numbered
-	// Split says that the places of its party are not all neighbours. Schedules, bookings and a change of its place have it.
+	Place string `json:"place,omitzero"` // the seat number, for a numbered seat
+	// Split reports that the party's seats aren't all next to each other. It is set in schedules and bookings, and when
+	// the ticket is moved to another seat.
 	Split bool `json:"split,omitzero"`
 
 	TicketType string `json:"ticketType,omitzero"` // such as Child
 }
 
-// TicketCode is the secret that lets the holder of a ticket in. It belongs in no log. The zero TicketCode
-// is none.
+// TicketCode is the secret code that admits a ticket's holder. Never write it to a log. The zero TicketCode means no
+// code.
 type TicketCode [16]byte
 
 var ticketCodes = base32.StdEncoding.WithPadding(base32.NoPadding)
@@ -42,8 +43,8 @@ var ticketCodes = base32.StdEncoding.WithPadding(base32.NoPadding)
 // forgedCode stands for a text that is no code, so that it is refused as any other unknown code is.
 var forgedCode = TicketCode{15: 1}
 
-// ParseTicketCode parses 26 letters and digits in either case. It ignores spaces and hyphens.
-// No code has 0 or 1, so it reads them as O and I.
+// ParseTicketCode parses 26 letters and digits in either case, ignoring spaces and hyphens. Codes never contain the
+// digits 0 and 1, so it reads them as the letters O and I.
 func ParseTicketCode(text string) (TicketCode, bool) {
 	text = strings.Map(func(r rune) rune {
 		switch {
@@ -66,8 +67,8 @@ func ParseTicketCode(text string) (TicketCode, bool) {
 	return code, code.String() == text // the last letter has bits to spare
 }
 
-// ScannedCode returns the code for a text that was scanned or typed at the door. For a text that is no
-// code it returns one that no ticket has.
+// ScannedCode returns the code in text that was scanned or typed at the door. If text is not a valid code, it returns a
+// code that matches no ticket.
 func ScannedCode(text string) TicketCode {
 	code, valid := ParseTicketCode(text)
 	if !valid || code == (TicketCode{}) {
@@ -76,7 +77,7 @@ func ScannedCode(text string) TicketCode {
 	return code
 }
 
-// String returns the 26 capitals and digits, or "" for no code.
+// String returns the code as 26 uppercase letters and digits, or "" for the zero TicketCode.
 func (c TicketCode) String() string { return string(c.AppendText(nil)) }
 
 // AppendText appends the text of String.
@@ -95,7 +96,7 @@ func (c *TicketCode) UnmarshalText(text []byte) error {
 	return unmarshal(c, text, ParseTicketCode, newError(MalformedRequest, "A ticket code must consist of 26 letters and digits."))
 }
 
-// TicketBody is a ticket in JSON.
+// TicketBody is the JSON form of a ticket.
 type TicketBody struct {
 	Number    uint64     `json:"ticket"`
 	Code      TicketCode `json:"code,omitzero"`
@@ -106,17 +107,17 @@ type TicketBody struct {
 	OrderID   string     `json:"orderID,omitzero"`
 	CheckedIn time.Time  `json:"checkedIn,omitzero"`
 	By        UserID     `json:"by,omitzero"`
-	TypeName  string     `json:"typeName,omitzero"` // if Type is OwnType
+	TypeName  string     `json:"typeName,omitzero"` // set if Type is OwnType
 	Outside   bool       `json:"outside,omitzero"`
 	Place     string     `json:"place,omitzero"`
 
-	FormerPlaces PlaceList `json:"formerPlaces,omitzero"` // reseatTicket: the one that it has left
+	FormerPlaces PlaceList `json:"formerPlaces,omitzero"` // reseatTicket: the ticket's previous seat
 	Split        bool      `json:"split,omitzero"`        // see Ticket
 
 	TicketType string `json:"ticketType,omitzero"`
 }
 
-// Body returns the ticket as clients see it.
+// Body converts the ticket to the form that clients receive.
 func (t *Ticket) Body() TicketBody {
 	return TicketBody{
 		Number: t.Number, Code: t.Code, Customer: t.Customer, ID: t.Event.ID, Type: t.Event.Type,
@@ -154,15 +155,16 @@ func (t *Ticket) appendMembers(dst []byte) []byte {
 	return appendTextMember(appendSplit(dst, t.Split), "ticketType", t.TicketType)
 }
 
-// TicketTypes is a list of ticket types, such as Adult and Child: those that an event offers, or one for each seat of a
-// party, where an empty one is none. It is a text so that commands and bodies stay comparable; each type is followed by
-// a line feed. JSON has it as a list, with null for none.
+// TicketTypes is a list of ticket types, such as Adult and Child. It lists either the types that an event offers, or
+// the type of each seat in a party, with an empty entry for a seat that has none. It is a string so that commands and
+// bodies stay comparable, and each type is followed by a line feed. In JSON, it is a list, with null for a seat that
+// has no type.
 type TicketTypes string
 
 const wrongTicketTypes = "ticketTypes must be a list with one ticket type or null for each seat in the item, such as " +
 	`["Adult","Child"]. Each type must have 1 to 32 characters, without line breaks or other control characters.`
 
-// NewTicketTypes returns the list of some types. It checks nothing.
+// NewTicketTypes returns a list of the given ticket types. It doesn't validate them.
 func NewTicketTypes(names ...string) TicketTypes {
 	if len(names) == 0 {
 		return ""
@@ -170,7 +172,7 @@ func NewTicketTypes(names ...string) TicketTypes {
 	return TicketTypes(strings.Join(names, "\n") + "\n")
 }
 
-// ParseTicketTypes parses a JSON list, or types with commas, semicolons or line breaks between them.
+// ParseTicketTypes parses a JSON list, or ticket types separated by commas, semicolons or line breaks.
 func ParseTicketTypes(text string) (list TicketTypes, valid bool) {
 	if value := jsontext.Value(text); value.Kind() == '[' && value.IsValid() {
 		err := list.UnmarshalJSON(value)
@@ -193,7 +195,7 @@ func ParseTicketTypes(text string) (list TicketTypes, valid bool) {
 // Len returns the length of the list.
 func (t TicketTypes) Len() int { return strings.Count(string(t), "\n") }
 
-// All returns the types in their order, and "" for none.
+// All yields the ticket types in order, with "" for a seat that has none.
 func (t TicketTypes) All() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for rest := string(t); rest != ""; {
@@ -206,7 +208,7 @@ func (t TicketTypes) All() iter.Seq[string] {
 	}
 }
 
-// OrNone returns the list, or the empty one if no seat has a type. Answers have the types of seats in this way.
+// OrNone returns the list, or an empty list if no seat has a type. Responses list the seats' types in this form.
 func (t TicketTypes) OrNone() TicketTypes {
 	if t.Len() == len(t) {
 		return ""
@@ -224,7 +226,8 @@ func (t TicketTypes) Valid() bool {
 	return t == "" || t[len(t)-1] == '\n'
 }
 
-// Fit reports whether a request for some seats can have the list: it is empty, or has a type or none for each.
+// Fit reports whether the list is valid in a request for the given number of seats. It must either be empty, or have
+// one entry for each seat.
 func (t TicketTypes) Fit(seats uint32) bool { return t == "" || t.Len() == int(seats) && t.Valid() }
 
 // canBeOffered reports whether an event can have the list.
@@ -237,7 +240,7 @@ func (t TicketTypes) canBeOffered() bool {
 	return t.Valid() && len(names) <= MaxTicketTypes && names[0] != "" && len(slices.Compact(names)) == t.Len()
 }
 
-// String returns the types with commas between them, or as JSON if that would be read as something else.
+// String returns the types separated by commas, or as a JSON list if the comma-separated form would be ambiguous.
 func (t TicketTypes) String() string {
 	names := slices.Collect(t.All())
 	plain := strings.Join(names, ", ")

@@ -25,45 +25,46 @@ const (
 	saveBuffer = 1 << 20
 )
 
-// SaveOptions says how a backup is saved.
+// SaveOptions configures SaveBackup.
 type SaveOptions struct {
-	// Overwrite lets a file of that name be replaced, once the backup is whole.
+	// Overwrite allows an existing file to be replaced. The file is replaced only once the new backup is complete.
 	Overwrite bool
-	// Progress is called now and then with the number of bytes received, on the goroutine of the
-	// call. Nil: no calls.
+	// Progress, if not nil, is called periodically with the number of bytes received. It runs on the caller's
+	// goroutine.
 	Progress func(bytes int64)
-	// NoHistory leaves out the sealed segments of the history and the records of level 1. The error is
-	// UpgradeRequired at level 1.
+	// NoHistory omits the sealed segments of the history and the city log records from feature level 1. If the cluster
+	// is at level 1, SaveBackup then fails with UpgradeRequired.
 	NoHistory bool
 }
 
-// BackupView describes a backup. All its digests were checked, unless it is Newer.
+// BackupView describes a backup. All of the backup's digests have been verified, unless Newer is set.
 type BackupView struct {
 	ID       cluster.BackupID
 	Cities   dems.Cities
-	Records  []uint64 // that the cities' logs have had, in the order of the cities
+	Records  []uint64 // the number of records ever written to each city's log, in the order of Cities
 	Bytes    int64
-	Agreeing int // of Asked nodes had that state at that index; 0 for a file
+	Agreeing int // how many of the Asked nodes confirmed the backup's state; 0 if read from a file
 	Asked    int
-	Endpoint string // the front end that sent it; "" for a file
+	Endpoint string // the front end that sent the backup; "" if read from a file
 	Level    cluster.Level
-	// History says how much of the history the backup holds. It lacks some if that was asked for, or if
-	// no node could supply it.
+	// History reports how much of the history the backup contains. Part of it is missing if the caller set NoHistory,
+	// or if no node could supply that part.
 	History backup.Coverage
-	// Newer says that the backup's level or format is newer than this client. It is whole by its checksum, but its
-	// state and history were not checked, and only a newer version restores it. Records and History are empty.
-	// If the format is newer, Level is 0, and Cities may be empty.
+	// Newer reports that the backup's feature level or format is newer than this client supports. Its checksum shows
+	// that it is complete, but its state and history were not verified, and only a newer version can restore it.
+	// Records and History are empty. If the format is newer, Level is 0 and Cities may be empty.
 	Newer bool
 }
 
-// SaveBackup saves a backup in a file: the state and the history, with everything that was
-// acknowledged before the call. The file appears when the backup is complete, has the digest that a
-// majority of the nodes confirmed, and is on the disk. If anything fails before, or ctx ends,
-// nothing is left. It takes about a tenth of the memory of the state. Config.Timeout bounds how long nothing may
-// arrive. It is for auditors and operators. It also keeps a backup that is newer than this client: see
-// BackupView.Newer.
+// SaveBackup saves a backup of the cluster's state and history to the file at path. The backup includes everything that
+// was acknowledged before the call. It requires the auditor or operator role.
 //
-// The error is an *Error where it is about front ends, and another one where it is about the file.
+// The file appears only once the backup is complete, matches the digest that a majority of the nodes confirmed, and has
+// been written to disk. If the call fails or ctx is done before then, no file is left behind. A backup that is newer
+// than this client is saved too: see BackupView.Newer.
+//
+// Saving needs about a tenth as much memory as the cluster's state. The call fails if no data arrives for
+// Config.Timeout. Errors from front ends are of type *Error, whereas errors from the file are not.
 func (c *Client) SaveBackup(ctx context.Context, path string, options SaveOptions) (*BackupView, error) {
 	if err := checkFree(path, options.Overwrite); err != nil {
 		return nil, err
@@ -87,17 +88,18 @@ func (c *Client) SaveBackup(ctx context.Context, path string, options SaveOption
 	return view, nil
 }
 
-// MeasureBackup receives and checks a backup with its history as SaveBackup does, and describes it. It keeps nothing, so
-// it needs no room on a disk.
+// MeasureBackup downloads and checks a backup with its history, like SaveBackup, and returns its description. It
+// discards the data, so it needs no disk space.
 func (c *Client) MeasureBackup(ctx context.Context) (*BackupView, error) {
 	return (&saving{client: c}).run(ctx)
 }
 
-// VerifyBackup checks a backup in a file, and that a cluster can be restored from it, and describes
-// it.
+// VerifyBackup checks the backup file at path, verifies that a cluster can be restored from it, and returns its
+// description.
 func VerifyBackup(path string) (*BackupView, error) { return inspectFile(path, backup.Inspect) }
 
-// CheckBackup checks a backup in a file as SaveBackup does, in little memory, and describes it.
+// CheckBackup runs the same checks as SaveBackup on the backup file at path, and returns its description. It needs
+// little memory.
 func CheckBackup(path string) (*BackupView, error) { return inspectFile(path, backup.InspectAny) }
 
 func inspectFile(path string, inspect func(io.Reader) (backup.Contents, error)) (*BackupView, error) {

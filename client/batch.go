@@ -14,18 +14,18 @@ import (
 	"dems/internal/wait"
 )
 
-// BatchAnswer is the answer to one line of a batch.
+// BatchAnswer is the response to one line of a batch.
 type BatchAnswer struct {
 	Reply
-	// Line is the number of the command or of the line in the input, from 1.
+	// Line is the number of the command or input line, counting from 1.
 	Line int
-	// Status is the HTTP status that the operation would have had as a single request.
+	// Status is the HTTP status that the operation would have had as an individual request.
 	Status int
-	// Err is why the line was refused; nil if it succeeded.
+	// Err is the reason why the line was rejected, or nil if it succeeded.
 	Err *Error
 }
 
-// Result decodes the answer. The error is an *Error: Err, if the line was refused.
+// Result decodes the response. Any error is an *Error. If the line was rejected, the error is Err.
 func (a *BatchAnswer) Result() (*Result, error) {
 	if a.Err != nil {
 		return nil, a.Err
@@ -43,18 +43,18 @@ func (a *BatchAnswer) Result() (*Result, error) {
 	return result, nil
 }
 
-// Batch does commands in their order over one stream, and returns an answer for each. It is no
-// transaction: a refusal is an answer with Err, and the rest goes on. Like Do it ignores the user and
-// the time of a command, and makes a key if there is none.
+// Batch runs commands in order over a single stream, and yields a response for each. A batch is not a transaction: if a
+// command is rejected, its response has Err set and the batch continues. Like Do, Batch ignores each command's user and
+// time, and generates an idempotency key if the command has none.
 //
-// If the stream breaks, Batch sends it again from the first unanswered command, to any front end, so
-// each command has its effect once and in order. It gives up after Config.Timeout without an answer.
-// Then the last item has an *Error and the Line and Key of that command. After Unavailable neither it
-// nor a later one was applied; after Indeterminate some may have been, in their order.
+// If the stream breaks, Batch resumes it on any front end, starting with the first command that got no response. Each
+// command therefore takes effect once, and in order. If no response arrives for Config.Timeout, Batch gives up, and its
+// last item has an *Error along with that command's Line and Key. If the error is Unavailable, neither that command nor
+// any later one was applied. If it is Indeterminate, some of them may have been applied, in order.
 //
-// Another goroutine ranges over commands, up to 16,384 ahead of the answers. So if the caller leaves
-// the loop early, further commands may still be applied. Batch then waits for that goroutine, but
-// only for a second if commands blocks.
+// A separate goroutine ranges over commands, and can get up to 16,384 commands ahead of the responses. If you leave the
+// loop early, more commands may therefore still be applied. Batch then waits for that goroutine to finish, but only for
+// a second if commands is blocked.
 func (c *Client) Batch(ctx context.Context, commands iter.Seq[dems.Command]) iter.Seq2[BatchAnswer, error] {
 	return c.batch(ctx, func(w *window, id string) error {
 		addCommands(w, id, commands)
@@ -62,9 +62,9 @@ func (c *Client) Batch(ctx context.Context, commands iter.Seq[dems.Command]) ite
 	})
 }
 
-// BatchLines is Batch for operations in NDJSON, which the front end checks. The text may have a
-// byte order mark, any line ends and blank lines. An error of the reader is the last item, after the
-// answers to all lines before it.
+// BatchLines is like Batch, but reads the operations as NDJSON and leaves their validation to the front end. The input
+// can have a byte order mark, blank lines and any style of line ending. If reading fails, that error is the last item,
+// after the responses to all the preceding lines.
 func (c *Client) BatchLines(ctx context.Context, lines io.Reader) iter.Seq2[BatchAnswer, error] {
 	return c.batch(ctx, func(w *window, id string) error { return addLines(w, id, lines) })
 }

@@ -20,10 +20,11 @@ type EventPage struct {
 	dems.PageBody
 }
 
-// Browse returns a page of events as they were less than a second ago. The next page is that after
-// Next; the last one has none. A limit of 0 is the default. Any role may browse. ShortOnly is not sent.
+// Browse returns a page of events. The data is less than a second old, and any role can read it. To get the next page,
+// set browse.After to the result's Next, which is zero on the last page. A Limit of 0 selects the default page size.
+// The ShortOnly field is ignored.
 //
-// A page is longer than the limit if it would end with an event whose key Next cannot hold.
+// A page exceeds the limit if it would otherwise end with an event whose key Next cannot represent.
 func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, error) {
 	if browse.Subject != dems.BrowseEvents {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: "Browse only returns events. For seating plans and seats, call " +

@@ -11,7 +11,8 @@ import (
 	"dems"
 )
 
-// TypeList is the result of Types: the three types that every cluster has, then the own ones by name.
+// TypeList is the result of Types. It lists the three built-in event types, followed by the custom types sorted by
+// name.
 type TypeList struct {
 	Reply
 	Types []dems.NamedType `json:"types"`
@@ -23,8 +24,8 @@ type SettingsView struct {
 	dems.Settings
 }
 
-// AddType adds a type of events, or gives one another label; "" keeps the label. It is for managers. The
-// result's NamedType has the name as the cluster spells it.
+// AddType adds an event type, or changes the label of an existing one. An empty label keeps the current label. It
+// requires the manager role. The result's NamedType contains the name as the cluster spells it.
 func (c *Client) AddType(ctx context.Context, name, label string) (*Result, error) {
 	ofType, err := parseType(name)
 	if err != nil {
@@ -35,7 +36,7 @@ func (c *Client) AddType(ctx context.Context, name, label string) (*Result, erro
 	return result, explainOlder(err, dems.UpgradeRequired)
 }
 
-// ListEventsOfType is ListEventAvailability for any type, given its name.
+// ListEventsOfType is like ListEventAvailability, but takes the name of any event type, including a custom one.
 func (c *Client) ListEventsOfType(ctx context.Context, name string) (*Result, error) {
 	ofType, err := parseType(name)
 	if err != nil {
@@ -56,25 +57,25 @@ func parseType(name string) (dems.EventKey, error) {
 	return ofType, nil
 }
 
-// Types returns the cluster's types with their labels. Every role may ask.
+// Types returns the cluster's event types and their labels. Any role can call it.
 func (c *Client) Types(ctx context.Context) (*TypeList, error) {
 	list, err := fetch[TypeList](ctx, c, &request{method: http.MethodGet, path: "/v1/types", user: c.user})
 	return list, explainOlder(err, dems.UpgradeRequired)
 }
 
-// Settings returns the rules that operators can change. Every role may ask.
+// Settings returns the cluster's settings, which operators can change. Any role can call it.
 func (c *Client) Settings(ctx context.Context) (*SettingsView, error) {
 	view, err := fetch[SettingsView](ctx, c, &request{method: http.MethodGet, path: "/v1/settings", user: c.user})
 	return view, explainOlder(err, dems.UpgradeRequired)
 }
 
-// PutSettings replaces the settings. A nil MonthlyLimit removes the limit, and a nil CloseWhenOver keeps that setting.
-// No seat is taken away. It is for operators, and safe to repeat.
+// PutSettings replaces the cluster's settings. A nil MonthlyLimit removes the limit, whereas a nil CloseWhenOver keeps
+// the current value. Customers keep their existing seats. It requires the operator role, and is safe to retry.
 func (c *Client) PutSettings(ctx context.Context, settings dems.Settings) (*SettingsView, error) {
 	return c.putSettings(ctx, settings)
 }
 
-// PutCloseWhenOver is PutSettings for CloseWhenOver alone. It keeps the monthly limit.
+// PutCloseWhenOver is like PutSettings, but changes only CloseWhenOver and keeps the monthly limit.
 func (c *Client) PutCloseWhenOver(ctx context.Context, closes bool) (*SettingsView, error) {
 	return c.putSettings(ctx, map[string]bool{"closeWhenOver": closes})
 }
@@ -84,8 +85,8 @@ func (c *Client) putSettings(ctx context.Context, body any) (*SettingsView, erro
 	return view, explainOlder(err, dems.UpgradeRequired)
 }
 
-// PutCityZone gives a city a time zone, as in America/Vancouver. With a name it also does what PutCity does;
-// without one the city must exist. It is for operators, and safe to repeat.
+// PutCityZone sets a city's time zone, such as America/Vancouver. If name is not empty, it also adds or renames the
+// city, like PutCity. Otherwise, the city must already exist. It requires the operator role, and is safe to retry.
 func (c *Client) PutCityZone(ctx context.Context, city dems.City, name, zone string) (*CityChange, error) {
 	if !utf8.ValidString(zone) {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf("The time zone %.64q is not valid UTF-8.", zone)}
@@ -116,8 +117,9 @@ func zonesOf(registry []byte) (zones []dems.CityZone) {
 	return zones
 }
 
-// Catalogue returns the cluster's cities, zones, types and settings, in three requests. Its parsers read names
-// as the cluster does. Below level 3 it has the three types and the default settings.
+// Catalogue returns the cluster's cities, time zones, event types and settings, using three requests. The catalogue's
+// Parse methods interpret names in the same way as the cluster. Below feature level 3, it contains the three built-in
+// types and the default settings.
 func (c *Client) Catalogue(ctx context.Context) (*dems.Catalogue, error) {
 	registry, err := c.registry(ctx, c.user)
 	if err != nil {

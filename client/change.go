@@ -16,67 +16,68 @@ import (
 // Upgraded is the result of UpgradeCluster.
 type Upgraded struct {
 	Reply
-	Outcome string        `json:"outcome"` // upgraded
+	Outcome string        `json:"outcome"` // always "upgraded"
 	Level   cluster.Level `json:"level"`
 }
 
 // NodeChange is the result of PutNode and RemoveNode.
 type NodeChange struct {
 	Reply
-	Outcome string         `json:"outcome"` // accepted
+	Outcome string         `json:"outcome"` // always "accepted"
 	Node    cluster.NodeID `json:"node"`
-	Address string         `json:"address,omitzero"` // of PutNode
+	Address string         `json:"address,omitzero"` // set by PutNode
 }
 
 // CityChange is the result of PutCity.
 type CityChange struct {
 	Reply
-	Outcome string `json:"outcome"` // created or updated
+	Outcome string `json:"outcome"` // "created" or "updated"
 	dems.NamedCity
 	Zone string `json:"zone,omitzero"`
 }
 
-// Trimmed is the result of TrimHistory. Its counts are zero if an earlier attempt has dropped the history.
+// Trimmed is the result of TrimHistory. Its counts are zero if an earlier attempt already deleted the history.
 type Trimmed struct {
 	Reply
-	Outcome       string        `json:"outcome"` // trimmed
+	Outcome       string        `json:"outcome"` // always "trimmed"
 	Before        time.Time     `json:"before"`
-	Segments      uint64        `json:"segments"`        // that were dropped
-	Records       uint64        `json:"records"`         // in those segments
-	Level1Records uint64        `json:"level1Records"`   // of the city logs from before the raise, that were dropped
-	After         dems.Position `json:"after"`           // the earliest position from which the feed goes on
-	Oldest        time.Time     `json:"oldest,omitzero"` // of the first record that is kept; zero if there is none
+	Segments      uint64        `json:"segments"`        // the number of segments deleted
+	Records       uint64        `json:"records"`         // the number of records in those segments
+	Level1Records uint64        `json:"level1Records"`   // the number of deleted city log records from feature level 1
+	After         dems.Position `json:"after"`           // the oldest position from which the change feed can be read
+	Oldest        time.Time     `json:"oldest,omitzero"` // the time of the oldest remaining record; zero if there is none
 
-	// Stopped says, for people, that a record with a time in the future has stopped the trim, and what
-	// helps. It is empty otherwise.
+	// Stopped is set if a record with a time in the future stopped the trim. It is a human-readable explanation that
+	// says what to do.
 	Stopped string `json:"stopped,omitempty"`
 }
 
-// UpgradeCluster raises the cluster's level, which cannot be undone. The error is UpgradeBlocked
-// unless every node and front end says that it knows the level. Like PutNode, RemoveNode and PutCity
-// it is for operators, and safe to repeat.
+// UpgradeCluster raises the cluster's feature level, which cannot be undone. It fails with UpgradeBlocked unless every
+// node and front end confirms that it supports the new level. Like PutNode, RemoveNode and PutCity, it requires the
+// operator role and is safe to retry.
 func (c *Client) UpgradeCluster(ctx context.Context) (*Upgraded, error) {
 	upgraded, err := fetch[Upgraded](ctx, c, &request{method: http.MethodPost, path: "/v1/cluster/upgrade"})
 	return upgraded, explainOlder(err, dems.UpgradeBlocked)
 }
 
-// UpgradeClusterTo is UpgradeCluster for a level that need not be the highest. Front ends before
-// version 0.3.0 refuse it as MalformedRequest.
+// UpgradeClusterTo is like UpgradeCluster, but raises the cluster to the given level instead of the highest one. Front
+// ends older than version 0.3.0 reject it with MalformedRequest.
 func (c *Client) UpgradeClusterTo(ctx context.Context, level cluster.Level) (*Upgraded, error) {
 	path := fmt.Sprintf("/v1/cluster/upgrade?to=%d", level)
 	upgraded, err := fetch[Upgraded](ctx, c, &request{method: http.MethodPost, path: path})
 	return upgraded, explainOlder(err, dems.UpgradeBlocked)
 }
 
-// PutNode adds a node at HOST:PORT, or gives a member that address. It returns when that is decided;
-// a new node has joined once ClusterStatus shows the phase cluster.Joined. Refusals are
-// UpgradeRequired and UnsafeChange.
+// PutNode adds a node at address (HOST:PORT), or changes an existing node's address. It returns as soon as the change
+// has been accepted. A new node has finished joining when ClusterStatus shows its phase as cluster.Joined. The request
+// can be rejected with UpgradeRequired or UnsafeChange.
 func (c *Client) PutNode(ctx context.Context, id cluster.NodeID, address string) (*NodeChange, error) {
 	return c.changeNode(ctx, http.MethodPut, id, map[string]string{"address": address})
 }
 
-// RemoveNode removes a node for good. It returns when that is decided; the node has left once
-// ClusterStatus no longer lists it. Refusals are UpgradeRequired, UnsafeChange and NotFound.
+// RemoveNode permanently removes a node. It returns as soon as the change has been accepted, and the removal is
+// complete when ClusterStatus no longer lists the node. The request can be rejected with UpgradeRequired, UnsafeChange
+// or NotFound.
 func (c *Client) RemoveNode(ctx context.Context, id cluster.NodeID) (*NodeChange, error) {
 	return c.changeNode(ctx, http.MethodDelete, id, nil)
 }
@@ -92,8 +93,8 @@ func (c *Client) changeNode(ctx context.Context, method string, id cluster.NodeI
 	return changed, explainOlder(err, dems.UpgradeRequired)
 }
 
-// PutCity adds a city, or renames it. Every front end serves it when PutCity has returned. Refusals
-// are UpgradeRequired, and UnsafeChange if the cluster has dems.MaxCities.
+// PutCity adds or renames a city. Once it returns, the city is available on every front end. The request can be
+// rejected with UpgradeRequired, or with UnsafeChange if the cluster already has dems.MaxCities cities.
 func (c *Client) PutCity(ctx context.Context, city dems.City, name string) (*CityChange, error) {
 	return c.putCity(ctx, city, map[string]string{"name": name})
 }
@@ -111,9 +112,9 @@ func (c *Client) putCity(ctx context.Context, city dems.City, body map[string]st
 	return changed, explainOlder(err, dems.UpgradeRequired)
 }
 
-// TrimHistory drops the segments of the history that lie wholly before a time, on all nodes and for
-// good. It is for operators, and safe to repeat. Refusals are UpgradeRequired, and MalformedRequest for
-// a time that lies more than a day ahead.
+// TrimHistory permanently deletes, on all nodes, the history segments that are entirely older than before. It requires
+// the operator role, and is safe to retry. The request can be rejected with UpgradeRequired, or with MalformedRequest
+// if before is more than a day in the future.
 func (c *Client) TrimHistory(ctx context.Context, before time.Time) (*Trimmed, error) {
 	body := map[string]string{"before": before.UTC().Format(time.RFC3339Nano)}
 	trimmed, err := fetch[Trimmed](ctx, c, &request{method: http.MethodPost, path: "/v1/history/trim", body: body})

@@ -27,32 +27,33 @@ const (
 	followPause = 500 * time.Millisecond
 )
 
-// ErrClusterChanged is the cause of a dems.HistoryGone for a position of another cluster. A cluster
-// that was restored from a backup is another one.
+// ErrClusterChanged is the cause of a dems.HistoryGone error if the position belongs to a different cluster. A cluster
+// that was restored from a backup counts as a different cluster.
 var ErrClusterChanged = errors.New("the cluster has changed")
 
-// ChangesQuery says which changes are wanted. Its zero value asks for all that are kept now.
+// ChangesQuery selects changes from the change feed. The zero value selects all the changes that are currently kept.
 type ChangesQuery struct {
-	// After is the position of the last change that the caller has. Nil: begin with the oldest one kept.
+	// After is the position of the last change that you have. If it is nil, reading starts with the oldest change that
+	// is kept.
 	After *dems.Position
-	// FromNow, without After, leaves out the changes that were made before the first answer.
+	// FromNow skips the changes that were made before the first response. It applies only if After is nil.
 	FromNow bool
-	// Cluster is the ID of the cluster that After belongs to. "": that of the first answer.
+	// Cluster is the ID of the cluster that After belongs to. If it is empty, the ID is taken from the first response.
 	Cluster string
-	// Bookmark is that of a page or an export. Unless it is "", it takes the place of After. It carries a check
-	// of the history, so it also fails in a cluster whose nodes were put back to an earlier moment.
+	// Bookmark is a saved position from a ChangePage or an export. If it is set, it overrides After. It includes a
+	// check on the history, so it also detects a cluster whose nodes were rolled back.
 	Bookmark string
-	// Follow goes on with new changes, through outages too, until the context ends.
+	// Follow keeps waiting for new changes, even through outages, until the context is done.
 	Follow bool
-	// Limit is how many changes a page has at most, up to 10,000. 0: the front end's default.
+	// Limit is the maximum number of changes per page, up to 10,000. If it is 0, the front end's default applies.
 	Limit int
 
-	// Each filter that is not zero leaves out the changes that do not concern it.
+	// The following filters, if not zero, exclude the changes that don't match them.
 	City     dems.City
 	Type     dems.EventType
 	ID       dems.EventID
 	Customer dems.UserID
-	TypeName string // if Type is dems.OwnType
+	TypeName string // the type's name, if Type is dems.OwnType
 }
 
 // ofType returns the filter's type as a key without an ID.
@@ -60,26 +61,27 @@ func (q *ChangesQuery) ofType() dems.EventKey {
 	return dems.EventKey{Type: q.Type, TypeName: q.TypeName}
 }
 
-// ChangePage is a run of changes in log order. It may be empty.
+// ChangePage is a page of consecutive changes in log order. It can be empty.
 type ChangePage struct {
-	Cluster  string        // the ID of the cluster
-	Position dems.Position // the After of the next page; with filters, it may lie beyond the last change
-	Bookmark string        // Position with a check of the history; "" from front ends before 0.3.0
+	Cluster  string        // the cluster's ID
+	Position dems.Position // the After value for the next page; with filters, it can be past the last change
+	Bookmark string        // Position plus a check on the history; "" from front ends older than 0.3.0
 	Changes  []dems.Change
-	Lines    [][]byte  // the JSON of each change as it came, with members that this client does not know
-	Unknown  []Unknown // of each change: the operation, values and members that this client does not know
+	Lines    [][]byte  // each change's JSON as received, including fields that this client doesn't know
+	Unknown  []Unknown // for each change, the operation, values and fields that this client doesn't know
 
-	// More says that the page stops before the end of the changes that were acknowledged when it was asked for.
+	// More reports that there are more changes after this page, among those that had been acknowledged when it was
+	// requested.
 	More bool
 }
 
-// Changes returns the changes that the client's user may see, in log order and each once. If a front
-// end fails, it goes on at another. An error is an *Error, and is the last element. Its code is
-// dems.HistoryGone if the next change is not kept any more, if the cluster has changed, or if its history
-// has gone back.
+// Changes yields the changes that the client's user is allowed to see, in log order and exactly once each. If a front
+// end fails, it continues on another one. Any error is an *Error, and ends the sequence. The error's code is
+// dems.HistoryGone if the next change is no longer kept, if the position belongs to a different cluster, or if the
+// history was rolled back.
 //
-// Changes of a newer cluster come as ParseChange reads them, and the first that loses something is logged.
-// ChangePages loses nothing.
+// Changes from a newer cluster are decoded as by ParseChange, which drops anything that this client doesn't know. The
+// first time that happens, it is logged. To keep everything, use ChangePages.
 func (c *Client) Changes(ctx context.Context, query ChangesQuery) iter.Seq2[dems.Change, error] {
 	return func(yield func(dems.Change, error) bool) {
 		warn := c.warnOnce(ctx)
@@ -99,8 +101,9 @@ func (c *Client) Changes(ctx context.Context, query ChangesQuery) iter.Seq2[dems
 	}
 }
 
-// ChangePages is Changes for callers that store their place: each page has the cluster, the position and the
-// bookmark to go on from. No connection is in use while the caller has a page, so it may take its time.
+// ChangePages is like Changes, but yields whole pages so that you can save your position. Each page contains the
+// cluster ID, the position and the bookmark to resume from. No connection is in use while you process a page, so you
+// can take as long as you need.
 func (c *Client) ChangePages(ctx context.Context, query ChangesQuery) iter.Seq2[*ChangePage, error] {
 	return func(yield func(*ChangePage, error) bool) {
 		f, err := c.newFeed(query)

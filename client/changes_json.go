@@ -226,15 +226,15 @@ func (b *effectBody) effect() dems.SeatEffect {
 	}
 }
 
-// ParseChange reads a change in JSON, as the feed and webhooks have it. It leaves out what this version does not
-// know; ReadChange returns that, too. For an unknown operation Op is 0, and Timed carries the name, so that Name
-// returns it.
+// ParseChange decodes a change from the JSON that the change feed and webhooks deliver. It drops anything that this
+// version doesn't know. To get those parts too, use ReadChange. For an unknown operation, Op is 0 and Timed holds the
+// operation's name, so that the Name method still returns it.
 func ParseChange(data []byte) (dems.Change, error) {
 	change, _, err := ReadChange(data)
 	return change, err
 }
 
-// ReadChange is ParseChange that also returns the unknown operation, values and members of the change.
+// ReadChange is like ParseChange, but also returns any operation, values and fields that this version doesn't know.
 func ReadChange(data []byte) (dems.Change, Unknown, error) {
 	var body changeBody
 	unknown, err := decode(data, &body, newValues)
@@ -321,24 +321,24 @@ func takePatch(members otherMembers) *dems.Patch {
 	return dems.NewPatch(details, named...)
 }
 
-// ParseExportLine reads a line of an export. It leaves out what this version does not know; ReadExportLine
-// returns that, too.
+// ParseExportLine decodes a line of an export. It drops anything that this version doesn't know. To get those parts
+// too, use ReadExportLine.
 func ParseExportLine(data []byte) (dems.ExportLine, error) {
 	line, err := ReadExportLine(data)
 	return line.ExportLine, err
 }
 
-// ExportedLine is a line of an export with all that a newer cluster has put into it.
+// ExportedLine is a line of an export, including anything from a newer cluster that this version doesn't know.
 type ExportedLine struct {
 	dems.ExportLine
-	JSON    []byte  // as it came, without the line break
-	Unknown Unknown // an unknown kind, and unknown values and members
+	JSON    []byte  // the line as received, without the line break
+	Unknown Unknown // the kind, values and fields that this version doesn't know
 }
 
 // lineParty lies deeper in a line than the details, which so get the member ticketTypes that both have.
 type lineParty struct{ dems.Party }
 
-// ReadExportLine reads a line of an export. The result's JSON is a part of data.
+// ReadExportLine decodes a line of an export. The result's JSON field shares memory with data.
 func ReadExportLine(data []byte) (ExportedLine, error) {
 	var body struct {
 		dems.Details

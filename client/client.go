@@ -19,44 +19,44 @@ import (
 
 // Config is the configuration of a Client.
 type Config struct {
-	// Endpoints are the URLs of front ends, as in http://127.0.0.1:8080, in the order in which they
-	// are tried. At least one. If a name has several addresses, the client leaves a machine that is
-	// silent or not ready for another one, unless it uses a proxy or RoundTripper is set.
+	// Endpoints lists the URLs of front ends, such as http://127.0.0.1:8080, in the order in which to try them. At
+	// least one is required. If a host name has several IP addresses, the client switches to another one when a server
+	// is unresponsive or not ready. It cannot do that if it uses a proxy or if RoundTripper is set.
 	Endpoints []string
-	// User is the user whose operations the client does. It names the user log, and is sent as the
-	// header Dems-User where authentication is off. The zero user is enough for everything but
-	// operations.
+	// User is the user that the client acts as. It determines the user log's file name, and is sent in the Dems-User
+	// header if authentication is off. It is required for operations such as BookEvent, and can be zero for all other
+	// requests.
 	User dems.UserID
-	// Token returns the bearer token for the operations of a user or, for the zero user, for
-	// everything else: the cluster, incidents, backups. It is called for every attempt. Nil where
-	// authentication is off.
+	// Token returns the bearer token for a user's operations. For all other requests, such as those for the cluster
+	// status, incidents and backups, it is called with the zero user. It is called before every attempt. Leave it nil
+	// if authentication is off.
 	Token func(dems.UserID) (string, error)
-	// Unattended tells front ends that no person watches this client. The cluster status then
-	// announces the expiry of a manager's, auditor's or operator's token, as it does for a shop's.
+	// Unattended tells front ends that this client runs without a person watching it. The cluster status then warns
+	// before a manager's, auditor's or operator's token expires, as it does for a shop's token.
 	Unattended bool
-	// Timeout is how long one operation may take with all its retries, unless its context ends
-	// earlier. Default 10 s. If it is shorter than an election (some seconds on bad days),
-	// operations fail that would have succeeded.
+	// Timeout limits how long an operation can take, including all retries, unless its context is done first. The
+	// default is 10 s. A leader election can take a few seconds, so a shorter timeout can cause operations to fail that
+	// would otherwise have succeeded.
 	Timeout time.Duration
-	// FailFast ends an operation at once where no front end takes the connection. Without it the
-	// client keeps asking until Timeout, so that it outlasts a restart of its only front end.
+	// FailFast makes an operation fail immediately if no front end accepts the connection. Otherwise, the client keeps
+	// retrying until Timeout, so that it can wait out a restart of its only front end.
 	FailFast bool
-	// AttemptTimeout is how long one front end may take while another one could be asked. Default 3
-	// s. The last one gets all the time that is left.
+	// AttemptTimeout limits how long the client waits for one front end if there is another one to try. The default is
+	// 3 s. The last front end gets all the remaining time.
 	AttemptTimeout time.Duration
-	// MinBackoff is the pause after every front end was asked in vain. It doubles up to 1 s, and is
-	// shortened at random by up to a half. Default 50 ms.
+	// MinBackoff is the initial pause after all front ends have been tried without success. The pause doubles each
+	// time, up to 1 s, and is randomly shortened by up to half. The default is 50 ms.
 	MinBackoff time.Duration
-	// UserLog is where operations are recorded; nil: nowhere.
+	// UserLog, if not nil, records the client's operations.
 	UserLog *UserLog
-	// Logger gets retries (Info) and user log records that could not be written (Warn). Default:
-	// nothing is logged.
+	// Logger receives retries at level Info, and failures to write the user log at level Warn. By default, nothing is
+	// logged.
 	Logger *slog.Logger
-	// RoundTripper replaces the HTTP transport. Default: one of the client's own, for any number of
+	// RoundTripper replaces the HTTP transport. By default, the client uses its own transport, with no limit on
 	// connections.
 	RoundTripper http.RoundTripper
-	// RootCAs are the authorities that certificates of front ends are checked against. Default: those
-	// of the system. A RoundTripper does its own checks.
+	// RootCAs contains the certificate authorities for verifying front ends' certificates. The default is the system's
+	// pool. If you set RoundTripper, it is responsible for verification instead.
 	RootCAs *x509.CertPool
 }
 
@@ -71,7 +71,8 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate says what is wrong with a configuration. Zero fields that have a default are fine.
+// Validate returns an error that describes what is wrong with the configuration, or nil. Fields that have a default can
+// be zero.
 func (c Config) Validate() error {
 	var wrong []error
 	if len(c.Endpoints) == 0 {
@@ -91,7 +92,7 @@ func (c Config) Validate() error {
 	return errors.Join(wrong...)
 }
 
-// Client asks front ends. It has many methods because each request is one. It is safe for
+// Client sends requests to a DEMS cluster's front ends. It has a method for each kind of request, and is safe for
 // concurrent use.
 type Client struct {
 	*connection
@@ -106,7 +107,7 @@ type connection struct {
 	names     map[string]*machines.Name // by endpoint
 }
 
-// New returns a client. It connects when it is first used.
+// New returns a client for the given configuration. The client doesn't connect until it is first used.
 func New(config Config) (*Client, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -130,13 +131,13 @@ func New(config Config) (*Client, error) {
 	return &Client{connection: shared, user: config.User}, nil
 }
 
-// As returns a client for another user that shares everything else with this one.
+// As returns a client that acts as user, and shares everything else with c.
 func (c *Client) As(user dems.UserID) *Client { return &Client{connection: c.connection, user: user} }
 
-// User returns the user whose operations the client does.
+// User returns the user that the client acts as.
 func (c *Client) User() dems.UserID { return c.user }
 
-// Close closes idle connections. Operations in progress go on.
+// Close closes idle connections. Operations in progress are not interrupted.
 func (c *Client) Close() error {
 	c.http.CloseIdleConnections()
 	return nil
@@ -165,7 +166,7 @@ func newTransport(config Config) *http.Transport {
 	}
 }
 
-// NewKey returns a new idempotency key: 130 random bits.
+// NewKey returns a new idempotency key with 130 random bits.
 func NewKey() string { return rand.Text() }
 
 // normalEndpoint checks the URL of a front end and returns it without blanks around it and without

@@ -12,7 +12,7 @@ import (
 	"dems/cluster"
 )
 
-// Registry returns the central repository: cities, nodes and front ends. Every role may ask.
+// Registry returns the cluster's cities, nodes and front ends. Any role can call it.
 func (c *Client) Registry(ctx context.Context) (*RegistryView, error) {
 	return c.registry(ctx, dems.UserID{})
 }
@@ -28,24 +28,28 @@ func (c *Client) registry(ctx context.Context, user dems.UserID) (*RegistryView,
 	return view, nil
 }
 
-// ClusterStatus returns what a front end knows of the nodes. It is for auditors, operators and monitors.
+// ClusterStatus returns the state of the nodes, as seen by a front end. It requires the auditor, operator or monitor
+// role.
 func (c *Client) ClusterStatus(ctx context.Context) (*ClusterView, error) {
 	return fetch[ClusterView](ctx, c, &request{method: http.MethodGet, path: "/v1/cluster"})
 }
 
-// Trouble sums up the problems that will soon stop the sale or lose data. Managers may ask, too.
+// Trouble summarises any problems that could soon stop sales or cause data loss. Unlike ClusterStatus, it is also
+// available to managers.
 func (c *Client) Trouble(ctx context.Context) (*TroubleView, error) {
 	return fetch[TroubleView](ctx, c, &request{method: http.MethodGet, path: "/v1/trouble"})
 }
 
-// TransferLeadership hands leadership over to a node; "" is any other than the leader.
+// TransferLeadership makes the given node the leader. If to is empty, the cluster chooses a node other than the current
+// leader.
 func (c *Client) TransferLeadership(ctx context.Context, to cluster.NodeID) (*Transferred, error) {
 	return fetch[Transferred](ctx, c, &request{method: http.MethodPost, path: "/v1/cluster/leader",
 		body: map[string]cluster.NodeID{"to": to}})
 }
 
-// Incidents returns what happened to the cluster from a sequence on, as a majority of the nodes has
-// it. To follow, ask again from the last sequence plus 1. It is for auditors and operators.
+// Incidents returns the cluster's incidents, starting at the sequence number from. They are confirmed by a majority of
+// the nodes. To poll for new ones, call it again with the last sequence number plus 1. It requires the auditor or
+// operator role.
 func (c *Client) Incidents(ctx context.Context, from uint64) (*IncidentList, error) {
 	list, err := fetch[IncidentList](ctx, c, &request{method: http.MethodGet,
 		path: fmt.Sprintf("/v1/incidents?from=%d", from)})
@@ -57,9 +61,10 @@ func (c *Client) Incidents(ctx context.Context, from uint64) (*IncidentList, err
 	return list, err
 }
 
-// ReplaceNode has a node removed, emptied and added again. It returns when that is decided;
-// ClusterStatus shows the progress. A request that may have arrived is not sent again, because a
-// second one might replace the node twice. The error is Indeterminate then; look at the cluster.
+// ReplaceNode removes a node from the cluster, erases its data and adds it back. It returns as soon as the replacement
+// has been accepted, and ClusterStatus shows the progress. If the request may have reached the cluster, the client
+// doesn't retry it, because that could replace the node twice. The error is then Indeterminate, and you should check
+// the cluster status.
 func (c *Client) ReplaceNode(ctx context.Context, id cluster.NodeID) (*Replacing, error) {
 	if !cluster.ValidName(string(id)) { // it must not become a part of an address
 		return nil, &Error{Code: dems.NotFound,
@@ -69,9 +74,9 @@ func (c *Client) ReplaceNode(ctx context.Context, id cluster.NodeID) (*Replacing
 		path: "/v1/cluster/nodes/" + string(id) + "/replace", once: true})
 }
 
-// InjectFault makes a node, or its network, misbehave for a drill. The error is NotFound where the
-// cluster was not started for drills. Like ReplaceNode it sends nothing twice. Durations are in
-// whole milliseconds.
+// InjectFault makes a node or its network misbehave, for a drill. It fails with NotFound unless the cluster was started
+// with --enable-faults. Like ReplaceNode, it never retries a request that may have arrived. Durations must be whole
+// milliseconds.
 func (c *Client) InjectFault(ctx context.Context, id cluster.NodeID, fault cluster.Fault) (*Injected, error) {
 	if (fault.Delay%time.Millisecond + fault.Jitter%time.Millisecond + fault.Lasts%time.Millisecond) != 0 {
 		return nil, &Error{Code: dems.MalformedRequest,
@@ -81,33 +86,32 @@ func (c *Client) InjectFault(ctx context.Context, id cluster.NodeID, fault clust
 		once: true})
 }
 
-// EndFaults ends all faults on all nodes that can be reached. The error is NotFound where the
-// cluster was not started for drills.
+// EndFaults clears all faults on all reachable nodes. It fails with NotFound unless the cluster was started with
+// --enable-faults.
 func (c *Client) EndFaults(ctx context.Context) (*FaultsEnded, error) {
 	return fetch[FaultsEnded](ctx, c, &request{method: http.MethodDelete, path: "/v1/faults"})
 }
 
-// Identity returns the identity of the client's user, as the front end sees it. It needs no token.
+// Identity returns the client's identity, as seen by the front end. It works without a token.
 func (c *Client) Identity(ctx context.Context) (*IdentityView, error) {
 	return fetch[IdentityView](ctx, c, &request{method: http.MethodGet, path: "/v1/identity", user: c.user})
 }
 
-// Revoke declares void everything that was issued to a subject before now: a user, or
-// operator/alice, auditor/backup, frontend/fe2, node/n4.
+// Revoke revokes all tokens and certificates that have been issued to subject so far. The subject is a user ID, or has
+// a form such as operator/alice, auditor/backup, frontend/fe2 or node/n4.
 func (c *Client) Revoke(ctx context.Context, subject string) (*Revoked, error) {
 	return fetch[Revoked](ctx, c, &request{method: http.MethodPost, path: "/v1/revocations",
 		body: map[string]string{"subject": subject}})
 }
 
-// Revocations returns the revocations of tokens and certificates that have not expired by
-// themselves.
+// Revocations returns the revocations whose tokens or certificates may not have expired yet.
 func (c *Client) Revocations(ctx context.Context) (*RevocationList, error) {
 	return fetch[RevocationList](ctx, c, &request{method: http.MethodGet, path: "/v1/revocations"})
 }
 
-// CityLog returns the records of a city's log from record number from on, as many as the front end
-// gives at once. The next page begins at First + len(Records). A page without records is the end of
-// the log. First is greater than from if the records between them were trimmed or lost.
+// CityLog returns a page of a city's log, starting at record number from. The front end chooses the page size. The next
+// page starts at First + len(Records), and an empty page marks the end of the log. First is greater than from if the
+// records in between were trimmed or lost.
 func (c *Client) CityLog(ctx context.Context, city dems.City, from uint64) (*CityLogPage, error) {
 	if !city.Valid() {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: "A city must be three letters, such as TOR."}

@@ -10,56 +10,58 @@ import (
 	"dems"
 )
 
-// Refused is the Code of a refusal whose code this client does not know. The request was not applied.
-// No front end sends it.
+// Refused is the Code of an Error if the request was rejected with a code that this client doesn't know. The request
+// was not applied. Front ends never send this code themselves.
 const Refused dems.Code = math.MaxUint8
 
-// Error says why an operation did not succeed. Every error of a Client's operations is one, except
-// those of the user log.
+// Error describes why an operation did not succeed. All errors from a Client's operations have this type, except for
+// errors from the user log.
 type Error struct {
-	// Code says why. Act on it alone. After Unavailable the operation was certainly not applied;
-	// after Indeterminate, NoMajority and Internal it may have been, or may still be: ask again
-	// under the same key.
+	// Code is the error code, and the only field that you should base decisions on. After Unavailable, the operation
+	// was definitely not applied. After Indeterminate, NoMajority or Internal, it may have been applied, or may still
+	// be applied later, so retry it with the same idempotency key.
 	Code dems.Code
-	// Status is the HTTP status of the last answer; 0 where no front end answered.
+	// Status is the HTTP status of the last response, or 0 if no front end responded.
 	Status int
-	// Detail is a sentence for people. It says what to do.
+	// Detail is a human-readable explanation of what happened and what to do next.
 	Detail string
-	// Sequence is the log index that ordered the request; 0 where it is not known.
+	// Sequence is the request's index in the Raft log, or 0 if it is not known.
 	Sequence uint64
-	// Key is the idempotency key of the operation, to ask again under; "" for reads.
+	// Key is the operation's idempotency key, which you need in order to retry it. It is empty for reads.
 	Key string
-	// Endpoint is the front end that gave the last answer or failed last; "" where none was asked.
+	// Endpoint is the last front end that responded or failed. It is empty if none was contacted.
 	Endpoint string
-	// RetryAfter is how long the front end asked to wait; 0 where it did not say.
+	// RetryAfter is how long the front end asked the client to wait, or 0 if it didn't say.
 	RetryAfter time.Duration
-	// Body is the problem document as the front end sent it; nil where no front end answered.
+	// Body is the problem document as the front end sent it, or nil if no front end responded.
 	Body []byte
-	// Err is the cause, for example a refused connection; nil where a front end answered.
+	// Err is the underlying cause, such as a refused connection. It is nil if a front end responded.
 	Err error
-	// Replayed says that the operation was refused earlier under the same key, with this answer.
+	// Replayed reports that this is the stored rejection of an earlier request with the same idempotency key.
 	Replayed bool
-	// UnknownCode is the code that a newer front end has sent, if this client does not know it. Code then
-	// follows from Status: it is Refused, or the known code that calls for the same reaction.
+	// UnknownCode is set if a newer front end sent a code that this client doesn't know. Code is then derived from
+	// Status, and is either Refused or a known code that should be handled in the same way.
 	UnknownCode string
-	// RequestID finds the last attempt in the log of Endpoint; "" where no front end answered.
+	// RequestID identifies the last attempt in Endpoint's log. It is empty if no front end responded.
 	RequestID string
 
-	// Item is the item of an order that was refused, counted from 0; nil where no single one is the cause.
+	// Item is the index of the order item that was rejected, counting from 0. It is nil if no single item caused the
+	// error.
 	Item *int
-	// Ticket, CheckedIn and By say which ticket CheckIn has found checked in, since when, and by whom.
+	// If CheckIn fails with AlreadyCheckedIn, Ticket, CheckedIn and By report which ticket it is, when it was checked
+	// in, and by whom.
 	Ticket    uint64
 	CheckedIn time.Time
 	By        dems.UserID
-	// Places are those that are unknown, taken or in use: the first 100.
+	// Places lists the seat numbers that are unknown, taken or in use, up to the first 100.
 	Places dems.PlaceList
-	// Event is the right event of a ticket that was refused with WrongEvent.
+	// Event is the event that the ticket is valid for, if the code is WrongEvent.
 	Event dems.EventKey
-	// TicketTypes are those that the event lists, after UnknownTicketType.
+	// TicketTypes lists the event's valid ticket types, if the code is UnknownTicketType.
 	TicketTypes dems.TicketTypes
 }
 
-// CodeName returns the code as the front end has named it, whether or not this client knows it.
+// CodeName returns the code's name as the front end sent it, even if this client doesn't know the code.
 func (e *Error) CodeName() string { return cmp.Or(e.UnknownCode, e.Code.String()) }
 
 // codeOfStatus returns the Code for a problem with an unknown code.
@@ -94,7 +96,7 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Unwrap returns the error as the domain knows it, so that dems.CodeOf works, and the cause.
+// Unwrap returns the underlying cause and the equivalent *dems.Error, which lets dems.CodeOf find the code.
 func (e *Error) Unwrap() []error {
 	unwrapped := []error{&dems.Error{Code: e.Code, Detail: e.Detail, Item: e.Item}}
 	if e.Err != nil {

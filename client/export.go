@@ -14,23 +14,26 @@ import (
 // maxExportLineBytes is the size of the longest line of an export that is read. That is a plan's.
 const maxExportLineBytes = 2 * dems.MaxPlanBytes
 
-// Exported describes a whole export. Changes after Position, in Cluster, continue it.
+// Exported describes a completed export. To keep the exported data up to date, read the changes after Position from the
+// same Cluster.
 type Exported struct {
 	Cluster  string
 	Position dems.Position
 	Lines    int
-	Bookmark string // Position with a check of the history, for ChangesQuery; "" from front ends before 0.3.0
+	Bookmark string // Position plus a check on the history, for ChangesQuery; "" from front ends older than 0.3.0
 }
 
-// Export calls each with every added or labelled type, and every plan, event, booking, hold and wait, as they were
-// at one position. Types and plans come first, and an event comes before its bookings, holds and waits.
-// Auditors and operators get all cities, managers their own.
+// Export reads the cluster's data at a single position in the change feed. It calls each for every added or labelled
+// event type, seating plan, event, booking, hold and waiting-list entry. Types and plans come first, and each event
+// comes before its bookings, holds and waiting-list entries. Auditors and operators get all cities, and managers get
+// only their own.
 //
-// An export that breaks off cannot be resumed, because the next one is of another position. So after
-// an error, discard what each has got. The error is that of each, or an *Error. Config.Timeout bounds
-// how long nothing may arrive.
+// An interrupted export cannot be resumed, because a new export is taken at a different position. After an error,
+// discard everything that you have received. The error is either the one that each returned, or an *Error. The call
+// fails if no data arrives for Config.Timeout.
 //
-// Lines of a newer cluster come as ParseExportLine reads them, and the first that loses something is logged.
+// Lines from a newer cluster are decoded as by ParseExportLine, which drops anything that this client doesn't know. The
+// first time that happens, it is logged.
 func (c *Client) Export(ctx context.Context, each func(dems.ExportLine) error) (*Exported, error) {
 	warn := c.warnOnce(ctx)
 	return c.ExportLines(ctx, func(line ExportedLine) error {
@@ -39,7 +42,8 @@ func (c *Client) Export(ctx context.Context, each func(dems.ExportLine) error) (
 	})
 }
 
-// ExportLines is Export that loses nothing of a newer cluster. A line's JSON is valid until each returns.
+// ExportLines is like Export, but also passes on anything from a newer cluster that this client doesn't know. A line's
+// JSON field is valid only until each returns.
 func (c *Client) ExportLines(ctx context.Context, each func(ExportedLine) error) (*Exported, error) {
 	e := &exporting{each: each}
 

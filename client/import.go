@@ -14,28 +14,28 @@ import (
 // importTime is how long a front end may work on a file without sending anything.
 const importTime = 100 * time.Second
 
-// Spreadsheet is a file to import, with the options of demsctl import. Only Content is required.
+// Spreadsheet is a file to import, together with the same options that demsctl import has. Only Content is required.
 type Spreadsheet struct {
-	Content []byte // CSV, TSV, xlsx or NDJSON, of at most 8 MiB
-	Name    string // hints at NDJSON, and at the year of dates without one
-	Sheet   string // of a workbook; default: every visible one with a header
+	Content []byte // CSV, TSV, xlsx or NDJSON, up to 8 MiB
+	Name    string // the file name, used to recognise NDJSON and to guess the year of dates without one
+	Sheet   string // the workbook sheet to read; by default, every visible sheet with a header row
 
-	Columns     []string // each a heading, = and a meaning, as in Artists=title
-	Type        string   // of rows without one
-	Capacity    uint32   // of events without one
-	DateOrder   string   // dmy or mdy
-	Year        int      // of dates without one
-	Similar     string   // update or add: the action for a row that is similar to an event
-	AddTypes    bool     // adds the types that the cluster does not have
-	Shorten     bool     // cuts texts that are too long
-	OwnIDs      bool     // gives every new event an own ID
-	SkipInvalid bool     // leaves out the rows that have problems
+	Columns     []string // column meanings as heading=meaning, such as Artists=title
+	Type        string   // the event type for rows that have none
+	Capacity    uint32   // the capacity for events that have none
+	DateOrder   string   // "dmy" or "mdy"
+	Year        int      // the year for dates that have none
+	Similar     string   // "update" or "add": what to do with a row that is similar to an existing event
+	AddTypes    bool     // adds any event types that the cluster doesn't have yet
+	Shorten     bool     // truncates texts that are too long
+	OwnIDs      bool     // assigns a custom ID to every new event
+	SkipInvalid bool     // skips rows that have problems
 
-	Set      []string // each a column, = and its value in all rows, as in date=2031-03-04
-	Only     []string // each a heading, = and the values that choose rows, as in Status=Paid,Attending
-	TwoYears bool     // the dates without a year run from Year into the next
-	Earliest *int     // the hour before which a start without AM or PM is after noon; 0 for a clock of 24 hours
-	Zones    string   // keep or convert: what becomes of times that name another zone than the city's
+	Set      []string // values for all rows as column=value, such as date=2031-03-04
+	Only     []string // filters that select rows as heading=values, such as Status=Paid,Attending
+	TwoYears bool     // dates without a year start in Year and continue into the next year
+	Earliest *int     // start times without AM or PM before this hour are read as PM; 0 for a 24-hour clock
+	Zones    string   // "keep" or "convert": what to do with times that aren't in the city's time zone
 }
 
 func (s *Spreadsheet) query() url.Values {
@@ -65,17 +65,20 @@ func (s *Spreadsheet) query() url.Values {
 	return query
 }
 
-// PreviewImport has a front end read a file and compare it with the cluster. It changes nothing, and needs a manager.
-// A file whose rows have problems is no error: its preview names them, and has no Plan.
+// PreviewImport sends a file to a front end, which compares it with the cluster's data without changing anything. It
+// requires the manager role. Problems in the file's rows don't cause an error. Instead, the preview lists them and has
+// no Plan.
 func (c *Client) PreviewImport(ctx context.Context, file *Spreadsheet) (*ImportPreview, error) {
 	return upload[ImportPreview](ctx, c, &request{path: "/v1/import/preview?" + file.query().Encode(), harmless: true}, file)
 }
 
-// Import does what the preview of the same file and options has shown. A plan has its effect once, so the call can
-// be repeated; rows that are done already then count as unchanged.
+// Import imports a file that you have previewed. Pass the same file and options, along with the preview's Plan. Each
+// plan takes effect only once, so the call is safe to retry. Rows that have already been imported then count as
+// unchanged.
 //
-// The error is PreconditionFailed if the import would do something else, perhaps because an earlier attempt has done
-// a part of it. After that and after Indeterminate, a new preview shows what is left to do.
+// Import fails with PreconditionFailed if it would no longer do what the preview showed, for example because an earlier
+// attempt imported part of the file. After that error or Indeterminate, request a new preview to see what is left to
+// import.
 func (c *Client) Import(ctx context.Context, file *Spreadsheet, plan string) (*ImportResult, error) {
 	query := file.query()
 	query.Set("plan", plan)

@@ -2,33 +2,34 @@ package client
 
 import "dems"
 
-// ImportResult says what an import has done with the rows of a file.
+// ImportResult reports what an import did with the rows of a file.
 type ImportResult struct {
 	Counts     ImportCounts     `json:"counts"`
 	AddedTypes []dems.NamedType `json:"addedTypes"`
-	Refusals   []ImportRefusals `json:"refusals"` // by code
+	Refusals   []ImportRefusals `json:"refusals"` // the rejected rows, grouped by error code
 }
 
-// ImportPreview says how a file is read, and what its import would do.
+// ImportPreview reports how a file was interpreted, and what importing it would do.
 type ImportPreview struct {
-	// Plan is for Import. It is empty if the file cannot be imported with these options.
+	// Plan is the value to pass to Import. It is empty if the file cannot be imported with these options.
 	Plan   string        `json:"plan"`
 	Format string        `json:"format"` // csv, xlsx or ndjson
 	Rows   int           `json:"rows"`
-	Sheets []string      `json:"sheets"` // all of a workbook
-	Tables []ImportTable `json:"tables"` // that were read
-	Notes  []string      `json:"notes"`  // name what is left out or assumed
+	Sheets []string      `json:"sheets"` // all the sheets in the workbook
+	Tables []ImportTable `json:"tables"` // the tables that were read
+	Notes  []string      `json:"notes"`  // what was ignored or assumed
 
-	HeaderProblems []ImportProblem  `json:"headerProblems"` // with one of these, no row was read
-	Problems       []ImportProblems `json:"problems"`       // by cause
+	HeaderProblems []ImportProblem  `json:"headerProblems"` // if there are any, no rows were read
+	Problems       []ImportProblems `json:"problems"`       // grouped by cause
 	Advice         []ImportAdvice   `json:"advice"`
-	Trial          *ImportTrial     `json:"trial"` // nil with a Plan, without advice, and while the columns are not clear
+	Trial          *ImportTrial     `json:"trial"` // nil if there is a Plan or no advice, or if the columns are unclear
 
 	ImportResult
-	Changes   []ImportChange `json:"changes"`   // the first 100 that update an event, and the first 100 others
-	FirstDate dems.Date      `json:"firstDate"` // of the events that rows would change
+	Changes   []ImportChange `json:"changes"`   // the first 100 rows that update an event, and the first 100 others
+	FirstDate dems.Date      `json:"firstDate"` // the earliest date of the events that would change
 	LastDate  dems.Date      `json:"lastDate"`
-	// Over is how many events with own IDs it would create although they are over, or change so that they become over.
+	// Over is the number of events with custom IDs that the import would put in the past. It counts new events that are
+	// already over, and existing events that would be over after the update.
 	Over int `json:"over"`
 	// Unfinished says that an interrupted import has left temporary ticket types. Import removes them, even if no row changes.
 	Unfinished bool `json:"unfinished"`
@@ -39,48 +40,48 @@ type ImportCounts struct {
 	Created   int `json:"created"`
 	Updated   int `json:"updated"`
 	Booked    int `json:"booked"`
-	Other     int `json:"other"` // lines of NDJSON that succeed in another way
+	Other     int `json:"other"` // NDJSON lines that succeed with any other outcome
 	Unchanged int `json:"unchanged"`
 	Refused   int `json:"refused"`
-	Cancelled int `json:"cancelled"` // the file says so
-	Invalid   int `json:"invalid"`   // have problems
-	Unchosen  int `json:"unchosen"`  // Spreadsheet.Only leaves them out
+	Cancelled int `json:"cancelled"` // rows that the file marks as cancelled
+	Invalid   int `json:"invalid"`   // rows that have problems
+	Unchosen  int `json:"unchosen"`  // rows that Spreadsheet.Only excludes
 }
 
-// ImportTrial is what a preview with the advised options has shown.
+// ImportTrial is what a preview would show if you used the advised options.
 type ImportTrial struct {
 	Arriving int          `json:"arriving"` // rows that would be in the cluster afterwards
 	Counts   ImportCounts `json:"counts"`
-	First    string       `json:"first"`   // how the first of them is read, or ""
-	Refusal  string       `json:"refusal"` // of the first refused row, or ""
+	First    string       `json:"first"`   // how the first of those rows is interpreted, or ""
+	Refusal  string       `json:"refusal"` // the error for the first rejected row, or ""
 }
 
-// ImportTable is a header with the rows below it.
+// ImportTable is a header row and the rows below it.
 type ImportTable struct {
 	Sheet    string         `json:"sheet"`
-	Row      int            `json:"row"` // of the header
+	Row      int            `json:"row"` // the number of the header row
 	Rows     int            `json:"rows"`
-	Bookings bool           `json:"bookings"` // otherwise it has events
+	Bookings bool           `json:"bookings"` // true if the table contains bookings, false if it contains events
 	Columns  []ImportColumn `json:"columns"`
 }
 
-// ImportColumn is a column, with what it was taken for.
+// ImportColumn describes a column and how it was interpreted.
 type ImportColumn struct {
 	Letters string   `json:"letters"`
 	Heading string   `json:"heading"`
-	Key     string   `json:"key"`     // names it in Spreadsheet.Columns
-	Meaning string   `json:"meaning"` // "ignore" if it is not read
+	Key     string   `json:"key"`     // the name to use for it in Spreadsheet.Columns
+	Meaning string   `json:"meaning"` // "ignore" if the column is not read
 	Samples []string `json:"samples"`
 }
 
-// ImportPlace is a row as a spreadsheet numbers it, or a line of NDJSON.
+// ImportPlace is a location in a file: either a spreadsheet row or an NDJSON line.
 type ImportPlace struct {
 	Sheet string `json:"sheet"`
 	Row   int    `json:"row"`
 	Line  int    `json:"line"`
 }
 
-// ImportProblem is the reason why a row cannot be read.
+// ImportProblem explains why a row cannot be read.
 type ImportProblem struct {
 	ImportPlace
 	Column string `json:"column"`
@@ -88,21 +89,22 @@ type ImportProblem struct {
 	Cause  string `json:"cause"`
 }
 
-// ImportProblems are the problems that have one cause.
+// ImportProblems is a group of problems with the same cause.
 type ImportProblems struct {
 	Count    int             `json:"count"`
-	Option   string          `json:"option"` // the name of one that would settle them, or ""
+	Option   string          `json:"option"` // the option that would resolve them, or ""
 	Examples []ImportProblem `json:"examples"`
 }
 
-// ImportAdvice is a further option that a file needs, as a flag of demsctl import. Its value may be a guess.
+// ImportAdvice is an additional option that is needed to read a file, named after its demsctl import flag. Its value
+// may be a guess.
 type ImportAdvice struct {
 	Name  string `json:"name"`
-	Value string `json:"value"` // "" for one that is true or false
+	Value string `json:"value"` // "" for a Boolean option
 	Why   string `json:"why"`
 }
 
-// ImportRow is a row with its operation.
+// ImportRow is a row and the operation that it stands for.
 type ImportRow struct {
 	ImportPlace
 	Op       string `json:"op"`
@@ -111,34 +113,34 @@ type ImportRow struct {
 	Customer string `json:"customerID"`
 	dems.Party
 
-	// Of the event afterwards, as far as it is known.
+	// The following fields describe the event after the import, as far as they are known.
 	Title     string         `json:"title"`
 	Date      dems.Date      `json:"date"`
 	StartTime dems.TimeOfDay `json:"startTime"`
 }
 
-// ImportChange is a row that would be sent.
+// ImportChange is a row that would be imported.
 type ImportChange struct {
 	ImportRow
-	Outcome string        `json:"outcome"` // "" for a line of NDJSON that is not compared
+	Outcome string        `json:"outcome"` // "" for an NDJSON line that is not compared with the cluster's data
 	Fields  []ImportField `json:"fields"`
 }
 
-// ImportField is a value of an event that a row changes. An empty text stands for no value.
+// ImportField is an event field that a row changes. An empty string means that the field has no value.
 type ImportField struct {
 	Name   string `json:"field"`
 	Before string `json:"before"`
 	After  string `json:"after"`
 }
 
-// ImportRefusals are the rows that the rules refuse with one code.
+// ImportRefusals is a group of rows that the booking rules reject with the same error code.
 type ImportRefusals struct {
 	Code     string          `json:"code"`
 	Count    int             `json:"count"`
 	Examples []ImportRefusal `json:"examples"`
 }
 
-// ImportRefusal is a row that the rules refuse.
+// ImportRefusal is a row that the booking rules reject.
 type ImportRefusal struct {
 	ImportRow
 	Detail string `json:"detail"`

@@ -6,36 +6,39 @@ import (
 	"dems"
 )
 
-// PlanFile is a file with a hall, and the options of demsctl plan put. Only Content is required.
+// PlanFile is a file that describes a hall's seats, together with the same options that demsctl plan put has. Only
+// Content is required.
 type PlanFile struct {
-	Content []byte // CSV, TSV, xlsx or JSON, of at most 8 MiB
-	Sheet   string // of a workbook; default: every visible one with a header
+	Content []byte // CSV, TSV, xlsx or JSON, up to 8 MiB
+	Sheet   string // the workbook sheet to read; by default, every visible sheet with a header row
 
-	Columns     []string // each a heading, = and a meaning, as in Seats=count
-	Set         []string // each a column, = and its value in all lines
-	Only        []string // each a heading, = and the values that choose lines
-	Category    string   // of lines without one
-	Shorten     bool     // makes sections and rows fit into the names of places
-	SkipInvalid bool     // leaves out lines that have problems, and places that come again
-	Front       string   // of a drawing that does not show it: top, bottom, left, right or middle
+	Columns     []string // column meanings as heading=meaning, such as Seats=count
+	Set         []string // values for all lines, as column=value
+	Only        []string // filters that select lines, as heading=values
+	Category    string   // the category for lines that have none
+	Shorten     bool     // adjusts section and row names so that they fit into seat numbers
+	SkipInvalid bool     // skips lines that have problems, and duplicate seats
+	Front       string   // where the audience faces, if the drawing doesn't show it: top, bottom, left, right or middle
 }
 
-// PlanPreview says how a file is read as a plan.
+// PlanPreview reports how a file was converted to a seating plan.
 type PlanPreview struct {
-	// Plan is for PutPlan, once it has an ID. It is nil if the file gives none with these options.
+	// Plan is the seating plan, which you can pass to PutPlan after setting its ID. It is nil if the file cannot be
+	// converted with these options.
 	Plan   *dems.Plan    `json:"plan"`
 	Places int           `json:"places"`
 	Sheets []string      `json:"sheets"`
 	Tables []ImportTable `json:"tables"`
-	Notes  []string      `json:"notes"` // name what is left out or assumed
+	Notes  []string      `json:"notes"` // what was ignored or assumed
 
 	HeaderProblems []ImportProblem  `json:"headerProblems"`
-	Problems       []ImportProblems `json:"problems"` // by cause
+	Problems       []ImportProblems `json:"problems"` // grouped by cause
 	Advice         []ImportAdvice   `json:"advice"`
-	Trial          string           `json:"trial"` // describes the hall that the advice gives
+	Trial          string           `json:"trial"` // describes the plan that you would get by following the advice
 }
 
-// PreviewPlan has a front end make a plan of a file. It changes nothing, and needs a manager.
+// PreviewPlan sends a file to a front end, which converts it to a seating plan without saving it. It requires the
+// manager role.
 func (c *Client) PreviewPlan(ctx context.Context, file *PlanFile) (*PlanPreview, error) {
 	table := &Spreadsheet{
 		Content: file.Content, Sheet: file.Sheet, Columns: file.Columns, Set: file.Set, Only: file.Only,

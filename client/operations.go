@@ -14,30 +14,30 @@ import (
 	"dems"
 )
 
-// AddEvent makes an event, or changes the capacity of one that exists.
+// AddEvent creates an event, or changes the capacity of an existing one.
 func (c *Client) AddEvent(ctx context.Context, event dems.EventKey, capacity uint32) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.AddEvent, Event: event, Capacity: capacity})
 }
 
-// RemoveEvent removes an event and does with its bookings what the policy says.
+// RemoveEvent removes an event. The policy determines what happens to its bookings.
 func (c *Client) RemoveEvent(ctx context.Context, event dems.EventKey, policy dems.BookingPolicy) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.RemoveEvent, Event: event, Bookings: policy})
 }
 
-// ArchiveEvent forgets an event that is over, with its tickets. Nobody is moved or cancelled. version is that of the
-// guest list which the caller has saved, from ListBookings; if the list has changed since, the error is
-// PreconditionFailed. With 0 the event is archived as it is.
+// ArchiveEvent deletes an event that is over, along with its tickets. No bookings are moved or cancelled. Pass the
+// Version of the guest list that you saved from ListBookings. If the list has changed since then, the call fails with
+// PreconditionFailed. If version is 0, the event is archived without that check.
 func (c *Client) ArchiveEvent(ctx context.Context, event dems.EventKey, version uint64) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.RemoveEvent, Event: event, Bookings: dems.Archive, Version: version})
 }
 
-// RemoveEventTo removes an event and moves its bookings to another one of the same city. Those that do not
-// fit are cancelled.
+// RemoveEventTo removes an event and moves its bookings to target, which must be in the same city. Bookings that target
+// cannot take are cancelled.
 func (c *Client) RemoveEventTo(ctx context.Context, event, target dems.EventKey) (*Result, error) {
 	return c.doWithTarget(ctx, dems.RemoveEvent, event, target)
 }
 
-// PreviewRemovalTo returns what RemoveEventTo would do now. Nothing changes.
+// PreviewRemovalTo returns what RemoveEventTo would do now, without changing anything.
 func (c *Client) PreviewRemovalTo(ctx context.Context, event, target dems.EventKey) (*Result, error) {
 	return c.doWithTarget(ctx, dems.PreviewRemoval, event, target)
 }
@@ -50,30 +50,30 @@ func (c *Client) doWithTarget(ctx context.Context, op dems.Op, event, target dem
 	return c.Do(ctx, dems.Command{Op: op, Event: event, To: target})
 }
 
-// GetEvent returns one event.
+// GetEvent returns the current state of an event.
 func (c *Client) GetEvent(ctx context.Context, event dems.EventKey) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.GetEvent, Event: event})
 }
 
-// ListBookings returns a page of the bookings of an event. The next page is that after Next; the
-// last one has none. A limit of 0 is the default.
+// ListBookings returns a page of an event's bookings. To get the next page, pass the result's Next as after. On the
+// last page, Next is 0. A limit of 0 selects the default page size.
 func (c *Client) ListBookings(ctx context.Context, event dems.EventKey, after uint64, limit int) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.ListBookings, Event: event, After: after, Limit: limit})
 }
 
-// PreviewRemoval returns what RemoveEvent would do now. Nothing changes.
+// PreviewRemoval returns what RemoveEvent would do now, without changing anything.
 func (c *Client) PreviewRemoval(
 	ctx context.Context, event dems.EventKey, policy dems.BookingPolicy,
 ) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.PreviewRemoval, Event: event, Bookings: policy})
 }
 
-// ListEventAvailability returns the events of a type in all cities. ListEventsOfType takes own types, too.
+// ListEventAvailability returns the events of a built-in type in all cities. For custom types, use ListEventsOfType.
 func (c *Client) ListEventAvailability(ctx context.Context, eventType dems.EventType) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.ListEventAvailability, Event: dems.EventKey{Type: eventType}})
 }
 
-// BookEvent books an event for a customer.
+// BookEvent books a seat at an event for a customer.
 func (c *Client) BookEvent(ctx context.Context, customer dems.UserID, event dems.EventKey) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.BookEvent, Customer: customer, Event: event})
 }
@@ -83,27 +83,28 @@ func (c *Client) GetBookingSchedule(ctx context.Context, customer dems.UserID) (
 	return c.Do(ctx, dems.Command{Op: dems.GetBookingSchedule, Customer: customer})
 }
 
-// GetBooking returns one booking of a customer. Without a type it is the one with that event ID.
+// GetBooking returns a customer's booking for an event. You can omit the event's type if the customer has only one
+// booking with that event ID.
 func (c *Client) GetBooking(ctx context.Context, customer dems.UserID, event dems.EventKey) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.GetBooking, Customer: customer, Event: event})
 }
 
-// CancelEvent cancels a customer's booking. Without a type it is the one booking with that event
-// ID.
+// CancelEvent cancels a customer's booking for an event. You can omit the event's type if the customer has only one
+// booking with that event ID.
 func (c *Client) CancelEvent(ctx context.Context, customer dems.UserID, event dems.EventKey) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.CancelEvent, Customer: customer, Event: event})
 }
 
-// SwapEvent gives up a booking for another in one step, or changes nothing.
+// SwapEvent cancels one booking and books another event in a single step. If the swap fails, nothing changes.
 func (c *Client) SwapEvent(
 	ctx context.Context, customer dems.UserID, newEvent, oldEvent dems.EventKey,
 ) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.SwapEvent, Customer: customer, Event: newEvent, OldEvent: oldEvent})
 }
 
-// Do does any operation. It ignores the command's user and time, and makes a key if there is none.
-// If an earlier operation had the key, it must have been the same, and Do returns its outcome. The
-// other methods are shorter to write.
+// Do runs any operation. The other methods are shorthand for it. Do ignores the command's user and time, and generates
+// an idempotency key if the command has none. If you reuse the key of an earlier operation, the command must be the
+// same, and Do returns the stored outcome.
 func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) {
 	// A malformed parameter would change the address of the request. Only the front end knows the
 	// cities.

@@ -8,17 +8,19 @@ import (
 	"dems"
 )
 
-// PutOrder states what an order of a customer shall be: all of it happens, or nothing. With holdSeconds it holds
-// the seats, or extends the hold. With 0 it books them, which confirms a held order and exchanges the seats of a
-// booked one. Each item needs Seats or Places. Error.Item says which item was refused.
+// PutOrder creates, updates or confirms a customer's order. Pass the complete list of items, each with either Seats or
+// Places. Either the whole request is applied, or none of it is. If an item is rejected, Error.Item identifies it.
+//
+// If holdSeconds is not 0, the seats are held, or the existing hold is extended. If it is 0, the seats are booked,
+// which confirms a held order or updates a booked one.
 func (c *Client) PutOrder(
 	ctx context.Context, customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32,
 ) (*Result, error) {
 	return c.PutOrderIf(ctx, customer, orderID, items, holdSeconds, dems.Precondition{})
 }
 
-// PutOrderIf is PutOrder if the order meets a condition; otherwise the error is PreconditionFailed. Confirm with the
-// Revision of the held order, so that a late report of a payment cannot undo a refund.
+// PutOrderIf is like PutOrder, but fails with PreconditionFailed unless the order meets the precondition. When you
+// confirm an order, pass the held order's Revision, so that a late payment notification cannot undo a refund.
 func (c *Client) PutOrderIf(
 	ctx context.Context, customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32,
 	condition dems.Precondition,
@@ -28,8 +30,9 @@ func (c *Client) PutOrderIf(
 	return c.Do(ctx, command)
 }
 
-// PutOrderFrom is PutOrder that takes over a held order, as when a buyer signs in after picking places. That order
-// ends, and its seats count as this one's own. Without it the error is OrderNotFound. Only shops and managers may.
+// PutOrderFrom is like PutOrder, but also takes over a held order, for example when a visitor signs in after choosing
+// seats. The held order is released, and the new order can use its seats. If there is no such held order, the call
+// fails with OrderNotFound. It requires the shop or manager role.
 func (c *Client) PutOrderFrom(
 	ctx context.Context, customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32, from dems.OrderKey,
 ) (*Result, error) {
@@ -49,17 +52,17 @@ func putOrderCommand(customer dems.UserID, orderID string, items []dems.Item, ho
 	return command
 }
 
-// GetOrder returns an order of a customer. A booked one has its tickets, with their codes.
+// GetOrder returns a customer's order. A booked order includes its tickets and their codes.
 func (c *Client) GetOrder(ctx context.Context, customer dems.UserID, orderID string) (*Result, error) {
 	return c.Do(ctx, orderCommand(dems.GetOrder, customer, orderID))
 }
 
-// CancelOrder gives up an order, whether it is held or booked.
+// CancelOrder releases a held order, or cancels a booked one.
 func (c *Client) CancelOrder(ctx context.Context, customer dems.UserID, orderID string) (*Result, error) {
 	return c.Do(ctx, orderCommand(dems.CancelOrder, customer, orderID))
 }
 
-// CancelOrderIf is CancelOrder if the order meets a condition; otherwise the error is PreconditionFailed.
+// CancelOrderIf is like CancelOrder, but fails with PreconditionFailed unless the order meets the precondition.
 func (c *Client) CancelOrderIf(
 	ctx context.Context, customer dems.UserID, orderID string, condition dems.Precondition,
 ) (*Result, error) {
@@ -68,8 +71,9 @@ func (c *Client) CancelOrderIf(
 	return c.Do(ctx, command)
 }
 
-// ReleaseOrder gives up an order only if it is held. A booked one stays, and the error is AlreadyBooked. So
-// it is the one to call when a payment has failed: it never takes seats that another attempt has paid for.
+// ReleaseOrder releases an order only if it is held. If the order is booked, it is left unchanged, and the call fails
+// with AlreadyBooked. Use it when a payment fails, because it never cancels seats that another payment attempt has paid
+// for.
 func (c *Client) ReleaseOrder(ctx context.Context, customer dems.UserID, orderID string) (*Result, error) {
 	command := orderCommand(dems.CancelOrder, customer, orderID)
 	command.OnlyHeld = true
@@ -80,13 +84,13 @@ func orderCommand(op dems.Op, customer dems.UserID, orderID string) dems.Command
 	return dems.Command{Op: op, Customer: customer, Party: dems.Party{OrderID: orderID}}
 }
 
-// BookSeats is BookEvent for several seats, or for a category. Without a number of seats it books all that
-// the customer holds, or else one.
+// BookSeats is like BookEvent, but lets you specify the number of seats and their category. If you don't specify a
+// number, it books all the seats that the customer holds, or one seat if they hold none.
 func (c *Client) BookSeats(ctx context.Context, customer dems.UserID, seats dems.Item) (*Result, error) {
 	return c.Do(ctx, seatsCommand(dems.BookEvent, customer, seats))
 }
 
-// HoldSeats is HoldSeat for several seats, or for a category.
+// HoldSeats is like HoldSeat, but lets you specify the number of seats and their category.
 func (c *Client) HoldSeats(
 	ctx context.Context, customer dems.UserID, seats dems.Item, seconds uint32,
 ) (*Result, error) {
@@ -95,12 +99,13 @@ func (c *Client) HoldSeats(
 	return c.Do(ctx, command)
 }
 
-// WaitForSeats is JoinWaitlist for several seats, or for a category. The customer gets all of them at once.
+// WaitForSeats is like JoinWaitlist, but lets you specify the number of seats and their category. The customer is
+// served only when all of the seats are available.
 func (c *Client) WaitForSeats(ctx context.Context, customer dems.UserID, seats dems.Item) (*Result, error) {
 	return c.Do(ctx, seatsCommand(dems.JoinWaitlist, customer, seats))
 }
 
-// SwapSeats is SwapEvent into a category of the new event.
+// SwapSeats is like SwapEvent, but lets you specify a category at the new event.
 func (c *Client) SwapSeats(
 	ctx context.Context, customer dems.UserID, newEvent, oldEvent dems.EventKey, category string,
 ) (*Result, error) {
@@ -118,25 +123,27 @@ func seatsCommand(op dems.Op, customer dems.UserID, seats dems.Item) dems.Comman
 // seatsOf returns the seats of an item, which may leave their number to its places.
 func seatsOf(item dems.Item) uint32 { return cmp.Or(item.Seats, uint32(item.Places.Len())) }
 
-// ListHolds is ListBookings for the seats that are held.
+// ListHolds is like ListBookings, but lists the held seats.
 func (c *Client) ListHolds(ctx context.Context, event dems.EventKey, after uint64, limit int) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.ListBookings, Event: event, After: after, Limit: limit, OnlyHeld: true})
 }
 
-// CancelTicket cancels one booked seat. Only a manager cancels one that is checked in.
+// CancelTicket cancels a single booked seat. Only a manager can cancel a ticket that has been checked in.
 func (c *Client) CancelTicket(ctx context.Context, ticket uint64) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.CancelTicket, Party: dems.Party{Ticket: ticket}})
 }
 
-// CheckIn lets the holder of a code in, as it was scanned or typed. Of all scans of one ticket exactly one
-// succeeds. The others get AlreadyCheckedIn, with Error.CheckedIn and Error.By.
+// CheckIn checks in the ticket with the given code, which you can pass exactly as it was scanned or typed. If a ticket
+// is scanned several times, exactly one scan succeeds. The others fail with AlreadyCheckedIn, and have Error.CheckedIn
+// and Error.By set.
 //
-// After an unknown outcome, ask again under Error.Key with Do. A new key would find the ticket checked in.
+// If the outcome is unknown, retry by calling Do with the idempotency key in Error.Key. The first attempt may have
+// succeeded, in which case a retry with a new key would fail with AlreadyCheckedIn.
 func (c *Client) CheckIn(ctx context.Context, event dems.EventKey, code string) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.CheckIn, Event: event, Code: dems.ScannedCode(code)})
 }
 
-// UndoCheckIn makes a ticket valid for the door again.
+// UndoCheckIn undoes a ticket's check-in, so that it can be checked in again.
 func (c *Client) UndoCheckIn(ctx context.Context, event dems.EventKey, ticket uint64) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.UndoCheckIn, Event: event, Party: dems.Party{Ticket: ticket}})
 }

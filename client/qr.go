@@ -9,21 +9,22 @@ import (
 	"dems/internal/qrpicture"
 )
 
-// QRCode is the picture of a ticket's code. It is as secret as the code.
+// QRCode is a ticket code as a QR code. Keep it as secret as the ticket code itself.
 type QRCode struct {
 	Code dems.TicketCode `json:"code"`
-	// Rows is a square that includes the quiet zone. The character 1 is a dark module, and 0 a light one.
+	// Rows contains the rows of the QR code, including the blank border (quiet zone). Each 1 is a dark square (module),
+	// and each 0 is a light one.
 	Rows []string `json:"rows"`
 }
 
-// QRCodeList is the result of QRCodes, in the order of the codes.
+// QRCodeList is the result of QRCodes, in the same order as the ticket codes.
 type QRCodeList struct {
 	Reply
 	QRCodes []QRCode `json:"qrCodes"`
 }
 
-// QRCodes returns the pictures of 1 to dems.MaxSeats codes. It is for customers, shops and managers. It changes
-// nothing, and does not check that the tickets exist.
+// QRCodes generates QR codes for 1 to dems.MaxSeats ticket codes. It requires the customer, shop or manager role. It
+// changes nothing, and doesn't check that the tickets exist.
 func (c *Client) QRCodes(ctx context.Context, codes ...dems.TicketCode) (*QRCodeList, error) {
 	body := map[string][]dems.TicketCode{"codes": codes}
 	list, err := fetch[QRCodeList](ctx, c, &request{
@@ -32,22 +33,23 @@ func (c *Client) QRCodes(ctx context.Context, codes ...dems.TicketCode) (*QRCode
 	return list, explainOlder(err, dems.UpgradeRequired)
 }
 
-// Image returns the picture in black on white, for image/png. A module is a square of scale pixels a side, and
-// at least one.
+// Image returns the QR code as a black-and-white image, which you can encode with image/png. Each module is scale
+// pixels wide and high, with a minimum of one pixel.
 func (q *QRCode) Image(scale int) image.Image { return qrpicture.Rows(q.Rows).Image(scale) }
 
-// SVG returns the picture as an SVG document that looks like Image.
+// SVG returns the same picture as Image, as an SVG document.
 func (q *QRCode) SVG(scale int) string { return qrpicture.Rows(q.Rows).SVG(max(scale, 1)) }
 
 // QRScan is the result of ScanQRCode.
 type QRScan struct {
 	Reply
-	// Text is empty if no QR code was found, or several. It need not be the code of a ticket.
+	// Text is the text in the QR code, which is not necessarily a ticket code. It is empty if the frame contains no QR
+	// code, or more than one.
 	Text string `json:"text"`
 }
 
-// ScanQRCode reads the QR code in a JPEG or PNG file of at most 640 pixels a side and 47 KiB. It is for doors and
-// managers, and checks nobody in.
+// ScanQRCode reads the QR code in frame, which is a JPEG or PNG file of at most 640 pixels per side and 47 KiB. It
+// requires the door or manager role, and doesn't check anyone in.
 func (c *Client) ScanQRCode(ctx context.Context, frame []byte) (*QRScan, error) {
 	body := map[string][]byte{"frame": frame}
 	scan, err := fetch[QRScan](ctx, c, &request{

@@ -10,28 +10,28 @@ import (
 	"dems/cluster"
 )
 
-// Reply is the common part of all answers.
+// Reply contains the fields that all responses have in common.
 type Reply struct {
-	// Sequence is the log index that ordered the request; of a read, an index at which the answer
-	// holds.
+	// Sequence is a write's index in the Raft log. For a read, it is an index at which the response was accurate.
 	Sequence uint64 `json:"-"`
-	// Agreeing of Asked nodes gave this answer.
+	// Agreeing is the number of nodes that returned this result, out of the number in Asked.
 	Agreeing int `json:"-"`
 	Asked    int `json:"-"`
-	// Replayed says that the operation was applied earlier under the same key, with this result.
+	// Replayed reports that this is the stored result of an earlier request with the same idempotency key.
 	Replayed bool `json:"-"`
-	// Key is the idempotency key that was used; "" for reads.
+	// Key is the idempotency key that was used. It is empty for reads.
 	Key string `json:"-"`
-	// Endpoint is the front end that answered.
+	// Endpoint is the front end that responded.
 	Endpoint string `json:"-"`
-	// Body is the answer as it came.
+	// Body is the response body as received.
 	Body []byte `json:"-"`
-	// Unknown has the names and identifiers in Body that this client cannot read. New members are only in Body.
+	// Unknown contains the names and identifiers in Body that this client cannot decode. Fields that it doesn't know at
+	// all appear only in Body.
 	Unknown Unknown `json:"-"`
 }
 
-// Common returns r. Every result embeds a Reply, so functions for all results get it by this
-// method.
+// Common returns r. Every result type embeds Reply, so generic code can use this method to get the Reply from any of
+// them.
 func (r *Reply) Common() *Reply { return r }
 
 // newReply reads the headers of an answer. A header that is absent leaves its field zero.
@@ -54,7 +54,7 @@ func headerNumber(header http.Header, name string) uint64 {
 	return number
 }
 
-// Result is the result of an operation. Which fields of its body are set depends on the operation.
+// Result is the result of an operation. The operation determines which fields of its body are set.
 type Result struct {
 	Reply
 	dems.ResultBody
@@ -64,10 +64,10 @@ type Result struct {
 type RegistryView struct {
 	Reply
 	cluster.Registry
-	Zones []dems.CityZone `json:"-"` // of the cities that have one
+	Zones []dems.CityZone `json:"-"` // for the cities that have a time zone
 }
 
-// ClusterView is the result of ClusterStatus: what the front end knows of the nodes.
+// ClusterView is the result of ClusterStatus. It describes the nodes as seen by one front end.
 type ClusterView struct {
 	Reply
 	cluster.Status
@@ -76,19 +76,19 @@ type ClusterView struct {
 // TroubleView is the result of Trouble.
 type TroubleView struct {
 	Reply
-	Trouble string `json:"trouble"` // one sentence; "" if all is well
+	Trouble string `json:"trouble"` // a one-sentence summary; "" if there are no problems
 }
 
 // Transferred is the result of TransferLeadership.
 type Transferred struct {
 	Reply
-	Leader cluster.NodeID `json:"leader"` // the new one; "" where it is not known yet
+	Leader cluster.NodeID `json:"leader"` // the new leader; "" if it is not known yet
 }
 
 // Replacing is the result of ReplaceNode.
 type Replacing struct {
 	Reply
-	Outcome string         `json:"outcome"` // accepted
+	Outcome string         `json:"outcome"` // always "accepted"
 	Node    cluster.NodeID `json:"node"`
 }
 
@@ -98,28 +98,28 @@ type IncidentList struct {
 	Incidents []cluster.Incident `json:"incidents"`
 }
 
-// Injected is the result of InjectFault: the fault as the node has it.
+// Injected is the result of InjectFault. It describes the fault as the node received it.
 type Injected struct {
 	Reply
-	Outcome string `json:"outcome"` // injected
+	Outcome string `json:"outcome"` // always "injected"
 	cluster.FaultBody
 }
 
 // FaultsEnded is the result of EndFaults.
 type FaultsEnded struct {
 	Reply
-	Outcome string `json:"outcome"` // ended
+	Outcome string `json:"outcome"` // always "ended"
 }
 
 // IdentityView is the result of Identity.
 type IdentityView struct {
 	Reply
-	Authentication string      `json:"authentication"` // token, or off
-	User           dems.UserID `json:"user,omitzero"`  // a customer, manager, shop or door
-	Name           string      `json:"name,omitempty"` // of an auditor or operator
-	Role           string      `json:"role,omitempty"` // "" for nobody
+	Authentication string      `json:"authentication"` // "token" or "off"
+	User           dems.UserID `json:"user,omitzero"`  // set for a customer, manager, shop or door scanner
+	Name           string      `json:"name,omitempty"` // set for an auditor or operator
+	Role           string      `json:"role,omitempty"` // "" if the caller is not identified
 	Expires        time.Time   `json:"expires,omitzero"`
-	PublicEvents   bool        `json:"publicEvents,omitzero"` // without a token: Browse and Types need none
+	PublicEvents   bool        `json:"publicEvents,omitzero"` // Browse and Types work without a token; set only if none was sent
 	SiteName       string      `json:"siteName,omitempty"`
 	HowToBuy       string      `json:"howToBuy,omitempty"`
 }
@@ -127,7 +127,7 @@ type IdentityView struct {
 // Revoked is the result of Revoke.
 type Revoked struct {
 	Reply
-	Outcome string `json:"outcome"` // revoked
+	Outcome string `json:"outcome"` // always "revoked"
 	cluster.Revocation
 }
 
@@ -140,9 +140,9 @@ type RevocationList struct {
 // CityLogPage is the result of CityLog.
 type CityLogPage struct {
 	Reply
-	First   uint64   // number of the first record, counted from 0
-	Total   uint64   // how many records the log has
-	Records [][]byte // a JSON object each
+	First   uint64   // the number of the first record, counting from 0
+	Total   uint64   // the total number of records in the log
+	Records [][]byte // one JSON object per record
 }
 
 func isReplayed(header http.Header) bool {

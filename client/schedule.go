@@ -10,18 +10,20 @@ import (
 	"dems"
 )
 
-// SchedulePage is the result of BrowseSchedule: all that a customer has of some events.
+// SchedulePage is the result of BrowseSchedule. It contains everything that a customer has booked, held or is waiting
+// for at the events on the page.
 type SchedulePage struct {
 	Reply
 	Customer dems.UserID        `json:"customerID"`
 	Bookings []dems.BookingBody `json:"bookings"`
 	Holds    []dems.HoldBody    `json:"holds"`
 	Waits    []dems.WaitBody    `json:"waits"`
-	Next     string             `json:"next,omitzero"` // after for the next page; "" on the last page
+	Next     string             `json:"next,omitzero"` // the after value for the next page; "" on the last page
 }
 
-// BrowseSchedule is GetBookingSchedule for at most limit events. The first page is that after "", and the next one
-// that after Next. A limit of 0 is the default. Front ends before 0.4.0 refuse it as malformed_request.
+// BrowseSchedule is like GetBookingSchedule, but returns a page of at most limit events. For the first page, pass "" as
+// after, and for later pages, pass the previous page's Next. A limit of 0 selects the default page size. Front ends
+// older than 0.4.0 reject the request with MalformedRequest.
 func (c *Client) BrowseSchedule(
 	ctx context.Context, customer dems.UserID, after string, limit int,
 ) (*SchedulePage, error) {

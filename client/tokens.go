@@ -17,10 +17,10 @@ import (
 // half of it is over.
 const signedLifetime = time.Hour
 
-// TokensFromEnvironment returns a Config.Token, or nil if the environment has none: DEMS_TOKEN is a
-// token, DEMS_TOKEN_FILE a file with one, which may change, and DEMS_KEY a file for SignedTokens.
-// A token may have quotes around it and "Bearer" before it.
-// The environment is read through getenv, for example os.Getenv.
+// TokensFromEnvironment returns a function for Config.Token based on environment variables, or nil if none of them is
+// set. DEMS_TOKEN contains a token. DEMS_TOKEN_FILE is the path of a file with a token, whose contents can change over
+// time. DEMS_KEY is the path of a token-signing key for SignedTokens. A token can be surrounded by quotes, and can
+// start with "Bearer". The variables are read with getenv, which is usually os.Getenv.
 func TokensFromEnvironment(getenv func(string) string) (func(dems.UserID) (string, error), error) {
 	token := input.Variable(getenv, "DEMS_TOKEN")
 	file := input.Setting(input.Variable(getenv, "DEMS_TOKEN_FILE"))
@@ -69,9 +69,9 @@ func parseToken(source, text string) (string, error) {
 	return token, nil
 }
 
-// SignedTokens returns a Config.Token that signs tokens for everybody, with a key that demsd pki
-// made. For the zero user it signs for the named operator, or for the operator demsctl if the name
-// is not valid.
+// SignedTokens returns a function for Config.Token that signs a token for any user. The key parameter is the path of a
+// token-signing key created by demsd pki. For the zero user, the function signs an operator's token with the name in
+// operator, or with the name demsctl if that name is not valid.
 func SignedTokens(key, operator string) (func(dems.UserID) (string, error), error) {
 	signer, err := access.LoadSigner(key)
 	if err != nil {

@@ -20,12 +20,13 @@ import (
 	"dems/cluster"
 )
 
-// Unknown has what a newer cluster has sent and the types of this version cannot hold, such as a new outcome
-// or a new form of identifier. The field for such a value is zero. A key is a JSON Pointer, as in
-// /effects/0/reason. A value is the text of a string, or else JSON. The map is nil if all is known.
+// Unknown contains values from a newer cluster that this version's types cannot represent, such as a new outcome or a
+// new form of identifier. The corresponding fields are left zero. Each key is a JSON Pointer, such as
+// /effects/0/reason. Each value is the string itself if the JSON value is a string, and its JSON text otherwise. The
+// map is nil if there are no unknown values.
 type Unknown map[string]string
 
-// Text returns the text at a pointer, or that of the field if its value is known.
+// Text returns the unknown value at pointer if there is one, and field.String() otherwise.
 func (u Unknown) Text(pointer string, field fmt.Stringer) string {
 	return cmp.Or(u[pointer], field.String())
 }

@@ -29,11 +29,12 @@ const (
 	statusNoResponse = "no response" // none came; the code says whether it may have been applied
 )
 
-// UserLog is a folder with a text file for each user, TORM2345.log, that contains the user's
-// requests and their responses. Each operation adds two JSON lines with the same id: one before it
-// is sent, with the status "sent", and one with its outcome. If a client is killed in between, the
-// second line is missing. Lines are appended whole, so that any number of clients may share a
-// folder. It has no code of a ticket. It is safe for concurrent use.
+// UserLog records each user's requests and responses in a directory, with one text file per user, such as TORM2345.log.
+// Each operation adds two JSON lines with the same id. The first is written before the request is sent, and has the
+// status "sent". The second contains the outcome, and is missing if the client was killed in between.
+//
+// Lines are always appended whole, so any number of clients can share a directory. Ticket codes are never logged. A
+// UserLog is safe for concurrent use.
 type UserLog struct {
 	folder string
 	now    func() time.Time
@@ -47,8 +48,8 @@ func notRecorded(path string, err error) error {
 	return fmt.Errorf("cannot write the user log %s: %w; choose a writable directory", path, err)
 }
 
-// OpenUserLog returns the user log in a folder, which it makes where it is missing, for its owner
-// alone.
+// OpenUserLog returns a UserLog that writes to the given directory. If the directory doesn't exist, it is created with
+// access for its owner only.
 func OpenUserLog(folder string) (*UserLog, error) {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return nil, notRecorded(folder, err)
@@ -56,9 +57,9 @@ func OpenUserLog(folder string) (*UserLog, error) {
 	return &UserLog{folder: folder, now: time.Now}, nil
 }
 
-// DefaultLogFolder returns the folder of user logs where none was named: $DEMS_LOG_DIR, else
-// $XDG_STATE_HOME/dems/logs, else ~/.local/state/dems/logs. The environment is read through getenv,
-// for example os.Getenv.
+// DefaultLogFolder returns the default directory for user logs. It is $DEMS_LOG_DIR if that is set, otherwise
+// $XDG_STATE_HOME/dems/logs, and otherwise ~/.local/state/dems/logs. The variables are read with getenv, which is
+// usually os.Getenv.
 func DefaultLogFolder(getenv func(string) string) (string, error) {
 	if folder := getenv("DEMS_LOG_DIR"); folder != "" {
 		return folder, nil
@@ -75,9 +76,9 @@ func DefaultLogFolder(getenv func(string) string) (string, error) {
 	return filepath.Join(home, ".local", "state", "dems", "logs"), nil
 }
 
-// Path returns the file of a user: TORM2345.log, or TORC-48213.log for the own ID TORC:48213. Some file
-// systems ignore letter case or refuse characters. So the name in an own ID has _a for A and so on, _1 for a
-// colon, _2 for a bar and __ for an underscore.
+// Path returns the path of a user's log file, such as TORM2345.log, or TORC-48213.log for the custom ID TORC:48213.
+// Some file systems are case-insensitive or forbid certain characters, so the name in a custom ID is escaped. An
+// uppercase letter such as A becomes _a, a colon becomes _1, a vertical bar becomes _2, and an underscore becomes __.
 func (l *UserLog) Path(user dems.UserID) string {
 	return filepath.Join(l.folder, fileName(user)+".log")
 }

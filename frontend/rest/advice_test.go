@@ -79,9 +79,9 @@ func TestAReplayedRefusalQuotesNothingOfTheCurrentState(t *testing.T) {
 
 	for _, c := range []struct{ changed, before, after, request, body, first, stale string }{
 		{event, `{"seatsPerCustomer":1}`, `{"seatsPerCustomer":4}`, bookings, seminar + `,"seats":2}`, "at most 1 seat", "at most"},
-		{event, `{"categories":{"box":2}}`, `{"categories":{"yard":2}}`, bookings, seminar + "}", "choose from box", "yard"},
+		{event, `{"categories":{"box":2}}`, `{"categories":{"yard":2}}`, bookings, seminar + "}", "Choose from box", "yard"},
 		{event, `{"opens":"2098-01-01T00:00:00Z"}`, `{"opens":"2099-01-01T00:00:00Z"}`, bookings, seminar + "}", "2098", "2099-01"},
-		{settings, `{"monthlyLimit":0}`, `{"monthlyLimit":5}`, bookings, seminar + "}", "limit is 0", "at most"},
+		{settings, `{"monthlyLimit":0}`, `{"monthlyLimit":5}`, bookings, seminar + "}", "limit is 0", "no more than"},
 	} {
 		t.Run(c.first, func(t *testing.T) {
 			s := newSite(t, 7)

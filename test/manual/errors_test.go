@@ -19,11 +19,12 @@ func writeErrors(t *testing.T, d *document) {
 	})
 
 	d.paragraph("# Error codes")
-	d.paragraph("An error is a [problem document](../coding/rest.md#errors). Decide by its `code`; its `detail` is for people,",
-		"and often more specific than the advice below. [Retries and keys](../coding/retries.md) says which errors",
-		"to retry. [demsctl](demsctl.md) has the exit statuses.")
+	d.paragraph("The API returns each error as a [problem document](../coding/rest.md#errors). Use its `code` to decide how to handle it.",
+		"Its `detail` is a human-readable message, which is often more specific than the default message below.",
+		"To find out which errors to retry, see [Retries and idempotency keys](../coding/retries.md).",
+		"For the exit statuses of the command-line client, see [demsctl](demsctl.md).")
 
-	d.table("status", "code", "title", "advice")
+	d.table("Status", "Code", "Title", "Default message")
 	for _, c := range codes {
 		if statuses[c.String()] == "" {
 			t.Errorf("openapi.json has no response with the code %s", c)
@@ -32,7 +33,7 @@ func writeErrors(t *testing.T, d *document) {
 		advice := c.Advice()
 		if c == dems.Unauthenticated {
 			// The domain's sentence is for front ends without authentication only.
-			advice = "Send a valid token in the header Authorization; where authentication is off, the header Dems-User."
+			advice = "Send a valid token in the Authorization header. If authentication is off, send the Dems-User header instead."
 		}
 		d.row(statuses[c.String()], code(c.String()), c.Title(), advice)
 	}

@@ -26,8 +26,8 @@ func writeMetrics(t *testing.T, d *document) {
 	}
 
 	d.paragraph("# Metrics")
-	d.paragraph("[Monitoring](../operating/monitoring.md) shows how to scrape them and what to alert on.",
-		"Servers also have the usual `go_` and `process_` metrics.")
+	d.paragraph("This page lists the Prometheus metrics that DEMS exposes. To find out how to scrape them and what to alert on, see",
+		"[Monitoring](../operating/monitoring.md). Front ends and nodes also expose the standard `go_` and `process_` metrics.")
 	d.paragraph("## Front end")
 	writeScrape(d, s.file("frontend"))
 	d.paragraph("## Node")
@@ -47,7 +47,7 @@ func writeMetrics(t *testing.T, d *document) {
 }
 
 func writeScrape(d *document, scrape string) {
-	d.table("metric", "type", "labels", "meaning")
+	d.table("Metric", "Type", "Labels", "Meaning")
 	for _, match := range metricHead.FindAllStringSubmatch(scrape, -1) {
 		name, help, kind, sample := match[1], match[2], match[3], match[4]
 

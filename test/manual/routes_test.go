@@ -25,17 +25,19 @@ var generalErrors = []string{
 func writeRoutes(t *testing.T, d *document) {
 	a := readAPI(t)
 	d.paragraph("# Routes")
-	d.paragraph("[REST](../coding/rest.md) is the introduction. Every front end serves this page's source at `/openapi.json`.")
+	d.paragraph("This page lists every route in the REST API. For an introduction, see the [REST guide](../coding/rest.md).",
+		"The page is generated from the OpenAPI document, which every front end serves at `/openapi.json`.")
 
-	d.table("route", "purpose", "roles")
+	d.table("Route", "Purpose", "Roles")
 	for _, r := range a.routes() {
 		d.row(linkTo(r.title), r.Summary, r.roles())
 	}
 	d.paragraph(a.Info.Description)
 
 	d.paragraph("## Shared errors")
-	d.paragraph("These [errors](errors.md) concern the form of a request, its caller or the cluster: "+code(generalErrors...)+".",
-		"Each route below lists only its other errors. `/openapi.json` has its whole list.")
+	d.paragraph("The following [errors](errors.md) relate to the request's format, the caller or the cluster, rather than to a specific route:",
+		code(generalErrors...)+".",
+		"They aren't repeated for each route below. For a route's complete list of errors, see `/openapi.json`.")
 
 	var uses []use
 	for _, r := range a.routes() {
@@ -48,7 +50,7 @@ func writeRoutes(t *testing.T, d *document) {
 	}
 
 	d.paragraph("## Response headers")
-	d.table("header", "meaning")
+	d.table("Header", "Meaning")
 	for _, name := range sortedKeys(a.Components.Headers) {
 		d.row(code(name), a.Components.Headers[name].Description)
 	}
@@ -187,10 +189,10 @@ func (r route) roles() string {
 	// OpenAPI cannot express this restriction.
 	op, isOperation := dems.ParseOp(r.OperationID)
 	if op.Describe().Permission == dems.DoorOfCity {
-		return "door or manager of its city"
+		return "door or manager in the event's city"
 	}
 	if isOperation && op.ForOwnCity() {
-		return "manager of its city"
+		return "manager in the same city"
 	}
 
 	var roles []string

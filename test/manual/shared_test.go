@@ -39,7 +39,8 @@ func (s shared) heading() string { return "Shared " + s.noun + "s" }
 
 func (s shared) writeDefinitions(d *document) {
 	d.paragraph("## " + s.heading())
-	d.table(s.noun, "value", "meaning")
+	d.paragraph("These " + s.noun + "s have the same meaning in several places, so they are described only once.")
+	d.table("Name", "Value", "Meaning")
 	for _, name := range sortedKeys(s.byName) {
 		d.row(code(name), s.byName[name].value, s.byName[name].meaning)
 	}
@@ -72,7 +73,7 @@ func (s shared) writeUses(d *document, uses []use) {
 	}
 
 	if len(own) > 0 {
-		d.table(s.noun, "value", "meaning")
+		d.table("Name", "Value", "Meaning")
 	}
 	for _, u := range own {
 		if u.optional {
