@@ -146,7 +146,7 @@ func TestPartiesAndCategories(t *testing.T) {
 		"Held: seminar/TOR:gala for TORC:2 until TIME, 1 seat in stalls\n")
 	h.do(cli.ExitDone, "--user TORC:3 waitlist join seminar/TOR:gala --seats 3 --category stalls")
 	wantText(t, h.do(cli.ExitDone, "waitlist list seminar/TOR:gala"), "1  TORC:3  3 seats in stalls\n")
-	wantText(t, h.do(cli.ExitRefused, "--user TORC:4 book seminar/TOR:gala"), "choose from box, stalls")
+	wantText(t, h.do(cli.ExitRefused, "--user TORC:4 book seminar/TOR:gala"), "Choose from box, stalls")
 	wantText(t, h.do(cli.ExitUsage, "--user TORC:4 book seminar/TOR:gala --seats 0"), "from 1 to 100")
 
 	wantText(t, h.do(cli.ExitDone, "event show seminar/TOR:gala"), "booked 0, held 1, available 2\n")

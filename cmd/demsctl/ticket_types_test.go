@@ -50,7 +50,7 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 
 	const put = "order put a --customer TORC0001 " + pan + "/" + panCategory
 	b := newPan(t)
-	b.says(cli.ExitRefused, put+"=2 --ticket-types Adult,Dog", "", "unknown_ticket_type", `choose from ["Adult","Child",`)
+	b.says(cli.ExitRefused, put+"=2 --ticket-types Adult,Dog", "", "unknown_ticket_type", `Choose from ["Adult","Child",`)
 	b.says(cli.ExitUsage, put+"=3 --ticket-types Adult,Child", "", "2 types for 3 seats")
 	b.says(cli.ExitDone, put+"=3 --ticket-types Adult,Adult,Child --hold-seconds 60", "", "3 seats in Stalls", "types Adult, Adult, Child")
 	b.says(cli.ExitDone, "event bookings --held "+pan, "", "Child, Stalls, place /C/3")

@@ -37,7 +37,7 @@ func TestRefusalsNameWhatWouldHaveWorked(t *testing.T) {
 	ann := s.as("TORC:ann")
 
 	ann.expectAdvice(5, "stalls", "at most 4 seats at this event")
-	ann.expectAdvice(1, "gallery", "no category gallery; choose from box, stalls.")
+	ann.expectAdvice(1, "gallery", "no category gallery. Choose from box, stalls.")
 	ann.expectAdvice(1, "", "needs a category. Choose from box, stalls.")
 	ann.expect(409, annBookings, `{"eventType":"seminar","eventID":"TORA100531","category":"box"}`, "has no categories")
 
