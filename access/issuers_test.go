@@ -91,10 +91,10 @@ func TestIdentityProvider(t *testing.T) {
 			claims map[string]any
 			detail string
 		}{
-			{map[string]any{"sub": "TORM2345"}, "claim dems_user"},
-			{map[string]any{"dems_user": "TORM2345\u200b"}, "claim dems_user"},
-			{map[string]any{"dems_user": "\u00a0TORM2345"}, "claim dems_user"},
-			{map[string]any{"sub": "alice", "role": "operator"}, "claim dems_user"},
+			{map[string]any{"sub": "TORM2345"}, "dems_user claim"},
+			{map[string]any{"dems_user": "TORM2345\u200b"}, "dems_user claim"},
+			{map[string]any{"dems_user": "\u00a0TORM2345"}, "dems_user claim"},
+			{map[string]any{"sub": "alice", "role": "operator"}, "dems_user claim"},
 			{map[string]any{"dems_user": "TORM2345", "aud": []string{"account"}}, "not valid for this cluster"},
 			{map[string]any{"dems_user": "TORM2345", "iss": issuerURL + "/"}, "not valid for this cluster"},
 			{map[string]any{"sub": "TORM2345", "iss": ""}, "not valid for this cluster"},

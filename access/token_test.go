@@ -253,7 +253,7 @@ func TestForgeries(t *testing.T) {
 		"ten years":                 {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": now, "exp": now + 10*365*24*3600}), "iat and exp"},
 		"an end out of range":       {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": now, "exp": 1e300}), "iat and exp"},
 		"expired":                   {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": 1.7e9, "exp": 1.7e9 + 60}), "expired at 2023-11-14T22:14:20Z"},
-		"from the future":           {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": 4e9, "exp": 4e9 + 60}), "valid from 2096-10-02T07:06:40Z"},
+		"from the future":           {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": 4e9, "exp": 4e9 + 60}), "not valid until 2096-10-02T07:06:40Z"},
 		"not yet":                   {a.signClaims(t, map[string]any{"sub": "TORM2345", "iat": now, "nbf": now + 600, "exp": now + 900}), "not valid until"},
 		"no user":                   {a.signClaims(t, map[string]any{"sub": "alice", "iat": now, "exp": now + 60}), "sub claim does not contain a user ID"},
 		"an unknown role":           {a.signClaims(t, map[string]any{"sub": "alice", "role": "root", "iat": now, "exp": now + 60}), "role and sub"},

@@ -101,7 +101,7 @@ func TestWrongDetailsAreNotSent(t *testing.T) {
 	event := eventKey(t, dems.Seminar, "TORM100519")
 
 	for want, command := range map[string]dems.Command{
-		"venue is text":                 {Op: dems.AddEvent, Event: event, Patch: dems.NewPatch(dems.Details{Venue: "a\nb"})},
+		"venue must be text":            {Op: dems.AddEvent, Event: event, Patch: dems.NewPatch(dems.Details{Venue: "a\nb"})},
 		"its operation does not accept": {Op: dems.GetEvent, Event: event, If: dems.Precondition{Absent: true}},
 	} {
 		_, err := s.Do(t.Context(), command)

@@ -72,7 +72,7 @@ func TestMalformedOrdersAreExplained(t *testing.T) {
 		{put("o", dems.MaxShopHoldSeconds+1, good), "1209600 for shops and managers. To book the order, omit it."},
 		{put("o", 0), wrongList},
 		{put("o", 0, good, dems.Item{Event: gala, Seats: 41, Category: "a"}), wrongList},
-		{put("o", 0, good, good), "category once. (items[1])"},
+		{put("o", 0, good, good), "category can appear only once. (items[1])"},
 		{put("o", 0, good, dems.Item{Event: gala, Category: "a"}), "from 1 to 100. (items[1])"},
 		{put("o", 0, dems.Item{Event: gala, Seats: 1, Category: `"`}), "a-z 0-9 . _ - (items[0])"},
 		{put("o", 0, good, dems.Item{Seats: 1}), dems.InvalidEventID.Advice() + " (items[1])"},

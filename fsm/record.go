@@ -10,20 +10,16 @@ import (
 // result.Sequence. Parameters that are not well-formed, which only a refusal for the syntax can
 // have, are left out.
 func AppendRecord(dst []byte, command *dems.Command, result *dems.Result) []byte {
-	if isRejectedLevel1Read(command, result.Code) {
+	if hasLevel1Sentence(command, result.Code) {
 		return cluster.AppendWordedRecord(dst, command, result, appendLevel1Text)
 	}
 	return cluster.AppendOperationRecord(dst, command, result)
 }
 
-// isRejectedLevel1Read reports whether a city log of level 1 can have the record of this rejected read. No digest
-// covers reads, but they share that file with the writes, so they keep the same sentences.
-func isRejectedLevel1Read(command *dems.Command, code dems.Code) bool {
-	switch code {
-	case dems.ForbiddenRole, dems.ForbiddenCity, dems.ForbiddenCustomer, dems.EventNotFound, dems.NotBooked, dems.AmbiguousEventType:
-		return !command.Op.Mutates() && command.Level() == 1
-	}
-	return false
+// hasLevel1Sentence reports whether a cluster at level 1 can reject the command with this code. The logs of
+// that level keep their released wording, and a record of a read does not know the level of its cluster.
+func hasLevel1Sentence(command *dems.Command, code dems.Code) bool {
+	return int(code) < len(level1Advice) && level1Advice[code] != "" && command.Level() == 1
 }
 
 // RecordCities appends the cities whose logs have a record of a command: the user's and those of

@@ -70,7 +70,7 @@ func checkRecord(t *testing.T, read map[string]any, command *dems.Command, resul
 		"time": command.Time.Format("2006-01-02T15:04:05.000Z"), "seq": float64(result.Sequence), "op": command.Op.String(),
 	}
 	response := map[string]any{"text": result.Text(command)}
-	if isRejectedLevel1Read(command, result.Code) { // test/frozen has the lines that the first release wrote for these
+	if hasLevel1Sentence(command, result.Code) { // test/frozen has the lines that the first release wrote for these
 		response["text"] = level1Advice[result.Code]
 	}
 	want["status"], want["response"] = "completed", response
@@ -177,7 +177,7 @@ func TestRecordOfMalformedCommand(t *testing.T) {
 		Event: dems.EventKey{Type: 9, ID: dems.EventID{Slot: 200}}, Bookings: 77}
 	line := AppendRecord(nil, &bad, &dems.Result{Code: dems.MalformedRequest, Sequence: 5})
 	want := `{"time":"0001-01-01T00:00:00.000Z","seq":5,"op":"unknown","customerID":"TORC0001","status":"failed",` +
-		`"response":{"code":"malformed_request","text":"The request is malformed. Correct it and send it again."}}`
+		`"response":{"code":"malformed_request","text":"The request could not be read; correct it and send it again."}}`
 	if got := strings.Replace(string(line), `"for":"TORC0001",`, "", 1); got != want+"\n" {
 		t.Errorf("%s", got)
 	}

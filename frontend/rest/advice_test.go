@@ -116,7 +116,7 @@ func TestRefusalsNameSettingsTypesAndPlans(t *testing.T) {
 	s.expect(409, "POST /v1/customers/TORC0001/waits", seminar+`,"seats":3}`, "waiting list for at most 2 seats")
 	s.expect(200, "PUT /v1/settings", `{"monthlyLimit":1,"closeWhenOver":true}`)
 	s.take("bookings", "MTLC0002", "play/TORM100599")
-	s.expect(409, "POST /v1/customers/MTLC0002/bookings", seminar+"}", "at most 1 event a month")
+	s.expect(409, "POST /v1/customers/MTLC0002/bookings", seminar+"}", "no more than 1 event a month")
 	s.as("TORC:ann").expect(409, annBookings, `{"eventType":"seminar","eventID":"TORM100519"}`, "last day was 2019-05-10")
 
 	s.take("bookings", "MTLC0003", "seminar/TORM100599")

@@ -323,7 +323,7 @@ func TestInjectFault(t *testing.T) {
 		{`{"node":"n2","kind":"partition","lastsMilliseconds":1,"direction":"in"}`, injection{}, "The direction is"},
 		{`{"node":"n2","kind":"latency"}`, injection{}, "needs milliseconds"},
 		{`{"node":"n2","kind":"latency","milliseconds":50,"jitterMilliseconds":9951}`, injection{}, "at most 10000"},
-		{`{"node":"n2","kind":"latency","milliseconds":50,"jitterMilliseconds":-1}`, injection{}, "whole JSON number that is not too large"},
+		{`{"node":"n2","kind":"latency","milliseconds":50,"jitterMilliseconds":-1}`, injection{}, "whole and not too large"},
 		{`{"node":"n2","kind":"latency","milliseconds":50,"requests":3}`, injection{}, "not after a number of requests"},
 		{`{"node":"n2","kind":"mute","peers":["n1"]}`, injection{}, "Only partition and latency"},
 		{`{"node":"n1","kind":"slow"}`, injection{}, "needs milliseconds"},

@@ -137,7 +137,7 @@ func wanted(field reflect.Type) string {
 	case reflect.Slice:
 		return "a JSON array of strings"
 	}
-	return "a whole JSON number that is not too large"
+	return "a JSON number that is whole and not too large"
 }
 
 // decodeQuery reads the query of a URL. It accepts the named parameters only, and each at most

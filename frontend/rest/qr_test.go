@@ -62,11 +62,11 @@ func TestOnlyCodesOfTicketsAreDrawn(t *testing.T) {
 	expectStatus(t, h, askForQRCodes(slices.Repeat([]string{qrExample}, dems.MaxSeats)...), 200)
 
 	for want, codes := range map[string][]string{
-		"It has 0.":          nil,
-		"It has 101.":        slices.Repeat([]string{qrExample}, dems.MaxSeats+1),
-		"Element 0 of codes": {"https://example.org/" + qrExample},
-		"Element 1 of codes": {qrExample, qrExample + "A"},
-		"Element 2 of codes": {qrExample, qrExample, strings.Repeat("A", 26)},
+		"it contains 0.":   nil,
+		"it contains 101.": slices.Repeat([]string{qrExample}, dems.MaxSeats+1),
+		"codes[0] is not":  {"https://example.org/" + qrExample},
+		"codes[1] is not":  {qrExample, qrExample + "A"},
+		"codes[2] is not":  {qrExample, qrExample, strings.Repeat("A", 26)},
 	} {
 		response, body := send(t, h, askForQRCodes(codes...))
 		if response.StatusCode != 400 || !strings.Contains(body, want) || strings.Contains(body, qrExample) {

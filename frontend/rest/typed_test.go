@@ -133,7 +133,7 @@ func TestRefusalsNameTheCause(t *testing.T) {
 		{get("/v1/events/"), dems.NotFound, `trailing slash. Use \"/v1/events\"`},
 		{get("/v1/customers/MTLC0001/swaps/"), dems.NotFound, "trailing slash"},
 		{get("/v1/customers//bookings"), dems.NotFound, "two slashes"},
-		{get("/events"), dems.NotFound, `ask for \"/v1/events\"`},
+		{get("/events"), dems.NotFound, `Use \"/v1/events\"`},
 		{get("/v1/Events"), dems.NotFound, "lowercase"},
 		{get("/v1/nothing/"), dems.NotFound, dems.NotFound.Advice()},
 		{get("/v1/events?from=01/05/2030"), dems.MalformedRequest, "such as 2019-05-01"},

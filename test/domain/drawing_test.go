@@ -30,7 +30,7 @@ func TestMistakesOfADrawingAreNamed(t *testing.T) {
 		{`[]`, "one position for each seat"},
 		{with(`"svg":""`), `unknown field at "/svg"`},
 		{with(`"categories":{"stalls":{"color":"url(#a)"}}`), `Category "stalls" of the drawing: a colour`},
-		{shapes(1, `{"kind":"image"}`), "Shape 1 of the drawing: kind is"},
+		{shapes(1, `{"kind":"image"}`), "Shape 1 of the drawing: kind must be"},
 		{shapes(1, `{"kind":"ellipse","width":5}`), "a width and a height"},
 		{shapes(1, `{"kind":"text","height":5,"text":"a\nb"}`), "without line breaks"},
 		{shapes(dems.MaxShapes+1, `{}`), "at most 1000 shapes"},

@@ -105,7 +105,7 @@ func TestGenerate(t *testing.T) {
 func TestALaterFieldIsDescribedByItsRow(t *testing.T) {
 	f := &field.Field{Name: "host", Kind: field.Text, Max: 80, Feature: feature.MoreDetails, Help: "its host's `name`"}
 
-	const want = `{"maxLength": 80, "description": "Its host's name. No control characters."}`
+	const want = `{"maxLength": 80, "description": "Its host's name. Control characters are not allowed."}`
 	if got := oneLine(requestField(f)); got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
