@@ -172,7 +172,7 @@ class Frame {
   /** @param {Failure} failure */
   #reject(failure) {
     if (!this.session.credentials.areEmpty) {
-      const expired = 'Your sign-in has expired, or was declared void. Sign in again.';
+      const expired = 'Your session has expired or been revoked. Please sign in again.';
       const {role, credentials} = this.session;
       enter(new Credentials(), role || credentials.wereKept ? expired : failure.message);
     }
@@ -206,7 +206,7 @@ class Frame {
   #header() {
     const {user, role, identity, isStranger, siteName} = this.session;
     const nodes = this.#staffViews?.cluster.columns() ?? [];
-    const nobody = html`<b>${isStranger ? 'Sign in' : 'Who are you?'}</b>`;
+    const nobody = html`<b>${isStranger ? 'Sign in' : 'Choose a role'}</b>`;
     const current = (/** @type {string} */ name) => this.views[name] === this.shown && html`aria-current="page"`;
     return html`
       ${siteName ? html`<a class="brand venue" href="#${this.#home()}"><bdi>${siteName}</bdi></a>` : html`

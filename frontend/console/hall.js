@@ -26,19 +26,19 @@ const expiryLag = pollInterval + 2000;
 
 const defaultWords = {
   ...hallWords,
-  pick: 'Pick your places on the map.',
-  loading: 'Loading the hall.',
-  noEvent: 'There is no such event.',
+  pick: 'Select your seats on the map.',
+  loading: 'Loading the seat map…',
+  noEvent: 'Event not found.',
   noPlaces: 'This event has no numbered seats.',
   notOpen: 'Sales open on {time}.',
   closed: 'Sales are closed.',
   soldOut: 'This event is sold out.',
   noMore: 'No more seats are on sale in: {categories}.',
   noMoreAtAll: 'No more seats are on sale.',
-  otherEvent: 'This is another event, so pick your places again.',
-  down: 'The box office does not answer. Trying again.',
-  notPublic: 'This hall is not public. Start the front end with --public-events.',
-  notAllowed: 'This page may not show the hall. Start the front end with --cors-origins {origin}.',
+  otherEvent: 'The event has changed, so please select your seats again.',
+  down: 'The booking system is not responding. Retrying…',
+  notPublic: 'This seat map is not public. Start the front end with --public-events.',
+  notAllowed: 'This site is not allowed to show the seat map. Start the front end with --cors-origins {origin}.',
 };
 
 // A shop's content security policy may forbid foreign style sheets, but not one that a script constructs.
@@ -101,7 +101,7 @@ class HallElement extends HTMLElement {
 
   set items(items) {
     if (items && !Array.isArray(items)) {
-      throw new TypeError('The items of <dems-hall> are an array, as those of an order.');
+      throw new TypeError('The items property of <dems-hall> must be an array of order items.');
     }
 
     // JSON also copies a framework's proxies. A booked item has tickets, which no request takes.
@@ -259,7 +259,7 @@ class HallElement extends HTMLElement {
     try {
       return JSON.parse(this.getAttribute(name) || 'null');
     } catch (error) {
-      console.warn(`The attribute ${name} of <dems-hall> is ignored, because it is not JSON.`, error);
+      console.warn(`The ${name} attribute of <dems-hall> was ignored, because it is not valid JSON.`, error);
       return null;
     }
   }

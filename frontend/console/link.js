@@ -67,7 +67,9 @@ export class LinkView {
       <div class="ways">
         <div>
           ${loaded(identity, 'the console', () => loaded(this.identity, 'the link', (named) => this.#offer(named)))}
-          <p data-key="decline"><button data-do="decline">${user ? `Stay ${user}` : 'Go on without it'}</button></p>
+          <p data-key="decline">
+            <button data-do="decline">${user ? `Stay signed in as ${user}` : 'Continue without signing in'}</button>
+          </p>
         </div>
       </div>`;
   }
@@ -75,9 +77,10 @@ export class LinkView {
   /** @param {import('./common/types.js').Identity | {refusal: string}} named */
   #offer(named) {
     if ('refusal' in named || !named.role) {
-      const text = 'refusal' in named ? 'It is incomplete, too old or void. Ask for a new one.' : 'None is needed.';
+      const text = 'refusal' in named ? 'It is incomplete, has expired or has been revoked. ' +
+        'Ask for a new one.' : 'You do not need a sign-in link for this site.';
       return html`
-        ${note({key: 'link', title: 'This link signs nobody in.', text, refused: true})}
+        ${note({key: 'link', title: 'This sign-in link cannot be used.', text, refused: true})}
         ${'refusal' in named && html`<details><summary>For staff</summary><p>${named.refusal}</p></details>`}`;
     }
 
@@ -86,10 +89,10 @@ export class LinkView {
     const replaces = user !== '' && user !== name;
     return html`
       <form class="opts" data-submit="accept" data-key="offer" data-user="${name}">
-        <h2>This link signs in ${name}, ${/^[ao]/.test(named.role) ? 'an' : 'a'} ${named.role}.</h2>
+        <h2>This link signs you in as ${name}, with the ${named.role} role.</h2>
         ${named.expires && html`
-          <p class="soft">It is good until ${new Date(named.expires).toLocaleString('en-GB')}.</p>`}
-        ${replaces && html`<p><b>You are ${user} now, and would be signed out.</b></p>`}
+          <p class="soft">It is valid until ${new Date(named.expires).toLocaleString('en-GB')}.</p>`}
+        ${replaces && html`<p><b>This will sign you out as ${user}.</b></p>`}
         ${(replaces || !this.session.credentials.stays) && stayField}
         <p><button class="main" ${!replaces && html`autofocus`}>Sign in as ${name}</button></p>
       </form>`;

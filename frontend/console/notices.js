@@ -29,7 +29,8 @@ export class Notices {
     const end = this.#endOfSignIn()?.toLocaleString('en-GB', {dateStyle: 'full', timeStyle: 'short'});
     return html`
       ${trouble && note({key: 'trouble', title: trouble, text: '', refused: true})}
-      ${end && note({key: 'sign-in', title: `Your sign-in ends on ${end}.`, text: 'Ask for a new link before then.'})}`;
+      ${end && note({key: 'sign-in', title: `Your sign-in expires on ${end}.`, text:
+        'Ask for a new sign-in link before then.'})}`;
   }
 
   /** @returns {Date | undefined} when a sign-in ends that the user cannot renew, if that is within a week */

@@ -16,7 +16,7 @@ export const stayField = html`
   <label class="row tick"><input type="checkbox" name="stay">Stay signed in on this device</label>`;
 
 export class WhoView {
-  title = 'Who are you?';
+  title = 'Choose a role';
   /** @type {Record<string, string>} */
   chosen = {role: 'C', city: ''};
 
@@ -78,7 +78,7 @@ export class WhoView {
     if (/^[!-~]+$/.test(token)) {
       this.enter(new Credentials(bearer(token), undefined, stays));
     } else {
-      this.enter(new Credentials(), 'A token consists of ASCII letters, digits and punctuation. Copy it again.');
+      this.enter(new Credentials(), 'That token contains invalid characters. Copy it again.');
     }
   }
 
@@ -88,14 +88,15 @@ export class WhoView {
 
   #pick() {
     const {cities, registry, hasCatalogue} = this.session;
-    const roles = {C: 'Book events', M: 'Manage a city', ...(hasCatalogue && {D: 'Be a door', S: 'Be a shop'})};
+    const laterRoles = {D: 'Scan tickets', S: 'Act as an online shop'};
+    const roles = {C: 'Book events', M: 'Manage a city', ...(hasCatalogue && laterRoles)};
     const sampleName = sampleNames[this.chosen.role];
-    const label = sampleName ? 'with the name' : `with the number${hasCatalogue ? ', or the name' : ''}`;
+    const label = sampleName ? 'with the name' : `with the number${hasCatalogue ? ' or name' : ''}`;
     const city = this.chosen.city || (Object.keys(cities).at(-1) ?? '');
     return loaded(registry, 'the cities', () => html`
       <form data-submit="pick" data-key="pick">
-        <h2>Pick somebody</h2>
-        <p class="soft">This cluster runs for development and believes you.</p>
+        <h2>Try the console</h2>
+        <p class="soft">Development mode: no sign-in needed.</p>
         <fieldset>
           <legend>I want to</legend><span class="pick wide">${choices('role', roles, this.chosen.role, 'choose')}</span>
         </fieldset>
@@ -108,12 +109,12 @@ export class WhoView {
             pattern="${hasCatalogue ? patterns.userName : '[0-9]{1,4}'}" required
             value="${sampleName ?? '0001'}" autocapitalize="off" spellcheck="false" aria-describedby="names">
           <p class="small soft" id="names">
-            ${!sampleName && 'Up to four digits.'}
-            ${!sampleName && hasCatalogue && 'Anything else is an own ID, such as 48213, alice or TORC:7.'}
-            ${hasCatalogue && 'Letter case counts.'}
+            ${!sampleName && 'A number can have up to four digits.'}
+            ${!sampleName && hasCatalogue && 'Anything else is treated as a custom ID, such as 48213, alice or TORC:7.'}
+            ${hasCatalogue && 'Names are case-sensitive.'}
           </p>
         </div>
-        <p><button class="main">Go on</button></p>
+        <p><button class="main">Continue</button></p>
       </form>`);
   }
 
@@ -128,7 +129,7 @@ export class WhoView {
     const byLink = !role && html`
       <section>
         <h2>Sign in with your link</h2>
-        <p>Open the link or the QR code that you got from <bdi>${siteName || 'the box office'}</bdi>.</p>
+        <p>Open the sign-in link, or scan the QR code, that you got from <bdi>${siteName || 'the box office'}</bdi>.</p>
         ${identity.value?.howToBuy && html`<p>${howToBuy(this.session)}</p>`}
       </section>`;
     return [this.#providers('Sign in') || byLink, html`<details><summary>For staff</summary>${pasteToken()}</details>`];
@@ -137,18 +138,20 @@ export class WhoView {
   /** @param {string} heading */
   #providers(heading) {
     const buttons = this.#signIns().map(({issuer}, index) => html`
-      <p><button data-do="signIn" value="${index}">Sign in at ${new URL(issuer).host}</button></p>`);
+      <p><button data-do="signIn" value="${index}">Sign in with ${new URL(issuer).host}</button></p>`);
     return buttons.length > 0 && html`<section><h2>${heading}</h2>${buttons}</section>`;
   }
 
   #known() {
     const {user, identity, credentials} = this.session;
     const expires = identity.value?.expires;
-    const until = expires && `Your sign-in is good until ${new Date(expires).toLocaleString('en-GB')}.`;
+    const until = expires && `Your sign-in is valid until ${new Date(expires).toLocaleString('en-GB')}.`;
     return html`
       <section>
-        <h2>You are ${user}</h2>
-        <p class="soft">${credentials.areRenewable ? 'Your sign-in is renewed while you are here.' : until}</p>
+        <h2>You are signed in as ${user}</h2>
+        <p class="soft">
+          ${credentials.areRenewable ? 'Your sign-in is renewed automatically while this page is open.' : until}
+        </p>
         <p class="soft">${credentials.whereKept}</p>
         <p><button data-do="leave">Sign out</button></p>
       </section>`;
@@ -158,8 +161,11 @@ export class WhoView {
 function runCluster() {
   return html`
     <section>
-      <h2>Or run the cluster</h2>
-      <p class="soft">Every node works out every answer, and a majority has to agree. Make one lie, and watch.</p>
+      <h2>Or explore the cluster</h2>
+      <p class="soft">
+        Every node processes every request, and a majority must agree on the result. Make one node return wrong
+        results, and see what happens.
+      </p>
       <p><a class="button" href="#cluster">Show the cluster</a></p>
     </section>`;
 }
@@ -169,7 +175,8 @@ function pasteToken() {
     <form data-submit="token">
       <h2>Paste a token</h2>
       <p class="soft">
-        From your organisation, or from <code>demsctl token</code>. If you got a link or a QR code, open that instead.
+        Get a token from your organisation, or create one with <code>demsctl token</code>. If you have a sign-in link
+        or a QR code, open that instead.
       </p>
       <div>
         <label class="lab" for="token">Token</label>

@@ -165,7 +165,7 @@ func testElementIsLight(t *testing.T, p *consoleProxy) {
 	seen := p.watchTraffic(p.frontEndForStrangers(rest.Config{PublicEvents: true, Origins: []string{origin}}))
 
 	w := openWindow(t, p.browser, origin, phone, p.url)
-	w.until(placeIn("hall", "Stalls, row B, place 1") + `.offsetHeight >= 26`)
+	w.until(placeIn("hall", "Stalls, row B, seat 1") + `.offsetHeight >= 26`)
 	if files, _ := seen.take(); len(files) > 4 || !slices.Contains(files, "/embed/hall.js") {
 		t.Errorf("the element fetches %q, want at most 4 files", files)
 	}
@@ -240,7 +240,7 @@ func startHoldingCustomer(t *testing.T, browser context.Context) *consoleProxy {
 // expectHeldSeats expects a page with styles that shows the customer's hold, and that has changed nothing.
 func (p *consoleProxy) expectHeldSeats(w *window) {
 	p.t.Helper()
-	w.shows("Order cart is held")
+	w.until(`/Order cart is (on hold|held)/.test(document.body.innerText)`) // version 0.7.0 says "held"
 	w.until(`getComputedStyle(document.querySelector('.top')).display !== 'block'`)
 	p.expectEvent(recital, `"held":2`)
 	p.expectChanges(0)

@@ -26,14 +26,14 @@ func testPageArchives(t *testing.T, p *consoleProxy) {
 	w.pressNamed("Import")
 	w.do(chromedp.SetUploadFiles(chromedp.CSS(".import [type=file]"), []string{file}))
 	w.click("Import 1 row")
-	w.shows("Put 1 event into the past?")
-	w.click("Import them anyway")
+	w.shows("Import 1 event with dates in the past?")
+	w.click("Import anyway")
 	w.click("Show May 2025")
 
 	p.order("TORC:ann", "1", 0, orderItem(gala, 1, ""))
 	w.clickOn(".entry")
 	w.click(removalStep)
-	w.shows("No ticket of this event was checked in.")
+	w.shows("No tickets were checked in for this event.")
 	w.has(1, "[data-do=remove]:disabled")
 	w.click("Download the guest list (CSV)")
 	if list := w.nextFile(); !strings.Contains(list, "seminar,TOR:gala,2025-05-10,Gala,TORC:ann,1,,,1,") {
@@ -41,15 +41,15 @@ func testPageArchives(t *testing.T, p *consoleProxy) {
 	}
 
 	p.order("TORC:bob", "2", 0, orderItem(gala, 1, ""))
-	w.click("Archive it")
-	w.click("Archive it with 1 ticket")
+	w.click("Archive event")
+	w.click("Archive event with 1 ticket")
 	w.has(1, "[data-do=remove]:disabled")
 
 	w.click("Download the guest list (CSV)")
 	if list := w.nextFile(); !strings.Contains(list, "TORC:bob") {
 		t.Errorf("the second list is\n%s", list)
 	}
-	w.click("Archive it")
-	w.click("Archive it with 2 tickets")
-	w.shows("2 tickets, 0 used. Nobody is owed a refund.")
+	w.click("Archive event")
+	w.click("Archive event with 2 tickets")
+	w.shows("2 tickets, 0 used. No refunds are due.")
 }

@@ -117,7 +117,7 @@ func testPageWaitsForOffer(t *testing.T, p *consoleProxy) {
 	w := p.open("MTLC0001", 1400)
 	p.on("POST", afterApplying(answerHTML(http.StatusGatewayTimeout)))
 	w.press("Join the waiting list" + label)
-	w.shows("We do not know yet.")
+	w.shows("Waiting for confirmation.")
 	p.on("POST", passOn)
 	w.shows("Done.")
 	w.shows("Position 2 on the waiting list")
@@ -138,7 +138,7 @@ func testPageWaitsForOffer(t *testing.T, p *consoleProxy) {
 	p.cancel("TORC0001", friday)
 	w.shows("A seat is offered to you.")
 	w.until(`document.querySelector('.news time').dateTime === document.querySelector('.holds time')?.dateTime`)
-	w.shows("1 of 3 outside")
+	w.shows("1 of 3 allowed bookings outside")
 	w.advance(time.Hour)
 	w.until(`/^(10|9) min \d+ s left$/.test(document.querySelector('.holds time').innerText)`)
 	evaluate[string](w, `window.before = document.querySelector('.holds time').innerText`)
@@ -155,14 +155,14 @@ func testPageWaitsForOffer(t *testing.T, p *consoleProxy) {
 	w.click("Yes, release it")
 	p.must("MTLC0001", http.MethodDelete, "/v1/customers/MTLC0001/holds/"+saturday, "")
 	release()
-	w.shows("The seat is no longer held.")
-	w.click("Leave it")
+	w.shows("The seat is no longer on hold.")
+	w.click("Dismiss")
 	w.until(`document.activeElement.matches('.bookings h2')`)
 
 	p.claim("MTLC0001", "holds", saturday)
 	w.clickOn("[data-do=release]")
 	w.click("Yes, release it")
-	w.shows("1 free of 1")
+	w.shows("1 of 1 available")
 }
 
 func testPageSearch(_ *testing.T, p *consoleProxy) {
@@ -181,7 +181,7 @@ func testPageSearch(_ *testing.T, p *consoleProxy) {
 	w.has(1, "[data-do=book]")
 
 	w.do(chromedp.SendKeys(chromedp.CSS("#search"), "harBOUR"))
-	w.shows("1 event with that")
+	w.shows("1 event found by title or venue")
 	w.shows("19:00\nto 21:00\n" + awkwardTitle + "\nHarbour Hall, Toronto")
 	w.until(`document.activeElement.id === 'search'`)
 	w.click("Clear the search")
@@ -192,9 +192,9 @@ func testPageSearch(_ *testing.T, p *consoleProxy) {
 	w.clickOn("[data-do=book]")
 	p.put(friday, eventFields{"closes": "2001-01-01T12:00:00Z"})
 	release()
-	w.shows("This seminar is not on sale now")
+	w.shows("This seminar is not on sale.")
 	w.shows("No later “Pottery” can be booked in Toronto.")
-	w.shows("with a free seat is “" + awkwardTitle + "”, on Wed 1 Feb 2034, 19:00.") // Saturday's is not on sale
+	w.shows("with seats available is “" + awkwardTitle + "”, on Wed 1 Feb 2034, 19:00.") // Saturday's is not on sale
 }
 
 // testPageNews changes a customer's seats while the page is open, and between two visits.
@@ -220,7 +220,7 @@ func testPageNews(t *testing.T, p *consoleProxy) {
 	w.has(0, ".news li")
 
 	p.on("GET /v1/changes", dropConnection)
-	w.shows("Could not load the news")
+	w.shows("Could not load your notices")
 	p.cancel("TORC0001", saturday)
 	w.do(chromedp.Reload())
 	p.on("GET /v1/changes", passOn)
@@ -265,8 +265,8 @@ func testPageNewsWithToken(_ *testing.T, p *consoleProxy) {
 	w.has(2, ".waits li")
 	p.cancel("TORC0001", friday)
 	p.must("TORM0002", http.MethodDelete, "/v1/events/"+saturday, "")
-	w.shows("You have a seat.\nSeminar, Toronto, Fri 20 May, morning. It was your turn")
-	w.shows("You are off the waiting list.\nSeminar, Toronto, Sat 21 May, morning. The event was removed.")
+	w.shows("You have a seat.\nSeminar, Toronto, Fri 20 May, morning. You reached the top of the waiting list")
+	w.shows("You are no longer on the waiting list.\nSeminar, Toronto, Sat 21 May, morning. The event was removed.")
 	w.has(2, ".news li")
 }
 

@@ -63,18 +63,18 @@ func (w *window) scrollTo(selector string) {
 func testPageOwnCustomer(t *testing.T, p *consoleProxy) {
 	p.stageTheatre()
 	w := p.open("", 1400)
-	w.click("Who are you?")
-	w.shows("Letter case counts.")
+	w.click("Choose a role")
+	w.shows("Names are case-sensitive.")
 	w.click("Montreal")
 	w.fill("#number", strings.TrimPrefix(longCustomer, "MTLC:"))
-	w.click("Go on")
+	w.click("Continue")
 	w.has(eventsOnPage, ".ev")
 	w.has(1, fmt.Sprintf(`[id="2033-05-15"] [data-key=%q]`, festival))
 	w.shows("Builders' talk")
 
-	w.click("Next free: " + hamletLabel)
+	w.click("Next available: " + hamletLabel)
 	w.click("Book Hamlet, Fri 27 May, 19:30") // not Peter Pan, which is sooner
-	w.shows("1 of 3 outside Montreal in May 2033")
+	w.shows("1 of 3 allowed bookings outside Montreal in May 2033")
 	w.click("Join the waiting list: " + hamletLabel)
 	w.has(1, ".waits li")
 	p.claim(longCustomer, "holds", longEvent)
@@ -83,8 +83,8 @@ func testPageOwnCustomer(t *testing.T, p *consoleProxy) {
 
 	p.must("", http.MethodPut, "/v1/settings", `{"monthlyLimit":1}`)
 	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", peterPan))
-	w.shows("1 event outside Montreal in a month is the limit.\nSwap one of your bookings, or book in Montreal, where")
-	w.shows("2 of 1 outside")
+	w.shows("You can book at most 1 event per month outside Montreal.\nSwap one of your bookings, or book in Montreal, where")
+	w.shows("2 of 1 allowed bookings outside")
 	p.must("", http.MethodPut, "/v1/settings", `{"monthlyLimit":0}`)
 	w.shows("Events outside Montreal cannot be booked.")
 	p.must("", http.MethodPut, "/v1/settings", `{"monthlyLimit":null}`)
@@ -98,7 +98,7 @@ func testPageOwnCustomer(t *testing.T, p *consoleProxy) {
 	p.put(festival, eventFields{"date": "2033-11-05", "endDate": "2033-11-07", "startTime": "18:00", "endTime": "12:00"})
 	p.must("TORM0002", http.MethodPut, "/v1/types/play", `{"label":"Drama"}`)
 	w.shows("Your event has a new time.\nFringe Festival, Toronto. " +
-		"Now: Sat 5 Nov 2033 to Mon 7 Nov 2033, 18:00–12:00. Before: Fri 29 Apr 2033 to Tue 17 May 2033.")
+		"Now: Sat 5 Nov 2033 to Mon 7 Nov 2033, 18:00–12:00. Previously: Fri 29 Apr 2033 to Tue 17 May 2033.")
 	w.shows("Drama")
 	w.has(1, ".news li")
 	w.inspectLooks("theatre-news", "body")
@@ -132,7 +132,7 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 	w.has(17, fmt.Sprintf(".month [value=%q]", festival))
 	w.shows("The Importance of Being Earnest")
 	w.inspectLooks("theatre-month", `[data-key="2033-05-17"]`)
-	w.click("All events of Tue 24 May")
+	w.click("All events on Tue 24 May")
 	w.has(200, "[data-do=choose]")
 	w.clickOn(`[value="constructor/TOR:talk-199"]`)
 	w.shows("0 of 30 seats booked")
@@ -146,7 +146,7 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 	w.fill("#endDate", "2033-05-25")
 	w.hasOnScreen(".submit .main")
 	w.inspectLooks("theatre-add", ".side")
-	w.click("Add it")
+	w.click("Add event")
 	w.shows("Tue 24 May 2033 to Wed 25 May 2033")
 
 	w.click("Edit details")
@@ -179,11 +179,11 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 	w.shows("3 to Hamlet, Fri 27 May, 19:30")
 	w.has(1, fmt.Sprintf("#target [value=%q]", peterPan))
 	w.fill("#target", peterPan)
-	w.shows("3 to Peter Pan, Sat 21 May, 19:30 another title")
-	w.click("Remove it, move 3, cancel 0")
+	w.shows("3 to Peter Pan, Sat 21 May, 19:30 different title")
+	w.click("Remove event (move 3, cancel 0)")
 	w.inspectLooks("theatre-removal", "[data-key=people]")
-	w.click("Remove it with 3 bookings")
-	w.shows("3 bookings moved, 0 cancelled. People now have seats for “Peter Pan”.")
+	w.click("Remove event with 3 bookings")
+	w.shows("3 bookings moved, 0 cancelled. Guests now have seats for “Peter Pan”.")
 
 	// A short event is proposed its own title, although the cluster would choose Saturday's.
 	p.add(friday, 5, 2)
@@ -196,7 +196,7 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 
 	w.click("Events")
 	w.fill("#customer", " torc:Alice")
-	w.shows("Bookings of TORC:Alice")
+	w.shows("Bookings for TORC:Alice")
 	w.has(1, ".ticket")
 
 	vote := fmt.Sprintf(`{"op":"bookEvent","by":%q,"answer":"Booked","nodes":{}}`, longCustomer)
@@ -207,7 +207,7 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 	w.scrollTo(".tape")
 	w.inspect("theatre-tape")
 	w.clickOn(".me")
-	w.shows("You are TORM:MMM")
+	w.shows("You are signed in as TORM:MMM")
 	w.inspect("theatre-who")
 }
 
@@ -234,20 +234,20 @@ func testPageTitlesAtLevel2(t *testing.T, p *consoleProxy) {
 	w.click(removalStep)
 	w.shows("1 to Hamlet, Sat 21 May, morning")
 	w.has(0, "#target")
-	w.click("Remove it, move 1, cancel 0")
+	w.click("Remove event (move 1, cancel 0)")
 
 	release := p.delay("GET .*/removal")
 	p.claim("TORC0002", "bookings", saturday)
-	w.click("Remove it with 1 booking")
+	w.click("Remove event with 1 booking")
 	release()
-	w.shows("Seats have changed, so people would get another title.")
-	w.shows("1 to Peter Pan, Sun 22 May, morning another title")
+	w.shows("Availability has changed, so guests would be moved to an event with a different title.")
+	w.shows("1 to Peter Pan, Sun 22 May, morning different title")
 	p.expectChanges(0)
 
-	w.click("Remove it with 1 booking")
+	w.click("Remove event with 1 booking")
 	w.shows("1 booking moved, 0 cancelled.")
 
 	w.click("Events")
 	w.fill("#customer", "MTLC0001")
-	w.shows("0 of 3 outside Montreal")
+	w.shows("0 of 3 allowed bookings outside Montreal")
 }

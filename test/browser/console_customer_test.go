@@ -25,9 +25,9 @@ func testPageLosesAnswers(t *testing.T, p *consoleProxy) {
 		p.add("seminar/TORM"+day.Format("020106"), 5, 0)
 		p.on("POST", afterApplying(fault))
 		w.click(fmt.Sprintf("Book: Seminar, Toronto, %s, morning", day.Format("Mon 2 Jan")))
-		w.shows("We do not know yet.")
+		w.shows("Waiting for confirmation.")
 		w.hasOnScreen(".note")
-		w.lacks("nothing has changed")
+		w.lacks("Nothing was changed")
 
 		p.on("POST", passOn)
 		w.shows("Done.")
@@ -50,17 +50,17 @@ func testPageStaysInDoubt(t *testing.T, p *consoleProxy) {
 	w.click(bookFriday)
 	w.shows("Not done yet.")
 	w.advance(time.Minute)
-	w.shows("That was not done, and nothing has changed.")
+	w.shows("The request failed. Nothing was changed.")
 
 	p.on("POST", afterApplying(dropConnection))
 	w.click(bookFriday)
-	w.shows("We do not know yet.")
+	w.shows("Waiting for confirmation.")
 	p.on("POST", unavailable)
 	w.advance(time.Minute)
-	w.shows("Nobody knows whether that was done.")
+	w.shows("We could not confirm whether that worked.")
 
 	p.on("POST", passOn)
-	w.click("Ask again")
+	w.click("Try again")
 	w.shows("Done.")
 	_, keys := p.sent()
 	if keys != 2 {
@@ -77,11 +77,11 @@ func testPageDoubleClick(_ *testing.T, p *consoleProxy) {
 	release()
 	w.shows("Yours")
 	p.expectChanges(1)
-	w.lacks("refused")
+	w.lacks("rejected")
 
 	w.shows("Done.")
 	w.doubleClick("[data-do=cancel]")
-	w.shows("Give this seat back?")
+	w.shows("Cancel this booking?")
 	p.expectChanges(1)
 }
 
@@ -98,15 +98,15 @@ func testPageCustomerLoads(_ *testing.T, p *consoleProxy) {
 	w.shows("Could not load the console.")
 	p.on(identity, passOn)
 	w.shows("Could not load the bookings.")
-	w.lacks("0 of 3 outside")
+	w.lacks("0 of 3 allowed bookings outside")
 	p.on(schedule, passOn)
-	w.shows("0 of 3 outside")
+	w.shows("0 of 3 allowed bookings outside")
 
-	w.click("Next free: Seminar, Toronto, Fri 20 May, morning")
-	w.shows("Could not look for the next free one.")
+	w.click("Next available: Seminar, Toronto, Fri 20 May, morning")
+	w.shows("Could not search for the next available event.")
 	p.on(search, passOn)
 	w.click("Book Sat 21 May, morning")
-	w.shows("1 of 3 outside")
+	w.shows("1 of 3 allowed bookings outside")
 
 	p.on("from=2033-05-15", dropConnection)
 	w.shows("What you see may be out of date.")
@@ -114,11 +114,11 @@ func testPageCustomerLoads(_ *testing.T, p *consoleProxy) {
 
 	release := p.delay("until=2033-06")
 	w.fill("[name=month]", "2033-06")
-	w.shows("Loading the events.")
+	w.shows("Loading the events…")
 	w.has(0, ".ev")
-	w.lacks("no such events")
+	w.lacks("no matching events")
 	release()
-	w.shows("There are no such events in June 2033.")
+	w.shows("There are no matching events in June 2033.")
 }
 
 func testPagePastDays(_ *testing.T, p *consoleProxy) {
@@ -148,8 +148,8 @@ func testPageLongList(_ *testing.T, p *consoleProxy) {
 	})
 
 	w := p.open("TORC0001", 1400)
-	w.shows("There are no such events to come.")
-	w.click("Look back at May 2019")
+	w.shows("There are no matching events coming up.")
+	w.click("Go back to May 2019")
 	w.has(2, ".ev")
 	w.has(10, `.days [aria-label$="event"], .days [aria-label$="events"]`) // the 11th may go on
 	w.has(1, `option[value="2019-05"]:checked`)
@@ -191,12 +191,12 @@ func testPageNextUser(t *testing.T, p *consoleProxy) {
 	w.click("Swap Seminar, Toronto, Fri 20 May, morning")
 	p.on("POST", dropConnection)
 	w.click("Swap to this: Seminar, Toronto, Sat 21 May, morning")
-	w.shows("We do not know yet.")
+	w.shows("Waiting for confirmation.")
 
 	w.click("TORM0001 manager")
 	w.click("Manage a city")
 	w.click("Ottawa")
-	w.click("Go on")
+	w.click("Continue")
 	w.shows("Ottawa, May 2033")
 	w.click("Events")
 	w.has(2, ".ev")
@@ -215,7 +215,7 @@ func testPageNextUser(t *testing.T, p *consoleProxy) {
 	})
 	w.fill("#customer", "OTWC0001")
 	w.click(bookFriday)
-	w.shows("We do not know yet.")
+	w.shows("Waiting for confirmation.")
 	w.advance(time.Minute)
-	w.shows("Nobody knows whether that was done.")
+	w.shows("We could not confirm whether that worked.")
 }

@@ -40,7 +40,7 @@ func testPageCutChanges(t *testing.T, p *consoleProxy) {
 
 		want := "3 changes"
 		if proxy.HasCut() {
-			want = "The answer of the front end is incomplete."
+			want = "The response from the server was incomplete."
 		}
 		if got := evaluate[string](w, `outcome`); got != want {
 			t.Errorf("%v: %s", proxy, got)
@@ -82,7 +82,7 @@ func expectOnlyWholeFiles(t *testing.T, p *consoleProxy, w *window, pattern, but
 
 		if proxy.HasCut() {
 			w.until(fmt.Sprintf(`!document.querySelector(%q).ariaDisabled`, button))
-			w.shows("The answer of the front end is incomplete.")
+			w.shows("The response from the server was incomplete.")
 			w.until(`files.length === 0`)
 		} else {
 			w.until(fmt.Sprintf(`files.length === 1 && !document.querySelector(%q).ariaDisabled`, button))

@@ -75,18 +75,18 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	p.must("TORM0001", http.MethodDelete, "/v1/tickets/3", "")
 
 	w := p.open("", 1400)
-	w.click("Who are you?")
-	w.click("Be a door")
+	w.click("Choose a role")
+	w.click("Scan tickets")
 	w.inspectLooks("door-who", "body")
-	w.click("Go on")
+	w.click("Continue")
 	w.has(1, `.me [title="TORD:gate-1"]`)
 	w.press("Check in: A Midsummer Night's Dream, Sun 15 May 2033, 19:30, Main stage")
-	w.shows("1 of 2 in")
+	w.shows("1 of 2 inside")
 	w.inspectLooks("door-ready", "body")
 
 	w.scan(" " + strings.ToLower(codes[0][:5]) + "-" + codes[0][5:10] + " " + codes[0][10:])
-	w.answers("Come in\n\nstalls")
-	w.shows("2 of 2 in")
+	w.answers("Admit\n\nstalls")
+	w.shows("2 of 2 inside")
 	w.inspectLooks("door-in", "body")
 
 	w.scan(codes[0])
@@ -94,7 +94,7 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w.has(1, "[data-do=undo]")
 
 	// A scan that finds the focus on a button does not press it.
-	w.tabTo("Undo ticket 1")
+	w.tabTo("Undo check-in of ticket 1")
 	w.scan(codes[1])
 	w.answers("Checked in by TORD:gate-2.")
 	w.until(`/Already in since \d\d:\d\d/.test(document.querySelector('.round').innerText)`)
@@ -103,21 +103,21 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w.scan(otherEvent)
 	w.answers("Not valid here\n\nThis ticket is for another event. A Midsummer Night's Dream, Toronto, Sun 22 May")
 	w.scan(codes[2])
-	w.answers("There is no such ticket.")
+	w.answers("Ticket not found.")
 	w.scan("<b>")
-	w.answers("It has 3 characters, and a code has 26.")
+	w.answers("It has 3 characters, but ticket codes have 26.")
 	w.inspectLooks("door-invalid", "body")
 
-	w.press("Undo ticket 1")
-	w.answers("Undone")
-	w.shows("1 of 2 in")
+	w.press("Undo check-in of ticket 1")
+	w.answers("Check-in undone")
+	w.shows("1 of 2 inside")
 	w.until(`document.activeElement.id === 'code'`)
 	w.scan("")
 	w.scan(codes[0])
-	w.answers("Come in")
+	w.answers("Admit")
 	p.expectChanges(8)
 	w.advance(time.Minute)
-	w.shows("Ready for a ticket.")
+	w.shows("Ready to scan.")
 
 	kept := evaluate[string](w, `JSON.stringify([location.href, {...sessionStorage}, {...localStorage},
 	  performance.getEntries().map(({name}) => name), document.documentElement.outerHTML, code.value])`)
@@ -140,17 +140,17 @@ func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
 	}
 	w.has(3, ".round .is-open")
 	release()
-	w.answers("Scanned 2 times. It lets one guest in.", "Not valid here", "Come in")
+	w.answers("Scanned 2 times. This ticket admits one guest.", "Not valid here", "Admit")
 	w.inspectLooks("door-round", "body")
 
 	// The ticket is checked in, but the door does not hear of it. Later attempts are turned away unseen.
 	p.on(doorCheckIns, afterApplying(dropConnection))
 	w.scan(codes[2])
-	w.answers("Not known yet")
+	w.answers("Not confirmed yet")
 	p.on(doorCheckIns, answerProblem(http.StatusServiceUnavailable, "unavailable"))
 	w.advance(2 * time.Minute)
 	w.has(1, ".round [data-do=retry]")
-	w.answers("That is not a refusal.")
+	w.answers("This does not mean that the ticket is invalid.")
 	w.inspectLooks("door-unknown", "body")
 
 	// The next guest does not wait for that one, whose next scan still has the first key.
@@ -159,18 +159,18 @@ func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
 	w.answers("ticket 4")
 	w.has(1, ".earlier [data-do=retry]")
 	w.scan(strings.ToLower(codes[2]))
-	w.answers("Come in")
+	w.answers("Admit")
 	w.has(0, "[data-do=retry]")
 
 	const undoing = "DELETE .*/check-ins/"
 	p.on(undoing, afterApplying(answerHTML(http.StatusGatewayTimeout)))
-	w.click("Undo ticket 3")
-	w.answers("Not known yet")
+	w.click("Undo check-in of ticket 3")
+	w.answers("Not confirmed yet")
 	w.advance(2 * time.Minute)
 	w.has(1, ".round [data-do=retry]")
 	p.on(undoing, passOn)
-	w.click("Ask again")
-	w.answers("Undone")
+	w.click("Try again")
+	w.answers("Check-in undone")
 	if _, keys := p.sent(); keys != 6 {
 		t.Errorf("five scans and an undo have %d keys", keys)
 	}
@@ -179,10 +179,10 @@ func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
 	p.on(doorCheckIns, answerProblem(http.StatusServiceUnavailable, "unavailable"))
 	p.on("GET /v1/events", dropConnection)
 	w.scan(codes[4])
-	w.answers("The cause. Asking again.")
+	w.answers("The cause. Retrying…")
 	w.advance(2 * time.Minute)
-	w.answers("Not checked\n\nThe cause. Nothing has changed. Scan again.")
-	w.shows("This door is offline.")
+	w.answers("Not checked\n\nThe cause. Nothing was changed. Scan again.")
+	w.shows("This device is offline.")
 	w.inspectLooks("door-offline", "body")
 
 	// A scan that hangs holds up no other.
@@ -218,7 +218,7 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 
 	w := p.open("TORM0001", 1400)
 	w.click("Door")
-	w.shows("This day has no events.")
+	w.shows("There are no events on this day.")
 	var asksTooMuch atomic.Bool
 	p.on(`GET /v1/events\?.*(`+other+`|until=2033-05-17&limit=\d{3})`, func(http.ResponseWriter, *http.Request, http.Handler) {
 		asksTooMuch.Store(true)
@@ -234,16 +234,16 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 
 	w.fill("#door-search", other)
 	w.do(chromedp.Focus(chromedp.CSS("#door-search")), chromedp.KeyEvent(kb.Enter))
-	w.shows("That was a ticket. Choose its event first.")
+	w.shows("Choose an event before you scan tickets.")
 	w.scan("room 07")
 	w.has(10, ".candidates li")
 	w.clickOn(fmt.Sprintf("[data-do=choose][value=%q]", talk(7)))
 	w.shows("not today")
-	w.shows("0 of 2 in")
+	w.shows("0 of 2 inside")
 	w.click("Add an event")
 	w.has(1, ".candidates .tag")
 	w.clickOn(fmt.Sprintf("[data-do=choose][value=%q]", talk(27)))
-	w.shows("0 of 4 in")
+	w.shows("0 of 4 inside")
 
 	w.scan(second[0])
 	w.answers("ticket 3 · TORC:alice · Talk 027")
@@ -251,15 +251,15 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 	w.answers("This ticket is for another event.")
 	w.scan(first[0])
 	w.answers("ticket 1 · TORC:alice · Talk 007")
-	w.shows("2 of 4 in")
+	w.shows("2 of 4 inside")
 	w.inspectLooks("door-several", "body")
-	w.click("Undo ticket 3")
-	w.shows("1 of 4 in")
+	w.click("Undo check-in of ticket 3")
+	w.shows("1 of 4 inside")
 
 	p.must("TORM0001", http.MethodDelete, "/v1/events/"+talk(7)+"?bookings=cancel", "")
 	w.shows("This event has been removed.")
 	w.scan(second[1])
-	w.answers("Come in")
+	w.answers("Admit")
 	w.clickOn(fmt.Sprintf("[data-do=drop][value=%q]", talk(27)))
 	w.scan(first[1])
 	w.answers("Not checked\n\nThe event has been removed.")
@@ -302,7 +302,7 @@ func testPageDoorWithCamera(_ *testing.T, p *consoleProxy) {
 	evaluate[bool](w, codeReader)
 	w.press("Use the camera")
 	w.showCamera(codes[0])
-	w.answers("Come in")
+	w.answers("Admit")
 	w.inspectLooks("door-camera", "body")
 
 	// A code counts once, however long it stays, and although it is lost for a moment.
@@ -313,13 +313,13 @@ func testPageDoorWithCamera(_ *testing.T, p *consoleProxy) {
 	w.showCamera(codes[0])
 	evaluate[bool](w, `Date.now = running, true`)
 	w.showCamera(codes[1], codes[2])
-	w.shows("Show one at a time.")
+	w.shows("Scan one at a time.")
 	p.expectChanges(1)
 
 	w.advance(time.Minute)
 	w.showCamera()
 	w.showCamera(codes[0])
-	w.answers("Already in since")
+	w.answers("Already checked in:")
 	p.expectChanges(2)
 
 	w.until(`tracks.length === 1 && tracks[0].readyState === 'live'`)
@@ -338,12 +338,12 @@ func testPageDoorWithCamera(_ *testing.T, p *consoleProxy) {
 	w.click("Door")
 	evaluate[bool](w, `allowed = {then: (_, reject) => reject(new DOMException('', 'NotAllowedError'))}, true`)
 	w.press("Use the camera")
-	w.shows("The browser does not allow it.")
+	w.shows("Your browser has blocked it.")
 	w.scan(codes[1])
-	w.answers("Come in")
+	w.answers("Admit")
 
 	w.do(chromedp.Reload())
 	evaluate[bool](w, `delete Navigator.prototype.mediaDevices`)
 	w.click("Use the camera")
-	w.shows("only on pages that are served over https")
+	w.shows("only on pages that are served over HTTPS")
 }

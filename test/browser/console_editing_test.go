@@ -57,30 +57,30 @@ func testPageColleagueEdits(_ *testing.T, p *consoleProxy) {
 	// The repetition of a save that was applied must not look like a colleague's.
 	p.on("PUT", afterApplying(dropConnection))
 	w.clickOn("[data-do=confirm]")
-	w.shows("We do not know yet.")
+	w.shows("Waiting for confirmation.")
 	p.on("PUT", passOn)
-	w.shows("The event is saved.")
+	w.shows("Event saved.")
 	p.expectEvent(friday, `"capacity":9`, `"title":"Mine","venue":"Barn","description":"\nOne\r\ntwo","closes"`, ":30Z")
 
 	w.fill("#seats", "20")
 	p.put(friday, eventFields{"capacity": 50})
 	w.click("Save")
 	w.shows("Seats: from “9” to “50”")
-	w.click("Discard mine")
+	w.click("Discard my changes")
 	w.until(`document.getElementById('seats').value === '50'`)
 
 	w.click(removalStep)
-	w.click("Remove it")
+	w.click("Remove event")
 	p.put(friday, eventFields{"title": "Wanted after all"})
 	w.clickOn("[data-do=confirm]")
-	w.shows("Somebody else has changed or removed this event")
-	w.click("Leave it")
+	w.shows("Someone else has just changed or removed this event")
+	w.click("Dismiss")
 	w.until(`document.activeElement.matches('.panel h2')`)
 
 	w.click("Edit details")
 	w.fill("#title", "Not lost")
 	p.must("TORM0002", http.MethodDelete, "/v1/events/"+friday, "")
-	w.shows("This event is no longer there.")
+	w.shows("This event no longer exists.")
 	w.until(`document.getElementById('title').value === 'Not lost'`)
 }
 
@@ -94,7 +94,7 @@ func testPageColleagueAdds(_ *testing.T, p *consoleProxy) {
 	w.fill("#offerSeconds", "900")
 
 	release := p.delay("PUT")
-	w.click("Add it")
+	w.click("Add event")
 	harness.Eventually(p.t, windowDeadline, "the request", func() error {
 		changes, _ := p.sent()
 		if changes == 0 {
@@ -112,7 +112,7 @@ func testPageColleagueAdds(_ *testing.T, p *consoleProxy) {
 	p.expectEvent(friday, `"capacity":600`, `"title":"Theirs"`)
 
 	w.clickOn("[data-do=confirm]")
-	w.shows("The event is saved.")
+	w.shows("Event saved.")
 	p.expectEvent(friday, `"capacity":30`, `"title":"Mine","venue":"Barn","offerSeconds":900`)
 }
 
@@ -130,8 +130,8 @@ func testPageColleagueAddsSeats(_ *testing.T, p *consoleProxy) {
 	w.shows("2 of 2 seats booked")
 	w.click("Save")
 	w.shows("Seats: from “1” to “2”")
-	w.click("Save mine")
-	w.shows("The event is saved.")
+	w.click("Save my changes")
+	w.shows("Event saved.")
 	p.expectEvent(friday, `"capacity":2`, `"title":"Mine"`)
 }
 
@@ -147,20 +147,20 @@ func testPageSalesWindow(_ *testing.T, p *consoleProxy) {
 	w.fill("#title", "Flash sale")
 	opens := evaluate[string](w, `document.getElementById('opens').value`)
 	w.click("Save")
-	w.shows("The event is saved.")
+	w.shows("Event saved.")
 
 	w.click("Add an event")
 	w.fill("#date", "2033-05-20")
 	w.fill("#opens", opens)
 	w.fill("#closes", opens)
-	w.click("Add it")
+	w.click("Add event")
 	w.has(1, "#closes:invalid")
 
 	w.fill("#closes", "")
-	w.click("Add it")
+	w.click("Add event")
 	w.shows("Seats: from “5” to “30”")
 	w.lacks("Sales open: from")
-	w.click("Keep it")
+	w.click("Go back")
 	w.until(`document.activeElement.id === 'date'`)
 }
 
@@ -210,10 +210,10 @@ func testPageEventLists(t *testing.T, p *consoleProxy) {
 	w.has(20, ".recent li")
 
 	w.click(removalStep)
-	w.shows("1 hold and 201 places on the waiting list will end.")
+	w.shows("1 hold and 201 waiting-list spots will be released.")
 	w.clickOn("[data-do=remove]")
 	w.clickOn("[data-do=confirm]")
-	w.shows("5 cancelled. 1 hold and 201 places on the waiting list ended.")
+	w.shows("5 cancelled. 1 hold and 201 waiting-list spots released.")
 }
 
 // expectDoorList reads a door list as demsctl import does.
@@ -297,7 +297,7 @@ func testPageTitledMonth(_ *testing.T, p *consoleProxy) {
 		w.inspect("titled-add")
 
 		w.click("TORM0001 manager")
-		w.click("Go on")
+		w.click("Continue")
 		w.has(17*3, ".ev")
 		w.hasOnScreen(".news li")
 		w.inspect("titled-news")

@@ -20,7 +20,7 @@ const (
 func testPageGuide(_ *testing.T, p *consoleProxy) {
 	p.raise()
 	w := p.open("", 1400)
-	w.shows("Who are you?")
+	w.shows("Choose a role")
 	w.advance(time.Date(2031, 5, 15, 0, 0, 0, 0, time.UTC).Sub(time.Date(2033, 5, 15, 0, 0, 0, 0, time.UTC)))
 
 	guideImports(w)
@@ -38,12 +38,12 @@ func testPageGuide(_ *testing.T, p *consoleProxy) {
 func (w *window) changeRole(role, name string) {
 	w.t.Helper()
 	evaluate[bool](w, `document.querySelector('.me').click(), true`)
-	w.shows("Be a door")
+	w.shows("Scan tickets")
 	w.click(role)
 	if name != "" {
 		w.fill("#number", name)
 	}
-	w.click("Go on")
+	w.click("Continue")
 	w.has(0, "#number")
 }
 
@@ -84,16 +84,16 @@ func guideImports(w *window) {
 	w.shows("11 events in 4 venues")
 	w.illustrate("box-office/day.png", 1120, 540)
 
-	w.pressNamed("Halls")
+	w.pressNamed("Seating plans")
 	w.uploadFile("../../examples/harbour-hall.json")
-	w.pressNamed("Save 300 places")
-	w.shows("is saved.")
+	w.pressNamed("Save 300 seats")
+	w.shows("Seating plan TOR:harbour-hall saved.")
 	w.pressNamed("Close")
 	w.pressOn(fmt.Sprintf(".entry[value=%q]", guideHamlet))
-	w.pressNamed("Places")
+	w.pressNamed("Seat map")
 	w.fill("#plan", "TOR:harbour-hall")
-	w.pressNamed("Use it")
-	w.shows("The hall is changed.")
+	w.pressNamed("Use this plan")
+	w.shows("Seating plan changed.")
 }
 
 func guideSells(w *window) {
@@ -103,14 +103,14 @@ func guideSells(w *window) {
 	w.pressFirst("form button", `control.innerText.trim() === 'Add to order'`)
 	w.has(1, ".order li")
 	w.pressOn(fmt.Sprintf(`.ev [value=%q]`, guideHamlet))
-	w.pressOn(`[aria-label="Stalls, row G, place 10, free"]`)
+	w.pressOn(`[aria-label="Stalls, row G, seat 10, available"]`)
 	w.pressNamed("Add a seat to the order")
 	w.pressNamed("Book 3 seats")
 	w.has(3, ".qr")
 	w.illustrate("box-office/tickets.png", 900, 515)
 
 	w.changeRole("Manage a city", "")
-	w.pressNamed("Look ahead to June 2031")
+	w.pressNamed("Skip to June 2031")
 	w.pressOn(fmt.Sprintf(`.entry[value=%q]`, guideTea))
 	w.pressNamed("Sell at the counter")
 	w.fill("[data-submit=sell] [type=number]", "2")
@@ -142,26 +142,26 @@ func illustrateHall(p *consoleProxy, w *window) {
 	w.has(1, ".ev")
 	w.pressNamed("Choose seats")
 	for place := 9; place <= 11; place++ {
-		w.pressOn(fmt.Sprintf(`[aria-label="Stalls, row J, place %d, free"]`, place))
+		w.pressOn(fmt.Sprintf(`[aria-label="Stalls, row J, seat %d, available"]`, place))
 	}
 	evaluate[bool](w, `document.activeElement.blur(), true`)
 	w.illustrate("box-office.png", 1280, 1000)
 
 	w.changeRole("Manage a city", "")
-	w.pressNamed("Look ahead to June 2031")
+	w.pressNamed("Skip to June 2031")
 	w.has(1, fmt.Sprintf(".entry[value=%q]", guideTea))
 	w.pressNamed("Day")
 	w.pressOn(fmt.Sprintf(".entry[value=%q]", guideHamlet))
 	w.pressNamed("Sell at the counter")
 	w.pressOn(".floor .is-taken")
-	w.shows("Give another place")
+	w.shows("Move to another seat")
 	w.illustrate("box-office/counter.png", 1200, 800)
 }
 
 func guidePostpones(w *window) {
 	w.pressNamed("Postpone")
 	w.fill("#date", "2031-06-15")
-	w.pressNamed("Postpone it")
+	w.pressNamed("Save the new date")
 	w.shows("It is now on Sun 15 Jun 2031")
 
 	w.changeRole("Book events", "alice")
@@ -180,20 +180,20 @@ func (w *window) readTicket(title string) string {
 }
 
 func guideOpensDoor(w *window, tea, hamlet string) {
-	w.changeRole("Be a door", "")
+	w.changeRole("Scan tickets", "")
 	w.fill("#door-day", "2031-06-15")
 	w.pressOn(fmt.Sprintf("[data-do=choose][value=%q]", guideTea))
-	w.shows("0 of 4 in")
+	w.shows("0 of 4 inside")
 
 	w.scan(tea)
-	w.answers("Come in")
-	w.shows("1 of 4 in")
+	w.answers("Admit")
+	w.shows("1 of 4 inside")
 	w.illustrate("box-office/door.png", 390, 632)
 	w.scan(tea)
-	w.answers("Already in since")
+	w.answers("Already checked in:")
 	w.scan(hamlet)
 	w.answers("Not valid here")
-	w.shows("1 of 4 in")
+	w.shows("1 of 4 inside")
 }
 
 func guideCancels(w *window) {
@@ -204,5 +204,5 @@ func guideCancels(w *window) {
 	w.pressFirst("button", `control.innerText.startsWith('Cancel order')`)
 	w.pressOn("[data-do=confirm]")
 	w.shows("TORC:alice has no seats.")
-	w.shows("TORC:alice: It had ")
+	w.shows("TORC:alice: It contained ")
 }

@@ -15,8 +15,8 @@ func testPageNearestMonths(_ *testing.T, p *consoleProxy) {
 
 	w := p.open("TORM0001", 1400)
 	w.shows("There are no events in May 2033.")
-	w.shows("Look ahead to October 2036")
-	w.click("Look back at May 2019")
+	w.shows("Skip to October 2036")
+	w.click("Go back to May 2019")
 	w.has(1, `.cell [value="seminar/TORM100519"]`)
 	w.lacks("There are no events")
 }
@@ -30,6 +30,6 @@ func testPageSurvivor(_ *testing.T, p *consoleProxy) {
 		{"id": "n3", `+down+`, "problems": [{"code": "waiting", "detail": "It is empty."}]}]}`))
 
 	w := p.open("", 1400)
-	w.shows("Keep the data of n1.")
+	w.shows("Do not delete the data on n1.")
 	w.shows("demsd recover")
 }

@@ -85,21 +85,21 @@ func testPageImport(t *testing.T, p *consoleProxy) {
 	w.tabTo("Choose a file")
 	w.do(chromedp.SetUploadFiles(chromedp.CSS(".import [type=file]"), []string{path}))
 	w.shows("4 of 4 rows cannot be imported yet.")
-	w.shows("a guess")
+	w.shows("guessed")
 	w.until(`document.querySelector('[name=Artists]').value === 'title'`)
 	w.shows("This may be 3 July 2033 or 7 March 2033.")
 	w.lacks("--")
 
-	w.tabTo("Read Poster as")
+	w.tabTo("Import Poster as")
 	w.fill("[name=Poster]", "description") // typing a word would depend on the time between its keys
-	w.typeInto("Type of the events that have none", "Gig"+kb.Enter)
+	w.typeInto("Default event type", "Gig"+kb.Enter)
 	w.typeInto("Add the new types", " ")
 	w.typeInto("The day", " ")
-	w.typeInto("Seats of the events that have none", "80"+kb.Enter)
+	w.typeInto("Default number of seats", "80"+kb.Enter)
 	w.shows("1 of 4 rows cannot be imported yet.")
 	w.shows("Row 5")
 	w.lacks("--")
-	w.typeInto("Leave out the rows with problems", " ")
+	w.typeInto("Skip the rows with problems", " ")
 
 	w.shows("3 new events.")
 	w.shows("<b>Zoë</b> & Trio")
@@ -108,8 +108,8 @@ func testPageImport(t *testing.T, p *consoleProxy) {
 	p.expectExported(`"kind"`, 0)
 
 	w.press("Import 3 rows")
-	w.shows("gigs.csv is imported: 3 new events.")
-	w.shows("New type: Gig. 1 row is left out for problems.")
+	w.shows("Imported gigs.csv: 3 new events.")
+	w.shows("New type: Gig. 1 row is skipped because of problems.")
 	p.expectExported(`"capacity":80`, 3)
 	p.expectExported(`"description":"zoe.png"`, 1)
 
@@ -121,24 +121,24 @@ func testPageImport(t *testing.T, p *consoleProxy) {
 func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 	w := p.openImport(1400)
 	w.dropText("day.csv", "Event ID,Type,Time,Title,Seats\ngala,seminar,19:00,Gala,30\n")
-	w.typeInto("Seats that one customer may have", "4"+kb.Enter)
-	w.shows("Day of these events")
+	w.typeInto("Maximum seats per customer", "4"+kb.Enter)
+	w.shows("Date of these events")
 	w.fill("#import-set-date", "2033-06-01")
 	w.click("Import 1 row")
-	w.shows("day.csv is imported: 1 new event.")
+	w.shows("Imported day.csv: 1 new event.")
 
 	w.dropText("guests.csv", "Name,Member ID,RSVP,How many tickets?\nAnn,17,Yes,3\nBob,18,No,1\nCy,19,Maybe,1\n")
 	w.has(1, `#importEvents [value="seminar/TOR:gala"]`)
-	w.shows("With likely answers, 1 row would arrive: row 2 is 3 seats for TORC:17.")
+	w.shows("With the suggested answers, 1 row would be imported: row 2 is 3 seats for TORC:17.")
 	w.lacks("--")
-	w.typeInto("Event of these guests", "seminar/TOR:gala"+kb.Enter)
+	w.typeInto("Which event are these guests for?", "seminar/TOR:gala"+kb.Enter)
 	w.shows("1 of 3 rows cannot be imported yet.")
 	w.lacks("--")
-	w.click("Take only the rows with RSVP: Yes")
+	w.click("Import only the rows with RSVP: Yes")
 	w.inspectLooks("the preview of a guest list", "body", allWidths...)
 	w.click("Import 1 row")
 	w.shows("guests.csv is imported")
-	w.shows("2 rows are not chosen.")
+	w.shows("2 rows are not selected.")
 	p.expectExported(`"customerID":"TORC:17"`, 1)
 	p.expectExported(`"seats":3`, 1)
 }
@@ -147,7 +147,7 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 func testPageImportOutdated(t *testing.T, p *consoleProxy) {
 	w := p.openImport(380)
 	w.drop("large.csv", "new Uint8Array(8 * 1024 * 1024 + 1)")
-	w.shows("The limit is 8 MiB.")
+	w.shows("The file is larger than 8 MiB.")
 	w.dropText("old.pdf", "%PDF-1.4")
 	w.shows("The file is a PDF file; save the table as xlsx or CSV.")
 
@@ -159,20 +159,20 @@ func testPageImportOutdated(t *testing.T, p *consoleProxy) {
 
 	p.must("TORM0002", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":50,"date":"2033-06-01"}`)
 	w.click("Import 2 rows")
-	w.shows("Nothing was imported, because events or bookings have changed meanwhile.")
+	w.shows("Nothing was imported, because events or bookings changed after the preview.")
 	w.shows("1 new event and 1 changed event.")
 	w.shows("Seats 50 → 20")
 	p.expectExported("keynote", 0)
 
 	// The button of one preview never confirms other options.
 	release := p.delay(previewRequest)
-	w.click("Give new events IDs of their own")
-	w.shows("Loading the preview.")
+	w.click("Give new events custom IDs")
+	w.shows("Loading the preview…")
 	w.has(0, "[data-do=confirm]")
 	release()
 
 	w.doubleClick("[data-do=confirm]")
-	w.shows("talks.csv is imported: 1 new event and 1 changed event.")
+	w.shows("Imported talks.csv: 1 new event and 1 changed event.")
 	p.expectExported(`"capacity":20`, 1)
 }
 
@@ -182,11 +182,11 @@ func testPageImportInDoubt(t *testing.T, p *consoleProxy) {
 	p.on(importRequest, afterApplying(dropConnection))
 	w.dropText("talks.csv", twoTalks)
 	w.click("Import 2 rows")
-	w.shows("We do not know yet.")
+	w.shows("Waiting for confirmation.")
 
 	p.on(importRequest, passOn)
-	w.shows("talks.csv is imported.")
-	w.shows("An earlier attempt got no answer. 2 rows are there already.")
+	w.shows("Imported talks.csv.")
+	w.shows("An earlier attempt got no response. 2 rows are already in DEMS.")
 	w.shows("Show June 2033")
 
 	// One row is refused, and has room before the next attempt. So that would send what no preview has shown.
@@ -194,18 +194,18 @@ func testPageImportInDoubt(t *testing.T, p *consoleProxy) {
 	p.on(importRequest, afterApplying(answerHTML(http.StatusGatewayTimeout)))
 	w.dropText("guests.csv", "Customer,Event\nann,seminar/TOR:panel\nbob,seminar/TOR:panel\n")
 	w.click("Import 1 row")
-	w.shows("We do not know yet.")
+	w.shows("Waiting for confirmation.")
 
 	p.must("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":2}`)
 	p.on(importRequest, passOn)
-	w.shows("An attempt got no answer, and may have imported some rows or all.")
-	w.shows("1 row is there already.")
-	w.lacks("nothing has changed")
+	w.shows("The server did not respond, so some or all of the rows may have been imported.")
+	w.shows("1 row is already in DEMS.")
+	w.lacks("Nothing was changed")
 
 	p.must("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":1}`)
 	w.click("Import 1 row")
 	w.shows("Nothing more was imported.")
-	w.shows("1 row refused")
+	w.shows("1 row rejected")
 	w.shows("TORC:bob")
 	p.expectExported(`"kind":"booking"`, 1)
 }

@@ -49,20 +49,20 @@ func testPageLinks(_ *testing.T, p *consoleProxy) {
 	w.until("!" + isKept)
 
 	evaluate[bool](w, `Boolean(navigator.share = async ({url}) => { window.sent = url; })`)
-	w.click("Send the link")
+	w.click("Share this event")
 	w.until(`window.sent === '` + p.url + `/#events/` + reading + `'`)
 	w.inspectLooks("link-event", "body")
-	w.click("The whole programme")
+	w.click("All events")
 	w.has(1, `a[href="https://shop.example.org/gala"]`)
 	w.lacks("outside Toronto")
 
 	w.follow("token=forged")
-	w.shows("This link signs nobody in.")
-	w.click("Stay " + visitor)
+	w.shows("This sign-in link cannot be used.")
+	w.click("Stay signed in as " + visitor)
 	w.shows("Your bookings")
 
 	w.follow("token=TORD:gate-1")
-	w.shows("You are TORC:ann now, and would be signed out.")
+	w.shows("This will sign you out as TORC:ann.")
 	w.until(`navigation.entries().every(({url}) => !url.includes('token'))`)
 	w.inspectLooks("link-replace", "body")
 	w.click("Stay signed in on this device")
@@ -83,7 +83,7 @@ func testPageLinks(_ *testing.T, p *consoleProxy) {
 	evaluate[bool](w, `location.hash = 'who', true`)
 	w.until(`document.querySelector('[data-do=leave]').click(), true`)
 	w.until("!" + isKept)
-	w.until(otherUser + `.includes('Who are you?')`)
+	w.until(otherUser + `.includes('Choose a role')`)
 }
 
 // testPageOldBrowser books in a browser that blocks storage and lacks newer functions.
@@ -107,5 +107,5 @@ func testPageOldBrowser(t *testing.T, p *consoleProxy) {
 	w.click("Book: " + readingLabel)
 	w.has(1, ".ticket")
 	w.clickOn(".me")
-	w.shows("This browser blocks storage")
+	w.shows("This browser blocks site storage")
 }

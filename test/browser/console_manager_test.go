@@ -20,12 +20,12 @@ func testPageRemoval(_ *testing.T, p *consoleProxy) {
 	release := p.delay(bookings)
 	w.click(event)
 	w.shows("TORM200533")
-	w.lacks("Nobody yet")
+	w.lacks("No bookings yet")
 	w.has(0, "[data-do=removal]")
 	release()
 	w.has(130, ".people li")
 	w.click(event)
-	w.lacks("Nobody yet")
+	w.lacks("No bookings yet")
 	w.lacks("loses the seat")
 	w.has(0, ".panel .main")
 	w.hasOnScreen("[data-do=removal]")
@@ -35,7 +35,7 @@ func testPageRemoval(_ *testing.T, p *consoleProxy) {
 	w.doubleClick("[data-do=remove]")
 	w.shows("Remove this seminar with 130 bookings?")
 	w.hasOnScreen("[data-do=confirm]")
-	w.click("Keep it")
+	w.click("Go back")
 
 	p.on(bookings, answerHTML(http.StatusBadGateway))
 	w.shows("Could not load the bookings.")
@@ -43,8 +43,8 @@ func testPageRemoval(_ *testing.T, p *consoleProxy) {
 	p.expectChanges(0)
 
 	p.on(bookings, passOn)
-	w.click("Remove it, move 0, cancel 130")
-	w.click("Remove it with 130 bookings")
+	w.click("Remove event (move 0, cancel 130)")
+	w.click("Remove event with 130 bookings")
 	w.shows("0 bookings moved, 130 cancelled.")
 	w.hasOnScreen(".note")
 }
@@ -54,15 +54,15 @@ func testPageEmptyRemoval(_ *testing.T, p *consoleProxy) {
 	p.add("seminar/TORM200533", 5, 0)
 	w := p.open("TORM0001", 1400)
 	w.click("Seminar, Fri 20 May, morning, 0 of 5 booked")
-	w.shows("Nobody yet.")
+	w.shows("No bookings yet.")
 
 	release := p.delay("DELETE")
 	w.click(removalStep)
-	w.click("Remove it")
-	w.click("Remove it with 0 bookings")
+	w.click("Remove event")
+	w.click("Remove event with 0 bookings")
 	p.add("seminar/TORM200533", 5, 1)
 	release()
-	w.shows("That was refused, and nothing has changed.")
+	w.shows("The request was rejected. Nothing was changed.")
 	w.has(1, ".people li")
 }
 
@@ -78,8 +78,8 @@ func testPagePastRemoval(_ *testing.T, p *consoleProxy) {
 
 	w.click("Seminar, Sat 14 May, morning, 2 of 5 booked, past")
 	w.click(removalStep)
-	w.click("Remove it, move 0, cancel 2")
-	w.click("Remove it with 2 bookings")
+	w.click("Remove event (move 0, cancel 2)")
+	w.click("Remove event with 2 bookings")
 	w.shows("0 bookings moved, 2 cancelled.")
 }
 
@@ -92,11 +92,11 @@ func testPageTakenSlot(_ *testing.T, p *consoleProxy) {
 
 	const lookup = "GET /v1/events/seminar"
 	p.on(lookup, answerHTML(http.StatusNotFound))
-	w.click("Add it")
-	w.shows("nothing has changed")
+	w.click("Add event")
+	w.shows("Nothing was changed")
 
 	p.on(lookup, passOn)
-	w.click("Add it")
+	w.click("Add event")
 	w.shows("It has 500 seats and 2 bookings.")
 	w.hasOnScreen("[data-do=confirm]")
 	p.expectChanges(0)
@@ -114,20 +114,20 @@ func testPageWrongYear(_ *testing.T, p *consoleProxy) {
 	w.click("Add an event")
 	for _, date := range []string{"1999-12-31", "2100-01-01"} {
 		w.fill("#date", date)
-		w.click("Add it")
+		w.click("Add event")
 		w.has(1, "#date:invalid")
-		w.shows("Choose a date in the years 2000 to 2099.")
+		w.shows("Choose a date between 2000 and 2099.")
 	}
 
 	w.fill("#date", "2000-01-01")
-	w.click("Add it")
-	w.shows("Its day is in the past.")
+	w.click("Add event")
+	w.shows("Its date is in the past.")
 	w.has(1, `[aria-label="December 1999"]:disabled`)
 	p.expectChanges(1)
 
 	p.on(`GET /v1/events\?`, answerProblem(http.StatusBadRequest, "malformed_request"))
-	w.shows("The request for the events was refused.\nThe cause.")
-	w.lacks("does not answer")
+	w.shows("The request for the events was rejected.\nThe cause.")
+	w.lacks("is not responding")
 }
 
 func testPageManyBookings(t *testing.T, p *consoleProxy) {
@@ -193,7 +193,7 @@ func testPageFullMonth(t *testing.T, p *consoleProxy) {
 		w.hasOnScreen(".side h2")
 		w.inspect("event")
 		w.click(removalStep)
-		w.click("Remove it, move 250, cancel 0")
+		w.click("Remove event (move 250, cancel 0)")
 		w.hasOnScreen("[data-do=confirm]")
 		w.inspect("removal")
 		w.click("Close")
@@ -201,14 +201,14 @@ func testPageFullMonth(t *testing.T, p *consoleProxy) {
 
 		w.click("Add an event")
 		w.hasOnScreen("#date")
-		w.click("Add it")
+		w.click("Add event")
 		w.hasOnScreen("[data-do=confirm]")
 		w.inspect("add")
 
 		w.click("TORM0001 manager")
-		w.shows("Pick somebody")
+		w.shows("Try the console")
 		w.inspect("who")
-		w.click("Go on")
+		w.click("Continue")
 		w.has(17*18, ".ev")
 		w.hasOnScreen(".ticket")
 		w.hasOnScreen(".ask-line")

@@ -81,7 +81,7 @@ func (n *night) signIn(user string) *window {
 	}
 
 	w.do(chromedp.EmulateViewport(n.width, 1000), chromedp.Navigate(link))
-	w.shows("This link signs in " + user)
+	w.shows("This link signs you in as " + user)
 	w.until(`navigation.entries().every(({url}) => !url.includes('token'))`)
 	w.click("Sign in as " + user)
 	w.has(1, fmt.Sprintf(".me [title=%q]", user))
@@ -97,12 +97,12 @@ func (n *night) expectNotLogged(secrets ...string) {
 }
 
 func (n *night) upload(w *window) {
-	w.click("Halls")
+	w.click("Seating plans")
 	w.uploadFile("../../examples/harbour-hall.csv")
 	w.has(300, "[data-do=place]")
 	w.inspectLooks("night-upload", "body", n.width)
-	w.click("Save 300 places")
-	w.shows("The plan TOR:harbour-hall is saved.")
+	w.click("Save 300 seats")
+	w.shows("Seating plan TOR:harbour-hall saved.")
 
 	w.click("Import")
 	w.shows("Drop a programme")
@@ -128,23 +128,23 @@ func (n *night) race(ann, bob *window) {
 		if n.width == phone {
 			w.click("Zoom in")
 		}
-		w.click("Stalls, row A, place 6, free")
+		w.click("Stalls, row A, seat 6, available")
 	}
 	ann.typeKeys(kb.ArrowLeft, " ")
-	bob.tap(`[aria-label="Stalls, row A, place 7, free"]`)
+	bob.tap(`[aria-label="Stalls, row A, seat 7, available"]`)
 
 	evaluate[bool](bob, holdWrites)
 	bob.click("Book 2 seats")
 	bob.until(`window.isHeld === true`)
 	ann.click("Book 2 seats")
-	bob.has(1, `[aria-label="Stalls, row A, place 5, taken"]`)
+	bob.has(1, `[aria-label="Stalls, row A, seat 5, taken"]`)
 	evaluate[bool](bob, `letGo(), true`)
 
-	bob.shows("No longer free: Stalls, row A, place 6.\nThe rest of your choice stays.")
-	bob.has(1, `[aria-label="Stalls, row A, place 7, chosen"]`)
+	bob.shows("No longer available: Stalls, row A, seat 6.\nAny other seats that you selected are still selected")
+	bob.has(1, `[aria-label="Stalls, row A, seat 7, selected"]`)
 	bob.inspectLooks("night-race", ".chooser", n.width)
 	bob.click("Book a seat")
-	bob.until(`document.querySelector('.ticket')?.innerText.includes('Stalls, row A, place 7')`)
+	bob.until(`document.querySelector('.ticket')?.innerText.includes('Stalls, row A, seat 7')`)
 }
 
 // printTicket films the printed ticket for place 6, and returns its code.
@@ -186,13 +186,13 @@ func (n *night) film(picture image.Image) {
 func (n *night) moveShow(manager, guest *window) {
 	manager.clickOn(`.entry[value="seminar/TOR:friday"]`)
 	manager.click(removalStep)
-	manager.shows("Moved tickets stay valid, also on paper.")
-	manager.shows("→ Hamlet, Sat 13 Jun, 19:30: Stalls, row A, place 7")
-	manager.click("Remove it, move 2, cancel 0")
-	manager.click("Remove it with 2 bookings (3 seats)")
-	manager.shows("The event is removed.")
+	manager.shows("Tickets for moved bookings stay valid, including printed ones.")
+	manager.shows("→ Hamlet, Sat 13 Jun, 19:30: Stalls, row A, seat 7")
+	manager.click("Remove event (move 2, cancel 0)")
+	manager.click("Remove event with 2 bookings (3 seats)")
+	manager.shows("Event removed.")
 
-	guest.shows("Your tickets stay valid, also on paper.")
+	guest.shows("Your tickets are still valid, including printed ones.")
 	guest.until(`document.querySelector('.pass')?.innerText.includes('Sat 13 Jun')`)
 }
 
@@ -202,15 +202,15 @@ func (n *night) admit(w *window) {
 	w.clickOn("[data-do=choose]")
 
 	for i, step := range []struct{ direction, answer, count string }{
-		{"Coming in", "Come in\n\nStalls, row A, place 6", "1 of 3 in"},
-		{"Stepping out", "Stepped out", "0 of 3 in, 1 stepped out"},
-		{"Coming in", "Come in again\n\nStalls, row A, place 6", "1 of 3 in"},
+		{"Entering", "Admit\n\nStalls, row A, seat 6", "1 of 3 inside"},
+		{"Leaving", "Checked out", "0 of 3 inside, 1 checked out"},
+		{"Entering", "Admit again\n\nStalls, row A, seat 6", "1 of 3 inside"},
 	} {
 		w.click(step.direction)
 		w.click("Use the camera")
 		w.answers(step.answer)
 		w.shows(step.count)
 		w.inspectLooks(fmt.Sprint("night-door-", i), "body", n.width)
-		w.click("Switch the camera off") // the video never takes the ticket out of sight
+		w.click("Turn off the camera") // the video never takes the ticket out of sight
 	}
 }

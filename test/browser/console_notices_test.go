@@ -34,7 +34,7 @@ func testPageNotices(_ *testing.T, p *consoleProxy) {
 		w.shows(fmt.Sprint("TORD:gate-", days))
 		w.has(notices, "#notices .note")
 		if notices > 0 {
-			w.shows("Your sign-in ends on")
+			w.shows("Your sign-in expires on")
 		}
 	}
 }

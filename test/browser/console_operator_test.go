@@ -57,7 +57,7 @@ const healthyFields = `"state":"healthy"`
 func testPageProblems(_ *testing.T, p *consoleProxy) {
 	p.showNodes(healthyFields, healthyFields, healthyFields+`,"problems":[]`)
 	w := p.open("", 380)
-	w.shows("All 3 agree.")
+	w.shows("All 3 nodes agree.")
 	w.has(0, ".problems")
 
 	lacksHistory := healthyFields + `,"problems":[{"code":"history_missing","detail":"<b>TOR.log</b> is too short."}]`
@@ -68,15 +68,15 @@ func testPageProblems(_ *testing.T, p *consoleProxy) {
 	stalls := `"state":"down","problems":[{"code":"no_progress","detail":"It has applied nothing for 12 s."}]`
 	p.showNodes(healthyFields, lacksHistory, stalls)
 	w.shows("n3\nIt has applied nothing for 12 s. no_progress")
-	w.lacks("No answer")
+	w.lacks("No response")
 	w.hasOnScreen(".problems")
 	w.inspect("problems")
 	w.resize(1400, "dark")
 	w.inspect("problems")
 
 	p.showNodes(healthyFields, healthyFields, `"state":"down","problems":[{"code":"unreachable","detail":"Silent."}]`)
-	w.shows("n3 is away.")
-	w.shows("No answer")
+	w.shows("n3 is unavailable.")
+	w.shows("No response")
 }
 
 // testPageReplay shows the story of a node that is long back, with the same data as the others.
@@ -95,12 +95,12 @@ func testPageReplay(t *testing.T, p *consoleProxy) {
 	p.showIncidents(first)
 	w := p.open("", 1400)
 	w.resize(1400, "light") // without motion
-	w.shows("n2 leads.")
+	w.shows("n2 is now the leader.")
 	p.showIncidents(first, verdict,
 		incident(3, cluster.ConvictionIncident, "n2", 1), incident(4, cluster.LeaderChangeIncident, "n1", 2),
 		incident(5, cluster.RemovalIncident, "n2", 1), incident(6, cluster.ReadditionIncident, "n2", 2))
 
-	for _, step := range []string{"It lies", "Outvoted", "Convicted"} {
+	for _, step := range []string{"Wrong result", "Outvoted", "Convicted"} {
 		w.click(step)
 		w.until(fmt.Sprintf(`document.querySelector('[aria-current=step]').innerText === %q`, step))
 		w.expectOddPattern("n2")
@@ -119,22 +119,22 @@ func testPageReplay(t *testing.T, p *consoleProxy) {
 func testPageOperatorActions(_ *testing.T, p *consoleProxy) {
 	p.on("POST", answerHTML(http.StatusGatewayTimeout))
 	w := p.open("", 1400)
-	w.shows("answers a second")
+	w.shows("responses per second")
 	w.shows("None so far.")
 	w.click("Replace n2")
-	w.click("Keep it")
-	w.until(`document.activeElement.innerText === 'Act on'`)
+	w.click("Go back")
+	w.until(`document.activeElement.innerText === 'Manage node'`)
 	w.click("Replace n2")
 	w.shows("Healthy nodes until it is back: 1 of 3.")
 	p.expectChanges(0)
 
-	w.click("Empty and replace n2")
-	w.shows("Nobody knows whether that was done.")
+	w.click("Wipe and replace n2")
+	w.shows("We could not confirm whether that worked.")
 	w.has(0, "[data-do=retry]")
 	p.expectChanges(1)
 
 	p.on("POST", passOn)
-	w.click("Let n2 lead")
+	w.click("Make n2 the leader")
 	w.has(1, "[data-key=n2] .lead")
 
 	evaluate[bool](w, `Boolean(HTMLAnchorElement.prototype.click = () => {})`) // no file is written
@@ -142,5 +142,5 @@ func testPageOperatorActions(_ *testing.T, p *consoleProxy) {
 	w.shows("Saved as dems-2033-05-")
 	p.on("GET /v1/snapshot", answerHTML(http.StatusOK))
 	w.click("Save a backup")
-	w.shows("A web page answers in place of the front end.")
+	w.shows("The server returned a web page instead of a response from DEMS.")
 }

@@ -67,9 +67,9 @@ func orderItem(event string, seats int, category string) string {
 func (w *window) become(user string) {
 	w.t.Helper()
 	w.clickOn(".me")
-	w.shows("Be a door")
+	w.shows("Scan tickets")
 	w.fill("#number", user)
-	w.click("Go on")
+	w.click("Continue")
 	w.has(1, fmt.Sprintf(".me [title=%q]", user))
 }
 
@@ -90,7 +90,7 @@ func customerChoosesSeats(p *consoleProxy, w *window) {
 	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", opera))
 	w.fill("#category", "box")
 	w.fill("#party", "2")
-	w.click("Wait for 2 seats")
+	w.click("Join the waiting list for 2 seats")
 	w.shows("2 seats, box")
 	w.clickOn(".waits [data-do=leave]")
 	w.click("Leave the list")
@@ -107,7 +107,7 @@ func customerChoosesSeats(p *consoleProxy, w *window) {
 	w.click("Book 3 seats")
 	p.put(nextOpera, eventFields{"categories": map[string]int{"stalls": 2}})
 	release()
-	w.shows("Not enough of those seats are free any more.")
+	w.shows("There are no longer enough seats available.")
 	p.put(nextOpera, eventFields{"categories": map[string]int{"stalls": 4, "box": 2}})
 	w.click("Book 3 seats")
 	w.shows("3 seats, stalls")
@@ -127,13 +127,13 @@ func customerHasOrders(p *consoleProxy, w *window) {
 	p.order(alice, "a|1", 600, orderItem(opera, 1, "box"), orderItem(recital, 2, ""))
 	w.shows("2 seats are held for you.\nRecital")
 	w.has(1, ".holds li")
-	w.shows("2 of 3 outside Montreal")
+	w.shows("2 of 3 allowed bookings outside Montreal")
 	w.click("Book the order a|1")
 	w.shows("1 seat, box, order a|1")
 	w.has(0, "[data-do=swap], .news li")
 
 	p.order(alice, "2", 600, orderItem(gala, 2, ""))
-	w.shows("Pay to book.")
+	w.shows("Payment is required to book.")
 	w.has(0, "[data-do=takeOrder], [data-do=take]")
 	w.inspectLooks("orders-held", "body")
 
@@ -141,10 +141,10 @@ func customerHasOrders(p *consoleProxy, w *window) {
 	code := regexp.MustCompile(`"code":"(\w+)"`).FindStringSubmatch(booked)[1]
 	w.shows("You have 2 seats.\nGala")
 	w.click("Got it")
-	w.shows("To change or cancel this booking, ask where you bought it.")
+	w.shows("To change or cancel this booking, contact the seller.")
 
 	p.order(alice, "ball", 600, orderItem(ball, 1, ""))
-	w.shows("Pay to book.")
+	w.shows("Payment is required to book.")
 	p.must("TORS:webshop", http.MethodDelete, "/v1/customers/"+alice+"/orders/ball", "")
 	w.shows("Your hold was released.\nBall, Toronto, Sat 2 Jul. TORS:webshop released order ball.")
 	w.has(1, ".news li")
@@ -195,10 +195,10 @@ func managerCountsSeats(p *consoleProxy, w *window) {
 	w.click("Remove category 1")
 	w.click("Save")
 	w.has(0, ".categories")
-	w.lacks("Paid.")
+	w.lacks("Paid event.")
 
 	w.clickOn(fmt.Sprintf("[value=%q]", opera))
-	w.shows("TORS:webshop, for TORC:carol, held order 4 with 3 seats here.")
+	w.shows("TORS:webshop, for TORC:carol, held order 4 with 3 seats for this event.")
 	w.has(6, ".people li")
 	w.catchFiles()
 	w.clickOn("[data-do=door]")
@@ -211,13 +211,13 @@ func managerCountsSeats(p *consoleProxy, w *window) {
 
 	w.click(removalStep)
 	w.shows("1 (4 seats) to Tosca, Fri 27 May")
-	w.shows("1 hold (4 seats) will end. Held orders end with their seats of other events")
+	w.shows("1 hold (4 seats) will be released. Held orders will be released in full, including their seats for other events")
 	w.has(0, "[data-key=people] li:nth-child(-n+4) .loses")
-	w.click("Remove it, move 1, cancel 1")
+	w.click("Remove event (move 1, cancel 1)")
 	w.inspectLooks("orders-removal", ".panel")
-	w.click("Remove it with 2 bookings (6 seats)")
+	w.click("Remove event with 2 bookings (6 seats)")
 	w.shows("1 booking (4 seats) moved, 1 (2 seats) cancelled.")
-	w.until(`/TORC:bob\t3\t2 stalls\t\d+ \d+\tthe other event has too few free seats/.test(document.body.innerText)`)
+	w.until(`/TORC:bob\t3\t2 stalls\t\d+ \d+\tthe other event has too few seats available/.test(document.body.innerText)`)
 }
 
 func shopAndDoorHaveTokens(p *consoleProxy, w *window) {
@@ -242,10 +242,10 @@ func shopAndDoorHaveTokens(p *consoleProxy, w *window) {
 
 	signIn("TORS:webshop", 1)
 	w.fill("#customer", "MTLC:alice")
-	w.shows("After a check-in, only a manager can change this booking.")
-	w.shows("3 of 3 outside Montreal")
+	w.shows("After check-in, only a manager can change this booking.")
+	w.shows("3 of 3 allowed bookings outside Montreal")
 
 	signIn("TORD:gate-1", 2)
-	w.shows("A door sees the events here.")
+	w.shows("Door staff can browse events here.")
 	w.has(0, ".ev button, .note.no")
 }

@@ -23,33 +23,33 @@ func testPageUploadsPlans(t *testing.T, p *consoleProxy) {
 		w.uploadFile(path)
 	}
 
-	w.click("Halls")
+	w.click("Seating plans")
 	upload("club.csv", "Section,From,To,Seats\nPit,1,9,5\nBox,1,2,2\n")
 	w.shows("Row 2 has “5” under Seats, but the line has 9 places")
-	w.click("“Seats” means something else")
+	w.click("Change how “Seats” is imported")
 	w.shows("Places by section: Pit (9), Box (2).")
 
 	upload("club.json", `{"name":"Club","zones":[{"name":"Pit","rows":[{"row_number":"1","seats":[
 		{"seat_number":"1-1","position":{"x":0,"y":0}},{"seat_number":"1-2","position":{"x":25,"y":0}}]}]}]}`)
 	w.shows(`The place "1-2" is called 1.2.`)
 	w.shows("The drawing is left out")
-	w.click("Save 2 places")
-	w.shows("The plan TOR:club is saved.")
+	w.click("Save 2 seats")
+	w.shows("Seating plan TOR:club saved.")
 
 	upload("barn.json", `{"name":"Barn","zones":[{"name":"Pit","rows":[{"row_number":"1","seats":[
 		{"seat_number":"1","category":"Front","position":{"x":0,"y":0}},{"seat_number":"2","position":{"x":25,"y":0}}]}]}]}`)
 	w.shows("The plan cannot be saved yet.")
 	w.lacks("--")
-	w.click("Category of the places that have none")
+	w.click("Default seat category")
 	w.typeKeys("Side seats", kb.Enter)
-	w.has(1, `[aria-label="Pit, row 1, place 2, side-seats, free"]`)
-	w.click("Save 2 places")
-	w.shows("The plan TOR:barn is saved.")
+	w.has(1, `[aria-label="Pit, row 1, seat 2, side-seats, available"]`)
+	w.click("Save 2 seats")
+	w.shows("Seating plan TOR:barn saved.")
 
 	const seats = `"seats":[{"seat_number":"1","position":{"x":0,"y":0}},{"seat_number":"2","position":{"x":25,"y":0}}]`
 	upload("tent.json", `{"zones":[{"rows":[{"row_number":"Oak",`+seats+`},{"row_number":"Ash","position":{"y":30},`+seats+`}]}]}`)
-	w.shows("Where in the drawing do the guests look?")
+	w.shows("Where is the stage in the drawing?")
 	w.lacks("--")
 	w.click("Bottom")
-	w.until(`document.querySelector('[data-do=place]').ariaLabel === 'row Ash, place 2, free'`)
+	w.until(`document.querySelector('[data-do=place]').ariaLabel === 'row Ash, seat 2, available'`)
 }

@@ -64,7 +64,7 @@ func testPageRefresh(t *testing.T, browser context.Context) {
 	config := rest.Config{Verify: provider.verify, SignIns: func() []access.SignIn { return signIns }}
 	p := startConsoleProxy(t, browser, config)
 	w := p.open("", 1400, provider.URL)
-	signIn := "Sign in at " + provider.Listener.Addr().String()
+	signIn := "Sign in with " + provider.Listener.Addr().String()
 	w.click(signIn)
 	w.has(1, ".bookings .tickets")
 
@@ -83,12 +83,12 @@ func testPageRefresh(t *testing.T, browser context.Context) {
 
 	// An outage of the provider signs nobody out, and its refusal does.
 	provider.expire(http.StatusServiceUnavailable)
-	w.shows("the identity provider does not answer")
+	w.shows("the sign-in service is not responding")
 	provider.expire(0)
 	provider.awaitRefreshes(w, 3)
 	w.has(0, ".note.no")
 	provider.expire(http.StatusBadRequest)
-	w.shows("Your sign-in has expired")
+	w.shows("Your session has expired")
 
 	// Signing out leaves no token behind, even while the front end is away.
 	provider.expire(0)

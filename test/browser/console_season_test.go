@@ -37,7 +37,7 @@ Breakfast,Games,2033-05-21,,08:00,09:00,5
 	w.has(4, ".entry")
 	w.pressOn(`[data-do=day][value="2033-05-21"]`)
 	w.until(`[...document.querySelectorAll('.timetable h3')].map((heading) => heading.innerText).join() ===
-	  'Begun earlier,All day,08:00'`)
+	  'Started earlier,All day,08:00'`)
 	w.shows("Fri 20 May to Sat 21 May")
 
 	w.pressNamed("Door")
@@ -63,16 +63,16 @@ func testPageDeadEnds(_ *testing.T, p *consoleProxy) {
 
 	w.pressOn(fmt.Sprintf(".ev [value=%q]", play))
 	w.fill("#party", "3")
-	w.shows("This category has only 2 seats in all.")
-	w.pressNamed("Leave it")
+	w.shows("This category has only 2 seats in total.")
+	w.pressNamed("Cancel")
 
 	w.fill("[name=eventType]", "conference")
-	w.pressNamed("Look ahead to March 2036")
+	w.pressNamed("Skip to March 2036")
 	w.shows("Far Ahead")
 
 	p.order("TORC:alice", "1", 0, orderItem(play, 1, "box"))
 	w.changeRole("Manage a city", "")
-	w.pressNamed("Look ahead to June 2033")
+	w.pressNamed("Skip to June 2033")
 	w.pressOn(fmt.Sprintf(".entry[value=%q]", play))
 	w.pressNamed("Sell at the counter")
 	w.fill("[data-submit=sell] [type=number]", "5")

@@ -28,7 +28,7 @@ func testPageManagersSlips(_ *testing.T, p *consoleProxy) {
 	w.click("Next sale")
 	w.clickOn("[name=seats]")
 	w.typeKeys("32", kb.Tab, "@?", kb.Enter)
-	w.until(`buyer.validationMessage.startsWith('Type a name')`)
+	w.until(`buyer.validationMessage.startsWith('Enter a name')`)
 	w.typeKeys(kb.Backspace, kb.Backspace, "Søren Weiß", kb.Enter)
 	w.shows("Sold 32 seats to TORC:Soren-Weiss.")
 	w.click("Next sale")
@@ -48,10 +48,10 @@ func testPageManagersSlips(_ *testing.T, p *consoleProxy) {
 	w.click("Postpone")
 	w.fill("#startTime", "16:00")
 	w.click("Close")
-	w.shows("Your edit of “Recital” is not saved.")
+	w.shows("Your changes to “Recital” have not been saved.")
 	w.inspectLooks("unsaved-edit", "body")
-	w.click("Open it again")
-	w.click("Postpone it")
+	w.click("Reopen")
+	w.click("Save the new date")
 	w.shows("It is now on Sun 22 May 2033, 16:00–17:00.")
 	w.click("Close")
 
@@ -60,8 +60,8 @@ func testPageManagersSlips(_ *testing.T, p *consoleProxy) {
 	w.inspectLooks("sales-month", "body")
 	w.click("Sun 22 May")
 	w.do(chromedp.Reload())
-	w.shows("Sales of 1 event\nSun 22 May 2033")
-	w.has(1, `[aria-label="35 booked, 0 held, 64 free"]`)
+	w.shows("Sales for 1 event\nSun 22 May 2033")
+	w.has(1, `[aria-label="35 booked, 0 held, 64 available"]`)
 	w.inspectLooks("sales-day", "body")
 }
 
@@ -83,7 +83,7 @@ func testPageVisitorsSlips(_ *testing.T, p *consoleProxy) {
 
 	// The other tab is faster than the page's look at the order, and then than its request.
 	for seats, race := range []struct{ pattern, refusal string }{
-		{"GET .*/orders/", "The order was changed elsewhere"}, {"PUT .*/orders/", "Somebody else has changed"},
+		{"GET .*/orders/", "The order was changed elsewhere"}, {"PUT .*/orders/", "Someone else has just changed"},
 	} {
 		p.on(race.pattern, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 			p.on(race.pattern, passOn)
@@ -102,7 +102,7 @@ func testPageVisitorsSlips(_ *testing.T, p *consoleProxy) {
 
 	w.fill("[name=month]", "2033-07")
 	w.do(chromedp.Reload())
-	w.shows("There are no such events in July 2033.")
+	w.shows("There are no matching events in July 2033.")
 }
 
 // testPageMovesGuests moves guests to a show that lacks a category. At level 3 that voids printed tickets.
@@ -119,20 +119,20 @@ func testPageMovesGuests(t *testing.T, p *consoleProxy) {
 	w := p.open("TORM0001", desk)
 	w.clickOn(".entry")
 	w.click(removalStep)
-	w.shows("1 booking cannot move: the other event lacks their category.")
+	w.shows("1 booking cannot move: the other event does not have their seat category.")
 	w.shows("their printed ones stop working")
-	w.click("Remove it, move 1, cancel 1")
+	w.click("Remove event (move 1, cancel 1)")
 	w.clickOn("[data-do=confirm]")
-	w.shows("Whom to refund")
+	w.shows("Customers to refund")
 	w.inspectLooks("refunds", "body")
 	w.catchFiles()
 	w.click("Download (CSV)")
-	if file := w.nextFile(); !strings.HasSuffix(file, "Cause\r\nTORC:bob,'-2,1 box,the other event lacks their category\r\n") {
+	if file := w.nextFile(); !strings.HasSuffix(file, "Cause\r\nTORC:bob,'-2,1 box,the other event does not have their seat category\r\n") {
 		t.Errorf("the list is\n%s", file)
 	}
 
 	w.become(visitor)
-	w.shows("Those that you printed or saved no longer work.")
+	w.shows("Any that you printed or saved earlier are no longer valid.")
 	w.until(`[...document.querySelectorAll('.news li')].some((notice) => {
 	  const reversing = [...notice.childNodes].filter(({textContent}) => textContent.includes('\u202e'));
 	  return reversing.length > 0 && reversing.every(({localName}) => localName === 'bdi');

@@ -33,7 +33,7 @@ func testPageVisitorBeforeHall(_ *testing.T, p *consoleProxy) {
 		"places":["Stalls/D/5","Stalls/D/6"]}`)
 	release := p.delay("GET /v1/plans/")
 	w := p.open(visitor, desk)
-	w.shows("row D, places 5, 6")
+	w.shows("row D, seats 5, 6")
 	w.until(`!performance.getEntriesByType('resource').some(({name}) => name.includes('/plans/'))`) // none has timed out
 
 	w.click("Add a seat to " + concertLabel)
@@ -41,5 +41,5 @@ func testPageVisitorBeforeHall(_ *testing.T, p *consoleProxy) {
 	w.typeKeys(kb.Enter)
 	release()
 	w.click("Book a seat")
-	w.shows("row D, places 5, 6, 7")
+	w.shows("row D, seats 5, 6, 7")
 }

@@ -35,38 +35,38 @@ func seminar(event string, operation conformance.Operation) conformance.Operatio
 // selectRole chooses a role and a city in a console without sign-in.
 func (w *window) selectRole(role, city string) {
 	w.t.Helper()
-	w.click("Who are you?")
+	w.click("Choose a role")
 	w.click(role)
 	w.click(city)
-	w.click("Go on")
+	w.click("Continue")
 }
 
 // testCustomers books with the keyboard alone, while another customer follows on a phone.
 func testCustomers(t *testing.T, c *harness.DevCluster, keys, phone *window) {
 	phone.selectRole("Book events", "Ottawa")
-	phone.shows("2 free of 2")
+	phone.shows("2 of 2 available")
 
-	keys.shows("All 3 agree.")
-	keys.press("Who are you?")
-	keys.press("Go on")
-	keys.shows("2 free of 2")
+	keys.shows("All 3 nodes agree.")
+	keys.press("Choose a role")
+	keys.press("Continue")
+	keys.shows("2 of 2 available")
 	keys.tabTo("Book: Seminar, Toronto, Mon 10 Jan, morning")
 	keys.do(chromedp.KeyEvent(kb.Enter))
-	phone.shows("1 free of 2")
+	phone.shows("1 of 2 available")
 	keys.shows("Yours")
 	keys.inspectLooks("events", "body", allWidths...)
 
 	keys.press("Swap Seminar, Toronto, Mon 10 Jan, morning")
 	keys.press("Swap to this: Seminar, Toronto, Tue 11 Jan, afternoon")
 	keys.press("Cancel Seminar, Toronto, Tue 11 Jan, afternoon")
-	keys.press("Give it back")
-	phone.shows("2 free of 2")
+	keys.press("Yes, cancel it")
+	phone.shows("2 of 2 available")
 
 	for _, event := range []string{"MTLM120133", "MTLA120133", "MTLE120133"} {
 		c.Must("OTWC0001", seminar(event, conformance.Operation{"op": "bookEvent", "customerID": "OTWC0001"}))
 	}
 	phone.click("Book: Seminar, Toronto, Mon 10 Jan, morning")
-	phone.shows("3 events outside Ottawa in a month are the limit.")
+	phone.shows("You can book at most 3 events per month outside Ottawa.")
 	phone.inspectLooks("a refusal", "body", allWidths...)
 	phone.click("Book Thu 13 Jan, evening")
 	phone.until(`document.querySelectorAll('.yours').length === 4`)
@@ -83,8 +83,8 @@ func testManager(t *testing.T, c *harness.DevCluster, w *window) {
 	w.press("Add an event")
 	w.inspectLooks("a new event", "body", allWidths...)
 	w.do(chromedp.SetValue(chromedp.CSS("#date"), "2033-01-11"), chromedp.SetValue(chromedp.CSS("#seats"), "1"))
-	w.press("Add it")
-	w.shows("The event is there.")
+	w.press("Add event")
+	w.shows("Event added.")
 	for _, customer := range []string{"TORC0005", "TORC0006"} {
 		c.Must(customer, seminar("TORM100133", conformance.Operation{"op": "bookEvent", "customerID": customer}))
 	}
@@ -93,15 +93,15 @@ func testManager(t *testing.T, c *harness.DevCluster, w *window) {
 	w.shows("→ Tue 11 Jan, morning")
 	w.shows("→ Tue 11 Jan, afternoon")
 	w.inspectLooks("city", "body", allWidths...)
-	w.press("Remove it, move 2, cancel 0")
-	w.press("Remove it with 2 bookings")
+	w.press("Remove event (move 2, cancel 0)")
+	w.press("Remove event with 2 bookings")
 	w.shows("2 bookings moved, 0 cancelled.")
 }
 
 // testOperator makes a node wrong and kills the leader. The page shows each step without being
 // loaded again.
 func testOperator(t *testing.T, c *harness.DevCluster, w *window) {
-	w.shows("All 3 agree.")
+	w.shows("All 3 nodes agree.")
 	w.inspectLooks("cluster", "body", allWidths...)
 	evaluate[bool](w, `window.stays = true`)
 	liar := evaluate[string](w, `document.querySelector('[data-do=lie]').innerText`)
@@ -118,7 +118,7 @@ func testOperator(t *testing.T, c *harness.DevCluster, w *window) {
 	w.expectOddPattern(node)
 	w.illustrate("console.png", 1280, 1000)
 	w.inspectLooks("a conviction", "body", allWidths...)
-	w.click("Go on")
+	w.click("Resume")
 	w.shows(node + " is back, as incarnation 2.")
 
 	leader := c.Leader()

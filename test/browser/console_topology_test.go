@@ -22,51 +22,51 @@ func (w *window) addNode(id string) {
 // testPageChangesNodes upgrades the cluster, grows it to five nodes and shrinks it to one.
 func testPageChangesNodes(_ *testing.T, p *consoleProxy) {
 	w := p.open("", 380)
-	w.shows("An upgrade is due.")
+	w.shows("An upgrade is available.")
 	w.has(0, ".topology form")
 	w.inspect("upgrade")
 	w.click(fmt.Sprintf("Upgrade to level %d", cluster.MaxLevel))
-	w.shows("This is one way")
+	w.shows("This cannot be undone. Servers older than")
 	w.hasOnScreen("[data-do=confirm]")
 	p.expectChanges(0)
 
-	w.click("Upgrade for good")
-	w.shows(fmt.Sprintf("Level %d", cluster.MaxLevel))
+	w.click("Upgrade permanently")
+	w.shows(fmt.Sprintf("Feature level %d", cluster.MaxLevel))
 	w.shows(fmt.Sprintf("The level is raised to %d.", cluster.MaxLevel))
 	w.shows("by fe1")
-	w.lacks("An upgrade is due.")
+	w.lacks("An upgrade is available.")
 
 	w.addNode("N3")
 	w.shows("The ID n3 is taken by the node at 127.0.0.1:7003.")
 	p.expectChanges(1)
 	for _, id := range []string{"n4", "n5"} {
 		w.addNode(id)
-		w.shows(id + " is admitted.")
+		w.shows(id + " can now join the cluster.")
 		w.shows(id + ": It has joined, and votes.")
 	}
 	w.has(5, ".node")
 
 	w.click("Move n3")
 	w.fill("[data-submit=moveNode] input", "elsewhere")
-	w.click("Move it")
+	w.click("Change the address")
 	w.shows("write HOST:PORT")
 	w.inspect("five")
 	w.resize(1400, "light")
 	w.fill("[data-submit=moveNode] input", "elsewhere:7000")
-	w.click("Move it")
-	w.shows("n3 has the address elsewhere:7000.")
+	w.click("Change the address")
+	w.shows("n3 now has the address elsewhere:7000.")
 	w.inspect("five")
 
 	w.click("Replace n2") // its confirmation must not pass to another node
 	for i, id := range []string{"n3", "n2", "n1", "n4"} {
 		w.click("Remove " + id)
-		w.click(fmt.Sprintf("Remove %s for good", id))
+		w.click(fmt.Sprintf("Remove %s permanently", id))
 		w.shows(id + ": It is removed.")
 		w.has(4-i, ".node")
 	}
-	w.shows("n5 is alone.")
+	w.shows("n5 is the only node.")
 	w.shows("Replace n5")
-	w.lacks("Empty and replace")
+	w.lacks("Wipe and replace")
 	w.inspect("one")
 }
 
@@ -98,6 +98,6 @@ func testPageCountsMembers(_ *testing.T, p *consoleProxy) {
 	w.lacks("Requests fail")
 
 	p.showNodes(slices.Repeat([]string{healthyFields}, 9)...)
-	w.shows("All 9 agree.")
+	w.shows("All 9 nodes agree.")
 	w.inspectLooks("nine nodes", "body", allWidths...)
 }

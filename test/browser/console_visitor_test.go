@@ -124,7 +124,7 @@ func testPageVisitorsOrder(_ *testing.T, p *consoleProxy) {
 func visitorReadsProgramme(w *window) {
 	w.has(5, ".ev")
 	w.has(1, "[data-do=collect][value='"+reading+"']")
-	w.shows("19:30\nto 22:45\nKing Lear\nMain Stage, Toronto\n420 free of 420")
+	w.shows("19:30\nto 22:45\nKing Lear\nMain Stage, Toronto\n420 of 420 available")
 
 	rows := evaluate[string](w, `programme.innerText`)
 	if noise := regexp.MustCompile(`(?i)TOR[:E]|seminar|play|evening`).FindString(rows); noise != "" {
@@ -142,7 +142,7 @@ func visitorCollectsByKeyboard(p *consoleProxy, w *window) {
 
 	p.on("PUT", afterApplying(dropConnection))
 	w.press("Add to order")
-	w.shows("We do not know yet.")
+	w.shows("Waiting for confirmation.")
 	p.on("PUT", passOn)
 	w.shows("Done.")
 	w.shows("2 seats, box")
@@ -152,7 +152,7 @@ func visitorCollectsByKeyboard(p *consoleProxy, w *window) {
 
 	w.has(0, ".ev [aria-label^='Book:']")
 	w.press("Add to order: " + readingLabel)
-	w.until(fmt.Sprintf(`document.activeElement.ariaLabel === %q`, "Take out: "+readingLabel))
+	w.until(fmt.Sprintf(`document.activeElement.ariaLabel === %q`, "Remove: "+readingLabel))
 	p.heldOrder(visitor)
 
 	w.do(chromedp.Reload())
@@ -162,20 +162,20 @@ func visitorCollectsByKeyboard(p *consoleProxy, w *window) {
 }
 
 func visitorChangesOrder(p *consoleProxy, w *window) {
-	w.click("One seat more: " + learLabel + ", box")
-	w.shows("Not enough of those seats are free any more.")
-	w.click("Leave it")
-	w.click("One seat fewer: " + learLabel + ", box")
+	w.click("Add one seat: " + learLabel + ", box")
+	w.shows("There are no longer enough seats available.")
+	w.click("Dismiss")
+	w.click("Remove one seat: " + learLabel + ", box")
 	w.shows("1 seat, box")
 
 	w.click("Add more: " + learLabel)
-	w.shows("Seats, up to 3")
+	w.shows("Number of seats (up to 3)")
 	w.fill("#category", "stalls")
 	w.click("Add a seat to the order")
 	w.has(3, ".order li")
-	w.click("One seat more: " + learLabel + ", stalls")
+	w.click("Add one seat: " + learLabel + ", stalls")
 	w.shows("2 seats, stalls")
-	w.click("Take out " + learLabel + ", box")
+	w.click("Remove " + learLabel + ", box")
 	w.has(2, ".order li")
 }
 
@@ -184,10 +184,10 @@ func visitorGetsTickets(p *consoleProxy, w *window) {
 	p.on("PUT", afterApplying(answerHTML(http.StatusGatewayTimeout)))
 	p.on("POST /v1/qr-codes", answerHTML(http.StatusBadGateway))
 	w.press("Book 3 seats")
-	w.shows("We do not know yet.")
+	w.shows("Waiting for confirmation.")
 	p.on("PUT", passOn)
 
-	w.shows("The order is booked.")
+	w.shows("Order booked.")
 	w.shows("Could not load the QR codes.")
 	w.until(`document.activeElement.innerText === 'Your tickets'`)
 	codes := p.codesOf(visitor)
@@ -247,8 +247,8 @@ func visitorPrintsTickets(w *window) {
 
 func visitorLearnsOfNewPlace(p *consoleProxy, w *window) {
 	p.put(lear, eventFields{"startTime": "18:00", "venue": "Courtyard"})
-	w.shows("Your event has a new time and place.\nKing Lear, Toronto. " +
-		"Now: Fri 20 May 2033, 18:00–22:45, Courtyard. Before: Fri 20 May 2033, 19:30–22:45, Main Stage.")
+	w.shows("Your event has a new time and venue.\nKing Lear, Toronto. " +
+		"Now: Fri 20 May 2033, 18:00–22:45, Courtyard. Previously: Fri 20 May 2033, 19:30–22:45, Main Stage.")
 	w.shows("King Lear\n\nFri 20 May 2033, 18:00–22:45\n\nCourtyard, Toronto")
 
 	w.press("Back to the events")
@@ -273,9 +273,9 @@ func testPageOrderEnds(t *testing.T, p *consoleProxy) {
 	w.click("Add to order: " + readingLabel)
 	w.has(1, ".order li")
 	released := p.heldOrder(visitor)
-	w.click("Take out: " + readingLabel)
+	w.click("Remove: " + readingLabel)
 	w.has(0, ".order")
-	w.shows("40 free of 40")
+	w.shows("40 of 40 available")
 
 	w.click("Add to order: " + readingLabel)
 	w.has(1, ".order li")
@@ -286,7 +286,7 @@ func testPageOrderEnds(t *testing.T, p *consoleProxy) {
 
 	items := []string{orderItem(lear, 2, "box"), orderItem(reading, 1, "")}
 	p.changeOrder(visitor, 170, items...)
-	w.click("Hold it longer")
+	w.click("Extend the hold")
 	w.has(0, "[data-do=extend]")
 	w.has(2, ".order li")
 
@@ -315,7 +315,7 @@ func testPageOutdatedOrder(_ *testing.T, p *consoleProxy) {
 	p.on(schedule, answerHTML(http.StatusBadGateway))
 	w.shows("Could not load the bookings.")
 	w.click("Add to order: " + readingLabel)
-	w.shows("That was not done, and nothing has changed.")
+	w.shows("The request failed. Nothing was changed.")
 	p.expectChanges(0)
 	p.on(schedule, passOn)
 	w.until(`!document.body.innerText.includes('Could not load')`)
@@ -328,7 +328,7 @@ func testPageOutdatedOrder(_ *testing.T, p *consoleProxy) {
 	w.click("Add to order: " + readingLabel)
 	w.shows("Done.")
 	w.click(addTour)
-	w.shows("That was not done, and nothing has changed.")
+	w.shows("The request failed. Nothing was changed.")
 	p.expectEvent(reading, `"held":1`)
 }
 
@@ -362,7 +362,7 @@ func testPageVisitorTurnsPages(t *testing.T, p *consoleProxy) {
 	w.until(polls + `.length >= 2`)
 	w.until(polls + `.every(({name}) => name.includes('talk-0099'))`)
 	p.claim("TORC:bob", "bookings", "conference/TOR:talk-0100")
-	w.shows("29 free of 30")
+	w.shows("29 of 30 available")
 
 	w.click("Wed 25 May")
 	beginsWith(200)
@@ -380,10 +380,10 @@ func testPageVisitorTurnsPages(t *testing.T, p *consoleProxy) {
 	w.shows("The order is full. Book it")
 	w.has(0, "[data-do=collect]")
 
-	w.click("Begin at Sun 15 May")
+	w.click("Start from Sun 15 May")
 	beginsWith(0)
 	w.do(chromedp.SendKeys(chromedp.CSS("#search"), "Part 39"))
-	w.shows("11 events with that")
+	w.shows("11 events found by title or venue")
 }
 
 // testPagePublicEvents browses without a token, and signs in to book.

@@ -83,7 +83,7 @@ func testElementDrawsStadium(t *testing.T, p *consoleProxy) {
 		at := evaluate[struct{ X, Y float64 }](w, aim)
 		w.do(chromedp.MouseClickXY(at.X, at.Y))
 	}
-	w.hallSays("hall", "Stalls, row 150, place 180 (<i>Best)")
+	w.hallSays("hall", "Stalls, row 150, seat 180 (<i>Best)")
 
 	w.typeKeys(kb.ArrowRight, kb.ArrowDown, " ")
 	w.until(`hall.items[0].places.join() === 'Stalls/150/180,Stalls/149/179'`)
@@ -108,7 +108,7 @@ func testElementSaysWhyNot(_ *testing.T, p *consoleProxy) {
 	// The element learns by itself that one more seat is on sale.
 	p.put(concert, eventFields{"capacity": 2, "opens": nil, "closes": nil})
 	w.until(`!!hall.shadowRoot.querySelector('[data-do=place]:not([aria-disabled])')`)
-	w.clickAt(placeIn("hall", "Stalls, row 1, place 2"))
+	w.clickAt(placeIn("hall", "Stalls, row 1, seat 2"))
 	w.hallSays("hall", "No more seats are on sale.")
 }
 
@@ -145,7 +145,7 @@ func testElementPollsLittle(t *testing.T, p *consoleProxy) {
 func testElementKnowsItsCart(_ *testing.T, p *consoleProxy) {
 	const item = `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls","places":["Stalls/1/1","Stalls/1/2"]}`
 	w := p.openDrawnHall(4, desk)
-	first, second := placeIn("hall", "Stalls, row 1, place 1"), placeIn("hall", "Stalls, row 1, place 2")
+	first, second := placeIn("hall", "Stalls, row 1, seat 1"), placeIn("hall", "Stalls, row 1, seat 2")
 
 	// She sends the form, and comes back to the same page. The second place shows when the map has the hold.
 	w.clickAt(first)
@@ -157,18 +157,18 @@ func testElementKnowsItsCart(_ *testing.T, p *consoleProxy) {
 	p.must(visitor, http.MethodDelete, "/v1/customers/"+visitor+"/orders/cart", "")
 	w.until(second + `.matches('.is-free')`)
 	p.takePlace("Stalls/1/1")
-	w.hallSays("hall", "No longer free")
+	w.hallSays("hall", "No longer available")
 	evaluate[int](w, `hall.items = stale, hall.onchange = () => changes++, window.changes = 0`)
 	w.until(`changes === 1 && hall.items.length === 0`)
 
 	// A new page has not seen the hold end, and goes by its time.
 	w.until(`hall.setAttribute('expires', '2020-01-01T00:00:00Z'), hall.form.append(window.fresh = hall.cloneNode()),
 		fresh.id = '', fresh.items = stale, true`)
-	w.hallSays("fresh", "No longer free")
+	w.hallSays("fresh", "No longer available")
 
 	w.clickAt(second)
 	w.until(`hall.setAttribute('event', 'seminar/TOR:other'), changes === 3 && hall.items.every(({places}) => !places.includes('Stalls/1/2'))`)
-	w.hallSays("hall", "pick your places again")
+	w.hallSays("hall", "select your seats again")
 }
 
 // testElementTellsEditsFromHolds has a shop set items that it does not hold. The map is held back meanwhile, so the
@@ -182,29 +182,29 @@ func testElementTellsEditsFromHolds(_ *testing.T, p *consoleProxy) {
 	pickTwo := func(row int, customer, script string) {
 		w.until(`window.gate = Promise.withResolvers(), window.send ??= fetch,
 		  fetch = (...request) => gate.promise.then(() => send(...request)), true`)
-		w.clickAt(placeIn("hall", fmt.Sprintf("Stalls, row %d, place 1", row)))
-		w.clickAt(placeIn("hall", fmt.Sprintf("Stalls, row %d, place 2", row)))
+		w.clickAt(placeIn("hall", fmt.Sprintf("Stalls, row %d, seat 1", row)))
+		w.clickAt(placeIn("hall", fmt.Sprintf("Stalls, row %d, seat 2", row)))
 		w.until(script + `, true`)
 		p.order(customer, "cart", 600, fmt.Sprintf(item, row))
 		w.until(`gate.resolve(), true`)
 	}
 
 	pickTwo(1, "TORC:bob", dropSecond)
-	w.hallSays("hall", "No longer free: Stalls, row 1, place 1.")
+	w.hallSays("hall", "No longer available: Stalls, row 1, seat 1.")
 
 	w.until(`hall.onchange = () => { hall.items = hall.items; }, true`)
 	pickTwo(2, "TORC:eve", `null`)
-	w.hallSays("hall", "No longer free: Stalls, row 2, place 1.")
+	w.hallSays("hall", "No longer available: Stalls, row 2, seat 1.")
 
 	w.until(`hall.items = [], true`)
 	pickTwo(4, "TORC:zoe", `hall.items = [{...hall.items[0], ticketTypes: ['Child', null]}]`)
-	w.hallSays("hall", "No longer free: Stalls, row 4, place 1.")
+	w.hallSays("hall", "No longer available: Stalls, row 4, seat 1.")
 
 	// A new time of expiry says that the shop holds what is left.
 	w.until(`hall.items = [], true`)
 	pickTwo(3, visitor, `hall.setAttribute('expires', '2093-01-01T00:00:00Z'), `+dropSecond)
 	p.takePlace("Stalls/4/2")
-	w.until(placeIn("hall", "Stalls, row 4, place 2") + `.matches('.is-taken')`)
+	w.until(placeIn("hall", "Stalls, row 4, seat 2") + `.matches('.is-taken')`)
 	w.until(`hall.items[0].places.join() === 'Stalls/3/1'`)
 }
 
@@ -214,7 +214,7 @@ func (e engine) pickInDrawing(p *consoleProxy) {
 	p.drawHall(event, 40)
 	e.until(hall + `.setAttribute('event', '` + event + `'), true`)
 
-	from, to := placeIn(hall, "Stalls, row 1, place 21"), placeIn(hall, "Stalls, row 2, place 22")
+	from, to := placeIn(hall, "Stalls, row 1, seat 21"), placeIn(hall, "Stalls, row 2, seat 22")
 	e.until(from + `.focus(), true`)
 	e.typeKeys(downKey, " ")
 	e.until(hall + `.value.includes('["Stalls/1/21"]')`)

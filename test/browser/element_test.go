@@ -70,17 +70,17 @@ func testElement(_ *testing.T, p *consoleProxy) {
 	w.hallSays("one", "Stalls · <b>£30")
 	w.until(`!cart.checkValidity() && !one.checkValidity() && one.validity.valueMissing`)
 	evaluate[int](w, `one.items = [{...`+other+`, tickets: []},`+held+`], cart.onchange = () => changes++, window.changes = 0`)
-	w.clickAt(placeIn("one", "Stalls, row B, place W1"))
+	w.clickAt(placeIn("one", "Stalls, row B, seat W1"))
 	w.typeKeys(kb.ArrowLeft, " ", kb.ArrowLeft, " ")
-	w.hallSays("one", "You can pick up to 3.")
+	w.hallSays("one", "You can select at most 3.")
 
 	p.takePlace("Stalls/B/8")
-	w.hallSays("one", "No longer free: Stalls, row B, place 8.")
+	w.hallSays("one", "No longer available: Stalls, row B, seat 8.")
 	want := "[" + other + "," + held + "," + fmt.Sprintf(item, "wheelchair", "Stalls/B/W1") + "]"
 	w.until(fmt.Sprintf(`new FormData(cart).get('items') === %q && changes === 3 && cart.checkValidity()`, want))
-	w.until(placeIn("two", "Stalls, Reihe B, place 1") + `.ariaDisabled === 'true' && two.items.length === 0`)
+	w.until(placeIn("two", "Stalls, Reihe B, seat 1") + `.ariaDisabled === 'true' && two.items.length === 0`)
 	evaluate[bool](w, `one.items = one.items, true`)
-	w.hallSays("one", "No longer free")
+	w.hallSays("one", "No longer available")
 
 	w.until(`new FormData(cart).get(one.name) === one.value`)
 	w.until(`one.disabled = true, !one.shadowRoot.querySelector('[data-do=place]:not([aria-disabled])')`)
@@ -90,7 +90,7 @@ func testElement(_ *testing.T, p *consoleProxy) {
 	  two.hidden = true, two.setAttribute('event', 'seminar/TOR:hidden'), true`)
 	w.until(`asked.length > 1 && !asked.join().includes('hidden')`)
 	evaluate[bool](w, `two.hidden = false`)
-	w.hallSays("two", "There is no such event.")
+	w.hallSays("two", "Event not found.")
 }
 
 // testElementOnPhone shows the prices of a theatre's sections, and underlines the rarer category of a row.
@@ -128,14 +128,14 @@ func testElementProblems(_ *testing.T, p *consoleProxy) {
 	p.admitStrangers(open)
 	w.hallSays("hall", "This event has no numbered seats.")
 	p.on("/", answerHTML(http.StatusBadGateway))
-	w.hallSays("hall", "The box office does not answer.")
+	w.hallSays("hall", "The booking system is not responding.")
 
 	p.put(concert, eventFields{"plan": "TOR:main"})
 	p.admitStrangers(open)
-	w.hallSays("hall", "Pick your places")
+	w.hallSays("hall", "Select your seats")
 
 	p.delay("/") // a request that is never answered
-	w.hallSays("hall", "does not answer")
+	w.hallSays("hall", "is not responding")
 	p.admitStrangers(open)
-	w.hallSays("hall", "Pick your places")
+	w.hallSays("hall", "Select your seats")
 }

@@ -113,7 +113,7 @@ func (e engine) sellAndScan(p *consoleProxy) {
 	e.follow("[data-do=nextSale]")
 	e.until(`document.activeElement.name === 'seats'`)
 	e.typeKeys(tabKey, tabKey, downKey, endKey, " ")
-	e.shows("Stalls, row B, place 20.")
+	e.shows("Stalls, row B, seat 20.")
 	e.click("#buyer")
 	e.typeKeys("lee", enterKey)
 	e.shows("Sold a seat to TORC:lee.")
@@ -122,7 +122,7 @@ func (e engine) sellAndScan(p *consoleProxy) {
 	e.follow(".candidates button")
 	e.until(`document.activeElement.localName === 'input'`)
 	e.typeKeys(p.codesOf("TORC:lee")[0], enterKey)
-	e.shows("Come in")
+	e.shows("Admit")
 	p.expectEvent(concert, `"booked":3`, `"checkedIn":1`)
 }
 
@@ -132,9 +132,9 @@ func (e engine) pickInShop(p *consoleProxy) {
 	p.admitStrangers(rest.Config{PublicEvents: true, Origins: []string{origin}})
 
 	e.must("Navigate", object{"url": origin})
-	e.until(placeIn(hall, "Stalls, row C, place 1") + `.focus(), true`)
+	e.until(placeIn(hall, "Stalls, row C, seat 1") + `.focus(), true`)
 	e.typeKeys(downKey, " ")
 	e.until(`new FormData(document.forms[0]).get('items').includes('["Stalls/D/1"]')`)
-	e.until(placeIn(hall, "Stalls, row D, place 1") + `.offsetHeight >= 26`)
+	e.until(placeIn(hall, "Stalls, row D, seat 1") + `.offsetHeight >= 26`)
 	e.pickInDrawing(p)
 }

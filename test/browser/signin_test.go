@@ -158,7 +158,7 @@ func TestConsoleSignIn(t *testing.T) {
 	w := openWindow(t, browser, c.URL, 380, provider.URL)
 	w.shows("Paste a token")
 	w.inspectLooks("signing in", "body", allWidths...)
-	w.click("Sign in at " + provider.Listener.Addr().String())
+	w.click("Sign in with " + provider.Listener.Addr().String())
 	w.shows("MTLC0007")
 	w.shows("Your bookings")
 	if address := evaluate[string](w, `location.href`); address != c.URL+"/#events" {
@@ -176,14 +176,14 @@ func TestConsoleSignIn(t *testing.T) {
 	paste("not a token")
 	w.shows("You are not signed in.")
 	paste(c.NewUserClient("", 1).Token) // an operator's
-	w.shows("n1 is alone.")
+	w.shows("n1 is the only node.")
 	c.Kill("fe1")
-	w.shows("This front end does not answer.")
+	w.shows("The server is not responding.")
 	c.Start("fe1")
-	w.shows("n1 is alone.")
+	w.shows("n1 is the only node.")
 	w.click("tests operator")
 	paste(`"Bearer ` + c.NewUserClient("OTWC0007", 1).Token + `"`)
 	w.shows("Your bookings")
 	c.MustSend(http.MethodPost, "/v1/revocations", map[string]any{"subject": "OTWC0007"})
-	w.shows("Your sign-in has expired, or was declared void.")
+	w.shows("Your session has expired or been revoked.")
 }

@@ -166,7 +166,7 @@ func TestSilentServer(t *testing.T) {
 	admit := func(code string) {
 		w.scan(code)
 		admitted++
-		w.answers("Come in")
+		w.answers("Admit")
 		w.shows(fmt.Sprintf("%d of %d in", admitted, s.sold))
 	}
 	first, _ := s.sell()

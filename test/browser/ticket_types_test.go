@@ -122,7 +122,7 @@ func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 	w.clickOn(".entry")
 	w.click("Ticket types")
 	w.typeKeys("Child, under 12")
-	w.shows("“Child, under 12” is one type.")
+	w.shows("“Child, under 12” will be saved as a single type.")
 	w.click("Save")
 	w.shows("Ticket types: “Child, under 12”")
 
@@ -135,30 +135,30 @@ func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 	w.shows("Ticket types: Adult, <b>, =1+1")
 
 	w.click("Sell at the counter")
-	w.click("Stalls, row B, place 2, free")
+	w.click("Stalls, row B, seat 2, available")
 	w.chooseType("document", "Stalls/B/2", "<b>")
-	w.click("Clear the choice")
+	w.click("Clear selection")
 
 	const zoomIn = `document.querySelector('[data-do=zoomIn]')`
 	w.until(zoomIn + `.getBoundingClientRect().bottom <= ` + floor + `.getBoundingClientRect().top`) // the floor grows downwards
-	w.click("Stalls, row B, place 2, free")
+	w.click("Stalls, row B, seat 2, available")
 	w.until(typeField("document", "Stalls/B/2") + `.value === 'Adult'`)
-	w.click("Stalls, row B, place 1, free")
-	w.click("Stalls, row B, place W1, wheelchair, free")
+	w.click("Stalls, row B, seat 1, available")
+	w.click("Stalls, row B, seat W1, wheelchair, available")
 	w.chooseType("document", "Stalls/B/1", "<b>")
 	w.chooseType("document", "Stalls/B/W1", "=1+1")
 	w.fill("#buyer", "bob")
 	w.inspectLooks("types-counter", "body")
 	w.click("Sell 3 seats")
 	w.has(3, ".qr")
-	w.shows("<b>\n\nStalls, row B, place 1")
+	w.shows("<b>\n\nStalls, row B, seat 1")
 	w.inspectLooks("types-tickets", ".passes")
 
 	w.click("Back")
-	w.shows("place W1, wheelchair, =1+1")
+	w.shows("seat W1, wheelchair, =1+1")
 	w.catchFiles()
 	w.click("Print the guest list")
-	w.shows("Stalls, row B, place 1\t<b>")
+	w.shows("Stalls, row B, seat 1\t<b>")
 	w.click("Download (CSV)")
 	if file := w.nextFile(); !strings.Contains(file, ",'=1+1,") {
 		t.Errorf("the guest list has a formula, or no type: %s", file)
@@ -183,7 +183,7 @@ func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 	w.clickOn(".candidates button")
 	w.clickOn("#code")
 	w.scan(p.codesOf("TORC:bob")[1])
-	w.answers("Come in\n\n<b>\n\nStalls, row B, place 1")
+	w.answers("Admit\n\n<b>\n\nStalls, row B, seat 1")
 }
 
 // testPageVisitorsTypes books types without a hall, adds a seat to them, and changes an order that has some.
@@ -221,11 +221,11 @@ func testPageVisitorsTypes(t *testing.T, p *consoleProxy) {
 		p.changeOrder(visitor, 600, `{"eventType":"seminar","eventID":"TOR:concert","seats":2,"ticketTypes":["Child","Adult"]}`)
 		frontEnd.ServeHTTP(w, r)
 	})
-	w.click("One seat fewer: " + concertLabel)
+	w.click("Remove one seat: " + concertLabel)
 	w.shows("The order was changed elsewhere")
 	w.until(`document.querySelector('.order').innerText.includes('1 × Child, 1 × Adult')`)
 
-	w.click("One seat fewer: " + concertLabel)
+	w.click("Remove one seat: " + concertLabel)
 	w.click("Book a seat")
 	w.has(4, ".qr")
 	schedule := p.must(visitor, http.MethodGet, "/v1/customers/"+visitor+"/bookings", "")
@@ -255,7 +255,7 @@ func testElementTypes(_ *testing.T, p *consoleProxy) {
 	w.until(typeField("hall.shadowRoot", "Stalls/1/2") + `.value === '' && !('ticketTypes' in hall.items[0])`)
 
 	w.chooseType("hall.shadowRoot", "Stalls/1/2", "<b>")
-	w.clickAt(placeIn("hall", "Stalls, row 2, place 1"))
+	w.clickAt(placeIn("hall", "Stalls, row 2, seat 1"))
 	const types = `JSON.stringify(JSON.parse(new FormData(hall.form).get('items'))[0].ticketTypes)`
 	w.until(types + ` === '[null,"<b>","Adult"]' && changes === 2`)
 
@@ -264,12 +264,12 @@ func testElementTypes(_ *testing.T, p *consoleProxy) {
 	w.until(`hall.items = [{...` + item + `, ticketTypes: ['Former', null]}], true`)
 	w.until(types + ` === '["Former",null]' && ` + typeField("hall.shadowRoot", "Stalls/1/1") + `.value === 'Former'`)
 
-	w.until(placeIn("hall", "Stalls, row 1, place 1") + `.focus(), true`)
+	w.until(placeIn("hall", "Stalls, row 1, seat 1") + `.focus(), true`)
 	w.typeKeys(kb.Enter)
 	w.until(types + ` === '[null]'`) // without the list, an order would pass the type on to that seat
 
 	// A proposed type outlasts the event's list, and can still be changed.
-	w.clickAt(placeIn("hall", "Stalls, row 3, place 1"))
+	w.clickAt(placeIn("hall", "Stalls, row 3, seat 1"))
 	w.until(`window.step = hall.form, window.moved = hall, hall.remove(), true`)
 	w.until(`JSON.stringify(moved.items[0].ticketTypes) === '[null,"Adult"]'`)
 	field := typeField("hall.shadowRoot", "Stalls/3/1")

@@ -61,14 +61,14 @@ export class Api {
     }
 
     if (response.headers.get('Content-Type')?.startsWith('text/html')) {
-      throw new Failure('A web page answers in place of the front end.');
+      throw new Failure('The server returned a web page instead of a response from DEMS.');
     }
 
     this.clock.learn(response.headers.get('Date'), sent);
     try {
       return await contentOf(response, options);
     } catch {
-      throw new Failure('The answer of the front end is incomplete.');
+      throw new Failure('The response from the server was incomplete.');
     }
   }
 
@@ -127,7 +127,7 @@ export class Api {
         signal: either(this.ended, signal, takesLong ? undefined : deadline(file && fileTimeout)),
       }, file !== undefined || as === 'backup');
     } catch {
-      throw new Failure('This front end does not answer.');
+      throw new Failure('The server is not responding.');
     }
   }
 }
@@ -176,7 +176,7 @@ async function failureOf(response) {
   const {status} = response;
   const problem = await response.json().catch(() => undefined);
   if (typeof problem?.code === 'string') {
-    return new Failure(problem.detail ?? `The answer has the status ${status}.`, status, problem.code, problem);
+    return new Failure(problem.detail ?? `The server returned HTTP status ${status}.`, status, problem.code, problem);
   }
-  return new Failure(`A server on the way to the cluster answers with the status ${status}.`, status);
+  return new Failure(`A proxy between your browser and DEMS returned HTTP status ${status}.`, status);
 }

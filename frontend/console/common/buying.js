@@ -12,7 +12,7 @@ const address = /(https:\/\/[^\s<>"]*[^\s<>".,;:!?)])/;
 export function howToBuy(session, {description = ''} = {}) {
   const words = address.exec(description)?.[0] || session.identity.value?.howToBuy?.trim() || 'Sold at the box office';
   if (address.exec(words)?.[0] === words) {
-    return html`<a class="button" href="${words}">Buy at the shop</a>`;
+    return html`<a class="button" href="${words}">Buy online</a>`;
   }
 
   const parts = words.split(address).map((part, index) => {

@@ -234,6 +234,6 @@ export function endings(released) {
   const holds = merged(held, ({customerID, orderID = ''}) => `${customerID} ${orderID}`);
   const waits = released.filter(({outcome}) => outcome === 'left').length;
 
-  const parts = [holds.length > 0 && tally(holds, 'hold'), waits && `${count(waits, 'place')} on the waiting list`];
+  const parts = [holds.length > 0 && tally(holds, 'hold'), waits && count(waits, 'waiting-list spot')];
   return parts.filter(Boolean).join(' and ');
 }

@@ -61,9 +61,9 @@ export class Credentials {
 
   get whereKept() {
     if (!this.#isStored) {
-      return 'This browser blocks storage, so loading the page again signs you out.';
+      return 'This browser blocks site storage, so you will be signed out if you reload the page.';
     }
-    return this.stays ? 'You stay signed in on this device.' : 'You are signed in until you close this tab.';
+    return this.stays ? 'You will stay signed in on this device.' : 'You are signed in until you close this tab.';
   }
 
   get areEmpty() {
@@ -129,7 +129,8 @@ export class Credentials {
       return this.headers;
     }
     if (this.areRenewable) {
-      throw new Failure('Your sign-in needs renewing, and the identity provider does not answer.', 503, 'unavailable');
+      throw new Failure('Could not renew your session, ' +
+        'because the sign-in service is not responding.', 503, 'unavailable');
     }
     return undefined;
   }

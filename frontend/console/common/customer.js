@@ -81,13 +81,13 @@ export function customerIn(field, city, ifEmpty = '') {
 function faultOf(name, id, city) {
   const isWholeOrGrouped = /^(\w{5}-?){5}\w$/.test(name);
   if (isWholeOrGrouped && new RegExp(`^[A-Z0-7]{${codeLength}}$`, 'i').test(name.replaceAll('-', ''))) {
-    return `That looks like the code of a ticket. If it is a customer, put ${city}C: before it.`;
+    return `That looks like a ticket code. If it is a customer ID, type ${city}C: in front of it.`;
   }
   if (/^([A-Z]{3}C|[a-z]{3}c)-?\d+$/.test(name) && isOwn(id)) {
-    return `Such an ID has four digits and no blank, as in ${city}C0001.`;
+    return `This kind of ID has four digits and no spaces, for example ${city}C0001.`;
   }
   if (!new RegExp(`^${patterns.customer}$`).test(id)) {
-    return `Type a name, or a customer's ID, as in ${city}C0001.`;
+    return `Enter a name, or a customer ID such as ${city}C0001.`;
   }
   return '';
 }

@@ -68,10 +68,10 @@ async function readPage(api, query, signal) {
   const {headers, lines} = await api.ask('GET', `/v1/changes?${new URLSearchParams(query)}`, {signal, as: 'lines'});
   const position = headers.get('Dems-Bookmark') ?? headers.get('Dems-Position');
   if (!position) {
-    throw new Failure('A server on the way to the cluster drops the header Dems-Position.');
+    throw new Failure('A proxy between your browser and DEMS is removing the Dems-Position header.');
   }
   if (lines.length < Number(headers.get('Dems-Count'))) {
-    throw new Failure('The list of changes was cut on its way from the cluster.');
+    throw new Failure('Only part of the list of changes was received.');
   }
 
   const cursor = {cluster: headers.get('Dems-Cluster') ?? '', position};

@@ -47,7 +47,7 @@ export class Occupancy {
 
   /** @param {() => unknown} show is called once the hall is there */
   render(show) {
-    return loaded(this.places, 'the places', () => loaded(this.plan, 'the plan', show));
+    return loaded(this.places, 'the seats', () => loaded(this.plan, 'the seating plan', show));
   }
 }
 

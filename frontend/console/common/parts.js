@@ -10,24 +10,25 @@ import {html} from './markup.js';
  * @type {Record<string, string>}
  */
 const reasons = {
-  already_checked_in: 'A ticket of this booking is checked in, so only a manager can change it.',
-  already_held: 'A seat of this event is held already. Book it or release it.',
-  already_waiting: 'A customer has one wait for an event. To wait for other seats, leave the list and join it again.',
-  command_failed: 'This request has met a bug in DEMS, and nothing was changed. Tell whoever runs this service.',
-  event_full: 'Not enough of those seats are free any more. Choose fewer, or others.',
-  in_order: 'These seats belong to an order. They are exchanged where they were ordered.',
-  not_held: 'The seat is no longer held. The hold has expired, or was booked or released elsewhere.',
-  not_together: 'No row has that many free places together. Allow seats apart, pick places, or choose fewer.',
-  not_waiting: 'The place on the waiting list is no longer there. Its turn may have come; look at the bookings.',
-  order_not_found: 'The order is no longer there. It has expired, or was cancelled elsewhere.',
-  plan_in_use: 'An event uses this plan. Save a changed plan under another ID, and give that to the event.',
-  precondition_failed: 'Somebody else has changed or removed this event or order meanwhile. Look at it again first.',
-  sales_closed: 'This event is not on sale now: its sales have closed, or have not opened yet.',
-  seats_available: 'A seat has become free, so there is no need to wait. Book it instead.',
-  unknown_category: 'The categories of this event have changed. Choose again.',
-  unknown_ticket: 'The ticket is no longer there. It was cancelled or replaced elsewhere.',
-  unknown_ticket_type: 'The ticket types of this event have changed. Choose again.',
-  waitlist_full: 'The waiting list is full. Choose another event, or ask again later.',
+  already_checked_in: 'A ticket in this booking has been checked in, so only a manager can change the booking.',
+  already_held: 'A seat is already on hold for this event. Book it or release it.',
+  already_waiting: 'You can join a waiting list only once. To ask for other seats, leave it and join again.',
+  command_failed: 'This request failed because of a bug in DEMS. Please tell the site administrator.',
+  event_full: 'There are no longer enough seats available. Choose fewer seats or different ones.',
+  in_order: 'These seats are part of an order. To exchange them, contact the seller.',
+  not_held: 'The seat is no longer on hold. The hold expired, or the seat was already booked or released.',
+  not_together: 'No row has that many seats together. Allow separate seats, select seats on the map, or choose fewer.',
+  not_waiting: 'This waiting-list entry no longer exists. It may have been given a seat, so check the bookings.',
+  order_not_found: 'This order no longer exists. It has expired or has already been cancelled.',
+  plan_in_use:
+    'An event is using this seating plan. Save your changes with a new ID, then select the new plan for the event.',
+  precondition_failed: 'Someone else has just changed or removed this event or order. Review it, then try again.',
+  sales_closed: 'This event is not on sale. Sales have either closed or not opened yet.',
+  seats_available: 'A seat has become available, so you can book it now instead of waiting.',
+  unknown_category: 'The seat categories for this event have changed. Please choose again.',
+  unknown_ticket: 'This ticket no longer exists. It has already been cancelled or replaced.',
+  unknown_ticket_type: 'The ticket types for this event have changed. Please choose again.',
+  waitlist_full: 'The waiting list is full. Choose another event, or try again later.',
 };
 
 /**
@@ -51,14 +52,14 @@ export function note({key, title, text, refused, buttons}) {
  */
 export function loaded({value, failure}, what, show) {
   if (value === undefined && !failure) {
-    return html`<p class="soft loading" data-key="loading ${what}" role="status">Loading ${what}.</p>`;
+    return html`<p class="soft loading" data-key="loading ${what}" role="status">Loading ${what}…</p>`;
   }
 
   const isStale = value !== undefined;
   const warning = failure && note({
     key: `failed ${what}`,
-    title: failure.isOutage ? `Could not load ${what}.` : `The request for ${what} was refused.`,
-    text: [failure.message, isStale && ' What you see may be out of date.', failure.isOutage && ' Trying again.'],
+    title: failure.isOutage ? `Could not load ${what}.` : `The request for ${what} was rejected.`,
+    text: [failure.message, isStale && ' What you see may be out of date.', failure.isOutage && ' Retrying…'],
     refused: true,
   });
   return html`${warning}${value !== undefined && show(value)}`;
@@ -70,25 +71,25 @@ export function loaded({value, failure}, what, show) {
  */
 export function outcome({state, busy, order, failure, result}) {
   const key = 'outcome';
-  const leave = html`<button class="quiet" data-do="dismiss" autofocus>Leave it</button>`;
+  const leave = html`<button class="quiet" data-do="dismiss" autofocus>Dismiss</button>`;
 
   switch (state) {
     case 'sending':
-      return note({key, title: `${order?.what}.`, text: failure && `Not done yet. ${failure.message} Asking again.`});
+      return note({key, title: `${order?.what}.`, text: failure && `Not done yet. ${failure.message} Retrying…`});
     case 'done':
       return note({key, ...result});
     case 'refused': {
-      const title = `That was ${failure?.isOutage ? 'not done' : 'refused'}, and nothing has changed.`;
+      const title = `The request ${failure?.isOutage ? 'failed' : 'was rejected'}. Nothing was changed.`;
       return note({key, title, text: reasons[failure?.code ?? ''] ?? failure?.message, refused: true, buttons: leave});
     }
     case 'unknown': {
       const text = `${order?.what}: the outcome is unknown.`;
       if (busy) {
-        return note({key, title: 'We do not know yet.', text: `${text} Asking again; it is done once at most.`});
+        return note({key, title: 'Waiting for confirmation.', text: `${text} Retrying… It will not be done twice.`});
       }
-      const retry = !order?.once && html`<button class="main" data-do="retry">Ask again</button>`;
-      const advice = order?.once ? 'Look at the nodes before you ask again.' : 'It is safe to ask again.';
-      const title = 'Nobody knows whether that was done.';
+      const retry = !order?.once && html`<button class="main" data-do="retry">Try again</button>`;
+      const advice = order?.once ? 'Check the status of the nodes before you try again.' : 'It is safe to try again.';
+      const title = 'We could not confirm whether that worked.';
       return note({key, title, text: `${text} ${advice}`, buttons: [retry, leave]});
     }
     default:
@@ -101,7 +102,7 @@ export function outcome({state, busy, order, failure, result}) {
  * focus, so that a key that is pressed twice destroys nothing.
  * @param {{title: string, text: unknown, yes: string, no?: string, blocked: boolean}} parts
  */
-export function confirmation({title, text, yes, no = 'Keep it', blocked}) {
+export function confirmation({title, text, yes, no = 'Go back', blocked}) {
   const buttons = html`
     <button class="main" data-do="confirm" ${blockedIf(blocked)}>${yes}</button>
     <button class="quiet" data-do="keep" autofocus>${no}</button>`;

@@ -78,7 +78,7 @@ export class Passes {
     const share = tickets.length > 1 ? `1 seat (${tickets.indexOf(ticket) + 1} of ${tickets.length})` : '1 seat';
     const numbers = [`Ticket ${ticket.ticket}`, orderID && `order ${orderID}`, customer];
     const rows = this.pictures.value?.[code];
-    const substitute = this.pictures.failure ? 'The door can type the code below.' : 'Loading the QR code.';
+    const substitute = this.pictures.failure ? 'Door staff can type in the code below.' : 'Loading the QR code…';
 
     return html`
       <li class="pass" data-key="${ticket.ticket}">
@@ -111,7 +111,7 @@ function picture(rows, {ticket}) {
   });
 
   return html`
-    <svg class="qr" viewBox="0 0 ${side} ${side}" role="img" aria-label="QR code of ticket ${ticket}"
+    <svg class="qr" viewBox="0 0 ${side} ${side}" role="img" aria-label="QR code for ticket ${ticket}"
       shape-rendering="crispEdges">
       <rect width="${side}" height="${side}" fill="#fff"/><path d="${runs.join('')}" fill="#000"/>
     </svg>`;

@@ -173,13 +173,14 @@ export class Picks {
     const mayPress = (/** @type {import('./hallmap.js').State} */ state) => Boolean(this.usher) || this.#isOpen(state);
 
     const words = this.map.describe(this.parties);
-    const advice = this.areMade ? 'Pick other places.' : 'Pick places on the map, or take the best that are free.';
+    const advice = this.areMade ? 'Select different seats.' : 'Select seats on the map, ' +
+      'or select none to get the best available.';
     return html`
       ${this.occupancy.render(() => this.map.render({stateOf, mayPress}))}
       ${lost.length > 0 && note({
         key: 'lost',
         title: fill(hallWords.lost, {places: placeWords(lost)}),
-        text: words && 'The rest of your choice stays. It is not booked yet.',
+        text: words && 'Any other seats that you selected are still selected, but not booked yet.',
         refused: true,
       })}
       <p class="row picks" data-key="picks">
@@ -187,11 +188,11 @@ export class Picks {
           ${words ? html`<b>${words}.</b>` : advice}
           ${wasTooMany && fill(hallWords.most, {max: this.buyer.most()})}
         </span>
-        ${this.areMade && html`<button type="button" class="quiet" data-do="clearPicks">Clear the choice</button>`}
+        ${this.areMade && html`<button type="button" class="quiet" data-do="clearPicks">Clear selection</button>`}
       </p>`;
   }
 }
 
 /** apartField lets the best places be in several gaps. */
 export const apartField = html`
-  <label class="row tick" data-key="apart"><input type="checkbox" name="apart">Apart, if not together</label>`;
+  <label class="row tick" data-key="apart"><input type="checkbox" name="apart">Allow separate seats if needed</label>`;

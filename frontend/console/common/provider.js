@@ -23,14 +23,14 @@ const pendingKey = 'dems-sign-in';
  */
 export async function beginSignIn(provider) {
   if (!isSecureContext) {
-    throw new Failure('Browsers allow this sign-in only on pages that are served over https.');
+    throw new Failure('This sign-in method works only on pages that are served over HTTPS.');
   }
 
   const state = crypto.randomUUID();
   const verifier = crypto.randomUUID() + crypto.randomUUID();
   const back = location.origin + location.pathname;
   if (!tab.set(pendingKey, {provider, state, verifier, back})) {
-    throw new Failure('This sign-in needs storage, which the browser blocks. Allow cookies for this site.');
+    throw new Failure('Your browser is blocking the storage needed to sign in. Allow cookies for this site.');
   }
 
   const address = new URL(provider.authorize);
@@ -67,11 +67,11 @@ export async function finishSignIn() {
 
   history.replaceState(null, '', location.pathname);
   if (!pending.provider || answer.get('state') !== pending.state) {
-    throw new Failure('That sign-in did not begin here. Begin again.');
+    throw new Failure('That sign-in was not started in this tab. Please sign in again.');
   }
   const code = answer.get('code');
   if (!code) {
-    throw new Failure(answer.get('error_description') ?? 'The identity provider did not sign you in.');
+    throw new Failure(answer.get('error_description') ?? 'The sign-in service did not sign you in.');
   }
 
   return askForGrant(pending.provider, {
@@ -100,7 +100,7 @@ async function askForGrant(provider, parameters) {
   const response = await fetch(provider.token, {method: 'POST', body, signal: deadline()}).catch(() => undefined);
   const given = await response?.json().catch(() => undefined);
   if (!given?.access_token) {
-    throw new Failure(given?.error_description ?? 'The identity provider gave no token.', response?.status);
+    throw new Failure(given?.error_description ?? 'The sign-in service did not return a token.', response?.status);
   }
 
   return {

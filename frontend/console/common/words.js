@@ -7,7 +7,7 @@
 export const defaultTypes = {conference: 'Conference', seminar: 'Seminar', tradeshow: 'Trade show'};
 export const slots = ['morning', 'afternoon', 'evening'];
 /** @type {Record<string, string>} */
-export const operations = {addEvent: 'sets an event', removeEvent: 'removes an event', bookEvent: 'books a seat', cancelEvent: 'gives a seat back', swapEvent: 'swaps seats', addType: 'sets a type', holdSeat: 'holds a seat', releaseHold: 'releases a hold', joinWaitlist: 'joins a waiting list', leaveWaitlist: 'leaves a waiting list', putOrder: 'sets an order', cancelOrder: 'cancels an order', cancelTicket: 'cancels a ticket', checkIn: 'checks a ticket in', undoCheckIn: 'undoes a check-in', checkOut: 'lets a guest out', replaceTicket: 'replaces a ticket', reseatTicket: 'gives a ticket another place', putPlan: 'sets a plan', removePlan: 'removes a plan'};
+export const operations = {addEvent: 'saves an event', removeEvent: 'removes an event', bookEvent: 'books a seat', cancelEvent: 'cancels a booking', swapEvent: 'swaps seats', addType: 'saves an event type', holdSeat: 'holds a seat', releaseHold: 'releases a hold', joinWaitlist: 'joins a waiting list', leaveWaitlist: 'leaves a waiting list', putOrder: 'saves an order', cancelOrder: 'cancels an order', cancelTicket: 'cancels a ticket', checkIn: 'checks a ticket in', undoCheckIn: 'undoes a check-in', checkOut: 'checks a guest out', replaceTicket: 'replaces a ticket', reseatTicket: 'moves a guest to another seat', putPlan: 'saves a seating plan', removePlan: 'removes a seating plan'};
 
 const dayFormat = new Intl.DateTimeFormat('en-GB', {weekday: 'short', day: 'numeric', month: 'short', timeZone: 'UTC'});
 const monthFormat = new Intl.DateTimeFormat('en-GB', {month: 'long', year: 'numeric', timeZone: 'UTC'});

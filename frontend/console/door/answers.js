@@ -29,11 +29,15 @@ const signs = {
 function answerOf(session, scan) {
   const {state, failure} = scan.action;
   if (state === 'unknown') {
-    const next = scan.isQueued ? 'Asking again; it counts once at most.' : 'It is safe to ask again.';
-    return {kind: 'open', title: 'Not known yet', text: `The answer was lost. That is not a refusal. ${next}`};
+    const next = scan.isQueued ? 'Retrying… The scan will not count twice.' : 'It is safe to try again.';
+    return {
+      kind: 'open',
+      title: 'Not confirmed yet',
+      text: `No response was received. This does not mean that the ticket is invalid. ${next}`,
+    };
   }
   if (scan.isQueued) {
-    const text = failure && state === 'sending' ? `${failure.message} Asking again.` : '';
+    const text = failure && state === 'sending' ? `${failure.message} Retrying…` : '';
     return {kind: 'open', title: scan.isUndo ? 'Undoing' : 'Checking', text};
   }
   return scan.isUndo ? undoAnswer(scan) : checkInAnswer(session, scan);
@@ -46,23 +50,27 @@ function answerOf(session, scan) {
  */
 function checkInAnswer(session, {action, refusal, ticket, proof, times, isOut, isReturn, rightEvent}) {
   if (action.state === 'done' && isOut) {
-    const title = proof.all ? 'Everybody is out' : 'Stepped out';
-    return {kind: 'out', title, text: 'The same ticket lets a guest back in.'};
+    const title = proof.all ? 'Everyone checked out' : 'Checked out';
+    return {kind: 'out', title, text: 'Guests can re-enter with the same ticket.'};
   }
   if (action.state === 'done') {
-    const title = isReturn ? 'Come in again' : 'Come in';
-    return {kind: 'in', title, text: times > 1 ? `Scanned ${times} times. It lets one guest in.` : ''};
+    const title = isReturn ? 'Admit again' : 'Admit';
+    return {kind: 'in', title, text: times > 1 ? `Scanned ${times} times. This ticket admits one guest.` : ''};
   }
 
   const invalid = /** @type {const} */ ({kind: 'invalid', title: 'Not valid here'});
   switch (refusal) {
     case 'already_checked_in': {
-      const title = `Already in since ${sinceOf(ticket?.checkedIn ?? '', session.api.clock.now())}`;
+      const title = `Already checked in: ${sinceOf(ticket?.checkedIn ?? '', session.api.clock.now())}`;
       const where = ticket?.by === session.user ? 'at this door' : `by ${ticket?.by}`;
       return {kind: 'used', title, text: `Checked in ${where}.`};
     }
     case 'not_inside':
-      return {kind: 'used', title: 'Not inside', text: 'This ticket has not come in, or has stepped out already.'};
+      return {
+        kind: 'used',
+        title: 'Not inside',
+        text: 'This ticket has not been checked in, or has already been checked out.',
+      };
     case 'wrong_event':
       return {...invalid, text: `This ticket is for another event. ${rightEvent ? labelOf(session, rightEvent) : ''}`};
     case 'unknown_ticket': {
@@ -71,14 +79,14 @@ function checkInAnswer(session, {action, refusal, ticket, proof, times, isOut, i
         return {...invalid, text: `There is no ticket ${proof.ticket}. It may have been cancelled or replaced.`};
       }
       const length = count(code.length, 'character');
-      const wrongLength = `That is not a ticket. It has ${length}, and a code has ${codeLength}.`;
-      const unknown = 'There is no such ticket. It was cancelled or replaced, or its code is mistyped or forged.';
+      const wrongLength = `That is not a ticket code. It has ${length}, but ticket codes have ${codeLength}.`;
+      const unknown = 'Ticket not found. It was cancelled or replaced, or the code is mistyped or forged.';
       return {...invalid, text: code.length === codeLength ? unknown : wrongLength};
     }
     case 'event_not_found':
       return {kind: 'plain', title: 'Not checked', text: 'The event has been removed. Choose another one.'};
     default:
-      return {kind: 'plain', title: 'Not checked', text: `${action.failure?.message} Nothing has changed. Scan again.`};
+      return {kind: 'plain', title: 'Not checked', text: `${action.failure?.message} Nothing was changed. Scan again.`};
   }
 }
 
@@ -100,12 +108,12 @@ function sinceOf(time, now) {
  */
 function undoAnswer({action, refusal}) {
   if (action.state === 'done') {
-    return {kind: 'plain', title: 'Undone', text: 'The ticket lets a guest in again.'};
+    return {kind: 'plain', title: 'Check-in undone', text: 'The ticket can be used again.'};
   }
   if (refusal === 'not_checked_in') {
     return {kind: 'plain', title: 'Nothing to undo', text: 'The ticket is no longer checked in.'};
   }
-  return {kind: 'plain', title: 'Not undone', text: `${action.failure?.message} Nothing has changed.`};
+  return {kind: 'plain', title: 'Could not undo', text: `${action.failure?.message} Nothing was changed.`};
 }
 
 /**
@@ -139,7 +147,7 @@ export function answer(session, scan, {canUndo, namesEvent}) {
         <p class="facts">${facts.filter(Boolean).join(' · ')}</p>
       </div>
       ${canUndo && html`
-        <button data-do="undo" value="${number}" aria-label="Undo ticket ${ticket?.ticket}">Undo</button>`}
-      ${canRetry && html`<button class="main" data-do="retry" value="${number}">Ask again</button>`}
+        <button data-do="undo" value="${number}" aria-label="Undo check-in of ticket ${ticket?.ticket}">Undo</button>`}
+      ${canRetry && html`<button class="main" data-do="retry" value="${number}">Try again</button>`}
     </li>`;
 }

@@ -14,9 +14,9 @@ const forgetAfter = 3000;
 
 /** @type {Record<string, string>} by the name of the error */
 const problems = {
-  NotAllowedError: 'The browser does not allow it. Allow the camera for this page.',
-  NotFoundError: 'This device has none.',
-  NotReadableError: 'Another program may be using it.',
+  NotAllowedError: 'Your browser has blocked it. Allow camera access for this page.',
+  NotFoundError: 'No camera was found on this device.',
+  NotReadableError: 'Another app may be using it.',
 };
 
 export class Camera {
@@ -42,7 +42,7 @@ export class Camera {
 
   async switchOn() {
     if (!navigator.mediaDevices) {
-      this.switchOff('Browsers allow a camera only on pages that are served over https.');
+      this.switchOff('The camera works only on pages that are served over HTTPS.');
       return;
     }
 
@@ -68,19 +68,19 @@ export class Camera {
 
   button() {
     return html`
-      <button type="button" data-do="camera">${this.isOn ? 'Switch the camera off' : 'Use the camera'}</button>`;
+      <button type="button" data-do="camera">${this.isOn ? 'Turn off the camera' : 'Use the camera'}</button>`;
   }
 
   render() {
     if (this.#problem) {
-      const text = `${this.#problem} Codes can still be typed or scanned into the field.`;
+      const text = `${this.#problem} You can still type codes or use a handheld scanner.`;
       return note({key: 'camera', title: 'The camera is off.', text});
     }
 
     return this.isOn && html`
       <div class="lens" data-key="lens">
-        <video id="lens" playsinline aria-label="The picture of the camera"></video>
-        <p class="soft" role="status">${this.#advice || 'Show one code to the camera.'}</p>
+        <video id="lens" playsinline aria-label="Camera view"></video>
+        <p class="soft" role="status">${this.#advice || 'Point the camera at one QR code.'}</p>
       </div>`;
   }
 
@@ -97,7 +97,7 @@ export class Camera {
         throw error;
       }
       if (!signal.aborted) {
-        this.switchOff(problems[error.name] ?? `The browser says: ${error.message}`);
+        this.switchOff(problems[error.name] ?? `Browser error: ${error.message}`);
         changed();
       }
     }
@@ -117,7 +117,7 @@ export class Camera {
 
     signal.addEventListener('abort', () => track.stop());
     track.addEventListener('ended', () => {
-      this.switchOff('It was unplugged, or is no longer allowed.');
+      this.switchOff('It was unplugged, or camera access was withdrawn.');
       changed();
     }, {signal});
 
@@ -140,7 +140,7 @@ export class Camera {
       return;
     }
     if (codes instanceof Failure) {
-      this.#advice = `No code can be read now. ${codes.message}`;
+      this.#advice = `Cannot read QR codes right now. ${codes.message}`;
       changed();
       return;
     }
@@ -159,7 +159,7 @@ export class Camera {
       }
     }
 
-    this.#advice = codes.length > 1 ? 'Several codes are in sight. Show one at a time.' : '';
+    this.#advice = codes.length > 1 ? 'Several QR codes are in view. Scan one at a time.' : '';
     changed();
   }
 }

@@ -19,7 +19,7 @@ const mostEvents = 8;
 /** offlineAfter is for how many milliseconds a front end may be silent until the door says that it is offline. */
 const offlineAfter = 4000;
 
-const directions = {in: 'Coming in', out: 'Stepping out'};
+const directions = {in: 'Entering', out: 'Leaving'};
 
 /** @typedef {import('../common/types.js').Listed} Listed */
 /** @typedef {import('./scans.js').Scan} Scan */
@@ -164,9 +164,9 @@ export class DoorView {
       return this.choosing ? this.#choice() : this.#scanner();
     }
 
-    const text = 'Tickets need level 3. An operator raises the level of the cluster.';
-    const tooLow = () => note({key: 'level', title: 'This cluster has no tickets yet.', text});
-    return html`<h1>Door</h1>${loaded(session.registry, 'the door', tooLow)}`;
+    const text = 'Ask your administrator to upgrade the cluster to feature level 3, which adds tickets.';
+    const tooLow = () => note({key: 'level', title: 'Tickets are not enabled yet.', text});
+    return html`<h1>Door</h1>${loaded(session.registry, 'the ticket scanner', tooLow)}`;
   }
 
   #choice() {
@@ -183,8 +183,8 @@ export class DoorView {
     return html`
       <div class="choice" data-key="choice">
         <header>
-          <h1 tabindex="-1">${isAdding ? 'Which other event?' : 'Which event is this door for?'}</h1>
-          ${this.chosen.length > 0 && html`<button data-do="back">Back to the door</button>`}
+          <h1 tabindex="-1">${isAdding ? 'Add which event?' : 'Choose an event to scan tickets for'}</h1>
+          ${this.chosen.length > 0 && html`<button data-do="back">Back to scanning</button>`}
         </header>
         ${this.picker.render(button)}
       </div>`;
@@ -211,12 +211,12 @@ export class DoorView {
           </header>
           ${current.failure?.isOutage && note({
             key: 'offline',
-            title: 'This door is offline.',
-            text: `No ticket can be checked until it is back. ${current.failure.message} Trying again.`,
+            title: 'This device is offline.',
+            text: `You cannot check tickets until the connection is restored. ${current.failure.message} Retrying…`,
             refused: true,
           })}
           ${session.hasPlaces && html`
-            <p data-key="direction" role="radiogroup" aria-label="Guests are">
+            <p data-key="direction" role="radiogroup" aria-label="Scan direction">
               <span class="pick wide">${choices('direction', directions, this.direction, 'direction')}</span>
             </p>`}
           <form data-submit="scan" data-key="scan">
@@ -227,9 +227,10 @@ export class DoorView {
             ${camera.button()}
           </form>
           ${camera.render()}
-          <ol class="round" data-key="round" aria-label="Answers" aria-live="assertive">${scans.round.map(show)}</ol>
+          <ol class="round" data-key="round" aria-label="Scan results" aria-live="assertive"
+            >${scans.round.map(show)}</ol>
           ${scans.round.length === 0 && html`<p class="ready" data-key="ready">${this.#readiness()}</p>`}
-          ${current.failure?.isOutage === false && loaded(current, 'the count', () => '')}
+          ${current.failure?.isOutage === false && loaded(current, 'the guest count', () => '')}
         </div>
         ${this.#side(events)}
         ${earlier.length > 0 && html`
@@ -244,23 +245,23 @@ export class DoorView {
     if (this.current.failure?.isOutage) {
       return 'Offline.';
     }
-    return this.direction === 'out' ? 'Ready for a guest who steps out.' : 'Ready for a ticket.';
+    return this.direction === 'out' ? 'Ready to check a guest out.' : 'Ready to scan.';
   }
 
   /** forManagers has its own field for a number. In the field for codes, anybody could show one to a scanner. */
   #forManagers() {
     return this.session.hasPlaces && this.session.role === 'manager' && html`
       <form class="by-number" data-submit="admit">
-        <label class="lab" for="ticket">Number of a ticket, for a guest without the code</label>
+        <label class="lab" for="ticket">Ticket number (if the guest has no code)</label>
         <p class="finder">
           <input id="ticket" name="ticket" type="number" min="1" required autocomplete="off">
-          <button>Let ${this.direction}</button>
+          <button>Check guest ${this.direction}</button>
         </p>
       </form>
       <details>
         <summary>End of the day</summary>
-        <p>Every used ticket then lets a guest in once more. This cannot be undone.</p>
-        <p class="buttons"><button data-do="allOut">Check everybody out</button></p>
+        <p>Checking everyone out lets each used ticket be scanned in again. This cannot be undone.</p>
+        <p class="buttons"><button data-do="allOut">Check everyone out</button></p>
       </details>`;
   }
 
@@ -278,7 +279,8 @@ export class DoorView {
         <li data-key="${keyOf(event)}">
           <div><b><bdi>${name}</bdi></b>${timeLine(event)}<p>${this.current.value && count}</p></div>
           ${events.length > 1 && html`
-            <button class="quiet" data-do="drop" value="${keyOf(event)}" aria-label="Drop ${name}">Drop</button>`}
+            <button class="quiet" data-do="drop" value="${keyOf(event)}" aria-label="Remove ${name} from this door"
+              >Remove</button>`}
         </li>`;
     });
 
@@ -287,10 +289,10 @@ export class DoorView {
         <div class="head"><h2>Valid at this door</h2></div>
         <ul class="valid">${rows}</ul>
         <p class="buttons">
-          <button data-do="list" value="replace">Change the event</button>
+          <button data-do="list" value="replace">Switch event</button>
           ${events.length < mostEvents ?
             html`<button data-do="list" value="add">Add an event</button>` :
-            html`<span class="soft">A door takes at most ${mostEvents} events.</span>`}
+            html`<span class="soft">You can scan for up to ${mostEvents} events at one door.</span>`}
         </p>
         ${this.#forManagers()}
       </section>`;

@@ -110,7 +110,7 @@ export class Picker {
         </p>
         <button hidden>Search</button>
       </form>
-      <p data-key="scanned" role="status">${this.#wasScanned && 'That was a ticket. Choose its event first.'}</p>
+      <p data-key="scanned" role="status">${this.#wasScanned && 'Choose an event before you scan tickets.'}</p>
       <div class="head" data-key="day">
         <h2>${this.date === today() && 'Today, '}${dayInFull(this.date)}</h2>
         <span class="soft">${this.session.cityName(this.session.homeCity)}</span>
@@ -133,7 +133,7 @@ export class Picker {
         ${buttonFor(event)}
       </li>`);
 
-    const none = this.#search ? 'No event of this day has that in its title or venue.' : 'This day has no events.';
+    const none = this.#search ? 'No events on this day match your search.' : 'There are no events on this day.';
     return html`
       ${rows.length > 0 ? html`<ul class="candidates">${rows}</ul>` : html`<p class="soft" role="status">${none}</p>`}
       <p class="buttons" data-key="pages">
@@ -161,6 +161,6 @@ export function turnout({hasPlaces}, events) {
   const checkedIn = events.reduce((sum, event) => sum + (event.checkedIn ?? 0), 0);
   const booked = events.reduce((sum, event) => sum + event.booked, 0);
   const inside = hasPlaces ? events.reduce((sum, event) => sum + (event.inside ?? 0), 0) : checkedIn;
-  const out = checkedIn > inside && `, ${(checkedIn - inside).toLocaleString('en')} stepped out`;
-  return html`<b>${inside.toLocaleString('en')}</b> of ${booked.toLocaleString('en')} in${out}`;
+  const out = checkedIn > inside && `, ${(checkedIn - inside).toLocaleString('en')} checked out`;
+  return html`<b>${inside.toLocaleString('en')}</b> of ${booked.toLocaleString('en')} inside${out}`;
 }

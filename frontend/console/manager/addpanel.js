@@ -77,7 +77,7 @@ export class AddPanel {
   }
 
   get unsaved() {
-    return Boolean(this.typed.title || this.typed.description) && 'The new event is not added.';
+    return Boolean(this.typed.title || this.typed.description) && 'The new event has not been saved.';
   }
 
   /** @param {HTMLFormElement} form */
@@ -171,12 +171,12 @@ export class AddPanel {
           this.view.choose(event);
         }
         if (outcome !== 'created') {
-          const title = hasDetails(draft) ? 'The event is saved.' : 'The number of seats is changed.';
-          return {title, text: `The event was there already. It now has ${count(event.capacity, 'seat')}.`};
+          const title = hasDetails(draft) ? 'Event saved.' : 'Number of seats updated.';
+          return {title, text: `The event already existed. It now has ${count(event.capacity, 'seat')}.`};
         }
         const sales = salesWindow(event, this.view.session.api.clock.now()) || 'People can book it now.';
-        const text = isPast(event) ? 'Its day is in the past.' : sales;
-        return {title: 'The event is there.', text};
+        const text = isPast(event) ? 'Its date is in the past.' : sales;
+        return {title: 'Event added.', text};
       },
     });
   }
@@ -198,14 +198,14 @@ export class AddPanel {
         </div>
         <div class="opts">
           <div>
-            <label class="lab" for="date">When</label>
+            <label class="lab" for="date">Date</label>
             <p class="row">
               <input id="date" type="date" name="date" value="${this.typed.date ?? this.date}" min="${firstDate}"
                 max="${lastDate}" required autofocus>
               <span class="pick" role="radiogroup" aria-label="Time of day" ${this.#ownName && html`hidden`}>
                 ${choices('slot', lanes, this.typedSlot)}
               </span>
-              <span class="small if-invalid">Choose a date in the years 2000 to 2099.</span>
+              <span class="small if-invalid">Choose a date between 2000 and 2099.</span>
             </p>
           </div>
           ${this.#typeField()}
@@ -216,10 +216,10 @@ export class AddPanel {
             <input id="seats" type="number" name="capacity" min="1" max="1000000" value="${this.typed.capacity}"
               placeholder="${places || usualSeats}">
           </div>
-          ${seats > 0 && seats < places && unsold(places, seats, 'place')}
+          ${seats > 0 && seats < places && unsold(places, seats)}
           ${details}
         </div>
-        <p class="submit"><button class="main" ${blockedIf(this.view.action.busy || !isKnown)}>Add it</button></p>
+        <p class="submit"><button class="main" ${blockedIf(this.view.action.busy || !isKnown)}>Add event</button></p>
       </form>
       ${this.clash && this.#question(this.clash)}`;
   }
@@ -229,7 +229,7 @@ export class AddPanel {
     return this.view.session.hasPlaces && html`
       <div class="fields" data-key="hall">
         <div>
-          <label class="lab" for="plan">Hall</label>
+          <label class="lab" for="plan">Seating plan</label>
           <select id="plan" name="plan">${planOptions(plans, this.typed.plan)}</select>
         </div>
       </div>`;
@@ -241,7 +241,7 @@ export class AddPanel {
     if (types.length <= 3) {
       return html`
         <fieldset data-key="types">
-          <legend>What</legend>
+          <legend>Event type</legend>
           <span class="pick">${choices('eventType', Object.fromEntries(types), this.eventType)}</span>
         </fieldset>`;
     }
@@ -250,7 +250,10 @@ export class AddPanel {
       <option data-key="${name}" value="${name}" ${name === this.eventType && html`selected`}>${label}</option>`);
     return html`
       <div class="fields" data-key="type list">
-        <div><label class="lab" for="type">What</label><select id="type" name="eventType">${options}</select></div>
+        <div>
+          <label class="lab" for="type">Event type</label>
+          <select id="type" name="eventType">${options}</select>
+        </div>
       </div>`;
   }
 
@@ -263,7 +266,7 @@ export class AddPanel {
     const follows = existing.capacityFollows || !isLimit(existing, this.#placesIn(existing.plan) ?? 0);
     return isNewHall && follows && html`
       <span class="difference">
-        Seats: from ${existing.capacity} to those of the hall, which has ${count(draft.capacity, 'place')}
+        Seats: from ${existing.capacity} to the ${count(draft.capacity, 'seat')} in the seating plan
       </span>`;
   }
 
@@ -277,11 +280,11 @@ export class AddPanel {
     const {session} = this.view;
     const noun = nounOf(session, draft);
     const which = isOwn(draft.eventID) ? `with the ID ${draft.eventID}` : `on ${whenInFull(draft)}`;
-    const beside = session.hasCatalogue && ' To add another event beside it, type a new own ID.';
+    const beside = session.hasCatalogue && ' To add a separate event, enter a new custom ID.';
     return confirmation({
-      title: `There is ${/^[aeiou]/i.test(noun) ? 'an' : 'a'} ${noun} ${which} already.`,
+      title: `There is already ${/^[aeiou]/i.test(noun) ? 'an' : 'a'} ${noun} ${which}.`,
       text: [facts, beside, changes && [' This would change:', this.#hallSeats({draft, existing}), changes]],
-      yes: changes ? 'Change it' : `Change it to ${count(draft.capacity, 'seat')}`,
+      yes: changes ? 'Update the event' : `Change it to ${count(draft.capacity, 'seat')}`,
       blocked: this.view.action.busy,
     });
   }
@@ -295,12 +298,14 @@ function nameField(typed, name) {
   return html`
     <div class="fields" data-key="name">
       <div>
-        <label class="lab" for="name">Own ID, if you want one</label>
+        <label class="lab" for="name">Custom ID (optional)</label>
         <input id="name" name="name" pattern="${patterns.eventName}" placeholder="${name}" autocapitalize="off"
-          title="Up to 64 letters, digits, dots, hyphens and underscores" spellcheck="false" autocomplete="off"
+          title="Use up to 64 letters, digits, dots, hyphens and underscores" spellcheck="false" autocomplete="off"
           value="${typed}" aria-describedby="naming">
       </div>
-      <p class="small soft" id="naming">With an own ID, events can run side by side and be postponed.</p>
+      <p class="small soft" id="naming">
+        Events with a custom ID can run at the same time and be moved to another day.
+      </p>
     </div>`;
 }
 

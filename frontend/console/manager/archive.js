@@ -72,8 +72,8 @@ export class Archive {
         if (panel.view.panel === panel) {
           panel.view.open(undefined);
         }
-        const text = `${tickets(archived.tickets, archived.used)}. Nobody is owed a refund.`;
-        return {title: 'The event is archived.', text};
+        const text = `${tickets(archived.tickets, archived.used)}. No refunds are due.`;
+        return {title: 'Event archived.', text};
       },
       refused: (failure) => {
         if (failure.code === 'precondition_failed') {
@@ -90,24 +90,27 @@ export class Archive {
     if (!this.#isOver) {
       const from = new Date(overAt(shown)).toLocaleString('en', {dateStyle: 'full', timeStyle: 'short'});
       return html`
-        <p class="row" data-key="not over">It can be archived from ${from}, when its day has ended everywhere.</p>`;
+        <p class="row" data-key="not over"
+          >You can archive it from ${from}, once the event date has passed in every time zone.</p>`;
     }
 
     const {state, value, failure} = this.guests;
     const isLoading = this.#presses > 0 && state === 'loading';
-    const hasChanged = value && !value.version && 'The list changed while it was read. Download it again.';
+    const hasChanged = value && !value.version && 'The list changed during the download. Download it again.';
     const isUnscanned = shown.booked > 0 && !shown.checkedIn;
     return html`
-      <p data-key="archive">The tickets never admit again, and DEMS forgets who had them. First save the list.</p>
+      <p data-key="archive">
+        Archiving invalidates the tickets and deletes the guest list, so download the list first.
+      </p>
       ${isUnscanned && note({
         key: 'unscanned',
-        title: 'No ticket of this event was checked in.',
-        text: 'If it was postponed, give it its new date instead.',
+        title: 'No tickets were checked in for this event.',
+        text: 'If it was postponed, change its date instead.',
       })}
       <p class="row" data-key="remove">
         <button data-do="saveArchive" ${blockedIf(isLoading)}>Download the guest list (CSV)</button>
-        <button data-do="remove" ${!this.saved && html`disabled`} ${blockedIf(view.action.busy)}>Archive it</button>
-        <span class="soft" role="status">${isLoading ? 'Loading the list.' : hasChanged}</span>
+        <button data-do="remove" ${!this.saved && html`disabled`} ${blockedIf(view.action.busy)}>Archive event</button>
+        <span class="soft" role="status">${isLoading ? 'Loading the list…' : hasChanged}</span>
       </p>
       ${failure && note({key: 'archive', title: 'Could not load the list.', text: failure.message, refused: true})}
       ${isAsked && this.saved && this.#question(this.saved.event)}`;
@@ -117,9 +120,10 @@ export class Archive {
   #question(event) {
     const name = [event.title, whenInFull(event)].filter(Boolean).join(', ');
     return confirmation({
-      title: 'Have you kept the guest list?',
-      text: `${name}: ${tickets(event.booked, event.checkedIn ?? 0)}. DEMS forgets them. This cannot be undone.`,
-      yes: `Archive it with ${count(event.booked, 'ticket')}`,
+      title: 'Have you saved the guest list?',
+      text: `${name}: ${tickets(event.booked, event.checkedIn ?? 0)}. These tickets will be deleted. ` +
+        `This cannot be undone.`,
+      yes: `Archive event with ${count(event.booked, 'ticket')}`,
       blocked: this.panel.view.action.busy,
     });
   }

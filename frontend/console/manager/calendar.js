@@ -44,7 +44,7 @@ function cell({date, events, hasMore}, context) {
         ${isOver && events.length > 0 && html`<small class="tag">past</small>`}
       </p>
       ${hasMore && html`
-        <button class="all" data-key="all" data-do="day" value="${date}" aria-label="All events of ${day(date)}"
+        <button class="all" data-key="all" data-do="day" value="${date}" aria-label="All events on ${day(date)}"
           >More than ${events.length}: see all</button>`}
       ${inOrder(events).map((event) => entry(event, context))}
       ${!hasMore && freeSlots(date, events)}

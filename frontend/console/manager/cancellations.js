@@ -75,7 +75,7 @@ export class Cancellations {
       verb: 'Cancel',
       object: seats === 1 ? 'the booking' : `all ${seats} seats`,
       text: `${this.#label(booking)}.${checkIns(tickets)}`,
-      done: 'The booking is cancelled.',
+      done: 'Booking cancelled.',
     };
   }
 
@@ -89,8 +89,8 @@ export class Cancellations {
       path: `/v1/tickets/${ticket.ticket}`,
       verb: 'Cancel',
       object: `ticket ${ticket.ticket}`,
-      text: `One seat of ${this.#label(booking)}.${checkIns([ticket])}`,
-      done: `Ticket ${ticket.ticket} is cancelled.`,
+      text: `This is one seat for ${this.#label(booking)}.${checkIns([ticket])}`,
+      done: `Ticket ${ticket.ticket} cancelled.`,
     };
   }
 
@@ -100,14 +100,14 @@ export class Cancellations {
    * @returns {Cancellation}
    */
   order({orderID, items, expires}) {
-    const events = groupBy(items, keyOf).map((all) => `${aSeat(seatsIn(all))} of “${this.#label(all[0])}”`);
+    const events = groupBy(items, keyOf).map((all) => `${aSeat(seatsIn(all))} for “${this.#label(all[0])}”`);
     return {
       path: `${orderPath(this.customer, orderID)}${expires ? '?state=held' : ''}`,
       verb: expires ? 'Release' : 'Cancel',
       object: `order ${orderID}`,
-      text: `It has ${list(events)}.`,
-      lost: `It had ${list(events)}.`,
-      done: `Order ${orderID} is ${expires ? 'released' : 'cancelled'}.`,
+      text: `It contains ${list(events)}.`,
+      lost: `It contained ${list(events)}.`,
+      done: `Order ${orderID} ${expires ? 'released' : 'cancelled'}.`,
     };
   }
 
@@ -117,7 +117,7 @@ export class Cancellations {
    */
   hold(hold) {
     const path = `${this.root}/holds/${keyOf(hold)}`;
-    return {path, verb: 'Release', object: 'the hold', text: `${this.#label(hold)}.`, done: 'The hold is released.'};
+    return {path, verb: 'Release', object: 'the hold', text: `${this.#label(hold)}.`, done: 'Hold released.'};
   }
 
   /**
@@ -126,7 +126,10 @@ export class Cancellations {
    */
   wait(wait) {
     const path = `${this.root}/waits/${keyOf(wait)}`;
-    return {path, verb: 'End', object: 'the wait', text: `${this.#label(wait)}.`, done: 'The wait is ended.'};
+    return {
+      path, verb: 'Remove', object: 'the waiting-list entry',
+      text: `${this.#label(wait)}.`, done: 'Removed from the waiting list.',
+    };
   }
 
   /** @param {import('../common/types.js').Captioned} event */
@@ -138,5 +141,5 @@ export class Cancellations {
 /** @param {import('../common/types.js').Ticket[]} tickets */
 function checkIns(tickets) {
   const inside = tickets.filter(({checkedIn}) => checkedIn).length;
-  return inside > 0 ? ` ${inside === 1 ? 'One guest is' : `${inside} guests are`} checked in already.` : '';
+  return inside > 0 ? ` ${inside === 1 ? 'One guest is' : `${inside} guests are`} already checked in.` : '';
 }

@@ -61,7 +61,7 @@ export class CategoryRows {
     typed.forEach(([name, seats], index) => {
       Object.assign(this.#rows[index], {name, seats});
       const isRepeated = name !== '' && typed.findIndex(([other]) => other === name) < index;
-      fields[index].setCustomValidity(isRepeated ? 'This category is there twice.' : '');
+      fields[index].setCustomValidity(isRepeated ? 'Another category already has this name.' : '');
     });
   }
 
@@ -92,8 +92,8 @@ export class CategoryRows {
             >Add a category</button>
         </p>
         <p class="small soft" data-key="advice">
-          A name has letters a to z, digits, dots, hyphens and underscores. A seat counts against its category and
-          against the seats of the event, so the categories may add up to more.
+          Names can contain the letters a to z, digits, dots, hyphens and underscores. The categories can add up to
+          more seats than the event has, but its total still limits how many are sold.
         </p>
       </fieldset>`;
   }
@@ -116,9 +116,9 @@ export class CategoryRows {
     return html`
       <div class="quota" data-key="${key}">
         <input name="categoryName" value="${name}" aria-label="Name of category ${number}" placeholder="Name" required
-          pattern="\\s*[A-Za-z0-9._\\-]{1,64}\\s*" title="Up to 64 letters, digits, dots, hyphens and underscores"
+          pattern="\\s*[A-Za-z0-9._\\-]{1,64}\\s*" title="Use up to 64 letters, digits, dots, hyphens and underscores"
           autocapitalize="off" spellcheck="false" autocomplete="off">
-        <input name="categorySeats" value="${seats}" aria-label="Seats of category ${number}" placeholder="Seats"
+        <input name="categorySeats" value="${seats}" aria-label="Seats in category ${number}" placeholder="Seats"
           type="number" min="${taken}" max="1000000" required>
         ${taken > 0 ? html`<span class="small soft">${count(taken, 'seat')} taken</span>` : remove}
         ${remark && html`<bdi class="small soft remark" data-key="remark">${remark}</bdi>`}
@@ -133,7 +133,7 @@ export class CategoryRows {
  */
 function remarkOn(name, hall) {
   if (hall && name && !hall.categories.has(name)) {
-    return 'The hall has no places of this category.';
+    return 'The seating plan has no seats in this category.';
   }
   const label = categoryWords(hall, name);
   return label === name ? '' : label;

@@ -274,8 +274,10 @@ export class CityView {
       <div class="title">
         <h1>${this.title}, <span>${this.day ? dayInFull(this.day) : monthName(this.month)}</span></h1>
         <p class="do">
-          ${this.session.hasCatalogue && html`<button data-key="types" class="quiet" data-do="types">Types</button>`}
-          ${this.session.hasPlaces && html`<button data-key="halls" class="quiet" data-do="halls">Halls</button>`}
+          ${this.session.hasCatalogue && html`
+            <button data-key="types" class="quiet" data-do="types">Event types</button>`}
+          ${this.session.hasPlaces && html`
+            <button data-key="halls" class="quiet" data-do="halls">Seating plans</button>`}
           <button data-key="guests" data-do="guests">Find a guest</button>
           <button data-key="add" class="main" data-do="add" value="${date} 0">Add an event</button>
         </p>
@@ -284,7 +286,7 @@ export class CityView {
         key: 'set aside',
         title: this.setAside.unsaved,
         buttons: html`
-          <button data-do="reopen">Open it again</button><button class="quiet" data-do="forget">Discard it</button>`,
+          <button data-do="reopen">Reopen</button><button class="quiet" data-do="forget">Discard</button>`,
       })}
       <div class="${hasSide && 'two'}" data-key="columns">
         ${hasSide && html`<div class="side" data-key="side">${outcome(this.action)}${this.panel?.render()}</div>`}
@@ -326,7 +328,7 @@ export class CityView {
         <p class="spans"><button data-do="sales" aria-pressed="${String(this.showsSales)}">Sales</button></p>
         ${this.session.hasBoxOffice && html`
           <input id="eventSearch" type="search" data-input="search" value="${this.search}" maxlength="200"
-            placeholder="Find a title or venue" aria-label="Find a title or venue" autocomplete="off">`}
+            placeholder="Search by title or venue" aria-label="Search by title or venue" autocomplete="off">`}
       </div>`;
   }
 
@@ -334,7 +336,7 @@ export class CityView {
   #elsewhere() {
     const months = this.nearest.value ?? [];
     const buttons = months.map((month) => {
-      const words = month < this.month ? 'Look back at' : 'Look ahead to';
+      const words = month < this.month ? 'Go back to' : 'Skip to';
       return html`<button data-do="jump" value="${month}">${words} ${monthName(month)}</button>`;
     });
     return note({

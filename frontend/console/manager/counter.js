@@ -119,14 +119,14 @@ export class CounterPanel {
     // Another customer, or another panel, makes another order. Both would be sold, and only one would be shown.
     const {state, busy} = this.view.action;
     if (state === 'unknown' && !busy) {
-      return 'The last outcome is unknown. Ask again first, or leave it.';
+      return 'The last request has not been confirmed. Click “Try again” or “Dismiss” first.';
     }
 
     const {seatsPerCustomer = 1} = this.#event;
     const seats = seatsIn(this.#parties());
     if (seats > seatsPerCustomer) {
-      const advice = 'Make several sales, or go back and raise the limit under “Categories”.';
-      return `One customer may have ${count(seatsPerCustomer, 'seat')} of this event. ${advice}`;
+      const advice = 'Split the sale, or go back and raise the limit under “Categories”.';
+      return `This event is limited to ${count(seatsPerCustomer, 'seat')} per customer. ${advice}`;
     }
     return seats > 0 ? this.picks.types.mismatch(this.#parties()) : 'Choose at least one seat.';
   }
@@ -167,7 +167,7 @@ export class CounterPanel {
         }
         const splits = order.items.filter(({places = []}) => isSplit(this.picks.occupancy.hall, places));
         const warnings = splits.map(({places}) => `Not together: ${placeWords(places)}. `);
-        return {title: `Sold ${what}.`, text: `${warnings.join('')}The order is ${sale.orderID}.`};
+        return {title: `Sold ${what}.`, text: `${warnings.join('')}The order ID is ${sale.orderID}.`};
       },
     });
   }
@@ -185,7 +185,8 @@ export class CounterPanel {
   /** @param {HTMLFormElement} form */
   async #wait(form) {
     const party = this.#waitingParty();
-    const customer = customerIn(form.customer, this.view.session.homeCity, 'The waiting list needs a name.');
+    const customer = customerIn(form.customer, this.view.session.homeCity,
+      'Enter a name to add the customer to the waiting list.');
     if (!party || !customer) {
       return;
     }
@@ -193,7 +194,7 @@ export class CounterPanel {
     const {eventType, eventID} = this.#event;
     const apart = new FormData(form).has('apart') || !this.picks.couldSitTogether(party) || undefined;
     await this.view.send({
-      what: `Putting ${customer} on the waiting list`,
+      what: `Adding ${customer} to the waiting list`,
       method: 'POST',
       path: `${customerPath(customer)}/waits`,
       body: {eventType, eventID, seats: party.seats, category: party.category || undefined, apart},
@@ -202,7 +203,7 @@ export class CounterPanel {
         this.picks.types.clear();
         this.#typed = undefined;
         focusOn('[name=seats]');
-        return {title: `${customer} waits for ${aSeat(party.seats)}, at position ${wait.position}.`};
+        return {title: `${customer} is on the waiting list for ${aSeat(party.seats)}, at position ${wait.position}.`};
       },
     });
   }
@@ -247,7 +248,7 @@ export class CounterPanel {
           <input id="sell${index}" name="seats" data-category="${category}" type="number" min="0" max="100"
             placeholder="${seats}" ${index === 0 && takesFocus && html`autofocus`}>
           <span class="small soft"
-            >${available > 0 ? `${available.toLocaleString('en')} free` : 'full'}${isUnplaced && ', no places'}</span>
+            >${available > 0 ? `${available.toLocaleString('en')} left` : 'full'}${isUnplaced && ', unnumbered'}</span>
         </p>`;
     });
 
@@ -259,15 +260,15 @@ export class CounterPanel {
         ${event.plan && html`<div data-key="map">${this.picks.render()}${this.reseating.render()}</div>`}
         ${this.picks.types.render(parties, this.picks.map)}
         <div data-key="buyer">
-          <label class="lab" for="buyer">Name or ID of the customer, or empty for a walk-in</label>
+          <label class="lab" for="buyer">Customer name or ID (leave empty for a walk-in)</label>
           <input id="buyer" name="customer" autocapitalize="off" spellcheck="false" autocomplete="off">
         </div>
-        ${event.paid && html`<p class="small soft" data-key="paid">This event is paid. Take the money first.</p>`}
+        ${event.paid && html`<p class="small soft" data-key="paid">This is a paid event. Take payment first.</p>`}
         <p class="row ${event.plan && 'submit'}" data-key="sell">
           <button class="main" ${blockedIf(this.view.action.busy || obstacle !== '')}
             >Sell ${obstacle ? 'seats' : aSeat(seatsIn(parties))}</button>
           ${this.#waitingParty() && html`
-            <button type="button" data-key="wait" data-do="wait">Put on the waiting list</button>`}
+            <button type="button" data-key="wait" data-do="wait">Add to the waiting list</button>`}
           <span class="small soft" role="status">${obstacle}</span>
         </p>
       </form>`;

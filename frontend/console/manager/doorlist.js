@@ -74,8 +74,8 @@ export class DoorList {
     const {state, value, failure} = this.guests;
     const {hasTicketTypes} = this.panel.view.session;
     const isLoading = this.presses > 0 && state === 'loading';
-    const saved = value && `Saved with ${tally(byCustomer(value.parties), 'booking')}.`;
-    const status = isLoading ? 'Loading the list.' : saved;
+    const saved = value && `Downloaded ${tally(byCustomer(value.parties), 'booking')}.`;
+    const status = isLoading ? 'Loading the list…' : saved;
 
     return html`
       <p class="row" data-key="door">

@@ -19,7 +19,7 @@ import {count} from '../common/words.js';
 /** steps are the forms beyond the number of seats, by the handlers that open them. */
 const steps = {
   edit: {heading: 'Details', save: 'Save'},
-  postpone: {heading: 'Postpone this event', save: 'Postpone it'},
+  postpone: {heading: 'Postpone this event', save: 'Save the new date'},
   terms: {heading: 'Seats and categories', save: 'Save'},
   ticketTypes: {heading: 'Ticket types', save: 'Save'},
 };
@@ -133,13 +133,13 @@ export class Editor {
         await this.panel.details.refresh();
         this.#saved(event, edits);
         if (outcome === 'created') {
-          return {title: 'The event is there again.', text: 'Somebody had removed it, with its bookings.'};
+          return {title: 'Event created again.', text: 'Someone had removed it, along with its bookings.'};
         }
         if (postpones) {
           return postponed(event);
         }
-        const title = hasDetails ? 'The event is saved.' : 'The number of seats is changed.';
-        return {title, text: 'Everybody sees it at once.'};
+        const title = hasDetails ? 'Event saved.' : 'Number of seats updated.';
+        return {title, text: 'The change is visible to everyone immediately.'};
       },
       refused: (failure) => failure.code === 'precondition_failed' && this.#catchUp(),
     });
@@ -247,9 +247,9 @@ export class Editor {
           <button data-key="postpone" data-do="postpone">Postpone</button>
           <button data-key="terms" data-do="terms">Categories</button>`}
         <button data-key="edit" data-do="edit">Edit details</button>
-        ${hasPlaces && html`<button data-key="places" data-do="places">Places</button>`}
+        ${hasPlaces && html`<button data-key="places" data-do="places">Seat map</button>`}
         ${hasTicketTypes && html`<button data-key="ticket types" data-do="ticketTypes">Ticket types</button>`}
-        ${hasReseating && plan && html`<button data-key="reprints" data-do="reprints">Changed places</button>`}
+        ${hasReseating && plan && html`<button data-key="reprints" data-do="reprints">Seat changes</button>`}
       </p>`;
   }
 
@@ -297,16 +297,16 @@ export class Editor {
     const changes = differences(before, after);
     return note({
       key: 'confirmation',
-      title: 'Somebody else has changed this event, so your edit is not saved.',
+      title: 'Your changes were not saved, because someone else has edited this event.',
       text: [
-        changes.length > 0 ? changes : 'Its values are the same as before. ',
+        changes.length > 0 ? changes : 'Its details are the same as before. ',
         'What you typed is still in the form. Saving replaces only the fields that you have edited.',
       ],
       refused: true,
       buttons: html`
-        <button class="main" data-do="confirm" ${blockedIf(this.view.action.busy)}>Save mine</button>
-        <button class="quiet" data-do="keep" autofocus>Go on editing</button>
-        <button class="quiet" data-do="discard">Discard mine</button>`,
+        <button class="main" data-do="confirm" ${blockedIf(this.view.action.busy)}>Save my changes</button>
+        <button class="quiet" data-do="keep" autofocus>Continue editing</button>
+        <button class="quiet" data-do="discard">Discard my changes</button>`,
     });
   }
 }

@@ -96,7 +96,7 @@ export class EventPanel {
   /** @returns {string | false} */
   get unsaved() {
     const hasEdits = Object.keys(this.editor.edits).length > 0;
-    return hasEdits && `Your edit of “${headingOf(this.view.session, this.shown)}” is not saved.`;
+    return hasEdits && `Your changes to “${headingOf(this.view.session, this.shown)}” have not been saved.`;
   }
 
   /** @param {AbortSignal} signal */
@@ -150,7 +150,7 @@ export class EventPanel {
 
     // A manager's edits outlast the event.
     const content = isGone ?
-      [note({key: 'gone', title: 'This event is no longer there.'}), editor.base && editor.render(editor.base)] :
+      [note({key: 'gone', title: 'This event no longer exists.'}), editor.base && editor.render(editor.base)] :
       loaded(this.details, 'the bookings', parts);
     const type = view.session.typeLabel(shown.eventType);
     const place = timeAndPlace(shown);
@@ -182,7 +182,7 @@ export class EventPanel {
     });
 
     const {seatsPerCustomer = 1, paid, ticketTypes = []} = event;
-    const terms = [seatsPerCustomer > 1 && `Up to ${seatsPerCustomer} seats a customer. `, paid && 'Paid.'];
+    const terms = [seatsPerCustomer > 1 && `Up to ${seatsPerCustomer} seats per customer. `, paid && 'Paid event.'];
     return html`
       ${about(event, session.api.clock.now())}
       <p data-key="seats">${[seats, demand(event), inside].filter(Boolean).join(', ')}</p>
@@ -217,7 +217,7 @@ export class EventPanel {
           ${fateOf && html`<span class="soft small">if you remove it</span>`}
         </div>
         ${event.booked + (event.held ?? 0) > 0 && this.finder.render()}
-        ${event.booked === 0 ? html`<p class="soft" data-key="nobody">Nobody yet.</p>` : html`
+        ${event.booked === 0 ? html`<p class="soft" data-key="nobody">No bookings yet.</p>` : html`
           <ol class="people" data-key="from ${first}" aria-label="Who has booked">${rows}</ol>`}
         ${pageButtons(details, {handler: 'page', between: `Page ${cursors.length + 1} of ${pages}`})}
         ${Boolean(event.revision) && event.booked > 0 && this.doorList.render()}

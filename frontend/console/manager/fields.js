@@ -21,14 +21,14 @@ const fields = {
   opens: {label: 'Sales open', type: 'datetime-local'},
   closes: {label: 'Sales close', type: 'datetime-local'},
   offerSeconds: {label: 'Seconds to accept an offer', type: 'number'},
-  seatsPerCustomer: {label: 'Seats for one customer', type: 'number'},
+  seatsPerCustomer: {label: 'Maximum seats per customer', type: 'number'},
   categories: {label: 'Categories', type: 'categories'},
-  paid: {label: 'Who books', type: 'paid'},
-  plan: {label: 'Hall', type: 'text'},
+  paid: {label: 'Who can book', type: 'paid'},
+  plan: {label: 'Seating plan', type: 'text'},
   ticketTypes: {label: 'Ticket types', type: 'lines'},
 };
 
-const bookers = {'': 'Anybody', 'true': 'Only shops and managers (paid)'};
+const bookers = {'': 'Anyone', 'true': 'Only your online shop and managers (paid event)'};
 
 /** paidOffer is for how many seconds a paid event offers a seat, unless it says otherwise. */
 const paidOffer = 86_400;
@@ -137,14 +137,15 @@ export function validate(form, edits) {
   const named = (/** @type {string} */ name) => /** @type {HTMLInputElement | null} */ (form.elements.namedItem(name));
   for (const [name, {characters = Infinity}] of Object.entries(fields)) {
     const length = [...named(name)?.value ?? ''].length;
-    named(name)?.setCustomValidity(length > characters ? `This has ${length} characters; ${characters} fit.` : '');
+    named(name)?.setCustomValidity(length > characters ? `This text has ${length} characters, ` +
+      `but the limit is ${characters}.` : '');
   }
 
   // The fields hide seconds, so a window that is not edited may only look empty.
   const [opens, closes] = [named('opens'), named('closes')];
   const isEdited = 'opens' in edits || 'closes' in edits;
   if (isEdited && opens?.value && closes?.value && closes.value <= opens.value) {
-    closes.setCustomValidity('Sales have to close after they open.');
+    closes.setCustomValidity('The closing time must be after the opening time.');
   }
 }
 
@@ -229,7 +230,8 @@ function salesFields(texts, names) {
   return html`
     ${names.map((name) => field(texts, name, instant))}
     <p class="small soft" id="zone">
-      Sales times are in your time zone, ${Intl.DateTimeFormat().resolvedOptions().timeZone}. Empty means no limit.
+      Sales times are in your time zone, ${Intl.DateTimeFormat().resolvedOptions().timeZone}. Leave a field empty for
+      no restriction.
     </p>`;
 }
 
@@ -254,7 +256,8 @@ export function detailFields(texts, dates) {
       ${salesFields(texts, ['opens', 'closes'])}
       ${field(texts, 'offerSeconds', html`min="0" max="604800" aria-describedby="offer"`)}
       <p class="small soft" id="offer">
-        A freed seat is ${seconds > 0 ? `held for ${duration(seconds)}` : 'booked at once'} for the first in line.
+        When a seat becomes available, it is ${seconds > 0 ? `held for ${duration(seconds)}` : 'booked immediately'}
+        for the first customer on the waiting list.
       </p>
     </div>`;
 }
@@ -282,15 +285,17 @@ export function ticketTypeFields(texts) {
   return html`
     <div class="fields" data-key="ticket types">
       <div>
-        <label class="lab" for="ticketTypes">${fields.ticketTypes.label}, one in each line</label>
+        <label class="lab" for="ticketTypes">${fields.ticketTypes.label} (one per line)</label>
         <textarea id="ticketTypes" name="ticketTypes" rows="3" dir="auto" aria-describedby="typing"
           >${'\n'}${texts.ticketTypes}</textarea>
       </div>
       <p class="small soft" id="typing">
-        Such as Adult, Child and Student. The first of several is proposed for each seat. Sold tickets keep their types.
+        For example, Adult, Child and Student. If there are several, the first is the default. Tickets that are
+        already sold keep their type.
       </p>
       <p class="small" role="status">${listLike && html`
-        “<bdi>${listLike.trim()}</bdi>” is one type. For several types, put each on its own line.`}</p>
+        “<bdi>${listLike.trim()}</bdi>” will be saved as a single type. To add several types, put each on its own
+        line.`}</p>
     </div>`;
 }
 

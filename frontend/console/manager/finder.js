@@ -145,16 +145,16 @@ export class Finder {
     const options = Object.entries(kinds).map(([kind, words]) => html`
       <option value="${kind}" ${kind === this.kind && html`selected`}>${words}</option>`);
     const [pattern, example, name] = {
-      customer: ['.*', hasCatalogue ? 'Lee' : `${homeCity}C0001`, 'Name or ID of the customer'],
-      ticket: ['\\s*[1-9][0-9]{0,14}\\s*', '812', 'Number of the ticket'],
-      order: ['\\s*[A-Za-z0-9._:\\|\\-]{1,64}\\s*', 'cart-7', 'Name of the order'],
+      customer: ['.*', hasCatalogue ? 'Lee' : `${homeCity}C0001`, 'Customer name or ID'],
+      ticket: ['\\s*[1-9][0-9]{0,14}\\s*', '812', 'Ticket number'],
+      order: ['\\s*[A-Za-z0-9._:\\|\\-]{1,64}\\s*', 'cart-7', 'Order ID'],
     }[this.kind] ?? [];
 
     return html`
       <form class="finder" data-key="finder" data-submit="find">
-        ${hasCatalogue && html`<select id="findBy" data-change="findBy" aria-label="Find by">${options}</select>`}
+        ${hasCatalogue && html`<select id="findBy" data-change="findBy" aria-label="Search by">${options}</select>`}
         <input data-key="sought" id="sought" name="sought" pattern="${pattern}" placeholder="${example}" required
-          aria-label="${name}" title="${name}, as in ${example}" autocapitalize="off" spellcheck="false"
+          aria-label="${name}" title="${name}, such as ${example}" autocapitalize="off" spellcheck="false"
           autocomplete="off">
         <button data-key="find">Find</button>
       </form>
@@ -164,7 +164,7 @@ export class Finder {
   #result() {
     const {failure} = this.seats;
     if (failure) {
-      const title = 'The search has failed. Press “Find” again.';
+      const title = 'The search failed. Click “Find” to try again.';
       return note({key: 'search', title, text: failure.message, refused: true});
     }
     return loaded(this.seats, 'the seats', (seats) => this.#found(seats));
@@ -176,7 +176,7 @@ export class Finder {
     return html`
       <div class="note" data-key="found" role="status">
         ${seats.length === 0 ? html`<p>This event has no ${kind} ${text}.</p>` : seatList(this.panel, seats, kind)}
-        <p class="do"><button class="quiet" data-do="endFinding">Close the result</button></p>
+        <p class="do"><button class="quiet" data-do="endFinding">Close the results</button></p>
       </div>`;
   }
 }
@@ -196,5 +196,6 @@ export function seatList(panel, seats, kind) {
   });
   return html`
     <ul>${rows}</ul>
-    ${seats.length > mostFound && html`<p>There are more. Type a customer's whole name.</p>`}`;
+    ${seats.length > mostFound && html`
+      <p>There are more results. Enter the customer's full name to narrow the search.</p>`}`;
 }

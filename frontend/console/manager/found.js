@@ -17,10 +17,11 @@ export function found(month, {events, hasMore}, context) {
   return html`
     <section class="timetable" data-key="found">
       <div class="head">
-        <h2>${hasMore && 'The first '}${count(events.length, 'event')} from ${monthName(month)} on</h2>
+        <h2>${hasMore && 'The first '}${count(events.length, 'event')} from ${monthName(month)} onwards</h2>
       </div>
-      ${events.length === 0 && html`<p class="soft">No title or venue has that text.</p>`}
+      ${events.length === 0 && html`<p class="soft">No events match your search.</p>`}
       ${groups(days, context)}
-      ${hasMore && html`<p class="later soft" data-key="later">There are more. Type more of the title.</p>`}
+      ${hasMore && html`
+        <p class="later soft" data-key="later">There are more results. Type more of the title to narrow them.</p>`}
     </section>`;
 }

@@ -58,13 +58,13 @@ export class GuestListPanel {
     const table = this.sheet.render(`guests-${shown.eventID}`, seats, {
       'Customer': ({customerID}) => customerID,
       'Ticket': ({ticket}) => ticket,
-      'Place': ({place, split, category}) => {
+      'Seat': ({place, split, category}) => {
         return seatingOf({places: [place], split}) || view.session.halls.nameOf(shown, category);
       },
       'Ticket type': ({ticketType}) => ticketType,
       'Order': ({orderID}) => orderID,
-      'Checked in': ({checkedIn, outside}) => checkedIn ? `${moment(checkedIn)}${outside ? ', stepped out' : ''}` : '☐',
-    });
+      'Checked in': ({checkedIn, outside}) => checkedIn ? `${moment(checkedIn)}${outside ? ', checked out' : ''}` : '☐',
+    }, {Seat: 'Place'});
     return html`<p>${count(seats.length, 'seat')}, ${used} checked in, as of ${moment(time)}.</p>${table}`;
   }
 }

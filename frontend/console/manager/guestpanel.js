@@ -128,7 +128,7 @@ export class GuestPanel {
 
     this.asked = '';
     await view.send({
-      what: `${wanted.verb} ${wanted.object} of ${customer}`,
+      what: `${wanted.verb} ${wanted.object} for ${customer}`,
       method: 'DELETE',
       path: wanted.path,
       done: async () => {
@@ -150,14 +150,14 @@ export class GuestPanel {
         ${!former && html`
           <form class="finder" data-key="finder" data-submit="findGuest">
             <input id="guest" name="customer" data-default placeholder="${session.homeCity}C0001"
-              aria-label="ID of the customer" title="ID of the customer, as in ${session.homeCity}C0001" required
+              aria-label="Customer ID" title="Customer ID, such as ${session.homeCity}C0001" required
               autocapitalize="off" spellcheck="false" autocomplete="off" autofocus>
             <button>Find</button>
           </form>`}
         ${customer ? loaded(this.schedule, 'the bookings', (schedule) => this.#lists(schedule)) : html`
           <p class="small soft" data-key="advice">
-            Type the customer's ID, or only the part after ${session.homeCity}C.
-            ${session.hasCatalogue && 'To find a ticket, an order or a part of a name, choose its event.'}
+            Enter the customer ID, or just the part after ${session.homeCity}C.
+            ${session.hasCatalogue && 'To search by ticket number, order ID or part of a name, select the event first.'}
           </p>`}
       </div>`;
   }
@@ -183,7 +183,7 @@ export class GuestPanel {
       const event = labelOf(this.view.session, this.view.lastEvent.shown);
       return html`
         <div class="note" data-key="found" role="status">
-          <p>Guests of ${event}:</p>${seatList(this.view.lastEvent, this.similar.value)}
+          <p>Guests at ${event}:</p>${seatList(this.view.lastEvent, this.similar.value)}
         </div>`;
     }
     return sections.length > 0 ? sections : html`
@@ -197,7 +197,7 @@ export class GuestPanel {
     }
     const number = /^(\w{4})(\d{4})$/.exec(this.customer);
     return number ? `For an imported guest, try ${number[1]}:${Number(number[2])}.` :
-      'To find a part of a name, choose its event first.';
+      'To search by part of a name, select the event first.';
   }
 
   /** @param {import('../common/types.js').Booking} booking */
@@ -224,7 +224,7 @@ export class GuestPanel {
     return html`
       <li data-key="${key}">
         ${this.#caption(booking)}
-        ${booking.split && html`<p data-key="split">These places are not together.</p>`}
+        ${booking.split && html`<p data-key="split">These seats are not together.</p>`}
         ${tickets.length > 0 && html`<ul class="lines small" data-key="lines">${lines}</ul>`}
         <p class="do" data-key="do">
           ${this.#button(all)}
@@ -290,7 +290,7 @@ export class GuestPanel {
   /** @param {Cancellation} cancellation */
   #question({path, verb, object, text}) {
     return path === this.asked && confirmation({
-      title: `${verb} ${object} of ${this.customer}?`,
+      title: `${verb} ${object} for ${this.customer}?`,
       text: `${text} This cannot be undone.`,
       yes: `Yes, ${verb.toLowerCase()} ${object}`,
       blocked: this.view.action.busy,

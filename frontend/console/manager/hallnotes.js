@@ -26,10 +26,11 @@ export function unplacedNote(session, {categories = {}}, hall) {
   const names = Object.keys(categories).filter((name) => hall && !hall.categories.has(name));
   return names.length > 0 && note({
     key: 'unplaced',
-    title: `This hall has no places for ${list(names)}.`,
+    title: `This seating plan has no seats for ${list(names)}.`,
     text: [
-      'Such seats are only counted, as for standing, and their tickets name no place.',
-      session.hasTicketTypes && ' For a child who needs a place, use a ticket type instead.',
+      'Those tickets will have no seat number, like standing tickets.',
+      session.hasTicketTypes && ' To sell numbered seats to children, for example, ' +
+        'use a ticket type instead of a category.',
     ],
   });
 }
@@ -43,19 +44,17 @@ export function unplacedNote(session, {categories = {}}, hall) {
 export function unsoldNote({capacity, categories = {}}, hall, remedy) {
   const plain = hall?.categories.has('') ? hall.places.filter(({category}) => !category).length : 0;
   const seats = Object.values(categories).reduce((sum, some) => sum + some, plain);
-  const areAllPlaces = Object.keys(categories).every((name) => hall?.categories.has(name));
-  return hall && capacity < seats && html`${unsold(seats, capacity, areAllPlaces ? 'place' : 'seat')}${remedy}`;
+  return hall && capacity < seats && html`${unsold(seats, capacity)}${remedy}`;
 }
 
 /**
  * @param {number} seats
  * @param {number} capacity
- * @param {string} word for a seat
  */
-export function unsold(seats, capacity, word) {
+export function unsold(seats, capacity) {
   return note({
     key: 'unsold',
-    title: `${count(seats - capacity, word)} will stay unsold.`,
+    title: `${count(seats - capacity, 'seat')} will stay unsold.`,
     text: `The event is limited to ${count(capacity, 'seat')}.`,
   });
 }

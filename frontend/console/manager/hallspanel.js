@@ -34,7 +34,7 @@ export function plansOf(session) {
 export function planOptions(plans, chosen) {
   return html`<option value="">No numbered seats</option>${plans.map(({planID, name, places}) => html`
     <option value="${planID}" ${planID === chosen && html`selected`}
-      >${name || planID}, ${count(places, 'place')}</option>`)}`;
+      >${name || planID}, ${count(places, 'seat')}</option>`)}`;
 }
 
 export class HallsPanel {
@@ -76,7 +76,7 @@ export class HallsPanel {
 
   /** @returns {string | undefined} */
   get unsaved() {
-    return this.upload.file && 'The uploaded plan is not saved.';
+    return this.upload.file && 'The uploaded seating plan has not been saved.';
   }
 
   /** @param {AbortSignal} signal */
@@ -92,12 +92,12 @@ export class HallsPanel {
     this.asked = '';
     this.shown = undefined;
     await this.view.send({
-      what: `Removing the plan ${id}`,
+      what: `Removing seating plan ${id}`,
       method: 'DELETE',
       path: `/v1/plans/${id}`,
       done: async () => {
         await this.plans.refresh();
-        return {title: `The plan ${id} is removed.`};
+        return {title: `Seating plan ${id} removed.`};
       },
     });
     catchFocus('.city .side h2');
@@ -113,9 +113,9 @@ export class HallsPanel {
       <ul class="owned" data-key="plans">${plans.map((plan) => this.#line(plan))}</ul>`;
     return html`
       <div class="panel broad" data-key="halls">
-        <div class="head"><h2 tabindex="-1">Halls</h2><button class="quiet" data-do="close">Close</button></div>
+        <div class="head"><h2 tabindex="-1">Seating plans</h2><button class="quiet" data-do="close">Close</button></div>
         ${this.upload.render()}
-        ${!this.upload.file && loaded(this.plans, 'the halls', list)}
+        ${!this.upload.file && loaded(this.plans, 'the seating plans', list)}
       </div>`;
   }
 
@@ -124,19 +124,19 @@ export class HallsPanel {
     const isShown = planID === this.shown;
     return html`
       <li data-key="${planID}">
-        <p><b><bdi>${name}</bdi></b> ${count(places, 'place')} <span class="id">${planID}</span></p>
+        <p><b><bdi>${name}</bdi></b> ${count(places, 'seat')} <span class="id">${planID}</span></p>
         <p class="do">
           <button class="quiet" data-do="showPlan" value="${planID}" aria-expanded="${String(isShown)}"
-            >${isShown ? 'Hide' : 'Show'} the map</button>
+            >${isShown ? 'Hide' : 'Show'} the seat map</button>
           <button class="quiet" data-do="ask" value="${planID}" aria-label="Remove ${planID}">Remove</button>
         </p>
         ${planID === this.asked && confirmation({
-          title: `Remove the plan ${planID}?`,
-          text: 'You need its file to bring it back.',
-          yes: 'Remove it',
+          title: `Remove seating plan ${planID}?`,
+          text: 'To get it back, you will have to upload its file again.',
+          yes: 'Remove the plan',
           blocked: this.view.action.busy,
         })}
-        ${isShown && loaded(this.plan, 'the plan', () => this.drawing())}
+        ${isShown && loaded(this.plan, 'the seating plan', () => this.drawing())}
       </li>`;
   }
 }

@@ -35,7 +35,7 @@ export class Holds {
   render() {
     return this.#seats() > 0 && html`
       <section class="held" data-key="holds">
-        <div class="head"><h2>Held</h2><span class="soft">${count(this.#seats(), 'seat')}</span></div>
+        <div class="head"><h2>On hold</h2><span class="soft">${count(this.#seats(), 'seat')}</span></div>
         ${loaded(this.pager.page, 'the holds', (page) => this.#rows(page))}
       </section>`;
   }

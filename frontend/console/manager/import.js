@@ -140,7 +140,7 @@ export class ImportView {
 
     const [{name}] = files;
     const reject = (/** @type {string} */ text) => {
-      this.rejection = {title: `${name} was not read.`, text};
+      this.rejection = {title: `Could not read ${name}.`, text};
     };
     if (files.length > 1) {
       return reject('Drop one file at a time.');
@@ -278,19 +278,19 @@ export class ImportView {
         </section>
         <section class="questions">
           <div class="head"><h2>Questions</h2></div>
-          ${open.length > 0 ? open : html`<p class="soft">The file leaves none open.</p>`}
+          ${open.length > 0 ? open : html`<p class="soft">There are no questions about this file.</p>`}
         </section>
       </fieldset>`;
   }
 
   #verdict() {
     const show = (/** @type {import('./importfile.js').Answer} */ {preview, refusal = ''}) => {
-      const title = 'The file cannot be read like this.';
+      const title = 'The file cannot be read with these settings.';
       return preview ? this.#preview(preview) : note({key: 'refusal', title, text: plain(refusal), refused: true});
     };
     return html`
       <section class="prospect" data-key="verdict">
-        <div class="head"><h2 tabindex="-1">What would change</h2></div>
+        <div class="head"><h2 tabindex="-1">What will change</h2></div>
         ${this.renewal && note({key: 'renewal', ...this.renewal})}
         ${outcome(this.action)}
         ${loaded(this.answer, 'the preview', show)}
@@ -304,13 +304,13 @@ export class ImportView {
     }
 
     const rows = changedRows(preview);
-    const idle = preview.unfinished ? 'No row would change' : 'Nothing would change';
+    const idle = preview.unfinished ? 'No rows will change' : 'Nothing will change';
     const isBlocked = this.action.busy || this.action.state === 'unknown';
     const question = this.isAsked && confirmation({
-      title: `Put ${count(preview.over ?? 0, 'event')} into the past?`,
-      text: 'The file of an earlier season brings archived events back. It also moves coming events with ' +
-        'the same IDs into the past, where archiving voids their tickets.',
-      yes: 'Import them anyway',
+      title: `Import ${count(preview.over ?? 0, 'event')} with dates in the past?`,
+      text: 'Importing a file from an earlier season recreates archived events. It also moves upcoming events with ' +
+        'the same IDs into the past, where archiving them would invalidate their tickets.',
+      yes: 'Import anyway',
       no: 'Do not import',
       blocked: isBlocked,
     });
@@ -347,13 +347,13 @@ export class ImportView {
 }
 
 const changedMeanwhile = {
-  title: 'Nothing was imported, because events or bookings have changed meanwhile.',
-  text: 'This is the preview as it is now.',
+  title: 'Nothing was imported, because events or bookings changed after the preview.',
+  text: 'The preview has been updated.',
 };
 
 const partlyDone = {
-  title: 'An attempt got no answer, and may have imported some rows or all.',
-  text: 'This preview shows what is left to do.',
+  title: 'The server did not respond, so some or all of the rows may have been imported.',
+  text: 'This preview shows what is left to import.',
 };
 
 const dropping = html`<p class="dropping" data-key="dropping">Drop the file to see what it would change.</p>`;
@@ -361,8 +361,10 @@ const dropping = html`<p class="dropping" data-key="dropping">Drop the file to s
 const invitation = html`
   <div class="dropzone" data-key="invitation">
     <p class="prompt">Drop a programme or a guest list here.</p>
-    <p>You see what would change before anything does. A table never removes an event or a seat.</p>
-    <p class="soft small">Excel (xlsx) or CSV, with a row of headings, such as Date, Time, Title, Room and Seats.</p>
+    <p>You will see a preview before anything changes. Importing a spreadsheet never removes events or booked seats.</p>
+    <p class="soft small">
+      Use an Excel (.xlsx) or CSV file with a row of headings, such as Date, Time, Title, Room and Seats.
+    </p>
   </div>`;
 
 /**
@@ -373,12 +375,12 @@ const invitation = html`
  * @param {boolean} [wasUnfinished] an interrupted import had left something to do
  */
 function report(name, summary, wasInDoubt, wasUnfinished) {
-  const lost = wasInDoubt ? 'An earlier attempt got no answer. ' : '';
+  const lost = wasInDoubt ? 'An earlier attempt got no response. ' : '';
   if (changedRows(summary) > 0) {
-    return {title: `${name} is imported: ${deeds(summary)}.`, text: `${lost}${rest(summary)}`};
+    return {title: `Imported ${name}: ${deeds(summary)}.`, text: `${lost}${rest(summary)}`};
   }
 
   const isWhole = summary.counts.refused === 0;
-  const title = (wasInDoubt || wasUnfinished) && isWhole ? `${name} is imported.` : 'Nothing more was imported.';
+  const title = (wasInDoubt || wasUnfinished) && isWhole ? `Imported ${name}.` : 'Nothing more was imported.';
   return {title, text: `${lost}${rest(summary)}`};
 }

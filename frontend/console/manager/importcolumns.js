@@ -37,7 +37,7 @@ export function columns(file, {tables, guessed}) {
   });
   return html`${lists}${!showsAll && html`
     <p class="more" data-key="more">
-      <button data-do="allColumns">Show ${unread} columns that are not read</button>
+      <button data-do="allColumns">Show ${unread} ignored columns</button>
     </p>`}`;
 }
 
@@ -60,9 +60,9 @@ function columnRow(file, {letters, heading, key, meaning, samples}, isGuessed) {
       <p class="heading"><span class="id">${letters}</span> <b>${name}</b></p>
       <p class="samples">${values.length === 0 ? html`<i>empty</i>` : values}</p>
       <p class="meaning">
-        ${isGuessed && !file.meanings.has(key) && html`<small class="tag" data-key="guess">a guess</small>`}
-        <select data-key="select" data-change="meaning" name="${key}" aria-label="Read ${name} as">
-          ${option(['ignore', 'Not read'])}
+        ${isGuessed && !file.meanings.has(key) && html`<small class="tag" data-key="guess">guessed</small>`}
+        <select data-key="select" data-change="meaning" name="${key}" aria-label="Import ${name} as">
+          ${option(['ignore', 'Ignore'])}
           ${Object.entries(file.isPlan ? planMeanings : meanings).map(([group, names]) => html`
             <optgroup label="${group}">${Object.entries(names).map(option)}</optgroup>`)}
         </select>

@@ -73,11 +73,11 @@ function parameterOf([name, value]) {
  */
 export async function contentOf(file) {
   if (file.size > maxFileBytes) {
-    return `The limit is ${maxFileBytes >> 20} MiB. Split it, or use the command demsctl.`;
+    return `The file is larger than ${maxFileBytes >> 20} MiB. Split it, or import it with the demsctl command.`;
   }
 
   const bytes = await file.arrayBuffer().catch(() => undefined);
-  return bytes ? new Blob([bytes]) : 'It is a folder, or the browser may not open it.';
+  return bytes ? new Blob([bytes]) : 'It is a folder, or the browser does not have permission to open it.';
 }
 
 export class ImportFile {

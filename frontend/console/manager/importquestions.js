@@ -25,36 +25,37 @@ export function questions(file, preview, session) {
   const likelyYear = file.asked.get('year');
 
   const controls = {
-    'set-event': () => form.field('set-event', 'Event of these guests', html`list="importEvents"`, html`
+    'set-event': () => form.field('set-event', 'Which event are these guests for?', html`list="importEvents"`, html`
       <datalist id="importEvents">
         ${file.events.map(({eventType, eventID, date, title}) => html`
           <option value="${eventType}/${eventID}">${date} ${title}</option>`)}
       </datalist>
-      <p class="soft small">Choose one, or write its type and ID, as in seminar/TORE040331.</p>`),
-    'set-date': () => form.field('set-date', 'Day of these events', html`type="date"`),
-    'type': () => form.field('type', 'Type of the events that have none', html`list="importTypes"`, html`
+      <p class="soft small">Choose one, or enter its type and ID, such as seminar/TORE040331.</p>`),
+    'set-date': () => form.field('set-date', 'Date of these events', html`type="date"`),
+    'type': () => form.field('type', 'Default event type', html`list="importTypes"`, html`
       <datalist id="importTypes">
         ${session.types.map(([name, label]) => html`<option value="${name}">${label}</option>`)}
       </datalist>
-      <p class="soft small">${session.hasCatalogue ? 'Choose one, or write a new one.' : 'Choose one.'}</p>`),
-    'category': () => form.field('category', 'Category of the places that have none', ''),
-    'front': () => form.pick('front', 'Where in the drawing do the guests look?',
+      <p class="soft small">${session.hasCatalogue ? 'Choose one, or enter a new one.' : 'Choose one.'}</p>`),
+    'category': () => form.field('category', 'Default seat category', ''),
+    'front': () => form.pick('front', 'Where is the stage in the drawing?',
       {top: 'Top', bottom: 'Bottom', left: 'Left', right: 'Right', middle: 'Middle'}),
-    'add-types': () => form.tick('add-types', 'Add the new types', 'A type cannot be removed later.'),
-    'capacity': () => form.field('capacity', 'Seats of the events that have none', numberFrom(1, 1_000_000)),
-    'year': () => form.field('year', 'Year of the dates that have none', numberFrom(2000, 2099),
-      likelyYear && html`<p class="soft small">It may be ${likelyYear}.</p>`),
-    'two-years': () => form.tick('two-years', 'The dates run into the next year', 'If not, write years into the file.'),
-    'earliest': () => form.field('earliest', 'Hour at which a day begins', numberFrom(0, 12), html`
-      <p class="soft small">Earlier times without AM or PM are after noon.
-        It may be ${file.asked.get('earliest')}.</p>`),
-    'zones': () => form.pick('zones', 'Some times name another time zone. What becomes of them?',
-      {keep: 'They stay as written', convert: 'They are converted'}),
+    'add-types': () => form.tick('add-types', 'Add the new types', 'Event types cannot be removed later.'),
+    'capacity': () => form.field('capacity', 'Default number of seats', numberFrom(1, 1_000_000)),
+    'year': () => form.field('year', 'Year for dates without a year', numberFrom(2000, 2099),
+      likelyYear && html`<p class="soft small">Suggested: ${likelyYear}.</p>`),
+    'two-years': () => form.tick('two-years', 'The dates run into the next year',
+      'If they do not, add the years to the file.'),
+    'earliest': () => form.field('earliest', 'Earliest hour at which events start', numberFrom(0, 12), html`
+      <p class="soft small">Times before this hour are treated as PM, unless they say AM or PM.
+        Suggested: ${file.asked.get('earliest')}.</p>`),
+    'zones': () => form.pick('zones', 'Some of the times are in another time zone. What should happen to them?',
+      {keep: 'Keep them as written', convert: 'Convert them'}),
     'date-order': () => form.pick('date-order', 'Which comes first in a date?', {dmy: 'The day', mdy: 'The month'}),
-    'similar': () => form.pick('similar', 'Some rows are similar to events that are there. What are they?',
+    'similar': () => form.pick('similar', 'Some rows look like existing events. Are they the same events or new ones?',
       {update: 'The same events', add: 'New events'}, 'If they are the same, their guests keep their seats.'),
-    'shorten': () => form.tick('shorten', 'Shorten texts that do not fit', 'Line breaks in titles become spaces.'),
-    'skip-invalid': () => form.tick('skip-invalid', 'Leave out the rows with problems', 'The others are imported.'),
+    'shorten': () => form.tick('shorten', 'Shorten text that is too long', 'Line breaks in titles become spaces.'),
+    'skip-invalid': () => form.tick('skip-invalid', 'Skip the rows with problems', 'The other rows will be imported.'),
   };
 
   const ownIDs = (session.hasCatalogue && hasEvents) || file.options.ids === 'own';
@@ -64,11 +65,13 @@ export function questions(file, preview, session) {
     preview.sheets.length > 1 && form.sheets(),
     Object.entries(controls).filter(([name]) => file.asked.has(name)).map(([, control]) => control()),
     [...file.choices].map(([choice, why], i) => {
-      return form.tick(`only-${i}`, `Take only the rows with ${choice.replace('=', ': ')}`, plain(`it ${why}`), choice);
+      return form.tick(`only-${i}`,
+        `Import only the rows with ${choice.replace('=', ': ')}`, plain(`it ${why}`), choice);
     }),
-    asksLimit && form.field('set-seatsPerCustomer', 'Seats that one customer may have', numberFrom(1, 100),
-      html`<p class="soft small">If this is empty, new events give each customer one.</p>`),
-    ownIDs && form.tick('ids', 'Give new events IDs of their own', 'Only such events can move to another day.', 'own'),
+    asksLimit && form.field('set-seatsPerCustomer', 'Maximum seats per customer', numberFrom(1, 100),
+      html`<p class="soft small">If you leave this empty, new events allow one seat per customer.</p>`),
+    ownIDs && form.tick('ids', 'Give new events custom IDs',
+      'Only events with a custom ID can be moved to another day.', 'own'),
   ].flat().filter(Boolean);
 }
 
@@ -144,9 +147,9 @@ class Form {
     };
     return html`
       <div class="question" data-key="sheet">
-        <label for="import-sheet">Which sheet is read?</label>
+        <label for="import-sheet">Sheet to import</label>
         <select id="import-sheet" name="sheet" data-change="answer">
-          <option value="">All that have a header</option>${this.preview.sheets.map(option)}
+          <option value="">All sheets with a header row</option>${this.preview.sheets.map(option)}
         </select>
       </div>`;
   }
@@ -165,7 +168,7 @@ class Form {
     const [first] = groups[0].examples;
     const example = first.value && settledByAnswer.includes(name) &&
       ` ${placeOf(first)} has “${first.value}”. ${plain(first.cause)}`;
-    const verb = rows === 1 ? 'waits' : 'wait';
-    return html`<p class="small open"><b>${count(rows, 'row')} ${verb} for this.</b>${example}</p>`;
+    const verb = rows === 1 ? 'needs' : 'need';
+    return html`<p class="small open"><b>${count(rows, 'row')} ${verb} an answer.</b>${example}</p>`;
   }
 }

@@ -35,11 +35,11 @@ export function deeds({counts}) {
  */
 export function rest({counts, addedTypes}) {
   const fates = {
-    unchanged: 'there already',
+    unchanged: 'already in DEMS',
     cancelled: 'marked as cancelled and skipped',
-    unchosen: 'not chosen',
-    invalid: 'left out for problems',
-    refused: 'refused',
+    unchosen: 'not selected',
+    invalid: 'skipped because of problems',
+    refused: 'rejected',
   };
   const sentences = Object.entries(fates).filter(([name]) => counts[name]).map(([name, fate]) => {
     return `${count(counts[name], 'row')} ${counts[name] === 1 ? 'is' : 'are'} ${fate}.`;
@@ -58,17 +58,17 @@ export function rest({counts, addedTypes}) {
 export function obstacle(preview) {
   const {headerProblems, counts, rows, trial} = preview;
   const tried = trial?.first ?
-    ` With likely answers, ${count(trial.arriving, 'row')} would arrive: ${trial.first}.` : '';
+    ` With the suggested answers, ${count(trial.arriving, 'row')} would be imported: ${trial.first}.` : '';
   if (headerProblems.length > 0) {
     const causes = headerProblems.map(({cause}) => plain(cause)).join(' ');
-    return {title: 'The columns are not clear yet.', text: causes + tried};
+    return {title: 'Some columns could not be identified.', text: causes + tried};
   }
 
   const hasQuestions = preview.problems.some(({option}) => option && option !== 'column');
   return {
     title: `${counts.invalid.toLocaleString('en')} of ${count(rows, 'row')} cannot be imported yet.`,
     text: hasQuestions ? `Answer the questions first.${tried}` :
-      'Leave them out, or correct the file and choose it again.',
+      'Skip them, or correct the file and upload it again.',
   };
 }
 
@@ -100,7 +100,7 @@ export function refusals(summary) {
       const subject = [row.customerID, nameOf(row)].filter(Boolean).join(', ');
       return {place: row, text: row.detail === first.detail ? subject : `${subject}. ${plain(row.detail)}`};
     });
-    return causeNote(`${count(rows, 'row')} refused`, plain(first.detail), lines, rows);
+    return causeNote(`${count(rows, 'row')} rejected`, plain(first.detail), lines, rows);
   });
 }
 

@@ -51,7 +51,8 @@ export class PlacesPanel {
         this.#wanted = select.value;
       },
       usePlan: (button) => this.#usePlan(button.value === 'keep'),
-      follow: () => this.#save('Changing the number of seats', 'The seats follow the hall.', {capacity: null}),
+      follow: () => this.#save('Changing the number of seats',
+        'The number of seats now matches the seating plan.', {capacity: null}),
       block: () => this.#block([...this.#blocked(), ...this.#chosen]),
       unblock: () => this.#block([...this.#blocked()].filter((name) => !this.#chosen.has(name))),
     };
@@ -86,7 +87,7 @@ export class PlacesPanel {
   #usePlan(keepsSeats) {
     const kept = keepsSeats || (this.#isLimit && !this.view.session.hasReseating);
     const body = {plan: this.#wanted || null, capacity: kept ? this.#event.capacity : undefined};
-    return this.#save('Changing the hall', 'The hall is changed.', body);
+    return this.#save('Changing the seating plan', 'Seating plan changed.', body);
   }
 
   #blocked() {
@@ -112,8 +113,8 @@ export class PlacesPanel {
   /** @param {string[]} names all that are to be blocked */
   #block(names) {
     const blocked = new Set(names);
-    const title = `The event has ${count(blocked.size, 'blocked place')}.`;
-    return this.#save('Changing the blocked places', title, {blocked: asRanges(blocked)});
+    const title = `The event has ${count(blocked.size, 'blocked seat')}.`;
+    return this.#save('Changing the blocked seats', title, {blocked: asRanges(blocked)});
   }
 
   /**
@@ -134,8 +135,11 @@ export class PlacesPanel {
         await this.current.refresh();
         this.#chosen.clear();
         this.#wanted = undefined;
-        const free = `${event.available.toLocaleString('en')} of ${count(event.capacity, 'seat')} are free.`;
-        return {title, text: event.capacity === before ? free : `${free} The event had ${count(before, 'seat')}.`};
+        const free = `${event.available.toLocaleString('en')} of ${count(event.capacity, 'seat')} are available.`;
+        return {
+          title,
+          text: event.capacity === before ? free : `${free} Previously, the event had ${count(before, 'seat')}.`,
+        };
       },
     });
   }
@@ -144,10 +148,10 @@ export class PlacesPanel {
     const {shown} = this.former;
     return html`
       <div class="panel broad" data-key="places">
-        <div class="head"><h2 tabindex="-1">Places</h2><button class="quiet" data-do="back">Back</button></div>
+        <div class="head"><h2 tabindex="-1">Seat map</h2><button class="quiet" data-do="back">Back</button></div>
         <p class="fact"><b><bdi>${headingOf(this.view.session, shown)}</bdi></b><span>${appointment(shown)}</span></p>
         ${loaded(this.current, 'the event', ({event}) => [
-          loaded(this.plans, 'the halls', (plans) => this.#halls(event, plans)),
+          loaded(this.plans, 'the seating plans', (plans) => this.#halls(event, plans)),
           event.plan && this.occupancy.render(() => [this.#notes(event), this.#blocking()]),
         ])}
       </div>`;
@@ -164,18 +168,18 @@ export class PlacesPanel {
 
     return html`
       <p class="row" data-key="halls">
-        <label class="lab" for="plan">Hall</label>
+        <label class="lab" for="plan">Seating plan</label>
         <select id="plan" data-change="plan">${planOptions(plans, wanted)}</select>
-        <button data-do="usePlan" ${blockedIf(this.view.action.busy || wanted === plan)}>Use it</button>
-        ${plans.length === 0 && html`<span class="soft">Upload a plan under “Halls” first.</span>`}
+        <button data-do="usePlan" ${blockedIf(this.view.action.busy || wanted === plan)}>Use this plan</button>
+        ${plans.length === 0 && html`<span class="soft">First upload a plan under “Seating plans”.</span>`}
       </p>
       ${isLifted && note({
         key: 'lifted',
-        title: `The event has ${seats}, and this hall ${count(this.#placesIn(wanted), 'place')}.`,
-        text: '“Use it” puts all places on sale.',
+        title: `The event has ${seats}, but this seating plan has ${count(this.#placesIn(wanted), 'seat')}.`,
+        text: '“Use this plan” puts all of its seats on sale.',
         buttons: html`
           <button data-do="usePlan" value="keep" ${blockedIf(this.view.action.busy)}
-            >Use it, and keep ${seats}</button>`,
+            >Use this plan, but keep the limit of ${seats}</button>`,
       })}`;
   }
 
@@ -183,7 +187,7 @@ export class PlacesPanel {
   #notes(event) {
     const {occupancy: {hall}, view: {session}} = this;
     const canFollow = (session.registry.value?.level ?? 0) >= 6;
-    const follow = canFollow && html`<p data-key="follow"><button data-do="follow">Sell all places</button></p>`;
+    const follow = canFollow && html`<p data-key="follow"><button data-do="follow">Put all seats on sale</button></p>`;
     return [unplacedNote(session, event, hall), unsoldNote(event, hall, follow)];
   }
 
@@ -196,7 +200,7 @@ export class PlacesPanel {
     const toFree = [...this.#chosen].filter((name) => blocked.has(name)).length;
     const button = (/** @type {string} */ verb, /** @type {number} */ places) => html`
       <button data-do="${verb.toLowerCase()}" ${blockedIf(this.view.action.busy || places === 0)}
-        >${verb} ${places > 0 ? count(places, 'place') : 'places'}</button>`;
+        >${verb} ${places > 0 ? count(places, 'seat') : 'seats'}</button>`;
 
     return html`
       ${this.map.render({stateOf, mayPress: () => true})}
@@ -205,11 +209,12 @@ export class PlacesPanel {
       <p class="row" data-key="blocking">
         ${button('Block', this.#chosen.size - toFree)}${button('Unblock', toFree)}
         <label class="row tick">
-          <input type="checkbox" data-change="rows" ${this.#takesRows && html`checked`}>Choose whole rows
+          <input type="checkbox" data-change="rows" ${this.#takesRows && html`checked`}>Select whole rows
         </label>
       </p>
       <p class="small soft">
-        Press a taken place to see who sits there. Blocking it keeps its ticket. Only a manager sells blocked places.
+        Click a taken seat to see who has it. Blocking a seat does not cancel its ticket. Only managers can sell
+        blocked seats.
       </p>`;
   }
 }

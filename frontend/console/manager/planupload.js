@@ -14,7 +14,8 @@ import {count} from '../common/words.js';
 
 /** @typedef {import('./importfile.js').Answer} Answer */
 
-const expected = 'Excel or CSV, with the columns section, row, place and category, or JSON from pretix’s editor.';
+const expected = 'Use an Excel or CSV file with the columns “section”, “row”, ' +
+  '“place” (the seat number) and “category”, or a JSON file from the pretix seating plan editor.';
 
 export class PlanUpload {
   /** @type {ImportFile | undefined} */
@@ -92,7 +93,7 @@ export class PlanUpload {
   async #save() {
     const {name, planID} = this.#naming();
     await this.panel.view.send({
-      what: `Saving the plan ${planID}`,
+      what: `Saving seating plan ${planID}`,
       method: 'PUT',
       path: `/v1/plans/${planID}`,
       body: {rows: this.plan?.rows, drawing: this.plan?.drawing, name: name.trim() || undefined},
@@ -100,8 +101,9 @@ export class PlanUpload {
         this.panel.view.session.halls.expire();
         await this.panel.plans.refresh();
         this.file = undefined;
-        const text = 'Give it to an event under “Places”, or name it in the column “plan” of a programme.';
-        return {title: `The plan ${planID} is saved.`, text};
+        const text = 'To use it, open an event and click “Seat map”, ' +
+          'or enter its ID in the “plan” column of a programme spreadsheet.';
+        return {title: `Seating plan ${planID} saved.`, text};
       },
     });
     catchFocus('.city .side h2');
@@ -117,7 +119,7 @@ export class PlanUpload {
         <input type="file" id="planFile" data-change="file" accept=".csv,.tsv,.txt,.xlsx,.json" hidden>
         <span class="soft">${file?.name ?? expected}</span>
       </p>
-      ${this.#rejection && note({key: 'file', title: 'The file was not read.', text: this.#rejection, refused: true})}
+      ${this.#rejection && note({key: 'file', title: 'Could not read the file.', text: this.#rejection, refused: true})}
       ${file && html`
         <div class="import" data-key="upload ${this.#uploads}">
           ${table && html`
@@ -144,19 +146,19 @@ export class PlanUpload {
       ${problems(preview)}${this.panel.drawing()}
       <form class="fields" data-key="naming" data-submit="savePlan">
         <div class="half">
-          <label class="lab" for="planName">Name of the hall</label>
+          <label class="lab" for="planName">Hall name</label>
           <input id="planName" data-input="naming" data-part="name" data-default value="${name}" dir="auto">
         </div>
         <div class="half">
-          <label class="lab" for="planID">ID, for spreadsheets</label>
+          <label class="lab" for="planID">Plan ID (used in spreadsheets)</label>
           <input id="planID" data-input="naming" data-part="id" data-default value="${id}" required
-            pattern="${patterns.eventName}" title="Up to 64 letters, digits, dots, hyphens and underscores"
+            pattern="${patterns.eventName}" title="Use up to 64 letters, digits, dots, hyphens and underscores"
             autocapitalize="off" spellcheck="false">
         </div>
         <p class="row">
           <button class="main" ${blockedIf(view.action.busy || !plans.value)}
-            >${former ? 'Replace it with' : 'Save'} ${count(hall.places.length, 'place')}</button>
-          <span role="status">${former && `There is a plan ${planID} with ${count(former.places, 'place')}.`}</span>
+            >${former ? 'Replace it with' : 'Save'} ${count(hall.places.length, 'seat')}</button>
+          <span role="status">${former && `Plan ${planID} already exists, with ${count(former.places, 'seat')}.`}</span>
         </p>
       </form>`;
   }
@@ -180,6 +182,6 @@ function disregarding({tables, headerProblems}) {
   const column = tables[0]?.columns.find(({heading, letters}) => (heading || letters) === named);
   return column?.meaning === 'ignore' && html`
     <p class="more" data-key="disregard">
-      <button data-do="disregard" value="${column.key}">“${named}” means something else</button>
+      <button data-do="disregard" value="${column.key}">Change how “${named}” is imported</button>
     </p>`;
 }

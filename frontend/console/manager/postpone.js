@@ -44,16 +44,17 @@ export function postponement(event, texts, endsFrom) {
   const hasDate = isOwn(event.eventID);
   const fixed = html`
     <p class="small soft" data-key="fixed">
-      The day is part of the ID ${event.eventID}, so only times and venue can change. For another day, add the event
-      there, and move the bookings to it when you remove this one.
+      The date is part of the event ID ${event.eventID}, so you can change only the times and venue. To use another
+      date, add a new event on that date, then remove this one and move its bookings to the new event.
     </p>`;
 
   return html`
     ${!hasDate && fixed}
     ${appointmentFields(texts, {hasDate, endsFrom, hasCloses: Boolean(event.closes)})}
     <p class="small soft" data-key="effect">
-      ${event.booked > 0 && `The tickets stay valid (${count(event.booked, 'seat')}), and their holders get a notice.`}
-      ${event.closes && `Sales close on ${moment(event.closes)}, unless you change that, too.`}
+      ${event.booked > 0 &&
+        `The tickets stay valid (${count(event.booked, 'seat')}), and the ticket holders will see a notice.`}
+      ${event.closes && `Sales will still close on ${moment(event.closes)}, unless you change that too.`}
     </p>`;
 }
 
@@ -62,5 +63,5 @@ export function postponement(event, texts, endsFrom) {
  * @param {Event} event
  */
 export function postponed(event) {
-  return {title: 'The event is moved.', text: `It is now on ${appointment(event)}. Everybody keeps their seat.`};
+  return {title: 'Event rescheduled.', text: `It is now on ${appointment(event)}. Everyone keeps their seat.`};
 }

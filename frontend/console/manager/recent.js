@@ -26,10 +26,11 @@ const deeds = {
   leaveWaitlist: () => 'left the waiting list',
   cancelTicket: ({ticket}) => `cancelled ticket ${ticket}`,
   checkIn: ({ticket}) => `checked in ticket ${ticket}`,
-  checkOut: ({ticket}) => ticket ? `checked out ticket ${ticket}` : 'checked everybody out',
+  checkOut: ({ticket}) => ticket ? `checked out ticket ${ticket}` : 'checked everyone out',
   replaceTicket: ({ticket, replaced}) => `replaced ticket ${replaced?.ticket} with ticket ${ticket}`,
   reseatTicket: ({ticket, place, exchanged}) => {
-    return `moved ticket ${ticket} to ${placeWords([place])}${exchanged ? `, in place of ${exchanged.ticket}` : ''}`;
+    return `moved ticket ${ticket} to ${placeWords([place])}${exchanged ? `, swapping with ` +
+      `ticket ${exchanged.ticket}` : ''}`;
   },
   undoCheckIn: ({ticket}) => `undid the check-in of ticket ${ticket}`,
 };
@@ -39,14 +40,14 @@ const fates = {
   'booked waitlist': 'Booked from the waiting list',
   'held waitlist': 'Offered a seat from the waiting list',
   'released expired': 'Hold expired',
-  'released event_removed': 'Hold ended',
-  'left monthly_limit': 'Off the waiting list for the monthly limit',
-  'left sales_closed': 'Off the waiting list as sales closed',
-  'left event_removed': 'Off the waiting list',
-  'released order': 'Hold taken over by the order',
+  'released event_removed': 'Hold released',
+  'left monthly_limit': 'Removed from the waiting list (monthly limit reached)',
+  'left sales_closed': 'Removed from the waiting list (sales closed)',
+  'left event_removed': 'Removed from the waiting list',
+  'released order': 'Hold moved into the order',
   'left order': 'No longer waiting',
-  'left too_many_seats': 'Off the waiting list for too many seats',
-  'left unknown_category': 'Off the waiting list as the categories changed',
+  'left too_many_seats': 'Removed from the waiting list (too many seats requested)',
+  'left unknown_category': 'Removed from the waiting list (categories changed)',
 };
 
 /** @typedef {import('../common/types.js').Change} Change */
@@ -95,7 +96,8 @@ export class Recent {
   }
 
   render() {
-    const show = (/** @type {Lines} */ {lines}) => lines.length === 0 ? html`<p class="soft">None lately.</p>` : html`
+    const show = (/** @type {Lines} */ {lines}) =>
+      lines.length === 0 ? html`<p class="soft">No recent changes.</p>` : html`
       <ol>${lines.map(({id, time, text, change}) => html`
         <li data-key="${id}"
           >${change ? this.#textOf(change) : text} <time class="soft" datetime="${time}">${moment(time)}</time></li>`)}
@@ -130,8 +132,8 @@ function deedOf(session, change, key) {
     case 'addEvent': {
       const details = namedIn(change).join(', ');
       const verb = outcome === 'created' ? 'added' : 'saved';
-      const former = before ? ` Before: ${appointment({...event, ...before})}.` : '';
-      return `${by} ${verb} it with ${count(capacity, 'seat')}.${details && ` Set: ${details}.`}${former}`;
+      const former = before ? ` Previously: ${appointment({...event, ...before})}.` : '';
+      return `${by} ${verb} it with ${count(capacity, 'seat')}.${details && ` Fields set: ${details}.`}${former}`;
     }
     case 'removeEvent': {
       if (change.archived) {
@@ -165,11 +167,11 @@ function deedOf(session, change, key) {
 function orderDeed(who, {op, outcome, orderID, order, dropped = []}, key) {
   const [has, lost] = [order?.items ?? [], dropped].map((items) => seatsIn(items.filter((one) => keyOf(one) === key)));
   if (op === 'cancelOrder') {
-    return `${who} ${outcome} order ${orderID} with ${aSeat(lost)} here.`;
+    return `${who} ${outcome} order ${orderID} with ${aSeat(lost)} for this event.`;
   }
 
   const givenUp = lost > 0 ? `, and gave up ${aSeat(lost)}` : '';
-  return `${who} ${outcome} order ${orderID} with ${has > 0 ? aSeat(has) : 'no seat'} here${givenUp}.`;
+  return `${who} ${outcome} order ${orderID} with ${has > 0 ? aSeat(has) : 'no seats'} for this event${givenUp}.`;
 }
 
 /**

@@ -12,11 +12,11 @@ import {Sheet} from './sheet.js';
 /** @type {Record<string, string>} */
 const causes = {
   no_target: 'there is no event to move to',
-  unknown_category: 'the other event lacks their category',
-  event_full: 'the other event has too few free seats',
-  already_booked: 'they have booked the other event already',
-  already_held: 'they hold seats of the other event',
-  too_many_seats: 'the other event allows a customer fewer seats',
+  unknown_category: 'the other event does not have their seat category',
+  event_full: 'the other event has too few seats available',
+  already_booked: 'they have already booked the other event',
+  already_held: 'they have seats on hold for the other event',
+  too_many_seats: 'the other event allows fewer seats per customer',
   monthly_limit: 'they have reached the monthly limit',
 };
 
@@ -27,7 +27,7 @@ const causes = {
  */
 export function causeOf({cause, category, seats = 1}, to) {
   if (cause) {
-    return causes[cause] ?? `the other event refuses them (${cause})`;
+    return causes[cause] ?? `the booking for the other event was rejected (${cause})`;
   }
   if (!to) {
     return 'no later event can take them';
@@ -37,7 +37,7 @@ export function causeOf({cause, category, seats = 1}, to) {
   if (category ? !names.includes(category) : names.length > 0) {
     return causes.unknown_category;
   }
-  const unknown = 'the other event has no room for them, they have booked it, or a limit forbids it';
+  const unknown = 'the other event is full, they have already booked it, or they would exceed a limit';
   return seats > (to.seatsPerCustomer ?? 1) ? causes.too_many_seats : unknown;
 }
 
@@ -46,7 +46,7 @@ export class RefundPanel {
   sheet = new Sheet();
   /** @type {import('../common/types.js').Handlers} */
   handlers = {...this.sheet.handlers, reprint: () => this.view.goTo(new ReprintPanel(this.view, this, this.moves))};
-  unsaved = 'The list of whom to refund is closed.';
+  unsaved = 'The refund list has been closed.';
 
   /**
    * @param {import('./city.js').CityView} view
@@ -67,7 +67,7 @@ export class RefundPanel {
     return html`
       <div class="panel broad printed" data-key="refunds">
         <div class="head">
-          <h2 tabindex="-1">Whom to refund</h2>
+          <h2 tabindex="-1">Customers to refund</h2>
           <button class="quiet" data-do="close">Close</button>
         </div>
         <p class="fact">

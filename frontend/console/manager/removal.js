@@ -20,13 +20,13 @@ import {count, keyOf, list} from '../common/words.js';
 /** planLifetime is for how many milliseconds a plan is kept while nothing that the page can see changes. */
 const planLifetime = 10_000;
 
-const ticketsKept = 'Moved tickets stay valid, also on paper.';
-const ticketsVoid = 'Moved guests get new tickets, and their printed ones stop working. Tell them.';
+const ticketsKept = 'Tickets for moved bookings stay valid, including printed ones.';
+const ticketsVoid = 'Guests who are moved get new tickets, and their printed ones stop working. Please let them know.';
 
 const fates = {
-  rebook: 'Move people to another event',
+  rebook: 'Move bookings to another event',
   cancel: 'Cancel all bookings',
-  refuse: 'Only if nobody has booked',
+  refuse: 'Remove only if there are no bookings',
 };
 
 /** @typedef {import('../common/types.js').Affected} Affected */
@@ -207,7 +207,7 @@ export class Removal {
         }
 
         const text = `${report(byCustomer(affected), released)} ${this.#aboutTickets(affected)}`;
-        return {title: 'The event is removed.', text};
+        return {title: 'Event removed.', text};
       },
     });
   }
@@ -219,7 +219,7 @@ export class Removal {
       return '';
     }
     if (affected.some(({formerPlaces}) => formerPlaces)) {
-      return 'Moved tickets stay valid, but some get other places, and need printing again.';
+      return 'Tickets for moved bookings stay valid, but some have new seats and need to be reprinted.';
     }
     return hasPlaces ? ticketsKept : ticketsVoid;
   }
@@ -234,8 +234,8 @@ export class Removal {
     const lost = groupBy(affected.filter((booking) => !isMoved(booking)), (booking) => causeOf(booking, to));
     const apart = affected.filter((booking) => booking.apart);
     const sentences = [
-      ...lost.map((all) => `${tally(all, 'booking')} cannot move: ${causeOf(all[0], to)}.`),
-      apart.length > 0 && `${tally(apart, 'booking')} would sit apart.`,
+      ...lost.map((all) => `${tally(all, 'booking')} cannot be moved: ${causeOf(all[0], to)}.`),
+      apart.length > 0 && `${tally(apart, 'booking')} would not have seats together.`,
       this.#aboutTickets(affected),
     ];
     return sentences.filter(Boolean).map((sentence) => html`<span class="move">${sentence}</span>`);
@@ -291,10 +291,11 @@ export class Removal {
         <p class="step" data-key="step"><button class="quiet" data-do="removal">Remove this event…</button></p>`;
     }
 
-    const offered = this.archive.isOffered ? {archive: 'Archive it: nobody is moved or refunded', ...fates} : fates;
+    const archive = 'Archive the event (no bookings are moved or refunded)';
+    const offered = this.archive.isOffered ? {archive, ...fates} : fates;
     const effects = this.fate === 'archive' ?
       this.archive.render(Boolean(this.asked)) :
-      loaded(this.plan, 'what the removal would do', (plan) => this.#consequences(plan));
+      loaded(this.plan, 'the preview', (plan) => this.#consequences(plan));
     return html`
       <section data-key="removal">
         <div class="head">
@@ -319,40 +320,45 @@ export class Removal {
     const cancelled = affected.filter((booking) => !isKept(booking));
     const isRefused = this.fate === 'refuse' && (affected.length > 0 || Boolean(event?.held));
     const isPossible = !isRefused && details.state === 'loaded' && this.plan.state === 'loaded';
-    const inNumbers = `Remove it, move ${moved.length}, cancel ${cancelled.length}`;
-    const words = affected.length > 0 && !isRefused ? inNumbers : 'Remove it';
+    const inNumbers = `Remove event (move ${moved.length}, cancel ${cancelled.length})`;
+    const words = affected.length > 0 && !isRefused ? inNumbers : 'Remove event';
 
     const effect = affected.length > 0 ? `${tally(moved)} will be moved, ${tally(cancelled)} cancelled. ` : '';
     const endsOthers = released.some((ended) => keyOf(ended) !== this.panel.key);
-    const carts = view.session.hasReseating ? ', and so do carts that are in the way of their own guests' : '';
-    const others = endsOthers ? `Held orders end with their seats of other events${carts}. ` : '';
-    const ends = released.length > 0 ? `${endings(released)} will end. ${others}` : '';
+    const carts = view.session.hasReseating ?
+      '. So will any held order that blocks its own customer from being moved' : '';
+    const others = endsOthers ?
+      `Held orders will be released in full, including their seats for other events${carts}. ` : '';
+    const ends = released.length > 0 ? `${endings(released)} will be released. ${others}` : '';
     const isMove = this.fate === 'rebook' && affected.length > 0;
     const targets = isMove && [moves.map((move) => this.#move(move)), this.#remarks(plan)];
     const name = [shown.title, whenInFull(shown)].filter(Boolean).join(', ');
-    const again = this.asked?.isRepeated && 'Seats have changed, so people would get another title. Look again. ';
-    const used = event?.checkedIn ? `${count(event.checkedIn, 'used ticket')} will be among them. ` : '';
+    const again = this.asked?.isRepeated && 'Availability has changed, ' +
+      'so guests would be moved to an event with a different title. Please check again. ';
+    const used = event?.checkedIn ? `This includes ${count(event.checkedIn, 'used ticket')}. ` : '';
     const question = this.asked && isPossible && confirmation({
       title: `Remove this ${nounOf(view.session, shown)} with ${tally(affected, 'booking')}?`,
       text: [again, `${name}. ${effect}${used}`, targets, `${ends}This cannot be undone.`],
-      yes: `Remove it with ${tally(affected, 'booking')}`,
+      yes: `Remove event with ${tally(affected, 'booking')}`,
       blocked: view.action.busy,
     });
 
     return html`
       ${targets && html`<p class="moves" data-key="moves">${targets}</p>`}
       ${ends && html`
-        <p class="row" data-key="ends">${isRefused ? 'Bookings and holds prevent the removal.' : ends}</p>`}
+        <p class="row" data-key="ends"
+          >${isRefused ? 'The event cannot be removed while it has bookings or holds.' : ends}</p>`}
       <p class="row" data-key="remove">
         <button data-do="remove" ${!isPossible && html`disabled`} ${blockedIf(view.action.busy)}>${words}</button>
       </p>
       ${question}
-      <p class="small soft">Seats may change until you confirm. Then you see what really happened.</p>`;
+      <p class="small soft"
+        >This is a preview, and availability may change. You will see the actual result after you confirm.</p>`;
   }
 
   /** @param {{event: Event, bookings: Affected[]}} move */
   #move({event, bookings}) {
-    const tag = !haveSameTitle(event, this.panel.shown) && html`<small class="tag">another title</small>`;
+    const tag = !haveSameTitle(event, this.panel.shown) && html`<small class="tag">different title</small>`;
     return html`<span class="move">${tally(bookings)} to ${this.#name(event)} ${tag}</span>`;
   }
 }
@@ -382,8 +388,8 @@ function report(affected, released) {
   const titles = new Set(moved.flatMap(({title}) => title ? [`“${title}”`] : []));
   const sentences = [
     `${tally(moved, 'booking')} moved, ${tally(affected.filter((booking) => !isMoved(booking)))} cancelled.`,
-    titles.size > 0 && `People now have seats for ${list([...titles])}.`,
-    released.length > 0 && `${endings(released)} ended.`,
+    titles.size > 0 && `Guests now have seats for ${list([...titles])}.`,
+    released.length > 0 && `${endings(released)} released.`,
   ];
   return sentences.filter(Boolean).join(' ');
 }

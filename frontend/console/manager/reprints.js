@@ -110,9 +110,9 @@ export class ReprintPanel {
 
   /** @param {Move[]} moves */
   #list(moves) {
-    const reach = !this.given && `This covers up to ${count(changesRead, 'recent change')} of the event.`;
+    const reach = !this.given && `This list covers up to ${count(changesRead, 'recent change')} to the event.`;
     if (moves.length === 0) {
-      return html`<p class="soft">No place has changed. ${reach}</p>`;
+      return html`<p class="soft">No seats have changed. ${reach}</p>`;
     }
 
     const batches = Array.from({length: Math.ceil(moves.length / ticketsAtOnce)}, (_, index) => {
@@ -121,7 +121,7 @@ export class ReprintPanel {
       return html`<button class="main" data-do="batch" value="${first}">Show the new tickets${range}</button>`;
     });
     return html`
-      <p class="fact">Their codes stay valid, but their paper shows the former place. ${reach}</p>
+      <p class="fact">These tickets are still valid, but printed copies show the old seat. ${reach}</p>
       <p class="row">${batches}</p>
       ${this.sheet.render('new-tickets', moves, {
         Customer: ({customerID}) => customerID,

@@ -142,14 +142,14 @@ export class Reseating {
 
     const {seat} = this.sitter.value ?? {};
     const mayMove = this.panel.view.session.hasReseating && seat && !seat.expires;
-    const move = mayMove && html`<button type="button" class="main" data-do="move">Give another place</button>`;
+    const move = mayMove && html`<button type="button" class="main" data-do="move">Move to another seat</button>`;
     return html`
       <div class="note sitter" data-key="sitter" role="status">
         <div>${this.#who(place, this.sitter)}</div>
         ${this.#target && html`<div data-key="target">${this.#who(this.#target, this.other)}</div>`}
         <p class="do" data-key="do">
           ${this.#isMoving ? this.#nextStep(place) : [move, buttons]}
-          <button type="button" class="quiet" data-key="leave" data-do="leaveSeated">Leave it</button>
+          <button type="button" class="quiet" data-key="leave" data-do="leaveSeated">Cancel</button>
         </p>
       </div>`;
   }
@@ -161,14 +161,14 @@ export class Reseating {
   #who({name}, sitter) {
     return [html`<b>${placeWords([name])}</b>`, loaded(sitter, 'the guest', ({seat, party = []}) => {
       if (!seat) {
-        return html`<p>Nobody sits here.</p>`;
+        return html`<p>This seat is not taken.</p>`;
       }
 
       const claim = seat.expires ? `held until ${moment(seat.expires)}` : `ticket ${seat.ticket}`;
       const split = isSplit(this.occupancy.hall, party);
       return html`
         <p>${guestLine(seat.customerID, [claim, this.panel.partyOf(seat), seat.checkedIn && 'checked in'])}</p>
-        ${party.length > 1 && html`<p>The party: ${seatingOf({places: party, split})}.</p>`}`;
+        ${party.length > 1 && html`<p>Seats in this group: ${seatingOf({places: party, split})}.</p>`}`;
     })];
   }
 
@@ -176,18 +176,18 @@ export class Reseating {
   #nextStep({category}) {
     const {value} = this.other;
     if (!this.#target) {
-      return 'Press the new place. A taken one is exchanged.';
+      return 'Click the new seat. If it is taken, the two guests swap seats.';
     }
     if (this.#target.category !== category) {
       const label = categoryWords(this.occupancy.hall, category) || 'no category';
-      return `This ticket is for ${label}. Press a place of that category.`;
+      return `This ticket is for ${label}. Click a seat in that category.`;
     }
     if (value?.seat?.expires) {
-      return 'A held place cannot be exchanged. Press another.';
+      return 'That seat is on hold, so it cannot be swapped. Click another seat.';
     }
     return value && html`
       <button type="button" class="main" data-key="reseat" data-do="reseat" ${blockedIf(this.panel.view.action.busy)}
-        >${value.seat ? 'Exchange the places' : 'Move the guest there'}</button>
+        >${value.seat ? 'Swap the seats' : 'Move the guest there'}</button>
       ${this.#warning(this.sitter.value ?? {}, this.#target)}${this.#warning(value, this.place)}`;
   }
 
@@ -200,6 +200,6 @@ export class Reseating {
     const {hall} = this.occupancy;
     const after = party.map((name) => name === seat?.place ? to?.name : name);
     const splits = !party.includes(to?.name) && !isSplit(hall, party) && isSplit(hall, after);
-    return splits && html`<b>This splits the party of ${seat?.customerID}.</b>`;
+    return splits && html`<b>This splits up the group booked by ${seat?.customerID}.</b>`;
   }
 }

@@ -71,8 +71,9 @@ export class Retype {
         this.opened = undefined;
         await panel.schedule.refresh();
         return {
-          title: `Ticket ${opened.ticket} ${type ? `is now ${isolated(type)}` : 'has no type now'}.`,
-          text: 'Its code is unchanged, and the door sees the new type. A printed ticket still shows the old one.',
+          title: `Ticket ${opened.ticket} ${type ? `is now ${isolated(type)}` : 'no longer has a type'}.`,
+          text:
+            'Its code is unchanged, and door staff will see the new type. A printed ticket still shows the old one.',
         };
       },
     });
@@ -113,7 +114,7 @@ export class Retype {
         ${this.order.failure && loaded(this.order, 'the order', () => false)}
         <p class="do" data-key="do">
           <button class="main" ${blockedIf(this.panel.view.action.busy || !this.order.value)}>Save the type</button>
-          <button type="button" class="quiet" data-do="keepType">Keep it</button>
+          <button type="button" class="quiet" data-do="keepType">Cancel</button>
         </p>
       </form>`;
   }

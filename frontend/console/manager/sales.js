@@ -63,12 +63,12 @@ export function sales({month, day: date, session}, {events, hasMore}) {
   return html`
     <section class="sales printed" data-key="sales">
       <div class="head">
-        <h2>Sales of ${hasMore && 'the first '}${count(events.length, 'event')}</h2>
+        <h2>Sales for ${hasMore && 'the first '}${count(events.length, 'event')}</h2>
         <span class="soft">${date ? dayInFull(date) : monthName(month)}</span>
       </div>
       ${figures(totalsOf(events))}
       <ul>${rows}</ul>
-      ${hasMore && html`<p class="soft">There are more events, which these totals leave out.</p>`}
+      ${hasMore && html`<p class="soft">There are more events, which are not included in these totals.</p>`}
     </section>`;
 }
 
@@ -92,5 +92,5 @@ function figures(totals) {
 function bar({booked, held, free, seats}, longest) {
   const layers = Object.entries({free: seats, held: booked + held, booked}).map(([name, end]) => html`
     <rect class="is-${name}" width="${100 * end / longest}%" height="100%"/>`);
-  return html`<svg role="img" aria-label="${booked} booked, ${held} held, ${free} free">${layers}</svg>`;
+  return html`<svg role="img" aria-label="${booked} booked, ${held} held, ${free} available">${layers}</svg>`;
 }

@@ -25,11 +25,13 @@ export class Sheet {
    * @param {string} name of the file
    * @param {T[]} rows
    * @param {Record<string, (row: T) => unknown>} columns by their headings
+   * @param {Record<string, string>} fileHeadings the headings that differ in the file, where scripts depend on them
    */
-  render(name, rows, columns) {
+  render(name, rows, columns, fileHeadings = {}) {
     const headings = Object.keys(columns).filter((heading) => rows.some(columns[heading]));
     const cellsOf = (/** @type {T} */ row) => headings.map((heading) => String(columns[heading](row) ?? ''));
-    this.#save = () => download(`${name}.csv`, csvFile([headings, ...rows.map(cellsOf)]));
+    const header = headings.map((heading) => fileHeadings[heading] ?? heading);
+    this.#save = () => download(`${name}.csv`, csvFile([header, ...rows.map(cellsOf)]));
 
     const lines = rows.slice(this.#first, this.#first + mostRows).map((row) => html`
       <tr>${cellsOf(row).map((cell) => html`<td>${cell}</td>`)}</tr>`);

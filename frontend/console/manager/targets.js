@@ -103,7 +103,8 @@ export class Targets {
     const {shown} = this.panel;
     const offered = this.#offered();
     const isRepeat = (/** @type {Event} */ event) => Boolean(event.title) && haveSameTitle(event, shown);
-    const automatic = isOwn(shown.eventID) ? 'Later events with this title' : 'Later events of this type, any title';
+    const automatic = isOwn(shown.eventID) ? 'Later events with this title' :
+      'Later events of this type, with any title';
 
     return html`
       <div class="fields" data-key="targets">
@@ -111,12 +112,12 @@ export class Targets {
           <label class="lab" for="target">Move them to</label>
           <select id="target" data-change="target">
             <option data-key="automatic" value="" ${!this.#current && html`selected`}>${automatic}</option>
-            ${this.#group('The same title', offered.filter(isRepeat))}
+            ${this.#group('Same title', offered.filter(isRepeat))}
             ${this.#group('Other events', offered.filter((event) => !isRepeat(event)))}
           </select>
         </div>
         <div>
-          <label class="lab" for="targetSearch">Find other events for that list</label>
+          <label class="lab" for="targetSearch">Search for other events</label>
           <input id="targetSearch" type="search" data-input="findTarget" value="${this.search}" maxlength="200"
             placeholder="Title or venue" autocomplete="off">
         </div>
@@ -133,7 +134,7 @@ export class Targets {
     const current = this.#current && keyOf(this.#current);
     const options = events.map((event) => {
       const name = event.title ?? view.session.typeLabel(event.eventType);
-      const parts = [name, whenBeside(event, shown), event.venue, `${event.available.toLocaleString('en')} free`];
+      const parts = [name, whenBeside(event, shown), event.venue, `${event.available.toLocaleString('en')} available`];
       return html`
         <option data-key="${keyOf(event)}" value="${keyOf(event)}" ${keyOf(event) === current && html`selected`}
           >${parts.filter(Boolean).join(', ')}</option>`;

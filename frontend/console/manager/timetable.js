@@ -9,7 +9,7 @@ import {count} from '../common/words.js';
 /** narrow matches the screens that have no room for a table. */
 export const narrow = matchMedia('(max-width: 780px)');
 
-const begunEarlier = 'Begun earlier';
+const begunEarlier = 'Started earlier';
 const allDay = 'All day';
 
 /** @typedef {import('../common/types.js').Listed} Listed */

@@ -44,7 +44,10 @@ export class Transfer {
       done: async ({ticket}) => {
         this.ticket = 0;
         await panel.showTickets(ticket.customerID, ticket);
-        return {title: `${ticket.customerID} has ticket ${ticket.ticket}.`, text: `Ticket ${old} is no longer valid.`};
+        return {
+          title: `${ticket.customerID} now has ticket ${ticket.ticket}.`,
+          text: `Ticket ${old} is no longer valid.`,
+        };
       },
     });
     catchFocus('.city .side h2');
@@ -67,11 +70,11 @@ export class Transfer {
           <input id="receiver" name="receiver" required autocapitalize="off" spellcheck="false" autocomplete="off"
             autofocus>
         </div>
-        <p>The seat gets a new ticket. The old one stops working, also on paper.</p>
+        <p>A new ticket is issued for the seat. The old one stops working, including any printed copy.</p>
         <p class="do">
-          <button class="main" ${blocked}>Transfer it</button>
-          <button type="button" data-do="newCode" ${blocked}>Only a new code</button>
-          <button type="button" class="quiet" data-do="keepTicket">Keep it</button>
+          <button class="main" ${blocked}>Transfer the ticket</button>
+          <button type="button" data-do="newCode" ${blocked}>Just issue a new code</button>
+          <button type="button" class="quiet" data-do="keepTicket">Cancel</button>
         </p>
       </form>`;
   }

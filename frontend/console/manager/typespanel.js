@@ -72,8 +72,8 @@ export class TypesPanel {
         await view.session.namedTypes.refresh();
         this.#fill('', '');
         return outcome === 'created' ?
-          {title: 'The type is there.', text: `New events in every city can be of the type “${label}”.`} :
-          {title: 'The type has its new label.', text: `Its events show “${label}” in every city.`};
+          {title: 'Event type added.', text: `You can now use the type “${label}” for new events in any city.`} :
+          {title: 'Label updated.', text: `Events of this type now show “${label}” in every city.`};
       },
     });
   }
@@ -85,29 +85,32 @@ export class TypesPanel {
     return html`
       <div class="panel" data-key="types">
         <div class="head">
-          <h2 tabindex="-1">Types of events</h2>
+          <h2 tabindex="-1">Event types</h2>
           <button class="quiet" data-do="close">Close</button>
         </div>
         <form class="opts" data-submit="putType" data-input="type">
           <div class="fields">
             <div>
-              <label class="lab" for="typeLabel">Label, as people see it</label>
+              <label class="lab" for="typeLabel">Label (shown to visitors)</label>
               <input id="typeLabel" name="label" pattern=".*\\S.*" dir="auto" autocomplete="off" required autofocus>
             </div>
             <div>
-              <label class="lab" for="typeName">Name, for addresses and spreadsheets</label>
+              <label class="lab" for="typeName">Name (used in URLs and spreadsheets)</label>
               <input id="typeName" name="name" placeholder="${this.#wanted}" ${needsName && html`required`}
-                pattern="\\s*[A-Za-z0-9]{2,${longestName}}\\s*" title="2 to ${longestName} letters a to z and digits"
+                pattern="\\s*[A-Za-z0-9]{2,${longestName}}\\s*" title="2 to ${longestName} letters (a-z) or digits"
                 autocapitalize="off" spellcheck="false" autocomplete="off">
             </div>
-            <p class="small soft">All cities share the types. A type cannot be removed, and its name stays.</p>
+            <p class="small soft">
+              Event types are shared by all cities. You cannot remove a type or change its name, but you can change
+              its label.
+            </p>
           </div>
           <p>
             <button class="main" ${blockedIf(action.busy || session.namedTypes.value === undefined)}
-              >${existing ? `Relabel “${session.typeLabel(existing)}”` : 'Add the type'}</button>
+              >${existing ? `Change the label of “${session.typeLabel(existing)}”` : 'Add the type'}</button>
           </p>
         </form>
-        ${loaded(session.namedTypes, 'the types', () => this.#list())}
+        ${loaded(session.namedTypes, 'the event types', () => this.#list())}
       </div>`;
   }
 

@@ -170,9 +170,9 @@ export class ClusterView {
       <div class="say">
         <div aria-live="polite"><h1>${say}</h1><p>${why}</p></div>
         <dl>
-          <div><dt>wrong answers outvoted</dt><dd>${wrong?.toLocaleString('en') ?? '–'}</dd></div>
+          <div><dt>wrong results outvoted</dt><dd>${wrong?.toLocaleString('en') ?? '–'}</dd></div>
           <div>
-            <dt>requests that failed</dt><dd class="${failed ? 'bad' : ''}">${failed?.toLocaleString('en') ?? '–'}</dd>
+            <dt>failed requests</dt><dd class="${failed ? 'bad' : ''}">${failed?.toLocaleString('en') ?? '–'}</dd>
           </div>
         </dl>
       </div>`;
@@ -185,31 +185,35 @@ export class ClusterView {
   #news(nodes) {
     const {failure} = this.status;
     const {shown, step} = this.player;
-    const stale = 'What you see is the last that it said.';
+    const stale = 'This page shows the last status that it reported.';
 
     if (failure && (failure.code || !failure.isOutage)) {
-      return ['This front end does not show the nodes.', `${failure.message} ${stale}`];
+      return ['This front end did not return the cluster status.', `${failure.message} ${stale}`];
     }
     if (failure) {
-      return ['This front end does not answer.', `${stale} Clients use another front end.`];
+      return ['This front end is not responding.', `${stale} Clients can use another front end.`];
     }
 
     const survivors = nodes.filter((node) => node.problems?.some(({code}) => code === 'survivor'));
     if (survivors.length > 0) {
-      const advice = 'Start them with their own folders or, if those are lost, use demsd recover.';
-      return [`Keep the data of ${names(survivors)}.`, `Too many other nodes are empty for a majority. ${advice}`];
+      const advice = 'Start them with their original data directories or, if those are lost, run demsd recover.';
+      return [
+        `Do not delete the data on ${names(survivors)}.`,
+        `Too many of the other nodes have no data, so there is no majority. ${advice}`,
+      ];
     }
 
     const stuck = nodes.filter((node) => node.problems?.some(({code}) => code === 'stuck'));
     if (stuck.length > 0 && !hasMajority(nodes)) {
-      const advice = `Keep every data folder. The problem of ${names(stuck)} says what to do.`;
+      const advice = `Do not delete any data directory. Follow the advice shown below for ${names(stuck)}.`;
       return ['A bug has stopped the cluster.', advice];
     }
 
     if (!hasMajority(nodes)) {
       return [
-        'No majority, so no answers.',
-        'Requests wait or are refused, and none is guessed. It goes on by itself when a majority is back.',
+        'The cluster has no majority and cannot respond.',
+        'Requests are delayed or rejected, so that no client gets an unconfirmed result. ' +
+          'The cluster resumes automatically when a majority of the nodes is back.',
       ];
     }
     if (shown) {
@@ -219,8 +223,8 @@ export class ClusterView {
 
     const keepers = nodes.filter((node) => node.problems?.some(({code}) => code === 'rolled_back'));
     if (keepers.length > 0) {
-      const advice = `Save them from ${names(keepers)} with demsd recover.`;
-      return ['Acknowledged operations were lost.', `Data folders have returned from an earlier moment. ${advice}`];
+      const advice = `Run demsd recover to retrieve the operations from ${names(keepers)}.`;
+      return ['Acknowledged operations were lost.', `Data directories were rolled back to an earlier state. ${advice}`];
     }
     return undefined;
   }
@@ -228,11 +232,11 @@ export class ClusterView {
   #stage() {
     const {story, shown, step, held} = this.player;
     const seconds = shown ? (shown.times[stepOf.back] - shown.times[stepOf.outvoted]) / 1000 : 0;
-    const took = seconds > 0 && `Slowed down. In reality, all of this took ${seconds.toFixed(2)} s.`;
+    const took = seconds > 0 && `Shown in slow motion. All of this actually took ${seconds.toFixed(2)} s.`;
     return html`
       <div class="stage">
-        <p>${took || 'What happens to a node that is wrong:'}</p>
-        <p class="do">${this.controls.drillButtons()}<button data-do="pause">${held ? 'Go on' : 'Pause'}</button></p>
+        <p>${took || 'What happens when a node returns wrong results:'}</p>
+        <p class="do">${this.controls.drillButtons()}<button data-do="pause">${held ? 'Resume' : 'Pause'}</button></p>
       </div>
       <ol class="story">${steps.map(({name, look}, index) => html`
         <li class="${index <= step && 'done'} ${look}">
@@ -247,8 +251,8 @@ export class ClusterView {
     return html`
       <section>
         <div class="head">
-          <h2>What clients notice</h2>
-          <b>${this.meter.state === 'loaded' && (fails ? 'Requests fail' : 'Nothing')}</b>
+          <h2>Impact on clients</h2>
+          <b>${this.meter.state === 'loaded' && (fails ? 'Requests fail' : 'None')}</b>
         </div>
         ${loaded(this.meter, 'the metrics', sparks)}
       </section>`;
@@ -287,52 +291,63 @@ function membersOf(nodes) {
  */
 function condition(nodes, columns, others) {
   const healthy = nodes.filter(({state}) => state === 'healthy');
-  const goOn = `${names(healthy)} ${healthy.length === 1 ? 'goes' : 'go'} on.`;
-  const rest = healthy.length * 2 > membersOf(nodes).length ? goOn : 'No majority of the nodes is healthy.';
+  const goOn = `${names(healthy)} ${healthy.length === 1 ? 'is' : 'are'} still running.`;
+  const rest = healthy.length * 2 > membersOf(nodes).length ? goOn : 'The healthy nodes do not form a majority.';
 
   const banned = nodes.find(({state, suffrage}) => state === 'incorrect' && suffrage === 'none');
   if (banned) {
-    const advice = 'Find out why, then replace it: it gets a fresh copy and votes again.';
-    return [`${banned.id} is kept out.`, `It was wrong too often. ${rest} ${advice}`];
+    const advice =
+      'Find the cause, then replace the node. It will get a fresh copy of the data and rejoin the cluster.';
+    return [`${banned.id} has been excluded.`, `It returned wrong results too often. ${rest} ${advice}`];
   }
 
   const away = membersOf(nodes).find((node) => isAway(node) && node.phase !== 'leaving');
   if (away) {
-    return [`${away.id} is away.`, `${rest} When ${away.id} is back, it catches up by itself.`];
+    return [`${away.id} is unavailable.`, `${rest} When ${away.id} is back, it will catch up automatically.`];
   }
 
   const odd = columns.filter(({look}) => look === 'odd' || look === 'guilty');
   if (odd.length > 0) {
-    return [`${names(odd)} did not agree.`, 'Clients get only answers that a majority shares.'];
+    return [
+      `${names(odd)} disagreed with the majority.`,
+      'Clients only get results that a majority of the nodes agrees on.',
+    ];
   }
 
   const joining = nodes.find(({phase}) => phase === 'joining');
   if (joining) {
-    const next = isSilent(joining) ? `Start it at ${joining.address}, or remove it.` : 'It votes once it is checked.';
+    const next = isSilent(joining) ? `Start it at ${joining.address}, or remove it.` : 'It becomes a voting member ' +
+      'once its data has been verified.';
     return [`${joining.id} is being added.`, `${rest} ${next}`];
   }
 
   const leaving = nodes.find(({phase}) => phase === 'leaving');
   if (leaving) {
-    return [`${leaving.id} is being removed.`, 'It hands over if it leads. Then it stops, and keeps its data folder.'];
+    return [
+      `${leaving.id} is being removed.`,
+      'If it is the leader, it hands over first. Then it stops, and its data directory is kept.',
+    ];
   }
 
   const troubled = nodes.filter((node) => node.problems?.length || node.state !== 'healthy');
   if (troubled.length > 0) {
-    return [`${names(troubled)} ${troubled.length === 1 ? 'needs' : 'need'} attention.`, `${rest} The cause is below.`];
+    return [
+      `${names(troubled)} ${troubled.length === 1 ? 'needs' : 'need'} attention.`,
+      `${rest} See below for the cause.`,
+    ];
   }
 
   if (others.length > 0) {
-    return ['The servers need attention.', `${rest} The cause is below.`];
+    return ['The servers need attention.', `${rest} See below for the cause.`];
   }
 
   if (nodes.length === 1) {
-    return [`${nodes[0].id} is alone.`, 'No other node checks its answers, or keeps a copy of its data.'];
+    return [`${nodes[0].id} is the only node.`, 'No other node checks its results or keeps a copy of its data.'];
   }
   return [
-    `All ${nodes.length} agree.`,
-    `Every request is worked out ${nodes.length} times, by ${names(nodes)}. ` +
-      'Clients get the answer that a majority shares.',
+    `All ${nodes.length} nodes agree.`,
+    `Every request is processed ${nodes.length} times, by ${names(nodes)}. ` +
+      'Clients get the result that the majority agrees on.',
   ];
 }
 

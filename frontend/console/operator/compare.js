@@ -8,7 +8,7 @@ import {differs, isUnanimous} from './tape.js';
 const voteLifetime = 2000;
 
 /** @type {Record<string, string>} */
-const verdicts = {ok: '= equal', odd: '≠ differs', guilty: 'Convicted', out: 'Emptied'};
+const verdicts = {ok: '= matches', odd: '≠ differs', guilty: 'Convicted', out: 'Wiped'};
 
 /** @typedef {import('../common/types.js').NodeStatus} NodeStatus */
 
@@ -114,13 +114,13 @@ function present(node, pattern, common) {
   const deviation = pattern === common ? undefined : pattern;
 
   if (node.phase === 'joining') {
-    return {...own, look: 'out', verdict: isSilent(node) ? 'Awaited' : 'Joining', isJoining: true};
+    return {...own, look: 'out', verdict: isSilent(node) ? 'Not started' : 'Joining', isJoining: true};
   }
 
   switch (state) {
     case 'healthy': {
       const look = deviation ? 'odd' : 'ok';
-      return {...own, look, verdict: pattern ? verdicts[look] : 'Answers', pattern};
+      return {...own, look, verdict: pattern ? verdicts[look] : 'Responding', pattern};
     }
     case 'suspected':
       return {...own, look: 'odd', verdict: deviation ? verdicts.odd : 'Suspected', pattern: deviation};
@@ -129,7 +129,7 @@ function present(node, pattern, common) {
     case 'replacing':
       return {...own, look: 'out', verdict: verdicts.out};
     default:
-      return {...own, look: 'out', verdict: isSilent(node) ? 'No answer' : 'Not ready'};
+      return {...own, look: 'out', verdict: isSilent(node) ? 'No response' : 'Not ready'};
   }
 }
 

@@ -6,7 +6,12 @@ import {html} from '../common/markup.js';
 import {blockedIf, choices, confirmation, outcome} from '../common/parts.js';
 import {Sample} from './sample.js';
 
-const faults = {'wrong-results': 'wrong answers', 'wrong-state': 'altered data', 'slow': 'slow', 'mute': 'silent'};
+const faults = {
+  'wrong-results': 'wrong results',
+  'wrong-state': 'altered data',
+  'slow': 'slow responses',
+  'mute': 'no responses',
+};
 
 export class Controls {
   /** @type {Record<string, string>} what to act on, and how to break it */
@@ -20,11 +25,12 @@ export class Controls {
       this.isConfirming = false;
     },
     lie: (button) => this.#break(button.value || this.chosen.fault),
-    mend: () => this.#send('Ending the drills', 'Every node is told to behave again.', 'DELETE', '/v1/faults'),
+    mend: () => this.#send('Clearing the faults', 'All injected faults have been cleared.', 'DELETE', '/v1/faults'),
     sample: () => (this.sample.isRunning ? this.sample.stop() : this.sample.start()),
     lead: () => {
       const {node} = this.chosen;
-      return this.#send(`Letting ${node} lead`, `${node} leads.`, 'POST', '/v1/cluster/leader', {to: node});
+      return this.#send(`Making ${node} the leader`,
+        `${node} is now the leader.`, 'POST', '/v1/cluster/leader', {to: node});
     },
     replace: () => {
       this.isConfirming = true;
@@ -71,8 +77,8 @@ export class Controls {
   /** @param {string} kind */
   async #break(kind) {
     const {node} = this.chosen;
-    const result = `${node} is told to misbehave. It shows with the next requests.`;
-    await this.#send(`Breaking ${node}`, result, 'POST', '/v1/faults', {node, kind});
+    const result = `Fault injected into ${node}. You will see its effect on the next requests.`;
+    await this.#send(`Injecting a fault into ${node}`, result, 'POST', '/v1/faults', {node, kind});
     if (this.action.state === 'done') {
       this.sample.start();
     }
@@ -96,7 +102,7 @@ export class Controls {
         <button class="main" data-do="lie" value="wrong-results"
           ${blockedIf(this.action.busy)}>Make ${this.chosen.node} lie</button>`}
       ${this.sample.isPossible && html`
-        <button data-do="sample">${this.sample.isRunning ? 'Stop samples' : 'Sample bookings'}</button>`}`;
+        <button data-do="sample">${this.sample.isRunning ? 'Stop sample bookings' : 'Send sample bookings'}</button>`}`;
   }
 
   /** @param {import('./compare.js').Status} status */
@@ -104,29 +110,34 @@ export class Controls {
     const {node} = this.chosen;
     const names = Object.fromEntries(nodes.map(({id}) => [id, id]));
     const others = nodes.filter(({id, state}) => id !== node && state === 'healthy').length;
-    const leads = node === leader && html`<button data-do="lead" disabled>${node} leads</button>`;
+    const leads = node === leader && html`<button data-do="lead" disabled>${node} is the leader</button>`;
     return html`
       <section>
         <div class="head">
-          <h2 tabindex="-1">Act on</h2>
+          <h2 tabindex="-1">Manage node</h2>
           <span class="pick" role="radiogroup" aria-label="Node">${choices('node', names, node, 'choose')}</span>
         </div>
         <div class="acts">
           ${outcome(this.action)}
           <div>
-            <p>Writes wait for some milliseconds, none fails.</p>${leads || this.#button('lead', `Let ${node} lead`)}
+            <p>Changing the leader delays writes by a few milliseconds, but none fail.</p>
+            ${leads || this.#button('lead', `Make ${node} the leader`)}
           </div>
           <div>
-            <p>It is emptied and gets a fresh copy. The others go on.</p>${this.#button('replace', `Replace ${node}`)}
+            <p>Replacing wipes the node and gives it a fresh copy of the data. The other nodes keep running.</p>
+            ${this.#button('replace', `Replace ${node}`)}
           </div>
           ${this.isConfirming && confirmation({
-            title: `Empty ${node}?`,
+            title: `Wipe the data on ${node}?`,
             text: `Healthy nodes until it is back: ${others} of ${nodes.length}.`,
-            yes: `Empty and replace ${node}`,
+            yes: `Wipe and replace ${node}`,
             blocked: this.action.busy,
           })}
           ${this.session.runsDrills && this.#drills()}
-          <div><p>Everything, as a majority confirms it.</p>${this.#button('backup', 'Save a backup')}</div>
+          <div>
+            <p>A backup contains all data, as confirmed by a majority of the nodes.</p>
+            ${this.#button('backup', 'Save a backup')}
+          </div>
         </div>
       </section>`;
   }
@@ -136,10 +147,10 @@ export class Controls {
       <option value="${kind}" ${kind === this.chosen.fault && html`selected`}>Drill: ${words}</option>`);
     return html`
       <div>
-        <select name="fault" aria-label="What to break" data-change="choose">${options}</select>
-        ${this.#button('lie', `Break ${this.chosen.node}`)}
+        <select name="fault" aria-label="Fault to inject" data-change="choose">${options}</select>
+        ${this.#button('lie', `Inject into ${this.chosen.node}`)}
       </div>
-      <div><p>End every drill.</p>${this.#button('mend', 'Mend all')}</div>`;
+      <div><p>Stop all drills.</p>${this.#button('mend', 'Clear all faults')}</div>`;
   }
 
   /**

@@ -42,17 +42,17 @@ function sentence({node, incarnation, times, end, incidents: [{kind, detail}]}) 
   if (!times[stepOf.convicted]) {
     return {
       'leader-change': `${node} ${detail}.`,
-      'suspicion': `${node} does not answer.`,
-      'no-majority': 'The nodes did not agree, so there was no answer.',
-      'bug': 'A request met a bug in DEMS. It was refused, and changed nothing.',
+      'suspicion': `${node} is not responding.`,
+      'no-majority': 'The nodes did not agree, so no result was returned.',
+      'bug': 'A request failed because of a bug in DEMS. It changed nothing.',
     }[kind] ?? [node, detail].filter(Boolean).join(': ');
   }
 
-  const cause = times[stepOf.outvoted] ? 'wrong and convicted' : 'replaced by hand';
+  const cause = times[stepOf.outvoted] ? 'convicted of returning wrong results' : 'replaced manually';
   const ending = {
-    [stepOf.convicted]: 'It was found right again.',
-    [stepOf.emptied]: 'It stays out until it is replaced by hand.',
-    [stepOf.back]: `It was emptied, and is back as incarnation ${incarnation + 1}.`,
+    [stepOf.convicted]: 'It was later found to be correct again.',
+    [stepOf.emptied]: 'It is excluded until you replace it manually.',
+    [stepOf.back]: `It was wiped, and has rejoined as incarnation ${incarnation + 1}.`,
   }[end];
   return `${node} was ${cause}. ${times[end] ? ending : ''}`;
 }

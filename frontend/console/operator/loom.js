@@ -16,21 +16,23 @@ export function loom(columns, leader, {rows, state}) {
   const members = columns.filter(({isJoining}) => !isJoining);
   const answer = agreeing.length * 2 > members.length ? agreeing.find(({pattern}) => pattern) : undefined;
   const remark = {
-    loading: 'Connecting to the answers of the nodes.',
-    loaded: rows.length === 0 && 'Nobody asks anything now. The nodes\' answers to the next request appear here.',
-    failed: 'The answers of the nodes do not arrive here. Trying again.',
+    loading: 'Connecting to the live results…',
+    loaded: rows.length === 0 && 'No requests right now. When one arrives, the result from each node will appear here.',
+    failed: 'Could not load the live results. Retrying…',
   }[state];
 
   return html`
-    <div class="loom ${columns.length > 3 && 'many'}" role="table" aria-label="What each node answered">
+    <div class="loom ${columns.length > 3 && 'many'}" role="table" aria-label="Results from each node">
       <div role="row" class="heads">
         <div class="legend" role="columnheader">
-          <span>Each pattern is drawn from what a node holds and what it answered. Same pattern, same content.</span>
-          <b>What was asked</b>
+          <span>
+            Each pattern is a fingerprint of a node's data and results. Nodes that agree show the same pattern.
+          </span>
+          <b>Request</b>
         </div>
         ${columns.map((column) => head(column, leader))}
         <div class="answer" role="columnheader">
-          <p class="name"><b>Client gets</b></p>
+          <p class="name"><b>Client receives</b></p>
           ${bars(answer?.pattern)}
           <p class="verdict">${agreeing.length} of ${members.length} agree</p>
         </div>
@@ -60,7 +62,7 @@ function bars(digits, isOdd = false) {
 function head({id, look, verdict, pattern, incarnation, facts}, leader) {
   return html`
     <div class="node ${look}" data-key="${id}" role="columnheader">
-      <p class="name"><b>${id}</b>${id === leader && html`<span class="lead">leads</span>`}</p>
+      <p class="name"><b>${id}</b>${id === leader && html`<span class="lead">leader</span>`}</p>
       ${bars(pattern, look === 'odd' || look === 'guilty')}
       <p class="verdict">${verdict}</p>
       <dl>

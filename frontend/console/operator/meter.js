@@ -56,7 +56,7 @@ export function measure(metrics, now, previous) {
 /** @param {Meter} meter */
 export function sparks({rates, times}) {
   return [
-    spark(Math.round(rates.at(-1) ?? 0).toLocaleString('en'), rates, 'answers a second'),
+    spark(Math.round(rates.at(-1) ?? 0).toLocaleString('en'), rates, 'responses per second'),
     spark(`${(times.at(-1) ?? 0).toFixed(1)} ms`, times, 'on average'),
   ];
 }

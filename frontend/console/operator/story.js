@@ -26,30 +26,33 @@ export const stepOf = {lie: 0, outvoted: 1, convicted: 2, emptied: 3, back: 4};
  */
 export const steps = [
   {
-    name: 'It lies', look: 'odd',
-    say: ({node}) => `${node} gives a wrong answer.`,
-    why: ({others}) => `${others} say something else, and they say the same. ` +
-      'A majority counts, so the client got the right answer.',
+    name: 'Wrong result', look: 'odd',
+    say: ({node}) => `${node} returns a wrong result.`,
+    why: ({others}) => `${others} agree on a different result. ` +
+      'The majority wins, so the client got the correct result.',
   },
   {
     name: 'Outvoted', look: 'odd',
     say: ({node}) => `${node} is outvoted.`,
-    why: () => 'Every answer is compared. One wrong answer may be bad luck; three in a row are not.',
+    why: () => 'Every result is compared. One wrong result could be a glitch, ' +
+      'but three in a row point to a faulty node.',
   },
   {
     name: 'Convicted', look: 'guilty',
     say: ({node}) => `${node} is convicted.`,
-    why: ({others}) => `${others} looked into their own records and found it wrong. It has no vote any more.`,
+    why: ({others}) => `${others} checked their own records and confirmed that it was wrong. ` +
+      `Its results no longer count.`,
   },
   {
-    name: 'Emptied', look: 'out',
-    say: ({node}) => `${node} is emptied.`,
-    why: ({others}) => `Nothing that it knew is trusted. ${others} go on answering, and clients notice nothing.`,
+    name: 'Wiped', look: 'out',
+    say: ({node}) => `${node} is wiped.`,
+    why: ({others}) => `None of its data can be trusted. ${others} keep handling requests, ` +
+      `so clients are not affected.`,
   },
   {
-    name: 'Back', look: 'ok',
+    name: 'Rejoined', look: 'ok',
     say: ({node, incarnation}) => `${node} is back, as incarnation ${incarnation + 1}.`,
-    why: () => 'It got a fresh copy, which was compared before it could vote again. Nobody had to do anything.',
+    why: () => 'It got a fresh copy of the data, which was verified before it rejoined. All of this was automatic.',
   },
 ];
 

@@ -56,17 +56,18 @@ export class Topology {
   /** @param {string} level */
   #askUpgrade(level) {
     this.question = {
-      title: `Raise the level to ${level}?`,
-      text: `This is one way: servers before version 0.${level}.0 cannot run in the cluster afterwards. ` +
-        'An old demsctl snapshot save cannot verify its backups, ' +
-        'and old Go clients show new error codes as internal. ' +
-        'From level 3 on, they miss own IDs and types in lists and exports, and old relays stop at them.',
-      yes: 'Upgrade for good',
+      title: `Raise the feature level to ${level}?`,
+      text: `This cannot be undone. Servers older than version 0.${level}.0 cannot run in the cluster afterwards. ` +
+        'Older versions of demsctl cannot verify the backups that they save, ' +
+        'and older Go clients report new error codes as “internal”. ' +
+        'From level 3, older clients leave events with custom IDs or types out of lists and exports, ' +
+        'and older relays stop when they reach one.',
+      yes: 'Upgrade permanently',
       change: {
         what: 'Upgrading the cluster',
         method: 'POST',
         path: `/v1/cluster/upgrade?to=${level}`,
-        result: {title: 'The cluster is upgraded.', text: `It is at level ${level} now.`},
+        result: {title: 'Cluster upgraded.', text: `It is now at feature level ${level}.`},
       },
     };
   }
@@ -75,7 +76,8 @@ export class Topology {
   #addNode(form) {
     const id = typed(form, 'node').toLowerCase();
     const address = typed(form, 'address');
-    const text = `Start it at ${address} with an empty data folder, and with itself and the members in --peers.`;
+    const text =
+      `Start it at ${address} with an empty data directory. In --peers, list the new node and all current members.`;
     return this.#send({
       what: `Adding ${id}`,
       method: 'PUT',
@@ -85,7 +87,7 @@ export class Topology {
         const taken = this.#nodes.find((node) => node.id === id && node.address !== address);
         return taken && `The ID ${id} is taken by the node at ${taken.address}.`;
       },
-      result: {title: `${id} is admitted.`, text},
+      result: {title: `${id} can now join the cluster.`, text},
     }, form);
   }
 
@@ -98,8 +100,11 @@ export class Topology {
       method: 'PUT',
       path: nodePath(id),
       body: {address},
-      objection: () => (this.#nodes.some((node) => node.id === id) ? undefined : `${id} was removed meanwhile.`),
-      result: {title: `${id} has the address ${address}.`, text: 'Start it there with its data folder.'},
+      objection: () => (this.#nodes.some((node) => node.id === id) ? undefined : `${id} has since been removed.`),
+      result: {
+        title: `${id} now has the address ${address}.`,
+        text: 'Start it at that address with its existing data directory.',
+      },
     });
 
     if (this.action.state === 'done') {
@@ -109,19 +114,19 @@ export class Topology {
 
   /** @param {string} id */
   #askRemoval(id) {
-    const voters = this.#nodes.filter((node) => node.id !== id && node.suffrage === 'voter');
+    const voters = this.#nodes.filter((node) => node.id !== id && node.suffrage === 'voting member');
     const healthy = voters.filter(({state}) => state === 'healthy').length;
-    const risk = (healthy - 1) * 2 > voters.length ? '' : ' The cluster then tolerates no failure.';
+    const risk = (healthy - 1) * 2 > voters.length ? '' : ' The cluster will then be unable to survive a node failure.';
     this.question = {
       title: `Remove ${id}?`,
-      text: 'A member stops and keeps its data folder, and its ID is never used again. That leaves ' +
-        `${count(voters.length, 'voter')}, ${healthy} of them healthy.${risk}`,
-      yes: `Remove ${id} for good`,
+      text: 'The node will stop and keep its data directory. Its ID can never be used again. That leaves ' +
+        `${count(voters.length, 'voting member')}, ${healthy} of them healthy.${risk}`,
+      yes: `Remove ${id} permanently`,
       change: {
         what: `Removing ${id}`,
         method: 'DELETE',
         path: nodePath(id),
-        result: {title: `The removal of ${id} is decided.`, text: 'It is listed until it has left.'},
+        result: {title: `${id} is being removed.`, text: 'It stays in the list until it has left the cluster.'},
       },
     };
   }
@@ -133,14 +138,14 @@ export class Topology {
     const former = this.session.cities[city];
     this.question = {
       title: former ? `Rename ${former} to ${name}?` : `Add ${name} as ${city}?`,
-      text: former ? `Its letters stay ${city}.` : 'A city cannot be removed, and its letters never change.',
+      text: former ? `Its code will still be ${city}.` : 'A city cannot be removed, and its code cannot be changed.',
       yes: former ? `Rename ${city}` : `Add ${city}`,
       change: {
         what: `Saving ${name}`,
         method: 'PUT',
         path: `/v1/cities/${encodeURIComponent(city)}`,
         body: {name},
-        result: {title: `${city} is ${name}.`},
+        result: {title: `Saved ${city} as ${name}.`},
       },
     };
   }
@@ -183,8 +188,8 @@ export class Topology {
     const known = Math.min(...nodes.map(({maxLevel}) => maxLevel ?? 0));
     return level !== undefined && known > level && note({
       key: 'upgrade',
-      title: 'An upgrade is due.',
-      text: `The cluster is at level ${level}, and every node knows level ${known}.`,
+      title: 'An upgrade is available.',
+      text: `The cluster is at feature level ${level}, but every node supports level ${known}.`,
       buttons: this.session.changesCluster && html`
         <button data-do="upgrade" value="${known}" ${blockedIf(this.action.busy)}>Upgrade to level ${known}</button>`,
     });
@@ -198,7 +203,7 @@ export class Topology {
 
     return html`
       <section class="topology" data-key="topology">
-        <div class="head"><h2 tabindex="-1">Nodes and cities</h2><b>${level && `Level ${level}`}</b></div>
+        <div class="head"><h2 tabindex="-1">Nodes and cities</h2><b>${level && `Feature level ${level}`}</b></div>
         <div class="lists">
           <div>
             <ul aria-label="Nodes">${nodes.map((node) => this.#node(node, canChange))}</ul>
@@ -211,7 +216,7 @@ export class Topology {
             <div>${isOfCity && reply}</div>
           </div>
         </div>
-        ${level === 1 && html`<p class="soft">Nodes and cities can change from level 2 on.</p>`}
+        ${level === 1 && html`<p class="soft">To change nodes and cities, upgrade to feature level 2 or higher.</p>`}
       </section>`;
   }
 
@@ -234,8 +239,8 @@ export class Topology {
   #addForm() {
     return html`
       <form data-submit="addNode" data-key="add">
-        ${field('New node', 'node', html`pattern=" *[A-Za-z].*" title="An ID that begins with a letter, as in n4"`)}
-        ${field('Its address, as HOST:PORT', 'address')}
+        ${field('New node ID', 'node', html`pattern=" *[A-Za-z].*" title="Must start with a letter, such as n4"`)}
+        ${field('Address (HOST:PORT)', 'address')}
         <p><button ${blockedIf(this.action.busy)}>Add the node</button></p>
       </form>`;
   }
@@ -243,9 +248,9 @@ export class Topology {
   #moveForm() {
     return html`
       <form data-submit="moveNode" data-key="move ${this.moving}">
-        ${field(`Stop ${this.moving} first. Its new address, as HOST:PORT`, 'address', html`autofocus`)}
+        ${field(`Stop ${this.moving} first, then enter its new address (HOST:PORT)`, 'address', html`autofocus`)}
         <p>
-          <button ${blockedIf(this.action.busy)}>Move it</button>
+          <button ${blockedIf(this.action.busy)}>Change the address</button>
           <button type="button" class="quiet" data-do="askAddress" value="">Close</button>
         </p>
       </form>`;
@@ -254,8 +259,8 @@ export class Topology {
   #cityForm() {
     return html`
       <form data-submit="putCity" data-key="city">
-        ${field('Three letters', 'city', html`pattern=" *[A-Za-z]{3} *" title="Three letters, as in VAN"`)}
-        ${field('Name of the city', 'title')}
+        ${field('City code', 'city', html`pattern=" *[A-Za-z]{3} *" title="Three letters, such as VAN"`)}
+        ${field('City name', 'title')}
         <p><button ${blockedIf(this.action.busy)}>Add or rename the city</button></p>
       </form>`;
   }

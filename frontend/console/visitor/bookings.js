@@ -20,7 +20,7 @@ export function bookingsOf(view) {
   return html`
     <section class="bookings" data-key="bookings">
       <div class="head">
-        <h2 tabindex="-1">${bookingFor ? `Bookings of ${bookingFor}` : 'Your bookings'}</h2>
+        <h2 tabindex="-1">${bookingFor ? `Bookings for ${bookingFor}` : 'Your bookings'}</h2>
         <span class="soft">${schedule.value?.bookings.length}</span>
       </div>
       ${loaded(schedule, 'the bookings', ({bookings}) => {
@@ -84,11 +84,12 @@ function question(view, booking) {
   const them = seats === 1 ? 'it' : 'them';
   return note({
     key: 'give',
-    title: seats === 1 ? 'Give this seat back?' : `Give all ${count(seats, 'seat')} back?`,
-    text: `Somebody else can have ${them} at once.`,
+    title: seats === 1 ? 'Cancel this booking?' : `Cancel all ${count(seats, 'seat')}?`,
+    text: `Someone else will be able to book ${seats === 1 ? 'the seat' : 'the seats'} immediately.`,
     buttons: html`
-      <button class="main" data-do="give" ${blocked}>Give ${them} back</button>
-      ${seats > 1 && html`<button data-do="tickets" value="${keyOf(booking)}" ${blocked}>Choose one ticket</button>`}
+      <button class="main" data-do="give" ${blocked}>Yes, cancel ${them}</button>
+      ${seats > 1 && html`
+        <button data-do="tickets" value="${keyOf(booking)}" ${blocked}>Cancel just one ticket</button>`}
       <button class="quiet" data-do="keep" autofocus ${blocked}>Keep ${them}</button>`,
   });
 }
@@ -130,16 +131,16 @@ function buttons(view, booking) {
 function changesOf(view, booking) {
   const {tickets = []} = booking;
   if (tickets.some(({checkedIn}) => checkedIn) && view.session.role !== 'manager') {
-    return {offered: [], why: 'After a check-in, only a manager can change this booking.'};
+    return {offered: [], why: 'After check-in, only a manager can change this booking.'};
   }
   if (view.needsShop(booking)) {
-    return {offered: [], why: 'To change or cancel this booking, ask where you bought it.'};
+    return {offered: [], why: 'To change or cancel this booking, contact the seller.'};
   }
   if (tickets.some(isOfConsole)) {
     return {offered: ['Cancel']};
   }
   if (tickets.some(({orderID}) => orderID)) {
-    return {offered: ['Cancel'], why: 'Seats of an order are exchanged where they were ordered.'};
+    return {offered: ['Cancel'], why: 'These seats are part of an order. To exchange them, contact the seller.'};
   }
   return {offered: ['Swap', 'Cancel']};
 }

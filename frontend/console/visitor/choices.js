@@ -21,7 +21,7 @@ export function choicesFor(view, event) {
   if (order.seatsOf(event) > 0 && !view.swapping) {
     const hasRoom = order.roomFor(event) > 0 && fits(event, 1) && !view.needsShop(event);
     return options(
-      button(view, event, 'takeOut', 'Take out', hasRoom), hasRoom && button(view, event, 'collect', 'Add more'));
+      button(view, event, 'takeOut', 'Remove', hasRoom), hasRoom && button(view, event, 'collect', 'Add more'));
   }
   if (view.bookingOf(event)) {
     const yours = html`<span class="yours">${view.bookingFor ? 'Booked' : 'Yours'}</span>`;
@@ -42,7 +42,7 @@ export function choicesFor(view, event) {
     return forStranger(view, event, hasSeat);
   }
   if (!hasSeat) {
-    const next = button(view, event, 'next', 'Next free');
+    const next = button(view, event, 'next', 'Next available');
     return view.mayWaitFor(event) ? options(claims.joinButton(event), next) : next;
   }
   if (view.needsShop(event)) {
@@ -83,7 +83,7 @@ function waysToBook(view, event) {
  */
 function forStranger(view, event, hasSeat) {
   if (!hasSeat) {
-    return view.mayWaitFor(event) && options(button(view, event, 'signIn', 'Sign in to wait'));
+    return view.mayWaitFor(event) && options(button(view, event, 'signIn', 'Sign in to join the waiting list'));
   }
   return options(event.paid ? howToBuy(view.session, event) : button(view, event, 'signIn', 'Sign in to book'));
 }
@@ -100,7 +100,7 @@ function obstacleTo(view, event, hold) {
     return 'In an order';
   }
   if (view.seatsWanted > seatsPerCustomer) {
-    return `At most ${count(seatsPerCustomer, 'seat')} each`;
+    return `Limit of ${count(seatsPerCustomer, 'seat')} per customer`;
   }
   return !hold && {early: 'Not on sale yet', closed: 'Sales closed', open: ''}[view.salesOf(event)];
 }

@@ -185,9 +185,9 @@ export class Chooser {
     const capacity = capacityOf(event, category);
     if (seats <= capacity) {
       const couldSit = this.#isApart || this.picks.couldSitTogether({seats, category});
-      return `Not enough seats are free${couldSit ? '' : ', and no row has that many together'}.`;
+      return `Not enough seats are available${couldSit ? '' : ', and no row has that many together'}.`;
     }
-    return `This ${capacity < event.capacity ? 'category' : 'event'} has only ${count(capacity, 'seat')} in all.`;
+    return `This ${capacity < event.capacity ? 'category' : 'event'} has only ${count(capacity, 'seat')} in total.`;
   }
 
   render() {
@@ -203,7 +203,8 @@ export class Chooser {
     const isRefusedTogether = view.action.state === 'refused' && view.action.failure?.code === 'not_together';
     const mayLackNeighbours = isRefusedTogether || (next === 'buy' && Boolean(event.plan) && party.seats > 1);
     const choosesAnew = !areMade && view.order.placesOf({...event, ...party}).length > 0;
-    const anew = choosesAnew && 'The places in your order are chosen anew with these. To keep them, pick on the map.';
+    const anew = choosesAnew && 'The seats already in your order will be reassigned along with these. To keep them, ' +
+      'select seats on the map.';
     const take = view.order.isOpen ? `Add ${seats} to the order` : `Book ${seats}`;
     const mayBeginOrder = next === 'book' && !view.swapping && !view.order.isOpen;
     const mismatch = next === 'book' && !areMade && !view.swapping && types.mismatch([party]);
@@ -212,14 +213,17 @@ export class Chooser {
     const asksForTypes = !view.swapping && (next === 'book' || types.enteredIn(party.category) > 0);
     const {words, advice} = {
       book: {words: view.swapping ? 'Swap to this category' : take, advice: mismatch || anew},
-      wait: {words: `Wait for ${seats}`, advice: `${this.#shortage(event)} You can join the waiting list.`},
-      buy: {words: '', advice: ['That many are free now. ', howToBuy(view.session, event)]},
+      wait: {
+        words: `Join the waiting list for ${seats}`,
+        advice: `${this.#shortage(event)} You can join the waiting list.`,
+      },
+      buy: {words: '', advice: ['That many seats are available now. ', howToBuy(view.session, event)]},
       nothing: {words: '', advice: !areMade && this.#shortage(event)},
     }[next];
 
     return html`
       <form class="note chooser" data-key="chooser ${keyOf(event)}" data-input="party" data-submit="chosen"
-        aria-label="Which seats" tabindex="-1">
+        aria-label="Seat selection" tabindex="-1">
         <p><b>Which seats?</b>${view.label(event)}.</p>
         ${this.picks.render()}
         <fieldset class="row" data-key="best" ${areMade && html`disabled`}>
@@ -233,8 +237,9 @@ export class Chooser {
             <button type="button" data-key="collect" data-do="chosenForOrder" ${blockedIf(isBlocked)}
               >Add to order</button>`}
           ${mayLackNeighbours && !areMade && this.#mayWait(event) && this.picks.couldSitTogether(party) && html`
-            <button type="button" data-key="together" data-do="waitTogether">Wait for ${seats} together</button>`}
-          <button type="button" class="quiet" data-key="leave" data-do="dismiss">Leave it</button>
+            <button type="button" data-key="together" data-do="waitTogether"
+              >Join the waiting list for ${seats} together</button>`}
+          <button type="button" class="quiet" data-key="leave" data-do="dismiss">Cancel</button>
         </p>
       </form>`;
   }
@@ -242,7 +247,7 @@ export class Chooser {
   /** @param {Event} event */
   #categoryField(event) {
     const {category} = this.#party(event);
-    const room = (/** @type {number} */ available) => available > 0 ? `${available.toLocaleString('en')} free` : 'full';
+    const room = (/** @type {number} */ available) => available > 0 ? `${available.toLocaleString('en')} left` : 'full';
     const options = categoriesOf(event).map(([name, available]) => html`
       <option data-key="is ${name}" value="${name}" ${name === category && html`selected`}
         >${this.picks.map.nameOf(name) || 'numbered'}, ${room(available)}</option>`);
@@ -259,7 +264,7 @@ export class Chooser {
     const most = this.view.order.roomFor(event);
     return this.#choosesNumber(event) && html`
       <div data-key="seats">
-        <label class="lab" for="party">Seats, up to ${most}</label>
+        <label class="lab" for="party">Number of seats (up to ${most})</label>
         <input id="party" type="number" name="seats" min="1" max="${most}" placeholder="${this.#party(event).seats}">
       </div>`;
   }

@@ -35,7 +35,7 @@ export class Claims {
       this.view.question.ask(button, {
         at: `${place} ${key}`,
         title: `Give up position ${this.waitOn(eventOf(key))?.position.toLocaleString('en')} on the waiting list?`,
-        text: 'Joining again puts you at its end.',
+        text: 'If you join again, you will go to the end of the list.',
         yes: 'Leave the list',
         act: () => this.#leave({key, place}),
       });
@@ -87,7 +87,7 @@ export class Claims {
    * @param {() => unknown} act
    */
   askToRelease(button, at, act) {
-    const text = 'Somebody else can have the seats at once.';
+    const text = 'Someone else will be able to book the seats immediately.';
     this.view.question.ask(button, {at, title: 'Release this hold?', text, yes: 'Yes, release it', act});
   }
 
@@ -97,7 +97,7 @@ export class Claims {
    */
   async join(event, party) {
     const body = {eventType: event.eventType, eventID: event.eventID, ...party};
-    await this.view.send(`Joining the waiting list of ${this.view.label(event, party)}`, 'POST', 'waits', body);
+    await this.view.send(`Joining the waiting list for ${this.view.label(event, party)}`, 'POST', 'waits', body);
     catchFocus(`.ev button[value="${keyOf(event)}"]`);
   }
 
@@ -136,12 +136,12 @@ export class Claims {
   /** @param {{key: string, place: Place}} leaving */
   async #leave({key, place}) {
     if (place === 'ticket') {
-      await this.#sendFromSide('Leaving the waiting list of', 'DELETE', `waits/${key}`, eventOf(key));
+      await this.#sendFromSide('Leaving the waiting list for', 'DELETE', `waits/${key}`, eventOf(key));
       return;
     }
 
     this.view.askedAt = key;
-    await this.view.send(`Leaving the waiting list of ${this.view.label(eventOf(key))}`, 'DELETE', `waits/${key}`);
+    await this.view.send(`Leaving the waiting list for ${this.view.label(eventOf(key))}`, 'DELETE', `waits/${key}`);
     catchFocus(`.ev button[value="${key}"]`);
   }
 
@@ -215,7 +215,7 @@ export class Claims {
    */
   timeLeft(hold) {
     const seconds = this.secondsLeft(hold);
-    const words = seconds >= 1 ? `${duration(seconds)} left` : 'ending now';
+    const words = seconds >= 1 ? `${duration(seconds)} left` : 'expiring now';
     return html`<time role="timer" datetime="${hold.expires}">${words}</time>`;
   }
 
@@ -229,7 +229,7 @@ export class Claims {
     const collected = this.view.order.holds;
     const entries = groupBy(this.holds.filter((hold) => !collected.includes(hold)), entryKey).map((holds) => {
       const [first] = holds;
-      const kind = first.orderID ? `Order ${first.orderID} is held` : 'Held';
+      const kind = first.orderID ? `Order ${first.orderID} is on hold` : 'Held';
       return html`
         <li data-key="${entryKey(first)}">
           ${holds.map((hold) => this.#item(hold))}
@@ -255,7 +255,7 @@ export class Claims {
       this.#button('release', 'Release it', hold, quiet);
 
     const needsShop = holds.some((one) => this.view.needsShop(one));
-    const pay = html`<span>Pay to book. ${howToBuy(this.view.session, this.view.listed(hold))}</span>`;
+    const pay = html`<span>Payment is required to book. ${howToBuy(this.view.session, this.view.listed(hold))}</span>`;
     return html`<p class="row">${needsShop ? pay : take}${release}</p>`;
   }
 

@@ -25,7 +25,7 @@ export class Sharing {
         await navigator.share({url: address});
       } else {
         await navigator.clipboard.writeText(address);
-        this.#last = {address, outcome: 'The link is copied.'};
+        this.#last = {address, outcome: 'Link copied.'};
       }
     } catch {
       this.#last = {address, outcome: `Copy this link: ${address}`};
@@ -35,8 +35,8 @@ export class Sharing {
   render() {
     return html`
       <p class="row sharing" data-key="sharing">
-        <a href="#events">The whole programme</a>
-        <button data-do="share">Send the link</button>
+        <a href="#events">All events</a>
+        <button data-do="share">Share this event</button>
         <span role="status">${this.#last.address === location.href && this.#last.outcome}</span>
       </p>`;
   }

@@ -498,13 +498,13 @@ export class EventsView {
       return html`
         <section class="invitation">
           ${this.session.identity.value?.howToBuy && html`<p data-key="buying">${howToBuy(this.session)}</p>`}
-          <p>Sign in to book seats and to see your tickets. You come back to this place.</p>
+          <p>Sign in to book seats and to see your tickets. You will return to this page afterwards.</p>
           <p><button class="main" data-do="signIn">Sign in</button></p>
         </section>`;
     }
     return this.session.role === 'door' ?
-      html`<p>A door sees the events here. It checks tickets in under <a href="#door">Door</a>.</p>` :
-      html`<p><a href="#who">Say who you are</a> to book.</p>`;
+      html`<p>Door staff can browse events here. To scan tickets, go to <a href="#door">Door</a>.</p>` :
+      html`<p><a href="#who">Choose a role</a> to book.</p>`;
   }
 
   #customerField() {
@@ -512,25 +512,25 @@ export class EventsView {
       <p class="for">
         <label for="customer">Booking for</label>
         <input id="customer" data-change="customer" value="${this.bookingFor}" placeholder="MTLC0001"
-          data-default title="A customer, as in MTLC0001 or MTLC:48213" spellcheck="false"
+          data-default title="A customer ID, such as MTLC0001 or MTLC:48213" spellcheck="false"
           autocapitalize="off" autocomplete="off">
-        <span class="soft">The log names both of you.</span>
+        <span class="soft">Both your ID and the customer's are recorded.</span>
       </p>`;
   }
 
   /** @param {EventKey} booking */
   #swapBar(booking) {
     const kept = this.seatsWanted > 1 ?
-      `The ${this.seatsWanted} seats move together, and are kept until the new ones are there.` :
-      'The seat is kept until the new one is there.';
+      `All ${this.seatsWanted} seats are swapped together. You keep them until the new ones are booked.` :
+      'You keep your seat until the new one is booked.';
     return html`
       <div class="swapbar" data-key="swap">
         <p>
           <b>Swapping ${this.label(booking)}.</b>
-          Choose what you want instead. ${kept}
+          Choose the event that you want instead. ${kept}
           ${this.session.hasCatalogue && 'You get new tickets, and printed ones stop working.'}
         </p>
-        <button data-do="keep" autofocus ${blockedIf(this.action.busy)}>Keep it</button>
+        <button data-do="keep" autofocus ${blockedIf(this.action.busy)}>Cancel the swap</button>
       </div>`;
   }
 }

@@ -37,8 +37,8 @@ export function allowance(session, customer, {month, events}, seats) {
     <div class="away">
       <span class="pips" aria-hidden="true">${meter}</span>
       <p class="small">
-        ${used} of ${limit.toLocaleString('en')} outside ${home} in ${monthName(month)}.<br>
-        <span class="soft">In ${home} there is no limit.</span>
+        ${used} of ${limit.toLocaleString('en')} allowed bookings outside ${home} used in ${monthName(month)}.<br>
+        <span class="soft">There is no limit in ${home}.</span>
       </p>
     </div>`;
 }
@@ -52,12 +52,12 @@ export function limitRefusal(session, customer) {
   const limit = session.monthlyLimit;
   const home = session.cityName(cityOf(customer));
   if (limit === 0) {
-    return {title: `Events outside ${home} cannot be booked.`, advice: `In ${home} there is no limit.`};
+    return {title: `Events outside ${home} cannot be booked.`, advice: `There is no limit in ${home}.`};
   }
 
   // The setting may be unknown, or have changed since the refusal.
   const title = limit ?
-    `${count(limit, 'event')} outside ${home} in a month ${limit === 1 ? 'is' : 'are'} the limit.` :
-    `The monthly limit of events outside ${home} was reached.`;
+    `You can book at most ${count(limit, 'event')} per month outside ${home}.` :
+    `You have reached the monthly limit for events outside ${home}.`;
   return {title, advice: `Swap one of your bookings, or book in ${home}, where there is no limit.`};
 }

@@ -144,7 +144,7 @@ export class Listing {
     if (linkedEvent()) {
       const text = 'It has been removed, or the link is incomplete.';
       return [this.sharing.render(), loaded(this.events, 'the event', ({events: all}) => {
-        const gone = note({key: 'nothing', title: 'There is no such event.', text});
+        const gone = note({key: 'nothing', title: 'Event not found.', text});
         return all.length > 0 ? this.#day({date: all[0].date, all}, extras) : gone;
       })];
     }
@@ -317,15 +317,15 @@ export class Listing {
     const monthSelect = this.#select('month', 'Month', spans);
     const cities = [['', 'all cities'], ...Object.entries(this.session.cities)];
     return html`
-      <form class="ask-line" aria-label="Which events">
+      <form class="ask-line" aria-label="Event filters">
         Show ${this.#select('eventType', 'Event type', [['', 'all events'], ...plurals])}
         ${cities.length > 2 && html`in ${this.#select('city', 'City', cities)}`}
         in ${this.search ? html`<span data-key="any">any month</span>` : monthSelect},
-        ${this.#select('available', 'Free seats', [['', 'full or not'], ['true', 'with a free seat']])}.
+        ${this.#select('available', 'Availability', [['', 'including sold out'], ['true', 'with seats available']])}.
       </form>
       ${hasEarlierDays && html`
         <p class="soft" data-key="earlier">
-          ${this.showsEarlierDays ? 'The whole month.' : 'From today.'}
+          ${this.showsEarlierDays ? 'Showing the whole month.' : 'Showing events from today.'}
           <button class="quiet" data-do="earlier">${this.showsEarlierDays ? 'Hide' : 'Show'} earlier days</button>
         </p>`}`;
   }
@@ -372,7 +372,8 @@ export class Listing {
     const {events, next} = page;
     const isFirst = this.cursors.length === 0;
     const earlier = (!isFirst || this.firstDay) && html`
-      <button data-do="earlierPage">${isFirst ? `Begin at ${day(this.#dates()[0])}` : 'Show earlier events'}</button>`;
+      <button data-do="earlierPage"
+        >${isFirst ? `Start from ${day(this.#dates()[0])}` : 'Show earlier events'}</button>`;
     const later = next && html`<button data-do="laterPage" value="${next}">Show later events</button>`;
 
     return html`
@@ -386,11 +387,11 @@ export class Listing {
   #found({events, next}) {
     const first = this.#from();
     const from = first === today() ? 'today' : monthName(first.slice(0, 7));
-    const number = events.length === 0 ? 'No event' : `${next ? 'More than ' : ''}${count(events.length, 'event')}`;
-    const words = this.cursors.length > 0 ? `Page ${this.cursors.length + 1} of the events` : number;
+    const number = events.length === 0 ? 'No events' : `${next ? 'More than ' : ''}${count(events.length, 'event')}`;
+    const words = this.cursors.length > 0 ? `Page ${this.cursors.length + 1} of events` : number;
     return html`
       <p class="found" data-key="found">
-        <span role="status">${words} with that in title or venue, from ${from} on.</span>
+        <span role="status">${words} found by title or venue, from ${from} onwards.</span>
         <button class="quiet" data-do="clear">Clear the search</button>
       </p>`;
   }
@@ -416,11 +417,11 @@ export class Listing {
     const filters = this.session.hasOneCity ? 'month or type' : 'month, city or type';
     return note({
       key: 'nothing',
-      title: `There are no such events ${this.#isOpenEnded ? 'to come' : `in ${part}${monthName(this.month)}`}.`,
-      text: `Choose another ${filters}${this.session.role === 'manager' ? ', or add one' : ''}.`,
+      title: `There are no matching events ${this.#isOpenEnded ? 'coming up' : `in ${part}${monthName(this.month)}`}.`,
+      text: `Choose another ${filters}${this.session.role === 'manager' ? ', or add an event' : ''}.`,
       buttons: month && html`
         <button data-do="filter" name="month" value="${month}"
-          >Look ${laterMonth ? 'ahead to' : 'back at'} ${monthName(month)}</button>`,
+          >${laterMonth ? 'Skip to' : 'Go back to'} ${monthName(month)}</button>`,
     });
   }
 }

@@ -17,8 +17,8 @@ const mostNotices = 100;
 /** pagesAtOnce bounds the pages of one load. A page covers 100,000 changes of anybody; the next load goes on. */
 const pagesAtOnce = 20;
 
-const ticketsKept = 'Your tickets stay valid, also on paper. Look at them for your seats.';
-const ticketsVoid = 'You have new tickets. Those that you printed or saved no longer work.';
+const ticketsKept = 'Your tickets are still valid, including printed ones. Open your tickets to check your seats.';
+const ticketsVoid = 'You have new tickets. Any that you printed or saved earlier are no longer valid.';
 
 /** @typedef {import('../common/feed.js').Cursor} Cursor */
 /** @typedef {import('./notices.js').Notice} Notice */
@@ -168,7 +168,7 @@ export class News {
           ${gap && html`
             <li data-key="gap">
               <b>Some notices may be missing.</b>
-              The history no longer reaches back to your last visit. Your bookings are shown as they are now.
+              Your last visit was too long ago to list every change. The bookings shown are up to date.
             </li>`}
         </ul>
         <p class="row">
@@ -178,8 +178,8 @@ export class News {
       </div>`;
 
     return this.#customer() && html`
-      <div class="news" data-key="news" role="log" aria-label="News about your seats">${list}</div>
-      ${this.unread.failure && loaded(this.unread, 'the news about your seats', () => false)}`;
+      <div class="news" data-key="news" role="log" aria-label="Updates to your bookings">${list}</div>
+      ${this.unread.failure && loaded(this.unread, 'your notices', () => false)}`;
   }
 
   /** @param {Notice} notice */
@@ -190,7 +190,7 @@ export class News {
     const isBookable = hold && !hold.orderID && !this.view.needsShop(hold);
     const moments = isOffer(notice) && expires ?
       html`Book it by <time datetime="${expires}">${moment(expires)}</time>.` :
-      html`<time class="small soft" datetime="${time}">Noted ${moment(time)}</time>`;
+      html`<time class="small soft" datetime="${time}">Posted ${moment(time)}</time>`;
 
     return html`
       <li data-key="${key}">
@@ -210,7 +210,7 @@ export class News {
     const label = (/** @type {Captioned} */ one) => labelOf(this.session, known(one));
 
     if (former) {
-      return `${subjectOf(this.session, known(event))}. Now: ${appointment(event)}. Before: ${appointment(former)}`;
+      return `${subjectOf(this.session, known(event))}. Now: ${appointment(event)}. Previously: ${appointment(former)}`;
     }
     return target ? `From ${label(event)} to ${label(target)}` : [event, ...others].map(label).join('; ');
   }

@@ -75,7 +75,7 @@ export class NextFree {
       ${next && html`
         <button class="main" data-key="offer" data-do="book" data-from="${askedAt}" value="${keyOf(next)}"
           ${blockedIf(action.busy)}>${swapping ? 'Swap to' : verb} ${name}</button>`}
-      <button class="quiet" data-do="dismiss" value="${askedAt}" autofocus>Leave it</button>`;
+      <button class="quiet" data-do="dismiss" value="${askedAt}" autofocus>Cancel</button>`;
     return note({key: keyOf(miss.event), title, text: [advice, ' ', this.#finding(miss)], refused: true, buttons});
   }
 
@@ -84,11 +84,12 @@ export class NextFree {
     const {session, customer, seatsWanted} = this.view;
     const type = nounOf(session, event);
     const title = {
-      event_full: seatsWanted > 1 ? `This ${type} has no room for ${seatsWanted} seats.` : `This ${type} is full.`,
-      event_not_found: `This ${type} is no longer there.`,
-      sales_closed: `This ${type} is not on sale now: its sales have closed, or have not opened yet.`,
+      event_full: seatsWanted > 1 ?
+        `This ${type} does not have ${seatsWanted} seats available.` : `This ${type} is full.`,
+      event_not_found: `This ${type} no longer exists.`,
+      sales_closed: `This ${type} is not on sale. Sales have either closed or not opened yet.`,
     }[code];
-    return title ? {title, advice: 'Your bookings are as they were.'} : limitRefusal(session, customer);
+    return title ? {title, advice: 'Your bookings have not changed.'} : limitRefusal(session, customer);
   }
 
   /** @param {Miss} miss */
@@ -99,19 +100,19 @@ export class NextFree {
     if (!next) {
       const isPlain = !event.paid && this.view.seatsWanted === 1;
       return {
-        loading: 'Looking for the next free one.',
-        loaded: `No later ${type}${where} ${isPlain ? 'has a free seat' : 'can be booked here'}.`,
-        failed: 'Could not look for the next free one. Trying again.',
+        loading: 'Looking for the next available event…',
+        loaded: `No later ${type}${where} ${isPlain ? 'has seats available' : 'can be booked here'}.`,
+        failed: 'Could not search for the next available event. Retrying…',
       }[this.offer.state];
     }
 
     const time = whenBeside(next, event);
     if (haveSameTitle(next, event)) {
-      return html`The next ${quoted(next) || type}${where} with a free seat is on ${time}.`;
+      return html`The next ${quoted(next) || type}${where} with seats available is on ${time}.`;
     }
     const none = event.title && html`No later ${quoted(event)} can be booked${where}. `;
-    const other = quoted(next) || 'one without a title';
-    return html`${none}The next ${type}${where} with a free seat is ${other}, on ${time}.`;
+    const other = quoted(next) || 'an untitled event';
+    return html`${none}The next ${type}${where} with seats available is ${other}, on ${time}.`;
   }
 }
 

@@ -30,7 +30,7 @@ import {eventOf, keyOf} from '../common/words.js';
 /** times are the details that say when an event is, beside its date. */
 const times = /** @type {const} */ (['endDate', 'startTime', 'endTime']);
 
-const dropped = 'You are off the waiting list.';
+const dropped = 'You are no longer on the waiting list.';
 const kept = 'You keep your seat.';
 
 /**
@@ -42,43 +42,50 @@ export const sentences = {
   'bookEvent': ({by, seats}) => [`${subject(seats, 'was', 'were')} booked for you.`, `${by} booked it.`],
   'cancelEvent': ({by}) => ['Your booking was cancelled.', `${by} cancelled it.`],
   'swapEvent': ({by}) => ['Your booking was moved.', `${by} moved it.`],
-  'holdSeat': ({by, seats}) => [`${subject(seats, 'is', 'are')} held for you.`, `${by} asked for it.`],
+  'holdSeat': ({by, seats}) => [`${subject(seats, 'is', 'are')} held for you.`, `${by} placed the hold.`],
   'releaseHold': ({by}) => ['Your hold was released.', `${by} released it.`],
-  'joinWaitlist': ({by}) => ['You are on a waiting list.', `${by} put you on it.`],
-  'leaveWaitlist': ({by}) => [dropped, `${by} took you off it.`],
+  'joinWaitlist': ({by}) => ['You are on a waiting list.', `${by} added you.`],
+  'leaveWaitlist': ({by}) => [dropped, `${by} removed you.`],
   'order held': ({by, seats, orderID}) => {
-    return [`${subject(seats, 'is', 'are')} held for you.`, `${by} holds order ${orderID}.`];
+    return [`${subject(seats, 'is', 'are')} held for you.`, `${by} put order ${orderID} on hold.`];
   },
   'order booked': ({by, seats, orderID}) => [`You have ${aSeat(seats)}.`, `${by} booked order ${orderID}.`],
-  'order changed': ({by, orderID}) => ['An event was taken out of your order.', `${by} changed order ${orderID}.`],
+  'order changed': ({by, orderID}) => ['An event was removed from your order.', `${by} changed order ${orderID}.`],
   'order released': ({by, orderID}) => ['Your hold was released.', `${by} released order ${orderID}.`],
   'order cancelled': ({by, orderID}) => ['Your order was cancelled.', `${by} cancelled order ${orderID}.`],
   'cancelTicket': ({by}) => ['One of your tickets was cancelled.', `${by} cancelled it.`],
-  'replaceTicket': ({by}) => ['You have a new ticket.', `${by} issued it. The former code of its seat is void.`],
+  'replaceTicket': ({by}) => [
+    'You have a new ticket.',
+    `${by} issued it. The old ticket for this seat is no longer valid.`,
+  ],
   'reseated': ({places}) => {
-    return [`You now have ${placeWords(places) || 'no numbered seat'}.`, 'A printed ticket shows the former place.'];
+    return [
+      `You now have ${placeWords(places) || 'no numbered seat'}.`,
+      'If you printed your ticket, it still shows the old seat.',
+    ];
   },
-  'passed on': ({by}) => ['One of your tickets was passed on.', `${by} gave it to somebody else.`],
+  'passed on': ({by}) => ['One of your tickets was transferred.', `${by} transferred it to someone else.`],
   'rebooked': () => ['Your booking was moved.', 'The event was removed.'],
   'cancelled': () => ['Your booking was cancelled.', 'The event was removed.'],
   'new time': () => ['Your event has a new time.', kept],
-  'new place': () => ['Your event has a new place.', kept],
-  'new time and place': () => ['Your event has a new time and place.', kept],
+  'new place': () => ['Your event has a new venue.', kept],
+  'new time and place': () => ['Your event has a new time and venue.', kept],
   'booked waitlist': ({seats}) => {
-    return [`You have ${aSeat(seats)}.`, 'It was your turn on the waiting list, and it is booked.'];
+    return [`You have ${aSeat(seats)}.`, 'You reached the top of the waiting list, and your booking is confirmed.'];
   },
   'held waitlist': ({seats}) => {
-    return [`${subject(seats, 'is', 'are')} offered to you.`, 'It is your turn on the waiting list.'];
+    return [`${subject(seats, 'is', 'are')} offered to you.`, 'You have reached the top of the waiting list.'];
   },
   'released expired': () => ['Your hold has expired.', 'The seat was not booked in time.'],
   'order expired': () => ['Your order has expired.', 'It was not booked in time, so its seats went back on sale.'],
-  'released event_removed': () => ['Your hold has ended.', 'The event was removed.'],
-  'released with order': () => ['Your hold has ended.', 'Another event of your order or bookings was removed.'],
-  'left monthly_limit': () => [dropped, 'At your turn you had reached the monthly limit outside your city.'],
+  'released event_removed': () => ['Your hold was released.', 'The event was removed.'],
+  'released with order': () => ['Your hold was released.', 'Another event in your order or bookings was removed.'],
+  'left monthly_limit': () => [dropped,
+    'When your turn came, you had reached the monthly limit for events outside your city.'],
   'left sales_closed': () => [dropped, 'Sales have closed.'],
   'left event_removed': () => [dropped, 'The event was removed.'],
-  'left too_many_seats': () => [dropped, 'You waited for more seats than one customer may have now.'],
-  'left unknown_category': () => [dropped, 'The categories of the event have changed.'],
+  'left too_many_seats': () => [dropped, 'You asked for more seats than the event now allows per customer.'],
+  'left unknown_category': () => [dropped, 'The seat categories for the event have changed.'],
 };
 
 /**

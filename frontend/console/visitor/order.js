@@ -45,7 +45,7 @@ export class Order {
     oneFewer: (button) => this.#change(button.value, -1),
     removeItem: (button) => this.#change(button.value, -Infinity),
     takeOut: (button) => this.#takeOut(button.value),
-    extend: () => this.#sendFromSide('Holding the order longer', this.holds),
+    extend: () => this.#sendFromSide('Extending the hold', this.holds),
     dropOrder: (button) => {
       this.view.claims.askToRelease(button, 'order', () => this.#sendFromSide('Releasing the order', []));
     },
@@ -187,7 +187,7 @@ export class Order {
     const resized = {...item, seats, places: places?.slice(0, seats), ticketTypes: ticketTypes?.slice(0, seats)};
     const items = this.holds.map((hold) => hold === item ? resized : hold).filter((one) => one.seats !== 0);
     const label = this.view.label(item, {category: item.category});
-    return this.#sendFromSide(seats > 0 ? `Holding ${aSeat(seats)} of ${label}` : `Taking out ${label}`, items);
+    return this.#sendFromSide(seats > 0 ? `Holding ${aSeat(seats)} for ${label}` : `Removing ${label}`, items);
   }
 
   /** @param {string} key of an event */
@@ -195,7 +195,7 @@ export class Order {
     const taken = this.holds.find((hold) => keyOf(hold) === key);
     if (taken) {
       this.view.askedAt = key;
-      await this.#hold(`Taking out ${this.view.label(taken)}`, this.holds.filter((hold) => keyOf(hold) !== key));
+      await this.#hold(`Removing ${this.view.label(taken)}`, this.holds.filter((hold) => keyOf(hold) !== key));
       catchFocus(`.ev button[value="${key}"]`);
     }
   }
@@ -226,7 +226,7 @@ export class Order {
     const {holds, view} = this;
     const showTickets = () => {
       view.tickets.open(holds.map(keyOf));
-      return {title: 'The order is booked.'};
+      return {title: 'Order booked.'};
     };
 
     view.askedAt = '';
@@ -252,25 +252,25 @@ export class Order {
     const blocked = blockedIf(view.action.busy);
     const isLate = view.claims.secondsLeft(holds[0]) < lateSeconds;
     const book = holds.some((hold) => view.needsShop(hold)) ?
-      html`<span>Take out the paid events to book the rest.</span>` :
+      html`<span>Remove the paid events from the order to book the rest.</span>` :
       html`<button class="main" data-key="book" data-do="confirmOrder" ${blocked}>Book ${aSeat(seats)}</button>`;
 
     return html`
       <section class="order" data-key="order">
         <div class="head">
-          <h2 tabindex="-1">${view.bookingFor ? `Order of ${view.bookingFor}` : 'Your order'}</h2>
+          <h2 tabindex="-1">${view.bookingFor ? `Order for ${view.bookingFor}` : 'Your order'}</h2>
           <span class="soft">${count(seats, 'seat')}</span>
         </div>
         <ul class="claims">${holds.map((hold) => this.#item(hold))}</ul>
-        ${this.isFull && html`<p class="claim" data-key="full">The order is full. Book it, and then begin another.</p>`}
+        ${this.isFull && html`<p class="claim" data-key="full">The order is full. Book it, then start another.</p>`}
         <p class="claim">Held: ${view.claims.timeLeft(holds[0])}</p>
         <p class="small soft">
-          Then the seats go back on sale. Each change holds them for ${holdSeconds / 60} minutes
-          again${!view.session.actsForOthers && ', up to an hour in all'}.
+          After that, the seats go back on sale. Each change to the order resets the timer to ${holdSeconds / 60}
+          minutes${!view.session.actsForOthers && ', for up to an hour in total'}.
         </p>
         <p class="row">
           ${book}
-          ${isLate && html`<button data-key="extend" data-do="extend" ${blocked}>Hold it longer</button>`}
+          ${isLate && html`<button data-key="extend" data-do="extend" ${blocked}>Extend the hold</button>`}
           <button class="quiet" data-key="drop" data-do="dropOrder" ${blocked}>Release the order</button>
         </p>
         ${view.question.render('order')}
@@ -291,7 +291,7 @@ export class Order {
     const kind = view.session.halls.labelOf(hold, category);
     const party = html`<b>${[count(seats, 'seat'), kind].filter(Boolean).join(', ')}</b>`;
     const steps = html`
-      ${step('oneFewer', 'One seat fewer', '−', seats === 1)}${party}${step('oneMore', 'One seat more', '+', hasAll)}`;
+      ${step('oneFewer', 'Remove one seat', '−', seats === 1)}${party}${step('oneMore', 'Add one seat', '+', hasAll)}`;
 
     return html`
       <li data-key="${itemKey(hold)}">
@@ -301,8 +301,8 @@ export class Order {
         ${view.needsShop(hold) && html`<p data-key="paid">${howToBuy(view.session, hold)}</p>`}
         <p class="steps" data-key="steps">
           <span>${seats === 1 && hasAll ? party : steps}</span>
-          <button class="quiet" data-do="removeItem" value="${itemKey(hold)}" aria-label="Take out ${label}"
-            ${blockedIf(view.action.busy)}>Take out</button>
+          <button class="quiet" data-do="removeItem" value="${itemKey(hold)}" aria-label="Remove ${label}"
+            ${blockedIf(view.action.busy)}>Remove</button>
         </p>
       </li>`;
   }

@@ -23,7 +23,7 @@ export function row(session, event, date, {button, standing, below}) {
   const {booked, held = 0} = event;
   const available = freeIn(event);
   const capacity = booked + held + available; // categories may leave some seats unsold
-  const free = html`<b>${available.toLocaleString('en')} free</b> of ${capacity.toLocaleString('en')}`;
+  const free = html`<b>${available.toLocaleString('en')}</b> of ${capacity.toLocaleString('en')} available`;
   const days = (hasSeveralDays(event) || event.date !== date) && html`<b class="lasts">${when(event)}</b>`;
 
   return html`

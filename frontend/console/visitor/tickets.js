@@ -25,13 +25,13 @@ export class Tickets {
       this.open(button.value ? [button.value] : undefined);
     },
     cancelTicket: (button) => this.#ask(button, {
-      title: `Give ticket ${button.value} back?`,
-      text: 'Somebody else can have its seat at once. Your other tickets stay valid.',
-      yes: 'Give it back',
+      title: `Cancel ticket ${button.value}?`,
+      text: 'Someone else will be able to book the seat immediately. Your other tickets stay valid.',
+      yes: 'Yes, cancel it',
     }, ['Cancelling', 'DELETE', '']),
     replaceTicket: (button) => this.#ask(button, {
       title: `Get a new code for ticket ${button.value}?`,
-      text: 'You keep the seat. The old code stops working, also on paper.',
+      text: 'You keep the seat. The old code stops working, including on printed tickets.',
       yes: 'Replace the code',
     }, ['Replacing', 'POST', '/replacements']),
     print: () => print(),
@@ -72,7 +72,7 @@ export class Tickets {
 
     return view.question.render(`pass ${ticket}`) || (!checkedIn && html`
       <p class="do">
-        ${!view.needsShop(booking) && button('cancelTicket', 'Give back')}
+        ${!view.needsShop(booking) && button('cancelTicket', 'Cancel')}
         ${view.session.hasPlaces && button('replaceTicket', 'Get a new code')}
       </p>`);
   }
@@ -133,7 +133,7 @@ export class Tickets {
     return html`
       <div class="passes" data-key="passes">
         <div class="head">
-          <h1 tabindex="-1">${bookingFor ? `Tickets of ${bookingFor}` : 'Your tickets'}</h1>
+          <h1 tabindex="-1">${bookingFor ? `Tickets for ${bookingFor}` : 'Your tickets'}</h1>
           <p class="row">
             <button class="quiet" data-do="programme">Back to the events</button>
             <button class="main" data-do="print" ${blockedIf(!this.passes.arePrintable)}>Print</button>
@@ -153,8 +153,8 @@ export class Tickets {
 
     return html`
       <p class="advice">
-        ${count(number, 'ticket')}. Show ${number === 1 ? 'it' : 'them'} at the door, on the screen or on paper.
-        <span class="soft">A code lets one person in, so keep it to yourself.</span>
+        ${count(number, 'ticket')}. Show ${number === 1 ? 'it' : 'them'} at the door, either on screen or printed.
+        <span class="soft">Each code admits one person, so keep it private.</span>
       </p>
       ${this.passes.render(this.view.customer)}`;
   }

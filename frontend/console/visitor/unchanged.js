@@ -6,7 +6,7 @@ import {keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Item} Item */
 
-const outdated = 'The order was changed elsewhere, such as in another tab. Look at it again first.';
+const outdated = 'The order was changed elsewhere, perhaps in another tab. Review it, then try again.';
 
 /**
  * ifUnchanged returns the steps that send a request only while the order is as the page shows it. From level 4 on, the
