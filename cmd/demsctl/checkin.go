@@ -16,7 +16,8 @@ import (
 
 func checkInCommand(p *cli.Program) *cobra.Command {
 	var command *cobra.Command
-	command = operation(p, dems.CheckIn, "check-in EVENT [CODE]", "Check tickets in or out at the door, or undo that", `
+	command = operation(p, dems.CheckIn, "check-in EVENT [CODE]", "Check guests in or out at the door, or undo a "+
+		"check-in", `
   demsctl --user TORD:gate-1 check-in play/TOR:gala K7QF2M4XWJ5TZB3HNC6RDYVPGA
   demsctl --user TORD:gate-1 check-in play/TOR:gala
   demsctl --user TORD:gate-1 check-in play/TOR:gala --undo 3
@@ -24,23 +25,34 @@ func checkInCommand(p *cli.Program) *cobra.Command {
   demsctl --user TORM2345 check-in play/TOR:gala --out --all`, func(c *dems.Command, arguments []string) error {
 		return readCheckIn(c, arguments, command)
 	})
-	command.Long = `Check a ticket in, as a door or a manager of the event's city. Of all scans of a ticket, at any
-doors, exactly one succeeds. A code may have small letters, spaces and hyphens.
+	command.Long = `Check in a ticket at the door. You need the door or manager role in the event's city. If the same
+ticket is scanned more than once, even at different doors, exactly one scan succeeds. Ticket codes
+are not case-sensitive, and may contain spaces and hyphens.
 
---out checks a guest out, who can then be checked in again. The ticket still counts as used; --undo is
-for mistakes. A manager can give --ticket in place of a code, and --out --all at the end of a day.
+Use --out when a guest leaves, so that they can be checked in again later. The ticket still counts
+as used. To correct a mistaken check-in, use --undo instead. Managers can pass a ticket number
+(--ticket) instead of a code, and can check everyone out at the end of the day with --out --all.
 
-Without CODE it reads codes from standard input, a line each, as a hand scanner types them. It prints a
-line for each: ADMIT or OUT, REFUSE with the reason, or RESCAN if the cluster could not be asked and the
-ticket is as it was. A scan whose outcome is not known is repeated under its key until it is known; if
-you interrupt that, the line says UNKNOWN. With -o json a line is the answer or the problem.
+If you omit CODE, the command reads one code per line from standard input, which suits a handheld
+scanner. For each code, it prints a line that starts with one of these words:
 
-It stops at a refusal that is not about the ticket, such as event_not_found. Otherwise the exit status
-is that of the first scan that was not admitted, or 0 if the input is a terminal.`
+  ADMIT    The guest was checked in.
+  OUT      The guest was checked out.
+  REFUSE   The scan was rejected. The reason follows.
+  RESCAN   The cluster was unavailable, and the ticket is unchanged. Scan it again.
+  UNKNOWN  You interrupted the command before it knew the outcome of the scan.
+
+If the outcome of a scan is unknown, the command keeps retrying with the same idempotency key until
+it finds out. With -o json, each line contains the server's response or error as JSON.
+
+The command stops if it gets an error that is not about the ticket, such as event_not_found.
+Otherwise, the first unsuccessful scan determines the exit status. If the input is a terminal,
+unsuccessful scans are ignored and the exit status is 0.`
 	command.Flags().String("undo", "", "undo the check-in of the ticket with this `number`")
-	command.Flags().String("ticket", "", "the `number` of a ticket whose code cannot be shown; for managers")
-	out := command.Flags().Bool("out", false, "check out instead of in")
-	command.Flags().Bool("all", false, "with --out: everybody who is inside; for managers")
+	command.Flags().String("ticket", "",
+		"use the ticket with this `number` when the guest cannot show a code (managers only)")
+	out := command.Flags().Bool("out", false, "check the guest out instead of in")
+	command.Flags().Bool("all", false, "with --out: check out everyone who is inside (managers only)")
 
 	// The usual error about too many arguments would repeat a code.
 	command.Args = func(command *cobra.Command, arguments []string) error {

@@ -26,16 +26,18 @@ func cityCommand(p *cli.Program) *cobra.Command {
 	add := &cobra.Command{
 		Use:   "add CITY NAME",
 		Short: "Add a city, rename it, or set its time zone",
-		Long: `Add a city, rename it, or set its time zone. CITY is the three letters with which the IDs of its
-users and events begin. NAME may be several words; with --zone, a city that exists needs none. A city
-cannot be removed. Calendar files carry the zone, and import uses it for times in UTC.`,
+		Long: `Add a city, rename it, or set its time zone. CITY is the three-letter prefix of the city's user IDs
+and event IDs. NAME can be several words. To set only the time zone of an existing city, pass --zone
+and omit NAME. A city cannot be removed.
+
+The time zone is included in calendar files, and "demsctl import" uses it to convert UTC times.`,
 		Example: `  demsctl city add VAN Vancouver --zone America/Vancouver
   demsctl city add QUE Quebec City
   demsctl city add MTL --zone America/Montreal`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(command *cobra.Command, arguments []string) error { return addCity(p, command, arguments) },
 	}
-	add.Flags().String("zone", "", "its time `zone` in the tz database, as in America/Vancouver")
+	add.Flags().String("zone", "", "the city's time `zone` from the tz database, such as America/Vancouver")
 
 	command := &cobra.Command{Use: "city", Short: "List, add and rename cities", Example: list.Example}
 	command.AddCommand(list, add)

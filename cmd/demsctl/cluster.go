@@ -20,7 +20,7 @@ import (
 func registryCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:     "registry",
-		Short:   "Show the cities, the nodes and the front ends that are registered",
+		Short:   "Show the registered cities, nodes and front ends",
 		Example: "  demsctl registry",
 		RunE: cli.Show(p, (*client.Client).Registry, func(page io.Writer, view *client.RegistryView) {
 			writeCities(page, view)
@@ -35,15 +35,17 @@ func registryCommand(p *cli.Program) *cobra.Command {
 func clusterCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:     "cluster",
-		Short:   "Look at the cluster, upgrade it, hand leadership over, change its nodes",
+		Short:   "Show the cluster status, upgrade the cluster and manage its nodes",
 		Example: "  demsctl cluster status",
 	}
 	command.AddCommand(clusterStatusCommand(p), &cobra.Command{
 		Use:   "transfer [NODE]",
 		Short: "Make another node the leader",
-		Long: `Make NODE the leader. Without NODE, the cluster chooses a follower. Writes pause for milliseconds.
-A node that does not answer, lags behind, or is being removed or replaced is refused with exit
-status 1, and the leader stays.`,
+		Long: `Make NODE the leader of the cluster. If you omit NODE, the cluster chooses one of the other nodes.
+Writes pause for a few milliseconds during the handover.
+
+If the node is not responding, is lagging behind, or is being removed or replaced, the command exits
+with status 1 and the leader does not change.`,
 		Example: "  demsctl cluster transfer n2",
 		RunE: func(command *cobra.Command, arguments []string) error {
 			to := cluster.NodeID(strings.Join(arguments, "")) // at most one
@@ -63,7 +65,7 @@ func clusterStatusCommand(p *cli.Program) *cobra.Command {
 	var checks bool
 	command := &cobra.Command{
 		Use:     "status",
-		Short:   "Show the leader, the level, and the state and problems of each server",
+		Short:   "Show the leader, the feature level, and each server's state and problems",
 		Example: "  demsctl cluster status",
 		RunE: func(command *cobra.Command, _ []string) error {
 			var troubles []string
@@ -87,7 +89,8 @@ func clusterStatusCommand(p *cli.Program) *cobra.Command {
 			return err
 		},
 	}
-	command.Flags().BoolVar(&checks, "check", false, "exit with status 1 if there is a problem that raises the alarm, or will if it lasts")
+	command.Flags().BoolVar(&checks, "check", false,
+		"exit with status 1 if a problem has raised the alarm, or will raise it if it persists")
 	return command
 }
 

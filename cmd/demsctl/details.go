@@ -23,7 +23,7 @@ import (
 
 func addCommand(p *cli.Program) *cobra.Command {
 	var command *cobra.Command
-	command = operation(p, dems.AddEvent, "add EVENT --capacity SEATS", "Add an event, or change it", `
+	command = operation(p, dems.AddEvent, "add EVENT --capacity SEATS", "Add or update an event", `
   demsctl --user TORM2345 event add TORM100519 seminar --capacity 3
   demsctl --user MTLM0001 event add conference/MTLA110519 --capacity 3
   demsctl --user TORM2345 event add seminar/TORE120531 --capacity 80 --title 'Night Sky' --start-time 19:30 --if-absent
@@ -56,11 +56,12 @@ replaces the whole list of blocked seats.
 To avoid overwriting a colleague's change, pass --if-revision with the revision that "event show" printed.`
 
 	flags := command.Flags()
-	flags.String("capacity", "", "the number of seats, from 1 to 1000000, or auto")
+	flags.String("capacity", "",
+		"number of seats, from 1 to 1000000, or auto to calculate it from the seating plan and categories")
 	for _, detail := range field.Table {
 		addDetailFlag(flags, &detail)
 	}
-	flags.StringSlice("clear", nil, "`details` to remove, as in venue,closes")
+	flags.StringSlice("clear", nil, "comma-separated `details` to remove, such as venue,closes")
 	flags.Bool("if-absent", false, "fail if the event already exists")
 	addIfRevision(flags, "event")
 	return command
@@ -122,7 +123,7 @@ func takeSwitch(flags *pflag.FlagSet, arguments []string) []string {
 }
 
 func addIfRevision(flags *pflag.FlagSet, subject string) {
-	flags.String("if-revision", "", "refuse unless the "+subject+" has this `revision`")
+	flags.String("if-revision", "", "fail unless the "+subject+" has this `revision`")
 }
 
 // given returns the text of a flag, and whether it was given.

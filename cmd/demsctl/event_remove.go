@@ -25,18 +25,27 @@ func eventRemoveCommand(p *cli.Program) *cobra.Command {
 			}
 			return readRemoval(c, command.Flags())
 		})
-	command.Long = `Remove an event. Its bookings move to later events of its type and city: from a short ID to short
-IDs, and from an own ID to events with the same title. With --to they move to that one event instead.
-A booking that fits nowhere is cancelled. --dry-run shows where each would go, with that event's title.
-Tickets that move keep their numbers and codes. On a terminal it asks first if tickets were used.
-To clear out past events, use event archive, which saves their lists and moves or cancels nobody.
---bookings archive saves no list, so on a terminal it asks first if the event has tickets.`
+	command.Long = `Remove an event, and move its bookings to later events of the same type in the same city. If the
+event has a short ID, its bookings move to other events with short IDs. If it has a custom ID, they
+move to events with the same title. To move them all to one specific event instead, pass --to.
+
+Any booking that cannot be moved is cancelled. Use --dry-run first to see which event each booking
+would move to. Moved tickets keep their numbers and codes. In a terminal, the command asks for
+confirmation if any tickets have already been used.
+
+To clear out past events, use "event archive" instead. It saves their guest lists, and does not move
+or cancel any bookings. The option --bookings archive does not save a guest list, so in a terminal
+it asks for confirmation if the event has tickets.`
 
 	flags := command.Flags()
-	flags.String("bookings", "rebook", "what happens to its bookings: rebook, cancel, refuse (keep the event if it has any), or archive (if it is over)")
-	flags.String("to", "", "the one `event` of the same city to rebook to; its type defaults to that of the removed event")
-	flags.Bool("dry-run", false, "show what would happen to each booking, and change nothing")
-	flags.Bool("yes", false, "do not ask on a terminal before moving or cancelling used tickets, or archiving any")
+	flags.String("bookings", "rebook",
+		"what to do with the bookings: rebook, cancel, refuse (keep the event if it has bookings) or archive "+
+			"(only if the event is over)")
+	flags.String("to", "",
+		"move the bookings to this `event` in the same city; its type defaults to that of the removed event")
+	flags.Bool("dry-run", false, "show what would happen to each booking, without changing anything")
+	flags.Bool("yes", false,
+		"do not ask for confirmation before moving or cancelling used tickets, or before archiving tickets")
 	addIfRevision(flags, "event")
 	return command
 }

@@ -16,22 +16,27 @@ import (
 func faultCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "fault NODE KIND",
-		Short: "Make a node, or its network, misbehave, for a drill",
-		Long: `Make a node, or its network, misbehave, where front ends and nodes were started with
---enable-faults, as demsd dev does. KIND is one of
+		Short: "Inject a fault into a node or its network, for testing",
+		Long: `Inject a fault into a node or its network, to test how the cluster copes. The front ends and nodes
+must have been started with --enable-faults, which demsd dev does for you. KIND is one of:
 
-  wrong-results  its answers are wrong, its state is right
-  wrong-state    its state is silently altered, once
-  slow           everything it answers is late by --delay
-  mute           it answers nothing
-  partition      what is sent between it and --peers is lost, as if the cable were cut; it heals by itself after --lasts
-  latency        what is sent between it and --peers is late by --delay, and at random by up to --jitter more
-  bug            an order with the ID shared-bug panics half-way, and one with shared-hang hangs; give it to every node
+  wrong-results  The node returns wrong results, but its data stays correct.
+  wrong-state    The node's data is silently altered, once.
+  slow           The node delays every response by --delay.
+  mute           The node stops responding.
+  partition      Traffic between the node and --peers is dropped, as if the cable were cut. The
+                 connection is restored after the time given by --lasts.
+  latency        Traffic between the node and --peers is delayed by --delay, plus a random amount
+                 of up to --jitter.
+  bug            An order with the ID shared-bug panics halfway through, and an order with the ID
+                 shared-hang hangs. Inject this fault into every node.
 
-A fault ends with "demsctl fault clear", after --requests or --lasts, with the node's process, and
-when the node is replaced. An altered state stays altered until the node is replaced. A node that is
-cut off from the front ends cannot be told to clear its faults: a partition always needs --lasts. A
-fault of the network begins 50 ms after it was injected.`,
+A fault lasts until you run "demsctl fault clear", the limit set by --requests or --lasts is
+reached, the node's process exits, or the node is replaced. Altered data stays altered until the
+node is replaced.
+
+A partition always requires --lasts, because "demsctl fault clear" cannot reach a node that is cut
+off from the front ends. Network faults take effect 50 ms after you inject them.`,
 		Example: `  demsctl fault n2 wrong-results --requests 3
   demsctl fault n2 slow --delay 200ms
   demsctl fault n2 partition --peers n1,n3 --direction incoming --lasts 5s
@@ -41,15 +46,16 @@ fault of the network begins 50 ms after it was injected.`,
 	var fault cluster.Fault
 	var direction string
 	set := command.Flags()
-	set.IntVar(&fault.Requests, "requests", 0, "how many requests it spoils before it is right again; 0: no limit")
-	set.DurationVar(&fault.Delay, "delay", 0, "how late a slow node or network is, in whole milliseconds, as in 200ms")
-	set.DurationVar(&fault.Jitter, "jitter", 0, "up to how much later still a slow network is, at random")
+	set.IntVar(&fault.Requests, "requests", 0,
+		"clear the fault after it has affected this many requests; 0 means no limit")
+	set.DurationVar(&fault.Delay, "delay", 0, "delay for slow and latency faults, in whole milliseconds, such as 200ms")
+	set.DurationVar(&fault.Jitter, "jitter", 0, "maximum random delay that a latency fault adds to --delay")
 	set.StringSliceVar(&fault.Peers, "peers", nil,
-		"the peers that the fault affects: IDs of nodes, or the word "+cluster.FrontEnds+" (default: everybody)")
+		"peers that the fault affects: node IDs, or the word "+cluster.FrontEnds+" (default: all peers)")
 	set.StringVar(&direction, "direction", cluster.BothWays.String(),
-		"what is lost or late, as the node sees it: incoming, outgoing or both")
+		"which of the node's traffic is dropped or delayed: incoming, outgoing or both")
 	set.DurationVar(&fault.Lasts, "lasts", 0,
-		fmt.Sprintf("after how long a fault of the network ends by itself, up to %v", cluster.MaxFaultLasts))
+		fmt.Sprintf("clear a network fault automatically after this long, up to %v", cluster.MaxFaultLasts))
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		var ok bool
 		if fault.Kind, ok = cluster.ParseFaultKind(strings.ToLower(arguments[1])); !ok {
@@ -67,7 +73,7 @@ fault of the network begins 50 ms after it was injected.`,
 	}
 	command.AddCommand(&cobra.Command{
 		Use:     "clear",
-		Short:   "End all faults on all nodes that can be reached",
+		Short:   "Clear all faults on all reachable nodes",
 		Example: "  demsctl fault clear",
 		RunE: cli.Show(p, (*client.Client).EndFaults,
 			func(page io.Writer, _ *client.FaultsEnded) { fmt.Fprintln(page, "Ended: all faults") }),

@@ -22,8 +22,9 @@ type following struct {
 func (f *following) addFlags(command *cobra.Command, from, things string) {
 	flags := command.Flags()
 	flags.Uint64Var(&f.from, "from", 0, from)
-	flags.BoolVar(&f.follow, "follow", false, "go on with new "+things+" until interrupted")
-	flags.DurationVar(&f.interval, "interval", time.Second, "with --follow: how often new "+things+" are asked for")
+	flags.BoolVar(&f.follow, "follow", false, "keep printing new "+things+" until interrupted")
+	flags.DurationVar(&f.interval, "interval", time.Second,
+		"with --follow: how often to check for new "+things)
 }
 
 // run shows the list, once or until ctx ends, which is no error. With --follow it goes on asking

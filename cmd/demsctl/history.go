@@ -19,7 +19,7 @@ import (
 func historyCommands(p *cli.Program) []*cobra.Command {
 	command := &cobra.Command{
 		Use:     "history",
-		Short:   "Drop old history",
+		Short:   "Delete old history",
 		Example: "  demsctl history trim --before 2026-01-31 --yes",
 	}
 	command.AddCommand(historyTrimCommand(p))
@@ -29,22 +29,24 @@ func historyCommands(p *cli.Program) []*cobra.Command {
 func historyTrimCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "trim --before TIME --yes",
-		Short: "Drop the history before a time, on all nodes and for good",
-		Long: `Drop the history before a time, on all nodes and for good. Events, bookings and idempotency keys
-stay. demsctl log and the feed of changes no longer have what was dropped, and a consumer that has
-not read it gets history_gone. Save a backup first if you may need it.
+		Short: "Permanently delete the history before a given time, on all nodes",
+		Long: `Permanently delete the history before a given time, on all nodes. The history is the record of past
+operations, so events, bookings and idempotency keys are not affected. Deleted records disappear
+from "demsctl log" and the change feed, and an application that has not read them yet gets the error
+history_gone. Save a backup first if you might need them later.
 
-Only whole segments are dropped, so some records before TIME may stay. TIME is a date, a date with a
-time of day, or an age such as 90d. Without a time zone, this machine's zone applies.
+TIME is a date, a date and time, or an age such as 90d. If you omit the time zone, this machine's is
+used. The history is stored in segments, and only whole segments are deleted, so some records from
+before TIME may remain.
 
-If a server's clock was ahead, a record may be dated in the future. The trim stops there, and says so.
-To get past such a record, give "--before now", which drops all history.`,
+If a server's clock was running ahead, a record may be dated in the future. The command stops at
+that record and tells you so. To get past it, pass "--before now", which deletes all history.`,
 		Example: `  demsctl history trim --before 2026-01-31 --yes
   demsctl history trim --before 2026-01-31T18:00:00Z --yes
   demsctl history trim --before 400d --yes`,
 	}
-	text := command.Flags().String("before", "", "drop what is older than this `TIME` (required)")
-	yes := command.Flags().Bool("yes", false, "confirm that the history is dropped for good")
+	text := command.Flags().String("before", "", "delete the history that is older than this `TIME` (required)")
+	yes := command.Flags().Bool("yes", false, "confirm that you want to delete the history permanently")
 
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if *text == "" {

@@ -11,7 +11,7 @@ import (
 )
 
 // holdRange says for how many seconds seats can be held.
-const holdRange = "from 1 to 3600; for shops and managers up to 1209600, which is 14 days"
+const holdRange = "from 1 to 3600; shops and managers can use up to 1209600 (14 days)"
 
 // parseHoldSeconds leaves the lower limit of customers to the front end.
 func parseHoldSeconds(text string) (uint32, error) {
@@ -25,7 +25,8 @@ func parseHoldSeconds(text string) (uint32, error) {
 // holdCommands returns the commands of holds and waiting lists.
 func holdCommands(p *cli.Program) []*cobra.Command {
 	var seconds string
-	hold := seatsOperation(p, dems.HoldSeat, "hold EVENT", "Keep seats for a while, until they are booked or released", `
+	hold := seatsOperation(p, dems.HoldSeat, "hold EVENT", "Reserve seats temporarily, until they are booked or "+
+		"released", `
   demsctl --user MTLC0001 hold conference/MTLA110519
   demsctl --user TORM2345 hold conference/MTLA110519 --customer MTLC0001 --seconds 120
   demsctl --user TORC:48214 hold play/TOR:gala --seats 2 --category stalls`,
@@ -39,31 +40,38 @@ func holdCommands(p *cli.Program) []*cobra.Command {
 	hold.Flags().StringVar(&seconds, "seconds", fmt.Sprint(dems.DefaultHoldSeconds),
 		"how many `seconds` the hold lasts, "+holdRange)
 
-	release := operation(p, dems.ReleaseHold, "release EVENT", "Give up a hold, or decline an offer", `
+	release := operation(p, dems.ReleaseHold, "release EVENT", "Release a hold, or decline seats offered from the "+
+		"waiting list", `
   demsctl --user MTLC0001 release seminar/TORA100519`, cli.ReadEvent)
 
 	return []*cobra.Command{hold, release, waitlistCommand(p)}
 }
 
 func waitlistCommand(p *cli.Program) *cobra.Command {
-	join := seatsOperation(p, dems.JoinWaitlist, "join EVENT", "Wait for a seat of a full event", `
+	join := seatsOperation(p, dems.JoinWaitlist, "join EVENT", "Join the waiting list for a sold-out event", `
   demsctl --user OTWC0002 waitlist join seminar/TORA100519`, cli.ReadEvent)
-	join.Long = `Join the waiting list of a full event. A seat that becomes free goes to the first in line whose
-request fits: as a booking or, if the event is paid or has --offer-seconds, as a hold. A party gets all
-its seats at once, and keeps its position in line until then. "demsctl schedule" shows that position.`
+	join.Long = `Join the waiting list for a sold-out event. When seats become available, they go to the first
+customer in line whose request can be met. The seats are booked immediately, unless the event was
+set up with --paid or --offer-seconds, in which case they are held for the customer.
+
+A customer who asks for several seats gets them all together, and keeps their position in line until
+enough are available. Use "demsctl schedule" to see that position.`
 
 	leave := operation(p, dems.LeaveWaitlist, "leave EVENT", "Leave a waiting list", `
   demsctl --user OTWC0001 waitlist leave seminar/TORA100519`, cli.ReadEvent)
 
-	list := operation(p, dems.ListWaitlist, "list EVENT", "List the customers who wait for an event", `
+	list := operation(p, dems.ListWaitlist, "list EVENT", "List the customers on an event's waiting list", `
   demsctl --user TORM2345 waitlist list seminar/TORA100519`, func(c *dems.Command, arguments []string) error {
 		c.Limit = dems.MaxPage
 		return cli.ReadEvent(c, arguments)
 	})
-	list.Long = `List all customers who wait for an event, in their order, for managers of its city. A long list is
-read in pages, each as of its own moment. With -o json every page is one line.`
+	list.Long = `List the customers on an event's waiting list, starting with the first in line. Only managers in the
+event's city can do this.
 
-	command := &cobra.Command{Use: "waitlist", Short: "Wait for a seat; managers see who waits", Example: join.Example}
+A long list is fetched in pages, so it may change between one page and the next. With -o json, each
+page is printed as one line.`
+
+	command := &cobra.Command{Use: "waitlist", Short: "Join, leave or view an event's waiting list", Example: join.Example}
 	command.AddCommand(join, leave, list)
 	return command
 }

@@ -21,19 +21,20 @@ import (
 func incidentsCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "incidents",
-		Short: "Show what happened to the cluster: wrong and dead nodes, replacements, new leaders",
-		Long: `Show what happened to the cluster, oldest first, as a majority of the nodes has it.
-With --follow it goes on with what happens next, until it is interrupted; while no front end answers
-it waits for one. With --follow -o json each incident is a line.
+		Short: "Show cluster incidents, such as node failures, replacements and leader changes",
+		Long: `Show the cluster's incidents, oldest first, as a majority of the nodes recorded them.
 
-If the same thing happens to a node again within a minute, it counts as one incident. ×3 says how
-often, and the other columns describe the last time.`,
+With --follow, the command keeps printing new incidents until you interrupt it. If no front end
+responds, it waits until one does. With --follow -o json, each incident is printed as one line.
+
+If the same thing happens to a node again within a minute, it counts as the same incident. A marker
+such as ×3 shows how many times it happened, and the other columns describe the latest occurrence.`,
 		Example: `  demsctl incidents
   demsctl incidents --from 1000 -o json
   demsctl incidents --follow`,
 	}
 	var following following
-	following.addFlags(command, "the smallest sequence to show", "incidents")
+	following.addFlags(command, "start at the incident with this sequence number", "incidents")
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		api, err := p.Connect()
 		if err != nil {

@@ -20,16 +20,20 @@ func clusterAddCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "add ID HOST:PORT",
 		Short: "Add a node",
-		Long: `Add a node. Start it before or after this command, with an empty data folder, and with itself and
-the members in --peers. HOST:PORT is the UDP address at which the other servers reach it.
+		Long: `Add a node to the cluster. HOST:PORT is the UDP address at which the other servers can reach it. You
+can start the node before or after running this command. It needs an empty data directory, and its
+--peers flag must list both the node itself and the current members.
 
-The node joins as a nonvoter, has its state checked, and then votes. The command waits for that and
-shows the progress on standard error. If it ends earlier, by --wait-timeout or a signal, the exit
-status is 4 and the addition stays open: repeat the command, or withdraw it with cluster remove.`,
+The node joins as a non-voting member, and becomes a voting member once its data has been verified.
+The command waits for this, and shows its progress on standard error.
+
+If the wait is cut short by --wait-timeout or a signal, the exit status is 4 and the request to add
+the node remains pending. Run the command again to keep waiting, or withdraw the request with
+"cluster remove".`,
 		Example: `  demsctl cluster add n4 10.0.0.4:7000
   demsctl cluster add n4 10.0.0.4:7000 --wait=false`,
 	}
-	patience := addPatience(command, "wait until the node votes")
+	patience := addPatience(command, "wait until the node is a voting member")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		if err := patience.check(); err != nil {
@@ -83,9 +87,10 @@ func noteSoleFounder(p *cli.Program, before *client.ClusterView) {
 func clusterMoveCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "move NODE HOST:PORT",
-		Short: "Give a node another address",
-		Long: `Give a node another address. Stop the node first. Start it with its data folder at the new address,
-before or after this command. The other nodes and the front ends follow by themselves.`,
+		Short: "Change a node's address",
+		Long: `Change a node's address. Stop the node first. You can start it at the new address, with its existing
+data directory, either before or after running this command. The other nodes and the front ends
+switch to the new address automatically.`,
 		Example: "  demsctl cluster move n2 10.0.1.2:7000",
 		RunE: func(command *cobra.Command, arguments []string) error {
 			_, moved, err := putNode(p, command.Context(), nodeID(arguments[0]), arguments[1], checkMove)

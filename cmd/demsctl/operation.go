@@ -24,20 +24,22 @@ func operations(p *cli.Program) []*cobra.Command {
   demsctl --user TORM2345 book TORM100519 seminar --customer MTLC0001
   demsctl --user TORC:48213 book play/TOR:hamlet-0115
   demsctl --user TORC:48214 book play/TOR:gala --seats 2 --category stalls`, cli.ReadEvent)
-	book.Long = `Book seats of an event. A customer can book each event once. Without --seats it books the seats that
-the customer holds or was offered, or else one seat. "demsctl booking" shows the tickets with their
-codes. "demsctl order put" books several events or categories together.`
+	book.Long = `Book seats for an event. A customer can have only one booking per event. If you omit --seats, the
+command books the seats that the customer holds or has been offered, or one seat if there are none.
+
+To see the tickets and their codes, use "demsctl booking". To book several events or categories
+together, use "demsctl order put".`
 
 	booking := bookingOperation(p, dems.GetBooking, "booking EVENT", "Show one booking, with its tickets", `
   demsctl --user MTLC0001 booking TORM100519
   demsctl --user TORM2345 booking seminar/TORM100519 --customer MTLC0001`)
-	cancel := bookingOperation(p, dems.CancelEvent, "cancel EVENT", "Cancel a booking, with all its seats", `
+	cancel := bookingOperation(p, dems.CancelEvent, "cancel EVENT", "Cancel a booking, including all its seats", `
   demsctl --user MTLC0001 cancel TORM100519
   demsctl --user MTLC0001 cancel seminar/TORM100519`)
 
 	var from, to string
 	swap := seatsOperation(p, dems.SwapEvent, "swap --from EVENT --to EVENT",
-		"Give up a booking for another one, in one step or not at all", `
+		"Exchange a booking for another event, keeping the original if that fails", `
   demsctl --user MTLC0001 swap --from seminar/TORM100519 --to conference/MTLA110519`,
 		func(c *dems.Command, _ []string) (err error) {
 			if from == "" || to == "" {
@@ -48,8 +50,8 @@ codes. "demsctl order put" books several events or categories together.`
 			}
 			return err
 		})
-	swap.Flags().StringVar(&from, "from", "", "the booked event, as in seminar/TORM100519")
-	swap.Flags().StringVar(&to, "to", "", "the event to book instead, as in conference/MTLA110519")
+	swap.Flags().StringVar(&from, "from", "", "the event that is currently booked, such as seminar/TORM100519")
+	swap.Flags().StringVar(&to, "to", "", "the event to book instead, such as conference/MTLA110519")
 	return append(holdCommands(p), eventCommand(p), book, booking, scheduleCommand(p), cancel, swap,
 		orderCommand(p), ticketCommand(p), checkInCommand(p), typeCommand(p))
 }
@@ -77,14 +79,14 @@ func bookingOperation(p *cli.Program, op dems.Op, use, short, example string) *c
 	})
 
 	command.Flags().StringVar(&eventType, "type", "",
-		"its type; needed where events of several types with that ID are booked")
+		"event type; required if the customer has booked events of several types with this ID")
 	return command
 }
 
 func eventCommand(p *cli.Program) *cobra.Command {
 	show := operation(p, dems.GetEvent, "show EVENT", "Show one event", `
   demsctl --user TORM2345 event show TORM100519 seminar`, cli.ReadEvent)
-	command := &cobra.Command{Use: "event", Short: "Look at events; managers add, remove and archive them",
+	command := &cobra.Command{Use: "event", Short: "View, add, remove and archive events",
 		Example: "  demsctl --user MTLC0001 event list"}
 	command.AddCommand(addCommand(p), eventRemoveCommand(p), sheets.ArchiveCommand(p), show, listCommand(p), bookingsCommand(p),
 		totalsCommand(p))
@@ -100,10 +102,13 @@ func bookingsCommand(p *cli.Program) *cobra.Command {
 		return cli.ReadEvent(c, arguments)
 	})
 
-	command.Long = `List all customers who have booked an event, in the order of their bookings, for managers of
-its city. It has a line for each seat, with its ticket, type, category, order and check-in, but no code.
-A long list is read in pages, each as of its own moment. With -o json every page is one line.`
-	command.Flags().BoolVar(&held, "held", false, "list the seats that are held or offered instead")
+	command.Long = `Show an event's guest list, in the order in which the bookings were made. Only managers in the
+event's city can do this. Each line is one seat, with its ticket number, ticket type, category,
+order and check-in. Ticket codes are not shown.
+
+A long list is fetched in pages, so it may change between one page and the next. With -o json, each
+page is printed as one line.`
+	command.Flags().BoolVar(&held, "held", false, "list held and offered seats instead of booked ones")
 	addTicketsFlag(p, command)
 	return command
 }
@@ -114,23 +119,24 @@ func listCommand(p *cli.Program) *cobra.Command {
   demsctl --user MTLC0001 event list --search 'night sky'
   demsctl --user MTLC0001 event list --event TOR:hamlet-0115
   demsctl --user TORM2345 event list seminar`, readListedType)
-	command.Long = `List events. Everybody may do that, and the list may be a moment old.
+	command.Long = `List events. Any user can do this. The list may be slightly out of date.
 
-A manager can give the argument TYPE instead of flags, to see that type's events as they are now.
-The output is then one line with every event and its free seats, such as
-"Seminars - TORM100519 0, TORA100519 1". On a terminal, a table comes before that line.`
+For an up-to-date list of all events of one type, a manager can pass TYPE instead of flags. The
+output is then a single line with each event and its number of available seats, such as
+"Seminars - TORM100519 0, TORA100519 1". In a terminal, a table is shown above that line.`
 	var wanted dems.Browse
 	var eventType cli.TypeFlag
 	var city, event string
 	flags := command.Flags()
-	flags.Var(&eventType, "type", "only of this `type`")
-	flags.StringVar(&event, "event", "", "only those with this `ID`, as in TOR:hamlet-0115 or seminar/TORM100519")
-	flags.StringVar(&city, "city", "", "only in this `city`, as in TOR or Toronto")
-	flags.TextVar(&wanted.From, "from", wanted.From, "only from this `day` on, as in 2019-05-01")
-	flags.TextVar(&wanted.Until, "until", wanted.Until, "only up to this `day`")
-	flags.BoolVar(&wanted.Available, "available", false, "only with a free seat")
-	flags.BoolVar(&wanted.OnSale, "on-sale", false, "only inside their sales window, and not over")
-	flags.StringVarP(&wanted.Query, "search", "q", "", "only with this `text` in title or venue, in any letter case")
+	flags.Var(&eventType, "type", "only events of this `type`")
+	flags.StringVar(&event, "event", "", "only events with this `ID`, such as TOR:hamlet-0115 or seminar/TORM100519")
+	flags.StringVar(&city, "city", "", "only events in this `city`, such as TOR or Toronto")
+	flags.TextVar(&wanted.From, "from", wanted.From, "only events on or after this `day`, such as 2019-05-01")
+	flags.TextVar(&wanted.Until, "until", wanted.Until, "only events on or before this `day`")
+	flags.BoolVar(&wanted.Available, "available", false, "only events that have seats available")
+	flags.BoolVar(&wanted.OnSale, "on-sale", false, "only events that are within their sales window and are not over")
+	flags.StringVarP(&wanted.Query, "search", "q", "",
+		"only events with this `text` in the title or venue (not case-sensitive)")
 	commandline.KeepQuotes(flags.Lookup("search"))
 	availability := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {
@@ -186,11 +192,12 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 	var customer, key string
 	if op.ForCustomer() {
 		command.Flags().StringVar(&customer, "customer", "",
-			"the customer it is for (default: the user, where that is a customer)")
+			"customer to act for (default: the current user, if that user is a customer)")
 	}
 	if op.Mutates() {
 		command.Flags().StringVar(&key, "idempotency-key", "",
-			"a name for this request: repeated with the same key, it takes effect once and shows the first outcome")
+			"unique key that makes retries safe: a retry with the same key returns the original outcome instead "+
+				"of being applied again")
 		commandline.KeepQuotes(command.Flags().Lookup("idempotency-key"))
 	}
 	command.RunE = func(command *cobra.Command, arguments []string) error {

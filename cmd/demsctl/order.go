@@ -35,17 +35,17 @@ func orderCommand(p *cli.Program) *cobra.Command {
 			return readOrderID(c, arguments)
 		})
 	cancel.Flags().BoolVar(&ifHeld, "if-held", false,
-		"refuse if the order is booked, so that late news of a failed payment cannot cancel a paid order")
+		"fail if the order is already booked, so that a late notice of a failed payment cannot cancel a paid order")
 	addIfRevision(cancel.Flags(), "order")
 
-	command := &cobra.Command{Use: "order", Short: "Hold and book several seats, all or nothing", Example: show.Example}
+	command := &cobra.Command{Use: "order", Short: "Hold or book several seats together as one order", Example: show.Example}
 	command.AddCommand(orderPutCommand(p), show, cancel)
 	return command
 }
 
 func orderPutCommand(p *cli.Program) *cobra.Command {
 	var command *cobra.Command
-	command = operation(p, dems.PutOrder, "put ORDER ITEM...", "Hold, change, extend, confirm or exchange an order", `
+	command = operation(p, dems.PutOrder, "put ORDER ITEM...", "Create, update, extend or confirm an order", `
   demsctl --user TORC:48213 order put cart-9 play/TOR:gala/stalls=2 play/TOR:gala/student=1 --hold-seconds 600
   demsctl --user TORS:webshop order put cart-8 play/TOR:gala/stalls=2 play/TOR:hamlet-0115 --customer TORC:48213
   demsctl --user TORC:48213 order put cart-7 play/TOR:gala --seats 3 --category stalls --ticket-types Adult,Adult,Child`,
@@ -55,39 +55,47 @@ func orderPutCommand(p *cli.Program) *cobra.Command {
 			}
 			return readOrder(c, arguments[1:], command.Flags())
 		})
-	command.Long = `State what an order shall be. All of it happens, or nothing. ORDER is your own name for it.
+	command.Long = `Create, update or confirm an order. You describe what the whole order should contain, and the change
+is applied either completely or not at all. ORDER is an ID that you choose.
 
-An ITEM is an event, then /CATEGORY if the event has categories, then =SEATS if it is more than one:
-seminar/TORM100519, seminar/TORM100519=2 or play/TOR:gala/stalls=2. Name every item each time, because
-the order loses those that you leave out.
+Each ITEM is an event, followed by /CATEGORY if the event has categories, and by =SEATS if you want
+more than one seat. Examples are seminar/TORM100519, seminar/TORM100519=2 and
+play/TOR:gala/stalls=2. List every item each time, because any item that you omit is removed from
+the order.
 
-With numbered seats, an item keeps its places, or gets the best ones side by side. To pick places, write
-@PLACES instead of =SEATS: play/TOR:gala/stalls@Stalls/A/7,Stalls/A/5. --places picks the same in each
-item, as for a subscription.
+With --hold-seconds, the seats are held, or the existing hold is extended. Without it, the seats are
+booked. This confirms a held order, or exchanges the seats of an order that is already booked. Pass
+--if-revision so that a delayed confirmation cannot rebook an order that has since been refunded.
 
---ticket-types lists one type for each seat of the order, item after item. Or it lists the types of one
-item, and all items get those. An empty entry means no type. Without the flag, the seats that stay keep
-their types, but an item that shrinks loses its newest unused tickets, whatever their types. To keep a
-child's ticket when an adult drops out, name the types that stay: --ticket-types Adult,Child. If you
-pick places, list the types in the same sequence. Otherwise demsctl sends them in the sequence of the
-existing tickets, so that no two tickets exchange types. To change one ticket, use "ticket set-type".
+If an event has numbered seats, an existing item keeps its seats and a new one gets the best
+adjacent seats. To choose the seats, write @PLACES (a list of seat numbers) instead of =SEATS, such
+as play/TOR:gala/stalls@Stalls/A/7,Stalls/A/5. To choose the same seats for every item, for example
+for a subscription, use --places.
 
-With --hold-seconds the seats are held, or the hold is extended. Without it they are booked: that
-confirms a held order, and exchanges the seats of a booked one. With --if-revision, a late confirmation
-cannot undo a refund.
+To assign ticket types, pass --ticket-types with one type for each seat, in the same sequence as the
+items. Alternatively, list the types for just one item, and they are applied to every item. An empty
+entry means no type. If you choose seat numbers, list the types in the same sequence as the seats.
+Otherwise, demsctl matches the types to the existing tickets, so that two tickets never swap types.
+To change the type of a single ticket, use "ticket set-type".
 
-With --from-order a shop or a manager takes over a held order, as when a buyer signs in after picking
-places. The held order ends, and its seats pass to this one.`
+If you omit --ticket-types, the remaining seats keep their types. However, reducing an item's seats
+removes its newest unused tickets, regardless of type. To keep a child's ticket when an adult drops
+out,
+list the types that you want to keep: --ticket-types Adult,Child.
+
+With --from-order, a shop or manager can take over another held order, for example when a customer
+signs in after choosing seats. The seats move to this order, and the other order ceases to exist.`
 
 	flags := command.Flags()
-	flags.String("hold-seconds", "", "hold the seats for so many `seconds` instead of booking them, "+holdRange)
-	flags.String("seats", "", "the `seats` of each item that has no =SEATS (default 1)")
-	flags.String("category", "", "the `category` of each item that has no /CATEGORY")
-	flags.Var(new(joinedFlag), "places", "the `places` of each item that has no @PLACES, as in Stalls/A/7,Stalls/A/5")
-	flags.Var(new(joinedFlag), "ticket-types", "the `types` of the seats, as in Adult,Adult,Child")
+	flags.String("hold-seconds", "", "hold the seats for this many `seconds` instead of booking them, "+holdRange)
+	flags.String("seats", "", "number of `seats` for each item that has no =SEATS (default 1)")
+	flags.String("category", "", "`category` for each item that has no /CATEGORY")
+	flags.Var(new(joinedFlag), "places",
+		"seat `numbers` for each item that has no @PLACES, such as Stalls/A/7,Stalls/A/5")
+	flags.Var(new(joinedFlag), "ticket-types", "ticket `types` for the seats, such as Adult,Adult,Child")
 	addApart(flags)
-	flags.String("from-order", "", "take over this held `order`, as in TORC:guest-7/cart")
-	flags.Bool("if-absent", false, "only begin an order: refuse if it exists")
+	flags.String("from-order", "", "take over the seats of this held `order`, such as TORC:guest-7/cart")
+	flags.Bool("if-absent", false, "fail if the order already exists")
 	addIfRevision(flags, "order")
 	return command
 }

@@ -29,19 +29,24 @@ const (
 func clusterRemoveCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "remove NODE --yes",
-		Short: "Remove a node for good",
-		Long: `Remove a node for good. First the other nodes check their history, and a leader hands over. Then the
-node stops and keeps its data folder, and its ID is never used again. If the node was added but never
-joined, this withdraws the addition. To call off a pending removal, add the node again with its address.
+		Short: "Permanently remove a node",
+		Long: `Permanently remove a node from the cluster. First, the other nodes verify their copies of the
+history. If the node is the leader, it hands over to another node. It then stops, leaving its data
+directory in place. Its ID can never be used again.
 
-It is refused if no healthy majority with all history would remain. If the only obstacle is that other
-nodes are catching up or fetching history, the command waits for them, and gives up after
---wait-timeout with exit status 1. Once the removal has begun, the command waits until the node is
-gone. If the command ends before that, the exit status is 4, and the removal goes on.`,
+If the node was added but never joined, this command withdraws the request to add it. To cancel a
+pending removal, run "cluster add" with the node's ID and address.
+
+The request is rejected unless a healthy majority of nodes with the complete history would remain.
+If the only obstacle is that other nodes are still catching up or fetching history, the command
+waits for them. If they are not ready within --wait-timeout, it exits with status 1.
+
+Once the removal has started, the command waits for it to finish. If that wait is cut short, the
+exit status is 4 and the removal continues in the background.`,
 		Example: "  demsctl cluster remove n1 --yes",
 	}
-	yes := command.Flags().Bool("yes", false, "confirm that the node is removed for good")
-	patience := addPatience(command, "wait until the removal is safe, and until the node is gone")
+	yes := command.Flags().Bool("yes", false, "confirm that you want to remove the node permanently")
+	patience := addPatience(command, "wait until it is safe to remove the node, and then until it has been removed")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		id := nodeID(arguments[0])

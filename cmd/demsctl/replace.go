@@ -31,7 +31,7 @@ type patience struct {
 func addPatience(command *cobra.Command, usage string) *patience {
 	p := new(patience)
 	command.Flags().BoolVar(&p.wait, "wait", true, usage)
-	command.Flags().DurationVar(&p.limit, "wait-timeout", 2*time.Minute, "how long to wait")
+	command.Flags().DurationVar(&p.limit, "wait-timeout", 2*time.Minute, "maximum time to wait")
 	return p
 }
 
@@ -45,18 +45,21 @@ func (p *patience) check() error {
 func clusterReplaceCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "replace NODE",
-		Short: "Remove a node, empty it and add it again with the state of the others",
-		Long: `Remove a node, empty it and add it again with the state of the others. This works for any node, also
-a healthy one or one in quarantine. The command waits until the node votes again, and shows the
-progress if standard error is a terminal. If the command ends before that, by --wait-timeout or a
-signal, the exit status is 4, and the replacement goes on.
+		Short: "Rebuild a node from the other nodes' data",
+		Long: `Rebuild a node: remove it from the cluster, clear its data, and add it again with a copy of the
+other nodes' data. You can replace any node, including one that is healthy or in quarantine.
 
-The node keeps its data until the other nodes that have all history form a majority. Once emptied, it
-votes as soon as its state is checked, and fetches the history in the background.`,
+The node keeps its data until a majority of the cluster, not counting this node, has the complete
+history. It becomes a voting member again as soon as its new data has been verified, and then
+fetches the history in the background.
+
+The command waits until the node is a voting member, and shows its progress if standard error is a
+terminal. If the wait is cut short by --wait-timeout or a signal, the exit status is 4 and the
+replacement continues in the background.`,
 		Example: `  demsctl cluster replace n2
   demsctl cluster replace n2 --wait=false`,
 	}
-	patience := addPatience(command, "wait until the node votes again")
+	patience := addPatience(command, "wait until the node is a voting member again")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		if err := patience.check(); err != nil {
 			return err

@@ -58,33 +58,42 @@ func newRoot(p *cli.Program) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "demsctl",
 		Short: "Manage and book events in a DEMS cluster",
-		Long: `demsctl asks a front end of a DEMS cluster.
+		Long: `demsctl is the command-line client for DEMS. It connects to a front end, the service that handles
+web and API requests for a DEMS cluster.
 
-Where the cluster demands tokens, give one in DEMS_TOKEN, or a file with one in DEMS_TOKEN_FILE. If
-DEMS_KEY names the file tokens.key, demsctl signs its own tokens. It then acts as --user for events and
-bookings, and as an operator with your login name for everything else.
+If the cluster requires authentication, set DEMS_TOKEN to a token, or DEMS_TOKEN_FILE to a file that
+contains one. Alternatively, set DEMS_KEY to the path of the token-signing key, tokens.key, and
+demsctl signs its own tokens. It then acts as --user for events and bookings, and as an operator
+with your login name for everything else.
 
-Every flag can be given in the environment: --log-dir as DEMSCTL_LOG_DIR, and so on. --endpoint is
-also read from DEMS_ENDPOINTS or DEMS_ENDPOINT, --user from DEMS_USER, --ca-file from DEMS_CA_FILE
-and --log-dir from DEMS_LOG_DIR. A flag overrides DEMSCTL_…, and that overrides DEMS_….
+You can set any flag with an environment variable, such as DEMSCTL_LOG_DIR for --log-dir. Four flags
+also have shorter variables: DEMS_ENDPOINTS or DEMS_ENDPOINT for --endpoint, DEMS_USER for --user,
+DEMS_CA_FILE for --ca-file, and DEMS_LOG_DIR for --log-dir. A flag overrides a DEMSCTL_ variable,
+which in turn overrides a DEMS_ variable.
 
-If you name no endpoint, missing variables come from the file in DEMS_CONFIG. Its default is
-/etc/dems/demsctl.conf, which demsd setup writes for root. DEMS_SOCKET in that file names the front
-end's Unix socket. demsctl tries the socket first, since it needs neither DNS nor a certificate.
+If you do not specify an endpoint, any unset variables are read from the file that DEMS_CONFIG
+points to. The default is /etc/dems/demsctl.conf, which demsd setup creates for root. If that file
+sets DEMS_SOCKET, demsctl tries that Unix socket first, because it works without DNS or a
+certificate.
 
-An endpoint without a scheme is reached by http on loopback, else by https.
+If an endpoint has no scheme, demsctl uses http for loopback addresses and https for all others.
 
-EVENT is a type and an ID, as in seminar/TORM100519 or play/TOR:hamlet-0115, or in two words in either
-order. A user ID is a city, a letter for the role, and four digits or a colon and a name: TORC2345 and
-TORC:48213 are customers, TORM2345 is a manager, TORD:gate-1 a door, and TORS:webshop a shop, which acts
-for any --customer. Letter case counts after the colon. IDs with a colon are called own IDs, and the
-others short IDs.
+Where a command takes an EVENT, pass the event's type and ID, such as seminar/TORM100519 or
+play/TOR:hamlet-0115. You can also pass the type and ID as two arguments, in either order.
 
-Exit status: 0 done
-             1 the cluster refused it, or a drill did not pass
-             2 wrong usage, or a file, the user log or the output cannot be read or written
-             3 the cluster is unavailable or too busy, and nothing was applied; or its nodes disagree
-             4 the outcome is unknown: it may have been applied`,
+A user ID consists of a three-letter city prefix, a letter for the role, and then either four digits
+or a colon and a name. For example, TORC2345 and TORC:48213 are customers, TORM2345 is a manager,
+and TORD:gate-1 is a door scanner. TORS:webshop is an online shop, which can act for any customer by
+passing --customer.
+
+Event and user IDs that contain a colon are called custom IDs, and the part after the colon is
+case-sensitive. All others are called short IDs.
+
+Exit status: 0 success
+             1 the cluster rejected the request, or a drill failed
+             2 invalid usage, or a file, the user log or the output could not be read or written
+             3 the cluster is unavailable or too busy (nothing was changed), or its nodes disagree
+             4 the outcome is unknown: the request may or may not have been applied`,
 		Example: `  demsctl --user TORM2345 event add TORM100519 seminar --capacity 3
   demsctl --user MTLC0001 book TORM100519 seminar
   demsctl --user MTLC0001 schedule -o json
@@ -99,17 +108,19 @@ Exit status: 0 done
 		},
 	}
 	flags := root.PersistentFlags()
-	flags.StringVar(&p.User, "user", "", "the user who asks, for example TORM2345 or TORC:48213 (default: the token's)")
+	flags.StringVar(&p.User, "user", "",
+		"user to act as, such as TORM2345 or TORC:48213 (default: the user in the token)")
 	flags.StringSliceVar(&p.Endpoints, "endpoint", []string{"http://127.0.0.1:8080"},
-		"URL of a front end; with several, separated by commas, the next is asked if one fails")
+		"URL of a front end; if you list several, separated by commas, the next is tried when one fails")
 	flags.StringVar(&p.CAFile, "ca-file", "",
-		"PEM file with the authorities that https front ends are checked against (default: the system's)")
-	flags.DurationVar(&p.Timeout, "timeout", 10*time.Second, "how long an operation may take with all its retries")
+		"PEM file with the CA certificates for verifying HTTPS front ends (default: the system's CA certificates)")
+	flags.DurationVar(&p.Timeout, "timeout", 10*time.Second, "time limit for an operation, including all retries")
 	flags.BoolVar(&p.Wait, "wait", false, "keep trying until --timeout if no front end accepts the connection")
 	flags.StringVar(&p.LogDir, "log-dir", "",
-		"folder of the user logs, or none (default $XDG_STATE_HOME/dems/logs, else ~/.local/state/dems/logs)")
+		"directory for the per-user operation logs, or none to disable them (default $XDG_STATE_HOME/dems/logs, "+
+			"or ~/.local/state/dems/logs)")
 	flags.StringVarP(&p.Output, "output", "o", "table",
-		"table for people, or json for programs: the front end's answer as it came")
+		"output format: table, or json for the front end's unmodified response")
 	root.AddCommand(operations(p)...)
 	root.AddCommand(registryCommand(p), clusterCommand(p), incidentsCommand(p), logCommand(p), snapshotCommand(p),
 		faultCommand(p), shellCommand(p), tokenCommand(p), revokeCommand(p),

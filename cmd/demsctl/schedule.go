@@ -19,15 +19,17 @@ import (
 )
 
 func scheduleCommand(p *cli.Program) *cobra.Command {
-	command := operation(p, dems.GetBookingSchedule, "schedule", "List a customer's bookings, holds and waits", `
+	command := operation(p, dems.GetBookingSchedule, "schedule", "List a customer's bookings, holds and "+
+		"waiting-list entries", `
   demsctl --user MTLC0001 schedule
   demsctl --user TORM2345 schedule --customer MTLC0001
   demsctl --user MTLC0001 schedule --tickets
   demsctl --user MTLC0001 schedule --limit 20
   demsctl --user MTLC0001 schedule --ics`, func(*dems.Command, []string) error { return nil })
-	ics := command.Flags().Bool("ics", false, "write the bookings as iCalendar, for calendar programs")
-	limit := command.Flags().Int("limit", 0, "show a page with at most so many `events`, up to 1000")
-	after := command.Flags().String("after", "", "show the page after this `cursor`, which the page before has printed")
+	ics := command.Flags().Bool("ics", false, "print the bookings in iCalendar format, for calendar applications")
+	limit := command.Flags().Int("limit", 0, "show one page with at most this many `events`, up to 1000")
+	after := command.Flags().String("after", "",
+		"show the next page, using the `cursor` printed with the previous page")
 	addTicketsFlag(p, command)
 
 	table := command.RunE

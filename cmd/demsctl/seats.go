@@ -27,19 +27,20 @@ func seatsOperation(p *cli.Program, op dems.Op, use, short, example string,
 		return read(c, arguments)
 	})
 
-	command.Flags().String("category", "", "the `category` of the seats, if the event has categories")
+	command.Flags().String("category", "", "seat `category`, if the event has categories")
 	if op.Parameters().Has(dems.ParamSeats) {
-		command.Flags().String("seats", "", "how many `seats`, from 1 to 100 (default 1)")
+		command.Flags().String("seats", "", "number of `seats`, from 1 to 100 (default 1)")
 	}
 	if op.Parameters().Has(dems.ParamPlaces) {
-		command.Flags().Var(new(joinedFlag), "places", "the `places` to take, as in Stalls/A/7,Stalls/A/5 (default: the best)")
+		command.Flags().Var(new(joinedFlag), "places",
+			"seat `numbers`, such as Stalls/A/7,Stalls/A/5 (default: the best available seats)")
 	}
 	addApart(command.Flags())
 	return command
 }
 
 func addApart(flags *pflag.FlagSet) {
-	flags.Bool("apart", false, "accept places that are not side by side, if no others are free")
+	flags.Bool("apart", false, "accept seats that are not next to each other if no adjacent seats are available")
 }
 
 // readParty parses --seats, --category, --places and --apart. A flag that is absent leaves its field zero.

@@ -20,16 +20,17 @@ const noLimit = "none"
 func settingsCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "settings",
-		Short: "Show the settings; operators change them",
-		Long: `Show the settings of the cluster or, with flags, change them. Changes are for operators, and keep the
-settings that they do not name.
+		Short: "Show or change the cluster's settings",
+		Long: `Show the cluster's settings, or change them by passing flags. Only operators can change settings.
+Any setting that you omit keeps its value.
 
-A customer may have seats in only so many events outside the home city in one calendar month: that is
-the monthly limit. It is checked when a seat is taken, so a lower limit takes no seat away.
+The monthly limit is the number of events outside their home city for which a customer can have
+seats in one calendar month. It is checked only when a customer takes a seat, so lowering it does
+not affect existing seats.
 
-An event is over from 12:00 UTC on the day after its last date. With --close-when-over, only managers can
-then sell its seats, and its waiting list gets none. Turning the setting off gives free seats to those
-waiting lists at once, also for past events.`,
+An event counts as over from 12:00 UTC on the day after its last date. With --close-when-over, only
+managers can sell seats for such an event, and seats are no longer given to its waiting list. If you
+turn this setting off, available seats immediately go to those waiting lists, even for past events.`,
 		Example: `  demsctl settings
   demsctl settings --monthly-limit 5
   demsctl settings --monthly-limit none
@@ -37,8 +38,8 @@ waiting lists at once, also for past events.`,
   demsctl settings --close-when-over=false`,
 	}
 	flags := command.Flags()
-	flags.String("monthly-limit", "", "set the monthly limit to a `number` from 0 to 1000, or to none")
-	closes := flags.Bool("close-when-over", false, "end the sales of events that are over")
+	flags.String("monthly-limit", "", "set the monthly limit to a `number` from 0 to 1000, or to none for no limit")
+	closes := flags.Bool("close-when-over", false, "stop sales for events that are over")
 
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
 		var settings dems.Settings

@@ -23,15 +23,17 @@ const maxLineBytes = 64 << 10
 func shellCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "shell",
-		Short: "Do operations at a prompt, as one user",
-		Long: `Read operations from standard input, a line each, and do them as one user: event, book, booking,
-schedule, cancel, swap, hold, release, waitlist, order, ticket, check-in and type, written as on the
-command line.
-Words may be quoted; # begins a comment. Errors do not end it; exit, quit and the end of the input do.
+		Short: "Start an interactive shell",
+		Long: `Start an interactive shell that runs commands as one user. Enter one command per line, just as you
+would on the command line but without "demsctl". The available commands are event, book, booking,
+schedule, cancel, swap, hold, release, waitlist, order, ticket, check-in and type. You can put
+arguments in quotes, and # starts a comment.
 
-Where the input is a terminal there is a prompt with history (arrow keys) and completion (tab), and
-the exit status is 0. Otherwise errors name their line, and the exit status is that of the first
-line that failed.`,
+The shell keeps running after an error. To leave it, enter exit or quit, or end the input.
+
+In a terminal, the shell has a prompt, command history (arrow keys) and tab completion, and its exit
+status is 0. If you pipe commands in instead, each error includes its line number, and the first
+line that fails determines the exit status.`,
 		Example: `  demsctl --user MTLC0001 shell
   echo event list | demsctl --user MTLC0001 shell`,
 		RunE: func(command *cobra.Command, _ []string) error {
@@ -153,11 +155,11 @@ func (s *shell) do(ctx context.Context, words []string, stdout, stderr io.Writer
 	line.Stdout, line.Stderr = stdout, stderr
 	root := &cobra.Command{
 		Use:               "demsctl",
-		Short:             "Operations as one user; exit ends",
+		Short:             "Run commands as one user; enter exit to leave",
 		PersistentPreRunE: func(command *cobra.Command, _ []string) error { return readFlags(&line, command) },
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 	}
-	root.PersistentFlags().StringVarP(&line.Output, "output", "o", s.Output, "table or json")
+	root.PersistentFlags().StringVarP(&line.Output, "output", "o", s.Output, "output format: table or json")
 	root.AddCommand(operations(&line)...)
 	commandline.Finish(root, "")
 	return execute(&line, ctx, root, words)

@@ -47,7 +47,7 @@ func connectForBackup(p *cli.Program, command *cobra.Command) (*client.Client, e
 func snapshotCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "snapshot",
-		Short: "Save a backup, or check one",
+		Short: "Save, verify and prune backups",
 		Example: `  demsctl snapshot save tonight.backup
   demsctl snapshot verify tonight.backup`,
 	}
@@ -58,23 +58,27 @@ func snapshotCommand(p *cli.Program) *cobra.Command {
 func snapshotSaveCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "save FILE",
-		Short: "Save a backup whose digest a majority of the nodes confirms",
-		Long: `Save a backup: events, bookings, holds, waiting lists, idempotency keys, incidents and the
-history, as of one moment, with everything that was acknowledged before. The cluster goes on
-meanwhile. FILE appears when the backup is complete, has the digest that a majority of the nodes has
-confirmed, and is on the disk; if anything fails before, or it is interrupted, nothing is left.
-demsd restore makes a new cluster from it. It gives up if no data arrives for --timeout (default here 1m).
+		Short: "Save a backup, verified by a majority of the nodes",
+		Long: `Save a backup of the cluster while it keeps running. The backup contains the events, bookings,
+holds, waiting lists, idempotency keys, incidents and history at a single point in time, including
+every operation acknowledged before then. To create a new cluster from it, use demsd restore.
 
-History that no node can supply is left out, with a warning on standard error. A backup that is
-newer than this demsctl is kept if its checksum is right, with a warning, too. It also warns if a node
-reports broken_state, because a node before version 0.7.0 may then send a backup that cannot be restored.`,
+FILE appears only after the backup is complete, matches the digest confirmed by a majority of the
+nodes, and has been written to disk. If the command fails or is interrupted, it leaves no file
+behind. It gives up if no data arrives within --timeout, which defaults to 1m for this command.
+
+The command saves the backup but prints a warning on standard error in these cases:
+  - No node can supply part of the history, so that part is missing from the backup.
+  - The backup comes from a newer version of DEMS than this demsctl, so only its checksum is checked.
+  - A node reports broken_state. In that case, a node older than version 0.7.0 may send a backup
+    that cannot be restored.`,
 		Example: `  demsctl snapshot save tonight.backup
   demsctl snapshot save --no-history small.backup
   demsctl snapshot save --force latest.backup -o json`,
 	}
-	force := command.Flags().Bool("force", false, "replace FILE if it is there, once the new backup is whole")
+	force := command.Flags().Bool("force", false, "overwrite FILE if it exists, once the new backup is complete")
 	noHistory := command.Flags().Bool("no-history", false,
-		"leave out the history, except for its newest records")
+		"omit the history, except for its newest records")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		api, err := connectForBackup(p, command)
 		if err != nil {
@@ -133,12 +137,14 @@ func warnOfBrokenState(ctx context.Context, p *cli.Program, api *client.Client, 
 func snapshotVerifyCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify FILE",
-		Short: "Check a backup, without a cluster",
-		Long: `Check a whole backup: every checksum, the digest of its records, and that its history belongs to its
-state. It says which history the backup lacks. It asks no front end: saving the backup made sure that a majority of the
-nodes had that state. It exits with status 2 if the file is damaged or is not a backup.
+		Short: "Verify a backup file, without contacting a cluster",
+		Long: `Verify a backup file. The command checks every checksum, the digest of the records, and that the
+history matches the data. It also reports any history that is missing from the backup. If the file
+is damaged or is not a backup, the exit status is 2.
 
-The check needs as much memory as a node. If there is not enough, the command fails and says what to stop.`,
+No cluster is needed, because a majority of the nodes already confirmed the data when the backup was
+saved. Verifying takes as much memory as running a node. If there is not enough, the command fails
+and tells you what to stop.`,
 		Example: `  demsctl snapshot verify tonight.backup
   demsctl snapshot verify tonight.backup -o json`,
 		RunE: func(command *cobra.Command, arguments []string) error {

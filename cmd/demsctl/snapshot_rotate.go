@@ -18,33 +18,39 @@ import (
 func snapshotRotateCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "rotate FOLDER",
-		Short: "Save a backup into a folder, and thin out the older ones",
-		Long: `Save and check a backup as save does, and name it by the time in UTC and the cluster's ID.
-The timer dems-backup of the Debian package runs this every hour.
+		Short: "Save a backup in a directory, and prune the older ones",
+		Long: `Save and verify a backup as "snapshot save" does, then prune the older backups in the directory
+FOLDER. The file is named after the UTC time and the cluster ID. The Debian package's dems-backup
+timer runs this command every hour.
 
-Of this cluster's backups in FOLDER, it keeps the newest 48, one a day for 30 days, and one a month
-for 12 months, including the current one. Days and months without a backup are not counted.
-It never deletes other files, and deletes nothing if the cluster is at level 1 or does not tell its ID.
+The command keeps this cluster's newest 48 backups, one per day for 30 days, and one per month for
+12 months, including the current month. Days and months without a backup do not count towards these
+limits. It never deletes other files. If the cluster is at feature level 1 or does not report its
+ID, nothing is deleted.
 
-A backup is sound unless it lacks history, may have a broken state, or comes from a newer version of
-DEMS than this demsctl. An unsound backup is saved and copied, but never displaces a sound one. The
-command then fails, or only warns if the cause is the newer version. Hidden files in FOLDER note which
-backups are sound; a backup without such a note is checked once.
+A backup is considered unreliable if it lacks history, may contain corrupt data, or comes from a
+newer version of DEMS than this demsctl. Such a backup is still saved and copied, but a reliable
+backup is never deleted in its favour. The command then fails, unless the only cause is the newer
+version, in which case it prints a warning. Hidden files in FOLDER record which backups are
+reliable, and a backup without such a record is verified once.
 
-The command also leaves room for a node on the same disk, before and after saving, even if saving fails.
-For that it deletes hourly backups first, then daily and then monthly ones, but only if that makes
-enough room. It always keeps the newest sound backup, and one for today and each of the seven days before.
-If the new backup does not fit, the command measures it by downloading it without storing it. Then it
-makes room, and tries once more. If deleting a backup frees no space, as on a file system with
-snapshots, it deletes no more for room during the next 24 hours.`,
+The command also keeps enough disk space free for a node that shares the disk. It checks before and
+after saving, even if saving fails. To free space, it deletes hourly backups first, then daily ones,
+then monthly ones, but only if this would free enough. It always keeps the newest reliable backup,
+and one backup for today and for each of the previous seven days.
+
+If the new backup does not fit, the command downloads it without storing it to measure its size,
+frees that much space, and tries once more. If deleting a backup frees no space, as can happen on a
+file system with snapshots, the command stops deleting backups to free space for 24 hours.`,
 		Example: `  demsctl snapshot rotate backups
   demsctl snapshot rotate backups --copy 'cp "$1" newest.backup'`,
 	}
 	script := command.Flags().String("copy", "",
-		"a shell `command` that copies the new backup off this machine, such as rsync; $1 is its path")
+		"shell `command` that copies the new backup to another machine, for example with rsync; $1 is the backup's path")
 	commandline.KeepQuotes(command.Flag("copy"))
 	stamp := command.Flags().String("stamp", "",
-		"the `file` that a front end on this machine has as --backup-stamp; its status then shows a lack of room")
+		"the --backup-stamp `file` of the front end on this machine, so that the cluster status can report a lack "+
+			"of disk space")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		api, err := connectForBackup(p, command)
@@ -101,14 +107,17 @@ func copyBackup(ctx context.Context, p *cli.Program, script, path string) error 
 func snapshotThinCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "thin FOLDER",
-		Short: "Thin out copies of backups, without a cluster",
-		Long: `Thin out the copies that rotate has made, on the machine that keeps them. It keeps the newest 48,
-one a day for 30 days, and one a month for 12 months. It asks no front end, and needs no token.
+		Short: "Prune copies of backups, without contacting a cluster",
+		Long: `Prune the backup copies created by "snapshot rotate". Run this command on the machine that stores
+the copies. It keeps the newest 48, one per day for 30 days, and one per month for 12 months. It
+does not contact a front end, and needs no token.
 
-A restore gives the cluster a new ID. The command deletes only backups with the same ID as the newest
-one, so those from before a restore stay. It first checks each backup with that ID. One that is damaged
-or lacks history gets a warning, and never displaces an intact one. If all of them are damaged, the
-command deletes nothing and fails.`,
+The command deletes only backups that have the same cluster ID as the newest one. Restoring a
+cluster changes its ID, so backups from before a restore are kept.
+
+Every backup with that ID is verified first. If one is damaged or lacks history, the command prints
+a warning, and never deletes an intact backup in its favour. If all of them are damaged, the command
+fails without deleting anything.`,
 		Example: `  demsctl snapshot thin backups`,
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			warn := func(err error) { fmt.Fprintf(p.Stderr, "demsctl: warning: %v\n", err) }

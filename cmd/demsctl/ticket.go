@@ -17,21 +17,24 @@ import (
 )
 
 func ticketCommand(p *cli.Program) *cobra.Command {
-	cancel := operation(p, dems.CancelTicket, "cancel TICKET", "Cancel one booked seat", `
+	cancel := operation(p, dems.CancelTicket, "cancel TICKET", "Cancel a single ticket", `
   demsctl --user TORM2345 ticket cancel 2`, readTicket)
-	cancel.Long = `Cancel a ticket by its number. "order show", "booking" and "event bookings --tickets" print the numbers.
-The customer's other seats stay. Only a manager of the event's city cancels a ticket that has been used.`
+	cancel.Long = `Cancel a single ticket, leaving the customer's other seats booked. TICKET is the ticket number,
+which you can find with "order show", "booking" or "event bookings --tickets". Once a ticket has
+been used, only a manager in the event's city can cancel it.`
 
-	show := operation(p, dems.GetTicket, "show TICKET", "Show the ticket with a number, and its code", `
+	show := operation(p, dems.GetTicket, "show TICKET", "Show a ticket and its code, given the ticket number", `
   demsctl --user TORC:48213 ticket show 2`, readTicket)
 
-	replace := operation(p, dems.ReplaceTicket, "replace TICKET", "Give a seat a new number and code", `
+	replace := operation(p, dems.ReplaceTicket, "replace TICKET", "Replace a ticket with one that has a new "+
+		"number and code", `
   demsctl --user TORC:48213 ticket replace 2`, readTicket)
-	replace.Long = `Give a seat a new number and code, as when its code has leaked. The old code is void from then on.
-The seat stays with its customer and order. A ticket that has been used cannot be replaced.`
+	replace.Long = `Replace a ticket with one that has a new number and code, for example if the code has leaked. The
+old code stops working immediately. The seat still belongs to the same customer and order. You
+cannot replace a ticket that has been used.`
 
 	command := &cobra.Command{
-		Use: "ticket", Short: "Show, reseat, replace, transfer and cancel single tickets", Example: show.Example,
+		Use: "ticket", Short: "Show, change, transfer and cancel individual tickets", Example: show.Example,
 	}
 	command.AddCommand(show, ticketSetTypeCommand(p), ticketReseatCommand(p), replace, ticketTransferCommand(p), cancel, ticketQRCommand(p))
 	return command
@@ -40,7 +43,7 @@ The seat stays with its customer and order. A ticket that has been used cannot b
 func ticketReseatCommand(p *cli.Program) *cobra.Command {
 	var exchange bool
 	var place string
-	command := operation(p, dems.ReseatTicket, "reseat TICKET [PLACE]", "Give a ticket another place", `
+	command := operation(p, dems.ReseatTicket, "reseat TICKET [PLACE]", "Move a ticket to another numbered seat", `
   demsctl --user TORM2345 ticket reseat 4 Stalls/B/4
   demsctl --user TORM2345 ticket reseat 4 Stalls/A/1 --exchange`,
 		func(c *dems.Command, arguments []string) error {
@@ -51,18 +54,21 @@ func ticketReseatCommand(p *cli.Program) *cobra.Command {
 			c.Place, c.Exchange = string(places), exchange
 			return readTicket(c, arguments)
 		})
-	command.Long = `Give a ticket another place of its category. Its number, its code and its check-in stay, but
-its paper shows the former place. Shops and managers may do this. So may the ticket's customer,
-unless the event is marked as paid.`
+	command.Long = `Move a ticket to another numbered seat in the same category. PLACE is the new seat number. The
+ticket keeps its number, code and check-in, but a printed copy will still show the old seat.
 
-	command.Flags().StringVar(&place, "place", "", "the new `place`, instead of the argument PLACE")
-	command.Flags().BoolVar(&exchange, "exchange", false, "swap places with the ticket that has PLACE; for managers")
+Shops and managers can use this command. Customers can also move their own tickets, unless the event
+is marked as paid.`
+
+	command.Flags().StringVar(&place, "place", "", "new seat `number`, as an alternative to the PLACE argument")
+	command.Flags().BoolVar(&exchange, "exchange", false,
+		"swap seats with the ticket that currently has the seat PLACE (managers only)")
 	return command
 }
 
 func ticketTransferCommand(p *cli.Program) *cobra.Command {
 	var command *cobra.Command
-	command = operation(p, dems.ReplaceTicket, "transfer TICKET [CUSTOMER]", "Pass a ticket to another customer", `
+	command = operation(p, dems.ReplaceTicket, "transfer TICKET [CUSTOMER]", "Transfer a ticket to another customer", `
   demsctl --user TORM2345 ticket transfer 2 TORC:50007
   demsctl --user TORS:webshop ticket transfer 2 --customer TORC:50007 --order gift-12`,
 		func(c *dems.Command, arguments []string) error {
@@ -71,12 +77,16 @@ func ticketTransferCommand(p *cli.Program) *cobra.Command {
 			}
 			return readReceiver(c, arguments[1:], command)
 		})
-	command.Long = `Pass a ticket to another customer, as a shop or a manager. The seat gets a new number and code, and
-the old code is void. The seat is never free in between, so no waiting list gets it. The receiver's limits
-apply, and the sales window does not.`
+	command.Long = `Transfer a ticket to another customer. Only shops and managers can do this. The ticket gets a new
+number and code, and the old code stops working. The seat goes directly to the recipient, so it is
+never offered to the waiting list.
 
-	command.Flags().String("customer", "", "the receiver, instead of the argument CUSTOMER")
-	command.Flags().String("order", "", "the receiver's booked `order` to join or to begin (default: ticket-NUMBER)")
+The recipient's booking limits apply, but you can transfer a ticket even outside the event's sales
+window.`
+
+	command.Flags().String("customer", "", "the recipient, as an alternative to the CUSTOMER argument")
+	command.Flags().String("order", "",
+		"add the ticket to this booked `order` of the recipient, creating it if necessary (default: ticket-NUMBER)")
 	return command
 }
 
@@ -137,7 +147,7 @@ func parseTicket(text string) (uint64, error) {
 // addTicketsFlag gives a command the flag --tickets.
 func addTicketsFlag(p *cli.Program, command *cobra.Command) {
 	command.Flags().BoolVar(&p.AllTickets, "tickets", false,
-		"always show the tickets; by default, a list of nothing but plain single seats leaves them out")
+		"always show the tickets; by default, they are omitted if the list contains only ordinary single-seat bookings")
 }
 
 // ticketCells returns a ticket as cells of a table. It has a cell for the code only if there is one.

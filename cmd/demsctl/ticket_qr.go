@@ -20,10 +20,12 @@ const qrScale = 12
 func ticketQRCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "qr CODE FILE",
-		Short: "Save the QR code of a ticket as a PNG file",
-		Long: `Save the QR code of a ticket as a PNG file, black on white and with its margin. CODE is as order show
-and booking print it. The file must not exist, and only you can read it, because it lets its holder in.
-The command does not check that the ticket exists.`,
+		Short: "Save a ticket's QR code as a PNG file",
+		Long: `Save a ticket's QR code as a PNG file, in black on white with a margin. CODE is the ticket code
+shown by "order show" or "booking". The command does not check that the ticket exists.
+
+FILE must not exist yet. It is created so that only you can read it, because anyone who has the QR
+code can use the ticket.`,
 		Example: "  demsctl --user TORC:48213 ticket qr K7QF2M4XWJ5TZB3HNC6RDYVPGA ticket.png",
 		Args: func(command *cobra.Command, arguments []string) error {
 			if len(arguments) != 2 { // the usual error would repeat a code

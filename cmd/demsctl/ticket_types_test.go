@@ -60,7 +60,7 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 	if code == nil {
 		t.Fatalf("the child has no ticket in\n%s", booked)
 	}
-	b.says(cli.ExitDone, "order put --help", "", "name the types that stay: --ticket-types Adult,Child")
+	b.says(cli.ExitDone, "order put --help", "", "list the types that you want to keep: --ticket-types Adult,Child")
 	b.says(cli.ExitDone, put+"=2 --ticket-types Adult,Child", "", code[0])
 
 	door := b.as("TORD:gate")

@@ -22,12 +22,14 @@ func tokenCommand(p *cli.Program) *cobra.Command {
 	var lifetime time.Duration
 	command := &cobra.Command{
 		Use:   "token",
-		Short: "Print a token for --user, an operator or a monitor, for other programs",
-		Long: `Sign a token with the key in DEMS_KEY and print it. It is valid for an hour. Without --user it
-names an operator with your name. A token for --monitor is valid for 90 days.
+		Short: "Create a token or sign-in link for a user, an operator or a monitor",
+		Long: `Create a token, sign it with the key that DEMS_KEY points to, and print it. The token is for the
+user specified by --user. If you omit --user, it is an operator token with your login name. By
+default, a token is valid for one hour, or for 90 days if you pass --monitor.
 
---link prints an address that signs --user in to the console of the first --endpoint, and --qr also
-draws it for a phone's camera. A link is valid for 12 hours, and is as secret as its token.`,
+With --link, the command prints a link that signs the user in to the web console at the first
+--endpoint. With --qr, it also shows the link as a QR code that you can scan with a phone. A sign-in
+link is valid for 12 hours by default. It contains a token, so keep it secret.`,
 		Example: `  export DEMS_KEY=dems-pki/tokens.key
   curl -H @<(echo "Authorization: Bearer $(demsctl token --user OTWC0007)") http://127.0.0.1:8080/v1/identity
   demsctl token --endpoint https://tickets.example.org --user TORD:gate-1 --qr --for 3d
@@ -70,10 +72,12 @@ draws it for a phone's camera. A link is valid for 12 hours, and is as secret as
 			return err
 		},
 	}
-	command.Flags().BoolVar(&link, "link", false, "print a link that signs in to the console")
-	command.Flags().BoolVar(&draws, "qr", false, "print that link, and draw it as a QR code")
-	command.Flags().DurationVar(&lifetime, "for", 0, "how long the token of --user or --monitor is valid, as in 8h or 3d; at most 90d")
-	command.Flags().StringVar(&monitor, "monitor", "", "the name of a program that may read only metrics and the status")
+	command.Flags().BoolVar(&link, "link", false, "print a sign-in link for the web console")
+	command.Flags().BoolVar(&draws, "qr", false, "print the sign-in link, and show it as a QR code")
+	command.Flags().DurationVar(&lifetime, "for", 0,
+		"how long a --user or --monitor token is valid, such as 8h or 3d; at most 90d")
+	command.Flags().StringVar(&monitor, "monitor", "",
+		"create a token for the monitoring tool with this name, which can read only metrics and the cluster status")
 	return command
 }
 
@@ -94,10 +98,12 @@ func revokeCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke SUBJECT",
 		Short: "Revoke all tokens or certificates issued so far to a user or a server",
-		Long: `Declare void every token of a user, operator, auditor or monitor, or every certificate of a front end or
-a node, that was issued before now. New ones work at once; those of an identity provider after one
-minute, because its clock may be ahead. Letter case does not matter, except after the colon
-of a user ID.`,
+		Long: `Revoke every token issued so far to a user, operator, auditor or monitor, or every certificate
+issued so far to a front end or node. SUBJECT is not case-sensitive, except for the part of a user
+ID after the colon.
+
+New tokens and certificates work immediately. The exception is tokens from an identity provider,
+which are accepted again after one minute because the provider's clock may be ahead.`,
 		Example: `  demsctl revoke MTLC0001
   demsctl revoke TORC:48213
   demsctl revoke operator/alice
@@ -120,7 +126,7 @@ of a user ID.`,
 func revocationsCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:     "revocations",
-		Short:   "List the revocations of tokens and certificates",
+		Short:   "List token and certificate revocations",
 		Example: "  demsctl revocations",
 		RunE: cli.Show(p, (*client.Client).Revocations, func(page io.Writer, list *client.RevocationList) {
 			fmt.Fprintln(page, "SUBJECT\tISSUED BEFORE\tBY")

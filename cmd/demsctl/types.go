@@ -17,7 +17,7 @@ import (
 
 func typeCommand(p *cli.Program) *cobra.Command {
 	var label string
-	add := operation(p, dems.AddType, "add NAME", "Add a type of events, or give it another label", `
+	add := operation(p, dems.AddType, "add NAME", "Add an event type, or change its label", `
   demsctl --user TORM2345 type add play
   demsctl --user TORM2345 type add kids --label "Children's theatre"`,
 		func(c *dems.Command, arguments []string) (err error) {
@@ -25,18 +25,20 @@ func typeCommand(p *cli.Program) *cobra.Command {
 			c.Label = label
 			return err
 		})
-	add.Long = `Add a type of events to all cities, or give one another label. It is for managers. NAME has 2 to 32
-letters and digits; capitals, spaces, hyphens and underscores do not count. Write it in the singular:
-commands then take the plural, too. A type cannot be removed or renamed.`
-	add.Flags().StringVar(&label, "label", "", "the `text` that people see for it (default: the one that it has)")
+	add.Long = `Add an event type for all cities, or change the label of an existing type. Only managers can do
+this. A type cannot be removed or renamed.
+
+NAME must have 2 to 32 letters and digits. It is not case-sensitive, and spaces, hyphens and
+underscores are ignored. Use the singular, because commands then accept the plural as well.`
+	add.Flags().StringVar(&label, "label", "", "display name of the type, as `text` (default: keep the current label)")
 	commandline.KeepQuotes(add.Flags().Lookup("label"))
 
 	list := &cobra.Command{
-		Use: "list", Short: "List the types", Example: "  demsctl type list",
+		Use: "list", Short: "List event types", Example: "  demsctl type list",
 		RunE: func(command *cobra.Command, _ []string) error { return listTypes(p, command) },
 	}
 
-	command := &cobra.Command{Use: "type", Short: "List the types of events; managers add them", Example: list.Example}
+	command := &cobra.Command{Use: "type", Short: "List and add event types", Example: list.Example}
 	command.AddCommand(add, list)
 	return command
 }

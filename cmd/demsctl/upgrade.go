@@ -20,24 +20,27 @@ import (
 
 // upgradeCaveats returns what an operator has to know of a raise to a level.
 func upgradeCaveats(level cluster.Level) string {
-	caveats := fmt.Sprintf(`This is one way: at level %d, servers before version 0.%[1]d.0 cannot run in the cluster.
+	caveats := fmt.Sprintf(`The upgrade cannot be undone: at level %d, every server needs version 0.%[1]d.0 or later.
 REST clients keep working, with these exceptions:
-  - an old demsctl snapshot save cannot verify a level-%[1]d backup, and may save none
-  - old Go clients show new error codes as internal`, level)
+  - an older demsctl snapshot save cannot verify a level-%[1]d backup, and may fail to save one
+  - older Go clients report new error codes as "internal"`, level)
 
 	if feature.Has(level, feature.Catalogue) {
 		caveats += `
-  - Go clients and demsctl before 0.3.0 miss own IDs and types in lists and exports, and their relays stop at them`
+  - Go clients and demsctl older than 0.3.0 omit custom IDs and added event types from lists and
+    exports, and their webhook relays stop when they reach one`
 	}
 	if feature.Has(level, feature.Seating) {
 		caveats += `
-  - Go clients and demsctl of version 0.3.0 show no places, and get no export with a plan above 64 KiB
-  - from level 4 on, tickets that a removal moves keep their numbers: read the field tickets of a change, and do not count up from ticket`
+  - Go clients and demsctl 0.3.0 show no seat numbers, and cannot export a seating plan over 64 KiB
+  - from level 4, tickets keep their numbers when removing an event moves them: read the "tickets"
+    field of a change instead of counting up from "ticket"`
 	}
 	if feature.Has(level, feature.StatedCapacity) {
 		caveats += `
-  - from level 6 on, a capacity from before the raise no longer follows the categories; event add --capacity auto changes that
-Check the plans that version 0.5.0 has read from pretix's editor: they may be mirrored.`
+  - from level 6, a capacity set before the upgrade is fixed, and no longer changes with the
+    categories; use event add --capacity auto to make it automatic again
+Check any seating plans that version 0.5.0 imported from the pretix editor: they may be mirrored.`
 	}
 	return caveats
 }
@@ -45,17 +48,20 @@ Check the plans that version 0.5.0 has read from pretix's editor: they may be mi
 func clusterUpgradeCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "upgrade --yes",
-		Short: "Raise the cluster's level, once every server runs the new version",
-		Long: `Raise the cluster's level to the highest one, or to that of --to. The level decides which features
-the cluster has. Every node and front end must be running and support the level; a refusal names the
-server that does not. If the cluster has the level already, the command says so, lists the servers that
-still run an older version, and exits with status 0.
+		Short: "Raise the feature level, once every server runs the new version",
+		Long: `Raise the cluster's feature level, which determines the features that are available. The command
+selects the highest level unless you pass --to.
+
+Every node and front end must be running, and must support the new level. If one does not, the error
+message identifies it. If the cluster is already at that level, the command says so, lists any
+servers that still run an older version, and exits with status 0.
 
 ` + upgradeCaveats(cluster.MaxLevel),
 		Example: "  demsctl cluster upgrade --yes\n  demsctl cluster upgrade --yes --to 2",
 	}
-	yes := command.Flags().Bool("yes", false, "confirm that there is no way back")
-	to := command.Flags().Uint8("to", 0, "the level (default: the highest that the front end knows)")
+	yes := command.Flags().Bool("yes", false, "confirm that you understand that the upgrade cannot be undone")
+	to := command.Flags().Uint8("to", 0,
+		"feature level to upgrade to (default: the highest that the front end supports)")
 
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if !*yes {

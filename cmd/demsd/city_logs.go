@@ -19,9 +19,9 @@ type cityLogFlags struct {
 func (f *cityLogFlags) add(command *cobra.Command) {
 	f.maxSize = byteSize(node.DefaultConfig().CityLogBytes)
 	command.Flags().Var(&f.maxSize, "city-log-max-size",
-		"the most disk space for one city's log files; the history still keeps every record")
+		"maximum disk space for each city's log files; the history still keeps every record")
 	command.Flags().BoolVar(&f.off, "no-city-logs", false,
-		"write no files of city logs or reads; demsctl log still shows every write")
+		"do not write city log files or read logs; demsctl log still shows every write operation")
 }
 
 // check refuses flags that contradict the level at which a cluster would be founded.

@@ -58,7 +58,7 @@ func newDevCommand() *cobra.Command {
 	d := &dev{}
 	command := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a whole cluster on this machine",
+		Short: "Run a complete cluster on this machine, for development",
 		Long: `dev runs a complete cluster on this machine, for development and for trying DEMS out. Each node and
 front end is a separate process. dev creates their certificates, prints "ready: URL" once the cluster
 responds, and restarts any process that exits. The data is kept, so the next start with the same

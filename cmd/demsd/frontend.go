@@ -42,69 +42,73 @@ func newFrontEndCommand() *cobra.Command {
 	var flags frontEndFlags
 	command := &cobra.Command{
 		Use:   "frontend",
-		Short: "Run a front end of a cluster",
-		Long: `frontend runs a front end: it serves REST to clients and answers only what a majority
-of the nodes answered. It keeps nothing; run as many as you like. It needs a certificate of the
-cluster and the public keys of tokens, tokens*.pub, in --pki-dir; see demsd pki.
+		Short: "Run a front end, which handles web and API requests",
+		Long: `Run a front end, the service that handles web and API requests. It returns a result only if a
+majority of the nodes agree on it. A front end stores no data, so you can run as many as you like.
+Its --pki-dir must contain a certificate issued by the cluster CA, and the public keys for verifying
+tokens (tokens*.pub). See demsd pki.
 
-Clients send a token; see demsd pki token. Beyond this machine they need TLS as well: give
---acme-domain to get a certificate from Let's Encrypt, --tls-cert and --tls-key for one of your own,
-or --plain-http where a proxy in front has TLS.`,
+Clients authenticate with a token, which you can create with demsd pki token. Clients on other
+machines must also use TLS. Pass --acme-domain to get a certificate from Let's Encrypt, --tls-cert
+and --tls-key to use your own certificate, or --plain-http if a reverse proxy handles TLS.`,
 		Example: `  demsd pki all --nodes n1,n2,n3 --frontends fe1
   demsd frontend --id fe1 --listen 127.0.0.1:8080 --nodes 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003`,
 		RunE: func(command *cobra.Command, _ []string) error { return runFrontEnd(command.Context(), flags) },
 	}
 	set := command.Flags()
-	set.StringVar(&flags.id, "id", "fe1", "the front end's ID; different for every front end of a cluster")
-	set.StringVar(&flags.listen, "listen", defaultListen, "HOST:PORT to serve REST on (TCP)")
+	set.StringVar(&flags.id, "id", "fe1", "the front end's ID, which must be unique in the cluster")
+	set.StringVar(&flags.listen, "listen", defaultListen, "HOST:PORT for the REST API (TCP)")
 	set.StringSliceVar(&flags.nodes, "nodes", nil,
-		"the cluster's nodes as HOST:PORT,…, for first contact; the front end follows later changes (required)")
+		"node addresses for the first connection, as HOST:PORT,…; later changes are picked up automatically (required)")
 	set.StringVar(&flags.membersFile, "members-file", "",
-		"the --members-file of the node on this machine; used to find the other nodes if --nodes names only that one (default: none)")
-	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "the folder with the cluster's certificates and tokens*.pub")
+		"the --members-file of the node on this machine; used to find the other nodes if --nodes lists only that "+
+			"node (default: none)")
+	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "directory with the cluster's certificates and tokens*.pub")
 	flags.addAdmissionFlags(command)
 	set.StringVar(&flags.issuersCAFile, "issuers-ca-file", "",
-		"a PEM file with CA certificates to trust for identity providers, besides the system's")
+		"PEM file with additional CA certificates to trust when connecting to identity providers")
 	set.StringVar(&flags.tlsCert, "tls-cert", "",
-		"the certificate for clients, a PEM file (default: plain HTTP)")
-	set.StringVar(&flags.tlsKey, "tls-key", "", "the key of --tls-cert, a PEM file")
+		"PEM file with the TLS certificate to present to clients (default: plain HTTP)")
+	set.StringVar(&flags.tlsKey, "tls-key", "", "PEM file with the private key for --tls-cert")
 	flags.acme.add(set)
 	set.StringVar(&flags.redirectListen, "redirect-listen", "",
 		"HOST:PORT on which plain HTTP is redirected to HTTPS, usually :80 (default: none)")
 	set.StringVar(&flags.socket, "socket", "",
-		"also serve REST on a Unix socket at this path, with tokens but without TLS (default: none)")
+		"also serve the REST API on a Unix socket at this path, with tokens but without TLS (default: none)")
 	set.BoolVar(&flags.plainHTTP, "plain-http", false,
-		"listen on any address without TLS: behind a proxy that has it, or inside a container")
+		"allow plain HTTP on any address, for use behind a TLS proxy or inside a container")
 	set.StringSliceVar(&flags.proxyProtocol, "proxy-protocol", nil, proxyProtocolHelp)
 	set.StringVar(&flags.url, "url", "",
-		"the URL that clients reach this front end by (default: http:// or https:// and the listening address)")
+		"URL at which clients reach this front end (default: the listening address, with http:// or https://)")
 	set.BoolVar(&flags.noAuthentication, "no-authentication", false,
-		"ask for no tokens: anybody can act as any user and as an operator; on loopback addresses only")
+		"do not require tokens, so anyone can act as any user or as an operator; allowed only on loopback addresses")
 	set.StringVar(&flags.pidDir, "pid-dir", "",
-		"a folder to write the process ID to, as a file named pid (default: none)")
+		"write the process ID to a file named pid in this directory (default: none)")
 	set.StringVar(&flags.backupStamp, "backup-stamp", "",
-		"the file that each hourly backup touches; a failed one touches FILE.failed (default: none)")
+		"file whose timestamp each hourly backup updates; a failed backup updates FILE.failed instead (default: none)")
 	set.BoolVar(&flags.serving.EnableFaults, "enable-faults", false,
-		"for drills: let operators make nodes misbehave through /v1/faults; the nodes need this flag, too")
-	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second, "how long a request may wait for a majority")
+		"let operators inject faults into nodes through /v1/faults, for drills; the nodes also need this flag")
+	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second,
+		"how long a request can wait for a majority of the nodes to respond")
 	return command
 }
 
-const proxyProtocolHelp = "the addresses of load balancers, as CIDR,…; their PROXY header gives the client's address (default: none)"
+const proxyProtocolHelp = "load balancer addresses, as CIDR,…, whose PROXY protocol header is trusted for the " +
+	"client's address (default: none)"
 
 // addAdmissionFlags adds the flags that say whom a front end serves, and what it logs of them. dev has them, too.
 func (f *frontEndFlags) addAdmissionFlags(command *cobra.Command) {
 	set := command.Flags()
 	set.StringVar(&f.issuers, "issuers", "",
-		"a JSON file with the identity providers whose tokens count, too (default: none)")
+		"JSON file listing identity providers whose tokens are also accepted (default: none)")
 	set.StringSliceVar(&f.serving.Origins, "cors-origins", nil,
-		"web pages that may use this front end besides its own, as in https://desk.example.org")
+		"other web origins that are allowed to call this front end, such as https://desk.example.org")
 	set.BoolVar(&f.serving.PublicEvents, "public-events", false,
-		"let anybody browse events and types without a token, at a bounded rate for each address")
+		"let anyone browse events and event types without a token, with a rate limit per address")
 	set.BoolVar(&f.serving.AccessLog, "access-log", false, "log one line for each request")
-	set.StringVar(&f.serving.SiteName, "site-name", "", "the name of the venue, for the console (default: DEMS)")
+	set.StringVar(&f.serving.SiteName, "site-name", "", "name of your venue, shown in the web console (default: DEMS)")
 	set.StringVar(&f.serving.HowToBuy, "how-to-buy", "",
-		"tells guests how to get tickets of paid events: a text, an https:// address, or both (default: none)")
+		"tell visitors how to buy tickets for paid events: text, an https:// URL, or both (default: none)")
 }
 
 // admissionArgs returns those flags as the arguments of another process.

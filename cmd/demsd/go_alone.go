@@ -16,21 +16,25 @@ import (
 	"dems/node"
 )
 
-const othersStoppedUsage = "confirm that all other servers of the cluster are out of DNS and stopped or lost, and stay so until they join again"
+const othersStoppedUsage = "confirm that all other servers in the cluster are stopped or lost, have been removed " +
+	"from DNS, and will stay that way until they rejoin"
 
 func newGoAloneCommand() *cobra.Command {
 	var othersStopped bool
 	command := &cobra.Command{
 		Use:   "go-alone",
-		Short: "Continue with this server alone, when the others are lost",
-		Long: `go-alone is for root on the last server of a cluster. It makes a new cluster of this server
-from its own data, as demsd recover and demsd restore --in-place would. Links and tickets stay valid.
+		Short: "Continue with only this server after losing the others",
+		Long: `Turn the last surviving server of a cluster into a new single-server cluster, using that server's
+own data. Run this command as root. It is equivalent to demsd recover followed by demsd restore
+--in-place. Sign-in links and tickets stay valid. If a majority of the servers is still running, use
+demsctl cluster remove instead.
 
-If there were two servers, it has every acknowledged order. If there were more, the last orders may
-be missing. While a majority runs, use demsctl cluster remove instead.
+If the cluster had two servers, this server has every acknowledged order. If it had more, the most
+recent orders may be missing.
 
-First take the other servers out of DNS. If a majority of them comes back, it sells the same seats
-until you stop it, and the status shows the problem two_clusters.`,
+Before you start, remove the other servers from DNS. If enough of them come back to form a majority,
+the old cluster can sell the same seats as the new one until you stop it. The cluster status then
+reports two_clusters.`,
 		Example: "  demsd go-alone --others-stopped",
 		RunE: func(command *cobra.Command, _ []string) error {
 			ctx, stop := commandline.UntilHangup(command.Context())

@@ -37,13 +37,13 @@ type healthFlags struct {
 func newHealthCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "health",
-		Short: "Check whether the node or front end on this machine is well",
-		Long: `health asks the server that runs on this machine, and ends with status 0 if it is
-well. It takes the flags of that server, or its environment, and serves as the health check of a
-container that has no shell.
+		Short: "Check the health of the node or front end on this machine",
+		Long: `Check the node or front end that runs on this machine, and exit with status 0 if it is healthy. Pass
+the same flags or environment variables that you started it with. You can use this command as the
+health check for a container that has no shell.
 
-With --live after node or frontend, it asks only whether the process answers, whatever the other
-servers do. Use that where a failure leads to a restart.`,
+If you add --live after node or frontend, the command checks only that the process responds,
+regardless of the other servers. Use this when a failed check triggers a restart.`,
 		Example: `  demsd health node --id n1 --listen 127.0.0.1:7001
   demsd health node --id n1 --listen 127.0.0.1:7001 --live
   demsd health frontend --listen 127.0.0.1:8080 --wait 1m`,
@@ -53,13 +53,14 @@ servers do. Use that where a failure leads to a restart.`,
 	var id, pkiDir, dataDir, tlsCert, acmeDomain string
 	node := &cobra.Command{
 		Use:   "node",
-		Short: "Check whether a node answers and has caught up",
-		Long: `This command asks a node at its port, using that node's certificate. The check passes once the node
-answers and has replayed its own log. The node may still be behind the others, or disagree with them:
-see demsctl cluster status.
+		Short: "Check whether a node is responding and has replayed its log",
+		Long: `Connect to a node's port, using that node's own certificate, and check its health. The check passes
+once the node responds and has replayed its own log. The node may still be behind the other nodes or
+disagree with them, which demsctl cluster status would show.
 
-With --live it also passes while the node reads its folder, waits for its peers, catches up or is
-replaced. It fails if the node does not answer, has failed, or is the leader and its disk hangs.`,
+With --live, the check also passes while the node is loading its data directory, waiting for its
+peers, catching up or being replaced. It fails if the node does not respond, has failed, or is the
+leader and has an unresponsive disk.`,
 		Example: "  demsd health node --id n1 --listen 127.0.0.1:7001",
 		PreRunE: required("id", "listen"),
 		RunE: func(command *cobra.Command, _ []string) error {
@@ -79,13 +80,15 @@ replaced. It fails if the node does not answer, has failed, or is the leader and
 	}
 	node.Flags().StringVar(&id, "id", "", "the node's ID (required)")
 	node.Flags().StringVar(&flags.listen, "listen", "", "HOST:PORT that the node listens on (required)")
-	node.Flags().StringVar(&pkiDir, "pki-dir", defaultPKIDir, "the folder with the node's certificate")
-	node.Flags().StringVar(&dataDir, "data-dir", "", "the node's data folder, which shows whether it was removed")
+	node.Flags().StringVar(&pkiDir, "pki-dir", defaultPKIDir, "directory with the node's certificate")
+	node.Flags().StringVar(&dataDir, "data-dir", "",
+		"the node's data directory, used to detect whether the node was removed from the cluster")
 	frontEnd := &cobra.Command{
 		Use:   "frontend",
 		Short: "Check whether a front end is ready",
-		Long: `frontend asks the front end for /readyz. The check passes if a majority of the nodes
-answers the front end and its writes do not keep failing. With --live it asks for /livez, which needs no node.`,
+		Long: `Check a front end by requesting /readyz. The check passes if the front end can reach a majority of
+the nodes and its writes are not failing repeatedly. With --live, the command requests /livez
+instead, which does not depend on any node.`,
 		Example: "  demsd health frontend --listen 127.0.0.1:8080 --wait 1m",
 		RunE: func(command *cobra.Command, _ []string) error {
 			return flags.report(command, func(ctx context.Context, address string) (string, error) {
@@ -104,8 +107,8 @@ answers the front end and its writes do not keep failing. With --live it asks fo
 	frontEnd.Flags().StringVar(&acmeDomain, "acme-domain", "", "the front end's --acme-domain, if it has one")
 	frontEnd.Flags().StringVar(&flags.listen, "listen", defaultListen, "HOST:PORT that the front end listens on")
 	for _, each := range []*cobra.Command{node, frontEnd} {
-		each.Flags().DurationVar(&flags.wait, "wait", 0, "how long to go on asking until it is well")
-		each.Flags().BoolVar(&flags.live, "live", false, "check only that the process answers: a probe of liveness")
+		each.Flags().DurationVar(&flags.wait, "wait", 0, "keep retrying for up to this long until the check passes")
+		each.Flags().BoolVar(&flags.live, "live", false, "check only that the process responds (a liveness probe)")
 		command.AddCommand(each)
 	}
 	return command

@@ -45,13 +45,14 @@ type acmeFlags struct {
 
 func (f *acmeFlags) add(set *pflag.FlagSet) {
 	set.StringVar(&f.Domain, "acme-domain", "",
-		"get and renew a certificate for this domain, or for DOMAIN,DOMAIN,… (default: none)")
-	set.BoolVar(&f.acceptTerms, "acme-accept-terms", false, "accept the terms of service of the certificate authority")
-	set.StringVar(&f.Email, "acme-email", "", "an address for the authority's notices (default: none)")
-	set.StringVar(&f.Directory, "acme-directory", acme.LetsEncrypt, "the URL of the authority")
+		"obtain and renew a TLS certificate for this domain, or for several separated by commas (default: none)")
+	set.BoolVar(&f.acceptTerms, "acme-accept-terms", false, "accept the ACME certificate authority's terms of service")
+	set.StringVar(&f.Email, "acme-email", "",
+		"email address for notices from the ACME certificate authority (default: none)")
+	set.StringVar(&f.Directory, "acme-directory", acme.LetsEncrypt, "directory URL of the ACME certificate authority")
 	set.StringVar(&f.caFile, "acme-ca", "",
-		"a PEM file with the roots to trust for a private --acme-directory (default: the system's)")
-	set.StringVar(&f.Dir, "acme-dir", "dems-acme", "the folder that keeps the account and the certificate")
+		"PEM file with the root certificates to trust for a private --acme-directory (default: the system's)")
+	set.StringVar(&f.Dir, "acme-dir", "dems-acme", "directory for the ACME account and certificate")
 }
 
 func (f *acmeFlags) check() (err error) {

@@ -22,12 +22,16 @@ func newInviteCommand() *cobra.Command {
 	var address string
 	command := &cobra.Command{
 		Use:   "invite",
-		Short: "Write an invitation for a further server",
-		Long: `invite is for root on any server of demsd setup or demsd join. It writes the cluster's keys,
-members and settings to its standard output, for demsd join on a new server. The invitation is as
-secret as the keys and never expires, so send it through a pipe, and keep no copy.
+		Short: "Create an invitation for an additional server",
+		Long: `Create an invitation that lets a new server join the cluster with demsd join. Run this command as
+root on any server that was set up with demsd setup or demsd join.
 
-The first invite restarts the node, so that it listens to other machines. Requests wait meanwhile.`,
+The invitation is written to standard output, and contains the cluster's keys, members and settings.
+It never expires, and must be kept as secret as the keys themselves. Pipe it straight to demsd join,
+and do not keep a copy.
+
+The first time you run this command, it restarts the node so that other machines can connect to it.
+Requests are delayed during the restart.`,
 		Example: "  " + joinLine + "\n  ssh root@first demsd invite --address 10.0.0.1 | ssh root@second demsd join",
 		RunE: func(command *cobra.Command, _ []string) error {
 			if isTerminal(command.OutOrStdout()) {
@@ -45,7 +49,8 @@ The first invite restarts the node, so that it listens to other machines. Reques
 		},
 	}
 	command.Flags().StringVar(&address, "address", "",
-		"HOST or HOST:PORT at which other servers reach this one (UDP; default: as before, or the machine's only address)")
+		"HOST or HOST:PORT at which other servers can reach this one (UDP; default: the previous setting, or the "+
+			"machine's only address)")
 	return command
 }
 
@@ -54,19 +59,24 @@ func newJoinCommand() *cobra.Command {
 	var timeout time.Duration
 	command := &cobra.Command{
 		Use:   "join",
-		Short: "Make this machine a further server of a box office",
-		Long: `join is for root on a server with the Debian package, and reads the output of demsd invite.
-It first checks the version, the clock, the disk, the ports, and UDP in both directions. Then it
-starts a node, a front end and the backups, waits until the node votes, and says what to add to DNS or
-to your load balancer.
-Sales go on meanwhile. Two servers are less safe than one, so go on to the third at once.
+		Short: "Add this machine to an existing cluster as another server",
+		Long: `Add this machine to an existing cluster, using the output of demsd invite. Run this command as root
+on a server that has the Debian package installed.
 
-You can run it again, also after an interruption. It never overwrites data. If it fails before the new
-node votes, it takes that node out of the cluster again, or else the next demsd join does.
+The command first checks the version, the clock, the disk, the ports, and UDP connectivity in both
+directions. It then starts a node, a front end and the backups, and waits until the node is a voting
+member. Finally, it tells you what to add to DNS or to your load balancer. Sales continue
+throughout. A cluster of two servers stops if either one fails, so add the third server straight
+away.
 
-It refuses a clone of a member, and a server that has gone back to a snapshot from before the joins.
-With --set-aside, such a machine joins as a new server. Its former node is removed unless it still
-runs elsewhere.`,
+You can safely run the command again, even after an interruption. It never overwrites data. If it
+fails before the new node is a voting member, it removes that node from the cluster. If it cannot,
+the next demsd join does so.
+
+The command rejects a machine that is a clone of a member, or that was rolled back to a disk
+snapshot taken before the servers joined. Pass --set-aside to add such a machine as a new server.
+Its previous node is then removed from the cluster, unless that node is still running on another
+machine.`,
 		Example: "  " + joinLine + "\n  " + joinLine + " --set-aside",
 		RunE: func(command *cobra.Command, _ []string) error {
 			if isTerminal(command.InOrStdin()) {
@@ -84,11 +94,14 @@ runs elsewhere.`,
 
 	set := command.Flags()
 	set.StringVar(&options.Address, "address", "",
-		"HOST or HOST:PORT at which other servers reach this one (UDP; default: the address that leads to them, port 7000)")
-	set.BoolVar(&options.SetAside, "set-aside", false, "stop this machine's former node and front end, and keep their data and keys under other names")
-	set.DurationVar(&timeout, "timeout", restoreTimeout, "how long the node may take to get the data")
-	set.String("listen", "", "HOST:PORT of HTTPS (default: as on the inviting server)")
-	set.String("redirect-listen", "", "HOST:PORT that redirects to HTTPS (default: as on the inviting server)")
+		"HOST or HOST:PORT at which other servers can reach this one (UDP; default: the local address used to "+
+			"reach them, with port 7000)")
+	set.BoolVar(&options.SetAside, "set-aside", false,
+		"stop this machine's previous node and front end, and rename their data and keys instead of deleting them")
+	set.DurationVar(&timeout, "timeout", restoreTimeout, "how long to wait for the node to receive the cluster's data")
+	set.String("listen", "", "HOST:PORT for HTTPS (default: the same as on the inviting server)")
+	set.String("redirect-listen", "",
+		"HOST:PORT on which HTTP is redirected to HTTPS (default: the same as on the inviting server)")
 	return command
 }
 

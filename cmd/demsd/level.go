@@ -10,8 +10,8 @@ import (
 
 func addLevelFlag(command *cobra.Command, level *int) {
 	command.Flags().IntVar(level, "level", int(cluster.MaxLevel),
-		"the highest level at which a new cluster starts; give 1 if servers of version 0.1.0 will run in it, or 2 for 0.2.0; "+
-			"an existing cluster keeps its level")
+		"highest feature level at which a new cluster starts; pass 1 if it will include servers running version "+
+			"0.1.0, or 2 for version 0.2.0; an existing cluster keeps its level")
 }
 
 func checkLevel(level int) error {

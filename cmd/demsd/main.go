@@ -113,21 +113,22 @@ func newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "demsd",
 		Short: "The DEMS server",
-		Long: `demsd runs DEMS: a store for events and bookings in which every node executes every
-request and clients get only what a majority of the nodes answered.
+		Long: `demsd is the server for DEMS, a fault-tolerant store for events and bookings. A cluster consists of
+nodes, which store the data, and front ends, which handle web and API requests. Every node executes
+every request, and clients receive only results that a majority of the nodes agree on.
 
-Every flag can also be given in the environment: --data-dir as DEMSD_DATA_DIR.`,
-		Example: `  demsd dev                      # a whole cluster on this machine
-  demsd setup --help             # a box office on one server
-  demsd join --help              # a further server for it
-  demsd node --help              # one node of a real cluster
-  demsd frontend --help          # a front end of a real cluster
-  demsd pki --help               # the certificates that both need
-  demsd restore --help           # a new cluster from a backup
-  demsd recover --help           # a backup from the one data folder that is left`,
+You can set any flag with an environment variable, such as DEMSD_DATA_DIR for --data-dir.`,
+		Example: `  demsd dev                      # run a complete cluster on this machine
+  demsd setup --help             # set up DEMS on a single server
+  demsd join --help              # add another server
+  demsd node --help              # run a node of a manually deployed cluster
+  demsd frontend --help          # run a front end of such a cluster
+  demsd pki --help               # create certificates for nodes and front ends
+  demsd restore --help           # restore a backup
+  demsd recover --help           # create a backup from a surviving data directory`,
 	}
-	root.PersistentFlags().String("log-level", "info", "how much is logged: debug, info, warn or error")
-	root.PersistentFlags().String("log-format", "text", "text, or json for a collector: one object on each line")
+	root.PersistentFlags().String("log-level", "info", "minimum severity to log: debug, info, warn or error")
+	root.PersistentFlags().String("log-format", "text", "log format: text, or json for one JSON object per line")
 	root.AddCommand(newDevCommand(), withProfiles(newNodeCommand()), withProfiles(newFrontEndCommand()),
 		newPKICommand(), newHealthCommand())
 	for _, command := range []*cobra.Command{

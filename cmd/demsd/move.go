@@ -15,11 +15,14 @@ func newMoveCommand() *cobra.Command {
 	var timeout time.Duration
 	command := &cobra.Command{
 		Use:   "move ADDRESS...",
-		Short: "Record the new addresses of servers",
-		Long: `move is for root on any server of demsd setup or demsd join, after servers have got new addresses.
-Name each new address as HOST or HOST:PORT, in any order. Those servers have to run. It finds out
-which node is where, tells the nodes, and has the cluster record that. It also works if all addresses
-have changed, and no majority is left.`,
+		Short: "Update the cluster after server addresses have changed",
+		Long: `Update the cluster after servers have moved to new addresses. Run this command as root on any server
+that was set up with demsd setup or demsd join.
+
+Pass each new address as HOST or HOST:PORT, in any order. The servers at those addresses must be
+running. The command finds out which node is at each address, informs the nodes, and records the new
+addresses in the cluster. It works even if every address has changed and the nodes can no longer
+form a majority.`,
 		Example: "  demsd move 10.0.1.1 10.0.1.2 10.0.1.3",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(command *cobra.Command, arguments []string) error {
@@ -41,6 +44,6 @@ have changed, and no majority is left.`,
 			return newHost(command, timeout).Move(ctx, addresses)
 		},
 	}
-	command.Flags().DurationVar(&timeout, "timeout", 30*time.Second, "how long the nodes may take to elect a leader")
+	command.Flags().DurationVar(&timeout, "timeout", 30*time.Second, "how long to wait for the nodes to elect a leader")
 	return command
 }

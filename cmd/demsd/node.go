@@ -47,15 +47,20 @@ func newNodeCommand() *cobra.Command {
 	flags := nodeFlags{Config: node.DefaultConfig()}
 	command := &cobra.Command{
 		Use:   "node",
-		Short: "Run one node of a cluster",
-		Long: `node runs one node: it keeps the replicated log and the state, executes every request
-and votes. It needs a certificate of the cluster; see demsd pki. Start all first nodes of a cluster, its
-founders, with the same --peers. A node that joins later lists itself and the present members in --peers,
-and waits for demsctl cluster add.
+		Short: "Run a node, which stores the cluster's data",
+		Long: `Run a node, the service that stores the data. Each node keeps a copy of the replicated log and the
+data, executes every request, and reports its result for comparison with the other nodes. It needs a
+certificate issued by the cluster CA. See demsd pki.
 
-After demsctl cluster remove, the node ends with status 0 and keeps its folder. Another start ends
-with status 5. A copy of a data folder ends with status 6 if its original answers. A node that
-meets a bug ends with status 7: start it again, and see docs/operating/bugs.md.`,
+To bootstrap a new cluster, start all its initial nodes with the same --peers. To add a node later,
+list both the new node and the current members in its --peers. It then waits until you run
+demsctl cluster add.
+
+These exit statuses have a special meaning:
+  0  The node stopped normally, for example after demsctl cluster remove. It keeps its data directory.
+  5  The node was started again after being removed from the cluster.
+  6  The data directory is a copy, and the original node is still responding.
+  7  The node hit a bug in DEMS. Start it again, and see docs/operating/bugs.md.`,
 		Example: `  demsd pki all --nodes n1,n2,n3 --frontends fe1
   demsd node --id n1 --data-dir data/n1 --listen 127.0.0.1:7001 \
     --peers n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003`,
@@ -64,30 +69,33 @@ meets a bug ends with status 7: start it again, and see docs/operating/bugs.md.`
 	}
 	set := command.Flags()
 	set.StringVar((*string)(&flags.ID), "id", "", "the node's ID, for example n1 (required)")
-	set.StringVar(&flags.DataDir, "data-dir", "", "the folder that keeps the node's data (required)")
+	set.StringVar(&flags.DataDir, "data-dir", "", "directory for the node's data (required)")
 	set.StringVar(&flags.listen, "listen", "", "HOST:PORT to listen on (UDP; required)")
 	set.StringVar(&flags.peers, "peers", "",
-		"this node and the other founders, or the members that it joins, as ID=HOST:PORT,… (required)")
+		"this node and the other initial nodes, or this node and the current members, as ID=HOST:PORT,… (required)")
 	set.StringVar(&flags.MembersFile, "members-file", "",
-		"record the members here, outside the data folder, so that its loss never founds a second cluster (default: none)")
-	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "the folder with the cluster's certificates")
+		"record the cluster's members in this file, outside the data directory, so that losing the directory "+
+			"cannot bootstrap a second cluster (default: none)")
+	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "directory with the cluster's certificates")
 	set.StringVar(&flags.cities, "cities", dems.DefaultCities().String(),
-		"the cities of a new cluster, the same for every founder; later, use demsctl city add")
+		"cities of a new cluster, which must be the same on every initial node; to add cities later, use demsctl "+
+			"city add")
 	addLevelFlag(command, &flags.level)
 	flags.cityLogs.add(command)
 	set.BoolVar(&flags.idleWhenRemoved, "idle-when-removed", false,
-		"once removed, close port and folder but do not exit: for containers that are always restarted")
+		"if the node is removed, release its port and data directory but keep running; for containers that always "+
+			"restart")
 	set.BoolVar(&flags.literalCities, "literal-cities", false,
-		"accept = inside a city's name in --cities, which otherwise counts as a missing comma")
-	set.StringVar(&flags.metricsListen, "metrics-listen", "", "HOST:PORT to serve /metrics on (TCP; default: nowhere)")
+		"allow = in a city's name in --cities; otherwise, it is reported as a missing comma")
+	set.StringVar(&flags.metricsListen, "metrics-listen", "", "HOST:PORT to serve /metrics on (TCP; default: disabled)")
 	set.BoolVar(&flags.EnableFaults, "enable-faults", false,
-		"for drills: let front ends make this node misbehave; never where data matters")
+		"let front ends inject faults into this node, for drills; never use this with data that matters")
 	set.DurationVar(&flags.SnapshotInterval, "snapshot-interval", flags.SnapshotInterval,
-		"how often the node checks whether a snapshot is due")
+		"how often to check whether a Raft snapshot is due")
 	set.Uint64Var(&flags.SnapshotThreshold, "snapshot-threshold", flags.SnapshotThreshold,
-		"take a snapshot after this many log entries, or after 8 MiB of them")
+		"take a Raft snapshot after this many log entries, or after 8 MiB of entries")
 	set.Uint64Var(&flags.TrailingLogs, "trailing-logs", flags.TrailingLogs,
-		"how many log entries to keep after a snapshot, for nodes that lag; at most 8 MiB of them")
+		"number of log entries to keep after a Raft snapshot, for nodes that lag behind; limited to 8 MiB")
 	return command
 }
 

@@ -36,10 +36,12 @@ func newPKICommand() *cobra.Command {
 	var flags certificateStore
 	command := &cobra.Command{
 		Use:   "pki",
-		Short: "Make the certificates and tokens of a cluster",
-		Long: `pki makes a cluster's own certificate authority, the certificates that its nodes and front ends
-prove themselves with, and the tokens that people and programs have. Keep ca.key and tokens.key off
-the machines of the cluster: a server needs ca.crt, tokens.pub and its own two files, nothing else.`,
+		Short: "Create and renew a cluster's certificates and tokens",
+		Long: `Create the cluster's own certificate authority (CA), the certificates that its nodes and front ends
+use to authenticate each other, and tokens for people and applications.
+
+Do not store the private keys ca.key and tokens.key on the cluster's servers. Each server needs only
+ca.crt, tokens.pub, and its own certificate and private key.`,
 		Example: `  demsd pki init --dir dems-pki
   demsd pki issue --dir dems-pki --role node --id n1
   demsd pki issue --dir dems-pki --role frontend --id fe1
@@ -48,9 +50,9 @@ the machines of the cluster: a server needs ca.crt, tokens.pub and its own two f
 		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
 	}
 	set := command.PersistentFlags()
-	set.StringVar(&flags.dir, "dir", defaultPKIDir, "the folder with the certificates")
+	set.StringVar(&flags.dir, "dir", defaultPKIDir, "directory with the certificates")
 	set.StringVar(&flags.authorityDir, "authority-dir", "",
-		"the folder with the authority and its key (default: that of --dir)")
+		"directory with the CA certificate and its private key (default: the same as --dir)")
 	command.AddCommand(newPKIInitCommand(&flags), newPKIIssueCommand(&flags), newPKIRenewCommand(&flags),
 		newPKIRenewCACommand(&flags), newPKIAllCommand(&flags), newPKITokenCommand(&flags), newPKITokenKeyCommand(&flags))
 	return command
@@ -59,7 +61,7 @@ the machines of the cluster: a server needs ca.crt, tokens.pub and its own two f
 func newPKIInitCommand(flags *certificateStore) *cobra.Command {
 	return &cobra.Command{
 		Use:     "init",
-		Short:   "Make a certificate authority",
+		Short:   "Create the cluster's certificate authority (CA)",
 		Example: "  demsd pki init --dir dems-pki",
 		RunE: func(command *cobra.Command, _ []string) error {
 			store := flags.withDefault()
@@ -76,9 +78,9 @@ func newPKIIssueCommand(flags *certificateStore) *cobra.Command {
 	var who identity
 	issue := &cobra.Command{
 		Use:   "issue",
-		Short: "Make or renew a certificate for a node or a front end",
-		Long: `issue makes the certificate of one server, for example of a node that is to be added. The files of
-other servers stay as they are, and none of them has to be restarted.`,
+		Short: "Issue or renew a certificate for a node or front end",
+		Long: `Issue a certificate for one node or front end, for example a node that you are about to add. The
+other servers' files are not changed, and none of those servers needs to be restarted.`,
 		Example: `  demsd pki issue --dir dems-pki --role node --id n1
   demsd pki issue --dir dems-pki --role frontend --id fe1`,
 		PreRunE: required("id"),
@@ -90,7 +92,7 @@ other servers stay as they are, and none of them has to be restarted.`,
 			return flags.withDefault().issue(command.OutOrStdout(), []identity{who})
 		},
 	}
-	issue.Flags().StringVar((*string)(&who.role), "role", "node", "node or frontend")
+	issue.Flags().StringVar((*string)(&who.role), "role", "node", "kind of certificate: node or frontend")
 	issue.Flags().StringVar(&who.id, "id", "", "the ID of the node or front end (required)")
 	return issue
 }
@@ -100,10 +102,10 @@ func newPKIAllCommand(flags *certificateStore) *cobra.Command {
 	var apart bool
 	all := &cobra.Command{
 		Use:   "all",
-		Short: "Make the authority and certificates that are missing",
-		Long: `This command makes a cluster's authority and the certificates of the named servers, if they are
-missing. It renews certificates that end within 60 days. It checks and keeps existing files, so it is safe to run
-again, for example to add a server.`,
+		Short: "Create the CA and any missing certificates",
+		Long: `Create the cluster's certificate authority (CA) and certificates for the listed servers, if they do
+not exist yet. Certificates that expire within 60 days are renewed. Other existing files are
+verified and kept, so you can safely run the command again, for example to add a server.`,
 		Example: `  demsd pki all --dir dems-pki --nodes n1,n2,n3 --frontends fe1
   demsd pki all --authority-dir authority --dir servers --apart --nodes n1,n2,n3 --frontends fe1,fe2`,
 		RunE: func(command *cobra.Command, _ []string) error {
@@ -124,9 +126,10 @@ again, for example to add a server.`,
 			return nil
 		},
 	}
-	all.Flags().StringSliceVar(&nodes, "nodes", nil, "the IDs of the nodes, as n1,n2,…")
-	all.Flags().StringSliceVar(&frontEnds, "frontends", nil, "the IDs of the front ends, as fe1,fe2,…")
-	all.Flags().BoolVar(&apart, "apart", false, "give each server a folder of its own in --dir, named after it")
+	all.Flags().StringSliceVar(&nodes, "nodes", nil, "node IDs, such as n1,n2,n3")
+	all.Flags().StringSliceVar(&frontEnds, "frontends", nil, "front end IDs, such as fe1,fe2")
+	all.Flags().BoolVar(&apart, "apart", false,
+		"put each server's files in a separate subdirectory of --dir, named after the server")
 	return all
 }
 

@@ -18,7 +18,8 @@ import (
 // while the server starts or has no majority, and no network reaches it.
 func withProfiles(command *cobra.Command) *cobra.Command {
 	path := command.Flags().String("pprof-socket", "",
-		"serve Go's profiles on a Unix socket at this path, to root and this user only (default: none)")
+		"serve Go pprof profiles on a Unix socket at this path, accessible only to root and the current user "+
+			"(default: none)")
 
 	serve := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {

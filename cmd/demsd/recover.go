@@ -29,28 +29,32 @@ func newRecoverCommand() *cobra.Command {
 	var before uint64
 	command := &cobra.Command{
 		Use:   "recover",
-		Short: "Make a backup from the data folder of one stopped node",
-		Long: `recover is for a cluster that has lost the disks of a majority, and for a single server whose folder
-is damaged. It reads the data folder of a stopped node, changes nothing in it, and writes a backup of
-its snapshot and the log entries that continue it. demsd restore makes a new cluster from that backup.
+		Short: "Create a backup from a stopped node's data directory",
+		Long: `Create a backup from the data directory of a stopped node. Use this command if a majority of the
+nodes have lost their disks, or if a single server's data directory is damaged. It reads the node's
+Raft snapshot and the log entries that follow it, without changing anything in the directory. You
+can then create a new cluster from the backup with demsd restore.
 
-No majority has confirmed this state: later operations may be missing, and the last ones may never
-have been acknowledged. While a majority runs, use demsctl snapshot save.
+This backup has not been confirmed by a majority of the nodes. Recent operations may be missing, and
+the last ones that it contains may never have been acknowledged to clients. If a majority is still
+running, use demsctl snapshot save instead.
 
-If a city log or a segment of the history is missing or damaged, recover names the file and writes
-the backup without it. If damage has cost log entries, it lists their operations, and prints a command
-with --before that saves everything before them.
+If a city log or a history segment is missing or damaged, the command reports the file and writes
+the backup without it. If log entries were lost to damage, it lists the affected operations, and
+prints a command with --before that saves everything up to that point.
 
-It is also for the problems stuck and broken_state. If a bug has oversold an event or a category,
-the backup gets a higher limit for it. If an entry panics, hangs or breaks the state in another way,
-recover names the entry and prints a command with --before. Without that flag, it leaves out no entry.
+You can also use this command when the cluster status reports stuck or broken_state. If a bug has
+oversold an event or a category, its capacity is raised in the backup. If a log entry causes a
+panic, hangs, or corrupts the data in some other way, the command identifies the entry and prints a
+command with --before. No entry is ever omitted unless you pass that flag.
 
-A node that was replaced keeps its former data for a day in replaced/ within its data folder. recover
-reads that folder too, even while the node runs. With the problem rolled_back, the folder stays until
-you move it away.
+After a node has been replaced, it keeps its previous data for one day in the replaced/ subdirectory
+of its data directory. You can recover from that subdirectory too, even while the node is running.
+If the cluster status reports rolled_back, the subdirectory is kept until you move it elsewhere.
 
-recover needs as much memory as a node. If there is not enough, it fails and says what to stop.
-The file appears when the backup is whole, verified and on the disk. It never replaces another file.`,
+The command needs as much memory as a node. If there is not enough, it fails and tells you what to
+stop. The backup file appears only after it is complete, verified and written to disk, and it never
+overwrites an existing file.`,
 		Example: `  demsd recover --data-dir data/n1 --to survivor.backup
   demsd recover --data-dir data/n1/replaced --to former.backup`,
 		PreRunE: required("data-dir", "to"),
@@ -63,9 +67,10 @@ The file appears when the backup is whole, verified and on the disk. It never re
 	}
 
 	set := command.Flags()
-	set.StringVar(&dataDir, "data-dir", "", "the data folder of one stopped node (required)")
-	set.StringVar(&to, "to", "", "the backup to write: a new file outside the data folder (required)")
-	set.Uint64Var(&before, "before", 0, "leave out the log entry with this `INDEX`, and all later ones")
+	set.StringVar(&dataDir, "data-dir", "", "data directory of a stopped node (required)")
+	set.StringVar(&to, "to", "",
+		"backup file to create; it must not exist, and must be outside the data directory (required)")
+	set.Uint64Var(&before, "before", 0, "omit the log entry with this `INDEX` and all later entries")
 	return command
 }
 

@@ -22,28 +22,30 @@ func newRestoreCommand() *cobra.Command {
 	var inPlace, othersStopped bool
 	command := &cobra.Command{
 		Use:   "restore",
-		Short: "Make a data folder of a new cluster from a backup",
-		Long: `restore makes a data folder from a backup of demsctl snapshot save or demsd recover. Run
-it for every node of the new cluster, on its machine or elsewhere, each time with the same backup
-and a folder of its own; then start the nodes as those of any new cluster. They may be more or fewer
-than those of the old one, with any IDs. A node whose folder comes from another backup, or from
-none, is refused.
+		Short: "Restore a backup, creating a new cluster",
+		Long: `Restore a backup that was created by demsctl snapshot save or demsd recover. The result is a new
+cluster with the same events, bookings, holds, waiting lists, idempotency keys, incidents, history
+and feature level as the backup. Any history that is missing from the backup is also missing from
+the new cluster. The new cluster has a new ID, and no record of the previous nodes and front ends.
 
-Everything in the backup is checked before anything is written. The folder must be empty or not
-exist; if this is interrupted, run it again.
+On a server set up with demsd setup, pass --in-place. The command verifies and unpacks the backup,
+stops the services, moves the existing data aside, and starts the services again. If the backup
+fails verification or the restored node does not start, the server keeps its existing data.
 
-Events, bookings, holds, waiting lists, idempotency keys, incidents and the history are as they
-were. If the backup lacks old history, the new cluster lacks it, too. The new cluster has
-the level of the backup and a new ID, and does not know the former nodes and front ends.
+If that server is one of several, first remove the others from DNS, and also pass --others-stopped.
+The restored server then runs on its own until you add the others again with demsd join.
 
-On a server of demsd setup, --in-place does everything: it checks and unpacks the backup, stops
-the services, sets the former data aside, and starts them. If the backup fails its check, or the
-restored node does not start, the server keeps the data that it had.
-If the cluster has several servers, pass --others-stopped: this server
-then runs alone. Take the others out of DNS first, and join them again afterwards.
+For a manually deployed cluster, run the command once for each node, with the same backup and a
+separate --data-dir. You can do this on the node's machine or elsewhere. Then start the nodes as you
+would for any new cluster. The number of nodes and their IDs can differ from those of the old
+cluster. A node is rejected if its data directory was not restored from the same backup.
 
-With --data-dir, the check needs as much memory as a node. If there is not enough, the command fails
-and says what to stop. --in-place also works on a server that has memory for only one copy of the data.`,
+The data directory must be empty or not exist yet. The whole backup is verified before anything is
+written. If the command is interrupted, run it again.
+
+With --data-dir, verifying takes as much memory as running a node. If there is not enough, the
+command fails and tells you what to stop. --in-place works even on a server that has only enough
+memory for one copy of the data.`,
 		Example: `  demsd restore --from tonight.backup --in-place
   demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,
@@ -67,12 +69,13 @@ and says what to stop. --in-place also works on a server that has memory for onl
 		},
 	}
 	set := command.Flags()
-	set.StringVar(&from, "from", "", "the backup (required)")
-	set.StringVar(&dataDir, "data-dir", "", "the folder to make (required without --in-place)")
-	set.BoolVar(&inPlace, "in-place", false, "restore the Debian package's node on this machine, and keep its former data")
+	set.StringVar(&from, "from", "", "backup file to restore (required)")
+	set.StringVar(&dataDir, "data-dir", "", "data directory to create (required unless you pass --in-place)")
+	set.BoolVar(&inPlace, "in-place", false,
+		"restore the node that the Debian package runs on this machine, and move its existing data aside")
 	set.BoolVar(&othersStopped, "others-stopped", false, "with --in-place: "+othersStoppedUsage)
 	set.StringVar(&cities, "cities", "",
-		"refuse a backup of a cluster with other cities (default: take those of the backup)")
+		"fail unless the backup has exactly these cities (default: accept the backup's cities)")
 	return command
 }
 

@@ -40,15 +40,19 @@ func newSetupCommand() *cobra.Command {
 	var flags setupFlags
 	command := &cobra.Command{
 		Use:   "setup",
-		Short: "Make this server a box office, with HTTPS and backups",
-		Long: `setup is for root on a server with the Debian package. It makes the keys, starts one node and
-one front end with a public programme, turns on hourly backups, lets root use demsctl, and prints
-a link that signs in a manager. It first checks the disk, the ports and the domain.
+		Short: "Set up DEMS on this server, with HTTPS and backups",
+		Long: `Set up DEMS on a single server. Run this command as root on a server that has the Debian package
+installed.
 
-The certificate comes from Let's Encrypt if you accept its terms, or from your own files.
+The command first checks the disk, the ports and the domain. It then generates the keys, starts one
+node and one front end, and turns on hourly backups. Visitors can browse events without signing in.
+Finally, it configures demsctl for root, and prints a sign-in link for a manager.
 
-You can run it again, also after an interruption. It never overwrites data or keys, and keeps the
-settings that you do not name. demsd invite and demsd join add further servers.`,
+The TLS certificate comes from Let's Encrypt if you accept its terms of service. To use your own
+certificate instead, pass --tls-cert and --tls-key.
+
+You can safely run the command again, even after an interruption. It never overwrites data or keys,
+and any setting that you omit keeps its value. To add more servers, use demsd invite and demsd join.`,
 		Example: `  demsd setup --domain tickets.example.org --city BRS=Bristol --zone Europe/London
   demsd setup --domain tickets.example.org --city BRS=Bristol --zone Europe/London --dry-run`,
 		PreRunE: required("domain", "city", "zone"),
@@ -62,36 +66,46 @@ settings that you do not name. demsd invite and demsd join add further servers.`
 	}
 
 	set := command.Flags()
-	set.StringVar(&flags.domains, "domain", "", "the name that points to this server, and any further ones after commas (required)")
-	set.StringVar(&flags.city, "city", "", "three letters that begin every ID, and a name, as in BRS=Bristol (required)")
-	set.StringVar(&flags.Zone, "zone", "", "the city's time zone, as in Europe/London (required)")
-	set.StringVar(&flags.manager, "manager", "manager", "the name of the manager who gets the link")
-	set.BoolVar(&flags.DryRun, "dry-run", false, "show the steps and the files, and change nothing")
-	set.BoolVar(&flags.StartOver, "start-over", false, "begin without any data on a sole server whose data folder is gone")
+	set.StringVar(&flags.domains, "domain", "",
+		"domain name that points to this server, or several separated by commas (required)")
+	set.StringVar(&flags.city, "city", "",
+		"three-letter prefix for all IDs, and the city's name, such as BRS=Bristol (required)")
+	set.StringVar(&flags.Zone, "zone", "", "the city's time zone, such as Europe/London (required)")
+	set.StringVar(&flags.manager, "manager", "manager", "name of the manager that the sign-in link is for")
+	set.BoolVar(&flags.DryRun, "dry-run", false, "show the steps and files, without changing anything")
+	set.BoolVar(&flags.StartOver, "start-over", false,
+		"start again with no data, on a single server whose data directory has been lost")
 	set.BoolVar(&flags.NewKeys, "new-keys", false,
-		"after a theft: replace the authority, the key of tokens, the ACME account and the certificates of a sole server, "+
-			"and deactivate the former account")
+		"if a single server's keys were stolen: replace the cluster CA, token-signing key, ACME account and "+
+			"certificates, and deactivate the old ACME account")
 	set.BoolVar(&flags.AcceptsTerms, "acme-accept-terms", false,
-		"accept the terms of service of the certificate authority (default: ask at a terminal)")
-	set.StringVar(&flags.CAFile, "ca-file", "", "a PEM file with the roots of the certificate, if the system lacks them")
-	set.StringVar(&flags.NodeListen, "node-listen", "127.0.0.1:7000", "HOST:PORT of a new node (UDP)")
-	set.DurationVar(&flags.timeout, "timeout", time.Minute, "how long to wait for the node, and for the certificate")
+		"accept the ACME certificate authority's terms of service (default: ask, if run in a terminal)")
+	set.StringVar(&flags.CAFile, "ca-file", "",
+		"PEM file with the root certificates for the TLS certificate, if the system does not already trust them")
+	set.StringVar(&flags.NodeListen, "node-listen", "127.0.0.1:7000", "HOST:PORT that a new node listens on (UDP)")
+	set.DurationVar(&flags.timeout, "timeout", time.Minute,
+		"how long to wait for the node to start and for the certificate to be issued")
 	flags.addPassedOn(set)
 	return command
 }
 
 func (f *setupFlags) addPassedOn(all *pflag.FlagSet) {
 	set, to := pflag.NewFlagSet("", pflag.ContinueOnError), &f.frontEnd
-	set.String("site-name", "", "the name of the venue, for its pages")
-	set.String("how-to-buy", "", "tells guests how to get tickets: a text, an https:// address, or both")
-	set.StringVar(&to.listen, "listen", ":443", "HOST:PORT of HTTPS")
-	set.StringVar(&to.redirectListen, "redirect-listen", ":80", `HOST:PORT that redirects to HTTPS; "" for none`)
+	set.String("site-name", "", "name of your venue, shown in the web console")
+	set.String("how-to-buy", "", "tell visitors how to buy tickets: text, an https:// URL, or both")
+	set.StringVar(&to.listen, "listen", ":443", "HOST:PORT for HTTPS")
+	set.StringVar(&to.redirectListen, "redirect-listen", ":80",
+		"HOST:PORT on which HTTP is redirected to HTTPS; pass \"\" to disable the redirect")
 	set.String("proxy-protocol", "", proxyProtocolHelp)
-	set.StringVar(&to.tlsCert, "tls-cert", "", "your own certificate with its chain: certbot's, or a PEM file that the user dems can read")
-	set.StringVar(&to.tlsKey, "tls-key", "", "the private key of --tls-cert: certbot's, or a PEM file that the user dems can read")
-	set.StringVar(&to.acme.Email, "acme-email", "", "an address for the authority's notices")
-	set.StringVar(&to.acme.Directory, "acme-directory", acme.LetsEncrypt, "the URL of the authority")
-	set.StringVar(&to.acme.caFile, "acme-ca", "", "a PEM file with the roots to trust for a private --acme-directory")
+	set.StringVar(&to.tlsCert, "tls-cert", "",
+		"your own TLS certificate and its chain: a file managed by certbot, or a PEM file that the dems user can read")
+	set.StringVar(&to.tlsKey, "tls-key", "",
+		"private key for --tls-cert: a file managed by certbot, or a PEM file that the dems user can read")
+	set.StringVar(&to.acme.Email, "acme-email", "", "email address for notices from the ACME certificate authority")
+	set.StringVar(&to.acme.Directory, "acme-directory", acme.LetsEncrypt,
+		"directory URL of the ACME certificate authority")
+	set.StringVar(&to.acme.caFile, "acme-ca", "",
+		"PEM file with the root certificates to trust for a private --acme-directory")
 	f.passedOn = set
 	all.AddFlagSet(set)
 }

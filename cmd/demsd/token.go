@@ -42,9 +42,12 @@ func (s certificateStore) ensureTokenKey() error {
 func newPKITokenKeyCommand(flags *certificateStore) *cobra.Command {
 	return &cobra.Command{
 		Use:   "token-key NAME",
-		Short: "Make another key that signs tokens",
-		Long: `token-key makes NAME.key next to ca.key, and NAME.pub next to ca.crt. NAME must begin with "tokens".
-Servers trust every tokens*.pub in their folder, and notice within a second when one is added or removed.`,
+		Short: "Create an additional token-signing key",
+		Long: `Create an additional token-signing key. The private key, NAME.key, is written next to ca.key, and
+the public key, NAME.pub, next to ca.crt. NAME must begin with "tokens".
+
+Servers trust every tokens*.pub file in their --pki-dir, and notice within a second when one is
+added or removed.`,
 		Example: "  demsd pki token-key --dir dems-pki tokens-2",
 		RunE: func(command *cobra.Command, args []string) error {
 			store := flags.withDefault()
@@ -64,9 +67,12 @@ func newPKITokenCommand(flags *certificateStore) *cobra.Command {
 	var lifetime time.Duration
 	token := &cobra.Command{
 		Use:   "token",
-		Short: "Print a token for a user, an operator, an auditor or a monitor",
-		Long: `token signs a token and prints it. It needs tokens.key, and no server. Until the token expires, anybody
-who has it can act as the person it names: give it to nobody else, and keep it out of command lines.`,
+		Short: "Create a token for a user, an operator, an auditor or a monitor",
+		Long: `Create a signed token and print it. The command needs the token-signing key, tokens.key, but does
+not contact a server.
+
+Until the token expires, anyone who has it can act as its owner. Give it only to that person, and do
+not put it on a command line.`,
 		Example: `  demsd pki token --dir dems-pki --user TORM2345 --for 12h
   demsd pki token --dir dems-pki --operator alice > alice.token    # then: DEMS_TOKEN_FILE=alice.token demsctl …
   demsd pki token --dir dems-pki --auditor backup --for 90d
@@ -97,12 +103,17 @@ who has it can act as the person it names: give it to nobody else, and keep it o
 		},
 	}
 	set := token.Flags()
-	set.StringVar(&user, "user", "", "a customer, manager, shop or door, as in TORM2345, TORC:48213 or TORS:webshop")
-	set.StringVar(&operator, "operator", "", "the name of somebody who runs the cluster")
-	set.StringVar(&auditor, "auditor", "", "the name of somebody who may read everything, and change nothing")
-	set.StringVar(&monitor, "monitor", "", "the name of a program that may read only metrics and the status")
-	set.DurationVar(&lifetime, "for", 12*time.Hour, "how long it is valid, as in 12h or 30d; at most 90d, which is a monitor's default")
-	set.StringVar(&key, "key", "", "the key that signs it (default: tokens.key next to ca.key)")
+	set.StringVar(&user, "user", "",
+		"create a token for this customer, manager, shop or door scanner, such as TORM2345, TORC:48213 or TORS:webshop")
+	set.StringVar(&operator, "operator", "",
+		"create a token for the operator with this name, who administers the cluster")
+	set.StringVar(&auditor, "auditor", "",
+		"create a token for the auditor with this name, who can read everything but change nothing")
+	set.StringVar(&monitor, "monitor", "",
+		"create a token for the monitoring tool with this name, which can read only metrics and the cluster status")
+	set.DurationVar(&lifetime, "for", 12*time.Hour,
+		"how long the token is valid, such as 12h or 30d; the maximum is 90d, which is also the default for --monitor")
+	set.StringVar(&key, "key", "", "private key to sign the token with (default: tokens.key next to ca.key)")
 	return token
 }
 

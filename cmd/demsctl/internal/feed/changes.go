@@ -27,18 +27,23 @@ type changesFlags struct {
 func Command(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "changes",
-		Short: "Print the changes, follow them, or relay them as webhooks",
-		Long: `Print the changes that you may see, in order and each once. With -o json every change is one line.
---follow goes on with new ones, through outages too. The command stops with status 1 if the next
-change is not kept any more, or if the cluster was restored or put back to an earlier moment.
-A change that is too new for this demsctl is printed with its JSON, and relayed as it came.
+		Short: "Print or follow the change feed, or relay it as webhooks",
+		Long: `Print the change feed: every change that you are allowed to see, in order and exactly once. With
+-o json, each change is printed as one line. With --follow, the command keeps printing new changes,
+and continues after an outage. To resume later, pass --cursor, which saves your position in a file.
+The next run continues from that position and ignores --after.
 
---cursor saves the position in a file. The next run continues from there, and ignores --after.
+With --post, the command acts as a webhook relay. It signs each change according to the Standard
+Webhooks specification, sends it to the URL, and retries until it gets a 2xx response. --timeout
+applies to each attempt. If the relay is killed and restarted, it sends at most one message again,
+with the same webhook-id. A change is split into numbered parts if it is larger than --part-bytes,
+or if the receiver rejects it with status 413.
 
-With --post it is a relay: it sends each change to a URL, signed as Standard Webhooks describes, and
-repeats it until the answer is 2xx. --timeout is for one attempt. A relay that is killed repeats at
-most one message, under the same webhook-id. A change that the receiver refuses with 413, or that is
-larger than --part-bytes, is sent in numbered parts.`,
+If this version of demsctl does not recognise a kind of change, it prints the change as JSON or
+relays it unmodified.
+
+The command exits with status 1 if the next change is no longer in the history, or if the cluster
+has been restored from a backup or rolled back.`,
 		Example: `  demsctl changes
   demsctl changes --city Toronto --after 0 -o json
   demsctl changes --follow --after now --customer MTLC0001
@@ -47,18 +52,21 @@ larger than --part-bytes, is sent in numbered parts.`,
 
 	var f changesFlags
 	flags := command.Flags()
-	flags.BoolVar(&f.query.Follow, "follow", false, "go on with new changes until interrupted")
+	flags.BoolVar(&f.query.Follow, "follow", false, "keep printing new changes until interrupted")
 	flags.StringVar(&f.after, "after", "",
-		"begin after the change with this `ID`, as in 812.17, or a bookmark, or now (default: with the oldest one kept)")
-	flags.StringVar(&f.city, "city", "", "only of events in this `city`, as in TOR or Toronto")
-	flags.Var(&f.eventType, "type", "only of events of this `type`")
-	flags.StringVar(&f.event, "event", "", "only of this `event`, as in play/TOR:hamlet-0115 or TORM100519")
-	flags.TextVar(&f.query.Customer, "customer", f.query.Customer, "only of this `customer`'s seats")
-	flags.StringVar(&f.cursor, "cursor", "", "`file` that saves the position for the next run")
-	flags.StringVar(&f.post, "post", "", "send each change to this `URL`; needs --cursor and --secret-file")
-	flags.StringVar(&f.secretFile, "secret-file", "", "`file` with the secret to sign with: whsec_ and base64")
+		"start after this change `ID` (such as 812.17) or bookmark; pass now for new changes only (default: start "+
+			"at the oldest available change)")
+	flags.StringVar(&f.city, "city", "", "only changes to events in this `city`, such as TOR or Toronto")
+	flags.Var(&f.eventType, "type", "only changes to events of this `type`")
+	flags.StringVar(&f.event, "event", "", "only changes to this `event`, such as play/TOR:hamlet-0115 or TORM100519")
+	flags.TextVar(&f.query.Customer, "customer", f.query.Customer, "only changes to this `customer`'s seats")
+	flags.StringVar(&f.cursor, "cursor", "", "save the position in this `file`, and resume from it on the next run")
+	flags.StringVar(&f.post, "post", "", "send each change to this `URL`; requires --cursor and --secret-file")
+	flags.StringVar(&f.secretFile, "secret-file", "",
+		"`file` containing the webhook signing secret: whsec_ followed by base64")
 	flags.IntVar(&f.partBytes, "part-bytes", 0,
-		"with --post: send a larger change in parts of at most so many `bytes` (default: only after a 413)")
+		"with --post: split large changes into parts of at most this many `bytes` (default: split only after a "+
+			"413 response)")
 
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if err := f.read(command); err != nil {

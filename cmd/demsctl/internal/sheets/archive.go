@@ -26,26 +26,31 @@ const repeatAdvice = "You can repeat the command: it does the rest."
 func ArchiveCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "archive --before DATE --to FOLDER",
-		Short: "Save the guest lists of past events, and delete the events",
-		Long: `Archive the events of the manager's city that end before DATE and are over. An event is over from
-12:00 UTC on the day after it ends. Nobody is moved or cancelled, and the tickets are void for good.
+		Short: "Save the guest lists of past events, then delete the events",
+		Long: `Archive past events: save their guest lists, then delete the events. The command archives every
+event in the manager's city that ends before DATE and is over. An event counts as over from 12:00
+UTC on the day after it ends. No bookings are moved or cancelled, but the tickets become permanently
+invalid.
 
-Each event is first saved in FOLDER as CSV, with its guests, tickets, places and check-ins. No file is
-ever replaced. An event that changes after it was saved, by a late sale or scan, is not archived: status 1.
-Its file is then outdated: run the command again, and keep the file that this run names.
-You can interrupt the command, and run it again.
+Each event is first saved as a CSV file in the directory given by --to, with its guests, tickets,
+seat numbers and check-ins. Existing files are never overwritten. If an event changes after it was
+saved, for example because of a late sale or scan, it is not archived and the exit status is 1. Its
+file is then out of date, so run the command again and keep the file that the new run reports. It is
+also safe to interrupt the command and run it again.
 
-It asks first, and names the events that have tickets but no check-in. If one of those was postponed,
-answer no, and give it its new date. With -o json every event is one line.`,
+The command asks for confirmation first, and lists any events that have tickets but no check-ins. If
+one of them was postponed, answer no and change its date. With -o json, each event is printed as one
+line.`,
 		Example: `  demsctl --user TORM2345 event archive --before 2020-01-01 --dry-run
   demsctl --user TORM2345 event archive --before 2020-01-01 --to lists --yes`,
 	}
 
 	job, flags := &archiveJob{program: p}, command.Flags()
-	flags.TextVar(&job.before, "before", job.before, "only events that end before this `day`, as in 2031-08-01")
-	flags.StringVar(&job.folder, "to", "", "the `folder` for the lists; it is made if it does not exist")
-	flags.BoolVar(&job.dryRun, "dry-run", false, "show what would be archived, and change nothing")
-	flags.BoolVar(&job.yes, "yes", false, "do not ask")
+	flags.TextVar(&job.before, "before", job.before,
+		"archive only events that end before this `day`, such as 2031-08-01")
+	flags.StringVar(&job.folder, "to", "", "`directory` for the guest lists; it is created if it does not exist")
+	flags.BoolVar(&job.dryRun, "dry-run", false, "show what would be archived, without changing anything")
+	flags.BoolVar(&job.yes, "yes", false, "do not ask for confirmation")
 
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		switch {

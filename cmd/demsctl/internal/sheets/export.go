@@ -27,28 +27,37 @@ type exportFlags struct {
 func exportCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "export",
-		Short: "Write events, bookings or plans as CSV, xlsx or NDJSON",
-		Long: `Write a table to standard output, which "demsctl import" can read back. Managers get their own city;
-auditors and operators get all cities. Holds, waiting lists, check-ins and the numbers and codes of
-tickets are not included. The last columns are there only if a row needs them: date, endDate,
-seatsPerCustomer, categories, paid, plan and blocked for events; seats, category, orderID and place
-for bookings. Import plans first, then events, then bookings. In NDJSON, "export events" also
-writes the added types and the plans. A warning names the bookings that today's rules would refuse.
+		Short: "Export events, bookings or seating plans as CSV, xlsx or NDJSON",
+		Long: `Export events, bookings or seating plans to standard output, in a form that "demsctl import" can
+read back. Managers get the data for their own city, and auditors and operators get all cities.
+Holds, waiting lists, check-ins, ticket numbers and ticket codes are not exported.
 
-No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', and import removes it.
-If the status is not 0, the output is incomplete.
-If the front end's answer broke off, the output is empty, or ends with a line marked INCOMPLETE.
+Some columns appear only if at least one row needs them. For events, these are date, endDate,
+seatsPerCustomer, categories, paid, plan and blocked. For bookings, they are seats, category,
+orderID and place. In NDJSON format, "export events" also includes seating plans and the event types
+that you have added.
 
-A newer cluster may have fields and identifiers that this demsctl does not know. NDJSON keeps them. CSV
-and xlsx leave out an unknown field, and warn. They also leave out a row that has an unknown identifier,
-and the exit status is then 2.`,
+To load the data again, import seating plans first, then events, then bookings. The export warns you
+about any bookings that the current rules would reject.
+
+To stop spreadsheets from treating a CSV cell as a formula, an apostrophe is added before a leading
+=, +, -, @ or '. "demsctl import" removes it again.
+
+If the exit status is not 0, the export is incomplete. If the front end's response was cut off, the
+output is either empty or ends with a line marked INCOMPLETE.
+
+A newer cluster may use fields and IDs that this version of demsctl does not recognise. NDJSON
+exports keep them. CSV and xlsx exports omit unknown fields with a warning. They also omit rows with
+unknown IDs, in which case the exit status is 2.`,
 		Example: "  demsctl --user TORM2345 export events --format xlsx > programme.xlsx",
 	}
 
 	var given exportFlags
 	flags := command.PersistentFlags()
-	flags.StringVar(&given.format, "format", "", "csv, xlsx or ndjson (default csv; with -o json, ndjson)")
-	flags.BoolVar(&given.mark, "bom", false, "begin CSV with a byte order mark, which Excel needs to show accents")
+	flags.StringVar(&given.format, "format", "",
+		"file format: csv, xlsx or ndjson (default: csv, or ndjson with -o json)")
+	flags.BoolVar(&given.mark, "bom", false,
+		"start CSV output with a byte order mark, which Excel needs to display accented characters")
 
 	table := func(kind dems.ExportKind, use, short, example string) *cobra.Command {
 		return &cobra.Command{
@@ -59,12 +68,12 @@ and the exit status is then 2.`,
 			},
 		}
 	}
-	plans := table(dems.ExportPlan, "plans", "Write the plans of halls", "  demsctl --user TORM2345 export plans > plans.csv")
+	plans := table(dems.ExportPlan, "plans", "Export seating plans", "  demsctl --user TORM2345 export plans > plans.csv")
 	plans.Args = nil
 	command.AddCommand(plans,
-		table(dems.ExportEvent, "events [EVENT]", "Write events with their details",
+		table(dems.ExportEvent, "events [EVENT]", "Export events with their details",
 			"  demsctl --user TORM2345 export events > events.csv"),
-		table(dems.ExportBooking, "bookings [EVENT]", "Write bookings, event by event, in the order in which they were made",
+		table(dems.ExportBooking, "bookings [EVENT]", "Export bookings, grouped by event, in the order they were made",
 			"  demsctl --user TORM2345 export bookings seminar/TORM100519 --format csv > door.csv"))
 	return command
 }

@@ -44,28 +44,33 @@ func detailColumns() string {
 func importCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Add events or bookings from CSV, TSV, xlsx or NDJSON",
-		Long: fmt.Sprintf(`Read a table of events or of bookings, or operations in NDJSON.
+		Short: "Import events or bookings from CSV, TSV, xlsx or NDJSON",
+		Long: fmt.Sprintf(`Import a table of events or bookings, or a list of operations in NDJSON. To read from standard
+input, pass - as FILE. A table with a customerID column is read as bookings. Any other table is read
+as events in the manager's own city.
 
-Give - as FILE to read standard input. A table with a column customerID holds bookings; any other holds events
-of the manager's own city.
-
-A row names its event by eventID. A row without one matches the event with the same date, startTime
-or slot, title and venue; if there is none, it creates one. The other columns are city, eventType, capacity,
+In a table of events, the eventID column identifies each event. A row without an ID updates the
+event that has the same date, startTime (or slot), title and venue, or creates an event if there is
+no match. An empty cell leaves the existing value unchanged, and rows marked as cancelled are
+skipped.
+The other columns are city, eventType, capacity,
 %s.
-An empty cell keeps the value. Rows that a column marks as cancelled are skipped.
 
-Bookings may have seats, category, place and orderID. The rows of one customer and orderID are one
-order, which is booked whole or not at all. With a column ticket or place, a customer's rows add up.
-The guest list of another program needs its event, as in --set event=seminar/TORE040331.
-Import never changes seats that a customer already has; it refuses a row that would.
+A table of bookings can also have the columns seats, category, place (the seat number) and orderID.
+Rows with the same customer and orderID form one order, which is booked either completely or not at
+all. If there is a ticket or place column, the seats in a customer's rows are added together. To
+import a guest list from another application, specify its event, for example with
+--set event=seminar/TORE040331. An import never changes seats that a customer already has, and
+rejects any row that would do so.
 
-The whole file is checked first. If a row cannot be read, nothing is sent, and import shows the
-command with all flags that the file needs: status 2. Rows that the rules refuse are listed, and the
-rest is done: status 1. A table is compared with the present state, so you can run the command
-again. An NDJSON file is safe to import twice only if each line has an idempotency key.
+The whole file is checked first. If any row cannot be read, nothing is imported: the command
+suggests the flags that the file needs, and exits with status 2. If the booking rules reject some
+rows, the command lists them, imports the rest, and exits with status 1.
 
-A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpacked.`,
+You can safely import a table again, because it is compared with the current data. An NDJSON file is
+safe to import twice only if every line has an idempotency key.
+
+A file can have up to %d MiB and %d rows. An xlsx workbook can be up to %d MiB when uncompressed.`,
 			detailColumns(), sheet.MaxFileBytes>>20, sheet.MaxRows, sheet.MaxUnpackedBytes>>20),
 		Example: `  demsctl --user TORM2345 import programme.csv --dry-run
   demsctl --user TORM2345 import programme.csv --type seminar --capacity 30 --date-order dmy
@@ -74,28 +79,40 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 	}
 
 	job, flags, repeated := new(importJob), command.Flags(), make(repeatedFlags)
-	flags.String(sheet.FlagType, "", "the `type` of rows without one")
+	flags.String(sheet.FlagType, "", "event `type` for rows that have none")
 	flags.String(sheet.FlagCapacity, "",
-		"seats for every row if the file has no capacity column; otherwise for new events whose capacity is empty or 0")
-	flags.String(sheet.FlagDateOrder, "", "dmy if 03/04/2031 is in April, mdy if it is in March")
-	flags.String(sheet.FlagYear, "", "the `year` of dates without one")
-	flags.Bool(sheet.FlagTwoYears, false, "the dates without a year run from --year into the next")
+		"capacity for every row if the file has no capacity column; otherwise, for new events whose capacity is "+
+			"empty or 0")
+	flags.String(sheet.FlagDateOrder, "", "how to read dates: dmy if 03/04/2031 is in April, or mdy if it is in March")
+	flags.String(sheet.FlagYear, "", "`year` for dates that have none")
+	flags.Bool(sheet.FlagTwoYears, false, "dates without a year start in --year and continue into the following year")
 	flags.Var(repeated.add(sheet.FlagColumn), sheet.FlagColumn,
-		"`heading=meaning`, as in 'Artists=title' or 'seats=ignore'; repeatable")
-	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet, "`column=value` for all rows, as in date=2031-03-04; repeatable")
-	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses rows, as in 'Status=Paid,Attending'; repeatable")
+		"say what a column contains, as `heading=meaning`, such as 'Artists=title' or 'seats=ignore'; repeatable")
+	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet,
+		"set a value for all rows, as `column=value`, such as date=2031-03-04; repeatable")
+	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly,
+		"import only the rows that match `heading=values`, such as 'Status=Paid,Attending'; repeatable")
 	flags.String(sheet.FlagEarliest, "",
-		"the earliest `hour` at which events start, for times that lack AM or PM: 9 turns 7:30 into 19:30; give 0 for a 24-hour clock")
-	flags.String(sheet.FlagZones, "", "for times that name another time zone: keep (as written) or convert (to the city's zone)")
-	flags.Bool(sheet.FlagAddTypes, false, "add the types that the cluster does not have")
-	flags.Bool(sheet.FlagShorten, false, "cut texts that are too long, and replace forbidden characters with spaces")
-	flags.String(importer.FlagSimilar, "", "for a row that resembles an existing event: update (change that event) or add (make a new one)")
-	flags.String(importer.FlagIDs, "", "IDs of new events: own (as in TOR:hamlet-0115), or auto, the default (as in TORM100519, if that is free)")
-	flags.Bool(importer.FlagSkipInvalid, false, "leave out the rows that have problems, and import the rest: status 1")
-	flags.StringVar(&job.rejects, "rejects", "", "write the rows that are not imported to this `file`, with their causes")
-	flags.StringVar(&job.sheet, "sheet", "", "the sheet of a workbook (default: every visible one with a header)")
-	flags.BoolVar(&job.dryRun, "dry-run", false, "show what would be created and changed, and send nothing")
-	flags.BoolVar(&job.yes, "yes", false, "do not ask on a terminal before creating events in the past, or moving them there")
+		"earliest `hour` at which events start, for times without AM or PM: with 9, 7:30 is read as 19:30; pass 0 "+
+			"for a 24-hour clock")
+	flags.String(sheet.FlagZones, "",
+		"what to do with times in another time zone: keep (as written) or convert (to the city's time zone)")
+	flags.Bool(sheet.FlagAddTypes, false, "add any event types that do not exist yet")
+	flags.Bool(sheet.FlagShorten, false, "truncate text that is too long, and replace forbidden characters with spaces")
+	flags.String(importer.FlagSimilar, "",
+		"what to do with a row that resembles an existing event: update (change that event) or add (create a new one)")
+	flags.String(importer.FlagIDs, "",
+		"kind of ID for new events: own (a custom ID, such as TOR:hamlet-0115) or auto (the default: a short ID, "+
+			"such as TORM100519, if it is available)")
+	flags.Bool(importer.FlagSkipInvalid, false,
+		"skip rows that have problems and import the rest; the exit status is then 1")
+	flags.StringVar(&job.rejects, "rejects", "",
+		"write the rows that were not imported to this `file`, with the reasons")
+	flags.StringVar(&job.sheet, "sheet", "",
+		"workbook sheet to read (default: every visible sheet that has a header row)")
+	flags.BoolVar(&job.dryRun, "dry-run", false, "show what would be created or changed, without importing anything")
+	flags.BoolVar(&job.yes, "yes", false,
+		"do not ask for confirmation before creating events in the past or moving events to a past date")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		given := givenFlags(command.Flags(), repeated)

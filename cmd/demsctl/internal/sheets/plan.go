@@ -22,11 +22,11 @@ import (
 // PlanCommand returns the commands for the plans of halls.
 func PlanCommand(p *cli.Program) *cobra.Command {
 	list := &cobra.Command{
-		Use: "list", Short: "List the plans", Example: "  demsctl plan list",
+		Use: "list", Short: "List seating plans", Example: "  demsctl plan list",
 		RunE: func(command *cobra.Command, _ []string) error { return listPlans(command.Context(), p) },
 	}
 
-	command := &cobra.Command{Use: "plan", Short: "Put, list, draw and remove plans of numbered seats", Example: list.Example}
+	command := &cobra.Command{Use: "plan", Short: "Upload, list, show and remove seating plans", Example: list.Example}
 	command.AddCommand(putPlanCommand(p), list, showPlanCommand(p), removePlanCommand(p))
 	return command
 }
@@ -59,14 +59,17 @@ func listPlans(ctx context.Context, p *cli.Program) error {
 
 func showPlanCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
-		Use: "show [ID]", Short: "Draw a plan, or the free places of an event",
-		Long: `Draw a plan as text, from the front row to the back one. | is an aisle. With --event, x is a place
-that is taken and # one that is blocked; the ID may then be left out. The command then waits
-a second, until the event's map has every earlier booking.
-With -o json and without --event, the output is a file for plan put.`,
+		Use: "show [ID]", Short: "Show a seating plan, or the available seats for an event",
+		Long: `Show a seating plan as a text seat map, from the front row to the back. A | marks an aisle.
+
+With --event, the map also marks that event's taken seats with x and its blocked seats with #, and
+you can omit ID. The command waits for one second first, so that the map includes all earlier
+bookings.
+
+With -o json and without --event, the output is a file that you can upload with "plan put".`,
 		Example: "  demsctl plan show TOR:main\n  demsctl plan show --event play/TOR:hamlet",
 	}
-	event := command.Flags().String("event", "", "show which places of this `event` are taken and blocked")
+	event := command.Flags().String("event", "", "show which seats are taken or blocked for this `event`")
 
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
 		var id dems.PlanID
@@ -143,7 +146,7 @@ func drawPlan(p *cli.Program, shown shownPlan, layout *seating.Plan) error {
 
 func removePlanCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
-		Use: "remove ID", Short: "Remove a plan that no event uses", Example: "  demsctl --user TORM2345 plan remove TOR:main",
+		Use: "remove ID", Short: "Remove a seating plan that no event uses", Example: "  demsctl --user TORM2345 plan remove TOR:main",
 	}
 	key := keyFlag(command)
 
@@ -162,7 +165,9 @@ func removePlanCommand(p *cli.Program) *cobra.Command {
 }
 
 func keyFlag(command *cobra.Command) *string {
-	key := command.Flags().String("idempotency-key", "", "a name for this request: repeated with the same key, it takes effect once and shows the first outcome")
+	key := command.Flags().String("idempotency-key", "",
+		"unique key that makes retries safe: a retry with the same key returns the original outcome instead of "+
+			"being applied again")
 	commandline.KeepQuotes(command.Flags().Lookup("idempotency-key"))
 	return key
 }

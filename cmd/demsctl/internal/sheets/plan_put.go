@@ -31,36 +31,48 @@ type planJob struct {
 
 func putPlanCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
-		Use: "put ID FILE", Short: "Make or replace a plan from CSV, TSV, xlsx or JSON",
-		Long: `Make the plan of a hall from a file, or replace one that no event uses. It is for the managers of the
-ID's city. Give - as FILE to read standard input.
+		Use: "put ID FILE", Short: "Upload a seating plan from CSV, TSV, xlsx or JSON",
+		Long: `Upload a seating plan from a file, either as a new plan or to replace one that no event uses. You
+must be a manager in the city that the ID belongs to. To read from standard input, pass - as FILE.
 
-A table has a line for each place, range or row, and the columns section, row, place and category.
-Only place is needed. It has labels and ranges from left to right, and | for an aisle, as in
-"9,7,5 | 1-4". Rows stand from front to back. Neighbours are as the file lists them, but a jump
-in the numbers from one line to the next is an aisle. Columns x and y give a drawing. A JSON file comes
-from "plan show -o json" or from pretix's seating editor. A drawing can be replaced while events use the plan.
+In a table, each line describes one seat, a range of seats or a whole row, with rows listed from
+front to back. The columns are section, row, place and category, and only place is required. It
+lists seat numbers and ranges from left to right, with | for an aisle, such as "9,7,5 | 1-4". Seats
+that follow each other in the file are treated as adjacent, but a gap in the numbering between two
+lines is treated as an aisle.
 
-If the file cannot be read, nothing is sent, and the command with all flags that it needs is shown:
-status 2.`,
+Add x and y columns to position the seats in a drawing of the hall. You can replace the drawing even
+while events are using the plan.
+
+You can also upload a JSON file from "plan show -o json" or from the pretix seating editor.
+
+If the file cannot be read, nothing is uploaded: the command suggests the flags that the file needs,
+and exits with status 2.`,
 		Example: `  demsctl plan put TOR:main hall.csv --dry-run
   demsctl --user TORM2345 plan put TOR:main hall.csv --name "Main hall"
   demsctl --user TORM2345 plan put TOR:studio studio.xlsx --column 'Seats=count'`,
 	}
 
 	j, flags, repeated := &planJob{key: keyFlag(command)}, command.Flags(), make(repeatedFlags)
-	flags.StringVar(&j.name, "name", "", "the `text` that people see for the hall")
+	flags.StringVar(&j.name, "name", "", "display name of the hall, as `text`")
 	commandline.KeepQuotes(flags.Lookup("name"))
 	flags.Var(repeated.add(sheet.FlagColumn), sheet.FlagColumn,
-		"`heading=meaning`: section, row, rows, place, lastPlace, count, position, category, rank or ignore; repeatable")
-	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet, "`column=value` for all lines, as in section=Stalls; repeatable")
-	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses lines, as in 'Screen=1'; repeatable")
-	flags.String(planfile.FlagCategory, "", "the `category` of lines without one")
-	flags.String(planfile.FlagFront, "", "the `side` of a drawing that the guests face: top, bottom, left, right or middle")
-	flags.Bool(sheet.FlagShorten, false, "cut names of sections and rows that are too long, and replace forbidden characters with spaces")
-	flags.Bool(importer.FlagSkipInvalid, false, "leave out lines with problems and duplicate places; the exit status is then 1")
-	flags.StringVar(&j.sheet, "sheet", "", "the sheet of a workbook (default: every visible one with a header)")
-	flags.BoolVar(&j.dryRun, "dry-run", false, "draw the hall, and ask no cluster")
+		"say what a column contains, as `heading=meaning`, where meaning is section, row, rows, place, lastPlace, "+
+			"count, position, category, rank or ignore; repeatable")
+	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet,
+		"set a value for all lines, as `column=value`, such as section=Stalls; repeatable")
+	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly,
+		"read only the lines that match `heading=values`, such as 'Screen=1'; repeatable")
+	flags.String(planfile.FlagCategory, "", "`category` for lines that have none")
+	flags.String(planfile.FlagFront, "",
+		"`side` of the drawing that the audience faces: top, bottom, left, right or middle")
+	flags.Bool(sheet.FlagShorten, false,
+		"truncate section and row names that are too long, and replace forbidden characters with spaces")
+	flags.Bool(importer.FlagSkipInvalid, false,
+		"skip duplicate seats and lines that have problems; the exit status is then 1")
+	flags.StringVar(&j.sheet, "sheet", "",
+		"workbook sheet to read (default: every visible sheet that has a header row)")
+	flags.BoolVar(&j.dryRun, "dry-run", false, "show the seat map without contacting the cluster")
 
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
 		if j.id, err = parsePlanID(arguments[0]); err != nil {
