@@ -147,15 +147,15 @@ func TestArchiveAsksAndSaves(t *testing.T) {
 
 	wantAll(t, s.run(cli.ExitDone, nil, s.archiving("--dry-run")...),
 		`Would archive: seminar/TOR:gala (2025-05-10, =Gala, "live"): 2 tickets, 1 used`, "seminar/TOR:next is not over yet",
-		"seminar/TORM010625 (2025-06-01): 1 ticket, 0 used; with no check-in", "2 events with 3 tickets")
-	wantAll(t, s.run(cli.ExitUsage, strings.NewReader(""), s.archiving()...), "with no check-in", "--yes")
+		"seminar/TORM010625 (2025-06-01): 1 ticket, 0 used; it has no check-ins", "2 events with 3 tickets")
+	wantAll(t, s.run(cli.ExitUsage, strings.NewReader(""), s.archiving()...), "it has no check-ins", "--yes")
 	wantAll(t, s.run(cli.ExitRefused, strings.NewReader("no\n"), s.archiving()...), "nothing was changed")
 	s.wantFiles(nil)
 
 	wantAll(t, s.run(cli.ExitDone, strings.NewReader("y\n"), s.archiving()...), "Archived: seminar/TOR:gala", galaFile)
 	s.wantFiles(map[string]string{galaFile: galaList, talkFile: talkList})
 	wantAll(t, s.do(cli.ExitDone, "order show abo --customer TORC:ann"), "TOR:next")
-	wantAll(t, s.do(cli.ExitDone, "changes"), "archived with 2 tickets, 1 used", "order abo of TORC:ann goes on without it")
+	wantAll(t, s.do(cli.ExitDone, "changes"), "archived with 2 tickets, 1 used", "order abo of TORC:ann continues without it")
 
 	s.do(cli.ExitDone, "event add seminar/TORM010625 --capacity 5")
 	s.run(cli.ExitDone, nil, s.archiving("--yes")...)
@@ -210,7 +210,7 @@ func TestInterruptedArchiveSaysWhatIsUnknown(t *testing.T) {
 		method, path, says string
 		status             int
 	}{
-		{http.MethodGet, "/bookings", "Interrupted. No list is lost.", cli.ExitUnavailable},
+		{http.MethodGet, "/bookings", "Interrupted. No guest list was lost.", cli.ExitUnavailable},
 		{http.MethodDelete, "gala", "Interrupted. It is not known whether seminar/TOR:gala was archived", cli.ExitIndeterminate},
 	} {
 		s := newPastSeason(t)
@@ -229,7 +229,7 @@ func TestInterruptedArchiveSaysWhatIsUnknown(t *testing.T) {
 		close(ended)
 		interrupt()
 
-		wantAll(t, output.String(), "demsctl: "+test.says, "You can repeat the command")
+		wantAll(t, output.String(), "demsctl: "+test.says, "Run the command again")
 		if status != test.status || strings.Contains(output.String(), "--wait") {
 			t.Errorf("%s: exit status %d, want %d\n%s", test.method, status, test.status, &output)
 		}
@@ -332,7 +332,7 @@ func TestRemovalAsksBeforeArchivingWithoutList(t *testing.T) {
 	remove := func(rest string) []string { return splitWords("event remove --bookings archive seminar/" + rest) }
 
 	wantAll(t, s.run(cli.ExitRefused, typing(t, "no"), remove("TORM010625")...),
-		"has 1 ticket", "saves no list", "demsctl event archive", "nothing was changed")
+		"has 1 ticket", "without saving a guest list", "demsctl event archive", "nothing was changed")
 	s.run(cli.ExitDone, typing(t, "no"), remove("TORM010625 --yes")...)
 	s.run(cli.ExitDone, strings.NewReader(""), remove("TOR:gala")...)
 
@@ -369,7 +369,7 @@ func TestImportWarnsOfEventsThatBecomeOver(t *testing.T) {
 			continue
 		}
 		wantAll(t, s.run(cli.ExitRefused, typing(t, "n"), "import", path),
-			"moves the existing event seminar/"+test.moved, "put 1 event into the past? [y/N]")
+			"moves the existing event seminar/"+test.moved, "puts 1 event in the past? [y/N]")
 	}
 }
 

@@ -80,7 +80,7 @@ func contentOf(t *testing.T, path string) string {
 func TestChangesForPeopleAndPrograms(t *testing.T) {
 	getenv := serveChanges(t, someCluster, ignore)
 
-	want := `demsctl: warning: the cluster is newer than this demsctl, which does not show the fields later; -o json has them
+	want := `demsctl: warning: the cluster is newer than this demsctl, which does not show the fields later; use -o json to see them
 1.0          2031-05-01T09:00:00Z  TORM0001  addEvent       seminar/TORM100531: updated, capacity 1, ` +
 		`title <Zoë>, venue cleared
 2.0          2031-05-01T09:00:01Z            expireHold     seminar/TORM100531 for MTLC0001
@@ -116,11 +116,11 @@ func TestFlagsOfChanges(t *testing.T) {
 	}
 
 	for flags, want := range map[string]string{
-		"--after 812":        "as in 812.17",
+		"--after 812":        "such as 812.17",
 		"--after ''":         "--after is empty",
-		"--secret-file a":    "name its receiver with --post",
-		"--post 127.0.0.1:1": "--post needs --cursor",
-		"--event seminar/TORM100531 --type conference":                                      "leave --type out",
+		"--secret-file a":    "specify the receiver's URL with --post",
+		"--post 127.0.0.1:1": "--post requires --cursor",
+		"--event seminar/TORM100531 --type conference":                                      "omit --type",
 		"--post ftp://127.0.0.1/hidden --cursor a --secret-file " + fileWith(t, testSecret): "http or https",
 	} {
 		got := wantRun(t, getenv, "", cli.ExitUsage, splitWords("changes "+flags)...)
@@ -188,7 +188,7 @@ func TestRelayRepeatsAChangeUntilItIsAccepted(t *testing.T) {
 
 	r.expect(t, 1, 2, 2, 3)
 	wantText(t, contentOf(t, r.cursor), "9.0 "+someCluster+"\n")
-	wantText(t, said, "has no position")
+	wantText(t, said, "contains no position")
 	wantText(t, said, "500 Internal Server Error; trying again in ")
 	wantText(t, said, "has accepted the change 2.0")
 	if strings.Contains(said, "hidden") || strings.Contains(said, testSecret[6:]) {
@@ -206,7 +206,7 @@ func TestRelayGoesOnWhereItStopped(t *testing.T) {
 	wantText(t, wantRun(t, restored, "", cli.ExitRefused, r.relay(t, "--follow")...), "belongs to the cluster "+someCluster)
 	r.expect(t)
 
-	wantText(t, wantRun(t, getenv, "", cli.ExitDone, r.relay(t, "--after", "0")...), "going on after 1.0")
+	wantText(t, wantRun(t, getenv, "", cli.ExitDone, r.relay(t, "--after", "0")...), "resuming after 1.0")
 	r.expect(t, 2, 3)
 }
 

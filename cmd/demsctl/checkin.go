@@ -57,7 +57,7 @@ unsuccessful scans are ignored and the exit status is 0.`
 	// The usual error about too many arguments would repeat a code.
 	command.Args = func(command *cobra.Command, arguments []string) error {
 		if len(arguments) == 0 {
-			return fmt.Errorf("EVENT is missing: write %s", command.UseLine())
+			return fmt.Errorf("EVENT is missing; usage: %s", command.UseLine())
 		}
 		return nil
 	}
@@ -69,9 +69,9 @@ unsuccessful scans are ignored and the exit status is 0.`
 		case err != nil || countGuests(command.Flags(), code) > 0:
 			return single(command, arguments)
 		case p.Shared != nil:
-			return errors.New("CODE is missing: only outside a shell are codes read from standard input")
+			return errors.New("CODE is missing: inside the shell, codes cannot be read from standard input")
 		case command.Flags().Changed("idempotency-key"):
-			return errors.New("--idempotency-key is for one scan: write its CODE, too")
+			return errors.New("--idempotency-key applies to a single scan, so CODE is required")
 		}
 		return scanAll(p, command.Context(), event, *out)
 	}
@@ -109,13 +109,14 @@ func readCheckIn(c *dems.Command, arguments []string, command *cobra.Command) er
 	code := strings.Join(words, "")
 	switch {
 	case undo && len(words) > 0:
-		return errors.New("--undo takes the number of a ticket, and no code")
+		return errors.New("--undo takes a ticket number, not a ticket code")
 	case countGuests(flags, words) > 1:
-		return errors.New("give only one of CODE, --ticket, --undo and --all")
+		return errors.New("pass only one of CODE, --ticket, --undo and --all")
 	case undo && out:
-		return errors.New("--undo is for a mistake, and --out for a guest who leaves: leave one out")
+		return errors.New("--undo and --out cannot be combined: use --undo to correct a mistake, or --out when a " +
+			"guest leaves")
 	case c.All && !out:
-		return errors.New("--all only checks out: write --out, too")
+		return errors.New("--all can only check guests out, so it requires --out")
 	case c.All:
 	case byNumber:
 		c.Ticket, err = parseTicket(number)
@@ -123,7 +124,7 @@ func readCheckIn(c *dems.Command, arguments []string, command *cobra.Command) er
 		c.Op = dems.UndoCheckIn
 		c.Ticket, err = parseTicket(ticket)
 	case code == "":
-		return errors.New("CODE is empty: write one, or leave it out to read codes from standard input")
+		return errors.New("CODE is empty: pass a ticket code, or omit it to read codes from standard input")
 	default:
 		c.Code = dems.ScannedCode(code)
 	}
@@ -147,10 +148,10 @@ func splitScan(arguments []string) (event dems.EventKey, code []string, err erro
 	codes := slices.DeleteFunc(slices.Clone(arguments), func(word string) bool { return !isCode(word) })
 	others := slices.DeleteFunc(slices.Clone(arguments), isCode)
 	if len(codes) > 1 {
-		return event, nil, errors.New("that is more than one code: give several on standard input, a line each")
+		return event, nil, errors.New("that is more than one code: to scan several, pass one per line on standard input")
 	}
 
-	err = errors.New("EVENT is missing: write it before the code, as in play/TOR:gala")
+	err = errors.New("EVENT is missing: put the event, such as play/TOR:gala, before the code")
 	for count := 1; count <= len(others); count++ {
 		event, err = cli.ParseWholeEvent(others[:count]...)
 		if err == nil || strings.Contains(others[count-1], "/") {

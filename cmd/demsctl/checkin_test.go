@@ -53,14 +53,14 @@ func TestMistakesAtTheDoorRepeatNoCode(t *testing.T) {
 
 	for line, want := range map[string]string{
 		"check-in CODE":                             "EVENT is missing",
-		"check-in TOR:gala CODE":                    "Write the type",
+		"check-in TOR:gala CODE":                    "The event type is missing",
 		"check-in play/TOR# CODE":                   "not valid",
 		"check-in play/TOR:gala CODE CODE":          "more than one code",
-		"check-in play/TOR:gala --undo CODE":        "not its code",
-		"check-in play/TOR:gala CODE --undo 1":      "and no code",
+		"check-in play/TOR:gala --undo CODE":        "not the ticket code",
+		"check-in play/TOR:gala CODE --undo 1":      "not a ticket code",
 		"check-in play/TOR:gala ''":                 "CODE is empty",
-		"check-in play/TOR:a --idempotency-key one": "for one scan",
-		"ticket cancel CODE":                        "not its code",
+		"check-in play/TOR:a --idempotency-key one": "applies to a single scan",
+		"ticket cancel CODE":                        "not the ticket code",
 	} {
 		output := wantRun(t, getenv, "", cli.ExitUsage, splitWords(strings.ReplaceAll(line, "CODE", exampleCode))...)
 		wantText(t, output, want)
@@ -68,7 +68,7 @@ func TestMistakesAtTheDoorRepeatNoCode(t *testing.T) {
 			t.Errorf("%s prints %s", line, output)
 		}
 	}
-	wantText(t, wantRun(t, getenv, "", cli.ExitUsage, "check-in", "TOR:gala", exampleCode[:24], exampleCode[24:]), "Write the type")
+	wantText(t, wantRun(t, getenv, "", cli.ExitUsage, "check-in", "TOR:gala", exampleCode[:24], exampleCode[24:]), "The event type is missing")
 	wantText(t, wantRun(t, getenv, "check-in play/TOR:gala\n", cli.ExitUsage, "shell"), "line 1: CODE is missing")
 }
 

@@ -90,15 +90,17 @@ func writeCities(page io.Writer, registry *client.RegistryView) {
 func addCity(p *cli.Program, command *cobra.Command, arguments []string) error {
 	zone, hasZone := given(command.Flags(), "zone")
 	if hasZone && zone == "" {
-		return errors.New("--zone is empty: name one, as in America/Vancouver, or leave it out")
+		return errors.New("--zone is empty: specify a time zone, such as America/Vancouver, or omit the flag")
 	}
 	if len(arguments) == 0 || len(arguments) == 1 && !hasZone {
-		return fmt.Errorf("a city has three letters and a name: write %s VAN Vancouver", command.CommandPath())
+		return fmt.Errorf("a city needs a three-letter prefix and a name, "+
+			"for example: %s VAN Vancouver", command.CommandPath())
 	}
 
 	city, ok := dems.ParseCity(arguments[0])
 	if !ok {
-		return fmt.Errorf("%.40q is not a city: write three letters, then the name, as in VAN Vancouver", arguments[0])
+		return fmt.Errorf("%.40q is not a city: specify three letters followed by "+
+			"the name, such as VAN Vancouver", arguments[0])
 	}
 
 	return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.CityChange, error) {

@@ -27,7 +27,7 @@ func dateInWords(id dems.EventID, now time.Time) string {
 
 	text := fmt.Sprintf("%s is on %s, in the %s.", id, day.Format("Monday, 2 January 2006"), id.Slot)
 	if day.Before(today) {
-		text += "\nThat is in the past. An event ID ends with day, month and year: ddmmyy."
+		text += "\nThat is in the past. A short event ID ends with the day, month and year (ddmmyy)."
 	}
 	return text
 }

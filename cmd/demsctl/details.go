@@ -153,7 +153,7 @@ func readAddition(c *dems.Command, flags *pflag.FlagSet) (err error) {
 		return nil
 	}
 	if capacity == "" {
-		return errors.New("the number of seats is required, as in --capacity 3")
+		return errors.New("the number of seats is required, for example --capacity 3")
 	}
 
 	seats, err := strconv.ParseUint(capacity, 10, 32)
@@ -169,7 +169,8 @@ func readCondition(flags *pflag.FlagSet, subject string) (condition dems.Precond
 	condition.Revision, err = readRevision(flags, subject)
 	condition.Absent, _ = flags.GetBool("if-absent") // the flag exists
 	if condition.Absent && condition.Revision != 0 {
-		err = fmt.Errorf("no %s is absent and has a revision: leave --if-absent or --if-revision out", subject)
+		err = fmt.Errorf("--if-absent and --if-revision cannot be combined, because only an existing %s has a "+
+			"revision", subject)
 	}
 	return condition, err
 }
@@ -183,7 +184,8 @@ func readRevision(flags *pflag.FlagSet, subject string) (uint64, error) {
 
 	revision, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || revision == 0 {
-		return 0, fmt.Errorf("--if-revision %q: write the revision that %s show -o json prints, as in 7", text, subject)
+		return 0, fmt.Errorf("--if-revision %q: use the revision number printed "+
+			"by %s show -o json, such as 7", text, subject)
 	}
 	return revision, nil
 }
@@ -208,7 +210,7 @@ func readPatch(flags *pflag.FlagSet) (*dems.Patch, error) {
 		}
 
 		if cleared[parameter] {
-			return nil, fmt.Errorf("--%s sets what --clear removes: leave one out", detail.Flag())
+			return nil, fmt.Errorf("--%s sets a detail that --clear removes: pass only one of them", detail.Flag())
 		}
 		if err := setDetail(&details, &detail, text); err != nil {
 			return nil, fmt.Errorf("--%s %q: %w", detail.Flag(), text, err)
@@ -228,7 +230,7 @@ func readCleared(flags *pflag.FlagSet) (map[dems.Parameter]bool, error) {
 	for _, name := range flags.Lookup("clear").Value.(pflag.SliceValue).GetSlice() {
 		parameter, known := parameters[strings.ToLower(input.Letters(name))]
 		if !known {
-			return nil, fmt.Errorf("--clear %q: write some of %s", name, strings.Join(detailNames(), ", "))
+			return nil, fmt.Errorf("--clear %q: choose one or more of %s", name, strings.Join(detailNames(), ", "))
 		}
 		cleared[parameter] = true
 	}
@@ -259,14 +261,15 @@ func setDetail(d *dems.Details, detail *field.Field, text string) (err error) {
 	case *dems.PlanID:
 		var valid bool
 		if *value, valid = dems.ParsePlanID(text); !valid {
-			err = errors.New("write a city, a colon and the name of a plan, as in TOR:main")
+			err = errors.New("specify a city, a colon and the name of a seating plan, such as TOR:main")
 		}
 	case *dems.PlaceList:
 		*value, err = parsePlaces(text)
 	case *dems.TicketTypes:
 		var valid bool
 		if *value, valid = sheet.ParseListedTypes(text); !valid {
-			err = errors.New(`write up to 16 different types of up to 32 characters, as in Adult,Child, or a JSON list, as in ["Child, under 12"]`)
+			err = errors.New("specify up to 16 different types of up to 32 characters each, such as Adult,Child, " +
+				"or a JSON list, such as [\"Child, under 12\"]")
 		}
 	case *bool:
 		*value, err = strconv.ParseBool(text)
@@ -277,8 +280,8 @@ func setDetail(d *dems.Details, detail *field.Field, text string) (err error) {
 func parseCategories(text string) (dems.Categories, error) {
 	categories, valid := dems.ParseCategories(text)
 	if !valid || categories == "" {
-		return "", errors.New("write up to 32 names of a-z 0-9 . _ - once each, with their seats, as in " +
-			"stalls=300,student=50")
+		return "", errors.New("specify up to 32 different categories with their capacities, such as " +
+			"stalls=300,student=50; names can contain a-z 0-9 . _ -")
 	}
 	return categories, nil
 }
@@ -286,7 +289,7 @@ func parseCategories(text string) (dems.Categories, error) {
 func parseDate(text string) (dems.Date, error) {
 	date, valid := dems.ParseDate(text)
 	if !valid {
-		return date, errors.New("write year, month and day of a date from 2000 to 2099, as in 2031-05-10")
+		return date, errors.New("specify a date from 2000 to 2099 as year, month and day, such as 2031-05-10")
 	}
 	return date, nil
 }
@@ -302,7 +305,7 @@ func parseTimeOfDay(text string) (dems.TimeOfDay, error) {
 			return dems.NewTimeOfDay(clock.Hour(), clock.Minute()), nil
 		}
 	}
-	return 0, errors.New("write hour and minute, as in 19:30 or 7:30 PM")
+	return 0, errors.New("specify the hour and minute, such as 19:30 or 7:30 PM")
 }
 
 // parseInstant parses a moment that means the same whenever and wherever demsctl runs: the venue's zone
@@ -313,7 +316,7 @@ func parseInstant(text string) (time.Time, error) {
 		moment, err = commandline.ParseMoment(text, time.Unix(0, 0).UTC())
 		elsewhere, _ := commandline.ParseMoment(text, time.Unix(1e6, 0).In(time.FixedZone("", 60)))
 		if err != nil || !moment.Equal(elsewhere) {
-			return time.Time{}, errors.New("write date, time and offset, as in 2031-05-01T09:00:00-04:00")
+			return time.Time{}, errors.New("specify the date, time and UTC offset, such as 2031-05-01T09:00:00-04:00")
 		}
 	}
 	return moment.UTC().Truncate(time.Millisecond), nil
@@ -322,7 +325,7 @@ func parseInstant(text string) (time.Time, error) {
 func parseNumber(text, unit string, least, most uint64) (uint32, error) {
 	number, err := strconv.ParseUint(text, 10, 32)
 	if err != nil || number < least || number > most {
-		return 0, fmt.Errorf("write a whole number of %s from %d to %d", unit, least, most)
+		return 0, fmt.Errorf("specify a whole number of %s from %d to %d", unit, least, most)
 	}
 	return uint32(number), nil
 }

@@ -63,7 +63,7 @@ func readRemoval(c *dems.Command, flags *pflag.FlagSet) (err error) {
 	bookings, _ := given(flags, "bookings")
 	policy, known := dems.ParseBookingPolicy(bookings)
 	if !known || bookings == "" {
-		return fmt.Errorf("--bookings %q: write rebook, cancel or refuse, or archive if the event is over", bookings)
+		return fmt.Errorf("--bookings %q: use rebook, cancel or refuse, or archive if the event is over", bookings)
 	}
 	c.Bookings = policy
 
@@ -90,16 +90,17 @@ func confirmRemoval(p *cli.Program, command *cobra.Command, api *client.Client, 
 	case err != nil:
 		return err
 	case asked.Bookings == dems.Archive && found.Event.Booked > 0:
-		return p.Confirm(command.Context(), fmt.Sprintf("%s has %s. This forgets who has them, and saves no list. "+
-			"To save one first, use demsctl event archive.\nArchive it without a list?",
+		return p.Confirm(command.Context(), fmt.Sprintf("%s has %s. Archiving it this way deletes the record of "+
+			"who has them, without saving a guest list. To save one first, use demsctl event archive.\n"+
+			"Archive it without a guest list?",
 			found.Event.Key(), cli.Count(int(found.Event.Booked), "ticket")))
 	case found.Event.CheckedIn == 0:
 		return nil
 	}
 
-	fate := "Those that move admit their guests again, and a shop refunds the others."
+	fate := "Tickets that are moved can be used again, and your online shop will refund the others."
 	if asked.Bookings == dems.CancelBookings {
-		fate = "A shop refunds cancelled tickets."
+		fate = "Your online shop will refund the cancelled tickets."
 	}
 	return p.Confirm(command.Context(), fmt.Sprintf("%s has %s. %s For a past event, use demsctl event archive.\nRemove it anyway?",
 		found.Event.Key(), cli.Count(int(found.Event.CheckedIn), "used ticket"), fate))
@@ -108,7 +109,7 @@ func confirmRemoval(p *cli.Program, command *cobra.Command, api *client.Client, 
 // readTarget parses --to.
 func readTarget(c *dems.Command, text string) (err error) {
 	if text == "" { // as from a variable that is not set; the bookings would go elsewhere
-		return errors.New("--to is empty: name an event, or leave it out")
+		return errors.New("--to is empty: specify an event, or omit the flag")
 	}
 
 	c.To, err = cli.ParseEvent(text)
@@ -122,9 +123,10 @@ func readTarget(c *dems.Command, text string) (err error) {
 	case c.To.ID == dems.EventID{}:
 		return cli.LacksID(c.To, text)
 	case c.Bookings != dems.Rebook:
-		return fmt.Errorf("--to rebooks, and --bookings says %s: leave one out", c.Bookings)
+		return fmt.Errorf("--to moves the bookings, so it cannot be combined with --bookings %s", c.Bookings)
 	case c.To.ID.City != c.Event.ID.City:
-		return fmt.Errorf("--to %s: bookings stay in their city, so name an event in %s", c.To, c.Event.ID.City)
+		return fmt.Errorf("--to %s: bookings cannot move to another city, "+
+			"so specify an event in %s", c.To, c.Event.ID.City)
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown clie
 	switch {
 	case *t == before:
 	case len(events) == 0:
-		fmt.Fprintln(page, "There are no such events.")
+		fmt.Fprintln(page, "No events found.")
 	case t.wide:
 		fmt.Fprintln(page, head+"     HELD  WAITING  TITLE")
 	default:

@@ -59,11 +59,11 @@ off from the front ends. Network faults take effect 50 ms after you inject them.
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		var ok bool
 		if fault.Kind, ok = cluster.ParseFaultKind(strings.ToLower(arguments[1])); !ok {
-			return fmt.Errorf("%q is no kind of fault: write %s", arguments[1],
+			return fmt.Errorf("%q is not a kind of fault: use %s", arguments[1],
 				strings.Join(cli.Names(cluster.FaultKinds()), ", "))
 		}
 		if fault.Direction, ok = cluster.ParseDirection(strings.ToLower(direction)); !ok {
-			return fmt.Errorf("%q is no direction: write incoming, outgoing or both", direction)
+			return fmt.Errorf("%q is not a direction: use incoming, outgoing or both", direction)
 		}
 		return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.Injected, error) {
 			return api.InjectFault(ctx, cluster.NodeID(arguments[0]), fault)

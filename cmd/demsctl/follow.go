@@ -31,7 +31,7 @@ func (f *following) addFlags(command *cobra.Command, from, things string) {
 // while no front end answers or the nodes have no majority.
 func (f *following) run(ctx context.Context, p *cli.Program, show func(ctx context.Context) error) error {
 	if f.interval <= 0 {
-		return fmt.Errorf("--interval %v: write a time above zero, as in 1s", f.interval)
+		return fmt.Errorf("--interval %v: use a positive duration, such as 1s", f.interval)
 	}
 	for troubled := false; ; {
 		err := show(ctx)
@@ -43,7 +43,7 @@ func (f *following) run(ctx context.Context, p *cli.Program, show func(ctx conte
 		case err != nil && !cli.Passes(err):
 			return err
 		case err != nil && !troubled:
-			fmt.Fprintf(p.Stderr, "demsctl: %s\ndemsctl: going on as soon as there is an answer\n",
+			fmt.Fprintf(p.Stderr, "demsctl: %s\ndemsctl: will continue as soon as the cluster responds\n",
 				cli.Printable(err.Error()))
 		}
 		troubled = err != nil

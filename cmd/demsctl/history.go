@@ -50,7 +50,7 @@ that record and tells you so. To get past it, pass "--before now", which deletes
 
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if *text == "" {
-			return errors.New("--before is missing: write demsctl history trim --before 2026-01-31 --yes")
+			return errors.New("--before is required, for example: demsctl history trim --before 2026-01-31 --yes")
 		}
 		now := time.Now()
 		before, err := commandline.ParseMoment(*text, now)
@@ -59,7 +59,8 @@ that record and tells you so. To get past it, pass "--before now", which deletes
 		}
 
 		if !*yes {
-			return fmt.Errorf("nothing was dropped: confirm with --yes that the history before %s is dropped for good",
+			return fmt.Errorf("nothing was deleted: pass --yes to confirm that you want to permanently delete the "+
+				"history before %s",
 				describeTrimTime(before))
 		}
 		return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.Trimmed, error) {
@@ -98,7 +99,7 @@ func trimAll(ctx context.Context, api *client.Client, before time.Time) (*client
 func describeTrimTime(before time.Time) string {
 	text := before.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano) // as exact as the trim
 	if before.After(time.Now()) {
-		text += " (in the future, so all of it)"
+		text += " (which is in the future, so this means all history)"
 	}
 	return text
 }
@@ -106,7 +107,7 @@ func describeTrimTime(before time.Time) string {
 func writeTrimmed(page io.Writer, trimmed *client.Trimmed) {
 	before := describeTrimTime(trimmed.Before)
 	if trimmed.Segments == 0 && trimmed.Level1Records == 0 {
-		fmt.Fprintf(page, "Nothing was dropped: no whole segment that is kept lies before %s\n", before)
+		fmt.Fprintf(page, "Nothing was deleted: no complete history segment is older than %s\n", before)
 	} else {
 		fmt.Fprintf(page, "Trimmed: the history before %s\n", before)
 		fmt.Fprintf(page, "SEGMENTS\t%d\nRECORDS\t%d\n", trimmed.Segments, trimmed.Records)

@@ -23,14 +23,14 @@ func TestHistoryTrim(t *testing.T) {
 		status    int
 		says      string
 	}{
-		"no time":     {[]string{"--yes"}, false, cli.ExitUsage, "--before is missing"},
+		"no time":     {[]string{"--yes"}, false, cli.ExitUsage, "--before is required, for example"},
 		"day first":   {[]string{"--before", "31.01.2020", "--yes"}, false, cli.ExitUsage, "year first"},
 		"no --yes":    {[]string{"--before", "2020-01-31 6pm UTC"}, false, cli.ExitUsage, "before 2020-01-31T18:00:00Z"},
-		"in an hour":  {[]string{"--before", "2000-01-01T01:00Z"}, false, cli.ExitUsage, "in the future, so all of it"},
+		"in an hour":  {[]string{"--before", "2000-01-01T01:00Z"}, false, cli.ExitUsage, "in the future, so this means all history"},
 		"exact":       {[]string{"--before", "2020-01-31T18:00:00.073Z"}, false, cli.ExitUsage, "18:00:00.073Z"},
 		"a typo":      {[]string{"--before", "2099-01-31", "--yes"}, false, cli.ExitUsage, "is in the future"},
 		"at level 1":  {[]string{"--before", "90d", "--yes"}, true, cli.ExitRefused, "upgrade_required"},
-		"nothing old": {[]string{"--before", "90 days ago", "--yes"}, false, cli.ExitDone, "Nothing was dropped"},
+		"nothing old": {[]string{"--before", "90 days ago", "--yes"}, false, cli.ExitDone, "Nothing was deleted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fake, frontEnd := fakecluster.New(t)

@@ -17,7 +17,7 @@ const holdRange = "from 1 to 3600; shops and managers can use up to 1209600 (14 
 func parseHoldSeconds(text string) (uint32, error) {
 	seconds, err := parseNumber(text, "seconds", 1, dems.MaxShopHoldSeconds)
 	if err != nil {
-		return 0, errors.New("write a whole number of seconds " + holdRange)
+		return 0, errors.New("specify a whole number of seconds " + holdRange)
 	}
 	return seconds, nil
 }

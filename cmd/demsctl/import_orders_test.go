@@ -85,7 +85,7 @@ func TestOrderIsImportedWholeOrNotAtAll(t *testing.T) {
 	wantText(t, stdout, "Imported: 2 invalid and skipped.\n")
 
 	stdout, _ = b.run(cli.ExitRefused, "import -", partyHeader+strings.Repeat(first, 51))
-	wantText(t, stdout, "These rows make 102 seats")
+	wantText(t, stdout, "These rows add up to 102 seats")
 	b.expect(cli.ExitDone, "export bookings", "", partyHeader+"TORC:8,TORE040331,seminar,1,,a\n")
 }
 
@@ -96,10 +96,10 @@ func TestImportChangesNoSeatsThatACustomerHas(t *testing.T) {
 	b.run(cli.ExitDone, "import -", saleBookings)
 
 	for row, want := range map[string]string{
-		"TORC0003,TORA040331,seminar,3,,":            "TORC0003 has 4 seats, from before or from an earlier row, and this row says 3 seats.",
+		"TORC0003,TORA040331,seminar,3,,":            "TORC0003 has 4 seats, either already or from an earlier row, but this row specifies 3 seats.",
 		"TORC0002,TORM040331,seminar,3,student,":     "TORC0002 has 3 seats (stalls), ",
-		"TORC0001,TORA040331,seminar,1,,None":        "TORC0001 has 2 seats in order None for seminar/TORA040331, and the rows say 1.",
-		"TORC0001,TORM040331,seminar,2,stalls,None":  "has 1 seat (student) in order None for seminar/TORM040331, and the rows say none.",
+		"TORC0001,TORA040331,seminar,1,,None":        "TORC0001 has 2 seats in order None for seminar/TORA040331, but the rows specify 1.",
+		"TORC0001,TORM040331,seminar,2,stalls,None":  "has 1 seat (student) in order None for seminar/TORM040331, but the rows specify none.",
 		"TORC0009,TORA040331,seminar,5,,":            "too_many_seats: ",
 		"TORC0009,TORA040331,seminar,1,gallery,next": "unknown_category: ",
 	} {

@@ -35,7 +35,7 @@ func TestProgrammeGoesInWithTheCommandThatImportNames(t *testing.T) {
 	}
 
 	_, stderr := b.run(cli.ExitUsage, "import "+path+" --rejects "+rejects, "")
-	_, command, _ := strings.Cut(stderr, "all but 1 of its rows:\n  demsctl ")
+	_, command, _ := strings.Cut(stderr, "all but 1 of the rows with these flags, run:\n  demsctl ")
 	command, _, _ = strings.Cut(command, "\n")
 	want := "import " + path + " --rejects " + rejects +
 		" --column 'Who performs=title' --year 2031 --add-types --capacity 100 --skip-invalid"
@@ -56,13 +56,13 @@ func TestProgrammeGoesInWithTheCommandThatImportNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantText(t, string(rejected), `Parade;Street;Tue 4 March;ask us;Live music;;"Time: write a time of day`)
+	wantText(t, string(rejected), `Parade;Street;Tue 4 March;ask us;Live music;;"Time: enter a time of day`)
 
 	mended := strings.Replace(string(rejected), "ask us", "noon", 1)
 	b.expect(cli.ExitDone, "import - --column 'Who performs=title' --year 2031 --capacity 9", mended, "Imported: 1 created.\n")
 
 	_, stderr = b.run(cli.ExitUsage, "import "+rejects+" --rejects "+rejects, "")
-	wantText(t, stderr, "that is the file to import")
+	wantText(t, stderr, "that is the file being imported")
 }
 
 func TestOwnEventsSurviveExportAndImport(t *testing.T) {

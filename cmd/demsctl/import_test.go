@@ -104,9 +104,9 @@ func TestImportSendsNothingOfAFileWithProblems(t *testing.T) {
 	const good = "event,type,seats\nTORM040331,seminar,3\n"
 
 	for input, want := range map[string]string{
-		good + "TORM050331,seminar,lots\n": `row 3, column seats, value "lots": write a whole number`,
+		good + "TORM050331,seminar,lots\n": `row 3, column seats, value "lots": enter a whole number`,
 		good + "TORM040331,Seminars,4\n":   `row 3, column event, value "TORM040331": row 2 is for seminar/TORM040331`,
-		good + "TORM050331,seminar,\n":     `row 3, column seats: the event is new and needs a number of seats`,
+		good + "TORM050331,seminar,\n":     `row 3, column seats: the event is new and needs a capacity`,
 		good + "VANM050331,seminar,1\n":    `row 3, column event, value "VANM050331": there is no city VAN`,
 
 		"date,slot,type,seats\n03/04/2031,morning,seminar,3\n":       "--date-order",
@@ -150,7 +150,7 @@ func TestImportListsRefusedRowsAndDoesTheRest(t *testing.T) {
 	}
 
 	_, stderr = b.as("TORC0001").run(cli.ExitRefused, "import -", events)
-	wantText(t, stderr, "Only managers import events.")
+	wantText(t, stderr, "Only managers can import events.")
 }
 
 func TestImportOfBookingsCanBeRepeated(t *testing.T) {
@@ -264,7 +264,7 @@ func TestInterruptedImportSaysHowToGoOn(t *testing.T) {
 		t.Errorf("exit status %d\n%s", status, &output)
 	}
 	wantText(t, output.String(), "Not finished: ")
-	wantText(t, output.String(), "The import stopped at row 2. The same command does the rest.")
+	wantText(t, output.String(), "The import stopped at row 2. Run the same command again to import the rest.")
 
 	// This time it is interrupted before it has sent anything.
 	p.Stdin = strings.NewReader(manyEvents())

@@ -162,7 +162,7 @@ func TestAdviceIsTriedOnAGuestList(t *testing.T) {
 
 	_, stderr = b.run(cli.ExitUsage, line, guests)
 	wantText(t, stderr, `the column has "Paid" (3), "Paid - refunded" (1)`)
-	wantText(t, stderr, "In a dry run with them, 3 of 4 rows arrive: 3 booked, 1 not chosen.\n"+
+	wantText(t, stderr, "In a dry run with these flags, 3 of 4 rows would be imported: 3 booked, 1 not chosen.\n"+
 		"  row 2 is 1 seat (stalls) in order 70 for TORC:70, at seminar/TORM040331\n")
 	wantText(t, stderr, "--only 'Status=Paid' --column 'Ticket Type=category'")
 
@@ -186,9 +186,9 @@ func TestExportNamesWhatWillNotComeBack(t *testing.T) {
 
 	for _, format := range []string{"csv", "ndjson"} {
 		_, stderr := b.run(cli.ExitDone, "export bookings --format "+format, "")
-		wantText(t, stderr, "first that of TORC0002 for seminar/TORE040331. They have no category")
-		wantText(t, stderr, "first that of TORC0001 for seminar/TORA040331. They have more seats")
-		wantText(t, stderr, "first that of MTLC0001 for seminar/TORA040331. They are beyond the monthly limit")
+		wantText(t, stderr, "starting with that of TORC0002 for seminar/TORE040331. They have no category")
+		wantText(t, stderr, "starting with that of TORC0001 for seminar/TORA040331. They have more seats")
+		wantText(t, stderr, "starting with that of MTLC0001 for seminar/TORA040331. They exceed the monthly limit")
 	}
 }
 
@@ -226,16 +226,16 @@ func TestImportNamesCategoriesWithoutPlaces(t *testing.T) {
 	b.run(cli.ExitDone, "plan put TOR:former -", "row,places,category\nA,1-4,circle")
 
 	for _, e := range [][2]string{
-		{"student=2,TOR:former", "TOR:former has no places for student:"},
-		{",TOR:main", "TOR:main has no places for student:"},
-		{`"stalls=4,press=1",`, "TOR:main has no places for press:"},
+		{"student=2,TOR:former", "TOR:former has no numbered seats for student, so"},
+		{",TOR:main", "TOR:main has no numbered seats for student, so"},
+		{`"stalls=4,press=1",`, "TOR:main has no numbered seats for press, so"},
 	} {
 		for _, line := range []string{"import - --dry-run", "import -"} {
 			_, stderr := b.run(cli.ExitDone, line, header+"seminar/TORM040331,"+e[0])
 			wantText(t, stderr, e[1])
 		}
 	}
-	if _, stderr := b.run(cli.ExitDone, "import -", header+"seminar/TORA040331,stalls=4,TOR:main"); strings.Contains(stderr, "no places") {
+	if _, stderr := b.run(cli.ExitDone, "import -", header+"seminar/TORA040331,stalls=4,TOR:main"); strings.Contains(stderr, "no numbered seats") {
 		t.Errorf("all categories have places, but import says %s", stderr)
 	}
 }

@@ -102,7 +102,7 @@ func TestFollowSurvivesFailures(t *testing.T) {
 		if status := runInBubble(ctx, t, arguments, output, &complaints, environment(t, frontEnd), frontEnd); status != 0 {
 			t.Errorf("exit status %d", status)
 		}
-		if reports := strings.Count(complaints.String(), "going on as soon as there is an answer"); reports != 2 {
+		if reports := strings.Count(complaints.String(), "will continue as soon as the cluster responds"); reports != 2 {
 			t.Errorf("%d reports, want one for each of two outages:\n%s", reports, complaints.String())
 		}
 		if strings.Count(output.text.String(), "suspicion") != 2 {

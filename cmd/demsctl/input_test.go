@@ -39,7 +39,7 @@ demsctl: see 'demsctl --help'
 		}
 	}
 
-	wantText(t, shell(wide[2:]), "line 1: the input cannot be read: it holds NUL bytes")
+	wantText(t, shell(wide[2:]), "line 1: the input cannot be read: it contains NUL bytes")
 }
 
 func TestCommandLinesAsPeopleTypeThem(t *testing.T) {
@@ -55,7 +55,7 @@ func TestCommandLinesAsPeopleTypeThem(t *testing.T) {
 
 	for line, want := range map[string]string{
 		"event list --city Toronto --available=Yes \r":                          "TORM100530",
-		"event list --city Montréal":                                            "no such events",
+		"event list --city Montréal":                                            "No events found",
 		"log toronto -o JSON":                                                   `"op":"addEvent"`,
 		"cluster status\r":                                                      "healthy",
 		"fault n2 Partition --peers n1,n3, --lasts 5S":                          "Injected",

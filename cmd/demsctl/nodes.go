@@ -78,9 +78,9 @@ the node remains pending. Run the command again to keep waiting, or withdraw the
 // its cluster exists.
 func noteSoleFounder(p *cli.Program, before *client.ClusterView) {
 	if before != nil && len(before.Nodes) == 1 {
-		p.Note(fmt.Sprintf("put all members into --peers of %s and into --nodes of the front ends, unless they have "+
-			"--members-file, as in the Debian package. Without it, a node that names only itself founds a new, empty cluster "+
-			"if it loses its folder.", before.Nodes[0].ID))
+		p.Note(fmt.Sprintf("list all members in the --peers of %s and in the --nodes of the front ends, unless "+
+			"they use --members-file, as the Debian package does. Otherwise, a node that lists only itself will "+
+			"bootstrap a new, empty cluster if it loses its data directory.", before.Nodes[0].ID))
 	}
 }
 
@@ -150,33 +150,35 @@ func checkMove(change *cluster.Change, view *client.ClusterView) error {
 		return nil
 	}
 	return cli.Failuref(dems.NotFound,
-		"There is no node %s; demsctl cluster status lists the nodes, and demsctl cluster add adds one.", change.Node)
+		"There is no node %s. Use demsctl cluster status to list the nodes, "+
+			"or demsctl cluster add to add one.", change.Node)
 }
 
 // awaitJoined waits until an added node votes, and returns its state then.
 func awaitJoined(p *cli.Program, ctx context.Context, api *client.Client,
 	added *client.NodeChange) (*cluster.NodeView, error) {
 	id, progress := added.Node, p.NewProgress()
-	wayOut := fmt.Sprintf("Start %s at %s with an empty data folder, a certificate of this cluster and the members in "+
-		"--peers, or withdraw the addition with demsctl cluster remove %s --yes.", id, added.Address, id)
+	wayOut := fmt.Sprintf("Start %s at %s with an empty data directory, a certificate for this cluster and the "+
+		"current members in --peers. To withdraw the request instead, run demsctl cluster remove %s --yes.", id, added.Address, id)
 
 	for node, err := range watchNode(ctx, api, id) {
 		switch {
 		case err != nil:
 			return nil, err
 		case node == nil || node.Phase == cluster.Leaving:
-			return nil, cli.Failuref(dems.NotFound, "%s was removed meanwhile; demsctl incidents shows by whom.", id)
+			return nil, cli.Failuref(dems.NotFound, "%s was removed in the meantime; demsctl incidents shows by "+
+				"whom.", id)
 		case node.Phase == cluster.Joined && node.State == cluster.Healthy:
 			return node, nil
 		case isOfAnotherCluster(node):
 			return nil, cli.Failuref(dems.UnsafeChange, "The node at %s belongs to another cluster. %s",
 				node.Address, wayOut)
 		case node.Suffrage != cluster.None:
-			wayOut = "That goes on by itself: look at demsctl cluster status."
+			wayOut = "This continues in the background; check demsctl cluster status."
 		}
 		progress.Show(describeProgress(node))
 	}
-	return nil, cli.Failuref(dems.Indeterminate, "%s is no healthy voter yet. %s %s", id, progress.Last, wayOut)
+	return nil, cli.Failuref(dems.Indeterminate, "%s is not a healthy voting member yet. %s %s", id, progress.Last, wayOut)
 }
 
 func isOfAnotherCluster(node *cluster.NodeView) bool {

@@ -42,7 +42,7 @@ func TestChangesWaitOnlyWhileThatHelps(t *testing.T) {
 		"has just caught up": {command: remove, refusals: 1, seconds: 1, says: "Removed: n3"},
 		"no visible cause":   {command: remove, refusals: 30, status: cli.ExitRefused, seconds: 3, says: "unsafe_change"},
 		"does not leave": {command: remove, node: "n3", problem: cluster.Unreachable,
-			status: cli.ExitIndeterminate, seconds: 120, says: "goes on by itself"},
+			status: cli.ExitIndeterminate, seconds: 120, says: "continues in the background"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fake, frontEnd := fakecluster.New(t)

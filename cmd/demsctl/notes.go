@@ -28,8 +28,8 @@ func noteTwoVoters(p *cli.Program, ctx context.Context, api *client.Client, chan
 		}
 	}
 	if voters == 2 {
-		p.Note("with two voters, no failure is tolerated and no node can be moved. " +
-			"Add a third with demsctl cluster add.")
+		p.Note("with two voting members, the cluster cannot tolerate a failure and no node can be moved. Add a " +
+			"third with demsctl cluster add.")
 	}
 }
 
@@ -58,10 +58,10 @@ func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 	}
 
 	if 2*unreachable >= voters {
-		p.Note("no majority confirms the members. Start the nodes that are down. " +
-			"If servers of demsd setup or demsd join have new addresses, run demsd move with those on any of them. " +
-			"Only if they are lost for good, see demsd go-alone --help. " +
-			"If the nodes of a cluster by hand have changed, start the front end with the present ones in --nodes.")
+		p.Note("the list of members is not confirmed by a majority. Start the nodes that are down. If servers set " +
+			"up with demsd setup or demsd join have new addresses, run demsd move with those addresses on any of " +
+			"them. Only if they are permanently lost, see demsd go-alone --help. If the nodes of a manually " +
+			"deployed cluster have changed, start the front end with the current ones in --nodes.")
 	}
 }
 
@@ -78,8 +78,8 @@ func noteConversion(p *cli.Program, path string) {
 	defer file.Close() // only read
 
 	if old, err := legacy.OpenBackup(file); err == nil {
-		p.Note(fmt.Sprintf("this is a backup of DEMS %s. The digest shown is that of the converted state; "+
-			"its former digest %s was verified.", legacy.Version, old.ID.Digest))
+		p.Note(fmt.Sprintf("this is a backup from DEMS %s. The digest shown is for the converted data; the "+
+			"original digest %s was verified.", legacy.Version, old.ID.Digest))
 	}
 }
 
@@ -88,7 +88,7 @@ func noteConversion(p *cli.Program, path string) {
 func noteVoidTickets(p *cli.Program, affected []dems.AffectedBody) {
 	isRenewed := func(a dems.AffectedBody) bool { return a.Outcome == dems.Rebooked && a.Seats != 0 && a.Tickets == nil }
 	if slices.ContainsFunc(affected, isRenewed) {
-		p.Note("at level 3, seats that move get new tickets, and the printed ones are void: send the new codes. " +
-			"After demsctl cluster upgrade, a removal keeps them.")
+		p.Note("at feature level 3, seats that are moved get new tickets and the printed ones become invalid, so " +
+			"send the new codes to the customers. After demsctl cluster upgrade, moved tickets keep their codes.")
 	}
 }

@@ -33,7 +33,7 @@ func TestTwoVotersAreNoted(t *testing.T) {
 				var said strings.Builder
 				arguments := strings.Fields("cluster " + step.command + " " + flag)
 				status := runInBubble(t.Context(), t, arguments, io.Discard, &said, environment(t, frontEnd), frontEnd)
-				if status != cli.ExitDone || strings.Contains(said.String(), "no failure is tolerated") != step.noted {
+				if status != cli.ExitDone || strings.Contains(said.String(), "the cluster cannot tolerate a failure") != step.noted {
 					t.Errorf("%s: exit status %d: %s", arguments, status, &said)
 				}
 			})
@@ -87,7 +87,7 @@ func TestConversionIsNoted(t *testing.T) {
 	if err := os.CopyFS(dir, fixtures); err != nil {
 		t.Fatal(err)
 	}
-	if said := notesOf(t, "snapshot", "verify", dir+"/saved/backup"); !strings.Contains(said, "the converted state") {
+	if said := notesOf(t, "snapshot", "verify", dir+"/saved/backup"); !strings.Contains(said, "the converted data") {
 		t.Errorf("standard error: %q", said)
 	}
 }

@@ -43,7 +43,7 @@ together, use "demsctl order put".`
   demsctl --user MTLC0001 swap --from seminar/TORM100519 --to conference/MTLA110519`,
 		func(c *dems.Command, _ []string) (err error) {
 			if from == "" || to == "" {
-				return errors.New("name both events, as in --from seminar/TORM100519 --to conference/MTLA110519")
+				return errors.New("specify both events, for example --from seminar/TORM100519 --to conference/MTLA110519")
 			}
 			if c.Event, err = cli.ParseWholeEvent(to); err == nil {
 				c.OldEvent, err = cli.ParseWholeEvent(from)
@@ -147,7 +147,7 @@ output is then a single line with each event and its number of available seats, 
 		case err != nil:
 			return err
 		case len(arguments) > 0 && (wanted != dems.Browse{} || city != ""):
-			return fmt.Errorf("%q goes with no other flag: write --type %[1]s instead", arguments[0])
+			return fmt.Errorf("%q cannot be combined with flags: use --type %[1]s instead", arguments[0])
 		case len(arguments) > 0:
 			return availability(command, arguments)
 		}
@@ -179,7 +179,7 @@ func readListedType(c *dems.Command, arguments []string) (err error) {
 
 	c.Event, err = cli.ParseEvent(arguments[0])
 	if err == nil && c.Event.Type == 0 {
-		return dems.Errorf(dems.InvalidEventType, "%s is an ID and no type; write --event %[1]s.", c.Event.ID)
+		return dems.Errorf(dems.InvalidEventType, "%s is an event ID, not a type; use --event %[1]s.", c.Event.ID)
 	}
 	return err
 }
@@ -202,7 +202,7 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 	}
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		if key == "" && command.Flags().Changed("idempotency-key") { // as from a variable that is not set
-			return errors.New("--idempotency-key has at least one character; leave it out for a new request")
+			return errors.New("--idempotency-key cannot be empty; omit it to send a new request")
 		}
 		asked := dems.Command{Op: op, Key: key}
 		if err := read(&asked, arguments); err != nil {
@@ -282,7 +282,8 @@ func do(ctx context.Context, api *client.Client, asked dems.Command) (*client.Re
 func noteReplay(p *cli.Program, result *client.Result, err error) {
 	refusal, refused := errors.AsType[*client.Error](err)
 	if err == nil && result.Replayed || refused && refusal.Replayed && p.Output != "json" {
-		fmt.Fprintf(p.Stderr, "demsctl: %sreplayed: this is the first answer under that key; nothing was done again\n",
+		fmt.Fprintf(p.Stderr, "demsctl: %sreplayed: this is the original response for that idempotency key; the "+
+			"request was not applied again\n",
 			p.Place)
 	}
 }

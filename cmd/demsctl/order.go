@@ -104,7 +104,8 @@ signs in after choosing seats. The seats move to this order, and the other order
 func readOrderID(c *dems.Command, arguments []string) error {
 	c.OrderID = arguments[0]
 	if !dems.ValidOrderID(c.OrderID) {
-		return fmt.Errorf("%.80q is not the name of an order: write 1 to 64 of A-Z a-z 0-9 . _ - : | as in cart-7",
+		return fmt.Errorf("%.80q is not a valid order ID: use 1 to 64 characters from A-Z a-z 0-9 . _ - : |, such "+
+			"as cart-7",
 			c.OrderID)
 	}
 	return nil
@@ -133,7 +134,8 @@ func readOrder(c *dems.Command, words []string, flags *pflag.FlagSet) error {
 		customer, id, _ := strings.Cut(text, "/")
 		user, valid := dems.ParseUserID(customer)
 		if !valid || !user.IsCustomer() || !dems.ValidOrderID(id) {
-			return fmt.Errorf("--from-order %.160q: write a customer, a slash and the order, as in TORC:guest-7/cart", text)
+			return fmt.Errorf("--from-order %.160q: specify a customer, a slash and the order ID, such as "+
+				"TORC:guest-7/cart", text)
 		}
 		c.FromOrder = &dems.OrderKey{Customer: user, ID: id}
 	}
@@ -152,7 +154,8 @@ func readOrder(c *dems.Command, words []string, flags *pflag.FlagSet) error {
 func dealTypes(items []dems.Item, text string) error {
 	types, valid := dems.ParseTicketTypes(text)
 	if !valid || types == "" {
-		return errors.New(`write types of up to 32 characters, as in Adult,Child, or a JSON list, as in ["Child, under 12",null]`)
+		return errors.New("specify types of up to 32 characters each, such as Adult,Child, or a JSON list, such " +
+			"as [\"Child, under 12\",null]")
 	}
 
 	names, seats := slices.Collect(types.All()), 0
@@ -163,7 +166,7 @@ func dealTypes(items []dems.Item, text string) error {
 		names = slices.Repeat(names, len(items))
 	}
 	if len(names) != seats {
-		return fmt.Errorf("that is %s for %s: name one for each seat", cli.Count(len(names), "type"), cli.Count(seats, "seat"))
+		return fmt.Errorf("that is %s for %s: specify one for each seat", cli.Count(len(names), "type"), cli.Count(seats, "seat"))
 	}
 
 	for i := range items {
@@ -193,7 +196,7 @@ func splitItems(words []string) (texts []string) {
 // parseItems parses the items of order put.
 func parseItems(words []string, defaults dems.Party) (items []dems.Item, err error) {
 	if slices.Contains(words, "") { // as from a variable that is not set; the order would lose that item
-		return nil, errors.New("an item is empty: write one, as in play/TOR:gala/stalls=2, or leave it out")
+		return nil, errors.New("an item is empty: specify one, such as play/TOR:gala/stalls=2, or remove it")
 	}
 
 	for _, text := range splitItems(words) {
@@ -285,7 +288,7 @@ func writeOrder(page io.Writer, asked *dems.Command, result *client.Result) {
 			fmt.Fprintf(page, "  %s\t%s\n", event, ticketCells(&ticket))
 		}
 		if item.Split {
-			fmt.Fprintf(page, "  %s\tthese places are not side by side\n", event)
+			fmt.Fprintf(page, "  %s\tthese seats are not side by side\n", event)
 		}
 	}
 	if asked.Op == dems.GetOrder && order.Revision != 0 {

@@ -66,15 +66,15 @@ func TestItemsAsPeopleTypeThem(t *testing.T) {
 		"play/TOR:a,play/TOR:b/c@S/A/1,S/A/2 play/TOR:d=2": "play/TOR:a=1 play/TOR:b/c@S/A/1,S/A/2 play/TOR:d=2",
 		"'play/TOR:a@Upper Circle / A / 1, A/2'":           "play/TOR:a@Upper Circle/A/1,/A/2",
 		"TORM100519 seminar@S/A/1":                         "seminar/TORM100519@S/A/1",
-		"play/TOR:a=2@S/A/1":                               "name each place",
-		"play/TOR:a@":                                      "section, row and label",
+		"play/TOR:a=2@S/A/1":                               "list every seat",
+		"play/TOR:a@":                                      "section, row and number",
 
 		"play/TOR:a=0":     "from 1 to 100",
 		"play/TOR:a=":      "from 1 to 100",
-		"play/TOR:a/":      "write a category",
-		"play/TOR:a/b/c":   "write a category",
+		"play/TOR:a/":      "specify a category",
+		"play/TOR:a/b/c":   "specify a category",
 		"play/TOR:a 2":     `the item "2"`,
-		"TOR:a=2":          "Write the type",
+		"TOR:a=2":          "The event type is missing",
 		"play/TOR:a ''":    "an item is empty",
 		"TOR:a play TOR:b": "more than one event",
 	} {
@@ -99,7 +99,7 @@ func TestAnOrderFromHoldToCancellation(t *testing.T) {
 	wantText(t, h.do(cli.ExitUsage, put+"seminar/TORM100531=2"), "malformed_request: seminar/TORM100531=2: ")
 	wantText(t, h.do(cli.ExitUsage, put+"seminar/TORM100531 -o json"), `"item":1`)
 	wantText(t, h.do(cli.ExitUsage, put+"--hold-seconds ''"), "from 1 to 3600")
-	wantText(t, h.do(cli.ExitUsage, "--user TORS:shop order show cart"), "a shop acts for a customer")
+	wantText(t, h.do(cli.ExitUsage, "--user TORS:shop order show cart"), "a shop acts on behalf of a customer")
 	wantText(t, h.do(cli.ExitRefused, "--user TORD:gate order show cart"), "forbidden_role")
 
 	h.want(cli.ExitDone, put+"seminar/TOR:gala/box=2 --hold-seconds 60", `

@@ -74,7 +74,7 @@ TORC:bob,TORE040331,seminar,2,stalls,,"Pit/B/1,Pit/B/2"
 `)
 
 	stdout, _ = b.run(cli.ExitRefused, line, "customer,place,quantity\nann,Pit/B/3-4,\ndi,Pit/A/2,2\ned,Pit/A/4,\ned,=箱//１号,\n")
-	for _, want := range []string{"has 2 seats (stalls) at Pit/A/1,Pit/A/3", "one place for each seat", "of several categories", ": 4 refused"} {
+	for _, want := range []string{"has 2 seats (stalls) at Pit/A/1,Pit/A/3", "List a seat number for every seat", "belong to several categories", ": 4 refused"} {
 		wantText(t, stdout, want)
 	}
 
@@ -131,7 +131,7 @@ func TestPlanFromPretixIsSold(t *testing.T) {
 	b := newRealBoxOffice(t)
 	_, notes := b.run(cli.ExitDone, "plan put TOR:club - --front right", `{"zones":[{"name":"Pit",`+rows+`},{"name":"Box",`+rows+`}]}`)
 	wantText(t, notes, "Places by section: Pit (3), Box (3).")
-	wantText(t, notes, "warning: places overlap (3 of 6 lie under others")
+	wantText(t, notes, "warning: seats overlap (3 of 6 are hidden by others")
 
 	b.run(cli.ExitDone, "import -", "event,plan,seatsPerCustomer\nseminar/TORE040331,club,2\n")
 	b.run(cli.ExitDone, "book seminar/TORE040331 --customer TORC0001 --seats 2", "")

@@ -51,7 +51,7 @@ exit status is 4 and the removal continues in the background.`,
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		id := nodeID(arguments[0])
 		if !*yes {
-			return fmt.Errorf("nothing was changed: confirm with --yes that %.40q is removed for good", id)
+			return fmt.Errorf("nothing was changed: pass --yes to confirm that you want to permanently remove %.40q", id)
 		}
 		if err := patience.check(); err != nil {
 			return err
@@ -93,7 +93,8 @@ func remove(p *cli.Program, ctx context.Context, api *client.Client, id cluster.
 		if len(awaited) == 0 {
 			unexplained++
 		} else if helps {
-			progress.Show(fmt.Sprintf("waiting for %s to catch up and have all history.", strings.Join(awaited, ", ")))
+			progress.Show(fmt.Sprintf("waiting for %s to catch up and fetch "+
+				"the complete history.", strings.Join(awaited, ", ")))
 		}
 		if !helps || unexplained > unexplainedRefusals || !wait.For(waiting, removalInterval) {
 			return err
@@ -117,7 +118,8 @@ func remove(p *cli.Program, ctx context.Context, api *client.Client, id cluster.
 		progress.Show(describeProgress(node))
 	}
 	return cli.Failuref(dems.Indeterminate,
-		"%s is not gone yet. %s A removal goes on by itself: look at demsctl cluster status.", id, progress.Last)
+		"%s has not been removed yet. %s The removal continues in the "+
+			"background; check demsctl cluster status.", id, progress.Last)
 }
 
 // explainUnknownNode points to a command where the front end points to a route.

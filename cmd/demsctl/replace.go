@@ -37,7 +37,7 @@ func addPatience(command *cobra.Command, usage string) *patience {
 
 func (p *patience) check() error {
 	if p.limit <= 0 {
-		return fmt.Errorf("--wait-timeout %v: write a time above zero, as in 2m", p.limit)
+		return fmt.Errorf("--wait-timeout %v: use a positive duration, such as 2m", p.limit)
 	}
 	return nil
 }
@@ -119,8 +119,8 @@ func replace(p *cli.Program, ctx context.Context, api *client.Client, id cluster
 		}
 		if !wait.For(ctx, replacementInterval) {
 			return nil, &client.Error{Code: dems.Indeterminate, Detail: fmt.Sprintf(
-				"%s is being replaced and does not vote again yet (%s); that goes on by itself: look at demsctl "+
-					"cluster status.", id, last)}
+				"%s is being replaced and is not a voting member yet (%s). This continues in the background; "+
+					"check demsctl cluster status.", id, last)}
 		}
 	}
 }
@@ -181,7 +181,7 @@ func nodeOf(view *client.ClusterView, id cluster.NodeID) *cluster.NodeView {
 
 func describeNode(node *cluster.NodeView) string {
 	return fmt.Sprintf("%s, incarnation %d, %s", node.State, node.Incarnation, map[cluster.Suffrage]string{
-		cluster.Voter: "a voter", cluster.Nonvoter: "not a voter yet", cluster.None: "no member",
+		cluster.Voter: "a voting member", cluster.Nonvoter: "not a voting member yet", cluster.None: "not a member",
 	}[node.Suffrage])
 }
 
@@ -209,9 +209,9 @@ func describeProgress(node *cluster.NodeView) string {
 		return fmt.Sprintf("%s is %s.", node.ID, describeNode(node))
 	}
 
-	text := fmt.Sprintf("%s is awaited at %s.", node.ID, node.Address)
+	text := fmt.Sprintf("%s has not responded at %s yet.", node.ID, node.Address)
 	if node.Suffrage == cluster.Nonvoter {
-		text = fmt.Sprintf("%s is a nonvoter: it catches up and has its state checked.", node.ID)
+		text = fmt.Sprintf("%s is a non-voting member while it catches up and its data is verified.", node.ID)
 	}
 	for _, problem := range node.Problems.All() {
 		if problem.Code == cluster.Unreachable || problem.Code == cluster.CertificateExpired {

@@ -19,7 +19,7 @@ func TestReplaceWaitsWhileFrontEndsFail(t *testing.T) {
 		var output, complaints bytes.Buffer
 		arguments := []string{"cluster", "replace", "n2", "--timeout", "50ms"}
 		status := runInBubble(t.Context(), t, arguments, &output, &complaints, environment(t, frontEnd), frontEnd)
-		if status != 0 || output.String() != "Replaced: n2 is healthy, incarnation 2, a voter\n" {
+		if status != 0 || output.String() != "Replaced: n2 is healthy, incarnation 2, a voting member\n" {
 			t.Errorf("exit status %d: %s%s", status, output.String(), complaints.String())
 		}
 	})
@@ -43,7 +43,7 @@ func TestReplaceNodeInQuarantine(t *testing.T) {
 			t.Errorf("%v: exit status %d: %s", arguments, status, complaints.String())
 		}
 	}
-	for _, want := range []string{"n2    5            incorrect  none", "Replaced: n2 is healthy, incarnation 5, a voter"} {
+	for _, want := range []string{"n2    5            incorrect  none", "Replaced: n2 is healthy, incarnation 5, a voting member"} {
 		if !strings.Contains(output.String(), want) {
 			t.Errorf("%q is not in\n%s", want, output.String())
 		}
@@ -60,7 +60,7 @@ func TestInterruptedReplaceSaysThatItGoesOn(t *testing.T) {
 	}}
 	p := &cli.Program{Stdout: io.Discard, Stderr: complaints, Getenv: environment(t, frontEnd), Chatty: true}
 	status := cli.ExitStatus(execute(p, ctx, newRoot(p), []string{"cluster", "replace", "n2"}))
-	if status != cli.ExitIndeterminate || !strings.Contains(complaints.text.String(), "that goes on by itself") {
+	if status != cli.ExitIndeterminate || !strings.Contains(complaints.text.String(), "This continues in the background") {
 		t.Errorf("exit status %d: %s", status, complaints.text.String())
 	}
 }

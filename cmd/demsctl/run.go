@@ -146,10 +146,10 @@ func readFlags(p *cli.Program, command *cobra.Command) error {
 
 	p.Output = strings.ToLower(p.Output)
 	if p.Output != "table" && p.Output != "json" {
-		return fmt.Errorf("--output %q: write table or json", p.Output)
+		return fmt.Errorf("--output %q: use table or json", p.Output)
 	}
 	if p.Timeout <= 0 {
-		return fmt.Errorf("--timeout %v: write a time above zero, as in 10s", p.Timeout)
+		return fmt.Errorf("--timeout %v: use a positive duration, such as 10s", p.Timeout)
 	}
 	return nil
 }
@@ -173,18 +173,19 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 	}
 	fmt.Fprintf(p.Stderr, "demsctl: %s%s\n", p.Place, cli.Printable(err.Error()))
 	if ok && failed.Key != "" && cli.ExitStatus(err) == cli.ExitIndeterminate {
-		fmt.Fprintf(p.Stderr, "demsctl: to learn the outcome, give the same command with --idempotency-key %s\n",
+		fmt.Fprintf(p.Stderr, "demsctl: to find out the outcome, run the same command again with --idempotency-key %s\n",
 			failed.Key)
 	}
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
-		fmt.Fprintln(p.Stderr, "demsctl: the front end's certificate is not trusted; --ca-file names its authority")
+		fmt.Fprintln(p.Stderr, "demsctl: the front end's certificate is not trusted; pass its CA certificate with "+
+			"--ca-file")
 	} else if p.LacksRoot && !p.HasCredentials() && !command.Flags().Changed("endpoint") {
-		fmt.Fprintln(p.Stderr, "demsctl: only root can use the box office of this server: put sudo before the command")
+		fmt.Fprintln(p.Stderr, "demsctl: only root can use this server's DEMS configuration: put sudo before the command")
 	} else if ok && failed.Code == dems.Unavailable && failed.Status == 0 && !p.Wait && !isInterrupted(command) {
-		fmt.Fprintln(p.Stderr, "demsctl: --wait keeps trying; demsd dev starts a cluster on this machine")
+		fmt.Fprintln(p.Stderr, "demsctl: pass --wait to keep trying, or start a cluster on this machine with demsd dev")
 	}
 	if ok && failed.Code == dems.ForbiddenRole && showsEvents(command) {
-		fmt.Fprintln(p.Stderr, "demsctl: everybody can look at events:", browseCommand(command))
+		fmt.Fprintln(p.Stderr, "demsctl: any user can browse events with:", browseCommand(command))
 	}
 	if ok && !failed.CheckedIn.IsZero() {
 		fmt.Fprintln(p.Stderr, "demsctl:", describeEarlierScan(failed))
@@ -193,17 +194,19 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 		fmt.Fprintln(p.Stderr, "demsctl: this concerns the", cli.Legible(cli.DescribePlaces(failed.Places)))
 	}
 	if ok && failed.Code == dems.NotTogether {
-		fmt.Fprintln(p.Stderr, "demsctl: --apart accepts places that are not side by side")
+		fmt.Fprintln(p.Stderr, "demsctl: pass --apart to accept seats that are not side by side")
 	}
 	if ok && failed.Code == dems.HasBookings {
-		fmt.Fprintln(p.Stderr, "demsctl: write --bookings rebook or --bookings cancel; --dry-run shows what each does")
+		fmt.Fprintln(p.Stderr, "demsctl: pass --bookings rebook or --bookings cancel; add --dry-run to see what "+
+			"each would do")
 	}
 	if ok && failed.Code == dems.HistoryGone && command.Name() == "changes" {
-		fmt.Fprintln(p.Stderr, "demsctl: without --after and an old --cursor, it begins with the oldest change kept")
+		fmt.Fprintln(p.Stderr, "demsctl: to start at the oldest available change, omit --after and do not reuse "+
+			"the old --cursor file")
 	}
 	if ok && failed.Status == http.StatusUnauthorized && !p.HasCredentials() {
-		fmt.Fprintln(p.Stderr, "demsctl: give a token in DEMS_TOKEN or DEMS_TOKEN_FILE, or a tokens.key in DEMS_KEY; "+
-			"where none are needed, say who asks with --user")
+		fmt.Fprintln(p.Stderr, "demsctl: set DEMS_TOKEN or DEMS_TOKEN_FILE to provide a token, or set DEMS_KEY to "+
+			"the path of tokens.key; if the cluster does not require tokens, pass --user")
 	}
 	if ok && failed.Status == http.StatusUnauthorized && p.Setting("DEMS_TOKEN_FILE") != "" {
 		fmt.Fprintf(p.Stderr, "demsctl: the token was read from %s\n", cli.Printable(p.Setting("DEMS_TOKEN_FILE")))

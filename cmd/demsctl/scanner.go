@@ -48,7 +48,7 @@ func scanAll(p *cli.Program, ctx context.Context, event dems.EventKey, out bool)
 	defer api.Close()
 
 	if cli.IsTerminal(p.Stdin) {
-		fmt.Fprintf(p.Stderr, "demsctl: scan the tickets of %s; Ctrl-D ends\n", event)
+		fmt.Fprintf(p.Stderr, "demsctl: scan the tickets for %s; press Ctrl-D to finish\n", event)
 	}
 
 	s := &scanner{Program: p, api: api, labels: newLabels(api), event: event, direction: inwards}
@@ -102,7 +102,7 @@ func (s *scanner) settle(ctx context.Context, code dems.TicketCode) (*client.Res
 		return result, err
 	}
 
-	fmt.Fprintf(s.Stderr, "demsctl: %swait, the outcome is not known yet; asking again\n", s.Place)
+	fmt.Fprintf(s.Stderr, "demsctl: %splease wait, the outcome is not known yet; retrying\n", s.Place)
 	for wait.For(ctx, rescanPause) {
 		result, err = s.api.Do(ctx, command)
 		if settles(err) {
@@ -112,7 +112,7 @@ func (s *scanner) settle(ctx context.Context, code dems.TicketCode) (*client.Res
 
 	return nil, &client.Error{
 		Code: dems.Indeterminate, Key: command.Key, Err: err,
-		Detail: "The ticket may have been " + s.done + "; ask again with its code as an argument.",
+		Detail: "The ticket may have been " + s.done + "; to find out, run check-in again with its code as an argument.",
 	}
 }
 

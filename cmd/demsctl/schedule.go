@@ -37,13 +37,13 @@ func scheduleCommand(p *cli.Program) *cobra.Command {
 		isPage := command.Flags().Changed("limit") || command.Flags().Changed("after")
 		switch {
 		case *ics && isPage:
-			return errors.New("--ics writes the whole schedule; leave out --limit and --after")
+			return errors.New("--ics prints the whole schedule, so omit --limit and --after")
 		case *ics:
 			return printCalendar(p, command)
 		case command.Flags().Changed("limit") && (*limit < 1 || *limit > dems.MaxPage):
-			return fmt.Errorf("--limit is a whole number from 1 to %d", dems.MaxPage)
+			return fmt.Errorf("--limit must be a whole number from 1 to %d", dems.MaxPage)
 		case command.Flags().Changed("after") && *after == "": // as from a variable that is not set
-			return errors.New("--after needs the cursor that the page before has printed; leave it out for the first page")
+			return errors.New("--after needs the cursor printed with the previous page; omit it for the first page")
 		case isPage:
 			return printSchedulePage(p, command, *after, *limit)
 		}
@@ -85,7 +85,7 @@ func printSchedulePage(p *cli.Program, command *cobra.Command, after string, lim
 		writeScheduleRows(page, result)
 		writeScheduledTickets(p, page, result)
 		if found.Next != "" {
-			fmt.Fprintf(page, "\nMore follow: add --after %q\n", found.Next)
+			fmt.Fprintf(page, "\nFor the next page, add --after %q\n", found.Next)
 		}
 	})
 }

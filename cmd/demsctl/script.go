@@ -26,7 +26,8 @@ func scriptReader(source io.Reader) func() (string, error) {
 
 		line := strings.TrimSuffix(scanner.Text(), "\x1a") // with which the copy command of Windows ends files
 		if strings.ContainsRune(line, 0) {
-			return "", errors.New("it holds NUL bytes, as UTF-16 without a byte order mark does; save it as UTF-8")
+			return "", errors.New("it contains NUL bytes, so it may be UTF-16 without a byte order mark; save it " +
+				"as UTF-8")
 		}
 		return line, nil
 	}

@@ -74,7 +74,7 @@ func readParty(flags *pflag.FlagSet) (party dems.Party, err error) {
 func parsePlaces(text string) (dems.PlaceList, error) {
 	places, valid := dems.ParsePlaceList(text)
 	if !valid || places == "" {
-		return "", errors.New("write section, row and label of each place, as in Stalls/A/7,Stalls/A/5")
+		return "", errors.New("specify the section, row and number of each seat, such as Stalls/A/7,Stalls/A/5")
 	}
 	return places, nil
 }
@@ -83,8 +83,8 @@ func parsePlaces(text string) (dems.PlaceList, error) {
 func countPlaces(seats *uint32, places dems.PlaceList) error {
 	count := uint32(places.Len())
 	if count != 0 && *seats != 0 && *seats != count {
-		return fmt.Errorf("the number of seats is %d, and that of the places %d: name each place, "+
-			"or leave the seats out", *seats, count)
+		return fmt.Errorf("the seat count is %d, but the list of seat numbers has %d: list every seat, or omit "+
+			"the count", *seats, count)
 	}
 
 	*seats = max(*seats, count)
@@ -96,7 +96,7 @@ func parseSeats(text string) (uint32, error) { return parseNumber(text, "seats",
 func parseCategory(text string) (string, error) {
 	name := strings.ToLower(text)
 	if !dems.ValidCategory(name) {
-		return "", errors.New("write a category in 1 to 64 of a-z 0-9 . _ - as in stalls")
+		return "", errors.New("specify a category of 1 to 64 characters from a-z 0-9 . _ -, such as stalls")
 	}
 	return name, nil
 }

@@ -97,7 +97,7 @@ The command saves the backup but prints a warning on standard error in these cas
 			fmt.Fprintln(p.Stderr)
 		}
 		if errors.Is(err, fs.ErrExist) {
-			return fmt.Errorf("%s is there already: choose another name, or replace it with --force", arguments[0])
+			return fmt.Errorf("%s already exists: choose another name, or pass --force to overwrite it", arguments[0])
 		}
 		if err != nil {
 			return err
@@ -107,8 +107,8 @@ The command saves the backup but prints a warning on standard error in these cas
 			fmt.Fprintf(p.Stderr, "demsctl: warning: %s\n", describeNewer(view))
 		}
 		if !*noHistory && !view.History.IsWhole() {
-			fmt.Fprintf(p.Stderr, "demsctl: warning: %s. No node has supplied that history: look at "+
-				"demsctl cluster status\n", view.History.Lack())
+			fmt.Fprintf(p.Stderr, "demsctl: warning: %s. No node supplied that history; check demsctl cluster "+
+				"status\n", view.History.Lack())
 		}
 		warnOfBrokenState(command.Context(), p, api, arguments[0])
 		return emitBackup(p, arguments[0], view)
@@ -202,8 +202,8 @@ func describeNewer(view *client.BackupView) string {
 	if view.Level != 0 {
 		what = fmt.Sprintf("the backup's level, %d,", view.Level)
 	}
-	return what + " is newer than this demsctl. The file is whole by its checksum, but its state and history " +
-		"were not checked: run snapshot verify with the cluster's version"
+	return what + " is newer than this demsctl. The file's checksum is correct, but its data and history were not " +
+		"verified: run snapshot verify with the same version of demsctl as the cluster"
 }
 
 // backupHistory is the history of a backup, for programs.
@@ -230,7 +230,7 @@ func historyOf(view *client.BackupView) *backupHistory {
 
 func writeCoverage(page io.Writer, view *client.BackupView) {
 	if view.Newer {
-		fmt.Fprintln(page, "NOTE\tnewer than this demsctl; whole by its checksum")
+		fmt.Fprintln(page, "NOTE\tnewer than this demsctl; only the checksum was verified")
 		return
 	}
 

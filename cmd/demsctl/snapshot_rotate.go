@@ -61,7 +61,8 @@ file system with snapshots, the command stops deleting backups to free space for
 		r := &rotation.Rotation{Source: api, Dir: arguments[0], Shortage: shortage.Read(*stamp)}
 		err = r.Run(command.Context())
 		if failure := shortage.Write(*stamp, r.Shortage); failure != nil {
-			fmt.Fprintf(p.Stderr, "demsctl: warning: the status cannot show a lack of room: %v\n", failure)
+			fmt.Fprintf(p.Stderr, "demsctl: warning: the cluster status will not be able to report a lack of disk "+
+				"space: %v\n", failure)
 		}
 		if r.Path == "" {
 			return err
@@ -82,12 +83,12 @@ func reportDoubt(p *cli.Program, r *rotation.Rotation) error {
 		return nil
 	}
 
-	text := fmt.Sprintf("%s is saved, but %s, so older backups are not thinned out", r.Path, r.Doubt)
+	text := fmt.Sprintf("%s was saved, but %s, so older backups were not pruned", r.Path, r.Doubt)
 	if r.View.Newer {
 		fmt.Fprintf(p.Stderr, "demsctl: warning: %s\n", text)
 		return nil
 	}
-	return fmt.Errorf("%s: demsctl cluster status names the cause and the cure", text)
+	return fmt.Errorf("%s: see demsctl cluster status for the cause and how to fix it", text)
 }
 
 // copyBackup runs the value of --copy.
@@ -99,7 +100,7 @@ func copyBackup(ctx context.Context, p *cli.Program, script, path string) error 
 	shell := exec.CommandContext(ctx, "/bin/sh", "-ec", script, "sh", path)
 	shell.Stdout, shell.Stderr = p.Stderr, p.Stderr
 	if err := shell.Run(); err != nil {
-		return fmt.Errorf("%s is saved, but the command that copies it has failed: %w", path, err)
+		return fmt.Errorf("%s was saved, but the command that copies it failed: %w", path, err)
 	}
 	return nil
 }

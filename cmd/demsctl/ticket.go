@@ -49,7 +49,8 @@ func ticketReseatCommand(p *cli.Program) *cobra.Command {
 		func(c *dems.Command, arguments []string) error {
 			places, _ := dems.ParsePlaceList(strings.Join(append(slices.Clip(arguments[1:]), place), ","))
 			if places.Len() != 1 {
-				return errors.New("name one place by section, row and label, as in ticket reseat 812 Stalls/B/4")
+				return errors.New("specify one seat by section, row and number, for example: ticket reseat 812 " +
+					"Stalls/B/4")
 			}
 			c.Place, c.Exchange = string(places), exchange
 			return readTicket(c, arguments)
@@ -96,7 +97,7 @@ func readReceiver(c *dems.Command, named []string, command *cobra.Command) (err 
 		named = append(slices.Clip(named), text)
 	}
 	if len(named) != 1 || named[0] == "" { // without a receiver, the ticket would only get a new code
-		return errors.New("name the receiver once, as in ticket transfer 812 TORC:50007")
+		return errors.New("specify exactly one recipient, for example: ticket transfer 812 TORC:50007")
 	}
 
 	c.Customer, err = cli.ParseCustomer(named[0], dems.UserID{})
@@ -139,7 +140,7 @@ func writeTicket(page io.Writer, asked *dems.Command, result *client.Result) {
 func parseTicket(text string) (uint64, error) {
 	number, err := strconv.ParseUint(strings.TrimPrefix(text, "#"), 10, 64)
 	if err != nil || number == 0 {
-		return 0, errors.New("write the number of the ticket, as in 812, and not its code")
+		return 0, errors.New("specify the ticket number, such as 812, not the ticket code")
 	}
 	return number, nil
 }

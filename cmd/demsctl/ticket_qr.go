@@ -40,7 +40,7 @@ code can use the ticket.`,
 func saveQRCode(p *cli.Program, command *cobra.Command, arguments []string) error {
 	code, valid := dems.ParseTicketCode(arguments[0])
 	if !valid {
-		return errors.New("CODE is not valid: write the 26 letters and digits of the ticket, and not its number")
+		return errors.New("CODE is not valid: specify the ticket's code of 26 letters and digits, not its number")
 	}
 
 	api, err := p.Connect()

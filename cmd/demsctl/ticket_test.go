@@ -43,7 +43,7 @@ func TestPlacesAndConditionsOfOrders(t *testing.T) {
 	const hold = "hold seminar/TORE100531 --customer TORC:bob --seconds 1209600"
 
 	h.says(cli.ExitRefused, hold+" --places 東/A/2 --places 東/A/3", "place_taken", "concerns the place 東/A/2\n")
-	h.says(cli.ExitUsage, hold+" --places ''", "section, row and label")
+	h.says(cli.ExitUsage, hold+" --places ''", "section, row and number")
 	h.says(cli.ExitRefused, hold+" --seats 2", "not_together", "--apart")
 	h.says(cli.ExitDone, hold+" --seats 2 --apart", "2 seats, places 東/A/")
 	h.says(cli.ExitDone, "event bookings seminar/TORE100531 --held", "place 東/A/4")
@@ -60,7 +60,7 @@ func TestTicketsArePassedOnAndStepOut(t *testing.T) {
 	h, codes := newSeatedTheatre(t)
 	const door = "check-in seminar/TORE100531 "
 
-	h.says(cli.ExitUsage, "ticket transfer 1 ''", "name the receiver")
+	h.says(cli.ExitUsage, "ticket transfer 1 ''", "specify exactly one recipient")
 	h.says(cli.ExitDone, "ticket replace 1", "ticket 1 by ticket 3")
 	h.want(cli.ExitDone, "ticket transfer 3 TORC:bob --order gift", `
 Replaced: ticket 3 by ticket 4 of seminar/TORE100531 for TORC:bob, place 東/A/1, order gift
@@ -69,7 +69,7 @@ Replaced: ticket 3 by ticket 4 of seminar/TORE100531 for TORC:bob, place 東/A/1
 
 	h.says(cli.ExitUsage, door+"--all", "--out")
 	h.says(cli.ExitUsage, door+"--ticket 2 "+codes[1], "only one")
-	h.says(cli.ExitUsage, door+"--undo 2 --out", "leave one out")
+	h.says(cli.ExitUsage, door+"--undo 2 --out", "cannot be combined")
 	h.says(cli.ExitDone, door+"--ticket 2", "Checked in: ticket 2")
 
 	scans := wantRun(t, h.getenv, codes[1]+"\n"+codes[1], cli.ExitRefused, splitWords(door+"--out")...)
@@ -92,7 +92,7 @@ func TestOnlyLevel3VoidsMovedTickets(t *testing.T) {
 
 	for _, level := range []string{"2", "3", "4"} {
 		h.do(cli.ExitDone, "cluster upgrade --yes --to "+level)
-		if got := h.do(cli.ExitDone, "event remove seminar/TORM100531 --dry-run"); strings.Contains(got, "void") != (level == "3") {
+		if got := h.do(cli.ExitDone, "event remove seminar/TORM100531 --dry-run"); strings.Contains(got, "become invalid") != (level == "3") {
 			t.Errorf("at level %s it prints\n%s", level, got)
 		}
 	}
@@ -107,7 +107,7 @@ func TestReseatingNamesWhoNeedsANewTicket(t *testing.T) {
 	h.says(cli.ExitDone, bob+"=2 --from-order TORC:guest/cart", "not side by side")
 	h.says(cli.ExitDone, bob+"@東/A/4,東/A/5", "TORC:bob needs a new ticket: ticket 3 moves from 東/A/3 to 東/A/5")
 
-	h.says(cli.ExitUsage, "ticket reseat 1", "name one place")
+	h.says(cli.ExitUsage, "ticket reseat 1", "specify one seat")
 	h.says(cli.ExitRefused, "ticket reseat 1 --place 東/A/5", "place_taken")
 	h.want(cli.ExitDone, "ticket reseat 1 東/A/5 --exchange", `
 Reseated: ticket 1 of seminar/TORE100531 for TORC:ann, place 東/A/5, order a
@@ -132,7 +132,7 @@ func TestPlanKeepsALimitAtBothLevels(t *testing.T) {
 			cli.ExitDone, "plan", "put", "TOR:main", "-")
 
 		h.do(cli.ExitDone, "event add seminar/TORE100531 --capacity 10 --categories stalls=10,student=4")
-		h.says(cli.ExitDone, "event add seminar/TORE100531 --plan TOR:main", "capacity 10,", "no places for student")
+		h.says(cli.ExitDone, "event add seminar/TORE100531 --plan TOR:main", "capacity 10,", "no numbered seats for student")
 
 		code := codePattern.FindString(h.do(cli.ExitDone, "--user TORC:ann order put a seminar/TORE100531/stalls"))
 		if scan := wantRun(t, h.getenv, code, cli.ExitDone, "check-in", "seminar/TORE100531"); !strings.Contains(scan, "Loge\u00a012") {

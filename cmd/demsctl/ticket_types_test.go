@@ -267,8 +267,8 @@ func TestGuestListsWithTypes(t *testing.T) {
 	for row, want := range map[string]string{
 		"di,3,1,Dog":            `has no ticket type "Dog"; it lists ["Adult",`,
 		"di,3,3,Adult;Child":    "2 ticket types for 3 seats",
-		"bob,2,2,Adult":         "as Adult, Child in order 2 for " + pan + ", and the rows say 2 as Adult, Adult",
-		"cy,,1,Adult":           "TORC:cy has 1 seat",
+		"bob,2,2,Adult":         "as Adult, Child in order 2 for " + pan + ", but the rows specify 2 as Adult, Adult",
+		"cy,,1,Adult":           "TORC:cy already has 1 seat",
 		"di,3,1,\"Dog, small\"": "unknown_ticket_type",
 	} {
 		b.says(cli.ExitRefused, sale+" --dry-run", header+row, want)
@@ -286,15 +286,15 @@ func TestGuestsWithTypesAndWithoutOrders(t *testing.T) {
 	const line, answers = "import - --set event=" + pan + " --set category=" + panCategory, "customer,Ticket Type,RSVP\n"
 	b := newPan(t)
 	for _, rows := range []string{"ann,Adult,yes\nann,Adult,no", "ann,Adult,yes\nann,,no", "ann,,yes\nann,Adult,no"} {
-		b.says(cli.ExitUsage, line, answers+rows, "row 3 says that this guest does not come")
+		b.says(cli.ExitUsage, line, answers+rows, "row 3 says that this guest is not coming")
 	}
-	b.says(cli.ExitDone, line+" --dry-run", answers+"ann,Adult,yes\nann,Adult,yes", "row 3 has the guest and the ticket type of an earlier row")
+	b.says(cli.ExitDone, line+" --dry-run", answers+"ann,Adult,yes\nann,Adult,yes", "row 3 has the same guest and ticket type as an earlier row")
 	if text := b.says(cli.ExitDone, line+" --dry-run", answers+"ann,Adult,yes\nann,Child,yes"); strings.Contains(text, "earlier row") {
 		t.Errorf("a family gets a warning:\n%s", text)
 	}
 
 	for _, list := range []string{"customer,ticket,Ticket Type\nann,7,Adult\nann,7,Child", "customer,place,Ticket Type\nann,C/1,\nann,C/1,Child"} {
-		b.says(cli.ExitRefused, line, list, "row 2 and row 3 list the same ticket or place with different ticket types")
+		b.says(cli.ExitRefused, line, list, "row 2 and row 3 list the same ticket or seat with different ticket types")
 	}
 
 	const families = "customer,quantity,Ticket Type\nann,2,\nbob,1,Child\ncy,1,\nann,1,Child\nbob,1,\n"
@@ -310,17 +310,17 @@ func TestAdviceLosesNoTypesAndNoGuests(t *testing.T) {
 	const ownRow = "give each type its own row"
 	b := newPan(t)
 	for list, want := range map[string][]string{
-		"Customer,Type,Quantity\n301,Child,1": {"companions, ticketType or ignore", "--column 'Type=ticketType'\n", "1 of 1 rows arrive"},
-		"Customer,Fare\n301,child\n302,Adult": {"--column 'Fare=ticketType'\n", "2 of 2 rows arrive"},
+		"Customer,Type,Quantity\n301,Child,1": {"companions, ticketType or ignore", "--column 'Type=ticketType'\n", "1 of 1 rows would be imported"},
+		"Customer,Fare\n301,child\n302,Adult": {"--column 'Fare=ticketType'\n", "2 of 2 rows would be imported"},
 		"Customer,Adults,Children\n302,2,1":   {ownRow, "row 2 is 3 seats"},
 		"Customer,Adults,Children\n302,1,2":   {ownRow, "row 2 is 3 seats"},
 		"Customer,Adults,Children\n302,0,2":   {ownRow, "row 2 is 2 seats"},
 		"Customer,Children\n301,1\n302,1":     {ownRow, "row 2 is 2 seats"},
 		"Customer,Child Tickets\n301,2":       {ownRow, "--column 'Child Tickets=quantity'\n"},
-		"Customer,Adults,Students\n302,2,1":   {ownRow, "Mend the file"},
+		"Customer,Adults,Students\n302,2,1":   {ownRow, "Fix the file"},
 
-		"Customer,Ticket Type\n,Adult\n1,Child\n2,Child\n3,Adult": {"--skip-invalid", "3 of 4 rows arrive"},
-		"Customer,orderID,Ticket Type\n,a,Adult\n1,a,Child":       {"0 of 2 rows arrive", "row 3: these seats are booked together with those of row 2"},
+		"Customer,Ticket Type\n,Adult\n1,Child\n2,Child\n3,Adult": {"--skip-invalid", "3 of 4 rows would be imported"},
+		"Customer,orderID,Ticket Type\n,a,Adult\n1,a,Child":       {"0 of 2 rows would be imported", "row 3: these seats are booked together with those of row 2"},
 	} {
 		for _, user := range []string{"TORM0001", "MTLM0001"} {
 			if text := b.as(user).says(cli.ExitUsage, line, list, want...); strings.Contains(text, "=ignore") {
@@ -361,7 +361,7 @@ func TestToolsWarnOfALiftedCapacityAtLevel5(t *testing.T) {
 	b.run(cli.ExitDone, "plan put TOR:main -", "row,places,category\nA,1-20,stalls")
 	b.run(cli.ExitDone, "event add "+pan+" --capacity 12", "")
 
-	const want = "the capacity of 12 now follows the plan"
+	const want = "the capacity of 12 is now calculated from the seating plan"
 	b.says(cli.ExitDone, "import - --dry-run", "event,plan\n"+pan+",TOR:main", want)
 	b.says(cli.ExitDone, "event add "+pan+" --plan TOR:main", "", want, "capacity 20")
 }
@@ -371,7 +371,7 @@ func TestLinesOfNDJSONWarnOfWhatEarlierOnesHaveMade(t *testing.T) {
 
 	const event = `{"op":"addEvent","eventType":"seminar","eventID":"TORE040331",`
 	lines := `{"op":"putPlan","planID":"TOR:new","rows":[{"places":"1-20"}]}` + "\n" + event + `"capacity":12}` + "\n" + event + `"plan":"TOR:new"}`
-	newRealBoxOffice(t).says(cli.ExitDone, "import -", lines, "the capacity of 12 now follows the plan")
+	newRealBoxOffice(t).says(cli.ExitDone, "import -", lines, "the capacity of 12 is now calculated from the seating plan")
 }
 
 func TestToolsWarnOfWhatAHallDoesToACapacity(t *testing.T) {
@@ -384,13 +384,13 @@ func TestToolsWarnOfWhatAHallDoesToACapacity(t *testing.T) {
 		"--categories ", `,"categories":{"`, "=9,", `":9,"`, "=5", `":5}`, "=10", `":10}`)
 
 	for i, c := range []struct{ before, flags, columns, cells, want string }{
-		{"--capacity 12", "--plan TOR:main", "plan", "TOR:main", "the capacity of 12 now follows the plan, so 20 seats are on sale"},
+		{"--capacity 12", "--plan TOR:main", "plan", "TOR:main", "the capacity of 12 is now calculated from the seating plan, so 20 seats are on sale"},
 		{"--plan TOR:main", "--capacity 12", "capacity", "12", "capacity of 12 leaves 8 of 20 places unsold"},
 		{"--capacity 9", "--plan TOR:main --capacity 12", "plan,capacity", "TOR:main,12", "leaves 8 of 20 places unsold"},
 		{"--plan TOR:main --capacity 20", "--categories yard=10", "categories", "yard=10", "leaves 10 of 30 seats unsold"},
 		{"--capacity 9 --categories a=9", "--categories a=9,yard=5", "categories", `"a=9,yard=5"`, "leaves 5 of 14 seats unsold"},
 		{"--capacity 9 --categories a=9,b=5", "--plan TOR:main", "plan", "TOR:main", "leaves 25 of 34 seats unsold"},
-		{"--plan TOR:main", "--categories child=5", "categories", "child=5", "no places for child"},
+		{"--plan TOR:main", "--categories child=5", "categories", "child=5", "no numbered seats for child"},
 		{"--capacity 30", "--plan TOR:main", "plan", "TOR:main", ""},
 		{"--capacity 9", "--capacity 9 --categories a=9,b=5", "capacity,categories", `9,"a=9,b=5"`, ""},
 	} {

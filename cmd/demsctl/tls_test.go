@@ -42,9 +42,9 @@ func TestCAFile(t *testing.T) {
 	}
 
 	getenv := environment(t, frontEnd, "DEMS_ENDPOINTS", server.URL)
-	wantText(t, wantRun(t, getenv, "", cli.ExitUnavailable, "registry"), "--ca-file names its authority")
+	wantText(t, wantRun(t, getenv, "", cli.ExitUnavailable, "registry"), "pass its CA certificate with --ca-file")
 	wantText(t, wantRun(t, getenv, "", cli.ExitDone, "registry", "--ca-file", file), "Toronto")
-	wantText(t, wantRun(t, getenv, "", cli.ExitUsage, "registry", "--ca-file", os.DevNull), "holds no certificate")
+	wantText(t, wantRun(t, getenv, "", cli.ExitUsage, "registry", "--ca-file", os.DevNull), "contains no PEM certificate")
 	wantText(t, wantRun(t, getenv, "", cli.ExitUsage, "registry", "--ca-file", file+".absent"), file+".absent")
 
 	getenv = environment(t, frontEnd, "DEMS_ENDPOINTS", server.URL, "DEMS_CA_FILE", file)

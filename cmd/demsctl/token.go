@@ -40,20 +40,21 @@ link is valid for 12 hours by default. It contains a token, so keep it secret.`,
 				return err
 			}
 			if config.Token == nil {
-				return errors.New("there is no token: name a tokens.key in DEMS_KEY")
+				return errors.New("there is no token: set DEMS_KEY to the path of tokens.key")
 			}
 
 			isLink, hasLifetime := link || draws, command.Flags().Changed("for")
 			var token string
 			switch {
 			case command.Flags().Changed("monitor") && isLink:
-				err = errors.New("--monitor makes a token for a program: leave out --link and --qr")
+				err = errors.New("--monitor creates a token for a monitoring tool, so it cannot be combined with " +
+					"--link or --qr")
 			case command.Flags().Changed("monitor"):
 				if !hasLifetime {
 					lifetime = dems.MaxTokenLifetime
 				}
 				token, err = signToken(p, access.Identity{Role: access.Monitor, Name: monitor}, lifetime,
-					"--monitor signs a new token: name a tokens.key in DEMS_KEY")
+					"--monitor signs a new token: set DEMS_KEY to the path of tokens.key")
 			case hasLifetime:
 				token, err = signUserToken(p, config.User, lifetime)
 			case isLink:
@@ -116,7 +117,8 @@ which are accepted again after one minute because the provider's clock may be ah
 					revoked.Before.UTC().Format(time.RFC3339Nano))
 				if _, user := dems.ParseUserID(revoked.Subject); user {
 					fmt.Fprintln(p.Stderr,
-						"demsctl: tokens of an identity provider count if they are issued at least one minute from now")
+						"demsctl: tokens from an identity provider are accepted only if they are issued at least "+
+							"one minute from now")
 				}
 			})(command, nil)
 		},

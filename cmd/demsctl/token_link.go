@@ -23,7 +23,8 @@ const linkLifetime = 12 * time.Hour
 // signUserToken signs a new token for user. It never returns the caller's own token from DEMS_TOKEN, which a link
 // would hand to a volunteer.
 func signUserToken(p *cli.Program, user dems.UserID, lifetime time.Duration) (string, error) {
-	const incomplete = "--link, --qr and --for sign a new token: name its user with --user, and a tokens.key in DEMS_KEY"
+	const incomplete = "--link, --qr and --for sign a new token: specify its user with --user, and set DEMS_KEY " +
+		"to the path of tokens.key"
 	if user == (dems.UserID{}) {
 		return "", errors.New(incomplete)
 	}
@@ -40,7 +41,8 @@ func printLink(p *cli.Program, config *client.Config, token string, draws bool) 
 		return err
 	}
 	if host := console.Hostname(); host == "localhost" || net.ParseIP(host).IsLoopback() {
-		fmt.Fprintln(p.Stderr, "demsctl: this link works only on this machine; --endpoint names the address for others")
+		fmt.Fprintln(p.Stderr, "demsctl: this link works only on this machine; for other devices, pass the public "+
+			"address with --endpoint")
 	}
 
 	text := console.String() + "#token=" + token

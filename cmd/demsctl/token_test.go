@@ -85,10 +85,10 @@ func TestTokens(t *testing.T) {
 	}{
 		{"DEMS_TOKEN " + token, false, "schedule", cli.ExitDone, "no bookings", "MTLC0001 /v1/identity, MTLC0001 /v1/customers/MTLC0001/bookings"},
 		{"DEMS_TOKEN_FILE " + file, false, "schedule", cli.ExitDone, "no bookings", "MTLC0001 /v1/identity, MTLC0001 /v1/customers/MTLC0001/bookings"},
-		{"DEMS_TOKEN " + token, false, "--user OTWC0007 schedule", cli.ExitUsage, "the token names MTLC0001", "MTLC0001 /v1/identity"},
+		{"DEMS_TOKEN " + token, false, "--user OTWC0007 schedule", cli.ExitUsage, "the token is for MTLC0001", "MTLC0001 /v1/identity"},
 		{"DEMS_TOKEN " + token + "x", false, "schedule", cli.ExitRefused, "not valid for this cluster", " /v1/identity"},
 		{"DEMS_KEY " + key, false, "--user OTWC0007 schedule", cli.ExitDone, "no bookings", "OTWC0007 /v1/identity, OTWC0007 /v1/customers/OTWC0007/bookings"},
-		{"DEMS_KEY " + key, false, "schedule", cli.ExitUsage, "Say who is asking", "operator/demsctl /v1/identity"},
+		{"DEMS_KEY " + key, false, "schedule", cli.ExitUsage, "Specify the user", "operator/demsctl /v1/identity"},
 		{"DEMS_KEY " + key, true, "--user OTWC0007 schedule", cli.ExitDone, "no bookings", "OTWC0007 /v1/identity, OTWC0007 /v1/customers/OTWC0007/bookings"},
 		{"DEMS_KEY " + key + " USER alice DEMS_USER TORM0001", false, "revoke MTLC0001", cli.ExitDone, "everything issued to MTLC0001 before 20", "operator/alice /v1/revocations"},
 		{"DEMS_KEY " + key, false, "revocations", cli.ExitDone, "ISSUED BEFORE", "operator/demsctl /v1/revocations"},
@@ -96,7 +96,7 @@ func TestTokens(t *testing.T) {
 		{"DEMS_KEY " + key, false, smallBench, cli.ExitDone, "20 operations", "operator/demsctl /v1/identity, operator/demsctl /v1/registry, …"},
 		{"DEMS_KEY " + key, true, smallBench, cli.ExitDone, "20 operations", "operator/demsctl /v1/identity,  /v1/registry, …"},
 		{"DEMS_TOKEN " + token, false, "cluster status", cli.ExitRefused, "forbidden_role", "MTLC0001 /v1/cluster"},
-		{"", false, "cluster status", cli.ExitRefused, "give a token in DEMS_TOKEN", " /v1/cluster"},
+		{"", false, "cluster status", cli.ExitRefused, "set DEMS_TOKEN", " /v1/cluster"},
 		{"", false, "token", cli.ExitUsage, "DEMS_KEY", ""},
 		{"DEMS_KEY " + file, false, "token", cli.ExitUsage, "token-signing key", ""},
 	} {

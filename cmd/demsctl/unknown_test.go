@@ -79,7 +79,7 @@ func TestNewerAnswersAreShown(t *testing.T) {
 		{"changes", 0, []string{"TORX:shop  putQuote       " + newerOrder}},
 		{"changes -o json", 0, []string{newerOrder + "\n"}},
 		{"event list", 0, []string{"play/TOR#hamlet        2031-05-10 evening"}},
-		{"schedule --customer TORC0001", 0, []string{"play/TOR#hamlet", "does not know TOR#hamlet;"}},
+		{"schedule --customer TORC0001", 0, []string{"play/TOR#hamlet", "does not recognise TOR#hamlet;"}},
 		{"schedule --customer TORC0001 --ics", 0, []string{"left play/TOR#hamlet out of the calendar"}},
 		{"incidents", 0, []string{"7  key-rotation"}},
 		{"cluster status", 0, []string{"resting", "n1: hot", "Level: 9"}},
@@ -87,8 +87,8 @@ func TestNewerAnswersAreShown(t *testing.T) {
 		{"export events", 0, []string{"TORM100531", "the kinds order;", "the fields sold;"}},
 		{"export events seminar/TORM100531", 0, []string{"TORM100531", "the fields sold;"}},
 		{"export events -o json", 0, []string{`{"capacity":3,"eventID":"TORM100531","eventType":"seminar","op":"addEvent","sold":true}`}},
-		{"export bookings", cli.ExitUsage, []string{"TORC0001", "lacks 1 of 2 rows", "TOR#hamlet"}},
-		{"export bookings seminar/TORM100531", cli.ExitUsage, []string{"lacks 1 of 1 rows", "TORC#alice"}},
+		{"export bookings", cli.ExitUsage, []string{"TORC0001", "is missing 1 of 2 rows", "TOR#hamlet"}},
+		{"export bookings seminar/TORM100531", cli.ExitUsage, []string{"is missing 1 of 1 rows", "TORC#alice"}},
 		{"export bookings -o json", 0, []string{`"seminar"}` + "\n" + `{"customerID":"TORC#alice","eventID":"TOR#hamlet"`}},
 	} {
 		output := wantRun(t, getenv, "", test.status, strings.Fields(test.command)...)

@@ -30,7 +30,8 @@ func (f *frontEndFlags) newVerifier(
 func asOperator(server *http.Server, pkiDir string) error {
 	signer, err := access.LoadSigner(filepath.Join(pkiDir, defaultTokenKey+".key"))
 	if err != nil {
-		return fmt.Errorf("--no-authentication needs the key that signs tokens, because nodes demand them: %w", err)
+		return fmt.Errorf("--no-authentication needs the token-signing key, because the nodes still require "+
+			"tokens: %w", err)
 	}
 	sign := func() (string, error) {
 		return signer.Sign(access.Identity{Role: access.Operator, Name: "anybody"}, dems.MaxTokenLifetime)

@@ -184,7 +184,7 @@ func TestRenew(t *testing.T) {
 			t.Errorf("%s changed: %t", name, data != before[name])
 		}
 	}
-	if status, _, stderr := runDemsd(t, "pki", "renew", "--dir", t.TempDir()); status != statusFailed || !strings.Contains(stderr, "no certificate") {
+	if status, _, stderr := runDemsd(t, "pki", "renew", "--dir", t.TempDir()); status != statusFailed || !strings.Contains(stderr, "no server certificate") {
 		t.Errorf("an empty folder: status %d, said %q", status, stderr)
 	}
 }

@@ -27,8 +27,8 @@ func (f *cityLogFlags) add(command *cobra.Command) {
 // check refuses flags that contradict the level at which a cluster would be founded.
 func (f *cityLogFlags) check(level int) error {
 	if f.off && !feature.Has(cluster.Level(level), feature.History) {
-		return errors.New("--no-city-logs with --level 1: at that level the city logs are replicated data; " +
-			"leave one of the two flags out")
+		return errors.New("--no-city-logs cannot be combined with --level 1, because the city logs are replicated " +
+			"data at that level")
 	}
 	return nil
 }

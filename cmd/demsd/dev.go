@@ -147,7 +147,7 @@ func (d *dev) run(ctx context.Context) error {
 	}
 	executable, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find this program: %w", err)
+		return fmt.Errorf("find the demsd binary: %w", err)
 	}
 	threads := threadsEach(len(l.own)+len(frontEnds), runtime.GOMAXPROCS(0))
 	return d.supervise(ctx, &supervisor{executable, []*os.File{lock}, threads}, frontEnds, l)
@@ -171,7 +171,7 @@ func (d *dev) listNodes(l *layout) error {
 	}
 
 	if err := durable.Write(filepath.Join(d.dataDir, "dev.nodes"), 0o644, own); err != nil {
-		return fmt.Errorf("data folder: %w", err)
+		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil
 }
@@ -263,7 +263,8 @@ func (d *dev) check() error {
 	d.cities = cities.String()
 	near, err := isLoopback(d.listen)
 	if err == nil && !near {
-		err = fmt.Errorf("--listen %s can be reached from other machines; a development cluster is for this one",
+		err = fmt.Errorf("--listen %s can be reached from other machines, but a development cluster must be local "+
+			"to this one",
 			d.listen)
 	}
 	return err
@@ -273,7 +274,7 @@ func (d *dev) check() error {
 // cluster's until the lock is closed.
 func (d *dev) prepare(ctx context.Context) (lock *os.File, err error) {
 	if err := os.MkdirAll(d.dataDir, 0o700); err != nil {
-		return nil, fmt.Errorf("data folder: %w", err)
+		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	if lock, err = storage.Lock(ctx, d.dataDir); err != nil {
 		return nil, fmt.Errorf("%w, or choose another --data-dir", err)
@@ -331,7 +332,7 @@ func (d *dev) checkMarker() error {
 		return err
 	}
 	if err := durable.Write(file, 0o644, append(encoded, '\n')); err != nil {
-		return fmt.Errorf("data folder: %w", err)
+		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil
 }
@@ -378,10 +379,11 @@ func (d *dev) mismatch(have devMarker) error {
 	}
 
 	if len(flags) == 0 {
-		return fmt.Errorf("dev.json in %s has version %d: use the program that wrote it", d.dataDir, have.Version)
+		return fmt.Errorf("dev.json in %s has version %d: use the version "+
+			"of demsd that created it", d.dataDir, have.Version)
 	}
-	return fmt.Errorf("%s was made for %s; start with that or with another --data-dir "+
-		"(to change a running cluster, use %s)", d.dataDir, strings.Join(flags, " "), strings.Join(commands, ", and "))
+	return fmt.Errorf("%s was created for %s; start with that or with another --data-dir (to change a running "+
+		"cluster, use %s)", d.dataDir, strings.Join(flags, " "), strings.Join(commands, ", and "))
 }
 
 func (d *dev) marker() devMarker {
@@ -395,7 +397,7 @@ func (d *dev) readMarker(file string) (devMarker, error) {
 		return devMarker{}, nil
 	}
 	if err != nil {
-		return devMarker{}, fmt.Errorf("data folder: %w", err)
+		return devMarker{}, fmt.Errorf("data directory: %w", err)
 	}
 
 	var marker devMarker

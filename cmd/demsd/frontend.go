@@ -153,7 +153,7 @@ func (f *frontEndFlags) check() error {
 	}
 	for _, address := range f.nodes {
 		if strings.Contains(address, "=") {
-			return fmt.Errorf("--nodes %q: write HOST:PORT, without the ID that --peers has", address)
+			return fmt.Errorf("--nodes %q: use HOST:PORT, without the ID= prefix that --peers takes", address)
 		}
 		if err := checkAddress(address); err != nil {
 			return fmt.Errorf("--nodes: %w", err)
@@ -175,13 +175,13 @@ func (f *frontEndFlags) check() error {
 	case f.issuersCAFile != "" && f.issuers == "":
 		return errors.New("--issuers-ca-file needs --issuers")
 	case f.noAuthentication && f.issuers != "":
-		return errors.New("--issuers and --no-authentication contradict each other")
+		return errors.New("--issuers and --no-authentication cannot be combined")
 	case !near && f.noAuthentication:
-		return fmt.Errorf("--listen %s can be reached from other machines: with --no-authentication anybody there "+
-			"could act as anybody; listen on 127.0.0.1", f.listen)
+		return fmt.Errorf("--listen %s can be reached from other machines, where --no-authentication would let "+
+			"anyone act as any user; listen on 127.0.0.1 instead", f.listen)
 	case !near && !f.hasTLS() && !f.plainHTTP:
-		return fmt.Errorf("--listen %s can be reached from other machines, and tokens would pass in the clear: give "+
-			"--acme-domain, or --tls-cert and --tls-key, or --plain-http where a proxy in front has TLS", f.listen)
+		return fmt.Errorf("--listen %s can be reached from other machines, so tokens would be sent unencrypted: "+
+			"pass --acme-domain, or --tls-cert and --tls-key, or --plain-http if a reverse proxy handles TLS", f.listen)
 	}
 	return nil
 }
@@ -190,7 +190,7 @@ func (f *frontEndFlags) check() error {
 func isLoopback(listen string) (bool, error) {
 	host, _, err := net.SplitHostPort(listen)
 	if err != nil {
-		return false, fmt.Errorf("--listen %q: write HOST:PORT", listen)
+		return false, fmt.Errorf("--listen %q: use HOST:PORT", listen)
 	}
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback(), nil

@@ -73,7 +73,8 @@ func rebuildFolder(ctx context.Context, former, dir string) (node.Recovered, err
 		return recovered, err
 	}
 	if err != nil {
-		return recovered, fmt.Errorf("%w\nStop the node, and see what demsd recover can save of %s", err, former)
+		return recovered, fmt.Errorf("%w\n"+
+			"Stop the node, and use demsd recover to save as much as possible from %s", err, former)
 	}
 	_, err = restoreFile(ctx, file, nil, dir, checkWhole)
 	return recovered, err
@@ -82,16 +83,17 @@ func rebuildFolder(ctx context.Context, former, dir string) (node.Recovered, err
 func describeAlone(restored *host.Restored, recovered *node.Recovered) string {
 	var text strings.Builder
 	if restored.Former == "" {
-		text.WriteString("alone: this server is a sole one already.\n")
+		text.WriteString("alone: this server already runs on its own.\n")
 	} else {
-		fmt.Fprintf(&text, "alone: this server sells by itself. Events: %d. Bookings: %d.\nThe former data is kept in %s.\n",
+		fmt.Fprintf(&text, "alone: this server now runs on its own. Events: %d. Bookings: %d.\n"+
+			"The previous data is kept in %s.\n",
 			recovered.Events, recovered.Bookings, restored.Former)
 	}
 	for _, note := range slices.Concat(recovered.Notes, restored.Leftovers) {
 		fmt.Fprintln(&text, "note:", note)
 	}
 	if len(restored.Others) > 1 {
-		text.WriteString("warning: the other servers were a majority, so the last orders may be missing.\n")
+		text.WriteString("warning: the other servers were a majority, so the most recent orders may be missing.\n")
 	}
 	return text.String() + describeOthers(restored)
 }
@@ -101,11 +103,13 @@ func describeOthers(restored *host.Restored) string {
 	if len(restored.Others) == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("The nodes %v are no longer members. Keep their servers out of DNS until they have joined again, with\n"+
-		"demsd join --set-aside. Revoke one that is lost, as docs/operating/server-recovery.md shows.\n", restored.Others)
+	text := fmt.Sprintf("The nodes %v are no longer members. Keep their servers out of DNS until they have "+
+		"rejoined with\n"+
+		"demsd join --set-aside. If a server is lost, revoke its certificates: see "+
+		"docs/operating/server-recovery.md.\n", restored.Others)
 	if len(restored.Published) > 0 {
-		text += fmt.Sprintf("warning: DNS still leads to %s. Take all but this server out now: if the others come back, they may sell "+
-			"the same seats.\n", strings.Join(restored.Published, " and "))
+		text += fmt.Sprintf("warning: DNS still points to %s. Remove all other servers from DNS now: if they come "+
+			"back, they may sell the same seats.\n", strings.Join(restored.Published, " and "))
 	}
 	return text
 }

@@ -68,7 +68,7 @@ leader and has an unresponsive disk.`,
 				return usageError{err}
 			}
 			if dataDir != "" && wasRemoved(dataDir, cluster.NodeID(id)) {
-				return fmt.Errorf("%s was removed from the cluster, and never answers again", id)
+				return fmt.Errorf("%s was removed from the cluster, and will never respond again", id)
 			}
 			return flags.report(command, func(ctx context.Context, address string) (string, error) {
 				if flags.live {
@@ -136,7 +136,7 @@ func (f *healthFlags) report(
 		case f.wait == 0:
 			return err
 		case time.Now().After(deadline):
-			return fmt.Errorf("not well within %v: %w", f.wait, err)
+			return fmt.Errorf("not healthy within %v: %w", f.wait, err)
 		case !wait.For(command.Context(), healthInterval):
 			return err
 		}
@@ -153,7 +153,7 @@ func reachable(listen string) (string, error) {
 	}
 	address := net.JoinHostPort(host, port)
 	if err != nil || checkAddress(address) != nil {
-		return "", fmt.Errorf("--listen %q: write HOST:PORT, as the server has it", listen)
+		return "", fmt.Errorf("--listen %q: use the HOST:PORT that the server listens on", listen)
 	}
 	return address, nil
 }
@@ -165,12 +165,12 @@ func askNode(ctx context.Context, pkiDir string, id cluster.NodeID, address stri
 	case err != nil:
 		return "", err
 	case !status.Ready && status.Fresh && status.Incarnation == 1:
-		return "", fmt.Errorf("%s has not caught up yet: it waits for the other founders or for demsctl cluster add; "+
-			"its log says which", id)
+		return "", fmt.Errorf("%s has not caught up yet: it is waiting for the other initial nodes or for demsctl "+
+			"cluster add; see its log", id)
 	case !status.Ready:
 		return "", fmt.Errorf("%s has not caught up yet: it has applied log entry %d", id, status.Applied)
 	}
-	return fmt.Sprintf("%s is well: incarnation %d, applied %d", id, status.Incarnation, status.Applied), nil
+	return fmt.Sprintf("%s is healthy: incarnation %d, applied %d", id, status.Incarnation, status.Applied), nil
 }
 
 // askNodeLive returns a description of a node that runs and does not hang. Its status needs the lock of
@@ -179,7 +179,7 @@ func askNodeLive(ctx context.Context, pkiDir string, id cluster.NodeID, address 
 	status, err := nodeStatus(ctx, pkiDir, id, address)
 	switch {
 	case isStarting(err):
-		return fmt.Sprintf("%s is live: it opens its data folder", id), nil
+		return fmt.Sprintf("%s is live: it is opening its data directory", id), nil
 	case err != nil:
 		return "", err
 	}
@@ -214,7 +214,7 @@ func nodeStatus(
 	defer func() { err = errors.Join(err, node.Close()) }()
 	status, err = node.Status(ctx)
 	if err != nil {
-		return status, fmt.Errorf("%s does not answer: %w", id, err)
+		return status, fmt.Errorf("%s does not respond: %w", id, err)
 	}
 	return status, nil
 }
@@ -237,12 +237,12 @@ func askPath(ctx context.Context, url, state string) (string, error) {
 	}}
 	response, err := client.Do(request)
 	if err != nil {
-		return "", fmt.Errorf("the front end does not answer: %w", err)
+		return "", fmt.Errorf("the front end does not respond: %w", err)
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxHealthReport))
 	if err != nil {
-		return "", fmt.Errorf("the front end does not answer: %w", err)
+		return "", fmt.Errorf("the front end does not respond: %w", err)
 	}
 	if response.StatusCode != http.StatusOK {
 		return "", fmt.Errorf("the front end is not %s:\n%s", state, strings.TrimSpace(string(body)))

@@ -58,7 +58,7 @@ func TestHealthOfNode(t *testing.T) {
 		exit       int
 		said, fail string
 	}{
-		"well":       {cluster.NodeStatus{ID: "n1", Incarnation: 2, Ready: true, Applied: 7}, nil, statusDone, "n1 is well: incarnation 2, applied 7\n", ""},
+		"well":       {cluster.NodeStatus{ID: "n1", Incarnation: 2, Ready: true, Applied: 7}, nil, statusDone, "n1 is healthy: incarnation 2, applied 7\n", ""},
 		"late":       {cluster.NodeStatus{ID: "n1", Incarnation: 2, Applied: 7}, nil, statusFailed, "", "n1 has not caught up yet: it has applied log entry 7"},
 		"in trouble": {cluster.NodeStatus{}, errors.New("the disk burns"), statusFailed, "", "the disk burns"},
 	} {
@@ -94,7 +94,7 @@ func TestLivenessOfNode(t *testing.T) {
 func TestHealthOfAnotherNode(t *testing.T) {
 	address, pkiDir := serveStatus(t, func() (cluster.NodeStatus, error) { return cluster.NodeStatus{ID: "n1", Ready: true}, nil })
 	if status, _, stderr := runDemsd(t, "health", "node", "--id", "n2", "--listen", address, "--pki-dir", pkiDir); status != statusFailed ||
-		!strings.Contains(stderr, "n2 does not answer") {
+		!strings.Contains(stderr, "n2 does not respond") {
 		t.Errorf("status %d, said %q", status, stderr)
 	}
 }
@@ -121,7 +121,7 @@ func TestHealthWaits(t *testing.T) {
 	}
 	asked.Store(-1 << 40)
 	status, _, stderr = runDemsd(t, "health", "node", "--id", "n1", "--listen", address, "--pki-dir", pkiDir, "--wait", "250ms")
-	if status != statusFailed || !strings.Contains(stderr, "not well within 250ms") || !strings.Contains(stderr, "not caught up") {
+	if status != statusFailed || !strings.Contains(stderr, "not healthy within 250ms") || !strings.Contains(stderr, "not caught up") {
 		t.Errorf("status %d, said %q", status, stderr)
 	}
 }
@@ -156,7 +156,7 @@ func TestHealthOfFrontEnd(t *testing.T) {
 
 func TestHealthWithoutServer(t *testing.T) {
 	const address = "127.0.0.1:1"
-	if status, _, stderr := runDemsd(t, "health", "frontend", "--listen", address); status != statusFailed || !strings.Contains(stderr, "does not answer") {
+	if status, _, stderr := runDemsd(t, "health", "frontend", "--listen", address); status != statusFailed || !strings.Contains(stderr, "does not respond") {
 		t.Errorf("status %d, said %q", status, stderr)
 	}
 	if status, _, stderr := runDemsd(t, "health", "node", "--id", "n1", "--listen", address, "--pki-dir", filepath.Join(t.TempDir(), "none")); status != statusFailed ||

@@ -70,7 +70,7 @@ func (f *acmeFlags) check() (err error) {
 	if f.Email != "" {
 		address, err := mail.ParseAddress(f.Email)
 		if err != nil {
-			return fmt.Errorf("--acme-email %q: write one address, such as office@example.org", f.Email)
+			return fmt.Errorf("--acme-email %q: specify one address, such as office@example.org", f.Email)
 		}
 		f.Email = address.Address
 	}
@@ -78,12 +78,12 @@ func (f *acmeFlags) check() (err error) {
 	directory, err := url.Parse(f.Directory)
 	switch {
 	case err != nil || directory.Scheme != "https" || directory.Host == "":
-		return fmt.Errorf("--acme-directory %q: write an https:// URL", f.Directory)
+		return fmt.Errorf("--acme-directory %q: specify an https:// URL", f.Directory)
 	case f.Dir == "":
-		return errors.New("--acme-dir: name a folder")
+		return errors.New("--acme-dir: specify a directory")
 	case !f.acceptTerms:
-		return errors.New("--acme-domain needs --acme-accept-terms: read the authority's terms first " +
-			"(Let's Encrypt has them at https://letsencrypt.org/repository/)")
+		return errors.New("--acme-domain needs --acme-accept-terms: read the certificate authority's terms first " +
+			"(for Let's Encrypt, see https://letsencrypt.org/repository/)")
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func (f *acmeFlags) newManager() (*acme.Manager, error) {
 		}
 		f.Roots = x509.NewCertPool()
 		if !f.Roots.AppendCertsFromPEM(roots) {
-			return nil, fmt.Errorf("--acme-ca: %s holds no PEM certificate", f.caFile)
+			return nil, fmt.Errorf("--acme-ca: %s contains no PEM certificate", f.caFile)
 		}
 	}
 	return acme.New(f.Config)
@@ -111,14 +111,14 @@ func (f *frontEndFlags) checkHTTPS() (err error) {
 
 	switch {
 	case (f.tlsCert == "") != (f.tlsKey == ""):
-		return errors.New("--tls-cert and --tls-key go together")
+		return errors.New("--tls-cert and --tls-key must be used together")
 	case f.tlsCert != "" && f.acme.Domain != "":
-		return errors.New("--tls-cert and --acme-domain contradict each other")
+		return errors.New("--tls-cert and --acme-domain cannot be combined")
 	case f.redirectListen != "" && !f.hasTLS():
 		return errors.New("--redirect-listen needs --acme-domain or --tls-cert")
 	}
 	if _, _, err := net.SplitHostPort(f.redirectListen); f.redirectListen != "" && err != nil {
-		return fmt.Errorf("--redirect-listen %q: write HOST:PORT, such as :80", f.redirectListen)
+		return fmt.Errorf("--redirect-listen %q: use HOST:PORT, such as :80", f.redirectListen)
 	}
 	return f.acme.check()
 }
@@ -182,7 +182,8 @@ func listenForClients(address string) (net.Listener, error) {
 	listener, err := net.Listen("tcp", address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("listen on %s: %w; another program has the port, and ss -ltnp names it", address, err)
+		return nil, fmt.Errorf("listen on %s: %w; another program is using the "+
+			"port; run ss -ltnp to see which", address, err)
 	case errors.Is(err, syscall.EACCES):
 		return nil, fmt.Errorf("listen on %s: %w; ports below 1024 need CAP_NET_BIND_SERVICE", address, err)
 	case err != nil:

@@ -122,7 +122,7 @@ func TestACMEWithADomainThatPointsElsewhere(t *testing.T) {
 	authority := pebble.Start(t, pebble.Config{HTTPS: elsewhere, HTTP: elsewhere, Lifetime: time.Hour})
 	plain, path := testport.Address(t), filepath.Join(t.TempDir(), "socket")
 	startWithACME(t, authority, secure, "--redirect-listen", plain, "--socket", path)
-	awaitCheck(t, secure, "[-]certificate for clients failed: the authority does not find this server at "+testDomain)
+	awaitCheck(t, secure, "[-]certificate for clients failed: the certificate authority cannot reach this server at "+testDomain)
 
 	// Without a certificate, it still serves challenges and its socket.
 	token := strings.Repeat("a", 43)
@@ -161,7 +161,7 @@ func TestRedirectWithCertificateFiles(t *testing.T) {
 
 	second := append([]string{"frontend", "--listen", "127.0.0.1:0", "--nodes", "127.0.0.1:1"}, flags...)
 	status, _, stderr := runDemsd(t, second...)
-	if status != statusFailed || !strings.Contains(stderr, plain) || !strings.Contains(stderr, "another program has the port") {
+	if status != statusFailed || !strings.Contains(stderr, plain) || !strings.Contains(stderr, "another program is using the port") {
 		t.Errorf("a taken port: status %d, said %q", status, stderr)
 	}
 }

@@ -35,7 +35,8 @@ Requests are delayed during the restart.`,
 		Example: "  " + joinLine + "\n  ssh root@first demsd invite --address 10.0.0.1 | ssh root@second demsd join",
 		RunE: func(command *cobra.Command, _ []string) error {
 			if isTerminal(command.OutOrStdout()) {
-				return usageError{errors.New("the invitation has the cluster's keys, and is not shown at a terminal:\n  " + joinLine)}
+				return usageError{errors.New("the invitation contains the cluster's keys, so it cannot be printed " +
+					"to a terminal. Pipe it instead:\n  " + joinLine)}
 			}
 			if err := checkOwnAddress(address); err != nil {
 				return err
@@ -80,7 +81,8 @@ machine.`,
 		Example: "  " + joinLine + "\n  " + joinLine + " --set-aside",
 		RunE: func(command *cobra.Command, _ []string) error {
 			if isTerminal(command.InOrStdin()) {
-				return usageError{errors.New("the invitation comes through a pipe, and not from a terminal:\n  " + joinLine)}
+				return usageError{errors.New("the invitation cannot be read from a terminal. Pipe it in " +
+					"instead:\n  " + joinLine)}
 			}
 			if err := parseJoinFlags(command, &options); err != nil {
 				return err
@@ -113,7 +115,7 @@ func parseJoinFlags(command *cobra.Command, options *host.JoinOptions) error {
 			continue
 		}
 		if _, _, err := net.SplitHostPort(value); err != nil {
-			return usageError{fmt.Errorf("--%s %q: write HOST:PORT", name, value)}
+			return usageError{fmt.Errorf("--%s %q: use HOST:PORT", name, value)}
 		}
 		options.FrontEnd[variableOf(name)] = value
 	}

@@ -122,8 +122,8 @@ func (d *dev) place(ctx context.Context, site cluster.Site, taken []string) (str
 		asking, cancel := context.WithTimeout(ctx, healthTimeout)
 		defer cancel()
 		if _, err := nodeStatus(asking, d.pkiDir(), site.Node, site.Address); err == nil {
-			return "", fmt.Errorf("%s already runs at %s, with another folder than %s: stop it first; "+
-				"a second cluster with the same data needs demsd recover and demsd restore",
+			return "", fmt.Errorf("%s is already running at %s, with a data directory other than %s: stop it "+
+				"first; to create a second cluster with the same data, use demsd recover and demsd restore",
 				site.Node, site.Address, d.nodeDir(site.Node))
 		}
 	}

@@ -65,12 +65,12 @@ func refuseLegacyDev(dir string) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf(`data folder %s was written by DEMS %s and has an older format; nothing in it was changed.
-These commands convert it into a new folder:
+	return fmt.Errorf(`data directory %s was written by DEMS %s and has an older format; nothing in it was changed.
+These commands convert it into a new directory:
   demsd recover --data-dir %s --to %[7]s
   for n in %[4]s; do demsd restore --from %[7]s --data-dir %[5]s/$n; done
   demsd dev --data-dir %[5]s --nodes %d
-If the cluster was killed or a node was behind, recover each node's folder to a file of its own, and restore
+If the cluster was killed or a node was behind, recover each node's directory to a separate file, and restore
 the one with the highest index`,
 		dir, legacy.Version, quote.Shell(old), strings.Join(nodes, " "), quote.Shell(dir+"-new"), len(nodes),
 		"upgrade-"+filepath.Base(old)+".backup")
@@ -78,7 +78,7 @@ the one with the highest index`,
 
 func acceptReply(command *cobra.Command) {
 	reply := command.Flags().String("reply", "majority", "")
-	commandline.Deprecate(command, "reply", "leave it out; every answer is that of a majority")
+	commandline.Deprecate(command, "reply", "omit it; every response is confirmed by a majority of the nodes")
 
 	commandline.Before(command, func() error {
 		if *reply != "majority" && *reply != "first" {
@@ -90,7 +90,7 @@ func acceptReply(command *cobra.Command) {
 
 func acceptBatchesInFlight(command *cobra.Command) {
 	batches := command.Flags().Int("batches-in-flight", 1, "")
-	commandline.Deprecate(command, "batches-in-flight", "leave it out; the front end paces its batches itself")
+	commandline.Deprecate(command, "batches-in-flight", "omit it; the front end paces its batches automatically")
 
 	commandline.Before(command, func() error {
 		if *batches < 1 || *batches > cluster.MaxStoredBatches {
@@ -120,7 +120,7 @@ func acceptRestoreDev(command *cobra.Command) {
 	flags := command.Flags()
 	whole := flags.Bool("dev", false, "")
 	commandline.Deprecate(command, "dev",
-		"in place of it and --nodes, run demsd restore for each node, with --data-dir DIR/n1, DIR/n2 and so on")
+		"instead of this flag and --nodes, run demsd restore for each node, with --data-dir DIR/n1, DIR/n2 and so on")
 
 	// It is a text, because an environment that front ends share has their addresses in DEMSD_NODES.
 	nodes := flags.String("nodes", "3", "")
@@ -131,7 +131,7 @@ func acceptRestoreDev(command *cobra.Command) {
 		count, err := strconv.ParseInt(*nodes, 0, 0)
 		switch {
 		case !*whole && flags.Changed("nodes") && err == nil && os.Getenv("DEMSD_NODES") == "":
-			return usageError{errors.New("--nodes is for --dev; a data folder is that of one node")}
+			return usageError{errors.New("--nodes requires --dev; a data directory belongs to a single node")}
 		case !*whole:
 			return restoreOne(command, arguments)
 		case err != nil || count < 1 || count > maxLegacyNodes:
@@ -147,8 +147,8 @@ func restoreDev(command *cobra.Command, nodes int) error {
 	entries, _ := os.ReadDir(dir) // restoring reports a folder that cannot be used
 	for _, entry := range entries {
 		if entry.Name() != "lost+found" {
-			return fmt.Errorf("data folder %s is not empty (it holds %s): "+
-				"a backup is restored into an empty folder only", dir, entry.Name())
+			return fmt.Errorf("data directory %s is not empty (it contains %s): a backup can only be restored "+
+				"into an empty directory", dir, entry.Name())
 		}
 	}
 
@@ -166,7 +166,7 @@ func restoreDev(command *cobra.Command, nodes int) error {
 		}
 	}
 
-	_, err = fmt.Fprintf(command.OutOrStdout(), `restored: index %d, digest %s, into %d nodes' folders in %s%s
+	_, err = fmt.Fprintf(command.OutOrStdout(), `restored: index %d, digest %s, into %d nodes' directories in %s%s
 Next:
   demsd dev --data-dir %s --nodes %d
 `, restored.Head.ID.Index, restored.Head.ID.Digest, nodes, dir, restoreNotes(from, &restored), quote.Shell(dir), nodes)
@@ -186,6 +186,6 @@ func conversionNote(path string) string {
 	if err != nil {
 		return ""
 	}
-	return fmt.Sprintf("\nnote: converted from DEMS %s to level 1; its former digest %s was verified",
+	return fmt.Sprintf("\nnote: converted from DEMS %s to level 1; its original digest %s was verified",
 		legacy.Version, old.ID.Digest)
 }

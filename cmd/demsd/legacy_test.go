@@ -86,7 +86,7 @@ func TestLegacyRestoreDev(t *testing.T) {
 	arguments := strings.Fields("restore --from saved/backup --data-dir new --dev --nodes 2")
 
 	status, stdout, stderr := runDemsd(t, arguments...)
-	if status != statusDone || !strings.Contains(stdout, "former digest "+digest+" was verified") ||
+	if status != statusDone || !strings.Contains(stdout, "original digest "+digest+" was verified") ||
 		!strings.Contains(stderr, "--dev is deprecated") || fmt.Sprint(names(t, "new")) != "[n1 n2]" {
 		t.Fatalf("status %d\n%s%s", status, stdout, stderr)
 	}
@@ -104,17 +104,17 @@ func TestLegacyFlags(t *testing.T) {
 	const exposed = "frontend --nodes 127.0.0.1:1 --listen :0 --insecure"
 
 	for line, want := range map[string]string{
-		"frontend --reply first":                        "--reply is deprecated.*majority\n.*--nodes is required",
+		"frontend --reply first":                        "--reply is deprecated.*majority of the nodes\n.*--nodes is required",
 		"dev --reply majority --nodes 0":                "--reply is deprecated.*\n.*--nodes 0",
 		"frontend --reply last":                         "use majority or first",
 		"frontend --batches-in-flight 8":                "--batches-in-flight is deprecated.*\n.*--nodes is required",
 		"frontend --batches-in-flight 9":                "use 1 to 8",
 		"frontend --insecur":                            "unknown flag: --insecur\n",
 		exposed:                                         "use --plain-http.*\n.*dems-pki",
-		exposed + "=false":                              "tokens would pass in the clear",
-		exposed + " --plain-http=false":                 "tokens would pass in the clear",
-		exposed + " --no-authentication":                "could act as anybody",
-		"restore --from a --data-dir b --nodes 2":       "--nodes is for --dev",
+		exposed + "=false":                              "tokens would be sent unencrypted",
+		exposed + " --plain-http=false":                 "tokens would be sent unencrypted",
+		exposed + " --no-authentication":                "would let anyone act as any user",
+		"restore --from a --data-dir b --nodes 2":       "--nodes requires --dev",
 		"restore --from a --data-dir b --dev --nodes 0": "use 1 to 9",
 	} {
 		arguments := strings.Fields(line)

@@ -16,7 +16,7 @@ func addLevelFlag(command *cobra.Command, level *int) {
 
 func checkLevel(level int) error {
 	if level < int(cluster.Level1) || level > int(cluster.MaxLevel) {
-		return fmt.Errorf("--level %d: this version knows the levels 1 to %d", level, cluster.MaxLevel)
+		return fmt.Errorf("--level %d: this version supports feature levels 1 to %d", level, cluster.MaxLevel)
 	}
 	return nil
 }
@@ -26,7 +26,8 @@ func upgradeAdvice(level cluster.Level, url string) string {
 	if level >= cluster.MaxLevel {
 		return ""
 	}
-	return fmt.Sprintf("An upgrade is due: the cluster is at level %d, and this version knows level %d.\n"+
-		"To raise it for good, in another terminal:\n  demsctl cluster upgrade --yes --endpoint %s\n",
+	return fmt.Sprintf("An upgrade is due: the cluster is at level %d, and this version supports level %d.\n"+
+		"To raise the feature level permanently, run this in another terminal:\n  demsctl cluster upgrade --yes "+
+		"--endpoint %s\n",
 		level, cluster.MaxLevel, url)
 }

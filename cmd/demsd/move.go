@@ -31,7 +31,7 @@ form a majority.`,
 				addresses = append(addresses, input.List(argument)...)
 			}
 			if len(addresses) == 0 {
-				return usageError{errors.New("name the new addresses, as in demsd move 10.0.1.1 10.0.1.2")}
+				return usageError{errors.New("specify the new addresses, for example: demsd move 10.0.1.1 10.0.1.2")}
 			}
 			for _, address := range addresses {
 				if err := host.CheckAddress(address); err != nil {

@@ -110,8 +110,8 @@ func parsePeers(text string) (map[cluster.NodeID]string, error) {
 		id, address, ok := strings.Cut(part, "=")
 		id, address = input.Trim(id), input.Trim(address)
 		if !ok || !cluster.ValidName(id) {
-			return nil, fmt.Errorf("--peers %q: write ID=HOST:PORT,ID=HOST:PORT,…; an ID is a-z, 0-9 and "+
-				"hyphen", part)
+			return nil, fmt.Errorf("--peers %q: use ID=HOST:PORT,ID=HOST:PORT,…; an ID can contain a-z, 0-9 and "+
+				"hyphens", part)
 		}
 		if err := checkAddress(address); err != nil {
 			return nil, fmt.Errorf("--peers %s: %w", id, err)
@@ -127,7 +127,7 @@ func parsePeers(text string) (map[cluster.NodeID]string, error) {
 // checkID refuses what is not the ID of a server.
 func checkID(id string) error {
 	if !cluster.ValidName(id) {
-		return fmt.Errorf("--id %q: use 1 to 32 of a-z, 0-9 and hyphen, beginning with a letter", id)
+		return fmt.Errorf("--id %q: use 1 to 32 characters from a-z, 0-9 and hyphen, beginning with a letter", id)
 	}
 	return nil
 }
@@ -136,10 +136,10 @@ func checkID(id string) error {
 func checkAddress(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return fmt.Errorf("address %q: write HOST:PORT", address)
+		return fmt.Errorf("address %q: use HOST:PORT", address)
 	}
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil || host == "" {
-		return fmt.Errorf("address %q: write HOST:PORT with a host and a port from 0 to 65535", address)
+		return fmt.Errorf("address %q: use HOST:PORT with a host and a port from 0 to 65535", address)
 	}
 	return nil
 }
@@ -164,7 +164,7 @@ func (f *nodeFlags) parse() (err error) {
 		return err
 	}
 	if f.Peers[f.ID] == "" {
-		return fmt.Errorf("--peers does not name this node, %s", f.ID)
+		return fmt.Errorf("--peers does not include this node, %s", f.ID)
 	}
 	if f.Cities, err = parseCities(f.cities); err != nil {
 		return fmt.Errorf("--cities: %w", err)
@@ -177,7 +177,7 @@ var errLeft = fmt.Errorf("%w just now", node.ErrRemoved)
 
 // replaceLead separates why a node has to be replaced from how. Both are on one line, because dev
 // reports the last line of a node.
-const replaceLead = ". To replace it while the other nodes serve,"
+const replaceLead = ". To replace it while the other nodes keep running,"
 
 // runOrIdle runs a node, and decides how the process of a removed one ends.
 func runOrIdle(ctx context.Context, flags nodeFlags) error {
@@ -192,7 +192,7 @@ func runOrIdle(ctx context.Context, flags nodeFlags) error {
 	case errors.Is(err, errLeft):
 		return nil
 	case errors.Is(err, storage.ErrReplace) && !errors.Is(err, storage.ErrRecover):
-		return fmt.Errorf("%w%s run demsctl cluster replace %s --wait=false and start it with an empty folder",
+		return fmt.Errorf("%w%s run demsctl cluster replace %s --wait=false and start it with an empty data directory",
 			err, replaceLead, flags.ID)
 	}
 	return err
@@ -218,7 +218,7 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 		return err
 	}
 	if err := os.MkdirAll(flags.DataDir, 0o700); err != nil {
-		return fmt.Errorf("data folder: %w", err)
+		return fmt.Errorf("data directory: %w", err)
 	}
 	socket, err := net.ListenPacket("udp", flags.listen)
 	if err != nil {

@@ -24,7 +24,7 @@ type certificateStore struct {
 	dir          string // gets what servers need
 }
 
-var errNoCertificate = errors.New("no certificate of a server")
+var errNoCertificate = errors.New("no server certificate")
 
 // identity is the server that a certificate names.
 type identity struct {
@@ -142,7 +142,7 @@ func identities(nodes, frontEnds []string) ([]identity, error) {
 			return nil, err
 		}
 		if taken[id] {
-			return nil, fmt.Errorf("ID %q is taken; every server needs another one", id)
+			return nil, fmt.Errorf("ID %q is taken; every server needs a different ID", id)
 		}
 		taken[id] = true
 		role := transport.RoleNode
@@ -267,8 +267,8 @@ func (s certificateStore) ensureAuthority(issued bool) error {
 		return err
 	}
 	if _, err := os.Stat(filepath.Join(s.dir, "ca.crt")); issued || err == nil {
-		return fmt.Errorf("there are certificates in %s, but their authority is not in %s: put its two files back, "+
-			"or remove all certificates to make new ones", s.dir, s.authorityDir)
+		return fmt.Errorf("there are certificates in %s, but their CA is not in %s: move the CA's two files back, "+
+			"or remove all certificates to create new ones", s.dir, s.authorityDir)
 	}
 	return transport.CreateAuthority(s.authorityDir)
 }

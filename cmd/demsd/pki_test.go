@@ -152,7 +152,7 @@ func TestAllCertificatesRefuses(t *testing.T) {
 			if err := errors.Join(os.RemoveAll(authority), os.Remove(filepath.Join(dir, "n2.crt"))); err != nil {
 				t.Fatal(err)
 			}
-		}, "put its two files back"},
+		}, "move the CA's two files back"},
 		"all that is left is the authority's copy": {func(t *testing.T, authority, dir string) {
 			if err := os.RemoveAll(authority); err != nil {
 				t.Fatal(err)
@@ -162,7 +162,7 @@ func TestAllCertificatesRefuses(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-		}, "put its two files back"},
+		}, "move the CA's two files back"},
 		"another authority": {func(t *testing.T, authority, dir string) {
 			if err := errors.Join(os.RemoveAll(authority), transport.CreateAuthority(authority), os.Remove(filepath.Join(dir, "n2.crt"))); err != nil {
 				t.Fatal(err)

@@ -60,7 +60,7 @@ overwrites an existing file.`,
 		PreRunE: required("data-dir", "to"),
 		RunE: func(command *cobra.Command, _ []string) error {
 			if command.Flag("before").Changed && before == 0 {
-				return usageError{errors.New("--before 0 would leave out everything: name the index that recover prints")}
+				return usageError{errors.New("--before 0 would omit everything: pass the index that recover prints")}
 			}
 			return runRecover(command.Context(), dataDir, to, before, command.OutOrStdout())
 		},
@@ -79,7 +79,8 @@ func runRecover(ctx context.Context, dataDir, to string, before uint64, stdout i
 		return err
 	}
 	if liesWithin(filepath.Dir(to), dataDir) {
-		return usageError{fmt.Errorf("--to %s lies in the data folder, which must not change: name a file outside", to)}
+		return usageError{fmt.Errorf("--to %s is inside the data directory, which must not be changed: specify a "+
+			"file outside it", to)}
 	}
 
 	recovered, err := recoverToFile(ctx, dataDir, to, before)
@@ -100,7 +101,7 @@ func checkNameFree(path string) error {
 	_, err := os.Lstat(path)
 	switch {
 	case err == nil:
-		return fmt.Errorf("--to %s exists already: choose another name for the backup", path)
+		return fmt.Errorf("--to %s already exists: choose another name for the backup", path)
 	case !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("--to: %w", err)
 	}
@@ -173,7 +174,8 @@ func recoverWithinMemory(ctx context.Context, dataDir string, before uint64, to 
 // adviseOnBug says what a backup without an entry would lack, and how to make it.
 func adviseOnBug(obstacle *node.Obstacle, dataDir, to string) error {
 	if obstacle.Before == 0 {
-		return fmt.Errorf("%w\nNext: keep the data folder, and try those of the other nodes, or restore the last backup", obstacle)
+		return fmt.Errorf("%w\n"+
+			"Next: keep the data directory, and try the other nodes' directories, or restore the last backup", obstacle)
 	}
 
 	leftOut := "no write"
@@ -181,16 +183,17 @@ func adviseOnBug(obstacle *node.Obstacle, dataDir, to string) error {
 		leftOut = strings.Join(obstacle.LeftOut, "\n  ")
 	}
 
-	warning := `assume that these entries were acknowledged, because nothing in this folder disproves it.
+	warning := `assume that these entries were acknowledged to clients, because nothing in this directory shows otherwise.
   Their tickets would not be valid, and their seats would be on sale again.`
 	if obstacle.IsUnanswered {
-		warning = `this node has not answered for these entries, but a majority of any other nodes may have acknowledged them.`
+		warning = "this node returned no result for these entries, but a majority of any other nodes may have " +
+			"acknowledged them."
 	}
 	warning += `
-  If this began with an upgrade, leave nothing out: start the nodes with the former program`
+  If this started after an upgrade, do not omit anything: start the nodes with the previous version instead`
 	if obstacle.IsHang {
 		warning += `
-warning: a slow machine looks like a hang. First start the nodes, which keep trying with more time,
+warning: a slow machine can look like a hang. First start the nodes, which keep retrying with a longer time limit,
   or run this command on a faster machine`
 	}
 	page := "docs/operating/bugs.md"
@@ -198,21 +201,21 @@ warning: a slow machine looks like a hang. First start the nodes, which keep try
 	case obstacle.IsDamage:
 		page = damagePage
 		warning = `these entries may have been acknowledged, and their seats will be on sale again.
-  Prefer a backup with a higher sequence, or the folder of another node, if you have one`
+  If you have a backup with a higher sequence number, or another node's data directory, use that instead`
 	case obstacle.IsBreach:
 		warning = `these entries were acknowledged. Their tickets will not be valid, so tell their customers.
-  If you have a repaired program, start the nodes with it first: it starts only if it computes the same state`
+  If you have a version with the bug fixed, start the nodes with it first: it starts only if it computes the same state`
 	case obstacle.MayRecur:
 		warning += `
-warning: no request has failed, but work such as the expiry of a hold. A restored cluster may stop at that work again.
-  Then start the nodes with a repaired program`
+warning: what failed was not a request but background work, such as expiring a hold. A restored cluster may stop at the same point.
+  If it does, start the nodes with a version that has the bug fixed`
 	}
 
 	return fmt.Errorf(`%w
-No backup was written. One that ends before entry %[2]d would leave out:
+No backup was written. A backup that ends before entry %[2]d would leave out:
   %[3]s
 warning: %[4]s
-Next: keep the data folder, and see %[7]s. To leave these entries out:
+Next: keep the data directory, and see %[7]s. To leave these entries out:
   demsd recover --data-dir %[5]s --to %[6]s --before %[2]d`,
 		obstacle, obstacle.Before, leftOut, warning, quote.Shell(dataDir), quote.Shell(to), page)
 }
@@ -233,7 +236,8 @@ func adviseOnDamage(err error, dataDir, output string) error {
 	if hasPath && failed.Path == output || missing != nil || !folder.IsDir() {
 		return err
 	}
-	return fmt.Errorf("%w\nNext: keep the folder, and repair a copy of it: see %s.\n"+
+	return fmt.Errorf("%w\n"+
+		"Next: keep the directory, and repair a copy of it: see %s.\n"+
 		"If that fails, restore the last backup with demsd restore; the city logs in %s list what happened since",
 		err, damagePage, filepath.Join(dataDir, storage.CityLogFolder))
 }
@@ -267,9 +271,9 @@ func describeRecovered(recovered *node.Recovered, path string) string {
 	}
 	fmt.Fprintf(&text, `warning: no majority has confirmed this state: later operations may be missing,
   and the last ones may never have been acknowledged
-Next: keep the data folder, and restore the backup for every node of a new cluster, each into a new folder:
+Next: keep the data directory, and restore the backup for every node of a new cluster, each into a new directory:
   demsd restore --from %[1]s --data-dir DIR
-On the one server of demsd setup, this does all of that:
+On a single server set up with demsd setup, run this instead:
   demsd restore --in-place --from %[1]s`, quote.Shell(path))
 	return text.String()
 }
@@ -282,6 +286,7 @@ func replacedHint(ctx context.Context, dataDir string) string {
 	if !found || !storage.HoldsOperations(ctx, replaced) {
 		return ""
 	}
-	return fmt.Sprintf("\nThis node was replaced at %s. Its former data is kept, and may hold other operations:\n"+
-		"  demsd recover --data-dir %s --to FILE", at.UTC().Format(time.RFC3339), quote.Shell(replaced))
+	return fmt.Sprintf("\n"+
+		"This node was replaced at %s. Its previous data was kept, and may contain other operations:\n  demsd "+
+		"recover --data-dir %s --to FILE", at.UTC().Format(time.RFC3339), quote.Shell(replaced))
 }

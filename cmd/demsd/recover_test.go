@@ -61,9 +61,9 @@ func TestRecoverRefuses(t *testing.T) {
 	}{
 		{"", "new", statusUsage, "--data-dir is required"},
 		{"n1", "", statusUsage, "--to is required"},
-		{"n1", "n1/new", statusUsage, "lies in the data folder"},
-		{"n1", "link/new", statusUsage, "lies in the data folder"},
-		{"n1", "taken", statusFailed, "taken exists already"},
+		{"n1", "n1/new", statusUsage, "is inside the data directory"},
+		{"n1", "link/new", statusUsage, "is inside the data directory"},
+		{"n1", "taken", statusFailed, "taken already exists"},
 		{"n1", "gone/new", statusFailed, "gone/new cannot be written"},
 		{"gone", "new", statusFailed, "gone: no such file"},
 		{"taken", "new", statusFailed, "not a directory"},
@@ -113,7 +113,7 @@ func TestDamagedNodeNamesTheCommandThatReplacesIt(t *testing.T) {
 func TestRecoverWarnsOfWorkThatIsDueAgain(t *testing.T) {
 	for _, mayRecur := range []bool{false, true} {
 		advice := adviseOnBug(&node.Obstacle{Before: 7, MayRecur: mayRecur}, "n1", "backup").Error()
-		if strings.Contains(advice, "repaired program") != mayRecur {
+		if strings.Contains(advice, "version that has the bug fixed") != mayRecur {
 			t.Errorf("MayRecur is %t, and the advice is:\n%s", mayRecur, advice)
 		}
 	}

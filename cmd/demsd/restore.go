@@ -51,13 +51,14 @@ memory for one copy of the data.`,
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,
 		PreRunE: func(command *cobra.Command, args []string) error {
 			if from != "" && dataDir == "" && !inPlace {
-				return usageError{errors.New("--data-dir is required, or --in-place on the server of demsd setup")}
+				return usageError{errors.New("--data-dir is required, or --in-place on a server set up with demsd setup")}
 			}
 			if !inPlace {
 				return required("from", "data-dir")(command, args)
 			}
 			if dataDir != "" || command.Flags().Changed("dev") {
-				return usageError{errors.New("--in-place takes the folder of the node on this machine: leave out --data-dir")}
+				return usageError{errors.New("--in-place uses the data directory of the node on this machine: " +
+					"omit --data-dir")}
 			}
 			return required("from")(command, args)
 		},
@@ -123,7 +124,7 @@ func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer
 		flags += " --cities " + quote.Shell(restored.Head.Cities.String())
 	}
 
-	_, err = fmt.Fprintf(stdout, `%sNext: restore the same backup for every other node of the new cluster, into a folder of its own. Then start them all:
+	_, err = fmt.Fprintf(stdout, `%sNext: restore the same backup for every other node of the new cluster, each into its own directory. Then start them all:
   demsd node %s --id ID --listen HOST:PORT --peers ID=HOST:PORT,…
 `, describeRestored(from, dataDir, &restored), flags)
 	return err
@@ -133,10 +134,10 @@ func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer
 func describeRestored(from, dataDir string, restored *backup.Contents) string {
 	return fmt.Sprintf(`restored: index %d, digest %s, into %s%s
 Everything after this backup is undone:
-  Tokens that were revoked since are valid again, unless the keys are new. Repeat demsctl revoke.
-  Tickets that were refunded, replaced or transferred since are valid again. Cancel, replace or transfer them again.
-  Tickets that were sold since are void, and their seats are on sale. Book them again, and send the new tickets.
-  Guests who have checked in since can come in once more. Tell the doors.
+  Tokens that were revoked since then are valid again, unless the keys are new. Run demsctl revoke again.
+  Tickets that were refunded, replaced or transferred since then are valid again. Cancel, replace or transfer them again.
+  Tickets that were sold since then are invalid, and their seats are on sale. Book them again, and send the new tickets.
+  Guests who have checked in since then can be admitted a second time. Tell the door staff.
 `, restored.Head.ID.Index, restored.Head.ID.Digest, dataDir, restoreNotes(from, restored))
 }
 
@@ -157,8 +158,8 @@ func historyNotes(contents *backup.Contents) []string {
 	case coverage.IsWhole():
 		return nil
 	case !feature.Has(contents.Level, feature.History):
-		return []string{coverage.Lack(), "a cluster at level 1 takes no snapshots without them: " +
-			"once the restored one runs, raise it with demsctl cluster upgrade --yes"}
+		return []string{coverage.Lack(), "a cluster at level 1 cannot take Raft snapshots without them: once the " +
+			"restored cluster is running, raise its level with demsctl cluster upgrade --yes"}
 	}
 
 	beginning := cluster.DescribeBeginning(coverage.After, coverage.Oldest)

@@ -41,10 +41,10 @@ func restoreInPlace(command *cobra.Command, from, cities string, othersStopped b
 
 // describeContents returns lines by which an operator notices a wrong backup.
 func describeContents(contents *backup.Contents) string {
-	text := fmt.Sprintf("The box office is now that of %s. Events: %d. Bookings: %d.\n",
+	text := fmt.Sprintf("The server now has the data from %s. Events: %d. Bookings: %d.\n",
 		contents.Head.Cities, contents.Events, contents.Bookings)
 	if contents.Events == 0 {
-		text += "warning: this backup is empty, as the first ones of a new server are. Did you mean an earlier one?\n"
+		text += "warning: this backup is empty, like the first backups of a new server. Did you mean an earlier one?\n"
 	}
 	return text
 }
@@ -53,19 +53,20 @@ func describeContents(contents *backup.Contents) string {
 func describeFormer(restored *host.Restored) string {
 	var text strings.Builder
 	if len(restored.Revived) > 0 {
-		text.WriteString("This server had revocations that the backup lacks. Repeat them now:\n")
+		text.WriteString("This server had revocations that are not in the backup. Apply them again now:\n")
 	}
 	for _, subject := range restored.Revived {
 		fmt.Fprintf(&text, "  demsctl revoke %s\n", quote.Shell(subject))
 	}
 
 	if restored.Former != "" {
-		fmt.Fprintf(&text, `The former data is kept in %[1]s, and logs/ there lists what happened. To go back to it:
+		fmt.Fprintf(&text, `The previous data is kept in %[1]s, and its logs/ directory lists what happened. To switch back to it:
   demsd recover --data-dir %[1]s --to former.backup && demsd restore --in-place --from former.backup
 `, quote.Shell(restored.Former))
 	}
 	if len(restored.Leftovers) > 0 {
-		fmt.Fprintf(&text, "Earlier runs have left these folders. If one was interrupted, the later sales are there:\n  %s\n",
+		fmt.Fprintf(&text, "Earlier runs left these directories. If one of those runs was interrupted, its "+
+			"directory contains the later sales:\n  %s\n",
 			strings.Join(restored.Leftovers, "\n  "))
 	}
 	return text.String()

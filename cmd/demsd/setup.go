@@ -138,7 +138,7 @@ func (f *setupFlags) parse() (err error) {
 	f.passedOn.VisitAll(func(flag *pflag.Flag) {
 		value := flag.Value.String()
 		if !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
-			err = fmt.Errorf("--%s %q: write one line of text in UTF-8", flag.Name, value)
+			err = fmt.Errorf("--%s %q: use a single line of UTF-8 text", flag.Name, value)
 		}
 		if flag.Changed {
 			f.FrontEnd[variableOf(flag.Name)] = value
@@ -159,7 +159,7 @@ func (f *setupFlags) parseVenue() (err error) {
 	prefix := f.City.City.String() + "M:"
 	var ok bool
 	if f.Manager, ok = dems.ParseUserID(prefix + strings.TrimPrefix(f.manager, prefix)); !ok {
-		return fmt.Errorf("--manager %q: write a name without spaces or accents, as in maria", f.manager)
+		return fmt.Errorf("--manager %q: use a name without spaces or accents, such as maria", f.manager)
 	}
 	return nil
 }
@@ -169,14 +169,14 @@ func (f *setupFlags) checkHTTPS() error {
 	trial := f.frontEnd
 	trial.proxyProtocol = strings.Split(f.passedOn.Lookup("proxy-protocol").Value.String(), ",")
 	if _, _, err := net.SplitHostPort(trial.listen); err != nil {
-		return fmt.Errorf("--listen %q: write HOST:PORT, such as :443", trial.listen)
+		return fmt.Errorf("--listen %q: use HOST:PORT, such as :443", trial.listen)
 	}
 
 	switch {
 	case trial.tlsCert == "":
 		trial.acme.Domain, trial.acme.Dir, trial.acme.acceptTerms = f.domains, "any", true
 	case f.AcceptsTerms || trial.acme.Email != "" || trial.acme.caFile != "":
-		return errors.New("--tls-cert and the flags that begin with --acme contradict each other")
+		return errors.New("--tls-cert cannot be combined with the flags that begin with --acme")
 	}
 	return trial.checkHTTPS()
 }

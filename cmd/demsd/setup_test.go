@@ -60,7 +60,7 @@ func TestSetupTakesFlagsAsTyped(t *testing.T) {
 }
 
 func TestSetupAcceptsNoTermsByItself(t *testing.T) {
-	const refusal = "needs your consent"
+	const refusal = "you must accept its terms"
 	if _, _, stderr := runDemsd(t, setupArguments(t)...); !strings.Contains(stderr, refusal) {
 		t.Errorf("without a terminal: %s", stderr)
 	}
@@ -72,7 +72,7 @@ func TestSetupAcceptsNoTermsByItself(t *testing.T) {
 	defer keyboard.Close()
 	defer terminal.Close()
 
-	for answer, want := range map[string]string{"\n": refusal, "no\n": refusal, "Yes\n": "another program has the port"} {
+	for answer, want := range map[string]string{"\n": refusal, "no\n": refusal, "Yes\n": "another program is using the port"} {
 		if _, err := keyboard.WriteString(answer); err != nil {
 			t.Fatal(err)
 		}

@@ -23,10 +23,10 @@ func (s *byteSize) Set(text string) error {
 
 	// The library drops commas, and would take 1,5 GB for 15 GB.
 	if err != nil || size > math.MaxInt64 || strings.Contains(text, ",") {
-		return errors.New("write a size, as in 500MB or 1.5GiB")
+		return errors.New("specify a size, such as 500MB or 1.5GiB")
 	}
 	if size < node.MinCityLogBytes {
-		return fmt.Errorf("the least size is %s", humanize.IBytes(node.MinCityLogBytes))
+		return fmt.Errorf("the minimum size is %s", humanize.IBytes(node.MinCityLogBytes))
 	}
 
 	*s = byteSize(size)

@@ -113,7 +113,7 @@ func (s *startup) nodeFailed(f failure) error {
 	s.fails[f.process] = outage{f, time.Now()}
 	nodes := len(s.layout.addresses)
 	if !s.ready && len(s.fails) > nodes-quorum.Majority(nodes) {
-		return s.noMajorityLocked("no majority of the nodes starts")
+		return s.noMajorityLocked("a majority of the nodes failed to start")
 	}
 	if s.ready {
 		return s.adviseLocked(f)
@@ -164,7 +164,9 @@ func (s *startup) noMajorityLocked(what string) error {
 	switch {
 	case statuses[statusBug]: // the nodes have said what to do
 	case statuses[-1]:
-		fmt.Fprintf(text, "\nKeep every folder. The logs are in %s\n%s", filepath.Join(s.dev.dataDir, "*", "log"), crashAdvice)
+		fmt.Fprintf(text, "\n"+
+			"Keep all data directories. The logs are in %s\n"+
+			"%s", filepath.Join(s.dev.dataDir, "*", "log"), crashAdvice)
 	default:
 		text.WriteString("\n" + s.withoutMajority())
 	}
@@ -252,7 +254,7 @@ func (s *startup) reportLoading(ctx context.Context, printed map[cluster.NodeID]
 
 	if id := s.layout.own[at]; !printed[id] {
 		printed[id] = true
-		fmt.Fprintf(s.dev.stderr, "%s is still opening its data folder, and dev waits for it; its log is %s\n",
+		fmt.Fprintf(s.dev.stderr, "%s is still opening its data directory, so dev is waiting for it; its log is %s\n",
 			id, filepath.Join(s.dev.nodeDir(id), "log"))
 	}
 	return true
@@ -384,7 +386,7 @@ func (s *startup) adviseLocked(f failure) error {
 	switch {
 	case f.status == -1: // the other nodes may crash next, and no folder is to blame
 	case s.hasMajorityLocked():
-		remedy = "The other nodes serve without it. " + remedy
+		remedy = "The other nodes continue without it. " + remedy
 	default:
 		remedy = s.withoutMajority() + "\n"
 	}
@@ -418,8 +420,10 @@ func (s *startup) hasMajorityLocked() bool {
 
 // withoutMajority returns what to do if too many nodes do not start. Each folder may be the last copy then.
 func (s *startup) withoutMajority() string {
-	return fmt.Sprintf("Without a majority no node can be replaced, so keep every folder. Mend the cause (the logs are in %s),\n"+
-		"save what a folder still has (demsd recover), restore a backup (demsd restore), or begin anew with another --data-dir",
+	return fmt.Sprintf("Without a majority, no node can be replaced, so keep all data directories. Fix the cause "+
+		"(the logs are in %s),\n"+
+		"save what is left in a directory (demsd recover), restore a backup (demsd restore), or start afresh with "+
+		"another --data-dir",
 		filepath.Join(s.dev.dataDir, "*", "log"))
 }
 
@@ -429,13 +433,14 @@ func (s *startup) remedy(f failure) string {
 	replace := fmt.Sprintf("  demsctl --endpoint %s cluster replace %s\n", s.urls[0], f.process)
 	switch f.status {
 	case -1:
-		return fmt.Sprintf("It is started again; its log is %s\n%s\n", filepath.Join(folder, "log"), crashAdvice)
+		return fmt.Sprintf("It is being restarted; its log is %s\n%s\n", filepath.Join(folder, "log"), crashAdvice)
 	case statusLostData:
-		return "To have it replaced, in another terminal:\n" + replace
+		return "To replace it, run this in another terminal:\n" + replace
 	case statusDamaged:
-		return fmt.Sprintf("To empty it and have it replaced, in another terminal:\n  mv %[1]s %[1]s.$(date +%%s)\n%s",
+		return fmt.Sprintf("To empty and replace it, run this in another terminal:\n  mv %[1]s %[1]s.$(date +%%s)\n%s",
 			quote.Shell(folder), replace)
 	}
-	return fmt.Sprintf("It is started again and again until that is mended; its log is %s\n"+
-		"If nothing else helps, have it replaced, in another terminal:\n%s", filepath.Join(folder, "log"), replace)
+	return fmt.Sprintf("It will keep being restarted until that is fixed; its log is %s\n"+
+		"If nothing else helps, replace it by running this in another terminal:\n"+
+		"%s", filepath.Join(folder, "log"), replace)
 }

@@ -100,7 +100,7 @@ func TestAdvice(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"no space left on device", statusFailed, "It is started again and again until that is mended"},
+		{"no space left on device", statusFailed, "It will keep being restarted until that is fixed"},
 		{"still no space left on device", statusFailed, ""},
 		{"raft.db is corrupt", statusDamaged, "  mv " + folder + " " + folder + ".$(date +%s)\n" + replace},
 		{"the data folder is empty, says n1", statusLostData, "terminal:\n" + replace},
@@ -118,7 +118,7 @@ func TestAdvice(t *testing.T) {
 
 // TestAdviceWithoutAMajority damages the folders of a cluster that has served, one after the other.
 func TestAdviceWithoutAMajority(t *testing.T) {
-	const said = "raft.db is corrupt: replace this node" + replaceLead + " start it with an empty folder"
+	const said = "raft.db is corrupt: replace this node" + replaceLead + " start it with an empty data directory"
 	for nodes, spare := range map[int]int{1: 0, 2: 0, 3: 1, 4: 1, 5: 2} {
 		for _, status := range []int{statusDamaged, statusLostData, statusFailed} {
 			d, stderr := newTestDev(t), &bytes.Buffer{}
@@ -133,8 +133,8 @@ func TestAdviceWithoutAMajority(t *testing.T) {
 				}
 
 				got := stderr.String()
-				replaces := regexp.MustCompile(`cluster replace|replace this|empty|mv |nodes serve`).MatchString(got)
-				keeps := strings.Contains(got, "keep every folder")
+				replaces := regexp.MustCompile(`cluster replace|replace this|empty|mv |nodes keep running`).MatchString(got)
+				keeps := strings.Contains(got, "keep all data directories")
 				if replaces != (i < spare) || keeps == replaces || !strings.Contains(got, "raft.db is corrupt") {
 					t.Errorf("%d of %d nodes fail with status %d:\n%s", i+1, nodes, status, got)
 				}
@@ -175,7 +175,7 @@ func TestAdviceDoesNotCountALateNode(t *testing.T) {
 		if err := s.nodeFailed(failure{"n2", "raft.db is corrupt", statusDamaged, chances}); err != nil {
 			t.Fatal(err)
 		}
-		if got := stderr.String(); !strings.Contains(got, "keep every folder") || strings.Contains(got, "mv ") {
+		if got := stderr.String(); !strings.Contains(got, "keep all data directories") || strings.Contains(got, "mv ") {
 			t.Errorf("while only n1 serves:\n%s", got)
 		}
 	})
@@ -192,7 +192,7 @@ func TestAdviceAfterCrashesBlamesNoFolder(t *testing.T) {
 		}
 
 		got := stderr.String()
-		if !strings.Contains(got, "bugs.md") || regexp.MustCompile(`replace|restore|nodes serve`).MatchString(got) {
+		if !strings.Contains(got, "bugs.md") || regexp.MustCompile(`replace|restore|nodes keep running`).MatchString(got) {
 			t.Errorf("ready is %t:\n%s", ready, got)
 		}
 	}

@@ -157,7 +157,7 @@ func (r *restarts) ended(uptime time.Duration, failed bool) {
 // or the cause of its crash.
 func (s *supervisor) runOnce(ctx context.Context, p process) (said string, err error) {
 	if err := os.MkdirAll(p.dir, 0o700); err != nil {
-		return "", fmt.Errorf("folder of %s: %w", p.name, err)
+		return "", fmt.Errorf("directory of %s: %w", p.name, err)
 	}
 	log, err := os.OpenFile(filepath.Join(p.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_RDWR, 0o644)
 	if err != nil {

@@ -241,8 +241,8 @@ func TestImportRefusals(t *testing.T) {
 		"surprise=1": "unknown query parameter", "type=a&type=b": "Send it only once", "plan=x": "unknown query parameter",
 		"capacity=many": "--capacity", "year=31": "from 2000 to 2099", "date-order=ymd": "dmy or mdy",
 		"similar=maybe": "update or add", "ids=mine": "own or auto", "shorten=1": "true or false",
-		"type=": "needs a value", "name=%FF": "UTF-8", "sheet=One": "no workbook",
-		"column=Title": "write a heading", "column=Artists%3Dtitle": `no column \"Artists\"`,
+		"type=": "needs a value", "name=%FF": "UTF-8", "sheet=One": "not a workbook",
+		"column=Title": "use HEADING=MEANING", "column=Artists%3Dtitle": `no column \"Artists\"`,
 		strings.Repeat("column=A%3Dignore&", 101): "the limit is 100",
 	} {
 		s.expect(400, previewImport+query, twoShows, cause)
@@ -255,7 +255,7 @@ func TestImportRefusals(t *testing.T) {
 		s.expect(400, previewImport, file, cause)
 	}
 
-	s.expect(400, previewImport+"type=seminar", `{"op":"addType","eventType":"play"}`, "this is NDJSON")
+	s.expect(400, previewImport+"type=seminar", `{"op":"addType","eventType":"play"}`, "this file is NDJSON")
 	s.expect(400, "POST /v1/import", twoShows, "plan parameter")
 	s.with("Content-Encoding", "gzip").expect(http.StatusUnsupportedMediaType, previewImport, twoShows, "uncompressed")
 }

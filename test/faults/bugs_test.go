@@ -43,7 +43,7 @@ func TestBugByTheManual(t *testing.T) {
 					t.Errorf("the advice would cost the data:\n%s", advice)
 				}
 
-				h.recoverByTheManual("(putOrder) "+cause, `order "write-`+bug, "the former program", "assume that these entries were acknowledged")
+				h.recoverByTheManual("(putOrder) "+cause, `order "write-`+bug, "the previous version", "assume that these entries were acknowledged")
 				h.expectSales()
 			})
 		})

@@ -162,5 +162,5 @@ func TestDevRefusesACopy(t *testing.T) {
 
 	c = harness.StartDevOf(t, 1, c.DataDir)
 	got := harness.RunProgram(t, harness.Demsd(), "dev", "--nodes", "1", "--data-dir", copied, "--listen", "127.0.0.1:0")
-	harness.ExpectRefusal(t, got, 1, fmt.Sprint("n1 already runs at ", c.NodeAddresses()[0]))
+	harness.ExpectRefusal(t, got, 1, fmt.Sprint("n1 is already running at ", c.NodeAddresses()[0]))
 }

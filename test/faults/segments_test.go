@@ -166,7 +166,7 @@ func TestRotationFailsWhileHistoryIsLost(t *testing.T) {
 
 	dir := t.TempDir()
 	got := c.Try("snapshot", "rotate", dir, "--copy", `cp "$1" "${1%/*}/copy"`)
-	if got.Status == 0 || !strings.Contains(got.Stderr, "is saved, but it lacks history") {
+	if got.Status == 0 || !strings.Contains(got.Stderr, "was saved, but it lacks history") {
 		t.Fatal(got)
 	}
 	c.Demsctl("snapshot", "verify", filepath.Join(dir, "copy"))

@@ -30,8 +30,8 @@ func testCloudMachines(t *testing.T, files packages) {
 
 	v.sale.during("a clone is refused, and joins as a new server", func() {
 		first.behindFirewall(noHairpin, func() {
-			v.operator().fails(invite+joinSecond, "copy of the server of n1", "is selling by itself")
-			v.operator().run(invite+joinSecond+" --set-aside", "n2 votes", "has sold by itself")
+			v.operator().fails(invite+joinSecond, "copy of the server of n1", "is selling seats independently of")
+			v.operator().run(invite+joinSecond+" --set-aside", "n2 is a voting member", "sold independently are")
 			v.joinWithPassword(first, third)
 		})
 		awaitHealthy(first, second, third)
@@ -43,8 +43,8 @@ func testCloudMachines(t *testing.T, files packages) {
 	v.sale.during("the first goes back to before the joins", func() {
 		first.putBack(beforeJoins)
 		first.await(sellApart)
-		v.operator().fails("ssh root@second demsd invite | ssh root@first demsd join", "gone back", "is selling by itself")
-		v.follow(joinAgain, "remove n1", "n4 votes", "Servers: 3")
+		v.operator().fails("ssh root@second demsd invite | ssh root@first demsd join", "rolled back", "is selling seats independently of")
+		v.follow(joinAgain, "remove n1", "n4 is a voting member", "Servers: 3")
 		awaitHealthy(first, second, third)
 	})
 	first.run("grep BRSC:apart /var/lib/dems.before-*/logs/BRS.log")
@@ -165,7 +165,7 @@ func testUpgradeOfThree(t *testing.T, files packages) {
 
 	v.upgradeInTurn(files.current, first, second, third)
 	v.sale.expectSold(v.sale.sold)
-	v.operator().run(invite+joinSecond, "member already")
+	v.operator().run(invite+joinSecond, "already a member")
 }
 
 // lacksTwoClusters is a command that succeeds if the status answers, and does not have that problem.

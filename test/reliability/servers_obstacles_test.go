@@ -27,13 +27,13 @@ func testObstaclesToJoining(t *testing.T, files packages) {
 	first.inNetwork("ip address add 192.168.65.1/32 dev lo")
 	v.sale.during("wrong addresses", func() {
 		operator.fails(invite+joinThird, "add --address")
-		operator.fails(invite+" --address "+domain+joinThird, "will lead to all servers")
+		operator.fails(invite+" --address "+domain+joinThird, "will point to all servers")
 		v.withoutRetries(third, func() {
-			operator.fails(invite+" --address "+subnet+"99"+joinThird, "give demsd invite the right one")
-			operator.fails(invite+" --address 192.168.65.1"+joinThird, "give demsd invite the right one")
+			operator.fails(invite+" --address "+subnet+"99"+joinThird, "pass the correct one to demsd invite with")
+			operator.fails(invite+" --address 192.168.65.1"+joinThird, "pass the correct one to demsd invite with")
 		})
 		first.inNetwork("ip address delete 192.168.65.1/32 dev lo")
-		operator.fails(invite+" --address "+first.address()+joinThird+" --address "+subnet+"99", "give demsd join the right address")
+		operator.fails(invite+" --address "+first.address()+joinThird+" --address "+subnet+"99", "pass the correct address to demsd join with")
 	})
 
 	v.sale.during("refused joins", func() {
@@ -44,7 +44,7 @@ func testObstaclesToJoining(t *testing.T, files packages) {
 				first.behindFirewall(closedUDP, func() { operator.fails(invite+joinSecond, "UDP port 7000 in its firewall") })
 				second.behindFirewall(closedUDP, func() { operator.fails(invite+joinSecond, "UDP port 7000 in this server's") })
 				operator.fails(invite+fromTomorrow+joinSecond, "clock is")
-				operator.fails(invite+" | head -c 1000"+joinSecond, "cut short")
+				operator.fails(invite+" | head -c 1000"+joinSecond, "is incomplete")
 			})
 		})
 
@@ -59,11 +59,11 @@ func testObstaclesToJoining(t *testing.T, files packages) {
 		second.write(deaf, "[Service]\nExecStart=\nExecStart=/usr/bin/demsd node --listen 127.0.0.1:7000\n")
 		second.run("systemctl daemon-reload; mkdir /var/lib/dems; mount --bind /var/lib/dems /var/lib/dems")
 		first.keeps("demsctl cluster status | grep -oE '^n[0-9]+'", func() {
-			operator.fails(invite+joinSecond+" --timeout 5s", "This join is withdrawn")
+			operator.fails(invite+joinSecond+" --timeout 5s", "The request to join was withdrawn")
 		})
-		second.fails(setUp, "has begun to join")
+		second.fails(setUp, "has started to join")
 		second.run("rm " + deaf + "; systemctl daemon-reload")
-		operator.run(invite+joinSecond, "n2 votes")
+		operator.run(invite+joinSecond, "n2 is a voting member")
 	})
 
 	v.sale.during("killed joins", func() { v.killJoins(second) })
@@ -80,7 +80,7 @@ func testObstaclesToJoining(t *testing.T, files packages) {
 	v.sale.during("a purge", func() {
 		third.run("apt purge --yes dems")
 		third.install(files.current)
-		third.run(setUp, "taken its data and keys back")
+		third.run(setUp, "is using its previous data and keys again")
 		awaitHealthy(first, second, third)
 	})
 	v.sale.expectSold(v.sale.sold)

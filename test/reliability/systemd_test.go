@@ -236,7 +236,7 @@ func testObstacles(t *testing.T, file string) {
 	})
 
 	// Only the authority fails to reach the server. Then the setup is killed at each step.
-	d.fails(setUp+"--listen :8443 --redirect-listen :8080 --timeout 20s", "the authority does not find this server")
+	d.fails(setUp+"--listen :8443 --redirect-listen :8080 --timeout 20s", "the certificate authority cannot reach this server")
 	d.run("systemctl stop dems-frontend")
 	d.keeps("cat /etc/dems/{authority,pki}/* | sha256sum", func() {
 		for step := 1; step <= 5; step++ {
@@ -275,7 +275,7 @@ func testObstacles(t *testing.T, file string) {
 	}
 	d.await(showsHamlet)
 	d.keeps(lastBackup, func() {
-		d.fails("echo DEMSCTL_COPY=false >> /etc/dems/backup.conf;"+backUp, "the command that copies it has failed")
+		d.fails("echo DEMSCTL_COPY=false >> /etc/dems/backup.conf;"+backUp, "the command that copies it failed")
 	})
 	d.await("demsctl cluster status -o json | grep backup_failing")
 	d.run("sed -i /=false/d /etc/dems/backup.conf")

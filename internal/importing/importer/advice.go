@@ -69,7 +69,7 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 		return advice, nil
 	} else if left.Rows > 0 && left.Rows+plan.cancelled+plan.unchosen < p.file.Rows && !p.options.SkipInvalid {
 		advice.Flags = append(advised, sheet.Flag{
-			Name: FlagSkipInvalid, Why: "imports the other rows; --rejects FILE writes those that are left out",
+			Name: FlagSkipInvalid, Why: "imports the other rows; add --rejects FILE to save the skipped ones",
 		})
 	}
 	if len(advice.Flags) == 0 || !p.Blocked() {

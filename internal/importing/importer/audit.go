@@ -35,11 +35,12 @@ const (
 )
 
 var lossAdvice = [lossCount]string{
-	"have no category, and their events have got categories: write one into each row, or import the events without their " +
-		"categories first",
+	"have no category, but their events now have categories: add one to each row, or import the events without " +
+		"their categories first",
 	"have more seats than their events' seatsPerCustomer: import the events with --set seatsPerCustomer=100 first",
-	"are beyond the monthly limit: have an operator raise it for the import",
-	"were passed on to customers who have other seats of the event without an order: give each of these rows an orderID",
+	"exceed the monthly limit: ask an operator to raise it for the import",
+	"were transferred to customers who have other seats for the event that are not in an order: give each of " +
+		"these rows an orderID",
 }
 
 type loss struct {
@@ -101,8 +102,8 @@ func (a *Audit) Add(line *dems.ExportLine) {
 func (a *Audit) Warnings() (warnings []string) {
 	for cause, lost := range a.losses {
 		if lost.rows > 0 {
-			warnings = append(warnings, fmt.Sprintf("import will refuse %d of these rows and the rest of their orders, "+
-				"first that of %s for %s. They %s", lost.rows, lost.first.customer, lost.first.event, lossAdvice[cause]))
+			warnings = append(warnings, fmt.Sprintf("import will reject %d of these rows and the rest of their "+
+				"orders, starting with that of %s for %s. They %s", lost.rows, lost.first.customer, lost.first.event, lossAdvice[cause]))
 		}
 	}
 	return warnings

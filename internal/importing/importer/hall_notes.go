@@ -23,8 +23,8 @@ func CountedNote(id dems.PlanID, plan *seating.Plan, categories dems.Categories)
 	if counted == nil {
 		return ""
 	}
-	return fmt.Sprintf("the plan %s has no places for %s: those seats are only counted, as in a standing area; "+
-		"guests who need a place, such as children, get a ticket type instead", id, strings.Join(counted, ", "))
+	return fmt.Sprintf("the seating plan %s has no numbered seats for %s, so those seats are unnumbered, like a "+
+		"standing area; for guests who need a numbered seat, such as children, use a ticket type instead", id, strings.Join(counted, ", "))
 }
 
 // UnsoldNote says how many seats of a plan and some categories a stated capacity leaves unsold. It is "" if there are
@@ -40,7 +40,8 @@ func UnsoldNote(capacity uint32, plan *seating.Plan, categories dems.Categories)
 			noun = "seats"
 		}
 	}
-	return fmt.Sprintf("the stated capacity of %d leaves %d of %d %s unsold; the capacity auto follows the plan and the categories",
+	return fmt.Sprintf("the fixed capacity of %d leaves %d of %d %s unsold; set the capacity to auto to calculate "+
+		"it from the seating plan and the categories",
 		capacity, seats-capacity, seats, noun)
 }
 
@@ -49,7 +50,8 @@ func LiftedNote(stated, now uint32) string {
 	if now <= stated {
 		return ""
 	}
-	return fmt.Sprintf("the capacity of %d now follows the plan, so %d seats are on sale; to keep the limit, give the capacity %[1]d with the plan",
+	return fmt.Sprintf("the capacity of %d is now calculated from the seating plan, so %d seats are on sale; to "+
+		"keep the limit, specify the capacity %[1]d together with the plan",
 		stated, now)
 }
 

@@ -182,7 +182,7 @@ func TestWhichEventARowIs(t *testing.T) {
 		{name: "add", before: chess, booked: true, rows: later, flag: "similar=add", want: "created TOR:chess-club-20310304-1830"},
 		{name: "another slot", before: chess, rows: "2031-03-04,16:30,Chess club,East", want: "problems: similar to seminar/TORE040331"},
 		{name: "update into another slot", before: chess, rows: "2031-03-04,16:30,Chess club,East", flag: "similar=update",
-			want: "problems: a short event cannot be updated into another slot"},
+			want: "problems: a short ID cannot move to another slot"},
 		{name: "update an own event", before: chess + film, rows: "2031-03-04,16:30,Chess club,East", flag: "similar=update",
 			want: "updated " + ownChess},
 
@@ -283,7 +283,7 @@ func TestProblemsAreGroupedByCause(t *testing.T) {
 
 	newModel(t, 3).expect(table, `problems: row 2, column type, value "Gig": the cluster has no such type; --add-types adds it
   22 rows have this cause: also row 3 "Film", row 4, row 5, row 6, row 7, row 8, row 9, row 10, row 11, row 23 "Talk", and 11 more
-row 2, column seats, value "lots": write a whole number from 1 to 1000000`)
+row 2, column seats, value "lots": enter a whole number from 1 to 1000000`)
 }
 
 // drawTable draws a few rows from so few values that they often collide.
@@ -453,7 +453,7 @@ func TestLaterRefusalOfAGuestIsNamed(t *testing.T) {
 	m := newModel(t, 3)
 	m.run(header + chess)
 
-	m.expect("customer,RSVP\n17,Yes\n17,No", `problems: row 2, value "TORC:17": row 3 says that this guest does not come`,
+	m.expect("customer,RSVP\n17,Yes\n17,No", `problems: row 2, value "TORC:17": row 3 says that this guest is not coming`,
 		"set=event=TORE040331")
 	m.expect("customer,RSVP\n17,No\n17,Yes", "booked TORE040331", "set=event=TORE040331")
 }

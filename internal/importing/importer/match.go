@@ -205,7 +205,7 @@ func (m *dayMatcher) matchFitting(least fit) {
 
 func (p *Plan) refuseContested(w *wish, verb string, e *event) {
 	p.refuseTitle(w, "several "+verb,
-		fmt.Sprintf("several rows %s %s; write its ID in a column eventID of the right one", verb, e))
+		fmt.Sprintf("several rows %s %s; put its ID in the eventID column of the correct row", verb, e))
 }
 
 // soleChoices returns the events that are the only choice of some rows, with those rows.
@@ -238,8 +238,8 @@ func (p *Plan) askForID(w *wish, verb string, events []*event) {
 	for _, e := range events[:min(len(events), listed)] {
 		names = append(names, e.String())
 	}
-	p.refuseTitle(w, verb+" several", fmt.Sprintf("the row %s %d events, such as %s; "+
-		"write the ID of the right one in a column eventID", verb, len(events), strings.Join(names, " and ")))
+	p.refuseTitle(w, verb+" several", fmt.Sprintf("the row %s %d events, such as %s; put the ID of the correct "+
+		"one in an eventID column", verb, len(events), strings.Join(names, " and ")))
 }
 
 // matchSimilar decides about the rows that are similar to events that no row is.
@@ -289,13 +289,13 @@ func (m *dayMatcher) similar(w *wish) []*event {
 func (m *dayMatcher) decideSimilar(w *wish, events []*event, contested bool) {
 	e := events[0]
 	inOtherSlot := !e.Key.ID.IsOwn() && w.slot != 0 && !w.fitsSlot(e)
-	const cannotMove = "a short event cannot be updated into another slot"
+	const cannotMove = "an event with a short ID cannot move to another slot"
 
 	switch {
 	case m.options.Similar != Update:
-		choices := "--similar update changes that event, --similar add makes a new one"
+		choices := "--similar update changes that event, --similar add creates a new one"
 		if inOtherSlot {
-			choices = cannotMove + ", but --similar add makes a new one"
+			choices = cannotMove + ", but --similar add creates a new one"
 		}
 		cause := fmt.Sprintf("this row (%s) is similar to %s, with %d of its seats taken: %s", w, e, e.Booked+e.Held, choices)
 
@@ -307,8 +307,8 @@ func (m *dayMatcher) decideSimilar(w *wish, events []*event, contested bool) {
 	case contested:
 		m.refuseContested(w, "are similar to", e)
 	case inOtherSlot:
-		m.refuseTitle(w, "other slot", fmt.Sprintf("this row (%s) is similar to %s, but %s: "+
-			"give --similar add, and then remove that event with --bookings rebook --to the new one", w, e, cannotMove))
+		m.refuseTitle(w, "other slot", fmt.Sprintf("this row (%s) is similar to %s, but %s: pass --similar add, "+
+			"and then remove that event with --bookings rebook --to the new one", w, e, cannotMove))
 	default:
 		m.claim(w, e.Key)
 	}
@@ -343,7 +343,7 @@ func (m *dayMatcher) nameNew() {
 
 func (m *dayMatcher) freeOwnKey(w *wish) dems.EventKey {
 	if w.start == 0 && w.slot > dems.Morning {
-		m.note("an event with an own ID and no start time is listed in the morning, whatever its row says")
+		m.note("an event with a custom ID and no start time is listed in the morning, regardless of its row")
 	}
 
 	for attempt := 1; ; attempt++ {

@@ -29,8 +29,9 @@ func (o *Options) CheckFormat(format sheet.Format) error {
 	forCells := o.Type != "" || o.Capacity != 0 || o.DateOrder != "" || o.Year != 0 || o.Columns != nil || o.Shorten ||
 		o.Values != sheet.Values{} || o.Choices != nil || o.Earliest != nil || o.Zones != "" || o.TwoYears
 	if format == sheet.NDJSON && (forCells || o.Similar != "" || o.OwnIDs) {
-		return errors.New("--type, --capacity and --date-order are for tables, as are --year, --column, --shorten, " +
-			"--set, --only, --two-years, --earliest, --zones, --similar and --ids, and this is NDJSON: leave them out")
+		return errors.New("--type, --capacity and --date-order are for tables, as are --year, --column, " +
+			"--shorten, --set, --only, --two-years, --earliest, --zones, --similar and --ids; this file is " +
+			"NDJSON, so omit them")
 	}
 	return nil
 }
@@ -66,12 +67,12 @@ func (o *Options) Set(flag sheet.Flag) error {
 	case FlagSimilar:
 		o.Similar = Similar(value)
 		if o.Similar != Update && o.Similar != Add {
-			return fmt.Errorf("--similar %q: write update or add", flag.Value)
+			return fmt.Errorf("--similar %q: use update or add", flag.Value)
 		}
 	case FlagIDs:
 		o.OwnIDs = value == "own"
 		if !o.OwnIDs && value != "auto" {
-			return fmt.Errorf("--ids %q: write own or auto", flag.Value)
+			return fmt.Errorf("--ids %q: use own or auto", flag.Value)
 		}
 	case FlagSkipInvalid:
 		o.SkipInvalid = true

@@ -69,11 +69,11 @@ func (e *pastEvents) notes() (notes []string) {
 
 	switch created := e.created; {
 	case created.count == 1:
-		notes = append(notes, fmt.Sprintf("the new event %s is over already; "+
-			"if it was archived, the import brings it back", created.first))
+		notes = append(notes, fmt.Sprintf("the new event %s is already over; if it was archived, the import "+
+			"brings it back", created.first))
 	case created.count > 1:
-		notes = append(notes, fmt.Sprintf("%d new events are over already, such as %s; "+
-			"if they were archived, the import brings them back", created.count, created.first))
+		notes = append(notes, fmt.Sprintf("%d new events are already over, such as %s; if they were archived, the "+
+			"import brings them back", created.count, created.first))
 	}
 	return notes
 }

@@ -97,7 +97,7 @@ func (p *Plan) join(row *sheet.Row) {
 		item.TicketTypes, item.Seats, p.types.areAsked = command.TicketTypes, command.Seats, true
 	}
 	if row.LacksOrder && isAnswer(row) && joined.has(item) { // a form may have been sent twice
-		p.note("%s has the guest and the ticket type of an earlier row, and adds to its seats", row.Place)
+		p.note("%s has the same guest and ticket type as an earlier row, so its seats are added to that row's", row.Place)
 	}
 
 	joined.isExported = joined.isExported || row.Exported
@@ -226,7 +226,8 @@ func (p *Plan) partyStep(o *party) Step {
 		if part.Places != "" {
 			if unknown := p.layoutAfter(part.Event).complete(&part.Item); unknown != "" && lost == nil {
 				lost = &dems.Error{Code: dems.UnknownPlace, Detail: fmt.Sprintf(
-					"The plan has no place %q, which %s names, or has it in several sections.", unknown, part.Place)}
+					"The seating plan has no seat %q, which %s specifies, "+
+						"or has it in several sections.", unknown, part.Place)}
 			}
 			p.keptBytes += len(part.Places)
 		}
@@ -278,13 +279,15 @@ func (p *Plan) partyStep(o *party) Step {
 // checkPlaces refuses places that make no command.
 func (o *party) checkPlaces(items []dems.Item) *dems.Error {
 	if o.orderID == "" && len(items) > 1 {
-		return &dems.Error{Code: dems.MalformedRequest, Detail: "These places are of several categories; give their rows an orderID."}
+		return &dems.Error{Code: dems.MalformedRequest, Detail: "These seats belong to several categories; give " +
+			"their rows an orderID."}
 	}
 
 	for _, item := range items {
 		if !item.Places.CanPick(item.Seats) {
 			return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
-				"The rows say %s. Name one place for each seat, or none.", describeSeats(dems.Party{Seats: item.Seats, Places: item.Places}))}
+				"The rows specify %s. List a seat number for "+
+					"every seat, or for none.", describeSeats(dems.Party{Seats: item.Seats, Places: item.Places}))}
 		}
 	}
 	return nil
@@ -303,7 +306,7 @@ func checkSize(items []dems.Item) *dems.Error {
 			"An order has at most %d items, one for each event and category; give some rows another orderID.", dems.MaxOrderItems)}
 	case seats > dems.MaxSeats:
 		return &dems.Error{Code: dems.TooManySeats, Detail: fmt.Sprintf(
-			"These rows make %d seats, and a booking or an order has at most %d.", seats, dems.MaxSeats)}
+			"These rows add up to %d seats, but a booking or an order can have at most %d.", seats, dems.MaxSeats)}
 	}
 	return nil
 }
@@ -344,8 +347,8 @@ func (p *Plan) refuseChange(o *party, has dems.Item, items []dems.Item) *dems.Er
 	seats := p.DescribeSeats(has.Event, dems.Party{
 		Seats: has.Seats, Category: has.Category, OrderID: o.orderID, Places: has.Places, TicketTypes: has.TicketTypes,
 	})
-	return &dems.Error{Code: code, Detail: fmt.Sprintf("%s %s %s for %s, and the rows say %s. Import changes no seats: "+
-		"correct the rows, or change the order with demsctl order put.", o.customer, verb, seats, has.Event, said)}
+	return &dems.Error{Code: code, Detail: fmt.Sprintf("%s %s %s for %s, but the rows specify %s. An import never "+
+		"changes existing seats: correct the rows, or change the order with demsctl order put.", o.customer, verb, seats, has.Event, said)}
 }
 
 // Split returns a step for each row, to report it. Its command has the event and the seats of that row.
@@ -370,14 +373,14 @@ func (s *Step) Split() iter.Seq[Step] {
 // Explain adds to the detail of the cluster's refusal what the rows can say about it. The item may be nil.
 func (s *Step) Explain(code dems.Code, detail string, item *int) string {
 	if code == dems.PreconditionFailed && len(s.Parts) > 0 {
-		return "Order " + s.Command.OrderID + " was made, changed or ended after import had read it, so none of its rows " +
-			"is imported. Check that they still hold, and import them again."
+		return "Order " + s.Command.OrderID + " was created, changed or removed after the import read it, so none " +
+			"of its rows were imported. Check that they are still correct, and import them again."
 	}
 	if code == dems.NotTogether {
-		detail += " A column place can name places that are apart."
+		detail += " To choose seats that are not side by side, list them in a place column."
 	}
 	if code == dems.UnknownCategory && s.categoryFlag != nil {
-		detail += fmt.Sprintf(" If the file has them, give %s.", s.categoryFlag)
+		detail += fmt.Sprintf(" If the file has them, pass %s.", s.categoryFlag)
 	}
 	if len(s.Parts) < 2 || s.Command.Op != dems.PutOrder {
 		return detail

@@ -42,7 +42,7 @@ func TestOrderIsPutOnceAndOnlyAsItWasRead(t *testing.T) {
 		for step, err := range plan.Steps() {
 			m.must(err)
 			got = append(got, step.Command.If)
-			if detail := step.Explain(dems.PreconditionFailed, "", nil); !strings.Contains(detail, "after import had read it") {
+			if detail := step.Explain(dems.PreconditionFailed, "", nil); !strings.Contains(detail, "after the import read it") {
 				t.Errorf("the refusal says %q", detail)
 			}
 		}

@@ -85,7 +85,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return p, nil
 	}
 	if reading.HasEvents() && !options.User.IsManager() {
-		return nil, dems.Errorf(dems.ForbiddenRole, "Only managers import events.")
+		return nil, dems.Errorf(dems.ForbiddenRole, "Only managers can import events.")
 	}
 
 	if err := p.collect(); err != nil {
@@ -209,7 +209,7 @@ func (p *Plan) collect() error {
 			p.seeTypesOfLine(command)
 		case command.Op == dems.BookEvent && command.Event.ID.Valid():
 			if isForeignList && !row.LacksOrder && p.hasAnswered(row) { // join notes the others
-				p.note("%s has the guest of an earlier row, and adds no seat", row.Place)
+				p.note("%s has the same guest as an earlier row, and adds no seat", row.Place)
 			}
 			p.book(command.Event, command.Customer, isDetailed(command))
 		case command.Event.ID.Valid() && !hasBookings: // no booking can look for the event by its values
@@ -253,7 +253,8 @@ func (p *Plan) rejectRetracted(retracted map[guest]sheet.Row) error {
 		later := retracted[guest{row.Command.Event, row.Command.Customer}]
 		if row.Index < later.Index && !row.Cancelled && !p.invalid[row.Index] && isAnswer(row) {
 			p.reject(row.Index, &sheet.Problem{Place: row.Place, Value: row.Command.Customer.String(), Kind: "retracted",
-				Cause: fmt.Sprintf("%s says that this guest does not come; remove the row that is out of date", later.Place)})
+				Cause: fmt.Sprintf("%s says that this guest is not coming; remove "+
+					"the row that is out of date", later.Place)})
 		}
 	}
 	return nil
@@ -295,7 +296,7 @@ func (p *Plan) keepEvent(e *packedEvent) error {
 // checkKept refuses a plan that has kept too much of the cluster.
 func (p *Plan) checkKept() error {
 	if most := p.options.MaxKeptBytes; most != 0 && p.keptBytes > most {
-		return sheet.Beyond("the file is about too large a part of the cluster: the limit is %d MiB of events and "+
+		return sheet.Beyond("the file affects too much of the cluster's data: the limit is %d MiB of events and "+
 			"bookings; split the file", most>>20)
 	}
 	return nil
@@ -331,7 +332,7 @@ func (p *Plan) checkNewEvents() {
 
 		if isNew && !t.hasCapacity && !t.hasPlan && p.options.Capacity == 0 {
 			problem := p.reading.Blame(t.place, "capacity", "",
-				"the event is new and needs a number of seats: write one, or give --capacity")
+				"the event is new and needs a capacity: add one to the row, or pass --capacity")
 			problem.Fix = &sheet.CapacityFlag
 			problems = append(problems, problem)
 		}

@@ -85,10 +85,10 @@ func (p *Problems) advise(problem *sheet.Problem, fix *sheet.Flag) {
 
 var (
 	updateFlag = sheet.Flag{Name: FlagSimilar, Value: string(Update),
-		Why: "changes the similar events, whose customers keep their seats; write add if they are other events"}
+		Why: "changes the similar events, whose customers keep their seats; use add instead if they are different events"}
 	addFlag = sheet.Flag{Name: FlagSimilar, Value: string(Add),
-		Why: "makes new events, and the similar ones stay on sale; write update if they are the same, " +
-			"but a short event cannot change its slot: add the new one, then remove the old one with --to"}
+		Why: "creates new events, and the similar ones stay on sale; use update instead if they are the same, but " +
+			"an event with a short ID cannot change its slot: add the new one, then remove the old one with --to"}
 )
 
 // adviseSimilar advises to update only if every similar event has surely just moved.

@@ -244,7 +244,7 @@ func (s *eventSearch) keep(line dems.ExportLine) error {
 	}
 
 	if most := s.options.MaxEvents; most != 0 && len(s.events) >= most {
-		return sheet.Beyond("the days of the file have too many events: the limit is %d; split the file", most)
+		return sheet.Beyond("there are too many events on the dates in the file: the limit is %d; split the file", most)
 	}
 	return s.keepEvent(e)
 }

@@ -213,8 +213,9 @@ func (p *Plan) compareBooking(step *Step) {
 	step.Unchanged = agrees(command.Party, lots, isInOrder) || agrees(command.Party, lots, isOfOtherRows)
 	if !step.Unchanged {
 		step.Refusal = &dems.Error{Code: dems.AlreadyBooked, Detail: fmt.Sprintf(
-			"%s has %s, from before or from an earlier row, and this row says %s. Import changes no seats: "+
-				"correct the row, cancel the booking first, or give further seats an orderID.",
+			"%s has %s, either already or from an earlier row, but this row specifies %s. An import never changes "+
+				"existing seats: correct the row, cancel the booking first, or give the additional seats an "+
+				"orderID.",
 			g.customer, p.describeLots(g.event, lots), p.DescribeSeats(g.event, command.Party))}
 	}
 }

@@ -160,7 +160,8 @@ func letFollow(ctx context.Context, sender Sender, commands []dems.Command) erro
 			return err
 		}
 		if reply.Code != dems.OK {
-			return dems.Errorf(reply.Code, "A capacity is imported, but does not follow; import the file again. %s", reply.Detail)
+			return dems.Errorf(reply.Code, "A capacity was imported, but could not be made automatic; import the "+
+				"file again. %s", reply.Detail)
 		}
 	}
 	return nil

@@ -223,7 +223,8 @@ func (p *Plan) step(row *sheet.Row) Step {
 // noEvent returns the refusal of a booking that fits no event.
 func (w *wish) noEvent() *dems.Error {
 	return &dems.Error{Code: dems.EventNotFound,
-		Detail: fmt.Sprintf("No event on %s fits the row (%s); write its ID in a column eventID, or give --set event=TYPE/ID.",
+		Detail: fmt.Sprintf("No event on %s matches the row (%s); put its ID in an eventID column, or pass --set "+
+			"event=TYPE/ID.",
 			w.date, w)}
 }
 
@@ -287,7 +288,8 @@ func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 	level := command.Level()
 	if feature.Has(level, feature.Seating) && !p.options.HasSeating() {
 		return &dems.Error{Code: dems.UpgradeRequired,
-			Detail: fmt.Sprintf("This needs level %d, to which demsctl cluster upgrade raises the cluster.", level)}
+			Detail: fmt.Sprintf("This needs level %d: raise the cluster's feature level with demsctl cluster "+
+				"upgrade.", level)}
 	}
 	if feature.Has(level, feature.Catalogue) && !p.options.HasCatalogue() {
 		return &dems.Error{Code: dems.UpgradeRequired, Detail: p.explainLevel(command, w) + " " + sheet.NeedsCatalogue + "."}
@@ -333,7 +335,7 @@ func (p *Plan) explainLevel(command *dems.Command, w *wish) string {
 	case w != nil && !w.named && p.events.get(w.shortKey()) != nil && command.Event.ID.IsOwn():
 		return fmt.Sprintf("The slot has %s, and a second event in it", p.events.get(w.shortKey()).event())
 	case command.Event.ID.IsOwn() || command.Customer.IsOwn():
-		return "An own ID"
+		return "A custom ID"
 	case command.Op == dems.PutOrder:
 		return "An order"
 	case command.Category != "" || command.Patch.Changes(dems.ParamCategories):

@@ -146,7 +146,7 @@ func (p *Plan) completeTypes(o *party, part *Part) *dems.Error {
 	}
 	if len(names) != int(part.Seats) && part.Seats <= dems.MaxSeats {
 		return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
-			"%s has %d ticket types for %s. Name one type for all seats, or one for each.",
+			"%s has %d ticket types for %s. Specify one type for all seats, or one for each.",
 			part.Place, len(names), describeSeats(dems.Party{Seats: part.Seats}))}
 	}
 	return nil
@@ -180,8 +180,8 @@ func (p *Plan) checkListed(items ...dems.Item) *dems.Error {
 		listed, known := p.typesAfter(item.Event)
 		if name := firstUnlisted(item.TicketTypes, listed); known && name != "" {
 			return &dems.Error{Code: dems.UnknownTicketType, Detail: fmt.Sprintf(
-				"%s has no ticket type %q; it lists %s. Correct the row, or add the type to the event. "+
-					"If the column says something else, give --column HEADING=ignore.",
+				"%s has no ticket type %q; it lists %s. Correct the row, or add the type to the event. If the "+
+					"column means something else, pass --column HEADING=ignore.",
 				item.Event, name, cmp.Or(listed.String(), "none"))}
 		}
 	}
@@ -203,7 +203,7 @@ func (o *party) checkRepeatedTypes() *dems.Error {
 			first[seats] = part
 		case earlier.TicketTypes != part.TicketTypes:
 			return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
-				"%s and %s list the same ticket or place with different ticket types; remove the row that is out of date.",
+				"%s and %s list the same ticket or seat with different ticket types; remove the row that is out of date.",
 				earlier.Place, part.Place)}
 		}
 	}
@@ -263,7 +263,8 @@ func (p *Plan) markDoubledGuests() {
 			}
 			if lots := p.seatsOf(guest{part.Event, o.customer}); len(lots) > 0 {
 				o.refusal = &dems.Error{Code: dems.AlreadyBooked, Detail: fmt.Sprintf(
-					"%s has %s already. Import changes no seats: cancel the booking first, or give further seats an orderID.",
+					"%s already has %s. An import never changes existing seats: cancel the booking first, or give "+
+						"the additional seats an orderID.",
 					o.customer, p.describeLots(part.Event, lots))}
 			}
 		}

@@ -18,7 +18,9 @@ func (p *Plan) Doubt() string {
 	case p.options.User.IsCustomer():
 		return "it is unknown whether these rows get seats: a customer's dry run does not see whether events are full, paid or on sale"
 	case p.ledger.awaited != "":
-		return "it is unknown whether these rows get seats: people wait for " + p.ledger.awaited + ", and get its free seats first"
+		return "it is unknown whether these rows get seats: " +
+			"there is a waiting list for " + p.ledger.awaited + ", and free seats go to that " +
+			"list first"
 	}
 	return ""
 }

@@ -109,7 +109,7 @@ func (b *builder) partAtJumps() {
 		}
 	}
 	if parted != nil {
-		b.note("a jump in the numbers is an aisle: %s; to make neighbours of such places, list them in one cell",
+		b.note("a gap in the numbering is treated as an aisle: %s; if those seats are adjacent, list them in one cell",
 			strings.Join(firstOf(parted, shown), ", "))
 	}
 }

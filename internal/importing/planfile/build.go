@@ -18,7 +18,7 @@ import (
 // fault use it up, too.
 const maxWork, maxBrokenRanges = 4 * dems.MaxPlaces, 100
 
-var errTooManyPlaces = fmt.Errorf("the file has too many places: a plan has at most %d", dems.MaxPlaces)
+var errTooManyPlaces = fmt.Errorf("the file has too many seats: a seating plan can have at most %d", dems.MaxPlaces)
 
 // builder gathers the places of a table's lines in rows.
 type builder struct {
@@ -99,7 +99,8 @@ func (b *builder) build() error {
 		return nil
 	}
 	if b.options.front != "" && !b.hasPoints() {
-		return fmt.Errorf("--%s needs the x and y of each place, as --column x=position reads them; else leave it out", FlagFront)
+		return fmt.Errorf("--%s needs the x and y of each seat, which you can select with --column x=position; "+
+			"otherwise omit it", FlagFront)
 	}
 	if problem := b.findContradiction(); problem != nil {
 		b.Problems.Headers = append(b.Problems.Headers, problem)
@@ -201,7 +202,7 @@ func (b *builder) addPlaces(r *hallRow, e *entry, line *sheet.TextRow) (problem 
 			r.aisle = r.aisle || r.seats[len(r.seats)-1].label != label // it may be a seat with a wrong label
 			if problem == nil {
 				problem = &sheet.Problem{Place: line.Place, Kind: "twice",
-					Cause: fmt.Sprintf("the place %s/%s/%s occurs twice, in %s and in %s", r.section, r.row, label, first.Place, line.Place)}
+					Cause: fmt.Sprintf("the seat %s/%s/%s occurs twice, in %s and in %s", r.section, r.row, label, first.Place, line.Place)}
 			}
 		}
 	}

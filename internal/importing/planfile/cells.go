@@ -73,7 +73,8 @@ var (
 
 const months = `(?:jan|feb|m[aä]r|apr|ma[yi]|jun|jul|aug|sep|o[ck]t|nov|de[cz])`
 
-var errMadeDate = errors.New("a spreadsheet seems to have made a date of a range; format the column as text and type it again")
+var errMadeDate = errors.New("a spreadsheet seems to have converted a range to a date; format the column as text " +
+	"and type it again")
 
 // plainPlaces rewrites a list of places as people type it, such as "1 to 8; 10" or "1-9 odd", for a plan.
 func plainPlaces(text string) (string, error) {
@@ -104,7 +105,7 @@ func plainPlaces(text string) (string, error) {
 const typedDash = "\x00"
 
 var (
-	errSeries   = errors.New("this may mean every number or only some: list all places, or write 1-15 or 1-15 odd")
+	errSeries   = errors.New("this could mean every number or only some: list all seats, or write 1-15 or 1-15 odd")
 	seriesStart = regexp.MustCompile(`(?:^|[,| ])(\w+)[, ]+(\w+)` + typedDash)
 	looseDots   = regexp.MustCompile(`(?i)(?:\.\.|…) ?(?:,|$)|,.*(?:\.\.|…)|, ?[-–.][-–. ]*,|\b(?:etc|usw)\b`)
 )

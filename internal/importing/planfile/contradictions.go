@@ -43,7 +43,7 @@ func (b *builder) isLabelledAlike(label string) bool {
 
 func (t *table) contradict(line *sheet.TextRow, index int, cause string) *sheet.Problem {
 	return &sheet.Problem{Place: line.Place, Column: t.texts.Headings[index], Value: line.Cell(index),
-		Cause: fmt.Sprintf("%s; if the column means something else, give %s", cause, t.flag(index, ignored, ""))}
+		Cause: fmt.Sprintf("%s; if the column means something else, pass %s", cause, t.flag(index, ignored, ""))}
 }
 
 // scopes are what a number in a line may count the places of.
@@ -196,7 +196,7 @@ func (b *builder) checkFor(index int, sizes sizes) func(r *hallRow, at int, text
 			word := parityWord.FindStringSubmatch(text)
 			_, number := numbered(r.seats[at].label)
 			return when(word != nil && number >= 0 && (word[1] != "") != (number%2 == 1),
-				"the line has the place "+r.seats[at].label+": "+everyOtherAdvice)
+				"the line has the seat "+r.seats[at].label+": "+everyOtherAdvice)
 		}
 	case likeStep.MatchString(name):
 		return func(r *hallRow, at int, text string) string {
@@ -208,11 +208,12 @@ func (b *builder) checkFor(index int, sizes sizes) func(r *hallRow, at int, text
 	case likeAisle.MatchString(name):
 		return func(r *hallRow, at int, text string) string {
 			return when(r.isJoined(at) && r.isJoined(at+1) && names(text, r.seats[at]),
-				"the place "+r.seats[at].label+" would be at no aisle: write | among the places, as in 1-4 | 5-8")
+				"the place "+r.seats[at].label+" would not be next to an aisle: put | between the seats, such as "+
+					"1-4 | 5-8")
 		}
 	case likeMissing.MatchString(name):
 		return func(r *hallRow, at int, text string) string {
-			return when(names(text, r.seats[at]), "the place "+r.seats[at].label+" would be sold: leave it out, as in 1-4 | 6-8")
+			return when(names(text, r.seats[at]), "the place "+r.seats[at].label+" would be sold: omit it, for example 1-4 | 6-8")
 		}
 	case likePresent.MatchString(name):
 		return func(r *hallRow, at int, text string) string {
@@ -221,20 +222,21 @@ func (b *builder) checkFor(index int, sizes sizes) func(r *hallRow, at int, text
 	case likeBlock.MatchString(name):
 		return func(r *hallRow, at int, text string) string {
 			return when(r.isJoined(at) && cmp.Or(r.seats[at-1].line.Cell(index), text) != text,
-				"the row would go on from another block without an aisle: write | before this line's places")
+				"the row would continue from another block without an aisle: put | before this line's seats")
 		}
 	case likeFurther.MatchString(name) && b.known[index].meaning == ignored && !likeCount.MatchString(name) && !likeAside.MatchString(name):
 		return func(r *hallRow, at int, text string) string {
 			line := r.seats[at].line
 			isFirst := at == 0 || r.seats[at-1].line != line
 			return when(isFirst && b.mayAddPlaces(r, sizes[line], text),
-				"these places would be missing, unless they are among the others: give them a line of their own, with labels such as W1-W2")
+				"these seats would be missing, unless they are among the others: put them on a separate line, "+
+					"with labels such as W1-W2")
 		}
 	case b.mostly(index, plainRange.MatchString) && !likeAside.MatchString(name) && len(sizes) < len(b.places):
 		return func(r *hallRow, _ int, text string) string {
 			ends := plainRange.FindStringSubmatch(text)
 			lacks := func(label string) bool { return b.places[placeName{r, label}] == nil }
-			return when(ends != nil && lacks(ends[1]) && lacks(ends[2]), "these places would be missing: "+expectedShape)
+			return when(ends != nil && lacks(ends[1]) && lacks(ends[2]), "these seats would be missing: "+expectedShape)
 		}
 	}
 	return nil

@@ -13,8 +13,8 @@ import (
 	"dems/internal/seating"
 )
 
-const documentExample = `write {"name":"Main hall","rows":[{"section":"Stalls","row":"A","places":"1-16"}]}, ` +
-	"or save the places as a table"
+const documentExample = "use the form {\"name\":\"Main " +
+	"hall\",\"rows\":[{\"section\":\"Stalls\",\"row\":\"A\",\"places\":\"1-16\"}]}, or save the seats as a table"
 
 // maxOwnBytes bounds the JSON of a plan, with any indentation.
 const maxOwnBytes = 8 * dems.MaxPlanBytes
@@ -25,7 +25,8 @@ func (r *Reading) readDocument() error {
 		return r.readPretix()
 	}
 	if r.options.anyGiven {
-		return fmt.Errorf("--%s are for tables and pretix's files, and this is JSON of a plan: leave them out", strings.Join(Flags, ", --"))
+		return fmt.Errorf("--%s are for tables and pretix files; this file is a DEMS seating plan in JSON, so "+
+			"omit them", strings.Join(Flags, ", --"))
 	}
 
 	text := r.texts.Document
@@ -89,7 +90,8 @@ func checkDocument(lines []dems.PlanRow, stated int) error {
 
 	for _, r := range layout.Rows() {
 		if at, cause := findFalseLabel(labelsIn(layout, r.Places)); at >= 0 {
-			return fmt.Errorf(`%s: %s; if it is one place, write "places":%d beside "rows"`, layout.Name(r.Places[at]), cause, layout.Len())
+			return fmt.Errorf("%s: %s; if it is a single seat, add "+
+				"\"places\":%d next to \"rows\"", layout.Name(r.Places[at]), cause, layout.Len())
 		}
 	}
 	return nil
@@ -108,7 +110,7 @@ func explainJSON(text []byte, err error, advice string) error {
 
 	fault := "has a value of the wrong kind"
 	if errors.Is(err, json.ErrUnknownName) {
-		fault = "is no field of a plan"
+		fault = "is not a field of a seating plan"
 	}
 	return fmt.Errorf("line %d: %.60q %s; %s", lineAt(wrong.ByteOffset), wrong.JSONPointer.LastToken(), fault, advice)
 }

@@ -34,7 +34,8 @@ func (a *Advice) Outcome() string {
 	if a.Trial.Blocked() || len(a.Flags) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("With them, the hall has %s. Its first place is %s.", Summary(a.Trial.Layout), a.Trial.Layout.Name(0))
+	return fmt.Sprintf("With these flags, the hall has %s. "+
+		"Its first seat is %s.", Summary(a.Trial.Layout), a.Trial.Layout.Name(0))
 }
 
 // Draw returns a hall as text, a line for each row. The state is empty, or has a letter for each place. A place that is

@@ -28,7 +28,8 @@ func (b *builder) face(drawn signs) bool {
 		return false
 	}
 	if unclear != nil {
-		b.note("a single row shows no front, so its places stand as the file lists them; --%s says where it is", FlagFront)
+		b.note("the front cannot be determined from a single row, so its seats keep the order of the file; use "+
+			"--%s to specify where it is", FlagFront)
 	}
 
 	b.sortSections(func(rows []*hallRow) {
@@ -76,7 +77,8 @@ func (b *builder) findFoci(drawn signs) (foci map[string]point, unclear *hallRow
 			foci[name] = all[0]
 		case isNamed:
 			foci[name] = beyond(rows, direction)
-			b.note("the positions show no single stage, so row 1 or A is the front; if it is not, give --%s", FlagFront)
+			b.note("the positions do not indicate a single stage, so row 1 or A is taken as the front; if that is "+
+				"wrong, pass --%s", FlagFront)
 		case isCommon && lieAcross(rows, common) && beyond(rows, point{}).minus(middle).dot(common) <= 0:
 			foci[name] = shared // it stands behind the others
 		}
@@ -93,7 +95,8 @@ func (b *builder) findFoci(drawn signs) (foci map[string]point, unclear *hallRow
 func (b *builder) isTable() bool { return b.texts.Format != sheet.JSON }
 
 func (b *builder) askForFront(unclear *hallRow, drawn signs) {
-	fix := &sheet.Flag{Name: FlagFront, Value: "top", Why: "only an example: write where the guests look in the drawing"}
+	fix := &sheet.Flag{Name: FlagFront, Value: "top", Why: "only an example: specify the side of the drawing that " +
+		"the audience faces"}
 	if !lieAcross(b.rows, fronts["top"]) {
 		fix.Value = "middle"
 	}
@@ -120,7 +123,8 @@ func (b *builder) askForFront(unclear *hallRow, drawn signs) {
 		otherWay = "ignore the column " + sheet.Excerpt(b.texts.Headings[b.down]) + " if it grows upwards"
 	}
 	b.Problems.Headers = append(b.Problems.Headers, &sheet.Problem{Place: unclear.seats[0].line.Place, Fix: fix,
-		Cause: fmt.Sprintf("the positions do not show where %s is%s: %s, or give --%s with top, bottom, left, right or middle",
+		Cause: fmt.Sprintf("the positions do not show where %s is%s: %s, or pass --%s with top, bottom, left, "+
+			"right or middle",
 			unknown, doubt, otherWay, FlagFront)})
 }
 

@@ -127,7 +127,7 @@ func TestStageBehindRowOneIsAQuestion(t *testing.T) {
 	for _, text := range []string{"Stage doors", "Food court"} {
 		expectHall(t, withAreas(plain, textAt(100, text)), "Pit/1/1-3; Pit/2/1-3")
 	}
-	expectWords(t, withAreas(plain, textAt(100, "Backstage")), "row 1 or A is the front")
+	expectWords(t, withAreas(plain, textAt(100, "Backstage")), "row 1 or A is taken as the front")
 
 	reading, err := readFile(withAreas(plain, textAt(100, "Stage area")))
 	if err != nil {
@@ -171,7 +171,7 @@ func TestTableIsTheSameInAnyDirection(t *testing.T) {
 	upwards := table(func(p point) point { return point{p.X, -p.Y} })
 	expectFrontAsked(t, upwards, measured)
 	expectHall(t, upwards, hall, measured, "column=y=ignore")
-	expectWords(t, "row,seat,x,y\nA,1,1,50\nA,2,2,\nA,3,3,50", "a number that grows downwards", measured)
+	expectWords(t, "row,seat,x,y\nA,1,1,50\nA,2,2,\nA,3,3,50", "a number that increases downwards", measured)
 	expectHall(t, "row,seat,x,y\nA,1,2,A\nA,2,1,A\nB,1,1,B", "/A/2,1; /B/1", measured)
 	expectHall(t, "row,seats,x,y\nA,1-9,0,0\nA,10-18,9,1", "/A/1-18", measured)
 	expectWords(t, "row,seat\nA,1", "--front needs the x and y", "front=top")

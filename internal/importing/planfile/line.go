@@ -31,12 +31,12 @@ func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) 
 	}
 
 	if t.isTotal(line) {
-		return e, &sheet.Problem{Place: line.Place, Cause: "this is a row of totals: remove it, or give --skip-invalid"}
+		return e, &sheet.Problem{Place: line.Place, Cause: "this is a row of totals: remove it, or pass --skip-invalid"}
 	}
 
 	for _, m := range []meaning{section, row, place, category} {
 		if slices.Contains(dittoMarks, strings.ToLower(t.cell(line, m))) {
-			return e, t.blame(line, m, "this would be a name of its own: repeat the cell above it")
+			return e, t.blame(line, m, "this would be read as a separate name: repeat the value of the cell above it")
 		}
 	}
 
@@ -59,7 +59,7 @@ func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) 
 
 	e.category = cmp.Or(t.cell(line, category), t.options.category)
 	if e.category == "" && t.has(category) {
-		problem = t.blame(line, category, "either all lines have a category or none: write one, or give --category")
+		problem = t.blame(line, category, "either all lines must have a category or none: add one, or pass --category")
 		if t.mayGuessCategory {
 			problem.Fix = &categoryFlag
 		}
@@ -87,7 +87,7 @@ func (t *table) checkCells(line *sheet.TextRow) *sheet.Problem {
 				return t.blame(line, m, cause)
 			}
 			if errorValue.MatchString(line.Cell(index)) {
-				return t.blame(line, m, "the formula of this cell has failed")
+				return t.blame(line, m, "the formula in this cell has an error")
 			}
 		}
 	}
@@ -106,13 +106,13 @@ func (t *table) checkPart(line *sheet.TextRow, m meaning, part *string) *sheet.P
 
 	problem := t.blame(line, m, fmt.Sprintf("a %s has at most %d characters, without / | , and control characters; --shorten makes it fit",
 		m, seating.MaxPartCharacters))
-	problem.Fix = &sheet.Flag{Name: sheet.FlagShorten, Why: "makes names fit, as in " + sheet.Excerpt(fitPart(*part))}
+	problem.Fix = &sheet.Flag{Name: sheet.FlagShorten, Why: "shortens names to fit, such as " + sheet.Excerpt(fitPart(*part))}
 	return problem
 }
 
-var wrongCount = fmt.Sprintf("write a whole number from 1 to %d", dems.MaxPlaces)
+var wrongCount = fmt.Sprintf("enter a whole number from 1 to %d", dems.MaxPlaces)
 
-const wrongX = "write a number that grows from left to right"
+const wrongX = "enter a number that increases from left to right"
 
 func (t *table) readNumbers(line *sheet.TextRow, e *entry) *sheet.Problem {
 	if text := t.cell(line, rank); text != "" && text != "0" {
@@ -125,7 +125,7 @@ func (t *table) readNumbers(line *sheet.TextRow, e *entry) *sheet.Problem {
 
 	if t.isDownNumeric && !isCoordinate(line.Cell(t.down)) {
 		return &sheet.Problem{Place: line.Place, Column: t.texts.Headings[t.down], Value: line.Cell(t.down),
-			Cause: "write a number that grows downwards"}
+			Cause: "enter a number that increases downwards"}
 	}
 
 	valid := true
@@ -160,7 +160,7 @@ func (t *table) readRows(line *sheet.TextRow, e *entry) *sheet.Problem {
 		e.rows, err = t.labelsOf(text)
 	}
 	if err != nil || slices.ContainsFunc(e.rows, func(name string) bool { return strings.ContainsAny(name, "|-–") }) {
-		return t.blame(line, rows, "write the number of rows, or a range such as A-F")
+		return t.blame(line, rows, "enter the number of rows, or a range such as A-F")
 	}
 	return nil
 }
@@ -187,7 +187,7 @@ func (t *table) readLabels(line *sheet.TextRow, text string) ([]string, *sheet.P
 			return nil, t.blame(line, count, wrongCount)
 		}
 		if err != nil {
-			return nil, t.blame(line, place, "beside a count, write the number of the first place")
+			return nil, t.blame(line, place, "when the line has a count, enter the number of the first seat")
 		}
 		if stated, err := strconv.Atoi(last); err != nil {
 			last = strconv.Itoa(first + number - 1)
@@ -196,7 +196,8 @@ func (t *table) readLabels(line *sheet.TextRow, text string) ([]string, *sheet.P
 		}
 	}
 	if strings.Trim(text, "-–—?") == "" {
-		return nil, t.blame(line, place, "the line has no place: write one, or remove the line; a section stands in a column, beside its places")
+		return nil, t.blame(line, place, "the line has no seat: add one, or remove the line; a section name "+
+			"belongs in its own column, next to its seats")
 	}
 
 	isRange := last != "" && last != text
@@ -215,11 +216,12 @@ func (t *table) readLabels(line *sheet.TextRow, text string) ([]string, *sheet.P
 		problem.Kind = "places"
 		return nil, problem
 	case slices.ContainsFunc(labels, isSpaceLabel):
-		return nil, t.blame(line, place, "this would be sold as a place: write | before the next one instead")
+		return nil, t.blame(line, place, "this would be sold as a seat: put | before the next seat instead")
 	case isRange && len(labels) == 1:
-		return nil, t.blame(line, lastPlace, "the first and the last place make no range, as 1 and 16 or W1 and W4 do")
+		return nil, t.blame(line, lastPlace, "the first and last seats do not form a range, such as 1 and 16, or "+
+			"W1 and W4")
 	case strings.ContainsAny(text, " (") && slices.ContainsFunc(labels, partlyRange.MatchString):
-		return nil, t.blame(line, place, "write a range without other words, as in 1-8")
+		return nil, t.blame(line, place, "enter a range without other words, such as 1-8")
 	}
 	return labels, nil
 }

@@ -141,10 +141,11 @@ func findFalseLabel(labels []string) (int, string) {
 
 	for i, label := range labels {
 		if stem, _ := numbered(label); stem != "" && stems[stem] == 1 && likeRange.MatchString(label) {
-			return i, "this would be the label of one place; write a range with both ends alike, as in 1-12 or A1-A12"
+			return i, "this would be read as the label of a single seat; write both ends of a range in the same " +
+				"form, such as 1-12 or A1-A12"
 		}
 		if likeSize.MatchString(label) {
-			return i, "this would be the label of one place; write a range, as in 1-12"
+			return i, "this would be read as the label of a single seat; enter a range, such as 1-12"
 		}
 		if likeDate.MatchString(label) {
 			if _, err := when.Parse(anyDigits.ReplaceAllString(label, "1"), leapYear); err == nil {

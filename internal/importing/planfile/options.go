@@ -48,7 +48,7 @@ func (o *Options) Set(flag sheet.Flag) (err error) {
 	case FlagFront:
 		o.front = strings.ToLower(input.Trim(flag.Value))
 		if _, known := fronts[o.front]; !known {
-			err = errors.New("write top, bottom, left, right or middle")
+			err = errors.New("use top, bottom, left, right or middle")
 		}
 	default:
 		return o.shared.Set(flag)
@@ -64,7 +64,7 @@ func (o *Options) addMapping(text string) error {
 	at := strings.LastIndexByte(text, '=')
 	m, known := parseMeaning(text[at+1:])
 	if at < 1 || !known {
-		return errors.New("write a heading, = and one of " + strings.Join(meaningNames[:], ", "))
+		return errors.New("use HEADING=MEANING, where the meaning is one of " + strings.Join(meaningNames[:], ", "))
 	}
 	if text[:at] != "*" || m != ignored { // unknown columns are left out anyway
 		o.mappings = append(slices.Clip(o.mappings), mapping{text[:at], m})
@@ -76,7 +76,7 @@ func (o *Options) setValue(text string) error {
 	name, value, _ := strings.Cut(text, "=")
 	m, known := parseMeaning(name)
 	if !known || m == ignored || input.Trim(value) == "" {
-		return errors.New("write a column, = and its value, as in section=Stalls; the columns are " +
+		return errors.New("use COLUMN=VALUE, such as section=Stalls; the columns are " +
 			strings.Join(meaningNames[:ignored], ", "))
 	}
 	o.values[m] = input.Trim(value)

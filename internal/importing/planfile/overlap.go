@@ -79,5 +79,5 @@ func findOverlap(rows []*hallRow) string {
 	if covered == 0 {
 		return ""
 	}
-	return fmt.Sprintf("places overlap (%d of %d lie under others, such as %s)", covered, all, example)
+	return fmt.Sprintf("seats overlap (%d of %d are hidden by others, such as %s)", covered, all, example)
 }

@@ -39,16 +39,16 @@ func TestUnreadPositionsThatGiveAnotherHallAreAQuestion(t *testing.T) {
 		expectHall(t, e[0], e[1])
 	}
 
-	expectWords(t, "row,seat,x\nA,3,1\nA,1,2\nA,2,6\nA,4,7\nA,W,", `warning: not each place of the row /A has its own "x"`)
+	expectWords(t, "row,seat,x\nA,3,1\nA,1,2\nA,2,6\nA,4,7\nA,W,", `warning: not every seat in the row /A has its own "x"`)
 
 	// The console sends the answer about the front before it sends the advised column.
 	expectHall(t, "row,seat,x,y\nA,1,0,1\nA,2,1,1\nB,1,0,0\nB,2,1,0", "--column 'x=position'; /A/2,1; /B/2,1", "front=bottom")
 	expectHall(t, "row,seat,x,y\nA,1,1,0\nA,2,0,0", "/A/2,1", "column=y=position", "column=x=position")
 
 	for _, e := range [][2]string{
-		{"row,seat,x\nA,1,2\nA,3,1\nA,W,", "write a number that grows"},
-		{"row,seat,x\nA,1,2 m\nA,3,1 m", `value "2 m": this is no position`},
-		{"row;seat;x\nA;1;2\nA;3;01. Mai", `value "01. Mai": this is no position`},
+		{"row,seat,x\nA,1,2\nA,3,1\nA,W,", "enter a number that increases"},
+		{"row,seat,x\nA,1,2 m\nA,3,1 m", `value "2 m": this is not a position`},
+		{"row;seat;x\nA;1;2\nA;3;01. Mai", `value "01. Mai": this is not a position`},
 		{"row;seat;x\nA;1;50\nA;2;1,050", "this may be 1050 or 1.05"},
 		{"row;seat;x\nA;1;0,5\nA;2;1.250\nA;3;2.5", "this may be 1250 or 1.25"},
 		{"row;seat;x;y\nA;1;5.000;400\nA;2;6.000;400", "this may be 5000 or 5"},
@@ -131,7 +131,7 @@ func TestDrawingOfATable(t *testing.T) {
 		}, `"x" as the position, "y" as the position`},
 		{header + "S,A,1,0.5,1\nS,A,2,1,1", &dems.Drawing{Positions: []dems.Point{{16, 32}, {32, 32}}}, ""},
 		{header + "S,A,1,4500000,7\nS,A,2,4500500,7", &dems.Drawing{Positions: []dems.Point{{0, 0}, {32, 0}}}, ""},
-		{header + "S,A,1,0,0\nS,A,2,1,0\nT,A,1,0,0\nT,A,2,1,0", nil, "2 of 4 lie under others, such as S/A/1 under T/A/1"},
+		{header + "S,A,1,0,0\nS,A,2,1,0\nT,A,1,0,0\nT,A,2,1,0", nil, "2 of 4 are hidden by others, such as S/A/1 under T/A/1"},
 		{header + "S,A,1,0,1\nS,A,2,25,1\nS,B,1,0,2\nS,B,2,25,2", nil, "in one unit"},
 		{header + "S,A,1,0,0\nS,A,2,1,0\nT,A,1,0,1e9", nil, "too far from the others"},
 		{header + "S,A,1-4,0,0\nS,B,1-4,0,1", nil, noPointsWarning},

@@ -136,7 +136,7 @@ type converter struct {
 // readPretix reads the JSON of pretix's seating editor.
 func (r *Reading) readPretix() error {
 	if o := &r.options; o.mappings != nil || o.shared.Choices != nil || o.values != [meaningCount]string{} {
-		return errors.New("--column, --set and --only are for tables, and this is JSON: leave them out")
+		return errors.New("--column, --set and --only are for tables; this file is JSON, so omit them")
 	}
 	plan, err := r.decodePretix()
 	if err != nil {
@@ -231,7 +231,7 @@ func (c *converter) addRow(name rowName, r pretixRow, occupied map[point]string)
 			return fmt.Errorf("%s: a plan has at most %d categories", line.Place, dems.MaxCategories)
 		}
 		if problem := c.addPlaces(c.rowNamed(name), &e, line); problem != nil {
-			problem.Cause += "; number it anew, or give each block a zone of its own"
+			problem.Cause += "; renumber it, or give each block a zone of its own"
 			c.Problems.Add(problem)
 			continue
 		}
@@ -295,7 +295,7 @@ func (c *converter) rename(of meaning, text string) (string, error) {
 func (c *converter) noteLookalike(of meaning, name string) {
 	key := spellingOf(of, name)
 	if first, seen := c.spellings[key]; seen {
-		c.note("warning: %+q and %+q are two %ss; if they are one, spell them alike", first, name, of)
+		c.note("warning: %+q and %+q are two %ss; if they are the same, use the same spelling", first, name, of)
 	}
 	c.spellings[key] = name
 }
@@ -320,7 +320,7 @@ func (c *converter) checkCategories() bool {
 		for _, s := range r.seats {
 			if s.category == "" && len(c.categories) > 0 {
 				c.Problems.Add(&sheet.Problem{Place: s.line.Place, Value: r.String() + "/" + s.label, Fix: &categoryFlag,
-					Cause: "either all seats have a category or none: choose one in the editor, or give --category"})
+					Cause: "either all seats must have a category or none: choose one in the editor, or pass --category"})
 			}
 		}
 	}

@@ -158,14 +158,15 @@ func (c *converter) draw(categories []pretixCategory) {
 		return
 	}
 	if overlap := findOverlap(c.rows); overlap != "" {
-		c.warn("%s, so buyers cannot pick all of them on the map; move their zones or rows apart in the editor", overlap)
+		c.warn("%s, so customers cannot select all of them on the seat map; move their zones or rows apart in the "+
+			"editor", overlap)
 	}
 }
 
 // checkLooks counts what a drawing cannot keep of a text and of colours.
 func (c *converter) checkLooks(text string, colors ...string) {
 	if utf8.RuneCountInString(strings.Join(strings.Fields(text), " ")) > dems.MaxTitleCharacters {
-		c.omit(fmt.Sprintf("what texts have beyond %d characters", dems.MaxTitleCharacters), sheet.Excerpt(text))
+		c.omit(fmt.Sprintf("text beyond the first %d characters", dems.MaxTitleCharacters), sheet.Excerpt(text))
 	}
 	for _, color := range colors {
 		if hexColor(color) == "" && !slices.Contains([]string{"", "none", "transparent"}, sheet.Fold(color)) {
@@ -225,5 +226,5 @@ func (b *builder) admit(drawing *dems.Drawing) {
 // DropDrawing leaves out the drawing for a cluster that cannot store one, and returns a note that says so.
 func (r *Reading) DropDrawing() string {
 	r.Plan.Drawing = nil
-	return "the drawing is left out, because it needs a cluster of level 6; put the file again after the upgrade"
+	return "the drawing is left out, because it needs feature level 6; upload the file again after the upgrade"
 }

@@ -66,7 +66,7 @@ func TestPretixPlans(t *testing.T) {
 		{pretixOf(`"A"`, " 0 0"), "lacks its seat_number"},
 		{pretixOf(`"A"`, `1 "left" 0`), `"x" has a value of the wrong kind`},
 		{pitOf(rowOf(`"A/B"`, "1 0 0"), rowOf(`"A,B"`, "2 0 30")), "would both be called"},
-		{pitOf(`{"seats":[` + strings.Repeat("null,", dems.MaxPlaces+1)), "a plan has at most 100000"},
+		{pitOf(`{"seats":[` + strings.Repeat("null,", dems.MaxPlaces+1)), "a seating plan can have at most 100000"},
 		{pretixOf(`"A"`, "1 null 0"), "or its position"},
 		{pretixOf(`"A","position":{"x":null,"y":0}`, "1 0 0"), `"x" has a value of the wrong kind`},
 		{pitOf(rowOf(`"A"`, "1 0 0"), rowOf(`"a."`, "2 25 0")), `"A" and "a." are two rows`},
@@ -111,9 +111,9 @@ func TestPretixPlanLosesNothingInSilence(t *testing.T) {
 	with := func(old, text string) string { return strings.Replace(plain, old, text, 1) }
 
 	for _, e := range [][2]string{
-		{zonesAt(point{}), "warning: places overlap (4 of 8 lie under others, such as Pit/A/1 under Circle/A/1)"},
-		{zonesAt(point{12, 37}), "warning: places overlap (2 of 8"},
-		{with(`"x":0,"y":25`, `"x":3,"y":4`), "warning: places overlap (1 of 8"},
+		{zonesAt(point{}), "warning: seats overlap (4 of 8 are hidden by others, such as Pit/A/1 under Circle/A/1)"},
+		{zonesAt(point{12, 37}), "warning: seats overlap (2 of 8"},
+		{with(`"x":0,"y":25`, `"x":3,"y":4`), "warning: seats overlap (1 of 8"},
 		{with("Seat %s", "Stool %s"), `seat labels, in favour of the numbers: "Stool %s" in Pit/B`},
 		{with(`"seat_guid"`, `"start_direction":">","seat_guid"`), "from which rows are filled: Pit/A/1"},
 		{with(`"seat_guid"`, `"radius":20,"seat_guid"`), "the sizes of seats: Pit/A/1"},
@@ -121,7 +121,7 @@ func TestPretixPlanLosesNothingInSilence(t *testing.T) {
 		{with(`[]`, `[{"name":"VIP"},{"name":"vip"}]`), `"VIP" beside "vip"`},
 		{with(`[]`, `[{"name":"VIP","color":"gold"}]`), `#rrggbb: "gold"`},
 		{withAreas(plain, `{"shape":"star","position":{"x":4,"y":-50}}`), "without a size: the one at x 4, y -50"},
-		{withAreas(plain, `{"shape":"text","text":{"text":"`+strings.Repeat("a", 201)+`"}}`), "beyond 200 characters"},
+		{withAreas(plain, `{"shape":"text","text":{"text":"`+strings.Repeat("a", 201)+`"}}`), "beyond the first 200 characters"},
 	} {
 		expectWords(t, e[0], e[1], "front=top")
 	}

@@ -79,7 +79,8 @@ func (t *table) candidates() []int {
 	return indexes[:min(len(indexes), most)]
 }
 
-const expectedShape = "write a line for each place, range or row, with the columns section, row and place, as in Stalls,A,1-4 | 5-12"
+const expectedShape = "use one line for each seat, range or row, with the columns section, row and place, such as " +
+	"Stalls,A,1-4 | 5-12"
 
 var likeSide = regexp.MustCompile(`left|right|cent(?:re|er)|middle|odd|even$|links|mitte|rechts|gauche|droit`)
 
@@ -99,8 +100,8 @@ func (t *table) askAboutShape() {
 		isNameless := t.texts.Describe(i, "").Heading == ""
 		goesOn := func(first int) bool { return stemOf(first) == stemOf(i) || isNameless && i == first+1 }
 		if isOpen || isSide || slices.ContainsFunc(read, goesOn) {
-			t.refuse(i, nil, "is one of several that may have places: "+expectedShape+
-				"; if only one has them, give --column 'HEADING=place', and ignore for the others")
+			t.refuse(i, nil, "is one of several that may contain seats: "+expectedShape+
+				"; if only one does, pass --column 'HEADING=place', and ignore for the others")
 			return
 		}
 	}
@@ -142,11 +143,11 @@ func (t *table) askForPlaces() {
 	switch {
 	case best < 0:
 		t.Problems.Headers = append(t.Problems.Headers, &sheet.Problem{Place: t.texts.Header,
-			Cause: "no column has the places: " + expectedShape + "; or give --column 'HEADING=place'"})
+			Cause: "no column contains the seats: " + expectedShape + "; or pass --column 'HEADING=place'"})
 	case t.seemsToCount(best):
 		t.adviseCount(best)
 	default:
-		t.guess(best, place, "may have the places")
+		t.guess(best, place, "may contain the seats")
 	}
 }
 
@@ -199,16 +200,17 @@ func (t *table) seemsToCount(index int) bool {
 var likeList = regexp.MustCompile(`\d\D+\d`)
 
 func (t *table) adviseCount(index int) {
-	why := "numbers each row's places from 1, from left to right; write place if these are labels"
+	why := "numbers each row's seats from 1, from left to right; use place instead if these are seat numbers"
 	if t.headedLike(likeFirst, place) >= 0 {
-		why = "gives each line so many places, from its first one on"
+		why = "gives each line that many seats, starting from its first one"
 	}
-	t.refuse(index, t.flag(index, count, why), "seems to count seats, and does not say what they are called")
+	t.refuse(index, t.flag(index, count, why), "seems to count seats, without saying how they are numbered")
 }
 
 // askAboutRows refuses to take several rows, such as A-F, for the name of one.
 func (t *table) askAboutRows() {
-	const why = "makes a row of each in a range, and the rows 1 to N of a number; write row if these are names"
+	const why = "creates one row for each value in a range, or rows 1 to N for a number; use row instead if these " +
+		"are row names"
 	isRange := func(text string) bool { return rowRange.MatchString(text) }
 
 	first, last := t.headedLike(likeFirstRow, ignored), t.headedLike(likeLastRow, ignored)
@@ -224,7 +226,7 @@ func (t *table) askAboutRows() {
 	case t.hasLineForEach(several[0]) && !slices.Contains(t.texts.Samples(several[0]), "1"):
 		t.refuse(several[0], t.flag(several[0], rows, why), "seems to have several rows in a line")
 	default:
-		t.guess(several[0], row, "may have the rows")
+		t.guess(several[0], row, "may contain the rows")
 	}
 }
 
@@ -254,7 +256,8 @@ func (t *table) askAboutSpaces() {
 		isOfKinds := t.meaningOf(i) == category && hasGaps
 		if (hasSeats || isOfKinds) && !t.mapped[i] && slices.ContainsFunc(t.lines, func(line *sheet.TextRow) bool { return isSpace(line.Cell(i)) }) {
 			seats := slices.DeleteFunc(slices.Clone(samples), isSpace)
-			t.refuse(i, t.texts.ChoiceFlag(i, seats, "makes aisles of the other lines"), "says that some lines are no seats")
+			t.refuse(i, t.texts.ChoiceFlag(i, seats, "treats the other lines as aisles"), "says that some lines are "+
+				"not seats")
 			return
 		}
 	}
@@ -285,8 +288,9 @@ func (t *table) askAboutNames() {
 		isKey := t.distinct(i) == len(t.lines) && t.mostly(i, isNumber)
 		isRival := isCell && t.known[i].meaning == place && !isKey
 		if mayName := hasRows || isRival; mayName && differs {
-			t.refuse(i, t.flag(i, place, "puts these names on the tickets; write ignore if the seats do not have them"),
-				"numbers the places otherwise than "+sheet.Excerpt(t.texts.Headings[places[0]]))
+			t.refuse(i, t.flag(i, place, "puts these names on the tickets; use ignore instead if the seats do not "+
+				"have them"),
+				"numbers the seats differently from "+sheet.Excerpt(t.texts.Headings[places[0]]))
 			return
 		}
 	}
@@ -316,7 +320,8 @@ func (t *table) askAboutRepeats() {
 		told := t.distinct(append([]int{i}, name...)...)
 		if told > names && likeHall.MatchString(sheet.Fold(t.texts.Headings[i])) {
 			first := []string{t.lines[0].Cell(i)}
-			t.refuse(i, t.texts.ChoiceFlag(i, first, "takes one hall; put each of the others as a plan of its own"), "has several halls")
+			t.refuse(i, t.texts.ChoiceFlag(i, first, "selects one hall; upload each of the others as a separate "+
+				"seating plan"), "has several halls")
 			return
 		}
 		if told > most && 10*(told-names) > repeats {
@@ -324,7 +329,7 @@ func (t *table) askAboutRepeats() {
 		}
 	}
 
-	cause := "tells apart places that would occur twice" + t.firstRepeat()
+	cause := "distinguishes seats that would otherwise occur twice" + t.firstRepeat()
 	switch own := t.columns[section]; {
 	case best < 0:
 	case t.meaningOf(best) == category && !t.mapped[best]: // it stays the category
@@ -332,7 +337,8 @@ func (t *table) askAboutRepeats() {
 	case !t.has(row) && !t.has(rows) && t.known[best].meaning == ignored:
 		t.guess(best, row, cause)
 	case len(own) > 0 && !t.mapped[own[0]]: // a flag for the second alone would replace the first
-		t.refuse(own[0], t.flag(own[0], section, "begins the name of a section"), "is only a part of the section, or places occur twice"+t.firstRepeat())
+		t.refuse(own[0], t.flag(own[0], section, "begins the name of a section"), "is only a part of the section, "+
+			"or seats occur twice"+t.firstRepeat())
 	default:
 		t.guess(best, section, cause)
 	}
@@ -366,7 +372,8 @@ func (t *table) askAboutLabels() {
 		stems[stem] = true
 	}
 	if index := t.columns[place][0]; len(stems) > 1 && 2*len(stems) <= len(t.lines) {
-		fix := t.flag(index, row, "a guess: the row is what stands before the last number; write place if the hall has no rows")
+		fix := t.flag(index, row, "a guess: the text before the last number is the row; use place instead if the "+
+			"hall has no rows")
 		t.refuse(index, fix, "seems to have the rows, too")
 	}
 }

@@ -46,7 +46,8 @@ func Read(texts *sheet.Texts, options Options) (*Reading, error) {
 	}
 
 	if text, _ := json.Marshal(r.Plan); len(text) > dems.MaxPlanBytes {
-		return nil, fmt.Errorf("the plan has %d KiB as JSON, and the limit is %d KiB; shorten the names of its sections and places",
+		return nil, fmt.Errorf("the plan has %d KiB as JSON, and the limit is %d KiB; shorten the names of its "+
+			"sections and seats",
 			len(text)>>10, dems.MaxPlanBytes>>10)
 	}
 	if refusal, invalid := errors.AsType[*dems.Error](r.Plan.Validate()); invalid {
@@ -130,7 +131,7 @@ func (r *Reading) nextFlag(tried []sheet.Flag) *sheet.Flag {
 	isMostlyRight := len(r.Problems.Headers) == 0 && 2*r.Problems.Rows <= len(r.texts.Rows)
 	if isMostlyRight && !r.losesPlaces && !r.options.shared.SkipInvalid {
 		candidates = append(candidates, &sheet.Flag{Name: importer.FlagSkipInvalid,
-			Why: "leaves out lines of totals, and the second of two places with one name"})
+			Why: "skips lines of totals, and the second of two seats with the same name"})
 	}
 
 	for _, flag := range candidates {

@@ -146,25 +146,25 @@ func TestNeighboursAreThoseOfTheFile(t *testing.T) {
 func TestMistakesAreNamed(t *testing.T) {
 	const table = "row,seats\nA,1-4\n"
 	for _, e := range [][2]string{
-		{table + "B,1-4\nA,4-6", "the place /A/4 occurs twice, in row 2 and in row 4"},
-		{table + "B,8-Jan", `row 3, column seats, value "8-Jan": a spreadsheet seems to have made a date`},
-		{table + "B,1-8 (aisle)", "write a range without other words"},
-		{table + "B,#REF!", "the formula of this cell has failed"},
-		{table + "Balcony\nC,1-2", "row 3, column seats: the line has no place"},
+		{table + "B,1-4\nA,4-6", "the seat /A/4 occurs twice, in row 2 and in row 4"},
+		{table + "B,8-Jan", `row 3, column seats, value "8-Jan": a spreadsheet seems to have converted a range to a date`},
+		{table + "B,1-8 (aisle)", "enter a range without other words"},
+		{table + "B,#REF!", "the formula in this cell has an error"},
+		{table + "Balcony\nC,1-2", "row 3, column seats: the line has no seat"},
 		{table + "B,1,2,3", "the row has more cells than the header"},
 		{table + "B,\x1b[2J", "the label has a control character"},
 		{table + "A,5\n,6-8", "row 4 has no row"},
-		{"rows,seats\n1-999,1-999", "a plan has at most 100000"},
+		{"rows,seats\n1-999,1-999", "a seating plan can have at most 100000"},
 		{table + strings.Repeat("B,1-4;5/6\n", maxBrokenRanges), "too much of the table cannot be read"},
 		{"A,1\nA,2", "no header was found"},
-		{"row,seat", "there are no places"},
-		{"{\"name\":\"a\",\n\"areas\":[]}", `line 2: "areas" is no field of a plan`},
+		{"row,seat", "there are no seats"},
+		{"{\"name\":\"a\",\n\"areas\":[]}", `line 2: "areas" is not a field of a seating plan`},
 		{`{"rows":[{"places":"1"},{"places":"1"}]}`, "the place //1 occurs twice"},
 	} {
 		expectWords(t, e[0], e[1])
 	}
-	expectWords(t, table, "--only chooses no line", "only=row=Z")
-	expectWords(t, `[{"places":"1"}]`, "this is JSON", "shorten")
+	expectWords(t, table, "--only matches no line", "only=row=Z")
+	expectWords(t, `[{"places":"1"}]`, "this file is a DEMS seating plan in JSON", "shorten")
 }
 
 func TestWorkbookWithASheetForEachSection(t *testing.T) {

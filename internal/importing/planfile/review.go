@@ -70,7 +70,7 @@ func oddityOf(layout *seating.Plan, places []seating.Place, usual int) string {
 	case len(places) == 1 && usual >= farMore:
 		return "only the place " + labels[0]
 	case len(places) > 1 && len(places) >= farMore*usual:
-		return fmt.Sprintf("%d places, and others %d", len(places), usual)
+		return fmt.Sprintf("%d seats, and others %d", len(places), usual)
 	case len(places) > 1 && !hasNeighbours:
 		return "no neighbours"
 	}

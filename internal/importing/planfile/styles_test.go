@@ -113,7 +113,7 @@ var styles = []style{
 	{"steps", "every number", tableOf("Seats;Step", func(b block) []string {
 		return []string{fmt.Sprint(b.first(), "-", b.last(), ";", stepBetween(b.labels[0], b.labels[1]))}
 	})},
-	{"short ranges", "both ends alike", tableOf("Seats", func(b block) []string { return []string{b.row + b.first() + "-" + b.last()} })},
+	{"short ranges", "in the same form", tableOf("Seats", func(b block) []string { return []string{b.row + b.first() + "-" + b.last()} })},
 	{"side by side", expectedShape, tableOf("Left;Right", func(b block) []string {
 		return []string{b.first() + ";" + strings.Join(b.labels[1:], ",")}
 	})},

@@ -208,10 +208,10 @@ func (t *table) chooseLines() error {
 	}
 	switch {
 	case t.end == 0:
-		return errors.New("there are no places below the header: " + expectedShape)
+		return errors.New("there are no seats below the header: " + expectedShape)
 	case len(t.lines) == 0:
 		index := t.unmet(&all[0])
-		return fmt.Errorf("--only chooses no line: the column %s has %s", sheet.Excerpt(t.texts.Headings[index]), t.texts.Examples(index))
+		return fmt.Errorf("--only matches no line: the column %s has %s", sheet.Excerpt(t.texts.Headings[index]), t.texts.Examples(index))
 	case len(t.lines) < t.end:
 		t.note("--only leaves out %d of %d lines", t.end-len(t.lines), t.end)
 	}

@@ -7,7 +7,7 @@ import (
 	"dems"
 )
 
-const noPointsWarning = "there is no drawing: it needs a line for each place, with an x and a y of its own"
+const noPointsWarning = "there is no drawing: it needs one line for each seat, with its own x and y"
 
 // drawTable gives the plan the drawing of a table's x and y, once it has its rows. Without one a map shows the rows, so a
 // drawing in which buyers could not reach each place is left out.
@@ -27,7 +27,8 @@ func (b *builder) drawTable() {
 		s, origin = scale(2*leastStep/stepOf(b.rows)), least
 	}
 	if !s.holds(least.minus(origin), most.minus(origin)) {
-		b.warn("there is no drawing, since some places are too far from the others: x goes from %g to %g, and y from %g to %g",
+		b.warn("there is no drawing, since some seats are too far from the others: x goes from %g to %g, and y "+
+			"from %g to %g",
 			least.X, most.X, least.Y, most.Y)
 		return
 	}

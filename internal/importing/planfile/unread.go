@@ -32,13 +32,14 @@ func (b *builder) followLines() {
 	}
 
 	if short := trial.firstShort(b); short != nil && b.isMeasure(index) {
-		b.warn("not each place of the row %s has its own %s, so that column shows no aisles there; check them",
+		b.warn("not every seat in the row %s has its own %s, so that column shows no aisles there; check them",
 			short, sheet.Excerpt(b.texts.Headings[index]))
 	}
 
 	switch difference := b.differenceTo(trial); {
 	case difference != "" && !isConfirmed:
-		why := "takes the order of places and the aisles from it; write ignore to keep those of the lines"
+		why := "takes the order of the seats and the aisles from that column; use ignore instead to keep those " +
+			"given by the lines"
 		b.refuse(index, b.flag(index, position, why), difference)
 	case isWhole && trial.isDownNumeric:
 		b.setAxes(index, trial.down)
@@ -54,7 +55,7 @@ func (b *builder) followLines() {
 
 func (b *builder) noteShuffled() {
 	if at := slices.IndexFunc(b.rows, (*hallRow).isShuffled); at >= 0 && len(b.columns[place]) > 0 {
-		b.note("places stand in the order of the file, as in %.40s; %s sorts them by number",
+		b.note("seats keep the order of the file, such as %.40s; %s sorts them by number",
 			listPlaces(b.rows[at].seats), b.flag(b.columns[place][0], position, ""))
 	}
 }
@@ -141,7 +142,7 @@ func (b *builder) measureBy(index int) *builder {
 			}
 
 			if x := s.line.Cell(index); !valid && t.Problems.Headers == nil && t.isMeasure(index) && hasDigit(x) && !isCoordinate(x) {
-				t.Problems.Headers = append(t.Problems.Headers, t.contradict(s.line, index, "this is no position: "+wrongX))
+				t.Problems.Headers = append(t.Problems.Headers, t.contradict(s.line, index, "this is not a position: "+wrongX))
 			}
 		}
 

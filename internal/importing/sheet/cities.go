@@ -19,12 +19,12 @@ func CityNamed(cities dems.Cities, name string) (dems.City, error) {
 
 	switch len(found) {
 	case 0:
-		return dems.City{}, fmt.Errorf("%q is not a city: write the three letters or the name of one of %s",
+		return dems.City{}, fmt.Errorf("%q is not a city: use the three-letter prefix or the name of one of %s",
 			name, cities)
 	case 1:
 		return found[0].City, nil
 	}
-	return dems.City{}, fmt.Errorf("%q names several cities: write the three letters of one of %s", name, found)
+	return dems.City{}, fmt.Errorf("%q matches several cities: use the three-letter prefix of one of %s", name, found)
 }
 
 // CityFinder returns CityNamed with a memory, because a long table has the same name in every row.

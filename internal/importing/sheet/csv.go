@@ -141,7 +141,7 @@ func (r *csvReader) readCell(index int) (cell, int, error) {
 	if quoted {
 		switch err := r.readQuoted(); {
 		case err == neverClosed && bytes.HasPrefix(r.buffer, []byte(strings.Trim(IncompleteLine, "\"\n"))):
-			return cell{}, 0, errors.New("the export broke off here; export again")
+			return cell{}, 0, errors.New("the export was cut off here; export again")
 		case err == neverClosed, err != nil && r.size > r.limits.RowBytes && r.hasSwallowedRows(index):
 			return r.giveBack(len(r.buffer), "", neverClosed)
 		case err != nil:

@@ -157,7 +157,7 @@ func seekable(source io.Reader, copied *spool) (*io.SectionReader, error) {
 		case err != nil:
 			return nil, err
 		case info.IsDir():
-			return nil, errors.New("this is a folder; name a file")
+			return nil, errors.New("this is a directory; specify a file")
 		case info.Size() > MaxFileBytes:
 			return nil, fileLimits.fileTooLarge()
 		case info.Mode().IsRegular():
@@ -186,7 +186,7 @@ func (f *File) read(contents *io.SectionReader, name, sheet string) error {
 		f.Format = XLSX
 		return f.readWorkbook(contents, sheet)
 	case sheet != "":
-		return errors.New("the file is no workbook, so it has no sheets; leave --sheet out")
+		return errors.New("the file is not a workbook, so it has no sheets; omit --sheet")
 	}
 
 	decoded, err := decode(contents, start)
@@ -298,7 +298,7 @@ func (f *File) readSheets(book *workbook, foreign bool) error {
 	return f.noteSheets(skipped)
 }
 
-var errHidden = errors.New("it is hidden, and is read only if --sheet names it")
+var errHidden = errors.New("it is hidden, and is read only if you select it with --sheet")
 
 // noteSheets says which sheets were read and which were not. It fails if none was.
 func (f *File) noteSheets(skipped []error) error {

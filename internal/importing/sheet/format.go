@@ -67,16 +67,18 @@ func textFormat(name string, start []byte) (Format, error) {
 
 	switch {
 	case jsonArray.Match(start):
-		return "", errors.New("the file is a JSON array; write NDJSON, one object a line, as jq -c '.[]' does")
+		return "", errors.New("the file is a JSON array; convert it to NDJSON, with one object per line, for " +
+			"example with jq -c '.[]'")
 	case jsonDocument.Match(start) && !bytes.Contains(start, []byte(`"op"`)):
-		return "", errors.New("the file is a JSON document, which is not read; make a table of its list, as " +
-			`jq -r '.events[] | [.title, .date, .time] | @csv' does, and add a header`)
+		return "", errors.New("the file is a JSON document, which cannot be imported; convert its list to a " +
+			"table, for example with jq -r '.events[] | [.title, .date, .time] | @csv', and add a header")
 	case yaml.Match(start):
-		return "", errors.New("the file is YAML, which is not read; make a table of its list, as yq -o csv does")
+		return "", errors.New("the file is YAML, which cannot be imported; convert its list to a table, for " +
+			"example with yq -o csv")
 	case markup.Match(start):
 		return "", errors.New("the file is HTML or XML; open it in a spreadsheet and " + saveAs)
 	case iCalendar.Match(start):
-		return "", errors.New("the file is iCalendar, which is not read; save the events as xlsx or CSV")
+		return "", errors.New("the file is iCalendar, which cannot be imported; save the events as xlsx or CSV")
 	case jsonObject.Match(start) || extension == ".ndjson" || extension == ".jsonl":
 		return NDJSON, nil
 	case len(bytes.TrimSpace(start)) == 0 && len(start) < sampleBytes:

@@ -19,13 +19,14 @@ func (v *Values) set(text string) error {
 	found, known := knownMeaning(name)
 	switch value = input.Trim(value); {
 	case value == "":
-		return errors.New("write a column, = and its value, as in date=2031-03-04")
+		return errors.New("use COLUMN=VALUE, such as date=2031-03-04")
 	case !known:
-		return fmt.Errorf("before the = write one of %s", strings.TrimSuffix(meanings(), ", "+colIgnored.String()))
+		return fmt.Errorf("the part before the = must be one of %s", strings.TrimSuffix(meanings(), ", "+colIgnored.String()))
 	case value == eventBlank:
-		return errors.New("write the event in place of " + eventBlank + ", as in seminar/TORE040331; demsctl export events lists them")
+		return errors.New("specify the event in place of " + eventBlank + ", such as seminar/TORE040331; demsctl " +
+			"export events lists them")
 	case value == dateBlank:
-		return errors.New("write the day in place of " + dateBlank + ", as in 2031-03-04")
+		return errors.New("specify the date in place of " + dateBlank + ", such as 2031-03-04")
 	}
 
 	v[found.column] = value
@@ -52,7 +53,7 @@ func parseChoice(text string) (Choice, error) {
 
 	values, err := reader.Read()
 	if !hasList || input.Trim(heading) == "" || err != nil {
-		return Choice{}, errors.New("write a heading, = and values with commas between them, as in 'Status=Paid,Attending'")
+		return Choice{}, errors.New("use HEADING=VALUES, with commas between the values, such as 'Status=Paid,Attending'")
 	}
 
 	choice := Choice{column: newMapping(input.Trim(heading), colIgnored)}
@@ -99,7 +100,7 @@ func (l *layout) checkChosen() {
 
 		mayBeMet := len(values.samples) == maxSamples || values.filled < l.rows && isWanted("")
 		if wanted != nil && l.rows > 0 && !mayBeMet && !slices.ContainsFunc(values.samples, isWanted) {
-			l.refuse(nil, "no row is chosen: the column %s has %s; correct --only", Excerpt(l.heading(i)), l.countValues(i))
+			l.refuse(nil, "no row matches: the column %s has %s; correct --only", Excerpt(l.heading(i)), l.countValues(i))
 		}
 	}
 }

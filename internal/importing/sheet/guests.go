@@ -179,7 +179,7 @@ func (l *layout) mayBeQuantity(index int) bool {
 // findCustomers gives a guest list its customers, or advises how. An ID comes first, then the order, and then an ID
 // that is made from mail address and name.
 func (l *layout) findCustomers() {
-	const stored = "DEMS stores no names or mail addresses"
+	const stored = "DEMS stores no names or email addresses"
 
 	at := l.findGuestID()
 	if at < 0 {
@@ -195,22 +195,24 @@ func (l *layout) findCustomers() {
 		l.notes = append(l.notes, fmt.Sprintf("the customers are the IDs in the column %s; %s", Excerpt(l.heading(at)), stored))
 	case at >= 0:
 		fix := l.suggest(at, colCustomer)
-		l.refuse(fix, "the column customerID is missing, but the column %s (%s) shows that these are bookings: give %s; "+
-			"if they are events, give %s", Excerpt(l.heading(at)), l.profiles[at].examples(), fix, l.flag(at, colIgnored, ""))
+		l.refuse(fix, "the column customerID is missing, but the column %s (%s) shows that these are bookings: "+
+			"pass %s; if they are events, pass %s", Excerpt(l.heading(at)), l.profiles[at].examples(), fix, l.flag(at, colIgnored, ""))
 	case len(people) == 0:
-		l.refuse(nil, "the column customerID is missing: add one, or name it with --column 'HEADING=customerID'; "+
-			"if the file is not a guest list but describes events, use the headings eventID, capacity and ticketTypes")
+		l.refuse(nil, "the column customerID is missing: add one, or select it with --column "+
+			"'HEADING=customerID'; if the file is not a guest list but describes events, use the headings "+
+			"eventID, capacity and ticketTypes")
 	default:
 		for _, i := range people {
 			fix := l.personFlag(i)
-			l.refuse(fix, "the column customerID is missing, and these guests have no IDs; %s, but it can make IDs from %s: give %s",
+			l.refuse(fix, "the column customerID is missing, and these guests have no IDs; %s, but it can "+
+				"generate IDs from %s: pass %s",
 				stored, Excerpt(l.heading(i)), fix)
 		}
 	}
 }
 
 func (l *layout) personFlag(index int) *Flag {
-	return l.flag(index, colPerson, "tells guests apart by it, and stores only a digest as the customer's ID")
+	return l.flag(index, colPerson, "identifies guests by this column, and stores only a hash of it as the customer ID")
 }
 
 // adviseAgainstNames finds the advice for a column of customers that has no IDs.
@@ -260,12 +262,14 @@ func (l *layout) checkUnread(options *Options) {
 			fix, hasAnswer = l.suggest(i, colStatus), true
 		case counts && likeEscorts.MatchString(name), counts && likeOthers.MatchString(name) &&
 			(hasQuantity || countsType && !likeCount.MatchString(name) || slices.Contains(values.samples, "0") || values.filled < l.rows):
-			fix = l.flag(i, colCompanions, "a guess: books seats for so many people beside the guest: "+l.countValues(i))
+			fix = l.flag(i, colCompanions, "a guess: books this many seats in "+
+				"addition to the guest's own: "+l.countValues(i))
 		case counts && likeCount.MatchString(name) && hasQuantity: // either may be the one that counts
 			fix = nil
 		case counts && (likeCount.MatchString(name) || likeOthers.MatchString(name)):
 			hasQuantity = true
-			fix = l.flag(i, colSeats, "a guess: books so many seats; write companions if the guest is not counted: "+l.countValues(i))
+			fix = l.flag(i, colSeats, "a guess: books this many seats; use companions instead if the number does "+
+				"not include the guest: "+l.countValues(i))
 		case countsType, mayCount: // leaving the column out could leave guests without seats, so only the user may do that
 			fix = nil
 		case !objects && !counts && l.given[colEventID] == "":
@@ -282,7 +286,7 @@ func (l *layout) checkUnread(options *Options) {
 		case hasTypes:
 			meanings += ", " + colTicketType.String()
 		}
-		l.refuse(fix, "the column %s may say who comes, or with how many: it has %s; say what it means with "+
+		l.refuse(fix, "the column %s may say who is coming, or how many people: it has %s; say what it means with "+
 			"--column '%s=status', %s or ignore, or choose rows with --only%s",
 			Excerpt(l.heading(i)), l.countValues(i), l.key(i), meanings, aboutCounts)
 	}

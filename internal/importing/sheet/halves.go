@@ -76,8 +76,9 @@ func (p *rowParser) settleStart(start *point) {
 		if s.morning != 0 {
 			hour = int(s.morning / time.Hour)
 		}
-		s.flag = &Flag{Name: FlagEarliest, Value: fmt.Sprint(hour), Why: fmt.Sprintf("a guess: times without AM or PM "+
-			"are in the afternoon or evening if they are before %d:00; write 0 if the file has a clock of 24 hours", hour)}
+		s.flag = &Flag{Name: FlagEarliest, Value: fmt.Sprint(hour), Why: fmt.Sprintf("a guess: times without AM "+
+			"or PM are in the afternoon or evening if they are before %d:00; use 0 if the file uses a 24-hour "+
+			"clock", hour)}
 	}
-	p.fail(start.clockColumn, "this may be before or after noon: write AM or PM, or give --earliest").advise(s.flag)
+	p.fail(start.clockColumn, "this could be before or after noon: add AM or PM, or pass --earliest").advise(s.flag)
 }

@@ -49,12 +49,12 @@ func (ms Mappings) findHeader(rows []line) (int, error) {
 
 	switch {
 	case best < 0 && len(rows) > 0:
-		return 0, fmt.Errorf("%w: row %d has %s, and a row must name the columns, as in eventID, eventType, capacity; "+
-			"for guests, as in name, email, status", errNoHeader, rows[0].number, listCells(rows[0].cells))
+		return 0, fmt.Errorf("%w: row %d has %s, but a header row must name the columns, such as eventID, "+
+			"eventType, capacity, or for guests name, email, status", errNoHeader, rows[0].number, listCells(rows[0].cells))
 	case best < 0:
 		return 0, errNoRows
 	case !ms.identifies(rows[best].cells):
-		return 0, fmt.Errorf("%w: row %d has %s, but neither a column eventID nor a column date",
+		return 0, fmt.Errorf("%w: row %d has %s, but no eventID or date column",
 			errNoHeader, rows[best].number, listCells(rows[best].cells))
 	}
 

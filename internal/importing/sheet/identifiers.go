@@ -55,14 +55,16 @@ func (p *rowParser) writtenEvent(city dems.City) (event dems.EventKey) {
 	written := strings.Contains(text, ":") || !id.IsOwn()
 	switch {
 	case mistyped:
-		p.fail(colEventID, "write a city, M, A or E, and a day that exists as ddmmyy, as in TORM100531").Without = nil
+		p.fail(colEventID, "enter a city, then M, A or E, then a valid date as ddmmyy, such as TORM100531").Without = nil
 	case mayBeTitle:
-		p.fail(colEventID, "this is no event ID, as TORM100531 is; if the column has titles, name it title, or give %s",
+		p.fail(colEventID, "this is not an event ID such as TORM100531; if the column contains titles, rename it "+
+			"to title, or pass %s",
 			p.flag(p.index[colEventID], colTitle, ""))
 	case !valid:
-		p.fail(colEventID, "write an event ID: a short one, as in TORM100531, or up to 64 of a-z 0-9 . _ -")
+		p.fail(colEventID, "enter an event ID: either a short ID, such as TORM100531, or up to 64 characters from "+
+			"a-z 0-9 . _ -")
 	case !written && !p.options.HasCatalogue():
-		p.fail(colEventID, "this is no short event ID, as TORM100531 is; an own ID %s", NeedsCatalogue)
+		p.fail(colEventID, "this is not a short event ID such as TORM100531; a custom ID %s", NeedsCatalogue)
 	default:
 		p.checkCity(colEventID, id.City)
 	}
@@ -101,7 +103,7 @@ func (p *rowParser) knownType(c column, text string) dems.EventKey {
 	switch {
 	case known:
 	case typeName(text) == "":
-		p.fail(c, "the name of a type has 2 to 32 letters and digits, as seminar has")
+		p.fail(c, "a type name must have 2 to 32 letters and digits, such as seminar")
 	case p.hasBookings():
 		p.fail(c, "the cluster has no such type; import the events first")
 	default:
@@ -128,7 +130,7 @@ func (p *rowParser) withType(event dems.EventKey) dems.EventKey {
 		return cmp.Or(written, event).WithID(event.ID)
 
 	case event.Type == 0 && !p.failed[colEventID]:
-		problem := p.fail(colEventType, "the type is missing: write one, such as seminar, or give --type")
+		problem := p.fail(colEventType, "the type is missing: enter one, such as seminar, or pass --type")
 		problem.Without = nil
 		problem.advise(p.reading.typeFlag(p.hasBookings()))
 	}
@@ -153,12 +155,13 @@ func (p *rowParser) customer() dems.UserID {
 
 	switch {
 	case !valid && p.insteadOfNames != nil:
-		p.fail(colCustomer, "write a customer ID; DEMS stores no names or mail addresses").advise(p.insteadOfNames)
+		p.fail(colCustomer, "enter a customer ID; DEMS stores no names or email addresses").advise(p.insteadOfNames)
 	case !valid || !customer.IsCustomer():
-		p.fail(colCustomer, "write a customer ID: a city, C and four digits, as in MTLC0001, "+
-			"or up to 64 of A-Z a-z 0-9 . _ - : |")
+		p.fail(colCustomer, "enter a customer ID: a city, C and four digits, such as MTLC0001, or up to 64 "+
+			"characters from A-Z a-z 0-9 . _ - : |")
 	case bare && !p.options.HasCatalogue():
-		p.fail(colCustomer, "write a customer ID: a city, C and four digits, as in MTLC0001; an own ID %s", NeedsCatalogue)
+		p.fail(colCustomer, "enter a customer ID: a city, C and four digits, such "+
+			"as MTLC0001; a custom ID %s", NeedsCatalogue)
 	default:
 		p.checkCity(colCustomer, customer.City)
 	}

@@ -23,7 +23,7 @@ func newMapping(heading string, c column) Mapping { return Mapping{heading, fold
 func ParseMapping(text string) (Mapping, error) {
 	at := strings.LastIndexByte(text, '=')
 	if at < 0 || input.Trim(text[:at]) == "" {
-		return Mapping{}, fmt.Errorf("write a heading, = and a meaning, as in 'Artists=title'; the meanings are %s", meanings())
+		return Mapping{}, fmt.Errorf("use HEADING=MEANING, such as 'Artists=title'; the meanings are %s", meanings())
 	}
 
 	m := newMapping(input.Trim(text[:at]), colIgnored)
@@ -36,7 +36,7 @@ func ParseMapping(text string) (Mapping, error) {
 	case known:
 		m.column = found.column
 	default:
-		return Mapping{}, fmt.Errorf("after the = write one of %s", meanings())
+		return Mapping{}, fmt.Errorf("the part after the = must be one of %s", meanings())
 	}
 	return m, nil
 }

@@ -143,7 +143,7 @@ func TestOneCellCostsOnlyItsRow(t *testing.T) {
 		{header + "2031-03-04,A,\"a\n2031-03-05,B,\n2031-03-06,C,", "", "?; 2031-03-05 B; 2031-03-06 C"},
 		{header + "2031-03-04,A,\"a\n2031-03-05,B,\n2031-03-06,C,12\"\n", "", "?; 2031-03-05 B; 2031-03-06 C"},
 		{header + "2031-03-04,A,\"a\nb, c, d\"\n", "", "2031-03-04 A"},
-		{header + good + IncompleteLine, "", "error: the export broke off"},
+		{header + good + IncompleteLine, "", "error: the export was cut off"},
 		{"{\n \"events\": [\n  {\"title\": \"A\"}\n ]\n}", "", "error: the file is a JSON document"},
 		{`{"events": [{"title": "A"}]}`, "", "error: the file is a JSON document"},
 		{"- title: A\n  date: 2031-03-04\n", "", "error: the file is YAML"},
@@ -261,7 +261,7 @@ func TestAdviceQuotesTheDateThatItReads(t *testing.T) {
 
 	reading, _ := file.Read(options)
 	for row := range reading.Rows() {
-		expect(t, "advice", row.Problems[0].Fix.Why, `a guess: it reads "03/04/2031" as 3 April 2031; if that is wrong, write mdy`)
+		expect(t, "advice", row.Problems[0].Fix.Why, `a guess: it reads "03/04/2031" as 3 April 2031; if that is wrong, use mdy`)
 	}
 }
 
@@ -374,7 +374,7 @@ func TestPlanOfAHallIsNotTakenForEvents(t *testing.T) {
 
 func TestCodesOfAnotherProgramGetANote(t *testing.T) {
 	got := reading([]byte("eventID,customerID,Barcode #\nTORM040331,TORC0001,9001111001"), "", ownOptions())
-	if !strings.Contains(got, "will not open the door") {
+	if !strings.Contains(got, "will not be accepted at the door") {
 		t.Error(got)
 	}
 }

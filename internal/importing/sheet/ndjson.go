@@ -67,10 +67,11 @@ func decodeLine(text string) (request dems.Request, exported exportedMembers, er
 	var members map[string]jsontext.Value
 	err = json.Unmarshal([]byte(text), &members)
 	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return request, exported, fmt.Errorf("this is not one whole JSON object (%w); write one a line", broken.Err)
+		return request, exported, fmt.Errorf("this is not a complete JSON object (%w); put "+
+			"one object on each line", broken.Err)
 	}
 	if err != nil {
-		return request, exported, errors.New("write one JSON object a line")
+		return request, exported, errors.New("put one JSON object on each line")
 	}
 
 	err = json.Unmarshal(members["op"], &request.Op)

@@ -63,9 +63,9 @@ func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (t
 
 	switch {
 	case json.Unmarshal(id, &taken.orderID) != nil || !dems.ValidOrderID(taken.orderID):
-		return taken, errors.New("orderID must be a JSON string with up to 64 of A-Z a-z 0-9 . _ - : |")
+		return taken, errors.New("orderID must be a JSON string of up to 64 characters from A-Z a-z 0-9 . _ - : |")
 	case hasKey:
-		return taken, errors.New("an item of an order cannot have a key; write the order as one putOrder")
+		return taken, errors.New("an order item cannot have an idempotency key; write the order as one putOrder")
 	}
 	return taken, nil
 }

@@ -51,7 +51,7 @@ func parseCount(text string, least, most uint32, decimalComma bool) (uint32, err
 	}
 
 	if number < float64(least) || number > float64(most) || number != float64(uint32(number)) {
-		return 0, fmt.Errorf("write a whole number from %d to %d", least, most)
+		return 0, fmt.Errorf("enter a whole number from %d to %d", least, most)
 	}
 	return uint32(number), nil
 }
@@ -71,7 +71,8 @@ func parseWhole(text string, decimalComma bool) (float64, error) {
 			continue
 		}
 		if spelling == groupedDots && !decimalComma && strings.Count(text, ".")+strings.Count(text, ",") == 1 {
-			return 0, errors.New("the point may mark thousands or decimals; write the whole number without it")
+			return 0, errors.New("the point could be a thousands separator or a decimal point; enter the whole " +
+				"number without it")
 		}
 
 		digits := strings.Join(strings.FieldsFunc(match[1], func(r rune) bool { return !unicode.IsDigit(r) }), "")

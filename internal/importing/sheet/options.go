@@ -90,14 +90,14 @@ func (o *Options) Set(flag Flag) (err error) {
 	case FlagType:
 		o.Type = flag.Value
 		if typeName(o.Type) == "" {
-			err = errors.New("write a name of 2 to 32 letters and digits, such as seminar")
+			err = errors.New("use a name of 2 to 32 letters and digits, such as seminar")
 		}
 	case FlagCapacity:
 		o.Capacity, err = ParseCapacity(flag.Value)
 	case FlagDateOrder:
 		o.DateOrder = when.Order(strings.ToLower(flag.Value))
 		if o.DateOrder != when.DayFirst && o.DateOrder != when.MonthFirst {
-			err = errors.New("write dmy or mdy")
+			err = errors.New("use dmy or mdy")
 		}
 	case FlagYear:
 		err = o.setYear(flag.Value)
@@ -114,11 +114,11 @@ func (o *Options) Set(flag Flag) (err error) {
 	case FlagEarliest:
 		hour, wrong := strconv.ParseUint(strings.TrimSuffix(flag.Value, ":00"), 10, 8)
 		if o.Earliest = new(time.Duration(hour) * time.Hour); wrong != nil || *o.Earliest > noon {
-			err = errors.New("write an hour from 0 to 12")
+			err = errors.New("use an hour from 0 to 12")
 		}
 	case FlagZones:
 		if o.Zones = strings.ToLower(flag.Value); o.Zones != keepZones && o.Zones != convertZones {
-			err = errors.New("write keep or convert")
+			err = errors.New("use keep or convert")
 		}
 	case FlagColumn:
 		var mapping Mapping
@@ -140,17 +140,18 @@ func (o *Options) Set(flag Flag) (err error) {
 
 func (o *Options) setYear(text string) error {
 	if o.Year, _ = strconv.Atoi(text); o.Year < 2000 || o.Year > 2099 {
-		return errors.New("write a year from 2000 to 2099")
+		return errors.New("use a year from 2000 to 2099")
 	}
 	return nil
 }
 
 // NeedsCatalogue ends the cause of a row that only a higher level can take.
-var NeedsCatalogue = fmt.Sprintf("needs level %d, to which demsctl cluster upgrade raises the cluster",
+var NeedsCatalogue = fmt.Sprintf("needs level %d: raise the cluster's feature level with demsctl cluster upgrade",
 	feature.Catalogue.Level())
 
 // CapacityFlag is the advice for new events without a number of seats.
-var CapacityFlag = Flag{Name: FlagCapacity, Value: "100", Why: "seats of the events that have none in the file; 100 is only an example"}
+var CapacityFlag = Flag{Name: FlagCapacity, Value: "100", Why: "the capacity of events that have none in the " +
+	"file; 100 is only an example"}
 
 // String returns the flag as a shell reads it.
 func (f *Flag) String() string {

@@ -77,8 +77,9 @@ func (l *layout) placeQuestions() (questions []*Problem) {
 		}
 		fix := l.suggest(found[0], colPlace)
 		questions = append(questions, &Problem{Place: Place{Sheet: l.sheet, Row: l.number}, Fix: fix,
-			Cause: "the event has numbered seats, and the column " + Excerpt(l.heading(found[0])) + " may name them: give " +
-				fix.String() + ", or " + l.flag(found[0], colIgnored, "").String() + " for the best free places"})
+			Cause: "the event has numbered seats, and the column " + Excerpt(l.heading(found[0])) + " may contain their numbers: " +
+				"pass " +
+				fix.String() + ", or " + l.flag(found[0], colIgnored, "").String() + " for the best available seats"})
 	}
 	return questions
 }
@@ -115,7 +116,7 @@ func (p *rowParser) placeList(c column, row, text string) dems.PlaceList {
 
 	list, valid := dems.ParsePlaceList(text)
 	if most := colBlocked.field().Max; !valid || len(list) > most {
-		p.fail(c, "write places or ranges of at most %d KiB, as in Stalls/A/7, Stalls/B/1-4", most>>10)
+		p.fail(c, "enter up to %d KiB of seat numbers or ranges, such as Stalls/A/7, Stalls/B/1-4", most>>10)
 		return ""
 	}
 	return list
@@ -130,7 +131,7 @@ func (p *rowParser) planID(c column) dems.PlanID {
 
 	id, valid := dems.ParsePlanID(text)
 	if !valid {
-		p.fail(c, "write the ID of a plan, as in TOR:main; demsctl plan list shows them")
+		p.fail(c, "enter a seating plan ID, such as TOR:main; demsctl plan list shows them")
 	}
 	return id
 }

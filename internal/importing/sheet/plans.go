@@ -67,7 +67,8 @@ func isPlansHeader(cells []cell) bool {
 		slices.EqualFunc(cells, planColumns[:len(cells)], func(c cell, column outputColumn) bool { return c.text == column.name })
 }
 
-var errPlansBesideTables = errors.New("the workbook has plans beside other tables; import the plans first, and choose with --sheet")
+var errPlansBesideTables = errors.New("the workbook contains both seating plans and other tables; import the " +
+	"plans first, and choose with --sheet")
 
 // planLine is a putPlan that is gathered from rows.
 type planLine struct {
@@ -109,7 +110,8 @@ func (f *File) readPlans(source grid, first []line, width int) error {
 	f.Format = NDJSON
 	for _, plan := range plans {
 		if err == nil && plan.Drawing != nil && !plan.Drawing.IsValid() {
-			return &Problem{Place: Place{Row: plan.number}, Column: "drawing", Cause: "the plan's cells do not make one drawing; export it again, or empty them"}
+			return &Problem{Place: Place{Row: plan.number}, Column: "drawing", Cause: "the plan's cells do not " +
+				"form a valid drawing; export it again, or empty them"}
 		}
 		text, wrong := json.Marshal(plan)
 		err = cmp.Or(err, wrong, f.add(&record{Number: plan.number, JSON: string(text)}))

@@ -303,7 +303,7 @@ func (s *dateSurvey) orderFlag(hinted when.Order, text string, m when.Moment) *F
 
 	date, _ := m.Date(order)
 	return &Flag{Name: FlagDateOrder, Value: string(order),
-		Why: fmt.Sprintf("a guess: it reads %s as %s; if that is wrong, write %s", Excerpt(text), spell(date), other)}
+		Why: fmt.Sprintf("a guess: it reads %s as %s; if that is wrong, use %s", Excerpt(text), spell(date), other)}
 }
 
 func spell(date dems.Date) string { return when.Midnight(date).Format("2 January 2006") }

@@ -20,9 +20,9 @@ func (f *File) CheckRejects(format Format) error {
 
 	switch {
 	case f.Format == NDJSON && format == XLSX:
-		return errors.New("lines of NDJSON make no workbook; name a file that does not end with .xlsx")
+		return errors.New("NDJSON lines cannot be saved as a workbook; specify a file that does not end with .xlsx")
 	case format != XLSX && slices.ContainsFunc(f.tables, differs):
-		return errors.New("the sheets have different columns; name a file that ends with .xlsx")
+		return errors.New("the sheets have different columns; specify a file that ends with .xlsx")
 	}
 	return nil
 }

@@ -216,7 +216,7 @@ func (p *rowParser) checkShift() *Problem {
 	if p.overlong > fewRows {
 		problem.Kind = "overlong"
 		problem.Fix = &Flag{Name: FlagColumn, Value: remarks.String(),
-			Why: "takes the cells beyond the header for remarks; check that no separator has shifted those rows"}
+			Why: "treats cells beyond the last heading as comments; check that no stray separator has shifted those rows"}
 	}
 	return problem
 }
@@ -239,7 +239,7 @@ func (p *rowParser) checkOperation() *Problem {
 func (p *rowParser) boolean(c column) bool {
 	value, known := parseBoolean(p.text(c))
 	if !known && p.text(c) != "" {
-		p.fail(c, "write yes or no")
+		p.fail(c, "enter yes or no")
 	}
 	return value
 }
@@ -261,7 +261,7 @@ func (p *rowParser) readEvent() {
 	named := p.city()
 	event := p.writtenEvent(cmp.Or(named, p.options.User.City))
 	if event.ID.Valid() && named.Valid() && named != event.ID.City {
-		p.fail(colCity, "the event ID has another city, %s", event.ID.City)
+		p.fail(colCity, "the event ID has a different city, %s", event.ID.City)
 	}
 	p.row.City = cmp.Or(event.ID.City, named, p.options.User.City)
 
@@ -296,7 +296,8 @@ func (p *rowParser) prose(c column) string {
 
 	problem := p.check(c, err)
 	problem.Cause += "; --shorten makes it fit"
-	problem.advise(&Flag{Name: FlagShorten, Why: "cuts texts that are too long, and makes spaces of forbidden characters"})
+	problem.advise(&Flag{Name: FlagShorten, Why: "truncates text that is too long, and replaces forbidden " +
+		"characters with spaces"})
 	return text
 }
 

@@ -157,7 +157,7 @@ func TestRowsThatAreNotWanted(t *testing.T) {
 		"event,Cancelled\nnonsense!,1\nTORM040331,0":                                     "seminar/TORM040331",
 		"event,Statut\nTORE040331,Annulé\nTORM040331,Complet":                            "seminar/TORM040331",
 
-		"event,customer,Seats\nTORM040331,MTLC0001,0":           `error: column Seats, value "0": write a whole number from 1 to 100`,
+		"event,customer,Seats\nTORM040331,MTLC0001,0":           `error: column Seats, value "0": enter a whole number from 1 to 100`,
 		"event,customer,Status\nTORM040331,MTLC0001,waitlisted": "error: whether this status wants a seat",
 	})
 
@@ -172,10 +172,10 @@ func TestIDsAndTypes(t *testing.T) {
 		"event,customer\n243.0,48213.0": "seminar/TOR:243|TORC:48213",
 		"eventID,city\n243,Ottawa":      "seminar/OTW:243",
 
-		"event\nTORM310231":                "error: a day that exists",
-		"event\nTORM04031":                 "error: a day that exists",
-		"event,customer\n243,MTLC001":      "error: write a customer ID",
-		"event,customer\n243,TORM:alice":   "error: write a customer ID",
+		"event\nTORM310231":                "error: a valid date",
+		"event\nTORM04031":                 "error: a valid date",
+		"event,customer\n243,MTLC001":      "error: enter a customer ID",
+		"event,customer\n243,TORM:alice":   "error: enter a customer ID",
 		"event,type\nTORM040331,Jazz club": "error: fix: --add-types",
 	})
 
@@ -193,7 +193,7 @@ func TestTexts(t *testing.T) {
 	expectRows(t, map[string]string{
 		"event,title\nTORM040331,Zoë\u0092s":                "seminar/TORM040331|Zoë’s",
 		"event,description\nTORM040331," + long + "\u0081!": "error: character 301 is U+0081, after \"éééé",
-		"event,title\nTORM040331," + long:                   "error: and this has 300; --shorten makes it fit",
+		"event,title\nTORM040331," + long:                   "error: but this has 300; --shorten makes it fit",
 		"event,seats\nTORM040331,0":                         "error: fix: --capacity",
 
 		`{"op":"addEvent","eventID":"TORM040331","eventType":"seminar","description":"` + long + `\u0092"}`: "error: " +
@@ -251,8 +251,8 @@ func TestRejectedRowsCanBeImported(t *testing.T) {
 }
 
 func TestHintForAnUnknownHeadingGuessesNoMeaning(t *testing.T) {
-	const hint = `Wo has "Hall"; to read such a column, say what it holds: ` +
-		`give --column HEADING=MEANING; if it is not needed, --column 'Wo=ignore' ends this note`
+	const hint = `Wo has "Hall"; to read such a column, say what it contains with ` +
+		`--column HEADING=MEANING; if it is not needed, --column 'Wo=ignore' hides this note`
 
 	for _, table := range []string{"eventID,Wo\nTORM040331,Hall", "eventID,customerID,Wo\nTORM040331,TORC0001,Hall"} {
 		_, notes, err := commandsOf([]byte(table), "file", "", ownOptions())

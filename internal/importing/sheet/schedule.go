@@ -67,10 +67,10 @@ func (p *rowParser) readSchedule(id dems.EventID) {
 		if p.text(colSlot) == "" {
 			source = colStartTime
 		}
-		p.fail(source, "the event ID has another slot, %s", id.Slot)
+		p.fail(source, "the event ID has a different slot, %s", id.Slot)
 	}
 	if id.Date.Valid() && row.Details.Date != id.Date {
-		p.fail(start.dateColumn, "the event ID has another date, %s", id.Date)
+		p.fail(start.dateColumn, "the event ID has a different date, %s", id.Date)
 	}
 	if !id.Valid() {
 		p.checkPlaced()
@@ -122,9 +122,9 @@ func (p *rowParser) span(c column) when.Span {
 	case err != nil:
 		p.check(c, err)
 	case p.year != 0 && span.Start.IsFarFrom(p.year) && !fullYear.MatchString(text): // March 14, 15 is not in 2015
-		p.fail(c, "this does not fit the year %d: write one date, with all digits of its year", p.year)
+		p.fail(c, "this does not fit the year %d: enter one date, with a four-digit year", p.year)
 	case clock == when.Day && !isEnd:
-		p.fail(c, "write 00:00 of the next day")
+		p.fail(c, "enter 00:00 of the next day")
 	default:
 		p.dropSeconds(&span.Start.Clock, isEnd)
 		p.dropSeconds(&span.End.Clock, true)
@@ -151,13 +151,13 @@ func (p *rowParser) checkKinds(dated, timed, endDated, endTimed when.Span) {
 		p.check(colEndDate, when.ErrDate)
 	}
 	if endDated.End != (when.Moment{}) {
-		p.fail(colEndDate, "write one date, as in 2031-03-04")
+		p.fail(colEndDate, "enter one date, such as 2031-03-04")
 	}
 	if dated.Start.HasDate() && timed.Start.HasDate() && !timed.Start.Clock.Valid() {
 		p.check(colStartTime, when.ErrClock)
 	}
 	if endTimed.Slot != 0 || endTimed.End != (when.Moment{}) {
-		p.fail(colEndTime, "write a time of day, as in 22:00")
+		p.fail(colEndTime, "enter a time of day, such as 22:00")
 	}
 }
 
@@ -174,7 +174,7 @@ func (p *rowParser) start(id dems.EventID, dated, timed sourced, endClock when.C
 			found = p.date(source, id.Date.Valid())
 		}
 		if start.date.Valid() && found.Valid() && found != start.date && !source.IsUTC() {
-			p.fail(source.column, "the column %s has another date", p.name(colDate))
+			p.fail(source.column, "the column %s has a different date", p.name(colDate))
 		}
 		start.date, start.dateColumn = found, source.column
 	}
@@ -188,7 +188,7 @@ func (p *rowParser) start(id dems.EventID, dated, timed sourced, endClock when.C
 	}
 
 	if dated.Clock.Time != 0 && timed.Clock.Valid() && dated.Clock.Time != timed.Clock.Time {
-		p.fail(colStartTime, "the column %s has another time", p.name(colDate))
+		p.fail(colStartTime, "the column %s has a different time", p.name(colDate))
 	}
 	if !timed.Clock.Valid() {
 		timed = dated
@@ -204,7 +204,7 @@ func (p *rowParser) end(start point, sources ...sourced) (end point) {
 		if source.HasDate() {
 			found := p.endDate(start.date, source)
 			if end.date.Valid() && found.Valid() && found != end.date {
-				p.fail(source.column, "the column %s has another date", p.name(end.dateColumn))
+				p.fail(source.column, "the column %s has a different date", p.name(end.dateColumn))
 			}
 			end.date, end.dateColumn = found, source.column
 		}
@@ -216,7 +216,7 @@ func (p *rowParser) end(start point, sources ...sourced) (end point) {
 		switch {
 		case !source.Clock.Valid() || dateAlone:
 		case end.clock.Valid() && !atEdge && end.clock.Time%noon != source.Clock.Time%noon && end.inUTC == p.isUTC(source):
-			p.fail(source.column, "the column %s has another end", p.name(end.clockColumn))
+			p.fail(source.column, "the column %s has a different end", p.name(end.clockColumn))
 		case !end.clock.Valid():
 			end.clock, end.clockColumn, end.written = source.Clock, source.column, source.Moment
 			end.inUTC = p.isUTC(source) || start.inUTC && !source.HasOffset && source.column == start.clockColumn
@@ -246,7 +246,7 @@ func (p *rowParser) date(source sourced, anyOrder bool) dems.Date {
 
 	contradicts := given == "" && dates.order != "" && p.hinted[c] != "" && p.hinted[c] != dates.order
 	if contradicts && source.DependsOnOrder() {
-		p.fail(c, "the heading says %s, but %s has %s: correct that date, or give --date-order",
+		p.fail(c, "the heading says %s, but %s has %s: correct that date, or pass --date-order",
 			p.hinted[c], dates.shownAt, dates.order).advise(dates.orderFlag(dates.order, p.cell(c), source.Moment))
 	}
 
@@ -264,12 +264,13 @@ func (p *rowParser) date(source sourced, anyOrder bool) dems.Date {
 	case errors.Is(err, when.ErrNoOrder):
 		dayFirst, _ := source.Date(when.DayFirst)
 		monthFirst, _ := source.Date(when.MonthFirst)
-		p.fail(c, "this may be %s or %s: give --date-order dmy or --date-order mdy", spell(dayFirst), spell(monthFirst)).
+		p.fail(c, "this may be %s or %s: pass --date-order dmy or --date-order mdy", spell(dayFirst), spell(monthFirst)).
 			advise(dates.orderFlag(p.hinted[c], p.cell(c), source.Moment))
 	case given != "":
 		p.fail(c, "there is no such day with --date-order %s", given)
 	default:
-		p.fail(c, "the file mixes the orders of day and month: %s has %s; write all dates alike, best as 2031-03-04",
+		p.fail(c, "the file mixes the orders of day and month: %s has %s; use the same format for all dates, "+
+			"ideally 2031-03-04",
 			dates.shownAt, dates.order)
 	}
 	return date
@@ -279,7 +280,7 @@ func (p *rowParser) slot() dems.Slot {
 	text := p.text(colSlot)
 	slot, ok := when.ParseSlot(text)
 	if !ok && text != "" {
-		p.fail(colSlot, "write morning, afternoon or evening")
+		p.fail(colSlot, "enter morning, afternoon or evening")
 	}
 	return slot
 }
@@ -382,19 +383,19 @@ func (p *rowParser) checkPlaced() {
 		return
 	}
 
-	const noTime = "the time is missing: write one, as in 19:00, or a slot: morning, afternoon or evening"
+	const noTime = "the time is missing: enter one, such as 19:00, or a slot: morning, afternoon or evening"
 	row := p.row
 
 	var problem *Problem
 	switch {
 	case !row.Details.Date.Valid() && p.has(colEventID) && !p.has(colDate) && !p.has(colStartTime):
-		problem = p.fail(colEventID, "the cell is empty: write an event ID, as in TORM100531")
+		problem = p.fail(colEventID, "the cell is empty: enter an event ID, such as TORM100531")
 	case !row.Details.Date.Valid():
-		problem = p.fail(colDate, "the date is missing: write one, as in 2031-03-04")
+		problem = p.fail(colDate, "the date is missing: enter one, such as 2031-03-04")
 	case row.Slot != 0 || row.Details.Title != "" && p.options.HasCatalogue():
 		return
 	case p.has(colSlot):
-		problem = p.fail(colSlot, "the cell is empty: write morning, afternoon or evening")
+		problem = p.fail(colSlot, "the cell is empty: enter morning, afternoon or evening")
 	case row.Details.Title != "":
 		problem = p.fail(colStartTime, "%s; an event without one %s", noTime, NeedsCatalogue)
 	default:

@@ -24,18 +24,18 @@ func (p *rowParser) readParty() {
 		party.Category = CategoryName(party.Category)
 	}
 	if party.Category != "" && !dems.ValidCategory(party.Category) {
-		p.fail(colCategory, "write a category of the event: up to 64 of a-z 0-9 . _ -")
+		p.fail(colCategory, "enter one of the event's categories: up to 64 characters from a-z 0-9 . _ -")
 	}
 
 	party.OrderID = strings.TrimPrefix(p.identifier(colOrder), "#")
 	if party.OrderID != "" && !dems.ValidOrderID(party.OrderID) {
-		p.fail(colOrder, "write an order ID: up to 64 of A-Z a-z 0-9 . _ - : |")
+		p.fail(colOrder, "enter an order ID: up to 64 characters from A-Z a-z 0-9 . _ - : |")
 	}
 
 	if text := p.text(colTicket); text != "" {
 		number, err := strconv.ParseUint(bareName(text), 10, 64)
 		if party.Ticket = number; err != nil || number == 0 {
-			p.fail(colTicket, "write the number of the ticket")
+			p.fail(colTicket, "enter the ticket number")
 		}
 	}
 	p.readTicketTypes()
@@ -115,8 +115,8 @@ func (p *rowParser) categories(c column) dems.Categories {
 
 	categories, valid := dems.ParseCategories(text)
 	if !valid {
-		p.fail(c, "write up to %d names, each once and with its seats, as in stalls=300, student=50; "+
-			"a name has up to 64 of a-z 0-9 . _ -", dems.MaxCategories)
+		p.fail(c, "enter up to %d different categories with their capacities, such as stalls=300, student=50; a "+
+			"name has up to 64 characters from a-z 0-9 . _ -", dems.MaxCategories)
 		return ""
 	}
 	return categories

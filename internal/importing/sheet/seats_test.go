@@ -16,12 +16,12 @@ func TestRulesOfASaleAreRead(t *testing.T) {
 		",\"1=100,200=5\n3=7\",paid":     "0 1=100,200=5,3=7 true",
 		`1,"{""stalls"":3}",No`:          "1 stalls=3 false",
 		`,"Music, Film",free`:            "0  false",
-		`0,,`:                            "write a whole number from 1 to 100",
-		`,stalls=lots,`:                  "as in stalls=300, student=50",
-		`,"a=1,a=2",`:                    "each once",
-		`,front stalls=3,`:               "a name has up to 64 of",
-		`,stalls=1.200,`:                 "the point may mark thousands or decimals",
-		`,,maybe`:                        "write yes or no",
+		`0,,`:                            "enter a whole number from 1 to 100",
+		`,stalls=lots,`:                  "such as stalls=300, student=50",
+		`,"a=1,a=2",`:                    "different categories",
+		`,front stalls=3,`:               "a name has up to 64 characters from",
+		`,stalls=1.200,`:                 "the point could be a thousands separator or a decimal point",
+		`,,maybe`:                        "enter yes or no",
 	} {
 		table := "event,Seats per customer,Categories,Paid\nTORM040331," + cells
 		commands, _, err := commandsOf([]byte(table), "file", "", ownOptions())
@@ -42,10 +42,10 @@ func TestSeatsOfABookingAreRead(t *testing.T) {
 		"Seats,Category,Order ID\n4,Stalls,A-1": "{4 false false stalls A-1 0  }",
 		"Qty,Ticket,Order no\n1,812,1041.0":     "{1 false false  1041 812  }",
 		"Ticket,category,orderID\nVIP,N/A,":     "{0 false false   0  }",
-		"Quantity\nfour":                        "write a whole number from 1 to 100",
-		"Seats\n101":                            "write a whole number from 1 to 100",
-		"Category\nFront stalls":                "write a category of the event",
-		"orderID\n..":                           "write an order ID",
+		"Quantity\nfour":                        "enter a whole number from 1 to 100",
+		"Seats\n101":                            "enter a whole number from 1 to 100",
+		"Category\nFront stalls":                "enter one of the event's categories",
+		"orderID\n..":                           "enter an order ID",
 	} {
 		table = "event,customer," + strings.Replace(table, "\n", "\nTORM040331,MTLC0001,", 1)
 		commands, _, err := commandsOf([]byte(table), "file", "", ownOptions())

@@ -29,7 +29,7 @@ func (s *spool) Write(data []byte) (int, error) {
 
 	if s.file == nil {
 		if err := s.spill(); err != nil {
-			return 0, fmt.Errorf("a large file needs room in the temporary folder (TMPDIR): %w", err)
+			return 0, fmt.Errorf("a large file needs space in the temporary directory (TMPDIR): %w", err)
 		}
 	}
 

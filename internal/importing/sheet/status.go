@@ -141,7 +141,8 @@ func (l *layout) newStatusColumn(index int) statusColumn {
 	case len(agreeing) > 0 && len(values.samples) < maxSamples:
 		s.fix = l.choiceFlag(index, agreeing, "skips the other rows; the column has "+l.countValues(index))
 	case !isStatus:
-		s.fix = l.flag(index, colIgnored, "takes every row, whatever it has there: "+l.countValues(index))
+		s.fix = l.flag(index, colIgnored, "imports every row, regardless of its "+
+			"value in that column: "+l.countValues(index))
 	}
 
 	noun := "a seat"

@@ -87,8 +87,8 @@ func (l *layout) checkDated(options *Options) {
 	}
 
 	if l.isLikePlan() {
-		l.refuse(nil, "the header has %s, so this seems to be the plan of a hall: read it with demsctl plan put ID FILE, "+
-			"or upload it as a plan; events need a column eventID or a column date", listCells(l.cells))
+		l.refuse(nil, "the header has %s, so this seems to be a seating plan: read it with demsctl plan put ID "+
+			"FILE, or upload it as a plan; events need an eventID or date column", listCells(l.cells))
 		return
 	}
 
@@ -104,15 +104,16 @@ func (l *layout) checkDated(options *Options) {
 		fix = &dateFlag
 	}
 
-	l.refuse(fix, "the header has %s, but neither a column eventID nor a column date: add one, or give %s", listCells(l.cells), fix)
+	l.refuse(fix, "the header has %s, but no eventID or date column: add one, or pass %s", listCells(l.cells), fix)
 }
 
 func eventFlag(options *Options) *Flag {
-	return &Flag{Name: FlagSet, Value: "event=" + eventBlank, Why: "write the event of the list; demsctl export events lists them",
+	return &Flag{Name: FlagSet, Value: "event=" + eventBlank, Why: "specify the event that this guest list is " +
+		"for; demsctl export events lists them",
 		StandIn: fmt.Sprintf("event=seminar/%sM010100", options.User.City)}
 }
 
-var dateFlag = Flag{Name: FlagSet, Value: "date=" + dateBlank, Why: "write the day of the programme", StandIn: "date=2000-01-01"}
+var dateFlag = Flag{Name: FlagSet, Value: "date=" + dateBlank, Why: "specify the date of these events", StandIn: "date=2000-01-01"}
 
 // checkDays refuses to put the rows of several days, such as Friday and Saturday, on the one date that is set.
 func (l *layout) checkDays() {
@@ -124,7 +125,8 @@ func (l *layout) checkDays() {
 		return
 	}
 
-	fix := l.choiceFlag(at, l.profiles[at].samples[:1], "takes one day; import each of the others with its own date: "+l.countValues(at))
+	fix := l.choiceFlag(at, l.profiles[at].samples[:1], "selects one day; import each of the others with its own "+
+		"date: "+l.countValues(at))
 	l.refuse(fix, "the column %s has several days, %s: choose one with --only", Excerpt(l.heading(at)), l.countValues(at))
 }
 
@@ -229,7 +231,8 @@ func (r *Reading) noteIgnored(l *layout) {
 	}
 
 	if codes := l.columnsLike(likeBarcode); l.hasBookings() && len(codes) > 0 {
-		r.note("the codes in the column %s will not open the door: guests need their tickets from DEMS", Excerpt(l.heading(codes[0])))
+		r.note("the codes in the column %s will not be accepted at the door: "+
+			"guests need their tickets from DEMS", Excerpt(l.heading(codes[0])))
 	}
 
 	suggestions := l.suggestions()
@@ -264,11 +267,12 @@ func (r *Reading) noteIgnored(l *layout) {
 
 	switch at := l.findID(likeID); {
 	case at >= 0 && takesID:
-		r.note("the column %s (%s) names the events only with %s",
+		r.note("the column %s (%s) identifies the events only with %s",
 			Excerpt(l.heading(at)), l.profiles[at].examples(), l.suggest(at, colEventID))
 	case len(suggestions) == 0 && len(unread) > 0:
 		// The console hides this note, and knows it by the words "to read such a column".
-		r.note("%s; to read such a column, say what it holds: give --column HEADING=MEANING; if it is not needed, %s ends this note",
+		r.note("%s; to read such a column, say what it contains with --column HEADING=MEANING; if it is not "+
+			"needed, %s hides this note",
 			l.listValues(unread), l.flag(unread[0], colIgnored, ""))
 	}
 }

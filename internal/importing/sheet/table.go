@@ -149,7 +149,8 @@ func checkTotals(row line) *Problem {
 	if slices.ContainsFunc(row.cells[first+1:], isNoAmount) {
 		return nil
 	}
-	return &Problem{Column: columnLetters(first), Value: label, Kind: kindTotals, Cause: "this is a row of totals: remove it, or give --skip-invalid"}
+	return &Problem{Column: columnLetters(first), Value: label, Kind: kindTotals, Cause: "this is a row of totals: " +
+		"remove it, or pass --skip-invalid"}
 }
 
 // fillMerged gives merged cells the text of the cells above them.
@@ -237,7 +238,8 @@ func (r *tableReader) findSplit(row line) int {
 }
 
 func (r *tableReader) tooWide(row line, at int) *Problem {
-	cause := fmt.Sprintf("the row has more cells than the header's %d; put a cell that has the separator in quotes",
+	cause := fmt.Sprintf("the row has more cells than the header's %d; put quotes around any cell that contains "+
+		"the separator",
 		len(r.cells))
 	return &Problem{Column: columnLetters(at), Value: row.cells[at].trimmed(), Cause: cause, Kind: "shifted"}
 }

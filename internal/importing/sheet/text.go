@@ -60,7 +60,8 @@ func checkText(text string, row *field.Field) error {
 	if at := strings.IndexFunc(text, func(r rune) bool { return isForbiddenIn(row, r) }); at >= 0 {
 		forbidden, _ := utf8.DecodeRuneInString(text[at:])
 		before := []rune(text[:at])
-		cause := fmt.Sprintf("%s is text without control characters, but character %d is %U", row.Name, len(before)+1, forbidden)
+		cause := fmt.Sprintf("%s must not contain control characters, "+
+			"but character %d is %U", row.Name, len(before)+1, forbidden)
 		if len(before) > 0 {
 			cause += fmt.Sprintf(", after %q", string(before[max(0, len(before)-context):]))
 		}
@@ -68,7 +69,7 @@ func checkText(text string, row *field.Field) error {
 	}
 
 	if length := utf8.RuneCountInString(text); length > row.Max {
-		return &textError{"length", fmt.Sprintf("%s is text of at most %d characters, and this has %d", row.Name, row.Max, length)}
+		return &textError{"length", fmt.Sprintf("%s can have at most %d characters, but this has %d", row.Name, row.Max, length)}
 	}
 	return nil
 }

@@ -186,8 +186,8 @@ func (f *File) textsHeaderAmong(rows []line, foreign bool) (int, error) {
 	case len(rows) == 0:
 		return 0, errNoRows
 	case weight == 0, known < 2 && !foreign:
-		return 0, fmt.Errorf("%w: row %d has %s, and a row must name the columns, such as section, row and place, "+
-			"above a line for each place, range or row", errNoHeader, rows[0].number, listCells(rows[0].cells))
+		return 0, fmt.Errorf("%w: row %d has %s, but a header row must name the columns, such as section, row and "+
+			"place, followed by one line for each seat, range or row", errNoHeader, rows[0].number, listCells(rows[0].cells))
 	}
 
 	if at > 0 {

@@ -94,13 +94,13 @@ func (p *rowParser) typeCell(c column) string {
 	return bareName(text)
 }
 
-const wrongTypes = `types of up to %d characters, as in Adult, Child, or a JSON list, as in ["Child, under 12"]`
+const wrongTypes = `types of up to %d characters, such as Adult, Child, or a JSON list, such as ["Child, under 12"]`
 
 // listedTypes reads the ticket types of an event.
 func (p *rowParser) listedTypes(c column) dems.TicketTypes {
 	types, valid := ParseListedTypes(p.typeCell(c))
 	if !valid {
-		p.fail(c, "write up to %d different "+wrongTypes, dems.MaxTicketTypes, dems.MaxTicketTypeCharacters)
+		p.fail(c, "enter up to %d different "+wrongTypes, dems.MaxTicketTypes, dems.MaxTicketTypeCharacters)
 		return ""
 	}
 	return types
@@ -136,7 +136,7 @@ func (p *rowParser) readTicketTypes() {
 	text, command := p.typeCell(colTicketType), &p.row.Command
 	types, valid := dems.ParseTicketTypes(text)
 	if !valid {
-		p.fail(colTicketType, "write one type for all seats, or one for each: "+wrongTypes, dems.MaxTicketTypeCharacters)
+		p.fail(colTicketType, "enter one type for all seats, or one for each: "+wrongTypes, dems.MaxTicketTypeCharacters)
 		return
 	}
 

@@ -69,7 +69,7 @@ func (r *Reading) addTypes(labels map[string]string, exact bool) {
 func (r *Reading) unknownType() string {
 	switch {
 	case !r.options.HasCatalogue():
-		return "write conference, seminar or tradeshow; another type " + NeedsCatalogue
+		return "enter conference, seminar or tradeshow; another type " + NeedsCatalogue
 	case r.options.AddTypes:
 		return "the cluster has no such type, and no room for more types"
 	}

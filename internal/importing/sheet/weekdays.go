@@ -49,7 +49,7 @@ func (p *rowParser) checkWeekday(written dems.Date, start point) {
 		return
 	}
 
-	p.fail(start.dateColumn, "%s is a %s, but the column %s has %s: correct the date or its year, or give %s",
+	p.fail(start.dateColumn, "%s is a %s, but the column %s has %s: correct the date or its year, or pass %s",
 		spell(start.date), when.Midnight(start.date).Weekday(), p.heading(p.weekdayIndex), Excerpt(p.record.Cells[p.weekdayIndex]),
 		p.flag(p.weekdayIndex, colIgnored, "")).Without = nil
 }

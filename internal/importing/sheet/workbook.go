@@ -111,7 +111,7 @@ func (w *workbook) checkKind() error {
 	case w.parts["word/document.xml"] != nil:
 		return errors.New("the file is a Word document; save the table as xlsx or CSV")
 	}
-	return errors.New("the file is a zip archive and no workbook; unpack it")
+	return errors.New("the file is a zip archive, not a workbook; unpack it")
 }
 
 // checkUnpackedSize trusts the sizes that an archive states. archive/zip reads no more than those.

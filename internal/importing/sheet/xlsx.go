@@ -103,7 +103,7 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 
 	switch {
 	case kind == errorCell:
-		return text, errors.New("the formula of this cell has failed")
+		return text, errors.New("the formula in this cell has an error")
 	case kind == uncomputedCell, kind == zeroFormulaCell && r.book.uncomputed:
 		return "", errUncomputed
 	case kind == zeroFormulaCell && (isText || isID): // a reader of Texts may know that its column has numbers

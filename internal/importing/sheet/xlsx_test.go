@@ -176,9 +176,9 @@ func TestSeveralSheets(t *testing.T) {
 
 	b.expect("all", `seminar/TORM040331|TORC0001
 seminar/TORM040331
-note: ignoring sheet "Sheet1": no header was found: row 1 has "Read me", and a row must name the columns, `+
-		`as in eventID, eventType, capacity; for guests, as in name, email, status
-note: ignoring sheet "Old": it is hidden, and is read only if --sheet names it
+note: ignoring sheet "Sheet1": no header was found: row 1 has "Read me", but a header row must name the columns, `+
+		`such as eventID, eventType, capacity, or for guests name, email, status
+note: ignoring sheet "Old": it is hidden, and is read only if you select it with --sheet
 note: reading the sheets "Door", "Spring"; --sheet chooses one`)
 
 	expect(t, "named", reading(b.bytes(), "old", testOptions()), "seminar/TORM040321")

@@ -163,8 +163,10 @@ func (p *rowParser) findYear() int {
 		}
 		if !p.options.TwoYears {
 			s, _ := r.season()
-			p.fail(c, "the dates seem to run into the next year: give --two-years, or --set year=%d if all are in one", year).
-				advise(&Flag{Name: FlagTwoYears, Why: fmt.Sprintf("a guess: the dates begin in %s %d, and go on into %d",
+			p.fail(c, "the dates seem to run into the next year: pass --two-years, or --set year=%d if they are "+
+				"all in the same year", year).
+				advise(&Flag{Name: FlagTwoYears, Why: fmt.Sprintf("a guess: the dates begin in %s %d, and "+
+					"continue into %d",
 					time.Month(s.begins(false)), year, year+1)})
 		}
 		return year + 1
@@ -297,7 +299,7 @@ func (r *Reading) checkYearColumns() error {
 		follows := lastYear == 0 || year == lastYear || max(year-lastYear, lastYear-year) == 1 && (turns(0) || turns(1))
 		isOfWorks := lastYear == 0 && slices.ContainsFunc(p.folded, likeWorks.MatchString)
 		if !follows || isOfWorks || year < r.options.Today.Year()-oldest {
-			r.note("the column %s does not seem to have the years of the dates; if it has, give %s",
+			r.note("the column %s does not seem to contain the years of the dates; if it does, pass %s",
 				Excerpt(p.name(colYear)), p.flag(p.index[colYear], colYear, ""))
 			p.index[colYear] = -1
 		}

@@ -44,12 +44,12 @@ func (p *rowParser) zone() (*time.Location, error) {
 	case !p.options.HasCatalogue():
 		return nil, errors.New("the city's time zone " + NeedsCatalogue)
 	case name == "":
-		return nil, fmt.Errorf("%s has no time zone, which demsctl city add --zone gives it", city)
+		return nil, fmt.Errorf("%s has no time zone; set one with demsctl city add --zone", city)
 	}
 
 	zone := p.reading.zoneNamed(name)
 	if zone == nil {
-		return nil, fmt.Errorf("this program does not know the time zone of %s, %s", city, name)
+		return nil, fmt.Errorf("this version of DEMS does not know the time zone of %s, %s", city, name)
 	}
 	return zone, nil
 }
@@ -94,14 +94,15 @@ func (p *rowParser) readZones(start, end *point) {
 	case p.options.Zones == convertZones && known:
 		*start, *end = from, until
 	case p.options.Zones == convertZones:
-		p.fail(colZone, "write the name of a zone, as in America/Toronto").Without = nil
+		p.fail(colZone, "enter a time zone name, such as America/Toronto").Without = nil
 	case written.MayBeRange && err == nil:
-		const cause = "this may be a range or an offset from UTC: write a range with spaces, as in 22:00 - 04:00"
+		const cause = "this could be a range or an offset from UTC: write a range with spaces, such as 22:00 - 04:00"
 		p.fail(start.clockColumn, cause).Without = nil
 	case (isTyped || isMixed || isForeign) && err == nil:
-		p.fail(start.clockColumn, "this is not the time zone of %s: give --zones keep or --zones convert", p.row.City).
+		p.fail(start.clockColumn, "this is not the time zone of %s: pass --zones keep or --zones convert", p.row.City).
 			advise(&Flag{Name: FlagZones, Value: keepZones,
-				Why: "a guess: takes the times as they are written; write convert if they are not those at the venue"})
+				Why: "a guess: takes the times as they are written; use convert instead if they are not local " +
+					"times at the venue"})
 	case err == nil:
 		p.reading.note("times are taken as they are written, whatever zone the file names; --zones convert converts them")
 	}
@@ -184,7 +185,8 @@ func (p *rowParser) toVenue(start, end *point) {
 			err = errors.New("only a time with its date can be converted")
 		}
 		if err != nil {
-			p.fail(at.clockColumn, "this is UTC; write the time at the venue, without an offset: %v", err).Without = nil
+			p.fail(at.clockColumn, "this is UTC; enter the local time at the "+
+				"venue, without an offset: %v", err).Without = nil
 			return
 		}
 
@@ -199,7 +201,7 @@ func (p *rowParser) toVenue(start, end *point) {
 
 // instant reads a detail with date and time. Without an offset it is in the zone of the row's city.
 func (p *rowParser) instant(c column) time.Time {
-	const advice = "write date, time and offset from UTC, as in 2031-05-10T09:00:00-04:00"
+	const advice = "enter the date, time and offset from UTC, such as 2031-05-10T09:00:00-04:00"
 
 	text := p.text(c)
 	if exact, err := time.Parse(time.RFC3339, text); err == nil && !exact.IsZero() {
@@ -223,7 +225,8 @@ func (p *rowParser) instant(c column) time.Time {
 	source := sourced{c, m}
 	wall := when.Midnight(p.date(source, false)).Add(m.Clock.Time).Truncate(time.Millisecond)
 	if !fits && !p.failed[c] {
-		p.fail(c, "the date of the event does not settle the year of this one: write it, as in 2031-05-10 09:00").Without = nil
+		p.fail(c, "the year cannot be worked out from the date of the event: "+
+			"include it, such as 2031-05-10 09:00").Without = nil
 	}
 	if p.failed[c] {
 		return time.Time{}

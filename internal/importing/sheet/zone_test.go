@@ -23,7 +23,7 @@ func TestEachTimeIsConvertedFromItsOwnOffset(t *testing.T) {
 }
 
 func TestSalesWindowWithoutAYearFitsItsEvent(t *testing.T) {
-	const header, asked = "eventID,date,opens,closes\nTOR:a,20 Dec,,\nTOR:b,", "does not settle the year"
+	const header, asked = "eventID,date,opens,closes\nTOR:a,20 Dec,,\nTOR:b,", "the year cannot be worked out"
 
 	for row, want := range map[string]string{
 		"10 Jan,2 Jan,9 Jan 18:00":          "2032-01-02T05:00:00Z|2032-01-09T23:00:00Z",

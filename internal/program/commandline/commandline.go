@@ -80,7 +80,7 @@ func checkArguments(command *cobra.Command, given []string) error {
 			most++
 		}
 		if most > len(given) && name[0] != '[' && (name != "EVENT" || len(given) == 0) {
-			return fmt.Errorf("%s is missing: write %s", strings.TrimSuffix(name, "..."), command.UseLine())
+			return fmt.Errorf("%s is missing; usage: %s", strings.TrimSuffix(name, "..."), command.UseLine())
 		}
 		if strings.HasSuffix(name, "...") {
 			return nil
@@ -92,7 +92,7 @@ func checkArguments(command *cobra.Command, given []string) error {
 	case most == 0 && command.HasSubCommands():
 		return fmt.Errorf("unknown command %q for %q%s", given[0], command.CommandPath(), suggestCommand(command, given[0]))
 	}
-	return fmt.Errorf("%q is one argument too many: write %s", given[most], command.UseLine())
+	return fmt.Errorf("%q is one argument too many; usage: %s", given[most], command.UseLine())
 }
 
 // explainFlag gets every error in flags.

@@ -14,8 +14,8 @@ var (
 	// dateAndClock splits a moment into its date and the rest.
 	dateAndClock = regexp.MustCompile(`^(\d{4}\D\d\d?\D\d\d?)(?:[T_, ]+(.+))?$`)
 
-	errMoment = errors.New("write a date with the year first, as in 2026-01-31 or 2026-01-31 18:00, " +
-		"an RFC 3339 time, or an age, as in 90d")
+	errMoment = errors.New("specify a date with the year first (such as 2026-01-31 or 2026-01-31 18:00), an RFC " +
+		"3339 time, or an age such as 90d")
 )
 
 // ParseMoment reads a point in time as people write it: a date with or without a time of day and a

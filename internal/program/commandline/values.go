@@ -49,16 +49,16 @@ var leadingZeros = regexp.MustCompile(`^0+(\d*[89]\d*)$`)
 func (v *value) Set(text string) error {
 	text = v.clean(text)
 	if input.HasStrayCR(text) {
-		return errors.New("it contains a carriage return; save the script or env file with LF line ends")
+		return errors.New("it contains a carriage return; save the script or env file with LF line endings")
 	}
 
 	switch v.Type() {
 	case "bool":
-		return v.setOr(truth(text), "write true or false")
+		return v.setOr(truth(text), "use true or false")
 	case "int", "uint64":
-		return v.setOr(leadingZeros.ReplaceAllString(text, "$1"), "write a whole number, as in 1000")
+		return v.setOr(leadingZeros.ReplaceAllString(text, "$1"), "use a whole number, such as 1000")
 	case "float64":
-		return v.setOr(text, "write a number, as in 2.5")
+		return v.setOr(text, "use a number, such as 2.5")
 	case "duration":
 		duration, err := parseDuration(text)
 		if err != nil {
@@ -104,7 +104,7 @@ func (l *list) Set(text string) error {
 	text = input.Unquote(text)
 	items := input.List(text)
 	if text != "" && len(items) == 0 { // an empty list may mean everybody
-		return errors.New("the list has only commas")
+		return errors.New("the list contains only commas")
 	}
 
 	for _, item := range items {
@@ -131,7 +131,8 @@ var (
 		"w": 7 * day, "week": 7 * day, "weeks": 7 * day,
 	}
 
-	errDuration = errors.New("write a number and one of the units ms, s, m (minutes), h, d and w, as in 90s or 30d")
+	errDuration = errors.New("use a number followed by one of the units ms, s, m (minutes), h, d or w, such as " +
+		"90s or 30d")
 )
 
 // parseDuration is time.ParseDuration with days, weeks, spaces, capitals and units in words.

@@ -41,7 +41,7 @@ func TestValues(t *testing.T) {
 		{flag: "count", given: "00", want: "0"},
 		{flag: "count", given: "1,000", refusal: "whole number"},
 		{flag: "count", given: "99999999999999999999", refusal: "out of range"},
-		{flag: "rate", given: "2,5", refusal: "as in 2.5"},
+		{flag: "rate", given: "2,5", refusal: "such as 2.5"},
 		{flag: "for", given: "30d\r", want: "720h0m0s"},
 		{flag: "for", given: "1w 1.5 Days 30min", want: "204h30m0s"},
 		{flag: "for", given: "-1us", want: "-1µs"},

@@ -22,20 +22,20 @@ put_back() {
 snapshot first sole
 put_back sole second
 refused 'copy of the server of n1' join first second
-grep -q 'not selling by itself' said
-prints 'n2 votes.*sold by itself.*dems.before-' join first second --set-aside
+grep -q 'not selling seats independently' said
+prints 'n2 is a voting member.*sold independently.*dems.before-' join first second --set-aside
 cp -a "$SCRATCH/third" "$SCRATCH/blank" && echo third >"$SCRATCH/blank/origin"
 join first third
 sells_on second
 
 # A member is confirmed, also while its node is stopped. A clone of it is not, and the hints suit a user with sudo.
-prints 'member already' join second first
+prints 'already a member' join second first
 snapshot third member
 lose third
-prints 'member already' join first third
+prints 'already a member' join first third
 put_back member fourth
 SUDO_USER=maria refused 'copy of the server of n3' join first fourth
-grep -q 'repeat sudo demsd invite' said
+grep -q 'run sudo demsd invite and sudo demsd join again' said
 
 # The first server goes back to before the joins. Its invitation takes no server away from the true cluster. That one
 # is off meanwhile: once it reaches the opened node, that stops serving, and invite fails instead of join.
@@ -44,7 +44,7 @@ lose third
 put_back sole first
 start first
 for flag in --set-aside=false --set-aside; do
-	SUDO_USER=maria refused 'inviting server has gone back.*n2 n3' join first second $flag
+	SUDO_USER=maria refused 'inviting server was rolled back.*n2 n3' join first second $flag
 	grep -q 'sudo demsd invite here, piped into sudo demsd join --set-aside there' said
 	if grep 'systemctl disable' said; then false; fi
 done
@@ -59,10 +59,10 @@ sell_apart first
 sold_alone() { grep -vxFf "$SCRATCH/second/var/lib/dems/logs/BRS.log" "$SCRATCH/first/var/lib/dems/logs/BRS.log"; }
 eventually prints BRSC:apart sold_alone
 test "$(sold_alone | wc -l)" = 1
-refused 'gone back to before' join second first
-grep -q 'is selling by itself' said
+refused 'was rolled back to before' join second first
+grep -q 'is selling seats independently of' said
 
-prints 'remove n1.*n4 votes.*Servers: 3' join second first --set-aside
+prints 'remove n1.*n4 is a voting member.*Servers: 3' join second first --set-aside
 grep -q BRSC:apart "$SCRATCH"/first/var/lib/dems.before-*/logs/BRS.log
 sells_on first
 prints 'frontend/fe1.*node/n1|node/n1.*frontend/fe1' ssh root@first demsctl revocations
@@ -71,11 +71,11 @@ prints 'frontend/fe1.*node/n1|node/n1.*frontend/fe1' ssh root@first demsctl revo
 eventually ssh root@third demsctl cluster transfer n3
 put_back blank third
 refused 'has the address of n3' join first third
-prints 'remove n3.*n5 votes' join first third --set-aside
+prints 'remove n3.*n5 is a voting member' join first third --set-aside
 prints frontend/fe3 ssh root@first demsctl revocations
 
 # A server gets a new address, and keeps it when it goes alone.
-refused 'no node of this version answers' ssh root@first demsd move 127.0.0.1:7009
+refused 'no node of this version responds' ssh root@first demsd move 127.0.0.1:7009
 lose second
 sed -i '/^DEMSD_PEERS/!s/127.0.0.2/127.0.0.3/' "$SCRATCH/second/etc/dems/"{node,frontend}.conf
 start second
@@ -83,7 +83,7 @@ prints 'n2 is at 127.0.0.3' ssh root@first demsd move "127.0.0.3:$(port_of secon
 eventually grep -q 127.0.0.3 "$SCRATCH/second/etc/dems/members/members.json"
 lose first
 lose third
-refused 'First take all other servers out of DNS' ssh root@second demsd go-alone
+refused 'First remove all other servers from DNS' ssh root@second demsd go-alone
 ssh root@second demsd go-alone --others-stopped
 eventually shows second 'address": ?"127.0.0.3'
 

@@ -4,16 +4,16 @@ again() { ssh "root@$1" demsd setup --city BRS=Bristol --zone Europe/London "${@
 
 # Wrong addresses and invitations leave the first server selling, and the second one empty.
 refused 'not set up' ssh root@second demsd invite
-refused 'does not lead to this server' invite --address 127.0.0.1:7009
+refused 'does not reach this server' invite --address 127.0.0.1:7009
 invite >invitation
-head -c 500 invitation | refused 'cut short' ssh root@second demsd join
+head -c 500 invitation | refused 'is incomplete' ssh root@second demsd join
 test ! -e "$SCRATCH/second/etc/dems/authority"
 sells_on first
 
 # A newcomer that is lost may have a vote already, so going alone leaves it behind.
 ssh root@first demsctl cluster add n2 127.0.0.1:7009 --wait=false
-prints 'sells by itself' ssh root@first demsd go-alone --others-stopped
-prints 'sole one already' ssh root@first demsd go-alone --others-stopped
+prints 'now runs on its own' ssh root@first demsd go-alone --others-stopped
+prints 'already runs on its own' ssh root@first demsd go-alone --others-stopped
 sells_on first
 invite >invitation
 
@@ -28,15 +28,15 @@ ssh root@second demsd join <invitation &
 ssh root@third demsd join --set-aside <invitation || true
 wait $! || true
 for machine in second third; do ssh root@$machine demsd join --set-aside <invitation; done
-prints 'member already.*Servers: 3' ssh root@second demsd join <invitation
+prints 'already a member.*Servers: 3' ssh root@second demsd join <invitation
 ls "$SCRATCH"/third/var/lib/dems.before-*/raft.db "$SCRATCH"/third/etc/dems/authority.before-*/ca.key
 sells_on third
 
 # A member keeps to its cluster.
-prints 'Repeat demsd setup .* --site-name Other' again second --site-name Other
+prints 'Also run demsd setup .* --site-name Other' again second --site-name Other
 ssh root@first demsctl snapshot save last.backup
-refused 'add --others-stopped' ssh root@first demsd restore --in-place --from last.backup
-refused 'still runs' ssh root@first demsd restore --in-place --from last.backup --others-stopped
+refused 'run this command again with --others-stopped' ssh root@first demsd restore --in-place --from last.backup
+refused 'is still running' ssh root@first demsd restore --in-place --from last.backup --others-stopped
 refused 'still runs' ssh root@first demsd go-alone --others-stopped
 refused 'one of several' again first --new-keys
 

@@ -34,7 +34,7 @@ head -c -1 practice.backup >cut.backup
 refused 'no such file' demsd restore --in-place --from mistyped.backup
 refused 'truncated' demsd restore --in-place --from cut.backup
 echo DEMSD_LOG_LEVEL=wrong >>/etc/dems/node.conf
-refused 'dems-node does not serve' demsd restore --in-place --from practice.backup
+refused 'dems-node is not serving requests' demsd restore --in-place --from practice.backup
 sed -i /=wrong/d /etc/dems/node.conf
 eventually again
 prints later demsctl --user BRSC:2 schedule -o json
@@ -54,7 +54,7 @@ token=$(demsctl token)
 systemctl stop dems-frontend dems-node
 apt purge
 apt install
-prints 'taken its data and keys back' again
+prints 'is using its previous data and keys again' again
 prints 200 answer_to "$token"
 prints later demsctl --user BRSC:2 schedule -o json
 
@@ -70,7 +70,7 @@ cmp $live/web.crt "$(sed -n s/^DEMSD_TLS_CERT=//p /etc/dems/frontend.conf)"
 # A restore names the folders of two that were killed, before and after their exchange.
 mkdir /var/lib/dems.restore-1
 mv "$(ls -d /var/lib/dems.before-* | head -1)" /var/lib/dems.restore-2
-prints 'restore-1 is left from an interrupted.*restore-2 has the data' demsd restore --in-place --from practice.backup
+prints 'restore-1 is left over from an interrupted.*restore-2 contains the data' demsd restore --in-place --from practice.backup
 
 # Backups and restores need no valid certificate.
 sed -i /^DEMS_CA_FILE/d /etc/dems/demsctl.conf
@@ -93,11 +93,11 @@ prints 'limit: none' demsctl settings
 prints 'Close when over: yes' demsctl settings
 
 # It takes the backup of another cluster, with its settings.
-prints 'that of BRS=Bristol' demsd restore --in-place --from chosen.backup
+prints 'the data from BRS=Bristol' demsd restore --in-place --from chosen.backup
 again
 prints 'Close when over: no' demsctl settings
 
 # Both commands leave a member of a cluster alone.
 sed -i 's/^DEMSD_PEERS=.*/&,n2=127.0.0.1:7002/' /etc/dems/node.conf
-refused 'other nodes' again
+refused 'nodes other than' again
 refused 'one of several' demsd restore --in-place --from practice.backup

@@ -12,7 +12,7 @@ import (
 
 // Confirm asks a question on standard error, and returns an error unless standard input says yes.
 func (p *Program) Confirm(ctx context.Context, question string) error {
-	errNoAnswer := errors.New("nothing was changed: answer the question with yes, or give --yes")
+	errNoAnswer := errors.New("nothing was changed: answer yes to the question, or pass --yes")
 	if p.Place != "" { // standard input has the next lines of a script
 		return errNoAnswer
 	}
@@ -37,7 +37,7 @@ func (p *Program) Confirm(ctx context.Context, question string) error {
 		return errNoAnswer
 	}
 	p.Note("nothing was changed")
-	return &LineError{Err: &VerdictError{Objections: []string{"the answer is no"}}}
+	return &LineError{Err: &VerdictError{Objections: []string{"you did not confirm"}}}
 }
 
 // readLine returns a line with its end. It reads no further, because the rest belongs to a shell.

@@ -31,7 +31,8 @@ func (p *Program) Connect() (*client.Client, error) {
 func (p *Program) ConnectUser(ctx context.Context) (*client.Client, error) {
 	api, err := p.ConnectLogged(ctx)
 	if err == nil && api.User() == (dems.UserID{}) {
-		return nil, dems.Errorf(dems.Unauthenticated, "Say who is asking: --user TORM2345, or DEMS_USER.")
+		return nil, dems.Errorf(dems.Unauthenticated, "Specify the user with a flag such as --user TORM2345, or "+
+			"set DEMS_USER.")
 	}
 	return api, err
 }
@@ -70,7 +71,7 @@ func (p *Program) userLog() (log *client.UserLog, err error) {
 	if err == nil || p.LogDir != "" {
 		return log, err
 	}
-	fmt.Fprintf(p.Stderr, "demsctl: going on without a user log: %s (--log-dir names a folder, or none)\n",
+	fmt.Fprintf(p.Stderr, "demsctl: continuing without a user log: %s (set --log-dir to another directory, or to none)\n",
 		Printable(err.Error()))
 	return nil, nil
 }
@@ -114,7 +115,7 @@ func (p *Program) readAuthorities() error {
 
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(text) {
-		return fmt.Errorf("--ca-file: %s holds no certificate in PEM", p.CAFile)
+		return fmt.Errorf("--ca-file: %s contains no PEM certificate", p.CAFile)
 	}
 	p.Roots = roots
 	return nil
@@ -172,7 +173,7 @@ func Authenticate(ctx context.Context, config *client.Config) error {
 	case view.Authentication == "off":
 		config.Token = nil
 	case config.User != (dems.UserID{}) && config.User != view.User:
-		return fmt.Errorf("--user says %s, and the token names %s%s: leave --user out", config.User, view.User,
+		return fmt.Errorf("--user is %s, but the token is for %s%s: omit --user", config.User, view.User,
 			Printable(view.Name))
 	default:
 		config.User = view.User

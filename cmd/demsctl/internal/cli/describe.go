@@ -143,9 +143,9 @@ func DescribeTickets(numbers *[]uint64) string {
 
 // causes say why the last event to which a booking could move has refused it.
 var causes = map[dems.Code]string{
-	dems.UnknownCategory: "the last event tried lacks the category",
-	dems.AlreadyBooked:   "the customer has booked the last event tried",
-	dems.AlreadyHeld:     "the customer holds seats of the last event tried",
+	dems.UnknownCategory: "the last event tried does not have the category",
+	dems.AlreadyBooked:   "the customer has already booked the last event tried",
+	dems.AlreadyHeld:     "the customer already holds seats for the last event tried",
 	dems.EventFull:       "the last event tried has too few free seats",
 	dems.MonthlyLimit:    "a move would exceed the monthly limit",
 }

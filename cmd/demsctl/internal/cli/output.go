@@ -77,7 +77,7 @@ func Show[T interface{ Common() *client.Reply }](
 // Print writes to standard output with one write.
 func (p *Program) Print(text string) error {
 	if _, err := io.WriteString(p.Stdout, text); err != nil {
-		return fmt.Errorf("the answer cannot be written to standard output: %w", err)
+		return fmt.Errorf("cannot write the response to standard output: %w", err)
 	}
 	return nil
 }

@@ -34,8 +34,8 @@ func ParseEvent(words ...string) (key dems.EventKey, err error) {
 	parts := strings.FieldsFunc(strings.Join(words, " "), isBetween)
 
 	if text := strings.Join(words, " "); strings.Contains(text, "=") {
-		return key, fmt.Errorf("%.80q is no event: = belongs to the items of order put; to book, hold or wait, "+
-			"give --seats and --category", text)
+		return key, fmt.Errorf("%.80q is not an event: = is only for the items of order put; to book, hold or "+
+			"join a waiting list, pass --seats and --category", text)
 	}
 
 	var id dems.EventID
@@ -49,9 +49,10 @@ func ParseEvent(words ...string) (key dems.EventKey, err error) {
 
 	switch {
 	case slices.ContainsFunc(parts, IsEventID):
-		return key, fmt.Errorf("%q is more than one event: write a type and an ID, as in seminar/TORM100519", words)
+		return key, fmt.Errorf("%q is more than one event: specify one type and one ID, such as seminar/TORM100519", words)
 	case at > 0 && at < len(parts):
-		return key, fmt.Errorf("%.80q is left over after the event ID %s: an event is a type and an ID without spaces",
+		return key, fmt.Errorf("unexpected %.80q after the event ID %s: an event is a type and an ID, and neither "+
+			"can contain spaces",
 			strings.Join(parts[at:], " "), id)
 	case len(parts) == 0 && id != dems.EventID{}:
 		return dems.EventKey{ID: id}, nil
@@ -95,7 +96,7 @@ func ParseWholeEvent(words ...string) (dems.EventKey, error) {
 		return key, LacksID(key, strings.Join(words, " "))
 	case key.Type == 0:
 		return key, dems.Errorf(dems.InvalidEventType,
-			"What is %s? Write the type, too, as in seminar/%s.", key.ID, key.ID)
+			"The event type is missing for %s. Include it, for example seminar/%s.", key.ID, key.ID)
 	}
 	return key, nil
 }
@@ -105,7 +106,8 @@ func LacksID(key dems.EventKey, text string) error {
 	if key.Type == dems.OwnType {
 		return dems.Errorf(dems.InvalidEventID, "%.80q has no event ID. %s", text, dems.InvalidEventID.Advice())
 	}
-	return dems.Errorf(dems.InvalidEventID, "Which %s? Write the ID, too, as in %s/TORM100519.", key.Type, key.Type)
+	return dems.Errorf(dems.InvalidEventID, "The event ID is missing for %s. Include it, for example "+
+		"%s/TORM100519.", key.Type, key.Type)
 }
 
 // ReadEvent parses the arguments of a command that takes an event.
@@ -118,17 +120,17 @@ func ReadEvent(c *dems.Command, arguments []string) (err error) {
 // customer.
 func ParseCustomer(text string, user dems.UserID) (customer dems.UserID, err error) {
 	if text == "" && user.IsDoor() {
-		return user, Failuref(dems.ForbiddenRole, "A door browses events and checks tickets in, and does nothing else.")
+		return user, Failuref(dems.ForbiddenRole, "The door role can only browse events and check tickets in.")
 	}
 	if text == "" && !user.IsCustomer() {
-		return user, fmt.Errorf("a %s acts for a customer: name one with --customer, as in --customer MTLC0001",
+		return user, fmt.Errorf("a %s acts on behalf of a customer: specify which one, for example --customer MTLC0001",
 			roleNames[user.Role])
 	}
 	if text == "" {
 		return user, nil
 	}
 	if err = customer.UnmarshalText([]byte(text)); err == nil && !customer.IsCustomer() {
-		err = dems.Errorf(dems.InvalidUserID, "%s is a %s; --customer is a customer, as in TORC0001.", customer,
+		err = dems.Errorf(dems.InvalidUserID, "%s is a %s, but --customer must be a customer, such as TORC0001.", customer,
 			roleNames[customer.Role])
 	}
 	return customer, err

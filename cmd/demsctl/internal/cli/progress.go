@@ -21,7 +21,7 @@ func (p *Program) NewProgress() *Progress {
 	if p.Output == "json" && !p.Chatty { // a program expects nothing but a problem there
 		writer = io.Discard
 	}
-	return &Progress{writer: writer, Last: "No front end has shown its progress."}
+	return &Progress{writer: writer, Last: "No front end has reported any progress."}
 }
 
 // Show prints a step, unless it is the last one again.

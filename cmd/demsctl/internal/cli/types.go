@@ -27,7 +27,7 @@ func (f *TypeFlag) Apply(event dems.EventKey) (dems.EventKey, error) {
 	case event.Type == 0:
 		return f.key.WithID(event.ID), nil
 	case f.key.Type != 0 && singular(f.key) != singular(event):
-		return event, fmt.Errorf("--type says %s, and the event is a %s: leave --type out", f, event.TypeString())
+		return event, fmt.Errorf("--type is %s, but the event is a %s: omit --type", f, event.TypeString())
 	}
 	return event, nil
 }

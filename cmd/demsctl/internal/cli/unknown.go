@@ -17,7 +17,8 @@ const maxNamed = 8
 // NoteUnknown says on standard error that a table may lack something of an answer from a newer cluster.
 func (p *Program) NoteUnknown(unknown client.Unknown) {
 	if len(unknown) > 0 && p.Output != "json" {
-		p.WarnNewer("does not know %s; -o json shows the whole answer", SomeOf(slices.Collect(maps.Values(unknown))))
+		p.WarnNewer("does not recognise %s; use -o json to "+
+			"see the full response", SomeOf(slices.Collect(maps.Values(unknown))))
 	}
 }
 

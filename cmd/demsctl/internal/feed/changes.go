@@ -86,26 +86,27 @@ has been restored from a backup or rolled back.`,
 func (f *changesFlags) read(command *cobra.Command) error {
 	for _, name := range []string{"after", "city", "event", "cursor", "post", "secret-file"} {
 		if flag := command.Flags().Lookup(name); flag.Changed && flag.Value.String() == "" {
-			return fmt.Errorf("--%s is empty: give it a value, or leave it out", name)
+			return fmt.Errorf("--%s is empty: pass a value, or omit the flag", name)
 		}
 	}
 
 	switch {
 	case f.post != "" && (f.cursor == "" || f.secretFile == ""):
-		return errors.New("--post needs --cursor, a file for the relay's place, and --secret-file, to sign with")
+		return errors.New("--post requires --cursor (a file that saves the relay's position) and --secret-file " +
+			"(the signing secret)")
 	case f.post == "" && f.secretFile != "":
-		return errors.New("--secret-file is for a relay: name its receiver with --post")
+		return errors.New("--secret-file is only for a webhook relay: specify the receiver's URL with --post")
 	case f.post == "" && f.partBytes != 0:
-		return errors.New("--part-bytes is for a relay: name its receiver with --post")
+		return errors.New("--part-bytes is only for a webhook relay: specify the receiver's URL with --post")
 	case f.partBytes != 0 && f.partBytes < minPartBytes:
-		return fmt.Errorf("--part-bytes %d: write a number of at least %d, as in 65536", f.partBytes, minPartBytes)
+		return fmt.Errorf("--part-bytes %d: use a number of at least %d, such as 65536", f.partBytes, minPartBytes)
 	}
 
 	f.query.FromNow = strings.EqualFold(f.after, "now")
 	if f.after != "" && !f.query.FromNow {
 		position, check, ok := bookmark.Parse(f.after)
 		if !ok {
-			return fmt.Errorf("--after %q: write the ID of a change, as in 812.17, or 0, or now", f.after)
+			return fmt.Errorf("--after %q: use a change ID such as 812.17, or 0, or now", f.after)
 		}
 		f.query.After = &position
 		if check != "" {
@@ -211,14 +212,14 @@ func changesQuery(p *cli.Program,
 	if place != nil && place.position != nil {
 		query.After, query.Cluster, query.Bookmark = place.position, place.cluster, place.bookmark
 		if f.after != "" {
-			p.Note(fmt.Sprintf("going on after %s, as the cursor says; --after is for a run without one.", query.After))
+			p.Note(fmt.Sprintf("resuming after %s, the position in the cursor file; --after is ignored.", query.After))
 		}
 	}
 	if place != nil && place.position == nil && query.Bookmark != "" { // a relay saves it before its first change
 		place.position, place.bookmark = query.After, query.Bookmark
 	}
 	if place != nil && place.blank { // it may have been emptied by accident
-		p.Note(fmt.Sprintf("%s has no position, so this run begins as a first one does.", f.cursor))
+		p.Note(fmt.Sprintf("%s contains no position, so this is treated as a first run.", f.cursor))
 	}
 
 	if f.city == "" {

@@ -39,7 +39,7 @@ func (l *localFaults) openCursor(ctx context.Context, f *changesFlags) (*cursor,
 	place, err := openCursor(f.cursor)
 	for isService && isDiskFault(err) {
 		if !l.outlast(ctx, err) {
-			return nil, cli.Failuref(dems.Unavailable, "The run was stopped before it could open its cursor.")
+			return nil, cli.Failuref(dems.Unavailable, "The command was stopped before it could open its cursor file.")
 		}
 		place, err = openCursor(f.cursor)
 	}

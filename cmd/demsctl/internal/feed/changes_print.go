@@ -67,7 +67,7 @@ func (c *changePrinter) canDescribe(unknown client.Unknown) bool {
 	}
 
 	if names != nil {
-		c.program.WarnNewer("does not show the fields %s; -o json has them", cli.SomeOf(slices.Clone(names)))
+		c.program.WarnNewer("does not show the fields %s; use -o json to see them", cli.SomeOf(slices.Clone(names)))
 	}
 	for _, name := range names {
 		c.named[name] = true
@@ -112,7 +112,7 @@ func writeChange(text *strings.Builder, c *dems.Change, nameOf func(string) stri
 	if c.Archived != nil {
 		fmt.Fprintf(text, "  archived with %s\n", cli.DescribeArchived(c.Archived))
 		for _, order := range c.Archived.Orders {
-			fmt.Fprintf(text, "  order %s of %s goes on without it\n", order.ID, order.Customer)
+			fmt.Fprintf(text, "  order %s of %s continues without it\n", order.ID, order.Customer)
 		}
 	}
 	for _, affected := range c.Affected {

@@ -47,13 +47,13 @@ type cursor struct {
 func openCursor(path string) (*cursor, error) {
 	path = followLinks(path) // else another name would get another lock, and saving would replace the link
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is no file", path)
+		return nil, fmt.Errorf("%s is not a file", path)
 	}
 
 	// Saving replaces the cursor's own file, so a lock on that would not last.
 	lock, err := os.OpenFile(path+".lock", os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("name a file in a folder that can be written: %w", err)
+		return nil, fmt.Errorf("specify a file in a writable directory: %w", err)
 	}
 	c := &cursor{path: path, lock: lock}
 
@@ -104,8 +104,8 @@ func (c *cursor) read() error {
 
 	// The error does not show the content, since the file may be that of the secret.
 	if len(data) > maxCursorBytes || !c.parse(string(input.Decode(data))) {
-		return fmt.Errorf("%s is no cursor, and was left as it is: a cursor has a position such as 812.17 and, "+
-			"if it is known, the cluster's ID, in UTF-8", c.path)
+		return fmt.Errorf("%s is not a cursor file, and was left unchanged: a cursor file is UTF-8 text with a "+
+			"position such as 812.17 and, if known, the cluster ID", c.path)
 	}
 	c.saved = string(data)
 	return nil
@@ -207,7 +207,7 @@ func (c *cursor) write(ctx context.Context) error {
 			break
 		}
 
-		err = fmt.Errorf("the cursor cannot be saved, so the next run repeats changes up to %s: %w", c.position, err)
+		err = fmt.Errorf("the cursor cannot be saved, so the next run will repeat changes up to %s: %w", c.position, err)
 		switch {
 		case c.retry == nil:
 			return err

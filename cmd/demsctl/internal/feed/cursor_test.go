@@ -69,7 +69,7 @@ func TestWrongCursorsAreLeftAndNotShown(t *testing.T) {
 		path := fileWith(t, text)
 
 		_, err := openCursor(path)
-		if err == nil || !strings.Contains(err.Error(), "is no cursor") || strings.Contains(err.Error(), "c2VjcmV0") {
+		if err == nil || !strings.Contains(err.Error(), "is not a cursor") || strings.Contains(err.Error(), "c2VjcmV0") {
 			t.Errorf("%.40q: %v", text, err)
 		}
 		if got := contentOf(t, path); got != text {

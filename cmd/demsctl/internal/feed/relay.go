@@ -64,11 +64,11 @@ func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cur
 		mark := bookmark.Text(change.ID, bookmark.OfChange(page.Cluster, change.ID, change.Time))
 		err := r.send(ctx, webhookID(page.Cluster, change.ID), mark, page.Lines[i], place)
 		if errors.Is(err, webhook.ErrGone) {
-			return cli.Failuref(dems.NotFound, "%s answers 410 Gone, which asks for no more webhooks. The change %s "+
-				"was not accepted; the next run begins with it.", r.sender.Receiver(), change.ID)
+			return cli.Failuref(dems.NotFound, "%s responded with 410 Gone, which means that it wants no more "+
+				"webhooks. The change %s was not accepted, so the next run will start with it.", r.sender.Receiver(), change.ID)
 		}
 		if err != nil {
-			return cli.Failuref(dems.Indeterminate, "The relay was stopped, and the next run begins with the change %s.",
+			return cli.Failuref(dems.Indeterminate, "The relay was stopped. The next run will start with the change %s.",
 				change.ID)
 		}
 

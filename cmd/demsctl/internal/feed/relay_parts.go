@@ -43,7 +43,8 @@ func (r *relay) send(ctx context.Context, id, bookmark string, body []byte, plac
 		}
 
 		at.size, at.accepted = smallerSize(refused), 0
-		r.log("%s answers 413 to %d bytes of %s; sending parts of at most %d bytes", r.sender.Receiver(), refused, id,
+		r.log("%s responded with 413 to %d bytes of %s; sending "+
+			"parts of at most %d bytes", r.sender.Receiver(), refused, id,
 			at.size)
 	}
 }

@@ -21,7 +21,8 @@ func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 		files = ofCluster(files, files[len(files)-1].cluster)
 	}
 	if len(files) == 0 {
-		return 0, 0, fmt.Errorf("%s has no backup to thin out: snapshot rotate names them, from level 2 on", dir)
+		return 0, 0, fmt.Errorf("%s contains no backups to prune: this command recognises only the file names "+
+			"that snapshot rotate uses from feature level 2", dir)
 	}
 
 	isAnyIntact := false
@@ -30,7 +31,7 @@ func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 		isAnyIntact = isAnyIntact || isIntact
 		if doubt != nil {
 			f.isDoubtful = true
-			warn(fmt.Errorf("%w; it takes the place of no other backup", doubt))
+			warn(fmt.Errorf("%w; no other backup is deleted in its favour", doubt))
 		}
 	}
 	if !isAnyIntact {

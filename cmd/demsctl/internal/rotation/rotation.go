@@ -189,17 +189,17 @@ func (r *Rotation) demandRoom(ctx context.Context) error {
 }
 
 func (r *Rotation) noRoomFor(size uint64) error {
-	disk, kept := r.space(r.Dir), "those of the last seven days"
+	disk, kept := r.space(r.Dir), "the backups of the last seven days"
 	if r.isDeletingFutile() {
-		return fmt.Errorf("%w in %s: %d MiB are free, and %d are needed. Deleting a backup freed no space, so no more "+
-			"are deleted for a day. If snapshots of the file system hold deleted files, remove some of them; otherwise "+
-			"enlarge the disk", errNoRoom, r.Dir, disk.free>>20, disk.wantedFor(size)>>20+1)
+		return fmt.Errorf("%w in %s: %d MiB are free, but %d are needed. Deleting a backup freed no space, so no "+
+			"more will be deleted for a day. If file system snapshots are keeping deleted files, remove some of "+
+			"those snapshots; otherwise enlarge the disk", errNoRoom, r.Dir, disk.free>>20, disk.wantedFor(size)>>20+1)
 	}
 	if r.sparesSound {
-		kept = "the sound ones, which this one would not be,"
+		kept = "the reliable backups (this one would not be reliable)"
 	}
-	return fmt.Errorf("%w in %s: %d MiB are free, and %d are needed beside %s and those of other clusters; enlarge the "+
-		"disk, or move some backups away", errNoRoom, r.Dir, disk.free>>20, disk.wantedFor(size)>>20+1, kept)
+	return fmt.Errorf("%w in %s: %d MiB are free, but %d are needed in addition to %s and any backups of other "+
+		"clusters; enlarge the disk, or move some backups elsewhere", errNoRoom, r.Dir, disk.free>>20, disk.wantedFor(size)>>20+1, kept)
 }
 
 // save makes room for a backup of the expected size, and saves it.
@@ -221,7 +221,7 @@ func (r *Rotation) save(ctx context.Context) error {
 		return err
 	}
 	if !r.cluster.IsZero() && status.ID != r.cluster {
-		return errors.New("the cluster's ID has changed during the backup, so nothing was saved: try again")
+		return errors.New("the cluster ID changed during the backup, so nothing was saved: try again")
 	}
 	r.cluster, r.size = status.ID, uint64(view.Bytes)
 
@@ -274,7 +274,7 @@ func doubtOf(view *client.BackupView, status *client.ClusterView) string {
 	case view.Newer:
 		return "it is newer than this demsctl"
 	case trouble.IsStateBroken(status.Nodes):
-		return "its state may be broken"
+		return "its data may be corrupt"
 	case !view.History.IsWhole():
 		return "it lacks history"
 	}

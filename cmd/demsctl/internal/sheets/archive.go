@@ -20,7 +20,7 @@ import (
 	"dems/internal/wait"
 )
 
-const repeatAdvice = "You can repeat the command: it does the rest."
+const repeatAdvice = "Run the command again to archive the remaining events."
 
 // ArchiveCommand returns event archive.
 func ArchiveCommand(p *cli.Program) *cobra.Command {
@@ -55,9 +55,9 @@ line.`,
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		switch {
 		case !job.before.Valid():
-			return errors.New("name the first day that stays, as in --before 2031-08-01")
+			return errors.New("specify the first day to keep, for example --before 2031-08-01")
 		case job.folder == "" && !job.dryRun:
-			return errors.New("name a folder for the guest lists, as in --to lists")
+			return errors.New("specify a directory for the guest lists, for example --to lists")
 		}
 
 		err := job.run(command.Context())
@@ -83,7 +83,7 @@ type archiveJob struct {
 
 // interrupted returns the error of a run that was stopped. It tells people itself, because the cluster is not to blame.
 func (j *archiveJob) interrupted() error {
-	failed := &client.Error{Code: dems.Unavailable, Detail: "Interrupted. No list is lost. " + repeatAdvice}
+	failed := &client.Error{Code: dems.Unavailable, Detail: "Interrupted. No guest list was lost. " + repeatAdvice}
 	if j.doubt != "" {
 		failed = &client.Error{Code: dems.Indeterminate, Detail: "Interrupted. " + j.doubt}
 	}
@@ -129,7 +129,7 @@ func (j *archiveJob) run(ctx context.Context) (err error) {
 		return err
 	}
 	if !j.api.User().IsManager() {
-		return cli.Failuref(dems.ForbiddenRole, "Only managers archive events, those of their own city.")
+		return cli.Failuref(dems.ForbiddenRole, "Only managers can archive events, and only in their own city.")
 	}
 
 	if !j.dryRun { // also if no event is left to archive
@@ -181,7 +181,7 @@ func (j *archiveJob) survey(ctx context.Context) (events []pastEvent, _ error) {
 			events = append(events, pastEventOf(preview))
 		case dems.EventNotFound: // it is gone since the page was made
 		case dems.NotOver:
-			j.note("%s is not over yet, and stays", key)
+			j.note("%s is not over yet, so it is kept", key)
 		default:
 			return nil, err
 		}
@@ -216,7 +216,7 @@ func (j *archiveJob) confirm(ctx context.Context, events []pastEvent) error {
 		e := &events[i]
 		tickets += int(e.Tickets)
 		if e.Tickets > 0 && e.Used == 0 {
-			j.note("%s; with no check-in, it may only be waiting for a new date", e)
+			j.note("%s; it has no check-ins, so it may only have been postponed", e)
 		}
 	}
 
@@ -228,7 +228,8 @@ func (j *archiveJob) confirm(ctx context.Context, events []pastEvent) error {
 	case j.yes:
 		return nil
 	}
-	return j.program.Confirm(ctx, fmt.Sprintf("Save %s in %s, and forget them? This cannot be undone.", all, j.folder))
+	return j.program.Confirm(ctx, fmt.Sprintf("Save %s in %s, and then delete them? "+
+		"This cannot be undone.", all, j.folder))
 }
 
 // archiveAll archives the events one by one. It goes on after those that have changed, and after no other failure.
@@ -250,7 +251,7 @@ func (j *archiveJob) archiveAll(ctx context.Context, events []pastEvent) error {
 			}
 			changed, err = append(changed, events[i].key.String()), nil
 		case errors.Is(err, dems.EventNotFound):
-			j.note("%s was removed meanwhile", events[i].key)
+			j.note("%s was removed in the meantime", events[i].key)
 			err = nil
 		}
 		if err != nil {
@@ -259,8 +260,9 @@ func (j *archiveJob) archiveAll(ctx context.Context, events []pastEvent) error {
 	}
 
 	if changed != nil {
-		return cli.Failuref(dems.PreconditionFailed, "These events have changed meanwhile, and are not archived: %s. "+
-			"What was saved of them is outdated. The same command saves them as they are now, and names the files that count.",
+		return cli.Failuref(dems.PreconditionFailed, "These events changed after they were saved, so they were "+
+			"not archived: %s. Their saved files are outdated. Run the same command again, and keep the new files "+
+			"that it reports.",
 			cli.SomeOf(changed))
 	}
 	return nil
@@ -276,14 +278,14 @@ func (j *archiveJob) archive(ctx context.Context, key dems.EventKey) (pastEvent,
 	event := pastEventOf(first)
 	name := strings.Join([]string{event.Date.String(), event.Type, strings.ReplaceAll(key.ID.String(), ":", "-")}, "_")
 	if event.File, err = saveOnce(j.folder, name, content); err != nil {
-		return event, fmt.Errorf("%s is not archived, because its list cannot be saved: %w", key, err)
+		return event, fmt.Errorf("%s was not archived, because its guest list cannot be saved: %w", key, err)
 	}
 
 	_, err = j.api.ArchiveEvent(ctx, key, first.Version)
 	if failed, ok := errors.AsType[*client.Error](err); ok {
 		failed.Key = "" // the command is repeated without one
 		if cli.ExitStatus(err) == cli.ExitIndeterminate || failed.Code == dems.NoMajority {
-			j.doubt = fmt.Sprintf("It is not known whether %s was archived; its list is saved in %s. %s",
+			j.doubt = fmt.Sprintf("It is not known whether %s was archived; its guest list is saved in %s. %s",
 				key, event.File, repeatAdvice)
 			failed.Detail = j.doubt
 		}
@@ -305,7 +307,8 @@ func (j *archiveJob) readList(ctx context.Context, key dems.EventKey) (first *cl
 
 		switch {
 		case page.Unknown != nil:
-			return nil, nil, fmt.Errorf("%s is not archived, because this demsctl cannot read all of its list: use a newer one", key)
+			return nil, nil, fmt.Errorf("%s was not archived, because this demsctl cannot read all of its guest "+
+				"list: use a newer version", key)
 		case page.Version == 0, page.Version != first.Version, !j.isWanted(&page.Event):
 			return nil, nil, dems.PreconditionFailed
 		}

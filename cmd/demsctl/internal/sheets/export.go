@@ -87,11 +87,12 @@ func exportFormat(p *cli.Program, flags exportFlags) (sheet.Format, error) {
 
 	switch {
 	case format != sheet.CSV && format != sheet.XLSX && format != sheet.NDJSON:
-		return "", fmt.Errorf("--format %q: write csv, xlsx or ndjson", flags.format)
+		return "", fmt.Errorf("--format %q: use csv, xlsx or ndjson", flags.format)
 	case flags.mark && format != sheet.CSV:
-		return "", errors.New("--bom is for --format csv: leave it out")
+		return "", errors.New("--bom can only be used with --format csv")
 	case format == sheet.XLSX && cli.IsTerminal(p.Stdout):
-		return "", errors.New("a workbook is no text: send the output to a file, as in > programme.xlsx")
+		return "", errors.New("an xlsx workbook cannot be shown in a terminal: redirect the output to a file, for " +
+			"example > programme.xlsx")
 	}
 	return format, nil
 }
@@ -164,10 +165,11 @@ func exportTable(p *cli.Program, ctx context.Context, kind dems.ExportKind, argu
 		p.Note(warning)
 	}
 	if table.usesPlans && !table.hasPlans {
-		p.Note("the plans of these events are not included: demsctl export plans writes them, to be imported first")
+		p.Note("the seating plans for these events are not included: export them with demsctl export plans, and " +
+			"import them first")
 	}
 	if table.rows > sheet.MaxRows || output.bytes > sheet.MaxFileBytes {
-		p.Note("this is more than import reads at once: split the file before you import it")
+		p.Note("this export is too large to import in one go: split the file before you import it")
 	}
 	return table.reportUnknown(p)
 }
@@ -194,8 +196,9 @@ func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind,
 	switch {
 	case !lacksExport(err):
 	case bookings:
-		return &client.Error{Code: dems.UpgradeRequired, Detail: "At level 1 only a manager can export bookings, " +
-			"those of the own city: give --user, or raise the level with demsctl cluster upgrade --yes."}
+		return &client.Error{Code: dems.UpgradeRequired, Detail: "At feature level 1, only managers can export " +
+			"bookings, and only for their own city: pass --user, or raise the level with demsctl cluster upgrade " +
+			"--yes."}
 	default:
 		err = browseAll(ctx, api, filtered)
 	}

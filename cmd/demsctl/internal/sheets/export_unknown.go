@@ -100,16 +100,17 @@ func (t *exportTableWriter) passOn(line client.ExportedLine) error {
 // reportUnknown warns of what a finished table lacks. Missing rows are an error.
 func (t *exportTableWriter) reportUnknown(p *cli.Program) error {
 	if len(t.kinds) > 0 {
-		p.WarnNewer("has left out the lines of the kinds %s; GET /v1/export has them",
+		p.WarnNewer("has omitted lines of the kinds %s; use GET /v1/export to get them",
 			cli.SomeOf(slices.Collect(maps.Keys(t.kinds))))
 	}
 	if len(t.fields) > 0 {
-		p.WarnNewer("has left out the fields %s; --format ndjson has them", cli.SomeOf(slices.Collect(maps.Keys(t.fields))))
+		p.WarnNewer("has omitted the fields %s; use "+
+			"--format ndjson to get them", cli.SomeOf(slices.Collect(maps.Keys(t.fields))))
 	}
 
 	if t.lostRows > 0 {
-		return fmt.Errorf("the table lacks %d of %d rows, whose identifiers or types are newer than this demsctl "+
-			"(%.200s): use --format ndjson, or the cluster's version", t.lostRows, t.lostRows+t.rows, t.firstLost)
+		return fmt.Errorf("the table is missing %d of %d rows, because their IDs or types are newer than this "+
+			"demsctl (%.200s): use --format ndjson, or the same version of demsctl as the cluster", t.lostRows, t.lostRows+t.rows, t.firstLost)
 	}
 	return nil
 }

@@ -174,7 +174,8 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 	}
 
 	if over := j.plan.Over(); over > 0 && !j.dryRun && !j.yes && cli.IsTerminal(p.Stdin) {
-		if err := p.Confirm(ctx, fmt.Sprintf("Import the file, and put %s into the past?", cli.Count(over, "event"))); err != nil {
+		if err := p.Confirm(ctx, fmt.Sprintf("Import the file, even though it "+
+			"puts %s in the past?", cli.Count(over, "event"))); err != nil {
 			return err
 		}
 	}

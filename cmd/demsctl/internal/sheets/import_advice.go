@@ -16,7 +16,7 @@ func (j *importJob) explain(ctx context.Context) error {
 	lines := []string{fmt.Sprintf("%s: %d of %d rows cannot be imported, so nothing was sent:",
 		sourceName(j.path), problems.Rows, j.file.Rows)}
 	if len(problems.Headers) > 0 {
-		lines[0] = sourceName(j.path) + ": the columns are not clear, so nothing was sent:"
+		lines[0] = sourceName(j.path) + ": the columns are ambiguous, so nothing was sent:"
 	}
 	lines = append(lines, problems.Lines(nil)...)
 
@@ -33,7 +33,7 @@ func (j *importJob) explain(ctx context.Context) error {
 
 	trial := advice.Trial
 	if trial != nil {
-		lines = append(lines, fmt.Sprintf("In a dry run with them, %d of %d rows arrive: %s.",
+		lines = append(lines, fmt.Sprintf("In a dry run with these flags, %d of %d rows would be imported: %s.",
 			trial.Arriving, j.file.Rows, describeCounts(trial.Counts)))
 		for _, example := range []string{trial.First, trial.Refusal} {
 			if example != "" {
@@ -42,14 +42,16 @@ func (j *importJob) explain(ctx context.Context) error {
 		}
 	}
 
-	outcome := "With them, this imports it:"
+	outcome := "To import the file with these flags, run:"
 	switch {
 	case trial == nil || trial.Counts.Invalid > 0 && trial.Arriving == 0:
-		outcome = "Mend the file, and then give this:"
+		outcome = "Fix the file, and then run:"
 	case slices.ContainsFunc(advice.Flags, func(flag sheet.Flag) bool { return flag.StandIn != "" }):
-		outcome = "That run had a stand-in for the blank in --set, so it could not check seats. Fill it in, and give this:"
+		outcome = "The dry run used a placeholder for the blank in --set, so it could not check seats. Fill in " +
+			"the blank, and run:"
 	case trial.Counts.Invalid+trial.Counts.Refused > 0:
-		outcome = fmt.Sprintf("With them, this imports all but %d of its rows:", trial.Counts.Invalid+trial.Counts.Refused)
+		outcome = fmt.Sprintf("To import all but %d of the rows "+
+			"with these flags, run:", trial.Counts.Invalid+trial.Counts.Refused)
 	}
 	return errors.New(strings.Join(append(lines, outcome, withFlags(j.commandLine, advice.Flags)), "\n"))
 }
@@ -57,7 +59,7 @@ func (j *importJob) explain(ctx context.Context) error {
 // adviceLines lists the further problems that some flags uncover, and explains the flags.
 func adviceLines(further []string, flags []sheet.Flag) (lines []string) {
 	if len(further) > 0 {
-		lines = append([]string{"", "The flags below bring more to light:"}, further...)
+		lines = append([]string{"", "With the flags below, more problems appear:"}, further...)
 	}
 	if len(flags) == 0 {
 		return lines

@@ -173,7 +173,7 @@ func (c importCluster) Ask(ctx context.Context, questions []dems.Command, found 
 
 		var body importer.Answer
 		if err := json.Unmarshal(answer.Body, &body); err != nil {
-			return fmt.Errorf("the answer to %s cannot be read: %w", questions[answer.Line-1].Op, err)
+			return fmt.Errorf("the response to %s cannot be read: %w", questions[answer.Line-1].Op, err)
 		}
 		found(&questions[answer.Line-1], &body)
 	}

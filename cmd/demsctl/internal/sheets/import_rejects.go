@@ -30,9 +30,9 @@ func (j *importJob) checkRejects() error {
 
 	switch {
 	case j.rejects == "-":
-		err = errors.New("standard output has the report; name a file")
+		err = errors.New("standard output is used for the report; specify a file")
 	case source != nil && target != nil && os.SameFile(source, target):
-		err = errors.New("that is the file to import; name another one")
+		err = errors.New("that is the file being imported; specify a different one")
 	case err == nil:
 		var file *os.File
 		if file, err = os.OpenFile(j.rejects, os.O_WRONLY|os.O_CREATE, 0o666); err == nil {

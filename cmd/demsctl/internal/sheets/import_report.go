@@ -181,7 +181,7 @@ func (r *importReport) finish(failure error) error {
 		return err
 	}
 	if left := r.tally.Refused + r.tally.Invalid; left > 0 { // they are listed already
-		return &cli.LineError{Err: &cli.VerdictError{Objections: []string{fmt.Sprintf("%d rows were refused", left)}}}
+		return &cli.LineError{Err: &cli.VerdictError{Objections: []string{fmt.Sprintf("%d rows were rejected", left)}}}
 	}
 	return nil
 }

@@ -76,9 +76,10 @@ func (j *importJob) interrupted(at sheet.Place, err error) error {
 		return err
 	}
 
-	advice := "The same command does the rest."
+	advice := "Run the same command again to import the rest."
 	if j.file.Format == sheet.NDJSON {
-		advice = "The lines before it are answered. Only lines with their own keys can be sent again safely."
+		advice = "The lines before it were processed. Only lines that have their own idempotency keys can safely " +
+			"be sent again."
 	}
 	if at != (sheet.Place{}) {
 		advice = fmt.Sprintf("The import stopped at %s. %s", at, advice)
@@ -87,7 +88,7 @@ func (j *importJob) interrupted(at sheet.Place, err error) error {
 	explained := *failed
 	explained.Key = "" // import takes no key
 	if failed.Code == dems.Indeterminate {
-		explained.Detail = "Some rows got no answer, and may have been done."
+		explained.Detail = "Some rows got no response, and may have been imported."
 	}
 	explained.Detail += " " + advice
 	return &explained

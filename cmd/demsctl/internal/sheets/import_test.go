@@ -14,7 +14,7 @@ func TestUnansweredImportAsksForNoKey(t *testing.T) {
 	cause := &client.Error{Code: dems.Indeterminate, Detail: dems.Indeterminate.Advice(), Key: "k"}
 
 	got := job.interrupted(sheet.Place{Row: 7}, cause).Error()
-	const want = "may have been done. The import stopped at row 7. The same command does the rest."
+	const want = "may have been imported. The import stopped at row 7. Run the same command again to import the rest."
 	if !strings.Contains(got, want) {
 		t.Errorf("%q is not in %q", want, got)
 	}

@@ -34,7 +34,8 @@ func PlanCommand(p *cli.Program) *cobra.Command {
 func parsePlanID(text string) (dems.PlanID, error) {
 	id, valid := dems.ParsePlanID(text)
 	if !valid {
-		return "", fmt.Errorf("%q is no ID of a plan: write a city, a colon and a name of a-z 0-9 . _ -, as in TOR:main", text)
+		return "", fmt.Errorf("%q is not a seating plan ID: specify a city, a colon and a name made of a-z 0-9 . "+
+			"_ -, such as TOR:main", text)
 	}
 	return id, nil
 }
@@ -77,7 +78,7 @@ With -o json and without --event, the output is a file that you can upload with 
 		if len(arguments) > 0 {
 			id, err = parsePlanID(arguments[0])
 		} else if *event == "" {
-			err = errors.New("name a plan, or give --event")
+			err = errors.New("specify a seating plan ID, or pass --event")
 		}
 		if err == nil && *event != "" {
 			key, err = cli.ParseWholeEvent(*event)
@@ -111,7 +112,7 @@ func showPlan(ctx context.Context, p *cli.Program, id dems.PlanID, event dems.Ev
 			return err
 		}
 		if id != "" && id != places.Plan {
-			return fmt.Errorf("%s has the plan %s, not %s: leave the ID out", event, places.Plan, id)
+			return fmt.Errorf("%s uses the seating plan %s, not %s: omit the ID", event, places.Plan, id)
 		}
 		id, state = places.Plan, places.State
 	}
@@ -125,7 +126,7 @@ func showPlan(ctx context.Context, p *cli.Program, id dems.PlanID, event dems.Ev
 		return fmt.Errorf("this demsctl cannot draw the plan: %w", err)
 	}
 	if state != "" && len(state) != layout.Len() {
-		return cli.Failuref(dems.Unavailable, "The event has just got another plan; ask again.")
+		return cli.Failuref(dems.Unavailable, "The event's seating plan has just changed. Run the command again.")
 	}
 	return drawPlan(p, shownPlan{view.Plan, state}, layout)
 }

@@ -163,7 +163,8 @@ func lacksDrawings(err error) bool {
 
 // explain returns the error of a file that gives no plan: its problems, and the command that settles them.
 func (j *planJob) explain(reading *planfile.Reading) error {
-	lines := append([]string{sourceName(j.path) + ": the hall is not clear, so nothing was sent:"}, reading.Problems.Lines(nil)...)
+	lines := append([]string{sourceName(j.path) + ": the seating plan is ambiguous, " +
+		"so nothing was sent:"}, reading.Problems.Lines(nil)...)
 	advice, err := reading.Advise()
 	if err != nil {
 		return errors.Join(errors.New(strings.Join(lines, "\n")), err)
@@ -171,7 +172,7 @@ func (j *planJob) explain(reading *planfile.Reading) error {
 
 	lines = append(lines, adviceLines(advice.Trial.Problems.Lines(&reading.Problems), advice.Flags)...)
 	if len(advice.Flags) > 0 {
-		outcome := cmp.Or(advice.Outcome(), "Mend the file first.")
+		outcome := cmp.Or(advice.Outcome(), "Fix the file first.")
 		lines = append(lines, outcome+" Give this:", withFlags(j.commandLine, advice.Flags))
 	}
 	return errors.New(strings.Join(lines, "\n"))

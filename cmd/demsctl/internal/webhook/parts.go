@@ -98,7 +98,7 @@ func fit(elements []element, room int) (count, used int) {
 func takeApart(object []byte, names []string) (fixed []byte, lists []list, err error) {
 	decoder := jsontext.NewDecoder(bytes.NewBuffer(object))
 	if token, err := decoder.ReadToken(); err != nil || token.Kind() != '{' {
-		return nil, nil, fmt.Errorf("%.20q begins no JSON object", object)
+		return nil, nil, fmt.Errorf("%.20q is not the start of a JSON object", object)
 	}
 
 	for decoder.PeekKind() != '}' {

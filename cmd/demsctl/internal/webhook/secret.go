@@ -20,7 +20,8 @@ const (
 	MinSecretBytes = 24
 )
 
-const secretAdvice = "write whsec_ and 24 to 64 random bytes in base64, as from: echo whsec_$(openssl rand -base64 32)"
+const secretAdvice = "a secret is whsec_ followed by 24 to 64 random bytes in base64; to generate one, run: echo " +
+	"whsec_$(openssl rand -base64 32)"
 
 // ReadSecrets reads a file with one secret or, while it is being replaced, several. Errors never show
 // the content of the file.
@@ -28,7 +29,7 @@ func ReadSecrets(path string) ([][]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		if strings.HasPrefix(path, secretPrefix) { // the error would show it
-			return nil, errors.New("name a file that holds the secret, not the secret itself")
+			return nil, errors.New("specify a file that contains the secret, not the secret itself")
 		}
 		return nil, err
 	}
@@ -61,14 +62,14 @@ func parseSecrets(text string) ([][]byte, error) {
 		return nil, err
 	}
 	if len(written) == 0 {
-		return nil, errors.New("there is no secret in it; " + secretAdvice)
+		return nil, errors.New("it contains no secret; " + secretAdvice)
 	}
 
 	secrets := make([][]byte, len(written))
 	for i, secret := range written {
 		secrets[i], err = base64.RawStdEncoding.DecodeString(strings.TrimRight(secret.text, "="))
 		if err != nil || len(secrets[i]) == 0 {
-			return nil, fmt.Errorf("line %d is no secret in base64; %s", secret.line, secretAdvice)
+			return nil, fmt.Errorf("line %d is not a base64 secret; %s", secret.line, secretAdvice)
 		}
 	}
 	return secrets, nil
@@ -77,7 +78,7 @@ func parseSecrets(text string) ([][]byte, error) {
 // splitSecrets drops comments and prefixes, and joins the lines that openssl and base64 wrap.
 func splitSecrets(text string) (secrets []writtenSecret, err error) {
 	if strings.ContainsRune(text, 0) {
-		return nil, errors.New("it holds NUL bytes, as UTF-16 without a byte order mark does; save it as UTF-8")
+		return nil, errors.New("it contains NUL bytes, so it may be UTF-16 without a byte order mark; save it as UTF-8")
 	}
 
 	wrapped := false

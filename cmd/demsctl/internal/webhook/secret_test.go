@@ -52,10 +52,10 @@ func TestWrongSecretsAreExplainedAndNotShown(t *testing.T) {
 	const secret = "c2VjcmV0c2VjcmV0"
 
 	for text, want := range map[string]string{
-		" \n# nothing\n":                  "there is no secret",
-		"whsec_\n":                        "line 1 is no secret",
-		"\nwhsec_" + secret + "!":         "line 2 is no secret",
-		"SECRET=whsec_" + secret:          "line 1 is no secret",
+		" \n# nothing\n":                  "it contains no secret",
+		"whsec_\n":                        "line 1 is not a base64 secret",
+		"\nwhsec_" + secret + "!":         "line 2 is not a base64 secret",
+		"SECRET=whsec_" + secret:          "line 1 is not a base64 secret",
 		"whsec_" + secret + "\n" + secret: "line 2 follows a secret",
 		"w\x00h\x00" + secret:             "UTF-16",
 		strings.Repeat(secret, 2000):      "more than 16384 bytes",

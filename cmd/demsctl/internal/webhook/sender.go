@@ -35,7 +35,7 @@ const (
 )
 
 // ErrGone is the error for a receiver that asks, with status 410, to get no more messages.
-var ErrGone = errors.New("the receiver answers 410 Gone: it wants no more messages")
+var ErrGone = errors.New("the receiver responded with 410 Gone: it wants no more messages")
 
 // ErrTooLarge is the error for a message that the receiver refuses with status 413.
 var ErrTooLarge = errors.New("413 Content Too Large")
@@ -65,7 +65,7 @@ type Sender struct {
 func NewSender(config Config) (*Sender, error) {
 	target, err := url.Parse(config.URL)
 	if err != nil || target.Hostname() == "" || target.Scheme != "http" && target.Scheme != "https" {
-		return nil, errors.New("write a URL with http or https and a host, as in https://shop.example.org/hooks")
+		return nil, errors.New("specify an http or https URL with a host, such as https://shop.example.org/hooks")
 	}
 	if len(config.Secrets) == 0 {
 		return nil, errors.New("there is no secret to sign with")
@@ -135,7 +135,7 @@ func (s *Sender) attempt(ctx context.Context, id string, body []byte) (time.Dura
 	// without the body, whose success would lose the message.
 	answer, err := s.config.Transport.RoundTrip(request)
 	if err != nil && ctx.Err() != nil {
-		err = fmt.Errorf("no answer within %v", s.config.Timeout)
+		err = fmt.Errorf("no response within %v", s.config.Timeout)
 	}
 	if err != nil {
 		return 0, proxy.Explain(s.config.Transport, request, err)
@@ -187,7 +187,7 @@ func judge(answer *http.Response) error {
 	case answer.StatusCode == http.StatusRequestEntityTooLarge:
 		return ErrTooLarge
 	case answer.StatusCode/100 == 3 && err == nil:
-		return fmt.Errorf("%s to an address at %s; redirects are not followed, so name the final URL",
+		return fmt.Errorf("%s to an address at %s; redirects are not followed, so specify the final URL",
 			status, origin(location))
 	}
 	return errors.New(status)

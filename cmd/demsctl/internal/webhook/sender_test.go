@@ -125,7 +125,7 @@ func TestFailuresAreNamedWithoutTheURL(t *testing.T) {
 			"302 Found to an address at https://other.test; redirects are not followed",
 			"308 Permanent Redirect to an address at https://receiver.test;",
 			"302 Found",
-			"no answer within 10s",
+			"no response within 10s",
 		} {
 			if !strings.HasPrefix(r.causes[i], want) || strings.Contains(r.causes[i], "hidden") {
 				t.Errorf("cause %d is %q, want %q", i, r.causes[i], want)

@@ -131,7 +131,7 @@ func (m *Manager) register(ctx context.Context) (protocol.Account, error) {
 
 	registered, err := m.client.NewAccount(ctx, wanted)
 	if _, refused := errors.AsType[protocol.Problem](err); refused {
-		err = fmt.Errorf("the authority refuses the account of %s: %w", AccountFile, err)
+		err = fmt.Errorf("the certificate authority rejected the account of %s: %w", AccountFile, err)
 	}
 	return registered, err
 }

@@ -112,7 +112,7 @@ func TestUnstoredCertificateIsNotOrderedAgain(t *testing.T) {
 func TestRefusalsAreRetriedSlowly(t *testing.T) {
 	nobody := testport.Address(t)
 	m := open(t, configFor(t, pebble.Start(t, pebble.Config{HTTP: nobody, HTTPS: nobody, Lifetime: time.Hour})))
-	err := wantFailure(t, m, "does not find this server")
+	err := wantFailure(t, m, "cannot reach this server")
 	var pause time.Duration
 	for _, minutes := range []time.Duration{20, 40, 80, 160, 320, 640, 720, 720} {
 		if pause = m.nextPause(t.Context(), pause, err); pause != minutes*time.Minute {
@@ -126,7 +126,7 @@ func TestDeactivatedAccountIsReplaced(t *testing.T) {
 	key, err := StoredAccountKey(m.config.Dir, authority.Directory)
 	must(t, err)
 	deactivate := func(roots *x509.CertPool) error { return Deactivate(t.Context(), authority.Directory, roots, key) }
-	if err := deactivate(authority.Roots); err == nil || !strings.Contains(err.Error(), "knows no account") {
+	if err := deactivate(authority.Roots); err == nil || !strings.Contains(err.Error(), "has no account") {
 		t.Errorf("before its first use: %v", err)
 	}
 

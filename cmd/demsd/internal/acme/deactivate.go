@@ -50,7 +50,8 @@ func Deactivate(ctx context.Context, directory string, roots *x509.CertPool, key
 	case err == nil, isDeactivated(err):
 		return nil
 	case problem.Type == protocol.ProblemTypeAccountDoesNotExist:
-		return errors.New("the authority knows no account with this key: it was never used, or somebody has given it another key")
+		return errors.New("the certificate authority has no account with this key: either it was never used, or " +
+			"someone has changed the account's key")
 	}
 	return shortError{err}
 }

@@ -31,7 +31,7 @@ func TestFailuresOfAnHour(t *testing.T) {
 
 		authority.Orders.Store(0)
 		for elapsed, pause := time.Duration(0), time.Duration(0); elapsed < time.Hour; elapsed += pause {
-			pause = m.nextPause(t.Context(), pause, wantFailure(t, m, "does not find this server"))
+			pause = m.nextPause(t.Context(), pause, wantFailure(t, m, "cannot reach this server"))
 		}
 		if got := authority.Orders.Load() * int64(frontEnds); got != want {
 			t.Errorf("%d front ends fail %d times, want %d", frontEnds, got, want)
@@ -52,7 +52,7 @@ func TestFrontEndsThatStartTogether(t *testing.T) {
 		}
 		m := open(t, config)
 		m.recountAfter = time.Millisecond
-		_ = wantFailure(t, m, "does not find this server")
+		_ = wantFailure(t, m, "cannot reach this server")
 	}
 	if got := authority.Orders.Load(); got != 3 {
 		t.Errorf("three front ends fail %d times, want 3", got)
@@ -77,7 +77,7 @@ func TestPauseGrowsWithFrontEndsThatStartLater(t *testing.T) {
 func TestPort443GetsItsRound(t *testing.T) {
 	m, _ := newManager(t, func(c *Config) { c.HasHTTP, c.FrontEnds = true, func(context.Context) int { return 2 } })
 	for range tlsRound - 1 {
-		_ = wantFailure(t, m, "does not find this server")
+		_ = wantFailure(t, m, "cannot reach this server")
 	}
 	must(t, m.maintain(t.Context()))
 }

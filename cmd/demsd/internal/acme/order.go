@@ -59,7 +59,7 @@ func (m *Manager) order(ctx context.Context) (*tls.Certificate, []byte, error) {
 		return nil, nil, err
 	}
 	if len(chains) == 0 {
-		return nil, nil, errors.New("the authority has sent no certificate")
+		return nil, nil, errors.New("the certificate authority sent no certificate")
 	}
 
 	issued, err := tls.X509KeyPair(chains[0].ChainPEM, key)
@@ -125,13 +125,14 @@ func failedDomain(err error) string {
 // explain puts the likely cause before the error of an order.
 func (m *Manager) explain(err error) error {
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
-		return fmt.Errorf("%s is not trusted; a private authority needs --acme-ca: %w", m.config.Directory, err)
+		return fmt.Errorf("%s is not trusted; a private certificate "+
+			"authority needs --acme-ca: %w", m.config.Directory, err)
 	}
 
 	problem, _ := errors.AsType[protocol.Problem](err)
 	if domain := failedDomain(err); domain != "" && problem.Type != protocol.ProblemTypeCAA {
-		return fmt.Errorf("the authority does not find this server at %s; check that each of the domain's A and AAAA "+
-			"records in DNS points to a running server, and that ports 80 and 443 are open: %w", domain, problem)
+		return fmt.Errorf("the certificate authority cannot reach this server at %s; check that each of the "+
+			"domain's A and AAAA records in DNS points to a running server, and that ports 80 and 443 are open: %w", domain, problem)
 	}
 	return err
 }

@@ -24,7 +24,7 @@ func ParseDomain(typed string) (string, error) {
 	name = strings.TrimPrefix(strings.TrimPrefix(name, "https://"), "http://")
 	name, err := idna.New(idna.MapForLookup(), idna.VerifyDNSLength(true)).ToASCII(strings.TrimRight(name, "./"))
 	if err != nil || net.ParseIP(name) != nil {
-		return "", fmt.Errorf("%q is not a domain: write one name, such as tickets.example.org", typed)
+		return "", fmt.Errorf("%q is not a domain: specify one name, such as tickets.example.org", typed)
 	}
 	return name, nil
 }

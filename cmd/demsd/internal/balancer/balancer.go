@@ -46,7 +46,7 @@ func ParseNetworks(typed []string) (networks Networks, err error) {
 		switch {
 		case text == "":
 		case err != nil || network.Addr().Is4In6():
-			return nil, fmt.Errorf("%q is no address or network: write 10.0.0.5 or 10.0.0.0/24", text)
+			return nil, fmt.Errorf("%q is not an address or network: use a value such as 10.0.0.5 or 10.0.0.0/24", text)
 		default:
 			networks = append(networks, network)
 		}

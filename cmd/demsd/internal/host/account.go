@@ -39,8 +39,9 @@ func (s *setup) retireAccount() error {
 
 	former := input.List(strings.ToLower(s.found.frontEnd.Get("DEMSD_ACME_DOMAIN")))
 	if len(former) > 0 && !slices.ContainsFunc(former, func(name string) bool { return slices.Contains(s.Domains, name) }) {
-		s.warnings += fmt.Sprintf("warning: the ACME account of %s stays active, because another server may still use it for that "+
-			"domain. Whoever has its key may get certificates for it.\n", strings.Join(former, " and "))
+		s.warnings += fmt.Sprintf("warning: the ACME account of %s stays active, because another server may still "+
+			"use it for that domain. Anyone who has the account's key may be able to get certificates for the "+
+			"domain.\n", strings.Join(former, " and "))
 		return nil
 	}
 
@@ -62,9 +63,10 @@ func (s *setup) retiredAccounts() []string {
 func (s *setup) deactivateAccounts(ctx context.Context) error {
 	for _, path := range s.retiredAccounts() {
 		if err := deactivate(ctx, path); err != nil {
-			s.warnings += fmt.Sprintf("warning: the former ACME account is not deactivated, so whoever has its key can still get "+
-				"certificates for your domain: %.300q.\nTo try again, repeat demsd setup without --new-keys. To give up, delete %s.\n", err, path)
-			fmt.Fprintln(s.Out, "  It cannot be deactivated now. The next demsd setup tries again.")
+			s.warnings += fmt.Sprintf("warning: the previous ACME account was not deactivated, so anyone who has "+
+				"its key can still get certificates for your domain: %.300q.\n"+
+				"To try again, run demsd setup again without --new-keys. To stop trying, delete %s.\n", err, path)
+			fmt.Fprintln(s.Out, "  It cannot be deactivated now. The next demsd setup will try again.")
 		}
 	}
 	return nil

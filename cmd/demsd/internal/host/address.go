@@ -26,7 +26,8 @@ func CheckAddress(text string) error {
 		isHost = hostName.MatchString(host)
 	}
 	if !isHost || number < 1 || number > math.MaxUint16 {
-		return fmt.Errorf("%q: write this server's IP address or its own name, as in 10.0.0.2 or 10.0.0.2:%s", text, nodePort)
+		return fmt.Errorf("%q: specify this server's IP address or its own host name, such as 10.0.0.2 or "+
+			"10.0.0.2:%s", text, nodePort)
 	}
 	return nil
 }
@@ -74,7 +75,7 @@ func listenAddress(address string) string {
 // checkOwnName refuses an address with a name that all servers share.
 func checkOwnName(address string, c *config) error {
 	if !isLoopback(address) && slices.Contains(c.domains(), strings.ToLower(hostOf(address))) {
-		return fmt.Errorf("%s will lead to all servers: give --address this server's IP address", hostOf(address))
+		return fmt.Errorf("%s will point to all servers: pass this server's IP address with --address", hostOf(address))
 	}
 	return nil
 }
@@ -96,7 +97,8 @@ func plainAddress(all []net.Addr) (string, error) {
 	}
 
 	if len(candidates) != 1 {
-		return "", fmt.Errorf("this server has the addresses %v: add --address with the one at which the other servers reach it",
+		return "", fmt.Errorf("this server has the addresses %v: add --address with the one at which the other "+
+			"servers can reach it",
 			candidates)
 	}
 	return candidates[0], nil

@@ -33,8 +33,9 @@ func lostFolderError(record memberfile.Record, dir string) error {
 	if len(record.Others()) == 1 {
 		cure = "run demsd go-alone on the other server, and join this one again"
 	}
-	return fmt.Errorf("this server is one of several, but its data is not in %s: mount its disk, or put the folder back.\n"+
-		"If it is lost, %s", dir, cure)
+	return fmt.Errorf("this server is one of several, but its data is not in %s: mount its disk, or move the "+
+		"directory back.\n"+
+		"If the data is lost, %s", dir, cure)
 }
 
 // checkOthersStopped returns nil if the node may become a cluster by itself. Silence does not prove that the other
@@ -50,10 +51,11 @@ func (h *Host) checkOthersStopped(ctx context.Context, c *config, isSaid bool) e
 
 	if !isSaid {
 		return errors.New("this server is one of several, and two clusters would sell the same seats.\n" +
-			"First take all other servers out of DNS, also those that are lost: they may come back, and sell.\n" +
+			"First remove all other servers from DNS, including lost ones, which could come back and sell seats.\n" +
 			"On every other server that still exists, run\n  " + stopServices + "\n" +
-			"If they only have new addresses, use demsd move instead.\n" +
-			"Then add --others-stopped here, and join them again: see docs/operating/server-recovery.md")
+			"If the servers have only changed their addresses, use demsd move instead.\n" +
+			"Otherwise, run this command again with --others-stopped, and then rejoin them: see " +
+			"docs/operating/server-recovery.md")
 	}
 
 	others, err := dialNodes(h.pkiFolder(c), c.nodeID(), cluster.ID{}, record.Others())
@@ -63,11 +65,13 @@ func (h *Host) checkOthersStopped(ctx context.Context, c *config, isSaid bool) e
 	defer others.endpoint.Close()
 	for id, got := range others.statuses(ctx) {
 		if got.err == nil && !got.Fresh {
-			return fmt.Errorf("%s still runs at %s: first run %s there", id, others.addresses[id], stopServices)
+			return fmt.Errorf("%s is still running at %s: first run %s there", id, others.addresses[id], stopServices)
 		}
 		if transport.IsRejection(got.err) {
-			return fmt.Errorf("a server still runs at %s, the address of %s, and does not accept this one (%w).\n"+
-				"If it sells, invite there, and run demsd join --set-aside here. Otherwise first run %s there.\n"+
+			return fmt.Errorf("a server is still running at %s, the address of %s, and does not accept this one "+
+				"(%w).\n"+
+				"If that server is selling seats, run demsd invite there and demsd join --set-aside here. "+
+				"Otherwise, first run %s there.\n"+
 				"If that address is no longer yours, block it in this server's firewall", others.addresses[id], id, got.err, stopServices)
 		}
 	}
@@ -133,8 +137,8 @@ func (h *Host) GoAlone(ctx context.Context, othersStopped bool, rebuild func(for
 		return nil, err
 	}
 	if h.membership(c).IsNewcomer() {
-		return nil, unchanged(errors.New("this server was removed or has not finished joining, so it may lack orders: " +
-			"join it again, or restore a backup"))
+		return nil, unchanged(errors.New("this server was removed or has not finished joining, so it may be " +
+			"missing orders: join it again, or restore a backup"))
 	}
 	if err := h.checkOthersStopped(ctx, c, othersStopped); err != nil {
 		return nil, unchanged(err)

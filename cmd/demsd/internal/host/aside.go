@@ -42,7 +42,7 @@ func (h *Host) setDataAside(ctx context.Context, dir string) (former string, err
 		return "", errors.Join(err, os.Remove(spare))
 	}
 	former = keepFormer(dir, spare)
-	fmt.Fprintf(h.Out, "  The former data is kept in %s.\n", former)
+	fmt.Fprintf(h.Out, "  The previous data is kept in %s.\n", former)
 	return former, durable.SyncFolder(filepath.Dir(dir))
 }
 
@@ -65,8 +65,10 @@ func realPath(dir string) string {
 }
 
 func mountPointError(dir string) error {
-	return fmt.Errorf("%s is a mount point, which cannot be set aside: first move the data into a folder on that disk.\n"+
-		`The commands are under "If the data is on its own disk" in /usr/share/doc/dems/docs/operating/restore.md`, dir)
+	return fmt.Errorf("%s is a mount point, so it cannot be moved aside: first move the data into a directory on "+
+		"that disk.\n"+
+		"The commands are under \"If the data is on its own disk\" in "+
+		"/usr/share/doc/dems/docs/operating/restore.md", dir)
 }
 
 // nameBefore returns a new name for what path has held until now.
@@ -115,7 +117,7 @@ func (h *Host) setKeysAside(c *config) error {
 		if err := errors.Join(err, durable.SyncFolder(former), durable.SyncFolder(dir)); err != nil {
 			return err
 		}
-		fmt.Fprintf(h.Out, "  Former keys are kept in %s.\n", former)
+		fmt.Fprintf(h.Out, "  The previous keys are kept in %s.\n", former)
 	}
 	return nil
 }
@@ -131,10 +133,12 @@ func describeLeftovers(dir string) (lines []string) {
 
 		log, err := os.Stat(filepath.Join(path, "raft.db"))
 		if err != nil {
-			lines = append(lines, path+" is left from an interrupted restore. It has no log, so no node has served from it.")
+			lines = append(lines, path+" is left over from an interrupted restore. It contains no log, so no node "+
+				"has ever used it.")
 			continue
 		}
-		lines = append(lines, fmt.Sprintf("%s has the data that this server had until %s. It may have sales that no backup has.",
+		lines = append(lines, fmt.Sprintf("%s contains the data that this server had until %s. It may include "+
+			"sales that are not in any backup.",
 			path, log.ModTime().UTC().Format(time.RFC3339)))
 	}
 	return lines

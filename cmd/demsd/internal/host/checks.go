@@ -46,15 +46,16 @@ func (s *setup) checkTerms(ctx context.Context) error {
 	if s.Confirm(ctx, "The certificate comes from "+authority+". Do you accept its terms?") {
 		return nil
 	}
-	return fmt.Errorf("a certificate from %s needs your consent to its terms: add --acme-accept-terms, "+
-		"or bring your own certificate in --tls-cert and --tls-key", authority)
+	return fmt.Errorf("to get a certificate from %s, you must accept its terms: add --acme-accept-terms, or "+
+		"supply your own certificate with --tls-cert and --tls-key", authority)
 }
 
 // checkFiles checks the certificates that the operator brings.
 func (s *setup) checkFiles(ctx context.Context) error {
 	wanted := s.wanted.frontEnd
 	if wanted.Get("DEMSD_TLS_CERT") != "" && wanted.Get("DEMSD_ACME_EMAIL")+wanted.Get("DEMSD_ACME_CA") != "" {
-		return errors.New("this server has its certificate from files: to use an authority, add --acme-accept-terms")
+		return errors.New("this server uses your own certificate files: to get certificates automatically " +
+			"instead, add --acme-accept-terms")
 	}
 
 	roots, err := s.wanted.roots()
@@ -76,8 +77,9 @@ func (s *setup) checkFiles(ctx context.Context) error {
 		_, err := s.run(ctx, "systemd-run", "--collect", "--service-type=oneshot", "--uid=dems",
 			"--property=ProtectHome=yes", "--property=PrivateTmp=yes", "test", "-r", path)
 		if err != nil {
-			return fmt.Errorf("the front end runs as the user dems, and cannot read %s. Name a copy, "+
-				"and have the deploy hook of whatever renews the file repeat this:\n  install --group dems --mode 640 %s %s/", path, quote.Shell(path), configDir)
+			return fmt.Errorf("the front end runs as the user dems, and cannot read %s. Pass a copy instead. "+
+				"Create it with this command, and add the command to the deploy hook of the tool that renews the "+
+				"file:\n  install --group dems --mode 640 %s %s/", path, quote.Shell(path), configDir)
 		}
 	}
 	return nil
@@ -102,7 +104,8 @@ func checkCertificate(path, keyPath string, domains []string, roots *x509.CertPo
 
 	_, err = chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: poolOf(chain[1:])})
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
-		return fmt.Errorf("%w: give the whole chain, or the roots of a private authority in --ca-file", err)
+		return fmt.Errorf("%w: supply the whole certificate chain, or pass a private CA's root certificates with "+
+			"--ca-file", err)
 	}
 	for _, domain := range domains {
 		err = cmp.Or(err, chain[0].VerifyHostname(domain))
@@ -147,7 +150,8 @@ func (s *setup) checkFrontEnd(ctx context.Context) error {
 			"DEMSD_URL", "DEMSD_LISTEN", "DEMSD_REDIRECT_LISTEN", "DEMSD_ACME_DOMAIN", "DEMSD_ACME_DIRECTORY",
 		} {
 			if found.Get(name) != wanted.Get(name) {
-				return fmt.Errorf("the front end runs with %s=%q: to change that to %q, first run systemctl stop %s",
+				return fmt.Errorf("the front end is running with %s=%q: to change that to %q, first run systemctl "+
+					"stop %s",
 					name, found.Get(name), wanted.Get(name), frontEndUnit)
 			}
 		}
@@ -185,7 +189,7 @@ func checkPorts(c *config) error {
 
 func explainPort(err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("another program has the port (%w): ss -tulpn names it; stop that program", err)
+		return fmt.Errorf("another program is using the port (%w): find it with ss -tulpn, and stop it", err)
 	}
 	return err
 }
@@ -205,7 +209,8 @@ func checkDomain(ctx context.Context, domain, address string) error {
 
 	addresses, err := net.DefaultResolver.LookupHost(ctx, domain)
 	if err != nil {
-		return fmt.Errorf("%s has no address (%w): check its spelling, and give it a DNS record for this server", domain, err)
+		return fmt.Errorf("%s has no address (%w): check its spelling, and create a DNS record that points to "+
+			"this server", domain, err)
 	}
 	_, port, _ := net.SplitHostPort(listener.Addr().String())
 	call := func(ctx context.Context, ip string) error {
@@ -216,9 +221,10 @@ func checkDomain(ctx context.Context, domain, address string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s points to %s, where port %s does not lead to this server (%w).\n"+
-		"Correct its DNS record, or open the port in the firewall. If your router forwards the port only from outside,\n"+
-		`add the line "127.0.0.1 %[1]s" to /etc/hosts`, domain, strings.Join(addresses, " and "), port, err)
+	return fmt.Errorf("%s points to %s, but port %s there does not reach this server (%w).\n"+
+		"Correct the DNS record, or open the port in the firewall. If your router forwards the port only from "+
+		"outside,\n"+
+		"add the line \"127.0.0.1 %[1]s\" to /etc/hosts", domain, strings.Join(addresses, " and "), port, err)
 }
 
 // greet sends a text to every caller, until the listener is closed.

@@ -87,7 +87,8 @@ func (c *config) domains() []string {
 // checkPort80 refuses settings with which several servers cannot renew their certificates.
 func (c *config) checkPort80() error {
 	if c.usesACME() && c.frontEnd.Get("DEMSD_REDIRECT_LISTEN") == "" {
-		return errors.New("several servers need port 80 to renew their certificates: give demsd setup --redirect-listen :80")
+		return errors.New("a cluster of several servers needs port 80 to renew its certificates: run demsd setup " +
+			"--redirect-listen :80")
 	}
 	return nil
 }

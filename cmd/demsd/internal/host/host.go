@@ -88,7 +88,8 @@ func (h *Host) take(ctx context.Context) (*os.File, error) {
 		return nil, fmt.Errorf("%s is missing: install the Debian package first", h.Root+pkiDir)
 	}
 	if !h.has("/run/systemd/system") {
-		return nil, errors.New("systemd does not run on this machine: see docs/operating/deploy.md for other ways")
+		return nil, errors.New("systemd is not running on this machine: see docs/operating/deploy.md for other " +
+			"ways to deploy DEMS")
 	}
 
 	folder, err := os.Open(h.Root + configDir)
@@ -183,9 +184,11 @@ func (h *Host) await(ctx context.Context, unit string, ask func(context.Context)
 		case err == nil:
 			return nil
 		case untrusted:
-			return fmt.Errorf("%w\nIf the certificate is of a private authority, give demsd setup its roots in --ca-file", err)
+			return fmt.Errorf("%w\n"+
+				"If the certificate comes from a private CA, pass its root certificates to demsd setup with "+
+				"--ca-file", err)
 		case time.Now().After(deadline) || hasFailed():
-			return h.withLog(ctx, unit, fmt.Errorf("%s does not serve: %w", unit, err))
+			return h.withLog(ctx, unit, fmt.Errorf("%s is not serving requests: %w", unit, err))
 		case !wait.For(ctx, askInterval):
 			return errInterrupted
 		}

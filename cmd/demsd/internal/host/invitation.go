@@ -58,10 +58,10 @@ func readInvitation(from io.Reader, version string) (*invitation, error) {
 	// A shell's greeting may come first, also without a line feed. So may the password that was meant for sudo.
 	start := bytes.Index(text, []byte("-----BEGIN "+invitationLabel))
 	if start < 0 {
-		return nil, errors.New("no invitation has arrived: if demsd invite has failed, its message says why")
+		return nil, errors.New("no invitation was received: if demsd invite failed, see its error message")
 	}
 
-	damaged := errors.New("the invitation is cut short or damaged: pipe all output of demsd invite into this command")
+	damaged := errors.New("the invitation is incomplete or damaged: pipe all output of demsd invite into this command")
 	block, _ := pem.Decode(text[start:])
 	if block == nil || block.Type != invitationLabel {
 		return nil, damaged

@@ -73,7 +73,7 @@ func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("this server's node does not answer: %w", err)
+		return fmt.Errorf("this server's node does not respond: %w", err)
 	}
 
 	made.Former = h.members().Former
@@ -85,9 +85,11 @@ func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
 func (h *Host) checkMayInvite(ctx context.Context, c *config) error {
 	switch {
 	case c.node == "" || c.client == "" || !h.has(authorityDir):
-		return errors.New("this server is not set up: invite on one that has finished demsd setup or demsd join")
+		return errors.New("this server is not set up: run demsd invite on one that has finished demsd setup or " +
+			"demsd join")
 	case !h.isActive(ctx, nodeUnit) || !h.isActive(ctx, frontEndUnit):
-		return fmt.Errorf("this server does not run: invite on another member, or run systemctl start %s %s", nodeUnit, frontEndUnit)
+		return fmt.Errorf("DEMS is not running on this server: run demsd invite on another member, or run "+
+			"systemctl start %s %s", nodeUnit, frontEndUnit)
 	}
 	return c.checkPort80()
 }
@@ -111,7 +113,8 @@ func (h *Host) registry(ctx context.Context, c *config) (registry *client.Regist
 func chooseAddress(given string, c *config, record memberfile.Record, leadsHere func(string) bool) (string, error) {
 	present, isSole := record.Members[record.Node], len(record.Others()) == 0
 	if present == "" {
-		return "", fmt.Errorf("%s is not a voter of a cluster that can grow: see demsctl cluster status", record.Node)
+		return "", fmt.Errorf("%s is not a voting member of a cluster that can accept more servers: see demsctl "+
+			"cluster status", record.Node)
 	}
 
 	if given == "" {
@@ -129,7 +132,7 @@ func chooseAddress(given string, c *config, record memberfile.Record, leadsHere 
 
 	address := withPort(given, portOf(c.node.Get("DEMSD_LISTEN")))
 	if !isSole && address != present {
-		return "", fmt.Errorf("the other servers reach %s at %s: leave out --address, or record a new one with demsd move",
+		return "", fmt.Errorf("the other servers reach %s at %s: omit --address, or record a new address with demsd move",
 			record.Node, present)
 	}
 	return address, checkOwnName(address, c)
@@ -156,11 +159,11 @@ func (h *Host) restartOutdated(ctx context.Context, c *config, registry *client.
 		return nil
 	}
 	if !isSole {
-		return fmt.Errorf("this server still runs a former version: finish its upgrade with systemctl try-restart %s %s",
+		return fmt.Errorf("this server still runs an older version: finish its upgrade with systemctl try-restart %s %s",
 			nodeUnit, frontEndUnit)
 	}
 
-	fmt.Fprintln(h.Out, "- restart the node and the front end, which still run a former version")
+	fmt.Fprintln(h.Out, "- restart the node and the front end, which still run an older version")
 	if err := h.systemctl(context.WithoutCancel(ctx), "try-restart", nodeUnit, frontEndUnit); err != nil {
 		return err
 	}
@@ -188,9 +191,11 @@ func (h *Host) openNode(ctx context.Context, c *config, own *nodes, record membe
 	// and the check of the joining server decides.
 	if got := own.status(ctx, record.Node, address); got.err != nil {
 		if got.ID != "" || transport.IsRejection(got.err) || isLoopback(address) || ctx.Err() != nil {
-			return fmt.Errorf("the address %s does not lead to this server (%w).\nSales go on. Correct --address", address, got.err)
+			return fmt.Errorf("the address %s does not reach this server (%w).\n"+
+				"Sales are not affected. Correct --address", address, got.err)
 		}
-		fmt.Fprintf(h.Out, "  This server does not reach itself there, as behind some routers. The new server will try.\n")
+		fmt.Fprintf(h.Out, "  This server cannot reach itself at that address, which is normal behind some "+
+			"routers. The new server will test it.\n")
 		if err := h.restartWith(ctx, c, "DEMSD_PEERS", peerOf(record.Node, address)); err != nil {
 			return err
 		}

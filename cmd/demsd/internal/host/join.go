@@ -72,7 +72,8 @@ func (h *Host) Join(ctx context.Context, from io.Reader, options JoinOptions) er
 		err = h.perform(ctx, steps)
 	}
 	if err != nil {
-		return fmt.Errorf("%w\n%sNothing is lost. Remove the cause, and repeat demsd invite and demsd join", err, j.describeSale(ctx))
+		return fmt.Errorf("%w\n"+
+			"%sNothing is lost. Fix the cause, and run demsd invite and demsd join again", err, j.describeSale(ctx))
 	}
 	return j.welcome()
 }
@@ -135,7 +136,7 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 	if j.claim == confirmed { // an earlier join has come this far
 		j.Address = j.topology.Site(j.record.Node).Address
 		j.wanted = j.wantedConfig(j.record.Node)
-		return append([]step{{fmt.Sprintf("%s is a member already, and keeps its settings", j.record.Node), j.resume}}, finish...), nil
+		return append([]step{{fmt.Sprintf("%s is already a member, and keeps its settings", j.record.Node), j.resume}}, finish...), nil
 	}
 
 	id := freeID(&j.topology, j.invitation.FrontEnds)
@@ -149,12 +150,12 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 
 	var steps []step
 	if j.claim == vacated {
-		steps = append(steps, step{fmt.Sprintf("remove %s, whose place this server takes", j.nodes.vacated), j.vacate})
+		steps = append(steps, step{fmt.Sprintf("remove %s, which this server replaces", j.nodes.vacated), j.vacate})
 	}
 	return slices.Concat(steps, []step{
 		{fmt.Sprintf("store the keys and the settings of %s and %s in %s", id, j.wanted.frontEndID(), configDir), j.install},
 		{fmt.Sprintf("start %s, now and at every boot", id), j.startNewcomer},
-		{fmt.Sprintf("add it at %s, and wait until it has the data and votes", j.Address), j.add},
+		{fmt.Sprintf("add it at %s, and wait until it has the data and is a voting member", j.Address), j.add},
 	}, finish), nil
 }
 
@@ -195,7 +196,7 @@ func (j *join) startFrontEnd(ctx context.Context) error {
 	// The node records its vote a moment after the leader.
 	err := j.await(ctx, nodeUnit, func(context.Context) error {
 		if j.members().IsNewcomer() {
-			return fmt.Errorf("it has not recorded its vote in %s", membersFile)
+			return fmt.Errorf("it has not recorded its voting membership in %s", membersFile)
 		}
 		return nil
 	})
@@ -242,7 +243,7 @@ func (j *join) revokeFormerIdentity(ctx context.Context, api *client.Client) err
 func (j *join) startBackups(ctx context.Context) error {
 	err := j.startTimers(ctx)
 	if errors.Is(err, errBackup) && j.invitation.Settings[backupConf]["DEMSCTL_COPY"] != "" {
-		j.invitation.note("The first backup or its copy has failed: systemctl status %s says why.", backupUnit)
+		j.invitation.note("The first backup, or copying it, failed: see systemctl status %s.", backupUnit)
 		return nil
 	}
 	return err
@@ -266,7 +267,7 @@ func (j *join) welcome() error {
 	servers := len(j.nodes.addresses)
 
 	var text strings.Builder
-	fmt.Fprintf(&text, "joined: %s votes at %s, and %s serves %s. Servers: %d.\n",
+	fmt.Fprintf(&text, "joined: %s is a voting member at %s, and %s serves %s. Servers: %d.\n",
 		j.wanted.nodeID(), j.Address, j.wanted.frontEndID(), j.wanted.url(), servers)
 	fmt.Fprintln(&text, "Next:", j.wanted.routingAdvice(j.Address))
 	for _, note := range j.invitation.Notes {

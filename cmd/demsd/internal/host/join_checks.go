@@ -19,7 +19,8 @@ const clockTolerance = 2 * time.Second
 
 // checkClock compares this machine's clock with that of another server, which showed theirs between from and until.
 func checkClock(other string, theirs, from, until time.Time) error {
-	const wrong = "this server's clock is %v %s that of %s: have both set automatically, with timedatectl set-ntp true"
+	const wrong = "this server's clock is %v %s that of %s: turn on time synchronisation on both, with " +
+		"timedatectl set-ntp true"
 	if behind := theirs.Sub(until); behind > clockTolerance {
 		return fmt.Errorf(wrong, behind.Round(time.Second), "behind", other)
 	}
@@ -43,9 +44,9 @@ func (j *join) checkVacant(ctx context.Context) error {
 	case isUnfinished || j.SetAside:
 		return nil
 	case hasData && stored.Cluster == j.topology.Cluster:
-		return fmt.Errorf("%s has the data of a former member.\n%s", dir, advice)
+		return fmt.Errorf("%s contains the data of a previous member.\n%s", dir, advice)
 	case hasData:
-		return fmt.Errorf("%s has the data of another cluster.\n%s", dir, advice)
+		return fmt.Errorf("%s contains the data of another cluster.\n%s", dir, advice)
 	case j.record.Exists || j.found.node != "" || j.found.frontEnd != "" || j.hasOtherKeys():
 		return fmt.Errorf("%s shows that this server was set up before.\n%s", configDir, advice)
 	}
@@ -75,7 +76,7 @@ func (j *join) checkMembers(ctx context.Context) error {
 			return explainSilence(id, j.nodes.addresses[id], got.err)
 		}
 		if got.Version != j.Version {
-			return fmt.Errorf("%s runs version %.64q, and this server has %q: first finish the upgrade of all servers",
+			return fmt.Errorf("%s runs version %.64q, but this server has %q: first finish upgrading all servers",
 				id, got.Version, j.Version)
 		}
 		if err := checkClock(string(id), got.Time, got.asked, got.answered); err != nil {
@@ -93,7 +94,8 @@ func (j *join) checkMachine(ctx context.Context) error {
 	}
 	for _, id := range j.nodes.ids() {
 		if j.nodes.addresses[id] == j.Address {
-			return fmt.Errorf("%s is the address of the member %s: join on the new server, with its own --address", j.Address, id)
+			return fmt.Errorf("%s is the address of the member %s: run demsd join on the new server, with that "+
+				"server's own --address", j.Address, id)
 		}
 	}
 
@@ -133,8 +135,8 @@ func (j *join) askToCallBack(ctx context.Context, id cluster.NodeID) error {
 			return explainSilence(id, j.nodes.addresses[id], err)
 		}
 		if !isReached {
-			return fmt.Errorf("%s does not reach this server at %s: open UDP port %s in this server's firewall, "+
-				"or give demsd join the right address in --address", id, j.Address, portOf(j.Address))
+			return fmt.Errorf("%s cannot reach this server at %s: open UDP port %s in this server's firewall, or "+
+				"pass the correct address to demsd join with --address", id, j.Address, portOf(j.Address))
 		}
 		return nil
 	})

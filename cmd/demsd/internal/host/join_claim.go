@@ -27,10 +27,11 @@ const (
 
 const (
 	stopServices   = "systemctl disable --now " + nodeUnit + " " + frontEndUnit
-	setAsideEffect = "its services stop, and its data is kept under another name"
+	setAsideEffect = "this stops its services, and keeps its data under another name"
 )
 
-var errInviterBehind = errors.New("the inviting server has gone back to before a join, as with a snapshot or a clone of its disk")
+var errInviterBehind = errors.New("the inviting server was rolled back to before a join, for example from a disk " +
+	"snapshot or clone")
 
 // checkInviter refuses a cluster that has never heard of members that this machine knows. A topology keeps the site of
 // a removed voter, so the inviter has lost that part of its past, and the orders since.
@@ -39,9 +40,9 @@ func checkInviter(known memberfile.Record, theirs *cluster.Topology) error {
 	if known.Cluster != theirs.Cluster || len(lacking) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: it knows nothing of %v, and sells by itself.\n"+
-		"Leave this server running, and take the inviting one out of DNS. Then turn the line round:\n"+
-		"  demsd invite here, piped into demsd join --set-aside there\n"+
+	return fmt.Errorf("%w: it has no record of %v, and is selling seats independently.\n"+
+		"Leave this server running, and remove the inviting one from DNS. Then join in the opposite direction:\n  "+
+		"demsd invite here, piped into demsd join --set-aside there\n"+
 		"If there were only two servers, first stop the services there, and run demsd go-alone here", errInviterBehind, lacking)
 }
 
@@ -85,22 +86,27 @@ func (j *join) checkClaim(ctx context.Context) error {
 	isElsewhere, isAnswered := reached != own && reached.Node == site.Node, reached != transport.Process{}
 	switch stored, _ := storage.StoredTopology(j.dataFolder(j.found)); { // a damaged folder knows nothing
 	case !j.claimsVote() && (isElsewhere || stored.Cluster == j.topology.Cluster && reached.Node == site.Node):
-		return fmt.Errorf("%s is the address of the member %s: join on the new server, with its own --address", site.Address, site.Node)
+		return fmt.Errorf("%s is the address of the member %s: run demsd join on the new server, with that "+
+			"server's own --address", site.Address, site.Node)
 	case !j.claimsVote():
-		j.claim, cause = vacated, "this machine has the address of %[1]s, %[2]s, but not its data: it has gone back to before "+
-			"its join, or is new.\nTo remove %[1]s and join in its place"
+		j.claim, cause = vacated, "this machine has the address of %[1]s, %[2]s, but not its data: it is either "+
+			"new or was rolled back to before it joined.\n"+
+			"To remove %[1]s and join in its place"
 	case isElsewhere:
-		j.claim, cause = copied, "this machine is a copy of the server of %[1]s, and the original runs at %[2]s.\n"+
+		j.claim, cause = copied, "this machine is a copy of the server of %[1]s, and the original is running at "+
+			"%[2]s.\n"+
 			"To join it as a new server"
 	case len(j.nodes.addresses) == 1 && own != j.invitation.Inviter:
-		return fmt.Errorf("%s does not lead to the process that has written the invitation. Take a new one.\n"+
+		return fmt.Errorf("%s does not reach the process that created the invitation. Create a new invitation.\n"+
 			"If this machine is a copy of that server, first give it an address of its own", site.Address)
 	case len(j.nodes.addresses) > 1 && isAlone(&stored, site.Node):
-		j.claim, cause = vacated, "this server has gone back to before the others joined, as with a snapshot of its disk, "+
-			"so it no longer has the cluster's data as %[1]s.\nTo remove %[1]s and join it anew"
+		j.claim, cause = vacated, "this server was rolled back to before the others joined, for example from a "+
+			"disk snapshot, so it no longer has the cluster's data as %[1]s.\n"+
+			"To remove %[1]s and join it as a new server"
 	case reached != own || !isAnswered:
-		j.claim, cause = vacated, "the cluster does not reach this machine as %[1]s at %[2]s. Open that UDP port or, if it has "+
-			"a new address, run demsd move with that.\nIf it is a copy of a server that is lost, and shall take its place"
+		j.claim, cause = vacated, "the cluster cannot reach this machine as %[1]s at %[2]s. Open that UDP port "+
+			"or, if the machine has a new address, run demsd move with that address.\n"+
+			"If it is a copy of a lost server, and you want it to replace that server"
 	default:
 		j.claim = confirmed
 		return nil
@@ -152,7 +158,7 @@ func (j *join) findProcesses(ctx context.Context, site cluster.Site) (own, reach
 		}
 
 		if own, err = identifyOwn(); err != nil {
-			return fmt.Errorf("this machine's node does not answer (%w): first run systemctl stop %s", err, nodeUnit)
+			return fmt.Errorf("this machine's node does not respond (%w): first run systemctl stop %s", err, nodeUnit)
 		}
 		if reached, err = j.identifyThrough(ctx, leader, site.Address); err != nil {
 			return err
@@ -182,7 +188,7 @@ func (j *join) identifyThrough(ctx context.Context, leader, address string) (pro
 		})
 	}
 	if cluster.KindOf(err) == cluster.BadRequest {
-		return process, fmt.Errorf("a member still runs a former version (%w): first finish the upgrade of all servers", err)
+		return process, fmt.Errorf("a member still runs an older version (%w): first finish upgrading all servers", err)
 	}
 	return process, err
 }
@@ -215,14 +221,14 @@ func (j *join) describeSale(ctx context.Context) string {
 		return ""
 	}
 
-	const isNot = "This machine is not selling by itself.\n"
+	const isNot = "This machine is not selling seats independently.\n"
 	const stop = " Unless that is what you want, keep it out of DNS, and stop it now:\n  " + stopServices + "\n"
 	if !j.isActive(ctx, nodeUnit) || !j.isActive(ctx, frontEndUnit) {
 		return isNot
 	}
 	status, err := j.ownStatus(ctx)
 	if err != nil {
-		return "This machine may be selling by itself." + stop
+		return "This machine may be selling seats independently." + stop
 	}
 
 	isApart := status.Topology.Cluster != j.invitation.Cluster || isAlone(&status.Topology, status.ID) ||
@@ -230,8 +236,8 @@ func (j *join) describeSale(ctx context.Context) string {
 	if status.Leader == "" || !isApart {
 		return isNot
 	}
-	return "This machine is selling by itself, apart from the cluster of the invitation." + stop +
-		"What it has sold is not in that cluster. It stays in its data folder, which --set-aside keeps.\n"
+	return "This machine is selling seats independently of the cluster that issued the invitation." + stop +
+		"Its sales are not in that cluster. They remain in its data directory, which --set-aside keeps.\n"
 }
 
 // ownStatus asks this machine's node, which may have another authority than the invitation.

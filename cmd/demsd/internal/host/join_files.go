@@ -61,8 +61,8 @@ func (j *join) install(ctx context.Context) error {
 		return err
 	}
 	if former != "" {
-		j.invitation.note("Whatever this machine has sold by itself is not in the cluster. It stays in %s, "+
-			"and the last lines in logs/ there list it.", former)
+		j.invitation.note("Any seats that this machine sold independently are not in the cluster. That data "+
+			"remains in %s, and the last lines in its logs/ directory list those sales.", former)
 	}
 	if j.hasOtherKeys() {
 		if err := j.setKeysAside(j.found); err != nil {

@@ -28,7 +28,7 @@ func (j *join) settle(ctx context.Context) error {
 			return errInterrupted
 		}
 
-		fmt.Fprintf(j.Out, "  Its join is withdrawn: %v\n", err)
+		fmt.Fprintf(j.Out, "  Its request to join was withdrawn: %v\n", err)
 		if err := j.withdraw(ctx, site); err != nil {
 			return err
 		}
@@ -78,12 +78,14 @@ func (j *join) add(ctx context.Context) error {
 	}
 
 	if failure := j.withdraw(context.WithoutCancel(ctx), own); failure != nil {
-		return fmt.Errorf("%w\nThe node keeps running, and the next join withdraws it. That has failed now: %w", err, failure)
+		return fmt.Errorf("%w\n"+
+			"The node keeps running, and the next demsd join will remove it from the cluster. Removing it now "+
+			"failed: %w", err, failure)
 	}
 	if j.phaseOf(own) == cluster.Joined {
 		return nil
 	}
-	return errors.Join(fmt.Errorf("%w\nThis join is withdrawn", err), j.disableNode(ctx))
+	return errors.Join(fmt.Errorf("%w\nThe request to join was withdrawn", err), j.disableNode(ctx))
 }
 
 // phaseOf returns the phase of the node that has the ID and the address of site, or "".
@@ -121,13 +123,14 @@ func (j *join) awaitVote(ctx context.Context, site cluster.Site) error {
 		case phase == cluster.Joined:
 			return nil
 		case phase != cluster.Joining:
-			return fmt.Errorf("%s was removed meanwhile, or another server was joining at the same time", site.Node)
+			return fmt.Errorf("%s was removed in the meantime, or another server was joining at the same time", site.Node)
 		case time.Now().After(deadline):
-			return fmt.Errorf("%s does not vote after %v: give it a longer --timeout", site.Node, j.Timeout)
+			return fmt.Errorf("%s is not a voting member after %v: pass a longer --timeout", site.Node, j.Timeout)
 		}
 
 		if err := j.nodes.status(ctx, site.Node, address).err; err != nil {
-			return fmt.Errorf("%s does not answer (%w); journalctl --unit %s on its server says why", site.Node, err, nodeUnit)
+			return fmt.Errorf("%s does not respond (%w); to see why, run "+
+				"journalctl --unit %s on its server", site.Node, err, nodeUnit)
 		}
 	}
 	return errInterrupted

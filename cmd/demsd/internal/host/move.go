@@ -28,7 +28,8 @@ func (h *Host) Move(ctx context.Context, addresses []string) error {
 	}
 	record := h.membership(c)
 	if c.node == "" || record.Members[record.Node] == "" {
-		return errors.New("this server is no member: move on one that has finished demsd setup or demsd join")
+		return errors.New("this server is not a member: run demsd move on one that has finished demsd setup or " +
+			"demsd join")
 	}
 
 	members, err := dialNodes(h.pkiFolder(c), c.nodeID(), record.Cluster, record.Members)
@@ -53,7 +54,7 @@ func (h *Host) Move(ctx context.Context, addresses []string) error {
 
 	for _, move := range moves {
 		if err := repeat(ctx, h.Timeout, func() error { return members.move(ctx, move) }); err != nil {
-			return fmt.Errorf("%w\nNothing is lost. Remove the cause, and repeat demsd move", err)
+			return fmt.Errorf("%w\nNothing is lost. Fix the cause, and run demsd move again", err)
 		}
 		fmt.Fprintf(h.Out, "moved: %s is at %s.\n", move.Node, move.Address)
 	}
@@ -61,7 +62,7 @@ func (h *Host) Move(ctx context.Context, addresses []string) error {
 	if c.isBehindBalancer() {
 		outdated = "the servers' addresses in your load balancer"
 	}
-	_, err = fmt.Fprintf(h.Out, "Next: correct %s if they have changed, too. Give every server a fixed address.\n", outdated)
+	_, err = fmt.Fprintf(h.Out, "Next: update %s if necessary. Give every server a fixed address.\n", outdated)
 	return err
 }
 
@@ -71,7 +72,7 @@ func (n *nodes) findMoved(ctx context.Context, address string, c *config) (move 
 		return move, err
 	}
 	if len(n.addresses) > 1 && isLoopback(address) && !slices.ContainsFunc(slices.Collect(maps.Values(n.addresses)), isLoopback) {
-		return move, fmt.Errorf("the other servers cannot reach %s: name this server's own address", address)
+		return move, fmt.Errorf("the other servers cannot reach %s: specify this server's own address", address)
 	}
 
 	var found transport.Process
@@ -80,16 +81,17 @@ func (n *nodes) findMoved(ctx context.Context, address string, c *config) (move 
 		return err
 	})
 	if err != nil {
-		return move, fmt.Errorf("no node of this version answers at %s (%w).\nStart it, and open UDP port %s in its firewall",
+		return move, fmt.Errorf("no node of this version responds at %s (%w).\n"+
+			"Start it, and open UDP port %s in its firewall",
 			address, err, portOf(address))
 	}
 
 	recorded := n.addresses[found.Node]
 	if recorded == "" {
-		return move, fmt.Errorf("%s answers at %s, but the members are %v", found.Node, address, n.ids())
+		return move, fmt.Errorf("%s responds at %s, but the members are %v", found.Node, address, n.ids())
 	}
 	if original, _ := n.identify(ctx, recorded); original.Node == found.Node && original != found {
-		return move, fmt.Errorf("%s answers at %s and at %s, so one is a copy: first run %s there",
+		return move, fmt.Errorf("%s responds at both %s and %s, so one is a copy: first run %s on the copy",
 			found.Node, recorded, address, stopServices)
 	}
 	return transport.NodeAddress{Node: found.Node, Address: address}, nil
@@ -102,7 +104,7 @@ func (n *nodes) move(ctx context.Context, move transport.NodeAddress) error {
 		all = append(all, transport.NodeAddress{Node: id, Address: n.addresses[id]})
 	}
 
-	failures := errors.New("the nodes have no leader: name the new address of every server that has one")
+	failures := errors.New("the nodes have no leader: specify the new address of every server that has moved")
 	var leader string
 	introduce := func(ctx context.Context, id cluster.NodeID) (got answer) {
 		got.err = n.call(n.addresses[id], func(node *transport.Replica) (err error) {

@@ -108,7 +108,7 @@ func (n *nodes) statusWithin(ctx context.Context, patience time.Duration, id clu
 		})
 	})
 	if got.err == nil && got.ID != id {
-		got.err = fmt.Errorf("node %s answers there", got.ID)
+		got.err = fmt.Errorf("node %s responds there", got.ID)
 	}
 	return got
 }
@@ -153,12 +153,14 @@ func (n *nodes) leader(ctx context.Context) (leader cluster.NodeStatus, err erro
 // explainSilence says why a member may not have answered.
 func explainSilence(id cluster.NodeID, address string, err error) error {
 	if why := transport.Stranger(err); why != "" {
-		return fmt.Errorf("%s at %s: %s (%w).\nCheck this server's clock, and take a new invitation", id, address, why, err)
+		return fmt.Errorf("%s at %s: %s (%w).\n"+
+			"Check this server's clock, and create a new invitation", id, address, why, err)
 	}
-	return fmt.Errorf("%[1]s does not answer at %[2]s (%[3]w).\nOpen UDP port %[4]s in its firewall. If that is the wrong address "+
-		"of a sole server, give demsd invite the right one in --address.\nIf it has a new address, run demsd move with that on a member.\n"+
-		"If it is lost for good, first run on a member: "+
-		"demsctl cluster remove %[1]s --yes", id, address, err, portOf(address))
+	return fmt.Errorf("%[1]s does not respond at %[2]s (%[3]w).\n"+
+		"Open UDP port %[4]s in its firewall. If it is the only server and that address is wrong, pass the "+
+		"correct one to demsd invite with --address.\n"+
+		"If it has a new address, run demsd move with that address on a member.\n"+
+		"If it is permanently lost, first run this on a member: demsctl cluster remove %[1]s --yes", id, address, err, portOf(address))
 }
 
 // change asks the leader at address for a change, as demsctl cluster add, move and remove do through a front end.

@@ -48,15 +48,16 @@ func (h *Host) pack(ctx context.Context, c *config, into *invitation) error {
 	}
 
 	if into.Settings[backupConf]["DEMSCTL_COPY"] != "" {
-		into.note("The SSH key for the backups' copy does not travel. Give root here what DEMSCTL_COPY in %s needs, "+
-			"and try it: systemctl start %s", backupConf, backupUnit)
+		into.note("The SSH key for copying backups is not transferred to this server. Give root here the access "+
+			"that DEMSCTL_COPY in %s needs, and test it: systemctl start %s", backupConf, backupUnit)
 	}
 	if settings := into.Settings[frontEndConf]; settings["DEMSD_TLS_CERT"] != "" {
-		into.note("The renewal of your certificate does not travel. Copy each new one to %s, and its key to %s.",
+		into.note("Certificate renewal is not transferred to this server. Copy each new certificate to %s, and "+
+			"its private key to %s.",
 			settings["DEMSD_TLS_CERT"], settings["DEMSD_TLS_KEY"])
 	}
 	if h.isActive(ctx, relayUnit) {
-		into.note("%s does not travel: it runs only on the inviting server.", relayUnit)
+		into.note("%s is not transferred to this server: it runs only on the inviting server.", relayUnit)
 	}
 	return err
 }
@@ -115,7 +116,8 @@ func (h *Host) packSettings(conf string, into *invitation) error {
 			values[name] = ":" + portOf(value)
 		default: // without its host, it might be open to the world
 			delete(values, name)
-			into.note("%s names an address of the inviting server, and does not travel. Set it in %s.", name, conf)
+			into.note("%s contains an address of the inviting server, so it is "+
+				"not transferred. Set it in %s.", name, conf)
 		}
 	}
 

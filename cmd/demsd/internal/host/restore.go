@@ -102,7 +102,7 @@ func (h *Host) switchFolder(ctx context.Context, c *config, dir, spare string) e
 			return nil
 		}
 		if stuck := h.stopAndExchange(steady, dir, spare); stuck != nil {
-			return fmt.Errorf("%w\nThe former data is in %s, and could not be put back: %w", err, spare, stuck)
+			return fmt.Errorf("%w\nThe previous data is in %s, and could not be moved back: %w", err, spare, stuck)
 		}
 	}
 
@@ -133,8 +133,8 @@ func (h *Host) stopAndExchange(ctx context.Context, dir, spare string) error {
 		return err
 	}
 	if err := exchangeNames(dir, spare); err != nil {
-		return fmt.Errorf("%s cannot be exchanged (%w): restore with --data-dir "+
-			"as docs/operating/restore.md shows", dir, err)
+		return fmt.Errorf("%s cannot be swapped for the restored data (%w): restore with --data-dir, as described "+
+			"in docs/operating/restore.md", dir, err)
 	}
 	return nil
 }

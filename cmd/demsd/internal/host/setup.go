@@ -72,28 +72,32 @@ func (h *Host) Setup(ctx context.Context, options Options) error {
 	}
 
 	if err := s.perform(ctx, s.steps()); err != nil {
-		return fmt.Errorf("%w\nNothing is lost. Remove the cause, and run demsd setup again", err)
+		return fmt.Errorf("%w\nNothing is lost. Fix the cause, and run demsd setup again", err)
 	}
 	return s.welcome()
 }
 
 func (s *setup) steps() (steps []step) {
 	if s.NewKeys {
-		steps = append(steps, step{"stop the services, and set all keys aside; every link ends", s.retireKeys})
+		steps = append(steps, step{"stop the services, and move all keys aside; every " +
+			"sign-in link stops working", s.retireKeys})
 	}
 	if s.NewKeys || len(s.retiredAccounts()) > 0 {
-		steps = append(steps, step{"have the authority deactivate the former ACME account, if there is one", s.deactivateAccounts})
+		steps = append(steps, step{"ask the certificate authority to deactivate the previous ACME account, if " +
+			"there is one", s.deactivateAccounts})
 	}
 	if hook := s.certbotHook(); hook != "" {
-		steps = append(steps, step{"copy certbot's certificate, now and at every renewal, by the deploy hook " + hook, s.installHook})
+		steps = append(steps, step{"copy certbot's certificate, now and at every " +
+			"renewal, using the deploy hook " + hook, s.installHook})
 	}
 
 	makeKeys := func(context.Context) error { return s.makeKeys(s.wanted) }
 	return append(steps, []step{
-		{"make the keys that are missing in " + authorityDir + " and " + pkiDir, makeKeys},
+		{"generate any missing keys in " + authorityDir + " and " + pkiDir, makeKeys},
 		{"configure the node and the front end in " + configDir, s.configure},
 		{"start both, now and at every boot", s.start},
-		{"wait for " + s.wanted.url() + "; on a new server, set the zone " + s.Zone + " and no monthly limit, and end sales with their events", s.prepareCluster},
+		{"wait for " + s.wanted.url() + "; on a new server, set the zone " + s.Zone + " and no monthly limit, and " +
+			"stop sales for events that are over", s.prepareCluster},
 		{"save a backup into " + backupDir + ", now and every hour", s.startTimers},
 	}...)
 }
@@ -102,7 +106,8 @@ func (s *setup) steps() (steps []step) {
 func (s *setup) describe() error {
 	var text strings.Builder
 	text.WriteString("This is a dry run, which changes nothing. Setup would:\n")
-	text.WriteString("- check the disk, the ports and the domain, and that you accept an authority's terms or have a certificate\n")
+	text.WriteString("- check the disk, the ports and the domain, and that you have a certificate or accept the " +
+		"certificate authority's terms\n")
 	for _, step := range s.steps() {
 		fmt.Fprintln(&text, "-", step.title)
 	}
@@ -214,9 +219,9 @@ func (s *setup) welcome() error {
 	}
 
 	_, err = fmt.Fprintf(s.Out, `ready: %[1]s
-This link signs in the manager %[2]s for 90 days. It works for anybody, so pass it on privately:
+This link signs in the manager %[2]s for 90 days. Anyone who has it can use it, so share it privately:
   %[1]s/#token=%[3]s
-Next: have the backups copied to another machine, as %[4]s shows, and add your programme:
+Next: set up copying of backups to another machine (see %[4]s), and import your events:
   demsctl --user %[2]s import programme.csv --add-types
 %[5]s`, s.wanted.url(), s.Manager, token, backupConf, s.notes()+s.warnings)
 	return err
@@ -227,7 +232,8 @@ func (s *setup) isOneOfSeveral() bool { return len(s.record.Others()) > 0 }
 // notes returns a line on the settings that a purge has removed, or that only this one of several servers has now.
 func (s *setup) notes() string {
 	if s.found.node == "" && !s.isEmpty {
-		return "note: this server has taken its data and keys back. Its former settings are gone, and so is the backups' copy.\n"
+		return "note: this server is using its previous data and keys again. Its previous settings are gone, " +
+			"including the command that copies backups.\n"
 	}
 
 	var flags []string
@@ -250,6 +256,6 @@ func (s *setup) notes() string {
 	if len(flags) == 0 || !s.isOneOfSeveral() {
 		return ""
 	}
-	return fmt.Sprintf("note: each server has its own settings. Repeat demsd setup on the servers of %v with: %s\n",
+	return fmt.Sprintf("note: each server has its own settings. Also run demsd setup on the servers of %v with: %s\n",
 		slices.Sorted(maps.Keys(s.record.Others())), strings.Join(flags, " "))
 }

@@ -19,37 +19,42 @@ func (s *setup) checkFits() error {
 
 	s.isEmpty = !holdsCluster(s.dataFolder(s.found))
 
-	const advice = "setup is only for its own servers and those of demsd join; see docs/operating/deploy.md"
+	const advice = "demsd setup can only manage servers that were set up with it or with demsd join; see " +
+		"docs/operating/deploy.md"
 	node, frontEnd := s.found.node, s.found.frontEnd
 	isMember := s.has(authorityKey) && s.isOneOfSeveral()
 	switch {
 	case s.record.IsNewcomer():
-		return fmt.Errorf("this server was removed, or has begun to join a cluster: run demsd invite and demsd join.\n"+
-			"To give that up, purge the package, and move %s and %s away", configDir, dataDir)
+		return fmt.Errorf("this server was removed, or has started to join a cluster: run demsd invite and demsd "+
+			"join.\n"+
+			"If you no longer want it to join, purge the package, and move %s and %s elsewhere", configDir, dataDir)
 	case node != "" && !s.found.hasOneNode() && !isMember:
-		return fmt.Errorf("%s names other nodes than this machine's: %s", nodeConf, advice)
+		return fmt.Errorf("%s lists nodes other than this machine's: %s", nodeConf, advice)
 	case frontEnd != "" && !s.found.usesOwnNode() && !isMember:
-		return fmt.Errorf("%s names other nodes than this machine's: %s", frontEndConf, advice)
+		return fmt.Errorf("%s lists nodes other than this machine's: %s", frontEndConf, advice)
 	case s.has(pkiDir+"/ca.crt") && !s.has(authorityDir):
-		return fmt.Errorf("%s has certificates whose authority is not in %s: %s", pkiDir, authorityDir, advice)
+		return fmt.Errorf("%s contains certificates whose CA is not in %s: %s", pkiDir, authorityDir, advice)
 	case stored != "" && node == "" && !s.has(authorityKey):
-		return fmt.Errorf("%[1]s has data, but %[2]s has no keys for it. To keep every sale, run\n"+
-			"  demsd recover --data-dir %[1]s --to last.backup\nThen move the folder away, set up, and restore that backup",
+		return fmt.Errorf("%[1]s contains data, but %[2]s has no keys for it. To keep every sale, run\n  demsd "+
+			"recover --data-dir %[1]s --to last.backup\n"+
+			"Then move the directory elsewhere, run demsd setup, and restore that backup",
 			s.dataFolder(s.found), authorityDir)
 	case s.isOneOfSeveral() && (s.NewKeys || s.StartOver):
-		return errors.New("this server is one of several: --new-keys and --start-over are for a sole one; " +
-			"see docs/operating/server-recovery.md")
+		return errors.New("this server is one of several, but --new-keys and --start-over are only for a single " +
+			"server; see docs/operating/server-recovery.md")
 	case s.isOneOfSeveral() && s.isEmpty:
 		return lostFolderError(s.record, s.dataFolder(s.found))
 	case s.isEmpty:
 		return s.checkMayFound()
 	case s.StartOver:
-		return fmt.Errorf("--start-over deletes nothing: first stop the services, and move %s away", s.dataFolder(s.found))
+		return fmt.Errorf("--start-over never deletes data: first stop the "+
+			"services, and move %s elsewhere", s.dataFolder(s.found))
 	}
 
 	cities, err := dems.ParseCities(stored)
 	if err == nil && !cities.Has(s.City.City) {
-		return fmt.Errorf("this server was set up for %s: name that in --city; demsctl city add adds another", stored)
+		return fmt.Errorf("this server was set up for %s: pass that city with --city; to add another, use demsctl "+
+			"city add", stored)
 	}
 	return err
 }
@@ -72,8 +77,10 @@ func (s *setup) checkMayFound() error {
 	if !s.record.Exists || s.startsOver || isFounding {
 		return nil
 	}
-	return fmt.Errorf("this server was set up before, but its data is not in %s: mount its disk, or put the folder back.\n"+
-		"If it is lost, run demsd restore --in-place with the newest backup. To begin without any data, add --start-over",
+	return fmt.Errorf("this server was set up before, but its data is not in %s: mount its disk, or move the "+
+		"directory back.\n"+
+		"If the data is lost, run demsd restore --in-place with the newest backup. To start without any data, add "+
+		"--start-over",
 		s.dataFolder(s.found))
 }
 

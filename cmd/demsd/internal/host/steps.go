@@ -33,7 +33,7 @@ func firstFailure(ctx context.Context, checks ...func(context.Context) error) er
 
 func unchanged(cause error) error { return fmt.Errorf("%w\nNothing was changed", cause) }
 
-var errBackup = errors.New("the box office is open, but its backup has failed")
+var errBackup = errors.New("DEMS is running, but the backup failed")
 
 func (h *Host) startTimers(ctx context.Context) error {
 	if err := h.systemctl(ctx, "enable", "--now", backupUnit+".timer", renewalUnit+".timer"); err != nil {

@@ -109,7 +109,7 @@ var clockPattern = regexp.MustCompile(`^(\d{1,2})(?:(?:[:.]| ?([hu]) ?)(\d\d)(?:
 	`(?:(h|hs|hrs?|heures?|horas|uhr|u|uur)\.?|([ap])\.? ?m?\.?)?$`)
 
 // ErrClock is the error of a cell that is no time of day.
-var ErrClock = errors.New("write a time of day, as in 19:00 or 7:00 PM, or a range, as in 2pm - 4pm")
+var ErrClock = errors.New("enter a time of day, such as 19:00 or 7:00 PM, or a range, such as 2pm - 4pm")
 
 // simplify returns text in lower case, with single plain spaces and plain hyphens.
 func simplify(text string) string {

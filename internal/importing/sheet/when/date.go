@@ -93,9 +93,9 @@ func DateOf(t time.Time) dems.Date {
 
 // The errors of dates.
 var (
-	ErrDate       = errors.New("write a date, as in 2031-03-04 or 4 March 2031")
-	ErrNoYear     = errors.New("the date has no year: write one, or give --year")
-	ErrWeekday    = errors.New("a day of the week is no date; write one, as in 2031-03-04")
+	ErrDate       = errors.New("enter a date, such as 2031-03-04 or 4 March 2031")
+	ErrNoYear     = errors.New("the date has no year: add one, or pass --year")
+	ErrWeekday    = errors.New("a day of the week is not a date; enter a date, such as 2031-03-04")
 	ErrNoSuchDay  = errors.New("there is no such day between 2000 and 2099")
 	ErrOtherOrder = errors.New("day and month are in the other order")
 	ErrNoOrder    = errors.New("day and month may be in either order")
@@ -295,7 +295,8 @@ func parseDate(text string, year int) (dayFirst, monthFirst dems.Date, err error
 		dayFirst = makeDate(text[:4], text[4:6], text[6:])
 		monthFirst = dayFirst
 	case len(text) == 5 && len(n) == 1 && n[0] == text:
-		err = errors.New("this looks like a spreadsheet's number for a day; format the column as dates and save again")
+		err = errors.New("this looks like a spreadsheet's internal number for a date; format the column as dates " +
+			"and save again")
 	default:
 		err = ErrDate
 	}

@@ -13,7 +13,7 @@ var (
 	isoDuration     = regexp.MustCompile(`^p(\d+d)?(?:t(\d+h)?(\d+m)?(?:0s)?)?$`)
 	amountAndUnit   = regexp.MustCompile(`^(\d{1,5}(?:[.,]\d{1,6})?) ?(\pL+|['’])?\.?(?:,? (?:and |et |und )?)?`)
 
-	errDuration = errors.New("write a duration, as in 90 min, 1:30 or 2 hours")
+	errDuration = errors.New("enter a duration, such as 90 min, 1:30 or 2 hours")
 )
 
 // Unit returns the unit of time that a word names, or 0.
