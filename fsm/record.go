@@ -3,6 +3,7 @@ package fsm
 import (
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // AppendRecord appends the line that a city log has for an operation: a JSON object and a line
@@ -19,7 +20,7 @@ func AppendRecord(dst []byte, command *dems.Command, result *dems.Result) []byte
 // hasLevel1Sentence reports whether a cluster at level 1 can reject the command with this code. The logs of
 // that level keep their released wording, and a record of a read does not know the level of its cluster.
 func hasLevel1Sentence(command *dems.Command, code dems.Code) bool {
-	return int(code) < len(level1Advice) && level1Advice[code] != "" && command.Level() == 1
+	return int(code) < len(level1Advice) && level1Advice[code] != "" && !feature.Has(command.Level(), feature.History)
 }
 
 // RecordCities appends the cities whose logs have a record of a command: the user's and those of
