@@ -37,6 +37,10 @@ const (
 type endingTokens struct {
 	check func(token string, at time.Time) (access.Identity, error) // as access.Verifier.VerifyAt
 
+	// noted has the tokens that are not ending, and that note has recorded since the last call of inUse. Further requests with
+	// them need no lock. The front end calls inUse every few seconds, for its bulletin.
+	noted sync.Map
+
 	mu     sync.Mutex
 	used   map[string]tokenUse // by token
 	newest map[string]tokenUse // by subject: the accepted token that was issued last, whenever it expires
@@ -91,6 +95,12 @@ func (e *endingTokens) note(token string, who access.Identity, isAccepted bool, 
 		return
 	}
 
+	// The record begins a day early, so that a token that is used daily is announced from the start of its notice.
+	isEnding := who.Expires.Sub(who.Issued) > shortTokenLife && who.Expires.Sub(now) < tokenNotice+tokenInUse
+	if _, isNoted := e.noted.Load(token); isNoted && !isEnding {
+		return
+	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
@@ -100,8 +110,8 @@ func (e *endingTokens) note(token string, who access.Identity, isAccepted bool, 
 		e.newest[subject] = newest.with(who, now)
 	}
 
-	// The record begins a day early, so that a token that is used daily is announced from the start of its notice.
-	if who.Expires.Sub(who.Issued) <= shortTokenLife || who.Expires.Sub(now) >= tokenNotice+tokenInUse {
+	if !isEnding {
+		e.noted.Store(strings.Clone(token), nil)
 		return
 	}
 	if use, isKnown := e.used[token]; isKnown || len(e.used) < maxEndingTokens {
@@ -114,6 +124,7 @@ func (e *endingTokens) inUse(now time.Time) (uses []tokenUse) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
+	e.noted.Clear()
 	maps.DeleteFunc(e.newest, func(_ string, use tokenUse) bool { return now.Sub(use.last) > tokenInUse })
 	maps.DeleteFunc(e.used, func(token string, use tokenUse) bool {
 		// In the token's last valid moment, only a revocation or a removed key can be the reason for an error.

@@ -173,3 +173,22 @@ func TestManyEndingTokensMakeOneShortProblem(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestATokenThatIsNotEndingTakesTheLockOnce(t *testing.T) {
+	all, w := watchTokens()
+	all.issue("TORS:web", 90*oneDay, 80*oneDay)
+	_, _ = w.tokens.verify("TORS:web")
+
+	w.tokens.mu.Lock()
+	defer w.tokens.mu.Unlock()
+	verified := make(chan struct{})
+	go func() {
+		defer close(verified)
+		_, _ = w.tokens.verify("TORS:web")
+	}()
+	select {
+	case <-verified:
+	case <-time.After(time.Minute):
+		t.Error("the second request waits for the lock")
+	}
+}
