@@ -23,12 +23,12 @@ func BrokenNodes(nodes []cluster.NodeView) (broken []cluster.NodeID) {
 	return broken
 }
 
-// IsStateBroken reports whether the cluster's data is broken, and not only one node's copy of it. The word of a minority
-// is not enough even if it agrees with the others in every vote, because the bug may be in its check. Half of the nodes
-// are enough, because no majority is then free of the problem.
+// IsStateBroken reports whether the cluster's data is broken, and not only one node's copy of it. That takes a majority of
+// all members, including those that are down or were outvoted. The word of a minority is not enough even if it agrees with
+// the others in every vote, because the bug may be in its check.
 func IsStateBroken(nodes []cluster.NodeView) bool {
-	broken, trusted := BrokenNodes(nodes), slices.DeleteFunc(slices.Clone(nodes), isOutvoted)
-	return len(broken) > 0 && 2*len(broken) >= len(trusted)
+	members := slices.DeleteFunc(slices.Clone(nodes), func(node cluster.NodeView) bool { return node.Phase == cluster.Joining })
+	return 2*len(BrokenNodes(members)) > len(members)
 }
 
 // ownStateCodes are the problems that a node derives from its own state, and that a wrong state therefore causes.

@@ -24,12 +24,15 @@ func TestOneWrongNodeIsOnlyOneWrongNode(t *testing.T) {
 		nodes []cluster.NodeView
 		words []string
 	}{
-		"convicted":          {[]cluster.NodeView{sound, sound, convicted}, []string{serverDown}},
-		"suspected":          {[]cluster.NodeView{sound, sound, suspected}, []string{serverFaulty}},
-		"one wrong check":    {[]cluster.NodeView{sound, sound, broken}, []string{serverFaulty}},
-		"a majority":         {[]cluster.NodeView{sound, broken, broken}, []string{dataDamaged}},
-		"a single server":    {[]cluster.NodeView{broken}, []string{dataDamaged}},
-		"beside a convicted": {[]cluster.NodeView{broken, broken, convicted}, []string{dataDamaged, serverDown}},
+		"convicted":                      {[]cluster.NodeView{sound, sound, convicted}, []string{serverDown}},
+		"suspected":                      {[]cluster.NodeView{sound, sound, suspected}, []string{serverFaulty}},
+		"one wrong check":                {[]cluster.NodeView{sound, sound, broken}, []string{serverFaulty}},
+		"a majority":                     {[]cluster.NodeView{sound, broken, broken}, []string{dataDamaged}},
+		"a single server":                {[]cluster.NodeView{broken}, []string{dataDamaged}},
+		"one beside a convicted":         {[]cluster.NodeView{sound, broken, convicted}, []string{serverDown, serverFaulty}},
+		"the only one trusted":           {[]cluster.NodeView{suspected, broken, suspected}, []string{serverFaulty}},
+		"a single server with a new one": {[]cluster.NodeView{broken, {Phase: cluster.Joining}}, []string{dataDamaged}},
+		"two beside a convicted":         {[]cluster.NodeView{broken, broken, convicted}, []string{dataDamaged, serverDown}},
 	} {
 		words := Words(cluster.Status{Nodes: test.nodes})
 		if !slices.Equal(words, test.words) || IsStateBroken(test.nodes) != (test.words[0] == dataDamaged) {

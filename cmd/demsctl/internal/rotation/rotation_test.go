@@ -195,7 +195,8 @@ func TestBackupsWithoutIDThinNothing(t *testing.T) {
 }
 
 func TestDoubtfulBackupsDisplaceNoSoundOne(t *testing.T) {
-	broken := []cluster.NodeView{{}, {Problems: cluster.NewProblems(cluster.Problem{Code: cluster.BrokenState})}}
+	problems := cluster.NewProblems(cluster.Problem{Code: cluster.BrokenState})
+	broken := []cluster.NodeView{{}, {Problems: problems}, {Problems: problems}}
 	for name, spoil := range map[string]func(*server){
 		"gap":    func(s *server) { s.view.History.Missing = 1 },
 		"newer":  func(s *server) { s.view.Newer = true },
