@@ -20,7 +20,7 @@ func (c *Core) Do(ctx context.Context, command dems.Command) (Reply, error) {
 	if err != nil {
 		attempt.Failed(err)
 	} else {
-		attempt.Answered(reply.Result.Code)
+		attempt.Answered(&command, &reply.Result)
 	}
 	return reply, err
 }

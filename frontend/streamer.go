@@ -58,8 +58,8 @@ func (c *Core) DoSome(ctx context.Context, commands []dems.Command) (Replies, er
 	attempt := c.checker.ClientWrites.Begin()
 	replies, err := c.guard.DoSome(ctx, commands)
 	for i := range replies.Results {
-		if commands[i].Op.Mutates() && attempt.Answered(replies.Results[i].Code) {
-			return replies, err // one success shows that writes work
+		if commands[i].Op.Mutates() {
+			attempt.Answered(&commands[i], &replies.Results[i])
 		}
 	}
 

@@ -17,6 +17,9 @@ const (
 	// failureMemory is how long the last failure counts. It is well below the delay of the alarm, so a few failures in an
 	// otherwise idle cluster raise none.
 	failureMemory = 20 * time.Second
+	// victimMemory is how long a bug counts that has hit another victim than the last one. It takes two victims, so that one
+	// customer who keeps trying raises no alarm. This is below the delay of the alarm, too.
+	victimMemory = 2 * failureMemory
 	// successMemory is how long a success shows that writes work.
 	successMemory = 2 * time.Second
 )
@@ -25,7 +28,8 @@ const (
 // as a bug that every booking hits. Those do not affect /readyz, because a load balancer would drop all front ends,
 // although they still serve reads. The zero value is ready for concurrent use.
 type ClientWrites struct {
-	successes   atomic.Uint64
+	successes   atomic.Uint64 // writes that the nodes have accepted or rejected
+	accepted    atomic.Uint64
 	succeededAt atomic.Int64 // the last success, in Unix milliseconds
 
 	mu       sync.Mutex
@@ -33,6 +37,7 @@ type ClientWrites struct {
 	failures int
 	lastAt   time.Time
 	lastCode dems.Code
+	bugs     bugs
 }
 
 // Attempt is a write that has begun.
@@ -45,19 +50,59 @@ type Attempt struct {
 // Begin returns the attempt on which the caller notes the outcome of a write.
 func (w *ClientWrites) Begin() Attempt { return Attempt{w, time.Now(), w.successes.Load()} }
 
-// Answered notes the result that a majority has returned. It reports whether that is a success.
-func (a Attempt) Answered(code dems.Code) bool {
-	switch code {
+// Answered notes the result that a majority has returned for command.
+func (a Attempt) Answered(command *dems.Command, result *dems.Result) {
+	w := a.writes
+	switch result.Code {
 	case dems.CommandFailed, dems.Internal:
-		a.fail(code)
-		return false
-	case dems.RateLimited: // the nodes have not tried the command
-		return false
+		w.noteBug(victimOf(command), result.Code)
+	case dems.RateLimited, dems.Unavailable: // the nodes have not tried the command
+	default:
+		// A rejection by the booking rules shows that writes reach the nodes, and in a sold-out rush nothing else does.
+		// But like a replay, it does not show that a valid write would get past a bug.
+		w.successes.Add(1)
+		w.succeededAt.Store(time.Now().UnixMilli())
+		if result.Code == dems.OK && !result.Replayed {
+			w.accepted.Add(1)
+		}
 	}
-	// A rejection by the booking rules is a success: in a sold-out rush there is no other kind.
-	a.writes.successes.Add(1)
-	a.writes.succeededAt.Store(time.Now().UnixMilli())
-	return true
+}
+
+// victim is the customer whose write has hit a bug. For a write without a customer, it is the user and the event.
+type victim struct {
+	user  dems.UserID
+	event dems.EventKey
+}
+
+func victimOf(command *dems.Command) victim {
+	if command.Customer != (dems.UserID{}) {
+		return victim{user: command.Customer}
+	}
+	return victim{user: command.By, event: command.Event}
+}
+
+// bugs describes the writes that have hit a bug since the last accepted one.
+type bugs struct {
+	after   uint64 // the value of ClientWrites.accepted when they began
+	last    victim
+	code    dems.Code
+	lastAt  time.Time
+	otherAt time.Time // when a bug last hit another victim than last; zero if none has
+}
+
+func (w *ClientWrites) noteBug(v victim, code dems.Code) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if accepted := w.accepted.Load(); w.bugs.after != accepted {
+		w.bugs = bugs{after: accepted}
+	}
+	if v != w.bugs.last {
+		w.bugs.otherAt = w.bugs.lastAt
+	}
+	w.bugs.last = v
+	w.bugs.code = code
+	w.bugs.lastAt = time.Now()
 }
 
 // Failed notes that the write has no result.
@@ -89,10 +134,15 @@ func (w *ClientWrites) areSucceeding() bool {
 	return time.Since(time.UnixMilli(w.succeededAt.Load())).Abs() < successMemory // the clock may have been set back
 }
 
-// keepFailing reports whether the latest writes have all failed, and returns the error code of the last one.
+// keepFailing reports whether the latest valid writes have all failed, and returns the error code of the last one.
 func (w *ClientWrites) keepFailing() (dems.Code, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
+	b := &w.bugs
+	if b.after == w.accepted.Load() && time.Since(b.lastAt) < failureMemory && time.Since(b.otherAt) < victimMemory {
+		return b.code, true
+	}
 	return w.lastCode, w.failures >= failuresInARow && w.after == w.successes.Load() && time.Since(w.lastAt) < failureMemory
 }
 
@@ -101,4 +151,5 @@ func (w *ClientWrites) forget() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.failures = 0
+	w.bugs = bugs{}
 }

@@ -10,10 +10,20 @@ import (
 
 func TestClientWrites(t *testing.T) {
 	unavailable := &dems.Error{Code: dems.Unavailable}
+	answer := func(customer string, result dems.Result) func(w *ClientWrites) {
+		id, ok := dems.ParseUserID(customer)
+		if !ok {
+			t.Fatal(customer)
+		}
+		return func(w *ClientWrites) { w.Begin().Answered(&dems.Command{Customer: id}, &result) }
+	}
 	steps := map[rune]func(w *ClientWrites){
-		'b': func(w *ClientWrites) { w.Begin().Answered(dems.CommandFailed) },
-		'4': func(w *ClientWrites) { w.Begin().Answered(dems.EventFull) },
-		'h': func(w *ClientWrites) { w.Begin().Answered(dems.RateLimited) },
+		'a': answer("TORC:ann", dems.Result{Code: dems.CommandFailed}),
+		'b': answer("TORC:bob", dems.Result{Code: dems.CommandFailed}),
+		'2': answer("TORC:eve", dems.Result{}),
+		'p': answer("TORC:eve", dems.Result{Replayed: true}),
+		'4': answer("TORC:eve", dems.Result{Code: dems.EventFull}),
+		'h': answer("TORC:bob", dems.Result{Code: dems.RateLimited}),
 		's': func(w *ClientWrites) { w.Begin().Failed(unavailable) },
 		'.': func(*ClientWrites) { time.Sleep(failureMemory) },
 		't': func(w *ClientWrites) {
@@ -23,7 +33,7 @@ func TestClientWrites(t *testing.T) {
 		'r': func(w *ClientWrites) {
 			defer w.Begin().Failed(unavailable)
 			time.Sleep(leastWait)
-			w.Begin().Answered(dems.OK)
+			w.Begin().Answered(&dems.Command{}, &dems.Result{})
 		},
 	}
 	for name, test := range map[string]struct {
@@ -31,8 +41,14 @@ func TestClientWrites(t *testing.T) {
 		want  bool
 	}{
 		"one bug":                          {"b", false},
-		"a bug in every write":             {"bb", true},
-		"its victims are held back":        {"bbh", true},
+		"a bug in every write":             {"ab", true},
+		"a bug between rejections":         {"a4b4", true},
+		"a bug between replays":            {"apbp", true},
+		"a bug in some writes":             {"ab2a", false},
+		"one customer who keeps trying":    {"bb4bb", false},
+		"another customer long ago":        {"a.b.bb", false},
+		"idleness after bugs":              {"ab.", false},
+		"its victims are held back":        {"abh", true},
 		"timeouts":                         {"tt", true},
 		"rare writes that all fail":        {"t.t", true},
 		"idleness after failures":          {"tt.", false},

@@ -20,8 +20,8 @@ func (c *Checker) writeProblems() []cluster.Problem {
 	}
 
 	if code, areFailing := c.ClientWrites.keepFailing(); areFailing {
-		return []cluster.Problem{cluster.Problemf(cluster.CannotWrite, "Its latest writes have all failed, the last one with "+
-			"the error %s. Check its log and the nodes' logs, and run demsctl incidents.", code)}
+		return []cluster.Problem{cluster.Problemf(cluster.CannotWrite, "Its latest valid writes have all failed, the last one "+
+			"with the error %s. Check its log and the nodes' logs, and run demsctl incidents.", code)}
 	}
 	return nil
 }
