@@ -40,6 +40,7 @@ const (
 	LowMemory        ProblemCode = "low_memory"
 	SlowDisk         ProblemCode = "slow_disk"   // most of its writes to the Raft log take long
 	WrongClock       ProblemCode = "wrong_clock" // its clock differs from the other voters'
+	Restarting       ProblemCode = "restarting"  // it starts again and again; a front end can have this problem, too
 )
 
 // Problems of a front end and its server. It can also be Unreachable, or have CertificateExpired.
@@ -71,7 +72,7 @@ func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
 		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack, SlowDisk, WrongClock,
-		Stuck, BrokenState, WorkFailed, CertificateEnding, CAExpiring,
+		Stuck, BrokenState, WorkFailed, CertificateEnding, CAExpiring, Restarting,
 	}
 }
 

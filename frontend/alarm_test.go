@@ -78,3 +78,23 @@ func TestOneFailedWriteIsFollowedUpUntilWritesWork(t *testing.T) {
 		equal(h.t, ordered, h.w.length())
 	}, withBulletins)
 }
+
+func TestFrontEndThatKeepsRestartingIsNoticed(t *testing.T) {
+	ready(t, 3, func(h *harness) {
+		for session := range uint64(8) {
+			registration := cluster.Registration{ID: "fe2", Address: "http://fe2", Time: time.Now(), Session: session + 1}
+			entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration})
+			if _, err := h.w.dial(h.node(1).address).Propose(context.Background(), entry); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(5 * time.Second)
+		}
+		got := h.core.Status(context.Background()).FrontEnds
+		if len(got) != 1 || got[0].ID != "fe2" || !got[0].Problems.Has(cluster.Restarting) {
+			t.Errorf("got %+v", got)
+		}
+
+		time.Sleep(time.Minute)
+		equal(t, 0, len(h.core.Status(context.Background()).FrontEnds))
+	}, withBulletins)
+}

@@ -27,6 +27,7 @@ const (
 	twoClusters     = "two sets of servers may be selling the same seats"
 	dataDamaged     = "data has been lost or damaged"
 	serverDown      = "a server is down"
+	serverRestarts  = "a server keeps restarting"
 	serverFaulty    = "one server is faulty"
 	cannotSell      = "a server cannot take bookings"
 	diskFilling     = "a disk is filling up"
@@ -64,6 +65,7 @@ var table = []row{
 	{cluster.NoLeader, Degraded, serverDown},
 	{cluster.NoVote, Degraded, serverDown},
 	{cluster.CutOff, Degraded, serverDown},
+	{cluster.Restarting, Degraded, serverRestarts},
 	{cluster.CannotWrite, Outage, cannotSell},
 
 	{cluster.LowDisk, Immediate, diskFilling},

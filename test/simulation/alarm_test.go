@@ -97,6 +97,11 @@ var lastingFaults = map[string]lastingFault{
 		r.start("n1")
 		time.Sleep(10 * time.Second)
 	}},
+	"a node is back at once after each crash": {want: degraded, length: 7 * time.Minute, repeat: func(r *alarmRun) {
+		r.stop("n1", true)
+		r.start("n1")
+		time.Sleep(15 * time.Second)
+	}},
 
 	"one clock is wrong": {want: noAlarm, begin: func(r *alarmRun) { r.wrongClock.Store(&wrongClock{r.WaitLeader(), -time.Hour}) }},
 	"the leader is killed ten times": {want: noAlarm, length: 100 * time.Second, repeat: func(r *alarmRun) {

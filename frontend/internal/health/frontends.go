@@ -22,29 +22,34 @@ const (
 	missedAfter = 15 * time.Second
 )
 
-// ExchangeBulletins keeps this front end and the others informed of each other, until ctx ends.
+// ExchangeBulletins keeps this front end and the others informed of each other, and notices restarts, until ctx ends.
 func (c *Checker) ExchangeBulletins(ctx context.Context) {
 	var known []cluster.Bulletin
 	var knownAt time.Time
 	for wait.For(ctx, postInterval) {
 		c.settleDoubt(ctx)
-		heard, isAnswered := c.post(ctx)
-		if !isAnswered { // this front end is the one that is cut off, and knows nothing about the others
-			c.heard.Store(nil)
+		c.restarts.note(c.askRegistrations(ctx))
+
+		view := c.Members.View()
+		boards := c.post(ctx, view)
+		if len(boards) < view.Majority() { // this front end may be the one that is cut off, so it misses nobody
+			c.heard.Store(new(stranded(boards, nil)))
 			continue
 		}
 
 		// One reading of the clock serves both lines. If an age fell behind, a revoked front end would count as down again.
 		now := time.Now()
-		known = remember(heard, known, now.Sub(knownAt))
+		known = remember(confirmed(boards, view.Majority()), known, now.Sub(knownAt))
 		knownAt = now
-		c.heard.Store(new(known))
+		c.heard.Store(new(slices.Concat(known, stranded(boards, known))))
 	}
 }
 
-// post leaves this front end's bulletin with all nodes. It returns the bulletins that they have of other front ends, and
-// reports whether any node has answered.
-func (c *Checker) post(ctx context.Context) (heard []cluster.Bulletin, isAnswered bool) {
+// board is the bulletins that one voter has of other front ends, by their IDs.
+type board = map[string]cluster.Bulletin
+
+// post leaves this front end's bulletin with all nodes. It returns the boards of the voters that have answered.
+func (c *Checker) post(ctx context.Context, view *members.View) (boards []board) {
 	own := c.ownBulletin()
 	own.Problems = trouble.MostUrgent(own.Problems, replica.MaxBulletinProblems)
 	post := func(ctx context.Context, n *members.Node) ([]cluster.Bulletin, error) {
@@ -53,13 +58,54 @@ func (c *Checker) post(ctx context.Context) (heard []cluster.Bulletin, isAnswere
 		return n.Replica.Post(ctx, own)
 	}
 
-	for _, got := range members.All(ctx, c.Workers, c.Members.View().Distinct(), post) {
-		if got.Err == nil { // a node that is down has its own problem, and an older one keeps no bulletins
-			heard = append(heard, got.Value...)
-			isAnswered = true
+	for n, got := range members.All(ctx, c.Workers, view.Distinct(), post) {
+		// A node that is down has its own problem, and an older one keeps no bulletins.
+		if got.Err == nil && slices.Contains(view.Voters, n) {
+			boards = append(boards, newestOfEach(got.Value))
 		}
 	}
-	return heard, isAnswered
+	return boards
+}
+
+// confirmed returns the bulletins that a majority of the voters has, each with the lowest age that a majority confirms.
+// One node can therefore neither invent a front end, nor change what it has said, nor keep a dead one alive.
+func confirmed(boards []board, majority int) (all []cluster.Bulletin) {
+	for _, own := range boards {
+		for id, b := range own {
+			witnesses := 0
+			for _, other := range boards {
+				if theirs, has := other[id]; has && theirs.Age <= b.Age && saysTheSame(theirs, b) {
+					witnesses++
+				}
+			}
+			if witnesses >= majority {
+				all = append(all, b)
+			}
+		}
+	}
+	return slices.Collect(maps.Values(newestOfEach(all)))
+}
+
+func saysTheSame(a, b cluster.Bulletin) bool {
+	return slices.Equal(a.Problems, b.Problems) && a.IsPermanent == b.IsPermanent &&
+		a.TokenKeys == b.TokenKeys && a.Domain == b.Domain && a.Account == b.Account
+}
+
+// stranded returns the front ends that tell some voter that they cannot write, and that are not running according to
+// known. A front end that reaches only a minority has no other way to say so. Nothing else is taken from a single node.
+func stranded(boards []board, known []cluster.Bulletin) (all []cluster.Bulletin) {
+	byID := newestOfEach(known)
+	for _, own := range boards {
+		for id, b := range own {
+			if agreed, isKnown := byID[id]; isMissed(b) || isKnown && !isMissed(agreed) {
+				continue
+			}
+			if at := slices.IndexFunc(b.Problems, func(p cluster.Problem) bool { return p.Code == cluster.CannotWrite }); at >= 0 {
+				all = append(all, cluster.Bulletin{FrontEnd: id, Age: b.Age, Problems: b.Problems[at : at+1]})
+			}
+		}
+	}
+	return all
 }
 
 // remember returns the newest bulletin of each front end in heard. It adds the permanent front ends from known, which has
@@ -67,7 +113,7 @@ func (c *Checker) post(ctx context.Context) (heard []cluster.Bulletin, isAnswere
 func remember(heard, known []cluster.Bulletin, elapsed time.Duration) []cluster.Bulletin {
 	newest := newestOfEach(heard)
 	for _, b := range known {
-		// The limit keeps a node that invents front ends from filling the memory.
+		// The limit keeps front ends that are long gone from filling the memory.
 		if _, isHeard := newest[b.FrontEnd]; !isHeard && b.IsPermanent && len(newest) < cluster.MaxBulletins {
 			b.Age += elapsed
 			newest[b.FrontEnd] = b
@@ -123,9 +169,10 @@ func assessFrontEnds(all []cluster.Bulletin, void map[string]time.Time) (views [
 		case !isMissed(b):
 			problems = slices.Concat(b.Problems, keyProblems(b, running))
 		case b.IsPermanent && !isRetired:
-			problems = append(problems, cluster.Problemf(cluster.Unreachable, "No node has heard from this front end for %v. "+
-				"Start it, or remove its address from DNS: until then, clients are delayed and certificates may not renew. "+
-				"If it is gone permanently, revoke frontend/%s.", b.Age.Round(time.Second), id))
+			problems = append(problems, cluster.Problemf(cluster.Unreachable,
+				"Most nodes have not heard from this front end for %v. "+
+					"Start it, or remove its address from DNS: until then, clients are delayed and certificates may not renew. "+
+					"If it is gone permanently, revoke frontend/%s.", b.Age.Round(time.Second), id))
 		}
 		if len(problems) > 0 {
 			views = append(views, cluster.FrontEndView{ID: id, Problems: cluster.NewProblems(problems...)})

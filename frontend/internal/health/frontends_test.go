@@ -77,3 +77,35 @@ func TestOwnProblemsAreLines(t *testing.T) {
 		t.Errorf("%v: %.200s", err, shown)
 	}
 }
+
+func TestOneNodeCannotFalsifyFrontEnds(t *testing.T) {
+	type b = cluster.Bulletin
+	alive, dead := b{FrontEnd: "a", IsPermanent: true}, b{FrontEnd: "a", IsPermanent: true, Age: time.Hour}
+	with := func(code cluster.ProblemCode) b {
+		return b{FrontEnd: "a", IsPermanent: true, Problems: []cluster.Problem{{Code: code}}}
+	}
+	for name, test := range map[string]struct {
+		two, one []b // what two nodes say, and what the third says
+		want     cluster.ProblemCode
+	}{
+		"a dead one is alive":         {[]b{dead}, []b{alive, alive}, cluster.Unreachable},
+		"a dead one is not permanent": {[]b{dead}, []b{{FrontEnd: "a", Age: time.Hour}}, cluster.Unreachable},
+		"a living one is dead":        {[]b{alive}, []b{dead}, ""},
+		"an invented one":             {nil, []b{dead, dead}, ""},
+		"an invented problem":         {[]b{alive}, []b{with(cluster.CannotWrite)}, ""},
+		"a hidden problem":            {[]b{with(cluster.BackupFailing)}, []b{alive}, cluster.BackupFailing},
+		"it reaches only one node":    {[]b{dead}, []b{with(cluster.CannotWrite)}, cluster.CannotWrite},
+	} {
+		boards := []board{newestOfEach(test.one), newestOfEach(test.two), newestOfEach(test.two)}
+		known := confirmed(boards, 2)
+		var got cluster.ProblemCode
+		for _, view := range assessFrontEnds(append(stranded(boards, known), known...), nil) {
+			for _, problem := range view.Problems.All() {
+				got += problem.Code
+			}
+		}
+		if got != test.want || len(known) != len(test.two) {
+			t.Errorf("%s: got %q, want %q; remembered are %+v", name, got, test.want, known)
+		}
+	}
+}

@@ -37,9 +37,10 @@ type Checker struct {
 
 	ClientWrites ClientWrites
 
-	heard          atomic.Pointer[[]cluster.Bulletin] // the newest of each other front end
+	heard          atomic.Pointer[[]cluster.Bulletin] // of the other front ends
 	probe          atomic.Pointer[probe]              // under way; nil: none is
 	hasProbeFailed atomic.Bool                        // the last one that has ended
+	restarts       restarts
 }
 
 // Prober knows whether the writes of this front end succeed.
@@ -101,6 +102,7 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 		ready = view.Configuration.Ready(peers)
 	}
 	status.Problems, status.FrontEnds = cluster.NewProblems(shared...), c.frontEnds(c.ownBulletin())
+	c.restarts.addTo(&status)
 	return status, ready
 }
 
