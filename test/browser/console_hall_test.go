@@ -93,7 +93,7 @@ func testPageReadsPlans(t *testing.T, p *consoleProxy) {
 	}
 	for i := range seating.Place(plan.Len()) {
 		if want := fmt.Sprint(plan.Name(i), plan.AisleBefore(i)); got[i] != want {
-			t.Fatalf("place %d is %s, want %s", i, got[i], want)
+			t.Fatalf("seat %d is %s, want %s", i, got[i], want)
 		}
 	}
 	w.until(`((names) => expanded(asRanges(new Set(names))).sort().join() === names.sort().join())(

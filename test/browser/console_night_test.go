@@ -149,7 +149,7 @@ func (n *night) race(ann, bob *window) {
 
 // printTicket films the printed ticket for place 6, and returns its code.
 func (n *night) printTicket(w *window) string {
-	const pass = `[...document.querySelectorAll('.pass')].find((pass) => pass.innerText.includes('place 6'))`
+	const pass = `[...document.querySelectorAll('.pass')].find((pass) => pass.innerText.includes('seat 6'))`
 	w.clickOn("[data-do=tickets]")
 	w.has(2, ".qr")
 	w.inspectLooks("night-tickets", "body", n.width)
