@@ -48,7 +48,7 @@ func testPageSeasonSetup(_ *testing.T, p *consoleProxy) {
 	w.click("Edit the type Children's théâtre")
 	w.fill("#typeLabel", "For children")
 	w.inspectLooks("season-types", "body")
-	w.click("Change the label of “Children's théâtre”")
+	w.click("Relabel “Children's théâtre”")
 	w.shows("Label updated.")
 
 	w.click("Add an event")

@@ -97,7 +97,7 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w.tabTo("Undo check-in of ticket 1")
 	w.scan(codes[1])
 	w.answers("Checked in by TORD:gate-2.")
-	w.until(`/Already in since \d\d:\d\d/.test(document.querySelector('.round').innerText)`)
+	w.until(`/Already checked in: \d\d:\d\d/.test(document.querySelector('.round').innerText)`)
 	w.inspectLooks("door-used", "body")
 
 	w.scan(otherEvent)

@@ -121,7 +121,7 @@ const holdWrites = `Boolean(window.fetch = ((send, gate) => async (address, requ
   return send(address, request);
 })(fetch, new Promise((resolve) => { window.letGo = resolve; })))`
 
-// race has both ask for place 6. Bob's request arrives second.
+// race has both ask for seat 6. Bob's request arrives second.
 func (n *night) race(ann, bob *window) {
 	for _, w := range []*window{ann, bob} {
 		w.click("Choose seats: Hamlet, Toronto, Fri 12 Jun, 19:30")
@@ -147,7 +147,7 @@ func (n *night) race(ann, bob *window) {
 	bob.until(`document.querySelector('.ticket')?.innerText.includes('Stalls, row A, seat 7')`)
 }
 
-// printTicket films the printed ticket for place 6, and returns its code.
+// printTicket films the printed ticket for seat 6, and returns its code.
 func (n *night) printTicket(w *window) string {
 	const pass = `[...document.querySelectorAll('.pass')].find((pass) => pass.innerText.includes('seat 6'))`
 	w.clickOn("[data-do=tickets]")

@@ -107,7 +107,7 @@ export class TypesPanel {
           </div>
           <p>
             <button class="main" ${blockedIf(action.busy || session.namedTypes.value === undefined)}
-              >${existing ? `Change the label of “${session.typeLabel(existing)}”` : 'Add the type'}</button>
+              >${existing ? `Relabel “${session.typeLabel(existing)}”` : 'Add the type'}</button>
           </p>
         </form>
         ${loaded(session.namedTypes, 'the event types', () => this.#list())}
