@@ -222,7 +222,7 @@ func testPageManagersPlaces(t *testing.T, p *consoleProxy) {
 	managerAdmitsByNumber(w)
 	w.click("Toronto")
 	w.click("Print the guest list")
-	w.until(`/TORC:bob\t3\tStalls, row A, seat 7\tticket-3\t\d.*stepped out\n.*W2.*☐/.test(document.body.innerText)`)
+	w.until(`/TORC:bob\t3\tStalls, row A, seat 7\tticket-3\t\d.*checked out\n.*W2.*☐/.test(document.body.innerText)`)
 	w.inspectLooks("hall-guests", "body")
 	w.onPaper()
 	w.until(`document.body.innerText.startsWith('Guest list: Concert')`)
