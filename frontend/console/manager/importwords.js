@@ -76,17 +76,24 @@ export function placeOf({sheet, row, line}) {
 const flag = '--(?:type|capacity|date-order|year|column|add-types|shorten|similar|ids|sheet|' +
   'category|set|only|two-years|earliest|zones|skip-invalid)\\b';
 
-/** @type {[RegExp, string][]} They take out what is written for the command line. The form has those choices. */
+/**
+ * They take out what is written for the command line. The form has those choices. Where a pattern has two wordings,
+ * one is that of 0.7.0, whose front ends may respond during an upgrade.
+ * @type {[RegExp, string][]}
+ */
 const rewordings = [
-  [/give --front with .*/, 'answer the question above'],
-  [/; --front says where it is/, ''],
+  [/(?:give|pass) --front with .*/, 'answer the question above'],
+  [/; (?:--front says|use --front to specify) where it is/, ''],
+  [/; if (?:it is not, give|that is wrong, pass) --front/, ''],
+  [/ If the column (?:says|means) something else, \w+ --column .*/, ''],
   [/^The option --\S+ /, ''],
   [/ only with --column .*/, ' only if it is read as the event ID'],
   [/ with --date-order \w+/, ' in that order of day and month'],
-  [/only if --sheet names it/, 'only if you select it'],
+  [/only if (?:--sheet names it|you select it with --sheet)/, 'only if you select it'],
   [new RegExp(`[:;,] (?:(?![:;] ).)*${flag}.*`), ''],
-  [/, to which demsctl cluster upgrade raises the cluster/, ', to which an operator can raise the cluster'],
-  [/, which demsctl city add --zone gives it/, ', which an operator can set'],
+  [/(?:: raise the cluster's feature level with|, to which) demsctl cluster upgrade(?: raises the cluster)?/,
+    ': ask an operator to raise the cluster’s feature level'],
+  [/; set one with demsctl city add --zone|, which demsctl city add --zone gives it/, '; ask an operator to set one'],
   [/ with demsctl order put/, ''],
 ];
 
