@@ -43,11 +43,13 @@ func newMetrics() *metrics {
 
 	m.applying.EarlyKeys = m.factory.NewCounter(prometheus.CounterOpts{
 		Name: "dems_node_keys_forgotten_early_total",
-		Help: "Idempotency keys that were discarded before 24 hours had passed because the table was full, since the node started.",
+		Help: "Idempotency keys discarded early (within 24 hours) because the key table was full. The count resets when " +
+			"the node starts.",
 	})
 	m.applying.EarlyKeyAge = m.factory.NewGauge(prometheus.GaugeOpts{
 		Name: "dems_node_key_forgotten_early_age_seconds",
-		Help: "Age of the last idempotency key that was discarded early, or 0 if none has been since the node started.",
+		Help: "Age of the last idempotency key that was discarded early; 0 if no key has been discarded early since the " +
+			"node started.",
 	})
 	return m
 }
@@ -64,7 +66,7 @@ func (n *Node) registerMetrics() error {
 	gauge("term", "Raft term.", nil, func() float64 { return float64(n.raft.Member().Term()) })
 	gauge("is_leader", "1 while the node is the leader.", nil,
 		func() float64 { return oneIf(n.raft.Member().IsLeader()) })
-	gauge("is_ready", "1 once the node has caught up to where it was before it started.", nil,
+	gauge("is_ready", "1 once the node has caught up to where it was before its last restart.", nil,
 		func() float64 { return oneIf(n.phase.Ready.Load()) })
 	gauge("proposals_in_flight", "Number of proposals that are waiting for Raft.", nil,
 		func() float64 { return float64(n.raft.Member().Calls()) })

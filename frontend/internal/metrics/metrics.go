@@ -41,9 +41,9 @@ func New(registerer prometheus.Registerer) *Set {
 		BatchSize: histogram("batch_commands", "Number of commands in each batch.", 1, 10),
 		Decided: histogram("batch_seconds", "Time from first proposing a batch until a majority agrees on "+
 			"its results.", 0.0005, 14),
-		Split: counter("batches_split_total", "Batches that had to be decided one command at a time, because no majority "+
-			"agreed on the whole batch."),
-		NoMajority: counter("no_majority_total", "Batches with at least one command on whose result no majority agreed."),
+		Split: counter("batches_split_total", "Batches whose results had to be compared one command at a time, because no "+
+			"majority agreed on the whole batch."),
+		NoMajority: counter("no_majority_total", "Batches in which at least one command had no majority result."),
 		Failed: counter("commands_failed_total", "Commands that were rejected because they triggered a bug on a majority "+
 			"of the nodes."),
 		Relayed: counter("batches_relayed_total", "Batches that were relayed through another voting node because the leader "+
@@ -52,13 +52,14 @@ func New(registerer prometheus.Registerer) *Set {
 		Rounds:     counter("reads_retried_total", "Number of times that a read was sent again to nodes that were lagging behind."),
 		Ordered: counter("reads_ordered_total", "Reads that had to go through the Raft log because no majority agreed "+
 			"on the result."),
-		QueueFull: counter("reads_queue_full_total", "Reads that were sent to fewer nodes because a node's queue was full."),
+		QueueFull: counter("reads_queue_full_total", "Reads that skipped a node because its queue was full."),
 		Depth: with.NewGauge(prometheus.GaugeOpts{
 			Name: "dems_frontend_batch_depth", Help: "Maximum number of batches in flight: 1, or more if the latency to the " +
 				"nodes is high.",
 		}),
 		Reports: with.NewCounterVec(prometheus.CounterOpts{
-			Name: "dems_frontend_reports_total", Help: "Reports of incorrect nodes and missing majorities, by kind.",
+			Name: "dems_frontend_reports_total", Help: "Reports that a node returned wrong results or that no majority " +
+				"agreed, by kind.",
 		}, []string{"kind"}),
 		Wrong: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "dems_frontend_wrong_answers_total", Help: "Requests for which a node's result differed from the " +

@@ -88,7 +88,7 @@ type Server struct {
 func NewServer(config Config, registry *prometheus.Registry) *Server {
 	b, with := &Server{config: config}, promauto.With(registry)
 	b.lines = with.NewCounter(prometheus.CounterOpts{
-		Name: "dems_frontend_stream_lines_total", Help: "Lines in batch streams for which a response was sent.",
+		Name: "dems_frontend_stream_lines_total", Help: "Batch stream lines that the front end has responded to.",
 	})
 	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "dems_frontend_streams", Help: "Number of batch streams in progress."}, config.Open)
 	return b
