@@ -18,10 +18,11 @@ import (
 // OnSale is a scenario with a load of its own, so All does not have it.
 const OnSale = "on-sale"
 
-const aboutSale = "lets many customers compete for few seats, while the leader is killed and then a node returns wrong " +
-	"results. One shop sells two events with three categories, in orders of 1 to 6 seats, of which a third are " +
-	"abandoned. Nothing may be oversold, and every order must be complete. Two door scanners then scan every " +
-	"ticket at the first two endpoints, and each ticket must be admitted once."
+const aboutSale = "simulates many customers competing for a limited number of seats. During the sale, the drill " +
+	"kills the leader and then makes a node return wrong results. One shop sells seats for two events with three " +
+	"categories. Each order has 1 to 6 seats, and a third of the orders are abandoned. The drill checks that nothing " +
+	"is oversold and that every order is complete. Two door scanners, connected to the first two endpoints, then scan " +
+	"every ticket. Each ticket must be admitted exactly once."
 
 // The size of a sale at level 2, unless the configuration has another.
 const (

@@ -30,14 +30,15 @@ var scenarios = []scenario{
 	{"leader-kill", "kills the leader's process (SIGKILL). Another node takes over, and the killed one restarts with " +
 		"its data.", false, killLeader},
 	{"node-kill", "kills a random node, which may be the leader.", false, killNode},
-	{"pause", "freezes the leader or a follower, in alternate rounds (SIGSTOP, or docker pause), and then resumes it. " +
-		"The other nodes don't wait for it.", false, stop},
+	{"pause", "freezes a node (with SIGSTOP or docker pause) and then resumes it. Rounds alternate between the leader " +
+		"and a follower. The other nodes don't wait for the frozen one.", false, stop},
 	{"partition", "breaks the network in a different way in each of five rounds: it isolates the leader, separates a " +
 		"minority that includes the leader, drops the leader's outgoing traffic, drops its incoming traffic, or " +
 		"cuts it off from the front ends only. If the majority cannot reach the leader, it elects another. No " +
 		"node is convicted for being unreachable.",
 		true, partition},
-	{"slow-network", "delays all traffic of a follower, then of the leader, then of all nodes, in successive rounds.",
+	{"slow-network", "delays all traffic to and from a follower in the first round, the leader in the second, and " +
+		"every node in the third.",
 		true, slowNetwork},
 	{"wrong-results", "makes the leader or a follower return wrong results, in alternate rounds. Clients still get " +
 		"correct responses, and the other nodes convict and replace the faulty one.", true, wrongResults},

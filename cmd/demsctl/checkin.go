@@ -46,8 +46,8 @@ If the outcome of a scan is unknown, the command keeps retrying with the same id
 it finds out. With -o json, each line contains the server's response or error as JSON.
 
 The command stops if it gets an error that is not about the ticket, such as event_not_found.
-Otherwise, the first unsuccessful scan determines the exit status. If the input is a terminal,
-unsuccessful scans are ignored and the exit status is 0.`
+Otherwise, if the input is a file or a pipe, the first unsuccessful scan determines the exit status.
+If the input is a terminal, unsuccessful scans are ignored and the exit status is 0.`
 	command.Flags().String("undo", "", "undo the check-in of the ticket with this `number`")
 	command.Flags().String("ticket", "",
 		"use the ticket with this `number` when the guest cannot show a code (managers only)")

@@ -90,7 +90,7 @@ func clusterStatusCommand(p *cli.Program) *cobra.Command {
 		},
 	}
 	command.Flags().BoolVar(&checks, "check", false,
-		"exit with status 1 if a problem has raised the alarm, or will raise it if it persists")
+		"exit with status 1 if the alarm is raised, or if a current problem would eventually raise it")
 	return command
 }
 

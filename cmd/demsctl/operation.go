@@ -39,7 +39,7 @@ together, use "demsctl order put".`
 
 	var from, to string
 	swap := seatsOperation(p, dems.SwapEvent, "swap --from EVENT --to EVENT",
-		"Exchange a booking for another event, keeping the original if that fails", `
+		"Move a booking to another event, or keep it if the move fails", `
   demsctl --user MTLC0001 swap --from seminar/TORM100519 --to conference/MTLA110519`,
 		func(c *dems.Command, _ []string) (err error) {
 			if from == "" || to == "" {
@@ -196,8 +196,8 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 	}
 	if op.Mutates() {
 		command.Flags().StringVar(&key, "idempotency-key", "",
-			"unique key that makes retries safe: a retry with the same key returns the original outcome instead "+
-				"of being applied again")
+			"unique key that makes retries safe: if you retry with the same key, DEMS returns the original outcome and does "+
+				"not repeat the operation")
 		commandline.KeepQuotes(command.Flags().Lookup("idempotency-key"))
 	}
 	command.RunE = func(command *cobra.Command, arguments []string) error {

@@ -75,8 +75,9 @@ for a subscription, use --places.
 To assign ticket types, pass --ticket-types with one type for each seat, in the same sequence as the
 items. Alternatively, list the types for just one item, and they are applied to every item. An empty
 entry means no type. If you choose seat numbers, list the types in the same sequence as the seats.
-Otherwise, demsctl matches the types to the existing tickets, so that two tickets never swap types.
-To change the type of a single ticket, use "ticket set-type".
+If you don't, demsctl rearranges each item's types so that existing tickets keep theirs where
+possible, and two tickets never swap types. To change the type of a single ticket, use
+"ticket set-type".
 
 If you omit --ticket-types, the remaining seats keep their types. However, reducing an item's seats
 removes its newest unused tickets, regardless of type. To keep a child's ticket when an adult drops

@@ -66,10 +66,10 @@ contains one. Alternatively, set DEMS_KEY to the path of the token-signing key, 
 demsctl signs its own tokens. It then acts as --user for events and bookings, and as an operator
 with your login name for everything else.
 
-You can set any flag with an environment variable, such as DEMSCTL_LOG_DIR for --log-dir. Four flags
-also have shorter variables: DEMS_ENDPOINTS or DEMS_ENDPOINT for --endpoint, DEMS_USER for --user,
-DEMS_CA_FILE for --ca-file, and DEMS_LOG_DIR for --log-dir. A flag overrides a DEMSCTL_ variable,
-which in turn overrides a DEMS_ variable.
+You can set any flag with an environment variable, such as DEMSCTL_LOG_DIR for --log-dir. For four
+flags, you can also use a shorter variable name: DEMS_ENDPOINTS or DEMS_ENDPOINT for --endpoint,
+DEMS_USER for --user, DEMS_CA_FILE for --ca-file, and DEMS_LOG_DIR for --log-dir. A flag overrides a
+DEMSCTL_ variable, which in turn overrides a DEMS_ variable.
 
 If you do not specify an endpoint, any unset variables are read from the file that DEMS_CONFIG
 points to. The default is /etc/dems/demsctl.conf, which demsd setup creates for root. If that file
@@ -91,7 +91,7 @@ case-sensitive. All others are called short IDs.
 
 Exit status: 0 success
              1 the cluster rejected the request, or a drill failed
-             2 invalid usage, or a file, the user log or the output could not be read or written
+             2 invalid usage, or an error reading or writing a file, the user log or the output
              3 the cluster is unavailable or too busy (nothing was changed), or its nodes disagree
              4 the outcome is unknown: the request may or may not have been applied`,
 		Example: `  demsctl --user TORM2345 event add TORM100519 seminar --capacity 3

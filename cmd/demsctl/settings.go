@@ -24,13 +24,14 @@ func settingsCommand(p *cli.Program) *cobra.Command {
 		Long: `Show the cluster's settings, or change them by passing flags. Only operators can change settings.
 Any setting that you omit keeps its value.
 
-The monthly limit is the number of events outside their home city for which a customer can have
-seats in one calendar month. It is checked only when a customer takes a seat, so lowering it does
-not affect existing seats.
+The monthly limit applies to events outside a customer's home city. It is the number of such events
+that the customer can have seats for in one calendar month. The limit is checked only when a
+customer takes a seat, so lowering it does not affect existing seats.
 
 An event counts as over from 12:00 UTC on the day after its last date. With --close-when-over, only
-managers can sell seats for such an event, and seats are no longer given to its waiting list. If you
-turn this setting off, available seats immediately go to those waiting lists, even for past events.`,
+managers can sell seats for such an event, and customers on its waiting list no longer receive
+seats. If you turn this setting off, available seats immediately go to the waiting customers, even
+for past events.`,
 		Example: `  demsctl settings
   demsctl settings --monthly-limit 5
   demsctl settings --monthly-limit none

@@ -138,13 +138,13 @@ func snapshotVerifyCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Verify a backup file, without contacting a cluster",
-		Long: `Verify a backup file. The command checks every checksum, the digest of the records, and that the
-history matches the data. It also reports any history that is missing from the backup. If the file
-is damaged or is not a backup, the exit status is 2.
+		Long: `Verify a backup file. The command verifies every checksum and the digest of the records, and checks
+that the history matches the data. It also reports any history that is missing from the backup. If
+the file is damaged or is not a backup, the exit status is 2.
 
 No cluster is needed, because a majority of the nodes already confirmed the data when the backup was
-saved. Verifying takes as much memory as running a node. If there is not enough, the command fails
-and tells you what to stop.`,
+saved. Verifying takes as much memory as running a node. If there is not enough memory, the command
+fails and tells you how to free some by stopping DEMS on this machine.`,
 		Example: `  demsctl snapshot verify tonight.backup
   demsctl snapshot verify tonight.backup -o json`,
 		RunE: func(command *cobra.Command, arguments []string) error {

@@ -23,25 +23,26 @@ func snapshotRotateCommand(p *cli.Program) *cobra.Command {
 FOLDER. The file is named after the UTC time and the cluster ID. The Debian package's dems-backup
 timer runs this command every hour.
 
-The command keeps this cluster's newest 48 backups, one per day for 30 days, and one per month for
-12 months, including the current month. Days and months without a backup do not count towards these
-limits. It never deletes other files. If the cluster is at feature level 1 or does not report its
-ID, nothing is deleted.
+The command keeps this cluster's 48 newest backups, plus one per day for 30 days and one per month
+for 12 months, including the current month. Days and months without a backup do not count towards
+these limits. The command never deletes other files. If the cluster is at feature level 1 or does
+not report its ID, nothing is deleted.
 
 A backup is considered unreliable if it lacks history, may contain corrupt data, or comes from a
-newer version of DEMS than this demsctl. Such a backup is still saved and copied, but a reliable
-backup is never deleted in its favour. The command then fails, unless the only cause is the newer
-version, in which case it prints a warning. Hidden files in FOLDER record which backups are
-reliable, and a backup without such a record is verified once.
+newer version of DEMS than this demsctl. Such a backup is still saved and copied, but it never
+replaces a reliable one. If the new backup is unreliable, the command fails. If it is unreliable
+only because it comes from a newer version, the command just prints a warning. Hidden files in
+FOLDER record which backups are reliable, and a backup without such a record is verified once.
 
 The command also keeps enough disk space free for a node that shares the disk. It checks before and
 after saving, even if saving fails. To free space, it deletes hourly backups first, then daily ones,
 then monthly ones, but only if this would free enough. It always keeps the newest reliable backup,
 and one backup for today and for each of the previous seven days.
 
-If the new backup does not fit, the command downloads it without storing it to measure its size,
-frees that much space, and tries once more. If deleting a backup frees no space, as can happen on a
-file system with snapshots, the command stops deleting backups to free space for 24 hours.`,
+If the new backup does not fit, the command measures its size by downloading and discarding it. It
+then frees that much space and tries once more. On a file system with snapshots, deleting a backup
+may not free any space. Whenever a deletion frees nothing, the command waits 24 hours before it
+tries to free space again.`,
 		Example: `  demsctl snapshot rotate backups
   demsctl snapshot rotate backups --copy 'cp "$1" newest.backup'`,
 	}
@@ -110,15 +111,15 @@ func snapshotThinCommand(p *cli.Program) *cobra.Command {
 		Use:   "thin FOLDER",
 		Short: "Prune copies of backups, without contacting a cluster",
 		Long: `Prune the backup copies created by "snapshot rotate". Run this command on the machine that stores
-the copies. It keeps the newest 48, one per day for 30 days, and one per month for 12 months. It
-does not contact a front end, and needs no token.
+the copies. It keeps the 48 newest copies, plus one per day for 30 days and one per month for 12
+months. It does not contact a front end, and needs no token.
 
 The command deletes only backups that have the same cluster ID as the newest one. Restoring a
 cluster changes its ID, so backups from before a restore are kept.
 
 Every backup with that ID is verified first. If one is damaged or lacks history, the command prints
-a warning, and never deletes an intact backup in its favour. If all of them are damaged, the command
-fails without deleting anything.`,
+a warning, and never deletes an intact backup in order to keep that one. If all the backups are
+damaged, the command fails without deleting anything.`,
 		Example: `  demsctl snapshot thin backups`,
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			warn := func(err error) { fmt.Fprintf(p.Stderr, "demsctl: warning: %v\n", err) }

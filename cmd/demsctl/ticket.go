@@ -23,7 +23,7 @@ func ticketCommand(p *cli.Program) *cobra.Command {
 which you can find with "order show", "booking" or "event bookings --tickets". Once a ticket has
 been used, only a manager in the event's city can cancel it.`
 
-	show := operation(p, dems.GetTicket, "show TICKET", "Show a ticket and its code, given the ticket number", `
+	show := operation(p, dems.GetTicket, "show TICKET", "Look up a ticket and its code by ticket number", `
   demsctl --user TORC:48213 ticket show 2`, readTicket)
 
 	replace := operation(p, dems.ReplaceTicket, "replace TICKET", "Replace a ticket with one that has a new "+
@@ -87,7 +87,7 @@ window.`
 
 	command.Flags().String("customer", "", "the recipient, as an alternative to the CUSTOMER argument")
 	command.Flags().String("order", "",
-		"add the ticket to this booked `order` of the recipient, creating it if necessary (default: ticket-NUMBER)")
+		"the recipient's booked `order` to add the ticket to; it is created if necessary (default: ticket-NUMBER)")
 	return command
 }
 

@@ -17,9 +17,9 @@ func ticketSetTypeCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "set-type TICKET TYPE",
 		Short: "Change a ticket's type, and keep its number and code",
-		Long: `Change the type of one ticket, for example when a student can't show a card and pays the difference.
-The ticket keeps its number and code, and the rest of its order is unchanged. Pass "" to remove the type.
-Only tickets that are part of an order can have a type.`,
+		Long: `Change the type of one ticket, for example when a guest with a student ticket has no student ID and
+pays the difference. The ticket keeps its number and code, and the rest of its order is unchanged.
+Pass "" to remove the type. Only tickets that are part of an order can have a type.`,
 		Example: "  demsctl --user TORM2345 ticket set-type 4 Adult",
 		RunE: func(command *cobra.Command, arguments []string) error {
 			number, err := parseTicket(arguments[0])

@@ -103,8 +103,9 @@ func revokeCommand(p *cli.Program) *cobra.Command {
 issued so far to a front end or node. SUBJECT is not case-sensitive, except for the part of a user
 ID after the colon.
 
-New tokens and certificates work immediately. The exception is tokens from an identity provider,
-which are accepted again after one minute because the provider's clock may be ahead.`,
+New tokens and certificates work immediately. However, a new token from an identity provider works
+only if it is issued at least a minute after the revocation, because the provider's clock may be
+ahead.`,
 		Example: `  demsctl revoke MTLC0001
   demsctl revoke TORC:48213
   demsctl revoke operator/alice

@@ -30,7 +30,7 @@ this. A type cannot be removed or renamed.
 
 NAME must have 2 to 32 letters and digits. It is not case-sensitive, and spaces, hyphens and
 underscores are ignored. Use the singular, because commands then accept the plural as well.`
-	add.Flags().StringVar(&label, "label", "", "display name of the type, as `text` (default: keep the current label)")
+	add.Flags().StringVar(&label, "label", "", "display `name` of the type (default: keep the current label)")
 	commandline.KeepQuotes(add.Flags().Lookup("label"))
 
 	list := &cobra.Command{

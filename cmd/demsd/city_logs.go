@@ -21,7 +21,7 @@ func (f *cityLogFlags) add(command *cobra.Command) {
 	command.Flags().Var(&f.maxSize, "city-log-max-size",
 		"maximum disk space for each city's log files; the history still keeps every record")
 	command.Flags().BoolVar(&f.off, "no-city-logs", false,
-		"do not write city log files or read logs; demsctl log still shows every write operation")
+		"do not write city log files or logs of read requests; demsctl log still shows every write operation")
 }
 
 // check refuses flags that contradict the level at which a cluster would be founded.

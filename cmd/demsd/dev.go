@@ -59,10 +59,10 @@ func newDevCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a complete cluster on this machine, for development",
-		Long: `dev runs a complete cluster on this machine, for development and for trying DEMS out. Each node and
-front end is a separate process. dev creates their certificates, prints "ready: URL" once the cluster
-responds, and restarts any process that exits. The data is kept, so the next start with the same
---data-dir continues where the last one stopped.
+		Long: `Run a complete cluster on this machine, for development and for trying DEMS out. Each node and front
+end is a separate process. The command creates their certificates, prints "ready: URL" once the
+cluster responds, and restarts any process that exits. The data is kept, so the next start with the
+same --data-dir continues where the last one stopped.
 
 By default, the cluster has three sample cities and a monthly limit on bookings outside a customer's
 home city, and past events stay on sale. To develop under the same rules as in production, pass --city
@@ -71,11 +71,13 @@ limit, and no sales for events that are over. You can omit both flags when you r
 and any settings that you have changed since are kept. To let visitors browse without signing in, as
 they can after demsd setup, also pass --public-events.
 
-The cluster starts as long as a majority of its nodes do. If a node fails to start, dev explains why
-and how to repair it. You can make nodes misbehave on purpose with demsctl fault and demsctl drill.
+The cluster can start as long as a majority of its nodes are running. If a node fails to start, the
+command explains why and how to repair it. You can make nodes misbehave on purpose with
+demsctl fault and demsctl drill.
 
-If you have added or removed nodes, dev starts every member that has a directory of the same name in
---data-dir, unless another process is using that directory. It never starts a removed node.`,
+If you have added or removed nodes, the command starts every member that has a subdirectory named
+after it in --data-dir, unless another process is using that subdirectory. It never starts a removed
+node.`,
 		Example: `  demsd dev
   demsd dev --city BRS=Bristol --zone Europe/London
   demsd dev --frontends 2
@@ -101,12 +103,12 @@ If you have added or removed nodes, dev starts every member that has a directory
 	set.StringVar(&d.dataDir, "data-dir", "dems-data", "the directory for the cluster's data")
 	set.BoolVar(&d.auth, "auth", false,
 		"require tokens, signed with pki/tokens.key in --data-dir; --issuers implies this flag")
-	set.IntVar(&d.nodes, "nodes", 3, "the number of nodes of a new cluster, 1 to 9; pass the same number when you restart it")
+	set.IntVar(&d.nodes, "nodes", 3, "the number of nodes in a new cluster, 1 to 9; pass the same number when you restart it")
 	set.IntVar(&d.frontEnds, "frontends", 1, "the number of front ends, 1 to 9; if one fails, clients use another")
 	set.StringVar(&d.cities, "cities", dems.DefaultCities().String(),
 		"the cities of a new cluster; an existing or restored cluster keeps its own")
 	set.StringVar(&d.cityText, "city", "",
-		"give a new cluster the settings of demsd setup and this one city, such as BRS=Bristol; needs --zone")
+		"create a new cluster with just this city, such as BRS=Bristol, and the same settings as demsd setup; requires --zone")
 	set.StringVar(&d.zone, "zone", "", "the time zone of --city, such as Europe/London")
 	d.admission.addAdmissionFlags(command)
 	addLevelFlag(command, &d.foundingLevel)

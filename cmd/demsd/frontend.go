@@ -85,7 +85,7 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 	set.StringVar(&flags.pidDir, "pid-dir", "",
 		"write the process ID to a file named pid in this directory (default: none)")
 	set.StringVar(&flags.backupStamp, "backup-stamp", "",
-		"file whose timestamp each hourly backup updates; a failed backup updates FILE.failed instead (default: none)")
+		"file that is touched after each successful hourly backup; a failed backup touches FILE.failed instead (default: none)")
 	set.BoolVar(&flags.serving.EnableFaults, "enable-faults", false,
 		"let operators inject faults into nodes through /v1/faults, for drills; the nodes also need this flag")
 	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second,
@@ -93,8 +93,8 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 	return command
 }
 
-const proxyProtocolHelp = "load balancer addresses, as CIDR,…, whose PROXY protocol header is trusted for the " +
-	"client's address (default: none)"
+const proxyProtocolHelp = "comma-separated CIDR ranges of load balancers that are trusted to report the client's " +
+	"address in a PROXY protocol header (default: none)"
 
 // addAdmissionFlags adds the flags that say whom a front end serves, and what it logs of them. dev has them, too.
 func (f *frontEndFlags) addAdmissionFlags(command *cobra.Command) {

@@ -43,7 +43,8 @@ the same flags or environment variables that you started it with. You can use th
 health check for a container that has no shell.
 
 If you add --live after node or frontend, the command checks only that the process responds,
-regardless of the other servers. Use this when a failed check triggers a restart.`,
+regardless of the other servers. Use --live if your system restarts the process whenever the check
+fails.`,
 		Example: `  demsd health node --id n1 --listen 127.0.0.1:7001
   demsd health node --id n1 --listen 127.0.0.1:7001 --live
   demsd health frontend --listen 127.0.0.1:8080 --wait 1m`,
@@ -56,7 +57,7 @@ regardless of the other servers. Use this when a failed check triggers a restart
 		Short: "Check whether a node is responding and has replayed its log",
 		Long: `Connect to a node's port, using that node's own certificate, and check its health. The check passes
 once the node responds and has replayed its own log. The node may still be behind the other nodes or
-disagree with them, which demsctl cluster status would show.
+disagree with them. To find out, run demsctl cluster status.
 
 With --live, the check also passes while the node is loading its data directory, waiting for its
 peers, catching up or being replaced. It fails if the node does not respond, has failed, or is the

@@ -65,19 +65,19 @@ func newJoinCommand() *cobra.Command {
 on a server that has the Debian package installed.
 
 The command first checks the version, the clock, the disk, the ports, and UDP connectivity in both
-directions. It then starts a node, a front end and the backups, and waits until the node is a voting
-member. Finally, it tells you what to add to DNS or to your load balancer. Sales continue
-throughout. A cluster of two servers stops if either one fails, so add the third server straight
-away.
+directions. It then starts a node and a front end, turns on hourly backups, and waits until the node
+is a voting member. Finally, it tells you what to add to DNS or to your load balancer. Sales
+continue throughout. A cluster of two servers stops if either one fails, so add the third server
+straight away.
 
 You can safely run the command again, even after an interruption. It never overwrites data. If it
 fails before the new node is a voting member, it removes that node from the cluster. If it cannot,
 the next demsd join does so.
 
 The command rejects a machine that is a clone of a member, or that was rolled back to a disk
-snapshot taken before the servers joined. Pass --set-aside to add such a machine as a new server.
-Its previous node is then removed from the cluster, unless that node is still running on another
-machine.`,
+snapshot taken before another server joined the cluster. Pass --set-aside to add such a machine as a
+new server. Its previous node is then removed from the cluster, unless that node is still running on
+another machine.`,
 		Example: "  " + joinLine + "\n  " + joinLine + " --set-aside",
 		RunE: func(command *cobra.Command, _ []string) error {
 			if isTerminal(command.InOrStdin()) {

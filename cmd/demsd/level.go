@@ -10,7 +10,7 @@ import (
 
 func addLevelFlag(command *cobra.Command, level *int) {
 	command.Flags().IntVar(level, "level", int(cluster.MaxLevel),
-		"highest feature level at which a new cluster starts; pass 1 if it will include servers running version "+
+		"upper limit on a new cluster's feature level; pass 1 if it will include servers running version "+
 			"0.1.0, or 2 for version 0.2.0; an existing cluster keeps its level")
 }
 

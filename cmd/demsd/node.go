@@ -53,7 +53,7 @@ data, executes every request, and reports its result for comparison with the oth
 certificate issued by the cluster CA. See demsd pki.
 
 To bootstrap a new cluster, start all its initial nodes with the same --peers. To add a node later,
-list both the new node and the current members in its --peers. It then waits until you run
+list both the new node and the current members in its --peers. The new node then waits until you run
 demsctl cluster add.
 
 These exit statuses have a special meaning:
@@ -74,8 +74,8 @@ These exit statuses have a special meaning:
 	set.StringVar(&flags.peers, "peers", "",
 		"this node and the other initial nodes, or this node and the current members, as ID=HOST:PORT,… (required)")
 	set.StringVar(&flags.MembersFile, "members-file", "",
-		"record the cluster's members in this file, outside the data directory, so that losing the directory "+
-			"cannot bootstrap a second cluster (default: none)")
+		"record the cluster's members in this file, outside the data directory, so that the node does not bootstrap a "+
+			"second cluster if the directory is lost (default: none)")
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "directory with the cluster's certificates")
 	set.StringVar(&flags.cities, "cities", dems.DefaultCities().String(),
 		"cities of a new cluster, which must be the same on every initial node; to add cities later, use demsctl "+
@@ -86,7 +86,7 @@ These exit statuses have a special meaning:
 		"if the node is removed, release its port and data directory but keep running; for containers that always "+
 			"restart")
 	set.BoolVar(&flags.literalCities, "literal-cities", false,
-		"allow = in a city's name in --cities; otherwise, it is reported as a missing comma")
+		"allow = in city names in --cities; without this flag, demsd assumes that you left out a comma and reports an error")
 	set.StringVar(&flags.metricsListen, "metrics-listen", "", "HOST:PORT to serve /metrics on (TCP; default: disabled)")
 	set.BoolVar(&flags.EnableFaults, "enable-faults", false,
 		"let front ends inject faults into this node, for drills; never use this with data that matters")

@@ -19,11 +19,12 @@ func newPKIRenewCommand(flags *certificateStore) *cobra.Command {
 	renew := &cobra.Command{
 		Use:   "renew",
 		Short: "Renew every server certificate in a directory",
-		Long: `renew issues new certificates for all servers that have one in the directory. Their private keys stay
-the same, and are not needed. Servers reload their certificates automatically, without a restart.
+		Long: `Issue new certificates for all servers that have one in the directory. Their private keys stay the
+same, and are not needed. Servers reload their certificates automatically, without a restart.
 
-No certificate outlives the certificate authority (CA). If that leaves nothing to extend, renew fails:
-use renew-ca. On a server set up with demsd setup, you can omit --dir and --authority-dir.`,
+No certificate outlives the certificate authority (CA). If no certificate can be extended because
+the CA expires too soon, the command fails. In that case, run demsd pki renew-ca. On a server set up
+with demsd setup, you can omit --dir and --authority-dir.`,
 		Example: "  demsd pki renew --dir dems-pki",
 		RunE: func(command *cobra.Command, _ []string) error {
 			store := flags.ofMachine(command)
@@ -45,9 +46,10 @@ func newPKIRenewCACommand(flags *certificateStore) *cobra.Command {
 	return &cobra.Command{
 		Use:   "renew-ca",
 		Short: "Extend the certificate authority by ten years",
-		Long: `renew-ca makes the cluster's certificate authority (CA) valid for ten years from now, and renews every
-server certificate in the directory. All keys stay the same, so servers with the old and the new files
-accept each other. Servers reload the files automatically, without a restart.
+		Long: `Make the cluster's certificate authority (CA) valid for ten years from now, and renew every server
+certificate in the directory. All keys stay the same, so servers that have the new files and servers
+that still have the old ones accept each other. Servers reload the files automatically, without a
+restart.
 
 On servers set up with demsd setup, run it on each server, without flags. In a manually deployed
 cluster, run it where ca.key is, then copy ca.crt and each server's own certificate to that server.`,

@@ -40,21 +40,22 @@ the last ones that it contains may never have been acknowledged to clients. If a
 running, use demsctl snapshot save instead.
 
 If a city log or a history segment is missing or damaged, the command reports the file and writes
-the backup without it. If log entries were lost to damage, it lists the affected operations, and
-prints a command with --before that saves everything up to that point.
+the backup without it. If the damage has destroyed any log entries, the command lists the affected
+operations, and shows how to run it again with --before to save everything that precedes them.
 
 You can also use this command when the cluster status reports stuck or broken_state. If a bug has
-oversold an event or a category, its capacity is raised in the backup. If a log entry causes a
-panic, hangs, or corrupts the data in some other way, the command identifies the entry and prints a
-command with --before. No entry is ever omitted unless you pass that flag.
+oversold an event or a category, the backup gives that event or category a higher capacity. If a log
+entry causes a panic or a hang, or corrupts the data in some other way, the command identifies the
+entry and shows how to run the recovery again with --before. No entry is ever omitted unless you
+pass that flag.
 
 After a node has been replaced, it keeps its previous data for one day in the replaced/ subdirectory
 of its data directory. You can recover from that subdirectory too, even while the node is running.
 If the cluster status reports rolled_back, the subdirectory is kept until you move it elsewhere.
 
-The command needs as much memory as a node. If there is not enough, it fails and tells you what to
-stop. The backup file appears only after it is complete, verified and written to disk, and it never
-overwrites an existing file.`,
+The command needs as much memory as a node. If there is not enough memory, the command fails and
+tells you how to free some by stopping DEMS on this machine. The backup file appears only after it
+is complete, verified and written to disk, and it never overwrites an existing file.`,
 		Example: `  demsd recover --data-dir data/n1 --to survivor.backup
   demsd recover --data-dir data/n1/replaced --to former.backup`,
 		PreRunE: required("data-dir", "to"),

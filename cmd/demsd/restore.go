@@ -43,9 +43,9 @@ cluster. A node is rejected if its data directory was not restored from the same
 The data directory must be empty or not exist yet. The whole backup is verified before anything is
 written. If the command is interrupted, run it again.
 
-With --data-dir, verifying takes as much memory as running a node. If there is not enough, the
-command fails and tells you what to stop. --in-place works even on a server that has only enough
-memory for one copy of the data.`,
+With --data-dir, verifying takes as much memory as running a node. If there is not enough memory,
+the command fails and tells you how to free some by stopping DEMS on this machine. --in-place works
+even on a server that has only enough memory for one copy of the data.`,
 		Example: `  demsd restore --from tonight.backup --in-place
   demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,

@@ -69,7 +69,7 @@ and any setting that you omit keeps its value. To add more servers, use demsd in
 	set.StringVar(&flags.domains, "domain", "",
 		"domain name that points to this server, or several separated by commas (required)")
 	set.StringVar(&flags.city, "city", "",
-		"three-letter prefix for all IDs, and the city's name, such as BRS=Bristol (required)")
+		"the city, as PREFIX=NAME, such as BRS=Bristol; all IDs begin with the three-letter prefix (required)")
 	set.StringVar(&flags.Zone, "zone", "", "the city's time zone, such as Europe/London (required)")
 	set.StringVar(&flags.manager, "manager", "manager", "name of the manager that the sign-in link is for")
 	set.BoolVar(&flags.DryRun, "dry-run", false, "show the steps and files, without changing anything")

@@ -22,7 +22,7 @@ func writeProgram(t *testing.T, d *document, program string) {
 	for _, c := range all[1:] {
 		d.row(linkTo(c.Line), c.Summary)
 	}
-	d.paragraph("A command also takes the flags of the commands above it, beginning with these:")
+	d.paragraph("Each command also accepts the flags of its parent commands, including those in the following top-level help.")
 	d.fenced("text", all[0].Help)
 
 	for _, c := range all[1:] {

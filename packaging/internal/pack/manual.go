@@ -21,7 +21,7 @@ func (r *release) manualPage(p program, commands []help.Command) string {
 	page.help(commands[0].Help)
 
 	page.request(".SH COMMANDS")
-	page.text("A command also takes the flags of the commands above it.")
+	page.text("Each command also accepts the flags of its parent commands.")
 	for _, c := range commands[1:] {
 		page.request(".SS %s", roff(c.Line))
 		page.help(c.Help)

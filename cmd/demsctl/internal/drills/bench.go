@@ -26,10 +26,11 @@ func BenchCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "bench",
 		Short: "Run a load test",
-		Long: `Create events, run operations on them over many connections, remove the events, and report
-throughput, latencies, rejections and failures. bench acts as made-up managers and customers, so if the
-cluster requires tokens, set DEMS_KEY to its tokens.key. Each connection sends one request at a time.
-Requests are never retried, and only successful operations count towards the throughput.
+		Long: `Run a load test and report the throughput, latencies, rejections and failures. The command creates
+events, runs operations on them over many connections, and then removes them. It simulates managers
+and customers, so if the cluster requires tokens, set DEMS_KEY to the path of the cluster's
+tokens.key. Each connection sends one request at a time. Requests are never retried, and only
+successful operations count towards the throughput.
 
 With --batch, each connection is one stream to /v1/batch with thousands of operations in flight. There
 is only one connection unless you pass --connections.
@@ -38,10 +39,11 @@ With --mix orders, each operation books or cancels an order of four seats, two a
 With --events 2, all orders are for the same two events. With --shop, one shop sends all operations on
 behalf of its customers.
 
-With --mix sale, each operation is an order by a new customer for four seats at one event, in two
-categories. Nothing is cancelled, so an event is full after 250,000 orders. The report compares the
-booked seats with the orders. This mix implies --ids own. With --places, each event has 100,000
-numbered seats, and is full after 25,000 orders for the best available ones.
+With --mix sale, each operation is an order in which a new customer books four seats, in two
+categories, at one event. This mix implies --ids own. Nothing is cancelled, so an event is full
+after 250,000 orders. The report shows how many seats were booked and how many orders were
+acknowledged, so that you can compare the two. With --places, each event has 100,000 numbered seats
+and is full after 25,000 orders. Each order takes the best available seats.
 
 The exit status is 0 if at least one operation succeeded.`,
 		Example: `  demsctl bench --connections 64 --duration 10s
@@ -63,7 +65,7 @@ The exit status is 0 if at least one operation succeeded.`,
 	flags.DurationVar(&config.Warmup, "warmup", config.Warmup, "how long to run before measuring")
 	flags.Float64Var(&config.Rate, "rate", 0, "operations per second; 0 means as many as possible")
 	flags.StringVar((*string)(&config.Mix), "mix", string(config.Mix),
-		"book, read (schedules and single events), mixed (half and half), orders (of four seats) or sale")
+		"workload: book, read (schedules and single events), mixed (half book, half read), orders (four seats each) or sale")
 	flags.IntVar(&config.Events, "events", config.Events, "number of events to spread the load over")
 	flags.IntVar(&config.Customers, "customers", config.Customers, "number of customers per city; at most 10000 with short IDs")
 	flags.StringVar((*string)(&config.IDs), "ids", string(config.IDs),

@@ -42,20 +42,22 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 	)
 	flags := command.Flags()
 	flags.IntVar(&config.Rounds, "rounds", 3,
-		"rounds per scenario; if omitted, as many as fit into --duration, and 1 for on-sale")
+		"rounds per scenario (default: 3, or 1 for on-sale; with --duration, as many as fit)")
 	flags.DurationVar(&config.Duration, "duration", 0,
-		"keep starting rounds for this long, up to 24h; with --rounds, the first limit applies")
+		"keep starting rounds for this long, up to 24h; with --rounds, stop at whichever limit is reached first")
 	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the failures and requests; 0 picks a random one")
 	flags.IntVar(&config.Clients, "clients", 24,
-		"number of clients, each sending one request at a time; 256 for on-sale if omitted")
+		"number of clients, each sending one request at a time (default: 24, or 256 for on-sale)")
 	flags.Float64Var(&config.Rate, "rate", 0,
-		"operations per second; 0 means 400, or fewer for a long --duration, so that the history fits")
+		"operations per second; 0 means 400, reduced for a long --duration to limit the size of the drill's history")
 	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers,
-		"on-sale: number of customers (default: four for each seat; 20000 at level 2)")
+		"on-sale: number of customers (default: four for each seat, or 20000 at feature level 2)")
 	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats,
-		"on-sale: total seats (default: 50000, or a quarter of --customers if you pass that; 1000 at level 2)")
-	// The usage names the defaults, which depend on the level. "0" keeps pflag from printing another.
-	flags.Lookup("customers").DefValue, flags.Lookup("seats").DefValue = "0", "0"
+		"on-sale: total seats (default: 50000, or a quarter of --customers if set; at feature level 2, 1000)")
+	// The usage names the defaults, which depend on the level or the scenario. "0" keeps pflag from printing another.
+	for _, name := range []string{"rounds", "clients", "customers", "seats"} {
+		flags.Lookup(name).DefValue = "0"
+	}
 	flags.BoolVar(&config.Hang, "hang", false, "shared-bug: make the order hang, so all requests wait until the nodes have restarted")
 	flags.BoolVar(&config.Places, "places", false, "on-sale: sell numbered seats, choosing the best adjacent ones")
 	flags.BoolVar(&config.ChangeLimit, "change-limit", false,
@@ -136,34 +138,37 @@ drill on a cluster whose data matters, or that has events after the year 2050. S
 		text.WriteString(cli.Fold(fmt.Sprintf("  %-15s  ", name), drill.About(name)) + "\n")
 	}
 	text.WriteString(`
-Each round starts when every node is a healthy voting member. The drill injects a failure, waits until
-it takes effect and clients get responses again, undoes it, and waits for the cluster to recover.
+Each round starts when every node is a healthy voting member. The drill injects a failure, and waits
+for it to take effect and for clients to get responses again. It then undoes the failure and waits
+for the cluster to recover.
 
-The clients book, hold and wait for seats, choose numbered seats, transfer tickets and check out at the
-door. They also use custom IDs, change dates, and remove events, whose bookings then move to other
-events. Meanwhile, the drill reads the change feed from each endpoint in turn.
+The clients book and hold seats, join waiting lists, choose numbered seats, transfer tickets, and
+check guests out at the door. They also use custom IDs, change dates, and remove events, which moves
+their bookings to other events. Meanwhile, the drill reads the change feed from each endpoint in
+turn.
 
-At the end, the drill finds out the outcome of every request and reads all data back. It compares the
-nodes with each other, and the change feed with an export. It also checks that a single server could
-have given the same responses (linearizability). It then removes its events. The event type "drill"
-remains, but the console hides types without events from visitors. The drill works with any monthly
-limit, and changes the limit only if you pass --change-limit.
+At the end, the drill determines the outcome of every request and reads all the data back. It
+compares the nodes with each other, and the change feed with an export. It also checks that a single
+server could have given the same responses (linearizability). Finally, it removes its events. The
+event type "drill" remains, but visitors don't see it in the console, because it has no events. The
+drill works with any monthly limit, and changes the limit only if you pass --change-limit.
 
 The cluster must be a demsd dev cluster on this machine (--data-dir) or a Docker Compose project
-(--compose), and --endpoint must be one of its front ends. Except for the scenarios that kill, pause
-or restart nodes, the nodes and front ends need --enable-faults, which demsd dev sets. If the cluster
-requires tokens, set DEMS_KEY to its tokens.key, so that the drill can sign tokens for its users and
-for an operator. A node that is faulty more than three times within an hour is quarantined, and the
-drill then requests its replacement.
+(--compose), and --endpoint must be one of its front ends. The nodes and front ends need
+--enable-faults (which demsd dev sets), unless the scenario only kills, pauses or restarts nodes. If
+the cluster requires tokens, set DEMS_KEY to the path of its tokens.key, so that the drill can sign
+tokens for its users and for an operator. A node that is faulty more than three times within an hour
+is quarantined, and the drill then requests its replacement.
 
 If you interrupt the drill, it undoes its faults and prints the report. A second interrupt stops it
 immediately, and leaves the faults in place.
 
 --timeout is how long an operation may take, including retries, before it counts as failed or unknown.
 
-Exit status: 0 all checks passed; 1 a check failed or did not finish; 2 wrong usage, or the cluster is
-not the one specified or cannot run the scenario; 3 the cluster is unreachable, or was not healthy at
-the start.`)
+Exit status: 0 all checks passed
+             1 a check failed or did not finish
+             2 invalid usage, the cluster is not the one specified, or it cannot run the scenario
+             3 the cluster is unreachable, or was not healthy at the start`)
 	return text.String()
 }
 

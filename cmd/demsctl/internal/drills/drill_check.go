@@ -19,9 +19,10 @@ func drillCheckCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "check FILE",
 		Short: "Check the saved history of a drill again",
-		Long: `Check the history.jsonl that a drill has saved for linearizability: could a single server have given
-the same responses? FILE can also be the directory that contains it. No cluster is needed. The drill's
-other checks are not repeated, because the file lacks the data for them.
+		Long: `Check whether a drill's saved history (history.jsonl) is linearizable, that is, whether a single
+server could have given the same responses. FILE can also be the directory that contains the
+history. No cluster is needed. The drill's other checks are not repeated, because the file lacks the
+data for them.
 
 Exit status: 0 linearizable; 1 not linearizable, or the check did not finish; 2 the file cannot be read.`,
 		Example: `  demsctl drill check dems-drill-20260301-120000/history.jsonl

@@ -35,9 +35,9 @@ The next run continues from that position and ignores --after.
 
 With --post, the command acts as a webhook relay. It signs each change according to the Standard
 Webhooks specification, sends it to the URL, and retries until it gets a 2xx response. --timeout
-applies to each attempt. If the relay is killed and restarted, it sends at most one message again,
-with the same webhook-id. A change is split into numbered parts if it is larger than --part-bytes,
-or if the receiver rejects it with status 413.
+applies to each attempt. If the relay is killed and restarted, it may resend one message, with the
+same webhook-id. A change is split into numbered parts if it is larger than --part-bytes, or if the
+receiver rejects it with status 413.
 
 If this version of demsctl does not recognise a kind of change, it prints the change as JSON or
 relays it unmodified.

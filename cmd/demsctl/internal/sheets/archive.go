@@ -33,10 +33,10 @@ UTC on the day after it ends. No bookings are moved or cancelled, but the ticket
 invalid.
 
 Each event is first saved as a CSV file in the directory given by --to, with its guests, tickets,
-seat numbers and check-ins. Existing files are never overwritten. If an event changes after it was
-saved, for example because of a late sale or scan, it is not archived and the exit status is 1. Its
-file is then out of date, so run the command again and keep the file that the new run reports. It is
-also safe to interrupt the command and run it again.
+seat numbers and check-ins. Existing files are never overwritten. If an event changes after it has
+been saved, for example because of a late sale or scan, it is not archived and the exit status is 1.
+Its file is then out of date, so run the command again and keep the file that the new run reports.
+It is also safe to interrupt the command and run it again.
 
 The command asks for confirmation first, and lists any events that have tickets but no check-ins. If
 one of them was postponed, answer no and change its date. With -o json, each event is printed as one

@@ -58,10 +58,10 @@ The other columns are city, eventType, capacity,
 
 A table of bookings can also have the columns seats, category, place (the seat number) and orderID.
 Rows with the same customer and orderID form one order, which is booked either completely or not at
-all. If there is a ticket or place column, the seats in a customer's rows are added together. To
-import a guest list from another application, specify its event, for example with
---set event=seminar/TORE040331. An import never changes seats that a customer already has, and
-rejects any row that would do so.
+all. If the table has a column named ticket or place, a customer can appear on several lines, and
+the seats on those lines are added together. To import a guest list from another application,
+specify its event, for example with --set event=seminar/TORE040331. An import never changes seats
+that a customer already has, and rejects any row that would do so.
 
 The whole file is checked first. If any row cannot be read, nothing is imported: the command
 suggests the flags that the file needs, and exits with status 2. If the booking rules reject some
@@ -70,7 +70,8 @@ rows, the command lists them, imports the rest, and exits with status 1.
 You can safely import a table again, because it is compared with the current data. An NDJSON file is
 safe to import twice only if every line has an idempotency key.
 
-A file can have up to %d MiB and %d rows. An xlsx workbook can be up to %d MiB when uncompressed.`,
+A file can be up to %d MiB in size and contain up to %d rows. An xlsx workbook can be up to %d MiB
+when uncompressed.`,
 			detailColumns(), sheet.MaxFileBytes>>20, sheet.MaxRows, sheet.MaxUnpackedBytes>>20),
 		Example: `  demsctl --user TORM2345 import programme.csv --dry-run
   demsctl --user TORM2345 import programme.csv --type seminar --capacity 30 --date-order dmy
@@ -85,7 +86,7 @@ A file can have up to %d MiB and %d rows. An xlsx workbook can be up to %d MiB w
 			"empty or 0")
 	flags.String(sheet.FlagDateOrder, "", "how to read dates: dmy if 03/04/2031 is in April, or mdy if it is in March")
 	flags.String(sheet.FlagYear, "", "`year` for dates that have none")
-	flags.Bool(sheet.FlagTwoYears, false, "dates without a year start in --year and continue into the following year")
+	flags.Bool(sheet.FlagTwoYears, false, "assume that dates with no year begin in --year and run into the next year")
 	flags.Var(repeated.add(sheet.FlagColumn), sheet.FlagColumn,
 		"say what a column contains, as `heading=meaning`, such as 'Artists=title' or 'seats=ignore'; repeatable")
 	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet,
@@ -93,7 +94,7 @@ A file can have up to %d MiB and %d rows. An xlsx workbook can be up to %d MiB w
 	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly,
 		"import only the rows that match `heading=values`, such as 'Status=Paid,Attending'; repeatable")
 	flags.String(sheet.FlagEarliest, "",
-		"earliest `hour` at which events start, for times without AM or PM: with 9, 7:30 is read as 19:30; pass 0 "+
+		"earliest `hour` at which events start, for times without AM or PM; for example, --earliest 9 reads 7:30 as 19:30; pass 0 "+
 			"for a 24-hour clock")
 	flags.String(sheet.FlagZones, "",
 		"what to do with times in another time zone: keep (as written) or convert (to the city's time zone)")

@@ -167,8 +167,8 @@ func removePlanCommand(p *cli.Program) *cobra.Command {
 
 func keyFlag(command *cobra.Command) *string {
 	key := command.Flags().String("idempotency-key", "",
-		"unique key that makes retries safe: a retry with the same key returns the original outcome instead of "+
-			"being applied again")
+		"unique key that makes retries safe: if you retry with the same key, DEMS returns the original outcome and does "+
+			"not repeat the operation")
 	commandline.KeepQuotes(command.Flags().Lookup("idempotency-key"))
 	return key
 }

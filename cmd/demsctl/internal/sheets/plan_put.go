@@ -36,10 +36,10 @@ func putPlanCommand(p *cli.Program) *cobra.Command {
 must be a manager in the city that the ID belongs to. To read from standard input, pass - as FILE.
 
 In a table, each line describes one seat, a range of seats or a whole row, with rows listed from
-front to back. The columns are section, row, place and category, and only place is required. It
-lists seat numbers and ranges from left to right, with | for an aisle, such as "9,7,5 | 1-4". Seats
-that follow each other in the file are treated as adjacent, but a gap in the numbering between two
-lines is treated as an aisle.
+front to back. The columns are section, row, place and category, and only place is required. The
+place column contains seat numbers and ranges in left-to-right order, with | for an aisle, such as
+"9,7,5 | 1-4". Seats that follow each other in the file are treated as adjacent, but a gap in the
+numbering between two lines is treated as an aisle.
 
 Add x and y columns to position the seats in a drawing of the hall. You can replace the drawing even
 while events are using the plan.
@@ -54,7 +54,7 @@ and exits with status 2.`,
 	}
 
 	j, flags, repeated := &planJob{key: keyFlag(command)}, command.Flags(), make(repeatedFlags)
-	flags.StringVar(&j.name, "name", "", "display name of the hall, as `text`")
+	flags.StringVar(&j.name, "name", "", "display `name` of the hall")
 	commandline.KeepQuotes(flags.Lookup("name"))
 	flags.Var(repeated.add(sheet.FlagColumn), sheet.FlagColumn,
 		"say what a column contains, as `heading=meaning`, where meaning is section, row, rows, place, lastPlace, "+
