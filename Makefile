@@ -155,9 +155,9 @@ lint-rest: overlay ## lint what make lint does not compile: the planted bugs, ma
 		$(call LINT,.)
 
 # Real processes are not part of a test's binary, so a cached result says nothing (-count=1).
-# lint does what -vet=off leaves out.
+# lint does what -vet=off leaves out. Enough compilers and linkers run at once, and each needs less time with one thread.
 .PHONY: test
-test: QUICK = -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE) -skip '^($(LONG))$$' $(TESTFLAGS)
+test: QUICK = -vet=off -toolexec 'env GOMAXPROCS=1' -p $(AT_ONCE) -parallel $(AT_ONCE) -skip '^($(LONG))$$' $(TESTFLAGS)
 test: ## unit and property tests, and the main tests of real processes; needs only Go, make and a shell
 	@echo 'Running the unit tests, and then the tests of real processes. The first run also compiles everything.'
 	@go run ./test/internal/progress GOGC=300 $(QUICK) $(UNITS) then $(QUICK) -count=1 ./test/smoke

@@ -87,8 +87,8 @@ func TestFrontEndCloses(t *testing.T) {
 	}
 }
 
-// TestLeaderDies kills the leader of three real nodes under load, and starts it again.
-func TestLeaderDies(t *testing.T) {
+// TestLeaderDiesDuringARun kills the leader of three real nodes under load, and starts it again.
+func TestLeaderDiesDuringARun(t *testing.T) {
 	operations := 6000 / max(race.Slowdown, shortening)
 	c := testcluster.Start(t, testcluster.Config{})
 	url := c.FrontEnd().URL

@@ -49,7 +49,15 @@ func openReleasedData(t *testing.T, r release.Release) {
 	})
 }
 
-func TestFrozenFolders(t *testing.T) { harness.EachRelease(t, openFrozenFolders) }
+// TestFrozenFolders opens the data directories of the oldest and the newest release.
+func TestFrozenFolders(t *testing.T) {
+	harness.EachOf(t, []release.Release{release.All[0], release.All[len(release.All)-1]}, openFrozenFolders)
+}
+
+// TestOtherFrozenFolders opens those of the releases in between. It is a test of its own so that it can be a long test.
+func TestOtherFrozenFolders(t *testing.T) {
+	harness.EachOf(t, release.All[1:len(release.All)-1], openFrozenFolders)
+}
 
 // frozenFolders returns a copy of the data folders that a release wrote.
 func frozenFolders(t *testing.T, r release.Release) string {
