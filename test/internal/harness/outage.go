@@ -5,6 +5,7 @@ package harness
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"dems/test/conformance"
@@ -51,11 +52,23 @@ func (tr *Traffic) CheckAcknowledged(most int) error {
 				return fmt.Errorf("%v again: %w", first.operation, err)
 			}
 
-			isSame := again.Status == first.answer.Status && fmt.Sprint(again.Body) == fmt.Sprint(first.answer.Body)
+			isSame := again.Status == first.answer.Status && storedPart(again.Body) == storedPart(first.answer.Body)
 			if !isSame || !again.Replayed || again.Sequence != first.answer.Sequence {
 				return fmt.Errorf("an acknowledged request is lost: %v got %+v, and now %+v", first.operation, first.answer, again)
 			}
 		}
 	}
 	return nil
+}
+
+// storedPart returns body as text, without the detail of an error. Front ends write that, and a replay's quotes no limit.
+func storedPart(body any) string {
+	fields, isObject := body.(map[string]any)
+	if !isObject {
+		return fmt.Sprint(body)
+	}
+
+	stored := maps.Clone(fields)
+	delete(stored, "detail")
+	return fmt.Sprint(stored)
 }
