@@ -369,6 +369,7 @@ func BenchmarkMemory(b *testing.B) {
 
 func liveHeap() int64 {
 	runtime.GC()
+	runtime.GC() // what pools and finalizers hold is freed only by the second collection
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)
 	return int64(stats.HeapAlloc)
