@@ -189,10 +189,10 @@ func TestDrillOfAnotherCluster(t *testing.T) {
 	mixed := *one
 	mixed.URL = other.URL
 	got, _ := drill(&mixed, "leader-kill")
-	harness.ExpectRefusal(t, got, 2, "give that as --endpoint")
+	harness.ExpectRefusal(t, got, 2, "pass that as --endpoint")
 	resume := one.Suspend("n1")
 	got, _ = drill(one, "leader-kill", "--timeout", "3s")
-	harness.ExpectRefusal(t, got, 3, "could not begin", "n1 is down")
+	harness.ExpectRefusal(t, got, 3, "could not start", "n1 is down")
 	resume()
 	one.WaitEqual(10 * time.Second)
 	if one.PID("n1") != before {
