@@ -35,7 +35,13 @@ Pass "" to remove the type. Only tickets that are part of an order can have a ty
 			if err != nil {
 				return err
 			}
-			return perform(p, command.Context(), api, update)
+			if err := perform(p, command.Context(), api, update); err != nil {
+				return err
+			}
+
+			// The result is that of any updated order, so it looks like a sale.
+			p.Note(fmt.Sprintf("changed only the type of ticket %d; no additional seat was sold", number))
+			return nil
 		},
 	}
 }

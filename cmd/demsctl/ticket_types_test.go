@@ -128,7 +128,7 @@ func TestOneTicketChangesItsTypeAndTheTotalsFollow(t *testing.T) {
 	b.run(cli.ExitDone, "book --customer TORC:2 "+pan+" --category "+panCategory, "")
 	b.run(cli.ExitDone, "check-in "+pan+" --ticket 2", "")
 
-	b.run(cli.ExitDone, "ticket set-type 2 Adult", "")
+	b.says(cli.ExitDone, "ticket set-type 2 Adult", "", "changed only the type of ticket 2")
 	b.says(cli.ExitDone, "ticket show 2", "", "[Adult] ticket 2", "place /C/5", codePattern.FindAllString(booked, -1)[1])
 	b.says(cli.ExitRefused, "ticket set-type 2 Dog", "", "unknown_ticket_type")
 	b.says(cli.ExitUsage, "ticket set-type 4 Adult", "", "not part of an order")
