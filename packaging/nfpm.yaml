@@ -40,6 +40,8 @@ contents:
   - {src: examples/, dst: /usr/share/doc/dems/examples, file_info: {mode: 0644}}
   - {src: CHANGELOG.md, dst: /usr/share/doc/dems/CHANGELOG.md, file_info: {mode: 0644}}
   - {src: SECURITY.md, dst: /usr/share/doc/dems/SECURITY.md, file_info: {mode: 0644}}
+  - {src: frontend/console/hall.js, dst: /usr/share/doc/dems/frontend/console/hall.js, file_info: {mode: 0644}}
+  - {src: frontend/console/common/hallwords.js, dst: /usr/share/doc/dems/frontend/console/common/hallwords.js, file_info: {mode: 0644}}
   - {src: test/compare/README.md, dst: /usr/share/doc/dems/test/compare/README.md, file_info: {mode: 0644}}
   - {src: test/compare/internal/, dst: /usr/share/doc/dems/test/compare/internal, file_info: {mode: 0644}}
   - {src: test/simulation/claims_test.go, dst: /usr/share/doc/dems/test/simulation/claims_test.go, file_info: {mode: 0644}}
