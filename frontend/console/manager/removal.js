@@ -300,7 +300,7 @@ export class Removal {
       <section data-key="removal">
         <div class="head">
           <h2 tabindex="-1">Remove this event</h2>
-          <button class="quiet" data-do="stay">Go back</button>
+          <button class="quiet" data-do="stay">Keep the event</button>
         </div>
         <fieldset class="opts">
           <legend class="gone">What to do with the bookings</legend>

@@ -32,7 +32,7 @@ export function loom(columns, leader, {rows, state}) {
         </div>
         ${columns.map((column) => head(column, leader))}
         <div class="answer" role="columnheader">
-          <p class="name"><b>Client receives</b></p>
+          <p class="name"><b>Client gets</b></p>
           ${bars(answer?.pattern)}
           <p class="verdict">${agreeing.length} of ${members.length} agree</p>
         </div>
