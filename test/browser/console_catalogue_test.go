@@ -74,7 +74,7 @@ func testPageOwnCustomer(t *testing.T, p *consoleProxy) {
 
 	w.click("Next available: " + hamletLabel)
 	w.click("Book Hamlet, Fri 27 May, 19:30") // not Peter Pan, which is sooner
-	w.shows("1 of 3 allowed bookings outside Montreal in May 2033")
+	w.shows("1 of 3 allowed bookings outside Montreal used in May 2033")
 	w.click("Join the waiting list: " + hamletLabel)
 	w.has(1, ".waits li")
 	p.claim(longCustomer, "holds", longEvent)
@@ -162,7 +162,7 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 	w.fill("#endDate", "")
 	w.click("Save")
 	w.shows("Toronto, Wed 1 Jun 2033")
-	w.shows("Before: Tue 24 May 2033 to Wed 25 May 2033.")
+	w.shows("Previously: Tue 24 May 2033 to Wed 25 May 2033.")
 	p.expectEvent("play/TOR:macbeth-1", `"date":"2033-06-01"`)
 
 	w.click("Month")

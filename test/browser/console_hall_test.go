@@ -237,7 +237,7 @@ func testPageManagersPlaces(t *testing.T, p *consoleProxy) {
 	w.shows("Drop a programme")
 	w.dropText("door.csv", file)
 	w.click("Import 1 row")
-	w.shows("door.csv is imported")
+	w.shows("Imported door.csv: 1 new booking.")
 	p.expectExported(`"place":"Stalls/A/7"`, 1)
 }
 

@@ -137,7 +137,7 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 	w.click("Import only the rows with RSVP: Yes")
 	w.inspectLooks("the preview of a guest list", "body", allWidths...)
 	w.click("Import 1 row")
-	w.shows("guests.csv is imported")
+	w.shows("Imported guests.csv: 1 new booking.")
 	w.shows("2 rows are not selected.")
 	p.expectExported(`"customerID":"TORC:17"`, 1)
 	p.expectExported(`"seats":3`, 1)

@@ -95,7 +95,7 @@ func testPageReplay(t *testing.T, p *consoleProxy) {
 	p.showIncidents(first)
 	w := p.open("", 1400)
 	w.resize(1400, "light") // without motion
-	w.shows("n2 is now the leader.")
+	w.shows("n2 leads.")
 	p.showIncidents(first, verdict,
 		incident(3, cluster.ConvictionIncident, "n2", 1), incident(4, cluster.LeaderChangeIncident, "n1", 2),
 		incident(5, cluster.RemovalIncident, "n2", 1), incident(6, cluster.ReadditionIncident, "n2", 2))

@@ -119,7 +119,7 @@ func testPageMovesGuests(t *testing.T, p *consoleProxy) {
 	w := p.open("TORM0001", desk)
 	w.clickOn(".entry")
 	w.click(removalStep)
-	w.shows("1 booking cannot move: the other event does not have their seat category.")
+	w.shows("1 booking cannot be moved: the other event does not have their seat category.")
 	w.shows("their printed ones stop working")
 	w.click("Remove event (move 1, cancel 1)")
 	w.clickOn("[data-do=confirm]")

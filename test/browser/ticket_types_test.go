@@ -176,7 +176,7 @@ func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 	w.dropText("door.csv", file)
 	w.shows("1 × Adult, 1 × <b>")
 	w.click("Import 2 rows")
-	w.shows("door.csv is imported")
+	w.shows("Imported door.csv: 2 new bookings.")
 	p.expectExported(`"ticketType":"=1+1"`, 1)
 
 	w.click("Door")
