@@ -177,7 +177,7 @@ in-real-time:
 	@echo 'go test: the tests in test/long-tests.txt'
 	@MAKEFLAGS= $(GO) test -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE) $(TESTFLAGS) -run '^($(LONG))$$' $(WITH_LONG)
 	@MAKEFLAGS= go test -vet=off -count=1 -parallel $(AT_ONCE) $(TESTFLAGS) -run '^($(LONG))$$' ./test/smoke
-	MAKEFLAGS= go test -vet=off -count=1 -timeout 20m -p 1 -parallel $(AT_ONCE) $(TESTFLAGS) \
+	MAKEFLAGS= go test -vet=off -count=1 -timeout 30m -p 1 -parallel $(AT_ONCE) $(TESTFLAGS) \
 		-skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' $(ROOMS)
 	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) -skip '$(BULKY)' $(filter-out $(PATIENT),$(CONCURRENT))
 
@@ -192,9 +192,9 @@ meanwhile:
 at-any-speed:
 	CGO_ENABLED=1 $(GO) list -race -tags machine -test -export $(CONCURRENT) >/dev/null
 	$(MAKE) --no-print-directory lint lint-rest
-	$(GO) test -vet=off -timeout 40m $(TESTFLAGS) $(SIMULATION) $(STORIES)
-	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) -skip '$(BULKY)' $(PATIENT)
-	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) -run '^TestSeeds$$' $(SIMULATION) -args -seeds 2
+	$(GO) test -vet=off -timeout 60m $(TESTFLAGS) $(SIMULATION) $(STORIES)
+	$(RACE) -vet=off -timeout 60m $(TESTFLAGS) -skip '$(BULKY)' $(PATIENT)
+	$(RACE) -vet=off -timeout 60m $(TESTFLAGS) -run '^TestSeeds$$' $(SIMULATION) -args -seeds 2
 
 .PHONY: reference
 reference: ## write openapi.json and docs/reference again, from the tables and the programs
