@@ -100,6 +100,7 @@ func (e engine) switchVersion(p *consoleProxy) {
 
 func (e engine) sellAndScan(p *consoleProxy) {
 	e.must("Navigate", object{"url": p.url + "/#who"})
+	e.until(fmt.Sprintf(`location.href.startsWith(%q)`, p.url)) // Firefox may still show the previous page, with the same form
 	e.follow("[name=role][value=M]")
 	e.follow("[data-submit=pick] .main")
 	e.follow(".entry")
