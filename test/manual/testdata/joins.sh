@@ -37,7 +37,7 @@ prints 'Also run demsd setup .* --site-name Other' again second --site-name Othe
 ssh root@first demsctl snapshot save last.backup
 refused 'run this command again with --others-stopped' ssh root@first demsd restore --in-place --from last.backup
 refused 'is still running' ssh root@first demsd restore --in-place --from last.backup --others-stopped
-refused 'still runs' ssh root@first demsd go-alone --others-stopped
+refused 'is still running' ssh root@first demsd go-alone --others-stopped
 refused 'one of several' again first --new-keys
 
 # The founder loses its folder while all are down. Its front end sells without it, until it is replaced.
