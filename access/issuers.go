@@ -168,7 +168,7 @@ func (e *entry) issuer() (*issuer, error) {
 	}
 	if e.Prefix != "" && !beginsOwnID(e.Prefix) {
 		return nil, fmt.Errorf("prefix: %q is not the start of a custom user ID; write a city, then C, M, S or D, then a colon, "+
-			"such as TORC:", e.Prefix)
+			`such as "TORC:"`, e.Prefix)
 	}
 	issuer := &issuer{name: e.Issuer, audience: e.Audience, user: e.User, prefix: e.Prefix}
 	issuer.signIn = SignIn{Issuer: e.Issuer, Client: e.Client, Scope: cmp.Or(e.Scope, defaultScope), Audience: e.Audience}

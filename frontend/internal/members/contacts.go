@@ -13,8 +13,9 @@ import (
 // maxContacts bounds the addresses that are polled on the word of single nodes.
 const maxContacts = 4 * cluster.MaxNodes
 
-// NodesHint says what to do if a front end cannot confirm who the cluster's nodes are.
-const NodesHint = "If the cluster's nodes have changed, start this front end with the current ones in --nodes."
+// NodesHint says what to do if a front end cannot confirm who the cluster's nodes are. Package frontend exports it,
+// so its wording is released and cannot change.
+const NodesHint = "If the cluster's nodes have changed, start this front end with the present ones in --nodes."
 
 // unconfirmedPatience is how long the members may be unconfirmed without a warning. Servers start in any order.
 const unconfirmedPatience = 5 * time.Second
