@@ -28,14 +28,14 @@ func newMetrics() *metrics {
 	registry := prometheus.NewRegistry()
 	m := &metrics{Registry: registry, factory: promauto.With(registry)}
 	m.applying.Apply = m.factory.NewHistogram(prometheus.HistogramOpts{
-		Name: "dems_node_apply_seconds", Help: "Time to apply one log entry.", Buckets: latencies,
+		Name: "dems_node_apply_seconds", Help: "Time taken to execute one Raft log entry.", Buckets: latencies,
 	})
 	m.store = m.factory.NewHistogram(prometheus.HistogramOpts{
-		Name: "dems_node_store_seconds", Help: "Time taken by each durable write of log entries.",
+		Name: "dems_node_store_seconds", Help: "Time taken to write new Raft log entries and sync them to disk.",
 		Buckets: latencies,
 	})
 	m.applying.Incidents = m.factory.NewCounterVec(prometheus.CounterOpts{
-		Name: "dems_node_incidents_total", Help: "New incidents since the node started, by kind.",
+		Name: "dems_node_incidents_total", Help: "Number of incidents recorded since the node started, by kind.",
 	}, []string{"kind"})
 	for _, kind := range cluster.IncidentKinds() {
 		m.applying.Incidents.WithLabelValues(kind.String())
@@ -43,12 +43,11 @@ func newMetrics() *metrics {
 
 	m.applying.EarlyKeys = m.factory.NewCounter(prometheus.CounterOpts{
 		Name: "dems_node_keys_forgotten_early_total",
-		Help: "Idempotency keys discarded early (within 24 hours) because the key table was full. The count resets when " +
-			"the node starts.",
+		Help: "Number of idempotency keys that were discarded early since the node started.",
 	})
 	m.applying.EarlyKeyAge = m.factory.NewGauge(prometheus.GaugeOpts{
 		Name: "dems_node_key_forgotten_early_age_seconds",
-		Help: "Age of the last idempotency key that was discarded early; 0 if no key has been discarded early since the " +
+		Help: "Age of the idempotency key that was most recently discarded early, or 0 if this has not happened since the " +
 			"node started.",
 	})
 	return m
@@ -61,24 +60,27 @@ func (n *Node) registerMetrics() error {
 		m.factory.NewGaugeFunc(
 			prometheus.GaugeOpts{Name: "dems_node_" + name, Help: help, ConstLabels: labels}, value)
 	}
-	gauge("applied_index", "Log index of the last applied entry.", nil,
+	gauge("applied_index", "Index of the last Raft log entry that the node has executed.", nil,
 		func() float64 { return float64(n.state.Applied()) })
-	gauge("term", "Raft term.", nil, func() float64 { return float64(n.raft.Member().Term()) })
-	gauge("is_leader", "1 while the node is the leader.", nil,
+	gauge("term", "The current Raft term, a number that increases with each leader "+
+		"election.", nil, func() float64 { return float64(n.raft.Member().Term()) })
+	gauge("is_leader", "1 if the node is the leader.", nil,
 		func() float64 { return oneIf(n.raft.Member().IsLeader()) })
-	gauge("is_ready", "1 once the node has caught up to where it was before its last restart.", nil,
+	gauge("is_ready", "1 if the node has finished starting up, and has caught up to where it was before it stopped.", nil,
 		func() float64 { return oneIf(n.phase.Ready.Load()) })
-	gauge("proposals_in_flight", "Number of proposals that are waiting for Raft.", nil,
+	gauge("proposals_in_flight", "Number of new log entries that the node has submitted to Raft and is still waiting for.", nil,
 		func() float64 { return float64(n.raft.Member().Calls()) })
-	gauge("queries_waiting", "Number of queries in progress.", nil, func() float64 { return float64(len(n.queries)) })
+	gauge("queries_waiting", "Number of read requests from front ends that the node is currently "+
+		"handling.", nil, func() float64 { return float64(len(n.queries)) })
 	recentBytes := func() float64 { return float64(n.applier.Recent.Size()) }
-	gauge("recent_votes_bytes", "Size of the results that are kept for recent votes.", nil, recentBytes)
-	gauge("ring_bytes", "The previous name of dems_node_recent_votes_bytes.", nil, recentBytes)
+	gauge("recent_votes_bytes", "Size of the results of recent Raft log entries, which the node keeps in "+
+		"memory.", nil, recentBytes)
+	gauge("ring_bytes", "An older name for dems_node_recent_votes_bytes, kept for existing dashboards.", nil, recentBytes)
 	m.watchHistory(n.archive, gauge)
 	m.MustRegister(cityLogSizes(n.state.Cities, n.archive.CityLogSize))
 	for _, code := range cluster.ProblemCodes() {
 		if code != cluster.Unreachable && code != cluster.CutOff { // only front ends see these
-			gauge("problem", "1 while the node has a problem, by code.", prometheus.Labels{"code": string(code)},
+			gauge("problem", "1 if the node currently has the problem with this code.", prometheus.Labels{"code": string(code)},
 				func() float64 { return oneIf(n.watch.Problems().Has(code)) })
 		}
 	}
@@ -93,23 +95,24 @@ func (n *Node) registerMetrics() error {
 
 // watchHistory adds the metrics of the history.
 func (m *metrics) watchHistory(a *archive.Archive, gauge func(string, string, prometheus.Labels, func() float64)) {
-	gauge("history_segments", "Number of sealed (completed) segments in the history.", nil,
+	gauge("history_segments", "Number of completed segments in the history.", nil,
 		func() float64 { return float64(len(a.History().Sealed)) })
-	gauge("history_missing_segments", "Number of sealed history segments that are missing on this node.", nil,
+	gauge("history_missing_segments", "Number of completed history segments that are missing on this node.", nil,
 		func() float64 { return float64(a.MissingSegments()) })
-	gauge("history_bytes", "Total size of the sealed history segments on disk.", nil,
+	gauge("history_bytes", "Total size of the completed history segments on disk.", nil,
 		func() float64 { return float64(a.SegmentBytes()) })
-	gauge("city_log_rendered_index", "Log index up to which all city logs have been written.", nil,
+	gauge("city_log_rendered_index", "Index of the last Raft log entry that has been written out to the city logs.", nil,
 		func() float64 { return float64(a.Rendered()) })
 
 	m.factory.NewCounterFunc(prometheus.CounterOpts{
-		Name: "dems_node_history_fetched_segments_total", Help: "History segments that the node has fetched from other nodes.",
+		Name: "dems_node_history_fetched_segments_total", Help: "Number of history segments that the node has fetched " +
+			"from other nodes.",
 	}, func() float64 { return float64(a.FetchedSegments()) })
 }
 
 // cityLogSizes has a gauge for each city that the state has when the metrics are read.
 func cityLogSizes(cities func() dems.Cities, sizeOf func(dems.City) int64) prometheus.CollectorFunc {
-	description := prometheus.NewDesc("dems_node_city_log_bytes", "Size of each city's log.", []string{"city"}, nil)
+	description := prometheus.NewDesc("dems_node_city_log_bytes", "Size of each city's log files.", []string{"city"}, nil)
 
 	return func(gauges chan<- prometheus.Metric) {
 		for _, named := range cities() {

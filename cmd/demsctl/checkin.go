@@ -29,9 +29,10 @@ func checkInCommand(p *cli.Program) *cobra.Command {
 ticket is scanned more than once, even at different doors, exactly one scan succeeds. Ticket codes
 are not case-sensitive, and may contain spaces and hyphens.
 
-Use --out when a guest leaves, so that they can be checked in again later. The ticket still counts
-as used. To correct a mistaken check-in, use --undo instead. Managers can pass a ticket number
-(--ticket) instead of a code, and can check everyone out at the end of the day with --out --all.
+Use --out when a guest leaves, so that they can be checked in again later. A ticket that has been
+checked out still counts as used. If you checked a ticket in by mistake, use --undo instead.
+Managers can pass a ticket number (--ticket) instead of a code, and can check everyone out at the
+end of the day with --out --all.
 
 If you omit CODE, the command reads one code per line from standard input, which suits a handheld
 scanner. For each code, it prints a line that starts with one of these words:
@@ -45,9 +46,9 @@ scanner. For each code, it prints a line that starts with one of these words:
 If the outcome of a scan is unknown, the command keeps retrying with the same idempotency key until
 it finds out. With -o json, each line contains the server's response or error as JSON.
 
-The command stops if it gets an error that is not about the ticket, such as event_not_found.
-Otherwise, if the input is a file or a pipe, the first unsuccessful scan determines the exit status.
-If the input is a terminal, unsuccessful scans are ignored and the exit status is 0.`
+The command stops early only if it gets an error that is not about the ticket, such as
+event_not_found. When it reads from a file or a pipe, its exit status is that of the first
+unsuccessful scan. When it reads from a terminal, unsuccessful scans do not affect the exit status.`
 	command.Flags().String("undo", "", "undo the check-in of the ticket with this `number`")
 	command.Flags().String("ticket", "",
 		"use the ticket with this `number` when the guest cannot show a code (managers only)")

@@ -43,15 +43,17 @@ required only for a new event. To remove a detail, use --clear or pass an empty 
 
 By default, each customer can book only one seat per event. Use --seats-per-customer to allow more.
 
-A new event with a custom ID, such as TOR:hamlet-0115, needs --date. To move the event, run the command
-again with another --date; all guests keep their seats. An event with a short ID takes its date from the ID.
+A new event with a custom ID, such as TOR:hamlet-0115, needs --date. To reschedule the event, run
+the command again with another --date; all guests keep their seats. An event with a short ID takes
+its date from the ID.
 
 --categories replaces all categories, so also list the ones that you want to keep. Use --paid=false to
 turn --paid off.
 
---plan gives the event numbered seats. Its capacity is then calculated from the seating plan and the
-categories, unless you have set a fixed capacity; --capacity auto makes it automatic again. --blocked
-replaces the whole list of blocked seats.
+To sell numbered seats, assign a seating plan with --plan. The event's capacity is then calculated
+from the plan and the categories, unless you have set a fixed capacity. To switch back from a fixed
+capacity to a calculated one, pass --capacity auto. --blocked replaces the whole list of blocked
+seats, which are seats that only managers can select.
 
 To avoid overwriting a colleague's change, pass --if-revision with the revision that "event show" printed.`
 

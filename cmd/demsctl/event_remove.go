@@ -26,16 +26,18 @@ func eventRemoveCommand(p *cli.Program) *cobra.Command {
 			return readRemoval(c, command.Flags())
 		})
 	command.Long = `Remove an event, and move its bookings to later events of the same type in the same city. If the
-event has a short ID, its bookings move to other events with short IDs. If it has a custom ID, they
-move to events with the same title. To move them all to one specific event instead, pass --to.
+event has a short ID (such as TORM100519), only events with short IDs are considered. If it has a
+custom ID (such as TOR:hamlet-0115), only events with the same title are considered. To move all the
+bookings to an event of your choice instead, pass --to.
 
 Any booking that cannot be moved is cancelled. Use --dry-run first to see which event each booking
 would move to. Moved tickets keep their numbers and codes. In a terminal, the command asks for
 confirmation if any tickets have already been used.
 
 To clear out past events, use "event archive" instead. It saves their guest lists, and does not move
-or cancel any bookings. The option --bookings archive does not save a guest list, so in a terminal
-it asks for confirmation if the event has tickets.`
+or cancel any bookings. You can also archive a single event with --bookings archive, but this does
+not save its guest list. In a terminal, the command therefore asks for confirmation if the event has
+tickets.`
 
 	flags := command.Flags()
 	flags.String("bookings", "rebook",

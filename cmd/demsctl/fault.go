@@ -31,9 +31,9 @@ must have been started with --enable-faults, which demsd dev does for you. KIND 
   bug            An order with the ID shared-bug panics halfway through, and an order with the ID
                  shared-hang hangs. Inject this fault into every node.
 
-A fault lasts until you run "demsctl fault clear", the limit set by --requests or --lasts is
-reached, the node's process exits, or the node is replaced. Altered data stays altered until the
-node is replaced.
+To clear a fault, run "demsctl fault clear". A fault also clears when it reaches the limit set by
+--requests or --lasts, when the node's process exits, or when the node is replaced. However, the
+data that wrong-state has altered is repaired only by replacing the node.
 
 A partition always requires --lasts, because "demsctl fault clear" cannot reach a node that is cut
 off from the front ends. Network faults take effect 50 ms after you inject them.`,

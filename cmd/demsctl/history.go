@@ -30,17 +30,18 @@ func historyTrimCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "trim --before TIME --yes",
 		Short: "Permanently delete the history before a given time, on all nodes",
-		Long: `Permanently delete the history before a given time, on all nodes. The history is the record of past
-operations, so events, bookings and idempotency keys are not affected. Deleted records disappear
-from "demsctl log" and the change feed, and an application that has not read them yet gets the error
-history_gone. Save a backup first if you might need them later.
+		Long: `Permanently delete the history before a given time, on all nodes. The history is only the record of
+past operations. Deleting it does not affect your events, bookings or idempotency keys. Deleted
+records disappear from "demsctl log" and the change feed, and an application that has not read them
+yet gets the error history_gone. Save a backup first if you might need them later.
 
 TIME is a date, a date and time, or an age such as 90d. If you omit the time zone, this machine's is
 used. The history is stored in segments, and only whole segments are deleted, so some records from
 before TIME may remain.
 
-If a server's clock was running ahead, a record may be dated in the future. The command stops at
-that record and tells you so. To get past it, pass "--before now", which deletes all history.`,
+If a server's clock was once set too far ahead, the history may contain a record with a date in the
+future. The command deletes nothing beyond such a record, and tells you when this happens. To delete
+that record too, pass "--before now", which deletes the entire history.`,
 		Example: `  demsctl history trim --before 2026-01-31 --yes
   demsctl history trim --before 2026-01-31T18:00:00Z --yes
   demsctl history trim --before 400d --yes`,

@@ -54,8 +54,8 @@ func waitlistCommand(p *cli.Program) *cobra.Command {
 customer in line whose request can be met. The seats are booked immediately, unless the event was
 set up with --paid or --offer-seconds, in which case they are held for the customer.
 
-A customer who asks for several seats gets them all together, and keeps their position in line until
-enough are available. Use "demsctl schedule" to see that position.`
+A customer who asks for several seats gets all of them at the same time, and keeps their position in
+line until enough are available. Use "demsctl schedule" to see that position.`
 
 	leave := operation(p, dems.LeaveWaitlist, "leave EVENT", "Leave a waiting list", `
   demsctl --user OTWC0001 waitlist leave seminar/TORA100519`, cli.ReadEvent)

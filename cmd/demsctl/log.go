@@ -24,10 +24,10 @@ func logCommand(p *cli.Program) *cobra.Command {
 Each line shows the time, the sequence number (seq), the user, the operation and its result. With
 -o json, each record is printed as one line of JSON.
 
-To start at a sequence number that you see in the output, pass it to --from-seq. All cities share
-one series of sequence numbers, so a city's log has gaps. Operations in the same batch share a
-sequence number. --from is different: it counts the records in this city's log, so --from 10 skips
-the first ten.
+All cities share one series of sequence numbers, so the numbers in one city's log have gaps.
+Operations that were committed together have the same number. To start the output at a sequence
+number, pass --from-seq. To skip a number of records instead, pass --from. For example, --from 10
+skips the first ten records in the city's log.
 
 Records that were trimmed or lost are reported on standard error. --timeout applies to each page
 of the log.`,

@@ -25,7 +25,8 @@ func operations(p *cli.Program) []*cobra.Command {
   demsctl --user TORC:48213 book play/TOR:hamlet-0115
   demsctl --user TORC:48214 book play/TOR:gala --seats 2 --category stalls`, cli.ReadEvent)
 	book.Long = `Book seats for an event. A customer can have only one booking per event. If you omit --seats, the
-command books the seats that the customer holds or has been offered, or one seat if there are none.
+command books one seat. However, if the customer already holds seats, or has been offered seats from
+the waiting list, it books those instead.
 
 To see the tickets and their codes, use "demsctl booking". To book several events or categories
 together, use "demsctl order put".`
@@ -39,7 +40,7 @@ together, use "demsctl order put".`
 
 	var from, to string
 	swap := seatsOperation(p, dems.SwapEvent, "swap --from EVENT --to EVENT",
-		"Move a booking to another event, or keep it if the move fails", `
+		"Move a booking to another event; if that fails, the original booking is kept", `
   demsctl --user MTLC0001 swap --from seminar/TORM100519 --to conference/MTLA110519`,
 		func(c *dems.Command, _ []string) (err error) {
 			if from == "" || to == "" {
@@ -121,9 +122,10 @@ func listCommand(p *cli.Program) *cobra.Command {
   demsctl --user TORM2345 event list seminar`, readListedType)
 	command.Long = `List events. Any user can do this. The list may be slightly out of date.
 
-For an up-to-date list of all events of one type, a manager can pass TYPE instead of flags. The
-output is then a single line with each event and its number of available seats, such as
-"Seminars - TORM100519 0, TORA100519 1". In a terminal, a table is shown above that line.`
+Managers can get an up-to-date list of all events of one type by passing TYPE without any filter
+flags. The output is then a single line that shows each event's ID and its number of available
+seats, such as "Seminars - TORM100519 0, TORA100519 1". In a terminal, a table is shown above that
+line.`
 	var wanted dems.Browse
 	var eventType cli.TypeFlag
 	var city, event string

@@ -63,29 +63,32 @@ more than one seat. Examples are seminar/TORM100519, seminar/TORM100519=2 and
 play/TOR:gala/stalls=2. List every item each time, because any item that you omit is removed from
 the order.
 
-With --hold-seconds, the seats are held, or the existing hold is extended. Without it, the seats are
-booked. This confirms a held order, or exchanges the seats of an order that is already booked. Pass
---if-revision so that a delayed confirmation cannot rebook an order that has since been refunded.
+To hold the seats, or to extend an existing hold, pass --hold-seconds. Without that flag, the
+command books the seats: it confirms the order if it was held, and changes its seats if it was
+already booked. When you confirm an order, pass --if-revision with the order's revision. Otherwise,
+a confirmation that arrives late could book the order again after it has been refunded.
 
-If an event has numbered seats, an existing item keeps its seats and a new one gets the best
-adjacent seats. To choose the seats, write @PLACES (a list of seat numbers) instead of =SEATS, such
-as play/TOR:gala/stalls@Stalls/A/7,Stalls/A/5. To choose the same seats for every item, for example
-for a subscription, use --places.
+If an event has numbered seats, an item that is already in the order keeps its seats, and a new item
+gets the best adjacent seats that are available. To choose the seats, write @PLACES (a list of seat
+numbers) instead of =SEATS, such as play/TOR:gala/stalls@Stalls/A/7,Stalls/A/5. To choose the same
+seats for every item, for example for a subscription, use --places.
 
-To assign ticket types, pass --ticket-types with one type for each seat, in the same sequence as the
-items. Alternatively, list the types for just one item, and they are applied to every item. An empty
-entry means no type. If you choose seat numbers, list the types in the same sequence as the seats.
-If you don't, demsctl rearranges each item's types so that existing tickets keep theirs where
-possible, and two tickets never swap types. To change the type of a single ticket, use
-"ticket set-type".
+To assign ticket types, pass --ticket-types with one type for each seat, starting with the seats of
+the first item. If every item needs the same types, you can list them just once. Leave an entry
+empty for a seat that has no type.
 
-If you omit --ticket-types, the remaining seats keep their types. However, reducing an item's seats
-removes its newest unused tickets, regardless of type. To keep a child's ticket when an adult drops
-out,
-list the types that you want to keep: --ticket-types Adult,Child.
+If you specify seat numbers, the first type goes to the first seat, and so on. Otherwise, the order
+of the types within an item does not matter: demsctl assigns them so that existing tickets keep
+their types where possible, and it never swaps the types of two tickets. To change the type of a
+single ticket, use "ticket set-type".
 
-With --from-order, a shop or manager can take over another held order, for example when a customer
-signs in after choosing seats. The seats move to this order, and the other order ceases to exist.`
+If you omit --ticket-types, existing tickets keep their types. Take care when you reduce the number
+of seats, because DEMS removes the newest unused tickets, whatever their type. For example, if one of
+two adults drops out of a party with a child, the child's ticket might be the one that is removed. To
+prevent this, list the types that you want to keep: --ticket-types Adult,Child.
+
+With --from-order, a shop or manager can move the seats of another held order into this one, which
+deletes the other order. This is useful when a visitor chooses seats first and signs in afterwards.`
 
 	flags := command.Flags()
 	flags.String("hold-seconds", "", "hold the seats for this many `seconds` instead of booking them, "+holdRange)

@@ -30,16 +30,16 @@ func clusterRemoveCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "remove NODE --yes",
 		Short: "Permanently remove a node",
-		Long: `Permanently remove a node from the cluster. First, the other nodes verify their copies of the
-history. If the node is the leader, it hands over to another node. It then stops, leaving its data
-directory in place. Its ID can never be used again.
+		Long: `Permanently remove a node from the cluster. The other nodes first verify their copies of the
+history. If the node to be removed is the leader, another node takes over. The removed node then
+stops, and leaves its data directory in place. Its ID can never be used again.
 
 If the node was added but never joined, this command withdraws the request to add it. To cancel a
 pending removal, run "cluster add" with the node's ID and address.
 
-The request is rejected unless a healthy majority of nodes with the complete history would remain.
-If the only obstacle is that other nodes are still catching up or fetching history, the command
-waits for them. If they are not ready within --wait-timeout, it exits with status 1.
+A node can be removed only if a majority of the remaining nodes are healthy and have the complete
+history. If some of them are still catching up or fetching history, the command waits for them. It
+exits with status 1 if they are not ready within --wait-timeout.
 
 Once the removal has started, the command waits for it to finish. If that wait is cut short, the
 exit status is 4 and the removal continues in the background.`,

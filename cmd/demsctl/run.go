@@ -62,27 +62,27 @@ func newRoot(p *cli.Program) *cobra.Command {
 web and API requests for a DEMS cluster.
 
 If the cluster requires authentication, set DEMS_TOKEN to a token, or DEMS_TOKEN_FILE to a file that
-contains one. Alternatively, set DEMS_KEY to the path of the token-signing key, tokens.key, and
-demsctl signs its own tokens. It then acts as --user for events and bookings, and as an operator
-with your login name for everything else.
+contains one. Alternatively, set DEMS_KEY to the path of the token-signing key, tokens.key, so that
+demsctl can create its own tokens. Commands for events and bookings then run as the user that you
+pass with --user. All other commands run as an operator, under your login name.
 
 You can set any flag with an environment variable, such as DEMSCTL_LOG_DIR for --log-dir. For four
 flags, you can also use a shorter variable name: DEMS_ENDPOINTS or DEMS_ENDPOINT for --endpoint,
 DEMS_USER for --user, DEMS_CA_FILE for --ca-file, and DEMS_LOG_DIR for --log-dir. A flag overrides a
 DEMSCTL_ variable, which in turn overrides a DEMS_ variable.
 
-If you do not specify an endpoint, any unset variables are read from the file that DEMS_CONFIG
-points to. The default is /etc/dems/demsctl.conf, which demsd setup creates for root. If that file
-sets DEMS_SOCKET, demsctl tries that Unix socket first, because it works without DNS or a
-certificate.
+If you do not specify an endpoint, demsctl also reads these variables from a configuration file, but
+the environment takes precedence. The file is /etc/dems/demsctl.conf, which demsd setup creates for
+root. To use another file, set DEMS_CONFIG to its path. If the file sets DEMS_SOCKET to the path of
+a Unix socket, demsctl tries the socket first, because it works without DNS or a certificate.
 
 If an endpoint has no scheme, demsctl uses http for loopback addresses and https for all others.
 
 Where a command takes an EVENT, pass the event's type and ID, such as seminar/TORM100519 or
 play/TOR:hamlet-0115. You can also pass the type and ID as two arguments, in either order.
 
-A user ID consists of a three-letter city prefix, a letter for the role, and then either four digits
-or a colon and a name. For example, TORC2345 and TORC:48213 are customers, TORM2345 is a manager,
+A user ID consists of a three-letter city prefix, a letter for the role, and either four digits or a
+colon followed by a name. For example, TORC2345 and TORC:48213 are customers, TORM2345 is a manager,
 and TORD:gate-1 is a door scanner. TORS:webshop is an online shop, which can act for any customer by
 passing --customer.
 

@@ -63,9 +63,9 @@ func snapshotSaveCommand(p *cli.Program) *cobra.Command {
 holds, waiting lists, idempotency keys, incidents and history at a single point in time, including
 every operation acknowledged before then. To create a new cluster from it, use demsd restore.
 
-FILE appears only after the backup is complete, matches the digest confirmed by a majority of the
-nodes, and has been written to disk. If the command fails or is interrupted, it leaves no file
-behind. It gives up if no data arrives within --timeout, which defaults to 1m for this command.
+FILE is created only when the whole backup has been written to disk, and its digest matches the one
+that a majority of the nodes have confirmed. If the command fails or is interrupted, it leaves no
+file behind. It gives up if no data arrives within --timeout, which defaults to 1m for this command.
 
 The command saves the backup but prints a warning on standard error in these cases:
   - No node can supply part of the history, so that part is missing from the backup.
@@ -138,7 +138,7 @@ func snapshotVerifyCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Verify a backup file, without contacting a cluster",
-		Long: `Verify a backup file. The command verifies every checksum and the digest of the records, and checks
+		Long: `Verify a backup file. The command checks all checksums and the digest of the data, and makes sure
 that the history matches the data. It also reports any history that is missing from the backup. If
 the file is damaged or is not a backup, the exit status is 2.
 

@@ -23,26 +23,28 @@ func snapshotRotateCommand(p *cli.Program) *cobra.Command {
 FOLDER. The file is named after the UTC time and the cluster ID. The Debian package's dems-backup
 timer runs this command every hour.
 
-The command keeps this cluster's 48 newest backups, plus one per day for 30 days and one per month
-for 12 months, including the current month. Days and months without a backup do not count towards
-these limits. The command never deletes other files. If the cluster is at feature level 1 or does
-not report its ID, nothing is deleted.
+The command keeps this cluster's 48 newest backups. It also keeps one backup per day for 30 days,
+and one per month for 12 months, including the current month. Days and months without a backup do
+not count towards these limits. It never deletes files other than this cluster's backups. If the
+cluster is at feature level 1 or does not report its ID, nothing is deleted.
 
-A backup is considered unreliable if it lacks history, may contain corrupt data, or comes from a
-newer version of DEMS than this demsctl. Such a backup is still saved and copied, but it never
-replaces a reliable one. If the new backup is unreliable, the command fails. If it is unreliable
-only because it comes from a newer version, the command just prints a warning. Hidden files in
-FOLDER record which backups are reliable, and a backup without such a record is verified once.
+A backup is considered unreliable if part of the history is missing from it, if it may contain
+corrupt data, or if it comes from a newer version of DEMS than this demsctl. The command still saves
+and copies an unreliable backup, but never deletes a reliable one in its favour. It then exits with
+an error, or prints only a warning if the newer version is the sole reason. The command uses hidden
+files in FOLDER to remember which backups are reliable. If it finds a backup that it has no record
+of, it verifies that backup and records the result.
 
-The command also keeps enough disk space free for a node that shares the disk. It checks before and
-after saving, even if saving fails. To free space, it deletes hourly backups first, then daily ones,
-then monthly ones, but only if this would free enough. It always keeps the newest reliable backup,
-and one backup for today and for each of the previous seven days.
+In case a node uses the same disk, the command also makes sure that enough space stays free. It
+checks the free space before and after saving, even if saving fails. If space is short, it deletes
+hourly backups first, then daily ones, then monthly ones. It deletes none of them if that would
+still not free enough space. It always keeps the newest reliable backup, and one backup for today
+and for each of the previous seven days.
 
-If the new backup does not fit, the command measures its size by downloading and discarding it. It
-then frees that much space and tries once more. On a file system with snapshots, deleting a backup
-may not free any space. Whenever a deletion frees nothing, the command waits 24 hours before it
-tries to free space again.`,
+If the new backup does not fit on the disk, the command downloads it without saving it, to find out
+its size. It then frees that much space and tries once more. On a file system with snapshots,
+deleting a backup may not free any space. If the command notices this, it does not try to free space
+again for 24 hours.`,
 		Example: `  demsctl snapshot rotate backups
   demsctl snapshot rotate backups --copy 'cp "$1" newest.backup'`,
 	}
@@ -117,9 +119,9 @@ months. It does not contact a front end, and needs no token.
 The command deletes only backups that have the same cluster ID as the newest one. Restoring a
 cluster changes its ID, so backups from before a restore are kept.
 
-Every backup with that ID is verified first. If one is damaged or lacks history, the command prints
-a warning, and never deletes an intact backup in order to keep that one. If all the backups are
-damaged, the command fails without deleting anything.`,
+Every backup with that ID is verified first. If a backup is damaged or is missing part of the
+history, the command prints a warning, and keeps intact backups in preference to it. If all the
+backups are damaged, the command fails without deleting anything.`,
 		Example: `  demsctl snapshot thin backups`,
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			warn := func(err error) { fmt.Fprintf(p.Stderr, "demsctl: warning: %v\n", err) }

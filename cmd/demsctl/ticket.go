@@ -148,7 +148,7 @@ func parseTicket(text string) (uint64, error) {
 // addTicketsFlag gives a command the flag --tickets.
 func addTicketsFlag(p *cli.Program, command *cobra.Command) {
 	command.Flags().BoolVar(&p.AllTickets, "tickets", false,
-		"always show the tickets; by default, they are omitted if the list contains only ordinary single-seat bookings")
+		"show ticket details even if the list contains only ordinary single-seat bookings")
 }
 
 // ticketCells returns a ticket as cells of a table. It has a cell for the code only if there is one.

@@ -103,9 +103,9 @@ func revokeCommand(p *cli.Program) *cobra.Command {
 issued so far to a front end or node. SUBJECT is not case-sensitive, except for the part of a user
 ID after the colon.
 
-New tokens and certificates work immediately. However, a new token from an identity provider works
-only if it is issued at least a minute after the revocation, because the provider's clock may be
-ahead.`,
+Tokens and certificates that you issue after the revocation work immediately. Tokens from an
+external identity provider are an exception: because the provider's clock may be ahead, they work
+only if they are issued at least a minute after the revocation.`,
 		Example: `  demsctl revoke MTLC0001
   demsctl revoke TORC:48213
   demsctl revoke operator/alice

@@ -7,8 +7,8 @@ import "github.com/prometheus/client_golang/prometheus"
 func backupStamp(path string) prometheus.Collector {
 	options := prometheus.GaugeOpts{
 		Name: "dems_backup_success_timestamp_seconds",
-		Help: "Unix time at which this server's last backup was saved and copied, according to the --backup-stamp file; " +
-			"0 if there is no backup yet.",
+		Help: "When this server last saved and copied a backup, in Unix time, or 0 if it has no backup yet. The time " +
+			"comes from the --backup-stamp file.",
 	}
 	return prometheus.NewGaugeFunc(options, func() float64 { return float64(max(touched(path).Unix(), 0)) })
 }

@@ -73,7 +73,7 @@ func (c *certificates) addManaged(manager *acme.Manager) {
 
 func (c *certificates) measure(towards string, notAfter func() time.Time) {
 	c.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "dems_certificate_expiry_timestamp_seconds", Help: "When the certificate expires, in Unix time.",
+		Name: "dems_certificate_expiry_timestamp_seconds", Help: "When a certificate expires, in Unix time.",
 		ConstLabels: prometheus.Labels{"towards": towards},
 	}, func() float64 { return float64(notAfter().Unix()) }))
 }

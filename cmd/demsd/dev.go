@@ -64,20 +64,22 @@ end is a separate process. The command creates their certificates, prints "ready
 cluster responds, and restarts any process that exits. The data is kept, so the next start with the
 same --data-dir continues where the last one stopped.
 
-By default, the cluster has three sample cities and a monthly limit on bookings outside a customer's
-home city, and past events stay on sale. To develop under the same rules as in production, pass --city
-and --zone. A new cluster then gets the settings of demsd setup: one city with its time zone, no monthly
-limit, and no sales for events that are over. You can omit both flags when you restart that cluster,
-and any settings that you have changed since are kept. To let visitors browse without signing in, as
-they can after demsd setup, also pass --public-events.
+By default, the cluster has three sample cities, keeps past events on sale, and limits how many
+events a customer can book each month outside their home city.
+
+To develop under the same rules as in production, pass --city and --zone when you create the
+cluster. It then gets the same settings as a server set up with demsd setup: it has one city with a
+time zone, has no monthly limit, and stops sales for events that are over. You do not need these
+flags when you restart the cluster, and a restart never resets settings that you have changed. To
+let visitors browse without signing in, as they can in production, also pass --public-events.
 
 The cluster can start as long as a majority of its nodes are running. If a node fails to start, the
 command explains why and how to repair it. You can make nodes misbehave on purpose with
 demsctl fault and demsctl drill.
 
-If you have added or removed nodes, the command starts every member that has a subdirectory named
-after it in --data-dir, unless another process is using that subdirectory. It never starts a removed
-node.`,
+Each node stores its data in a subdirectory of --data-dir that is named after the node. If you add a
+node and give it such a subdirectory, the command starts that node too, unless another process is
+using the subdirectory. It never starts a node that you have removed.`,
 		Example: `  demsd dev
   demsd dev --city BRS=Bristol --zone Europe/London
   demsd dev --frontends 2

@@ -61,8 +61,8 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 	set.StringSliceVar(&flags.nodes, "nodes", nil,
 		"node addresses for the first connection, as HOST:PORT,…; later changes are picked up automatically (required)")
 	set.StringVar(&flags.membersFile, "members-file", "",
-		"the --members-file of the node on this machine; used to find the other nodes if --nodes lists only that "+
-			"node (default: none)")
+		"path of the local node's --members-file; if --nodes lists only the local node, the other nodes' addresses are "+
+			"read from this file (default: none)")
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "directory with the cluster's certificates and tokens*.pub")
 	flags.addAdmissionFlags(command)
 	set.StringVar(&flags.issuersCAFile, "issuers-ca-file", "",
@@ -74,7 +74,7 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 	set.StringVar(&flags.redirectListen, "redirect-listen", "",
 		"HOST:PORT on which plain HTTP is redirected to HTTPS, usually :80 (default: none)")
 	set.StringVar(&flags.socket, "socket", "",
-		"also serve the REST API on a Unix socket at this path, with tokens but without TLS (default: none)")
+		"also serve the REST API on a Unix socket at this path; clients still need tokens, but do not use TLS (default: none)")
 	set.BoolVar(&flags.plainHTTP, "plain-http", false,
 		"allow plain HTTP on any address, for use behind a TLS proxy or inside a container")
 	set.StringSliceVar(&flags.proxyProtocol, "proxy-protocol", nil, proxyProtocolHelp)
@@ -85,7 +85,8 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 	set.StringVar(&flags.pidDir, "pid-dir", "",
 		"write the process ID to a file named pid in this directory (default: none)")
 	set.StringVar(&flags.backupStamp, "backup-stamp", "",
-		"file that is touched after each successful hourly backup; a failed backup touches FILE.failed instead (default: none)")
+		"file that the hourly backup job touches when it succeeds, so that the front end can report on backups; on "+
+			"failure, the job touches the same path with .failed appended (default: none)")
 	set.BoolVar(&flags.serving.EnableFaults, "enable-faults", false,
 		"let operators inject faults into nodes through /v1/faults, for drills; the nodes also need this flag")
 	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second,

@@ -32,9 +32,9 @@ demsctl cluster remove instead.
 If the cluster had two servers, this server has every acknowledged order. If it had more, the most
 recent orders may be missing.
 
-Before you start, remove the other servers from DNS. If enough of them come back to form a majority,
-the old cluster can sell the same seats as the new one until you stop it. The cluster status then
-reports two_clusters.`,
+Before you start, remove the other servers from DNS, and make sure that they stay stopped. If enough
+of them come back online to form a majority, they resume as the old cluster, and both clusters can
+sell the same seats until you stop the old one. The cluster status reports this as two_clusters.`,
 		Example: "  demsd go-alone --others-stopped",
 		RunE: func(command *cobra.Command, _ []string) error {
 			ctx, stop := commandline.UntilHangup(command.Context())

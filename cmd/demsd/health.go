@@ -42,9 +42,9 @@ func newHealthCommand() *cobra.Command {
 the same flags or environment variables that you started it with. You can use this command as the
 health check for a container that has no shell.
 
-If you add --live after node or frontend, the command checks only that the process responds,
-regardless of the other servers. Use --live if your system restarts the process whenever the check
-fails.`,
+With --live, as in demsd health node --live, the command checks only that the process responds,
+regardless of the state of the other servers. Use --live if a failed check causes your system to
+restart the process.`,
 		Example: `  demsd health node --id n1 --listen 127.0.0.1:7001
   demsd health node --id n1 --listen 127.0.0.1:7001 --live
   demsd health frontend --listen 127.0.0.1:8080 --wait 1m`,
@@ -60,8 +60,8 @@ once the node responds and has replayed its own log. The node may still be behin
 disagree with them. To find out, run demsctl cluster status.
 
 With --live, the check also passes while the node is loading its data directory, waiting for its
-peers, catching up or being replaced. It fails if the node does not respond, has failed, or is the
-leader and has an unresponsive disk.`,
+peers, catching up or being replaced. The check then fails if the node does not respond, if it has
+hit a fatal error, or if it is the leader and its disk is not responding.`,
 		Example: "  demsd health node --id n1 --listen 127.0.0.1:7001",
 		PreRunE: required("id", "listen"),
 		RunE: func(command *cobra.Command, _ []string) error {

@@ -70,14 +70,14 @@ is a voting member. Finally, it tells you what to add to DNS or to your load bal
 continue throughout. A cluster of two servers stops if either one fails, so add the third server
 straight away.
 
-You can safely run the command again, even after an interruption. It never overwrites data. If it
-fails before the new node is a voting member, it removes that node from the cluster. If it cannot,
-the next demsd join does so.
+You can safely run the command again, even after an interruption. It never overwrites data. If the
+command fails before the new node has become a voting member, it removes that node from the cluster
+again. If that cleanup also fails, the node is removed the next time you run demsd join.
 
-The command rejects a machine that is a clone of a member, or that was rolled back to a disk
-snapshot taken before another server joined the cluster. Pass --set-aside to add such a machine as a
-new server. Its previous node is then removed from the cluster, unless that node is still running on
-another machine.`,
+The command refuses to run on a clone of an existing server. It also refuses to run on a server that
+was rolled back to a disk snapshot, if another server has joined the cluster since that snapshot was
+taken. To add such a machine as a new server, pass --set-aside. The node that the machine used to
+run is then removed from the cluster, unless that node is still running on another machine.`,
 		Example: "  " + joinLine + "\n  " + joinLine + " --set-aside",
 		RunE: func(command *cobra.Command, _ []string) error {
 			if isTerminal(command.InOrStdin()) {

@@ -10,8 +10,8 @@ import (
 
 func addLevelFlag(command *cobra.Command, level *int) {
 	command.Flags().IntVar(level, "level", int(cluster.MaxLevel),
-		"upper limit on a new cluster's feature level; pass 1 if it will include servers running version "+
-			"0.1.0, or 2 for version 0.2.0; an existing cluster keeps its level")
+		"highest feature level for a new cluster (ignored for an existing one); pass 1 if any server will run version "+
+			"0.1.0, or 2 for version 0.2.0")
 }
 
 func checkLevel(level int) error {

@@ -20,9 +20,9 @@ func newMoveCommand() *cobra.Command {
 that was set up with demsd setup or demsd join.
 
 Pass each new address as HOST or HOST:PORT, in any order. The servers at those addresses must be
-running. The command finds out which node is at each address, informs the nodes, and records the new
-addresses in the cluster. It works even if every address has changed and the nodes can no longer
-form a majority.`,
+running. The command finds out which node is at each address, tells the nodes where to find each
+other, and records the new addresses in the cluster. It works even if every address has changed and
+the nodes can no longer form a majority.`,
 		Example: "  demsd move 10.0.1.1 10.0.1.2 10.0.1.3",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(command *cobra.Command, arguments []string) error {

@@ -72,7 +72,7 @@ These exit statuses have a special meaning:
 	set.StringVar(&flags.DataDir, "data-dir", "", "directory for the node's data (required)")
 	set.StringVar(&flags.listen, "listen", "", "HOST:PORT to listen on (UDP; required)")
 	set.StringVar(&flags.peers, "peers", "",
-		"this node and the other initial nodes, or this node and the current members, as ID=HOST:PORT,… (required)")
+		"all nodes of the cluster, including this one, as ID=HOST:PORT,… (required)")
 	set.StringVar(&flags.MembersFile, "members-file", "",
 		"record the cluster's members in this file, outside the data directory, so that the node does not bootstrap a "+
 			"second cluster if the directory is lost (default: none)")
@@ -83,10 +83,10 @@ These exit statuses have a special meaning:
 	addLevelFlag(command, &flags.level)
 	flags.cityLogs.add(command)
 	set.BoolVar(&flags.idleWhenRemoved, "idle-when-removed", false,
-		"if the node is removed, release its port and data directory but keep running; for containers that always "+
-			"restart")
+		"if the node is removed from the cluster, release its port and data directory but do not exit; use this in a "+
+			"container that is restarted whenever it exits")
 	set.BoolVar(&flags.literalCities, "literal-cities", false,
-		"allow = in city names in --cities; without this flag, demsd assumes that you left out a comma and reports an error")
+		"allow the character = within a city name in --cities; by default, it is reported as a missing comma")
 	set.StringVar(&flags.metricsListen, "metrics-listen", "", "HOST:PORT to serve /metrics on (TCP; default: disabled)")
 	set.BoolVar(&flags.EnableFaults, "enable-faults", false,
 		"let front ends inject faults into this node, for drills; never use this with data that matters")
@@ -95,7 +95,8 @@ These exit statuses have a special meaning:
 	set.Uint64Var(&flags.SnapshotThreshold, "snapshot-threshold", flags.SnapshotThreshold,
 		"take a Raft snapshot after this many log entries, or after 8 MiB of entries")
 	set.Uint64Var(&flags.TrailingLogs, "trailing-logs", flags.TrailingLogs,
-		"number of log entries to keep after a Raft snapshot, for nodes that lag behind; limited to 8 MiB")
+		"number of log entries to keep after a Raft snapshot, so that lagging nodes can catch up; at most 8 MiB of "+
+			"entries are kept")
 	return command
 }
 

@@ -22,7 +22,7 @@ var (
 	logQueue     atomic.Pointer[logqueue.Queue] // of that logger
 	droppedLines = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "dems_log_lines_dropped_total",
-		Help: "Log lines that were dropped because writing to standard error was too slow or failed.",
+		Help: "Number of log lines that were dropped because writing to standard error was too slow or failed.",
 	})
 )
 

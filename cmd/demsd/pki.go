@@ -40,8 +40,8 @@ func newPKICommand() *cobra.Command {
 		Long: `Create the cluster's own certificate authority (CA), the certificates that its nodes and front ends
 use to authenticate each other, and tokens for people and applications.
 
-Do not store the private keys ca.key and tokens.key on the cluster's servers. Each server needs only
-ca.crt, tokens.pub, and its own certificate and private key.`,
+In a manually deployed cluster, do not store the private keys ca.key and tokens.key on the servers.
+Each server needs only ca.crt, tokens.pub, and its own certificate and private key.`,
 		Example: `  demsd pki init --dir dems-pki
   demsd pki issue --dir dems-pki --role node --id n1
   demsd pki issue --dir dems-pki --role frontend --id fe1

@@ -22,9 +22,9 @@ func newPKIRenewCommand(flags *certificateStore) *cobra.Command {
 		Long: `Issue new certificates for all servers that have one in the directory. Their private keys stay the
 same, and are not needed. Servers reload their certificates automatically, without a restart.
 
-No certificate outlives the certificate authority (CA). If no certificate can be extended because
-the CA expires too soon, the command fails. In that case, run demsd pki renew-ca. On a server set up
-with demsd setup, you can omit --dir and --authority-dir.`,
+A certificate cannot be valid for longer than the certificate authority (CA) that issued it. If the
+CA expires so soon that none of the certificates can be extended, the command fails, and you need to
+run demsd pki renew-ca. On a server set up with demsd setup, you can omit --dir and --authority-dir.`,
 		Example: "  demsd pki renew --dir dems-pki",
 		RunE: func(command *cobra.Command, _ []string) error {
 			store := flags.ofMachine(command)
@@ -51,8 +51,9 @@ certificate in the directory. All keys stay the same, so servers that have the n
 that still have the old ones accept each other. Servers reload the files automatically, without a
 restart.
 
-On servers set up with demsd setup, run it on each server, without flags. In a manually deployed
-cluster, run it where ca.key is, then copy ca.crt and each server's own certificate to that server.`,
+If you used demsd setup, run this command on each server, without flags. In a manually deployed
+cluster, run it on the machine that has ca.key. Then give each server the new ca.crt and its own new
+certificate.`,
 		Example: `  demsd pki renew-ca
   demsd pki renew-ca --dir dems-pki`,
 		RunE: func(command *cobra.Command, _ []string) error {

@@ -35,23 +35,25 @@ nodes have lost their disks, or if a single server's data directory is damaged. 
 Raft snapshot and the log entries that follow it, without changing anything in the directory. You
 can then create a new cluster from the backup with demsd restore.
 
-This backup has not been confirmed by a majority of the nodes. Recent operations may be missing, and
-the last ones that it contains may never have been acknowledged to clients. If a majority is still
+Unlike a normal backup, this one is not confirmed by a majority of the nodes. It may lack recent
+operations, and it may include some that were never acknowledged to clients. If a majority is still
 running, use demsctl snapshot save instead.
 
 If a city log or a history segment is missing or damaged, the command reports the file and writes
-the backup without it. If the damage has destroyed any log entries, the command lists the affected
-operations, and shows how to run it again with --before to save everything that precedes them.
+the backup without it. If entries in the Raft log are damaged, the command lists the affected
+operations. It also shows the --before flag that you can pass to save everything up to the first
+damaged entry.
 
 You can also use this command when the cluster status reports stuck or broken_state. If a bug has
-oversold an event or a category, the backup gives that event or category a higher capacity. If a log
-entry causes a panic or a hang, or corrupts the data in some other way, the command identifies the
-entry and shows how to run the recovery again with --before. No entry is ever omitted unless you
-pass that flag.
+oversold an event or a seat category, its capacity is increased in the backup. If executing a log
+entry causes a panic or a hang, or corrupts the data in some other way, the command identifies that
+entry. You can then run it again with --before, which omits that entry and all later ones. Without
+--before, no entry is ever omitted.
 
 After a node has been replaced, it keeps its previous data for one day in the replaced/ subdirectory
 of its data directory. You can recover from that subdirectory too, even while the node is running.
-If the cluster status reports rolled_back, the subdirectory is kept until you move it elsewhere.
+If the cluster status reports rolled_back, the node keeps the subdirectory for longer than a day,
+until you move it elsewhere.
 
 The command needs as much memory as a node. If there is not enough memory, the command fails and
 tells you how to free some by stopping DEMS on this machine. The backup file appears only after it

@@ -32,8 +32,9 @@ On a server set up with demsd setup, pass --in-place. The command verifies and u
 stops the services, moves the existing data aside, and starts the services again. If the backup
 fails verification or the restored node does not start, the server keeps its existing data.
 
-If that server is one of several, first remove the others from DNS, and also pass --others-stopped.
-The restored server then runs on its own until you add the others again with demsd join.
+If the cluster has several servers, first stop the others and remove them from DNS. Then pass
+--others-stopped as well as --in-place. The restored server then runs on its own until you add the
+others again with demsd join.
 
 For a manually deployed cluster, run the command once for each node, with the same backup and a
 separate --data-dir. You can do this on the node's machine or elsewhere. Then start the nodes as you
@@ -43,9 +44,9 @@ cluster. A node is rejected if its data directory was not restored from the same
 The data directory must be empty or not exist yet. The whole backup is verified before anything is
 written. If the command is interrupted, run it again.
 
-With --data-dir, verifying takes as much memory as running a node. If there is not enough memory,
-the command fails and tells you how to free some by stopping DEMS on this machine. --in-place works
-even on a server that has only enough memory for one copy of the data.`,
+With --data-dir, the command needs as much memory as a running node. If there is not enough, it
+fails and tells you how to free some by stopping DEMS on this machine. With --in-place, the server
+needs only enough memory for one copy of the data.`,
 		Example: `  demsd restore --from tonight.backup --in-place
   demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,

@@ -76,8 +76,8 @@ and any setting that you omit keeps its value. To add more servers, use demsd in
 	set.BoolVar(&flags.StartOver, "start-over", false,
 		"start again with no data, on a single server whose data directory has been lost")
 	set.BoolVar(&flags.NewKeys, "new-keys", false,
-		"if a single server's keys were stolen: replace the cluster CA, token-signing key, ACME account and "+
-			"certificates, and deactivate the old ACME account")
+		"after a theft of keys, replace the cluster CA, token-signing key, ACME account and certificates, and deactivate "+
+			"the old ACME account (single server only)")
 	set.BoolVar(&flags.AcceptsTerms, "acme-accept-terms", false,
 		"accept the ACME certificate authority's terms of service (default: ask, if run in a terminal)")
 	set.StringVar(&flags.CAFile, "ca-file", "",

@@ -112,7 +112,7 @@ not put it on a command line.`,
 	set.StringVar(&monitor, "monitor", "",
 		"create a token for the monitoring tool with this name, which can read only metrics and the cluster status")
 	set.DurationVar(&lifetime, "for", 12*time.Hour,
-		"how long the token is valid, such as 12h or 30d; the maximum is 90d, which is also the default for --monitor")
+		"how long the token is valid, such as 12h or 30d, up to 90d; with --monitor, the default is 90d instead")
 	set.StringVar(&key, "key", "", "private key to sign the token with (default: tokens.key next to ca.key)")
 	return token
 }

@@ -39,7 +39,7 @@ func newArrivals(config Config, inFlight func() float64) *arrivals {
 	}, func() float64 { return float64(waiting.Load()) })
 	turnedAway := with.NewCounterVec(prometheus.CounterOpts{
 		Name: "dems_frontend_connections_turned_away_total",
-		Help: "New connections that were rejected, by reason: limit, no_turn or too_slow.",
+		Help: "Number of new connections that the front end rejected, by reason.",
 	}, []string{"reason"})
 
 	warnings := &connlimit.Warnings{Logger: config.Logger}

@@ -35,7 +35,7 @@ type auditTrail struct {
 func newAuditTrail(config Config) *auditTrail {
 	return &auditTrail{logger: config.Logger, lost: promauto.With(config.Registry).NewCounter(prometheus.CounterOpts{
 		Name: "dems_frontend_audit_lost_total",
-		Help: "Audit trail lines that were dropped because the log could not be written fast enough.",
+		Help: "Number of audit trail lines that were dropped because the log could not be written fast enough.",
 	})}
 }
 

@@ -26,7 +26,7 @@ func newRESTMetrics(registry *prometheus.Registry, inFlight func() float64) *res
 	m := &restMetrics{
 		requests: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "dems_frontend_requests_total",
-			Help: "Completed requests, by route template, method and HTTP status class.",
+			Help: "Number of completed requests, by route, method and HTTP status class (such as 2xx).",
 		}, []string{"route", "method", "class"}),
 		durations: with.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "dems_frontend_request_duration_seconds",
@@ -34,7 +34,8 @@ func newRESTMetrics(registry *prometheus.Registry, inFlight func() float64) *res
 			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 		}, []string{"route", "method"}),
 		problems: with.NewCounterVec(prometheus.CounterOpts{
-			Name: "dems_frontend_problems_total", Help: "Requests that returned an error, by error code.",
+			Name: "dems_frontend_problems_total", Help: "Number of requests that returned an error, by API error code. " +
+				"These are not the problem codes in the cluster status.",
 		}, []string{"code"}),
 	}
 	for _, code := range dems.Codes() {

@@ -36,7 +36,7 @@ type troubleWatch struct {
 func newTroubleWatch(status func(ctx context.Context) cluster.Status, registry *prometheus.Registry) *troubleWatch {
 	w := &troubleWatch{status: status, turn: make(chan struct{}, 1)}
 	promauto.With(registry).NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "dems_frontend_alarm", Help: "1 while the alarm is raised and /healthz/all returns 503.",
+		Name: "dems_frontend_alarm", Help: "1 if the alarm is raised, in which case /healthz/all returns 503.",
 	}, func() float64 {
 		if w.isRaised.Load() {
 			return 1

@@ -15,6 +15,18 @@ var (
 	metricName  = regexp.MustCompile(`"(dems_(?:node|frontend)_\w*[a-z])"`)
 )
 
+// metricLabelValues explains the values that cannot be guessed. Each row has the label, a value and its meaning.
+var metricLabelValues = [][3]string{
+	{"`towards`", "`servers`", "The certificate that nodes and front ends use to authenticate each other."},
+	{"`towards`", "`clients`", "The HTTPS certificate that a front end presents to clients."},
+	{"`reason`", "`limit`", "The front end had reached its connection limit."},
+	{"`reason`", "`no_turn`", "The front end was too busy to start the TLS handshake in time."},
+	{"`reason`", "`too_slow`", "The client took too long to complete the TLS handshake."},
+	{"`kind`", "`wrong-answer`", "A node returned its first or second wrong result in a row."},
+	{"`kind`", "`accusation`", "A node returned its third wrong result in a row."},
+	{"`kind`", "`no-majority`", "No majority of the nodes agreed on a result."},
+}
+
 // writeMetrics writes the metrics that the servers of a running cluster serve.
 func writeMetrics(t *testing.T, d *document) {
 	s := newShell(t)
@@ -28,6 +40,23 @@ func writeMetrics(t *testing.T, d *document) {
 	d.paragraph("# Metrics")
 	d.paragraph("This page lists the Prometheus metrics that DEMS exposes. To find out how to scrape them and what to alert on, see",
 		"[Monitoring](../operating/monitoring.md). Front ends and nodes also expose the standard `go_` and `process_` metrics.")
+	d.paragraph("## Terms")
+	d.paragraph(
+		"- A *command* is one operation, such as a booking. A front end groups commands into *batches*, and each batch becomes one",
+		"  entry in the Raft log.",
+		"- A [batch stream](../coding/batch.md) is something different: one HTTP request in which a client sends many operations,",
+		"  one per line.",
+		"- A *problem* is a fault that appears in the cluster status, and serious problems raise the *alarm*. For the codes, see",
+		"  [Problems and the alarm](problems.md).",
+		"- The history is stored in parts called *segments*. Each completed segment is a file.",
+		"- An *idempotency key* lets a client retry a request safely. Nodes normally keep each key for 24 hours. If they",
+		"  run out of room for keys, they discard some *early*.")
+	d.paragraph("Most labels are self-explanatory. The exceptions are `towards`, `reason`, and the",
+		"`kind` of `dems_frontend_reports_total`:")
+	d.table("Label", "Value", "Meaning")
+	for _, row := range metricLabelValues {
+		d.row(row[:]...)
+	}
 	d.paragraph("## Front end")
 	writeScrape(d, s.file("frontend"))
 	d.paragraph("## Node")

@@ -11,14 +11,16 @@ import (
 
 var (
 	nodeHealthyMetric = prometheus.NewDesc("dems_frontend_node_healthy",
-		"1 while a node is healthy enough to keep the cluster running if another node fails, by node.", []string{"node"}, nil)
+		"1 if the node is healthy, which means that the cluster could rely on it if another node "+
+			"failed.", []string{"node"}, nil)
 	nodeDegradedMetric = prometheus.NewDesc("dems_frontend_node_degraded",
-		"1 while a node is unhealthy in a way that raises the alarm after five minutes, by node.", []string{"node"}, nil)
+		"1 if the node is unhealthy, and the alarm will be raised if this lasts for five minutes.", []string{"node"}, nil)
 	nodeProblemMetric = prometheus.NewDesc("dems_frontend_node_problem",
-		"1 while a node has a problem, by node and code.", []string{"node", "code"}, nil)
+		"1 if the node currently has the problem with this code.", []string{"node", "code"}, nil)
 	serverProblemMetric = prometheus.NewDesc("dems_frontend_server_problem",
-		"1 while this front end, its server or the whole cluster has a problem, by code.", []string{"code"}, nil)
-	readyMetric = prometheus.NewDesc("dems_frontend_ready", "1 while the checks of /readyz pass.", nil, nil)
+		"1 if this front end, its server or the whole cluster currently has the problem with this code.", []string{"code"}, nil)
+	readyMetric = prometheus.NewDesc("dems_frontend_ready", "1 if the front end is ready to handle requests, as reported "+
+		"by /readyz.", nil, nil)
 )
 
 // healthMetrics asks the nodes when the metrics are read. It implements prometheus.Collector.

@@ -39,34 +39,37 @@ func New(registerer prometheus.Registerer) *Set {
 	}
 	m := &Set{
 		BatchSize: histogram("batch_commands", "Number of commands in each batch.", 1, 10),
-		Decided: histogram("batch_seconds", "Time from first proposing a batch until a majority agrees on "+
-			"its results.", 0.0005, 14),
-		Split: counter("batches_split_total", "Batches whose results had to be compared one command at a time, because no "+
-			"majority agreed on the whole batch."),
-		NoMajority: counter("no_majority_total", "Batches in which at least one command had no majority result."),
-		Failed: counter("commands_failed_total", "Commands that were rejected because they triggered a bug on a majority "+
-			"of the nodes."),
-		Relayed: counter("batches_relayed_total", "Batches that were relayed through another voting node because the leader "+
-			"did not respond."),
+		Decided: histogram("batch_seconds", "Time from when the front end first sends a batch until a majority of the "+
+			"nodes agree on its results.", 0.0005, 14),
+		Split: counter("batches_split_total", "Number of batches whose results were compared one command at a time, "+
+			"because no majority of the nodes agreed on the batch as a whole."),
+		NoMajority: counter("no_majority_total", "Number of batches in which the nodes failed to reach a majority on the "+
+			"result of at least one command."),
+		Failed: counter("commands_failed_total", "Number of commands that were rejected because they triggered a bug on a "+
+			"majority of the nodes."),
+		Relayed: counter("batches_relayed_total", "Number of batches that were sent to the leader through another node, "+
+			"because the leader did not respond directly."),
 		Suspicions: counter("suspicions_total", "Number of times that the leader did not respond in time."),
 		Rounds:     counter("reads_retried_total", "Number of times that a read was sent again to nodes that were lagging behind."),
-		Ordered: counter("reads_ordered_total", "Reads that had to go through the Raft log because no majority agreed "+
-			"on the result."),
-		QueueFull: counter("reads_queue_full_total", "Reads that skipped a node because its queue was full."),
+		Ordered: counter("reads_ordered_total", "Number of reads that were retried through the Raft log, like writes, "+
+			"because no majority of the nodes agreed on the result."),
+		QueueFull: counter("reads_queue_full_total", "Number of times that a read was not sent to a node because too many "+
+			"reads were already queued for that node."),
 		Depth: with.NewGauge(prometheus.GaugeOpts{
-			Name: "dems_frontend_batch_depth", Help: "Maximum number of batches in flight: 1, or more if the latency to the " +
-				"nodes is high.",
+			Name: "dems_frontend_batch_depth", Help: "Maximum number of batches that the front end can have in progress " +
+				"at a time. It is 1 unless the network latency to the nodes is high.",
 		}),
 		Reports: with.NewCounterVec(prometheus.CounterOpts{
-			Name: "dems_frontend_reports_total", Help: "Reports that a node returned wrong results or that no majority " +
-				"agreed, by kind.",
+			Name: "dems_frontend_reports_total", Help: "Number of times that the front end has told the nodes that their " +
+				"results disagree, by kind of report.",
 		}, []string{"kind"}),
 		Wrong: with.NewCounterVec(prometheus.CounterOpts{
-			Name: "dems_frontend_wrong_answers_total", Help: "Requests for which a node's result differed from the " +
-				"majority's, by node.",
+			Name: "dems_frontend_wrong_answers_total", Help: "Number of requests for which the node's result differed " +
+				"from the majority's.",
 		}, []string{"node"}),
 		Strikes: with.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "dems_frontend_strikes", Help: "Number of incorrect results since the last correct one, by node.",
+			Name: "dems_frontend_strikes", Help: "Number of wrong results that the node has returned since its last " +
+				"correct one.",
 		}, []string{"node"}),
 	}
 	m.Depth.Set(1)
@@ -92,7 +95,7 @@ type renamed struct {
 
 // formerName keeps dashboards working that use the name that a metric had in commit 0efb4f2.
 func formerName(former, name string, metric prometheus.Metric) prometheus.Collector {
-	help := "The previous name of dems_frontend_" + name + "."
+	help := "An older name for dems_frontend_" + name + ", kept for existing dashboards."
 	return renamed{metric, prometheus.NewDesc("dems_frontend_"+former, help, nil, nil)}
 }
 

@@ -32,18 +32,19 @@ and customers, so if the cluster requires tokens, set DEMS_KEY to the path of th
 tokens.key. Each connection sends one request at a time. Requests are never retried, and only
 successful operations count towards the throughput.
 
-With --batch, each connection is one stream to /v1/batch with thousands of operations in flight. There
-is only one connection unless you pass --connections.
+With --batch, the operations are streamed to /v1/batch, and each connection has thousands of them in
+progress at a time. In this mode, --connections defaults to 1.
 
-With --mix orders, each operation books or cancels an order of four seats, two at each of two events.
-With --events 2, all orders are for the same two events. With --shop, one shop sends all operations on
-behalf of its customers.
+With --mix orders, each operation books or cancels one order. An order has four seats: two for one
+event and two for another. Add --events 2 to make all orders compete for the same two events. Add
+--shop to send all operations as one online shop, on behalf of its customers.
 
-With --mix sale, each operation is an order in which a new customer books four seats, in two
-categories, at one event. This mix implies --ids own. Nothing is cancelled, so an event is full
-after 250,000 orders. The report shows how many seats were booked and how many orders were
-acknowledged, so that you can compare the two. With --places, each event has 100,000 numbered seats
-and is full after 25,000 orders. Each order takes the best available seats.
+With --mix sale, each operation is an order from a new customer for four seats at one event, in two
+categories. This workload always uses custom IDs (--ids own). Nothing is cancelled, so an event
+sells out after 250,000 orders. The report shows both the number of seats booked and the number of
+orders acknowledged, so that you can check that they match. If you add --places, each event has
+100,000 numbered seats and sells out after 25,000 orders, and each order gets the best available
+seats.
 
 The exit status is 0 if at least one operation succeeded.`,
 		Example: `  demsctl bench --connections 64 --duration 10s

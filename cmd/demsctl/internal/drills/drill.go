@@ -49,7 +49,7 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 	flags.IntVar(&config.Clients, "clients", 24,
 		"number of clients, each sending one request at a time (default: 24, or 256 for on-sale)")
 	flags.Float64Var(&config.Rate, "rate", 0,
-		"operations per second; 0 means 400, reduced for a long --duration to limit the size of the drill's history")
+		"operations per second; 0 selects 400, or fewer if --duration is long, so that the drill's history stays small enough")
 	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers,
 		"on-sale: number of customers (default: four for each seat, or 20000 at feature level 2)")
 	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats,
@@ -137,28 +137,30 @@ drill on a cluster whose data matters, or that has events after the year 2050. S
 	for _, name := range []string{drill.SharedBug, drill.OnSale} {
 		text.WriteString(cli.Fold(fmt.Sprintf("  %-15s  ", name), drill.About(name)) + "\n")
 	}
-	text.WriteString(`
-Each round starts when every node is a healthy voting member. The drill injects a failure, and waits
-for it to take effect and for clients to get responses again. It then undoes the failure and waits
-for the cluster to recover.
+	text.WriteString(`Each round starts when every node is a healthy voting member. The drill injects a failure, waits for
+it to take effect, and then waits until clients get responses again. It then undoes the failure and
+waits for the cluster to recover.
 
 The clients book and hold seats, join waiting lists, choose numbered seats, transfer tickets, and
-check guests out at the door. They also use custom IDs, change dates, and remove events, which moves
-their bookings to other events. Meanwhile, the drill reads the change feed from each endpoint in
-turn.
+check guests out at the door. They also create events with custom IDs, reschedule events, and remove
+events so that their bookings move to other events. Meanwhile, the drill reads the change feed from
+each endpoint in turn.
 
-At the end, the drill determines the outcome of every request and reads all the data back. It
-compares the nodes with each other, and the change feed with an export. It also checks that a single
-server could have given the same responses (linearizability). Finally, it removes its events. The
-event type "drill" remains, but visitors don't see it in the console, because it has no events. The
-drill works with any monthly limit, and changes the limit only if you pass --change-limit.
+At the end, the drill determines the outcome of every request and reads all the data back. It checks
+that the nodes agree with each other, and that the change feed matches an export of the data. It
+also checks that a single server could have given the same responses (linearizability). Finally, it
+removes its events. The event type "drill" remains, but visitors don't see it in the console,
+because it has no events.
+
+The drill works with any monthly booking limit (see "demsctl settings"), and changes that limit only
+if you pass --change-limit.
 
 The cluster must be a demsd dev cluster on this machine (--data-dir) or a Docker Compose project
 (--compose), and --endpoint must be one of its front ends. The nodes and front ends need
 --enable-faults (which demsd dev sets), unless the scenario only kills, pauses or restarts nodes. If
 the cluster requires tokens, set DEMS_KEY to the path of its tokens.key, so that the drill can sign
-tokens for its users and for an operator. A node that is faulty more than three times within an hour
-is quarantined, and the drill then requests its replacement.
+tokens for its users and for an operator. If a node is convicted more than three times within an
+hour, the cluster quarantines it, and the drill then asks the cluster to replace it.
 
 If you interrupt the drill, it undoes its faults and prints the report. A second interrupt stops it
 immediately, and leaves the faults in place.

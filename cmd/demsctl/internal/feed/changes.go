@@ -28,10 +28,11 @@ func Command(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "changes",
 		Short: "Print or follow the change feed, or relay it as webhooks",
-		Long: `Print the change feed: every change that you are allowed to see, in order and exactly once. With
--o json, each change is printed as one line. With --follow, the command keeps printing new changes,
-and continues after an outage. To resume later, pass --cursor, which saves your position in a file.
-The next run continues from that position and ignores --after.
+		Long: `Print the change feed: every change that you are allowed to see, in order and exactly once. With -o
+json, each change is printed as one line. With --follow, the command keeps printing new changes, and
+continues after an outage. To be able to resume later, pass --cursor with the name of a file in
+which to save your position. If that file already contains a position, the command continues from
+there and ignores --after.
 
 With --post, the command acts as a webhook relay. It signs each change according to the Standard
 Webhooks specification, sends it to the URL, and retries until it gets a 2xx response. --timeout

@@ -28,19 +28,19 @@ func ArchiveCommand(p *cli.Program) *cobra.Command {
 		Use:   "archive --before DATE --to FOLDER",
 		Short: "Save the guest lists of past events, then delete the events",
 		Long: `Archive past events: save their guest lists, then delete the events. The command archives every
-event in the manager's city that ends before DATE and is over. An event counts as over from 12:00
-UTC on the day after it ends. No bookings are moved or cancelled, but the tickets become permanently
-invalid.
+event in the manager's city whose last day is before DATE. It skips events that are not over yet: an
+event counts as over from 12:00 UTC on the day after its last day. No bookings are moved or
+cancelled, but the tickets become permanently invalid.
 
 Each event is first saved as a CSV file in the directory given by --to, with its guests, tickets,
-seat numbers and check-ins. Existing files are never overwritten. If an event changes after it has
-been saved, for example because of a late sale or scan, it is not archived and the exit status is 1.
-Its file is then out of date, so run the command again and keep the file that the new run reports.
-It is also safe to interrupt the command and run it again.
+seat numbers and check-ins. Existing files are never overwritten. If an event changes between being
+saved and being deleted, for example because of a late sale or scan, the command keeps the event and
+exits with status 1. The saved file is then out of date. Run the command again, which saves a new
+file and prints its name. It is also safe to interrupt the command and run it again.
 
-The command asks for confirmation first, and lists any events that have tickets but no check-ins. If
-one of them was postponed, answer no and change its date. With -o json, each event is printed as one
-line.`,
+The command asks for confirmation first. It also lists any events that have tickets but no
+check-ins, because these may have been postponed. If one was, answer no, and correct its date before
+you try again. With -o json, each event is printed as one line.`,
 		Example: `  demsctl --user TORM2345 event archive --before 2020-01-01 --dry-run
   demsctl --user TORM2345 event archive --before 2020-01-01 --to lists --yes`,
 	}

@@ -37,8 +37,8 @@ seatsPerCustomer, categories, paid, plan and blocked. For bookings, they are sea
 orderID and place. In NDJSON format, "export events" also includes seating plans and the event types
 that you have added.
 
-To load the data again, import seating plans first, then events, then bookings. The export warns you
-about any bookings that the current rules would reject.
+To load the data again, import seating plans first, then events, then bookings. The export command
+warns you about any bookings that could not be imported again under the current booking rules.
 
 To stop spreadsheets from treating a CSV cell as a formula, an apostrophe is added before a leading
 =, +, -, @ or '. "demsctl import" removes it again.

@@ -58,17 +58,20 @@ The other columns are city, eventType, capacity,
 
 A table of bookings can also have the columns seats, category, place (the seat number) and orderID.
 Rows with the same customer and orderID form one order, which is booked either completely or not at
-all. If the table has a column named ticket or place, a customer can appear on several lines, and
-the seats on those lines are added together. To import a guest list from another application,
-specify its event, for example with --set event=seminar/TORE040331. An import never changes seats
-that a customer already has, and rejects any row that would do so.
+all. If the table has a column named ticket or place, the same customer can appear in several rows,
+and gets the seats from all of them.
+
+A guest list from another application may not say which event it is for. Specify the event with
+--set, such as --set event=seminar/TORE040331. An import never changes seats that a customer already
+has, and rejects any row that would do so.
 
 The whole file is checked first. If any row cannot be read, nothing is imported: the command
 suggests the flags that the file needs, and exits with status 2. If the booking rules reject some
 rows, the command lists them, imports the rest, and exits with status 1.
 
-You can safely import a table again, because it is compared with the current data. An NDJSON file is
-safe to import twice only if every line has an idempotency key.
+You can safely import the same table again, because the command compares it with the current data
+and applies only the differences. An NDJSON file is safe to import twice only if every line has an
+idempotency key.
 
 A file can be up to %d MiB in size and contain up to %d rows. An xlsx workbook can be up to %d MiB
 when uncompressed.`,
@@ -82,11 +85,12 @@ when uncompressed.`,
 	job, flags, repeated := new(importJob), command.Flags(), make(repeatedFlags)
 	flags.String(sheet.FlagType, "", "event `type` for rows that have none")
 	flags.String(sheet.FlagCapacity, "",
-		"capacity for every row if the file has no capacity column; otherwise, for new events whose capacity is "+
+		"capacity for all events if the file has no capacity column; if it has one, only for new events whose capacity is "+
 			"empty or 0")
 	flags.String(sheet.FlagDateOrder, "", "how to read dates: dmy if 03/04/2031 is in April, or mdy if it is in March")
 	flags.String(sheet.FlagYear, "", "`year` for dates that have none")
-	flags.Bool(sheet.FlagTwoYears, false, "assume that dates with no year begin in --year and run into the next year")
+	flags.Bool(sheet.FlagTwoYears, false, "for a season that spans New Year: assume that dates with no year start in "+
+		"--year and continue into the next year")
 	flags.Var(repeated.add(sheet.FlagColumn), sheet.FlagColumn,
 		"say what a column contains, as `heading=meaning`, such as 'Artists=title' or 'seats=ignore'; repeatable")
 	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet,

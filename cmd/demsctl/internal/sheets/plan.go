@@ -64,8 +64,8 @@ func showPlanCommand(p *cli.Program) *cobra.Command {
 		Long: `Show a seating plan as a text seat map, from the front row to the back. A | marks an aisle.
 
 With --event, the map also marks that event's taken seats with x and its blocked seats with #, and
-you can omit ID. The command waits for one second first, so that the map includes all earlier
-bookings.
+you can omit ID. Seat availability can be slightly out of date, so the command first waits for one
+second to be sure that the map includes all earlier bookings.
 
 With -o json and without --event, the output is a file that you can upload with "plan put".`,
 		Example: "  demsctl plan show TOR:main\n  demsctl plan show --event play/TOR:hamlet",

@@ -35,11 +35,13 @@ func putPlanCommand(p *cli.Program) *cobra.Command {
 		Long: `Upload a seating plan from a file, either as a new plan or to replace one that no event uses. You
 must be a manager in the city that the ID belongs to. To read from standard input, pass - as FILE.
 
-In a table, each line describes one seat, a range of seats or a whole row, with rows listed from
-front to back. The columns are section, row, place and category, and only place is required. The
-place column contains seat numbers and ranges in left-to-right order, with | for an aisle, such as
-"9,7,5 | 1-4". Seats that follow each other in the file are treated as adjacent, but a gap in the
-numbering between two lines is treated as an aisle.
+In a table, each line describes one seat, a range of seats or a whole row of seats. List the rows
+from the front of the hall to the back. The columns are section, row, place and category, and only
+place is required. It contains the seat numbers from left to right, with | for an aisle, such as
+"9,7,5 | 1-4".
+
+Seats that follow each other in the file are treated as adjacent. However, if a row continues on the
+next line and its seat numbers jump, DEMS assumes that there is an aisle at that point.
 
 Add x and y columns to position the seats in a drawing of the hall. You can replace the drawing even
 while events are using the plan.

@@ -88,7 +88,8 @@ type Server struct {
 func NewServer(config Config, registry *prometheus.Registry) *Server {
 	b, with := &Server{config: config}, promauto.With(registry)
 	b.lines = with.NewCounter(prometheus.CounterOpts{
-		Name: "dems_frontend_stream_lines_total", Help: "Batch stream lines that the front end has responded to.",
+		Name: "dems_frontend_stream_lines_total", Help: "Number of request lines in batch streams that the front end has " +
+			"responded to.",
 	})
 	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "dems_frontend_streams", Help: "Number of batch streams in progress."}, config.Open)
 	return b
