@@ -195,6 +195,28 @@ func TestOnlyOwnFilesMayHaveFormerTypes(t *testing.T) {
 	}
 }
 
+func TestImportWarnsOfGuestsUnderOtherGeneratedIDs(t *testing.T) {
+	t.Parallel()
+
+	const line, list = "import - --set event=" + pan + " --column ", "Name,Email\nAnn,ann@example.org\n"
+	b := newBoxOffice(t).raised()
+	b.run(cli.ExitDone, "event add "+pan+" --capacity 9", "")
+
+	for _, c := range []struct {
+		flags, file string
+		warns       bool
+	}{
+		{"Email=person", list, false},
+		{"Email=person", list + "Bob,bob@example.org\n", false},
+		{"Email=person --column Name=person --dry-run", list, true},
+		{"Name=customerID --dry-run", list, true},
+	} {
+		if said := b.says(cli.ExitDone, line+c.flags, c.file); strings.Contains(said, "booked twice") != c.warns {
+			t.Errorf("%+v:\n%s", c, said)
+		}
+	}
+}
+
 func TestInterruptedImportRestoresTheListOfTypes(t *testing.T) {
 	t.Parallel()
 

@@ -98,14 +98,14 @@ func (p *Plan) readFormerTypes(ctx context.Context, cluster Cluster) error {
 	return p.checkKept()
 }
 
-// events returns the events of f in a fixed order.
-func (f *formerTypes) events() []dems.EventKey {
-	return slices.SortedFunc(maps.Keys(f.lists), func(a, b dems.EventKey) int { return strings.Compare(a.String(), b.String()) })
+// sortedEvents returns the keys of byEvent in a fixed order.
+func sortedEvents[V any](byEvent map[dems.EventKey]V) []dems.EventKey {
+	return slices.SortedFunc(maps.Keys(byEvent), func(a, b dems.EventKey) int { return strings.Compare(a.String(), b.String()) })
 }
 
 func (p *Plan) noteFormerTypes() {
 	var extended, interrupted, shortened examples
-	for _, key := range p.former.events() {
+	for _, key := range sortedEvents(p.former.lists) {
 		own, marker := cutAtMarker(p.former.lists[key])
 		if named, isSet := p.typesInFile(key); isSet {
 			own, marker = named, ""
@@ -183,7 +183,7 @@ func (p *Plan) listingFormerTypes(steps iter.Seq2[Step, error]) iter.Seq2[Step, 
 				l.temporary[key] = listed
 			}
 		}
-		if !l.restore(l.events()...) {
+		if !l.restore(sortedEvents(l.lists)...) {
 			return
 		}
 
@@ -196,7 +196,7 @@ func (p *Plan) listingFormerTypes(steps iter.Seq2[Step, error]) iter.Seq2[Step, 
 				return
 			}
 		}
-		l.restore(l.events()...)
+		l.restore(sortedEvents(l.lists)...)
 	}
 }
 

@@ -104,16 +104,20 @@ func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
 		return err
 	}
 
-	return p.readListed(ctx, cluster, query, func(line dems.ExportLine) error {
+	imported := make(importedGuests)
+	err := p.readListed(ctx, cluster, query, func(line dems.ExportLine) error {
 		switch key := line.Event.Key; {
 		case p.booked[key] == nil:
 		case line.Kind == dems.ExportEvent && p.events.get(key) == nil:
 			return p.keepEvent(pack(line.Event))
 		case line.Kind == dems.ExportBooking && query.Events[key]:
 			p.noteSeats(guest{key, line.Customer}, line.Party)
+			imported.add(guest{key, line.Customer}, p.booked[key])
 		}
 		return p.checkKept()
 	})
+	p.noteImportedGuests(imported)
+	return err
 }
 
 func (p *Plan) ask(ctx context.Context, cluster Cluster, questions []dems.Command) error {

@@ -22,6 +22,7 @@ var (
 	likeName = regexp.MustCompile(`^(?:attendee|guest|participant|your|whatisyour)?(?:first|last|full|given|family|sur|vor|nach)?` +
 		`name$|^(?:prenom|nom|nombre|apellidos?|nome|cognome|naam|attendee|guest|participant)$`)
 	likeHalfName = regexp.MustCompile(`^(?:first|last|[fl]name)$`) // a programme may have these, too
+	likeGroup    = regexp.MustCompile(`^(?:school|group|party|family)(?:name)?$`)
 
 	likeAnswer = regexp.MustCompile(`^rsvp(?:status|response)?$|^(?:attending|going|coming|response)$|` +
 		`^(?:will|can|are|do)you(?:be|able|to|plan|planning|on|still)*(?:attend|com|go|join|makeit)|` +
@@ -148,8 +149,10 @@ func (l *layout) isGuestList() bool {
 	case hasGuests && (hasOrders || hasAnswers):
 		return true
 	case gives(colEventID):
-		sellsType := len(l.columnsLike(likeOneTicketType)) > 0 && slices.ContainsFunc(l.columnsLike(anyHeading), l.mayBeQuantity)
-		return (hasGuests && !gives(colCapacity) || sellsType) && !hasDates && !hasTitles
+		// Beside a sign of guests, Seats may be the size of a party, which must not replace the event's capacity.
+		hasParties := hasGuests || len(l.columnsLike(likeGroup)) > 0 || len(l.columnsLike(likeOneTicketType)) > 0
+		countsParties := hasParties && slices.ContainsFunc(l.columnsLike(anyHeading), l.mayBeQuantity)
+		return (hasGuests && !gives(colCapacity) || countsParties) && !hasDates && !hasTitles
 	case hasDates:
 		return hasMail && len(names) > 0 && !describesEvents && !gives(colCapacity) && l.given[colDate] == ""
 	}
@@ -189,7 +192,11 @@ func (l *layout) findCustomers() {
 		at = l.findID(likeID)
 	}
 
-	switch people := slices.Concat(l.columnsLike(likeMail), l.columnsLike(likeName), l.columnsLike(likeHalfName)); {
+	// A column such as Guest may count people. As a part of the ID, it would book no seats for them.
+	people := slices.Concat(l.columnsLike(likeMail), l.columnsLike(likeName), l.columnsLike(likeHalfName))
+	people = slices.DeleteFunc(people, func(i int) bool { return l.namesKindOfGuest(i) && l.mayCountPeople(i) })
+
+	switch {
 	case at >= 0 && l.given[colEventID] != "":
 		l.meanings[at] = heading{column: colCustomer, standing: fixed}
 		l.notes = append(l.notes, fmt.Sprintf("the customers are the IDs in the column %s; %s", Excerpt(l.heading(at)), stored))
@@ -246,14 +253,19 @@ func (l *layout) checkUnread(options *Options) {
 		counts = counts || countsType
 		mayCount := l.mayCountPeople(i)
 		ofEvents := l.meanings[i].column != colIgnored && l.meanings[i].column != colEventID && strings.HasPrefix(name, "event")
+		isAside := likeAside.MatchString(name) && !likeQuestion.MatchString(name) && !countsType &&
+			!(mayCount && likeCount.MatchString(name))
 
 		fix := l.flag(i, colIgnored, "leaves out the column, which has "+l.countValues(i))
 		switch {
 		case ofEvents && l.given[colEventID] != "" && len(values.samples) > 1:
 			fix = nil
 		case l.exported, likeCategory.MatchString(name), isPartOfPlace(name) && l.meanings[i].column != colSeats,
-			(likeName.MatchString(name) || likeGuestID.MatchString(name)) && !(mayCount && l.namesKindOfGuest(i)),
-			likeAside.MatchString(name) && !likeQuestion.MatchString(name) && !countsType && !(mayCount && likeCount.MatchString(name)):
+			(likeName.MatchString(name) || likeGuestID.MatchString(name)) && !(mayCount && l.namesKindOfGuest(i)):
+			continue
+		case isAside && mayCount && likeOthers.MatchString(name): // "Total guests" counts people, but "Child price" does not
+			fix = nil
+		case isAside:
 			continue
 		case objects && values.mostly(isStatus) && slices.ContainsFunc(values.samples, namesCancelling),
 			objects && likeCondition.MatchString(name):
@@ -344,3 +356,9 @@ func (p *rowParser) person() string {
 	digest := sha256.Sum256([]byte(described))
 	return fmt.Sprintf("guest-%x", digest[:8])
 }
+
+// generatedName matches what person returns.
+var generatedName = regexp.MustCompile(`^guest-[0-9a-f]{16}$`)
+
+// IsGenerated reports whether an import has generated the ID of customer from the columns that describe a guest.
+func IsGenerated(customer dems.UserID) bool { return generatedName.MatchString(customer.Name) }

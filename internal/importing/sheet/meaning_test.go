@@ -189,6 +189,8 @@ func TestOneRowMeansWhatTwoDo(t *testing.T) {
 		{"Title,Seats", "Hillside,28", event, "header?"},
 		{"Ticket Type", "Child", event, "header?"},
 		{"Event,School,Seats,Ticket Type", "seminar/TOR:a,Hillside,28,Child", "", "header?"},
+		{"Event,School,Seats", "seminar/TOR:a,Hillside,28", "", "header?"},
+		{"Event,Email,Seats", "seminar/TOR:a,ann@example.org,2", "", "header?--column 'Email=person'"},
 		{"Title,Capacity", "Hamlet,28", event, "Hamlet"},
 	} {
 		one, two := meaningOf(t, c.header+"\n"+c.row, c.flags), meaningOf(t, c.header+"\n"+c.row+"\n"+c.row, c.flags)
@@ -212,6 +214,11 @@ func TestAdviceLeavesOutNoColumnThatMayCountGuests(t *testing.T) {
 		{"customer,Men,Women\n1,2,3", event + "|column=Men=quantity|column=Women=quantity", "header?"},
 		{"customer,Men,Women\n1,2,3\n2,0,2\n3,0,0", event + "|column=Men=quantity|column=Women=companions", "TORC:1 5; TORC:2 2; ?"},
 		{"customer,Accompanying adults\n1,2", event, "header?--column 'Accompanying adults=companions'"},
+		{"customer,Total guests\n1,2\n2,3", event, "header?"},
+		{"customer,Quantity,Paid children\n1,2,3", event, "header?"},
+		{"customer,Full price,Discounted,Kid\n1,2,3,1", event, "header?; header?; header?"},
+		{"Name,Guest\nAnn,2\nBob,1", event, "header?--column 'Name=person'"},
+		{"Name,Guest\nAnn,2\nBob,1", event + "|column=Name=person", "header?"},
 		{"No.,customer\n1,7\n2,8", event, "header?--column 'No.=ignore'"},
 	})
 }

@@ -16,8 +16,8 @@ var likeTicketType = regexp.MustCompile(`^tickettypes?$`)
 var likeOneTicketType = regexp.MustCompile(`^tickettype$`)
 
 // likeTypeCount matches the folded heading of a column that counts the seats of one ticket type.
-var likeTypeCount = regexp.MustCompile(`^(?:howmany|total|(?:total)?(?:number|no)of)?(?:adults?|child(?:ren)?|kids|kinder|enfants|` +
-	`students|seniors?|concessions?)(?:tickets|seats)?$`)
+var likeTypeCount = regexp.MustCompile(`^(?:howmany|total|(?:total)?(?:number|no)of)?(?:adults?|child(?:ren)?|kids?|kinder|enfants|` +
+	`students|seniors?|concessions?|fullprice|discounted)(?:tickets|seats)?$`)
 
 // findTicketTypes decides which column of a table of bookings has the ticket types. Other programs have their products
 // under that heading, so without a flag it counts only if it is spelled as in JSON. See Reading.TypeColumns.
