@@ -36,6 +36,12 @@ Pass "" to remove the type. Only tickets that are part of an order can have a ty
 				return err
 			}
 			if err := perform(p, command.Context(), api, update); err != nil {
+				if failed, ok := errors.AsType[*client.Error](err); ok && cli.ExitStatus(err) == cli.ExitIndeterminate {
+					// A second run sends the order's new revision, so it could not reuse the key. It needs none, either.
+					failed.Key = ""
+					failed.Detail = fmt.Sprintf("It is not known whether ticket %d has the new type. It is safe to run the same "+
+						"command again.", number)
+				}
 				return err
 			}
 

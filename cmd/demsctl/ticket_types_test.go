@@ -142,6 +142,49 @@ Total                  4       1
 	b.says(cli.ExitDone, "event totals -o json "+pan, "", `{"booked":4,"checkedIn":1,"totals":[`, `"ticketType":"Adult","booked":2,"checkedIn":1}`)
 }
 
+func TestSetTypeAdvisesNoFlagThatItLacks(t *testing.T) {
+	t.Parallel()
+
+	b := newBoxOffice(t).raised()
+	b.run(cli.ExitDone, "event add "+pan+" --capacity 9 --ticket-types Adult,Child", "")
+	b.run(cli.ExitDone, "order put a --customer TORC:1 "+pan+" --ticket-types Child", "")
+
+	target, err := url.Parse(b.variables["DEMS_ENDPOINTS"])
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.ModifyResponse = func(response *http.Response) error {
+		if response.Request.Method == http.MethodPut {
+			response.StatusCode = http.StatusInternalServerError
+			response.Header = http.Header{"Content-Type": {"application/problem+json"}}
+			response.Body.Close()
+			response.Body = io.NopCloser(strings.NewReader(`{"status":500,"code":"internal"}`))
+		}
+		return nil
+	}
+	failing := httptest.NewServer(proxy)
+	defer failing.Close()
+
+	said := boxOfficeAt(t, failing.URL).says(cli.ExitIndeterminate, "ticket set-type 1 Adult", "", "safe to run the same command again")
+	if strings.Contains(said, "--idempotency-key") {
+		t.Errorf("the advice has a flag that the command lacks:\n%s", said)
+	}
+	b.says(cli.ExitDone, "ticket set-type 1 Adult", "", "Adult")
+}
+
+func TestChangesUseThePlanThatAnEventHadThen(t *testing.T) {
+	t.Parallel()
+
+	b := newBoxOffice(t).raised()
+	b.run(cli.ExitDone, "plan put TOR:pan -", `{"rows":[{"row":"C","category":"stalls","places":"1"}],"drawing":{`+
+		`"positions":[[1,0]],"categories":{"yard":{"label":"Standing"}}}}`)
+	b.run(cli.ExitDone, "event add "+pan+" --plan TOR:pan --categories yard=9", "")
+	b.run(cli.ExitDone, "event remove "+pan+" --bookings cancel", "")
+	b.run(cli.ExitDone, "event add "+pan+" --capacity 7 --categories yard=7", "")
+	b.says(cli.ExitDone, "changes", "", "Standing=9", "yard=7")
+}
+
 func TestADoorAsksForLabelsOnce(t *testing.T) {
 	t.Parallel()
 

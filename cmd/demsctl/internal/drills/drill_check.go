@@ -50,7 +50,7 @@ func checkHistory(p *cli.Program, ctx context.Context, path string) error {
 	err = p.EmitValue(found.Histories, func(page io.Writer) {
 		h := &found.Histories
 		writeVerdict(page, objections)
-		fmt.Fprintf(page, "\n%d operations in %s, checked in %.1f s\n\n", h.Operations, count(h.Checked, "group"), h.Seconds)
+		fmt.Fprintf(page, "\n%d operations in %s, checked in %.1f s\n\n", h.Operations, cli.Count(h.Checked, "group"), h.Seconds)
 		writeJudgement(page, found.Invariants, h)
 		writeVerdict(page, objections)
 	})

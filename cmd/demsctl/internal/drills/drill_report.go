@@ -39,8 +39,8 @@ func writeDrill(page io.Writer, r *report.Report) {
 	if r.Passed {
 		fmt.Fprintln(page, "The cluster recovered from every failure, and every check below succeeded.")
 	}
-	fmt.Fprintf(page, "\nDrill %s, %s in %.0f s, seed %d\n%s\n\n", r.Scenario, count(len(r.Rounds), "round"), r.Seconds,
-		r.Seed, r.Cluster)
+	fmt.Fprintf(page, "\nDrill %s, %s in %.0f s, seed %d\n%s\n\n", r.Scenario, cli.Count(len(r.Rounds), "round"),
+		r.Seconds, r.Seed, r.Cluster)
 	if r.Sale != nil {
 		fmt.Fprintf(page, "%s\n\n", cli.Fold("", r.Sale.String()))
 	}
@@ -135,12 +135,4 @@ func writeJudgement(page io.Writer, invariants []report.Invariant, histories *re
 	for _, example := range histories.Examples {
 		fmt.Fprintln(page, example)
 	}
-}
-
-// count returns n with the singular or the plural of noun.
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

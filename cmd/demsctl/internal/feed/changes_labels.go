@@ -8,9 +8,10 @@ import (
 
 // relabel replaces the categories of the seats in a change with their labels.
 func (c *changePrinter) relabel(ctx context.Context, change *dems.Change) {
-	// The feed also tells the plans of events that have been removed since, and when a label has changed.
-	if change.Op == dems.AddEvent && change.Patch.Changes(dems.ParamPlan) {
-		c.labels.SetPlan(change.Event, change.Patch.Details.Plan)
+	// The feed shows each event's plan, or that a new event has none. That saves a request for each event, and is also
+	// right for one that has been removed since.
+	if change.Op == dems.AddEvent && (change.Outcome == dems.Created || change.Patch.Changes(dems.ParamPlan)) {
+		c.labels.SetPlan(change.Event, change.Patch.Apply(dems.Details{}).Plan)
 	}
 	if change.Plan != nil {
 		c.labels.ForgetPlan(change.Plan.ID)
