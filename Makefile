@@ -27,14 +27,14 @@ UNITS = $(filter-out dems/test/smoke dems/test/reliability $(ROOMS) $(STORIES) $
 TESTED = $(shell go list -e -find -tags machine -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
 # The packages with a Go file that matches a regular expression.
 MATCHING = $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' $(1) .)))
-# Those of them that need the race detector, because their code or their tests start goroutines or share data with some.
+# The units that need the race detector, because their code or their tests start goroutines or share data with some.
 CONCURRENT = $(filter $(call MATCHING, \
 	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"$$'),$(UNITS))
-# The tests of those packages and of test/smoke that make test leaves to make test-full, and the units that have some.
-LONG = $(subst $() ,|,$(shell grep '^Test' test/long-tests.txt))
-WITH_LONG = $(filter $(call MATCHING,'^func ($(LONG))[^[:alnum:]]'),$(UNITS))
 # The largest of those. Like the stories, their tests must have no deadline on the real clock.
 PATIENT := dems/fsm dems/frontend dems/node
+# The tests of the units and of test/smoke that make test leaves to make test-full, and the units that have some.
+LONG = $(subst $() ,|,$(shell grep '^Test' test/long-tests.txt))
+WITH_LONG = $(filter $(call MATCHING,'^func ($(LONG))[^[:alnum:]]'),$(UNITS))
 # The names of tests that are long because of their data, not their goroutines. The detector sees them only in make race.
 BULKY := AgainstModel|InBulk
 # Tests of real processes that make test-full shall leave out: make test-full WITHOUT='TestCompose TestComposeDrill'.

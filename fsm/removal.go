@@ -316,7 +316,7 @@ func (s *state) affected(plan *removal) []dems.Affected {
 		a.Outcome = dems.Cancelled
 		a.Party = s.partyOf(g)
 
-		// partyOf has described the seats at the removed event. What matters here is how the party sits in its target.
+		// These two fields describe how the party is seated at its new event, so the values for the removed event don't apply.
 		a.Split = false
 		a.Apart = to.apart
 

@@ -6,7 +6,7 @@ import (
 	"unicode"
 )
 
-// MaxDetailBytes is the longest detail of a problem or an error that one server sends to another.
+// MaxDetailBytes limits the length of the text that describes a problem or an error when one server sends it to another.
 const MaxDetailBytes = 1024
 
 // Of returns the first maxBytes of text as valid UTF-8, with a space in place of control characters.
