@@ -65,6 +65,7 @@ const (
 const (
 	TwoServers  ProblemCode = "two_servers"  // it has two nodes, and stops without either
 	TwoClusters ProblemCode = "two_clusters" // servers that were given up have returned, and sell under the same name
+	CrashLoop   ProblemCode = "crash_loop"   // most nodes have seen a front end restart for minutes
 )
 
 // ProblemCodes returns the codes of nodes that this version knows.

@@ -175,12 +175,14 @@ func (n *Node) assembleHealth() *health.Reporter {
 		Self: config.ID, Backup: n.folder.Marker.Backup, Record: n.record, Endpoint: config.Endpoint, Raft: n.raft,
 		Peers: n.peers, Heard: n.manager.Heard,
 	}
+	loops := &health.CrashLoops{Now: config.Now}
+	n.applier.FrontEndRegistered = loops.Note
 	n.watch = &health.Watch{
 		Self: n.state.Node(), Logger: config.Logger, Phase: n.phase, Raft: n.raft, Shortage: shortage, Peers: n.peers,
 		State: n.state, Archive: n.archive, Heard: n.manager.Heard, KnowsNothing: reporter.KnowsNothing,
 		IsAwaitedFounder: n.founders.AwaitsSelf, Certificate: config.Endpoint.CertificateProblems,
 		SnapshotFailure: n.applier.SnapshotFailure, Contradiction: n.guard.Note, RolledBack: n.former.Kept,
-		WrongClock: n.clock.Problem, TwoClusters: n.split.Problem, Bugs: n.applier.Problems,
+		WrongClock: n.clock.Problem, TwoClusters: n.split.Problem, CrashLoop: loops.Problem, Bugs: n.applier.Problems,
 	}
 	return reporter
 }

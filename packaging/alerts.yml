@@ -186,7 +186,7 @@ groups:
 
       - alert: DemsServerProblem
         expr: >-
-          dems_frontend_server_problem{code=~"backups_short|token_ending|certificate_ending|certificate_expired|keys_differ|two_servers"} == 1
+          dems_frontend_server_problem{code=~"backups_short|token_ending|certificate_ending|certificate_expired|keys_differ|two_servers|crash_loop"} == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}; see demsctl cluster status."

@@ -66,6 +66,7 @@ var table = []row{
 	{cluster.NoVote, Degraded, serverDown},
 	{cluster.CutOff, Degraded, serverDown},
 	{cluster.Restarting, Degraded, serverRestarts},
+	{cluster.CrashLoop, Immediate, serverRestarts}, // the nodes have waited already
 	{cluster.CannotWrite, Outage, cannotSell},
 
 	{cluster.LowDisk, Immediate, diskFilling},

@@ -73,6 +73,7 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 	}
 
 	var shared []cluster.Problem // of the cluster as a whole
+	var loops []cluster.Problem  // one from each voter that reports a crash loop
 	for i, health := range c.Members.Assess(view, peers, reports) {
 		if !peers[i].Answers {
 			health.Problems = append(health.Problems, whyNoAnswer(failures[nodes[i]], view.HasLeader()))
@@ -81,7 +82,14 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 			shared = append(shared, health.Problems[at])
 		}
 		health.Problems = slices.DeleteFunc(health.Problems, isTwoClusters) // /readyz would show its addresses to anybody
+		if at := slices.IndexFunc(health.Problems, isCrashLoop); at >= 0 && slices.Contains(view.Voters, nodes[i]) {
+			loops = append(loops, health.Problems[at])
+		}
+		health.Problems = slices.DeleteFunc(health.Problems, isCrashLoop) // it is not the node that crashes
 		status.Nodes = append(status.Nodes, c.nodeView(view, nodes[i], &peers[i], health))
+	}
+	if len(loops) >= view.Majority() {
+		shared = append(shared, loops[0])
 	}
 
 	if view.Configuration.Topology.HasID() {
@@ -107,6 +115,8 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 }
 
 func isTwoClusters(problem cluster.Problem) bool { return problem.Code == cluster.TwoClusters }
+
+func isCrashLoop(problem cluster.Problem) bool { return problem.Code == cluster.CrashLoop }
 
 // whyNoAnswer returns the problem of a node that has not given its status. The error may be nil.
 func whyNoAnswer(err error, hasLeader bool) cluster.Problem {

@@ -50,6 +50,7 @@ type Watch struct {
 	SnapshotFailure  func() error
 	WrongClock       func() *cluster.Problem // nil if it is right
 	TwoClusters      func() *cluster.Problem // nil if no second one is known
+	CrashLoop        func() *cluster.Problem // nil if no front end is in one
 	Contradiction    func() *rollback.Note   // of entries that this node has committed; nil if there is none
 	RolledBack       func() []string         // the folders of former data with entries that the cluster has lost
 
@@ -89,6 +90,9 @@ func (w *Watch) localProblems() []cluster.Problem {
 	problems = append(problems, w.Shortage.Warnings()...)
 	if split := w.TwoClusters(); split != nil {
 		problems = append(problems, *split)
+	}
+	if loop := w.CrashLoop(); loop != nil {
+		problems = append(problems, *loop)
 	}
 	problems = append(problems, w.Bugs()...)
 	problems = append(problems, w.rollbackProblems()...)
@@ -131,7 +135,7 @@ func (w *Watch) Run(ctx context.Context) {
 				w.Logger.Warn("the node has a problem", "code", problem.Code, "detail", problem.Detail)
 			}
 		}
-		for _, code := range append(cluster.ProblemCodes(), cluster.TwoClusters) {
+		for _, code := range append(cluster.ProblemCodes(), cluster.TwoClusters, cluster.CrashLoop) {
 			if before.Has(code) && !now.Has(code) {
 				w.Logger.Info("a problem has ended", "code", code)
 			}

@@ -53,6 +53,8 @@ type Applier struct {
 	Observe func(AppliedEntry)
 	// MembersChanged is called after entries that may concern the cluster's members.
 	MembersChanged func()
+	// FrontEndRegistered is called with every registration of a front end, also in a replay. Nil: nothing.
+	FrontEndRegistered func(cluster.Registration)
 	// KeepTopology is called with every new topology.
 	KeepTopology func(cluster.Topology) error
 	// Revoked is called with all revocations of tokens and certificates, in the form that access.IsVoid takes.
@@ -228,6 +230,12 @@ func (a *Applier) notify(entry *raft.Log, applied *fsm.Applied) {
 
 	if applied.Kind == cluster.RevocationEntry {
 		a.revoke()
+	}
+
+	if applied.Kind == cluster.RegisterFrontEndEntry && a.FrontEndRegistered != nil {
+		if decoded, err := cluster.DecodeEntry(entry.Data); err == nil { // the state machine has just decoded it
+			a.FrontEndRegistered(decoded.Registration)
+		}
 	}
 
 	// Batches of commands are nearly all entries, and never concern the members. Any other entry may.
