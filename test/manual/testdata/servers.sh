@@ -29,6 +29,25 @@ sells_on() {
 	done
 }
 
+# start_selling DEMSCTL... sells seats in the background with that command, until stop_selling. No sale may fail.
+start_selling() {
+	ssh root@first demsctl --user BRSM:maria event add play/BRS:gala --date 2031-08-01 --capacity 10000
+	(
+		trap - EXIT
+		for ((guest = 1; ; guest++)); do
+			"$@" --user BRSM:maria order put seat play/BRS:gala --customer BRSC:guest$guest
+			if [[ -e $SCRATCH/sold-enough ]]; then exit; fi
+			sleep 0.1
+		done
+	) &>"$SCRATCH/seller.out" &
+	seller=$!
+}
+
+stop_selling() {
+	touch "$SCRATCH/sold-enough"
+	wait "$seller"
+}
+
 # join_three is for the pages that begin with three servers.
 join_three() {
 	ssh root@first demsd invite | ssh root@second demsd join
