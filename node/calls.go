@@ -2,7 +2,9 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"strings"
 
 	"dems"
 	"dems/cluster"
@@ -109,6 +111,32 @@ func (d *drills) Inject(ctx context.Context, fault cluster.Fault) error {
 	if err != nil {
 		return err
 	}
-	d.logger.Warn("drill: a fault was injected", "done", done, "fault", fault.Body(d.self))
+	d.logger.Warn("drill: a fault was injected", "done", done, "fault", loggedFault(fault.Body(d.self)))
 	return nil
+}
+
+// loggedFault is a phrase in a text log, and an object in a JSON log.
+type loggedFault cluster.FaultBody
+
+func (f loggedFault) String() string {
+	text := fmt.Sprintf("%s on %s", f.Kind, f.Node)
+	if f.Requests > 0 {
+		text += fmt.Sprintf(", for %d requests", f.Requests)
+	}
+	if f.Milliseconds > 0 {
+		text += fmt.Sprintf(", delay %d ms", f.Milliseconds)
+	}
+	if f.JitterMilliseconds > 0 {
+		text += fmt.Sprintf(", jitter %d ms", f.JitterMilliseconds)
+	}
+	if len(f.Peers) > 0 {
+		text += ", peers " + strings.Join(f.Peers, " ")
+	}
+	if f.Direction != "" {
+		text += ", direction " + f.Direction
+	}
+	if f.LastsMilliseconds > 0 {
+		text += fmt.Sprintf(", lasts %d ms", f.LastsMilliseconds)
+	}
+	return text
 }
