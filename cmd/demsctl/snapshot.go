@@ -111,7 +111,7 @@ The command saves the backup but prints a warning on standard error in these cas
 				"status\n", view.History.Lack())
 		}
 		warnOfBrokenState(command.Context(), p, api, arguments[0])
-		return emitBackup(p, arguments[0], view)
+		return emitBackup(p, arguments[0], view, "")
 	}
 	return command
 }
@@ -156,13 +156,24 @@ fails and tells you how to free some by stopping DEMS on this machine.`,
 			}
 
 			noteConversion(p, arguments[0])
-			return emitBackup(p, arguments[0], view)
+			return emitBackup(p, arguments[0], view, describeVerified(view))
 		},
 	}
 }
 
-// emitBackup prints the description of a backup.
-func emitBackup(p *cli.Program, path string, view *client.BackupView) error {
+// describeVerified returns the closing line for a backup that has passed verification, or "" if it was only partly checked.
+func describeVerified(view *client.BackupView) string {
+	switch {
+	case view.Newer:
+		return ""
+	case !view.History.IsWhole():
+		return "Verified: the file is intact, but some history is missing from it (see NOTE)."
+	}
+	return "Verified: the backup is intact."
+}
+
+// emitBackup prints the description of a backup. The table, but not the JSON, is followed by closing unless it is empty.
+func emitBackup(p *cli.Program, path string, view *client.BackupView, closing string) error {
 	records := make(map[string]uint64, len(view.Cities))
 	for i, count := range view.Records {
 		records[view.Cities[i].City.String()] = count
@@ -193,6 +204,9 @@ func emitBackup(p *cli.Program, path string, view *client.BackupView) error {
 			fmt.Fprintf(page, "VOTES\t%s\n", votes)
 		}
 		writeCoverage(page, view)
+		if closing != "" {
+			fmt.Fprintln(page, closing)
+		}
 	})
 }
 

@@ -74,7 +74,7 @@ again for 24 hours.`,
 		if r.Shortage != "" {
 			fmt.Fprintf(p.Stderr, "demsctl: warning: %s\n", r.Shortage)
 		}
-		return errors.Join(err, emitBackup(p, r.Path, r.View), copyBackup(command.Context(), p, *script, r.Path),
+		return errors.Join(err, emitBackup(p, r.Path, r.View, ""), copyBackup(command.Context(), p, *script, r.Path),
 			reportDoubt(p, r))
 	}
 	return command
