@@ -181,3 +181,18 @@ func TestSeveralSeatsNeedLevel3(t *testing.T) {
 	wantText(t, stdout, "upgrade_required: More than one seat for a customer needs level 3")
 	wantText(t, stdout, "upgrade_required: An order needs level 3")
 }
+
+func TestImportWithoutCategorySuggestsSet(t *testing.T) {
+	t.Parallel()
+
+	const list, advice = "customer,event\nTORC0009,seminar/TORM040331", "pass --set category=NAME."
+	b := newSale(t)
+	for _, command := range []string{"import - --dry-run", "import -"} {
+		stdout, _ := b.run(cli.ExitRefused, command, list)
+		wantText(t, stdout, advice)
+	}
+	if stdout, _ := b.run(cli.ExitRefused, "import - --set category=gallery", list); strings.Contains(stdout, advice) {
+		t.Errorf("the flag is suggested although it was passed: %s", stdout)
+	}
+	b.expect(cli.ExitDone, "import - --set category=stalls", list, "Imported: 1 booked.\n")
+}

@@ -215,6 +215,7 @@ func (o *party) items() (items []dems.Item) {
 func (p *Plan) partyStep(o *party) Step {
 	step := Step{Place: o.parts[0].Place, Index: o.parts[0].Index, Parts: o.parts, Expected: dems.Booked}
 	step.categoryFlag = p.reading.CategoryFlag
+	step.lacksCategory = p.reading.LacksCategory
 	step.Command = dems.Command{Op: dems.BookEvent, Customer: o.customer, Party: dems.Party{OrderID: o.orderID}}
 
 	lost := o.refusal
@@ -381,6 +382,9 @@ func (s *Step) Explain(code dems.Code, detail string, item *int) string {
 	}
 	if code == dems.UnknownCategory && s.categoryFlag != nil {
 		detail += fmt.Sprintf(" If the file has them, pass %s.", s.categoryFlag)
+	}
+	if code == dems.UnknownCategory && s.lacksCategory {
+		detail += " To use one category for all rows, pass --set category=NAME."
 	}
 	if len(s.Parts) < 2 || s.Command.Op != dems.PutOrder {
 		return detail

@@ -31,9 +31,10 @@ type Step struct {
 	// Refusal is set if the command must not be sent. In a dry run it is also set where the cluster would refuse it.
 	Refusal *dems.Error
 
-	categoryFlag *sheet.Flag // see sheet.Reading
-	newSeats     []dems.Item // that the ledger has yet to judge
-	followsLater bool        // once the command has given its event a capacity, another lets that follow
+	categoryFlag  *sheet.Flag // see sheet.Reading
+	lacksCategory bool        // see sheet.Reading
+	newSeats      []dems.Item // that the ledger has yet to judge
+	followsLater  bool        // once the command has given its event a capacity, another lets that follow
 
 	exportedItems []dems.Item // new ones, whose ticket types the event may no longer list
 	listing       listing
@@ -188,7 +189,9 @@ func (p *Plan) schedule(row *sheet.Row, turns *turns) bool {
 }
 
 func (p *Plan) step(row *sheet.Row) Step {
-	step := Step{Place: row.Place, Index: row.Index, Command: row.Command, categoryFlag: p.reading.CategoryFlag}
+	step := Step{Place: row.Place, Index: row.Index, Command: row.Command}
+	step.categoryFlag = p.reading.CategoryFlag
+	step.lacksCategory = p.reading.LacksCategory
 	w := p.wishes[row.Index]
 	if w != nil {
 		step.Command.Event = w.key

@@ -27,6 +27,8 @@ type Reading struct {
 	DateFlag *Flag
 	// CategoryFlag would read the kinds of tickets in a guest list as categories. It may be nil.
 	CategoryFlag *Flag
+	// LacksCategory says that a table of bookings has no category, neither in a column nor from --set.
+	LacksCategory bool
 	// EventFlag would replace the one event ID of a guest list, which may be that of another program. It may be nil.
 	EventFlag *Flag
 	// PlaceQuestions are problems of headers if a booked event has a plan.

@@ -243,7 +243,9 @@ func (r *Reading) noteIgnored(l *layout) {
 
 	// The advice to ignore a column of weekdays would end its check.
 	unread := slices.DeleteFunc(l.unread(), func(index int) bool { return index == l.weekdayIndex })
-	if kinds := l.columnsLike(likeCategory); l.hasBookings() && !l.has(colCategory) && len(kinds) > 0 {
+	lacksCategory := l.hasBookings() && !l.has(colCategory)
+	r.LacksCategory = r.LacksCategory || lacksCategory
+	if kinds := l.columnsLike(likeCategory); lacksCategory && len(kinds) > 0 {
 		r.CategoryFlag = l.suggest(kinds[0], colCategory)
 	}
 
