@@ -87,7 +87,7 @@ func TestMisplacedParts(t *testing.T) {
 		"another record":         {state + end + "x\ny\ny\n", "chain digest"},
 		"a record more":          {state + end + "x\ny\nz\nz\n", "checksum is wrong"},
 		"half a record":          {state + end + "x\ny\nz", "damaged backup"},
-		"a record too long":      {state + end + strings.Repeat("x", 65536) + "\n", "no line"},
+		"a record too long":      {state + end + strings.Repeat("x", 65536) + "\n", "not a line"},
 	} {
 		data := fixChecksum(slices.Concat(head, []byte(test.rest), make([]byte, sha256.Size)))
 		_, err := read(bytes.NewReader(data))
@@ -99,9 +99,9 @@ func TestMisplacedParts(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"DEMSSNAP\x02 and so on":                 "no backup",
+		"DEMSSNAP\x02 and so on":                 "not a backup",
 		"DEMSBACK\x01 and so on":                 "version 1 of the format",
-		"DEMSBACK\x02\x01\x40\x00\x00 and so on": "its head has 16385 bytes",
+		"DEMSBACK\x02\x01\x40\x00\x00 and so on": "its header has 16385 bytes",
 	} {
 		if _, err := read(strings.NewReader(text)); !errors.Is(err, backup.ErrDamaged) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want an error with %q", text, err, want)

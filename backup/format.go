@@ -58,11 +58,11 @@ func HeadOf(snapshot *fsm.Snapshot) Head {
 // Describes returns an error unless the head is that of a backup of this state.
 func (h *Head) Describes(id cluster.BackupID, logs []fsm.CityLog) error {
 	if h.ID != id {
-		return damaged("it says that it is %s, and holds %s", h.ID, id)
+		return damaged("its header identifies it as %s, but it holds %s", h.ID, id)
 	}
 	for i := range logs {
 		if i >= len(h.Logs) || logs[i] != h.Logs[i] {
-			return damaged("its head and its state differ about the log of %s", logs[i].City)
+			return damaged("its header and its state disagree about the log of %s", logs[i].City)
 		}
 	}
 	return nil
@@ -76,7 +76,7 @@ func headFields(c *cluster.Codec, h *Head) {
 	if c.Reading() {
 		var err error
 		h.Cities, err = dems.ParseCities(text)
-		c.Check(err == nil && h.Cities.String() == text && h.ID.Index != 0, "it names no cities or no index")
+		c.Check(err == nil && h.Cities.String() == text && h.ID.Index != 0, "it specifies no cities or no index")
 		h.Logs = make([]fsm.CityLog, len(h.Cities))
 	}
 	for i := range h.Logs {

@@ -81,7 +81,7 @@ func (c *Coverage) Lack() string {
 		return ""
 	}
 
-	text := "the backup is without " + strings.Join(parts, " and ")
+	text := "the backup is missing " + strings.Join(parts, " and ")
 	if c.Stranded > 0 {
 		text += fmt.Sprintf("; a restored cluster also drops the %d before the last missing segment", c.Stranded)
 	}

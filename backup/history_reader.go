@@ -162,7 +162,7 @@ func (c *historyCheck) accept(raw *rawPart) (*Part, error) {
 
 	for line := range bytes.Lines(raw.data) {
 		if !isRecord(line) {
-			return nil, damaged("record %d of %s is no line", log.Records, log.City)
+			return nil, damaged("record %d of %s is not a line", log.Records, log.City)
 		}
 		log.Records, log.Chain = log.Records+1, fsm.ChainRecord(log.Chain, line)
 	}

@@ -53,7 +53,7 @@ func (c *converter) begin(from io.Reader) (err error) {
 	if err != nil {
 		return err
 	}
-	head, err := cluster.Decode(c.from.Head, "its head", headFields)
+	head, err := cluster.Decode(c.from.Head, "its header", headFields)
 	if err != nil {
 		return legacy.DamageError(err.Error())
 	}

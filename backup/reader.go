@@ -61,24 +61,24 @@ func (r *Reader) readHead() error {
 	version := start[len(magic)]
 	switch {
 	case string(start[:len(magic)]) != magic:
-		return damaged("this is no backup")
+		return damaged("this is not a backup")
 	case version > partsVersion:
 		return newerError{fmt.Errorf("the backup has version %d of the format: %w", version, cluster.ErrNewer)}
 	case version < plainVersion:
-		return damaged("it has version %d of the format, and this program reads versions %d and %d", version,
+		return damaged("it has format version %d, but this binary reads versions %d and %d", version,
 			plainVersion, partsVersion)
 	}
 
 	length := r.length()
 	if length > headBytes {
-		return damaged("its head has %d bytes", length)
+		return damaged("its header has %d bytes", length)
 	}
 	data := r.read(length)
 	if r.err != nil {
 		return r.err
 	}
 	var err error
-	if r.head, err = cluster.Decode(data, "its head", headFields); err != nil {
+	if r.head, err = cluster.Decode(data, "its header", headFields); err != nil {
 		return damaged("%v", err)
 	}
 	r.progress.logs, r.head.Parts = r.head.Logs, version == partsVersion
@@ -152,7 +152,7 @@ func (r *Reader) line() {
 	line, err := r.from.ReadSlice('\n')
 	r.take(line, err)
 	if errors.Is(err, bufio.ErrBufferFull) {
-		r.err = damaged("record %d of a city log is no line", r.progress.done.Records)
+		r.err = damaged("record %d of a city log is not a line", r.progress.done.Records)
 	}
 	if r.err == nil {
 		r.progress.add(line)
@@ -171,7 +171,7 @@ func (r *Reader) finish() {
 	}
 	switch _, err := r.from.ReadByte(); {
 	case err == nil:
-		r.err = damaged("something follows on its end")
+		r.err = damaged("there is extra data after its end")
 	case errors.Is(err, io.EOF):
 		r.err = io.EOF
 	default:

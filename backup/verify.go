@@ -95,7 +95,7 @@ func (r *Reader) checkState(check stateCheck) (checkedState, error) {
 	case err != nil:
 		return nil, err
 	case machine.Cities().String() != r.head.Cities.String(): // from level 2 on, it has its own
-		return nil, damaged("its head and its state differ about the cities")
+		return nil, damaged("its header and its state disagree about the cities")
 	case feature.Has(machine.Level(), feature.History) && !r.head.Parts:
 		return nil, damaged("its state is of level %d, and its format of level 1", machine.Level())
 	}

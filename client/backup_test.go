@@ -239,11 +239,11 @@ func TestDamagedBackupIsNotSaved(t *testing.T) {
 		"checksum flipped":         {view.ID, flipped(len(right) - 1), "damaged backup"},
 		"cut":                      {view.ID, right[:len(right)/2], "truncated"},
 		"empty":                    {view.ID, nil, "truncated"},
-		"longer":                   {view.ID, append(slices.Clone(right), '\n'), "follows on its end"},
+		"longer":                   {view.ID, append(slices.Clone(right), '\n'), "extra data after its end"},
 		"not what was confirmed":   {otherDigest, right, "have confirmed"},
 		"of another index":         {otherIndex, right, "have confirmed"},
 		"not what it says":         {view.ID, []byte("<html>"), "truncated"},
-		"nothing that is a backup": {view.ID, []byte("<html>not found</html>"), "this is no backup"},
+		"nothing that is a backup": {view.ID, []byte("<html>not found</html>"), "this is not a backup"},
 	} {
 		asked := 0
 		c := newBackupClient(t, test.id, func(w http.ResponseWriter) { asked++; _, _ = w.Write(test.data) })

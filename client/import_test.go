@@ -61,7 +61,7 @@ func TestPreviewPlan(t *testing.T) {
 
 	preview, err := s.PreviewPlan(t.Context(), file)
 	check(t, err, true, preview.Plan == nil)
-	check(t, nil, "With these flags, the hall has 18 places in 2 rows: stalls 18. Its first seat is /A/1.", preview.Trial)
+	check(t, nil, "With these flags, the seating plan has 18 seats in 2 rows: stalls 18. Its first seat is /A/1.", preview.Trial)
 
 	file.Columns = []string{preview.Advice[0].Value}
 	preview, err = s.PreviewPlan(t.Context(), file)

@@ -14,7 +14,7 @@ func TestOldLeaderIsNamedWithAllBlockingNodes(t *testing.T) {
 		h.w.set(h.node(4), hanging)
 
 		_, err := h.core.Change(h.t.Context(), cluster.Change{Kind: cluster.Raise})
-		const want = `: node n1 runs version ""; node n3 runs version ""; node n4 does not answer.`
+		const want = `: node n1 runs version ""; node n3 runs version ""; node n4 does not respond.`
 		if dems.CodeOf(err) != dems.UpgradeBlocked || !strings.Contains(err.Error(), want) {
 			h.t.Error(err)
 		}

@@ -54,9 +54,9 @@ type Config struct {
 func (c *Config) validate() error {
 	switch {
 	case !cluster.ValidName(c.ID):
-		return fmt.Errorf("front end ID %q: use 1 to 32 of a-z, 0-9 and hyphen, beginning with a letter", c.ID)
+		return fmt.Errorf("front end ID %q: use 1 to 32 characters from a-z, 0-9 and hyphen, beginning with a letter", c.ID)
 	case len(c.Nodes) == 0:
-		return errors.New("no nodes: name every node of the cluster as HOST:PORT")
+		return errors.New("no nodes: list every node of the cluster as HOST:PORT")
 	case len(c.Address) > cluster.MaxNameBytes || len(c.Version) > cluster.MaxNameBytes:
 		return fmt.Errorf("address %q, version %q: at most %d bytes each", c.Address, c.Version, cluster.MaxNameBytes)
 	case c.Dial == nil || c.Logger == nil:
@@ -67,7 +67,7 @@ func (c *Config) validate() error {
 		case address == "" || len(address) > cluster.MaxNameBytes:
 			return fmt.Errorf("node %q: use HOST:PORT of at most %d bytes", address, cluster.MaxNameBytes)
 		case slices.Contains(c.Nodes[:i], address):
-			return fmt.Errorf("node %s is named twice", address)
+			return fmt.Errorf("node %s is listed twice", address)
 		}
 	}
 	return nil

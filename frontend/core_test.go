@@ -147,7 +147,7 @@ func TestConfigIsChecked(t *testing.T) {
 		"no ID":          {func(c *Config) { c.ID = "" }, "front end ID"},
 		"bad ID":         {func(c *Config) { c.ID = "FE 1" }, "front end ID"},
 		"no nodes":       {func(c *Config) { c.Nodes = nil }, "no nodes"},
-		"node twice":     {func(c *Config) { c.Nodes = []string{"a:1", "a:1"} }, "a:1 is named twice"},
+		"node twice":     {func(c *Config) { c.Nodes = []string{"a:1", "a:1"} }, "a:1 is listed twice"},
 		"empty address":  {func(c *Config) { c.Nodes = []string{"a:1", ""} }, `node ""`},
 		"no dial":        {func(c *Config) { c.Dial = nil }, "Dial"},
 		"no logger":      {func(c *Config) { c.Logger = nil }, "Logger"},

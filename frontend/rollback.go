@@ -73,8 +73,8 @@ func (w *rollbackWatch) check(ctx context.Context, configuration uint64) {
 	}
 
 	if reply.Sequence <= acknowledged && w.acknowledged.CompareAndSwap(acknowledged, reply.Sequence) {
-		w.logger.Error("the cluster has lost entries that this front end has acknowledged: data folders have "+
-			"returned from an earlier moment", "acknowledged", acknowledged, "index", reply.Sequence)
+		w.logger.Error("the cluster has lost entries that this front end has acknowledged: data directories were "+
+			"rolled back to an earlier moment", "acknowledged", acknowledged, "index", reply.Sequence)
 		_, _ = w.recheck(ctx, reads.AnyRead(*cities)) // covers the answers that were given meanwhile
 	}
 	if reply.Sequence <= followed {

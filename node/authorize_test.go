@@ -154,7 +154,7 @@ func TestRevokedFrontEndIsDisconnected(t *testing.T) {
 			}
 			return nil
 		})
-		if _, err := c.Replica("n1").Status(t.Context()); err == nil || !strings.Contains(err.Error(), "is void") {
+		if _, err := c.Replica("n1").Status(t.Context()); err == nil || !strings.Contains(err.Error(), "has been revoked") {
 			t.Errorf("%v", err)
 		}
 	})

@@ -437,7 +437,7 @@ func TestNodeWithOtherCitiesIsRefused(t *testing.T) {
 		for _, id := range c.IDs() {
 			c.StartNode(id)
 		}
-		if err := c.Node("n3").Err(); err == nil || !strings.Contains(err.Error(), "the cluster refuses this node") ||
+		if err := c.Node("n3").Err(); err == nil || !strings.Contains(err.Error(), "the cluster rejects this node") ||
 			!strings.Contains(err.Error(), "Montréal") {
 			t.Fatal(err)
 		}

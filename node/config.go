@@ -128,11 +128,11 @@ func (c *Config) Validate() error {
 	}
 	switch {
 	case c.DataDir == "":
-		return errors.New("a data folder is needed")
+		return errors.New("a data directory is needed")
 	case len(c.Cities) == 0 || len(c.Cities) > dems.MaxCities:
-		return fmt.Errorf("%d cities: at least 1, at most %d", len(c.Cities), dems.MaxCities)
+		return fmt.Errorf("%d cities: there must be 1 to %d", len(c.Cities), dems.MaxCities)
 	case c.Level > cluster.MaxLevel:
-		return fmt.Errorf("level %d: this version knows the levels 1 to %d", c.Level, cluster.MaxLevel)
+		return fmt.Errorf("level %d: this version supports feature levels 1 to %d", c.Level, cluster.MaxLevel)
 	case c.Endpoint == nil:
 		return errors.New("an endpoint is needed")
 	case len(c.Version) > cluster.MaxNameBytes:
@@ -140,7 +140,7 @@ func (c *Config) Validate() error {
 	case c.CityLogBytes != 0 && c.CityLogBytes < MinCityLogBytes:
 		return fmt.Errorf("a city log needs at least %d bytes", MinCityLogBytes)
 	case c.NoCityLogs && !feature.Has(cmp.Or(c.Level, cluster.MaxLevel), feature.History):
-		return errors.New("at level 1 the city logs are replicated data, so a node cannot go without them")
+		return errors.New("at level 1 the city logs are replicated data, so a node cannot run without them")
 	case c.AuditInterval <= 0:
 		return errors.New("every timeout and interval must be positive")
 	case min(c.MaxProposals, c.MaxQueries) <= 0:

@@ -26,7 +26,7 @@ func TestValidate(t *testing.T) {
 		"an ID and":                     func(c *Config) { c.Peers["N1"] = "a:1" },
 		"do not include":                func(c *Config) { c.ID = "n9" },
 		"HOST:PORT":                     func(c *Config) { c.Peers["n2"] = "" },
-		"data folder":                   func(c *Config) { c.DataDir = "" },
+		"data directory":                func(c *Config) { c.DataDir = "" },
 		"cities":                        func(c *Config) { c.Cities = nil },
 		"endpoint":                      func(c *Config) { c.Endpoint = nil },
 		"at most 255 bytes":             func(c *Config) { c.Version = strings.Repeat("v", 256) },

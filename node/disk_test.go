@@ -17,7 +17,7 @@ func expectFull(t *testing.T, member *testcluster.Member, what string) {
 	t.Helper()
 	err := member.Err()
 	if err == nil || !strings.Contains(err.Error(), "write "+what) ||
-		!strings.Contains(err.Error(), "no space left on device") || !strings.Contains(err.Error(), "free space and start the node again") {
+		!strings.Contains(err.Error(), "no space left on device") || !strings.Contains(err.Error(), "free some space and start the node again") {
 		t.Fatalf("%v", err)
 	}
 	if _, err := member.Query(t.Context(), cluster.QueryBatch{}); kind(t, err) != cluster.NotReady {

@@ -109,7 +109,7 @@ func TestEmptyMajorityFoundsNothing(t *testing.T) {
 			c.StartNode(id)
 		}
 		time.Sleep(3 * time.Second)
-		log.expect(t, "on=n2", "waiting for peers", "peer=n1", "udp=n1:7000", "does not answer")
+		log.expect(t, "on=n2", "waiting for peers", "peer=n1", "udp=n1:7000", "does not respond")
 
 		c.StartNode("n1")
 		time.Sleep(20 * time.Second)

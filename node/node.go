@@ -149,7 +149,7 @@ func (n *Node) adoptFolder() (err error) {
 	if stored := n.folder.Marker.Cities; stored != n.config.Cities.String() {
 		n.config.Logger.Info("the cluster has its own cities; --cities only founds a cluster")
 		if n.config.Cities, err = dems.ParseCities(stored); err != nil {
-			return fmt.Errorf("the cities of data folder %s: %w", n.config.DataDir, err)
+			return fmt.Errorf("the cities of data directory %s: %w", n.config.DataDir, err)
 		}
 	}
 

@@ -346,7 +346,7 @@ func TestNodesFromDifferentBackups(t *testing.T) {
 		_, second := save(t, old, "n3", saved.Index+1)
 		data, other = first, second
 	})
-	const refusal = "all restored from the same backup, or none is"
+	const refusal = "must be restored from the same backup, or none"
 
 	t.Run("two restored, one empty", func(t *testing.T) {
 		t.Parallel()
@@ -481,7 +481,7 @@ func TestRestoreRefusesDamage(t *testing.T) {
 		refuse("cut", len(data)-1, data[:len(data)-1])
 		refuse("longer", len(data), append(slices.Clone(data), 0))
 		fewer := dems.DefaultCities()[:2]
-		if _, err := node.Restore(t.Context(), file(t, data), fewer, dir); err == nil || !strings.Contains(err.Error(), "cities of a cluster do not change") {
+		if _, err := node.Restore(t.Context(), file(t, data), fewer, dir); err == nil || !strings.Contains(err.Error(), "a restore cannot change the cities") {
 			t.Errorf("for other cities: %v", err)
 		}
 		ended, cancel := context.WithCancel(t.Context())

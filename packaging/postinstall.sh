@@ -17,10 +17,10 @@ if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 	if systemctl --quiet is-active dems-node dems-frontend dems-relay; then
 		cat <<END
-DEMS still runs the former program. To start the new one:
+DEMS is still running the previous version. To start the new one:
   systemctl try-restart dems-node dems-frontend dems-relay
-With several servers, take one at a time, and wait until demsctl cluster status shows every node healthy.
-When all run it, turn on its new features. After that there is no way back:
+With several servers, restart one at a time, and wait until demsctl cluster status shows every node healthy.
+When all of them run it, turn on its new features. This cannot be undone:
   demsctl cluster upgrade --yes
 END
 	fi

@@ -28,7 +28,8 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 		return UpgradeRequiredFor(change.Kind)
 	case change.Kind == cluster.PutSettings && change.Needs() > v.Topology.Level:
 		return cluster.Refusef(dems.UpgradeRequired,
-			"This setting needs level %d, and the cluster is below it; run demsctl cluster upgrade --yes.", change.Needs())
+			"This setting needs feature level %d, but the cluster is at a lower level. Run demsctl cluster "+
+				"upgrade --yes.", change.Needs())
 	case change.Kind == cluster.TrimHistory, change.Kind == cluster.PutSettings:
 		return cluster.Changed{}
 	case change.Kind == cluster.PutNode:
@@ -40,10 +41,10 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 	cities, _ := dems.ParseCities(v.Topology.Cities) // the state machine wrote them
 	isNew := !cities.Has(change.City.City)
 	if isNew && change.City.Name == "" {
-		return cluster.Refusef(dems.NotFound, "There is no city %s; give it a name to add it.", change.City.City)
+		return cluster.Refusef(dems.NotFound, "There is no city %s. To add it, specify its name.", change.City.City)
 	}
 	if isNew && len(cities) >= dems.MaxCities {
-		return unsafe("A cluster has at most %d cities.", dems.MaxCities)
+		return unsafe("A cluster can have at most %d cities.", dems.MaxCities)
 	}
 	return cluster.Changed{Created: isNew}
 }
@@ -55,20 +56,22 @@ func isOfCatalogue(kind cluster.ChangeKind) bool {
 // UpgradeRequired returns the answer to a change of nodes or cities at level 1.
 func UpgradeRequired() cluster.Changed {
 	return cluster.Refusef(dems.UpgradeRequired,
-		"Nodes and cities change from level 2 on, and the cluster is at level 1; run demsctl cluster upgrade --yes.")
+		"Changing nodes or cities needs feature level 2, but the cluster is at level 1. Run demsctl cluster "+
+			"upgrade --yes.")
 }
 
 // UpgradeRequiredFor returns the answer to a kind of change that the cluster's level does not have.
 func UpgradeRequiredFor(kind cluster.ChangeKind) cluster.Changed {
 	if isOfCatalogue(kind) {
 		return cluster.Refusef(dems.UpgradeRequired,
-			"Time zones and settings change from level 3 on, and the cluster is below it; run demsctl cluster upgrade --yes.")
+			"Changing time zones or settings needs feature level 3, but the cluster is at a lower level. Run demsctl "+
+				"cluster upgrade --yes.")
 	}
 	if kind != cluster.TrimHistory {
 		return UpgradeRequired()
 	}
 	return cluster.Refusef(dems.UpgradeRequired,
-		"History is trimmed from level 2 on, and the cluster is at level 1; run demsctl cluster upgrade --yes.")
+		"Trimming the history needs feature level 2, but the cluster is at level 1. Run demsctl cluster upgrade --yes.")
 }
 
 // UpgradeBlocked returns the answer to a raise to the highest level that some servers block, each with
@@ -80,13 +83,14 @@ func UpgradeBlocked(reasons ...string) cluster.Changed {
 // RaiseBlocked is UpgradeBlocked for a raise to any level.
 func RaiseBlocked(to cluster.Level, reasons ...string) cluster.Changed {
 	return cluster.Refusef(dems.UpgradeBlocked,
-		"The level cannot be raised to %d: %s. Every node and front end has to run a version that knows it.",
+		"The feature level cannot be raised to %d: %s. Every node and front end must run a version that supports it.",
 		to, strings.Join(reasons, "; "))
 }
 
 // LevelNeverFalls returns the answer to a raise to a lower level than the cluster has.
 func LevelNeverFalls(present, to cluster.Level) cluster.Changed {
-	return cluster.Refusef(dems.UpgradeBlocked, "The cluster is at level %d and cannot go back to %d.", present, to)
+	return cluster.Refusef(dems.UpgradeBlocked, "The cluster is at level %d and cannot be downgraded to level %d.",
+		present, to)
 }
 
 func unsafe(format string, arguments ...any) cluster.Changed {
@@ -114,9 +118,9 @@ func (v *View) checkRaise(to cluster.Level) cluster.Changed {
 		case answers && status.MaxLevel < to:
 			reasons = append(reasons, fmt.Sprintf("node %s runs version %.64q", id, status.Version))
 		case isMember && !answers:
-			reasons = append(reasons, fmt.Sprintf("node %s does not answer", id))
+			reasons = append(reasons, fmt.Sprintf("node %s does not respond", id))
 		case isMember && status.Fresh:
-			reasons = append(reasons, fmt.Sprintf("node %s has an empty data folder", id))
+			reasons = append(reasons, fmt.Sprintf("node %s has an empty data directory", id))
 		}
 
 		frontEnds = append(frontEnds, status.Outdated...)
@@ -146,10 +150,10 @@ func (r *Roster) HasLevel(level cluster.Level) bool {
 func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) cluster.Changed {
 	site := v.Topology.Site(id)
 	if site.Phase == cluster.Removed {
-		return unsafe("The ID %s is taken: that node was removed for good. Give the new node another ID.", id)
+		return unsafe("The ID %s is taken: that node was permanently removed. Give the new node another ID.", id)
 	}
 	if site.Phase == cluster.Leaving && v.whyCannotLeave(id) == "" { // the leader may be taking it out now
-		return unsafe("Node %s is being removed. Only a removal that has to wait can be called off.", id)
+		return unsafe("Node %s is being removed. Its removal can be cancelled only while it is waiting to proceed.", id)
 	}
 	if site.Address == address {
 		return cluster.Changed{}
@@ -162,8 +166,8 @@ func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) 
 		// A node that does not answer is lost to the cluster anyway, and a move may end that.
 		_, answers := v.Statuses[id]
 		if (answers || id == v.Self) && found.Status.Topology.Cluster != v.Topology.Cluster {
-			return unsafe("The ID %s is taken by the node that answers at %s. To move that node, stop it and start "+
-				"it with its data folder at %s. To add a node, give it another ID.", id, site.Address, address)
+			return unsafe("The ID %s is taken by the node that is running at %s. To move that node, stop it and start "+
+				"it with its data directory at %s. To add a node, give it another ID.", id, site.Address, address)
 		}
 		return cluster.Changed{}
 	}
@@ -172,7 +176,7 @@ func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) 
 		return unsafe("Node %s cannot be added now: %s.", id, reason)
 	}
 	if len(v.Topology.Nodes(cluster.Joined)) >= cluster.MaxNodes {
-		return unsafe("A cluster has at most %d nodes.", cluster.MaxNodes)
+		return unsafe("A cluster can have at most %d nodes.", cluster.MaxNodes)
 	}
 	return cluster.Changed{Created: true} // it votes only once that is safe
 }
@@ -187,9 +191,9 @@ func (v *View) checkAddress(id cluster.NodeID, address string, found *Sighting) 
 	case found.Stranger != "":
 		return found.Stranger
 	case status.ID != "" && status.ID != id:
-		return fmt.Sprintf("node %s answers there", status.ID)
+		return fmt.Sprintf("node %s is running there", status.ID)
 	case hasForeignData && !isMember:
-		return "the node there holds data of another cluster; start it with an empty data folder"
+		return "the node there holds data of another cluster; start it with an empty data directory"
 	}
 
 	for _, site := range v.Topology.Sites {
@@ -204,11 +208,11 @@ func (v *View) checkRemoveNode(id cluster.NodeID) cluster.Changed {
 	phase := v.Topology.Site(id).Phase
 	switch {
 	case phase == "":
-		return cluster.Refusef(dems.NotFound, "There is no node %s; GET /v1/cluster lists the nodes.", id)
+		return cluster.Refusef(dems.NotFound, "There is no node %s. GET /v1/cluster lists the nodes.", id)
 	case phase == cluster.Leaving || !VotersOf(v.Members).Has(id):
 		return cluster.Changed{}
 	case len(v.votersBesides(id)) == 0:
-		return unsafe("Node %s is the last node and cannot be removed; add another one first.", id)
+		return unsafe("Node %s is the last node and cannot be removed. Add another node first.", id)
 	}
 
 	for _, reason := range []string{v.otherChangeUnderWay(id), v.whyCannotLeave(id)} {
@@ -225,7 +229,7 @@ func (v *View) otherChangeUnderWay(besides cluster.NodeID) string {
 		switch {
 		case id == besides:
 		case v.Topology.Site(id).Phase == cluster.Joining:
-			return fmt.Sprintf("%s is being added; wait until it votes, or remove it", id)
+			return fmt.Sprintf("%s is being added; wait until it is a voting member, or remove it", id)
 		default:
 			return fmt.Sprintf("%s is being removed; wait until it is gone", id)
 		}

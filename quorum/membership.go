@@ -105,7 +105,7 @@ func (v *View) planAddition() Step {
 	_, wasMember := v.Of(id)
 	switch {
 	case !isExpectedNode:
-		step.Reason = fmt.Sprintf("%s does not answer as a new node of this cluster", id)
+		step.Reason = fmt.Sprintf("%s does not respond as a new node of this cluster", id)
 	case !wasMember:
 		step.Action = AddNonvoter
 	case !v.isHealthy(id) || !v.isKnownToMajority():
@@ -131,7 +131,7 @@ func (v *View) whyCannotLeave(id cluster.NodeID) string {
 	// The others read their segments once a node is leaving, so that it can still repair them. It may be silent for a
 	// moment only, so they are awaited whether or not it answers.
 	isRechecking := func(other cluster.NodeID) bool { return v.statusOf(other).Rechecking }
-	return v.whyCannotBeVoters(v.votersBesides(id), demand{"have checked their history", isRechecking})
+	return v.whyCannotBeVoters(v.votersBesides(id), demand{"have verified their history", isRechecking})
 }
 
 func (v *View) votersBesides(id cluster.NodeID) []cluster.NodeID {
@@ -155,7 +155,7 @@ type demand struct {
 func (v *View) whyCannotBeVoters(voters []cluster.NodeID, further ...demand) string {
 	always := []demand{
 		{"would be healthy", func(id cluster.NodeID) bool { return !v.isHealthy(id) }},
-		{"would have all history", v.lacksHistory},
+		{"would have the complete history", v.lacksHistory},
 	}
 
 	fit := slices.Clone(voters)
@@ -163,7 +163,7 @@ func (v *View) whyCannotBeVoters(voters []cluster.NodeID, further ...demand) str
 	for _, next := range append(always, further...) {
 		fit = slices.DeleteFunc(fit, next.fails)
 		if len(fit) < needed {
-			return fmt.Sprintf("of the voters %v only %v %s, and %d are needed", voters, fit, next.met, needed)
+			return fmt.Sprintf("of the voting members %v, only %v %s, and %d are needed", voters, fit, next.met, needed)
 		}
 	}
 	return ""
@@ -219,7 +219,7 @@ func (v *View) awaitsHistory(id cluster.NodeID) string {
 	}
 
 	if len(fetching) > 0 && whole < voters.Majority() {
-		return fmt.Sprintf("the voters %v do not have all history yet", fetching)
+		return fmt.Sprintf("the voting members %v do not have the complete history yet", fetching)
 	}
 	return ""
 }

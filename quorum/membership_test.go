@@ -85,8 +85,8 @@ func TestPlanOfChanges(t *testing.T) {
 		"no change": {leaderView("1 2 3 4x"), "wait", ""},
 
 		"a new node answers":      {leaderView("1 2 3 4+"), "add nonvoter n4", ""},
-		"it never comes":          {leaderView("1 2 3 4+", "n4 silent"), "wait n4", "does not answer"},
-		"it has not entered":      {leaderView("1 2 3 4+", "n4 empty"), "wait n4", "does not answer"},
+		"it never comes":          {leaderView("1 2 3 4+", "n4 silent"), "wait n4", "does not respond"},
+		"it has not entered":      {leaderView("1 2 3 4+", "n4 empty"), "wait n4", "does not respond"},
 		"it is behind":            {leaderView("1 2 3 4+", "n4 nonvoter", "n4 behind"), "wait n4", "caught up"},
 		"it has caught up":        {leaderView("1 2 3 4+", "n4 nonvoter"), "compare n4", ""},
 		"it joins two of three":   {leaderView("1 2 3 4+", "n4 nonvoter", "n3 silent"), "compare n4", ""},
@@ -94,7 +94,7 @@ func TestPlanOfChanges(t *testing.T) {
 		"its history is not":      {leaderView("1 2 3+", "n3 nonvoter", "n3 lacks history"), "compare n3", ""},
 		"the voters are behind":   {leaderView("1 2 3+", "n3 nonvoter", "n2 behind"), "wait n3", "caught up"},
 		"it blocks no healing":    {leaderView("1 2 3 4+", "n4 silent", "n2 convicted"), "remove n2", ""},
-		"it awaits a replacement": {leaderView("1 2 3 4+", "n2 expelled"), "wait n2", "not emptied"},
+		"it awaits a replacement": {leaderView("1 2 3 4+", "n2 expelled"), "wait n2", "not been emptied"},
 
 		"a follower leaves":       {leaderView("1 2 3-"), "remove n3", ""},
 		"a dead node leaves":      {leaderView("1 2 3-", "n3 silent"), "remove n3", ""},
@@ -108,15 +108,15 @@ func TestPlanOfChanges(t *testing.T) {
 		"nobody has the history":  {leaderView("1 2-", "n1 lacks history", "n2 lacks history"), "remove n2", ""},
 		"no majority knows of it": {leaderView("1 2-", "n2 behind"), "wait n2", "has not applied"},
 
-		"another checks its files": {leaderView("1 2 3-", "n2 rechecks"), "wait n3", "checked their history"},
-		"the leader checks them":   {leaderView("1 2-", "n1 rechecks"), "wait n2", "checked their history"},
+		"another checks its files": {leaderView("1 2 3-", "n2 rechecks"), "wait n3", "verified their history"},
+		"the leader checks them":   {leaderView("1 2-", "n1 rechecks"), "wait n2", "verified their history"},
 		"the leaving one does":     {leaderView("1 2 3-", "n3 rechecks"), "remove n3", ""},
 		"a majority has checked":   {leaderView("1 2 3 4-", "n2 rechecks"), "remove n4", ""},
-		"those have to be whole":   {leaderView("1 2 3 4-", "n2 rechecks", "n3 lacks a segment"), "wait n4", "checked"},
-		"it misses an answer":      {leaderView("1 2 3-", "n2 rechecks", "n3 silent"), "wait n3", "checked"},
+		"those have to be whole":   {leaderView("1 2 3 4-", "n2 rechecks", "n3 lacks a segment"), "wait n4", "verified"},
+		"it misses an answer":      {leaderView("1 2 3-", "n2 rechecks", "n3 silent"), "wait n3", "verified"},
 
 		"all lack one segment": {leaderView("1 2-", "n1 lacks a segment", "n2 lacks a segment"), "remove n2", ""},
-		"it has the others":    {leaderView("1 2-", "n1 lacks old segments", "n2 lacks a segment"), "wait n2", "all"},
+		"it has the others":    {leaderView("1 2-", "n1 lacks old segments", "n2 lacks a segment"), "wait n2", "complete history"},
 		"it lacks more":        {leaderView("1 2-", "n1 lacks a segment", "n2 lacks old segments"), "remove n2", ""},
 		"each lacks another":   {leaderView("1 2-", "n1 lacks a segment", "n2 lacks another"), "wait n2", "history"},
 

@@ -108,13 +108,13 @@ func claimOf(
 	status, hasAnswered := statuses[peer]
 	switch {
 	case !hasAnswered:
-		return removalClaim{}, "has not answered"
+		return removalClaim{}, "has not responded"
 	case status.ID != peer: // with a wrong address, one node would count twice
-		return removalClaim{}, fmt.Sprintf("answers as %q", status.ID)
+		return removalClaim{}, fmt.Sprintf("responds as %q", status.ID)
 	case !status.Ready: // it is replaying its log, so it may describe a replacement that ended long ago
 		return removalClaim{}, "is not ready"
 	case status.Configuration == 0 || len(status.Members) == 0: // an empty list of members would not prove an absence
-		return removalClaim{}, "knows no configuration"
+		return removalClaim{}, "has no configuration"
 	}
 
 	next, objection := nextIncarnation(id, incarnation, status.MemberStatuses)
@@ -179,11 +179,11 @@ func (r *Removal) Check() error {
 	case !isSortedSet || !slices.Contains(members, r.ID):
 		return fmt.Errorf("the nodes %q are not a cluster with %s in it", r.Cluster, r.ID)
 	case !cluster.ValidName(string(r.ID)) || r.Incarnation == 0: // incarnations count from 1
-		return errors.New("it does not say of whom")
+		return errors.New("it does not specify the node")
 	case len(counted) < needed:
 		return fmt.Errorf("%d of %d nodes say so, but %d are needed", len(counted), len(members), needed)
 	case r.Next <= r.Incarnation:
-		return fmt.Errorf("incarnation %d cannot follow on %d", r.Next, r.Incarnation)
+		return fmt.Errorf("incarnation %d cannot follow %d", r.Next, r.Incarnation)
 	}
 	return nil
 }

@@ -42,33 +42,33 @@ func TestRemovalThatIsNotProven(t *testing.T) {
 	}{
 		"one does not answer": {func(all map[cluster.NodeID]cluster.NodeStatus, _ func(cluster.NodeID, func(*cluster.NodeStatus))) {
 			delete(all, "n3")
-		}, "n3 has not answered"},
+		}, "n3 has not responded"},
 		"none answers": {func(all map[cluster.NodeID]cluster.NodeStatus, _ func(cluster.NodeID, func(*cluster.NodeStatus))) {
 			clear(all)
 		}, "0 of 3 nodes say so, but 2 are needed"},
 		"the node itself says so": {func(all map[cluster.NodeID]cluster.NodeStatus, _ func(cluster.NodeID, func(*cluster.NodeStatus))) {
 			delete(all, "n3")
 			all["n1"] = removed.Status("n1", 2)
-		}, "n3 has not answered"},
+		}, "n3 has not responded"},
 		"a stranger says so": {func(all map[cluster.NodeID]cluster.NodeStatus, _ func(cluster.NodeID, func(*cluster.NodeStatus))) {
 			delete(all, "n3")
 			all["n9"] = removed.Status("n9", 2)
-		}, "n3 has not answered"},
+		}, "n3 has not responded"},
 		"one says it twice": {func(all map[cluster.NodeID]cluster.NodeStatus, _ func(cluster.NodeID, func(*cluster.NodeStatus))) {
 			all["n3"] = all["n2"]
-		}, `n3 answers as "n2"`},
+		}, `n3 responds as "n2"`},
 		"the node says it for another": {func(all map[cluster.NodeID]cluster.NodeStatus, _ func(cluster.NodeID, func(*cluster.NodeStatus))) {
 			all["n3"] = removed.Status("n1", 2)
-		}, `n3 answers as "n1"`},
+		}, `n3 responds as "n1"`},
 		"one is not ready": {func(_ map[cluster.NodeID]cluster.NodeStatus, change func(cluster.NodeID, func(*cluster.NodeStatus))) {
 			change("n2", func(s *cluster.NodeStatus) { s.Ready = false })
 		}, "n2 is not ready"},
 		"one knows no members": {func(_ map[cluster.NodeID]cluster.NodeStatus, change func(cluster.NodeID, func(*cluster.NodeStatus))) {
 			change("n2", func(s *cluster.NodeStatus) { s.Members = nil })
-		}, "n2 knows no configuration"},
+		}, "n2 has no configuration"},
 		"one knows no configuration": {func(_ map[cluster.NodeID]cluster.NodeStatus, change func(cluster.NodeID, func(*cluster.NodeStatus))) {
 			change("n2", func(s *cluster.NodeStatus) { s.Configuration = 0 })
-		}, "n2 knows no configuration"},
+		}, "n2 has no configuration"},
 		"one knows nothing of it": {func(_ map[cluster.NodeID]cluster.NodeStatus, change func(cluster.NodeID, func(*cluster.NodeStatus))) {
 			change("n2", func(s *cluster.NodeStatus) { s.MemberStatuses = s.MemberStatuses[1:] })
 		}, "n2 has 0 statuses of it"},
@@ -135,7 +135,7 @@ func TestRemovalFromAnImpossibleCluster(t *testing.T) {
 	refuse(t, "n1", 1, []cluster.NodeID{"n1", "n1", "n2", "n3"}, all, "not a cluster")
 	refuse(t, "n1", 1, []cluster.NodeID{"n1"}, all, "0 of 1 nodes")
 	refuse(t, "n1", 1, []cluster.NodeID{"n1", "n2"}, all, "1 of 2 nodes say so, but 2 are needed")
-	refuse(t, "n1", 0, removed.Nodes(), all, "does not say of whom")
+	refuse(t, "n1", 0, removed.Nodes(), all, "does not specify the node")
 	refuse(t, "N 1", 1, append(removed.Nodes(), "N 1"), all, "0 statuses")
 	four := append(removed.Nodes(), "n4")
 	refuse(t, "n1", 1, four, removed.Statuses(2, "n2", "n3"), "2 of 4 nodes say so, but 3 are needed")

@@ -149,10 +149,10 @@ func (v *View) continueReplacement(s *cluster.MemberStatus) Step {
 		step.Action = Compare
 	case !hasAnswered:
 		// It is expelled, and only its own status can show that it has emptied its data directory.
-		step.Reason = fmt.Sprintf("%s does not answer", s.Node)
+		step.Reason = fmt.Sprintf("%s does not respond", s.Node)
 	case status.Incarnation != s.Incarnation:
 		// It still runs as the removed incarnation, with the wrong state.
-		step.Reason = fmt.Sprintf("%s is not emptied yet", s.Node)
+		step.Reason = fmt.Sprintf("%s has not been emptied yet", s.Node)
 	default:
 		// A node gets its next incarnation once it is emptied. It may have entries again by now,
 		// from a leader that added it and was deposed before that was committed. They do no harm.
@@ -175,7 +175,8 @@ func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 	// and stays expelled until an operator removes it permanently.
 	isJoiningSingleVoter := len(voters) == 1 && v.Topology.Site(id).Phase == cluster.Joining
 	if byHand && isJoiningSingleVoter {
-		return "a node empties its folder only on the word of two others; remove it, and add another"
+		return "a node empties its data directory only if two other nodes confirm its removal; remove it, " +
+			"and add another"
 	}
 	if !voters.Has(id) { // no majority depends on a nonvoter
 		return ""
@@ -196,7 +197,7 @@ func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 	// A node in quarantine is no voter, but it counts towards the cluster's size in the proof of the removal.
 	nodes := max(len(voters), len(v.Topology.Nodes(cluster.Joined, cluster.Leaving)))
 	if needed := Majority(nodes); healthy < needed {
-		return fmt.Sprintf("%d of the other %d voters are healthy, %d are needed", healthy, others, needed)
+		return fmt.Sprintf("%d of the other %d voting members are healthy, but %d are needed", healthy, others, needed)
 	}
 	return ""
 }

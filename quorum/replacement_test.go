@@ -42,11 +42,11 @@ func TestPlan(t *testing.T) {
 		"convicted while another is down": {3, func(v *View) {
 			setStatus(v, 2, cluster.Convicted, 1, 9)
 			delete(v.Statuses, "n3")
-		}, "wait n2.1: 1 of the other 2 voters are healthy, 2 are needed"},
+		}, "wait n2.1: 1 of the other 2 voting members are healthy, but 2 are needed"},
 		"convicted while another catches up": {3, func(v *View) {
 			setStatus(v, 2, cluster.Convicted, 1, 9)
 			v.Statuses["n3"] = cluster.NodeStatus{ID: "n3", Incarnation: 1}
-		}, "wait n2.1: 1 of the other 2 voters are healthy, 2 are needed"},
+		}, "wait n2.1: 1 of the other 2 voting members are healthy, but 2 are needed"},
 		"convicted and down itself": {3, func(v *View) {
 			setStatus(v, 2, cluster.Convicted, 1, 9)
 			delete(v.Statuses, "n2")
@@ -59,7 +59,7 @@ func TestPlan(t *testing.T) {
 			setStatus(v, 2, cluster.Convicted, 1, 9)
 			delete(v.Statuses, "n5")
 			delete(v.Statuses, "n4")
-		}, "wait n2.1: 2 of the other 4 voters are healthy, 3 are needed"},
+		}, "wait n2.1: 2 of the other 4 voting members are healthy, but 3 are needed"},
 		"five, two convicted": {5, func(v *View) {
 			setStatus(v, 3, cluster.Convicted, 1, 9)
 			setStatus(v, 2, cluster.Convicted, 1, 10)
@@ -77,7 +77,7 @@ func TestPlan(t *testing.T) {
 		"two of three are convicted": {3, func(v *View) {
 			setStatus(v, 3, cluster.Convicted, 1, 9)
 			setStatus(v, 2, cluster.Convicted, 1, 10)
-		}, "wait n3.1: 1 of the other 2 voters are healthy, 2 are needed"},
+		}, "wait n3.1: 1 of the other 2 voting members are healthy, but 2 are needed"},
 		"two of three are convicted, an operator wants the one with a wrong state replaced": {3, func(v *View) {
 			setStatus(v, 2, cluster.Convicted, 1, 9)
 			setStatus(v, 3, cluster.Convicted, 1, 10)
@@ -93,11 +93,11 @@ func TestPlan(t *testing.T) {
 			setStatus(v, 2, cluster.Expelled, 2, 9)
 			removeMember(v, 2)
 			delete(v.Statuses, "n2")
-		}, "wait n2.2: n2 does not answer"},
+		}, "wait n2.2: n2 does not respond"},
 		"removed and not emptied": {3, func(v *View) {
 			setStatus(v, 2, cluster.Expelled, 2, 9)
 			removeMember(v, 2)
-		}, "wait n2.2: n2 is not emptied yet"},
+		}, "wait n2.2: n2 has not been emptied yet"},
 		"emptied, and then sent entries by a leader that could not add it": {3, func(v *View) {
 			setStatus(v, 2, cluster.Expelled, 2, 9)
 			removeMember(v, 2)

@@ -23,11 +23,11 @@ import (
 // there, it certifies that key again, and the servers' certificates stay valid.
 func CreateAuthority(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("create the authority's folder: %w", err)
+		return fmt.Errorf("create the CA's directory: %w", err)
 	}
 	path := filepath.Join(dir, authorityName)
 	if _, err := os.Lstat(path + ".crt"); err == nil {
-		return fmt.Errorf("%s.crt exists already; make another authority in another folder", path)
+		return fmt.Errorf("%s.crt already exists; to create another CA, use another directory", path)
 	}
 	template := authorityTemplate()
 	key, err := keyfile.Read[*ecdsa.PrivateKey](path+".key", x509.ParsePKCS8PrivateKey)
@@ -113,7 +113,7 @@ func publish(authority *x509.Certificate, authorityDir, dir string) error {
 	i := slices.IndexFunc(trusted, isVersionOf(authority))
 	switch {
 	case i < 0:
-		return fmt.Errorf("the authority in %s is not among those in %s: add it there, and on every server, first",
+		return fmt.Errorf("the CA in %s is not listed in %s: first add it there, and on every server",
 			authorityDir, authorityFile(dir))
 	case trusted[i].NotAfter.Before(authority.NotAfter):
 		return replaceAuthority(dir, trusted, authority)
@@ -151,7 +151,7 @@ func withAuthorityKey(dir string, candidates []*x509.Certificate) (authority tls
 	path := filepath.Join(dir, authorityName+".key")
 	key, err := keyfile.ReadPEM(path)
 	if err != nil {
-		return authority, fmt.Errorf("the authority's key, without which nothing can be issued: %w", err)
+		return authority, fmt.Errorf("the CA's private key is needed to issue certificates: %w", err)
 	}
 	for _, certificate := range candidates {
 		if authority, err = tls.X509KeyPair(encode("CERTIFICATE", certificate.Raw), key); err == nil {
@@ -168,7 +168,8 @@ func readAuthorities(dir string) ([]*x509.Certificate, error) {
 		return nil, err
 	}
 	if last := all[0].NotAfter; !time.Now().Before(last) {
-		return nil, fmt.Errorf("%s: the cluster's authority expired on %s: run `demsd pki renew-ca` where ca.key is; see %s",
+		return nil, fmt.Errorf("%s: the cluster CA expired on %s: run `demsd pki renew-ca` on the machine that has "+
+			"ca.key; see %s",
 			authorityFile(dir), last.Format(time.DateOnly), certificatesPage)
 	}
 	return slices.DeleteFunc(all, func(each *x509.Certificate) bool { return !time.Now().Before(each.NotAfter) }), nil
@@ -178,15 +179,15 @@ func readAuthorities(dir string) ([]*x509.Certificate, error) {
 func readAllAuthorities(dir string) ([]*x509.Certificate, error) {
 	all, err := keyfile.ReadCertificates(authorityFile(dir))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("the cluster's authority is missing: "+
-			"make it with `demsd pki init --dir %s`, or copy %s.crt there: %w", dir, authorityName, err)
+		return nil, fmt.Errorf("the cluster CA is missing: create it with `demsd pki init --dir %s`, or copy "+
+			"%s.crt there: %w", dir, authorityName, err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the cluster's authority: %w", err)
+		return nil, fmt.Errorf("the cluster CA: %w", err)
 	}
 	for _, certificate := range all {
 		if !certificate.IsCA {
-			return nil, fmt.Errorf("%s is not the certificate of an authority", authorityFile(dir))
+			return nil, fmt.Errorf("%s is not a CA certificate", authorityFile(dir))
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *x509.Certificate) int { return b.NotAfter.Compare(a.NotAfter) })

@@ -118,7 +118,7 @@ func TestErrorsDoNotShowBearerTokens(t *testing.T) {
 	_, replica := pair(t, &stub{})
 	err := replica.Transfer(access.WithBearer(t.Context(), strings.Repeat("secret", maxBearerBytes)), "")
 	kind(t, err, cluster.Unauthenticated)
-	if !strings.Contains(err.Error(), "the token has 49152 bytes, and nodes take at most 8192") {
+	if !strings.Contains(err.Error(), "the token has 49152 bytes, but nodes accept at most 8192") {
 		t.Errorf("the error does not name the cause: %.200v", err)
 	}
 	if strings.Contains(err.Error(), "secret") {

@@ -337,7 +337,7 @@ func (c *connector) dialOne(ctx context.Context, via *quic.Transport, remote net
 
 	failure, ok := errors.AsType[net.Error](err)
 	if ok && failure.Timeout() {
-		return nil, fmt.Errorf("no answer within %v", config.DialTimeout)
+		return nil, fmt.Errorf("no response within %v", config.DialTimeout)
 	}
 	return dialled, err
 }

@@ -119,8 +119,8 @@ func (c *Credentials) trusts(certificate *x509.Certificate) error {
 }
 
 func (c *Credentials) missing(err error) error {
-	return fmt.Errorf("the certificate of %s %s is missing: "+
-		"make it with `demsd pki issue --dir %s --role %s --id %s`: %w", c.role, c.name, c.dir, c.role, c.name, err)
+	return fmt.Errorf("the certificate of %s %s is missing: create it with `demsd pki issue --dir %s --role "+
+		"%s --id %s`: %w", c.role, c.name, c.dir, c.role, c.name, err)
 }
 
 // resetKey returns the secret with which this server, after a restart, tells its peers at once that
@@ -143,18 +143,19 @@ func (c *Credentials) checkKey(path string) error {
 		return err
 	}
 	if mode := info.Mode().Perm(); mode&0o027 != 0 {
-		return fmt.Errorf("the key %s is open to other users (mode %04o): "+
-			"protect it with `chmod 600 %s`, or make a new one if it may have been read", path, mode, path)
+		return fmt.Errorf("the key %s is accessible to other users (mode %04o): protect it with `chmod 600 %s`, or "+
+			"create a new one if it may have been read", path, mode, path)
 	}
 	return nil
 }
 
 func (c *Credentials) verify(read *identification, now time.Time) error {
 	leaf := read.certificate.Leaf
-	again := fmt.Sprintf("remove it and its key, then `demsd pki issue --role %s --id %s` where the authority's key is",
+	again := fmt.Sprintf("remove it and its key, then run `demsd pki issue --role %s --id %s` on the machine "+
+		"that has ca.key",
 		c.role, c.name)
 	if now.After(leaf.NotAfter) {
-		return fmt.Errorf("expired on %s: `demsd pki renew` where the authority's key is",
+		return fmt.Errorf("expired on %s: run `demsd pki renew` on the machine that has ca.key",
 			leaf.NotAfter.Format(time.DateOnly))
 	}
 	if now.Before(leaf.NotBefore) {
@@ -167,7 +168,7 @@ func (c *Credentials) verify(read *identification, now time.Time) error {
 		Roots: read.authorities, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
 	if err != nil {
-		return fmt.Errorf("not signed by this cluster's authority (%s.crt next to it): %s: %w", authorityName,
+		return fmt.Errorf("not signed by this cluster's CA (%s.crt next to it): %s: %w", authorityName,
 			again, err)
 	}
 	return nil

@@ -243,7 +243,7 @@ func (e *Endpoint) check(connection *quic.Conn, code quic.ApplicationErrorCode) 
 	who := callerOf(connection)
 	err := e.config.Credentials.trusts(connection.ConnectionState().TLS.PeerCertificates[0])
 	if access.IsVoid(void, who.subject(), who.issued) {
-		err = errors.New("it is void")
+		err = errors.New("the current one has been revoked")
 	}
 	if err != nil {
 		err = fmt.Errorf("issue a new certificate for %s: %w", who.subject(), err)

@@ -21,12 +21,12 @@ const lookupTimeout = time.Second
 // answer. It ends after fault.Lasts, with Heal or with Close. The error is for people.
 func (e *Endpoint) Impair(ctx context.Context, fault cluster.Fault) error {
 	if e.network == nil {
-		return errors.New("the network of this server cannot be impaired: it was not started for drills")
+		return errors.New("network faults cannot be injected into this server: it was not started for drills")
 	}
 	for _, peer := range fault.Peers {
 		switch {
 		case peer == e.config.Credentials.name:
-			return fmt.Errorf("%s is the node itself: name those that it is to be cut off from", peer)
+			return fmt.Errorf("%s is the node itself: specify the peers to cut it off from", peer)
 		case peer != cluster.FrontEnds && !slices.Contains(e.nodes(), cluster.NodeID(peer)):
 			return fmt.Errorf("there is no node %s: peers are nodes of the cluster, and %s", peer, cluster.FrontEnds)
 		}

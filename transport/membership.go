@@ -122,9 +122,9 @@ func Stranger(err error) string {
 	case cluster.KindOf(err) == cluster.OtherCluster:
 		return "the node there belongs to another cluster"
 	case isOutdated:
-		return fmt.Sprintf("the node there runs a version that knows only level %d", outdated.knows)
+		return fmt.Sprintf("the node there runs a version that supports only level %d", outdated.knows)
 	case isBroken && broken.ErrorCode.IsCryptoError():
-		return "the server there has no valid certificate of this cluster"
+		return "the server there has no valid certificate for this cluster"
 	}
 	return ""
 }

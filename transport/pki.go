@@ -103,7 +103,7 @@ func find(dir string, role Role, name string) (key crypto.PublicKey, notAfter ti
 		return nil, notAfter, err
 	}
 	if !slices.Equal(found[0].DNSNames, dnsNames(role, name)) {
-		return nil, notAfter, fmt.Errorf("%s is for %q, not for the %s %s: remove it and its key to make new ones",
+		return nil, notAfter, fmt.Errorf("%s is for %q, not for the %s %s: remove it and its key to create new ones",
 			path, found[0].DNSNames, role, name)
 	}
 	return found[0].PublicKey, found[0].NotAfter, nil
@@ -126,17 +126,17 @@ func identity(certificate *x509.Certificate) (Role, string, error) {
 			}
 		}
 	}
-	return "", "", fmt.Errorf("the certificate for %q names neither a node nor a front end of a DEMS cluster",
+	return "", "", fmt.Errorf("the certificate for %q is not for a node or a front end of a DEMS cluster",
 		certificate.DNSNames)
 }
 
 func checkIdentity(role Role, name string) error {
 	if role != RoleNode && role != RoleFrontEnd {
-		return fmt.Errorf("role %q: it is %s or %s", role, RoleNode, RoleFrontEnd)
+		return fmt.Errorf("role %q: use %s or %s", role, RoleNode, RoleFrontEnd)
 	}
 	if !cluster.ValidName(name) || name == authorityName || strings.HasPrefix(name, "tokens") {
-		return fmt.Errorf("ID %q: write 1 to 32 of a-z, 0-9 and hyphen, beginning with a letter; %s and tokens… are "+
-			"the names of other files", name, authorityName)
+		return fmt.Errorf("ID %q: use 1 to 32 characters from a-z, 0-9 and hyphen, beginning with a letter; %s and "+
+			"tokens… are reserved for other files", name, authorityName)
 	}
 	return nil
 }

@@ -132,9 +132,9 @@ func TestIssueFromAnotherFolder(t *testing.T) {
 	if _, err := LoadCredentials(dir, RoleNode, "n2"); err != nil {
 		t.Error(err)
 	}
-	mentions(t, Issue(dir, dir, RoleNode, "n3"), "authority's key")
-	mentions(t, Issue(t.TempDir(), dir, RoleNode, "n3"), "authority is missing")
-	mentions(t, Issue(members(t), dir, RoleNode, "n2"), "not among those in", "add it there")
+	mentions(t, Issue(dir, dir, RoleNode, "n3"), "CA's private key")
+	mentions(t, Issue(t.TempDir(), dir, RoleNode, "n3"), "CA is missing")
+	mentions(t, Issue(members(t), dir, RoleNode, "n2"), "not listed in", "add it there")
 }
 
 func TestIssueRefuses(t *testing.T) {
@@ -143,9 +143,9 @@ func TestIssueRefuses(t *testing.T) {
 		mentions(t, Issue(dir, dir, RoleNode, name), "ID")
 	}
 	mentions(t, Issue(dir, dir, "admin", "a1"), "role", "node", "frontend")
-	mentions(t, Issue(filepath.Join(dir, "absent"), filepath.Join(dir, "absent"), RoleNode, "n1"), "authority is missing", "demsd pki init --dir")
+	mentions(t, Issue(filepath.Join(dir, "absent"), filepath.Join(dir, "absent"), RoleNode, "n1"), "CA is missing", "demsd pki init --dir")
 	os.Remove(filepath.Join(dir, "ca.key"))
-	mentions(t, Issue(dir, dir, RoleNode, "n2"), "authority's key", "ca.key")
+	mentions(t, Issue(dir, dir, RoleNode, "n2"), "CA's private key", "ca.key")
 	other := members(t)
 	key, _ := os.ReadFile(filepath.Join(other, "ca.key"))
 	os.WriteFile(filepath.Join(dir, "ca.key"), key, 0o600)
@@ -185,11 +185,11 @@ func TestLoadCredentialsErrors(t *testing.T) {
 		mentions []string
 	}{
 		"no authority": {func(dir string) { os.Remove(dir + "/ca.crt") }, RoleNode, "n1",
-			[]string{"authority is missing", "demsd pki init --dir"}},
+			[]string{"CA is missing", "demsd pki init --dir"}},
 		"authority is junk": {func(dir string) { os.WriteFile(dir+"/ca.crt", []byte("junk"), 0o644) }, RoleNode, "n1",
 			[]string{"ca.crt", "PEM"}},
 		"authority is a leaf": {func(dir string) { move(dir+"/fe1.crt", dir+"/ca.crt") }, RoleNode, "n1",
-			[]string{"ca.crt", "not the certificate of an authority"}},
+			[]string{"ca.crt", "not a CA certificate"}},
 		"no certificate": {func(string) {}, RoleNode, "n7",
 			[]string{"missing", "demsd pki issue --dir", "--role node --id n7"}},
 		"no key": {func(dir string) { os.Remove(dir + "/fe1.key") }, RoleFrontEnd, "fe1",
@@ -199,11 +199,11 @@ func TestLoadCredentialsErrors(t *testing.T) {
 		"key is junk": {func(dir string) { os.WriteFile(dir+"/n1.key", []byte("junk"), 0o600) }, RoleNode, "n1",
 			[]string{"n1.key"}},
 		"world can read the key": {func(dir string) { os.Chmod(dir+"/n1.key", 0o604) }, RoleNode, "n1",
-			[]string{"open to other users", "0604", "chmod 600"}},
+			[]string{"accessible to other users", "0604", "chmod 600"}},
 		"group can write the key": {func(dir string) { os.Chmod(dir+"/n1.key", 0o620) }, RoleNode, "n1",
-			[]string{"open to other users", "0620"}},
+			[]string{"accessible to other users", "0620"}},
 		"another authority": {func(dir string) { move(foreign+"/ca.crt", dir+"/ca.crt") }, RoleNode, "n1",
-			[]string{"not signed by this cluster's authority", "demsd pki issue"}},
+			[]string{"not signed by this cluster's CA", "demsd pki issue"}},
 		"another role": {func(string) {}, RoleFrontEnd, "n1", []string{"not for the frontend n1"}},
 		"another name": {func(dir string) { move(dir+"/n1.crt", dir+"/n2.crt"); move(dir+"/n1.key", dir+"/n2.key") },
 			RoleNode, "n2", []string{"not for the node n2"}},
@@ -250,8 +250,8 @@ func TestCertificatesExpire(t *testing.T) {
 		mentions(t, credentials.verify(credentials.current.Load(), time.Now().Add(-2*clockSkew)), "clock")
 		time.Sleep(2 * time.Hour)
 		_, err = LoadCredentials(dir, RoleNode, "n2")
-		mentions(t, err, "ca.crt", "authority expired")
-		mentions(t, Issue(dir, dir, RoleNode, "n3"), "ca.crt", "authority expired")
+		mentions(t, err, "ca.crt", "CA expired")
+		mentions(t, Issue(dir, dir, RoleNode, "n3"), "ca.crt", "CA expired")
 	})
 }
 
@@ -427,7 +427,7 @@ func TestRevokedNodeIsDisconnected(t *testing.T) {
 	before := issued(shown.current.Load().certificate.Leaf).Add(time.Millisecond)
 	frontEnd.Revoke(map[string]time.Time{"node/n1": before})
 	ended(t, replica)
-	if got := kind(t, propose(), cluster.NotApplied); !strings.Contains(got.Error(), "new certificate for node/n1: it is void") {
+	if got := kind(t, propose(), cluster.NotApplied); !strings.Contains(got.Error(), "new certificate for node/n1: the current one has been revoked") {
 		t.Error(got)
 	}
 	for issued(readCertificate(t, dir+"/n1.crt")).Before(before) {

@@ -12,7 +12,7 @@ import (
 
 // The errors of Probe that say who is at the address.
 var (
-	ErrItself = errors.New("the call has reached the process that sent it")
+	ErrItself = errors.New("the request reached the same process that sent it")
 	ErrAbsent = errors.New("no server with the node's certificate is there")
 )
 

@@ -34,7 +34,7 @@ func answerQueries(handler replica.Server, ctx context.Context, batch cluster.Qu
 		total += len(reply.Answers[i].Result)
 	}
 	if err == nil && total > maxReplyBytes-16*cluster.MaxQueries {
-		err = badRequest("the answers have %d bytes together, too many to send: ask fewer queries at once", total)
+		err = badRequest("the results total %d bytes, which is too large to send: send fewer queries at a time", total)
 	}
 	return reply, err
 }

@@ -236,8 +236,8 @@ func streamError(err error) error {
 type refusedError struct{ reset error }
 
 func (refusedError) Error() string {
-	return "the peer refuses Raft messages: it is empty, starting or stopping, was replaced, " +
-		"or does not count this node as one of its cluster"
+	return "the peer rejects Raft messages: it is empty, starting or stopping, was replaced, or does not consider " +
+		"this node a member of its cluster"
 }
 
 func (e refusedError) Unwrap() error { return e.reset }

@@ -188,7 +188,7 @@ func TestSizeLimitsInBulk(t *testing.T) {
 	_, err = replica.Query(ctx, cluster.QueryBatch{Queries: make([]cluster.Query, cluster.MaxQueries+1)})
 	kind(t, err, cluster.BadRequest)
 	_, err = replica.Query(ctx, cluster.QueryBatch{Queries: []cluster.Query{scheduleQuery()}})
-	if got := kind(t, err, cluster.BadRequest); !strings.Contains(got.Error(), "too many to send") {
+	if got := kind(t, err, cluster.BadRequest); !strings.Contains(got.Error(), "too large to send") {
 		t.Errorf("answers that are too large: %v", got)
 	}
 	_, err = replica.Results(ctx, 1, 1)
@@ -308,7 +308,7 @@ func TestUnsentCallIsNotApplied(t *testing.T) {
 			frontEnd := lab.start("fe1", Config{DialTimeout: 2 * time.Second})
 			begin := time.Now()
 			got := kind(t, propose(frontEnd.Replica("n1")), cluster.NotApplied)
-			if got.Error() != "replica: not applied: connect to n1: no answer within 2s" {
+			if got.Error() != "replica: not applied: connect to n1: no response within 2s" {
 				t.Errorf("got %q", got)
 			}
 			kind(t, frontEnd.Replica("n1").Votes(t.Context(), 1, nil), cluster.NotApplied)

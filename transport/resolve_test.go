@@ -156,7 +156,7 @@ func TestDialErrorNamesEveryAddress(t *testing.T) {
 		connector := lab.start("fe1", Config{DialTimeout: time.Second}).Replica("n1").connector
 		_, err := connector.dialAny(t.Context(), connector.endpoint.transport,
 			[]net.Addr{lab.socket("a").LocalAddr(), lab.socket("b").LocalAddr()})
-		if err == nil || !strings.Contains(err.Error(), "a: no answer within 1s; b: no answer within 1s") {
+		if err == nil || !strings.Contains(err.Error(), "a: no response within 1s; b: no response within 1s") {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -248,7 +248,7 @@ func (e *Endpoint) perform(
 		if cause := recover(); cause != nil {
 			e.config.Logger.Error("panic in an RPC", slog.String("procedure", called.procedure),
 				slog.Any("panic", cause), slog.String("stack", string(debug.Stack())))
-			err = errors.New("the node failed inside; its log tells where")
+			err = errors.New("the node had an internal error; see its log for details")
 		}
 	}()
 	procedure := procedures[called.procedure]
@@ -314,7 +314,7 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 	}
 	if len(called.bearer) > maxBearerBytes {
 		return cluster.NewReplicaError(cluster.Unauthenticated, fmt.Errorf(
-			"the token has %d bytes, and nodes take at most %d; make a shorter one with `demsd pki token`",
+			"the token has %d bytes, but nodes accept at most %d; create a shorter one with `demsd pki token`",
 			len(called.bearer), maxBearerBytes))
 	}
 	frame, err := newRequest(called, request, p.request)

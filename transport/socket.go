@@ -48,7 +48,7 @@ func resolveAll(ctx context.Context, socket net.PacketConn, address string) ([]n
 	}
 	port, err := strconv.ParseUint(service, 10, 16)
 	if err != nil {
-		return nil, fmt.Errorf("address %q: a port is a number from 0 to 65535", address)
+		return nil, fmt.Errorf("address %q: the port must be a number from 0 to 65535", address)
 	}
 	found, err := newResolver().LookupNetIP(ctx, "ip", host)
 	if err != nil {

@@ -105,7 +105,7 @@ func TestImportSendsNothingOfAFileWithProblems(t *testing.T) {
 
 	for input, want := range map[string]string{
 		good + "TORM050331,seminar,lots\n": `row 3, column seats, value "lots": enter a whole number`,
-		good + "TORM040331,Seminars,4\n":   `row 3, column event, value "TORM040331": row 2 is for seminar/TORM040331`,
+		good + "TORM040331,Seminars,4\n":   `row 3, column event, value "TORM040331": row 2 is also for seminar/TORM040331`,
 		good + "TORM050331,seminar,\n":     `row 3, column seats: the event is new and needs a capacity`,
 		good + "VANM050331,seminar,1\n":    `row 3, column event, value "VANM050331": there is no city VAN`,
 

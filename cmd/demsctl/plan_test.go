@@ -13,7 +13,7 @@ const studio = "section,row,places,category\nPit,A,\"3,1 | 2,4\",stalls\nPit,B,1
 // newStudio returns a cluster with the plan TOR:studio, and the event seminar/TORE040331 in it.
 func newStudio(t *testing.T) *boxOffice {
 	b := newRealBoxOffice(t)
-	b.expect(cli.ExitDone, "plan put TOR:studio - --name Studio", studio, "Created: plan TOR:studio, 11 places in 3 rows: box 1, stalls 10\n")
+	b.expect(cli.ExitDone, "plan put TOR:studio - --name Studio", studio, "Created: plan TOR:studio, 11 seats in 3 rows: box 1, stalls 10\n")
 
 	const events = "event,plan,blocked,categories,seatsPerCustomer\nseminar/TORE040331,studio,\"Pit/B/5, 6\",standing=5,4\n"
 	b.expect(cli.ExitDone, "import - --capacity 3", events, "Imported: 1 created.\n")
@@ -33,7 +33,7 @@ Pit
   B  1 2 3 4 # # (stalls)
 =箱
      １号 (box)
-11 places in 3 rows: box 1, stalls 10.
+11 seats in 3 rows: box 1, stalls 10.
 8 free, 1 taken (x), 2 blocked (#).
 `)
 
@@ -45,7 +45,7 @@ Pit
 	const advised = "plan put TOR:club - --column 'Seats=count' --skip-invalid"
 	_, stderr := b.run(cli.ExitUsage, "plan put TOR:club -", counted)
 	wantText(t, stderr, "  demsctl "+advised+"\n")
-	b.expect(cli.ExitRefused, advised+" --dry-run", counted, "TOR:club\n  A  1 2 3\n3 places in 1 row.\n")
+	b.expect(cli.ExitRefused, advised+" --dry-run", counted, "TOR:club\n  A  1 2 3\n3 seats in 1 row.\n")
 	b.expect(cli.ExitDone, "plan list", "", "PLAN        PLACES  NAME\nTOR:studio  11      Studio\n")
 	b.run(cli.ExitRefused, advised, counted)
 	b.expect(cli.ExitDone, "plan remove TOR:club", "", "Removed: plan TOR:club\n")
@@ -130,7 +130,7 @@ func TestPlanFromPretixIsSold(t *testing.T) {
 		{"seat_number":"1-2","position":{"x":0,"y":80}},{"seat_number":"1-3","position":{"x":0,"y":105}}]}]`
 	b := newRealBoxOffice(t)
 	_, notes := b.run(cli.ExitDone, "plan put TOR:club - --front right", `{"zones":[{"name":"Pit",`+rows+`},{"name":"Box",`+rows+`}]}`)
-	wantText(t, notes, "Places by section: Pit (3), Box (3).")
+	wantText(t, notes, "Seats by section: Pit (3), Box (3).")
 	wantText(t, notes, "warning: seats overlap (3 of 6 are hidden by others")
 
 	b.run(cli.ExitDone, "import -", "event,plan,seatsPerCustomer\nseminar/TORE040331,club,2\n")

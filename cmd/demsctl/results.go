@@ -94,10 +94,10 @@ func writeResult(p *cli.Program, page io.Writer, asked *dems.Command, result *cl
 // writeRemoval prints what a removal does to bookings, holds and waits.
 func writeRemoval(page io.Writer, asked *dems.Command, result *client.Result) {
 	removed, archived := "Removed", "Archived"
-	be, hold, wait, goesOn := "", "hold released", "wait ended", "goes on"
+	be, hold, wait, goesOn := "", "hold released", "waiting-list entry removed", "continues"
 	if asked.Op == dems.PreviewRemoval {
 		removed, archived = "Would remove", "Would archive"
-		be, hold, wait, goesOn = "would be ", "hold would be released", "wait would end", "would go on"
+		be, hold, wait, goesOn = "would be ", "hold would be released", "waiting-list entry would be removed", "would continue"
 	}
 
 	if result.Archived == nil {

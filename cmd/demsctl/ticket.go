@@ -168,7 +168,7 @@ func describeListed(ticket *dems.TicketBody) string {
 
 // describeSeat returns the category, the place and the order of a ticket.
 func describeSeat(ticket *dems.TicketBody) string {
-	return cli.JoinParts(ticket.Category, cli.Prefixed("place ", ticket.Place), cli.Prefixed("order ", ticket.OrderID))
+	return cli.JoinParts(ticket.Category, cli.Prefixed("seat ", ticket.Place), cli.Prefixed("order ", ticket.OrderID))
 }
 
 // describeUse says when a ticket was checked in, and whether it has stepped out. It returns "" for an unused one.

@@ -42,13 +42,13 @@ func TestPlacesAndConditionsOfOrders(t *testing.T) {
 	h, _ := newSeatedTheatre(t)
 	const hold = "hold seminar/TORE100531 --customer TORC:bob --seconds 1209600"
 
-	h.says(cli.ExitRefused, hold+" --places 東/A/2 --places 東/A/3", "place_taken", "concerns the place 東/A/2\n")
+	h.says(cli.ExitRefused, hold+" --places 東/A/2 --places 東/A/3", "place_taken", "concerns the seat 東/A/2\n")
 	h.says(cli.ExitUsage, hold+" --places ''", "section, row and number")
 	h.says(cli.ExitRefused, hold+" --seats 2", "not_together", "--apart")
-	h.says(cli.ExitDone, hold+" --seats 2 --apart", "2 seats, places 東/A/")
-	h.says(cli.ExitDone, "event bookings seminar/TORE100531 --held", "place 東/A/4")
+	h.says(cli.ExitDone, hold+" --seats 2 --apart", "2 seats, seats 東/A/")
+	h.says(cli.ExitDone, "event bookings seminar/TORE100531 --held", "seat 東/A/4")
 
-	h.says(cli.ExitDone, "--user TORC:ann order show a", "ticket 2  CODE  place 東/A/2", "revision: 2")
+	h.says(cli.ExitDone, "--user TORC:ann order show a", "ticket 2  CODE  seat 東/A/2", "revision: 2")
 	h.says(cli.ExitRefused, "--user TORC:ann order put a seminar/TORE100531 --if-absent", "precondition_failed")
 	h.says(cli.ExitDone, "--user TORC:ann order put a seminar/TORE100531@東/A/2 --if-revision 2", "ticket 2")
 	h.says(cli.ExitRefused, "--user TORC:ann order cancel a --if-revision 2", "precondition_failed")
@@ -63,7 +63,7 @@ func TestTicketsArePassedOnAndStepOut(t *testing.T) {
 	h.says(cli.ExitUsage, "ticket transfer 1 ''", "specify exactly one recipient")
 	h.says(cli.ExitDone, "ticket replace 1", "ticket 1 by ticket 3")
 	h.want(cli.ExitDone, "ticket transfer 3 TORC:bob --order gift", `
-Replaced: ticket 3 by ticket 4 of seminar/TORE100531 for TORC:bob, place 東/A/1, order gift
+Replaced: ticket 3 by ticket 4 of seminar/TORE100531 for TORC:bob, seat 東/A/1, order gift
   code CODE
 `)
 
@@ -110,14 +110,14 @@ func TestReseatingNamesWhoNeedsANewTicket(t *testing.T) {
 	h.says(cli.ExitUsage, "ticket reseat 1", "specify one seat")
 	h.says(cli.ExitRefused, "ticket reseat 1 --place 東/A/5", "place_taken")
 	h.want(cli.ExitDone, "ticket reseat 1 東/A/5 --exchange", `
-Reseated: ticket 1 of seminar/TORE100531 for TORC:ann, place 東/A/5, order a
+Reseated: ticket 1 of seminar/TORE100531 for TORC:ann, seat 東/A/5, order a
   the party of ticket 1 is not side by side
   the party of ticket 3 is not side by side
   code CODE
 TORC:ann needs a new ticket: ticket 1 moves from 東/A/1 to 東/A/5
 TORC:bob needs a new ticket: ticket 3 moves from 東/A/5 to 東/A/1
 `)
-	h.says(cli.ExitDone, "event bookings seminar/TORE100531", "place 東/A/5, order a, not side by side")
+	h.says(cli.ExitDone, "event bookings seminar/TORE100531", "seat 東/A/5, order a, not side by side")
 	h.says(cli.ExitDone, "changes", "order cart is released", "TORC:bob: ticket 3 moves from 東/A/5 to 東/A/1")
 	h.says(cli.ExitDone, "event remove seminar/TORE100531 --to seminar/TORM100531 --dry-run",
 		"TORC:ann would need a new ticket: ticket 2 moves from 東/A/2 to a seat without a number")

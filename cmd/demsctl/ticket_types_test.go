@@ -53,10 +53,10 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 	b.says(cli.ExitRefused, put+"=2 --ticket-types Adult,Dog", "", "unknown_ticket_type", `Choose from ["Adult","Child",`)
 	b.says(cli.ExitUsage, put+"=3 --ticket-types Adult,Child", "", "2 types for 3 seats")
 	b.says(cli.ExitDone, put+"=3 --ticket-types Adult,Adult,Child --hold-seconds 60", "", "3 seats in Stalls", "types Adult, Adult, Child")
-	b.says(cli.ExitDone, "event bookings --held "+pan, "", "Child, Stalls, place /C/3")
+	b.says(cli.ExitDone, "event bookings --held "+pan, "", "Child, Stalls, seat /C/3")
 
 	booked := b.says(cli.ExitDone, put+"=3", "")
-	code := regexp.MustCompile(`ticket 3  (\w{26})  Child, Stalls, place /C/3`).FindStringSubmatch(booked)
+	code := regexp.MustCompile(`ticket 3  (\w{26})  Child, Stalls, seat /C/3`).FindStringSubmatch(booked)
 	if code == nil {
 		t.Fatalf("the child has no ticket in\n%s", booked)
 	}
@@ -64,7 +64,7 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 	b.says(cli.ExitDone, put+"=2 --ticket-types Adult,Child", "", code[0])
 
 	door := b.as("TORD:gate")
-	door.says(cli.ExitDone, "check-in "+pan, code[1], "ADMIT    [Child] ticket 3 of "+pan+" for TORC0001, Stalls, place /C/3")
+	door.says(cli.ExitDone, "check-in "+pan, code[1], "ADMIT    [Child] ticket 3 of "+pan+" for TORC0001, Stalls, seat /C/3")
 	door.says(cli.ExitDone, "check-in "+pan+" --out "+code[1], "", "Checked out: [Child] ticket 3", "Stalls")
 
 	for _, line := range []string{"schedule --customer TORC0001", "booking --customer TORC0001 " + pan, "event bookings " + pan} {
@@ -77,7 +77,7 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 		t.Errorf("the list lacks the label or the seats:\n%s", text)
 	}
 	b.says(cli.ExitDone, "ticket show 3 -o json", "", `"category":"`+panCategory+`"`, `"ticketType":"Child"`)
-	changes := b.says(cli.ExitDone, "changes", "", "(types Adult, Child)", "checkedIn, 1 seat in Stalls, place /C/3, order a, type Child")
+	changes := b.says(cli.ExitDone, "changes", "", "(types Adult, Child)", "checkedIn, 1 seat in Stalls, seat /C/3, order a, type Child")
 	if strings.Contains(changes, panCategory) {
 		t.Errorf("the changes show the ID of a category:\n%s", changes)
 	}
@@ -129,7 +129,7 @@ func TestOneTicketChangesItsTypeAndTheTotalsFollow(t *testing.T) {
 	b.run(cli.ExitDone, "check-in "+pan+" --ticket 2", "")
 
 	b.says(cli.ExitDone, "ticket set-type 2 Adult", "", "changed only the type of ticket 2")
-	b.says(cli.ExitDone, "ticket show 2", "", "[Adult] ticket 2", "place /C/5", codePattern.FindAllString(booked, -1)[1])
+	b.says(cli.ExitDone, "ticket show 2", "", "[Adult] ticket 2", "seat /C/5", codePattern.FindAllString(booked, -1)[1])
 	b.says(cli.ExitRefused, "ticket set-type 2 Dog", "", "unknown_ticket_type")
 	b.says(cli.ExitUsage, "ticket set-type 4 Adult", "", "not part of an order")
 
@@ -428,8 +428,8 @@ func TestToolsWarnOfWhatAHallDoesToACapacity(t *testing.T) {
 
 	for i, c := range []struct{ before, flags, columns, cells, want string }{
 		{"--capacity 12", "--plan TOR:main", "plan", "TOR:main", "the capacity of 12 is now calculated from the seating plan, so 20 seats are on sale"},
-		{"--plan TOR:main", "--capacity 12", "capacity", "12", "capacity of 12 leaves 8 of 20 places unsold"},
-		{"--capacity 9", "--plan TOR:main --capacity 12", "plan,capacity", "TOR:main,12", "leaves 8 of 20 places unsold"},
+		{"--plan TOR:main", "--capacity 12", "capacity", "12", "capacity of 12 leaves 8 of 20 seats unsold"},
+		{"--capacity 9", "--plan TOR:main --capacity 12", "plan,capacity", "TOR:main,12", "leaves 8 of 20 seats unsold"},
 		{"--plan TOR:main --capacity 20", "--categories yard=10", "categories", "yard=10", "leaves 10 of 30 seats unsold"},
 		{"--capacity 9 --categories a=9", "--categories a=9,yard=5", "categories", `"a=9,yard=5"`, "leaves 5 of 14 seats unsold"},
 		{"--capacity 9 --categories a=9,b=5", "--plan TOR:main", "plan", "TOR:main", "leaves 25 of 34 seats unsold"},
@@ -465,6 +465,6 @@ func TestChangesTellOfAislesAndDroppedDrawings(t *testing.T) {
 	b.run(cli.ExitDone, "plan put TOR:pan -", rows+`8"}]}`)
 
 	b.says(cli.ExitDone, "order show a --customer TORC0001", "", "not side by side", "revision: 3")
-	b.says(cli.ExitDone, "changes --customer TORC0001", "", "TORC0001 now has 2 seats in "+panCategory+", places /C/1,/C/2, not side by side")
+	b.says(cli.ExitDone, "changes --customer TORC0001", "", "TORC0001 now has 2 seats in "+panCategory+", seats /C/1,/C/2, not side by side")
 	b.says(cli.ExitDone, "changes", "", "plan TOR:pan: updated, without a drawing")
 }

@@ -144,13 +144,13 @@ func (f *followed) check(now time.Time) {
 	switch {
 	case problem != "" && (problem != f.problem || due):
 		f.reminded = now
-		f.logger.Error("the certificate cannot be read again; the one before stays", "error", problem)
+		f.logger.Error("the certificate cannot be reloaded, so the previous one stays in use", "error", problem)
 	case now.After(f.NotAfter()) && (due || !f.reminded.After(f.NotAfter())):
 		f.reminded = now
 		f.logger.Error("the certificate has expired; no new connection succeeds", "expired", f.NotAfter())
 	case problem == "" && due && f.NotAfter().Sub(now) < transport.RenewalPeriod:
 		f.reminded = now
-		f.logger.Warn("the certificate ends soon; afterwards no new connection succeeds", "expires", f.NotAfter())
+		f.logger.Warn("the certificate expires soon; after that, no new connection will succeed", "expires", f.NotAfter())
 	}
 	f.problem = problem
 }

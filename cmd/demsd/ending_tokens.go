@@ -170,15 +170,15 @@ func (e *endingTokens) problems() (problems []cluster.Problem) {
 		}
 	}
 
-	const advice = "Give the program a new token, from demsctl token or demsd pki token. This clears when the new token is used, " +
-		"or a day after the old one was last used."
+	const advice = "Give the application a new token, from demsctl token or demsd pki token. This clears when the new " +
+		"token is used, or a day after the old one was last used."
 	if len(working) > 0 {
 		problems = append(problems, cluster.Problemf(cluster.TokenEnding,
-			"A program depends on a token that expires soon or has just expired: %s. %s", listTokens(working), advice))
+			"An application depends on a token that expires soon or has just expired: %s. %s", listTokens(working), advice))
 	}
 	if len(dead) > 0 {
 		problems = append(problems, cluster.Problemf(cluster.TokenExpired,
-			"Requests are rejected because a program's token has expired: %s. %s", listTokens(dead), advice))
+			"Requests are rejected because an application's token has expired: %s. %s", listTokens(dead), advice))
 	}
 	return problems
 }

@@ -52,7 +52,7 @@ func TestFrontEndFlags(t *testing.T) {
 		"--nodes n1:1 --listen :1 --tls-cert web.crt --tls-key web.key",
 	} {
 		status, _, stderr := runDemsd(t, append([]string{"frontend", "--pki-dir", t.TempDir()}, strings.Fields(arguments)...)...)
-		if status != statusFailed || !strings.Contains(stderr, "authority is missing") {
+		if status != statusFailed || !strings.Contains(stderr, "CA is missing") {
 			t.Errorf("%s: status %d, said %q", arguments, status, stderr)
 		}
 	}

@@ -167,7 +167,7 @@ func TestAllCertificatesRefuses(t *testing.T) {
 			if err := errors.Join(os.RemoveAll(authority), transport.CreateAuthority(authority), os.Remove(filepath.Join(dir, "n2.crt"))); err != nil {
 				t.Fatal(err)
 			}
-		}, "is not among those in"},
+		}, "is not listed in"},
 		"a certificate is not what it is called": {func(t *testing.T, _, dir string) {
 			if err := errors.Join(os.Rename(filepath.Join(dir, "n1.crt"), filepath.Join(dir, "n2.crt")),
 				os.Rename(filepath.Join(dir, "n1.key"), filepath.Join(dir, "n2.key"))); err != nil {

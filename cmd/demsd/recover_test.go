@@ -67,7 +67,7 @@ func TestRecoverRefuses(t *testing.T) {
 		{"n1", "gone/new", statusFailed, "gone/new cannot be written"},
 		{"gone", "new", statusFailed, "gone: no such file"},
 		{"taken", "new", statusFailed, "not a directory"},
-		{"dev", "new", statusFailed, "name the folder of one node: dev/n3"},
+		{"dev", "new", statusFailed, "specify the data directory of a single node: dev/n3"},
 		{"dev/n3", "new", statusFailed, "dev/n3/node.json is damaged"},
 		{"emptied", "new", statusFailed, "demsd recover --data-dir emptied/replaced"},
 	} {

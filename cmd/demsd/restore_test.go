@@ -111,7 +111,7 @@ func TestRestoreRefuses(t *testing.T) {
 	}
 	wantNotRestored(t, statusFailed, "no such file", "--from", path+".gone", "--data-dir", dir)
 	wantNotRestored(t, statusFailed, "is a directory", "--from", filepath.Dir(path), "--data-dir", dir)
-	wantNotRestored(t, statusFailed, "cities of a cluster do not change", "--from", path, "--data-dir", dir, "--cities", "TOR=Toronto")
+	wantNotRestored(t, statusFailed, "a restore cannot change the cities", "--from", path, "--data-dir", dir, "--cities", "TOR=Toronto")
 	wantNotRestored(t, statusUsage, "--cities", "--from", path, "--data-dir", dir, "--cities", "Toronto")
 	wantNotRestored(t, statusUsage, "--from is required", "--data-dir", dir)
 	wantNotRestored(t, statusUsage, "--data-dir is required", "--from", path)

@@ -103,8 +103,8 @@ func TestAdvice(t *testing.T) {
 		{"no space left on device", statusFailed, "It will keep being restarted until that is fixed"},
 		{"still no space left on device", statusFailed, ""},
 		{"raft.db is corrupt", statusDamaged, "  mv " + folder + " " + folder + ".$(date +%s)\n" + replace},
-		{"the data folder is empty, says n1", statusLostData, "terminal:\n" + replace},
-		{"the data folder is empty, says n3", statusLostData, ""},
+		{"the data directory is empty, according to n1", statusLostData, "terminal:\n" + replace},
+		{"the data directory is empty, according to n3", statusLostData, ""},
 	} {
 		stderr.Reset()
 		if err := s.nodeFailed(failure{"n2", test.said, test.status, chances + i}); err != nil {

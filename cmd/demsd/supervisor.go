@@ -208,7 +208,7 @@ func exitWithSupervisor() {
 
 	go func() { // ends with the process
 		_, _ = io.Copy(io.Discard, os.Stdin) // a broken lifeline counts as closed
-		slog.Error("demsd dev has ended, so this process ends")
+		slog.Error("demsd dev has exited, so this process is exiting too")
 		flushLog()
 		os.Exit(statusFailed)
 	}()

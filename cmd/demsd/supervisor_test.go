@@ -60,7 +60,7 @@ func TestServersEndWithTheirSupervisor(t *testing.T) {
 		lifeline.Close()
 
 		err = command.Wait()
-		if running != nil || exitStatus(err) != statusFailed || !strings.Contains(log.String(), "dev has ended") {
+		if running != nil || exitStatus(err) != statusFailed || !strings.Contains(log.String(), "dev has exited") {
 			t.Errorf("%s: start: %v; end: %v\n%s", p.name, running, err, &log)
 		}
 	}

@@ -76,7 +76,7 @@ func (h *Handler) ListenTLS(server *http.Server, inner net.Listener, config *tls
 		Timeout: headerTimeout, Note: server.ConnState, NoTurn: a.noTurn, TooSlow: a.tooSlow, Logger: h.config.Logger,
 	})
 	if err != nil {
-		h.config.Logger.Error("TLS handshakes take no turns, so a crowd delays everybody", "error", err)
+		h.config.Logger.Error("TLS handshakes cannot be queued, so a burst of connections delays all clients", "error", err)
 		return tls.NewListener(inner, config)
 	}
 	return listener

@@ -70,9 +70,9 @@ func (p *publicAccess) warnOfProxy(network netip.Prefix) {
 	p.mu.Unlock()
 
 	if isDue {
-		p.logger.Warn("visitors without a token are refused, because one address sends too many requests; "+
-			"if it is a proxy, have it set X-Forwarded-For, and start the front end with --plain-http "+
-			"unless the proxy is on this machine; a balancer that passes TLS needs --proxy-protocol", "address", network.Addr())
+		p.logger.Warn("visitors without a token are rejected, because one address sends too many requests; if it is a "+
+			"proxy, have it set X-Forwarded-For, and start the front end with --plain-http unless the proxy is on "+
+			"this machine; a balancer that passes TLS needs --proxy-protocol", "address", network.Addr())
 	}
 }
 

@@ -30,7 +30,7 @@ func refuse(reason string, lines ...int) *Error {
 	return &Error{Lines: slices.Compact(lines), Reason: reason}
 }
 
-func tooManyPlaces() string { return fmt.Sprintf("a plan has at most %d places", MaxPlaces) }
+func tooManyPlaces() string { return fmt.Sprintf("a plan can have at most %d seats", MaxPlaces) }
 
 // Compile makes a plan of lines. Its errors are of type *Error. The caller checks the spelling of
 // categories.
@@ -107,7 +107,7 @@ type compiler struct {
 func (c *compiler) readCategories() error {
 	for i, line := range c.source {
 		if (line.Category == "") != (c.source[0].Category == "") {
-			return refuse("either all lines have a category or none", 0, i)
+			return refuse("either all lines must have a category or none", 0, i)
 		}
 		at, found := c.plan.findCategory(line.Category)
 		if found {
@@ -151,7 +151,7 @@ func (c *compiler) readLine(i int) string {
 
 	info.end = Place(c.plan.Len())
 	if info.end == info.first {
-		return "it has no places"
+		return "it has no seats"
 	}
 	c.plan.categories[info.category].Places += int(info.end - info.first)
 	return ""
@@ -262,7 +262,7 @@ func (p *Plan) sortLabels() error {
 		for at, second := range row.byLabel[1:] {
 			if first := row.byLabel[at]; p.Label(first) == p.Label(second) {
 				name := p.Name(first)
-				err := refuse("the place "+name+" occurs twice", int(p.places[first].line), int(p.places[second].line))
+				err := refuse("the seat "+name+" occurs twice", int(p.places[first].line), int(p.places[second].line))
 				err.Place = name
 				return err
 			}

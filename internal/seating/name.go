@@ -24,7 +24,7 @@ func partFault(part string) string {
 		return "has a control character"
 	}
 	if at := strings.IndexAny(part, "/|,"); at >= 0 {
-		return fmt.Sprintf(`"%s" has a "%c", which the name of a place cannot have`, part, part[at])
+		return fmt.Sprintf(`"%s" has a "%c", which a seat number cannot contain`, part, part[at])
 	}
 	return ""
 }

@@ -61,22 +61,22 @@ func TestRefusals(t *testing.T) {
 	}
 
 	for want, lines := range map[string][]Line{
-		"a plan needs at least one row":               nil,
-		"lines 1 and 3: the place /A/4 occurs twice":  {{Row: "A", Places: "1-4"}, {Places: "4"}, {Row: "A", Places: "5,4"}},
-		"line 1: the place //2 occurs twice":          {{Places: "1-3|2"}},
-		"line 1: it has no places":                    {{Places: " | "}},
-		"line 1: a label is missing":                  {{Places: "1,,2"}},
-		`line 1: the range "1-" needs`:                {{Places: "1-"}},
-		`line 1: the range "1-99999999999999999999"`:  {{Places: "1-99999999999999999999"}},
-		"line 1: a plan has at most 100000 places":    {{Places: "0-9223372036854775807"}},
-		"line 2: a plan has at most 100000 places":    {{Places: "1-100000"}, {Places: "x"}},
-		"line 33: a plan has at most 32 categories":   manyCategories,
-		"lines 1 and 2: either all lines have":        {{Places: "1"}, {Category: "a", Places: "2"}},
-		"lines 1 and 2: within a row, the rank":       {{Places: "1"}, {Places: "2", Rank: 2}},
-		`line 1: the section "a/b" has a "/"`:         {{Section: "a/b", Places: "1"}},
-		"line 1: the row has more than 32 characters": {{Row: strings.Repeat("排", 33), Places: "1"}},
-		"line 1: the label has a control character":   {{Places: "\x1b[2J"}},
-		"line 1: the label is not UTF-8":              {{Places: "\xff"}},
+		"a plan needs at least one row":                nil,
+		"lines 1 and 3: the seat /A/4 occurs twice":    {{Row: "A", Places: "1-4"}, {Places: "4"}, {Row: "A", Places: "5,4"}},
+		"line 1: the seat //2 occurs twice":            {{Places: "1-3|2"}},
+		"line 1: it has no seats":                      {{Places: " | "}},
+		"line 1: a label is missing":                   {{Places: "1,,2"}},
+		`line 1: the range "1-" needs`:                 {{Places: "1-"}},
+		`line 1: the range "1-99999999999999999999"`:   {{Places: "1-99999999999999999999"}},
+		"line 1: a plan can have at most 100000 seats": {{Places: "0-9223372036854775807"}},
+		"line 2: a plan can have at most 100000 seats": {{Places: "1-100000"}, {Places: "x"}},
+		"line 33: a plan has at most 32 categories":    manyCategories,
+		"lines 1 and 2: either all lines must have":    {{Places: "1"}, {Category: "a", Places: "2"}},
+		"lines 1 and 2: within a row, the rank":        {{Places: "1"}, {Places: "2", Rank: 2}},
+		`line 1: the section "a/b" has a "/"`:          {{Section: "a/b", Places: "1"}},
+		"line 1: the row has more than 32 characters":  {{Row: strings.Repeat("排", 33), Places: "1"}},
+		"line 1: the label has a control character":    {{Places: "\x1b[2J"}},
+		"line 1: the label is not UTF-8":               {{Places: "\xff"}},
 	} {
 		_, err := Compile(lines)
 		if refusal, ok := errors.AsType[*Error](err); !ok || !strings.HasPrefix(refusal.Error(), want) {

@@ -189,7 +189,7 @@ func fetchPage(ctx context.Context, source Source, city dems.City, first uint64)
 	case page.First != first:
 		return nil, fmt.Errorf("asked for record %d, got %d", first, page.First)
 	case len(page.Records) == 0:
-		return nil, fmt.Errorf("the peer has %d records only", page.Total)
+		return nil, fmt.Errorf("the peer has only %d records", page.Total)
 	}
 	return page.Records, nil
 }

@@ -215,7 +215,7 @@ func (l *Logs) compare(ctx context.Context, log *log, state position) error {
 
 // setAside renames a log for people to examine, and begins it anew with its first bytes.
 func (l *Logs) setAside(writer *writer, keep int64) error {
-	l.config.Logger.Error("a city log is not what the cluster recorded: it is set aside and repaired",
+	l.config.Logger.Error("a city log differs from what the cluster recorded, so it is being moved aside and repaired",
 		"path", writer.path, "records", writer.end.records)
 	return writer.rebuild(keep)
 }

@@ -203,12 +203,12 @@ func (e *election) force(ctx context.Context, instead cluster.Suspicion) {
 
 	elected := e.awaitLeader(ctx, changes, started)
 	if elected == "" {
-		e.config.Logger.Warn("nobody has been elected in place of the leader that does not answer", "leader",
+		e.config.Logger.Warn("the leader does not respond, and no new leader has been elected", "leader",
 			instead.Leader, "term", instead.Term)
 		return
 	}
 
-	e.config.Logger.Warn("the leader that does not answer was replaced", "leader", instead.Leader, "term",
+	e.config.Logger.Warn("the leader that does not respond was replaced", "leader", instead.Leader, "term",
 		instead.Term, "by", elected, "after", time.Since(started))
 	if elected == e.config.Node.Node {
 		silent := cluster.Incarnation{Node: instead.Leader, Number: memberOf(e.raft, instead.Leader).Incarnation}

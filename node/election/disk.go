@@ -39,7 +39,7 @@ func FindSnapshots(dir string) ([]SnapshotName, error) {
 	complete, unfinished, err := ListSnapshots(dir)
 	for _, path := range unfinished {
 		if err := os.RemoveAll(path); err != nil {
-			return nil, fmt.Errorf("data folder %s: %w", dir, err)
+			return nil, fmt.Errorf("data directory %s: %w", dir, err)
 		}
 	}
 	return complete, err

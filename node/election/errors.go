@@ -11,9 +11,9 @@ import (
 // The errors of a leader that cannot write.
 var (
 	errStalled  = errors.New("a write to this node's disk hangs")
-	errRefusing = errors.New("this node leads and has refused every write for seconds")
-	errOutrun   = errors.New("this node stands still at an entry that a majority has applied")
-	errStuck    = errors.New("this node is stuck, and takes no more entries")
+	errRefusing = errors.New("this node is the leader, but has rejected every write for several seconds")
+	errOutrun   = errors.New("this node is stuck at an entry that a majority has applied")
+	errStuck    = errors.New("this node is stuck, and accepts no more entries")
 )
 
 // notApplied are the errors after which an entry is certainly not in the log.

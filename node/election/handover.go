@@ -81,9 +81,9 @@ func (m *Member) Transfer(ctx context.Context, to cluster.NodeID) error {
 
 func noSuccessor(wanted cluster.NodeID) error {
 	if wanted == "" {
-		return errors.New("the cluster has no other voter")
+		return errors.New("the cluster has no other voting member")
 	}
-	return fmt.Errorf("node %q is no voter of the cluster", wanted)
+	return fmt.Errorf("node %q is not a voting member of the cluster", wanted)
 }
 
 // run carries out one request after the other, until Raft has stopped.

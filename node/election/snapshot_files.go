@@ -29,7 +29,7 @@ func ListSnapshots(dir string) (complete []SnapshotName, unfinished []string, er
 	folder := filepath.Join(dir, SnapshotFolder)
 	entries, err := os.ReadDir(folder)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, nil, fmt.Errorf("data folder %s: %w", dir, err)
+		return nil, nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
 
 	for _, entry := range entries {
@@ -44,7 +44,7 @@ func ListSnapshots(dir string) (complete []SnapshotName, unfinished []string, er
 
 		snapshot := SnapshotName{ID: entry.Name()}
 		if _, err := fmt.Sscanf(snapshot.ID, "%d-%d-", &snapshot.Term, &snapshot.Index); err != nil {
-			return nil, nil, fmt.Errorf("%s is no snapshot: move it away", path)
+			return nil, nil, fmt.Errorf("%s is not a Raft snapshot: move it elsewhere", path)
 		}
 		complete = append(complete, snapshot)
 	}
@@ -73,7 +73,7 @@ func CheckSnapshotMeta(data []byte, name SnapshotName, sum []byte) error {
 		return errors.New("it describes another snapshot")
 	}
 	if !bytes.Equal(meta.CRC, sum) {
-		return fmt.Errorf("it has another checksum than %s", SnapshotStateFile)
+		return fmt.Errorf("its checksum differs from %s", SnapshotStateFile)
 	}
 	return nil
 }

@@ -214,7 +214,7 @@ func (e *election) watchWrites() {
 		}
 		term := e.raft.CurrentTerm()
 		if !stalled {
-			e.config.Logger.Error("the others are asked to take over", "term", term, "because", fault)
+			e.config.Logger.Error("asking the other nodes to take over as leader", "term", term, "because", fault)
 		}
 		stalled = true
 		ctx, cancel := context.WithTimeout(e.config.Work, agreementTimeout)

@@ -110,7 +110,8 @@ func (f *Folder) checkAgreement(dir string) error {
 	isVoter := slices.Contains(quorum.VotersOf(election.Members(f.configuration())), self)
 	isAlone := len(f.Topology.Sites) == 1 && f.Topology.Sites[0].Node == self.Node && len(f.configuration().Servers) == 1
 	if isAlone && !isVoter {
-		return damaged("%s or the %s of the newest snapshot is damaged: node %s is no voter of its own cluster",
+		return damaged("%s or the %s of the newest snapshot is damaged: node %s is not a voting member of "+
+			"its own cluster",
 			filepath.Join(dir, markerFile), election.SnapshotMetaFile, self)
 	}
 	return f.Marker.checkCities(dir, &f.Topology)
@@ -122,6 +123,6 @@ func (m *Marker) checkCities(dir string, topology *cluster.Topology) error {
 	if isSealed(dir, markerFile) || !m.IsFounder() || m.Backup != (cluster.BackupID{}) || m.Cities == topology.FirstCities {
 		return nil
 	}
-	return damaged("%s has the first cities %s, and %s has %s, so one is damaged (first move the wrong one away)",
+	return damaged("%s has the initial cities %s, and %s has %s, so one is damaged (first move the wrong one away)",
 		filepath.Join(dir, markerFile), m.Cities, filepath.Join(dir, topologyFile), topology.FirstCities)
 }

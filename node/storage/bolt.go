@@ -62,7 +62,7 @@ func (s *structure) read(data []byte) error {
 
 	pages := number(meta[pagesOffset:])
 	if pages > uint64(len(data))/pageSize {
-		return fmt.Errorf("it is cut short, to %d of %d bytes", len(data), pages*pageSize)
+		return fmt.Errorf("it is truncated to %d of %d bytes", len(data), pages*pageSize)
 	}
 
 	t := &tree{data: data, pageSize: pageSize, seen: make([]bool, pages)}

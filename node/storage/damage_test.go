@@ -162,7 +162,7 @@ func TestSnapshotWritesThatFail(t *testing.T) {
 
 func TestWriteErrorAdvises(t *testing.T) {
 	full := WriteError("raft log", "/data", &os.PathError{Op: "write", Path: "/data/raft.db", Err: syscall.ENOSPC})
-	if full.Error() != "write raft log: no space left on device (/data): free space and start the node again" {
+	if full.Error() != "write raft log: no space left on device (/data): free some space and start the node again" {
 		t.Error(full)
 	}
 	if other := WriteError("raft log", "/data", errors.New("broken")); other.Error() !=

@@ -44,7 +44,7 @@ func Empty(ctx context.Context, config Config, removal *quorum.Removal, failpoin
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
 	if removal == nil {
-		return errors.New("nothing is deleted without the proof of a removal")
+		return errors.New("nothing is deleted without proof that the node was removed")
 	}
 	if err := removal.Check(); err != nil {
 		return fmt.Errorf("nothing is deleted: %w", err)
@@ -66,7 +66,7 @@ func Empty(ctx context.Context, config Config, removal *quorum.Removal, failpoin
 	}
 	next, err := whose(ctx, &config, removal)
 	if err == nil && next {
-		err = fmt.Errorf("data folder %s is that of incarnation %d already", config.Dir, removal.Next)
+		err = fmt.Errorf("data directory %s already belongs to incarnation %d", config.Dir, removal.Next)
 	}
 	if err == nil {
 		err = checkBackup(ctx, &config, removal)
@@ -99,7 +99,7 @@ func whose(ctx context.Context, config *Config, removal *quorum.Removal) (next b
 		return false, err
 	}
 	if marker.Incarnation != removal.Incarnation && marker.Incarnation != removal.Next {
-		return false, fmt.Errorf("incarnation %d was removed, but data folder %s is that of incarnation %d",
+		return false, fmt.Errorf("incarnation %d was removed, but data directory %s belongs to incarnation %d",
 			removal.Incarnation, config.Dir, marker.Incarnation)
 	}
 	return marker.Incarnation == removal.Next, nil
@@ -117,7 +117,7 @@ func checkBackup(ctx context.Context, config *Config, removal *quorum.Removal) e
 		return err
 	}
 	if !folder.Fresh() || folder.isSeed() {
-		return fmt.Errorf("the cluster that removed it comes from %s, and data folder %s from %s", removal.Backup,
+		return fmt.Errorf("the cluster that removed it comes from %s, and data directory %s from %s", removal.Backup,
 			config.Dir, marker.Backup)
 	}
 	return nil
@@ -150,7 +150,7 @@ func finish(ctx context.Context, config *Config, failpoint func(step string)) (*
 		failpoint("empty-kept")
 
 		if err := deleteAll(config, failpoint); err != nil {
-			return nil, WriteError("an emptied data folder", config.Dir, err)
+			return nil, WriteError("an emptied data directory", config.Dir, err)
 		}
 		marker := Marker{
 			Format: markerFormat, ID: config.ID, Incarnation: removal.Next, Cities: config.Cities.String(),
@@ -169,7 +169,7 @@ func finish(ctx context.Context, config *Config, failpoint func(step string)) (*
 	}
 	failpoint("empty-marker")
 	if err := errors.Join(os.Remove(path), durable.SyncFolder(config.Dir)); err != nil {
-		return nil, WriteError("an emptied data folder", config.Dir, err)
+		return nil, WriteError("an emptied data directory", config.Dir, err)
 	}
 	failpoint("empty-done")
 	return removal, nil

@@ -147,9 +147,9 @@ func TestEmptyNeedsTheRightProof(t *testing.T) {
 		change      func(t *testing.T, config *Config)
 		want        string
 	}{
-		"no proof":                    {1, nil, nil, "nothing is deleted without the proof"},
+		"no proof":                    {1, nil, nil, "nothing is deleted without proof"},
 		"an empty proof":              {1, new(quorum.Removal), nil, "nothing is deleted"},
-		"of the previous incarnation": {2, proof(t, 1, 2), nil, "is that of incarnation 2 already"},
+		"of the previous incarnation": {2, proof(t, 1, 2), nil, "already belongs to incarnation 2"},
 		"of an older incarnation":     {3, proof(t, 1, 2), nil, "incarnation 1 was removed, but"},
 		"of the next incarnation":     {1, proof(t, 2, 3), nil, "incarnation 2 was removed, but"},
 		"of another node": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
@@ -160,7 +160,7 @@ func TestEmptyNeedsTheRightProof(t *testing.T) {
 		}, "belongs to node n2"},
 		"for other cities": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
 			config.Cities = config.Cities[:1]
-		}, "the cities of a cluster do not change"},
+		}, "cannot change the cities of a cluster"},
 		"node.json is damaged": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
 			write(t, filepath.Join(config.Dir, markerFile), "{")
 		}, "is damaged"},
@@ -379,10 +379,10 @@ func TestEmptyingThatFails(t *testing.T) {
 		remove(t, filepath.Join(dir, name))
 		write(t, filepath.Join(dir, name), "")
 		err := Empty(t.Context(), config(dir), proof(t, 1, 2), nil)
-		if err == nil || !strings.Contains(err.Error(), "write an emptied data folder") || !strings.Contains(err.Error(), dir) {
+		if err == nil || !strings.Contains(err.Error(), "write an emptied data directory") || !strings.Contains(err.Error(), dir) {
 			t.Error(err)
 		}
-		expect(t, config(dir), "write an emptied data folder")
+		expect(t, config(dir), "write an emptied data directory")
 		remove(t, filepath.Join(dir, name))
 		expectNew(t, dir, 2)
 	}

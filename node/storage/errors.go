@@ -22,7 +22,7 @@ func WriteError(what, dir string, err error) error {
 	advice := "check the disk and start the node again"
 	for _, full := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
 		if errors.Is(err, full) {
-			err, advice = full, "free space and start the node again"
+			err, advice = full, "free some space and start the node again"
 		}
 	}
 	return fmt.Errorf("write %s: %w (%s): %s", what, err, dir, advice)

@@ -100,7 +100,7 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 		return nil, err
 	}
 	if removal != nil {
-		config.Logger.Info("finished emptying the data folder", "removed", removal.Incarnation, "next", removal.Next,
+		config.Logger.Info("finished emptying the data directory", "removed", removal.Incarnation, "next", removal.Next,
 			"peers", removal.Peers)
 	}
 	restored, err := readRestoration(config.Dir)
@@ -191,7 +191,7 @@ func (f *Folder) Close() error { return errors.Join(f.Log.bolt.Close(), f.lock.C
 func Lock(ctx context.Context, dir string) (*os.File, error) {
 	folder, err := os.Open(dir)
 	if err != nil {
-		return nil, fmt.Errorf("data folder %s: %w", dir, err)
+		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	err = wait.While(ctx, syscall.EWOULDBLOCK, lockTimeout, func() error {
 		return syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
@@ -200,7 +200,7 @@ func Lock(ctx context.Context, dir string) (*os.File, error) {
 		err = fmt.Errorf("%w: stop that process first", ErrInUse)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("data folder %s: %w", dir, err), folder.Close())
+		return nil, errors.Join(fmt.Errorf("data directory %s: %w", dir, err), folder.Close())
 	}
 	return folder, nil
 }
@@ -211,21 +211,21 @@ func prepare(dir string) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return fmt.Errorf("data folder %s cannot be made: %w", dir, err)
+			return fmt.Errorf("data directory %s cannot be created: %w", dir, err)
 		}
 	case err != nil:
-		return fmt.Errorf("data folder %s: %w", dir, err)
+		return fmt.Errorf("data directory %s: %w", dir, err)
 	case !info.IsDir():
-		return fmt.Errorf("data folder %s is not a folder: name another or move the file away", dir)
+		return fmt.Errorf("data directory %s is not a directory: specify another or move the file away", dir)
 	}
 	if !exists(filepath.Join(dir, markerFile)) {
 		if err := syncParents(dir); err != nil {
-			return fmt.Errorf("data folder %s cannot be made: %w", dir, err)
+			return fmt.Errorf("data directory %s cannot be created: %w", dir, err)
 		}
 	}
 	probe, err := os.CreateTemp(dir, probePrefix+"*")
 	if err != nil {
-		return fmt.Errorf("data folder %s cannot be written: %w", dir, errors.Unwrap(err))
+		return fmt.Errorf("data directory %s cannot be written: %w", dir, errors.Unwrap(err))
 	}
 	return errors.Join(probe.Close(), os.Remove(probe.Name()))
 }
@@ -260,9 +260,9 @@ func (f *Folder) check(ctx context.Context, config *Config, marked bool) error {
 	case present && !info.Mode().IsRegular():
 		return damaged("raft log %s is not a file", path)
 	case marked && !present:
-		return damaged("raft log %s is missing, but node %s has been here (put it back if you can)", path, config.ID)
+		return damaged("raft log %s is missing, but node %s has run here (move it back if you can)", path, config.ID)
 	case marked && info.Size() == 0:
-		return damaged("raft log %s is empty, but node %s has been here", path, config.ID)
+		return damaged("raft log %s is empty, but node %s has run here", path, config.ID)
 	case !marked && present && isUnfinished(path, info.Size()):
 		if err := os.Remove(path); err != nil {
 			return WriteError("raft log", config.Dir, err)
@@ -287,14 +287,14 @@ func (f *Folder) check(ctx context.Context, config *Config, marked bool) error {
 	switch isNamed := f.Marker.Backup != (cluster.BackupID{}); {
 	case marked || hasOwnData:
 	case isNamed && !f.isSeed():
-		return fmt.Errorf("data folder %s holds something else than %s, which its %s names: %s",
+		return fmt.Errorf("data directory %s does not hold %s, which its %s specifies: %s",
 			config.Dir, f.Marker.Backup, restoredFile, restoreAgain)
 	case !isNamed && !present && f.Newest != nil:
-		return fmt.Errorf("data folder %s holds a restored state, but neither %s nor %s: %s",
+		return fmt.Errorf("data directory %s holds a restored state, but neither %s nor %s: %s",
 			config.Dir, restoringFile, restoredFile, restoreAgain)
 	}
 	if !marked && (!f.Fresh() || f.Extent.Term > 0 && !f.isSeed()) {
-		return damaged("data folder %s holds a Raft log or snapshots but no %s (put it back if you can)",
+		return damaged("data directory %s holds a Raft log or snapshots but no %s (move it back if you can)",
 			config.Dir, markerFile)
 	}
 	return f.checkWhole(path, after, marked)
@@ -310,8 +310,8 @@ func (f *Folder) checkSnapshots(ctx context.Context, config *Config) error {
 	}
 	f.Newest, err = f.Snapshots.newest(all, config.Logger)
 	if errors.Is(err, ErrReplace) && isNewestSpare(ctx, config.Dir, all) {
-		return damaged("%w (the Raft log has all that it had, so first move that snapshot out of the data folder, "+
-			"and start the node again)", withoutAdvice(err))
+		return damaged("%w (the Raft log contains all of its data, so first move that snapshot out of the data "+
+			"directory, and start the node again)", withoutAdvice(err))
 	}
 	return err
 }
@@ -334,10 +334,10 @@ func (f *Folder) checkWhole(path string, after uint64, marked bool) error {
 	switch {
 	case extent.Last > after && extent.First > after+1:
 		return damaged("raft log %s begins at index %d, but the newest snapshot ends at %d: snapshots are missing "+
-			"(put them back if you can)", path, extent.First, after)
+			"(move them back if you can)", path, extent.First, after)
 	case f.Newest != nil && extent.Term < f.Newest.Term && marked: // a restored folder gets the term first
-		return damaged("raft log %s knows term %d, but the newest snapshot is of term %d: "+
-			"it is not this node's log", path, extent.Term, f.Newest.Term)
+		return damaged("raft log %s is at term %d, but the newest snapshot is of term %d: it is not this node's log",
+			path, extent.Term, f.Newest.Term)
 	case f.Marker.IsFounder() && f.Fresh() && (extent.Term > 1 || extent.voted):
 		return damaged("raft log %s is empty, but this node has taken part in term %d: its log is lost", path, extent.Term)
 	}

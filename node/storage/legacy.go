@@ -215,7 +215,7 @@ func (l *Legacy) ReadEntries(ctx context.Context, apply func(*raft.Log) error) e
 	}
 
 	if l.newest.ID == "" && l.extent.Last == 0 {
-		return fmt.Errorf("data folder %s %w: no entry in %s, no snapshot in %s",
+		return fmt.Errorf("data directory %s %w: no entry in %s, no snapshot in %s",
 			l.dir, ErrNoData, path, filepath.Join(l.dir, snapshotFolder))
 	}
 	return nil

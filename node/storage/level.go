@@ -88,7 +88,7 @@ func (f *Folder) KeepTopology(topology *cluster.Topology) error {
 // to one that is about to be replaced. The folder has to be opened again afterwards.
 func (f *Folder) Enter(topology *cluster.Topology, backup cluster.BackupID, added bool) error {
 	if !f.Fresh() || f.isSeed() {
-		return fmt.Errorf("data folder %s is not empty: a node enters a running cluster with an empty one",
+		return fmt.Errorf("data directory %s is not empty: a node must join a running cluster with an empty one",
 			f.marking.dir)
 	}
 
@@ -128,8 +128,8 @@ func readTopology(dir string, marked bool) (topology cluster.Topology, err error
 		_, err = cluster.Decode(encoded, "topology", cluster.TopologyFields)
 	}
 	if err != nil {
-		return topology, fmt.Errorf("%s is damaged (%w): delete it, and start the node with the present members "+
-			"in --peers", path, err)
+		return topology, fmt.Errorf("%s is damaged (%w): delete it, and start the node with the current "+
+			"members in --peers", path, err)
 	}
 	return topology, nil
 }

@@ -59,9 +59,9 @@ type formatError struct {
 func (e formatError) Error() string {
 	newer := ""
 	if e.Is(cluster.ErrNewer) {
-		newer = "it is newer than this program; "
+		newer = "it is newer than this binary; "
 	}
-	return fmt.Sprintf("%s has format %d and this program knows formats %d to %d: %suse the program that wrote it",
+	return fmt.Sprintf("%s has format %d, but this binary supports formats %d to %d: %suse the version that wrote it",
 		e.what, e.format, markerFormat, cluster.MaxLevel, newer)
 }
 
@@ -110,18 +110,18 @@ func formatHint(data []byte) string {
 
 // check compares the marker with how the node was started.
 func (m *Marker) check(config *Config) error {
-	if err := m.checkFormat("data folder " + config.Dir); err != nil {
+	if err := m.checkFormat("data directory " + config.Dir); err != nil {
 		return err
 	}
 	switch {
 	case m.ID != config.ID:
-		return fmt.Errorf("data folder %s belongs to node %s, not to %s: give every node a data folder of its own",
+		return fmt.Errorf("data directory %s belongs to node %s, not to %s: give every node a data directory of its own",
 			config.Dir, m.ID, config.ID)
 	case m.Incarnation == 0:
 		return damaged("%s is damaged (no incarnation)", filepath.Join(config.Dir, markerFile))
 	case m.Cities != config.Cities.String() && m.Format == markerFormat: // later the flag only founds
-		return fmt.Errorf("data folder %s was made for the cities %s, but the node was started with %s: "+
-			"the cities of a cluster do not change with --cities; see demsctl city add",
+		return fmt.Errorf("data directory %s was created for the cities %s, but the node was started with %s: "+
+			"--cities cannot change the cities of a cluster; see demsctl city add",
 			config.Dir, m.Cities, config.Cities)
 	}
 	return nil
@@ -144,7 +144,7 @@ func readFile(dir, name string) ([]byte, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("data folder %s: %w", dir, err)
+		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	return data, nil
 }

@@ -37,7 +37,7 @@ func decodeRemoval(data []byte) (*quorum.Removal, error) {
 		return nil, err
 	}
 	if content.Format != removalFormat {
-		return nil, fmt.Errorf("it has format %d and this program knows format %d", content.Format, removalFormat)
+		return nil, fmt.Errorf("it has format %d, but this binary supports format %d", content.Format, removalFormat)
 	}
 	if !bytes.Equal(encodeRemoval(&content.Removal), data) {
 		return nil, errors.New("it is not what was written, or has a wrong checksum")

@@ -102,7 +102,7 @@ func keepReplaced(ctx context.Context, config *Config) error {
 		return err // the folders may not have been read to their ends
 	}
 	if !overwrite {
-		config.Logger.Warn("the data that was kept earlier stays, and the node's present data is deleted",
+		config.Logger.Warn("the data that was kept earlier remains, and the node's current data is deleted",
 			"path", replaced)
 		return durable.SyncFolder(dir) // an interrupted call may have renamed the folder without a sync
 	}

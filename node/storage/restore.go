@@ -56,7 +56,7 @@ type Lacks struct {
 func readRestoration(dir string) (*restoration, error) {
 	unusable := func(path string, cause error) error {
 		if exists(filepath.Join(dir, markerFile)) { // it may have orders that the backup lacks
-			return fmt.Errorf("%s is damaged or left over, and a node has used the folder since the restoration: "+
+			return fmt.Errorf("%s is damaged or left over, and a node has used the directory since the restore: "+
 				"delete it, and keep all other files", path)
 		}
 		return fmt.Errorf("%s: %w: %s", path, cause, restoreAgain)
@@ -86,7 +86,7 @@ func readRestoration(dir string) (*restoration, error) {
 }
 
 // restoreAgain is the cure only for a restored folder that has never been part of a cluster.
-const restoreAgain = "move the folder away, and restore the backup again"
+const restoreAgain = "move the directory away, and restore the backup again"
 
 // CheckRestored returns an error if a folder that has only a restored state names another backup or other cities than
 // that state does. restored.json has no checksum.
@@ -94,7 +94,8 @@ func (f *Folder) CheckRestored(backup cluster.BackupID, cities dems.Cities) erro
 	if !f.isSeed() || backup == f.Marker.Backup && cities.String() == f.Marker.Cities {
 		return nil
 	}
-	return fmt.Errorf("data folder %s was restored from %s with the cities %s, says its %s, but its state is %s with %s: %s",
+	return fmt.Errorf("data directory %s was restored from %s with the cities %s, according to its %s, but its state "+
+		"is %s with %s: %s",
 		f.config.Dir, f.Marker.Backup, f.Marker.Cities, restoredFile, backup, cities, restoreAgain)
 }
 
@@ -141,7 +142,7 @@ func (r *Restoration) begin() error {
 		r.store, err = raft.NewFileSnapshotStoreWithLogger(r.dir, 1, hclog.NewNullLogger())
 	}
 	if err != nil {
-		return fmt.Errorf("restore into data folder %s: %w", r.dir, err)
+		return fmt.Errorf("restore into data directory %s: %w", r.dir, err)
 	}
 	return nil
 }
@@ -156,7 +157,7 @@ func (r *Restoration) mark() error {
 func checkEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return fmt.Errorf("data folder %s: %w", dir, err)
+		return fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	_, interrupted := os.Lstat(filepath.Join(dir, restoringFile))
 	for _, entry := range entries {
@@ -166,8 +167,8 @@ func checkEmpty(dir string) error {
 			// Left by a restoration that was interrupted before it wrote anything else.
 		case interrupted == nil && (name == restoringFile || slices.Contains(restoredFolders, name)):
 		default:
-			return fmt.Errorf("data folder %s is not empty (it holds %s): "+
-				"a backup is restored into an empty folder only", dir, name)
+			return fmt.Errorf("data directory %s is not empty (it holds %s): a backup can only be restored into an "+
+				"empty directory", dir, name)
 		}
 	}
 	return nil
@@ -197,7 +198,7 @@ func (r *Restoration) State(write func(io.Writer) error) error {
 		err = errors.Join(r.mark(), os.MkdirAll(filepath.Join(r.dir, Level1Folder), 0o700))
 	}
 	if err != nil {
-		return fmt.Errorf("restore into data folder %s: %w", r.dir, err)
+		return fmt.Errorf("restore into data directory %s: %w", r.dir, err)
 	}
 	return nil
 }
@@ -240,7 +241,7 @@ func (r *Restoration) Finish() error {
 		err = os.Rename(filepath.Join(r.dir, restoringFile), filepath.Join(r.dir, restoredFile))
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("restore into data folder %s: %w", r.dir, err), r.Abort())
+		return errors.Join(fmt.Errorf("restore into data directory %s: %w", r.dir, err), r.Abort())
 	}
 	return errors.Join(durable.SyncFolder(r.dir), r.lock.Close())
 }
@@ -270,11 +271,11 @@ func (r *Restoration) Abort() error {
 // adopt deletes restored.json when node.json says the same. A crash may have come between the two.
 func (r *restoration) adopt(dir string, marker *Marker) error {
 	if marker.Backup != r.Backup || marker.Incarnation != 1 {
-		return damaged("data folder %s holds %s, but %s says that it was restored from %s", dir, marker.Backup,
+		return damaged("data directory %s holds %s, but %s says that it was restored from %s", dir, marker.Backup,
 			restoredFile, r.Backup)
 	}
 	if err := errors.Join(os.Remove(filepath.Join(dir, restoredFile)), durable.SyncFolder(dir)); err != nil {
-		return WriteError("a restored data folder", dir, err)
+		return WriteError("a restored data directory", dir, err)
 	}
 	return nil
 }
@@ -291,7 +292,7 @@ func (f *Folder) isSeed() bool {
 // were restored from the same backup, and are given the same configuration, write the same.
 func (f *Folder) StartFromBackup(configuration raft.Configuration) error {
 	if !f.isSeed() {
-		return errors.New("the data folder has not been restored from a backup, or has been used since")
+		return errors.New("the data directory has not been restored from a backup, or has been used since")
 	}
 	// A crash after this one leaves a folder that is still a seed.
 	if err := f.Snapshots.configure(f.Newest.ID, configuration); err != nil {

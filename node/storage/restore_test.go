@@ -323,7 +323,7 @@ func TestRestoredFolderThatCannotBeUsed(t *testing.T) {
 		change func(t *testing.T, dir string)
 		want   string
 	}{
-		"no snapshot": {func(t *testing.T, dir string) { remove(t, filepath.Join(dir, snapshotFolder)) }, "holds something else than"},
+		"no snapshot": {func(t *testing.T, dir string) { remove(t, filepath.Join(dir, snapshotFolder)) }, "does not hold"},
 		"a damaged snapshot": {func(t *testing.T, dir string) {
 			found, err := filepath.Glob(filepath.Join(dir, snapshotFolder, "*", "state.bin"))
 			if err != nil || len(found) != 1 {
@@ -332,12 +332,12 @@ func TestRestoredFolderThatCannotBeUsed(t *testing.T) {
 			write(t, found[0], "another state at index")
 		}, "is damaged"},
 		"no JSON":          {func(t *testing.T, dir string) { write(t, filepath.Join(dir, restoredFile), "{") }, "is damaged"},
-		"another format":   {func(t *testing.T, dir string) { replaceIn(t, dir, text, `"format": 1`, `"format": 99`) }, "newer than this program"},
+		"another format":   {func(t *testing.T, dir string) { replaceIn(t, dir, text, `"format": 1`, `"format": 99`) }, "newer than this binary"},
 		"another form":     {func(t *testing.T, dir string) { replaceIn(t, dir, text, "  ", "\t") }, "is damaged"},
-		"another index":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, "812", "813") }, "holds something else than"},
+		"another index":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, "812", "813") }, "does not hold"},
 		"an index of 0":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, "812", "0") }, "is damaged"},
 		"half a digest":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, "0100", "01") }, "is damaged"},
-		"other cities":     {func(t *testing.T, dir string) { replaceIn(t, dir, text, "Toronto", "York") }, "was made for the cities"},
+		"other cities":     {func(t *testing.T, dir string) { replaceIn(t, dir, text, "Toronto", "York") }, "was created for the cities"},
 		"without its mark": {func(t *testing.T, dir string) { remove(t, filepath.Join(dir, restoredFile)) }, restoreAgain},
 		"another's log": {func(t *testing.T, dir string) {
 			other := t.TempDir()

@@ -58,7 +58,7 @@ func keepRolledBack(config *Config, note rollback.Note) error {
 		if err := durable.Rename(replaced, earlier); err != nil {
 			return err
 		}
-		config.Logger.Warn("the data that was kept earlier stays until it is deleted by hand", "path", earlier)
+		config.Logger.Warn("the data that was kept earlier remains until you delete it", "path", earlier)
 	}
 
 	if err := DeleteRemains(dir); err != nil {
@@ -70,7 +70,7 @@ func keepRolledBack(config *Config, note rollback.Note) error {
 	if err := durable.Rename(partial, replaced); err != nil {
 		return err
 	}
-	config.Logger.Warn("the node's former data has committed entries that the cluster has lost, and is kept until "+
+	config.Logger.Warn("the node's previous data has committed entries that the cluster has lost, and is kept until "+
 		"it is moved away; demsd recover reads it", "path", replaced, "committed", note.Committed)
 	return nil
 }

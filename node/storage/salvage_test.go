@@ -141,7 +141,7 @@ func TestEveryBitOfASealedFile(t *testing.T) {
 
 // The node was always started with one peer at most, so only the folder tells how far the cluster has grown.
 func TestAdviceFitsTheMembers(t *testing.T) {
-	for members, want := range []string{"Only if other nodes", "the only one", "is no majority", "replace this node"} {
+	for members, want := range []string{"Only if other nodes", "the only one", "is not a majority", "replace this node"} {
 		alone := config(t.TempDir())
 		alone.Founders = 1
 		folder := mustOpen(t, alone)

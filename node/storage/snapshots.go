@@ -47,7 +47,7 @@ type Snapshots struct {
 func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshots, error) {
 	store, err := raft.NewFileSnapshotStoreWithLogger(dir, math.MaxInt, election.NewLogger(logger))
 	if err != nil {
-		return nil, fmt.Errorf("data folder %s: %w", dir, err)
+		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	return &Snapshots{store: store, dir: dir, fail: fail, turn: make(chan struct{}, 1),
 		unfinished: map[string]*snapshotSink{}}, nil
@@ -208,7 +208,7 @@ const syncedBytes = 4 << 20
 // Write gives a snapshot up before it fills the disk. The node can serve without it, but not without its log.
 func (s *snapshotSink) Write(data []byte) (int, error) {
 	if !resources.Fits(s.snapshots.dir, len(data)) {
-		return 0, fmt.Errorf("the disk of %s has no room for a snapshot: free space", s.snapshots.dir)
+		return 0, fmt.Errorf("the disk of %s has no room for a snapshot: free some space", s.snapshots.dir)
 	}
 
 	_, _ = s.head.Write(data) // never fails
@@ -287,7 +287,7 @@ func (s *Snapshots) newest(all []election.SnapshotName, logger *slog.Logger) (*r
 
 	listed, err := s.store.List()
 	if err != nil {
-		return nil, fmt.Errorf("data folder %s: %w", s.dir, err)
+		return nil, fmt.Errorf("data directory %s: %w", s.dir, err)
 	}
 	for _, meta := range listed {
 		if slices.Contains(all, election.SnapshotName{ID: meta.ID, Term: meta.Term, Index: meta.Index}) {

@@ -25,7 +25,7 @@ import (
 var ErrNoData = errors.New("holds no data")
 
 // ErrAboveNodes means that a folder is no data folder, but holds some.
-var ErrAboveNodes = errors.New("name the folder of one node")
+var ErrAboveNodes = errors.New("specify the data directory of a single node")
 
 // Stopped is the data folder of a stopped node, open for reading only. Its errors name the file. They
 // never advise to replace the node, because the folder may be the last copy.
@@ -103,8 +103,8 @@ func (s *Stopped) readCities() (marked bool, err error) {
 
 	marker, _, _ := readMarker(s.dir) // it was just read
 	if topology.Site(marker.ID).Phase == cluster.Removed {
-		s.Notes = append(s.Notes, fmt.Sprintf("%s says that node %s was removed from its cluster, so the folder "+
-			"lacks all that happened since", path, marker.ID))
+		s.Notes = append(s.Notes, fmt.Sprintf("%s says that node %s was removed from its cluster, so the directory is "+
+			"missing everything that has happened since", path, marker.ID))
 	}
 	return marked, marker.checkCities(s.dir, &topology)
 }
@@ -150,7 +150,7 @@ func explainUnmarked(dir string) error {
 	var nodes []string
 	for _, entry := range entries {
 		if entry.Name() == logFile || entry.Name() == snapshotFolder {
-			return damaged("%s is missing: it names the cities", path)
+			return damaged("%s is missing: it lists the cities", path)
 		}
 		if exists(filepath.Join(dir, entry.Name(), markerFile)) {
 			nodes = append(nodes, filepath.Join(dir, entry.Name()))
@@ -160,7 +160,7 @@ func explainUnmarked(dir string) error {
 	if len(nodes) > 0 {
 		return fmt.Errorf("there is no %s: %w: %s", path, ErrAboveNodes, strings.Join(nodes, ", "))
 	}
-	return fmt.Errorf("data folder %s %w: there is no %s", dir, ErrNoData, path)
+	return fmt.Errorf("data directory %s %w: there is no %s", dir, ErrNoData, path)
 }
 
 func exists(path string) bool {
@@ -225,7 +225,7 @@ func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)
 	case err == nil:
 		return nil
 	case index == s.newest.Index: // the state has checksums of its own, and is the one that its folder names
-		s.Notes = append(s.Notes, fmt.Sprintf("%s is damaged (%v); the snapshot is whole without it", path, err))
+		s.Notes = append(s.Notes, fmt.Sprintf("%s is damaged (%v); the snapshot is intact without it", path, err))
 		return nil
 	}
 	return snapshotError{fmt.Errorf("%s is damaged, or %s is not its state: %w", path, state.Name(), err)}

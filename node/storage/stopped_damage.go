@@ -49,7 +49,7 @@ func (s *Stopped) SkipSnapshot(ctx context.Context, cause error) error {
 	if s.loss != nil {
 		s.loss.Finding, s.loss.IsDamaged = fmt.Sprintf("%v; without it, %s", cause, s.loss.Finding), true
 	}
-	s.Notes = append(s.Notes, fmt.Sprintf("%v; the state before it and the Raft log serve instead", cause))
+	s.Notes = append(s.Notes, fmt.Sprintf("%v; the state before it and the Raft log are used instead", cause))
 	return nil
 }
 
@@ -81,7 +81,7 @@ func (s *Stopped) examine(ctx context.Context) error {
 	case last == 0 && s.applied.index > 0:
 		return errors.New(s.applied.beyond(s.dir, last))
 	case last == 0:
-		return fmt.Errorf("data folder %s %w: no entry in %s, no snapshot in %s", s.dir, ErrNoData, path, folder)
+		return fmt.Errorf("data directory %s %w: no entry in %s, no snapshot in %s", s.dir, ErrNoData, path, folder)
 	case last < s.applied.index:
 		s.loss = &Loss{Finding: s.applied.beyond(s.dir, last), First: last + 1, Last: s.applied.index}
 	}
@@ -118,8 +118,8 @@ func (s *Stopped) salvage(finding error, mayContinue bool) (err error) {
 		reach = s.salvaged.reach(s.newest.Index, s.newest.Term)
 	}
 	if first := s.salvaged.entries[s.backup.Index+1]; reach == 0 && s.backup.Index > 0 && first != nil {
-		return fmt.Errorf("%w; the log continues the backup with the sequence %d: restore that into a spare folder, copy "+
-			"its %s/ into this one, and run recover again", finding, s.backup.Index, snapshotFolder)
+		return fmt.Errorf("%w; the log continues the backup with the sequence %d: restore that into a spare "+
+			"directory, copy its %s/ into this one, and run recover again", finding, s.backup.Index, snapshotFolder)
 	}
 	if reach == 0 {
 		return fmt.Errorf("%w; neither a snapshot nor the first entry is left to begin with", finding)

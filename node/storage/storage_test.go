@@ -168,7 +168,7 @@ func TestFolderOfAnotherNode(t *testing.T) {
 	expect(t, other, "belongs to node n1, not to n2")
 	cities := config(dir)
 	cities.Cities = cities.Cities[:2]
-	expect(t, cities, "the cities of a cluster do not change")
+	expect(t, cities, "cannot change the cities of a cluster")
 	for text, want := range map[string]string{
 		`{"format":99,"id":"n1","incarnation":1}`:                               "format 99",
 		`{"format":1,"id":"n1","cities":"MTL=Montreal,OTW=Ottawa,TOR=Toronto"}`: "no incarnation",
@@ -203,8 +203,8 @@ func write(t *testing.T, path, text string) {
 func TestFolderThatCannotBeUsed(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "file"), "")
-	expect(t, config(filepath.Join(dir, "file")), "is not a folder")
-	expect(t, config(filepath.Join(dir, "file", "below")), "data folder")
+	expect(t, config(filepath.Join(dir, "file")), "is not a directory")
+	expect(t, config(filepath.Join(dir, "file", "below")), "data directory")
 	folder := filepath.Join(dir, "folder")
 	if err := os.MkdirAll(filepath.Join(folder, logFile), 0o700); err != nil {
 		t.Fatal(err)
@@ -345,7 +345,7 @@ func TestIncompleteFolders(t *testing.T) {
 			if err := os.Mkdir(filepath.Join(dir, snapshotFolder, "something"), 0o700); err != nil {
 				t.Fatal(err)
 			}
-		}, "is no snapshot"},
+		}, "is not a Raft snapshot"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -25,9 +25,9 @@ func testPageUploadsPlans(t *testing.T, p *consoleProxy) {
 
 	w.click("Seating plans")
 	upload("club.csv", "Section,From,To,Seats\nPit,1,9,5\nBox,1,2,2\n")
-	w.shows("Row 2 has “5” under Seats, but the line has 9 places")
+	w.shows("Row 2 has “5” under Seats, but the line has 9 seats")
 	w.click("Change how “Seats” is imported")
-	w.shows("Places by section: Pit (9), Box (2).")
+	w.shows("Seats by section: Pit (9), Box (2).")
 
 	upload("club.json", `{"name":"Club","zones":[{"name":"Pit","rows":[{"row_number":"1","seats":[
 		{"seat_number":"1-1","position":{"x":0,"y":0}},{"seat_number":"1-2","position":{"x":25,"y":0}}]}]}]}`)

@@ -29,7 +29,7 @@ func TestAdviceRepairsANode(t *testing.T) {
 		node, said string
 		damage     func(folder string)
 	}{
-		{"n1", "the data folder is empty", func(folder string) {
+		{"n1", "the data directory is empty", func(folder string) {
 			if err := os.RemoveAll(folder); err != nil {
 				t.Fatal(err)
 			}

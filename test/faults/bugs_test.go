@@ -81,7 +81,7 @@ func TestRaisedCategoryOutlastsTheRepair(t *testing.T) {
 
 		harness.MustSucceed(t, h.Stop(syscall.SIGTERM))
 		early := harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", h.DataDir, "--listen", "127.0.0.1:0", "--nodes", fmt.Sprint(size))
-		harness.MustSucceed(t, lacking(early.Stderr, "start the former program"))
+		harness.MustSucceed(t, lacking(early.Stderr, "start the previous binary"))
 		early = harness.RunProgram(t, harness.Demsd(), "recover", "--data-dir", filepath.Join(h.DataDir, "n1"), "--to", filepath.Join(t.TempDir(), "backup"))
 		harness.MustSucceed(t, lacking(early.Stdout, "acknowledged orders may be missing"))
 		h.start(h.program)
@@ -125,9 +125,9 @@ func TestNoteWithoutADigest(t *testing.T) {
 	}{
 		"false alarm":                   {"lawful", nil, true, ""},
 		"false alarm without city logs": {"lawful", []string{"DEMSD_NO_CITY_LOGS=true"}, false, ""},
-		"a refusal without city logs":   {"lawful", []string{"DEMSD_NO_CITY_LOGS=true"}, true, "it refuses a write"},
-		"oversold":                      {"oversell", nil, true, "another record than the city logs have"},
-		"oversold without city logs":    {"oversell", []string{"DEMSD_NO_CITY_LOGS=true"}, false, "it refuses a write"},
+		"a refusal without city logs":   {"lawful", []string{"DEMSD_NO_CITY_LOGS=true"}, true, "it rejects a write"},
+		"oversold":                      {"oversell", nil, true, "a record that differs from the city logs"},
+		"oversold without city logs":    {"oversell", []string{"DEMSD_NO_CITY_LOGS=true"}, false, "it rejects a write"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -154,7 +154,7 @@ func TestNoteWithoutADigest(t *testing.T) {
 
 			if test.refusal != "" {
 				got := harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", h.DataDir, "--listen", "127.0.0.1:0", "--nodes", "1")
-				harness.MustSucceed(t, lacking(got.Stderr, test.refusal, "start the former program"))
+				harness.MustSucceed(t, lacking(got.Stderr, test.refusal, "start the previous binary"))
 				return
 			}
 			h.start(harness.Demsd())
@@ -249,7 +249,7 @@ func TestReadThatHangs(t *testing.T) {
 		h.sold = h.sold[:len(h.sold)-1]
 		harness.Eventually(t, bugDeadline, "every node holds the read back", func() error {
 			_, body := h.send(http.MethodGet, orderPath("read-hang"), "")
-			if ended := h.Logged(h.Nodes, "demsd: the program has met a bug"); ended != size {
+			if ended := h.Logged(h.Nodes, "demsd: DEMS has hit a bug"); ended != size {
 				return fmt.Errorf("%d nodes have ended", ended)
 			}
 			return lacking(body, `"internal"`)
@@ -294,7 +294,7 @@ func TestBreachThatCannotBeRaised(t *testing.T) {
 	h.sell(20)
 	h.awaitProblem(cluster.BrokenState, "TORM100531")
 
-	h.recoverByTheManual("the last sound index is", `order "breach"`, "were acknowledged")
+	h.recoverByTheManual("the last valid index is", `order "breach"`, "were acknowledged")
 	h.expect(http.StatusNotFound, http.MethodGet, orderPath("breach"), "")
 	h.sold = sound
 	h.expectSales()

@@ -26,7 +26,7 @@ func TestRefusedChanges(t *testing.T) {
 
 	harness.ExpectRefusal(t, c.Try("cluster", "remove", "n1", "--yes"), 1, "unsafe_change", "last node")
 	harness.ExpectRefusal(t, c.Try("cluster", "add", "n2", "127.0.0.1"), 2, "HOST:PORT")
-	harness.ExpectRefusal(t, c.Try("cluster", "add", "n2", c.Addresses["n1"]), 1, "n1 answers there")
+	harness.ExpectRefusal(t, c.Try("cluster", "add", "n2", c.Addresses["n1"]), 1, "n1 is running there")
 	harness.ExpectRefusal(t, c.Try("cluster", "add", "n1", testport.Address(t)), 1, "taken")
 
 	// The other cluster has the same authority, so only its ID tells it apart.
@@ -146,7 +146,7 @@ func TestDevFollowsChanges(t *testing.T) {
 	if got.Status != 0 || !slices.Equal(report.Nodes, nodes) {
 		t.Error(got)
 	}
-	if said := c.Logged([]string{"n1"}, "never answers again"); said != 1 {
+	if said := c.Logged([]string{"n1"}, "will never respond again"); said != 1 {
 		t.Errorf("n1 has stopped %d times", said)
 	}
 }

@@ -536,7 +536,7 @@ func TestOnlySnapshotOfARestoredNodeIsDamaged(t *testing.T) {
 		path, data := h.newestFile("snapshots/*/state.bin")
 		h.must(os.WriteFile(path, data[:len(data)-1], 0o600))
 		_, err := node.Recover(h.t.Context(), h.Dir("n1"), io.Discard)
-		h.wantLine(fmt.Sprint(err), path, "restore that into a spare folder, copy its snapshots/ into this one")
+		h.wantLine(fmt.Sprint(err), path, "restore that into a spare directory, copy its snapshots/ into this one")
 
 		spare := h.t.TempDir()
 		_, err = node.Restore(h.t.Context(), bytes.NewReader(passing.backup), nil, spare)

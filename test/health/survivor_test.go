@@ -45,7 +45,7 @@ func testSurvivor(h *harness) {
 
 	log := h.Log.Of("n1")
 	h.wantLine(log, "level=WARN", "code=survivor", "demsd recover")
-	h.wantLine(log, "component=raft", `error="the peer refuses Raft messages`)
+	h.wantLine(log, "component=raft", `error="the peer rejects Raft messages`)
 	h.wantNone(log, "with error code 1")
 	h.wantMetric("n1", `dems_node_problem{code="survivor"} 1`)
 }

@@ -127,7 +127,7 @@ func TestCitiesReachEveryNode(t *testing.T) {
 
 				s.restartAll()
 				s.awaitBranches(van, cal)
-				if strings.Contains(s.logged(), "set aside") {
+				if strings.Contains(s.logged(), "moved aside") {
 					s.t.Error("a right city log was set aside")
 				}
 			})

@@ -302,7 +302,7 @@ func TestReadersGetEverythingAroundALostSegment(t *testing.T) {
 			s.t.Errorf("the records after the gap: %q, %v", records.Records, err)
 		}
 
-		if warnings := strings.Count(s.logged(), "no node gives a segment"); warnings != 1 {
+		if warnings := strings.Count(s.logged(), "no node could provide a history segment"); warnings != 1 {
 			s.t.Errorf("%d warnings about one segment", warnings)
 		}
 	})
@@ -477,7 +477,7 @@ func TestChangesWaitForHistory(t *testing.T) {
 			}
 			return err
 		})
-		s.refused(removal("n1"), dems.UnsafeChange, "all history")
+		s.refused(removal("n1"), dems.UnsafeChange, "the complete history")
 
 		s.must(s.core.Replace(s.t.Context(), "n2"))
 		time.Sleep(20 * time.Second)

@@ -228,7 +228,7 @@ func TestLeaderAtAnUnknownAddress(t *testing.T) {
 
 				s.change(put("n1", "new:7000"))
 				s.book(s.core)
-				if warned := strings.Contains(s.logged(), "they do not reach it"); warned == isKnownToOne {
+				if warned := strings.Contains(s.logged(), "they cannot reach it"); warned == isKnownToOne {
 					s.t.Errorf("warned: %t", warned)
 				}
 			})

@@ -51,7 +51,7 @@ func TestRaise(t *testing.T) {
 		raise := cluster.Change{Kind: cluster.Raise}
 		s.refused(put("n4", "n4:7000"), dems.UpgradeRequired, "demsctl cluster upgrade")
 		s.StopNode("n2")
-		s.refused(raise, dems.UpgradeBlocked, "node n2 does not answer")
+		s.refused(raise, dems.UpgradeBlocked, "node n2 does not respond")
 		s.StartNode("n2")
 		s.awaitHealth()
 
@@ -117,14 +117,14 @@ func TestRefusedChanges(t *testing.T) {
 		defer s.load()()
 
 		s.refused(put("n4", "n4"), dems.MalformedRequest, "HOST:PORT")
-		s.refused(put("n4", "n2:7000"), dems.UnsafeChange, "node n2 answers there")
+		s.refused(put("n4", "n2:7000"), dems.UnsafeChange, "node n2 is running there")
 		s.refused(put("n2", "nowhere:7000"), dems.UnsafeChange, "taken")
 		s.refused(removal("n7"), dems.NotFound, "no node n7")
 
 		s.StopNode("n3")
 		s.refused(removal("n1"), dems.UnsafeChange, "would be healthy")
 		s.remove("n3")
-		s.refused(put("n3", "n3:7000"), dems.UnsafeChange, "removed for good")
+		s.refused(put("n3", "n3:7000"), dems.UnsafeChange, "permanently removed")
 		s.remove("n2")
 		s.refused(removal("n1"), dems.UnsafeChange, "last node")
 	})

@@ -92,7 +92,7 @@ func TestTransferToUnfitNodeIsRefused(t *testing.T) {
 					time.Sleep(6 * time.Second) // the leader's messages to it have failed
 					for range 3 {
 						err := s.transfer(unfit)
-						if dems.CodeOf(err) != dems.UnsafeChange || !strings.Contains(err.Error(), "does not answer") {
+						if dems.CodeOf(err) != dems.UnsafeChange || !strings.Contains(err.Error(), "does not respond") {
 							s.t.Errorf("the transfer: %v", err)
 						}
 					}

@@ -157,7 +157,7 @@ func TestBehindHAProxy(t *testing.T) {
 		t.Errorf("past the balancer, a request gets %d with a header, and %d without", with, without)
 	}
 
-	c.WaitSaid("web1", "a PROXY header is refused")
+	c.WaitSaid("web1", "a PROXY header was rejected")
 
 	c.watchHall(t)
 	c.sellThroughADeath(t)

@@ -47,7 +47,7 @@ var (
 	// StuckTransfer makes a leader hand over to a node without a look at it, and pause writes until that
 	// node answers.
 	StuckTransfer = Simulated.add("stuck-transfer",
-		skip("frontend/internal/admin/transfer.go", `return cannotLead(id, "it does not answer")`),
+		skip("frontend/internal/admin/transfer.go", `return cannotLead(id, "it does not respond")`),
 		before("node/internal/handover/handover.go", "successor, err := f.FindSuccessor(ctx, to)", "return member.Transfer(ctx, to)"),
 		after("node/election/handover.go", "limit := h.member.Patience(h.member.config.HeartbeatTimeout / 2)", "limit = time.Minute"))
 )

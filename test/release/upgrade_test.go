@@ -145,7 +145,7 @@ func (c *rollingUpgrade) upgradeAndRaise() {
 	switchTo(c.ProcessCluster, harness.Demsd(), "fe1") // without load: its clients have no other front end
 	c.step(func() {
 		harness.MustSucceed(c.T, c.Child("n2").End(syscall.SIGTERM))
-		expectBlocked(&c.Cluster, c.from.Level, "node n2 does not answer")
+		expectBlocked(&c.Cluster, c.from.Level, "node n2 does not respond")
 		if c.from.Level == 1 {
 			harness.ExpectRefusal(c.T, c.Try("city", "add", "VAN", "Vancouver"), 1, "upgrade_required", "cluster upgrade")
 		}

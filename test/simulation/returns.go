@@ -274,7 +274,7 @@ func (s *simulation) checkNoRollback(trace string) error {
 	}
 
 	for line := range strings.Lines(trace) {
-		if strings.Contains(line, "returned from an earlier moment") || strings.Contains(line, "other nodes were rolled back") {
+		if strings.Contains(line, "directories were rolled back to an earlier moment") || strings.Contains(line, "other nodes were rolled back") {
 			return fmt.Errorf("no majority of the folders has returned, but: %s", line)
 		}
 	}

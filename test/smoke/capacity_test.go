@@ -31,7 +31,7 @@ func TestStatedCapacity(t *testing.T) {
 	const stated, following = " seminar/TORM100531", " seminar/TORA100531"
 	expect("plan put TOR:ten "+save("ten.json", `{"rows":[{"row":"A","category":"stalls","places":"1-10"}]}`), "TOR:ten")
 	expect("event add --plan TOR:ten --capacity 10"+stated, "capacity 10,")
-	expect("event add --plan TOR:ten --capacity 7"+following, "leaves 3 of 10 places unsold")
+	expect("event add --plan TOR:ten --capacity 7"+following, "leaves 3 of 10 seats unsold")
 	expect("event add --capacity auto"+following, "capacity 10,")
 
 	files := map[string]string{}

@@ -109,7 +109,7 @@ func (o *Operator) blockingNodes(ctx context.Context, leader *cluster.NodeStatus
 	for n, got := range members.All(ctx, o.Workers, others, members.AskStatus) {
 		switch {
 		case got.Err != nil:
-			reasons = append(reasons, fmt.Sprintf("node %s does not answer", n.Name()))
+			reasons = append(reasons, fmt.Sprintf("node %s does not respond", n.Name()))
 		case got.Value.MaxLevel < to:
 			reasons = append(reasons, fmt.Sprintf(old, n.Name(), got.Value.Version))
 		}

@@ -53,5 +53,5 @@ func (o *Operator) confirmRevoked(ctx context.Context, wanted cluster.Revocation
 		}
 		wait.For(ctx, members.RetryPause)
 	}
-	return errors.New("no majority has what the leader claims to have revoked")
+	return errors.New("no majority has confirmed the revocation that the leader reported")
 }

@@ -78,7 +78,7 @@ func checkSuccessor(ctx context.Context, successor *members.Node, leader *cluste
 	}
 
 	if _, err := members.AskStatus(ctx, successor); err != nil {
-		return cannotLead(id, "it does not answer")
+		return cannotLead(id, "it does not respond")
 	}
 	return nil
 }

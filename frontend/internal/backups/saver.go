@@ -88,7 +88,7 @@ func (s *Saver) backupSince(ctx context.Context, index uint64, withHistory bool,
 		if attempt.begun || ctx.Err() != nil {
 			return err
 		}
-		s.Logger.Warn("a node gives no backup", "node", n.Name(), "index", index, "error", err)
+		s.Logger.Warn("a node could not provide a backup", "node", n.Name(), "index", index, "error", err)
 		failures = append(failures, fmt.Sprintf("%s: %v", n.Name(), err))
 		if errors.Is(err, errDisagree) {
 			code = dems.NoMajority
@@ -137,7 +137,7 @@ type backupAttempt struct {
 }
 
 var (
-	errDisagree = errors.New("its state is not that of a majority")
+	errDisagree = errors.New("its state differs from the majority's")
 	errSlow     = errors.New("it takes too long")
 )
 
@@ -159,7 +159,7 @@ func (a *backupAttempt) run(ctx context.Context) error {
 		return a.take(ctx, part)
 	})
 	if replica.Lacks(err) && !a.begun {
-		return errors.New("it gives no backup without history")
+		return errors.New("it cannot provide a backup without the history")
 	}
 	if err != nil && errors.Is(context.Cause(ctx), errSlow) {
 		return errSlow

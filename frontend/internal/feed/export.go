@@ -156,7 +156,7 @@ func (r *exportRun) transfer(
 			return r.askPart(ctx, n, uint64(number), part)
 		})
 		if err != nil {
-			r.follower.logger.Warn("no node gives a part of an export", "part", number, "error", err)
+			r.follower.logger.Warn("no node could provide a part of an export", "part", number, "error", err)
 			return dems.Errorf(dems.Unavailable, "The nodes that created the export have stopped responding. Try again.")
 		}
 

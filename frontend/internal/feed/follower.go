@@ -219,7 +219,7 @@ func (f *Follower) round(
 	// Every majority has a node that has all that was confirmed before.
 	isShorter := replies.Acknowledged(view.Majority()).Compare(before.mark) < 0
 	if isShorter || !before.dropOverlap(&news) {
-		f.logger.Warn("the history of the nodes has gone back; consumers that are beyond it get history_gone",
+		f.logger.Warn("the nodes' history was rolled back; consumers that have read beyond its end get history_gone",
 			"known", before.end.String())
 		*goal = cluster.HistoryMark{Segment: math.MaxUint64}
 		return new(knownHistory), true

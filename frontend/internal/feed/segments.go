@@ -312,7 +312,7 @@ func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, int
 	into.facts, err = c.sources.fetch(ctx, c.members.View().Voters, question)
 	if err != nil {
 		if c.failing.Swap(described.Number) != described.Number { // consumers ask again and again
-			c.logger.Warn("no node gives a segment of the history", "segment", described.Number, "error", err)
+			c.logger.Warn("no node could provide a history segment", "segment", described.Number, "error", err)
 		}
 		return dems.Errorf(dems.Unavailable, "No node can provide the history from %s to %s right now. Try again later. "+
 			"If GET /v1/cluster reports history_lost, an operator has to restore a copy of the missing history or trim it. "+
@@ -336,7 +336,8 @@ func (c *segmentCache) ask(ctx context.Context, n *members.Node, described *clus
 
 	facts, err := segment.Unpack(packed, *described)
 	if err != nil {
-		c.logger.Warn("a node gives a wrong segment", "node", n.Name(), "segment", described.Number, "error", err)
+		c.logger.Warn("a node returned an incorrect history segment",
+			"node", n.Name(), "segment", described.Number, "error", err)
 	}
 	return facts, err
 }
@@ -374,7 +375,7 @@ func (s *sources) fetch(
 		return members.Answer[[]byte]{Value: data, Err: err}
 	}
 
-	failures := errors.New("no node gives it")
+	failures := errors.New("no node can provide it")
 	for n, got := range ask.All(ctx, nodes, inTurn) {
 		if got.Err == nil {
 			s.last.Store(n)

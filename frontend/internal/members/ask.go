@@ -31,7 +31,8 @@ func All[T any](
 ) iter.Seq2[*Node, Answer[T]] {
 	return ask.All(ctx, nodes, func(ctx context.Context, n *Node) Answer[T] {
 		if w.Stopping() {
-			return Answer[T]{Err: cluster.NewReplicaError(cluster.NotApplied, errors.New("the front end stops"))}
+			return Answer[T]{Err: cluster.NewReplicaError(cluster.NotApplied, errors.New("the front end "+
+				"is shutting down"))}
 		}
 		ctx, cancel := w.Bind(ctx)
 		defer cancel()

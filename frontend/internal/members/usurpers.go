@@ -21,7 +21,7 @@ func (m *Tracker) checkAnswererLocked(n *Node, status *cluster.NodeStatus) error
 		return nil
 	}
 	n.usurper = status.ID
-	return fmt.Errorf("%s answers at the address of %s", status.ID, n.Name())
+	return fmt.Errorf("%s responds at the address of %s", status.ID, n.Name())
 }
 
 // followUsurpersLocked has a new view ask a member at an address that it has taken over, because the

@@ -199,7 +199,7 @@ func readAndDecode[T any](
 func decodeAnswer[T any](r *Reader, query *cluster.Query, encoded []byte, decode func([]byte) (T, error)) (T, error) {
 	value, err := decode(encoded)
 	if err != nil {
-		r.logger.Error("a majority gives an answer that cannot be decoded", "query", query.Kind, "error", err)
+		r.logger.Error("a majority returned a result that cannot be decoded", "query", query.Kind, "error", err)
 		return value, &dems.Error{Code: dems.Internal}
 	}
 	return value, nil

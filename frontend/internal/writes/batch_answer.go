@@ -29,7 +29,7 @@ func (r *batchRun) answerWhole(v *members.View, count *quorum.Count) {
 	switch {
 	case err != nil:
 		// The nodes may have executed the batch, but nobody can tell with which outcome.
-		r.proposer.logger.Error("a majority gives results that cannot be read", "batch", r.batch.number, "error", err)
+		r.proposer.logger.Error("a majority returned results that cannot be read", "batch", r.batch.number, "error", err)
 		r.answerAll(dems.Indeterminate)
 	case len(results) == 0:
 		// The nodes have forgotten the session, so they did not execute this attempt. They may have executed another
@@ -111,7 +111,8 @@ func (r *batchRun) requestsOfEntry(entry cluster.Digest, results int) []*request
 // judgeAlteredBatch handles a batch under whose number the nodes executed other commands. The node to
 // which it was proposed has changed it, or has ordered another batch first.
 func (r *batchRun) judgeAlteredBatch(v *members.View, index uint64) {
-	r.proposer.logger.Error("another batch was executed than the one proposed", "batch", r.batch.number, "index", index)
+	r.proposer.logger.Error("the batch that was executed differs from the one proposed",
+		"batch", r.batch.number, "index", index)
 	if r.attempt == nil || r.attempts() > 1 { // it may have been any of several nodes
 		return
 	}

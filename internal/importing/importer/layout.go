@@ -176,5 +176,5 @@ func namePlaces(places dems.PlaceList) string {
 	if places == "" {
 		return ""
 	}
-	return fmt.Sprintf(" It is about %.200s.", places)
+	return fmt.Sprintf(" This concerns %.200s.", places)
 }

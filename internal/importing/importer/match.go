@@ -87,7 +87,7 @@ func (p *Plan) isImported(key dems.EventKey) bool {
 
 // rejectSecond refuses a row for the event of another row.
 func (p *Plan) rejectSecond(t, first *target, key dems.EventKey) {
-	cause := fmt.Sprintf("%s is for %s, too", first.place, key)
+	cause := fmt.Sprintf("%s is also for %s", first.place, key)
 	if !t.named && !p.options.HasCatalogue() {
 		cause += "; a city has one event of a type in each slot of a day, and a second one " + sheet.NeedsCatalogue
 	}

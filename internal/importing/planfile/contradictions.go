@@ -127,7 +127,7 @@ func (b *builder) checkCount(index int, sizes sizes) *sheet.Problem {
 
 	line := firstWrong[scope]
 	return b.contradict(line, index, fmt.Sprintf("%s has %s: correct one of the two; %s",
-		scopes[scope], counted(sizes[line][scope], "place"), everyOtherAdvice))
+		scopes[scope], counted(sizes[line][scope], "seat"), everyOtherAdvice))
 }
 
 const everyOtherAdvice = "for every other number, write 1,3,5 or 1-5 odd"
@@ -208,16 +208,16 @@ func (b *builder) checkFor(index int, sizes sizes) func(r *hallRow, at int, text
 	case likeAisle.MatchString(name):
 		return func(r *hallRow, at int, text string) string {
 			return when(r.isJoined(at) && r.isJoined(at+1) && names(text, r.seats[at]),
-				"the place "+r.seats[at].label+" would not be next to an aisle: put | between the seats, such as "+
+				"the seat "+r.seats[at].label+" would not be next to an aisle: put | between the seats, such as "+
 					"1-4 | 5-8")
 		}
 	case likeMissing.MatchString(name):
 		return func(r *hallRow, at int, text string) string {
-			return when(names(text, r.seats[at]), "the place "+r.seats[at].label+" would be sold: omit it, for example 1-4 | 6-8")
+			return when(names(text, r.seats[at]), "the seat "+r.seats[at].label+" would be sold: omit it, for example 1-4 | 6-8")
 		}
 	case likePresent.MatchString(name):
 		return func(r *hallRow, at int, text string) string {
-			return when(noWord.MatchString(text), "the place "+r.seats[at].label+" would be sold: remove the line")
+			return when(noWord.MatchString(text), "the seat "+r.seats[at].label+" would be sold: remove the line")
 		}
 	case likeBlock.MatchString(name):
 		return func(r *hallRow, at int, text string) string {
@@ -268,7 +268,7 @@ func (b *builder) checkTotals(sizes sizes) *sheet.Problem {
 		total, valid := parseCount(cmp.Or(b.cell(line, count), b.cell(line, place)))
 		if valid && total != sum && total != len(b.places) && !b.has(rows) {
 			return &sheet.Problem{Place: line.Place,
-				Cause: fmt.Sprintf("the total is %d, but the lines above it have %s", total, counted(sum, "place"))}
+				Cause: fmt.Sprintf("the total is %d, but the lines above it have %s", total, counted(sum, "seat"))}
 		}
 		sum = 0
 	}

@@ -43,16 +43,16 @@ func TestMergedCellsAreFilledDown(t *testing.T) {
 func TestContradictedHallIsRefusedWhateverTheAdvice(t *testing.T) {
 	const ranges = "row,seats\nA,1-4\nB,1-4\n"
 	for _, e := range [][2]string{
-		{"Row,First seat,Last seat,Seats\nA,1,9,5", `row 2, column Seats, value "5": the line has 9 places`},
-		{"Row,From,To,Antal\nA,1,9,5\nB,2,12,6", "the line has 9 places"},
-		{"Row,Seat,Seats in row\nA,1,2\nA,2,2\nB,1,3\nB,2,3", "its row has 2 places"},
+		{"Row,First seat,Last seat,Seats\nA,1,9,5", `row 2, column Seats, value "5": the line has 9 seats`},
+		{"Row,From,To,Antal\nA,1,9,5\nB,2,12,6", "the line has 9 seats"},
+		{"Row,Seat,Seats in row\nA,1,2\nA,2,2\nB,1,3\nB,2,3", "its row has 2 seats"},
 		{"Row,From,To,Step\nA,1,9,2", "the line has every number"},
 		{"Row,Seats,Numbering\nA,1-9,odd", "the line has the seat 2"},
-		{"Row,Seats,Aisle after\nA,1-9,4", "the place 4 would not be next to an aisle"},
-		{"Row,Seats,Missing\nA,1-19,13", "the place 13 would be sold"},
+		{"Row,Seats,Aisle after\nA,1-9,4", "the seat 4 would not be next to an aisle"},
+		{"Row,Seats,Missing\nA,1-19,13", "the seat 13 would be sold"},
 		{"Row,Side,Seats\nA,L,1-4\nA,R,5-8", "from another block"},
-		{"Row,Seats,Aisle after\n1,A-F,C", "the place C would not be next to an aisle"},
-		{"Row,Seats,Missing\nA,A1-A9,A4", "the place A4 would be sold"},
+		{"Row,Seats,Aisle after\n1,A-F,C", "the seat C would not be next to an aisle"},
+		{"Row,Seats,Missing\nA,A1-A9,A4", "the seat A4 would be sold"},
 		{"Row,Seats,Wheelchair seats\nA,1-9,0\nB,1-9,2", `row 3, column Wheelchair seats, value "2": these seats would be missing`},
 		{"Row,Seats,Wheelchair seats\nA,12,2\nB,14,", "these seats would be missing"},
 		{"Row,Seats,Folding chairs\nA,1-9,F1\nB,1-9,", "these seats would be missing"},
@@ -60,7 +60,7 @@ func TestContradictedHallIsRefusedWhateverTheAdvice(t *testing.T) {
 		{"Reihe;Plätze;Rollstuhlplätze\n1;1-9;A, B", "these seats would be missing"},
 		{"Row,Seats,Annex\nA,1-4,5-6", "these seats would be missing"},
 		{"Row,Seats,Extra\nA,1-4,5-6", "these seats would be missing"},
-		{"Row,Seats\nA,8\nB,10\nTotal,20", "the total is 20, but the lines above it have 18 places"},
+		{"Row,Seats\nA,8\nB,10\nTotal,20", "the total is 20, but the lines above it have 18 seats"},
 		{"Row,Left,Centre,Right\nA,1-4,5-16,17-20\nB,1-4,5-16,17-20", expectedShape},
 		{"Row,Left,Right,Total\nA,4,4,8\nB,5,5,10", expectedShape},
 		{"Row,Seats,,\nA,1,2,3\nB,1,2,3", expectedShape},
@@ -77,7 +77,7 @@ func TestContradictedHallIsRefusedWhateverTheAdvice(t *testing.T) {
 		{ranges + "C,42370", "converted a range to a date"},
 		{ranges + "C,16.01.", "converted a range to a date"},
 		{ranges + "B,aisle", "would be sold as a seat"},
-		{"Row,Seat,Is seat\nA,1,true\nA,2,false", "the place 2 would be sold"},
+		{"Row,Seat,Is seat\nA,1,true\nA,2,false", "the seat 2 would be sold"},
 		{ranges + "C,12-ene", "converted a range to a date"},
 		{ranges + "C,1-4\nA,1-6", "occurs twice"},
 		{"row,seats,tier\nA,1-4,a\nB,1-4,\nC,1-4,b\nD,1-4,", "either all lines must have a category"},
@@ -90,7 +90,7 @@ func TestContradictedHallIsRefusedWhateverTheAdvice(t *testing.T) {
 			t.Errorf("%q goes in with %v", e[0], advice.Flags)
 		}
 	}
-	expectWords(t, "Row,From,To,Seats\nA,1,9,5", "1 to 9 are 9 places", "column=Seats=count")
+	expectWords(t, "Row,From,To,Seats\nA,1,9,5", "1 to 9 are 9 seats", "column=Seats=count")
 }
 
 func TestColumnsThatAgreeAreNoQuestion(t *testing.T) {
@@ -113,8 +113,8 @@ func TestReviewNamesSectionsAndOddRows(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	want := []string{"Places by section: Pit (105), Box (2).",
-		"Check these rows: Pit/B has only the place 18; Pit/C has 88 seats, and others 8; Pit/D has 4 beside 11; Box/ has no neighbours."}
+	want := []string{"Seats by section: Pit (105), Box (2).",
+		"Check these rows: Pit/B has only the seat 18; Pit/C has 88 seats, while others have 8; Pit/D has 4 beside 11; Box/ has no neighbours."}
 	if got := Review(advice.Trial.Layout); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

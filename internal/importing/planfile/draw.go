@@ -10,9 +10,9 @@ import (
 	"dems/internal/seating"
 )
 
-// Summary describes a hall in a phrase, such as "300 places in 15 rows: balcony 80, stalls 220".
+// Summary describes a hall in a phrase, such as "300 seats in 15 rows: balcony 80, stalls 220".
 func Summary(layout *seating.Plan) string {
-	text := counted(layout.Len(), "place") + " in " + counted(len(layout.Rows()), "row")
+	text := counted(layout.Len(), "seat") + " in " + counted(len(layout.Rows()), "row")
 	separator := ": "
 	for _, c := range layout.Categories() {
 		if c.Name != "" {
@@ -34,8 +34,8 @@ func (a *Advice) Outcome() string {
 	if a.Trial.Blocked() || len(a.Flags) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("With these flags, the hall has %s. "+
-		"Its first seat is %s.", Summary(a.Trial.Layout), a.Trial.Layout.Name(0))
+	return fmt.Sprintf("With these flags, the seating plan has %s. Its first seat is %s.",
+		Summary(a.Trial.Layout), a.Trial.Layout.Name(0))
 }
 
 // Draw returns a hall as text, a line for each row. The state is empty, or has a letter for each place. A place that is

@@ -192,7 +192,7 @@ func (t *table) readLabels(line *sheet.TextRow, text string) ([]string, *sheet.P
 		if stated, err := strconv.Atoi(last); err != nil {
 			last = strconv.Itoa(first + number - 1)
 		} else if length := max(stated-first, first-stated) + 1; length != number {
-			return nil, t.blame(line, count, fmt.Sprintf("%d to %d are %s: %s", first, stated, counted(length, "place"), everyOtherAdvice))
+			return nil, t.blame(line, count, fmt.Sprintf("%d to %d are %s: %s", first, stated, counted(length, "seat"), everyOtherAdvice))
 		}
 	}
 	if strings.Trim(text, "-–—?") == "" {

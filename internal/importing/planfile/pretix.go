@@ -286,7 +286,7 @@ func (c *converter) rename(of meaning, text string) (string, error) {
 		c.noteRename(of, text, name)
 		c.noteLookalike(of, name)
 	case original != text:
-		return "", fmt.Errorf("the %ss %s and %s would both be called %q; rename one", of, sheet.Excerpt(original), sheet.Excerpt(text), name)
+		return "", fmt.Errorf("the %ss %s and %s would both be called %q; rename one", of.noun(), sheet.Excerpt(original), sheet.Excerpt(text), name)
 	}
 	return name, nil
 }
@@ -295,9 +295,17 @@ func (c *converter) rename(of meaning, text string) (string, error) {
 func (c *converter) noteLookalike(of meaning, name string) {
 	key := spellingOf(of, name)
 	if first, seen := c.spellings[key]; seen {
-		c.note("warning: %+q and %+q are two %ss; if they are the same, use the same spelling", first, name, of)
+		c.note("warning: %+q and %+q are two %ss; if they are the same, use the same spelling", first, name, of.noun())
 	}
 	c.spellings[key] = name
+}
+
+// noun returns what a message calls a value with this meaning. Only the column is called "place".
+func (m meaning) noun() string {
+	if m == place {
+		return "seat"
+	}
+	return m.String()
 }
 
 // shownRenames is how many changed names of each kind get a note.
@@ -307,7 +315,7 @@ const shownRenames = 3
 func (c *converter) noteRename(of meaning, text, name string) string {
 	if name != text {
 		if c.renamed[of]++; c.renamed[of] <= shownRenames {
-			c.note("the %s %s is called %s", of, sheet.Excerpt(text), name)
+			c.note("the %s %s is called %s", of.noun(), sheet.Excerpt(text), name)
 		}
 	}
 	return name

@@ -159,7 +159,7 @@ func TestMistakesAreNamed(t *testing.T) {
 		{"A,1\nA,2", "no header was found"},
 		{"row,seat", "there are no seats"},
 		{"{\"name\":\"a\",\n\"areas\":[]}", `line 2: "areas" is not a field of a seating plan`},
-		{`{"rows":[{"places":"1"},{"places":"1"}]}`, "the place //1 occurs twice"},
+		{`{"rows":[{"places":"1"},{"places":"1"}]}`, "the seat //1 occurs twice"},
 	} {
 		expectWords(t, e[0], e[1])
 	}

@@ -31,7 +31,7 @@ func Review(layout *seating.Plan) (sentences []string) {
 	}
 	if len(sections) > 1 {
 		for some := range slices.Chunk(firstOf(sections, mostSections), inASentence) {
-			sentences = append(sentences, "Places by section: "+strings.Join(some, ", ")+".")
+			sentences = append(sentences, "Seats by section: "+strings.Join(some, ", ")+".")
 		}
 	}
 
@@ -68,9 +68,9 @@ func oddityOf(layout *seating.Plan, places []seating.Place, usual int) string {
 	hasNeighbours := slices.ContainsFunc(places[1:], func(p seating.Place) bool { return !layout.AisleBefore(p) })
 	switch {
 	case len(places) == 1 && usual >= farMore:
-		return "only the place " + labels[0]
+		return "only the seat " + labels[0]
 	case len(places) > 1 && len(places) >= farMore*usual:
-		return fmt.Sprintf("%d seats, and others %d", len(places), usual)
+		return fmt.Sprintf("%d seats, while others have %d", len(places), usual)
 	case len(places) > 1 && !hasNeighbours:
 		return "no neighbours"
 	}

@@ -131,7 +131,7 @@ func (c *conn) Read(data []byte) (int, error) {
 		c.isHeard.Store(true)
 	}
 	if err != nil && c.isLeft.Load() {
-		err = fmt.Errorf("%s is silent or not ready: %w", c.machine, os.ErrDeadlineExceeded)
+		err = fmt.Errorf("%s is not responding or not ready: %w", c.machine, os.ErrDeadlineExceeded)
 	}
 	return count, err
 }

@@ -34,7 +34,7 @@ func Read[Key any](path string, parse func([]byte) (any, error)) (none Key, err 
 			return key, nil
 		}
 	}
-	return none, fmt.Errorf("%s does not hold the key that its name promises: an %T in PEM", path, none)
+	return none, fmt.Errorf("%s does not contain the expected kind of key: an %T in PEM format", path, none)
 }
 
 // ReadCertificates reads a file of PEM certificates. There is at least one.
@@ -46,7 +46,7 @@ func ReadCertificates(path string) (all []*x509.Certificate, err error) {
 	for len(all) == 0 || len(bytes.TrimSpace(data)) > 0 {
 		block, rest := pem.Decode(data)
 		if block == nil || block.Type != "CERTIFICATE" {
-			return nil, fmt.Errorf("%s has something else than PEM certificates", path)
+			return nil, fmt.Errorf("%s contains something other than PEM certificates", path)
 		}
 		certificate, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {

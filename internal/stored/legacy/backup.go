@@ -52,7 +52,7 @@ type Backup struct {
 // OpenBackup reads the head of a backup.
 func OpenBackup(from io.Reader) (*Backup, error) {
 	b := &Backup{from: from, hasher: sha256.New()}
-	b.check(string(b.read(len(BackupMagic))) == BackupMagic, "this is no backup of "+Version)
+	b.check(string(b.read(len(BackupMagic))) == BackupMagic, "this is not a backup from "+Version)
 	b.next()
 	b.check(b.kind == headChunk, "it does not begin with its head")
 	b.Head = b.payload
@@ -133,7 +133,7 @@ func (b *Backup) finish() {
 	b.check(bytes.Equal(b.read(sha256.Size), computed), "its checksum is wrong")
 
 	count, err := io.ReadFull(b.from, make([]byte, 1))
-	b.check(count == 0, "something follows on its end")
+	b.check(count == 0, "there is extra data after its end")
 	if b.err == nil && !errors.Is(err, io.EOF) {
 		b.err = err
 	}

@@ -307,10 +307,10 @@ func TestDamagedBackups(t *testing.T) {
 		refused(flipped, legacy.Version)
 		refused(whole[:at], "truncated")
 	}
-	refused(append(bytes.Clone(whole), 0), "follows on its end")
+	refused(append(bytes.Clone(whole), 0), "extra data after its end")
 
 	digest := must(legacy.OpenBackup(bytes.NewReader(whole))).ID.Digest
-	refused(reseal(bytes.Replace(whole, digest[:], make([]byte, len(digest)), 1)), "it says that it is")
+	refused(reseal(bytes.Replace(whole, digest[:], make([]byte, len(digest)), 1)), "its header identifies it as")
 	refused(reseal(bytes.Replace(whole, []byte("Booked"), []byte("Cooked"), 1)), "chain digest")
 }
 

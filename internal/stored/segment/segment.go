@@ -57,7 +57,7 @@ func Unpack(packed []byte, of cluster.Segment) ([]byte, error) {
 		return nil, fmt.Errorf("segment %d: %w: %v", of.Number, ErrDamaged, err)
 	}
 	if uint64(len(facts)) != of.Bytes || cluster.DigestOf(facts) != of.Digest {
-		return nil, fmt.Errorf("segment %d: %w: it has another digest", of.Number, ErrDamaged)
+		return nil, fmt.Errorf("segment %d: %w: it has a different digest", of.Number, ErrDamaged)
 	}
 	return facts, nil
 }

@@ -75,7 +75,7 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 	}
 	head := backup.HeadOf(taken)
 	if !withHistory && !head.Parts {
-		return cluster.NewReplicaError(cluster.BadRequest, errors.New("at level 1 every backup has the city logs"))
+		return cluster.NewReplicaError(cluster.BadRequest, errors.New("at level 1 every backup includes the city logs"))
 	}
 	if err := send(cluster.BackupPart{ID: head.ID}); err != nil {
 		return err

@@ -91,7 +91,8 @@ func (c *historyCopy) obtain(ctx context.Context, part string, try func() error)
 
 		if attempt == historyAttempts || errors.Is(err, history.ErrLost) {
 			if c.view == nil {
-				c.from.config.Logger.Warn("a backup lacks history that no node supplies", "first", part, "error", err)
+				c.from.config.Logger.Warn("a backup is missing history that no node can supply",
+					"first", part, "error", err)
 				c.view = c.look(ctx)
 			}
 			return context.Cause(ctx)

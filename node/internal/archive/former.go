@@ -44,7 +44,7 @@ func (f *Former) Expire(ctx context.Context) {
 	logger := f.Logger.With("path", filepath.Join(dir, storage.ReplacedFolder))
 
 	if err := storage.DeleteRemains(dir); err != nil {
-		f.Logger.Warn("the remains of the node's former data cannot be deleted", "error", err)
+		f.Logger.Warn("the remains of the node's previous data cannot be deleted", "error", err)
 	}
 
 	for interval := resources.Interval; wait.For(ctx, interval); {
@@ -73,7 +73,7 @@ func (f *Former) Expire(ctx context.Context) {
 			return
 		}
 		if ctx.Err() == nil {
-			logger.Warn("the node's former data is not deleted yet", "error", err)
+			logger.Warn("the node's previous data has not been deleted yet", "error", err)
 		}
 		interval = min(2*interval, replacedRetryMax)
 	}

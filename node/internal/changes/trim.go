@@ -74,15 +74,15 @@ func trimObstacle(h *cluster.History, now time.Time) string {
 		oldest = &h.Sealed[0]
 	}
 
-	what, stamp := fmt.Sprintf("Segment %d and all later ones stay", oldest.Number), oldest.Latest
+	what, stamp := fmt.Sprintf("Segment %d and all later ones were kept", oldest.Number), oldest.Latest
 	if !stamp.After(now.Add(clock.MaxAhead)) {
-		what, stamp = "The records of level 1 stay", level1Stamp(h)
+		what, stamp = "The records from feature level 1 were kept", level1Stamp(h)
 	}
 	if !stamp.After(now.Add(clock.MaxAhead)) {
 		return ""
 	}
 
-	return fmt.Sprintf("%s: a record is stamped %s, but the nodes' clocks show %s. If they are right now, only a "+
-		"trim of all history passes that record: demsctl history trim --before now.",
+	return fmt.Sprintf("%s: a record has the timestamp %s, but the nodes' clocks show %s. If the clocks are correct, "+
+		"the only way to delete that record is to trim all history: demsctl history trim --before now.",
 		what, stamp.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 }

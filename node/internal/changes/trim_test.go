@@ -33,11 +33,11 @@ func TestTrimBound(t *testing.T) {
 		"a fast front end":       {sealed(now.Add(clock.MaxAhead)), now, now, ""},
 		"the present":            {sealed(ahead, old), now, everything, "Segment 1 and all later"},
 		"a moment ago":           {sealed(old, ahead), now.Add(-presentSpan), everything, ""},
-		"in a minute":            {sealed(ahead, now.Add(clock.MaxAhead)), now.Add(time.Minute), everything, "stamped 2032-05-01"},
+		"in a minute":            {sealed(ahead, now.Add(clock.MaxAhead)), now.Add(time.Minute), everything, "timestamp 2032-05-01"},
 		"before a younger fact":  {sealed(ahead, recent), recent, recent, "--before now"},
 		"the past":               {sealed(ahead), now.Add(-time.Minute), now.Add(-time.Minute), "--before now"},
 		"nodes that are behind":  {sealed(ahead), ahead.AddDate(0, 0, -90), ahead.AddDate(0, 0, -90), "show 2031-05-01"},
-		"records of level 1":     {level1(false), now, everything, "The records of level 1 stay"},
+		"records of level 1":     {level1(false), now, everything, "The records from feature level 1 were kept"},
 		"records that have gone": {level1(true), now, now, ""},
 	} {
 		if got := trimBound(&test.history, test.before, now); !got.Equal(test.want) {

@@ -31,7 +31,7 @@ const (
 	readTimeout = 10 * time.Second
 )
 
-var errNoClocks = errors.New("no majority of the voters says what time it is")
+var errNoClocks = errors.New("no majority of the voting members has reported the time")
 
 // Confirm returns bounds of the present time, for holds and sales windows. It asks the voters first unless it has
 // recent readings, so they are asked only while somebody needs that time.

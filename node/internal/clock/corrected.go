@@ -36,7 +36,7 @@ func (c *Clock) Compare(statuses map[cluster.NodeID]cluster.NodeStatus, voters q
 	}
 
 	if time.Duration(c.doubt.Swap(int64(doubt))) != doubt && doubt > 0 {
-		c.config.Logger.Warn("another node's clock is ahead of this one's, and too few nodes answer to say which is "+
+		c.config.Logger.Warn("another node's clock is ahead of this one's, and too few nodes respond to tell which is "+
 			"right: set the clocks", "by", doubt)
 	}
 

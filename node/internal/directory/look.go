@@ -82,7 +82,7 @@ func (d *Directory) StatusAt(ctx context.Context, id cluster.NodeID, address str
 
 	peer := d.Peer(id)
 	if peer == nil {
-		return cluster.NodeStatus{}, fmt.Errorf("%s is no node of the cluster", id)
+		return cluster.NodeStatus{}, fmt.Errorf("%s is not a node of the cluster", id)
 	}
 	return peer.Status(ctx)
 }

@@ -15,7 +15,7 @@ import (
 
 // ErrReleased is the error of a call that a fault held until the fault ended. The call was not
 // carried out.
-var ErrReleased = errors.New("a fault kept the node from answering")
+var ErrReleased = errors.New("a fault kept the node from responding")
 
 // Faults are how a node misbehaves in a drill. Nil faults, of a node that was not started for
 // drills, do nothing. Faults are not stored: they end with the node. Their methods are safe for

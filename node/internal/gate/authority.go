@@ -34,7 +34,7 @@ func (a *Authority) authorize(ctx context.Context, what string, roles ...access.
 		return who, cluster.NewReplicaError(cluster.NotReady, fmt.Errorf("%s: %w", what, lifecycle.ErrCatchingUp))
 	}
 	if err == nil && !slices.Contains(roles, who.Role) {
-		err = fmt.Errorf("%s may not do this", who.Subject())
+		err = fmt.Errorf("%s is not allowed to do this", who.Subject())
 	}
 	if dems.CodeOf(err) == dems.Unauthenticated {
 		return who, cluster.NewReplicaError(cluster.Unauthenticated, err)

@@ -31,6 +31,6 @@ func relayChange(ctx context.Context, leader replica.Server, change cluster.Chan
 	case change.Kind == cluster.Raise:
 		return quorum.RaiseBlocked(change.Level, tooOld), nil
 	}
-	return cluster.Refusef(dems.UpgradeRequired, "This change needs level %d, and %s; upgrade every server, then run "+
-		"demsctl cluster upgrade --yes.", change.Needs(), tooOld), nil
+	return cluster.Refusef(dems.UpgradeRequired, "This change needs feature level %d, but %s. Upgrade every server, "+
+		"then run demsctl cluster upgrade --yes.", change.Needs(), tooOld), nil
 }

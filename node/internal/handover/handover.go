@@ -34,7 +34,7 @@ const (
 	reliefPause = 10 * time.Second
 )
 
-var errSilent = errors.New("it does not answer the leader")
+var errSilent = errors.New("it does not respond to the leader")
 
 // Followers are the other voters as their leader sees them. Their methods are safe for concurrent use.
 type Followers struct {
@@ -68,9 +68,9 @@ func (f *Followers) awaitFollowing(ctx context.Context, voter cluster.Incarnatio
 		switch {
 		case err != nil:
 		case status.Incarnation != voter.Number || !status.Ready:
-			reason = errors.New("it has not caught up since its start")
+			reason = errors.New("it has not caught up since it started")
 		case status.Applied < goal:
-			reason = fmt.Errorf("it has applied entry %d, the leader %d", status.Applied, goal)
+			reason = fmt.Errorf("it has applied entry %d, but the leader is at entry %d", status.Applied, goal)
 		default:
 			return nil
 		}
@@ -83,7 +83,7 @@ func (f *Followers) awaitFollowing(ctx context.Context, voter cluster.Incarnatio
 
 // checkWritable returns an error unless so many of some voters follow this leader that writes go on.
 func (f *Followers) checkWritable(ctx context.Context, voters quorum.Voters, needed int) error {
-	following, reason := 0, errors.New("too few voters would be left")
+	following, reason := 0, errors.New("too few voting members would be left")
 	for voter, err := range ask.All(ctx, voters, f.awaitFollowing) {
 		if err != nil {
 			reason = fmt.Errorf("writes would stop because of %s: %w", voter.Node, err)
@@ -151,18 +151,18 @@ func (f *Followers) transfer(ctx context.Context, member *election.Member, to cl
 func (f *Followers) FindSuccessor(ctx context.Context, wanted cluster.NodeID) (cluster.NodeID, error) {
 	roster := f.State.Roster()
 	voters := besides(quorum.VotersOf(roster.Members), f.Self)
-	reason := errors.New("the cluster has no other voter")
+	reason := errors.New("the cluster has no other voting member")
 	if wanted != "" {
 		voters = slices.DeleteFunc(voters, func(voter cluster.Incarnation) bool { return voter.Node != wanted })
-		reason = errors.New("it is no voter of the cluster")
+		reason = errors.New("it is not a voting member of the cluster")
 	}
 
 	check := func(ctx context.Context, voter cluster.Incarnation) error {
 		switch {
 		case roster.IsConvicted(voter.Node):
-			return errors.New("it is to be replaced, and would hand over at once")
+			return errors.New("it is due to be replaced, and would give up leadership immediately")
 		case roster.Topology.Site(voter.Node).Phase == cluster.Leaving:
-			return errors.New("it is being removed, and would hand over at once")
+			return errors.New("it is being removed, and would give up leadership immediately")
 		}
 		return f.awaitFollowing(ctx, voter)
 	}

@@ -95,7 +95,7 @@ func (s *Store) fetch(ctx context.Context, of cluster.Segment, silent silence) (
 	var doubt error // why a peer may have the segment after all
 	for _, id := range s.sources() {
 		if silent[id] {
-			doubt = fmt.Errorf("segment %d: node %s does not answer", of.Number, id)
+			doubt = fmt.Errorf("segment %d: node %s does not respond", of.Number, id)
 			continue
 		}
 
@@ -133,7 +133,7 @@ func (s *Store) sources() []cluster.NodeID {
 func (s *Store) ask(ctx context.Context, id cluster.NodeID, of cluster.Segment) (packed, facts []byte, err error) {
 	peer := s.config.Peers.Server(id)
 	if peer == nil {
-		return nil, nil, errors.New("it is no peer any more")
+		return nil, nil, errors.New("it is no longer a peer")
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)

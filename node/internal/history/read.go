@@ -96,7 +96,7 @@ func (s *Store) own(of cluster.Segment) (packed, facts []byte, err error) {
 	}
 
 	if s.noteMissing(of) && !errors.Is(err, fs.ErrNotExist) {
-		s.config.Logger.Error("a segment of the history is damaged, and is fetched if a peer has it", "error", err)
+		s.config.Logger.Error("a history segment is damaged, and will be fetched from a peer if one has it", "error", err)
 	}
 	return nil, nil, fmt.Errorf("%w: %w", errLacks, err)
 }

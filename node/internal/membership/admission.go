@@ -73,7 +73,7 @@ func (j *Joiner) isCalledByCluster(ctx context.Context) bool {
 
 func (j *Joiner) logWaiting(why string, running []cluster.NodeID) {
 	if len(running) == 0 {
-		j.Logger.Warn("waiting for peers: no node of the cluster answers", "udp", j.Flags.Peers)
+		j.Logger.Warn("waiting for peers: no node of the cluster responds", "udp", j.Flags.Peers)
 		return
 	}
 	j.Logger.Warn("waiting for peers: their cluster exists already", "peer", running[0],
@@ -84,7 +84,7 @@ func (j *Joiner) logWaiting(why string, running []cluster.NodeID) {
 func (j *Joiner) enter(ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus) (why string, err error) {
 	leader, found := j.leaderStatus(ctx, statuses)
 	if !found {
-		return "it holds data of a cluster that has no leader: " + foldersHint, nil
+		return "it holds data from a cluster that has no leader: " + foldersHint, nil
 	}
 
 	topology := &leader.Topology
@@ -92,10 +92,10 @@ func (j *Joiner) enter(ctx context.Context, statuses map[cluster.NodeID]cluster.
 	_, wasMember := roster.Of(j.Flags.Self)
 	switch phase := topology.Site(j.Flags.Self).Phase; {
 	case phase == "":
-		return "this node is not added yet; run: " + j.addCommand(), nil
+		return "this node has not been added yet; run: " + j.addCommand(), nil
 
 	case !quorum.MayEnter(j.Flags.Self, topology, statuses):
-		return fmt.Sprintf("the leader %s calls this node %s, and too few nodes confirm that", leader.ID, phase), nil
+		return fmt.Sprintf("the leader %s reports this node as %s, but too few nodes confirm that", leader.ID, phase), nil
 
 	case phase == cluster.Removed:
 		return "", RemovedError(j.Flags.Self, j.Dir)

@@ -26,8 +26,8 @@ const (
 
 // RemovedError says that a node was removed, and what remains to do.
 func RemovedError(id cluster.NodeID, dir string) error {
-	return fmt.Errorf("%w: %s never answers again, and data folder %s is kept; to use this machine again, "+
-		"add it with a new ID and an empty folder", lifecycle.ErrRemoved, id, dir)
+	return fmt.Errorf("%w: %s will never respond again, and data directory %s is kept; to use this machine again, add "+
+		"it with a new ID and an empty directory", lifecycle.ErrRemoved, id, dir)
 }
 
 // Contact watches whether a running node is still where its cluster is.
@@ -68,8 +68,8 @@ func (c *Contact) Keep(ctx context.Context) {
 
 		statuses, strangers := c.Peers.LookAround(ctx)
 		if quorum.IsAstray(&known, strangers) {
-			c.Fail(fmt.Errorf("the nodes %v belong to another cluster than data folder %s, which is of cluster %s: "+
-				"start this node with its own folder, or with an empty one and %w",
+			c.Fail(fmt.Errorf("the nodes %v belong to another cluster, but data directory %s belongs to cluster %s: "+
+				"start this node with the correct directory, or start it with an empty one and %w",
 				strangers, c.Dir, known.Cluster, storage.ErrReplace))
 			return
 		}
@@ -78,7 +78,7 @@ func (c *Contact) Keep(ctx context.Context) {
 			address := status.Topology.Site(id).Address
 			isUnknown := c.Peers.Peer(id) == nil && address != "" && status.Topology.Cluster == known.Cluster
 			if isUnknown && status.Topology.Index > known.Index && time.Since(warned) >= waitingLogInterval {
-				c.Logger.Warn("a node says that it was added while this one was away, and no other confirms "+
+				c.Logger.Warn("a node reports that it was added while this one was down, but no other node confirms "+
 					"that; if it is true, add it to --peers", "peer", id, "udp", address)
 				warned = time.Now()
 			}

@@ -26,8 +26,8 @@ func (c *Contact) WatchCallers(ctx context.Context) {
 	whileUndialled(ctx, c.isUndialled, func() {
 		if time.Since(warned) >= waitingLogInterval {
 			topology := c.Peers.Topology()
-			c.Logger.Warn("this node reaches its peers, but they do not reach it: let UDP pass to it, "+
-				"and if it has another address now, run demsctl cluster move", "listens", c.Endpoint.Addr(),
+			c.Logger.Warn("this node can reach its peers, but they cannot reach it: open its UDP port, and if its "+
+				"address has changed, run demsctl cluster move", "listens", c.Endpoint.Addr(),
 				"dialled", cmp.Or(topology.Site(c.Flags.Self).Address, c.Flags.Peers[c.Flags.Self]))
 			warned = time.Now()
 		}

@@ -42,7 +42,7 @@ func (c *Contact) checkDouble(ctx context.Context, known *cluster.Topology) erro
 		return nil
 	}
 
-	return fmt.Errorf("data folder %s is of a new cluster of this node alone, but the nodes %v dial it as a "+
-		"member of theirs: if it has lost its folder, move the new one away, name all members in --peers, and %w",
+	return fmt.Errorf("data directory %s belongs to a new cluster of only this node, but the nodes %v treat it as a "+
+		"member of theirs: if it has lost its directory, move the new one aside, list all members in --peers, and %w",
 		c.Dir, callers, storage.ErrReplace)
 }

@@ -54,7 +54,7 @@ func (f *Founders) Await(ctx context.Context, kind cluster.EntryKind) error {
 
 		if f.State.Wait(ctx, index+1) != nil {
 			return cluster.NewReplicaError(cluster.NotApplied,
-				fmt.Errorf("the cluster is being founded and waits for the nodes %v to register", awaited))
+				fmt.Errorf("the cluster is bootstrapping and is waiting for the nodes %v to register", awaited))
 		}
 	}
 }

@@ -26,19 +26,19 @@ const (
 	// listeningTime is how long the nodes of a cluster take at most to dial one that has started.
 	listeningTime = 800 * time.Millisecond
 
-	recoverHint = "if most nodes have lost their folders, keep the remaining ones and see demsd recover --help"
-	foldersHint = "start the other nodes with their data folders; " + recoverHint
+	recoverHint = "if most nodes have lost their directories, keep the remaining ones and see demsd recover --help"
+	foldersHint = "start the other nodes with their data directories; " + recoverHint
 )
 
 var (
 	// ErrLostData means that this node has been a member before and lost what it knew.
-	ErrLostData = errors.New("the data folder is empty, but this node has been a member before")
+	ErrLostData = errors.New("the data directory is empty, but this node has been a member before")
 
 	// errOtherBackup means that this node and others were not restored from the same backup. Their
 	// logs could have the same entries while their states differ.
-	errOtherBackup = errors.New("the nodes of a cluster are all restored from the same backup, or none is")
+	errOtherBackup = errors.New("either all nodes of a cluster must be restored from the same backup, or none")
 
-	errPeerUnready = errors.New("it holds data of a cluster and is not ready: " + foldersHint)
+	errPeerUnready = errors.New("it holds data from a cluster and is not ready: " + foldersHint)
 )
 
 // found writes the cluster's first configuration, with all configured nodes as voters, once every
@@ -107,7 +107,7 @@ func (j *Joiner) awaitConsent(ctx context.Context) error {
 		for _, id := range slices.Sorted(maps.Keys(objections)) {
 			line := fmt.Sprint(id, objections[id])
 			if logged[line].IsZero() && time.Since(began) >= firstWaitingLog && ctx.Err() == nil {
-				j.Logger.Warn("waiting for peers: a cluster is founded only when all its nodes are new",
+				j.Logger.Warn("waiting for peers: a cluster bootstraps only if all its nodes are new",
 					"peer", id, "udp", j.Flags.Peers[id], "why", objections[id])
 				logged[line] = time.Now()
 			}
@@ -142,7 +142,7 @@ func (j *Joiner) objections(ctx context.Context) (map[cluster.NodeID]error, erro
 func (j *Joiner) askConsent(ctx context.Context, id cluster.NodeID) error {
 	status, err := j.Peers.StatusAt(ctx, id, "")
 	if err != nil {
-		return fmt.Errorf("it does not answer: start it, and let UDP pass to its address (%w)", err)
+		return fmt.Errorf("it does not respond: start it, and open its UDP port (%w)", err)
 	}
 
 	switch quorum.StandingOf(&status, j.Flags.Self, j.Flags.Founders(), j.Folder.Marker.Backup) {
@@ -155,15 +155,16 @@ func (j *Joiner) askConsent(ctx context.Context, id cluster.NodeID) error {
 	case quorum.PeerOtherBackup:
 		return otherBackup(j.Dir, j.Folder.Marker.Backup, id, status.Backup)
 	case quorum.PeerRemovedNode:
-		return j.lostData(id, "it has been replaced or removed since the cluster was founded")
+		return j.lostData(id, "it has been replaced or removed since the cluster was bootstrapped")
 	case quorum.PeerOtherCluster:
 		if status.Founders != nil {
-			return fmt.Errorf("it founds a cluster of %v, but --peers names %v here; all founders need the same list",
+			return fmt.Errorf("it is bootstrapping a cluster of %v, but --peers lists %v here; all initial nodes "+
+				"need the same list",
 				status.Founders, j.Flags.Founders())
 		}
 		members := quorum.Roster{Members: status.Members}
-		return fmt.Errorf("it belongs to a cluster of %v, but --peers names %v; to add this node, run: "+
-			"demsctl cluster upgrade --yes && %s", members.Nodes(), j.Flags.Founders(), j.addCommand())
+		return fmt.Errorf("it belongs to a cluster of %v, but --peers lists %v; to add this node, run: demsctl "+
+			"cluster upgrade --yes && %s", members.Nodes(), j.Flags.Founders(), j.addCommand())
 	default:
 		return errPeerUnready
 	}
@@ -178,7 +179,7 @@ func (j *Joiner) checkUnregistered(ctx context.Context, id, leader cluster.NodeI
 		index, err = peer.ReadIndex(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("its leader %s does not answer: %w", leader, err)
+		return fmt.Errorf("its leader %s does not respond: %w", leader, err)
 	}
 
 	registry, err := j.registryOf(ctx, id, index)
@@ -197,13 +198,13 @@ func (j *Joiner) checkUnregistered(ctx context.Context, id, leader cluster.NodeI
 
 // lostData says how a peer knows this node, and what to do.
 func (j *Joiner) lostData(peer cluster.NodeID, evidence string) error {
-	return fmt.Errorf("%w, says %s: %s: start it with its old data folder %s, or %w; %s",
+	return fmt.Errorf("%w, according to %s: %s: start it with its previous data directory %s, or %w; %s",
 		ErrLostData, peer, evidence, j.Dir, storage.ErrReplace, recoverHint)
 }
 
 // otherBackup says which nodes come from another backup than a data folder, and what to do.
 func otherBackup(dir string, own cluster.BackupID, nodes any, theirs cluster.BackupID) error {
-	return fmt.Errorf("%w: %v comes from %s, and data folder %s from %s: restore the same backup into an empty folder "+
-		"for each node, or start this one with an empty folder and %w; %s",
+	return fmt.Errorf("%w: %v comes from %s, and data directory %s from %s: restore the same backup into an empty "+
+		"directory for each node, or start this one with an empty directory and %w; %s",
 		errOtherBackup, nodes, theirs, dir, own, storage.ErrReplace, recoverHint)
 }

@@ -45,8 +45,9 @@ func (r *Record) Load(folder *storage.Folder, peers map[cluster.NodeID]string) e
 	isAlone := slices.Equal(stored.Nodes(cluster.Joined, cluster.Leaving), []cluster.NodeID{r.Self})
 	isCurrent := stored.Cluster == r.found.Cluster && stored.Index >= r.found.Index
 	if isAlone && !isCurrent && len(others) > 0 {
-		return fmt.Errorf("data folder %s is from a time when this node was alone, but %s names the further members %v, "+
-			"and both would sell the same seats: start the node with its present folder, or see docs/operating/server-recovery.md",
+		return fmt.Errorf("data directory %s is from a time when this was the only node, but %s lists the additional "+
+			"members %v, and both would sell the same seats: start the node with its current directory, or see "+
+			"docs/operating/server-recovery.md",
 			r.Dir, r.Path, slices.Sorted(maps.Keys(others)))
 	}
 	return nil
@@ -90,8 +91,8 @@ func (r *Record) checkNew() error {
 	if !r.found.Exists {
 		return nil
 	}
-	return fmt.Errorf("%w, says %s: mount its disk or put %s back. If the data is lost, restore a backup with demsd restore. "+
-		"To begin again without any data, delete that file", ErrLostData, r.Path, r.Dir)
+	return fmt.Errorf("%w, according to %s: mount its disk or move %s back. If the data is lost, restore a backup "+
+		"with demsd restore. To start again without any data, delete that file", ErrLostData, r.Path, r.Dir)
 }
 
 // isTakenBy reports whether another newcomer has got site, whose ID this node has chosen at the same time.

@@ -14,7 +14,7 @@ import (
 )
 
 // errRefused means that a majority of the nodes does not accept this one.
-var errRefused = errors.New("the cluster refuses this node")
+var errRefused = errors.New("the cluster rejects this node")
 
 // Register proposes this node's registration until a majority has accepted it. It returns an error
 // if a majority refuses: the node was started with other cities, and all its results would be
@@ -90,7 +90,7 @@ func (j *Joiner) compareFlags() {
 		case site.Phase == "" && !slices.Contains(nodes, id):
 			j.Logger.Warn("--peers does not change the nodes of a cluster; demsctl cluster add does", "peer", id)
 		case id == j.Flags.Self && site.Phase != "" && address != site.Address && address != site.First:
-			j.Logger.Warn("the cluster has another address for this node; demsctl cluster move changes it",
+			j.Logger.Warn("the cluster has a different address for this node; demsctl cluster move changes it",
 				"has", site.Address, "flag", address)
 		}
 	}
@@ -147,7 +147,7 @@ func (j *Joiner) registryOf(ctx context.Context, id cluster.NodeID, index uint64
 	defer cancel()
 	peer := j.ask(id)
 	if peer == nil {
-		return cluster.Registry{}, fmt.Errorf("%s is no node of the cluster", id)
+		return cluster.Registry{}, fmt.Errorf("%s is not a node of the cluster", id)
 	}
 	reply, err := peer.Query(ctx, cluster.QueryBatch{
 		MinIndex: index, Queries: []cluster.Query{{Kind: cluster.RegistryQuery}},

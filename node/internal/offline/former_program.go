@@ -80,7 +80,8 @@ func (f *formerRun) compare(index uint64, applied *fsm.Applied) {
 		f.compareRecords(index, applied)
 		f.compareSegments(applied.Sealed)
 	case index == f.noted.Index && applied.StateDigest != f.noted.Digest:
-		f.differs = fmt.Errorf("the log gives the digest %s at entry %d, and not %s", applied.StateDigest, index, f.noted.Digest)
+		f.differs = fmt.Errorf("the log produces the digest %s at entry %d instead of %s",
+			applied.StateDigest, index, f.noted.Digest)
 	}
 }
 
@@ -116,7 +117,7 @@ func (f *formerRun) compareSegments(sealed []cluster.SealedSegment) {
 			f.confirmed = one.Last.Index
 			f.refused = slices.DeleteFunc(f.refused, func(index uint64) bool { return index >= one.First.Index && index <= one.Last.Index })
 		case isOther:
-			f.differs = fmt.Errorf("the log gives other facts than segment %d of the history has", one.Number)
+			f.differs = fmt.Errorf("the log contradicts segment %d of the history", one.Number)
 		}
 	}
 }
@@ -139,10 +140,11 @@ func (f *formerRun) check() error {
 		}
 	}
 	if first <= f.replayed {
-		return fmt.Errorf("entry %d gives another record than the city logs have", first)
+		return fmt.Errorf("entry %d produces a record that differs from the city logs", first)
 	}
 	if len(f.refused) > 0 {
-		return fmt.Errorf("it refuses a write of entry %d, of which neither history nor city logs have a record", f.refused[0])
+		return fmt.Errorf("it rejects a write in entry %d that neither the history nor the city logs have a record of",
+			f.refused[0])
 	}
 	return nil
 }
@@ -163,9 +165,9 @@ func CheckProgram(dir string, folder *storage.Folder, cities dems.Cities, logger
 		err = nil
 	}
 	if err = errors.Join(err, former.check()); err != nil {
-		return fmt.Errorf("data folder %s has the problem broken_state from another program, and this one could lose "+
-			"acknowledged orders (%v): start the former program, and clear the problem first. If most nodes are healthy and "+
-			"do not report it, replace this node instead; see docs/operating/bugs.md", dir, err)
+		return fmt.Errorf("data directory %s had the problem broken_state under a different binary, and this binary "+
+			"could lose acknowledged orders (%v): start the previous binary, and clear the problem first. If most "+
+			"nodes are healthy and do not report it, replace this node instead; see docs/operating/bugs.md", dir, err)
 	}
 	return nil
 }

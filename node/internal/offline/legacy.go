@@ -39,8 +39,8 @@ func recoverLegacy(ctx context.Context, dir string, to io.Writer) (Recovered, er
 		return Recovered{}, err
 	}
 
-	note := fmt.Sprintf("DEMS %s wrote this folder; the backup is converted to level 1, "+
-		"and the lines of reads in city logs are neither copied nor counted", legacy.Version)
+	note := fmt.Sprintf("DEMS %s wrote this directory; the backup is converted to level 1, and the lines of reads in "+
+		"city logs are neither copied nor counted", legacy.Version)
 	converted := recovery{logs: r.logs}
 	return converted.finish(ctx, r.state.Finish(), append([]string{note}, folder.Notes...), to)
 }

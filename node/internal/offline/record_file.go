@@ -129,7 +129,7 @@ func (f *recordFile) check(state fsm.CityLog) error {
 		case errors.Is(err, io.EOF):
 			return fmt.Errorf("records are missing: it has %d, and the first %d are needed", f.right, state.Records)
 		case errors.Is(err, bufio.ErrBufferFull):
-			return fmt.Errorf("it is damaged: line %d is no record", f.right+1)
+			return fmt.Errorf("it is damaged: line %d is not a record", f.right+1)
 		case err != nil:
 			return err
 		}
@@ -162,7 +162,7 @@ func (f *recordFile) add(record []byte) {
 func (f *recordFile) difference() string {
 	switch {
 	case f.lost != nil:
-		return fmt.Sprintf("%v; the backup is without the records of %s", f.lost, f.city)
+		return fmt.Sprintf("%v; the backup omits the records of %s", f.lost, f.city)
 	case len(f.rebuilt) > 0 && f.file == nil:
 		return fmt.Sprintf("city log %s is missing; all its records were rebuilt from the Raft log", f.path)
 	case len(f.rebuilt) > 0:

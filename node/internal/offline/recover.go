@@ -34,7 +34,7 @@ type Recovered struct {
 // Recover writes a backup of the data folder of a stopped node. The comment of node.RecoverBefore is its contract.
 func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Recovered, error) {
 	if storage.IsLegacy(dir) && before != 0 {
-		return Recovered{}, fmt.Errorf("data folder %s has a format of which no entries can be left out", dir)
+		return Recovered{}, fmt.Errorf("data directory %s has a format that does not allow entries to be left out", dir)
 	}
 	if storage.IsLegacy(dir) {
 		return recoverLegacy(ctx, dir, to)
@@ -66,12 +66,12 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 
 	notes := slices.Concat(folder.Notes, r.raised)
 	if r.former.check() != nil {
-		notes = append(notes, "another program has broken this state, so acknowledged orders may be missing, and "+
-			"tickets may have other codes: recover with that program instead, if you still have it")
+		notes = append(notes, "this state was broken by a different binary, so acknowledged orders may be missing, "+
+			"and tickets may have different codes: recover with that binary instead, if you still have it")
 	}
 	if before != 0 {
 		if r.machine.Index() == 0 {
-			return Recovered{}, fmt.Errorf("data folder %s %w before entry %d", dir, storage.ErrNoData, before)
+			return Recovered{}, fmt.Errorf("data directory %s %w before entry %d", dir, storage.ErrNoData, before)
 		}
 		lines, err := describeLeftOut(ctx, folder, r.machine.Index()+1)
 		if err != nil {
@@ -83,9 +83,11 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 		switch {
 		case len(lines) == 0:
 		case isUnanswered(dir, r.machine.Index()+1):
-			notes = append(notes, "this node has not answered for what is left out, but other nodes may have acknowledged it")
+			notes = append(notes, "this node returned no result for the entries that were left out, but other nodes "+
+				"may have acknowledged them")
 		default:
-			notes = append(notes, "assume that what is left out was acknowledged, and tell those customers")
+			notes = append(notes, "assume that the entries that were left out were acknowledged, and tell "+
+				"those customers")
 		}
 	}
 	if loss := folder.Loss(); loss != nil {
@@ -93,7 +95,8 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 		for _, line := range describeLoss(dir, loss) {
 			notes = append(notes, "lost: "+line)
 		}
-		notes = append(notes, "prefer a backup with a higher sequence, or the folder of another node, if you have one")
+		notes = append(notes, "if you have a backup with a higher sequence number, or another node's data directory, "+
+			"use that instead")
 	}
 	return r.finish(ctx, r.machine.Snapshot(), notes, to)
 }
@@ -101,7 +104,7 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 // rebuild builds the state before an index, raises what is oversold, and checks the invariants. The caller closes it.
 func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before uint64) (*recovery, error) {
 	if _, exists := folder.BeginBefore(before); !exists {
-		return nil, fmt.Errorf("data folder %s %w before entry %d any more", dir, storage.ErrNoData, before)
+		return nil, fmt.Errorf("data directory %s %w before entry %d any more", dir, storage.ErrNoData, before)
 	}
 
 	notes, err := refusals.DecodeNotes(folder.Refusals())

@@ -81,8 +81,8 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 		execution.Begin(entry.Index, hangsBefore(entry))
 		err := execution.Run(r.machine, func() error { return r.apply(entry) })
 		if _, isNoted := r.notes.Of(entry); err == nil && entry.Index == undecided && !isNoted {
-			return &Obstacle{Before: entry.Index, Cause: fmt.Sprintf("a command of entry %d may have been refused, "+
-				"so first try the folders of any other nodes; to execute it all the same, move %s out of the folder",
+			return &Obstacle{Before: entry.Index, Cause: fmt.Sprintf("a command in entry %d may have been rejected, "+
+				"so first try the directories of any other nodes; to execute it anyway, move %s out of the directory",
 				entry.Index, bugs.RecordFile)}
 		}
 		if err == nil || errors.Is(err, cluster.ErrNewer) {
@@ -132,7 +132,7 @@ func findSound(ctx context.Context, dir string, folder *storage.Stopped, broken 
 	for found := false; !found; {
 		var exists bool
 		if sound, exists = folder.BeginBefore(broken); !exists {
-			return &Obstacle{Cause: fmt.Sprintf("%v; the folder has no sound state before that", breach), IsBreach: true}
+			return &Obstacle{Cause: fmt.Sprintf("%v; the directory has no valid state before that", breach), IsBreach: true}
 		}
 
 		var err error
@@ -160,14 +160,15 @@ func findSound(ctx context.Context, dir string, folder *storage.Stopped, broken 
 	if begin, _ := folder.BeginBefore(broken); !folder.Continues() {
 		sound = begin
 	}
-	cause := fmt.Sprintf("%v; the last sound index is %d", breach, sound)
+	cause := fmt.Sprintf("%v; the last valid index is %d", breach, sound)
 	return &Obstacle{Before: sound + 1, Cause: cause, IsBreach: true}
 }
 
 // describeLeftOut returns lines on the writes from an index on.
 func describeLeftOut(ctx context.Context, folder *storage.Stopped, first uint64) (lines []string, err error) {
 	if !folder.Continues() {
-		return []string{fmt.Sprintf("all from entry %d on; the city logs have the operations with such a seq", first)}, nil
+		return []string{fmt.Sprintf("everything from entry %d on; the city logs list those operations, with that seq "+
+			"or a higher one", first)}, nil
 	}
 
 	unlisted := map[string]int{}

@@ -48,7 +48,7 @@ func describeLoss(dir string, loss *storage.Loss) []string {
 
 	lines := []string{fmt.Sprintf("entries %d to %d", loss.First, loss.Last)}
 	if loss.Last < loss.First {
-		lines[0] = fmt.Sprintf("any entries from %d on: no file shows where the log has ended", loss.First)
+		lines[0] = fmt.Sprintf("any entries from %d on: no file shows where the log ended", loss.First)
 	}
 
 	unlisted := 0
@@ -76,7 +76,7 @@ func describeLoss(dir string, loss *storage.Loss) []string {
 			continue
 		}
 		for _, request := range requests {
-			list(entry.Index, "outcome unknown, unless it stands above: "+request)
+			list(entry.Index, "outcome unknown, unless it is listed above: "+request)
 		}
 	}
 

@@ -76,7 +76,7 @@ func (f *segmentFiles) read(of cluster.Segment) (packed []byte, note string, err
 	case errors.Is(err, fs.ErrPermission): // the file may be intact
 		return nil, "", fmt.Errorf("history: %w", err)
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Sprintf("segment %s is missing; the backup is without it", path), nil
+		return nil, fmt.Sprintf("segment %s is missing; the backup omits it", path), nil
 	}
-	return nil, fmt.Sprintf("%v; the backup is without it", err), nil
+	return nil, fmt.Sprintf("%v; the backup omits it", err), nil
 }

@@ -36,8 +36,8 @@ func RestoreInspected(ctx context.Context, from io.ReadSeeker, contents backup.C
 	dir string) (backup.Contents, error) {
 	head := &contents.Head
 	if len(cities) > 0 && cities.String() != head.Cities.String() {
-		return backup.Contents{}, fmt.Errorf("the backup is of a cluster with the cities %s, not %s: "+
-			"the cities of a cluster do not change in a restore", head.Cities, cities)
+		return backup.Contents{}, fmt.Errorf("the backup is of a cluster with the cities %s, not %s: a restore cannot "+
+			"change the cities", head.Cities, cities)
 	}
 
 	restoration, err := storage.BeginRestore(ctx, dir, head.ID, head.Cities)

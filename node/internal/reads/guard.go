@@ -92,9 +92,9 @@ func (g *guard) Hangs() {
 	}
 
 	if err := g.server.Record.AddRead(g.Name()); err != nil {
-		g.server.Logger.Error("a failure is not recorded", "error", err)
+		g.server.Logger.Error("a failure could not be recorded", "error", err)
 	}
-	g.server.State.Block(fmt.Errorf("%w: %s hangs; after its next start, the node holds it back", state.ErrBug, g.Name()))
+	g.server.State.Block(fmt.Errorf("%w: %s hangs; the node will block it after the next start", state.ErrBug, g.Name()))
 }
 
 // kindOf returns how the names of all reads of a query's operation begin.

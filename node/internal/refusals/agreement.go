@@ -241,7 +241,7 @@ func (a *Agreement) note(refusal cluster.Refusal) error {
 		return err
 	}
 	a.notes.Store(&notes)
-	a.config.Logger.Warn("a command has failed on a majority, and is refused", "index", refusal.Index,
+	a.config.Logger.Warn("a command has failed on a majority, and is rejected", "index", refusal.Index,
 		"position", refusal.Position)
 	return nil
 }
@@ -253,7 +253,7 @@ func (a *Agreement) store(notes Notes) error {
 		return err
 	}
 	if err := a.config.Record.SetRefusals(encoded); err != nil {
-		a.config.Logger.Warn("only raft.db has the refused commands, until the next start", "error", err)
+		a.config.Logger.Warn("only raft.db has the rejected commands, until the next start", "error", err)
 	}
 	return nil
 }

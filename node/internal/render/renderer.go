@@ -235,7 +235,8 @@ func (r *Renderer) check(l *log, err error) {
 	l.isActive, l.retry = false, time.Now().Add(retryPause)
 	if !l.warned && !errors.Is(err, errFetching) && !errors.Is(err, context.Canceled) {
 		l.warned = true
-		r.config.Logger.Warn("a city log cannot be written; it gets its records once it can", "error", err)
+		r.config.Logger.Warn("a city log cannot be written; its records will be added once it is writable again",
+			"error", err)
 	}
 }
 

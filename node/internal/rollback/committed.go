@@ -232,7 +232,7 @@ func (c *Committed) Run(ended <-chan struct{}, logger *slog.Logger) {
 
 		err := c.write()
 		if err != nil && failure == nil {
-			logger.Warn("the node cannot note which entries are committed", "error", err)
+			logger.Warn("the node cannot record which entries are committed", "error", err)
 		}
 		failure = err
 	}

@@ -162,7 +162,8 @@ func (g *Guard) act(ctx context.Context, c *comparison) {
 	case c.contradicted:
 		g.keep(c.differs, c.others)
 		if !g.apart.Swap(true) {
-			g.config.Logger.Error("a majority has another history; this node asks to be replaced", "nodes", c.others)
+			g.config.Logger.Error("a majority has a different history, so this node is asking to be replaced",
+				"nodes", c.others)
 		}
 		g.resign(ctx, c.others)
 

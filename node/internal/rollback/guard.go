@@ -25,7 +25,7 @@ const (
 	retryPause = 50 * time.Millisecond
 )
 
-var errApart = errors.New("the node takes no part in Raft, because a majority has another history")
+var errApart = errors.New("the node is not participating in Raft, because a majority has a different history")
 
 // Node is a guard's own node.
 type Node interface {
@@ -189,7 +189,8 @@ func (g *Guard) CheckSnapshot(request *raft.InstallSnapshotRequest, applied uint
 func (g *Guard) refuse(leader raft.RPCHeader, index uint64) error {
 	g.keep(index, []cluster.NodeID{cluster.NodeID(leader.Addr)})
 	g.compare.Set()
-	return fmt.Errorf("%s has committed another entry at index %d: data folders have returned from an earlier moment",
+	return fmt.Errorf("%s has committed a different entry at index %d: data directories were rolled back to an "+
+		"earlier moment",
 		g.config.Self.Node, index)
 }
 
@@ -210,8 +211,8 @@ func (g *Guard) keep(differs uint64, others []cluster.NodeID) {
 		return
 	}
 	g.note.Store(&note)
-	g.config.Logger.Error("other nodes contradict entries that this node knows to be committed: data folders have "+
-		"returned from an earlier moment; it keeps its data, which demsd recover reads",
+	g.config.Logger.Error("other nodes contradict entries that this node knows to be committed: data directories were "+
+		"rolled back to an earlier moment; this node keeps its data, which demsd recover can read",
 		"nodes", others, "differs", differs, "committed", note.Committed)
 }
 

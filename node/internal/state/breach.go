@@ -36,7 +36,7 @@ func (a *Applier) checkInvariants(ctx context.Context, taken *fsm.Snapshot, paus
 	// The record stops another binary from starting, because its replay could drop acknowledged orders. It is written
 	// first, since the node may stop while it asks the voters.
 	if err := a.Record.SetBroken(taken.Index(), taken.Digest()); err != nil {
-		a.Logger.Error("a failure is not recorded", "error", err)
+		a.Logger.Error("a failure could not be recorded", "error", err)
 	}
 
 	found := &brokenState{breach, a.standingOf(ctx, taken, pause)}

@@ -14,9 +14,9 @@ import (
 
 var (
 	// ErrBug is node.ErrBug.
-	ErrBug = errors.New("the program has met a bug")
+	ErrBug = errors.New("DEMS has hit a bug")
 	// ErrStuck is node.ErrStuck.
-	ErrStuck = errors.New("the node is stuck, and takes no more entries")
+	ErrStuck = errors.New("the node is stuck, and accepts no more entries")
 )
 
 const (
@@ -50,13 +50,13 @@ func (a *Applier) failEntry(cause error) {
 // record counts a failure.
 func (a *Applier) record(failure bugs.Failure) {
 	if err := a.Record.AddEntry(failure); err != nil {
-		a.Logger.Error("a failure is not recorded", "error", err)
+		a.Logger.Error("a failure could not be recorded", "error", err)
 	}
 }
 
 // bugError returns the error with which a failure ends the node.
 func bugError(failure bugs.Failure) error {
-	return fmt.Errorf("%w: %s; keep the data folder, and see %s", ErrBug, failure, bugsPage)
+	return fmt.Errorf("%w: %s; keep the data directory, and see %s", ErrBug, failure, bugsPage)
 }
 
 // passed forgets a failure that the state has got past.

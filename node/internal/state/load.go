@@ -24,7 +24,7 @@ func (a *Applier) Load() error {
 			return fmt.Errorf("snapshot %s in %s: %w", meta.ID, a.Dir, err)
 		}
 		if breach, isBroken := errors.AsType[*fsm.Breach](err); isBroken {
-			return fmt.Errorf("%w: snapshot %s in %s is whole, but: %w; keep the data folder, see %s, and run "+
+			return fmt.Errorf("%w: snapshot %s in %s is intact, but: %w; keep the data directory, see %s, and run "+
 				"demsd recover --data-dir %s --to FILE", ErrBug, meta.ID, a.Dir, breach, bugsPage, quote.Shell(a.Dir))
 		}
 		if err != nil {

@@ -123,7 +123,7 @@ func (a *Applier) mayHaveVoted(entry *raft.Log) bool {
 // no peers to ask, and this record keeps it from executing that command.
 func (a *Applier) recordUndecided(entry *raft.Log) {
 	if err := a.Record.SetUndecided(entry.Index); err != nil {
-		a.Logger.Error("a failure is not recorded", "error", err)
+		a.Logger.Error("a failure could not be recorded", "error", err)
 	}
 }
 
@@ -217,7 +217,7 @@ func (a *Applier) reportFailedCommand(entry *raft.Log, t *trial, position int, c
 // The next run resumes the trial, and uses the number of exits to decide whether to execute the entry again.
 func (a *Applier) recordExit(failure bugs.Failure) error {
 	if err := a.Record.AddEnd(); err != nil {
-		a.Logger.Error("a failure is not recorded", "error", err)
+		a.Logger.Error("a failure could not be recorded", "error", err)
 	}
 	return bugError(failure)
 }

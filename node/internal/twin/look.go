@@ -237,7 +237,7 @@ func (l *look) objection() string {
 
 	for _, p := range l.ownPlaces() {
 		if err := l.answers[p].err; isUndecided(err) {
-			return fmt.Sprintf("a process at %s has the certificate of %s, and gives no status: %v",
+			return fmt.Sprintf("a process at %s has the certificate of %s, but returns no status: %v",
 				p.address, p.node, err)
 		}
 	}
@@ -253,8 +253,8 @@ func (l *look) objection() string {
 		}
 	}
 	if l.outweigh(aloof) && (haveLeader || l.hasNewFlag()) {
-		return fmt.Sprintf("it reaches its peers %v, but they do not reach it at %s: let UDP pass to it, "+
-			"and if it has another address now, run demsctl cluster move", aloof, l.ownPlaces()[0].address)
+		return fmt.Sprintf("it can reach its peers %v, but they cannot reach it at %s: open its UDP port, and if its "+
+			"address has changed, run demsctl cluster move", aloof, l.ownPlaces()[0].address)
 	}
 	return ""
 }

@@ -26,12 +26,12 @@ const (
 	// logInterval is how often a node that waits repeats an unchanged reason.
 	logInterval = 30 * time.Second
 
-	copyAdvice = "for a second cluster with this data, make a backup of the copied folder with demsd recover, " +
-		"and new folders from that with demsd restore"
+	copyAdvice = "to create a second cluster with this data, back up the copied directory with demsd recover, and " +
+		"restore that backup into new directories with demsd restore"
 )
 
 // ErrFound means that the node runs already, in another process and with another copy of its folder.
-var ErrFound = errors.New("this node is a copy of one that runs")
+var ErrFound = errors.New("this node is a copy of one that is running")
 
 // Network is the part of a transport.Endpoint that a Guard needs.
 type Network interface {
@@ -112,6 +112,6 @@ func (g *Guard) Watch(ctx context.Context, hasLeader func() bool) error {
 }
 
 func foundError(id cluster.NodeID, address string) error {
-	return fmt.Errorf("%w: %s answers at %s, and two of them would mix their bookings; %s; to move the node, "+
-		"stop the other process first", ErrFound, id, address, copyAdvice)
+	return fmt.Errorf("%w: %s is running at %s, and two of them would mix their bookings; %s; to move the node, stop "+
+		"the other process first", ErrFound, id, address, copyAdvice)
 }

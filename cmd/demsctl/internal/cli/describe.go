@@ -53,7 +53,7 @@ func DescribeParty(party dems.Party) string {
 	apart := ""
 	switch {
 	case party.Apart && party.Places == "":
-		apart = "apart if need be"
+		apart = "apart if necessary"
 	case party.Apart, party.Split:
 		apart = "not side by side"
 	}
@@ -61,12 +61,12 @@ func DescribeParty(party dems.Party) string {
 		Prefixed("order ", party.OrderID))
 }
 
-// DescribePlaces returns places as flags take them, as in places Stalls/A/7,Stalls/A/5. It returns "" for none.
+// DescribePlaces returns places as flags take them, as in seats Stalls/A/7,Stalls/A/5. It returns "" for none.
 func DescribePlaces(places dems.PlaceList) string {
 	if places.Len() > 1 {
-		return "places " + string(places)
+		return "seats " + string(places)
 	}
-	return Prefixed("place ", string(places))
+	return Prefixed("seat ", string(places))
 }
 
 // DescribeTypes returns the ticket types of some seats, as in types Adult, Child. It returns "" for none.

@@ -175,7 +175,7 @@ func (j *planJob) explain(reading *planfile.Reading) error {
 	lines = append(lines, adviceLines(advice.Trial.Problems.Lines(&reading.Problems), advice.Flags)...)
 	if len(advice.Flags) > 0 {
 		outcome := cmp.Or(advice.Outcome(), "Fix the file first.")
-		lines = append(lines, outcome+" Give this:", withFlags(j.commandLine, advice.Flags))
+		lines = append(lines, outcome+" Run:", withFlags(j.commandLine, advice.Flags))
 	}
 	return errors.New(strings.Join(lines, "\n"))
 }

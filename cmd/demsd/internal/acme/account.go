@@ -112,7 +112,8 @@ func (m *Manager) liveAccount(ctx context.Context) (protocol.Account, error) {
 	}
 
 	file := filepath.Join(m.config.Dir, AccountFile)
-	m.config.Logger.Warn("the account is deactivated, and gets a new key: copy that to all other front ends of the domain", "file", file)
+	m.config.Logger.Warn("the ACME account was deactivated, so a new key is being generated: copy it to all other "+
+		"front ends for the domain", "file", file)
 	if _, err := m.storeAccountKey(file, nil); err != nil {
 		return registered, err
 	}

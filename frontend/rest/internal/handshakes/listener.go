@@ -152,8 +152,8 @@ func (l *listener) admit(a *arrival) {
 
 	record, isNoTLS := errors.AsType[tls.RecordHeaderError](err) // the server tells a client that speaks plain HTTP
 	if isNoTLS && isProxyHeader(record.RecordHeader[:]) {
-		l.warnings.Log(time.Hour, "a PROXY header is refused; if it comes from your load balancer, name its address in "+
-			"--proxy-protocol", "address", conn.RemoteAddr())
+		l.warnings.Log(time.Hour, "a PROXY header was rejected; if it comes from your load balancer, list its address "+
+			"in --proxy-protocol", "address", conn.RemoteAddr())
 	}
 	switch {
 	case err == nil, isNoTLS:
