@@ -90,7 +90,7 @@ func clusterStatusCommand(p *cli.Program) *cobra.Command {
 		},
 	}
 	command.Flags().BoolVar(&checks, "check", false,
-		"exit with status 1 if there is a problem that raises the alarm (/healthz/all), either now or if it persists")
+		"exit with status 1 if there is a problem that makes /healthz/all fail, or that would do so if it lasted")
 	return command
 }
 

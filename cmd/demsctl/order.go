@@ -77,10 +77,10 @@ To assign ticket types, pass --ticket-types with one type for each seat, startin
 the first item. If every item needs the same types, you can list them just once. Leave an entry
 empty for a seat that has no type.
 
-If you specify seat numbers, the first type goes to the first seat, and so on. Otherwise, the order
-of the types within an item does not matter: demsctl assigns them so that existing tickets keep
-their types where possible, and it never swaps the types of two tickets. To change the type of a
-single ticket, use "ticket set-type".
+If you specify seat numbers, the first type goes to the first seat, and so on. Otherwise, you can
+list an item's types in any sequence: demsctl assigns them so that existing tickets keep their types
+where possible, and it never swaps the types of two tickets. To change the type of a single ticket,
+use "ticket set-type".
 
 If you omit --ticket-types, existing tickets keep their types. Take care when you reduce the number
 of seats, because DEMS removes the newest unused tickets, whatever their type. For example, if one of

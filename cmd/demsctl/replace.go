@@ -49,9 +49,9 @@ func clusterReplaceCommand(p *cli.Program) *cobra.Command {
 		Long: `Rebuild a node: remove it from the cluster, clear its data, and add it again with a copy of the
 other nodes' data. You can replace any node, including one that is healthy or in quarantine.
 
-The node's old data is not cleared until enough other nodes have the complete history to form a
-majority of the cluster. The node becomes a voting member again as soon as its new data has been
-verified. It then fetches the history in the background.
+The node's old data is not cleared until a majority of the cluster's nodes have the complete
+history. The node itself does not count as one of them. The node becomes a voting member again as
+soon as its new data has been verified. It then fetches the history in the background.
 
 The command waits until the node is a voting member, and shows its progress if standard error is a
 terminal. If the wait is cut short by --wait-timeout or a signal, the exit status is 4 and the

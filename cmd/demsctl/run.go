@@ -91,7 +91,7 @@ case-sensitive. All others are called short IDs.
 
 Exit status: 0 success
              1 the cluster rejected the request, or a drill failed
-             2 invalid usage, or an error reading or writing a file, the user log or the output
+             2 invalid usage, or an I/O error (in a file, the output or a log in --log-dir)
              3 the cluster is unavailable or too busy (nothing was changed), or its nodes disagree
              4 the outcome is unknown: the request may or may not have been applied`,
 		Example: `  demsctl --user TORM2345 event add TORM100519 seminar --capacity 3

@@ -24,9 +24,9 @@ func settingsCommand(p *cli.Program) *cobra.Command {
 		Long: `Show the cluster's settings, or change them by passing flags. Only operators can change settings.
 Any setting that you omit keeps its value.
 
-The monthly limit restricts how many events a customer can have seats for outside their home city in
-one calendar month. It is checked only when a customer takes a seat, so lowering it does not affect
-existing seats.
+The monthly limit applies to events outside a customer's home city. It sets how many of these events
+the customer can book or hold per calendar month. The limit is checked only when a customer takes a
+seat, so lowering it does not affect existing seats.
 
 An event counts as over from 12:00 UTC on the day after its last date. With --close-when-over, only
 managers can sell seats for such an event, and customers on its waiting list no longer receive

@@ -30,16 +30,18 @@ cluster is at feature level 1 or does not report its ID, nothing is deleted.
 
 A backup is considered unreliable if part of the history is missing from it, if it may contain
 corrupt data, or if it comes from a newer version of DEMS than this demsctl. The command still saves
-and copies an unreliable backup, but never deletes a reliable one in its favour. It then exits with
-an error, or prints only a warning if the newer version is the sole reason. The command uses hidden
-files in FOLDER to remember which backups are reliable. If it finds a backup that it has no record
-of, it verifies that backup and records the result.
+an unreliable backup and runs --copy on it, but never deletes a reliable backup to keep an
+unreliable one. If the new backup is unreliable, the command exits with an error. However, if the
+backup is unreliable only because it comes from a newer version, the command just prints a warning.
 
-In case a node uses the same disk, the command also makes sure that enough space stays free. It
-checks the free space before and after saving, even if saving fails. If space is short, it deletes
-hourly backups first, then daily ones, then monthly ones. It deletes none of them if that would
-still not free enough space. It always keeps the newest reliable backup, and one backup for today
-and for each of the previous seven days.
+The command uses hidden files in FOLDER to remember which backups are reliable. If it finds a backup
+that it has no record of, it verifies that backup and records the result.
+
+The command also makes sure that enough disk space stays free, because a node may be using the same
+disk. It checks the free space before and after saving, even if saving fails. If space is short, it
+deletes hourly backups first, then daily ones, then monthly ones. It deletes none of them if that
+would still not free enough space. It always keeps the newest reliable backup, and one backup for
+today and for each of the previous seven days.
 
 If the new backup does not fit on the disk, the command downloads it without saving it, to find out
 its size. It then frees that much space and tries once more. On a file system with snapshots,
@@ -52,8 +54,8 @@ again for 24 hours.`,
 		"shell `command` that copies the new backup to another machine, for example with rsync; $1 is the backup's path")
 	commandline.KeepQuotes(command.Flag("copy"))
 	stamp := command.Flags().String("stamp", "",
-		"the --backup-stamp `file` of the front end on this machine, so that the cluster status can report a lack "+
-			"of disk space")
+		"the --backup-stamp `file` of the front end on this machine; if disk space is short, the command leaves a note "+
+			"next to this file, and the cluster status reports it")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		api, err := connectForBackup(p, command)

@@ -20,22 +20,24 @@ import (
 
 // upgradeCaveats returns what an operator has to know of a raise to a level.
 func upgradeCaveats(level cluster.Level) string {
-	caveats := fmt.Sprintf(`The upgrade cannot be undone: at level %d, every server needs version 0.%[1]d.0 or later.
+	caveats := fmt.Sprintf(`The upgrade cannot be undone.
+Once the cluster is at level %d, every server needs version 0.%[1]d.0 or later.
 Existing REST clients keep working, with these exceptions:
   - an older demsctl snapshot save cannot verify a level-%[1]d backup, and may fail to save one
   - older Go clients report new error codes as "internal"`, level)
 
 	if feature.Has(level, feature.Catalogue) {
 		caveats += `
-  - Go clients and demsctl older than 0.3.0 omit custom IDs and added event types from lists and
-    exports, and their webhook relays stop at the first change that contains such an ID or type`
+  - before version 0.3.0, the Go client and demsctl omit custom IDs and added event types from lists
+    and exports, and their webhook relays stop at the first change that contains such an ID or type`
 	}
 	if feature.Has(level, feature.Seating) {
 		caveats += `
-  - Go clients and demsctl 0.3.0 show no seat numbers, and cannot export a seating plan over 64 KiB
-  - from level 4, a ticket keeps its number when it is moved because its event was removed, so the
-    numbers in a change may not be consecutive: read them from the "tickets" field, and do not
-    calculate them from "ticket"`
+  - in version 0.3.0, the Go client and demsctl show no seat numbers, and cannot export a seating
+    plan over 64 KiB
+  - from level 4, tickets that are moved from a removed event keep their numbers, so the ticket
+    numbers in a change feed record may not be consecutive. Read them from the "tickets" field
+    instead of calculating them from "ticket"`
 	}
 	if feature.Has(level, feature.StatedCapacity) {
 		caveats += `

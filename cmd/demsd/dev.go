@@ -73,13 +73,14 @@ time zone, has no monthly limit, and stops sales for events that are over. You d
 flags when you restart the cluster, and a restart never resets settings that you have changed. To
 let visitors browse without signing in, as they can in production, also pass --public-events.
 
-The cluster can start as long as a majority of its nodes are running. If a node fails to start, the
-command explains why and how to repair it. You can make nodes misbehave on purpose with
-demsctl fault and demsctl drill.
+The cluster works as long as a majority of its nodes start successfully. If a node fails to start,
+the command explains why and how to repair it. You can make nodes misbehave on purpose with demsctl
+fault and demsctl drill.
 
 Each node stores its data in a subdirectory of --data-dir that is named after the node. If you add a
-node and give it such a subdirectory, the command starts that node too, unless another process is
-using the subdirectory. It never starts a node that you have removed.`,
+node to the cluster and store its data in the same way, demsd dev also starts that node the next
+time you run it, unless another process is using the subdirectory. The command never starts a node
+that you have removed.`,
 		Example: `  demsd dev
   demsd dev --city BRS=Bristol --zone Europe/London
   demsd dev --frontends 2

@@ -60,8 +60,8 @@ once the node responds and has replayed its own log. The node may still be behin
 disagree with them. To find out, run demsctl cluster status.
 
 With --live, the check also passes while the node is loading its data directory, waiting for its
-peers, catching up or being replaced. The check then fails if the node does not respond, if it has
-hit a fatal error, or if it is the leader and its disk is not responding.`,
+peers, catching up or being replaced. A --live check fails only if the node does not respond, if it
+has hit a fatal error, or if it is the leader and its disk is not responding.`,
 		Example: "  demsd health node --id n1 --listen 127.0.0.1:7001",
 		PreRunE: required("id", "listen"),
 		RunE: func(command *cobra.Command, _ []string) error {
@@ -108,7 +108,7 @@ instead, which does not depend on any node.`,
 	frontEnd.Flags().StringVar(&acmeDomain, "acme-domain", "", "the front end's --acme-domain, if it has one")
 	frontEnd.Flags().StringVar(&flags.listen, "listen", defaultListen, "HOST:PORT that the front end listens on")
 	for _, each := range []*cobra.Command{node, frontEnd} {
-		each.Flags().DurationVar(&flags.wait, "wait", 0, "keep retrying for up to this long until the check passes")
+		each.Flags().DurationVar(&flags.wait, "wait", 0, "if the check fails, keep retrying for up to this long")
 		each.Flags().BoolVar(&flags.live, "live", false, "check only that the process responds (a liveness probe)")
 		command.AddCommand(each)
 	}

@@ -76,8 +76,8 @@ again. If that cleanup also fails, the node is removed the next time you run dem
 
 The command refuses to run on a clone of an existing server. It also refuses to run on a server that
 was rolled back to a disk snapshot, if another server has joined the cluster since that snapshot was
-taken. To add such a machine as a new server, pass --set-aside. The node that the machine used to
-run is then removed from the cluster, unless that node is still running on another machine.`,
+taken. To add such a machine as a new server, pass --set-aside. This removes the machine's previous
+node from the cluster, unless that node is still running on another machine.`,
 		Example: "  " + joinLine + "\n  " + joinLine + " --set-aside",
 		RunE: func(command *cobra.Command, _ []string) error {
 			if isTerminal(command.InOrStdin()) {

@@ -86,7 +86,8 @@ These exit statuses have a special meaning:
 		"if the node is removed from the cluster, release its port and data directory but do not exit; use this in a "+
 			"container that is restarted whenever it exits")
 	set.BoolVar(&flags.literalCities, "literal-cities", false,
-		"allow the character = within a city name in --cities; by default, it is reported as a missing comma")
+		"allow city names in --cities to contain =; by default, they are rejected, because an extra = usually means that "+
+			"a comma is missing")
 	set.StringVar(&flags.metricsListen, "metrics-listen", "", "HOST:PORT to serve /metrics on (TCP; default: disabled)")
 	set.BoolVar(&flags.EnableFaults, "enable-faults", false,
 		"let front ends inject faults into this node, for drills; never use this with data that matters")

@@ -19,8 +19,9 @@ func newPKIRenewCommand(flags *certificateStore) *cobra.Command {
 	renew := &cobra.Command{
 		Use:   "renew",
 		Short: "Renew every server certificate in a directory",
-		Long: `Issue new certificates for all servers that have one in the directory. Their private keys stay the
-same, and are not needed. Servers reload their certificates automatically, without a restart.
+		Long: `Issue new certificates for all servers that have one in the directory. The servers keep their
+existing private keys, and this command does not need access to those keys. Servers reload their
+certificates automatically, without a restart.
 
 A certificate cannot be valid for longer than the certificate authority (CA) that issued it. If the
 CA expires so soon that none of the certificates can be extended, the command fails, and you need to

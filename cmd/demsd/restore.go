@@ -44,9 +44,10 @@ cluster. A node is rejected if its data directory was not restored from the same
 The data directory must be empty or not exist yet. The whole backup is verified before anything is
 written. If the command is interrupted, run it again.
 
-With --data-dir, the command needs as much memory as a running node. If there is not enough, it
-fails and tells you how to free some by stopping DEMS on this machine. With --in-place, the server
-needs only enough memory for one copy of the data.`,
+With --data-dir, the command needs as much memory as a running node, on top of what DEMS is already
+using on this machine. If there is not enough, it fails and tells you how to free some by stopping
+DEMS. With --in-place, the command does not need this extra memory, because the machine only has to
+hold one copy of the data at a time.`,
 		Example: `  demsd restore --from tonight.backup --in-place
   demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,

@@ -45,8 +45,9 @@ func newSetupCommand() *cobra.Command {
 installed.
 
 The command first checks the disk, the ports and the domain. It then generates the keys, starts one
-node and one front end, and turns on hourly backups. Visitors can browse events without signing in.
-Finally, it configures demsctl for root, and prints a sign-in link for a manager.
+node and one front end, and turns on hourly backups. Finally, it configures demsctl for root, and
+prints a sign-in link for a manager. Once the server is set up, visitors can browse events without
+signing in.
 
 The TLS certificate comes from Let's Encrypt if you accept its terms of service. To use your own
 certificate instead, pass --tls-cert and --tls-key.
@@ -76,8 +77,8 @@ and any setting that you omit keeps its value. To add more servers, use demsd in
 	set.BoolVar(&flags.StartOver, "start-over", false,
 		"start again with no data, on a single server whose data directory has been lost")
 	set.BoolVar(&flags.NewKeys, "new-keys", false,
-		"after a theft of keys, replace the cluster CA, token-signing key, ACME account and certificates, and deactivate "+
-			"the old ACME account (single server only)")
+		"if keys have been stolen, replace the cluster CA, token-signing key, ACME account and certificates, and "+
+			"deactivate the old ACME account (single server only)")
 	set.BoolVar(&flags.AcceptsTerms, "acme-accept-terms", false,
 		"accept the ACME certificate authority's terms of service (default: ask, if run in a terminal)")
 	set.StringVar(&flags.CAFile, "ca-file", "",

@@ -79,7 +79,8 @@ var Table = numbered([Count]Field{
 	},
 	Paid: {
 		Name: "paid", Kind: Switch, Feature: feature.Orders,
-		Help: "only shops and managers can book, swap and cancel; customers can hold seats and join the waiting list",
+		Help: "the event requires payment, so only shops and managers can book, swap and cancel; customers can hold " +
+			"seats and join the waiting list",
 	},
 	Plan: {
 		Name: "plan", Kind: PlanID, Feature: feature.Seating,

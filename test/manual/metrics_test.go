@@ -51,8 +51,8 @@ func writeMetrics(t *testing.T, d *document) {
 		"- The history is stored in parts called *segments*. Each completed segment is a file.",
 		"- An *idempotency key* lets a client retry a request safely. Nodes normally keep each key for 24 hours. If they",
 		"  run out of room for keys, they discard some *early*.")
-	d.paragraph("Most labels are self-explanatory. The exceptions are `towards`, `reason`, and the",
-		"`kind` of `dems_frontend_reports_total`:")
+	d.paragraph("Most labels are self-explanatory. The following table explains the `towards` and `reason` labels, and the",
+		"`kind` label of `dems_frontend_reports_total`:")
 	d.table("Label", "Value", "Meaning")
 	for _, row := range metricLabelValues {
 		d.row(row[:]...)

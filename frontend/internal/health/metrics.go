@@ -14,7 +14,7 @@ var (
 		"1 if the node is healthy, which means that the cluster could rely on it if another node "+
 			"failed.", []string{"node"}, nil)
 	nodeDegradedMetric = prometheus.NewDesc("dems_frontend_node_degraded",
-		"1 if the node is unhealthy, and the alarm will be raised if this lasts for five minutes.", []string{"node"}, nil)
+		"1 if the node is unhealthy. The alarm is raised if it stays unhealthy for five minutes.", []string{"node"}, nil)
 	nodeProblemMetric = prometheus.NewDesc("dems_frontend_node_problem",
 		"1 if the node currently has the problem with this code.", []string{"node", "code"}, nil)
 	serverProblemMetric = prometheus.NewDesc("dems_frontend_server_problem",

@@ -41,10 +41,10 @@ event and two for another. Add --events 2 to make all orders compete for the sam
 
 With --mix sale, each operation is an order from a new customer for four seats at one event, in two
 categories. This workload always uses custom IDs (--ids own). Nothing is cancelled, so an event
-sells out after 250,000 orders. The report shows both the number of seats booked and the number of
-orders acknowledged, so that you can check that they match. If you add --places, each event has
-100,000 numbered seats and sells out after 25,000 orders, and each order gets the best available
-seats.
+sells out after 250,000 orders. The report shows the number of seats booked and the number of orders
+acknowledged, so you can check that there are four seats for every order. If you add --places, each
+event has 100,000 numbered seats and sells out after 25,000 orders, and each order gets the best
+available seats.
 
 The exit status is 0 if at least one operation succeeded.`,
 		Example: `  demsctl bench --connections 64 --duration 10s

@@ -169,7 +169,8 @@ immediately, and leaves the faults in place.
 
 Exit status: 0 all checks passed
              1 a check failed or did not finish
-             2 invalid usage, the cluster is not the one specified, or it cannot run the scenario
+             2 the usage is invalid, --endpoint does not belong to the cluster in --data-dir or
+               --compose, or the cluster cannot run the scenario
              3 the cluster is unreachable, or was not healthy at the start`)
 	return text.String()
 }

@@ -38,7 +38,7 @@ orderID and place. In NDJSON format, "export events" also includes seating plans
 that you have added.
 
 To load the data again, import seating plans first, then events, then bookings. The export command
-warns you about any bookings that could not be imported again under the current booking rules.
+warns you about any bookings that the current booking rules would reject if you imported them.
 
 To stop spreadsheets from treating a CSV cell as a formula, an apostrophe is added before a leading
 =, +, -, @ or '. "demsctl import" removes it again.

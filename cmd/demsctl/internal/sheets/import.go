@@ -85,12 +85,12 @@ when uncompressed.`,
 	job, flags, repeated := new(importJob), command.Flags(), make(repeatedFlags)
 	flags.String(sheet.FlagType, "", "event `type` for rows that have none")
 	flags.String(sheet.FlagCapacity, "",
-		"capacity for all events if the file has no capacity column; if it has one, only for new events whose capacity is "+
-			"empty or 0")
+		"capacity for all events; if the file has a capacity column, this flag applies only to new events whose capacity "+
+			"is empty or 0")
 	flags.String(sheet.FlagDateOrder, "", "how to read dates: dmy if 03/04/2031 is in April, or mdy if it is in March")
 	flags.String(sheet.FlagYear, "", "`year` for dates that have none")
-	flags.Bool(sheet.FlagTwoYears, false, "for a season that spans New Year: assume that dates with no year start in "+
-		"--year and continue into the next year")
+	flags.Bool(sheet.FlagTwoYears, false, "for dates that have no year, assume that the season begins in --year and "+
+		"ends in the following year")
 	flags.Var(repeated.add(sheet.FlagColumn), sheet.FlagColumn,
 		"say what a column contains, as `heading=meaning`, such as 'Artists=title' or 'seats=ignore'; repeatable")
 	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet,
@@ -98,8 +98,8 @@ when uncompressed.`,
 	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly,
 		"import only the rows that match `heading=values`, such as 'Status=Paid,Attending'; repeatable")
 	flags.String(sheet.FlagEarliest, "",
-		"earliest `hour` at which events start, for times without AM or PM; for example, --earliest 9 reads 7:30 as 19:30; pass 0 "+
-			"for a 24-hour clock")
+		"read start times before this `hour` as PM, unless they say AM or PM; for example, --earliest 9 reads 7:30 as 19:30; "+
+			"pass 0 for a 24-hour clock")
 	flags.String(sheet.FlagZones, "",
 		"what to do with times in another time zone: keep (as written) or convert (to the city's time zone)")
 	flags.Bool(sheet.FlagAddTypes, false, "add any event types that do not exist yet")
