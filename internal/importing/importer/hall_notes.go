@@ -30,19 +30,14 @@ func CountedNote(id dems.PlanID, plan *seating.Plan, categories dems.Categories)
 // UnsoldNote says how many seats of a plan and some categories a stated capacity leaves unsold. It is "" if there are
 // none. The plan may be nil.
 func UnsoldNote(capacity uint32, plan *seating.Plan, categories dems.Categories) string {
-	seats, noun := plan.SeatsWithin(categories.All()), "places"
+	seats := plan.SeatsWithin(categories.All())
 	if capacity >= seats {
 		return ""
 	}
 
-	for name := range categories.All() {
-		if _, hasPlaces := plan.Category(name); !hasPlaces {
-			noun = "seats"
-		}
-	}
-	return fmt.Sprintf("the fixed capacity of %d leaves %d of %d %s unsold; set the capacity to auto to calculate "+
+	return fmt.Sprintf("the fixed capacity of %d leaves %d of %d seats unsold; set the capacity to auto to calculate "+
 		"it from the seating plan and the categories",
-		capacity, seats-capacity, seats, noun)
+		capacity, seats-capacity, seats)
 }
 
 // LiftedNote says that a plan raises a capacity which was stated. It is "" unless it does.
