@@ -3,6 +3,7 @@ package health_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,8 +47,15 @@ func TestCrashLoopOfTheOnlyFrontEnd(t *testing.T) {
 				h.restartFrontEnd()
 				h.wantAlarm(true, "at the first poll of a new process")
 
-				for _, id := range h.IDs() { // as if the whole server had crashed
+				for _, id := range h.IDs()[1:] {
 					h.StopNode(id)
+				}
+				if _, status := get(h.handler, "/v1/cluster"); strings.Contains(status, "crash_loop") != (nodes == 1) {
+					t.Errorf("only n1 reports the loop, and the status is %s", status)
+				}
+
+				h.StopNode("n1") // as if whole servers had crashed
+				for _, id := range h.IDs() {
 					h.StartNode(id)
 				}
 				h.restartFrontEnd()
