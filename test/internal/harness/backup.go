@@ -11,8 +11,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"dems/test/conformance"
 )
 
 // savedBackup is the output of demsctl snapshot save.
@@ -69,8 +67,8 @@ func (tr *Traffic) Rewind(sequence uint64) (before, after int) {
 		}
 		for _, old := range writes[max(0, known-asked):known] {
 			again, err := w.answer(old.as, old.operation)
-			if problem := (conformance.Want{Status: old.answer.Status, Body: old.answer.Body}).Mismatch(again); err != nil || problem != "" || !again.Replayed {
-				tr.T.Errorf("%v by %s again: %+v, %v: %s", old.operation, old.as, again, err, problem)
+			if err != nil || !isReplayOf(old.answer, again) {
+				tr.T.Errorf("%v by %s got %+v, and now %+v, %v", old.operation, old.as, old.answer, again, err)
 			}
 		}
 		if known < len(writes) {

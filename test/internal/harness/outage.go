@@ -52,13 +52,18 @@ func (tr *Traffic) CheckAcknowledged(most int) error {
 				return fmt.Errorf("%v again: %w", first.operation, err)
 			}
 
-			isSame := again.Status == first.answer.Status && storedPart(again.Body) == storedPart(first.answer.Body)
-			if !isSame || !again.Replayed || again.Sequence != first.answer.Sequence {
+			if !isReplayOf(first.answer, again) {
 				return fmt.Errorf("an acknowledged request is lost: %v got %+v, and now %+v", first.operation, first.answer, again)
 			}
 		}
 	}
 	return nil
+}
+
+// isReplayOf reports whether again is the stored result of the request that was answered with first.
+func isReplayOf(first, again conformance.Answer) bool {
+	isSame := again.Status == first.Status && storedPart(again.Body) == storedPart(first.Body)
+	return isSame && again.Replayed && again.Sequence == first.Sequence
 }
 
 // storedPart returns body as text, without the detail of an error. Front ends write that, and a replay's quotes no limit.
