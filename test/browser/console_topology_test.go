@@ -60,6 +60,7 @@ func testPageChangesNodes(_ *testing.T, p *consoleProxy) {
 	w.click("Replace n2") // its confirmation must not pass to another node
 	for i, id := range []string{"n3", "n2", "n1", "n4"} {
 		w.click("Remove " + id)
+		w.shows(fmt.Sprintf("That leaves %d voting member", 4-i))
 		w.click(fmt.Sprintf("Remove %s permanently", id))
 		w.shows(id + ": It is removed.")
 		w.has(4-i, ".node")

@@ -126,7 +126,7 @@
  * @property {string} id
  * @property {number} incarnation
  * @property {string} state
- * @property {string} suffrage
+ * @property {'voter' | 'nonvoter' | 'none'} suffrage
  * @property {number} applied
  * @property {string} digest
  * @property {number} strikes

@@ -114,7 +114,7 @@ export class Topology {
 
   /** @param {string} id */
   #askRemoval(id) {
-    const voters = this.#nodes.filter((node) => node.id !== id && node.suffrage === 'voting member');
+    const voters = this.#nodes.filter((node) => node.id !== id && node.suffrage === 'voter');
     const healthy = voters.filter(({state}) => state === 'healthy').length;
     const risk = (healthy - 1) * 2 > voters.length ? '' : ' The cluster will then be unable to survive a node failure.';
     this.question = {
