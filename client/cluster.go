@@ -61,10 +61,10 @@ func (c *Client) Incidents(ctx context.Context, from uint64) (*IncidentList, err
 	return list, err
 }
 
-// ReplaceNode removes a node from the cluster, erases its data and adds it back. It returns as soon as the replacement
-// has been accepted, and ClusterStatus shows the progress. If the request may have reached the cluster, the client
-// doesn't retry it, because that could replace the node twice. The error is then Indeterminate, and you should check
-// the cluster status.
+// ReplaceNode removes a node from the cluster, moves its data aside and adds it back. It returns as soon as the
+// replacement has been accepted, and ClusterStatus shows the progress. If the request may have reached the cluster, the
+// client doesn't retry it, because that could replace the node twice. The error is then Indeterminate, and you should
+// check the cluster status.
 func (c *Client) ReplaceNode(ctx context.Context, id cluster.NodeID) (*Replacing, error) {
 	if !cluster.ValidName(string(id)) { // it must not become a part of an address
 		return nil, &Error{Code: dems.NotFound,

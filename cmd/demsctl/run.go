@@ -86,8 +86,8 @@ colon followed by a name. For example, TORC2345 and TORC:48213 are customers, TO
 and TORD:gate-1 is a door scanner. TORS:webshop is an online shop, which can act for any customer by
 passing --customer.
 
-Event and user IDs that contain a colon are called custom IDs, and the part after the colon is
-case-sensitive. All others are called short IDs.
+Event and user IDs that contain a colon are called custom IDs. All others are called short IDs. In a
+user ID, the part after the colon is case-sensitive.
 
 Exit status: 0 success
              1 the cluster rejected the request, or a drill failed

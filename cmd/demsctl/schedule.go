@@ -85,7 +85,7 @@ func printSchedulePage(p *cli.Program, command *cobra.Command, after string, lim
 		writeScheduleRows(page, result)
 		writeScheduledTickets(p, page, result)
 		if found.Next != "" {
-			fmt.Fprintf(page, "\nFor the next page, add --after %q\n", found.Next)
+			fmt.Fprintf(page, "\nMore follow: add --after %q\n", found.Next)
 		}
 	})
 }
