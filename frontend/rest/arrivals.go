@@ -69,6 +69,9 @@ func (h *Handler) ListenTLS(server *http.Server, inner net.Listener, config *tls
 	if config.NextProtos == nil {
 		config.NextProtos = []string{"h2", "http/1.1"}
 	}
+	// Small records at the start of a connection would cost a system call for every few kilobytes of the console's
+	// scripts, which a browser cannot run before it has all of them anyway.
+	config.DynamicRecordSizingDisabled = true
 
 	row, a := admission.Limits[admission.Handshakes], h.arrivals
 	listener, err := handshakes.Listen(inner, handshakes.Config{
