@@ -6,6 +6,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -96,7 +97,7 @@ func (s *traffic) take() (files []string, size int) {
 	return files, size
 }
 
-// compareReads fails unless the browser has made all calls in want, and has used no other route.
+// compareReads fails unless the browser has made all calls in want, and no others except to follow the changes.
 func (s *traffic) compareReads(want []string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,9 +106,15 @@ func (s *traffic) compareReads(want []string) error {
 			return fmt.Errorf("the browser has not read %s, only %q", read, s.reads)
 		}
 	}
+
+	isPoll := func(read string) bool {
+		return strings.HasPrefix(read, "/v1/changes?") && strings.Contains(read, "&after=")
+	}
+	if !slices.ContainsFunc(s.reads, isPoll) {
+		return errors.New("the browser does not follow the changes yet, so it may not have finished loading")
+	}
 	for _, read := range s.reads {
-		route, _, _ := strings.Cut(read, "?")
-		if !slices.ContainsFunc(want, func(wanted string) bool { return strings.HasPrefix(wanted, route+"?") }) {
+		if !slices.Contains(want, read) && !isPoll(read) {
 			return fmt.Errorf("the browser also reads %s", read)
 		}
 	}
@@ -129,7 +136,7 @@ func testProgrammeIsLight(t *testing.T, p *consoleProxy) {
 	w := p.open(visitor, phone)
 	w.shows("Tosca")
 
-	harness.Eventually(t, windowDeadline, "the API calls that the benchmark makes", func() error {
+	harness.Eventually(t, windowDeadline, "the API calls that the benchmark makes, and a first poll", func() error {
 		return seen.compareReads(slices.Concat(visit.Reads(visitor, "2033-05-15")...))
 	})
 

@@ -172,6 +172,9 @@ func testPageEmptyTypes(_ *testing.T, p *consoleProxy) {
 
 	w := p.open("TORC0001", 1400)
 	w.has(1, ".ev")
+	w.until(options + ` === ',play'`) // the page has all coming events
+	w.fill("[name=month]", "2033-04")
+	w.has(0, ".ev")
 	w.until(options + ` === ',play,seminar'`)
 
 	// The README links to its event of 2019 in this way.

@@ -23,6 +23,7 @@ const defaultLimit = 3;
  */
 export class Session {
   #ended = new AbortController();
+  #needsSettings = false;
   halls = new Halls(this);
 
   /**
@@ -46,7 +47,9 @@ export class Session {
       return this.api.get('/v1/types');
     });
     /** @type {Load<true, {monthlyLimit: number | null}>} */
-    this.settings = new Load(() => this.hasCatalogue || undefined, () => this.api.get('/v1/settings'));
+    this.settings = new Load(() => (this.hasCatalogue && this.#needsSettings) || undefined, () => {
+      return this.api.get('/v1/settings');
+    });
   }
 
   start() {
@@ -136,8 +139,12 @@ export class Session {
     return this.hasSeasons;
   }
 
-  /** @returns {number | null | undefined} null if there is no limit, and undefined while it is not known */
-  get monthlyLimit() {
+  /**
+   * askMonthlyLimit returns the limit. Most visitors never see it, so it is loaded only from the first call on.
+   * @returns {number | null | undefined} null if there is no limit, and undefined while it is not known
+   */
+  askMonthlyLimit() {
+    this.#needsSettings = true;
     const isFixed = this.registry.value !== undefined && !this.hasCatalogue;
     return isFixed ? defaultLimit : this.settings.value?.monthlyLimit;
   }

@@ -19,8 +19,8 @@ const mostPips = 6;
 export function allowance(session, customer, {month, events}, seats) {
   const isAway = (/** @type {{eventID: string}} */ {eventID}) => cityOf(eventID) !== cityOf(customer);
   const matters = seats.some(isAway) || events.value?.events.some(isAway);
-  const limit = session.monthlyLimit;
-  if (limit === null || limit === undefined || !matters) {
+  const limit = matters ? session.askMonthlyLimit() : null;
+  if (limit === null || limit === undefined) {
     return false;
   }
 
@@ -49,7 +49,7 @@ export function allowance(session, customer, {month, events}, seats) {
  * @param {string} customer
  */
 export function limitRefusal(session, customer) {
-  const limit = session.monthlyLimit;
+  const limit = session.askMonthlyLimit();
   const home = session.cityName(cityOf(customer));
   if (limit === 0) {
     return {title: `Events outside ${home} cannot be booked.`, advice: `There is no limit in ${home}.`};

@@ -47,6 +47,12 @@ export class Listing {
   /** @type {string[]} where each page after the first begins, up to the one that is shown */
   cursors = [];
   sharing = new Sharing();
+  /** @type {EventPage | undefined} the coming events that the opening has read, until the list has taken them over */
+  #firstPage = undefined;
+  /** @type {string[]} the types on the unfiltered page, as it was last loaded */
+  #comingTypes = [];
+  /** checksTypes is false for as long as the page has all coming events, and so shows which types are in use. */
+  #checksTypes = false;
 
   /** @type {Load<boolean, {month: string, pastMonth?: string}>} */
   opening = new Load(always, () => this.#findOpening());
@@ -126,6 +132,12 @@ export class Listing {
     return Boolean(this.search) || !this.filter.month;
   }
 
+  /** isUnfiltered reports whether the list is the first page of all coming events. */
+  get #isUnfiltered() {
+    const choices = [...Object.values(this.filter), this.search, this.showsEarlierDays, this.firstDay, ...this.cursors];
+    return !choices.some(Boolean) && !linkedEvent();
+  }
+
   /** @returns {string} */
   get month() {
     return this.filter.month || (this.opening.value?.month ?? thisMonth());
@@ -175,8 +187,16 @@ export class Listing {
       return this.#loadOne(query, signal);
     }
 
+    const isUnfiltered = this.#isUnfiltered;
+    const known = isUnfiltered ? this.#firstPage : undefined;
+    this.#firstPage = undefined;
+
     /** @type {EventPage} */
-    const {events, next} = await api.get('/v1/events', {...query, limit}, signal);
+    const {events, next} = known ?? await api.get('/v1/events', {...query, limit}, signal);
+    if (isUnfiltered) {
+      this.#comingTypes = events.map(({eventType}) => eventType);
+    }
+    this.#checksTypes ||= !isUnfiltered || Boolean(next) || events.length === 0;
     return {events: lastingInto(query.from, events), next};
   }
 
@@ -196,7 +216,10 @@ export class Listing {
 
   /** findOpening returns the month of the next event. If none is to come, it also finds a month that had one. */
   async #findOpening() {
-    const coming = await this.session.api.get('/v1/events', {from: today(), limit: 1});
+    // On a first visit, the same request also gets the page. That saves a round trip, and a request in a rush.
+    const getsPage = this.#isUnfiltered && this.isShown();
+    const coming = await this.session.api.get('/v1/events', {from: today(), limit: getsPage ? pageSize : 1});
+    this.#firstPage = getsPage ? coming : undefined;
     if (coming.events.length > 0) {
       return {month: firstDayFrom(coming.events[0], today()).slice(0, 7)};
     }
@@ -226,7 +249,7 @@ export class Listing {
   /** @returns {string[] | undefined} */
   #typeNames() {
     const hasFilter = this.opening.value && this.isShown() && !linkedEvent();
-    return hasFilter ? this.session.types.map(([name]) => name) : undefined;
+    return hasFilter && this.#checksTypes ? this.session.types.map(([name]) => name) : undefined;
   }
 
   /**
@@ -270,7 +293,8 @@ export class Listing {
     }
     // Without any answer, or after a failure, a type must not look empty.
     const {value, state} = this.usedTypes;
-    return value?.includes(eventType) ?? (state === 'failed' || !this.events.value);
+    const isUnknown = state === 'failed' || !this.events.value;
+    return value?.includes(eventType) ?? (isUnknown || this.#comingTypes.includes(eventType));
   }
 
   /** dates returns the days that are listed. */

@@ -37,12 +37,13 @@ func Files(get func(path string) ([]byte, error)) (rounds [][]string, err error)
 }
 
 // Reads returns the API calls with which the console shows the programme to a customer who is signed in, in rounds.
-// today is a date such as 2033-05-15. It leaves out the polls and the checks that follow in the background.
+// today is a date such as 2033-05-15. It leaves out the polls that follow. The programme fits on one page, and is in the
+// customer's home city.
 func Reads(customer, today string) [][]string {
 	customer = url.QueryEscape(customer)
 	return [][]string{
 		{"/v1/identity?"},
-		{"/v1/registry?", "/v1/events?from=" + today + "&limit=1", "/v1/customers/" + customer + "/bookings?"},
-		{"/v1/types?", "/v1/settings?", "/v1/events?from=" + today + "&limit=100", "/v1/changes?customerID=" + customer + "&last=100"},
+		{"/v1/registry?", "/v1/events?from=" + today + "&limit=100", "/v1/customers/" + customer + "/bookings?"},
+		{"/v1/types?", "/v1/changes?customerID=" + customer + "&last=100"},
 	}
 }
