@@ -70,6 +70,7 @@ func TestUnderSystemd(t *testing.T) {
 	t.Run("joining", func(t *testing.T) { testObstaclesToJoining(t, files) })
 	t.Run("clouds", func(t *testing.T) { testCloudMachines(t, files) })
 	t.Run("rolling", func(t *testing.T) { testUpgradeOfThree(t, files) })
+	t.Run("ca", func(t *testing.T) { testExpiringCA(t, files) })
 }
 
 // makePackages returns the sources of 0.4.0 to 0.6.0 with their packages in bin, and the folders with the current
