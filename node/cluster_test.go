@@ -528,7 +528,9 @@ func TestNodeThatNeverRuns(t *testing.T) {
 		config := c.NodeConfig("n1")
 		config.Metrics, config.Endpoint = registry, c.Endpoint(transport.RoleNode, "n1")
 		defer config.Endpoint.Close()
-		taken := prometheus.NewGauge(prometheus.GaugeOpts{Name: "dems_node_term", Help: "Raft term."})
+		taken := prometheus.NewGauge(prometheus.GaugeOpts{ // a registry remembers the help of a name
+			Name: "dems_node_term", Help: "The current Raft term, a number that increases with each leader election.",
+		})
 		if err := registry.Register(taken); err != nil {
 			t.Fatal(err)
 		}
