@@ -263,7 +263,7 @@ func (l *layout) checkUnread(options *Options) {
 		case l.exported, likeCategory.MatchString(name), isPartOfPlace(name) && l.meanings[i].column != colSeats,
 			(likeName.MatchString(name) || likeGuestID.MatchString(name)) && !(mayCount && l.namesKindOfGuest(i)):
 			continue
-		case isAside && mayCount && likeOthers.MatchString(name): // "Total guests" counts people, but "Child price" does not
+		case isAside && mayCount && likeOthers.MatchString(name): // it may count people or not, so make no guess
 			fix = nil
 		case isAside:
 			continue
