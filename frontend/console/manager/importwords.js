@@ -86,7 +86,7 @@ const rewordings = [
   [/; (?:--front says|use --front to specify) where it is/, ''],
   [/; if (?:it is not, give|that is wrong, pass) --front/, ''],
   [/ If the column (?:says|means) something else, \w+ --column .*/, ''],
-  [/ (?:If the file has them|To use one category for all rows), pass --.*/, ''],
+  [/ (?:If the file has them|To use one category for all rows), pass --.*?(?= Nothing of order |$)/, ''],
   [/^The option --\S+ /, ''],
   [/ only with --column .*/, ' only if it is read as the event ID'],
   [/ with --date-order \w+/, ' in that order of day and month'],

@@ -145,6 +145,7 @@ export class Listing {
 
   /** @param {AbortSignal} signal */
   start(signal) {
+    this.#firstPage = undefined; // it may be old by now
     this.opening.once(signal);
     this.later.once(signal);
     this.usedTypes.watch(typesInterval, signal);

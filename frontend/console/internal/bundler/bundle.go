@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -31,8 +32,7 @@ var staffFolders = []string{"manager", "door", "operator"}
 type page struct {
 	Icon     string
 	Script   string
-	Imports  []string // of Script; the page lists them so that browsers fetch everything in one round trip
-	Recovery string   // the text of the inline script
+	Recovery string // the text of the inline script
 }
 
 // output is what esbuild's metafile says about a file that it has built.
@@ -51,11 +51,12 @@ func bundle(sources string) (map[string][]byte, error) {
 	options.Splitting = true
 	options.Metafile = true
 	options.EntryNames = "[name]-[hash]"
+	options.Plugins = append(options.Plugins, shareConsole())
 	result, err := build(options)
 	if err != nil {
 		return nil, err
 	}
-	values, err := describePage(result.Metafile)
+	values, entryPoint, err := describePage(result.Metafile)
 	if err != nil {
 		return nil, err
 	}
@@ -64,6 +65,7 @@ func bundle(sources string) (map[string][]byte, error) {
 	for _, file := range result.OutputFiles {
 		files[filepath.Base(file.Path)] = file.Contents
 	}
+	delete(files, path.Base(entryPoint))
 
 	// The element shares no file with the console, so it works whichever version answers a shop's one request.
 	if files["element.js"], err = buildOne(optionsFor(sources, "hall.js")); err != nil {
@@ -73,39 +75,52 @@ func bundle(sources string) (map[string][]byte, error) {
 	return files, err
 }
 
-// describePage finds the files that every visitor loads, and fails if they contain code for staff.
-func describePage(metafile string) (values page, err error) {
+// shareConsole puts all code for visitors into one file. esbuild moves the modules that both console.js and staff.js
+// need into a chunk of their own. If staff.js also imports console.js, that chunk has everything, and the entry point
+// only imports it. The page then skips the entry point, which saves every visitor a request.
+func shareConsole() api.Plugin {
+	load := func(file api.OnLoadArgs) (api.OnLoadResult, error) {
+		source, err := os.ReadFile(file.Path)
+		return api.OnLoadResult{Contents: new(string(source) + "import './console.js';")}, err
+	}
+	return api.Plugin{Name: "share the console", Setup: func(plugin api.PluginBuild) {
+		plugin.OnLoad(api.OnLoadOptions{Filter: `[/\\]staff\.js$`}, load)
+	}}
+}
+
+// describePage finds the files that every visitor loads, and the entry point that nobody needs. It fails if visitors
+// would need a second script, or get code for staff.
+func describePage(metafile string) (values page, entryPoint string, err error) {
 	var meta struct {
 		Outputs map[string]output `json:"outputs"`
 	}
 	if err := json.Unmarshal([]byte(metafile), &meta); err != nil {
-		return page{}, err
+		return page{}, "", err
 	}
 	for name, file := range meta.Outputs {
+		_, hasConsole := file.Inputs["console.js"]
 		switch {
-		case file.EntryPoint == "console.js":
+		case hasConsole:
 			values.Script = name
+		case file.EntryPoint == "console.js":
+			entryPoint = name
 		case path.Ext(name) == ".svg":
 			values.Icon = name
 		}
 	}
 
-	loaded := []string{values.Script}
-	for i := 0; i < len(loaded); i++ {
-		file := meta.Outputs[loaded[i]]
-		for source := range file.Inputs {
-			if slices.Contains(staffFolders, path.Dir(source)) {
-				return page{}, fmt.Errorf("visitors would load %s; import it only through staff.js", source)
-			}
-		}
-		for _, imported := range file.Imports {
-			if imported.Kind == "import-statement" && !slices.Contains(loaded, imported.Path) {
-				loaded = append(loaded, imported.Path)
-			}
+	script := meta.Outputs[values.Script]
+	for source := range script.Inputs {
+		if slices.Contains(staffFolders, path.Dir(source)) {
+			return page{}, "", fmt.Errorf("visitors would load %s; import it only through staff.js", source)
 		}
 	}
-	values.Imports = loaded[1:]
-	return values, nil
+	for _, imported := range script.Imports {
+		if imported.Kind == "import-statement" {
+			return page{}, "", fmt.Errorf("visitors would load a second script, %s", imported.Path)
+		}
+	}
+	return values, entryPoint, nil
 }
 
 func renderPage(sources string, values page) ([]byte, error) {
