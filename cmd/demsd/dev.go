@@ -52,6 +52,7 @@ type dev struct {
 	cityText  string         // the value of --city
 	city      dems.NamedCity // parsed from cityText, or taken from dev.json
 	zone      string         // "" unless the cluster has the settings of demsd setup
+	isPending bool           // the cluster is new, and has not been given those settings yet
 }
 
 func newDevCommand() *cobra.Command {
@@ -128,6 +129,8 @@ type devMarker struct {
 	// City and Zone are set if the directory was created with --city and --zone.
 	City dems.City `json:"city,omitzero"`
 	Zone string    `json:"zone,omitzero"`
+	// IsPending is set from then until the cluster has the settings of demsd setup.
+	IsPending bool `json:"pending,omitzero"`
 }
 
 func (d *dev) run(ctx context.Context) error {
@@ -296,8 +299,7 @@ func (d *dev) prepare(ctx context.Context) (lock *os.File, err error) {
 // checkMarker compares the flags with the data folder, takes the folder's cities unless others were
 // given, and writes dev.json.
 func (d *dev) checkMarker() error {
-	file := filepath.Join(d.dataDir, "dev.json")
-	marked, err := d.readMarker(file)
+	marked, err := d.readMarker(d.markerFile())
 	if err != nil {
 		return err
 	}
@@ -310,8 +312,9 @@ func (d *dev) checkMarker() error {
 
 	have := cmp.Or(marked, d.marker())
 	have.Cities = d.storedCities(marked.Cities)
+	isNew := have.Cities == ""
 	switch {
-	case have.Cities == "":
+	case isNew:
 		if err := checkCommas(d.cities); err != nil {
 			return usageError{fmt.Errorf("--cities: %w", err)}
 		}
@@ -323,7 +326,8 @@ func (d *dev) checkMarker() error {
 	if err := d.settleCity(marked, have.Cities); err != nil {
 		return err
 	}
-	have.City, have.Zone = d.city.City, d.zone
+	d.isPending = d.zone != "" && (isNew || marked.IsPending)
+	have.City, have.Zone, have.IsPending = d.city.City, d.zone, d.isPending
 
 	if have != d.marker() {
 		return d.mismatch(have)
@@ -331,12 +335,17 @@ func (d *dev) checkMarker() error {
 	if have == marked {
 		return nil
 	}
+	return d.writeMarker()
+}
 
-	encoded, err := json.Marshal(have)
+func (d *dev) markerFile() string { return filepath.Join(d.dataDir, "dev.json") }
+
+func (d *dev) writeMarker() error {
+	encoded, err := json.Marshal(d.marker())
 	if err != nil {
 		return err
 	}
-	if err := durable.Write(file, 0o644, append(encoded, '\n')); err != nil {
+	if err := durable.Write(d.markerFile(), 0o644, append(encoded, '\n')); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil
@@ -392,7 +401,7 @@ func (d *dev) mismatch(have devMarker) error {
 }
 
 func (d *dev) marker() devMarker {
-	return devMarker{Version: 1, Nodes: d.nodes, Cities: d.cities, City: d.city.City, Zone: d.zone}
+	return devMarker{Version: 1, Nodes: d.nodes, Cities: d.cities, City: d.city.City, Zone: d.zone, IsPending: d.isPending}
 }
 
 // readMarker reads dev.json. It returns the zero marker if there is none.

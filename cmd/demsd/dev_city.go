@@ -80,9 +80,15 @@ func (s *startup) prepareCity(ctx context.Context, level cluster.Level) error {
 	}
 	defer api.Close()
 
-	notes, err := production.Prepare(ctx, api, d.city, d.zone, false)
+	notes, err := production.Prepare(ctx, api, d.city, d.zone, d.isPending)
 	if err != nil {
 		return fmt.Errorf("apply the settings for --city and --zone: %w; start demsd dev again to retry", err)
+	}
+	if d.isPending {
+		d.isPending = false
+		if err := d.writeMarker(); err != nil {
+			return err
+		}
 	}
 	if !d.cityGiven { // there are no flags to differ from
 		return nil

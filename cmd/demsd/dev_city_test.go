@@ -46,6 +46,9 @@ func TestRestartKnowsCityAndZone(t *testing.T) {
 		if err != nil || d.cities != "BRS=Bristol" || d.city.City.String() != "BRS" || d.zone != "Europe/London" {
 			t.Errorf("with %q: cities %s, city %s, zone %q, %v", flags, d.cities, d.city.City, d.zone, err)
 		}
+		if !d.isPending {
+			t.Errorf("with %q: the settings count as applied", flags)
+		}
 	}
 }
 

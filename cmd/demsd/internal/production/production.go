@@ -14,7 +14,8 @@ import (
 )
 
 // Prepare applies the production settings, unless city already has a time zone and force is false. In that case the
-// cluster was prepared earlier, and its operator may have changed the settings since.
+// cluster was prepared earlier, and its operator may have changed the settings since. Pass force for a new cluster,
+// because the sample cities have a zone from the start.
 //
 // It returns a note for each way in which the cluster still differs from city and zone. api needs the operator role.
 func Prepare(ctx context.Context, api *client.Client, city dems.NamedCity, zone string, force bool) (notes []string, err error) {
