@@ -140,3 +140,28 @@ func TestImportAtLevel2SaysWhatNeedsLevel3(t *testing.T) {
 
 	b.raised().expect(cli.ExitDone, line, header+"2031-03-04,20:00,Film night,West,\n", "Imported: 1 created.\n")
 }
+
+func TestImportSuggestsNoCommandThatImportsNothing(t *testing.T) {
+	t.Parallel()
+
+	b, path := newRealBoxOffice(t), filepath.Join(t.TempDir(), "bookings.csv")
+	for _, test := range []struct{ file, flags, want string }{
+		{
+			"customerID,eventID,eventType\nTORC:ann,TOR:lear,play\nTORC:bob,TOR:lear,play\nTORC:eve,TOR:lear,play\n",
+			"", "import the events first",
+		},
+		{
+			"Name,Adults,Children\nAnn,2,1\nBob,1,3\nEve,2,2\n",
+			" --set event=seminar/TOR:missing", "These flags are not enough",
+		},
+	} {
+		if err := os.WriteFile(path, []byte(test.file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, stderr := b.run(cli.ExitUsage, "import "+path+test.flags, "")
+		wantText(t, stderr, test.want)
+		if strings.Contains(stderr, "run:") || strings.Contains(stderr, "=ignore") {
+			t.Errorf("it suggests a useless command:\n%s", stderr)
+		}
+	}
+}

@@ -105,7 +105,7 @@ func (p *rowParser) knownType(c column, text string) dems.EventKey {
 	case typeName(text) == "":
 		p.fail(c, "a type name must have 2 to 32 letters and digits, such as seminar")
 	case p.hasBookings():
-		p.fail(c, "the cluster has no such type; import the events first")
+		p.fail(c, "the cluster has no such type; import the events first").Without = nil
 	default:
 		problem := p.fail(c, "%s", p.reading.unknownType())
 		problem.Value = text

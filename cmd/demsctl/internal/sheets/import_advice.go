@@ -49,6 +49,8 @@ func (j *importJob) explain(ctx context.Context) error {
 	case slices.ContainsFunc(advice.Flags, func(flag sheet.Flag) bool { return flag.StandIn != "" }):
 		outcome = "The dry run used a placeholder for the blank in --set, so it could not check seats. Fill in " +
 			"the blank, and run:"
+	case trial.Arriving == 0 && trial.Counts.Refused > 0:
+		return errors.New(strings.Join(append(lines, "These flags are not enough, so fix the problems above first."), "\n"))
 	case trial.Counts.Invalid+trial.Counts.Refused > 0:
 		outcome = fmt.Sprintf("To import all but %d of the rows "+
 			"with these flags, run:", trial.Counts.Invalid+trial.Counts.Refused)
