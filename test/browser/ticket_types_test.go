@@ -48,6 +48,7 @@ func testPageSchoolClass(t *testing.T, p *consoleProxy) {
 	w.has(0, ".ticket-types select")
 	w.inspectLooks("class-counter", ".panel")
 	w.click("Sell 28 seats")
+	w.shows("3 × Adult, 25 × Child. The order ID is")
 	w.has(28, ".qr")
 
 	// The first type gets the seats that are left, and counts that contradict the number of seats sell nothing.

@@ -12,7 +12,7 @@ import {blockedIf, loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
 import {Picks, apartField} from '../common/picks.js';
 import {Reseating} from './reseating.js';
-import {aSeat, freeByCategory, seatsIn} from '../common/seats.js';
+import {aSeat, freeByCategory, merged, seatsIn, typeWords} from '../common/seats.js';
 import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
@@ -167,7 +167,9 @@ export class CounterPanel {
         }
         const splits = order.items.filter(({places = []}) => isSplit(this.picks.occupancy.hall, places));
         const warnings = splits.map(({places}) => `Not together: ${placeWords(places)}. `);
-        return {title: `Sold ${what}.`, text: `${warnings.join('')}The order ID is ${sale.orderID}.`};
+        const types = typeWords(merged(items, () => '')[0]); // the clerk charges by these
+        const text = `${warnings.join('')}${types && `${types}. `}The order ID is ${sale.orderID}.`;
+        return {title: `Sold ${what}.`, text};
       },
     });
   }
