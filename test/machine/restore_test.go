@@ -24,7 +24,7 @@ func TestRestoreInOneGigabyte(t *testing.T) {
 	engine.run("sh", "-c", `tar -c -T /dev/null | docker import - "$0"`, engine.image)
 	t.Cleanup(func() { engine.run("docker", "rmi", "--force", engine.image) })
 
-	scratch, year := t.TempDir(), season.New(testscale.Of(200_000, 1_000_000))
+	scratch, year := t.TempDir(), season.New(testscale.Of(300_000, 1_000_000))
 	file, err := os.Create(filepath.Join(scratch, "tonight.backup"))
 	harness.MustSucceed(t, err)
 	buffer := bufio.NewWriter(file)

@@ -18,9 +18,6 @@ const (
 	leastMargin = 32 << 20
 	mostMargin  = 192 << 20
 	marginShare = 16
-
-	// leastHeap is a heap that is not worth collecting sooner.
-	leastHeap = 64 << 20
 )
 
 // ErrShort is the error of work that Guard has abandoned.
@@ -84,9 +81,17 @@ func (m *Meter) room() uint64 {
 	return least
 }
 
-// heapLimit returns the limit for Go's collector, which is somewhat below the point at which Guard gives up.
+// heapLimit returns the limit for Go's collector. It is below the point at which checkRoom fails, so that garbage alone
+// never makes Guard give up.
 func (m *Meter) heapLimit() int64 {
-	return int64(max(leastHeap, (m.used()+m.room())/8*7))
+	own, limit := m.used(), uint64(math.MaxInt64)
+	for _, pool := range m.Pools() {
+		usable := own + pool.left()
+		upToMargin := (usable - min(usable, pool.margin(own))) / 8 * 7
+		onFullMachine := usable / 3 // there, checkRoom accepts up to half
+		limit = min(limit, max(upToMargin, onFullMachine))
+	}
+	return int64(limit)
 }
 
 // checkRoom returns ErrShort if this process has to stop growing.

@@ -53,4 +53,11 @@ func TestGarbageIsCollectedBeforeGuardGivesUp(t *testing.T) {
 	if limit := server(600, 10, 0).heapLimit() >> 20; limit != (400-192)/8*7 {
 		t.Errorf("the limit is %d MiB", limit)
 	}
+
+	for others := 0; others < 990; others += 10 {
+		limit := int(server(others, 5, 0).heapLimit() >> 20)
+		if err := server(others, limit, 0).checkRoom(); err != nil {
+			t.Errorf("beside %d MiB, the collector allows %d MiB: %v", others, limit, err)
+		}
+	}
 }

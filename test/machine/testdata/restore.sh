@@ -1,6 +1,7 @@
 # The steps of TestRestoreInOneGigabyte. $RESTORE and $RECOVER are the commands of the manual.
 set -eE -o pipefail
-trap 'echo "line $LINENO failed: $BASH_COMMAND"; cat said' ERR
+exec 3>&1 # the trap also runs while the output goes to the file
+trap '{ echo "line $LINENO failed: $BASH_COMMAND"; cat said; } >&3' ERR
 export DEMS_LOG_DIR=$SCRATCH/user-logs DEMSCTL_TIMEOUT=2m
 source "$CHECKOUT/test/manual/testdata/server.sh" 127.0.0.1:8441 127.0.0.1:8081 127.0.0.1:7001
 
@@ -42,7 +43,8 @@ test ! -e second
 
 # A damaged backup is rejected while the services run.
 head -c -1 tonight.backup >cut.backup
-fails 'Nothing was changed' 'demsd restore --in-place --from cut.backup'
+fails 'it is truncated' 'demsd restore --in-place --from cut.backup'
+grep -q 'Nothing was changed' said
 test "$(cat run/dems-node.pid)" = "$node"
 has_tickets
 
@@ -57,7 +59,8 @@ fi
 exec "$0.real" "$@"
 END
 chmod +x usr/bin/systemctl
-fails 'Nothing was changed' "$RESTORE"
+fails 'systemctl start dems-node: exit status 1' "$RESTORE"
+grep -q 'Nothing was changed' said
 has_tickets
 
 succeeds 'demsctl revoke TORD:front' "$RESTORE"
