@@ -31,7 +31,7 @@ func testPageUploadsPlans(t *testing.T, p *consoleProxy) {
 
 	upload("club.json", `{"name":"Club","zones":[{"name":"Pit","rows":[{"row_number":"1","seats":[
 		{"seat_number":"1-1","position":{"x":0,"y":0}},{"seat_number":"1-2","position":{"x":25,"y":0}}]}]}]}`)
-	w.shows(`The place "1-2" is called 1.2.`)
+	w.shows(`The seat "1-2" is called 1.2.`)
 	w.shows("The drawing is left out")
 	w.click("Save 2 seats")
 	w.shows("Seating plan TOR:club saved.")
