@@ -42,7 +42,9 @@ func checkBesideNode(ctx context.Context, file *os.File) (backup.Contents, error
 }
 
 func inspect(ctx context.Context, file *os.File, how func(io.Reader) (backup.Contents, error)) (backup.Contents, error) {
-	return memory.Guard(ctx, func(context.Context) (backup.Contents, error) {
-		return how(bufio.NewReaderSize(io.NewSectionReader(file, 0, math.MaxInt64), 1<<20))
+	return memory.Guard(ctx, func(ctx context.Context) (backup.Contents, error) {
+		// An abandoned check must stop growing, because go-alone restarts the node before it exits.
+		whole := interruptible(ctx, io.NewSectionReader(file, 0, math.MaxInt64))
+		return how(bufio.NewReaderSize(whole, 1<<20))
 	})
 }

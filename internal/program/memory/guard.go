@@ -26,8 +26,8 @@ var ErrShort = errors.New("there is not enough memory")
 // Guard calls work, which builds a whole state, and abandons it before the kernel would kill this process or a node
 // beside it. It measures instead of estimating, because the size of a state in memory depends on what it holds.
 //
-// Guard returns as soon as it abandons the work or ctx is done, although work may still be running. So the caller must
-// exit after an error. After a success, the memory that work no longer uses is available to other processes.
+// Guard returns as soon as it abandons the work or ctx is done, although work may still be running. So work must stop
+// when its context ends, unless the caller exits at once. When work returns, its garbage is released to other processes.
 func Guard[T any](ctx context.Context, work func(context.Context) (T, error)) (T, error) {
 	return guard(ctx, Own(), work)
 }
@@ -48,6 +48,7 @@ func guard[T any](ctx context.Context, meter *Meter, work func(context.Context) 
 	done := make(chan outcome, 1)
 	go func() {
 		result, err := work(ctx)
+		debug.FreeOSMemory() // also after abandoned work, because the caller may now start a node that needs the memory
 		done <- outcome{result, err}
 	}()
 
@@ -57,7 +58,6 @@ func guard[T any](ctx context.Context, meter *Meter, work func(context.Context) 
 	for {
 		select {
 		case got := <-done:
-			debug.FreeOSMemory()
 			return got.result, got.err
 		case <-ctx.Done():
 			return none, ctx.Err()
@@ -81,8 +81,8 @@ func (m *Meter) room() uint64 {
 	return least
 }
 
-// heapLimit returns the limit for Go's collector. It is below the point at which checkRoom fails, so that garbage alone
-// never makes Guard give up.
+// heapLimit returns the limit for Go's collector. It is below the point at which checkRoom fails, so garbage alone does
+// not make Guard give up while the other processes keep their size.
 func (m *Meter) heapLimit() int64 {
 	own, limit := m.used(), uint64(math.MaxInt64)
 	for _, pool := range m.Pools() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -53,6 +54,9 @@ func TestGarbageIsCollectedBeforeGuardGivesUp(t *testing.T) {
 	if limit := server(600, 10, 0).heapLimit() >> 20; limit != (400-192)/8*7 {
 		t.Errorf("the limit is %d MiB", limit)
 	}
+	if limit := server(900, 5, 0).heapLimit() >> 20; limit != 100/3 {
+		t.Errorf("on a full machine, the limit is %d MiB", limit)
+	}
 
 	for others := 0; others < 990; others += 10 {
 		limit := int(server(others, 5, 0).heapLimit() >> 20)
@@ -60,4 +64,25 @@ func TestGarbageIsCollectedBeforeGuardGivesUp(t *testing.T) {
 			t.Errorf("beside %d MiB, the collector allows %d MiB: %v", others, limit, err)
 		}
 	}
+}
+
+func TestAbandonedWorkReleasesItsMemory(t *testing.T) {
+	forcedCollections := func() uint32 {
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return stats.NumForcedGC
+	}
+
+	synctest.Test(t, func(t *testing.T) {
+		before := forcedCollections()
+		_, err := guard(t.Context(), server(600, 220, 0), func(ctx context.Context) (string, error) {
+			<-ctx.Done()
+			return "", ctx.Err()
+		})
+		synctest.Wait()
+
+		if after := forcedCollections(); !errors.Is(err, ErrShort) || after == before {
+			t.Errorf("%d collections after %v", after-before, err)
+		}
+	})
 }
