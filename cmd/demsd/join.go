@@ -138,7 +138,7 @@ func isTerminal(stream any) bool {
 func interruptible(ctx context.Context, input io.Reader) io.Reader {
 	reader, writer := io.Pipe()
 	context.AfterFunc(ctx, func() { writer.CloseWithError(errors.New("interrupted")) })
-	go func() { // ends with the process after Ctrl-C
+	go func() { // if input still blocks when ctx ends, this ends with the process
 		_, err := io.Copy(writer, input)
 		writer.CloseWithError(err)
 	}()

@@ -43,7 +43,8 @@ func checkBesideNode(ctx context.Context, file *os.File) (backup.Contents, error
 
 func inspect(ctx context.Context, file *os.File, how func(io.Reader) (backup.Contents, error)) (backup.Contents, error) {
 	return memory.Guard(ctx, func(ctx context.Context) (backup.Contents, error) {
-		// An abandoned check must stop growing, because go-alone restarts the node before it exits.
+		// An abandoned check must stop growing, because go-alone restarts the node before it exits. A check that has
+		// read everything still verifies the invariants, but its state is complete by then.
 		whole := interruptible(ctx, io.NewSectionReader(file, 0, math.MaxInt64))
 		return how(bufio.NewReaderSize(whole, 1<<20))
 	})

@@ -27,7 +27,8 @@ var ErrShort = errors.New("there is not enough memory")
 // beside it. It measures instead of estimating, because the size of a state in memory depends on what it holds.
 //
 // Guard returns as soon as it abandons the work or ctx is done, although work may still be running. So work must stop
-// when its context ends, unless the caller exits at once. When work returns, its garbage is released to other processes.
+// when its context ends, unless the caller exits immediately. The memory that work no longer uses is released to other
+// processes when work returns.
 func Guard[T any](ctx context.Context, work func(context.Context) (T, error)) (T, error) {
 	return guard(ctx, Own(), work)
 }
@@ -48,7 +49,9 @@ func guard[T any](ctx context.Context, meter *Meter, work func(context.Context) 
 	done := make(chan outcome, 1)
 	go func() {
 		result, err := work(ctx)
-		debug.FreeOSMemory() // also after abandoned work, because the caller may now start a node that needs the memory
+		if ctx.Err() != nil { // Guard has returned, and its caller may be starting a node that needs the memory
+			debug.FreeOSMemory()
+		}
 		done <- outcome{result, err}
 	}()
 
@@ -58,6 +61,7 @@ func guard[T any](ctx context.Context, meter *Meter, work func(context.Context) 
 	for {
 		select {
 		case got := <-done:
+			debug.FreeOSMemory()
 			return got.result, got.err
 		case <-ctx.Done():
 			return none, ctx.Err()
