@@ -33,8 +33,8 @@ type CrashLoops struct {
 }
 
 // starts is a series of starts of one front end, with less than loopGap between them. The times are those in the
-// registrations, so a node that replays its log takes no old series for a new one. A restarted node counts only the
-// starts since its last snapshot.
+// registrations, so a node that replays its log does not mistake an old series for a new one. A restarted node counts
+// only the starts since its last snapshot.
 type starts struct {
 	first, last time.Time
 	restarts    int
