@@ -70,6 +70,8 @@ func TestTwoCommandsThatHang(t *testing.T) {
 		second.Key = "second"
 		time.Sleep(2 * time.Second)
 		c.plant(everyTime, c.IDs()...)
+		// A leader that hangs takes no more requests, so both have to arrive before it begins the first.
+		c.slowDown(c.IDs()...)
 
 		var asking sync.WaitGroup
 		asking.Go(func() { _, _ = story.Ask(other, 5*time.Second, second) })
@@ -77,6 +79,11 @@ func TestTwoCommandsThatHang(t *testing.T) {
 		asking.Wait()
 
 		c.supervise(time.Minute, c.IDs()...)
+		for _, id := range c.IDs() {
+			if said, err := c.Node(id).Testify(t.Context()); err != nil || len(said.Notes) != 2 {
+				t.Fatalf("%s has not refused both commands: %v, %v", id, said.Notes, err)
+			}
+		}
 		c.expect(dems.CommandFailed, second)
 		c.expectSoldToY()
 	})

@@ -33,7 +33,7 @@ type lastSeat struct {
 	failures map[cluster.NodeID]int // that are left
 
 	onFailure atomic.Pointer[func(cluster.NodeID)]
-	isSlow    atomic.Bool // n3 takes 100 ms for an entry
+	slow      sync.Map // has the ids of the nodes that wait 100 ms before they begin an entry
 }
 
 const (
@@ -54,7 +54,7 @@ func sellLastSeatWith(t *testing.T, nodes int, level cluster.Level, bug func(fai
 		var failed context.Context
 		config.Applying = func(ctx context.Context, _ uint64) {
 			failed = ctx
-			if id == "n3" && c.isSlow.Load() {
+			if _, isSlow := c.slow.Load(id); isSlow {
 				time.Sleep(100 * time.Millisecond)
 			}
 		}
@@ -88,6 +88,12 @@ func (c *lastSeat) plant(times int, ids ...cluster.NodeID) {
 	defer c.mu.Unlock()
 	for _, id := range ids {
 		c.failures[id] = times
+	}
+}
+
+func (c *lastSeat) slowDown(ids ...cluster.NodeID) {
+	for _, id := range ids {
+		c.slow.Store(id, true)
 	}
 }
 
@@ -189,7 +195,7 @@ func TestRefusalWhileARepairedNodeCatchesUp(t *testing.T) {
 		c.plant(everyTime, "n1", "n2")
 		c.KillNode("n3")
 		write(30)
-		c.isSlow.Store(true)
+		c.slowDown("n3")
 		c.StartNode("n3")
 		write(20)
 		c.expectSoldToY()
