@@ -46,13 +46,14 @@ func guard[T any](ctx context.Context, meter *Meter, work func(context.Context) 
 		result T
 		err    error
 	}
-	done := make(chan outcome, 1)
+	done := make(chan outcome) // unbuffered, so that exactly one side releases the memory
 	go func() {
 		result, err := work(ctx)
-		if ctx.Err() != nil { // Guard has returned, and its caller may be starting a node that needs the memory
+		select {
+		case done <- outcome{result, err}:
+		case <-ctx.Done(): // Guard gives up, and its caller may be starting a node that needs the memory
 			debug.FreeOSMemory()
 		}
-		done <- outcome{result, err}
 	}()
 
 	ticker := time.NewTicker(guardInterval)

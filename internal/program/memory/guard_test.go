@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"runtime"
 	"strings"
 	"testing"
@@ -13,11 +14,22 @@ import (
 )
 
 // server returns the meter of a machine with 1,000 MiB.
-func server(others, own, swap int) *Meter {
-	return Find(fstest.MapFS{
+func server(others, own, swap int) *Meter { return Find(serverFiles(others, own, swap)) }
+
+func serverFiles(others, own, swap int) fs.FS {
+	return fstest.MapFS{
 		"proc/meminfo":     {Data: fmt.Appendf(nil, "MemTotal: %d kB\nMemAvailable: %d kB\nSwapFree: %d kB\n", 1000<<10, (1000-others-own)<<10, swap<<10)},
 		"proc/self/status": {Data: fmt.Appendf(nil, "Name:\tdemsd\nRssAnon:\t  %d kB\n", own<<10)},
-	})
+	}
+}
+
+func workForASecond(ctx context.Context) (string, error) {
+	select {
+	case <-ctx.Done():
+		return "", ctx.Err()
+	case <-time.After(time.Second):
+		return "done", nil
+	}
 }
 
 func TestGuard(t *testing.T) {
@@ -34,14 +46,7 @@ func TestGuard(t *testing.T) {
 		"a small state on a full machine": {server(900, 20, 0), false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			got, err := guard(t.Context(), test.meter, func(ctx context.Context) (string, error) {
-				select {
-				case <-ctx.Done():
-					return "", ctx.Err()
-				case <-time.After(time.Second):
-					return "done", nil
-				}
-			})
+			got, err := guard(t.Context(), test.meter, workForASecond)
 			isShort := errors.Is(err, ErrShort) && strings.Contains(err.Error(), "systemctl stop")
 			if isShort != test.isShort || (got == "done") == test.isShort {
 				t.Errorf("%s: %q, %v", name, got, err)
@@ -66,23 +71,37 @@ func TestGarbageIsCollectedBeforeGuardGivesUp(t *testing.T) {
 	}
 }
 
-func TestAbandonedWorkReleasesItsMemory(t *testing.T) {
+// slowFiles takes a minute to open a file.
+type slowFiles struct{ files fs.FS }
+
+func (s slowFiles) Open(name string) (fs.File, error) {
+	time.Sleep(time.Minute)
+	return s.files.Open(name)
+}
+
+func TestWorkReleasesItsMemory(t *testing.T) {
 	forcedCollections := func() uint32 {
 		var stats runtime.MemStats
 		runtime.ReadMemStats(&stats)
 		return stats.NumForcedGC
 	}
 
-	synctest.Test(t, func(t *testing.T) {
-		before := forcedCollections()
-		_, err := guard(t.Context(), server(600, 220, 0), func(ctx context.Context) (string, error) {
-			<-ctx.Done()
-			return "", ctx.Err()
-		})
-		synctest.Wait()
+	for name, test := range map[string]struct {
+		files fs.FS
+		want  error
+	}{
+		"finished":                           {serverFiles(600, 200, 0), nil},
+		"abandoned":                          {serverFiles(600, 220, 0), ErrShort},
+		"finished while Guard finds no room": {slowFiles{serverFiles(600, 220, 0)}, ErrShort},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			before := forcedCollections()
+			_, err := guard(t.Context(), Find(test.files), workForASecond)
+			synctest.Wait()
 
-		if after := forcedCollections(); !errors.Is(err, ErrShort) || after == before {
-			t.Errorf("%d collections after %v", after-before, err)
-		}
-	})
+			if after := forcedCollections(); !errors.Is(err, test.want) || after == before {
+				t.Errorf("%s: %d collections after %v", name, after-before, err)
+			}
+		})
+	}
 }
