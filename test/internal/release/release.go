@@ -19,6 +19,7 @@ var All = []Release{
 	{Version: "0.5.0", Commit: "3ab3963c", Level: 5},
 	{Version: "0.6.0", Commit: "1751a0a8", Level: 6},
 	{Version: "0.7.0", Commit: "9318ec91", Level: 7},
+	{Version: "0.8.0", Commit: "4d3531e7", Level: 7},
 }
 
 // Introducing returns the first release that knows a level. It panics if there is none.
