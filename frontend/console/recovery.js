@@ -6,6 +6,16 @@
 /** hasSwitched is true once this page has tried the files of another version. */
 let hasSwitched = false;
 
+/**
+ * isOwnScript reports whether target loads one of the console's files. A CDN or a browser extension can add scripts to
+ * the page, even from the same origin. The console works without those, so their failure must not restart it.
+ * @param {EventTarget | null} target
+ * @returns {target is HTMLScriptElement}
+ */
+function isOwnScript(target) {
+  return target instanceof HTMLScriptElement && target.src.startsWith(new URL('./console/', document.baseURI).href);
+}
+
 /** pause waits between a half and one and a half seconds, so that a crowd doesn't retry in step. */
 function pause() {
   return new Promise((resolve) => setTimeout(resolve, 500 + Math.random() * 1000));
@@ -37,8 +47,8 @@ async function reload() {
  */
 async function switchVersion(failed) {
   const page = await currentPage();
-  const source = page.querySelector('script[src]')?.getAttribute('src');
-  if (hasSwitched || !source || source === failed.getAttribute('src')) {
+  const source = [...page.scripts].find(isOwnScript)?.src;
+  if (hasSwitched || !source || source === failed.src) {
     await reload();
     return;
   }
@@ -49,5 +59,5 @@ async function switchVersion(failed) {
   document.head.append(...page.querySelectorAll('link'), script);
 }
 
-addEventListener('error', ({target}) => target instanceof HTMLScriptElement && switchVersion(target), {capture: true});
+addEventListener('error', ({target}) => isOwnScript(target) && switchVersion(target), {capture: true});
 addEventListener('filemissing', reload);

@@ -83,6 +83,8 @@ type window struct {
 	t    *testing.T
 	page context.Context
 
+	expectsFaults bool // the test has added faulty files to the page
+
 	mu     sync.Mutex
 	hosts  []string // that may get requests
 	faults []string
@@ -138,6 +140,10 @@ func (w *window) close() {
 		w.t.Logf("the page shows:\n%.3000s", evaluate[string](w, `document.body.innerText`))
 	}
 	_ = chromedp.Cancel(w.page)
+	if w.expectsFaults {
+		return
+	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, fault := range slices.Compact(w.faults) {
