@@ -37,6 +37,7 @@ const (
 	frontEndConf = configDir + "/frontend.conf"
 	clientConf   = configDir + "/demsctl.conf"
 	backupConf   = configDir + "/backup.conf"
+	pendingFile  = configDir + "/new-cluster" // exists until a new cluster has the production settings
 	membersFile  = configDir + "/members/members.json"
 	copiesDir    = configDir + "/copies"       // of files that the inviting server has elsewhere
 	accountFiles = configDir + "/acme-account" // begins the names of the files of retired accounts

@@ -13,6 +13,7 @@ import (
 	"dems/cmd/demsd/internal/production"
 	"dems/internal/program/envfile"
 	"dems/internal/program/quote"
+	"dems/internal/stored/durable"
 	"dems/internal/stored/memberfile"
 )
 
@@ -154,7 +155,7 @@ func (s *setup) configure(ctx context.Context) error {
 	return s.systemctl(context.WithoutCancel(ctx), "try-restart", frontEndUnit)
 }
 
-// wasFinished reports whether an earlier setup has prepared the cluster. It writes demsctl's file after that.
+// wasFinished reports whether an earlier setup has reached the front end. It writes demsctl's file after that.
 func (s *setup) wasFinished() bool { return s.found.client != "" }
 
 func (s *setup) start(ctx context.Context) error {
@@ -163,10 +164,30 @@ func (s *setup) start(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := s.notePending(); err != nil {
+		return err
+	}
 	if err := s.startNode(ctx, s.wanted); err != nil {
 		return err
 	}
 	return s.systemctl(ctx, "enable", "--now", nodeUnit, frontEndUnit)
+}
+
+// notePending records whether the cluster needs the production settings. It must run before the node starts, because
+// a new cluster then looks like any other.
+func (s *setup) notePending() error {
+	// A server can join another cluster after an interrupted setup of its own.
+	if !s.isOneOfSeveral() && production.IsPending(s.isEmpty || s.has(pendingFile), s.dataFolder(s.wanted)) {
+		return durable.Write(s.Root+pendingFile, 0o644, nil)
+	}
+	return s.clearPending()
+}
+
+func (s *setup) clearPending() error {
+	if err := os.RemoveAll(s.Root + pendingFile); err != nil {
+		return err
+	}
+	return durable.SyncFolder(s.Root + configDir)
 }
 
 // startOver lets the node found a cluster once more. A front end that ran on would keep to the former one.
@@ -194,10 +215,13 @@ func (s *setup) prepareCluster(ctx context.Context) error {
 
 	var notes []string
 	err = s.await(ctx, frontEndUnit, func(ctx context.Context) (err error) {
-		notes, err = production.Prepare(ctx, api, s.City, s.Zone, !s.wasFinished())
+		notes, err = production.Prepare(ctx, api, s.City, s.Zone, s.has(pendingFile))
 		return err
 	})
 	if err != nil {
+		return err
+	}
+	if err := s.clearPending(); err != nil {
 		return err
 	}
 
