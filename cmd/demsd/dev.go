@@ -312,9 +312,8 @@ func (d *dev) checkMarker() error {
 
 	have := cmp.Or(marked, d.marker())
 	have.Cities = d.storedCities(marked.Cities)
-	isNew := have.Cities == ""
 	switch {
-	case isNew:
+	case have.Cities == "":
 		if err := checkCommas(d.cities); err != nil {
 			return usageError{fmt.Errorf("--cities: %w", err)}
 		}
@@ -326,7 +325,9 @@ func (d *dev) checkMarker() error {
 	if err := d.settleCity(marked, have.Cities); err != nil {
 		return err
 	}
-	d.isPending = d.zone != "" && (isNew || marked.IsPending)
+	if err := d.settlePending(marked); err != nil {
+		return err
+	}
 	have.City, have.Zone, have.IsPending = d.city.City, d.zone, d.isPending
 
 	if have != d.marker() {
@@ -520,5 +521,9 @@ func (d *dev) frontEndProcess(i int, listen string, l *layout) process {
 	}
 
 	// A crowd's polls are work for the front end alone, so one thread would leave the other processor idle.
-	return process{name: d.frontEndID(i), dir: dir, args: args, leastThreads: min(2, runtime.GOMAXPROCS(0))}
+	p := process{name: d.frontEndID(i), dir: dir, args: args, leastThreads: min(2, runtime.GOMAXPROCS(0))}
+	if d.isPending {
+		p.environment = []string{pendingMarkerVariable + "=" + d.markerFile()}
+	}
+	return p
 }

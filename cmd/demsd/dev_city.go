@@ -4,15 +4,25 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+
+	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/client"
 	"dems/cluster"
 	"dems/cmd/demsd/internal/production"
+	"dems/frontend"
 	"dems/internal/feature"
 )
 
 // This file has what demsd dev does for --city and --zone.
+
+var errLevelLacksZones = fmt.Errorf("--city and --zone need --level %d or higher", feature.Catalogue.Level())
+
+func (d *dev) levelHasZones() bool {
+	return feature.Has(cluster.Level(d.foundingLevel), feature.Catalogue)
+}
 
 // checkCity parses --city and --zone, which replace the default cities of a new cluster.
 func (d *dev) checkCity() (err error) {
@@ -23,8 +33,8 @@ func (d *dev) checkCity() (err error) {
 		return errors.New("--city and --zone must be used together, as in --city BRS=Bristol --zone Europe/London")
 	case d.citiesGiven:
 		return errors.New("--city and --cities cannot be combined; to add more cities later, use demsctl city add")
-	case !feature.Has(cluster.Level(d.foundingLevel), feature.Catalogue):
-		return fmt.Errorf("--city and --zone need --level %d or higher", feature.Catalogue.Level())
+	case !d.levelHasZones():
+		return errLevelLacksZones
 	}
 
 	d.city, d.zone, err = parseCityAndZone(d.cityText, d.zone)
@@ -61,17 +71,49 @@ func (d *dev) settleCity(marked devMarker, cities string) error {
 	return nil
 }
 
+// settlePending decides whether this start applies the settings of demsd setup. marked is the content of dev.json.
+func (d *dev) settlePending(marked devMarker) error {
+	var dirs []string
+	topology := d.storedTopology()
+	for _, id := range topology.Nodes(cluster.Joining, cluster.Joined, cluster.Leaving) {
+		dirs = append(dirs, d.nodeDir(id))
+	}
+
+	d.isPending = d.zone != "" && production.IsPending(marked.IsPending, dirs...)
+	if d.isPending && !d.levelHasZones() { // the zone comes from dev.json, so checkCity has not seen it
+		return usageError{errLevelLacksZones}
+	}
+	return nil
+}
+
+// pendingMarkerVariable passes the path of dev.json to the front ends of a cluster that still needs its settings.
+const pendingMarkerVariable = "DEMSD_PENDING_MARKER"
+
+// pendingMarker is the value of pendingMarkerVariable, or "".
+type pendingMarker string
+
+// checks returns a failed check of /readyz until dev has applied the settings. A client that waits for /readyz would
+// otherwise make its first requests under other booking rules.
+func (path pendingMarker) checks() []frontend.Check {
+	if path == "" {
+		return nil
+	}
+
+	// dev replaces the file atomically. If it is missing or damaged, dev will not write it again, so waiting cannot help.
+	var marker devMarker
+	data, err := os.ReadFile(string(path))
+	if err != nil || json.Unmarshal(data, &marker) != nil || !marker.IsPending {
+		return nil
+	}
+	return []frontend.Check{{Name: "settings", Err: errors.New("demsd dev has not applied the settings for --city and --zone yet")}}
+}
+
 // prepareCity gives the cluster the settings of demsd setup, if it was created with --city and --zone and does not have
 // them yet. It prints where an existing cluster differs from these flags.
-func (s *startup) prepareCity(ctx context.Context, level cluster.Level) error {
+func (s *startup) prepareCity(ctx context.Context) error {
 	d := s.dev
 	if d.zone == "" {
 		return nil
-	}
-	if !feature.Has(level, feature.Catalogue) { // a restored backup, which has to be running before it can be upgraded
-		_, err := fmt.Fprintf(d.stderr, "The settings for --city and --zone need feature level %d. "+
-			"Upgrade the cluster, then restart demsd dev.\n", feature.Catalogue.Level())
-		return err
 	}
 
 	api, err := client.New(s.clientConfig(readyTimeout))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -72,5 +73,57 @@ func TestCityFlagsThatContradictTheData(t *testing.T) {
 		if fingerprintTree(t, dir) != before {
 			t.Errorf("%s: the data directory was changed", name)
 		}
+	}
+}
+
+// TestOnlyNewDevClusterIsPending replaces the nodes' data after a first start, and keeps dev.json.
+func TestOnlyNewDevClusterIsPending(t *testing.T) {
+	backup, of := backupFile(t)
+	for name, test := range map[string]struct{ wasPending, isRestored, want bool }{
+		"the data is deleted":                     {want: true},
+		"a backup is restored":                    {isRestored: true},
+		"a backup is restored after interruption": {wasPending: true, isRestored: true},
+	} {
+		dir := t.TempDir()
+		d, err := startWith(t, dir, "TOR=Toronto", "UTC")
+		if err != nil {
+			t.Fatal(err)
+		}
+		d.isPending = test.wasPending
+		if err := d.writeMarker(); err != nil {
+			t.Fatal(err)
+		}
+		if test.isRestored {
+			for _, id := range []string{"n1", "n2", "n3"} {
+				wantRestored(t, of, "--from", backup, "--data-dir", filepath.Join(dir, id))
+			}
+		}
+
+		if d, err = startWith(t, dir, "TOR=Toronto", "UTC"); err != nil || d.isPending != test.want {
+			t.Errorf("%s: pending is %t, %v, want %t", name, d.isPending, err, test.want)
+		}
+	}
+}
+
+func TestFrontEndOfDevWaitsForSettings(t *testing.T) {
+	d, err := startWith(t, t.TempDir(), "BRS=Bristol", "UTC")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, variable := range d.frontEndProcess(0, d.listen, nil).environment {
+		name, value, _ := strings.Cut(variable, "=")
+		t.Setenv(name, value)
+	}
+	marker := pendingMarker(os.Getenv(pendingMarkerVariable))
+	if checks := marker.checks(); len(checks) != 1 || checks[0].Err == nil {
+		t.Errorf("before the settings: %v, want a failed check", checks)
+	}
+
+	d.isPending = false
+	if err := d.writeMarker(); err != nil {
+		t.Fatal(err)
+	}
+	if checks := marker.checks(); len(checks) != 0 {
+		t.Errorf("after the settings: %v, want no check", checks)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -261,7 +263,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		return usageError{err}
 	}
 	logger.Info("front end", "url", flags.address(listener), "nodes", config.Nodes)
-	checked := certified{core, certificates}
+	checked := certified{core, certificates, pendingMarker(os.Getenv(pendingMarkerVariable))}
 	return flags.serveClients(ctx, checked, listener, ports.tls, append(background, core.Run, watchdog(checked.isAlive)))
 }
 
@@ -326,15 +328,17 @@ func (f *frontEndFlags) address(listener net.Listener) string {
 	return cmp.Or(input.URL(f.url), scheme+listener.Addr().String())
 }
 
-// certified is a cluster whose checks tell when the front end's certificates end.
+// certified is a cluster whose checks tell when the front end's certificates end, and whether demsd dev is still
+// preparing it.
 type certified struct {
 	*frontend.Core
 	certificates *certificates
+	pending      pendingMarker
 }
 
 // Checks implements frontend.Cluster.
 func (c certified) Checks(ctx context.Context) []frontend.Check {
-	return append(c.Core.Checks(ctx), c.certificates.checks(time.Now())...)
+	return slices.Concat(c.Core.Checks(ctx), c.certificates.checks(time.Now()), c.pending.checks())
 }
 
 // startAll runs each task in a goroutine. The returned function ends them and waits.

@@ -228,10 +228,11 @@ func (s *startup) await(ctx context.Context, look func() (cluster.Status, bool))
 			defer s.mu.Unlock()
 			return s.noMajorityLocked(fmt.Sprintf("no majority of the nodes is healthy after %v", readyTimeout))
 		case !majority.IsZero() && !isPrepared:
-			if err := s.prepareCity(ctx, status.Level); err != nil {
+			if err := s.prepareCity(ctx); err != nil {
 				return err
 			}
 			isPrepared = true
+			began = time.Now() // the front ends need a moment to become ready now
 			continue
 		case !majority.IsZero():
 			if ready, err := s.begin(status, time.Since(majority) > lateTimeout); ready || err != nil {
@@ -286,9 +287,11 @@ func (s *startup) reportStuck(status cluster.Status) bool {
 // isSettled reports whether every front end is ready, the level is known, and the cluster has the addresses of dev's
 // nodes.
 func (s *startup) isSettled(ctx context.Context, api *client.Client, status cluster.Status) bool {
-	for _, url := range s.urls {
-		if _, err := askFrontEnd(ctx, url); err != nil {
-			return false
+	if !s.dev.isPending { // otherwise the front ends are waiting for prepareCity
+		for _, url := range s.urls {
+			if _, err := askFrontEnd(ctx, url); err != nil {
+				return false
+			}
 		}
 	}
 	if status.Level == 0 {

@@ -46,7 +46,8 @@ type process struct {
 	dir  string          // gets its log, as a file named log
 	args func() []string // for the next start
 
-	leastThreads int // it gets so many, even if its share is less
+	leastThreads int      // it gets so many, even if its share is less
+	environment  []string // in addition to the supervisor's
 }
 
 // supervisor starts processes of this program again when they die.
@@ -191,6 +192,7 @@ func (s *supervisor) command(ctx context.Context, p process) (command *exec.Cmd,
 	command.ExtraFiles = s.inherited
 
 	command.Env = append(os.Environ(), lifelineVariable+"=stdin")
+	command.Env = append(command.Env, p.environment...)
 	if s.threads > 0 && os.Getenv("GOMAXPROCS") == "" {
 		command.Env = append(command.Env, "GOMAXPROCS="+strconv.Itoa(max(s.threads, p.leastThreads)))
 	}

@@ -3,11 +3,20 @@
 package smoke
 
 import (
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
+	"dems/client"
 	"dems/test/internal/harness"
+	"dems/test/testport"
 )
 
 // TestDevWithProductionSettings shows that --city and --zone apply the settings of demsd setup before the ready line,
@@ -39,4 +48,56 @@ func TestDevWithProductionSettings(t *testing.T) {
 	c = harness.StartDevOf(t, 1, dir, "DEMSD_CITY=TOR=Torino", "DEMSD_ZONE=Europe/Paris")
 	c.ExpectErrors(`The zone stays "Europe/Rome"`)
 	expect(c.Demsctl("settings"), "Monthly limit: 3", "Close when over: no")
+}
+
+// TestDevIsReadyOnlyWithProductionSettings waits for /readyz as a shop's tests do, and not for the ready line. It
+// suspends dev while the servers start, so that the settings come late.
+func TestDevIsReadyOnlyWithProductionSettings(t *testing.T) {
+	t.Parallel()
+	dir, address := t.TempDir(), testport.Address(t)
+	api, err := client.New(client.Config{Endpoints: []string{"http://" + address}})
+	harness.MustSucceed(t, err)
+	defer api.Close()
+
+	// awaitReady waits until no check of /readyz fails, except for any with the given names.
+	awaitReady := func(except ...string) {
+		t.Helper()
+		harness.Eventually(t, harness.ReadyDeadline, "/readyz", func() error {
+			response, err := http.Get("http://" + address + "/readyz")
+			if err != nil {
+				return err
+			}
+			defer response.Body.Close()
+			body, err := io.ReadAll(response.Body)
+			for _, failed := range regexp.MustCompile(`\[-\](\w+)`).FindAllStringSubmatch(string(body), -1) {
+				if !slices.Contains(except, failed[1]) {
+					return errors.New(string(body))
+				}
+			}
+			if err != nil || response.StatusCode != http.StatusOK {
+				return err
+			}
+
+			registry, err := api.Registry(t.Context())
+			if err == nil && len(registry.Zones) != 1 { // the zone is the last of the settings
+				t.Fatalf("/readyz has returned 200 with the zones %v, want that of BRS", registry.Zones)
+			}
+			return err
+		})
+	}
+
+	dev := harness.StartChild(t, dir, nil, harness.Demsd(), "dev", "--data-dir", filepath.Join(dir, "data"),
+		"--listen", address, "--nodes", "1", "--city", "BRS=Bristol", "--zone", "Europe/London")
+	defer dev.Kill() // its servers exit with it
+	harness.Eventually(t, harness.ReadyDeadline, "the servers run", func() error {
+		_, nodeErr := os.Stat(filepath.Join(dir, "data", "n1", "pid"))
+		_, frontEndErr := os.Stat(filepath.Join(dir, "data", "fe1", "pid"))
+		return errors.Join(nodeErr, frontEndErr)
+	})
+
+	harness.MustSucceed(t, dev.Command.Process.Signal(syscall.SIGSTOP))
+	awaitReady("settings")
+	harness.MustSucceed(t, dev.Command.Process.Signal(syscall.SIGCONT))
+	awaitReady()
+	harness.MustSucceed(t, dev.Stop())
 }
