@@ -18,7 +18,7 @@ import (
 
 	"github.com/creack/pty"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 const (

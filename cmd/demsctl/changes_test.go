@@ -14,7 +14,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"dems"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 const (

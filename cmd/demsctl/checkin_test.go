@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 
 	"dems"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/test/fakecluster"
 )
 

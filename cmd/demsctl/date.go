@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dems"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // spellDate shows the date of a short ID on a terminal. TORM270115 is valid both as ddmmyy and as

@@ -14,7 +14,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/field"
 	"dems/internal/importing/sheet"
 	"dems/internal/program/commandline"

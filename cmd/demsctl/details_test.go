@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dems"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // raised returns the environment of a manager in Toronto, in a new cluster of level 2.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // TestDrawingComesBackInBulk has a drawing that fills more cells than its plan has rows.

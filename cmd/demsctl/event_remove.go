@@ -9,7 +9,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 func eventRemoveCommand(p *cli.Program) *cobra.Command {

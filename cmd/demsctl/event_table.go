@@ -9,7 +9,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // eventTable prints events a page at a time. It has the columns for holds, waits, check-ins and titles, and room

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // The tables of a city with awkward texts, as export writes them.

@@ -10,7 +10,7 @@ import (
 
 	"dems/client"
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 func faultCommand(p *cli.Program) *cobra.Command {

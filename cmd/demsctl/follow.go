@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/wait"
 )
 

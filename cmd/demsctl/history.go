@@ -11,7 +11,7 @@ import (
 
 	"dems/client"
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/program/commandline"
 )
 

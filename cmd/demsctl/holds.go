@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // holdRange says for how many seconds seats can be held.

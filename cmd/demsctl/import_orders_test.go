@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/node"
 	"dems/test/testcluster"
 )

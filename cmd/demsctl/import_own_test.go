@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/wait"
 	"dems/node"
 	"dems/test/testcluster"

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
 	"dems/cmd/demsctl/internal/sheets"
+	"dems/cmd/internal/cli"
 	"dems/internal/importing/importer"
 	"dems/node"
 	"dems/test/testcluster"

@@ -15,7 +15,7 @@ import (
 
 	"dems/client"
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 func incidentsCommand(p *cli.Program) *cobra.Command {

@@ -11,7 +11,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/test/fakecluster"
 )
 

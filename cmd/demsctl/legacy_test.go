@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/drill/history"
 	"dems/drill/linearizability"
 	"dems/internal/program/commandline"

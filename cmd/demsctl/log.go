@@ -13,7 +13,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 func logCommand(p *cli.Program) *cobra.Command {

@@ -4,13 +4,12 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"os"
 	"os/signal"
 	"syscall"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/program/crash"
 )
 
@@ -18,13 +17,5 @@ func main() {
 	crash.BySignal()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr, getenv))
-}
-
-// getenv is the environment with this machine's default, which tests of run must not see.
-func getenv(name string) string {
-	if name == "DEMS_CONFIG" {
-		return cmp.Or(os.Getenv(name), cli.MachineConfig)
-	}
-	return os.Getenv(name)
+	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr, cli.Getenv))
 }

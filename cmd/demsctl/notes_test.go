@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/test/fakecluster"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
 	"dems/cmd/demsctl/internal/sheets"
+	"dems/cmd/internal/cli"
 	"dems/internal/program/commandline"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // runExample runs an example in a new cluster with two events and, unless it books, one booking. For

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dems"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/test/fakecluster"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 const studio = "section,row,places,category\nPit,A,\"3,1 | 2,4\",stalls\nPit,B,1-6,stalls\n=箱,,１号,box\n"

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/test/cutproxy"
 )
 

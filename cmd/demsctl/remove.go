@@ -13,7 +13,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/wait"
 )
 

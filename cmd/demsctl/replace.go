@@ -14,7 +14,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/feature"
 	"dems/internal/wait"
 )

@@ -10,22 +10,24 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
 	"dems/cmd/demsctl/internal/drills"
 	"dems/cmd/demsctl/internal/feed"
 	"dems/cmd/demsctl/internal/sheets"
+	"dems/cmd/internal/cli"
 	"dems/internal/program/commandline"
 	"dems/internal/program/input"
 )
 
 // version replaces the program's version if the linker sets it.
 var version = ""
+
+// variablePrefix begins the environment variable of each flag.
+const variablePrefix = "DEMSCTL_"
 
 // run runs demsctl and returns the exit status. When ctx ends, it gives up the work in progress.
 func run(ctx context.Context, arguments []string, stdin io.Reader, stdout, stderr io.Writer,
@@ -99,10 +101,8 @@ Exit status: 0 success
   demsctl --user MTLC0001 schedule -o json
   demsctl cluster status`,
 		PersistentPreRunE: func(command *cobra.Command, _ []string) error {
-			if !command.Flags().Changed("endpoint") {
-				if err := p.ReadConfig(); err != nil {
-					return err
-				}
+			if err := p.ReadConfig(command, variablePrefix); err != nil {
+				return err
 			}
 			return readFlags(p, command)
 		},
@@ -110,12 +110,7 @@ Exit status: 0 success
 	flags := root.PersistentFlags()
 	flags.StringVar(&p.User, "user", "",
 		"user to act as, such as TORM2345 or TORC:48213 (default: the user in the token)")
-	flags.StringSliceVar(&p.Endpoints, "endpoint", []string{"http://127.0.0.1:8080"},
-		"URL of a front end; if you list several, separated by commas, the next is tried when one fails")
-	flags.StringVar(&p.CAFile, "ca-file", "",
-		"PEM file with the CA certificates for verifying HTTPS front ends (default: the system's CA certificates)")
-	flags.DurationVar(&p.Timeout, "timeout", 10*time.Second, "time limit for an operation, including all retries")
-	flags.BoolVar(&p.Wait, "wait", false, "keep trying until --timeout if no front end accepts the connection")
+	p.AddConnectionFlags(flags)
 	flags.StringVar(&p.LogDir, "log-dir", "",
 		"directory for the per-user operation logs, or none to disable them (default $XDG_STATE_HOME/dems/logs, "+
 			"or ~/.local/state/dems/logs)")
@@ -136,20 +131,13 @@ Exit status: 0 success
 
 // readFlags takes flags that were not given from the environment, and checks the global ones.
 func readFlags(p *cli.Program, command *cobra.Command) error {
-	if err := commandline.FromEnvironment(command, "DEMSCTL_", cli.Variables, p.Getenv); err != nil {
+	if err := p.ReadFlags(command, variablePrefix); err != nil {
 		return err
-	}
-
-	for i, endpoint := range p.Endpoints {
-		p.Endpoints[i] = input.URL(endpoint)
 	}
 
 	p.Output = strings.ToLower(p.Output)
 	if p.Output != "table" && p.Output != "json" {
 		return fmt.Errorf("--output %q: use table or json", p.Output)
-	}
-	if p.Timeout <= 0 {
-		return fmt.Errorf("--timeout %v: use a positive duration, such as 10s", p.Timeout)
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"dems"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // seatsOperation is operation for one that takes --category, --apart and, if it has them, --seats and --places.

@@ -11,7 +11,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // noLimit is how people write and read that there is no monthly limit.

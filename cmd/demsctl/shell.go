@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/program/commandline"
 )
 

@@ -15,7 +15,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/feature"
 	"dems/internal/program/memory"
 	"dems/internal/program/quote"

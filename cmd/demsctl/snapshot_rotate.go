@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dems/cmd/demsctl/internal/cli"
 	"dems/cmd/demsctl/internal/rotation"
+	"dems/cmd/internal/cli"
 	"dems/internal/program/commandline"
 	"dems/internal/stored/shortage"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // qrScale is the side of a module of a QR code, in pixels.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/test/qrreader"
 )
 

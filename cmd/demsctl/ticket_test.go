@@ -6,7 +6,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // newSeatedTheatre adds an event with five places. The order a of TORC:ann has the first two, whose codes it returns.

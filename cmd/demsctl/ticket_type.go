@@ -10,7 +10,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 func ticketSetTypeCommand(p *cli.Program) *cobra.Command {

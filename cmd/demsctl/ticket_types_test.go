@@ -17,7 +17,7 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/node"
 	"dems/test/testcluster"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // wantRun runs demsctl with a standard input, checks the exit status, and returns all that it printed.

@@ -12,7 +12,7 @@ import (
 	"dems"
 	"dems/access"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/program/input"
 )
 

@@ -13,7 +13,7 @@ import (
 	"dems"
 	"dems/access"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/qrpicture"
 )
 

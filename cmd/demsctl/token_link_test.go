@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dems/access"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/qrpicture"
 	"dems/test/qrreader"
 )

@@ -13,7 +13,7 @@ import (
 
 	"dems"
 	"dems/access"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/frontend/rest"
 	"dems/test/fakecluster"
 )

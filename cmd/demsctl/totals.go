@@ -13,7 +13,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // total counts the booked seats of one category and ticket type, or all of them.

@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"dems/cluster"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/test/cutproxy"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/drill"
 	"dems/drill/report"
 	"dems/drill/target"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/drill"
 	"dems/drill/history"
 	"dems/drill/report"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/drill/report"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/drill/history"
 	"dems/drill/load"
 	"dems/drill/report"

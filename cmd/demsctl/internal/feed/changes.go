@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/stored/bookmark"
 	"dems/internal/wait"
 )

@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"dems"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/program/input"
 	"dems/internal/stored/bookmark"
 	"dems/internal/stored/durable"

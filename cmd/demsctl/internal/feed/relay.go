@@ -10,8 +10,8 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
 	"dems/cmd/demsctl/internal/webhook"
+	"dems/cmd/internal/cli"
 	"dems/internal/program/input"
 	"dems/internal/stored/bookmark"
 )

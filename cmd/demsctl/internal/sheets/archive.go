@@ -13,7 +13,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"
 	"dems/internal/stored/durable"

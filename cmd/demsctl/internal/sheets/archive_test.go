@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 func TestArchivedTitleIsPrintedAsWritten(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/field"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"

@@ -9,7 +9,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/feature"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 )
 
 // meter shows progress in one line of a terminal, and nothing elsewhere.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"dems"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/field"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"

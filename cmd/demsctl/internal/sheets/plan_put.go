@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems"
-	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/internal/cli"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/planfile"
 	"dems/internal/importing/sheet"

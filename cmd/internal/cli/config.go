@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
+	"os"
+
+	"github.com/spf13/cobra"
 
 	"dems/internal/program/envfile"
 )
@@ -11,11 +14,21 @@ import (
 // MachineConfig is the default of DEMS_CONFIG. demsd setup writes it, for root alone.
 const MachineConfig = "/etc/dems/demsctl.conf"
 
-// ReadConfig adds the variables of the file in DEMS_CONFIG to those of the environment, which take precedence.
-// If the environment names a front end, the file is ignored, so its credentials never reach another cluster.
-func (p *Program) ReadConfig() error {
+// Getenv is os.Getenv with this machine's default for DEMS_CONFIG, which tests must not see.
+func Getenv(name string) string {
+	if name == "DEMS_CONFIG" {
+		return cmp.Or(os.Getenv(name), MachineConfig)
+	}
+	return os.Getenv(name)
+}
+
+// ReadConfig adds the variables of the file in DEMS_CONFIG to those of the environment, which take precedence. If command or
+// the environment specifies a front end, the file is ignored, so its credentials never reach another cluster. The variables
+// of command's flags begin with prefix.
+func (p *Program) ReadConfig(command *cobra.Command, prefix string) error {
 	path := p.Setting("DEMS_CONFIG")
-	if path == "" || p.Setting("DEMSCTL_ENDPOINT")+p.Setting("DEMS_ENDPOINTS")+p.Setting("DEMS_ENDPOINT") != "" {
+	inEnvironment := p.Setting(prefix+"ENDPOINT")+p.Setting("DEMS_ENDPOINTS")+p.Setting("DEMS_ENDPOINT") != ""
+	if path == "" || inEnvironment || command.Flags().Changed("endpoint") {
 		return nil
 	}
 
