@@ -37,9 +37,10 @@ type Cluster struct {
 	machine   *fsm.Machine
 	leader    cluster.NodeID
 	records   map[dems.City][][]byte
-	failing   []dems.Code     // the codes of the next answers
-	applied   int             // mutating commands that reached the state machine, replays included
-	waiting   []chan struct{} // closed when the next one has been applied
+	segments  map[uint64][]byte // the facts of each sealed segment of the history, by its number
+	failing   []dems.Code       // the codes of the next answers
+	applied   int               // mutating commands that reached the state machine, replays included
+	waiting   []chan struct{}   // closed when the next one has been applied
 	faults    map[cluster.NodeID]cluster.Fault
 	problems  map[cluster.NodeID][]cluster.Problem
 	incidents int // number of reports
@@ -49,7 +50,8 @@ type Cluster struct {
 func NewCluster() (*Cluster, error) {
 	c := &Cluster{
 		machine: fsm.New(dems.DefaultCities()), leader: "n1", records: make(map[dems.City][][]byte),
-		faults: make(map[cluster.NodeID]cluster.Fault), problems: make(map[cluster.NodeID][]cluster.Problem),
+		segments: make(map[uint64][]byte),
+		faults:   make(map[cluster.NodeID]cluster.Fault), problems: make(map[cluster.NodeID][]cluster.Problem),
 	}
 	members := []cluster.Member{
 		{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}, {ID: "n2", Incarnation: 1, Suffrage: cluster.Voter},
@@ -95,6 +97,9 @@ func (c *Cluster) applyLocked(entry cluster.Entry) (fsm.Applied, error) {
 	}
 	for _, record := range applied.Records {
 		c.records[record.City] = append(c.records[record.City], record.Line)
+	}
+	for _, sealed := range applied.Sealed {
+		c.segments[sealed.Number] = sealed.Facts
 	}
 	return applied, err
 }

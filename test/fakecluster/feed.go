@@ -17,8 +17,8 @@ const pollInterval = 10 * time.Millisecond
 
 var _ frontend.Feed = (*Cluster)(nil)
 
-// Changes implements frontend.Feed, after a raise. The cluster keeps no sealed segments, so a test can follow
-// only the first few thousand operations.
+// Changes implements frontend.Feed, after a raise. It decodes the whole history for each page, so it suits only
+// a few thousand operations.
 func (c *Cluster) Changes(ctx context.Context, query frontend.ChangesQuery) (frontend.ChangePage, error) {
 	deadline := time.Now().Add(query.Wait)
 	for {
@@ -41,10 +41,15 @@ func (c *Cluster) page(query *frontend.ChangesQuery) (frontend.ChangePage, error
 		}
 	}
 
+	var facts []byte
+	for _, segment := range history.Sealed {
+		facts = append(facts, c.segments[segment.Number]...)
+	}
+
 	var all []dems.Change
-	for fact, err := range cluster.Facts(history.Tail) {
-		if err != nil || len(history.Sealed) > 0 {
-			return page, dems.Errorf(dems.Internal, "The fake cluster lacks facts: %v.", err)
+	for fact, err := range cluster.Facts(append(facts, history.Tail...)) {
+		if err != nil {
+			return page, dems.Errorf(dems.Internal, "The fake cluster cannot read its facts: %v.", err)
 		}
 		if change, changed := fact.Change(); changed {
 			all = append(all, change)
