@@ -77,7 +77,7 @@ func parsePage(name, text string) (page, error) {
 
 func (b block) isCode() bool { return b.language == "sh" || b.language == "go" }
 func (b block) isData() bool {
-	return slices.Contains([]string{"text", "json", "yaml", "ini"}, b.language)
+	return slices.Contains([]string{"text", "json", "yaml", "ini", "sql"}, b.language)
 }
 func (b block) runs() bool { return b.isCode() && b.mark != "not-run" && b.mark != "tested-by" }
 

@@ -18,11 +18,12 @@ var update = flag.Bool("update", false, "write docs/reference instead of checkin
 // TestReference compares each page of the reference with what the programs say about themselves.
 func TestReference(t *testing.T) {
 	for name, generate := range map[string]func(*testing.T, *document){
-		"routes":  writeRoutes,
-		"errors":  writeErrors,
-		"metrics": writeMetrics,
-		"demsctl": func(t *testing.T, d *document) { writeProgram(t, d, "demsctl") },
-		"demsd":   func(t *testing.T, d *document) { writeProgram(t, d, "demsd") },
+		"routes":     writeRoutes,
+		"errors":     writeErrors,
+		"metrics":    writeMetrics,
+		"demsctl":    func(t *testing.T, d *document) { writeProgram(t, d, "demsctl") },
+		"demsmirror": func(t *testing.T, d *document) { writeProgram(t, d, "demsmirror") },
+		"demsd":      func(t *testing.T, d *document) { writeProgram(t, d, "demsd") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			var d document

@@ -39,7 +39,7 @@ func TestMain(m *testing.M) {
 }
 
 var buildPrograms = sync.OnceValues(func() ([]byte, error) {
-	return exec.Command("go", "build", "-o", programs, "dems/cmd/demsd", "dems/cmd/demsctl").CombinedOutput()
+	return exec.Command("go", "build", "-o", programs, "dems/cmd/demsd", "dems/cmd/demsctl", "dems/cmd/demsmirror").CombinedOutput()
 })
 
 func needPrograms(t *testing.T) {

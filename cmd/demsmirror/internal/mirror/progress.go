@@ -1,0 +1,83 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+)
+
+const (
+	// progressInterval is the least time between two lines about catching up.
+	progressInterval = 2 * time.Second
+	// reminderInterval is the least time between two lines about a condition that lasts.
+	reminderInterval = time.Minute
+)
+
+// progress tells the user what the mirror is doing, without filling a log when that stays the same for days.
+type progress struct {
+	note func(string)
+
+	lastProgress time.Time
+	lastReminder time.Time
+	failingSince time.Time // zero unless there is an outage
+	isFollowing  bool
+}
+
+// copied reports a page that has been committed.
+func (p *progress) copied(changes int, upTo instant, more bool) {
+	if !p.failingSince.IsZero() {
+		p.note(fmt.Sprintf("continuing after %v", time.Since(p.failingSince).Round(time.Second)))
+		p.failingSince, p.lastReminder = time.Time{}, time.Time{}
+	}
+
+	if more && time.Since(p.lastProgress) >= progressInterval {
+		p.lastProgress = time.Now()
+		p.note(fmt.Sprintf("catching up: copied %d changes, up to %s", changes, upTo))
+	}
+}
+
+func (p *progress) following() {
+	if !p.isFollowing {
+		p.isFollowing = true
+		p.note("the copy is up to date; waiting for new changes")
+	}
+}
+
+func (p *progress) waitingForLock() {
+	p.repeatedly("waiting for another program to release the database's write lock")
+}
+
+// failed reports a failure that will be retried.
+func (p *progress) failed(cause string) {
+	if p.failingSince.IsZero() {
+		p.failingSince, p.lastReminder = time.Now(), time.Time{}
+	}
+	p.repeatedly("the copy is not being updated, and demsmirror keeps trying: " + cause)
+}
+
+func (p *progress) repeatedly(line string) {
+	if time.Since(p.lastReminder) >= reminderInterval {
+		p.lastReminder = time.Now()
+		p.note(line)
+	}
+}
+
+// clientLogger returns the client's logger. The client retries by itself while it follows the feed, and only logs the failures.
+func (p *progress) clientLogger() *slog.Logger { return slog.New(clientLog{slog.DiscardHandler, p}) }
+
+type clientLog struct {
+	slog.Handler
+	progress *progress
+}
+
+func (l clientLog) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelWarn }
+
+func (l clientLog) Handle(_ context.Context, record slog.Record) error {
+	for attribute := range record.Attrs {
+		if attribute.Key == "error" {
+			l.progress.failed(attribute.Value.String())
+		}
+	}
+	return nil
+}
