@@ -51,6 +51,15 @@ func buildAndRun(m *testing.M) (status int, err error) {
 func Demsd() string   { return filepath.Join(Programs, "demsd") }
 func Demsctl() string { return filepath.Join(Programs, "demsctl") }
 
+// Demsmirror returns the path of demsmirror. Few tests need it, so it is built into Programs at its first use.
+func Demsmirror(t testing.TB) string {
+	t.Helper()
+	MustSucceed(t, buildDemsmirror())
+	return filepath.Join(Programs, "demsmirror")
+}
+
+var buildDemsmirror = sync.OnceValue(func() error { return goBuild("-o", Programs, "dems/cmd/demsmirror") })
+
 // editedBuilds has, for each list of edits, a function that builds its demsd once.
 var editedBuilds sync.Map
 
