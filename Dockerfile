@@ -1,4 +1,4 @@
-# The image of DEMS: demsd, demsctl and the public CA roots, which identity providers need. Two ways lead to it:
+# The image of DEMS: its three programs and the public CA roots, which identity providers need. Two ways lead to it:
 #   docker build .   compiles in a container; needs nothing but Docker and the internet
 #   make image       compiles on this machine; needs Go and no registry: packaging/Dockerfile.prebuilt
 

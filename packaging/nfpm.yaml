@@ -17,9 +17,11 @@ scripts:
 contents:
   - {src: "${PROGRAMS}/demsd", dst: /usr/bin/demsd, expand: true, file_info: {mode: 0755}}
   - {src: "${PROGRAMS}/demsctl", dst: /usr/bin/demsctl, expand: true, file_info: {mode: 0755}}
+  - {src: "${PROGRAMS}/demsmirror", dst: /usr/bin/demsmirror, expand: true, file_info: {mode: 0755}}
   - {src: packaging/dems-node.service, dst: /usr/lib/systemd/system/dems-node.service, file_info: {mode: 0644}}
   - {src: packaging/dems-frontend.service, dst: /usr/lib/systemd/system/dems-frontend.service, file_info: {mode: 0644}}
   - {src: packaging/dems-relay.service, dst: /usr/lib/systemd/system/dems-relay.service, file_info: {mode: 0644}}
+  - {src: packaging/dems-mirror.service, dst: /usr/lib/systemd/system/dems-mirror.service, file_info: {mode: 0644}}
   - {src: packaging/dems-backup.service, dst: /usr/lib/systemd/system/dems-backup.service, file_info: {mode: 0644}}
   - {src: packaging/dems-backup.timer, dst: /usr/lib/systemd/system/dems-backup.timer, file_info: {mode: 0644}}
   - {src: packaging/dems-renew.service, dst: /usr/lib/systemd/system/dems-renew.service, file_info: {mode: 0644}}
@@ -30,6 +32,7 @@ contents:
   - {src: packaging/node.conf, dst: /etc/dems/node.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/frontend.conf, dst: /etc/dems/frontend.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/relay.conf, dst: /etc/dems/relay.conf, type: config|noreplace, file_info: {mode: 0644}}
+  - {src: packaging/mirror.conf, dst: /etc/dems/mirror.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/alerts.yml, dst: /usr/share/dems/alerts.yml, file_info: {mode: 0644}}
   - {src: packaging/lintian-overrides, dst: /usr/share/lintian/overrides/dems, file_info: {mode: 0644}}
   - {src: packaging/copyright, dst: /usr/share/doc/dems/copyright, file_info: {mode: 0644}}

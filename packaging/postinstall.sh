@@ -4,6 +4,7 @@ set -e
 systemd-sysusers dems.conf
 install -d -o root -g dems -m 0750 /etc/dems/pki
 install -d -o root -g dems-relay -m 0750 /etc/dems/relay
+install -d -o root -g dems-mirror -m 0750 /etc/dems/mirror
 install -d -o dems -g dems -m 0750 /etc/dems/members
 
 # A node of 0.5.0 or earlier keeps no record, and its folder may be missing at its very next start.
@@ -15,10 +16,10 @@ fi
 
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	if systemctl --quiet is-active dems-node dems-frontend dems-relay; then
+	if systemctl --quiet is-active dems-node dems-frontend dems-relay dems-mirror; then
 		cat <<END
 DEMS is still running the previous version. To start the new one:
-  systemctl try-restart dems-node dems-frontend dems-relay
+  systemctl try-restart dems-node dems-frontend dems-relay dems-mirror
 With several servers, restart one at a time, and wait until demsctl cluster status shows every node healthy.
 When all of them run it, turn on its new features. This cannot be undone:
   demsctl cluster upgrade --yes

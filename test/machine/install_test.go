@@ -68,9 +68,14 @@ func TestInstall(t *testing.T) {
 	output := run(home, strings.ReplaceAll(script, "http://127.0.0.1:8080", c.URL))
 
 	commit := harness.RunTool(t, repository, "git", "rev-parse", "--short=7", "HEAD")
-	want := regexp.MustCompile(fmt.Sprintf(`^demsd \S+%s\ndemsctl \S+%[1]s\nbooked TORM100530$`, commit))
+	want := regexp.MustCompile(fmt.Sprintf(`^demsd \S+%s\ndemsctl \S+%[1]s\ndemsmirror \S+%[1]s\nbooked TORM100530$`, commit))
 	if !want.MatchString(output) {
 		t.Errorf("the commands printed\n%s\nwant %s", output, want)
+	}
+	copied := run(home, `cd "$(go env GOPATH)/bin"; ./demsmirror --endpoint `+c.URL+` sales.db >/dev/null 2>&1
+		./demsmirror --query 'select customer_id from tickets' sales.db`)
+	if copied != "customer_id\nMTLC0001" {
+		t.Errorf("the installed demsmirror has copied %q", copied)
 	}
 	if got := c.CustomersOf("seminar/TORM100530"); !slices.Equal(got, []string{"MTLC0001"}) {
 		t.Errorf("booked by %v", got)

@@ -33,6 +33,7 @@ func makePackage(t *testing.T) string {
 			t.Skipf("%s is missing; install the Debian package %s", program, debian)
 		}
 	}
+	harness.Demsmirror(t)
 	makeOnce.Do(func() { harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+harness.Programs) })
 	found, err := filepath.Glob(filepath.Join(harness.Programs, "dems_*.deb"))
 	if err != nil || len(found) != 1 {
@@ -143,6 +144,7 @@ func TestDebianPackage(t *testing.T) {
 	}
 
 	expectPackagedRelay(&c, file)
+	expectPackagedMirror(&c, file)
 }
 
 // TestPackagedPagesHaveTheirLinks follows the links and pictures of all pages in the package. test/manual checks
@@ -179,8 +181,9 @@ func TestPackageHasTheHelp(t *testing.T) {
 	share := filepath.Join(root, "usr/share")
 
 	for program, texts := range map[string][]string{
-		"demsd":   {".SS demsd pki token\n", `\fB\-\-data\-dir `},
-		"demsctl": {".SS demsctl event add\n", `\fB\-\-capacity `},
+		"demsd":      {".SS demsd pki token\n", `\fB\-\-data\-dir `},
+		"demsmirror": {".SS demsmirror version\n", `\fB\-\-query `},
+		"demsctl":    {".SS demsctl event add\n", `\fB\-\-capacity `},
 	} {
 		page := harness.RunTool(t, share, "zcat", "man/man1/"+program+".1.gz")
 		for _, text := range texts {
@@ -227,6 +230,29 @@ func expectPackagedRelay(c *harness.Cluster, file string) {
 	if err != nil || change.Op != dems.AddEvent {
 		t.Errorf("the relay of the package sends %s: %v", hook.Body, err)
 	}
+}
+
+// expectPackagedMirror starts the mirror of a package as the manual describes, and waits until it has copied the event
+// that expectPackagedRelay has added.
+func expectPackagedMirror(c *harness.Cluster, file string) {
+	t, root := c.T, filepath.Join(c.DataDir, "mirror")
+	harness.RunTool(t, "", "dpkg-deb", "--extract", file, root)
+	token := harness.RunTool(t, "", harness.Demsd(), "pki", "token", "--dir", c.PKI(), "--user", "TORS:mirror")
+
+	files, state := filepath.Join(root, "etc/dems/mirror"), filepath.Join(root, "var/lib/dems-mirror")
+	harness.MustSucceed(t, os.MkdirAll(files, 0o700))
+	harness.MustSucceed(t, os.MkdirAll(state, 0o700))
+	harness.MustSucceed(t, os.WriteFile(filepath.Join(files, "token"), []byte(token), 0o600))
+	startUnit(t, root, "dems-mirror", "=/etc/dems/mirror", "="+files, "http://127.0.0.1:8080", c.URL)
+
+	harness.Eventually(t, harness.ReadyDeadline, "the packaged mirror has the event", func() error {
+		got := harness.RunProgram(t, filepath.Join(root, "usr/bin/demsmirror"),
+			"--query", "select event_id from events", filepath.Join(state, "sales.db"))
+		if got.Stdout != "event_id\nTORM100531\n" {
+			return fmt.Errorf("%v", got)
+		}
+		return nil
+	})
 }
 
 // TestPackageVersionsAscend has commits of one second, as a rebase makes them.

@@ -66,9 +66,9 @@ func download(t *testing.T, dist, ending string) string {
 func expectArchive(t *testing.T, archive, system, arch string) {
 	root := t.TempDir()
 	harness.RunTool(t, root, "tar", "--extract", "--strip-components=1", "--file", archive)
-	harness.RunTool(t, root, "sh", "-ec", "test -x demsd; test -x demsctl; test -s LICENSE; test -s share/man/man1/demsd.1.gz")
+	harness.RunTool(t, root, "sh", "-ec", "test -x demsd; test -x demsctl; test -x demsmirror; test -s LICENSE; test -s share/man/man1/demsd.1.gz")
 
-	for _, program := range []string{"demsd", "demsctl"} {
+	for _, program := range []string{"demsd", "demsctl", "demsmirror"} {
 		info, err := buildinfo.ReadFile(filepath.Join(root, program))
 		harness.MustSucceed(t, err)
 		for key, value := range map[string]string{"GOOS": system, "GOARCH": arch, "CGO_ENABLED": "0", "vcs.modified": "false"} {

@@ -82,6 +82,7 @@ func makePackages(t *testing.T) (dirs []string) {
 		dirs = append(dirs, source)
 	}
 
+	harness.Demsmirror(t)
 	next := t.TempDir()
 	harness.RunTool(t, "../..", "go", "build", "-o", next, "-ldflags", "-w -X main.version="+nextVersion, "./cmd/...")
 	for _, programs := range []string{harness.Programs, next} {

@@ -29,6 +29,7 @@ type program struct{ name, purpose string }
 var programs = []program{
 	{"demsd", "run the servers of DEMS, a store for events and bookings"},
 	{"demsctl", "use and operate DEMS, a store for events and bookings"},
+	{"demsmirror", "keep a SQL copy of DEMS, a store for events and bookings"},
 }
 
 // release is what all files of one version have in common.

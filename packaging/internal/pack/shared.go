@@ -78,7 +78,7 @@ func moduleLicences() (string, error) {
 	}
 
 	var text strings.Builder
-	text.WriteString("demsd and demsctl contain these Go modules, unchanged. go mod download fetches their source.\n" +
+	text.WriteString("The programs of DEMS contain these Go modules, unchanged. go mod download fetches their source.\n" +
 		"They also contain Go's runtime and standard library, whose licence is that of golang.org/x/sys.\n")
 	for _, line := range slices.Compact(slices.Sorted(strings.Lines(listed))) {
 		module, folder, _ := strings.Cut(strings.TrimSpace(line), " ")

@@ -52,6 +52,7 @@ const (
 	backupUnit   = "dems-backup"
 	renewalUnit  = "dems-renew"
 	relayUnit    = "dems-relay"
+	mirrorUnit   = "dems-mirror"
 )
 
 const (

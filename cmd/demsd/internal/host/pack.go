@@ -56,8 +56,10 @@ func (h *Host) pack(ctx context.Context, c *config, into *invitation) error {
 			"its private key to %s.",
 			settings["DEMSD_TLS_CERT"], settings["DEMSD_TLS_KEY"])
 	}
-	if h.isActive(ctx, relayUnit) {
-		into.note("%s is not transferred to this server: it runs only on the inviting server.", relayUnit)
+	for _, unit := range []string{relayUnit, mirrorUnit} {
+		if h.isActive(ctx, unit) {
+			into.note("%s is not transferred to this server: it runs only on the inviting server.", unit)
+		}
 	}
 	return err
 }
