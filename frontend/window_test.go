@@ -275,6 +275,76 @@ func TestStrikesAreCountedInTheOrderOfTheBatches(t *testing.T) {
 	})
 }
 
+// A batch that overtakes another one is answered after it, however its own vote ends.
+func TestOvertakingBatchIsAnsweredInItsTurn(t *testing.T) {
+	const second = 4 // slowly has had two batches
+	for name, test := range map[string]struct {
+		wrong []int // the nodes that are wrong about the second batch, each in another way
+		want  dems.Code
+	}{
+		"a majority":   {[]int{3}, dems.OK},
+		"a split vote": {[]int{2, 3}, dems.NoMajority},
+	} {
+		t.Run(name, func(t *testing.T) {
+			slowly(t, farTrip, func(h *harness, r *route) {
+				for _, number := range test.wrong {
+					h.w.setLies(h.node(number), lies{vote: func(vote *cluster.Vote) {
+						if vote.Batch == second {
+							vote.State[number]++
+						}
+					}})
+				}
+
+				release, commands := r.holdNext(), bookings(2)
+				outcomes := h.trickle(commands...)
+				time.Sleep(2 * writes.LeaderTimeout) // longer than a split vote waits for results
+				h.wantApplied(commands[0], 0)
+				h.wantApplied(commands[1], 1)
+				if len(outcomes[1]) > 0 {
+					t.Error("the second batch is answered before the first")
+				}
+
+				release()
+				h.await(outcomes[0], requestDeadline)
+				h.awaitCode(outcomes[1], test.want)
+			})
+		})
+	}
+}
+
+// A batch ends early when its callers leave. The next one still has to wait for the batch before it.
+func TestAbandonedBatchKeepsTheOrderOfTheOthers(t *testing.T) {
+	slowly(t, farTrip, func(h *harness, r *route) {
+		const first, third = 3, 5 // slowly has had two batches
+		release := make(chan struct{})
+		r.hold(func(ctx context.Context, batch uint64) {
+			switch {
+			case batch == first:
+				<-release
+			case batch < third:
+				<-ctx.Done()
+			}
+		})
+
+		earlier := h.trickle(book(1, 1))[0]
+		ctx, cancel := context.WithTimeout(context.Background(), farTrip)
+		defer cancel()
+		_, err := h.core.Do(ctx, book(2, 1))
+		equal(t, dems.Indeterminate, dems.CodeOf(err))
+
+		later := h.trickle(book(3, 1))[0]
+		time.Sleep(writes.LeaderTimeout / 2)
+		h.wantApplied(book(3, 1), 1)
+		if len(later) > 0 {
+			t.Error("the third batch is answered before the first")
+		}
+
+		close(release)
+		h.await(earlier, time.Second)
+		h.await(later, time.Second)
+	})
+}
+
 func TestStopAnswersAllBatchesInFlight(t *testing.T) {
 	slowly(t, farTrip, func(h *harness, r *route) {
 		r.hold(func(ctx context.Context, _ uint64) { <-ctx.Done() })
