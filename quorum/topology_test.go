@@ -203,6 +203,34 @@ func TestNewerTopology(t *testing.T) {
 	}
 }
 
+// TestRemovalOnTheWordOfOneVoter has n1 report a topology that n2 never confirms, because n2 has stopped. That is enough
+// only if they are the only voters, the topology removes n2, and n2 had said that it was leaving or removed.
+func TestRemovalOnTheWordOfOneVoter(t *testing.T) {
+	for name, test := range map[string]struct {
+		known, lastOfN2, reported string
+		want                      bool
+	}{
+		"n2 was leaving":            {"1 2", "1 2-", "1 2x", true},
+		"n2 knew of its removal":    {"1 2", "1 2x", "1 2x", true},
+		"n2 announced nothing":      {"1 2", "1 2", "1 2x", false},
+		"n2 was joining":            {"1 2", "1 2+", "1 2x", false},
+		"n2 said that n1 leaves":    {"1 2", "1- 2", "1 2x", false},
+		"n2 is not removed yet":     {"1 2", "1 2-", "1 2-", false},
+		"n2 stays, and n3 is added": {"1 2", "1 2-", "1 2 3", false},
+		"n3 could confirm it":       {"1 2 3", "1 2- 3", "1 2x 3", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			before := statusUnder("n1", topologyAt(10, test.known))
+			known := Configuration{Index: 10, Members: before.Members, Topology: before.Topology}
+			peers := testimony{"1": topologyAt(20, test.reported), "2": topologyAt(15, test.lastOfN2)}.peers("1 2 3")
+			peers[1].Answers = false
+
+			_, found := known.Newer(peers)
+			equal(t, test.want, found)
+		})
+	}
+}
+
 func TestHearsayIsNoElectorate(t *testing.T) {
 	peers := testimony{"1": topologyAt(10, "1 2 3")}.peers("1 2 3")
 	_, found := new(Configuration).Newer(peers)
