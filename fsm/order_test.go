@@ -234,18 +234,30 @@ func TestDamagedOrdersAreFound(t *testing.T) {
 	}
 }
 
+// An order with the most items has room only for a ticket of one of its items, and an order with the most seats has none.
 func TestTransferIntoFullOrder(t *testing.T) {
 	s := newHallTill(t)
 	var items []string
 	for i := range dems.MaxOrderItems + 1 {
-		s.want(dems.OK, s.event(fmt.Sprint("e", i), 200, dems.Details{SeatsPerCustomer: dems.MaxSeats}))
-		items = append(items, fmt.Sprintf("e%d*1", i))
+		s.want(dems.OK, s.event(fmt.Sprint("e", i), 200, dems.Details{Categories: "box=150,pit=50", SeatsPerCustomer: dems.MaxSeats}))
+		items = append(items, fmt.Sprintf("e%d*1/box", i))
 	}
-	s.ok(s.order("ann/a", 0, items[0]), s.order("bob/a", 0, strings.Join(items[1:], " ")), s.order("eve/a", 0, "e1*100"))
+	s.want(dems.OK, s.order("ann/a", 0, "e0*2/box e1*1/pit e2*1/box")) // the tickets 1 to 4
+	s.want(dems.OK, s.order("bob/a", 0, strings.Join(items[2:], " ")))
+	s.want(dems.OK, s.order("eve/a", 0, fmt.Sprintf("e3*%d/box e4*1/box", dems.MaxSeats-2)))
+	transfer := func(ticket uint64, receiver string) dems.Command {
+		command := s.about(dems.ReplaceTicket, receiver)
+		command.Ticket = ticket
+		return command
+	}
 
-	for _, receiver := range []string{"bob/a", "eve/a"} {
-		transfer := s.about(dems.ReplaceTicket, receiver)
-		transfer.Ticket = 1
-		s.step(dems.TooManySeats, transfer)
-	}
+	s.ok(transfer(3, "bob/a"))                      // its last item
+	s.step(dems.TooManySeats, transfer(1, "bob/a")) // another event
+	s.ok(transfer(4, "bob/a"))                      // an item that it has
+
+	other := s.ok(s.order("cat/a", 0, "e1*1/box")).Order.Items[0].Tickets[0].Number
+	s.step(dems.TooManySeats, transfer(other, "bob/a")) // another category of one of its events
+
+	s.ok(transfer(1, "eve/a")) // its last seat
+	s.step(dems.TooManySeats, transfer(2, "eve/a"))
 }
