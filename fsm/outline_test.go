@@ -23,8 +23,39 @@ func expectOutline(t testing.TB, data []byte, cities dems.Cities) {
 	}
 }
 
+// machinesOfEachKind returns machines whose snapshots together have every kind of record.
 func machinesOfEachKind(t *testing.T) []*Machine {
-	return []*Machine{smallMachine(t), boxOfficeMachine(t), catalogueMachine(t), orderMachine(t), hallMachine(t)}
+	return []*Machine{smallMachine(t), boxOfficeMachine(t), catalogueMachine(t), orderMachine(t), hallMachine(t), typedMachine(t)}
+}
+
+// A new kind of record would otherwise escape the tests that damage the snapshots of these machines.
+func TestMachinesOfEachKindHaveEveryKindOfRecord(t *testing.T) {
+	var counts [blockKindCount]int
+	for _, m := range machinesOfEachKind(t) {
+		for kind, records := range recordsByKind(t, snapshotBytes(t, m.Snapshot()), m.Cities()) {
+			counts[kind] += len(records)
+		}
+	}
+
+	for kind := headBlock; kind < blockKindCount; kind++ {
+		if counts[kind] == 0 && kind != trailerKind {
+			t.Errorf("no machine has a record of kind %d", kind)
+		}
+	}
+}
+
+// typedMachine returns a machine of level 7 with ticket types, a drawing, a failed command and a sealed segment.
+func typedMachine(t *testing.T) *Machine {
+	s := seasonTill(t)
+	plan := s.plan("TOR:main", dems.PlanRow{Places: "1-2"})
+	plan.Plan.Drawing = &dems.Drawing{Positions: []dems.Point{{1, 2}, {3, 2}}}
+	s.ok(plan, s.event("pan", 2, dems.Details{Plan: "TOR:main", TicketTypes: typesOf("Adult,Child")}))
+
+	s.now = s.now.Add(cluster.SegmentSpan)
+	s.beginTerm(7)
+	s.ok(s.typed(s.order("ann/o", 0, "pan*1"), "Adult"), s.typed(s.order("bob/o", 60, "pan*1"), "Child"))
+	s.refuse(0, s.seats(dems.JoinWaitlist, "cat", "pan*1"))
+	return s.machine
 }
 
 // hallMachine returns a machine of level 7 with places, and with two each of plans, check-ins and owners of keys.

@@ -194,19 +194,22 @@ func TestRestoreRefusesEveryFlippedBitInBulk(t *testing.T) {
 	}
 }
 
-// TestRestoreRefusesDamageWithRightChecksumsInBulk changes every byte and makes the checksums right
-// again, so that the checks of the records, of the invariants and of the digest have to find it.
+// TestRestoreRefusesDamageWithRightChecksumsInBulk changes every byte of every kind of record and makes the checksums
+// right again, so that the checks of the records, of the invariants and of the digest have to find it. It fails if a
+// stored field escapes all three.
 func TestRestoreRefusesDamageWithRightChecksumsInBulk(t *testing.T) {
-	data := snapshotBytes(t, smallMachine(t).Snapshot())
-	for at := len(snapshotMagic) + 1; at < len(data)-16; at++ {
-		for _, change := range []byte{1, 0x80, 0xff} {
-			damaged := slices.Clone(data)
-			damaged[at] ^= change
-			if !repair(damaged) || bytes.Equal(damaged, data) {
-				continue // it is no sequence of blocks any more, or only a checksum was changed
-			}
-			if _, err := Restore(bytes.NewReader(damaged), dems.DefaultCities()); !errors.Is(err, ErrSnapshot) {
-				t.Fatalf("byte %d ^ %x: %v", at, change, err)
+	for i, m := range machinesOfEachKind(t) {
+		data := snapshotBytes(t, m.Snapshot())
+		for at := len(snapshotMagic) + 1; at < len(data)-16; at++ {
+			for _, change := range []byte{1, 2 << (at % 6), 0x80, 0xff} {
+				damaged := slices.Clone(data)
+				damaged[at] ^= change
+				if !repair(damaged) || bytes.Equal(damaged, data) {
+					continue // it is no sequence of blocks any more, or only a checksum was changed
+				}
+				if _, err := Restore(bytes.NewReader(damaged), m.Cities()); !errors.Is(err, ErrSnapshot) {
+					t.Fatalf("machine %d, byte %d ^ %x: got %v, want %v", i, at, change, err, ErrSnapshot)
+				}
 			}
 		}
 	}
