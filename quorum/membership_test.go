@@ -132,3 +132,36 @@ func TestPlanOfChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestIsSpreading(t *testing.T) {
+	equal(t, false, leaderView("1 2 3").IsSpreading())
+	equal(t, true, leaderView("1 2 3", "n2 behind").IsSpreading())
+	equal(t, true, leaderView("1 2 3", "n2 leaderless").IsSpreading())
+	equal(t, false, leaderView("1 2 3", "n2 silent").IsSpreading())
+	equal(t, false, leaderView("1 2 3+", "n3 nonvoter", "n3 behind").IsSpreading())
+}
+
+func TestOvertakes(t *testing.T) {
+	v := leaderView("1 2 3-")
+	planned := v.Topology.Index
+	equal(t, false, v.Overtakes(&Step{Planned: planned}))
+	equal(t, true, v.Overtakes(&Step{Planned: planned - 1}))
+
+	v.MemberStatuses[1].Since = planned + 1
+	equal(t, true, v.Overtakes(&Step{Planned: planned}))
+	equal(t, false, v.Overtakes(&Step{Planned: planned + 1}))
+}
+
+func TestConfirmsRemoval(t *testing.T) {
+	equal(t, true, leaderView("1 2 3-").ConfirmsRemoval("n3"))
+	equal(t, true, leaderView("1 2-", "n2 silent").ConfirmsRemoval("n2"))
+	equal(t, false, leaderView("1 2 3-", "n2 silent").ConfirmsRemoval("n3"))
+
+	v := leaderView("1 2 3", "n3 convicted") // only according to the leader
+	equal(t, false, v.ConfirmsRemoval("n3"))
+
+	confirming := v.Statuses["n2"]
+	confirming.MemberStatuses = v.MemberStatuses
+	v.Statuses["n2"] = confirming
+	equal(t, true, v.ConfirmsRemoval("n3"))
+}

@@ -61,6 +61,8 @@ func TestRecords(t *testing.T) {
 			"n1 1 a A", "n2 1 a A", "n3 1 a X => n3 at 1: state X not A"}},
 		"the same is found once": {3, []string{
 			"n1 1 a A", "n2 1 a A", "n3 1 a X => n3 at 1: state X not A", "n3 1 a X", "n1 1 a A"}},
+		"a repeated vote counts once": {3, []string{
+			"n1 1 a X", "n1 1 a X", "n2 1 a A", "n3 1 a A => n1 at 1: state X not A"}},
 		"a late one is no wrong one": {3, []string{"n1 1 a A", "n2 1 a A", "n1 2 b B", "n2 2 b B", "n3 1 a A", "n3 2 b B"}},
 		"results, three in a row": {3, []string{
 			"n1 1 a A", "n2 1 a A", "n3 1 x A => n3 at 1: results x not a, 1 in a row",

@@ -97,6 +97,7 @@ func TestTally(t *testing.T) {
 		"an entry each, of all":        {voters: 3, casts: []cast{{1, "a", true, "s", 1}, {2, "a", true, "s", 2}, {3, "a", true, "s", 3}}, scattered: true},
 		"the second entry agrees":      {voters: 3, casts: []cast{{1, "a", true, "s", 1}, {2, "a", true, "t", 2}, {1, "a", false, "t", 2}}, winner: "a", index: 2, agreeing: 2},
 		"both agree, the first counts": {voters: 3, casts: []cast{{1, "b", true, "t", 2}, {2, "b", true, "t", 2}, {3, "b", true, "t", 2}, {1, "a", true, "s", 1}, {3, "a", true, "s", 1}}, winner: "a", index: 1, agreeing: 2},
+		"one vote on an earlier entry": {voters: 3, casts: []cast{{1, "b", true, "t", 2}, {2, "b", true, "t", 2}, {3, "a", true, "s", 1}}, winner: "b", index: 2, agreeing: 2},
 		"split on one, open on other":  {voters: 3, casts: []cast{{1, "a", true, "s", 1}, {2, "b", true, "s", 1}, {3, "c", true, "s", 1}, {1, "a", true, "t", 2}}, scattered: true},
 		"disclosed for the second":     {voters: 3, casts: []cast{{1, "a", false, "s", 1}, {3, "a", false, "s", 1}, {1, "a", true, "t", 2}}, winner: "a", index: 1, agreeing: 2},
 		"others disclosed, the second": {voters: 3, casts: []cast{{1, "a", false, "s", 1}, {3, "a", false, "s", 1}, {1, "b", true, "t", 2}}, agreeing: 2, missing: []int{1, 3}},
@@ -121,6 +122,24 @@ func TestTally(t *testing.T) {
 			equal(t, test.missing, missing)
 		})
 	}
+}
+
+// TestDeliveredResultsCount has n1 vote for the majority's results and deliver others. Clients must not get those.
+func TestDeliveredResultsCount(t *testing.T) {
+	claim := cluster.Vote{Node: "n1", Incarnation: 1, Index: 1, Results: cluster.DigestOf([]byte("a")), State: state("s")}
+	equal(t, false, NewBallot(&claim, []byte("a")).Contradicted)
+	lie := NewBallot(&claim, []byte("b"))
+	equal(t, true, lie.Contradicted)
+
+	var tally Tally
+	tally.Add(lie)
+	tally.Add(cast{2, "a", false, "s", 1}.ballot())
+	equal(t, false, tally.Count(votersOf(3)).Won)
+
+	tally.Add(cast{3, "a", true, "s", 1}.ballot())
+	count := tally.Count(votersOf(3))
+	equal(t, "a", string(count.Winner.Bytes))
+	equal(t, 2, count.Agreeing)
 }
 
 func TestTallyIgnoresOtherIncarnations(t *testing.T) {

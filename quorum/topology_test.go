@@ -97,6 +97,29 @@ func TestConfirmedTopology(t *testing.T) {
 	}
 }
 
+func TestMayEnter(t *testing.T) {
+	three, alone, removed := topologyAt(20, "1 2 3 4+"), topologyAt(20, "1 4+"), topologyAt(20, "1 4x")
+	foreign := topologyAt(30, "2 3")
+	foreign.Cluster = cluster.ID{2}
+
+	for name, test := range map[string]struct {
+		offered cluster.Topology
+		said    testimony
+		want    bool
+	}{
+		"two of three":                 {three, testimony{"1 2": three}, true},
+		"only the leader":              {three, testimony{"1": three, "2 3": topologyAt(10, "1 2 3")}, false},
+		"the only node":                {alone, testimony{"1": alone}, true},
+		"another node objects":         {alone, testimony{"1": alone, "2": three}, false},
+		"another cluster differs":      {alone, testimony{"1": alone, "2": foreign}, true},
+		"the only node has removed it": {removed, testimony{"1": removed}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			equal(t, test.want, MayEnter("n4", &test.offered, test.said.statuses()))
+		})
+	}
+}
+
 func TestLeads(t *testing.T) {
 	next := topologyAt(20, "1 4 5")
 	isTrusted := func(node cluster.NodeID) bool { return node == "n1" }
@@ -124,6 +147,7 @@ func TestProveDeparture(t *testing.T) {
 		"the last node":              {"1- 2", "2", "1x 2", true},
 		"the last node is silent":    {"1- 2", "", "", false},
 		"the last node, unannounced": {"1 2", "2", "1x 2", false},
+		"the last node's new peers":  {"1- 2", "3 4", "1x 2 3 4", true},
 		"the other has left, too":    {"1- 2 3", "3", "1x 2x 3", true},
 		"both unannounced":           {"1 2 3", "3", "1x 2x 3", false},
 	} {
@@ -137,6 +161,27 @@ func TestProveDeparture(t *testing.T) {
 	contradicted := testimony{"2": topologyAt(10, "1- 2 3"), "3": topologyAt(20, "1x 2x 3")}
 	_, proven := ProveDeparture("n1", topologyAt(10, "1- 2 3"), contradicted.statuses())
 	equal(t, false, proven)
+}
+
+func TestIsDouble(t *testing.T) {
+	for name, test := range map[string]struct {
+		own, theirs string
+		cluster     byte
+		callers     int
+		want        bool
+	}{
+		"two callers":                {"1", "1 2 3", 2, 2, true},
+		"one caller":                 {"1", "1 2 3", 2, 1, false},
+		"callers of its own cluster": {"1", "1 2 3", 1, 2, false},
+		"it has not joined theirs":   {"1", "1+ 2 3", 2, 2, false},
+		"it has had a peer":          {"1 4x", "1 2 3", 2, 2, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			own, theirs := topologyAt(10, test.own), topologyAt(20, test.theirs)
+			theirs.Cluster = cluster.ID{test.cluster}
+			equal(t, test.want, IsDouble(&own, slices.Repeat([]cluster.Topology{theirs}, test.callers)))
+		})
+	}
 }
 
 func TestIsAstray(t *testing.T) {
@@ -251,6 +296,27 @@ func TestOneAddressLeadsToNoOtherCluster(t *testing.T) {
 
 	next, _ := new(Configuration).Newer(peers)
 	equal(t, own.Cluster, next.Topology.Cluster)
+}
+
+// TestMayBelongTo has a server that knows no cluster ID yet, and to which n1 and n2 report one.
+func TestMayBelongTo(t *testing.T) {
+	reported := topologyAt(10, "1 2 3")
+	for name, test := range map[string]struct {
+		change func(third *Peer)
+		want   bool
+	}{
+		"n3 agrees":                 {func(*Peer) {}, true},
+		"n3 is of another cluster":  {func(p *Peer) { p.Status.Topology.Cluster = cluster.ID{2} }, false},
+		"n3 has not been asked yet": {func(p *Peer) { *p = Peer{} }, false},
+		"n3 is empty":               {func(p *Peer) { p.Status = cluster.NodeStatus{} }, true},
+		"n3 no longer answers":      {func(p *Peer) { p.Answers, p.Status.Topology.Cluster = false, cluster.ID{2} }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			peers := testimony{"1 2 3": reported}.peers("1 2 3")
+			test.change(&peers[2])
+			equal(t, test.want, new(Configuration).MayBelongTo(peers, &reported))
+		})
+	}
 }
 
 // TestLeavingNodeGetsNoVote removes a node in the middle of its replacement. While the removal waits
