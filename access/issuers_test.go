@@ -112,14 +112,20 @@ func TestIdentityProvider(t *testing.T) {
 func newShopSigner(t *testing.T, a *authority) *Signer {
 	t.Helper()
 	signer := newAuthority(t, nil)
-	set, err := json.Marshal(jose.JSONWebKeySet{Keys: signer.verifier.trust.Load().issuers[""].keys})
+	a.writeShopKeys(t, signer.verifier.trust.Load().issuers[""].keys...)
+	return signer.signer
+}
+
+// writeShopKeys writes the key set that oneShop refers to.
+func (a *authority) writeShopKeys(t *testing.T, keys ...jose.JSONWebKey) {
+	t.Helper()
+	set, err := json.Marshal(jose.JSONWebKeySet{Keys: keys})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(a.dir, "shop.jwks.json"), set, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return signer.signer
 }
 
 const oneShop = `[{"issuer":"shop","keys":"shop.jwks.json","audience":"dems","user":"sub","may":["customer"]}]`
@@ -139,6 +145,26 @@ func TestIssuerForCustomersOnly(t *testing.T) {
 	wantAccepted(t, v, token("shop", "MTLC0001"), "MTLC0001")
 	wantRefused(t, v, token("shop", "MTLM0001"), "not allowed to issue tokens for the manager role")
 	wantRefused(t, v, token("", "MTLC0001"), "not valid for this cluster")
+}
+
+// TestKeyIDsOfAnIssuer verifies a token that has a key ID. A key without an ID may have signed it, but a key with
+// another ID is not tried.
+func TestKeyIDsOfAnIssuer(t *testing.T) {
+	a, shop := newAuthority(t, nil), newAuthority(t, nil)
+	key, now := shop.verifier.trust.Load().issuers[""].keys[0], time.Now().Unix()
+	token := shop.signClaims(t, map[string]any{"iss": "shop", "aud": "dems", "sub": "MTLC0001", "iat": now, "exp": now + 600})
+
+	for id, want := range map[string]dems.Code{key.KeyID: dems.OK, "": dems.OK, "another": dems.Unauthenticated} {
+		key.KeyID = id
+		a.writeShopKeys(t, key)
+		v, err := NewVerifier(VerifierConfig{Dir: a.dir, IssuersFile: a.writeIssuers(t, oneShop)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := v.Verify(token); dems.CodeOf(err) != want {
+			t.Errorf("key ID %q: got %v, want %s", id, err, want)
+		}
+	}
 }
 
 func TestInvalidIssuersFile(t *testing.T) {

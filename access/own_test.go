@@ -59,6 +59,7 @@ func TestPrefixIsPutBeforeTheClaim(t *testing.T) {
 		{prefix: " torc: ", claim: "Ann", subject: "TORC:Ann"},
 		{prefix: "TORC:Shop:", claim: "7", subject: "TORC:Shop:7"},
 		{prefix: "TORC:", claim: 48213, subject: "TORC:48213"},
+		{prefix: "TORC:", claim: 0, subject: "TORC:0"},
 		{prefix: "TORC:", claim: "TORM2345", subject: "TORC:TORM2345"},
 		{prefix: "TORC:", claim: "TORM:alice", subject: "TORC:TORM:alice"},
 		{prefix: "", claim: "torc:Ann", subject: "TORC:Ann"},
@@ -72,6 +73,7 @@ func TestPrefixIsPutBeforeTheClaim(t *testing.T) {
 		{prefix: "TORC:", claim: "ann\u200b", refusal: noID},
 		{prefix: "TORC:", claim: "ann@example.org", refusal: noID},
 		{prefix: "TORC:", claim: strings.Repeat("a", dems.MaxOwnNameBytes+1), refusal: noID},
+		{prefix: "TORC:", claim: -1, refusal: noID},
 		{prefix: "TORC:", claim: 1.5, refusal: noID},
 		{prefix: "TORC:", claim: int64(1<<53 + 1), refusal: noID},
 	} {

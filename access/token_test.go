@@ -171,6 +171,13 @@ func TestTokensWithoutKeyID(t *testing.T) {
 	}
 }
 
+// The cluster's own tokens are valid for every audience, because only an entry of the issuers file sets one.
+func TestOwnTokenWithAnAudience(t *testing.T) {
+	a, now := newAuthority(t, nil), seconds(time.Now())
+	token := a.signClaims(t, map[string]any{"sub": "TORM2345", "aud": "dems", "iat": now, "exp": now + 600})
+	wantAccepted(t, a.verifier, token, "TORM2345")
+}
+
 // TestEveryChangedByte changes each byte of a token into each other character of a token.
 func TestEveryChangedByte(t *testing.T) {
 	a := newAuthority(t, nil)
