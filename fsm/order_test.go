@@ -98,6 +98,35 @@ func TestHeldOrderExpiresAsAWhole(t *testing.T) {
 	s.wantText(s.ok(s.order("ann/o", 0, "b*1")).New, "true")
 }
 
+// A held order keeps the time of an offer only while it keeps all its events. Otherwise the offer would buy a long hold
+// of other seats.
+func TestOfferCannotBeTradedForALongHold(t *testing.T) {
+	for name, test := range map[string]struct {
+		order, items string
+		want         time.Duration
+	}{
+		"more events":                 {"bob/cart", "a*1 b*1", time.Hour},
+		"another event":               {"bob/cart", "b*1", time.Minute},
+		"a takeover":                  {"bob/next", "a*1 b*1", time.Hour},
+		"a takeover of another event": {"bob/next", "b*1", time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := seasonTill(t)
+			s.do(s.event("a", 1, dems.Details{OfferSeconds: 3600}), s.event("b", 1, dems.Details{}),
+				s.seats(dems.BookEvent, "ann", "a"), s.seats(dems.JoinWaitlist, "bob", "a"))
+			s.ok(s.seats(dems.CancelEvent, "ann", "a"), s.order("bob/cart", 60, "a*1"))
+
+			put := s.order(test.order, 60, test.items)
+			if put.OrderID != "cart" {
+				put.FromOrder = &dems.OrderKey{Customer: s.user("bob"), ID: "cart"}
+			}
+			if got := s.ok(put).Order.Expires.Sub(s.now); got != test.want {
+				t.Errorf("the order is held for %v, want %v", got, test.want)
+			}
+		})
+	}
+}
+
 func TestHeldOrderIsOneOfTenHolds(t *testing.T) {
 	s := newTill(t)
 	for _, name := range []string{"a", "b", "c", "d"} {
