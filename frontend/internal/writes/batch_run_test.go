@@ -8,19 +8,24 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/metrics"
 	"dems/frontend/internal/work"
 )
 
+// newTestProposer returns a proposer that is not running and knows no nodes.
+func newTestProposer() *Proposer {
+	counts, logger := metrics.New(nil), slog.New(slog.DiscardHandler)
+	tracker := members.NewTracker(nil, nil, nil, counts, logger)
+	return NewProposer(cluster.Registration{}, tracker, nil, new(members.Acknowledged), work.NewGroup(), counts, logger)
+}
+
 // TestBatchStates has everything that can happen to a batch happen in every state.
 func TestBatchStates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		counts, logger := metrics.New(nil), slog.New(slog.DiscardHandler)
-		tracker := members.NewTracker(nil, nil, nil, counts, logger)
-		p := NewProposer(cluster.Registration{}, tracker, nil, nil, work.NewGroup(), counts, logger)
-
+		p := newTestProposer()
 		view := *newTestView(3)
 		view.Leader, view.Term = view.Voters[0], 1
 		direct, relayed := Target{Leader: view.Leader, Node: view.Leader}, Target{Leader: view.Leader, Node: view.Voters[2]}
@@ -85,4 +90,30 @@ func TestBatchStates(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A lost session may have applied a request. Its caller must never be told that nothing has happened, even if the next
+// session does not execute it.
+func TestRequestOfALostSessionStaysIndeterminate(t *testing.T) {
+	skipped := Replies{Results: []dems.Result{{Code: dems.Unavailable}}}
+	for name, test := range map[string]struct {
+		happens      func(r *batchRun)
+		withoutDoubt dems.Code // the error if no session can have applied the request
+	}{
+		"the front end stops": {(*batchRun).answerStopped, dems.Unavailable},
+		"the nodes skip it":   {func(r *batchRun) { r.answer(r.batch.requests[0], skipped, newTestView(3)) }, dems.OK},
+	} {
+		for maybeApplied, want := range map[bool]dems.Code{false: test.withoutDoubt, true: dems.Indeterminate} {
+			command := book(1, 1)
+			command.Key = "k"
+			waiting := requestOf(command)
+			r := &batchRun{proposer: newTestProposer(), batch: newBatch(1, 1, []*request{waiting})}
+			r.requeue(maybeApplied)
+
+			test.happens(r)
+			if got := <-waiting.done; dems.CodeOf(got.err) != want {
+				t.Errorf("%s, maybe applied %t: got %v, want %s", name, maybeApplied, got.err, want)
+			}
+		}
+	}
 }

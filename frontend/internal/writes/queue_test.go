@@ -89,6 +89,16 @@ func TestUsersTakeTurns(t *testing.T) {
 	}
 }
 
+// Users take turns only if some requests have to wait. Otherwise the earlier request gets the last seat.
+func TestRequestsThatAllFitKeepTheirOrder(t *testing.T) {
+	q := &queue{filled: wait.NewSignal()}
+	commands := []dems.Command{book(1, 1), book(1, 2), book(2, 2)}
+	for _, command := range commands {
+		q.add(requestOf(command))
+	}
+	equal(t, commands, commandsOf(q.take(len(commands))))
+}
+
 // A recheck is alone in its batch.
 func TestRechecksAreTakenAlone(t *testing.T) {
 	q := &queue{filled: wait.NewSignal()}

@@ -37,3 +37,25 @@ func TestDecidedBatchesAreBounded(t *testing.T) {
 		t.Errorf("%d batches are kept", kept)
 	}
 }
+
+// Nodes may let a command of an independent batch overtake one that is held back. That would reorder a stream, and nodes
+// below level 6 do not know the flag.
+func TestOnlyBatchesOfSingleRequestsAreIndependent(t *testing.T) {
+	singles := []*request{requestOf(book(1, 1)), requestOf(book(2, 1))}
+	for name, test := range map[string]struct {
+		level    cluster.Level
+		requests []*request
+		want     bool
+	}{
+		"single requests": {cluster.Level6, singles, true},
+		"at level 5":      {cluster.Level5, singles, false},
+		"one request":     {cluster.Level6, singles[:1], false},
+		"with a stream":   {cluster.Level6, []*request{singles[0], requestOf(book(2, 1), book(2, 2))}, false},
+	} {
+		p := newTestProposer()
+		p.members.View().Configuration.Topology.Level = test.level
+		if got := newSession(p, 1, Target{}).begin(1, test.requests).isIndependent; got != test.want {
+			t.Errorf("%s: got %t, want %t", name, got, test.want)
+		}
+	}
+}
