@@ -103,6 +103,25 @@ func TestMissedReplacements(t *testing.T) {
 	})
 }
 
+// The voters keep their names in a replacement. A read that is waiting has to begin again all the same, because the
+// answers of new incarnations do not count in its configuration.
+func TestWaitingReadOutlivesAReplacement(t *testing.T) {
+	ready(t, 3, func(h *harness) {
+		h.must(addEvent(1, 5), 0)
+		h.w.set(h.node(2), dead)
+		h.w.set(h.node(3), dead)
+		read := h.background(getEvent(1))
+		synctest.Wait()
+
+		h.w.change(func() {
+			h.w.members[1].Incarnation = 2
+			h.w.configuration = uint64(len(h.w.log) + 1)
+			h.node(2).incarnation, h.node(2).reach = 2, up
+		})
+		h.wantView(h.await(read, 2*members.PollInterval), 5, 0)
+	})
+}
+
 func TestNonvotersDoNotCount(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		var n *fakeNode

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/reads"
+	"dems/fsm"
 )
 
 func counterValue(t *testing.T, counter prometheus.Counter) int {
@@ -392,21 +394,39 @@ func TestUnreadyNodesAreAskedAgain(t *testing.T) {
 // A node refuses a request if the answers together are too large. It gets smaller requests.
 func TestAnswersTooLargeTogether(t *testing.T) {
 	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		for _, n := range h.w.nodes {
-			h.w.setLies(n, lies{refuse: func(batch *cluster.QueryBatch) error {
-				if len(batch.Queries) > 3 {
-					return &cluster.ReplicaError{Kind: cluster.BadRequest}
-				}
-				return nil
-			}})
+		const events = 20 // equal reads would share one query
+		for event := range events {
+			h.must(addEvent(event, uint32(1+event)), 0)
 		}
+
+		var refusals atomic.Int32
+		h.allLie(lies{refuse: func(batch *cluster.QueryBatch) error {
+			if len(batch.Queries) > 3 {
+				refusals.Add(1)
+				return &cluster.ReplicaError{Kind: cluster.BadRequest}
+			}
+			return nil
+		}})
+		h.w.change(func() { // the reads gather in the queues
+			for _, n := range h.w.nodes {
+				n.reach = silent
+			}
+		})
+
 		var results []<-chan outcome
-		for range 100 {
-			results = append(results, h.background(getEvent(1)))
+		for event := range events {
+			results = append(results, h.background(getEvent(event)))
 		}
-		for _, result := range results {
-			h.wantView(h.await(result, 0), 5, 0)
+		synctest.Wait()
+		for _, n := range h.w.nodes {
+			h.w.set(n, up)
+		}
+
+		for event, result := range results {
+			h.wantView(h.await(result, 0), uint32(1+event), 0)
+		}
+		if refusals.Load() == 0 {
+			t.Error("no request was too large")
 		}
 	})
 }
@@ -448,14 +468,41 @@ func TestReadEndsWithItsContext(t *testing.T) {
 // A majority gives an answer that cannot be decoded. That is an internal error.
 func TestMajorityAnswersRubbish(t *testing.T) {
 	ready(t, 3, func(h *harness) {
-		for _, n := range h.w.nodes {
-			h.w.setLies(n, lies{answer: answerWith([]byte("rubbish"))})
-		}
+		h.allLie(lies{answer: answerWith(cluster.AppendResults(nil, make([]dems.Result, 2)))}) // a read has one result
+		h.fails(getEvent(1), dems.Internal, 0)
+
+		h.allLie(lies{answer: answerWith([]byte("rubbish"))})
 		h.fails(getEvent(1), dems.Internal, 0)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		if _, err := h.core.Registry(ctx); dems.CodeOf(err) != dems.Internal {
 			t.Errorf("got %v", err)
+		}
+	})
+}
+
+// Before the first node has registered, the registry is not that of the cluster yet. The front end reads it again
+// after a pause.
+func TestCitiesAwaitTheFirstRegistration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &harness{t: t, w: newFakeCluster(t, 1)}
+		defer h.stop()
+
+		var asked []time.Time // by the only node, one query at a time
+		h.allLie(lies{answer: func(query *cluster.Query, answer *cluster.Answer) {
+			if query.Kind != cluster.RegistryQuery {
+				return
+			}
+			if asked = append(asked, time.Now()); len(asked) == 1 {
+				*answer = fsm.New(dems.DefaultCities()[:1]).Query(query)
+			}
+		}})
+		h.core = h.start("fe1")
+		h.awaitReady(h.core)
+
+		equal(t, dems.DefaultCities(), *h.core.reader.FirstCities())
+		if len(asked) != 2 || !asked[1].After(asked[0]) {
+			t.Errorf("the registry was read at %v, want twice with a pause", asked)
 		}
 	})
 }

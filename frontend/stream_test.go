@@ -239,3 +239,21 @@ func TestStreamEndsWhereNoMajorityIs(t *testing.T) {
 		equal(t, []uint32{5, 6}, []uint32{results[0].Event.Capacity, results[1].Event.Capacity})
 	})
 }
+
+// A read that triggers a bug would stop every node if it were in the log. So the stream's batch ends before it.
+func TestFailingReadOfAStreamStaysOutOfTheLog(t *testing.T) {
+	ready(t, 3, func(h *harness) {
+		h.must(addEvent(1, 5), 0)
+		h.allLie(lies{answer: func(query *cluster.Query, answer *cluster.Answer) {
+			if query.Command.Op == dems.GetEvent {
+				*answer = cluster.Answer{}
+			}
+		}})
+
+		results, _, err := h.doAll(book(1, 1), getEvent(1), book(2, 1))
+		equal(t, 1, len(results))
+		equal(t, dems.Internal, dems.CodeOf(err))
+		h.wantApplied(book(1, 1), 1)
+		h.wantApplied(book(2, 1), 0)
+	})
+}
