@@ -154,3 +154,15 @@ func TestHealthWithBrokenLinks(t *testing.T) {
 	w.reports["n4"] = w.reports["n3"]
 	w.want(t, "+ -cut_off + + +")
 }
+
+// A node with the data of a replaced incarnation can never vote again. An empty one only waits to join.
+func TestHealthOfAnEarlierIncarnation(t *testing.T) {
+	w := newWatched(3)
+	w.configuration.Members[2].Incarnation = 2
+	w.peers[2].Status.Leader = ""
+	w.pass(3)
+	w.want(t, "+ + -"+string(cluster.NoVote))
+
+	w.peers[2].Status.Fresh = true
+	w.want(t, "+ + -"+string(cluster.Waiting))
+}

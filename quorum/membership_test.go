@@ -123,7 +123,11 @@ func TestPlanOfChanges(t *testing.T) {
 		"by hand while one fetches": {leaderView("1 2 3", "n2 by hand", "n3 lacks a segment"), "wait n2", "[n3] do not"},
 		"by hand with enough":       {leaderView("1 2 3 4 5", "n2 by hand", "n3 lacks a segment"), "remove n2", ""},
 		"by hand the fetching one":  {leaderView("1 2 3", "n2 by hand", "n2 lacks a segment"), "remove n2", ""},
-		"wrong while one fetches":   {leaderView("1 2 3", "n2 convicted", "n3 lacks a segment"), "remove n2", ""},
+		"by hand at level 1":        {levelOneView("n2 by hand", "n3 lacks history"), "remove n2", ""},
+		"by hand a nonvoter": {
+			leaderView("1 2 3+", "n3 nonvoter", "n3 by hand", "n2 lacks a segment"), "remove n3", "",
+		},
+		"wrong while one fetches": {leaderView("1 2 3", "n2 convicted", "n3 lacks a segment"), "remove n2", ""},
 	} {
 		step := Plan(test.view)
 		got := strings.TrimSpace(fmt.Sprintf("%s %s %s", step.Action, step.Node, step.To))

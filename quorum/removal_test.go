@@ -34,6 +34,25 @@ func TestRemovalIsProvenByAMajority(t *testing.T) {
 	}
 }
 
+// The next incarnation has to join the cluster from the same backup, so the peers must agree on it.
+func TestRemovalHasTheBackupOfItsPeers(t *testing.T) {
+	backup, statuses := cluster.BackupID{Index: 7}, removed.Statuses(2, "n2", "n3")
+	restore := func(id cluster.NodeID) {
+		status := statuses[id]
+		status.Backup = backup
+		statuses[id] = status
+	}
+
+	restore("n2")
+	if removal, err := ProveRemoval("n1", 1, removed.Nodes(), statuses); err == nil {
+		t.Errorf("peers from different backups prove %+v", removal)
+	}
+	restore("n3")
+	if removal, err := ProveRemoval("n1", 1, removed.Nodes(), statuses); err != nil || removal.Backup != backup {
+		t.Errorf("got %+v and %v, want the backup %v", removal, err, backup)
+	}
+}
+
 // TestRemovalThatIsNotProven has answers that prove no removal, each for another reason.
 func TestRemovalThatIsNotProven(t *testing.T) {
 	for name, test := range map[string]struct {

@@ -222,6 +222,7 @@ func TestNewerTopology(t *testing.T) {
 		"a majority of new voters":  {"1 2 3", testimony{"4 5": moved}, nil, true},
 		"one new voter":             {"1 2 3", testimony{"4": moved}, nil, false},
 		"two of five may be wrong":  {"1 2 3 4 5", testimony{"4 5": moved}, nil, false},
+		"two of four may not":       {"1 2 3 4", testimony{"5 6": moved}, nil, true},
 		"three of five may not":     {"1 2 3 4 5", testimony{"4 5 6": moved}, nil, true},
 		"the other of two leaves":   {"1 2", testimony{"1": alone, "2": topologyAt(15, "1 2-")}, nil, true},
 		"the other of two does not": {"1 2", testimony{"1": alone, "2": topologyAt(10, "1 2")}, nil, false},
