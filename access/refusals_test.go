@@ -1,6 +1,7 @@
 package access
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -29,6 +30,14 @@ func TestReasonsDifferAndAnswersDoNot(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOnlyARefusalHasAReason(t *testing.T) {
+	for _, err := range []error{nil, context.Canceled} {
+		if reason := Reason(err); reason != "" {
+			t.Errorf("%v has the reason %q, want none", err, reason)
+		}
+	}
 }
 
 func TestRevocationAllowsForTheClockOfAProvider(t *testing.T) {

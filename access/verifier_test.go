@@ -154,6 +154,47 @@ func TestUnreadableKeyFiles(t *testing.T) {
 	}
 }
 
+// A problem with the files is logged as soon as it is new, and then once in each reminderInterval.
+func TestProblemsAreLoggedWhenNewAndAsReminders(t *testing.T) {
+	var log bytes.Buffer
+	now := time.Now()
+	a := newAuthority(t, func(c *VerifierConfig) {
+		c.Now, c.Logger = func() time.Time { return now }, slog.New(slog.NewTextHandler(&log, nil))
+	})
+
+	for i, step := range []struct {
+		after    time.Duration
+		problem  error
+		isLogged bool
+	}{
+		{0, os.ErrNotExist, true}, {0, os.ErrNotExist, false}, {0, os.ErrPermission, true},
+		{reminderInterval - 1, os.ErrPermission, false}, {1, os.ErrPermission, true},
+		{0, nil, false}, {0, os.ErrPermission, true},
+	} {
+		log.Reset()
+		now = now.Add(step.after)
+		a.verifier.report(step.problem)
+		if got := strings.Contains(log.String(), "level=ERROR"); got != step.isLogged {
+			t.Errorf("step %d: got the log %q, want an error: %t", i, &log, step.isLogged)
+		}
+	}
+}
+
+func TestOnlyAFailedFetchIsAWarning(t *testing.T) {
+	l := newProviderTransport(t)
+	for _, isCut := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			a := newAuthority(t, nil)
+			l.cut.Store(isCut)
+			log := runVerifier(t, a, l, a.writeIssuers(t, oneProvider))
+			synctest.Wait()
+			if got := strings.Contains(log.String(), "level=WARN"); got != isCut {
+				t.Errorf("got the log %q, want a warning: %t", log, isCut)
+			}
+		})
+	}
+}
+
 // TestCreateKeyKeepsAnExistingKey shows that a run that was killed can be repeated.
 func TestCreateKeyKeepsAnExistingKey(t *testing.T) {
 	a := newAuthority(t, nil)
