@@ -61,6 +61,38 @@ func TestReplyWithoutResults(t *testing.T) {
 	}
 }
 
+// Votes under a topology that the front end does not know yet count only once it does.
+func TestVotesOfALaterTopology(t *testing.T) {
+	v := newTestView(3)
+	b, s := newBatch(1, 1, nil), &session{}
+	for _, n := range v.Voters {
+		s.castReply(b, n, &cluster.BatchReply{Vote: cluster.Vote{Node: n.Name(), Topology: 7}})
+	}
+
+	v.Configuration.Index = 6
+	equal(t, false, b.tally(v).Won)
+	v.Configuration.Index = 7
+	equal(t, true, b.tally(v).Won)
+}
+
+// A batch was proposed again without an abandoned request, so either variant may be the one that the nodes executed.
+func TestSplitVoteIsDecidedForTheExecutedVariant(t *testing.T) {
+	requests := []*request{requestOf(book(1, 1)), requestOf(book(2, 1))}
+	variants := []variant{{cluster.Digest{1}, requests}, {cluster.Digest{2}, requests[1:]}}
+	for _, executed := range variants {
+		v := newTestView(3)
+		b, s := newBatch(1, 1, nil), &session{}
+		results := cluster.AppendExecuted(nil, make([]dems.Result, len(executed.requests)), executed.entry)
+		for _, n := range v.Voters {
+			s.castReply(b, n, &cluster.BatchReply{Vote: cluster.Vote{Node: n.Name()}, Results: results})
+		}
+
+		decided, _ := b.decideEach(v, variants)
+		equal(t, executed.entry, decided.entry)
+		equal(t, true, b.decision.Load().Decided())
+	}
+}
+
 // BenchmarkTally counts the votes of one batch: the leader's results, then the others' digests.
 func BenchmarkTally(b *testing.B) {
 	for _, voters := range []int{3, 5} {

@@ -73,6 +73,17 @@ func TestBatchesAreSmallBesideSingleRequests(t *testing.T) {
 	})
 }
 
+// Every node keeps the results of the last batches, so a read that can return a list stays out of them.
+func TestListsAreNotBatchable(t *testing.T) {
+	for op, want := range map[dems.Op]int{
+		dems.GetEvent: 2, dems.GetBookingSchedule: 1, dems.ListEventAvailability: 1, dems.ListBookings: 1,
+	} {
+		if got := Batchable([]dems.Command{book(1, 1), {Op: op}}, cluster.MaxLevel); got != want {
+			t.Errorf("%s after a booking: got %d commands, want %d", op, got, want)
+		}
+	}
+}
+
 func TestPlanHasABatchToItself(t *testing.T) {
 	other, plan := addEvent(1, 1), addEvent(1, 1)
 	plan.Op, plan.Plan = dems.PutPlan, &dems.Plan{ID: "TOR:main"}
