@@ -3,7 +3,6 @@
 package browser
 
 import (
-	"archive/zip"
 	"bytes"
 	"context"
 	"errors"
@@ -11,8 +10,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,7 +22,6 @@ import (
 
 	"dems/frontend/rest"
 	"dems/test/internal/harness"
-	"dems/test/internal/release"
 	"dems/test/internal/visit"
 )
 
@@ -178,63 +174,29 @@ func testElementIsLight(t *testing.T, p *consoleProxy) {
 	}
 }
 
-// TestPageDuringUpgrade serves the page and its files from different versions, to a customer who holds seats.
+// TestPageDuringUpgrade serves the page and its files from versions with different bundles, to a customer who holds seats.
 func TestPageDuringUpgrade(t *testing.T) {
 	browser := startBrowser(t)
-	released := startUnbundledRelease(t)
-	t.Run("archive", func(t *testing.T) { testArchiveIsReleased(t, startConsoleProxy(t, browser, rest.Config{}), released) })
-
-	// Each case says whether the release answers a request, which is the nth for a file.
-	for name, isReleased := range map[string]func(path string, n int64) bool{
-		"released page, current files": func(path string, _ int64) bool { return path == "/" },
-		"current page, released files": func(path string, _ int64) bool { return path != "/" },
-		"in turns, released page":      func(_ string, n int64) bool { return n%2 == 1 },
-		"in turns, current page":       func(_ string, n int64) bool { return n%2 == 0 },
-	} {
-		t.Run(name, func(t *testing.T) {
-			p := startHoldingCustomer(t, browser)
-			var requests, fromRelease atomic.Int64
-			p.on("GET /($|console/)", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
-				if isReleased(r.URL.Path, requests.Add(1)) {
-					fromRelease.Add(1)
-					frontEnd = released
-				}
-				frontEnd.ServeHTTP(w, r)
-			})
-
-			p.expectHeldSeats(p.open(visitor, desk))
-			if fromRelease.Load() == 0 || fromRelease.Load() == requests.Load() {
-				t.Error("only one version has answered")
-			}
-		})
-	}
-
 	t.Run("page of another bundle", func(t *testing.T) { testPageOfAnotherBundle(t, startHoldingCustomer(t, browser)) })
-	t.Run("open page", func(t *testing.T) { testOpenPageMissesFile(t, startHoldingCustomer(t, browser), released) })
+	t.Run("open page", func(t *testing.T) {
+		p := startHoldingCustomer(t, browser)
+		testOpenPageMissesFile(t, p, withoutFilesUntilReload(p.frontEnd))
+	})
 }
 
-// startUnbundledRelease returns a front end of the last version that served its modules one by one.
-func startUnbundledRelease(t *testing.T) http.Handler {
-	index := slices.IndexFunc(release.All, func(r release.Release) bool { return r.Version == "0.7.0" })
-	program := filepath.Join(harness.ReleasedPrograms(t, release.All[index]), "demsd")
-	address, err := url.Parse(harness.StartDevWith(t, program, 3, t.TempDir()).URL)
-	harness.MustSucceed(t, err)
-	return httputil.NewSingleHostReverseProxy(address)
-}
-
-// testArchiveIsReleased expects each address of the release to have the same content today.
-func testArchiveIsReleased(t *testing.T, p *consoleProxy, released http.Handler) {
-	archive, err := zip.OpenReader(filepath.Join(consoleAssets, "console-0.7.0.zip"))
-	harness.MustSucceed(t, err)
-	defer archive.Close()
-
-	for _, file := range archive.File {
-		want := httptest.NewRecorder()
-		released.ServeHTTP(want, httptest.NewRequest(http.MethodGet, "http://127.0.0.1/console/"+file.Name, nil))
-		if p.must("", http.MethodGet, "/console/"+file.Name, "") != want.Body.String() {
-			t.Errorf("%s is not that of the release", file.Name)
+// withoutFilesUntilReload acts as a front end of another version, which lacks the files of a page that is already open.
+func withoutFilesUntilReload(frontEnd http.Handler) http.Handler {
+	var isReloaded atomic.Bool
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/" {
+			isReloaded.Store(true)
 		}
-	}
+		if !isReloaded.Load() && r.URL.Path != "/console/index.html" {
+			http.NotFound(w, r)
+			return
+		}
+		frontEnd.ServeHTTP(w, r)
+	})
 }
 
 func startHoldingCustomer(t *testing.T, browser context.Context) *consoleProxy {

@@ -340,3 +340,5 @@ date -u +%FT%TZ >"$out/written"
 
 pack "$out/pki.tar.gz" -C data/pki .
 pack "$out/folders.tar.gz" -C data --exclude=log dev.json "${nodes[@]}"
+
+go -C "$here/../.." test -count=1 -tags oldreleases -run '^TestReleasedInterface$' ./test/release -args -freeze "$commit"

@@ -14,7 +14,7 @@ import (
 // TestReleaseRestoresNewBackup opens the folders of each release and saves a backup. The cluster has
 // kept its level, so the release can restore that backup.
 func TestReleaseRestoresNewBackup(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, r release.Release) {
+	harness.EachBuiltRelease(t, func(t *testing.T, r release.Release) {
 		dataDir := t.TempDir()
 		harness.MustSucceed(t, release.Unpack(harness.ReleasedFile(r, "folders.tar.gz"), dataDir))
 

@@ -5,6 +5,7 @@ package release
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -31,6 +32,8 @@ import (
 // apidiffTool is not in go.mod, where it would raise the versions of libraries that ship.
 const apidiffTool = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
 
+var freeze = flag.String("freeze", "", "write the promises of the release with this `commit` into test/frozen/testdata")
+
 // offer is what a version offers to its users.
 type offer struct {
 	exported string // the file in which apidiff describes its Go names
@@ -39,16 +42,30 @@ type offer struct {
 
 // TestReleasedInterface checks that this version only adds to each release: exported Go names and
 // signatures, commands, flags, routes, JSON fields and metrics.
+//
+// A release's Go names come from its source, and the rest from a frozen file, so its binaries are not needed. The releases
+// that are built anyway are also asked directly, which covers any kind of promise that is newer than their files.
 func TestReleasedInterface(t *testing.T) {
 	t.Parallel()
+	if *freeze != "" {
+		freezePromises(t, *freeze)
+		return
+	}
+
 	tools := t.TempDir()
 	apidiff := filepath.Join(tools, "apidiff")
 	harness.RunTool(t, tools, "env", "GOBIN="+tools, "go", "install", apidiffTool)
 
-	offerOf := func(t *testing.T, source, programs string, level int) offer {
+	goNamesOf := func(t *testing.T, source string) string {
 		exported := filepath.Join(t.TempDir(), "exported")
 		harness.RunTool(t, source, apidiff, "-m", "-w", exported, "dems")
-		return offer{exported, interfaceOf(t, source, programs, level)}
+		return exported
+	}
+	offerOf := func(t *testing.T, source, programs string, level int) offer {
+		return offer{goNamesOf(t, source), interfaceOf(t, source, programs, level)}
+	}
+	releasedOffer := func(t *testing.T, r release.Release) offer {
+		return offer{goNamesOf(t, declarationsOf(t, r)), frozenPromises(t, r)}
 	}
 	broken := func(t *testing.T, promised, offered offer) string {
 		report := harness.RunTool(t, "", apidiff, "-m", "-incompatible", promised.exported, offered.exported)
@@ -56,11 +73,13 @@ func TestReleasedInterface(t *testing.T) {
 	}
 
 	today := offerOf(t, "../..", harness.Programs, harness.HighestLevel)
-	released := map[release.Release]offer{}
 	for _, r := range release.All {
-		released[r] = offerOf(t, harness.ReleasedSource(t, r), harness.ReleasedPrograms(t, r), r.Level)
 		t.Run(r.Version+" is kept", func(t *testing.T) {
-			if report := broken(t, released[r], today); report != "" {
+			promised := releasedOffer(t, r)
+			if slices.Contains(harness.BuiltReleases, r) {
+				maps.Copy(promised.lines, builtPromises(t, r))
+			}
+			if report := broken(t, promised, today); report != "" {
 				t.Errorf("removed or changed since %s:\n%s", r.Commit, report)
 			}
 		})
@@ -83,7 +102,7 @@ func TestReleasedInterface(t *testing.T) {
 		changed := t.TempDir()
 		harness.RunTool(t, source, "go", "build", "-o", changed, "./cmd/...")
 
-		report := broken(t, released[first], offerOf(t, source, changed, first.Level))
+		report := broken(t, releasedOffer(t, first), offerOf(t, source, changed, first.Level))
 		for _, change := range breakingChanges {
 			if !strings.Contains(report, change.reported) {
 				t.Errorf("%q is not in the report:\n%s", change.reported, report)

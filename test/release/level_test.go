@@ -14,7 +14,6 @@ import (
 	"syscall"
 	"testing"
 
-	"dems/cluster"
 	"dems/test/internal/harness"
 	"dems/test/internal/release"
 )
@@ -86,41 +85,6 @@ func expectCalledNewer(c *harness.ProcessCluster, old string, knownLevel int) {
 }
 
 var callsDamaged = regexp.MustCompile(`(?i)damage|corrupt`)
-
-// TestRaiseBesideOlderServers raises a cluster to level 2 while a node and a front end know no higher one.
-func TestRaiseBesideOlderServers(t *testing.T) {
-	t.Parallel()
-	old := filepath.Join(harness.ReleasedPrograms(t, release.Introducing(2)), "demsd")
-	c := &harness.ProcessCluster{
-		Cluster: harness.NewCluster(t, t.TempDir(), 3), NodeFlags: []string{"--level", "1"},
-		Programs: map[string]string{"n2": old, "fe2": old},
-	}
-	c.StartAll()
-	older := c.AddFrontEnd("fe2")
-	older.WaitHealthy(harness.ReadyDeadline)
-	expectIn := c.SellSeats()
-
-	c.Lead("n1")
-	expectBlocked(&c.Cluster, 1, `node n2 runs version "`+harness.OldVersion+`"; front end fe2`)
-	harness.ExpectRefusal(t, older.Try("cluster", "upgrade", "--yes", "--to", "3"), 2, "malformed_request")
-
-	// The old leader would take any raise for one to level 2, also from a follower that passes it on.
-	c.Lead("n2")
-	expectBlocked(&c.Cluster, 1, "node n2 runs version")
-	c.Fault("n2", "partition", map[string]any{"peers": []string{cluster.FrontEnds}, "lastsMilliseconds": 5000})
-	c.WaitDown("n2")
-	expectBlocked(&c.Cluster, 1, "node n2 runs version")
-	c.WaitHealthy(harness.ReadyDeadline)
-
-	c.Lead("n1")
-	c.Demsctl("cluster", "upgrade", "--yes", "--to", "2")
-	c.ExpectLevel(2)
-	expectIn(older)
-	older.Demsctl("cluster", "upgrade", "--yes") // it means the highest level that it knows
-	expectBlocked(&c.Cluster, 2, "front end fe2")
-	c.WaitEqual(harness.ReadyDeadline)
-	c.ExpectNoAccusations()
-}
 
 // TestMixedFounding founds a cluster with one node of version 0.1.0. It stays at level 1 until an
 // operator raises it. All processes are killed in the middle of that.

@@ -17,12 +17,19 @@ import (
 	"dems/test/internal/release"
 )
 
-// TestRelaysPassAnArchiveOn has the demsctl of 0.6.0, and so its Go client and its relay, read a feed with archived events.
-// One shortens more orders than the receiver takes in one message. The present relay has to do the same.
 func TestRelaysPassAnArchiveOn(t *testing.T) {
+	t.Parallel()
+	newest := filepath.Join(harness.ReleasedPrograms(t, release.All[len(release.All)-1]), "demsctl")
+	expectArchiveRelayed(t, true, newest, harness.Demsctl())
+}
+
+// expectArchiveRelayed has each demsctl, and so its Go client and its relay, read a feed with archived events. One of the
+// events shortens more orders than the receiver accepts in one message. Only a client that knowsArchives can read the
+// value of the field bookings.
+func expectArchiveRelayed(t *testing.T, knowsArchives bool, demsctls ...string) {
 	const subscribers, largestBody = 400, 16 << 10
 
-	old, c := filepath.Join(harness.ReleasedPrograms(t, release.Introducing(6)), "demsctl"), harness.StartDev(t, t.TempDir())
+	c := harness.StartDev(t, t.TempDir())
 	c.Script(harness.Demsctl(),
 		"event add seminar/TORM100519 --capacity 9",
 		"event add seminar/TORM110519 --capacity 999",
@@ -39,7 +46,7 @@ func TestRelaysPassAnArchiveOn(t *testing.T) {
 		"event remove seminar/TORM110519 --bookings archive",
 		"book seminar/TORM100599 --customer TORC:later")
 
-	for _, demsctl := range []string{old, harness.Demsctl()} {
+	for _, demsctl := range demsctls {
 		read := harness.RunProgram(t, demsctl, "changes", "--endpoint", c.URL)
 		_, afterwards, _ := strings.Cut(read.Stdout, "removeEvent")
 		if read.Status != 0 || !strings.Contains(afterwards, "TORC:later") || strings.Contains(afterwards, "cancelled") {
@@ -52,8 +59,8 @@ func TestRelaysPassAnArchiveOn(t *testing.T) {
 		if !isWhole || !hasSmall || !strings.Contains(archived, "TORC:later") || strings.Contains(archived, "cancelled") {
 			t.Errorf("%s relays:\n%.2000s", demsctl, archived)
 		}
-		if hasPolicy := strings.Contains(archived, `"bookings":`); hasPolicy == (demsctl == old) {
-			t.Errorf("only the present client can read the value of bookings, but %s relays:\n%.2000s", demsctl, archived)
+		if hasPolicy := strings.Contains(archived, `"bookings":`); hasPolicy != knowsArchives {
+			t.Errorf("%s relays the field bookings: %t, want %t:\n%.2000s", demsctl, hasPolicy, knowsArchives, archived)
 		}
 	}
 }

@@ -5,7 +5,6 @@ package release
 import (
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +15,7 @@ import (
 // TestReleasedClientBesideOwnEvents runs programs with the Go client of each release that cannot parse own IDs
 // and types, against a cluster that has them. expectMixedSale has the later ones.
 func TestReleasedClientBesideOwnEvents(t *testing.T) {
-	harness.EachOf(t, release.All[:slices.Index(release.All, release.Introducing(3))], runBesideOwnEvents)
+	harness.EachOf(t, harness.BuiltReleasesAt(1, 2), runBesideOwnEvents)
 }
 
 func runBesideOwnEvents(t *testing.T, r release.Release) {

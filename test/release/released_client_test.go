@@ -23,7 +23,7 @@ func buildAgainst(t *testing.T, r release.Release, name string) string {
 
 // TestReleasedClientAtTheBoxOffice runs programs with the Go client of each release. The first one
 // knows nothing of titles, holds and waiting lists, and works on events that have them.
-func TestReleasedClientAtTheBoxOffice(t *testing.T) { harness.EachRelease(t, runReleasedClient) }
+func TestReleasedClientAtTheBoxOffice(t *testing.T) { harness.EachBuiltRelease(t, runReleasedClient) }
 
 func runReleasedClient(t *testing.T, r release.Release) {
 	shop, consumer := buildAgainst(t, r, "shop"), ""

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -20,7 +19,7 @@ import (
 // TestReleasedDemsctlBesideNumberedSeats runs the demsctl of each release from 0.3.0 on, and so their Go clients and
 // relays, against a cluster that has done every operation of levels 4 and 5.
 func TestReleasedDemsctlBesideNumberedSeats(t *testing.T) {
-	harness.EachOf(t, release.All[slices.Index(release.All, release.Introducing(3)):], func(t *testing.T, r release.Release) {
+	harness.EachOf(t, harness.BuiltReleasesAt(3, harness.HighestLevel), func(t *testing.T, r release.Release) {
 		old, c := filepath.Join(harness.ReleasedPrograms(t, r), "demsctl"), harness.StartDev(t, t.TempDir())
 		useLevel4(&c.Cluster)
 		useLevel5(&c.Cluster)

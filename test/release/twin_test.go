@@ -18,7 +18,7 @@ const statusTwin = 6
 
 // TestRehearsalBesideProduction starts copies of all folders, and a front end for them. One original is
 // down at first. The originals run a release, which knows nothing of copies.
-func TestRehearsalBesideProduction(t *testing.T) { harness.EachRelease(t, rehearseBeside) }
+func TestRehearsalBesideProduction(t *testing.T) { harness.EachBuiltRelease(t, rehearseBeside) }
 
 func rehearseBeside(t *testing.T, r release.Release) {
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3), Programs: map[string]string{}}

@@ -186,7 +186,7 @@ func (c *rollingUpgrade) expectNoAlarm() (stop func()) {
 // TestRollingUpgrade runs a cluster of each release, replaces its nodes by this version one after the
 // other, goes back, upgrades again and raises the level if that is due, under load through a front end
 // of either version. The data folders stay. No request fails, and no alarm is raised.
-func TestRollingUpgrade(t *testing.T) { harness.EachRelease(t, upgradeFrom) }
+func TestRollingUpgrade(t *testing.T) { harness.EachBuiltRelease(t, upgradeFrom) }
 
 func upgradeFrom(t *testing.T, r release.Release) {
 	old := filepath.Join(harness.ReleasedPrograms(t, r), "demsd")

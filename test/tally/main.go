@@ -144,6 +144,8 @@ func isForReliability(folder, constraint, name string) bool {
 	switch strings.TrimPrefix(constraint, "//go:build ") {
 	case "planted", "linux && planted":
 		return strings.Contains(name, "Plant")
+	case "linux && oldreleases": // make test-old-releases
+		return folder == "test/release" || folder == "test/browser" && name == "TestUpgradeOfUnbundledPage"
 	case "", "linux":
 		return folder == "test/reliability"
 	}

@@ -16,7 +16,23 @@ import (
 	"dems/test/internal/release"
 )
 
-// EachRelease runs a test for each release, in parallel.
+// BuiltReleases are the releases whose binaries a test may build and run: the oldest and the newest. Building one takes
+// about a minute, so the others are only built with the tag oldreleases, which make test-old-releases sets.
+var BuiltReleases = []release.Release{release.All[0], release.All[len(release.All)-1]}
+
+// EachBuiltRelease runs a test for each of the BuiltReleases, in parallel.
+func EachBuiltRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
+	EachOf(t, BuiltReleases, test)
+}
+
+// BuiltReleasesAt returns the BuiltReleases whose highest level is between lowest and highest, inclusive.
+func BuiltReleasesAt(lowest, highest int) []release.Release {
+	return slices.DeleteFunc(slices.Clone(BuiltReleases), func(r release.Release) bool {
+		return r.Level < lowest || r.Level > highest
+	})
+}
+
+// EachRelease runs a test for each release, in parallel. The test may use the release's files, but not its binaries.
 func EachRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
 	EachOf(t, release.All, test)
 }
@@ -52,9 +68,13 @@ func ReleasedSource(t *testing.T, r release.Release) string {
 
 var buildRelease = make([]sync.Once, len(release.All))
 
-// ReleasedPrograms returns the folder with demsd and demsctl of a release.
+// ReleasedPrograms returns the folder with demsd and demsctl of one of the BuiltReleases.
 func ReleasedPrograms(t *testing.T, r release.Release) string {
 	t.Helper()
+	if !slices.Contains(BuiltReleases, r) {
+		t.Fatalf("this test needs the binaries of %s, so move it to a file with the build tag oldreleases", r.Version)
+	}
+
 	folder := filepath.Join(Programs, r.Commit)
 	buildRelease[slices.Index(release.All, r)].Do(func() {
 		RunTool(t, ReleasedSource(t, r), "go", "build", "-o", folder+"/",

@@ -1,0 +1,70 @@
+//go:build linux && oldreleases
+
+package release
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dems/cluster"
+	"dems/test/internal/harness"
+	"dems/test/internal/release"
+)
+
+// TestRaiseBesideOlderServers raises a cluster to level 2 while a node and a front end know no higher one.
+func TestRaiseBesideOlderServers(t *testing.T) {
+	t.Parallel()
+	old := filepath.Join(harness.ReleasedPrograms(t, release.Introducing(2)), "demsd")
+	c := &harness.ProcessCluster{
+		Cluster: harness.NewCluster(t, t.TempDir(), 3), NodeFlags: []string{"--level", "1"},
+		Programs: map[string]string{"n2": old, "fe2": old},
+	}
+	c.StartAll()
+	older := c.AddFrontEnd("fe2")
+	older.WaitHealthy(harness.ReadyDeadline)
+	expectIn := c.SellSeats()
+
+	c.Lead("n1")
+	expectBlocked(&c.Cluster, 1, `node n2 runs version "`+harness.OldVersion+`"; front end fe2`)
+	harness.ExpectRefusal(t, older.Try("cluster", "upgrade", "--yes", "--to", "3"), 2, "malformed_request")
+
+	// The old leader would take any raise for one to level 2, also from a follower that passes it on.
+	c.Lead("n2")
+	expectBlocked(&c.Cluster, 1, "node n2 runs version")
+	c.Fault("n2", "partition", map[string]any{"peers": []string{cluster.FrontEnds}, "lastsMilliseconds": 5000})
+	c.WaitDown("n2")
+	expectBlocked(&c.Cluster, 1, "node n2 runs version")
+	c.WaitHealthy(harness.ReadyDeadline)
+
+	c.Lead("n1")
+	c.Demsctl("cluster", "upgrade", "--yes", "--to", "2")
+	c.ExpectLevel(2)
+	expectIn(older)
+	older.Demsctl("cluster", "upgrade", "--yes") // it means the highest level that it knows
+	expectBlocked(&c.Cluster, 2, "front end fe2")
+	c.WaitEqual(harness.ReadyDeadline)
+	c.ExpectNoAccusations()
+}
+
+// TestReleasedShopKeepsTicketTypes has the demsctl of 0.6.0, and so a Go client that knows no ticket types, confirm an
+// order with types and put it again with one more seat.
+func TestReleasedShopKeepsTicketTypes(t *testing.T) {
+	const put = "order put a --customer TORC:ann seminar/TORM100599"
+
+	old, c := filepath.Join(harness.ReleasedPrograms(t, release.Introducing(6)), "demsctl"), harness.StartDev(t, t.TempDir())
+	c.Script(harness.Demsctl(),
+		"event add seminar/TORM100599 --capacity 9 --seats-per-customer 3 --ticket-types Adult,Child",
+		put+"=2 --ticket-types Adult,Child --hold-seconds 600")
+	c.Script(old, "order show a --customer TORC:ann", put+"=2", put+"=3")
+
+	shown := c.Script(harness.Demsctl(), "order show a --customer TORC:ann -o json")
+	if !strings.Contains(shown, `"state":"booked"`) || !strings.Contains(shown, `"ticketTypes":["Adult","Child",null]`) {
+		t.Errorf("the order is %s", shown)
+	}
+}
+
+// TestOlderRelayPassesAnArchiveOn runs the demsctl of 0.6.0, the last release that cannot archive events.
+func TestOlderRelayPassesAnArchiveOn(t *testing.T) {
+	expectArchiveRelayed(t, false, filepath.Join(harness.ReleasedPrograms(t, release.Introducing(6)), "demsctl"))
+}
