@@ -1,68 +1,31 @@
-# The commands for people. `make` alone lists them.
+# Run `make` alone for a list of the targets. docs/internals/testing.md explains the kinds of test.
 
 SHELL := /bin/sh
 .SHELLFLAGS := -eu -c
 .DEFAULT_GOAL := help
 
-STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
-LINT = $(GO) vet $(1); "$(CURDIR)/bin/lint/staticcheck" $(1)
-# The folder with the programs for the package of make deb, which gets the package, too.
+# Everything is compiled in the same way, so that builds, linters and tests share Go's build cache.
+export CGO_ENABLED := 0
+export GOFLAGS += -trimpath
+# The compiler, the linters and the unit tests trade memory for time. End-to-end tests use plain go, because the servers
+# that they start must run with their default settings.
+GO := GOGC=300 go
+
+.PHONY: help
+help: ## print this list
+	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "make %-18s %s\n", $$1, $$2}'
+
+# ---- Building and packaging ----
+
+# The directory with the binaries that make deb packages. The package is written there, too.
 PROGRAMS := bin
-# The systems that make dist builds for, and the folder that gets its files.
+# The systems that make dist builds for, and the directory that it writes to.
 TARGETS := linux_amd64 linux_arm64 darwin_amd64 darwin_arm64
 DIST := dist
 NATIVE = $(shell go env GOHOSTOS)_$(shell go env GOHOSTARCH)
-# The contact that packages name. The project has no address, so a publisher gives one.
+# The contact that the packages list. The project has no address, so whoever publishes them sets this.
 MAINTAINER := The DEMS authors <dems@dems.invalid>
 PACK = $(GO) run ./packaging/internal/pack -maintainer "$(MAINTAINER)"
-# The folder of a test decides where it runs: docs/internals/testing.md. .ci/run fails if a test runs nowhere.
-#
-# The folders with real processes that make test-full runs.
-ROOMS := $(addprefix dems/test/,faults machine release browser manual)
-# The folders whose clusters run in virtual time. Their tests may get no processor for minutes.
-STORIES := $(addprefix dems/test/,lifecycle health feed boxoffice)
-SIMULATION := dems/test/simulation
-# All other packages have unit and property tests.
-UNITS = $(filter-out dems/test/smoke dems/test/reliability $(ROOMS) $(STORIES) $(SIMULATION),$(TESTED))
-TESTED = $(shell go list -e -find -tags machine -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
-# The packages with a Go file that matches a regular expression.
-MATCHING = $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' $(1) .)))
-# The units that need the race detector, because their code or their tests start goroutines or share data with some.
-CONCURRENT = $(filter $(call MATCHING, \
-	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"$$'),$(UNITS))
-# The largest of those. Like the stories, their tests must have no deadline on the real clock.
-PATIENT := dems/fsm dems/frontend dems/node
-# The tests of the units and of test/smoke that make test leaves to make test-full, and the units that have some.
-LONG = $(subst $() ,|,$(shell grep '^Test' test/long-tests.txt))
-WITH_LONG = $(filter $(call MATCHING,'^func ($(LONG))[^[:alnum:]]'),$(UNITS))
-# The names of tests that are long because of their data, not their goroutines. The detector sees them only in make race.
-BULKY := AgainstModel|InBulk
-# Tests of real processes that make test-full shall leave out: make test-full WITHOUT='TestCompose TestComposeDrill'.
-WITHOUT :=
-# The flags that compile the planted bugs into the product (test/planted), and the packages with tests that need them.
-WITH_BUGS = -tags planted -overlay bin/.planted/overlay.json
-PLANTED = $(sort $(dir $(shell grep -rlxE --include='*_test.go' '//go:build (linux && )?planted' .)))
-# One way to compile, so that linters and tests share what is compiled. The race detector needs cgo.
-export CGO_ENABLED := 0
-export GOFLAGS += -trimpath
-# DWARF takes an eighth of the compiler's time, and only debuggers read it.
-lint lint-rest test test-full race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
-test test-full race: export TMPDIR := $(or $(TMPDIR),$(shell sh .ci/tmpdir))
-# These targets give the property tests few cases, and the same ones every time. make reliability draws new ones.
-test test-full race: export RAPID_CHECKS ?= 30
-test test-full race: export RAPID_SEED ?= 1
-# Compiler, linters and tests trade memory for time. The tests of real processes do not: servers run as they ship.
-GO := GOGC=300 go
-# By default, the race detector sleeps for a second when a program ends. Under it, a larger heap costs more time than it saves.
-RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race -tags machine -exec 'env CGO_ENABLED=0 GOGC=100'
-# Runs a command on the processor time that nothing else wants.
-WHEN_IDLE = nice -n 19 $(shell chrt --idle 0 true 2>/dev/null && echo chrt --idle 0)
-# Many tests wait more than they compute, so two run at once for each processor.
-AT_ONCE = $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2))))
-FUZZTIME := 10s
-SOAK := 30m
-# More flags for go test, for example TESTFLAGS=-v.
-TESTFLAGS :=
 # The name of the container image, for docker-compose.yml, too.
 export DEMS_IMAGE ?= dems
 # The CA roots that the image gets: this machine's (Debian, Fedora, SUSE, macOS).
@@ -71,10 +34,6 @@ CA_ROOTS ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/t
 COMPOSE = $(shell if docker compose version >/dev/null 2>&1; then echo docker compose; else echo docker-compose; fi)
 # The key that signs tokens is in a volume that only this service sees.
 TOKEN = $(COMPOSE) run --rm -T pki pki token --authority-dir /authority
-
-.PHONY: help
-help: ## print this list
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "make %-12s %s\n", $$1, $$2}'
 
 .PHONY: build
 build: ## build bin/demsd and bin/demsctl
@@ -129,72 +88,7 @@ drill: build ## a drill in containers of its own, which it removes afterwards: m
 	$(MAKE) --no-print-directory image DEMS_IMAGE=$(DEMS_IMAGE)-drill
 	DEMS_IMAGE=$(DEMS_IMAGE)-drill COMPOSE='$(COMPOSE)' sh packaging/drill.sh $(DRILL)
 
-.PHONY: tools
-tools: ## check that the programs for make test-full are there, and say what to install
-	@.ci/tools
-
-# Only Debian's own Node.js finds Debian's modules without NODE_PATH. ESLint's default format needs node-chalk, which may be absent.
-.PHONY: lint
-lint: ## formatting, go vet, staticcheck; tsc and ESLint for the console
-	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
-	$(GO) vet -tags planted,machine ./...
-	$(GO) run $(STATICCHECK) -tags planted,machine ./...
-	tsc -p frontend/console
-	NODE_PATH=/usr/share/nodejs eslint --format unix frontend/console
-
-# This compiles much that no test needs, etcd for example, so make lint does without it.
-.PHONY: lint-rest
-lint-rest: overlay ## lint what make lint does not compile: the planted bugs, macOS, the nested modules
-	GOBIN="$(CURDIR)/bin/lint" $(GO) install $(STATICCHECK)
-	$(GO) build $(WITH_BUGS) -o /dev/null ./cmd/demsd
-	export GOOS=darwin; $(call LINT,./cmd/demsd)
-	cd test/compare; $(call LINT,./...)
-	copy=$$(mktemp -d); trap 'rm -rf "$$copy"' EXIT; cp test/clients/* frontend/rest/openapi.json "$$copy"; cd "$$copy"; mkdir oapi; \
-		go tool oapi-codegen -generate types,client -package oapi -o oapi/client.go openapi.json; \
-		go tool ogen --config ogen.yml --target ogen --package ogen openapi.json; \
-		$(call LINT,.)
-
-# Real processes are not part of a test's binary, so a cached result says nothing (-count=1).
-# lint does what -vet=off leaves out. Enough compilers and linkers run at once, and each needs less time with one thread.
-.PHONY: test
-test: QUICK = -vet=off -toolexec 'env GOMAXPROCS=1' -p $(AT_ONCE) -parallel $(AT_ONCE) -skip '^($(LONG))$$' $(TESTFLAGS)
-test: ## unit and property tests, and the main tests of real processes; needs only Go, make and a shell
-	@echo 'Running the unit tests, and then the tests of real processes. The first run also compiles everything.'
-	@go run ./test/internal/progress GOGC=300 $(QUICK) $(UNITS) then $(QUICK) -count=1 ./test/smoke
-	@printf '%s\n' '' 'make test has passed. make test-full adds the linters, the race detector, the simulation, the long tests,' \
-		'and the tests that need root or other programs. make tools says what it needs.'
-
-# Two parts run side by side. The output of the second is kept until both have ended, so that their lines do not mix.
-.PHONY: test-full
-test-full: tools ## the linters, and every behaviour that make test leaves out; needs root, a git clone and more programs
-	@log=$$(mktemp); trap 'cat "$$log"; rm -f "$$log"' EXIT; \
-		$(MAKE) --no-print-directory -j 2 in-real-time meanwhile MEANWHILE_LOG="$$log"
-
-# These tests have deadlines, so their folders run one after the other. Some call make, which must not look for the
-# jobs of this one.
-.PHONY: in-real-time
-in-real-time:
-	@echo 'go test: the tests in test/long-tests.txt'
-	@MAKEFLAGS= $(GO) test -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE) $(TESTFLAGS) -run '^($(LONG))$$' $(WITH_LONG)
-	@MAKEFLAGS= go test -vet=off -count=1 -parallel $(AT_ONCE) $(TESTFLAGS) -run '^($(LONG))$$' ./test/smoke
-	MAKEFLAGS= go test -vet=off -count=1 -timeout 30m -p 1 -parallel $(AT_ONCE) $(TESTFLAGS) \
-		-skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' $(ROOMS)
-	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) -skip '$(BULKY)' $(filter-out $(PATIENT),$(CONCURRENT))
-
-.PHONY: meanwhile
-meanwhile:
-	@$(WHEN_IDLE) $(MAKE) --no-print-directory at-any-speed >"$(MEANWHILE_LOG)" 2>&1
-
-# Nothing here depends on the real clock, except for the timeouts, which allow for waiting until in-real-time has ended.
-# The first step compiles for the race detector, before in-real-time needs that. The detector makes a cluster nine times
-# slower, so it sees two seeds here, and the stories in make race.
-.PHONY: at-any-speed
-at-any-speed:
-	CGO_ENABLED=1 $(GO) list -race -tags machine -test -export $(CONCURRENT) >/dev/null
-	$(MAKE) --no-print-directory lint lint-rest
-	$(GO) test -vet=off -timeout 60m $(TESTFLAGS) $(SIMULATION) $(STORIES)
-	$(RACE) -vet=off -timeout 60m $(TESTFLAGS) -skip '$(BULKY)' $(PATIENT)
-	$(RACE) -vet=off -timeout 60m $(TESTFLAGS) -run '^TestSeeds$$' $(SIMULATION) -args -seeds 2
+# ---- Generated files ----
 
 .PHONY: reference
 reference: ## write openapi.json and docs/reference again, from the tables and the programs
@@ -211,9 +105,179 @@ screenshot: ## take the pictures of the README and the manual again (needs chrom
 	DEMS_SCREENSHOT=$(CURDIR)/docs go test -count=1 -run '^TestConsole(BehindProxy)?$$/^(guide|operator)$$' ./test/browser
 	pngquant --force --ext .png --nofs --strip 64 docs/*.png docs/box-office/*.png
 
+# ---- Linting ----
+
+STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+LINT = $(GO) vet $(1); GOGC=300 "$(CURDIR)/bin/lint/staticcheck" $(1)
+# The build tags of tests that a plain go test leaves out.
+TEST_TAGS := planted,machine,oldreleases
+
+.PHONY: tools
+tools: ## check that the programs for make test-full are installed, and say how to install the missing ones
+	@.ci/tools
+
+# Only Debian's own Node.js finds Debian's modules without NODE_PATH. ESLint's default format needs node-chalk, which may be absent.
+.PHONY: lint
+lint: ## formatting, go vet, staticcheck; tsc and ESLint for the console
+	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
+	$(GO) vet -tags $(TEST_TAGS) ./...
+	$(GO) run $(STATICCHECK) -tags $(TEST_TAGS) ./...
+	tsc -p frontend/console
+	NODE_PATH=/usr/share/nodejs eslint --format unix frontend/console
+
+# This compiles much that no test needs, etcd for example, so make lint does without it.
+.PHONY: lint-rest
+lint-rest: overlay ## lint what make lint does not compile: the planted bugs, macOS, the nested modules
+	GOBIN="$(CURDIR)/bin/lint" $(GO) install $(STATICCHECK)
+	$(GO) build $(WITH_BUGS) -o /dev/null ./cmd/demsd
+	export GOOS=darwin; $(call LINT,./cmd/demsd)
+	cd test/compare; $(call LINT,./...)
+	copy=$$(mktemp -d); trap 'rm -rf "$$copy"' EXIT; cp test/clients/* frontend/rest/openapi.json "$$copy"; cd "$$copy"; mkdir oapi; \
+		go tool oapi-codegen -generate types,client -package oapi -o oapi/client.go openapi.json; \
+		go tool ogen --config ogen.yml --target ogen --package ogen openapi.json; \
+		$(call LINT,.)
+
+.PHONY: check-generated
+check-generated: ## check that openapi.json, docs/reference and the console's bundle are up to date
+	$(GO_TEST) -run '^(TestOpenAPIIsGenerated|TestReference|TestBundleIsFresh)$$' ./frontend/rest ./test/manual ./frontend/console
+
+# ---- Which test runs where ----
+#
+# A test's directory decides which target runs it. .ci/run fails if a test is not run by any.
+
+# End-to-end tests start real servers, browsers and containers. make test runs those of test/smoke.
+END_TO_END := $(addprefix dems/,$(wildcard $(addprefix test/,faults machine release browser manual mirror)))
+# Scenario tests and the simulation run whole clusters inside the test's process, in virtual time.
+SCENARIOS := $(addprefix dems/test/,lifecycle health feed boxoffice)
+SIMULATION := dems/test/simulation
+# All other packages have unit and property tests.
+UNITS = $(filter-out dems/test/smoke dems/test/reliability $(END_TO_END) $(SCENARIOS) $(SIMULATION),$(TESTED))
+TESTED = $(shell go list -e -find -tags machine -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
+
+# $(call MATCHING,PATTERN) lists the packages with a Go file that matches a regular expression.
+MATCHING = $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' $(1) .)))
+# The unit test packages that start goroutines or share data with some, and so need the race detector. The mirror is left
+# to make race, because compiling SQLite for the detector takes minutes.
+CONCURRENT = $(filter-out dems/cmd/demsmirror%,$(filter $(call MATCHING, \
+	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"$$'),$(UNITS)))
+# The largest of those. They run at low priority, so their tests must have no deadline on the real clock.
+LARGE_CONCURRENT := dems/fsm dems/frontend dems/node
+# The unit test packages with tests that need root or another program, which have the build tag machine.
+WITH_MACHINE_TESTS = $(filter $(call MATCHING,'^//go:build (.* && )?machine( |$$)'),$(UNITS))
+# The names of the tests that are too slow for make test, and the unit test packages that have any.
+LONG = $(subst $() ,|,$(shell grep '^Test' test/long-tests.txt))
+WITH_LONG = $(filter $(call MATCHING,'^func ($(LONG))[^[:alnum:]]'),$(UNITS))
+# The names of tests that are slow because of their data, not their goroutines. Only make race runs them with the detector.
+BULKY := AgainstModel|InBulk
+# The flags that compile the planted bugs into the product (test/planted), and the packages with tests that need them.
+WITH_BUGS = -tags planted -overlay bin/.planted/overlay.json
+PLANTED = $(sort $(dir $(shell grep -rlxE --include='*_test.go' '//go:build (linux && )?planted' .)))
+
+# ---- How tests run ----
+
+# Additional flags for go test, for example TESTFLAGS=-v.
+TESTFLAGS :=
+# End-to-end tests to leave out, for example WITHOUT='TestCompose TestComposeDrill'.
+WITHOUT :=
+FUZZTIME := 10s
+SOAK := 30m
+
+# The targets that .ci/run is made of.
+CI_TARGETS := check-generated test test-full test-slow test-long test-e2e test-machine test-simulation test-race test-race-large
+# DWARF takes an eighth of the compiler's time, and only debuggers read it.
+lint lint-rest compile-race $(CI_TARGETS) test-old-releases race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
+$(CI_TARGETS) race: export TMPDIR := $(or $(TMPDIR),$(shell sh .ci/tmpdir))
+# Property tests get few cases, and the same ones every time. make reliability draws new ones.
+$(CI_TARGETS) race: export RAPID_CHECKS ?= 30
+$(CI_TARGETS) race: export RAPID_SEED ?= 1
+
+# Many tests wait more than they compute, so two run at a time for each processor.
+AT_ONCE = $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2))))
+# make lint runs go vet, so the tests don't.
+GO_TEST = $(GO) test -vet=off $(TESTFLAGS)
+# Go's cache of test results knows nothing about the servers that a test starts (-count=1). Some of these tests call make,
+# which must not inherit the options of this one.
+GO_TEST_SERVERS = MAKEFLAGS= go test -vet=off -count=1 -parallel $(AT_ONCE) $(TESTFLAGS)
+# The race detector needs cgo. By default it sleeps for a second when a program exits, and a larger heap slows it down.
+RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race -tags machine -exec 'env CGO_ENABLED=0 GOGC=100'
+# Runs a command only on processor time that nothing else wants.
+WHEN_IDLE = nice -n 19 $(shell chrt --idle 0 true 2>/dev/null && echo chrt --idle 0)
+# $(call STAGES,TARGETS) makes the targets one after the other, prints the time of each, and stops at the first that fails.
+# An optional second argument is a command that runs make, such as $(WHEN_IDLE).
+STAGES = for target in $(1); do .ci/stage $(2) $(MAKE) --no-print-directory $$target; done
+
+# ---- Tests ----
+
+# Several compilers and linkers run at a time, and each needs less processor time with one thread.
+.PHONY: test
+test: QUICK = -vet=off -toolexec 'env GOMAXPROCS=1' -p $(AT_ONCE) -parallel $(AT_ONCE) -skip '^($(LONG))$$' $(TESTFLAGS)
+test: ## the unit tests and the smoke tests; needs only Go, make and a shell
+	@echo 'Running the unit tests, and then the tests of real processes. The first run also compiles everything.'
+	@go run ./test/internal/progress GOGC=300 $(QUICK) $(UNITS) then $(QUICK) -count=1 ./test/smoke
+	@printf '%s\n' '' 'make test has passed. make test-full adds the linters, the race detector, the simulation, the long tests,' \
+		'and the tests that need root or other programs. make tools says what it needs.'
+
+.PHONY: test-full
+test-full: tools ## the linters, and all tests that make test leaves out; needs root, a git clone and more programs
+	+@$(call STAGES,lint lint-rest check-generated)
+	@$(MAKE) --no-print-directory test-slow
+
+# The foreground tests have deadlines on the real clock, and spend much of their time waiting. The background tests have no
+# deadlines, and use the processors while the others wait. Their output is printed at the end, so that lines don't mix.
+.PHONY: test-slow test-foreground test-background
+test-slow:
+	@work=$$(mktemp -d); trap 'cat "$$work/log"; rm -rf "$$work"' EXIT; \
+		STAGE_RESULTS="$${STAGE_RESULTS:-$$work/stages}" \
+		$(MAKE) --no-print-directory -j 2 test-foreground test-background BACKGROUND_LOG="$$work/log"
+test-foreground:
+	+@$(call STAGES,test-long test-machine test-e2e test-race)
+test-background:
+	+@exec >"$(BACKGROUND_LOG)" 2>&1; $(call STAGES,compile-race test-simulation test-race-large,$(WHEN_IDLE))
+
+.PHONY: test-long
+test-long: ## the unit tests and smoke tests that are listed in test/long-tests.txt
+	@MAKEFLAGS= $(GO_TEST) -p $(AT_ONCE) -parallel $(AT_ONCE) -run '^($(LONG))$$' $(WITH_LONG)
+	@$(GO_TEST_SERVERS) -run '^($(LONG))$$' ./test/smoke
+
+# The race detector's targets run these tests for the packages that they cover.
+.PHONY: test-machine
+test-machine: PACKAGES = $(filter-out $(CONCURRENT),$(WITH_MACHINE_TESTS))
+test-machine:
+	$(if $(PACKAGES),$(GO_TEST_SERVERS) -tags machine $(PACKAGES))
+
+.PHONY: test-e2e
+test-e2e: ## the end-to-end tests: failures, containers, upgrades, browsers and the manual's examples; needs root
+	$(GO_TEST_SERVERS) -timeout 30m -p 1 -skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' $(END_TO_END)
+
+.PHONY: test-simulation
+test-simulation: ## the scenario tests and the simulation, which run clusters in virtual time
+	$(GO_TEST) -timeout 60m $(SIMULATION) $(SCENARIOS)
+
+# Compiling in the background saves test-race that time.
+.PHONY: compile-race
+compile-race:
+	@CGO_ENABLED=1 $(GO) list -race -tags machine -test -export $(CONCURRENT) >/dev/null
+
+.PHONY: test-race
+test-race:
+	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) -skip '$(BULKY)' $(filter-out $(LARGE_CONCURRENT),$(CONCURRENT))
+
+# The detector makes a cluster nine times slower, so it gets only two seeds of the simulation here.
+.PHONY: test-race-large
+test-race-large:
+	$(RACE) -vet=off -timeout 60m $(TESTFLAGS) -skip '$(BULKY)' $(LARGE_CONCURRENT)
+	$(RACE) -vet=off -timeout 60m $(TESTFLAGS) -run '^TestSeeds$$' $(SIMULATION) -args -seeds 2
+
+# ---- Tests that .ci/run leaves out ----
+
 .PHONY: race
-race: ## the tests with the race detector, without lint and without real processes
-	$(RACE) -timeout 60m $(TESTFLAGS) $(UNITS) $(STORIES) $(SIMULATION)
+race: ## all unit tests, scenario tests and the simulation with the race detector
+	$(RACE) -timeout 60m $(TESTFLAGS) $(UNITS) $(SCENARIOS) $(SIMULATION)
+
+.PHONY: test-old-releases
+test-old-releases: ## test against the binaries of every release, not only the oldest and the newest; needs chromium
+	$(GO_TEST_SERVERS) -timeout 90m -tags oldreleases ./test/release
+	$(GO_TEST_SERVERS) -timeout 30m -tags oldreleases -run '^TestUpgradeOfUnbundledPage$$' ./test/browser
 
 .PHONY: overlay
 overlay:
@@ -226,12 +290,13 @@ planted: overlay ## plant each bug, and expect the tests to find it; needs root
 
 .PHONY: reliability
 reliability: export DEMS_RELIABILITY := full
-reliability: planted ## repetition and statistics: all seeds, the planted bugs, the limits on time, the peers (takes hours)
-	go test -count=1 -timeout 30m $(TESTFLAGS) $(UNITS) $(STORIES)
+reliability: planted ## repetition and statistics: all seeds, the planted bugs, old releases, timings, other databases (takes hours)
+	go test -count=1 -timeout 30m $(TESTFLAGS) $(UNITS) $(SCENARIOS)
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) -run AgainstModel ./fsm -args -order-seeds 400
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) $(SIMULATION) -args -seeds 1000 -many 1000
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) $(WITH_BUGS) -run Plant $(SIMULATION) -args -seeds 1000
-	go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/reliability ./test/smoke $(ROOMS)
+	go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/reliability ./test/smoke $(filter-out dems/test/release,$(END_TO_END))
+	$(MAKE) --no-print-directory test-old-releases TESTFLAGS='-v $(TESTFLAGS)'
 	go test -timeout 30m -run '^$$' -bench WorstCase -benchtime 1x ./fsm
 	DEMS_RELIABILITY= $(MAKE) --no-print-directory race
 	cd test/compare && go test -count=1 -timeout 30m -v $(TESTFLAGS) -p 1 ./...
@@ -269,3 +334,15 @@ beside: ## DEMS and etcd in turn, five rounds, with ratios (takes five minutes)
 clean: ## remove what was built
 	rm -rf bin dist
 	go clean -testcache
+
+# ---- Earlier names, for scripts that use them ----
+
+END_TO_END := $(or $(ROOMS),$(END_TO_END))
+SCENARIOS := $(or $(STORIES),$(SCENARIOS))
+LARGE_CONCURRENT := $(or $(PATIENT),$(LARGE_CONCURRENT))
+
+.PHONY: in-real-time meanwhile at-any-speed
+in-real-time: test-foreground
+at-any-speed: compile-race lint lint-rest test-simulation test-race-large
+meanwhile:
+	@$(WHEN_IDLE) $(MAKE) --no-print-directory at-any-speed >"$(MEANWHILE_LOG)" 2>&1
