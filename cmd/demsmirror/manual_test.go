@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"os"
 	"regexp"
 	"slices"
@@ -99,6 +100,16 @@ func TestQueriesOfTheManual(t *testing.T) {
 	edit(t, target, next("Remove a customer's ID"))
 	if all := strings.Join(dump(t, target), "\n"); strings.Contains(all, "48213") {
 		t.Errorf("the ID is still in the copy:\n%s", all)
+	}
+
+	if vacuum := next("Remove a customer's ID"); !isPostgres(target) {
+		// The connection of rows is still open, as that of a follower would be.
+		edit(t, target, vacuum)
+		for _, file := range []string{target, target + "-wal"} {
+			if data, err := os.ReadFile(file); err != nil || bytes.Contains(data, []byte("48213")) {
+				t.Errorf("the ID is still in %s: %v", file, err)
+			}
+		}
 	}
 
 	s.wait(72 * time.Hour)

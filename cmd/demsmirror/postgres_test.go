@@ -63,6 +63,22 @@ func TestPostgresSetUp(t *testing.T) {
 		expectRows(t, target, "select note, (select count(*) from tickets) from public.tickets", "mine|2")
 	})
 
+	t.Run("TLS that the server lacks", func(t *testing.T) {
+		s.start("--follow", server.NewDatabase(t)+"?sslmode=require").expect(2, "sslmode")
+	})
+
+	t.Run("a database that is being replicated", func(t *testing.T) {
+		target := server.NewDatabase(t)
+		server.Administer(t, "alter role shop superuser")
+		edit(t, target, "create publication everything for all tables")
+		server.Administer(t, "alter role shop nosuperuser")
+
+		s.do(cart("TORC:1", "cart", "TOR:sky", "Adult"))
+		s.sync(target)
+		s.do(cart("TORC:1", "cart", "TOR:sky", "Adult", "Child"))
+		s.sync("--verify", target)
+	})
+
 	t.Run("an encoding that lacks a letter", func(t *testing.T) {
 		s.start(server.NewDatabase(t, "encoding LATIN1")).expect(2, "22P05")
 	})

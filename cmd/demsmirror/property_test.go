@@ -329,6 +329,6 @@ func TestResyncAgainstModel(t *testing.T) {
 			expectExport(t, target, s.export())
 			expectSet(t, target, "select * from tickets where end_reason <> 'unknown' or ended_at < (select max(ended_at) from gaps)", ended)
 		}
-		expectRows(t, target, "select count(*) from gaps", strconv.Itoa(gaps))
+		expectRows(t, target, "select count(started_at) from gaps", strconv.Itoa(gaps))
 	}
 }

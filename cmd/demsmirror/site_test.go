@@ -71,7 +71,7 @@ func newSiteAt(t *testing.T, level cluster.Level) *site {
 	handler := rest.NewHandler(fake, rest.Config{Verify: verifyToken})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serve(handler, w, r) }))
 	t.Cleanup(server.Close)
-	s.env = map[string]string{"DEMS_ENDPOINTS": server.URL, "DEMS_TOKEN": "shop"}
+	s.env = map[string]string{"DEMS_ENDPOINTS": server.URL, "DEMS_TOKEN": "shop", "DEMSMIRROR_TIMEOUT": "5m"}
 	return s
 }
 
@@ -345,7 +345,7 @@ func dump(t *testing.T, target string) (all []string) {
 	t.Helper()
 	for _, query := range []string{
 		"select * from events order by id", "select * from orders order by id", "select * from tickets order by number",
-		"select * from cart_items order by order_ref, event_ref, category", "select * from gaps",
+		"select * from cart_items order by order_ref, item", "select * from gaps",
 		"select schema_version, cluster_id, bookmark, last_change_at, complete_since from sync",
 	} {
 		all = append(all, rows(t, target, query)...)

@@ -65,6 +65,10 @@ func TestFirstRun(t *testing.T) {
 		expectRows(t, target, "select count(*), count(booked_at), count(sold_on) from tickets", row(tickets, 0, 0))
 		expectRows(t, target, "select count(complete_since), (select count(*) from gaps) from sync", "1|0")
 
+		if !isPostgres(target) { // SQLite would keep believing that the tables are tiny, and scan them
+			expectRows(t, target, "select name from sqlite_schema where name like 'sqlite_stat%'")
+		}
+
 		s.addEvent("TOR:sky", "Night Sky")
 		s.sell(8, 9)
 		s.sync("--verify", target)
@@ -218,7 +222,7 @@ func TestVerifyFindsEveryDifference(t *testing.T) {
 	surplus := map[string]string{
 		"events":     "insert into events (id, event_type, event_id, city, capacity) values (9, 'seminar', 'TOR:ghost', 'TOR', 1)",
 		"orders":     "insert into orders (id, customer_id, order_id, state) values (9, 'TORC:1', 'order', 'booked')",
-		"cart_items": "insert into cart_items select * from cart_items",
+		"cart_items": "insert into cart_items select order_ref, 2, event_ref, category, seats from cart_items",
 		"tickets":    "insert into tickets (number, event_ref, customer_id) values (9, 1, 'TORC:9')",
 	}
 
@@ -292,6 +296,27 @@ func TestTwoMirrors(t *testing.T) {
 		second.expect(0)
 		expectRows(t, target, "select sold from daily_sales", strconv.Itoa(10*round+10))
 	}
+}
+
+// TestSlowMirrorAfterATrim holds up one mirror's request, while another copies the changes that are then trimmed.
+func TestSlowMirrorAfterATrim(t *testing.T) {
+	s, target := copiedSite(t)
+	isWaiting, resume := make(chan struct{}), make(chan struct{})
+	s.beforePage.Store(new(func() {
+		s.beforePage.Store(nil)
+		close(isWaiting)
+		<-resume
+	}))
+	slow := s.start(target)
+	<-isWaiting
+
+	s.sell(4, 4)
+	s.sync(target)
+	s.trim()
+	s.sell(5, 5)
+	close(resume)
+	slow.expect(0)
+	expectExport(t, target, s.export())
 }
 
 func TestFollower(t *testing.T) {

@@ -243,7 +243,7 @@ func expectPackagedMirror(c *harness.Cluster, file string) {
 	harness.MustSucceed(t, os.MkdirAll(files, 0o700))
 	harness.MustSucceed(t, os.MkdirAll(state, 0o700))
 	harness.MustSucceed(t, os.WriteFile(filepath.Join(files, "token"), []byte(token), 0o600))
-	startUnit(t, root, "dems-mirror", "=/etc/dems/mirror", "="+files, "http://127.0.0.1:8080", c.URL)
+	startUnit(t, root, "dems-mirror", "=/etc/dems/mirror", "="+files, "=/var/lib/dems-mirror", "="+state, "http://127.0.0.1:8080", c.URL)
 
 	harness.Eventually(t, harness.ReadyDeadline, "the packaged mirror has the event", func() error {
 		got := harness.RunProgram(t, filepath.Join(root, "usr/bin/demsmirror"),

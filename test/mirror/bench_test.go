@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -31,7 +30,7 @@ import (
 func BenchmarkMirror(b *testing.B) {
 	for _, tickets := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprint("tickets=", tickets), func(b *testing.B) {
-			url := startYear(b, tickets)
+			url := startYear(b, tickets, 3)
 			b.Run("sqlite", func(b *testing.B) {
 				target := filepath.Join(b.TempDir(), "sales.db")
 				measure(b, url, target, "sqlite", target)
@@ -44,23 +43,6 @@ func BenchmarkMirror(b *testing.B) {
 			})
 		})
 	}
-}
-
-// startYear starts a cluster that has sold some tickets during the last year, and returns its URL.
-func startYear(b *testing.B, tickets int) string {
-	directory := b.TempDir()
-	backup, err := os.Create(filepath.Join(b.TempDir(), "backup"))
-	harness.MustSucceed(b, err)
-	harness.MustSucceed(b, season.New(tickets).WriteBackup(backup))
-	harness.MustSucceed(b, backup.Close())
-	for _, name := range harness.NodeNames(3) {
-		harness.MustSucceed(b, exec.Command(harness.Demsd(), "restore", "--from", backup.Name(), "--data-dir", filepath.Join(directory, name)).Run())
-	}
-
-	dev, url, err := launch.Ready(b.Context(), exec.Command(harness.Demsd(), "dev", "--data-dir", directory, "--listen", "127.0.0.1:0"))
-	harness.MustSucceed(b, err)
-	b.Cleanup(func() { harness.MustSucceed(b, dev.End(syscall.SIGTERM)) })
-	return url
 }
 
 // measure copies the cluster at url into target, which the driver opens as source.

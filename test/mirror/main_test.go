@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"dems/test/internal/harness"
+	"dems/test/internal/launch"
+	"dems/test/internal/season"
 	"dems/test/testpostgres"
 )
 
@@ -136,6 +138,24 @@ func (m *mirror) dump() string {
 	m.t.Helper()
 	return m.query("select * from events order by id") + m.query("select * from orders order by id") +
 		m.query("select * from tickets order by number") + m.query("select cluster_id, bookmark from sync")
+}
+
+// startYear starts a cluster that has sold some tickets during the last year, and returns its URL.
+func startYear(t testing.TB, tickets, nodes int) string {
+	directory := t.TempDir()
+	backup, err := os.Create(filepath.Join(t.TempDir(), "backup"))
+	harness.MustSucceed(t, err)
+	harness.MustSucceed(t, season.New(tickets).WriteBackup(backup))
+	harness.MustSucceed(t, backup.Close())
+	for _, name := range harness.NodeNames(nodes) {
+		harness.MustSucceed(t, exec.Command(harness.Demsd(), "restore", "--from", backup.Name(), "--data-dir", filepath.Join(directory, name)).Run())
+	}
+
+	command := exec.Command(harness.Demsd(), "dev", "--data-dir", directory, "--listen", "127.0.0.1:0", "--nodes", fmt.Sprint(nodes))
+	dev, url, err := launch.Ready(t.Context(), command)
+	harness.MustSucceed(t, err)
+	t.Cleanup(func() { harness.MustSucceed(t, dev.End(syscall.SIGTERM)) })
+	return url
 }
 
 // sell adds the seminar TOR:sky unless it exists, and sells one ticket to each customer with a number from first to last.

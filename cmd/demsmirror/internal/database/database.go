@@ -36,6 +36,8 @@ type dialect struct {
 	listTables string            // selects the names of the tables where the copy belongs
 	// parameter returns the text of parameter number n in a statement that uses each parameter once, in order.
 	parameter func(n int) string
+	// expectFullScans is the statement of Tx.ExpectFullScans, if the database needs one.
+	expectFullScans string
 	// bulkRows is the number of rows or keys in one statement. More of them save round trips to a server.
 	bulkRows int
 }

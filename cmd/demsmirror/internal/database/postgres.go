@@ -3,9 +3,12 @@ package database
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,7 +24,10 @@ var postgresDialect = dialect{
 	listTables: `select relname from pg_class join pg_namespace n on n.oid = relnamespace
 		where nspname = 'dems' and relkind in ('r', 'p', 'v', 'm', 'f')`,
 	parameter: func(n int) string { return "$" + strconv.Itoa(n) },
-	bulkRows:  250,
+	// A table that has just been filled has no statistics. The planner then takes it for tiny, and would scan it once for
+	// each row of another table. Hash joins take linear time, whatever it has estimated.
+	expectFullScans: "set local enable_nestloop = off",
+	bulkRows:        250,
 }
 
 // takeLock begins every transaction that writes.
@@ -35,6 +41,7 @@ const takeLock = `
 	set local lock_timeout = 0;
 	set local statement_timeout = 0;
 	set local idle_in_transaction_session_timeout = '5min';
+	set local jit = off;
 	set local search_path = dems`
 
 // postgresServer is the engine for the schema dems of a PostgreSQL database.
@@ -124,13 +131,18 @@ const (
 	insufficientPrivilege = "42501"
 	duplicateSchema       = "42P06"
 	diskFull              = "53100"
+	objectInUse           = "55006"
 	lockNotAvailable      = "55P03"
 )
 
 func (p *postgresServer) explain(err error) *Error {
 	explained := &Error{Err: err}
 	failed, ok := errors.AsType[*pgconn.PgError](err)
-	if !ok { // the server has not responded
+	switch {
+	case !ok && p.isTLSMistake(err):
+		explained.Advice = "check sslmode and sslrootcert in the URL"
+		return explained
+	case !ok: // the server has not responded
 		explained.Kind = Unavailable
 		return explained
 	}
@@ -145,6 +157,8 @@ func (p *postgresServer) explain(err error) *Error {
 		explained.Advice = "check the user, and the password in PGPASSWORD, ~/.pgpass or the URL"
 	case insufficientPrivilege:
 		explained.Advice = "demsmirror must own the schema dems or be allowed to create it, and must be allowed to create temporary tables"
+	case objectInUse, lockNotAvailable:
+		explained.Kind = Unavailable
 	case diskFull:
 		explained.Kind, explained.Advice = NoSpace, "free some space on the database server. Nothing has been lost"
 	}
@@ -155,12 +169,24 @@ func (p *postgresServer) explain(err error) *Error {
 		"25", // the server is read-only during a failover, or the transaction was idle for too long
 		"40", // a deadlock
 		"53", // the server is short of memory or connections
-		"55", // an object is in use
 		"57", // the server is starting or stopping
 		"58": // an I/O error
 		explained.Kind = cmp.Or(explained.Kind, Unavailable)
 	}
 	return explained
+}
+
+// isTLSMistake reports whether a connection has failed because the server does not offer the encryption that the URL demands.
+func (p *postgresServer) isTLSMistake(err error) bool {
+	// With sslmode=prefer, err also lists the attempt with TLS when it was the one without TLS that failed.
+	if slices.ContainsFunc(p.config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.TLSConfig == nil }) {
+		return false
+	}
+
+	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	_, isOfUnknownCA := errors.AsType[x509.UnknownAuthorityError](err)          // with sslmode=verify-ca, the driver does the check
+	isRefused := strings.Contains(err.Error(), "server refused TLS connection") // the driver has no type for this
+	return isUntrusted || isOfUnknownCA || isRefused
 }
 
 // sqlState returns the code of a PostgreSQL error, and "" for other errors.

@@ -8,8 +8,10 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"golang.org/x/sys/unix"
 	"modernc.org/sqlite"
 	codes "modernc.org/sqlite/lib"
 )
@@ -44,8 +46,19 @@ func openSQLite(path string, readOnly bool) (*DB, error) {
 		options.Add("_pragma", "query_only(1)")
 	}
 
+	if !hasTemporaryDirectory() { // as in the container image; exports and large transactions need temporary files
+		options.Add("_pragma", "temp_store_directory('"+strings.ReplaceAll(filepath.Dir(absolute), "'", "''")+"')")
+	}
+
 	pool, err := sql.Open("sqlite", (&url.URL{Scheme: "file", Path: absolute, RawQuery: options.Encode()}).String())
 	return &DB{engine: &sqliteFile{path: path}, pool: pool}, err
+}
+
+// hasTemporaryDirectory reports whether one of the directories that SQLite tries for temporary files is writable.
+func hasTemporaryDirectory() bool {
+	return slices.ContainsFunc([]string{os.Getenv("SQLITE_TMPDIR"), os.Getenv("TMPDIR"), "/var/tmp", "/tmp"}, func(directory string) bool {
+		return unix.Access(directory, unix.W_OK|unix.X_OK) == nil
+	})
 }
 
 func (f *sqliteFile) name() string      { return f.path }

@@ -42,6 +42,14 @@ func (t *Tx) Exec(statement string, arguments ...any) (int64, error) {
 	return changed, t.db.explain(err)
 }
 
+// ExpectFullScans tells the database that the rest of the transaction joins whole tables.
+func (t *Tx) ExpectFullScans() (err error) {
+	if t.dialect.expectFullScans != "" {
+		_, err = t.Exec(t.dialect.expectFullScans)
+	}
+	return err
+}
+
 // Row is the current row of a query.
 type Row interface {
 	Scan(targets ...any) error

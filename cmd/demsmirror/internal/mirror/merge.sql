@@ -17,8 +17,6 @@ select (select coalesce(max(id), 0) from events) + row_number() over (order by e
 from exported_events x
 where not exists (select 1 from events e where e.event_id = x.event_id and e.event_type = x.event_type and e.ended_at is null);
 
-analyze events;
-
 -- A booked order is never held again. So if the export has it as held, that is a new order with the same ID.
 update orders set ended_at = {now}, state = 'unknown'
 where ended_at is null
@@ -38,10 +36,8 @@ select (select coalesce(max(id), 0) from orders) + row_number() over (order by o
 from exported_orders x
 where not exists (select 1 from orders o where o.order_id = x.order_id and o.customer_id = x.customer_id and o.ended_at is null);
 
-analyze orders;
-
-insert into cart_items (order_ref, event_ref, category, seats)
-select o.id, e.id, category, seats
+insert into cart_items (order_ref, item, event_ref, category, seats)
+select o.id, row_number() over (partition by o.id order by e.id, category), e.id, category, seats
 from exported_cart_items x
 join orders o on o.order_id = x.order_id and o.customer_id = x.customer_id and o.ended_at is null
 join events e on e.event_id = x.event_id and e.event_type = x.event_type and e.ended_at is null;
@@ -57,6 +53,4 @@ join events e on e.event_id = x.event_id and e.event_type = x.event_type and e.e
 left join orders o on o.order_id = x.order_id and o.customer_id = x.customer_id and o.ended_at is null
 where true -- SQLite needs this to tell the next line from a join
 on conflict (number) do update
-set event_ref = excluded.event_ref, place = excluded.place, ticket_type = excluded.ticket_type, checked_in_at = excluded.checked_in_at;
-
-analyze tickets
+set event_ref = excluded.event_ref, place = excluded.place, ticket_type = excluded.ticket_type, checked_in_at = excluded.checked_in_at

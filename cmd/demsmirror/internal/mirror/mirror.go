@@ -68,8 +68,9 @@ func (m *Mirror) CatchUp(ctx context.Context) error {
 		return m.startFromExport(ctx, state, "its beginning is no longer kept")
 	case isNew && err == nil:
 		_, err = m.verify(ctx)
+		return err
 	}
-	return m.explainHistoryGone(ctx, err)
+	return m.explainHistoryGone(ctx, state, err)
 }
 
 // Follow keeps the copy up to date until ctx is done. It outlasts outages, and fails only if a person has to act.
@@ -78,8 +79,9 @@ func (m *Mirror) Follow(ctx context.Context) error {
 		err := m.CatchUp(ctx)
 		if err == nil {
 			m.progress.following()
-			_, err = m.copyPages(ctx, true)
-			err = m.explainHistoryGone(ctx, err)
+			var state *syncState
+			state, err = m.copyPages(ctx, true)
+			err = m.explainHistoryGone(ctx, state, err)
 		}
 
 		if ctx.Err() != nil {
@@ -157,14 +159,27 @@ var errRestart = errors.New("the bookmark or the token has changed")
 // copyPages commits pages of changes until there are no more, or with follow until it fails. It also returns the last state
 // that it has seen committed, if any.
 func (m *Mirror) copyPages(ctx context.Context, follow bool) (*syncState, error) {
+	state, err := inspect(ctx, m.db)
+	if err != nil {
+		return nil, err
+	}
+
 	for {
-		state, err := inspect(ctx, m.db)
-		if err != nil {
+		cause := m.copyPagesAfter(ctx, state, follow)
+		isGone := dems.CodeOf(cause) == dems.HistoryGone
+		if !isGone && !errors.Is(cause, errRestart) {
+			return state, cause
+		}
+
+		// A bookmark that is gone does no harm if another mirror has moved on from it.
+		stored, err := inspect(ctx, m.db)
+		switch {
+		case err != nil:
 			return nil, err
+		case isGone && stored.bookmark == state.bookmark:
+			return state, cause
 		}
-		if err := m.copyPagesAfter(ctx, state, follow); !errors.Is(err, errRestart) {
-			return state, err
-		}
+		state = stored
 	}
 }
 

@@ -18,29 +18,29 @@ import (
 //go:embed merge.sql
 var merge string
 
-// errTrimmed is the cause of the error for a copy whose next changes have been trimmed from the history.
-var errTrimmed = errors.New("the cluster's history has been trimmed past the copy's bookmark")
+// trimmedError means that the changes which follow the bookmark in state have been trimmed from the history.
+type trimmedError struct{ state *syncState }
+
+func (trimmedError) Error() string {
+	return dems.HistoryGone.String() + ": the cluster's history has been trimmed past the copy's bookmark, so some changes are no " +
+		"longer available. To keep the copy's rows and continue with a gap, run demsmirror --resync once"
+}
 
 // errOtherHistory explains why a copy cannot continue after a restore or a rollback.
 var errOtherHistory = stopf("%s: the cluster was restored from a backup or rolled back, or it is another cluster. It may reuse "+
 	"ticket numbers, so this copy cannot continue. The copy has not been changed: keep it to find the sales that were lost, and make a "+
 	"new copy in a new database", dems.HistoryGone)
 
-// explainHistoryGone returns err, unless it is HistoryGone. That code has two causes, which need different advice.
-func (m *Mirror) explainHistoryGone(ctx context.Context, err error) error {
+// explainHistoryGone returns err, unless it is HistoryGone for the bookmark in state. That code has two causes, which need
+// different advice.
+func (m *Mirror) explainHistoryGone(ctx context.Context, state *syncState, err error) error {
 	if dems.CodeOf(err) != dems.HistoryGone {
-		return err
-	}
-
-	state, err := inspect(ctx, m.db)
-	if err != nil {
 		return err
 	}
 	if err := m.checkTrimmed(ctx, state); err != nil {
 		return err
 	}
-	return stopf("%s: %w, so some changes are no longer available. To keep the copy's rows and continue with a gap, run "+
-		"demsmirror --resync once", dems.HistoryGone, errTrimmed)
+	return &StopError{trimmedError{state}}
 }
 
 // checkTrimmed returns errOtherHistory unless the copy's bookmark is older than every change that the cluster keeps.
@@ -80,24 +80,25 @@ func (m *Mirror) Resync(ctx context.Context) error {
 		return err
 	}
 
-	switch err := m.CatchUp(ctx); {
+	err := m.CatchUp(ctx)
+	trimmed, isTrimmed := errors.AsType[trimmedError](err)
+	switch {
 	case err == nil:
 		return stopf("the copy has no gap, so there is nothing to resync. Run demsmirror without --resync")
-	case !errors.Is(err, errTrimmed):
+	case !isTrimmed:
 		return err
 	}
 
-	seen, err := inspect(ctx, m.db)
-	if err != nil {
-		return err
-	}
+	// If no change has been copied since an earlier export, the gap begins with that export.
+	seen := trimmed.state
+	started := max(seen.lastChangeAt, seen.completeSince)
 	m.progress.note("continuing from an export, so the copy will not know what happened during the gap")
 
 	err = m.mergeExport(ctx, seen, func(tx *database.Tx, now instant) error {
 		if err := checkSameTickets(tx); err != nil {
 			return err
 		}
-		_, err := tx.Exec("insert into gaps (started_at, ended_at, bookmark) values ($1, $2, $3)", seen.lastChangeAt, now, seen.bookmark)
+		_, err := tx.Exec("insert into gaps (started_at, ended_at, bookmark) values ($1, $2, $3)", started, now, seen.bookmark)
 		return err
 	})
 	if errors.Is(err, errRestart) { // another mirror has just done it
@@ -129,6 +130,10 @@ func (m *Mirror) mergeExport(ctx context.Context, seen *syncState, before func(t
 			if state.cluster != "" && state.cluster != text(exported.Cluster) {
 				return errOtherHistory
 			}
+			if err := tx.ExpectFullScans(); err != nil {
+				return err
+			}
+
 			now := instantOf(time.Now())
 			if before != nil {
 				if err := before(tx, now); err != nil {

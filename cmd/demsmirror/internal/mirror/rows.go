@@ -29,7 +29,7 @@ const (
 // table describes a table for bulk statements.
 type table struct {
 	name    string
-	columns []string // if the table has a primary key, that is the first
+	columns []string // for upsert, the first is the primary key
 }
 
 func newTable(name, columns string) table { return table{name, strings.Fields(columns)} }
@@ -54,11 +54,12 @@ func (t table) upsert() database.Bulk {
 }
 
 // lookUp selects the rows that have not ended, and match one of some keys. The parts of a key are called column1 and
-// column2 in condition, and row has their types.
+// column2 in condition, and row has their types. A cross join makes SQLite start from the keys, even if a user has had it
+// gather statistics while the table was small.
 func (t table) lookUp(row, condition string) database.Bulk {
 	return database.Bulk{
 		SQL: "select " + strings.Join(t.columns, ", ") + " from (values {rows}) as wanted " +
-			"join " + t.name + " on " + condition + " where ended_at is null",
+			"cross join " + t.name + " where " + condition + " and ended_at is null",
 		Row: row,
 	}
 }
@@ -67,7 +68,7 @@ var (
 	eventTable = newTable("events",
 		"id event_type event_id city title date start_time end_date end_time venue capacity created_at ended_at end_reason")
 	orderTable    = newTable("orders", "id customer_id order_id state created_at expires_at booked_at ended_at")
-	cartItemTable = newTable("cart_items", "order_ref event_ref category seats")
+	cartItemTable = newTable("cart_items", "order_ref item event_ref category seats")
 	ticketTable   = newTable("tickets", `number event_ref order_ref customer_id category place ticket_type booked_at booked_by
 		replaces sold_at sold_on checked_in_at ended_at ended_by end_reason cancelled_on`)
 )
@@ -160,12 +161,13 @@ func (o *order) fields() []any {
 // cartItem is a row of cart_items.
 type cartItem struct {
 	order    ref
+	item     int64
 	event    ref
 	category text
 	seats    int64
 }
 
-func (i *cartItem) fields() []any { return []any{&i.order, &i.event, &i.category, &i.seats} }
+func (i *cartItem) fields() []any { return []any{&i.order, &i.item, &i.event, &i.category, &i.seats} }
 
 // ticket is a row of tickets.
 type ticket struct {

@@ -72,7 +72,7 @@ func (b *batch) hold(o *order, shown *dems.Order) error {
 		if err != nil {
 			return err
 		}
-		items[i] = cartItem{order: o.id, event: e.id, category: text(item.Category), seats: int64(item.Seats)}
+		items[i] = cartItem{order: o.id, item: int64(i + 1), event: e.id, category: text(item.Category), seats: int64(item.Seats)}
 	}
 	b.changedCarts[o.id] = items
 	return nil

@@ -1,8 +1,10 @@
 -- Version 1 of the copy. Users' queries depend on these names, and their files on this layout. So a later version adds a
 -- migration, and changes nothing here. The manual describes the columns: docs/reference/sql-tables.md.
+--
+-- Every table has a primary key, because PostgreSQL cannot update one without it in a database that is being replicated.
 
 create table sync (
-    schema_version integer not null,
+    schema_version integer primary key,
     cluster_id     text,
     bookmark       text not null,
     synced_at      {instant},
@@ -16,7 +18,7 @@ insert into sync (schema_version, bookmark) values (1, '0');
 create table gaps (
     started_at {instant},
     ended_at   {instant} not null,
-    bookmark   text not null
+    bookmark   text primary key
 );
 
 create table events (
@@ -53,12 +55,12 @@ create index orders_by_order_id on orders (order_id, customer_id);
 
 create table cart_items (
     order_ref {id} not null,
+    item      integer not null,
     event_ref {id} not null,
     category  text,
-    seats     integer not null
+    seats     integer not null,
+    primary key (order_ref, item)
 );
-
-create index cart_items_by_order on cart_items (order_ref);
 
 create table tickets (
     number        {id} primary key,

@@ -26,8 +26,7 @@ func (m *Mirror) Verify(ctx context.Context) (Counts, error) {
 	if err := m.CatchUp(ctx); err != nil {
 		return Counts{}, err
 	}
-	counts, err := m.verify(ctx)
-	return counts, m.explainHistoryGone(ctx, err)
+	return m.verify(ctx)
 }
 
 // verify holds the write lock from before the export until after the comparison, so no other mirror can pass the export's
@@ -56,7 +55,7 @@ func (m *Mirror) verify(ctx context.Context) (counts Counts, err error) {
 func (m *Mirror) catchUpTo(ctx context.Context, tx *database.Tx, state *syncState, exported *client.Exported) (copied int, _ error) {
 	for page, err := range m.source.api.ChangePages(ctx, state.query()) {
 		if err != nil {
-			return 0, err
+			return 0, m.explainHistoryGone(ctx, state, err)
 		}
 		if page.Cluster != exported.Cluster {
 			return 0, stopf("the export and the changes come from different clusters. Check the endpoints")
@@ -129,6 +128,10 @@ const shownDifferences = 10
 
 // compare compares the copy with the export in the temporary tables.
 func compare(tx *database.Tx) (counts Counts, _ error) {
+	if err := tx.ExpectFullScans(); err != nil {
+		return counts, err
+	}
+
 	var all []string
 	for _, step := range []struct {
 		*comparison
