@@ -86,17 +86,31 @@ create index tickets_by_event on tickets (event_ref, customer_id);
 
 create index tickets_by_order on tickets (order_ref) where order_ref is not null;
 
-create index tickets_by_sale on tickets (sold_on) where sold_on is not null;
+create index tickets_by_sale on tickets (sold_on, event_ref, ticket_type) where sold_on is not null;
 
-create index tickets_by_cancellation on tickets (cancelled_on) where cancelled_on is not null;
+create index tickets_by_cancellation on tickets (cancelled_on, event_ref, ticket_type) where cancelled_on is not null;
 
 -- A ticket that is replaced passes sold_on to its successor, so each seat's sale is counted once.
+--
+-- The first half has the rows with a sale, and the second those with only cancellations. Grouping a union of all sales and
+-- cancellations would be shorter, but SQLite would then read every ticket to report on one day.
 create view daily_sales as
-select day, event_type, event_id, title, ticket_type, sum(sold) as sold, sum(cancelled) as cancelled, event_ref
+select day, event_type, event_id, title, ticket_type, sold, cancelled, event_ref
 from (
-    select sold_on as day, event_ref, ticket_type, 1 as sold, 0 as cancelled from tickets where sold_on is not null
+    select sold_on as day, event_ref, ticket_type, count(*) as sold, (
+        select count(*) from tickets c
+        where c.cancelled_on = t.sold_on and c.event_ref = t.event_ref and c.ticket_type is not distinct from t.ticket_type
+    ) as cancelled
+    from tickets t where sold_on is not null
+    group by sold_on, event_ref, ticket_type
+
     union all
-    select cancelled_on, event_ref, ticket_type, 0, 1 from tickets where cancelled_on is not null
+
+    select cancelled_on, event_ref, ticket_type, 0, count(*)
+    from tickets t where cancelled_on is not null
+    group by cancelled_on, event_ref, ticket_type
+    having not exists (
+        select 1 from tickets s
+        where s.sold_on = t.cancelled_on and s.event_ref = t.event_ref and s.ticket_type is not distinct from t.ticket_type)
 ) as counted
-join events on events.id = event_ref
-group by day, event_ref, event_type, event_id, title, ticket_type;
+join events on events.id = event_ref;
