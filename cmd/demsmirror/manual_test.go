@@ -85,16 +85,21 @@ func TestQueriesOfTheManual(t *testing.T) {
 	restored.do(order("TORC:9", "2002", "TOR:sky", "Adult"))
 	previous := newDatabase(t)
 	s.sync(previous)
-	lost, current := next("Sales that a restore has lost"), previous
+	attach, current := "", previous
 	if isPostgres(previous) {
 		edit(t, previous, "alter schema dems rename to before_restore")
 	} else {
-		lost, current = "attach '"+previous+"' as before_restore; "+lost, newDatabase(t)
+		attach, current = "attach 'file:"+previous+"?mode=ro' as before_restore; ", newDatabase(t)
 	}
 	restored.sync(current)
-	expectRows(t, current, lost,
-		row("TORC:2", 1043, 3, "Night Sky", "", sold), row("TORC:2", 1043, 4, "Night Sky", "", sold), row("TORC:2", 1043, 5, "Night Sky", "", sold),
-		row("TORC:3", 1044, 7, "Night Sky", "", sold), row("TORC:6", 1045, 8, "Night Sky", "", sold))
+	lost := func(customer string, order, ticket int, replaces string) string {
+		return row(customer, order, ticket, "Night Sky", "", sold, replaces)
+	}
+	expectRows(t, current, attach+next("Sales that a restore has lost"),
+		lost("TORC:2", 1043, 3, ""), lost("TORC:2", 1043, 4, ""), lost("TORC:2", 1043, 5, ""),
+		lost("TORC:3", 1044, 7, "6"), lost("TORC:6", 1045, 8, ""))
+	expectRows(t, current, next("Sales that a restore has lost"), // the connection still has the attached file
+		row("TORC:48213", 1, "cancelled", cancelled), row("TORC:48213", 2, "cancelled", cancelled))
 
 	edit(t, target, "update tickets set booked_by = customer_id, ended_by = customer_id where number <= 2")
 	edit(t, target, next("Remove a customer's ID"))

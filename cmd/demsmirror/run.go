@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -132,16 +133,24 @@ func (p *program) target(arguments []string) (string, error) {
 	target := p.Setting(variablePrefix + "DATABASE")
 	switch {
 	case len(arguments) > 1:
-		return "", errors.New("there is more than one argument; pass one DATABASE, and put quotes around a query or a name with spaces")
+		return "", errors.New("there is more than one argument; pass one DATABASE, and put straight quotes around a query or a name with spaces")
 	case len(arguments) == 1:
 		target = input.Trim(arguments[0])
 	}
 
-	if target == "" {
+	// The last two would become the names of new files, and the output would look like success.
+	switch {
+	case target == "":
 		return "", errors.New("DATABASE is missing; pass the path of a SQLite file, such as sales.db, or a postgres:// URL")
+	case slices.Contains([]string{"follow", "verify", "resync", "query"}, target):
+		return "", fmt.Errorf("%q is not a command; run demsmirror --%[1]s, followed by the database", target)
+	case looksLikeQuery.MatchString(target):
+		return "", errors.New("DATABASE looks like a query; the usage is: demsmirror --query 'select …' DATABASE")
 	}
 	return target, nil
 }
+
+var looksLikeQuery = regexp.MustCompile(`(?i)^(select|with|attach)\s`)
 
 // copy does the work that needs the cluster.
 func (p *program) copy(ctx context.Context, db *database.DB) error {

@@ -59,6 +59,7 @@ func TestWrongUsage(t *testing.T) {
 		{}, {" "}, {"a.db", url}, {url, url}, {"--query", url}, {"--follow=" + url}, {"--timeout", url, "a.db"},
 		{"--verify", "a.db"}, {"--resync", "a.db"}, {"--query", "select 1", "a.db"}, {"--query", "", "a.db"},
 		{"--verify", "--follow", "a.db"}, {"--query", "select 1", "--follow", "a.db"}, {"."}, {"missing/a.db"},
+		{"verify"}, {"SELECT * FROM tickets"}, {"--query", "a.db", "select 1"},
 		{"mysql://shop:hunter2@127.0.0.1:1/shop"}, {"postgres:/shop:hunter2@127.0.0.1:1/shop"}, {"sqlite:///a.db"},
 		{"jdbc:postgresql://127.0.0.1:1/shop?password=hunter2"}, {"postgres://shop:hunter2@127.0.0.1:port/shop"},
 		{"postgres://shop:x@hunter2@127.0.0.1:1/shop"}, {"postgres://127.0.0.1:1/hunter2@127.0.0.1:1/shop"},

@@ -97,7 +97,7 @@ func TestFirstRun(t *testing.T) {
 
 func TestTrimmedPastTheBookmark(t *testing.T) {
 	s, target := copiedSite(t)
-	s.start("--resync", target).expect(1, "no gap")
+	s.start("--resync", target).expect(1, "without --resync")
 
 	before, sold := dump(t, target), s.now
 	s.wait(time.Hour)

@@ -8,6 +8,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -143,7 +144,10 @@ func (p *postgresServer) explain(err error) *Error {
 		explained.Advice = "check sslmode and sslrootcert in the URL"
 		return explained
 	case !ok: // the server has not responded
-		explained.Kind = Unavailable
+		explained.Kind, explained.Advice = Unavailable, "check the address, and that the server is running"
+		if cause, ok := errors.AsType[*net.OpError](err); ok { // err repeats it for each attempt
+			explained.Err = cause
+		}
 		return explained
 	}
 

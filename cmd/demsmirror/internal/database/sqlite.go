@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/url"
 	"os"
@@ -84,7 +85,10 @@ func (f *sqliteFile) prepare(ctx context.Context, db *sql.DB) error {
 	if err == nil {
 		err = file.Close()
 	}
-	if err != nil && !errors.Is(err, fs.ErrExist) {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("there is no directory %q; create it, or pass a full path", filepath.Dir(f.path))
+	case err != nil && !errors.Is(err, fs.ErrExist):
 		return err
 	}
 
@@ -132,7 +136,7 @@ func (f *sqliteFile) explain(err error) *Error {
 	case codes.SQLITE_CORRUPT:
 		explained.Advice = "the file is damaged. Restore it from your backup, or make a new copy in another file"
 	case codes.SQLITE_CANTOPEN, codes.SQLITE_PERM:
-		explained.Advice = "check that you have permission to use the file and its directory"
+		explained.Advice = "check that you have permission to use the file and its directory, and that any attached file exists"
 	}
 	return explained
 }

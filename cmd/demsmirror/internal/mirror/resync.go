@@ -84,7 +84,7 @@ func (m *Mirror) Resync(ctx context.Context) error {
 	trimmed, isTrimmed := errors.AsType[trimmedError](err)
 	switch {
 	case err == nil:
-		return stopf("the copy has no gap, so there is nothing to resync. Run demsmirror without --resync")
+		return stopf("the cluster still has every change that the copy needs, so there is nothing to resync. Run demsmirror without --resync")
 	case !isTrimmed:
 		return err
 	}
