@@ -48,7 +48,7 @@ func newSmallServer(t *testing.T, tickets int) *smallServer {
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 1), Programs: map[string]string{}}
 	s := &smallServer{ProcessCluster: c, year: season.New(tickets), backups: filepath.Join(c.DataDir, "n1", "backups")}
 	s.inside = func(command ...string) []string { return command }
-	c.Programs["fe1"] = harness.DemsdWith(t, calendarClock, planted.Import(calendarClock.File, "os"))
+	c.Programs["fe1"] = harness.DemsdWith(t, calendarClock)
 	c.Environment = []string{
 		"GOGC=", "DEMS_TEST_CLOCK=" + s.file("clock"), "DEMSD_BACKUP_STAMP=" + s.file("stamp"),
 		"DEMSCTL_STAMP=" + s.file("stamp"), "DEMS_KEY=" + c.TokenKey(),
