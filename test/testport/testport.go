@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"runtime"
 	"sync/atomic"
 	"testing"
 )
@@ -23,7 +24,7 @@ func Address(t testing.TB) string {
 
 	for range count {
 		address := fmt.Sprint("127.0.0.1:", first+(offset+tried.Add(1))%count)
-		if isFree(address) {
+		if isFree(address) && reserve(t, address) {
 			return address
 		}
 	}
@@ -40,4 +41,19 @@ func isFree(address string) bool {
 
 	listener, err := net.Listen("tcp", address)
 	return err == nil && listener.Close() == nil
+}
+
+// reserve keeps the tests of other packages, which run at the same time, from choosing address until t ends. Otherwise
+// they would find it free whenever its server has not started yet or is restarting. The lock is a socket in Linux's abstract
+// namespace, so it disappears with the process.
+func reserve(t testing.TB, address string) bool {
+	if runtime.GOOS != "linux" {
+		return true
+	}
+	lock, err := net.Listen("unix", "@dems-testport-"+address)
+	if err != nil {
+		return false
+	}
+	t.Cleanup(func() { lock.Close() })
+	return true
 }
