@@ -146,7 +146,8 @@ check-generated: ## check that openapi.json, docs/reference and the console's bu
 # A test's directory decides which target runs it. .ci/run fails if a test is not run by any.
 
 # End-to-end tests start real servers, browsers and containers. make test runs those of test/smoke.
-END_TO_END := $(addprefix dems/,$(wildcard $(addprefix test/,faults machine release browser manual mirror)))
+# The suites with the tightest deadlines come last, when the unit tests no longer run beside them.
+END_TO_END := $(addprefix dems/test/,machine browser manual mirror release faults)
 # Scenario tests and the simulation run whole clusters inside the test's process, in virtual time.
 SCENARIOS := $(addprefix dems/test/,lifecycle health feed boxoffice)
 SIMULATION := dems/test/simulation
@@ -156,6 +157,8 @@ TESTED = $(shell go list -e -find -tags machine -f '{{if or .TestGoFiles .XTestG
 
 # $(call MATCHING,PATTERN) lists the packages with a Go file that matches a regular expression.
 MATCHING = $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' $(1) .)))
+# $(call LISTED,FILE) joins the names of the tests in a file with |.
+LISTED = $(subst $() ,|,$(shell grep '^Test' $(1)))
 # The unit test packages that start goroutines or share data with some, and so need the race detector. The mirror is left
 # to make race, because compiling SQLite for the detector takes minutes.
 CONCURRENT = $(filter-out dems/cmd/demsmirror%,$(filter $(call MATCHING, \
@@ -165,10 +168,10 @@ LARGE_CONCURRENT := dems/fsm dems/frontend dems/node
 # The unit test packages with tests that need root or another program, which have the build tag machine.
 WITH_MACHINE_TESTS = $(filter $(call MATCHING,'^//go:build (.* && )?machine( |$$)'),$(UNITS))
 # The names of the tests that are too slow for make test, and the unit test packages that have any.
-LONG = $(subst $() ,|,$(shell grep '^Test' test/long-tests.txt))
+LONG = $(call LISTED,test/long-tests.txt)
 WITH_LONG = $(filter $(call MATCHING,'^func ($(LONG))[^[:alnum:]]'),$(UNITS))
 # The names of tests that are slow because of their data, not their goroutines. Only make race runs them with the detector.
-BULKY := AgainstModel|InBulk
+BULKY = AgainstModel|InBulk|^($(call LISTED,test/bulk-tests.txt))$$
 # The flags that compile the planted bugs into the product (test/planted), and the packages with tests that need them.
 WITH_BUGS = -tags planted -overlay bin/.planted/overlay.json
 PLANTED = $(sort $(dir $(shell grep -rlxE --include='*_test.go' '//go:build (linux && )?planted' .)))
@@ -183,9 +186,9 @@ FUZZTIME := 10s
 SOAK := 30m
 
 # The targets that .ci/run is made of.
-CI_TARGETS := check-generated test test-full test-slow test-long test-e2e test-machine test-simulation test-race test-race-large
+CI_TARGETS := check-generated test test-full test-slow test-long test-machine test-e2e-% test-simulation test-race test-race-large
 # DWARF takes an eighth of the compiler's time, and only debuggers read it.
-lint lint-rest compile-race $(CI_TARGETS) test-old-releases race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
+lint lint-rest $(CI_TARGETS) test-old-releases race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
 $(CI_TARGETS) race: export TMPDIR := $(or $(TMPDIR),$(shell sh .ci/tmpdir))
 # Property tests get few cases, and the same ones every time. make reliability draws new ones.
 $(CI_TARGETS) race: export RAPID_CHECKS ?= 30
@@ -222,17 +225,18 @@ test-full: tools ## the linters, and all tests that make test leaves out; needs 
 	+@$(call STAGES,lint lint-rest check-generated)
 	@$(MAKE) --no-print-directory test-slow
 
-# The foreground tests have deadlines on the real clock, and spend much of their time waiting. The background tests have no
-# deadlines, and use the processors while the others wait. Their output is printed at the end, so that lines don't mix.
-.PHONY: test-slow test-foreground test-background
+# Three jobs run in parallel, because the end-to-end tests spend much of their time waiting. The background job has no deadlines
+# on the real clock, and gets only the processor time that the others leave. The output of the second and the third job is
+# printed at the end, so that their lines don't mix.
+.PHONY: test-slow job-units job-background
 test-slow:
-	@work=$$(mktemp -d); trap 'cat "$$work/log"; rm -rf "$$work"' EXIT; \
-		STAGE_RESULTS="$${STAGE_RESULTS:-$$work/stages}" \
-		$(MAKE) --no-print-directory -j 2 test-foreground test-background BACKGROUND_LOG="$$work/log"
-test-foreground:
-	+@$(call STAGES,test-long test-machine test-e2e test-race)
-test-background:
-	+@exec >"$(BACKGROUND_LOG)" 2>&1; $(call STAGES,compile-race test-simulation test-race-large,$(WHEN_IDLE))
+	@logs=$$(mktemp -d); trap 'cat "$$logs"/*.log; rm -rf "$$logs"' EXIT; \
+		STAGE_RESULTS="$${STAGE_RESULTS:-$$logs/stages}" \
+		$(MAKE) --no-print-directory -j 3 test-e2e job-units job-background LOGS="$$logs"
+job-units:
+	+@exec >"$(LOGS)/units.log" 2>&1; $(call STAGES,test-long test-machine test-race)
+job-background:
+	+@exec >"$(LOGS)/background.log" 2>&1; $(call STAGES,test-simulation test-race-large,$(WHEN_IDLE))
 
 .PHONY: test-long
 test-long: ## the unit tests and smoke tests that are listed in test/long-tests.txt
@@ -247,20 +251,19 @@ test-machine:
 
 .PHONY: test-e2e
 test-e2e: ## the end-to-end tests: failures, containers, upgrades, browsers and the manual's examples; needs root
-	$(GO_TEST_SERVERS) -timeout 30m -p 1 -skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' $(END_TO_END)
+	+@$(call STAGES,$(END_TO_END:dems/test/%=test-e2e-%))
+
+# One suite, for example make test-e2e-browser. Chromium must not run beside containers, so suites never run in parallel.
+test-e2e-%:
+	$(GO_TEST_SERVERS) -timeout 30m -skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' ./test/$*
 
 .PHONY: test-simulation
 test-simulation: ## the scenario tests and the simulation, which run clusters in virtual time
 	$(GO_TEST) -timeout 60m $(SIMULATION) $(SCENARIOS)
 
-# Compiling in the background saves test-race that time.
-.PHONY: compile-race
-compile-race:
-	@CGO_ENABLED=1 $(GO) list -race -tags machine -test -export $(CONCURRENT) >/dev/null
-
 .PHONY: test-race
 test-race:
-	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) -skip '$(BULKY)' $(filter-out $(LARGE_CONCURRENT),$(CONCURRENT))
+	MAKEFLAGS= $(RACE) -vet=off -timeout 20m $(TESTFLAGS) -skip '$(BULKY)' $(filter-out $(LARGE_CONCURRENT),$(CONCURRENT))
 
 # The detector makes a cluster nine times slower, so it gets only two seeds of the simulation here.
 .PHONY: test-race-large
@@ -342,7 +345,7 @@ SCENARIOS := $(or $(STORIES),$(SCENARIOS))
 LARGE_CONCURRENT := $(or $(PATIENT),$(LARGE_CONCURRENT))
 
 .PHONY: in-real-time meanwhile at-any-speed
-in-real-time: test-foreground
-at-any-speed: compile-race lint lint-rest test-simulation test-race-large
+in-real-time: test-long test-machine test-e2e test-race
+at-any-speed: lint lint-rest test-simulation test-race-large
 meanwhile:
 	@$(WHEN_IDLE) $(MAKE) --no-print-directory at-any-speed >"$(MEANWHILE_LOG)" 2>&1

@@ -11,17 +11,7 @@ import (
 // TestLongTestsLeaveEveryPackageSome checks test/long-tests.txt: every name is that of a test, and no package has all its
 // tests on the list, because make test would then no longer cover it.
 func TestLongTestsLeaveEveryPackageSome(t *testing.T) {
-	list, err := os.ReadFile(filepath.Join(root, "test", "long-tests.txt"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	isDeclared := map[string]bool{} // has the long tests
-	for line := range strings.Lines(string(list)) {
-		if name := strings.TrimSpace(line); name != "" && !strings.HasPrefix(name, "#") {
-			isDeclared[name] = false
-		}
-	}
-
+	isDeclared := listedTests(t, "long-tests.txt")
 	hasQuickTest := map[string]bool{} // has the directories with tests
 	for _, f := range load(t) {
 		for _, name := range f.testNames() {
@@ -43,6 +33,33 @@ func TestLongTestsLeaveEveryPackageSome(t *testing.T) {
 			t.Errorf("test/long-tests.txt lists all tests of %s", directory)
 		}
 	}
+}
+
+func TestBulkTestsExist(t *testing.T) {
+	missing := listedTests(t, "bulk-tests.txt")
+	for _, f := range load(t) {
+		for _, name := range f.testNames() {
+			delete(missing, name)
+		}
+	}
+	for name := range missing {
+		t.Errorf("test/bulk-tests.txt lists %s, which is not a test", name)
+	}
+}
+
+// listedTests returns a map from each name in a file of the directory test to false.
+func listedTests(t *testing.T, file string) map[string]bool {
+	list, err := os.ReadFile(filepath.Join(root, "test", file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	listed := map[string]bool{}
+	for line := range strings.Lines(string(list)) {
+		if name := strings.TrimSpace(line); name != "" && !strings.HasPrefix(name, "#") {
+			listed[name] = false
+		}
+	}
+	return listed
 }
 
 func (f file) testNames() (names []string) {
