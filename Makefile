@@ -36,7 +36,7 @@ COMPOSE = $(shell if docker compose version >/dev/null 2>&1; then echo docker co
 TOKEN = $(COMPOSE) run --rm -T pki pki token --authority-dir /authority
 
 .PHONY: build
-build: ## build bin/demsd and bin/demsctl
+build: ## build demsd, demsctl and demsmirror in bin/
 	go build -buildvcs=auto -o bin/ ./cmd/...
 
 .PHONY: deb
