@@ -40,7 +40,7 @@ func openSQLite(path string, readOnly bool) (*DB, error) {
 	options := url.Values{
 		"mode":    {"rw"},
 		"_txlock": {"immediate"},
-		"_pragma": {"busy_timeout(3000)", "synchronous(full)", "cache_size(-32768)", "journal_size_limit(67108864)"},
+		"_pragma": {"busy_timeout(3000)", "synchronous(full)", "cache_size(-16384)", "journal_size_limit(67108864)"},
 	}
 	if readOnly {
 		options.Set("mode", "ro")
