@@ -28,8 +28,9 @@ const (
 	// composeDeadline bounds one command of the container engine. Compiling for the image takes
 	// longest.
 	composeDeadline = 5 * time.Minute
-	// maxImageBytes bounds the size of the image: both programs, each with the library for xlsx files.
-	maxImageBytes = 58 << 20
+	// maxImageBytes bounds the size of the image: 58 MiB for demsd and demsctl, each with the library for xlsx files,
+	// and 21 MiB for demsmirror with its two drivers.
+	maxImageBytes = (58 + 21) << 20
 )
 
 // composeCluster is the cluster of docker-compose.yml under its own project name and image, so that
