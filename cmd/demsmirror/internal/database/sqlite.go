@@ -47,20 +47,17 @@ func openSQLite(path string, readOnly bool) (*DB, error) {
 		options.Add("_pragma", "query_only(1)")
 	}
 
-	if !hasTemporaryDirectory() { // as in the container image; exports and large transactions need temporary files
-		options.Add("_pragma", "temp_store_directory('"+strings.ReplaceAll(filepath.Dir(absolute), "'", "''")+"')")
+	// Exports and large transactions need temporary files, and the container image has none of SQLite's usual directories.
+	usual, own := []string{os.Getenv("SQLITE_TMPDIR"), os.Getenv("TMPDIR"), "/var/tmp", "/tmp"}, filepath.Dir(absolute)
+	if !slices.ContainsFunc(usual, isWritable) && isWritable(own) {
+		options.Add("_pragma", "temp_store_directory('"+strings.ReplaceAll(own, "'", "''")+"')")
 	}
 
 	pool, err := sql.Open("sqlite", (&url.URL{Scheme: "file", Path: absolute, RawQuery: options.Encode()}).String())
 	return &DB{engine: &sqliteFile{path: path}, pool: pool}, err
 }
 
-// hasTemporaryDirectory reports whether one of the directories that SQLite tries for temporary files is writable.
-func hasTemporaryDirectory() bool {
-	return slices.ContainsFunc([]string{os.Getenv("SQLITE_TMPDIR"), os.Getenv("TMPDIR"), "/var/tmp", "/tmp"}, func(directory string) bool {
-		return unix.Access(directory, unix.W_OK|unix.X_OK) == nil
-	})
-}
+func isWritable(directory string) bool { return unix.Access(directory, unix.W_OK|unix.X_OK) == nil }
 
 func (f *sqliteFile) name() string      { return f.path }
 func (f *sqliteFile) dialect() *dialect { return &sqliteDialect }

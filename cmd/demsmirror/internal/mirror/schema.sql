@@ -2,6 +2,8 @@
 -- migration, and changes nothing here. The manual describes the columns: docs/reference/sql-tables.md.
 --
 -- Every table has a primary key, because PostgreSQL cannot update one without it in a database that is being replicated.
+-- Users open the file with their own SQLite, which must be able to parse all of this. So avoid recent syntax, such as the
+-- "is distinct from" of version 3.39.
 
 create table sync (
     schema_version integer primary key,
@@ -99,7 +101,8 @@ select day, event_type, event_id, title, ticket_type, sold, cancelled, event_ref
 from (
     select sold_on as day, event_ref, ticket_type, count(*) as sold, (
         select count(*) from tickets c
-        where c.cancelled_on = t.sold_on and c.event_ref = t.event_ref and c.ticket_type is not distinct from t.ticket_type
+        where c.cancelled_on = t.sold_on and c.event_ref = t.event_ref
+        and coalesce(c.ticket_type, '') = coalesce(t.ticket_type, '')
     ) as cancelled
     from tickets t where sold_on is not null
     group by sold_on, event_ref, ticket_type
@@ -111,6 +114,7 @@ from (
     group by cancelled_on, event_ref, ticket_type
     having not exists (
         select 1 from tickets s
-        where s.sold_on = t.cancelled_on and s.event_ref = t.event_ref and s.ticket_type is not distinct from t.ticket_type)
+        where s.sold_on = t.cancelled_on and s.event_ref = t.event_ref
+        and coalesce(s.ticket_type, '') = coalesce(t.ticket_type, ''))
 ) as counted
 join events on events.id = event_ref;
