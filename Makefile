@@ -251,7 +251,7 @@ test-machine:
 
 .PHONY: test-e2e
 test-e2e: ## the end-to-end tests: failures, containers, upgrades, browsers and the manual's examples; needs root
-	+@$(call STAGES,$(END_TO_END:dems/test/%=test-e2e-%))
+	+@$(call STAGES,$(addprefix test-e2e-,$(notdir $(END_TO_END:/=))))
 
 # One suite, for example make test-e2e-browser. Chromium must not run beside containers, so suites never run in parallel.
 test-e2e-%:
