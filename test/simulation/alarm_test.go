@@ -114,7 +114,7 @@ var lastingFaults = map[string]lastingFault{
 	"a wrong node is replaced": {want: noAlarm, begin: func(r *alarmRun) {
 		r.inject(r.t.Context(), r.WaitLeader(), cluster.Fault{Kind: cluster.WrongState})
 	}},
-	"a rush": {want: noAlarm, repeat: (*alarmRun).rush},
+	"a rush": {want: noAlarm, length: 4 * time.Minute, repeat: (*alarmRun).rush},
 }
 
 func (r *alarmRun) cutBetweenNodes() {

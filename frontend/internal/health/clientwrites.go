@@ -22,6 +22,9 @@ const (
 	victimMemory = 2 * failureMemory
 	// successMemory is how long a success shows that writes work.
 	successMemory = 2 * time.Second
+	// busyMemory is how long after a success timeouts show only that the front end is busy. It is the time that a client
+	// waits by default, so a write that began after the success and waited that long still counts.
+	busyMemory = 10 * time.Second
 )
 
 // ClientWrites follows what clients get for their writes. It notices failures that neither polls nor probes show, such
@@ -130,8 +133,10 @@ func (a Attempt) fail(code dems.Code) {
 }
 
 // areSucceeding reports whether a write has just succeeded.
-func (w *ClientWrites) areSucceeding() bool {
-	return time.Since(time.UnixMilli(w.succeededAt.Load())).Abs() < successMemory // the clock may have been set back
+func (w *ClientWrites) areSucceeding() bool { return w.sinceSuccess() < successMemory }
+
+func (w *ClientWrites) sinceSuccess() time.Duration {
+	return time.Since(time.UnixMilli(w.succeededAt.Load())).Abs() // the clock may have been set back
 }
 
 // keepFailing reports whether the latest valid writes have all failed, and returns the error code of the last one.
@@ -142,6 +147,11 @@ func (w *ClientWrites) keepFailing() (dems.Code, bool) {
 	b := &w.bugs
 	if b.after == w.accepted.Load() && time.Since(b.lastAt) < failureMemory && time.Since(b.otherAt) < victimMemory {
 		return b.code, true
+	}
+
+	// In a rush, impatient clients time out between any two successes. The alarm would add up those moments.
+	if w.lastCode != dems.NoMajority && w.sinceSuccess() < busyMemory {
+		return w.lastCode, false
 	}
 	return w.lastCode, w.failures >= failuresInARow && w.after == w.successes.Load() && time.Since(w.lastAt) < failureMemory
 }

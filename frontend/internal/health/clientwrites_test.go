@@ -26,6 +26,8 @@ func TestClientWrites(t *testing.T) {
 		'h': answer("TORC:bob", dems.Result{Code: dems.RateLimited}),
 		's': func(w *ClientWrites) { w.Begin().Failed(unavailable) },
 		'.': func(*ClientWrites) { time.Sleep(failureMemory) },
+		',': func(*ClientWrites) { time.Sleep(busyMemory) },
+		'n': func(w *ClientWrites) { w.Begin().Failed(&dems.Error{Code: dems.NoMajority}) },
 		't': func(w *ClientWrites) {
 			defer w.Begin().Failed(unavailable)
 			time.Sleep(leastWait)
@@ -52,10 +54,13 @@ func TestClientWrites(t *testing.T) {
 		"timeouts":                         {"tt", true},
 		"rare writes that all fail":        {"t.t", true},
 		"idleness after failures":          {"tt.", false},
-		"a rejection by the rules":         {"tt4", false},
-		"failures around a rejection":      {"t4t", false},
+		"a rejection by the rules":         {"tt4,", false},
+		"failures around a rejection":      {"t4,t", false},
+		"timeouts soon after a success":    {"2tt", false},
+		"no success since those timeouts":  {"2tt,", true},
+		"no majority soon after a success": {"2nn", true},
 		"load shedding":                    {"sss", false},
-		"timeouts while other writes work": {"rrrt", false},
+		"timeouts while other writes work": {"rrrt,", false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var w ClientWrites
