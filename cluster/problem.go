@@ -55,6 +55,18 @@ const (
 	TokenEnding       ProblemCode = "token_ending"       // a shop or a monitor uses a token that is in its last two weeks
 )
 
+// Problems that a process finds when it repeats the checks of its start.
+const (
+	CannotRestart ProblemCode = "cannot_restart" // a node or a front end runs, but would fail at its next start
+	DataDeleted   ProblemCode = "data_deleted"   // a node's data files are no longer the ones that it has open
+)
+
+// Problems that a front end finds by counting.
+const (
+	RequestsFailing ProblemCode = "requests_failing" // its clients keep getting server failures
+	RepeatedOutages ProblemCode = "repeated_outages" // a server has been down several times within an hour
+)
+
 // Problems that announce an expiry, or explain one. A node can also have CertificateEnding.
 const (
 	CAExpiring   ProblemCode = "ca_expiring"   // the cluster's CA, as a node or a front end has it, expires within 100 days
@@ -73,7 +85,7 @@ func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
 		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack, SlowDisk, WrongClock,
-		Stuck, BrokenState, WorkFailed, CertificateEnding, CAExpiring, Restarting,
+		Stuck, BrokenState, WorkFailed, CertificateEnding, CAExpiring, Restarting, CannotRestart, DataDeleted,
 	}
 }
 

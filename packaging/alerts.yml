@@ -66,7 +66,7 @@ groups:
       - alert: DemsNodeProblem
         expr: >-
           max without (instance)
-          (dems_frontend_node_problem{code=~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing"}
+          (dems_frontend_node_problem{code=~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing|data_deleted"}
             unless (dems_frontend_node_problem{code="snapshots_failing"} and ignoring (code) dems_frontend_node_healthy == 0)) == 1
         labels: {severity: critical}
         annotations:
@@ -75,7 +75,7 @@ groups:
       - alert: DemsNodeProblem
         expr: >-
           max without (instance)
-          (dems_frontend_node_problem{code!~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing"}) == 1
+          (dems_frontend_node_problem{code!~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing|data_deleted"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -186,13 +186,13 @@ groups:
 
       - alert: DemsServerProblem
         expr: >-
-          dems_frontend_server_problem{code=~"backups_short|token_ending|certificate_ending|certificate_expired|keys_differ|two_servers|crash_loop"} == 1
+          dems_frontend_server_problem{code=~"backups_short|token_ending|certificate_ending|certificate_expired|keys_differ|two_servers|crash_loop|requests_failing|repeated_outages"} == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}; see demsctl cluster status."
 
       - alert: DemsServerProblem
-        expr: dems_frontend_server_problem{code=~"renewal_failing|ca_expiring|token_expired"} == 1
+        expr: dems_frontend_server_problem{code=~"renewal_failing|ca_expiring|token_expired|cannot_restart"} == 1
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -30,6 +30,9 @@ const (
 	serverRestarts  = "a server keeps restarting"
 	serverFaulty    = "one server is faulty"
 	cannotSell      = "a server cannot take bookings"
+	serverFlaps     = "a server keeps going down"
+	requestsFail    = "customers are getting errors"
+	cannotRestart   = "a server would fail if it were restarted"
 	diskFilling     = "a disk is filling up"
 	memoryShort     = "a server is short of memory"
 	backupsFailing  = "backups are not working"
@@ -55,6 +58,7 @@ var table = []row{
 	{cluster.RolledBack, Immediate, dataDamaged},
 	{cluster.HistoryLost, Immediate, dataDamaged},
 	{cluster.BrokenState, Immediate, dataDamaged},
+	{cluster.DataDeleted, Immediate, dataDamaged},
 
 	{cluster.Stuck, Immediate, serverDown},
 	{cluster.Survivor, Immediate, serverDown},
@@ -67,7 +71,10 @@ var table = []row{
 	{cluster.CutOff, Degraded, serverDown},
 	{cluster.Restarting, Degraded, serverRestarts},
 	{cluster.CrashLoop, Immediate, serverRestarts}, // the nodes have waited already
+	{cluster.RepeatedOutages, Immediate, serverFlaps},
 	{cluster.CannotWrite, Outage, cannotSell},
+	{cluster.RequestsFailing, Immediate, requestsFail}, // the front end has waited already
+	{cluster.CannotRestart, Degraded, cannotRestart},   // somebody may be copying a certificate
 
 	{cluster.LowDisk, Immediate, diskFilling},
 	{cluster.SnapshotsFailing, Immediate, diskFilling},
@@ -114,9 +121,9 @@ func Codes() []cluster.ProblemCode {
 
 // ServerCodes returns the codes that a front end can report about itself, its server or the whole cluster.
 func ServerCodes() []cluster.ProblemCode {
-	ofCertificates := []cluster.ProblemCode{cluster.CertificateExpired, cluster.CertificateEnding, cluster.CAExpiring}
+	ofBoth := []cluster.ProblemCode{cluster.CertificateExpired, cluster.CertificateEnding, cluster.CAExpiring, cluster.CannotRestart}
 	return slices.DeleteFunc(Codes(), func(code cluster.ProblemCode) bool {
-		return slices.Contains(cluster.ProblemCodes(), code) && !slices.Contains(ofCertificates, code)
+		return slices.Contains(cluster.ProblemCodes(), code) && !slices.Contains(ofBoth, code)
 	})
 }
 
