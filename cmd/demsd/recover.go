@@ -152,7 +152,7 @@ func recoverToFile(ctx context.Context, dataDir, to string, before uint64) (node
 		return node.Recovered{}, err
 	}
 
-	contents, err := checkWhole(ctx, file)
+	contents, err := checkRecovered(ctx, file, checkWhole)
 	if err != nil {
 		return node.Recovered{}, fmt.Errorf("verify %s: %w", to, err)
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"math"
 	"os"
@@ -41,11 +42,25 @@ func checkBesideNode(ctx context.Context, file *os.File) (backup.Contents, error
 	return contents, err
 }
 
+// checkRecovered checks a backup that demsd recover has just written. If whole runs short of memory, it checks the
+// backup as a stream, and does not give up: the backup is finished, and may be the last copy. Only the invariants are
+// left out then, and recover has checked those on the state that it wrote.
+func checkRecovered(ctx context.Context, file *os.File, whole backupCheck) (backup.Contents, error) {
+	contents, err := whole(ctx, file)
+	if errors.Is(err, memory.ErrShort) {
+		return backup.InspectAny(readFromStart(ctx, file))
+	}
+	return contents, err
+}
+
 func inspect(ctx context.Context, file *os.File, how func(io.Reader) (backup.Contents, error)) (backup.Contents, error) {
 	return memory.Guard(ctx, func(ctx context.Context) (backup.Contents, error) {
 		// An abandoned check must stop growing, because go-alone restarts the node before it exits. A check that has
 		// read everything still verifies the invariants, but its state is complete by then.
-		whole := interruptible(ctx, io.NewSectionReader(file, 0, math.MaxInt64))
-		return how(bufio.NewReaderSize(whole, 1<<20))
+		return how(readFromStart(ctx, file))
 	})
+}
+
+func readFromStart(ctx context.Context, file *os.File) io.Reader {
+	return bufio.NewReaderSize(interruptible(ctx, io.NewSectionReader(file, 0, math.MaxInt64)), 1<<20)
 }

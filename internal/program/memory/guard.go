@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"runtime/debug"
+	"sync"
 	"time"
 )
 
@@ -35,9 +36,7 @@ func Guard[T any](ctx context.Context, work func(context.Context) (T, error)) (T
 
 func guard[T any](ctx context.Context, meter *Meter, work func(context.Context) (T, error)) (T, error) {
 	// Without a limit, garbage would take as much memory again as the state.
-	before := debug.SetMemoryLimit(-1)
-	debug.SetMemoryLimit(min(before, meter.heapLimit()))
-	defer debug.SetMemoryLimit(before)
+	lift := limits.add(meter.heapLimit())
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -49,6 +48,7 @@ func guard[T any](ctx context.Context, meter *Meter, work func(context.Context) 
 	done := make(chan outcome) // unbuffered, so that exactly one side releases the memory
 	go func() {
 		result, err := work(ctx)
+		lift() // not when Guard returns: abandoned work needs the limit most
 		select {
 		case done <- outcome{result, err}:
 		case <-ctx.Done(): // Guard gives up, and its caller may be starting a node that needs the memory
@@ -74,6 +74,36 @@ func guard[T any](ctx context.Context, meter *Meter, work func(context.Context) 
 	}
 }
 
+// limits are those of all work that is running. Abandoned work may still run when the next Guard begins.
+var limits heapLimits
+
+// heapLimits keeps the limit of Go's collector at the lowest one that was added, until all are lifted.
+type heapLimits struct {
+	mu       sync.Mutex
+	active   int
+	original int64 // from before the first one
+}
+
+func (h *heapLimits) add(limit int64) (lift func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	current := debug.SetMemoryLimit(-1)
+	if h.active == 0 {
+		h.original = current
+	}
+	h.active++
+	debug.SetMemoryLimit(min(current, limit))
+
+	return func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if h.active--; h.active == 0 {
+			debug.SetMemoryLimit(h.original)
+		}
+	}
+}
+
 // Fits reports whether this process can use so many more bytes without Guard abandoning it.
 func Fits(bytes uint64) bool { return bytes <= Own().room() }
 
@@ -81,7 +111,7 @@ func Fits(bytes uint64) bool { return bytes <= Own().room() }
 func (m *Meter) room() uint64 {
 	own, least := m.used(), uint64(math.MaxInt64)
 	for _, pool := range m.Pools() {
-		least = min(least, pool.left()-min(pool.left(), pool.margin(own)))
+		least = min(least, pool.Available-min(pool.Available, pool.margin(own)))
 	}
 	return least
 }
@@ -91,7 +121,7 @@ func (m *Meter) room() uint64 {
 func (m *Meter) heapLimit() int64 {
 	own, limit := m.used(), uint64(math.MaxInt64)
 	for _, pool := range m.Pools() {
-		usable := own + pool.left()
+		usable := own + pool.Available
 		upToMargin := (usable - min(usable, pool.margin(own))) / 8 * 7
 		onFullMachine := usable / 3 // there, checkRoom accepts up to half
 		limit = min(limit, max(upToMargin, onFullMachine))
@@ -104,7 +134,7 @@ func (m *Meter) checkRoom() error {
 	own := m.used()
 	for _, pool := range m.Pools() {
 		// A process that is smaller than what is left has not caused the shortage, so a small state is still accepted.
-		if pool.left() < min(pool.margin(own), own) {
+		if pool.Available < min(pool.margin(own), own) {
 			return fmt.Errorf("%w: this command needs more than %d MiB to load the data, and other programs use %d of the "+
 				"%d MiB.\nIf DEMS is running on this machine, stop it while you run this command. With the Debian package:\n"+
 				"  systemctl stop dems-frontend dems-node\nOtherwise add memory, or run the command on a larger machine",
@@ -113,9 +143,6 @@ func (m *Meter) checkRoom() error {
 	}
 	return nil
 }
-
-// left returns the bytes that can be used before the kernel kills a process.
-func (p Pool) left() uint64 { return p.Available + p.swap }
 
 // others returns the bytes that other processes use, if this one uses own.
 func (p Pool) others(own uint64) uint64 { return p.Total - min(p.Total, p.Available+own) }

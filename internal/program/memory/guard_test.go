@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -37,13 +38,13 @@ func TestGuard(t *testing.T) {
 		meter   *Meter
 		isShort bool
 	}{
-		"no Linux":                        {Find(fstest.MapFS{}), false},
-		"room beside a node":              {server(600, 200, 0), false},
-		"the node would stop selling":     {server(600, 220, 0), true},
-		"swap":                            {server(600, 350, 1000), false},
-		"a large state after the stop":    {server(100, 850, 0), false},
-		"too large for the machine":       {server(100, 880, 0), true},
-		"a small state on a full machine": {server(900, 20, 0), false},
+		"no Linux":                            {Find(fstest.MapFS{}), false},
+		"room beside a node":                  {server(600, 200, 0), false},
+		"the node would stop selling":         {server(600, 220, 0), true},
+		"swap, which the node does not count": {server(600, 350, 1000), true},
+		"a large state after the stop":        {server(100, 850, 0), false},
+		"too large for the machine":           {server(100, 880, 0), true},
+		"a small state on a full machine":     {server(900, 20, 0), false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			got, err := guard(t.Context(), test.meter, workForASecond)
@@ -69,6 +70,29 @@ func TestGarbageIsCollectedBeforeGuardGivesUp(t *testing.T) {
 			t.Errorf("beside %d MiB, the collector allows %d MiB: %v", others, limit, err)
 		}
 	}
+}
+
+func TestLimitLastsUntilAbandonedWorkEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		original := debug.SetMemoryLimit(-1)
+		finish := make(chan struct{})
+		_, err := guard(t.Context(), server(600, 220, 0), func(context.Context) (int, error) {
+			<-finish
+			return 0, nil
+		})
+		if _, later := guard(t.Context(), server(100, 10, 0), workForASecond); !errors.Is(err, ErrShort) || later != nil {
+			t.Fatalf("got %v and %v, want only the first work to be abandoned", err, later)
+		}
+		if debug.SetMemoryLimit(-1) == original {
+			t.Error("the limit was lifted while abandoned work runs")
+		}
+
+		close(finish)
+		synctest.Wait()
+		if got := debug.SetMemoryLimit(-1); got != original {
+			t.Errorf("after the work, the limit is %d, want %d", got, original)
+		}
+	})
 }
 
 // slowFiles takes a minute to open a file.

@@ -23,6 +23,7 @@ type Meter struct {
 // groupFiles names the figures of a control group in one version of the kernel's interface.
 type groupFiles struct {
 	limit, usage string
+	throttle     string   // above it, the kernel slows the group down until it nearly stands still; "" if none
 	inherited    string   // in memory.stat: the least limit of all parents, hidden ones too; "" if none
 	reclaimable  []string // in memory.stat: usage that the kernel frees before it kills a process
 }
@@ -33,7 +34,7 @@ var (
 		reclaimable: []string{"total_active_file", "total_inactive_file"},
 	}
 	groupsV2 = &groupFiles{
-		limit: "memory.max", usage: "memory.current",
+		limit: "memory.max", throttle: "memory.high", usage: "memory.current",
 		reclaimable: []string{"active_file", "inactive_file", "slab_reclaimable"},
 	}
 )
@@ -91,10 +92,11 @@ func groupFolders(group, top, mountPoint string) (folders []string) {
 }
 
 // Pool is the memory of the machine or of a control group, in bytes.
+//
+// Swap never counts. The garbage collector and the audits keep reading a whole state, so a node that has to swap stalls.
 type Pool struct {
 	Total     uint64
-	Available uint64 // includes the page cache
-	swap      uint64 // that is free; counted only for the machine
+	Available uint64 // includes the caches that the kernel can free
 }
 
 // Pools returns the machine and each control group that has a lower limit. The process has to fit into all of them.
@@ -104,12 +106,18 @@ func (m *Meter) Pools() []Pool {
 	if total == 0 {
 		return nil
 	}
-	pools := []Pool{{Total: total, Available: figure(machine, "MemAvailable:") << 10, swap: figure(machine, "SwapFree:") << 10}}
+	available := figure(machine, "MemAvailable:")<<10 + m.reclaimableARC()
+	pools := []Pool{{Total: total, Available: min(available, total)}}
 
 	for i, group := range m.groups {
 		limit := number(m.read(group, m.files.limit))
 		if i == 0 && m.files.inherited != "" {
 			limit = figure(m.read(group, "memory.stat"), m.files.inherited)
+		}
+		if m.files.throttle != "" {
+			if throttle := number(m.read(group, m.files.throttle)); throttle != 0 && (limit == 0 || throttle < limit) {
+				limit = throttle
+			}
 		}
 		if limit == 0 || limit > total { // the machine is the limit
 			continue
@@ -124,6 +132,14 @@ func (m *Meter) Pools() []Pool {
 	return pools
 }
 
+// reclaimableARC returns the bytes that ZFS would release from its cache, the ARC. The kernel leaves them out of
+// MemAvailable (openzfs/zfs#10255), although the ARC grows into nearly all free memory. It never shrinks below c_min.
+func (m *Meter) reclaimableARC() uint64 {
+	stats := m.read("proc/spl/kstat/zfs/arcstats")
+	size := figure(stats, "size")
+	return size - min(size, figure(stats, "c_min"))
+}
+
 // used returns the bytes of this process that the kernel cannot take back.
 func (m *Meter) used() uint64 { return figure(m.read("proc/self/status"), "RssAnon:") << 10 }
 
@@ -133,11 +149,12 @@ func (m *Meter) read(name ...string) string {
 	return string(data)
 }
 
-// figure returns the number in the line that begins with a name, 0 if there is none.
+// figure returns the last number in the line that begins with name, 0 if there is none. In the statistics of ZFS, the
+// first one is a type.
 func figure(lines, name string) uint64 {
 	for line := range strings.Lines(lines) {
-		if words := strings.Fields(line); len(words) > 1 && words[0] == name {
-			return number(words[1])
+		if words := strings.Fields(strings.TrimSuffix(strings.TrimSpace(line), "kB")); len(words) > 1 && words[0] == name {
+			return number(words[len(words)-1])
 		}
 	}
 	return 0

@@ -16,6 +16,9 @@ func TestMemoryIsScarce(t *testing.T) {
 	const (
 		limit, nearly, none = "1000000000\n", "990000000\n", "9223372036854771712\n"
 
+		full = "MemTotal:  8000000 kB\nMemAvailable:  9000 kB\n"
+		arc  = "proc/spl/kstat/zfs/arcstats"
+
 		top   = "sys/fs/cgroup/"
 		slice = top + "system.slice/"
 		unit  = slice + "dems.service/"
@@ -43,6 +46,13 @@ func TestMemoryIsScarce(t *testing.T) {
 		{"machine", nil, files{"proc/meminfo": "MemTotal:  8000000 kB\nMemAvailable:  9000 kB\n"}, true},
 		{"no limit", v2, nil, false},
 		{"MemoryMax", v2, files{unit + "memory.max": limit}, true},
+		{"MemoryHigh", v2, files{unit + "memory.high": limit}, true},
+		{"MemoryHigh below MemoryMax", v2, files{unit + "memory.high": limit, unit + "memory.max": "4000000000"}, true},
+		{"MemoryHigh above MemoryMax", v2, files{unit + "memory.high": "4000000000", unit + "memory.max": limit}, true},
+		{"swap", nil, files{"proc/meminfo": full + "SwapFree:  4000000 kB\n"}, true},
+		{"ZFS cache", nil, files{"proc/meminfo": full, arc: "c_min  4  250000000\nsize  4  4000000000\n"}, false},
+		{"ZFS cache at its minimum", nil, files{"proc/meminfo": full, arc: "c_min  4  4000000000\nsize  4  3900000000\n"}, true},
+		{"ZFS cache outside a full group", v2, files{unit + "memory.max": limit, arc: "c_min  4  0\nsize  4  4000000000\n"}, true},
 		{"parent", v2, files{slice + "memory.max": limit, slice + "memory.current": nearly}, true},
 		{"container", v2, files{
 			"proc/self/cgroup": "0::/\n", top + "memory.max": limit, top + "memory.current": nearly,
