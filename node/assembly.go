@@ -2,8 +2,10 @@ package node
 
 import (
 	"cmp"
+	"slices"
 
 	"dems/cluster"
+	"dems/internal/stored/startcheck"
 	"dems/node/internal/archive"
 	"dems/node/internal/bugs"
 	"dems/node/internal/changes"
@@ -69,7 +71,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 	n.state = state.New(node, config.Cities, marker.Backup, phase, bugs.NewWatch(config.Logger))
 	n.manager = repair.New(repair.Config{
 		ID: config.ID, Incarnation: node.Number, Node: self, Directory: n.peers, Logger: config.Logger,
-		Work: phase.Work, Clock: n.clock, Failpoint: config.Failpoint,
+		Work: phase.Work, Clock: n.clock, Failpoint: config.Failpoint, OwnLog: n.folder.Deletion,
 	})
 
 	seen := guarded{state: n.state, raft: n.raft, peers: n.peers}
@@ -86,7 +88,8 @@ func (n *Node) openState(self repair.Node) (err error) {
 	}
 	if config.RecordCrashes {
 		if n.crashes, err = bugs.WatchCrashes(record, n.folder.Extent.Last); err != nil {
-			config.Logger.Warn("a crash of this process will not be recorded", "error", err)
+			config.Logger.Warn("crashes cannot be recorded, so the node would not recognise an entry that keeps crashing it",
+				"error", err)
 		}
 	}
 
@@ -135,7 +138,8 @@ func (n *Node) assembleOrdering() *ordering.Orderer {
 	n.timekeeper = &ordering.Timekeeper{Raft: n.raft, Clock: n.clock, State: n.state}
 	return &ordering.Orderer{
 		Raft: n.raft, Clock: n.clock, Time: n.timekeeper, Peers: n.peers, State: n.state,
-		AwaitFounders: n.founders.Await,
+		AwaitFounders:   n.founders.Await,
+		LacksDurability: func() bool { return n.folder.Deletion.IsDeleted() || n.manager.LacksIntactMajority() },
 	}
 }
 
@@ -177,12 +181,17 @@ func (n *Node) assembleHealth() *health.Reporter {
 	}
 	loops := &health.CrashLoops{Now: config.Now}
 	n.applier.FrontEndRegistered = loops.Note
+	n.restart = startcheck.New(config.Logger, append(slices.Clip(config.StartChecks), startcheck.Check{
+		Files: "a file in its data directory (node.json, topology.json, raft.db, snapshots/ or history/)",
+		Load:  n.folder.CheckStart,
+	})...)
 	n.watch = &health.Watch{
 		Self: n.state.Node(), Logger: config.Logger, Phase: n.phase, Raft: n.raft, Shortage: shortage, Peers: n.peers,
 		State: n.state, Archive: n.archive, Heard: n.manager.Heard, KnowsNothing: reporter.KnowsNothing,
 		IsAwaitedFounder: n.founders.AwaitsSelf, Certificate: config.Endpoint.CertificateProblems,
 		SnapshotFailure: n.applier.SnapshotFailure, Contradiction: n.guard.Note, RolledBack: n.former.Kept,
 		WrongClock: n.clock.Problem, TwoClusters: n.split.Problem, CrashLoop: loops.Problem, Bugs: n.applier.Problems,
+		IsLogDeleted: n.folder.Deletion.Check, IsReplaceable: n.manager.IsReplaceable, CannotRestart: n.restart.Problems,
 	}
 	return reporter
 }
@@ -221,5 +230,6 @@ func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver)
 	n.gate = &gate.Gate{
 		Public: n.calls, Peer: histories, Self: config.ID, Node: guardedCalls{n.calls, saver}, Proposals: proposals,
 		Authority: authority, Faults: n.applier.Faults, Raft: n.raft, Peers: n.peers, ReplaceFor: n.changer.ReplaceFor,
+		Deletion: n.folder.Deletion,
 	}
 }

@@ -111,7 +111,13 @@ func (d *drills) Inject(ctx context.Context, fault cluster.Fault) error {
 	if err != nil {
 		return err
 	}
-	d.logger.Warn("drill: a fault was injected", "done", done, "fault", loggedFault(fault.Body(d.self)))
+
+	logged := loggedFault(fault.Body(d.self))
+	if fault.Kind == cluster.NoFault {
+		d.logger.Info("drill: all faults were cleared", "done", done, "fault", logged)
+	} else {
+		d.logger.Warn("drill: a fault was injected", "done", done, "fault", logged)
+	}
 	return nil
 }
 

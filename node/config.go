@@ -12,6 +12,7 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/internal/feature"
+	"dems/internal/stored/startcheck"
 	"dems/node/election"
 	"dems/node/internal/directory"
 	"dems/transport"
@@ -55,6 +56,9 @@ type Config struct {
 	// RecordCrashes has Go's report of a fatal error written into the data folder, so that an entry which crashes the
 	// process makes the node stuck. Danger: it is for one node of a process only.
 	RecordCrashes bool
+	// StartChecks repeat what the caller has loaded before Open. The node runs them once a minute, together with the
+	// checks of its data folder, and reports cannot_restart if one fails.
+	StartChecks []startcheck.Check
 
 	// The rest has good defaults; only tests change it.
 

@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/stored/startcheck"
 	"dems/node/internal/archive"
 	"dems/node/internal/bugs"
 	"dems/node/internal/changes"
@@ -66,6 +67,7 @@ type Node struct {
 	timekeeper *ordering.Timekeeper
 	watch      *health.Watch
 	former     *archive.Former
+	restart    *startcheck.Watch
 
 	ran      atomic.Bool // Run was called, and closes the city logs
 	closing  sync.Once
@@ -147,7 +149,7 @@ func (n *Node) adoptFolder() (err error) {
 	}
 
 	if stored := n.folder.Marker.Cities; stored != n.config.Cities.String() {
-		n.config.Logger.Info("the cluster has its own cities; --cities only founds a cluster")
+		n.config.Logger.Info("using the cluster's stored cities; --cities applies only to a new cluster")
 		if n.config.Cities, err = dems.ParseCities(stored); err != nil {
 			return fmt.Errorf("the cities of data directory %s: %w", n.config.DataDir, err)
 		}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
 	"dems/cluster"
+	"dems/internal/wait"
 	"dems/node/citylog"
 	"dems/node/election"
 	"dems/quorum"
@@ -59,7 +59,7 @@ func (n *Node) run(ctx context.Context) error {
 	n.ran.Store(true)
 	logs, endLogs := context.WithCancelCause(context.Background())
 	var writing, background sync.WaitGroup
-	n.archive.Start(logs, &writing, n.phase.Fail)
+	n.archive.Start(logs, &writing, n.failUnlessDeleted)
 	background.Go(func() {
 		select {
 		case <-n.config.Endpoint.Failed():
@@ -69,6 +69,7 @@ func (n *Node) run(ctx context.Context) error {
 	})
 	background.Go(func() { n.watch.Shortage.Run(n.phase.Work, n.disk.NextSnapshot) })
 	background.Go(func() { n.watch.Run(n.phase.Work) })
+	background.Go(func() { n.restart.Run(n.phase.Work) })
 	background.Go(func() { n.watchTwin(guard) })
 	n.config.Endpoint.Serve(n.gate.Open(n.phase.Work))
 	if err := n.start(&background); err != nil && n.phase.Work.Err() == nil {
@@ -90,6 +91,23 @@ func (n *Node) run(ctx context.Context) error {
 	return n.finish()
 }
 
+// failUnlessDeleted stops the node after a failed write to its history or city logs. If its data folder was deleted,
+// the node keeps running, because its memory may hold the last copy of the data. The call then returns when it stops.
+func (n *Node) failUnlessDeleted(err error) {
+	if !n.folder.Deletion.Check() {
+		n.phase.Fail(err)
+		return
+	}
+	n.config.Logger.Error("the node has stopped writing its history, because its data directory was deleted", "error", err)
+
+	// If the directory is moved back, only a restart resumes the writing. Everything is on the disk again by then.
+	for wait.For(n.phase.Work, time.Second) {
+		if !n.folder.Deletion.Check() {
+			n.phase.Fail(err)
+		}
+	}
+}
+
 // endEarly ends a node that has started nothing.
 func (n *Node) endEarly(reason error) error {
 	if n.phase.Work.Err() == nil {
@@ -102,6 +120,12 @@ func (n *Node) endEarly(reason error) error {
 
 // finish closes the data folder, and returns the error of Run.
 func (n *Node) finish() error {
+	if _, isReplaced := errors.AsType[*Replaced](context.Cause(n.phase.Failed)); isReplaced {
+		if err := n.folder.PrepareReplacement(new(n.peers.Topology())); err != nil {
+			return errors.Join(err, n.Close())
+		}
+	}
+
 	err := n.Close()
 	if n.phase.HasFailed() {
 		return context.Cause(n.phase.Failed)
@@ -120,12 +144,14 @@ func (n *Node) logFailure() (abandoned bool) {
 		n.config.Logger.Info(reason.Error())
 		return false
 	}
-	level := slog.LevelError
 	_, replaced := errors.AsType[*Replaced](reason)
 	if replaced {
-		level = slog.LevelWarn // the node comes back emptied
+		n.config.Logger.Warn("the node is being replaced: it moves its data aside, and gets a new copy from the other nodes",
+			"error", reason)
+	} else {
+		n.config.Logger.Error("the node has failed and is stopping; sales continue only if the other nodes are a majority",
+			"error", reason)
 	}
-	n.config.Logger.Log(context.Background(), level, "the node stops", "error", reason)
 	return replaced || errors.Is(reason, ErrKilled)
 }
 
@@ -200,6 +226,7 @@ func (n *Node) handOver(member *election.Member) {
 	}
 	if err != nil {
 		// That is normal when all nodes stop at once. Nodes that stay elect a leader.
-		n.config.Logger.Info("leadership could not be handed over", "error", err)
+		n.config.Logger.Info("leadership could not be handed over before stopping; the remaining nodes will elect a leader",
+			"error", err)
 	}
 }

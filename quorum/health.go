@@ -23,7 +23,7 @@ func Assess(
 	disables := func(problem cluster.Problem) bool {
 		switch problem.Code {
 		case cluster.Waiting, cluster.CatchingUp, cluster.NoProgress, cluster.NoVote, cluster.CutOff,
-			cluster.CertificateExpired, cluster.Survivor, cluster.Stuck:
+			cluster.CertificateExpired, cluster.Survivor, cluster.Stuck, cluster.DataDeleted:
 			return true
 		case cluster.NoLeader:
 			return canElect // otherwise the fault lies with the nodes that are missing

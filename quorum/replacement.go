@@ -43,6 +43,7 @@ type View struct {
 	Own          cluster.NodeStatus                    // its status
 	Statuses     map[cluster.NodeID]cluster.NodeStatus // of the members that answered, without the leader
 	Contradicted map[cluster.NodeID]bool               // voters with another state than the majority
+	Deleted      map[cluster.NodeID]bool               // nodes whose Raft log was deleted while they ran; may include Self
 }
 
 // planReplacement returns the next step of a replacement.
@@ -110,7 +111,7 @@ func (v *View) Successor() cluster.NodeID {
 // canLeadNext reports whether member could take over from the leader, and stay leader.
 func (v *View) canLeadNext(member *cluster.Member) bool {
 	isOtherVoter := member.Suffrage == cluster.Voter && member.ID != v.Self
-	wouldHandOverAgain := v.IsConvicted(member.ID) || v.isLeaving(member.ID)
+	wouldHandOverAgain := v.IsConvicted(member.ID) || v.isLeaving(member.ID) || v.Deleted[member.ID]
 	return isOtherVoter && v.isReady(member) && !wouldHandOverAgain
 }
 
@@ -211,6 +212,9 @@ func (v *View) countHealthyVotersBesides(id cluster.NodeID, byHand bool) (health
 			continue
 		}
 		if !v.isReady(member) || v.Contradicted[member.ID] {
+			continue
+		}
+		if v.Deleted[member.ID] { // it would lose its copy at a restart, and acknowledges no writes
 			continue
 		}
 

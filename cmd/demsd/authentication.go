@@ -25,13 +25,21 @@ func (f *frontEndFlags) newVerifier(
 	})
 }
 
+func loadOperatorSigner(pkiDir string) (*access.Signer, error) {
+	signer, err := access.LoadSigner(filepath.Join(pkiDir, defaultTokenKey+".key"))
+	if err != nil {
+		return nil, fmt.Errorf("--no-authentication needs the token-signing key, because the nodes still require "+
+			"tokens: %w", err)
+	}
+	return signer, nil
+}
+
 // asOperator makes a front end without authentication call the nodes with an operator's token,
 // which they always demand.
 func asOperator(server *http.Server, pkiDir string) error {
-	signer, err := access.LoadSigner(filepath.Join(pkiDir, defaultTokenKey+".key"))
+	signer, err := loadOperatorSigner(pkiDir)
 	if err != nil {
-		return fmt.Errorf("--no-authentication needs the token-signing key, because the nodes still require "+
-			"tokens: %w", err)
+		return err
 	}
 	sign := func() (string, error) {
 		return signer.Sign(access.Identity{Role: access.Operator, Name: "anybody"}, dems.MaxTokenLifetime)

@@ -9,6 +9,7 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/internal/stored/shortage"
+	"dems/internal/stored/startcheck"
 	"dems/transport"
 )
 
@@ -29,12 +30,13 @@ type serverWatch struct {
 	certificates *certificates
 	verifier     *access.Verifier // nil without authentication
 	tokens       *endingTokens    // likewise
+	restart      *startcheck.Watch
 }
 
 // bulletin implements frontend.Config.Bulletin.
 func (w *serverWatch) bulletin() cluster.Bulletin {
 	b := cluster.Bulletin{
-		Problems:    slices.Concat(w.backupProblems(), w.roomProblems(), w.certificateProblems()),
+		Problems:    slices.Concat(w.restart.Problems(), w.backupProblems(), w.roomProblems(), w.certificateProblems()),
 		IsPermanent: w.backupStamp != "" || w.domain != "",
 	}
 	if w.verifier != nil {

@@ -37,10 +37,11 @@ type certificate interface {
 // followed is a certificate that is read again when it changes.
 type followed struct {
 	certificate
-	towards  string
-	logger   *slog.Logger
-	problem  string    // why it could not be read the last time
-	reminded time.Time // when the problem, or the coming end, was last logged
+	towards      string
+	logger       *slog.Logger
+	problem      string    // why it could not be read the last time
+	reminded     time.Time // when the problem, or the coming end, was last logged
+	failingSince time.Time // when problem began
 }
 
 // certificates are all certificates of a server. From newCertificates on, SIGHUP does not end the
@@ -132,6 +133,7 @@ func (c *certificates) run(ctx context.Context) {
 // check reads the certificate again, and logs changes and problems.
 func (f *followed) check(now time.Time) {
 	problem := ""
+	expires := f.NotAfter()
 	changed, err := f.Reload()
 	if err != nil {
 		problem = err.Error()
@@ -140,6 +142,8 @@ func (f *followed) check(now time.Time) {
 		f.reminded = time.Time{}
 		f.logger.Info("certificates have changed", "expires", f.NotAfter())
 	}
+	f.logEnds(now, expires, problem)
+
 	due := now.Sub(f.reminded) >= reminderInterval
 	switch {
 	case problem != "" && (problem != f.problem || due):
@@ -147,12 +151,27 @@ func (f *followed) check(now time.Time) {
 		f.logger.Error("the certificate cannot be reloaded, so the previous one stays in use", "error", problem)
 	case now.After(f.NotAfter()) && (due || !f.reminded.After(f.NotAfter())):
 		f.reminded = now
-		f.logger.Error("the certificate has expired; no new connection succeeds", "expired", f.NotAfter())
+		f.logger.Error("the certificate has expired, so new connections fail until you renew it", "expired", f.NotAfter())
 	case problem == "" && due && f.NotAfter().Sub(now) < transport.RenewalPeriod:
 		f.reminded = now
 		f.logger.Warn("the certificate expires soon; after that, no new connection will succeed", "expires", f.NotAfter())
 	}
 	f.problem = problem
+}
+
+// logEnds logs that a failure is over. expires is from before the last reload, and problem is the error of that reload.
+func (f *followed) logEnds(now, expires time.Time, problem string) {
+	switch {
+	case problem != "" && f.problem == "":
+		f.failingSince = now
+	case problem == "" && f.problem != "":
+		f.logger.Info("the certificate can be loaded again", "duration", now.Sub(f.failingSince).Round(time.Second))
+	}
+
+	if now.After(expires) && now.Before(f.NotAfter()) {
+		f.logger.Info("the expired certificate was replaced, so new connections succeed again",
+			"duration", now.Sub(expires).Round(time.Second))
+	}
 }
 
 // webCertificate is the certificate that a front end shows to clients.

@@ -25,6 +25,7 @@ import (
 	"dems/frontend/rest"
 	"dems/internal/program/input"
 	"dems/internal/program/socket"
+	"dems/internal/stored/startcheck"
 	"dems/transport"
 )
 
@@ -41,6 +42,12 @@ type frontEndFlags struct {
 }
 
 func newFrontEndCommand() *cobra.Command {
+	command, _ := frontEndCommand()
+	return command
+}
+
+// frontEndCommand returns the command, and the flags that it fills.
+func frontEndCommand() (*cobra.Command, *frontEndFlags) {
 	var flags frontEndFlags
 	command := &cobra.Command{
 		Use:   "frontend",
@@ -93,7 +100,7 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 		"let operators inject faults into nodes through /v1/faults, for drills; the nodes also need this flag")
 	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second,
 		"how long a request can wait for a majority of the nodes to respond")
-	return command
+	return command, &flags
 }
 
 const proxyProtocolHelp = "comma-separated CIDR ranges of load balancers that are trusted to report the client's " +
@@ -237,13 +244,14 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	}
 	watch := &serverWatch{
 		backupStamp: flags.backupStamp, domain: flags.acme.Domain, started: time.Now(), certificates: certificates,
+		restart: startcheck.New(logger, startChecks(&flags, frontEndCommand)...),
 	}
 	config := frontend.Config{
 		ID: flags.id, Address: flags.address(listener), Version: programVersion(), Nodes: flags.contacts(),
 		Dial:   func(address string) cluster.Replica { return endpoint.Replica(address) },
 		Logger: logger, Metrics: registry, Revoked: endpoint.Revoke, Bulletin: watch.bulletin,
 	}
-	background := append(ports.tasks, certificates.run)
+	background := append(ports.tasks, certificates.run, watch.restart.Run)
 	if !flags.noAuthentication {
 		cities := func(ctx context.Context) (dems.Cities, bool) { return core.Cities(ctx) }
 		verifier, err := flags.newVerifier(cities, logger)
@@ -262,7 +270,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	if core, err = frontend.NewCore(config); err != nil {
 		return usageError{err}
 	}
-	logger.Info("front end", "url", flags.address(listener), "nodes", config.Nodes)
+	logger.Info("the front end is starting", "url", flags.address(listener), "nodes", config.Nodes)
 	checked := certified{core, certificates, pendingMarker(os.Getenv(pendingMarkerVariable))}
 	return flags.serveClients(ctx, checked, listener, ports.tls, append(background, core.Run, watchdog(checked.isAlive)))
 }
@@ -304,7 +312,7 @@ func (f *frontEndFlags) serveSocket(ctx context.Context, server *http.Server) {
 		err = serveUntil(ctx, server, listener, time.Second)
 	}
 	if err != nil {
-		f.serving.Logger.Error("--socket is not served", "error", err)
+		f.serving.Logger.Error("the Unix socket of --socket is not being served; the front end keeps serving its URL", "error", err)
 	}
 }
 

@@ -88,18 +88,34 @@ func (f *acmeFlags) check() (err error) {
 	return nil
 }
 
-func (f *acmeFlags) newManager() (*acme.Manager, error) {
+func (f *acmeFlags) newManager() (_ *acme.Manager, err error) {
 	if f.caFile != "" {
-		roots, err := input.ReadFile(f.caFile)
-		if err != nil {
-			return nil, fmt.Errorf("--acme-ca: %w", err)
-		}
-		f.Roots = x509.NewCertPool()
-		if !f.Roots.AppendCertsFromPEM(roots) {
-			return nil, fmt.Errorf("--acme-ca: %s contains no PEM certificate", f.caFile)
+		if f.Roots, err = f.loadRoots(); err != nil {
+			return nil, err
 		}
 	}
 	return acme.New(f.Config)
+}
+
+func (f *acmeFlags) loadRoots() (*x509.CertPool, error) {
+	certificates, err := input.ReadFile(f.caFile)
+	if err != nil {
+		return nil, fmt.Errorf("--acme-ca: %w", err)
+	}
+
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(certificates) {
+		return nil, fmt.Errorf("--acme-ca: %s contains no PEM certificate", f.caFile)
+	}
+	return roots, nil
+}
+
+func (f *frontEndFlags) loadWebCertificate() (*webCertificate, error) {
+	files := &webCertificate{certFile: f.tlsCert, keyFile: f.tlsKey}
+	if _, err := files.Reload(); err != nil {
+		return nil, fmt.Errorf("the certificate for clients: %w", err)
+	}
+	return files, nil
 }
 
 func (f *frontEndFlags) hasTLS() bool { return f.tlsCert != "" || f.acme.Domain != "" }
@@ -153,9 +169,9 @@ func (p *clientPorts) open(f *frontEndFlags, certificates *certificates) (err er
 	redirect := f.redirectTo(p.main)
 	switch {
 	case f.tlsCert != "":
-		files := &webCertificate{certFile: f.tlsCert, keyFile: f.tlsKey}
-		if _, err := files.Reload(); err != nil {
-			return fmt.Errorf("the certificate for clients: %w", err)
+		files, err := f.loadWebCertificate()
+		if err != nil {
+			return err
 		}
 		certificates.add("clients", files)
 		p.tls = files.tlsConfig()
@@ -220,6 +236,7 @@ func (f *frontEndFlags) serveRedirects(ctx context.Context, listener net.Listene
 	}
 	server.SetKeepAlivesEnabled(false)
 	if err := serveUntil(ctx, server, f.balancers.Listen(listener, true, logger), time.Second); err != nil {
-		f.serving.Logger.Error("--redirect-listen is no longer served", "error", err)
+		f.serving.Logger.Error("--redirect-listen is no longer served, so HTTP is not redirected to HTTPS until the next start",
+			"error", err)
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"dems/internal/program/commandline"
 	"dems/internal/program/crash"
 	"dems/internal/program/input"
+	"dems/internal/stored/owner"
 	"dems/node"
 	"dems/node/storage"
 )
@@ -93,7 +94,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		reportFailure(root, stderr, err, "Run demsd --help for the commands and demsd COMMAND --help for examples.\n")
 		return statusUsage
 	}
-	reportFailure(root, stderr, err, "")
+	reportFailure(root, stderr, owner.Explain(err), "")
 	switch {
 	case errors.Is(err, node.ErrRemoved):
 		return statusRemoved

@@ -23,7 +23,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"dems"
-	"dems/access"
 	"dems/cluster"
 	"dems/internal/program/input"
 	"dems/internal/stored/durable"
@@ -44,6 +43,12 @@ type nodeFlags struct {
 }
 
 func newNodeCommand() *cobra.Command {
+	command, _ := nodeCommand()
+	return command
+}
+
+// nodeCommand returns the command, and the flags that it fills.
+func nodeCommand() (*cobra.Command, *nodeFlags) {
 	flags := nodeFlags{Config: node.DefaultConfig()}
 	command := &cobra.Command{
 		Use:   "node",
@@ -98,7 +103,7 @@ These exit statuses have a special meaning:
 	set.Uint64Var(&flags.TrailingLogs, "trailing-logs", flags.TrailingLogs,
 		"number of log entries to keep after a Raft snapshot, so that lagging nodes can catch up; at most 8 MiB of "+
 			"entries are kept")
-	return command
+	return command, &flags
 }
 
 // parsePeers parses n1=HOST:PORT,n2=HOST:PORT.
@@ -188,7 +193,7 @@ func runOrIdle(ctx context.Context, flags nodeFlags) error {
 	err := runNode(ctx, flags)
 	switch {
 	case errors.Is(err, node.ErrRemoved) && flags.idleWhenRemoved:
-		slog.Warn("this process idles until it is stopped", "node", flags.ID, "why", err)
+		slog.Warn("the node was removed from the cluster, so this process does nothing until you stop it", "node", flags.ID, "why", err)
 		<-ctx.Done()
 		return nil
 	case errors.Is(err, errLeft):
@@ -215,7 +220,7 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	}
 	certificates := newCertificates(flags.Logger, registry)
 	certificates.add("servers", credentials)
-	flags.Verifier, err = access.NewVerifier(access.VerifierConfig{Dir: flags.pkiDir, Logger: flags.Logger})
+	flags.Verifier, err = flags.newVerifier(flags.Logger)
 	if err != nil {
 		return err
 	}
@@ -239,6 +244,7 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	}
 	defer func() { err = errors.Join(err, closeEndpoint(flags.Endpoint)) }()
 	flags.RecordCrashes = true
+	flags.StartChecks = startChecks(&flags, nodeCommand)
 	if flags.EnableFaults {
 		flags.Failpoint = failpoint(os.Getenv(failpointsVariable), string(flags.ID))
 	}

@@ -62,7 +62,7 @@ func logFormat(command *cobra.Command) string {
 // reportFailure writes why the program ends, as the last line of its log.
 func reportFailure(root *cobra.Command, stderr io.Writer, err error, advice string) {
 	if logFormat(root) == "json" {
-		slog.New(newJSONLog(stderr, nil)).Error("demsd ends", "error", err)
+		slog.New(newJSONLog(stderr, nil)).Error("demsd is exiting because of an error", "error", err)
 		return
 	}
 	fmt.Fprintf(stderr, "demsd: %v\n%s", err, advice)

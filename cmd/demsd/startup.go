@@ -307,7 +307,7 @@ func (s *startup) isSettled(ctx context.Context, api *client.Client, status clus
 
 		// Its port was taken. Nodes that dev does not run learn the new one only from the cluster.
 		if _, err := api.PutNode(ctx, n.ID, address); err != nil {
-			slog.Warn("the new address of a node is not recorded yet", "node", n.ID, "error", err)
+			slog.Warn("could not record the new address of a node yet; retrying", "node", n.ID, "error", err)
 			return false
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 )
 
@@ -19,6 +20,8 @@ func watchdog(isAlive func(context.Context) bool) func(context.Context) {
 			return
 		}
 
+		var unreachable condition.Condition
+
 		// One probe may time out, and the next one still comes in time.
 		for wait.For(ctx, period/8) {
 			probe, cancel := context.WithTimeout(ctx, period/3)
@@ -29,7 +32,10 @@ func watchdog(isAlive func(context.Context) bool) func(context.Context) {
 			}
 
 			if _, err := daemon.SdNotify(false, daemon.SdNotifyWatchdog); err != nil {
-				slog.Warn("systemd's watchdog cannot be reached", "error", err)
+				unreachable.Report(slog.Default(), slog.LevelWarn, "systemd's watchdog cannot be reached, so systemd may "+
+					"restart this process", "error", err)
+			} else {
+				unreachable.Clear(slog.Default(), "systemd's watchdog can be reached again")
 			}
 		}
 	}

@@ -55,6 +55,7 @@ type Config struct {
 	Now         func() time.Time  // the node's clock
 	Clock       *clock.Clock      // is corrected by the manager; nil: one of its own, from Now
 	Failpoint   func(step string) // is called at each of Steps; nil: nothing
+	OwnLog      OwnLog            // nil: deleted Raft logs are not looked for
 }
 
 // Manager is a node's replica manager. It has many methods because the steps from a finding to a
@@ -67,6 +68,7 @@ type Manager struct {
 	verdictDue     wait.Signal
 	notes          chan note
 	lastStatuses   lastStatuses
+	deletions      deletions
 
 	mu       sync.Mutex
 	suspects *quorum.Suspects
@@ -95,6 +97,7 @@ func (m *Manager) Start(group *sync.WaitGroup) {
 	group.Go(func() { m.replace(work) })
 	group.Go(func() { m.recordIncidents(work) })
 	group.Go(func() { m.watchHealth(work) })
+	group.Go(func() { m.watchDeletions(work) })
 	group.Go(func() { m.awaitRemoval(work) })
 }
 
@@ -109,10 +112,11 @@ func (m *Manager) MembersChanged() {
 func (m *Manager) view(ctx context.Context, r *quorum.Roster) *quorum.View {
 	statuses := m.statuses(ctx)
 	own, _ := m.config.Node.Status(ctx) // a leader without a status orders nothing
+	deleted := m.deleted(ctx, statuses)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return &quorum.View{
-		Roster: *r, Self: m.config.ID, Own: own, Statuses: statuses, Contradicted: m.suspects.Contradicted(),
+		Roster: *r, Self: m.config.ID, Own: own, Statuses: statuses, Contradicted: m.suspects.Contradicted(), Deleted: deleted,
 	}
 }
 

@@ -154,7 +154,8 @@ func TestSnapshotWritesThatFail(t *testing.T) {
 	if _, err := folder.Snapshots.Create(1, 3, 2, raft.Configuration{}, 1, transport); err == nil {
 		t.Fatal("a snapshot in a file")
 	}
-	if len(reported.all) != 2 || !strings.Contains(reported.all[0].Error(), "write snapshot") {
+	// The deleted directory does not stop the node: its memory may be the last copy of what the snapshots held.
+	if len(reported.all) != 1 || !strings.Contains(reported.all[0].Error(), "write snapshot") {
 		t.Fatalf("reported %v", reported.all)
 	}
 	mustClose(t, folder)

@@ -3,7 +3,8 @@
 //
 // Open checks all of it. If a file is missing, damaged, of another node, or does not fit the rest,
 // Open returns an error that says what to do. A node never starts with less than it knew. While the
-// node runs, every failed write is reported, and the node must stop.
+// node runs, every failed write is reported, and the node must stop. The exception is a folder that
+// was deleted under the node: see Deletion. CheckStart repeats the cheap checks of Open.
 //
 // Empty turns the folder of a removed node into the folder of its next incarnation. It requires the
 // proof that a majority of the cluster knows of the removal. The former data moves to replaced/,

@@ -52,6 +52,7 @@ type Folder struct {
 	Topology  cluster.Topology // as it was stored then
 	Log       *Log
 	Snapshots *Snapshots
+	Deletion  *Deletion
 	Extent    Extent             // of the log when the folder was opened
 	Newest    *raft.SnapshotMeta // the newest snapshot then, nil if there was none
 	applied   applied            // then
@@ -79,6 +80,9 @@ func Open(ctx context.Context, config Config) (*Folder, error) {
 	if err := RefuseLegacy(config.Dir); err != nil {
 		return nil, err
 	}
+	if err := checkPermissions(config.Dir); err != nil {
+		return nil, err
+	}
 	if err := prepare(config.Dir); err != nil {
 		return nil, err
 	}
@@ -100,7 +104,7 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 		return nil, err
 	}
 	if removal != nil {
-		config.Logger.Info("finished emptying the data directory", "removed", removal.Incarnation, "next", removal.Next,
+		config.Logger.Info("finished emptying the data directory, which a restart had interrupted", "removed", removal.Incarnation, "next", removal.Next,
 			"peers", removal.Peers)
 	}
 	restored, err := readRestoration(config.Dir)
@@ -140,16 +144,20 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
+	if folder.Deletion, err = watchDeletion(path); err != nil {
+		return nil, errors.Join(err, bolt.Close())
+	}
 	folder.Log = &Log{
 		bolt: bolt, path: path, dir: config.Dir, fail: config.Fail, observe: config.Observe, writing: config.Writing,
 	}
+	folder.Log.deletion, folder.Snapshots.deletion, folder.marking.deletion = folder.Deletion, folder.Deletion, folder.Deletion
 	folder.Log.noteRaise(folder.Extent.raise)
 	folder.Log.marking, folder.Snapshots.marking = folder.marking, folder.marking
 	if err = folder.begin(&config, marked, restored); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
 	if err := folder.sealAll(config.Dir); err != nil {
-		config.Logger.Warn("some files stay without a checksum", "error", err)
+		config.Logger.Warn("could not add checksums to files from an earlier version; the next start tries again", "error", err)
 	}
 	return folder, nil
 }
@@ -171,8 +179,8 @@ func (f *Folder) begin(config *Config, marked bool, restored *restoration) (err 
 		err = election.UndoBootstrap(f.Log)
 	}
 	if err == nil && f.Extent.stale {
-		config.Logger.Warn("the end of the Raft log was never committed and contradicts the newest snapshot; "+
-			"it is removed", "first", f.Extent.First, "last", f.Extent.Last, "snapshot", f.Newest.ID)
+		config.Logger.Warn("removing entries from the Raft log that were never committed, and contradict the newest "+
+			"snapshot; no acknowledged write is lost", "first", f.Extent.First, "last", f.Extent.Last, "snapshot", f.Newest.ID)
 		err = f.Log.DeleteRange(f.Extent.First, f.Extent.Last)
 		f.Extent.First, f.Extent.Last = 0, 0
 	}

@@ -23,7 +23,8 @@ const topologyFile = "topology.json"
 
 // marking keeps node.json of an open folder up to date. It is safe for concurrent use.
 type marking struct {
-	dir string
+	dir      string
+	deletion *Deletion
 
 	mu     sync.Mutex
 	marker Marker
@@ -38,11 +39,23 @@ func (m *marking) update(change func(*Marker)) error {
 	if next == m.marker {
 		return nil
 	}
-	if err := writeMarker(m.dir, next); err != nil {
-		return err
+	isWritten, err := m.unlessDeleted(func() error { return writeMarker(m.dir, next) })
+	if isWritten {
+		m.marker = next
 	}
-	m.marker = next
-	return nil
+	return err
+}
+
+// unlessDeleted calls write, unless the Raft log was deleted. The folder may be gone or belong to other data then, and
+// a failed write would stop a node that has the last copy in its memory.
+func (m *marking) unlessDeleted(write func() error) (isWritten bool, err error) {
+	if m.deletion.Check() {
+		return false, nil
+	}
+	if err = write(); err != nil && m.deletion.Check() {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // raise marks the folder before it gets data of a level. An older program then names the format,
@@ -81,7 +94,12 @@ func (f *Folder) KeepTopology(topology *cluster.Topology) error {
 	if err := f.marking.raise(topology.Level); err != nil {
 		return err
 	}
-	return replaceFile(f.marking.dir, topologyFile, seal.Add(encodeJSON(topology)))
+	_, err := f.marking.unlessDeleted(func() error { return writeTopology(f.marking.dir, topology) })
+	return err
+}
+
+func writeTopology(dir string, topology *cluster.Topology) error {
+	return replaceFile(dir, topologyFile, seal.Add(encodeJSON(topology)))
 }
 
 // Enter gives an empty folder to a running cluster: to a node that an operator has added, or else

@@ -21,14 +21,15 @@ import (
 // It stores every entry with a checksum over its index, term, type, data and time, and returns no
 // entry whose checksum is wrong. It reports a failed write or a damaged entry to Config.Fail, too.
 type Log struct {
-	bolt    *raftboltdb.BoltStore
-	path    string
-	dir     string
-	fail    func(error)
-	observe func(time.Duration)
-	writing func()
-	marking *marking
-	raise   atomic.Pointer[loggedRaise]
+	bolt     *raftboltdb.BoltStore
+	path     string
+	dir      string
+	fail     func(error)
+	observe  func(time.Duration)
+	writing  func()
+	marking  *marking
+	deletion *Deletion
+	raise    atomic.Pointer[loggedRaise]
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -118,6 +119,7 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	}
 	l.writing()
 	err := l.bolt.StoreLogs(sealed)
+	l.deletion.stored(entries)
 	l.observe(time.Since(start))
 	return l.written("raft log", err)
 }

@@ -102,7 +102,8 @@ func keepReplaced(ctx context.Context, config *Config) error {
 		return err // the folders may not have been read to their ends
 	}
 	if !overwrite {
-		config.Logger.Warn("the data that was kept earlier remains, and the node's current data is deleted",
+		config.Logger.Warn("deleting the node's current data without keeping a copy, because the data from an earlier "+
+			"replacement is still kept",
 			"path", replaced)
 		return durable.SyncFolder(dir) // an interrupted call may have renamed the folder without a sync
 	}
@@ -116,7 +117,8 @@ func keepReplaced(ctx context.Context, config *Config) error {
 	if err := durable.Rename(partial, replaced); err != nil {
 		return err
 	}
-	config.Logger.Info("the node's former data is kept for a day; demsd recover reads it", "path", replaced)
+	config.Logger.Info("keeping the node's previous data for a day; demsd recover can create a backup from it",
+		"path", replaced)
 	return nil
 }
 

@@ -58,7 +58,7 @@ func keepRolledBack(config *Config, note rollback.Note) error {
 		if err := durable.Rename(replaced, earlier); err != nil {
 			return err
 		}
-		config.Logger.Warn("the data that was kept earlier remains until you delete it", "path", earlier)
+		config.Logger.Warn("the data from an earlier replacement was moved aside, and is kept until you delete it", "path", earlier)
 	}
 
 	if err := DeleteRemains(dir); err != nil {

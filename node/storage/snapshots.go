@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"math"
 	"os"
@@ -33,11 +34,12 @@ const (
 // Raft's store trusts each meta.json. A damaged one would hide its snapshot, or make it the
 // newest for ever. So descriptions are listed from memory, and old snapshots are deleted by their names.
 type Snapshots struct {
-	store   *raft.FileSnapshotStore
-	dir     string // of the node
-	fail    func(error)
-	marking *marking
-	turn    chan struct{} // full while a snapshot gets its name
+	store    *raft.FileSnapshotStore
+	dir      string // of the node
+	fail     func(error)
+	marking  *marking
+	deletion *Deletion
+	turn     chan struct{} // full while a snapshot gets its name
 
 	mu         sync.Mutex
 	known      []*raft.SnapshotMeta     // as they were when they were written or the folder was opened; newest first
@@ -58,13 +60,16 @@ func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshot
 func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, transport raft.Transport,
 ) (raft.SnapshotSink, error) {
+	if s.deletion.Check() { // the directory may belong to other data by now, such as a restored backup
+		return nil, errDeleted
+	}
+
 	s.turn <- struct{}{}
 	time.Sleep(election.SnapshotNameInterval)
 	sink, err := s.store.Create(version, index, term, configuration, configurationIndex, transport)
 	<-s.turn
 	if err != nil {
-		s.fail(WriteError("snapshot", s.dir, err))
-		return nil, err
+		return nil, s.report(err)
 	}
 
 	created := &snapshotSink{SnapshotSink: sink, snapshots: s, sync: durable.SyncFolder}
@@ -254,9 +259,13 @@ func (s *snapshotSink) Cancel() error {
 	return s.SnapshotSink.Cancel()
 }
 
-func (s *snapshotSink) report(err error) error {
-	if err != nil {
-		s.snapshots.fail(WriteError("snapshot", s.snapshots.dir, err))
+func (s *snapshotSink) report(err error) error { return s.snapshots.report(err) }
+
+// report stops the node after a failed write, and returns err. Deleted files only fail the snapshot, because the rest
+// of the folder may be deleted next, and the node's memory is the last copy then.
+func (s *Snapshots) report(err error) error {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !s.deletion.Check() {
+		s.fail(WriteError("snapshot", s.dir, err))
 	}
 	return err
 }
@@ -279,7 +288,7 @@ func (s *Snapshots) newest(all []election.SnapshotName, logger *slog.Logger) (*r
 			return nil, damaged("snapshot %s is damaged, in its %s or %s: %w", path, election.SnapshotStateFile,
 				election.SnapshotMetaFile, err)
 		case err != nil:
-			logger.Warn("an older snapshot is damaged; it is not needed", "path", path, "error", err)
+			logger.Warn("an older Raft snapshot is damaged; the node does not need it, but check the disk", "path", path, "error", err)
 		case i == 0:
 			newest = meta
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -224,6 +225,8 @@ func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, fs.ErrPermission): // the file may be intact
+		return snapshotError{fmt.Errorf("snapshot: %w", err)}
 	case index == s.newest.Index: // the state has checksums of its own, and is the one that its folder names
 		s.Notes = append(s.Notes, fmt.Sprintf("%s is damaged (%v); the snapshot is intact without it", path, err))
 		return nil

@@ -121,7 +121,7 @@ func (s *smallServer) problems() string {
 
 // expectNoShortage checks that the node has never refused growth, and that both servers still run.
 func (s *smallServer) expectNoShortage() {
-	if count := s.Logged(s.Nodes, "resource shortage changed"); count > 0 {
+	if count := s.Logged(s.Nodes, "the node is nearly out of"); count > 0 {
 		s.T.Errorf("the node was short of room %d times", (count+1)/2)
 	}
 	for _, name := range s.Processes() {

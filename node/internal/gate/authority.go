@@ -42,7 +42,7 @@ func (a *Authority) authorize(ctx context.Context, what string, roles ...access.
 	if err != nil {
 		return who, cluster.NewReplicaError(cluster.BadRequest, fmt.Errorf("%s: %w", what, err))
 	}
-	a.Logger.Info(what, "by", via(ctx, who))
+	a.Logger.Info("authorized a request to "+what, "by", via(ctx, who))
 	return who, nil
 }
 

@@ -28,6 +28,7 @@ type Gate struct {
 	Proposals *Proposals
 	Authority *Authority
 	Faults    *faults.Faults
+	Deletion  Deletion
 	Raft      *lifecycle.Raft
 	Peers     interface {
 		Server(id cluster.NodeID) replica.Server
@@ -90,7 +91,7 @@ func (g *Gate) Admit(ctx context.Context, procedure string) error {
 
 // Propose implements cluster.Replica.
 func (g *Gate) Propose(ctx context.Context, entry []byte) (cluster.BatchReply, error) {
-	return g.Proposals.propose(ctx, entry)
+	return g.durableReply(g.Proposals.propose(ctx, entry))
 }
 
 // Transfer implements cluster.Replica, for operators.
@@ -131,7 +132,7 @@ func (g *Gate) Results(ctx context.Context, session, number uint64) (cluster.Bat
 	if err := g.Proposals.checkSession(ctx, session); err != nil {
 		return cluster.BatchReply{}, err
 	}
-	return g.Node.Results(ctx, session, number)
+	return g.durableReply(g.Node.Results(ctx, session, number))
 }
 
 // AwaitResults implements replica.ResultsAwaiter.
@@ -139,7 +140,7 @@ func (g *Gate) AwaitResults(ctx context.Context, session, number uint64) (cluste
 	if err := g.Proposals.checkSession(ctx, session); err != nil {
 		return cluster.BatchReply{}, err
 	}
-	return g.Node.AwaitResults(ctx, session, number)
+	return g.durableReply(g.Node.AwaitResults(ctx, session, number))
 }
 
 // Votes implements cluster.Replica. When the node becomes mute, open streams send nothing until
@@ -147,6 +148,9 @@ func (g *Gate) AwaitResults(ctx context.Context, session, number uint64) (cluste
 func (g *Gate) Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error {
 	if err := g.Proposals.checkSession(ctx, session); err != nil {
 		return err
+	}
+	if session != 0 { // other nodes ask for all sessions, and acknowledge nothing
+		send = g.durableVotes(send)
 	}
 	return g.Node.Votes(ctx, session, heldMessages(ctx, g.Faults, send))
 }

@@ -53,6 +53,9 @@ type Watch struct {
 	CrashLoop        func() *cluster.Problem // nil if no front end is in one
 	Contradiction    func() *rollback.Note   // of entries that this node has committed; nil if there is none
 	RolledBack       func() []string         // the folders of former data with entries that the cluster has lost
+	IsLogDeleted     func() bool
+	IsReplaceable    func() bool // although its log was deleted
+	CannotRestart    func() []cluster.Problem
 
 	observed atomic.Pointer[[]cluster.Problem] // what Run has found last
 }
@@ -74,7 +77,7 @@ func (w *Watch) Health(context.Context) (cluster.Health, error) {
 
 // localProblems returns the problems that no other server can see in this node's status.
 func (w *Watch) localProblems() []cluster.Problem {
-	problems := w.Certificate()
+	problems := slices.Concat(w.deletionProblems(), w.Certificate(), w.CannotRestart())
 	add := func(code cluster.ProblemCode, format string, arguments ...any) {
 		problems = append(problems, cluster.Problemf(code, format, arguments...))
 	}
@@ -117,10 +120,10 @@ func (w *Watch) Problems() cluster.Problems {
 	return cluster.NewProblems(slices.Concat(observed, w.localProblems())...)
 }
 
-// Run follows this node's problems, and logs when one begins or ends, until ctx ends.
+// Run follows this node's problems, and logs them, until ctx ends.
 func (w *Watch) Run(ctx context.Context) {
 	var progress quorum.Progress
-	var before cluster.Problems
+	log := problemLog{logger: w.Logger}
 
 	started := time.Now()
 	for wait.For(ctx, resources.Interval) {
@@ -129,18 +132,7 @@ func (w *Watch) Run(ctx context.Context) {
 			w.observed.Store(&observed)
 		}
 
-		now := w.Problems()
-		for _, problem := range now.All() {
-			if !before.Has(problem.Code) {
-				w.Logger.Warn("the node has a problem", "code", problem.Code, "detail", problem.Detail)
-			}
-		}
-		for _, code := range append(cluster.ProblemCodes(), cluster.TwoClusters, cluster.CrashLoop) {
-			if before.Has(code) && !now.Has(code) {
-				w.Logger.Info("a problem has ended", "code", code)
-			}
-		}
-		before = now
+		log.note(w.Problems().All())
 	}
 }
 

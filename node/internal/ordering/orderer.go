@@ -10,6 +10,7 @@ import (
 	"dems/cluster"
 	"dems/node/election"
 	"dems/node/internal/clock"
+	"dems/node/internal/decoding"
 	"dems/node/internal/directory"
 	"dems/node/internal/lifecycle"
 )
@@ -23,7 +24,12 @@ type Orderer struct {
 	State interface{ Applied() uint64 }
 	// AwaitFounders returns nil once an entry of a kind may be ordered.
 	AwaitFounders func(context.Context, cluster.EntryKind) error
+	// LacksDurability reports whether this node's Raft log was deleted, or those of too many others. It does not wait.
+	LacksDurability func() bool
 }
+
+// ErrDeleted is why a write is not accepted, or not acknowledged.
+var ErrDeleted = errors.New("a Raft log was deleted, so a write would not survive a restart; see demsctl cluster status")
 
 // Propose implements cluster.Replica. It appends an entry to the log if this node leads, and
 // returns what this node got for it. The entry must not be changed afterwards. If ctx ends first,
@@ -72,9 +78,16 @@ func (o *Orderer) Order(
 	if err := o.AwaitFounders(ctx, decoded.Kind); err != nil {
 		return cluster.BatchReply{}, err
 	}
+	if o.LacksDurability() && decoding.IsWrite(decoded) {
+		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.NotApplied, ErrDeleted)
+	}
+
 	got, err := o.Time.propose(ctx, member, entry, decoded)
 	if err != nil {
 		return cluster.BatchReply{}, err
+	}
+	if o.LacksDurability() && decoding.IsWrite(decoded) { // storing this entry has revealed the deletion
+		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.UnknownOutcome, ErrDeleted)
 	}
 	if got.Refused != "" {
 		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.BadRequest, errors.New(got.Refused))

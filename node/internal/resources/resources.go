@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/program/condition"
 	"dems/internal/program/memory"
 	"dems/internal/wait"
 )
@@ -33,6 +34,7 @@ type Shortage struct {
 
 	last    atomic.Pointer[string]
 	isTight atomic.Bool
+	lasting condition.Condition
 }
 
 // Note looks again.
@@ -40,9 +42,18 @@ func (s *Shortage) Note() {
 	before, short := s.Last(), s.Look()
 	s.last.Store(&short)
 	s.isTight.Store(short != "memory" && s.IsMemoryTight != nil && s.IsMemoryTight())
-	if short != before {
-		s.Logger.Warn("resource shortage changed", "short", short, "before", before)
+
+	if short == "" {
+		s.lasting.Clear(s.Logger, "the node has enough disk space and memory again", "short", short, "before", before)
+		return
 	}
+
+	what := "disk space"
+	if short == "memory" {
+		what = short
+	}
+	s.lasting.Report(s.Logger, slog.LevelWarn, "the node is nearly out of "+what+"; while a majority of the nodes is, "+
+		"new bookings are rejected", "short", short, "before", before)
 }
 
 // Last returns what Note has found last, "" if nothing.

@@ -43,7 +43,7 @@ func (m *Manager) loadAccount() error {
 	key := decodeKey(stored)
 	if key == nil {
 		if err == nil {
-			m.config.Logger.Warn("the account's key is damaged, and is replaced", "file", file)
+			m.config.Logger.Warn("the ACME account's key is damaged, so it is being replaced", "file", file)
 		}
 		if key, err = m.storeAccountKey(file, m.formerKey()); err != nil {
 			return err

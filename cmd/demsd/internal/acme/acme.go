@@ -95,7 +95,7 @@ func New(config Config) (*Manager, error) {
 	case err == nil:
 		m.current.Store(&stored)
 	case !errors.Is(err, fs.ErrNotExist):
-		config.Logger.Warn("the stored certificate is unusable; asking for a new one", "file", m.file, "error", err)
+		config.Logger.Warn("the stored HTTPS certificate cannot be loaded; requesting a new one", "file", m.file, "error", err)
 	}
 	return m, nil
 }

@@ -56,7 +56,8 @@ func (m *Manager) backOff(ctx context.Context, last time.Duration, err error) ti
 	pause := m.nextPause(ctx, last, err)
 	var shown error = shortError{err}
 	m.problem.Store(&shown)
-	m.config.Logger.Error("cannot get a certificate", "domain", m.config.Domains[0], "error", shown, "retry", pause)
+	m.config.Logger.Error("cannot get a certificate for HTTPS; the current one, if any, stays in use until it expires",
+		"domain", m.config.Domains[0], "error", shown, "retry", pause)
 	if isRequested := m.rest(ctx, pause); isRequested {
 		return pause
 	}

@@ -1,0 +1,146 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"dems/cluster"
+	"dems/internal/stored/durable"
+	"dems/internal/wait"
+	"dems/node/internal/decoding"
+
+	"github.com/hashicorp/raft"
+)
+
+var errDeleted = errors.New("the Raft log was deleted or replaced, so the node writes nothing to its data directory")
+
+// Deletion notices when raft.db is no longer the file that the node has open. Writes to a deleted file still succeed,
+// but the next start would not find them. Its methods are safe for concurrent use.
+//
+// Such a node keeps running, because its memory may hold the last copy of the data. If the file is moved back, it has
+// all entries, and the node continues normally.
+type Deletion struct {
+	path    string
+	opened  fs.FileInfo
+	noticed wait.Signal
+
+	isDeleted atomic.Bool
+
+	mu          sync.Mutex
+	size        int64 // at the last check
+	isTruncated bool
+	// first and last are the indexes of the first and the last write that were stored in the deleted file, or 0.
+	first, last uint64
+}
+
+// watchDeletion watches the file at path, which the caller has just opened.
+func watchDeletion(path string) (*Deletion, error) {
+	opened, err := os.Stat(path)
+	if err != nil {
+		return nil, openError(path, err)
+	}
+	return &Deletion{path: path, opened: opened, noticed: wait.NewSignal()}, nil
+}
+
+// Check looks at the file, and reports whether it was deleted or replaced. That costs one system call.
+func (d *Deletion) Check() bool {
+	if d == nil { // the folder is still being opened
+		return false
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.checkLocked()
+}
+
+func (d *Deletion) checkLocked() bool {
+	// The path is checked, and not the number of links: the directory may have been renamed, or covered by a mount.
+	info, err := os.Stat(d.path)
+	isMissing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+	if err != nil && !isMissing { // the file may be intact, and CheckStart reports the error
+		return d.isDeleted.Load()
+	}
+
+	isSame := err == nil && os.SameFile(info, d.opened)
+	if isSame {
+		// bbolt never shrinks the file, so somebody has emptied it, or copied another one over it. That cannot be undone.
+		d.isTruncated = d.isTruncated || info.Size() < d.size
+		d.size = info.Size()
+	}
+
+	isDeleted := !isSame || d.isTruncated
+	if !isDeleted {
+		d.first, d.last = 0, 0
+	}
+	if d.isDeleted.Swap(isDeleted) != isDeleted {
+		d.noticed.Set()
+	}
+	return isDeleted
+}
+
+// IsDeleted returns the result of the last check.
+func (d *Deletion) IsDeleted() bool { return d.isDeleted.Load() }
+
+// Noticed is set whenever IsDeleted changes. It is for one reader.
+func (d *Deletion) Noticed() wait.Signal { return d.noticed }
+
+// stored checks the file after entries were written to it, and before anybody can learn of them. So no deletion goes
+// unnoticed that precedes the end of the write.
+func (d *Deletion) stored(entries []*raft.Log) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.checkLocked() {
+		return
+	}
+
+	for _, entry := range entries {
+		if entry.Type != raft.LogCommand {
+			continue
+		}
+		if decoded, err := cluster.DecodeEntry(entry.Data); err != nil || !decoding.IsWrite(&decoded) {
+			continue
+		}
+
+		if d.first == 0 || entry.Index < d.first { // a new leader may overwrite the end of the log
+			d.first = entry.Index
+		}
+		d.last = max(d.last, entry.Index)
+	}
+}
+
+// Affects reports whether the entry at index may be a write that was stored in the deleted file. The node must not
+// acknowledge it.
+func (d *Deletion) Affects(index uint64) bool {
+	if !d.IsDeleted() {
+		return false
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.first != 0 && d.first <= index && index <= d.last
+}
+
+// PrepareReplacement writes node.json and topology.json again if they were deleted together with the Raft log. The
+// next incarnation takes its cities and its peers from them. Call it only once the node's removal is proven.
+func (f *Folder) PrepareReplacement(topology *cluster.Topology) error {
+	dir := f.marking.dir
+	if exists(filepath.Join(dir, markerFile)) {
+		return nil
+	}
+
+	f.marking.mu.Lock()
+	defer f.marking.mu.Unlock()
+
+	if err := durable.MakeFolder(dir); err != nil {
+		return WriteError(markerFile, dir, err)
+	}
+	if err := writeMarker(dir, f.marking.marker); err != nil || !topology.HasID() {
+		return err
+	}
+	return writeTopology(dir, topology)
+}

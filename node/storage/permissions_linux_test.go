@@ -1,0 +1,61 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"dems/internal/stored/owner"
+	"dems/node/election"
+
+	"golang.org/x/sys/unix"
+)
+
+func TestUnreadableFileIsNotDamaged(t *testing.T) {
+	snapshot := filepath.Join(snapshotFolder, "2-2-1")
+	for _, name := range []string{
+		logFile, markerFile, topologyFile, snapshot, filepath.Join(snapshot, election.SnapshotStateFile),
+		filepath.Join(HistoryFolder, "0000000001-0123456789abcdef.zst"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			mustClose(t, mustOpen(t, config(dir)))
+
+			path := filepath.Join(dir, name)
+			err := errors.Join(os.MkdirAll(filepath.Join(dir, snapshot), 0o700), os.MkdirAll(filepath.Dir(path), 0o700))
+			if !exists(path) {
+				err = errors.Join(err, os.WriteFile(path, nil, 0o600))
+			}
+			if err := errors.Join(err, os.Chmod(path, 0)); err != nil {
+				t.Fatal(err)
+			}
+			defer os.Chmod(path, 0o700)
+
+			withoutPrivileges(t, func() { _, err = Open(t.Context(), config(dir)) })
+			if !errors.Is(err, fs.ErrPermission) || errors.Is(err, ErrReplace) ||
+				!strings.Contains(err.Error(), path+" belongs to the user "+owner.Self()) {
+				t.Errorf("got %v, want the owner and no advice to replace the node", err)
+			}
+		})
+	}
+}
+
+// withoutPrivileges calls do on a thread for which the modes of files count, even if the test runs as root.
+func withoutPrivileges(t *testing.T, do func()) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		runtime.LockOSThread() // the thread ends with this goroutine
+
+		var none [2]unix.CapUserData
+		if err := unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0]); err != nil {
+			t.Error(err)
+		}
+		do()
+	}()
+	<-done
+}

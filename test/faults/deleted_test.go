@@ -1,0 +1,126 @@
+//go:build linux
+
+package faults
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"dems/cluster"
+	"dems/test/conformance"
+	"dems/test/internal/harness"
+)
+
+// deleteUnder deletes a file or the whole data directory of a running node.
+func deleteUnder(c *harness.ProcessCluster, node, file string) {
+	// The node may create a file meanwhile, which keeps the directory from being deleted. A script would not care.
+	_ = os.RemoveAll(filepath.Join(c.DataDir, node, file))
+	if _, err := os.Stat(filepath.Join(c.DataDir, node, "raft.db")); err == nil {
+		c.T.Fatalf("%s still has its Raft log", node)
+	}
+}
+
+// awaitAdvice returns the detail of the problem data_deleted, once all nodes report it.
+func awaitAdvice(c *harness.ProcessCluster) (advice string) {
+	harness.Eventually(c.T, harness.ReadyDeadline, "all nodes report data_deleted", func() error {
+		var status struct {
+			Nodes []struct{ Problems []cluster.Problem }
+		}
+		err := c.Decode("/v1/cluster", &status)
+
+		reporting := 0
+		for _, node := range status.Nodes {
+			for _, problem := range node.Problems {
+				if problem.Code == cluster.DataDeleted {
+					reporting, advice = reporting+1, problem.Detail
+				}
+			}
+		}
+		if reporting != len(c.Nodes) {
+			return errors.Join(err, fmt.Errorf("the status is %+v", status))
+		}
+		return nil
+	})
+	return advice
+}
+
+func TestAdviceSavesDeletedData(t *testing.T) {
+	for name, test := range map[string]struct {
+		nodes int
+		file  string
+	}{"raft.db of the only node": {1, "raft.db"}, "directory of the only node": {1, "."}, "all three directories": {3, "."}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := harness.StartProcesses(t, test.nodes, "DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=16")
+			expectIn := c.SellSeats()
+			c.PostTurns(c.URL, 1, 10000) // enough to seal a segment of the history, which is deleted with the directory
+			harness.Eventually(t, harness.ReadyDeadline, "a segment is sealed", func() error {
+				if segments, _ := filepath.Glob(filepath.Join(c.DataDir, "n1", "history", "*.zst")); len(segments) == 0 {
+					return errors.New("there is none")
+				}
+				return nil
+			})
+
+			for _, node := range c.Nodes {
+				deleteUnder(c, node, test.file)
+			}
+			answer, err := c.REST().Do(t.Context(), "TORM0001", conformance.Operation{
+				"op": "addEvent", "eventID": "TORM110539", "eventType": "conference", "capacity": 1,
+			})
+			if err == nil && answer.Status < 500 {
+				t.Errorf("a write got %+v", answer)
+			}
+
+			advice := awaitAdvice(c)
+			save := regexp.MustCompile(`demsctl (snapshot save) (\S+)\. `).FindStringSubmatch(advice)
+			restore := regexp.MustCompile(`demsd restore --from \S+ --data-dir DATA-DIR`).FindString(advice)
+			if !strings.HasPrefix(advice, "Do not restart") || save == nil || restore == "" {
+				t.Fatalf("the advice is %q", advice)
+			}
+
+			c.Demsctl(append(strings.Fields(save[1]), filepath.Join(c.DataDir, save[2]))...)
+			for _, name := range c.Processes() {
+				c.Kill(name)
+			}
+			for _, node := range c.Nodes {
+				script := fmt.Sprintf("if [ -e %[1]s ]; then mv %[1]s %[1]s.old; fi; ", node) + strings.Replace(restore, "DATA-DIR", node, 1)
+				if got := runScript(t, c.DataDir, harness.Programs, script); got.Status != 0 {
+					t.Fatal(got)
+				}
+			}
+			for _, name := range c.Processes() {
+				c.Start(name)
+			}
+			c.WaitHealthy(harness.ReadyDeadline)
+			expectIn(&c.Cluster)
+		})
+	}
+}
+
+func TestSalesContinueWhenOneOfThreeLogsIsDeleted(t *testing.T) {
+	t.Parallel()
+	c := harness.StartProcesses(t, 3)
+	traffic := harness.NewTraffic(t, 1, c.REST())
+	traffic.Start()
+
+	for _, step := range []struct {
+		node func() string
+		file string
+	}{{c.Leader, "."}, {c.Follower, "raft.db"}} {
+		node, before := step.node(), c.Sequence()
+		deleteUnder(c, node, step.file)
+		traffic.WaitFor(20)
+		c.WaitIncident("readdition", node, before, harness.StepDeadline)
+		c.WaitHealthy(harness.ReadyDeadline)
+	}
+
+	traffic.Finish()
+	traffic.ExpectClean()
+	traffic.Verify()
+	c.WaitEqual(harness.ReadyDeadline)
+}
