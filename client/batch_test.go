@@ -79,7 +79,7 @@ func TestBatchGivesUp(t *testing.T) {
 	for first, want := range map[dems.Code]dems.Code{
 		dems.Unavailable: dems.Unavailable, dems.Indeterminate: dems.Indeterminate,
 	} {
-		s := start(t, "TORM0001", 1, nil)
+		s := start(t, "TORM0001", 1, func(c *client.Config) { c.Timeout = client.DefaultConfig().Timeout })
 		s.cluster.Fail(dems.OK, dems.OK, first)
 		s.cluster.Fail(slices.Repeat([]dems.Code{dems.Unavailable}, 100)...)
 

@@ -17,6 +17,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// patience replaces the default timeout on the real clock. On a busy machine, the race detector makes a large response
+// take longer than the default.
+const patience = 5 * time.Minute
+
 // system is a cluster with front ends and a client that knows all of them.
 type system struct {
 	*client.Client
@@ -38,6 +42,7 @@ func start(t *testing.T, user string, frontEnds int, change func(*client.Config)
 	config.Endpoints = nil
 	config.User = userID(t, user)
 	config.MinBackoff = time.Millisecond
+	config.Timeout = patience
 	for _, id := range []string{"fe1", "fe2", "fe3"}[:frontEnds] {
 		frontEnd, err := fakecluster.Start(cluster, id)
 		if err != nil {

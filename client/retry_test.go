@@ -216,7 +216,7 @@ func TestTooLargeAnswersAreNotRead(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	_, err := newClient(t, client.Config{Endpoints: []string{server.URL}}).Registry(t.Context())
+	_, err := newClient(t, client.Config{Endpoints: []string{server.URL}, Timeout: patience}).Registry(t.Context())
 	wantError(t, err, dems.Internal)
 	if asked != 1 {
 		t.Errorf("asked %d times", asked)
