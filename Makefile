@@ -171,7 +171,7 @@ WITH_MACHINE_TESTS = $(filter $(call MATCHING,'^//go:build (.* && )?machine( |$$
 LONG = $(call LISTED,test/long-tests.txt)
 WITH_LONG = $(filter $(call MATCHING,'^func ($(LONG))[^[:alnum:]]'),$(UNITS))
 # The names of tests that are slow because of their data, not their goroutines. Only make race runs them with the detector.
-BULKY = AgainstModel|InBulk|^($(call LISTED,test/bulk-tests.txt))$$
+BULKY := AgainstModel|InBulk
 # The flags that compile the planted bugs into the product (test/planted), and the packages with tests that need them.
 WITH_BUGS = -tags planted -overlay bin/.planted/overlay.json
 PLANTED = $(sort $(dir $(shell grep -rlxE --include='*_test.go' '//go:build (linux && )?planted' .)))

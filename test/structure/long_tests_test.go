@@ -35,18 +35,6 @@ func TestLongTestsLeaveEveryPackageSome(t *testing.T) {
 	}
 }
 
-func TestBulkTestsExist(t *testing.T) {
-	missing := listedTests(t, "bulk-tests.txt")
-	for _, f := range load(t) {
-		for _, name := range f.testNames() {
-			delete(missing, name)
-		}
-	}
-	for name := range missing {
-		t.Errorf("test/bulk-tests.txt lists %s, which is not a test", name)
-	}
-}
-
 // listedTests returns a map from each name in a file of the directory test to false.
 func listedTests(t *testing.T, file string) map[string]bool {
 	list, err := os.ReadFile(filepath.Join(root, "test", file))
