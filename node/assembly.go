@@ -232,4 +232,5 @@ func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver)
 		Authority: authority, Faults: n.applier.Faults, Raft: n.raft, Peers: n.peers, ReplaceFor: n.changer.ReplaceFor,
 		Deletion: n.folder.Deletion,
 	}
+	n.gate.RememberFrontEnds(config.DataDir, config.Logger)
 }

@@ -52,6 +52,15 @@ func TestDeadFrontEndOutlastsRestartOfNodes(t *testing.T) {
 	}
 }
 
+func TestRestartedNodeConfirmsDeadFrontEnd(t *testing.T) {
+	remembered := cluster.Bulletin{FrontEnd: "a", IsPermanent: true, Age: time.Hour}
+	whole := remembered
+	whole.TokenKeys = "1"
+	if got := confirmed([]board{{"a": whole}, {"a": remembered}}, 2); len(got) != 1 {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestTwoServers(t *testing.T) {
 	nodes := []cluster.NodeView{{Phase: cluster.Joining}}
 	for joined := 1; joined <= 3; joined++ {
@@ -90,6 +99,7 @@ func TestOneNodeCannotFalsifyFrontEnds(t *testing.T) {
 	}{
 		"a dead one is alive":         {[]b{dead}, []b{alive, alive}, cluster.Unreachable},
 		"a dead one is not permanent": {[]b{dead}, []b{{FrontEnd: "a", Age: time.Hour}}, cluster.Unreachable},
+		"a dead one is forgotten":     {[]b{dead}, nil, cluster.Unreachable},
 		"a living one is dead":        {[]b{alive}, []b{dead}, ""},
 		"an invented one":             {nil, []b{dead, dead}, ""},
 		"an invented problem":         {[]b{alive}, []b{with(cluster.CannotWrite)}, ""},

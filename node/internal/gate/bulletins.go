@@ -3,6 +3,7 @@ package gate
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -11,8 +12,10 @@ import (
 	"dems/transport"
 )
 
-// board keeps the latest bulletin of each front end, in memory. The zero value is ready to use.
+// board keeps the latest bulletin of each front end in memory. The zero value is ready to use.
 type board struct {
+	permanent permanentRecord
+
 	mu     sync.Mutex
 	posted []posted // the oldest first
 }
@@ -32,18 +35,51 @@ func (g *Gate) Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bullet
 	return g.board.post(own), nil
 }
 
+// RememberFrontEnds has the node keep the list of permanent front ends in dir, and reads it. Call it before Open.
+func (g *Gate) RememberFrontEnds(dir string, logger *slog.Logger) {
+	b := &g.board
+	for id, at := range b.permanent.load(dir, logger) {
+		if len(b.posted) < cluster.MaxBulletins {
+			b.posted = append(b.posted, posted{cluster.Bulletin{FrontEnd: id, IsPermanent: true}, at})
+		}
+	}
+	slices.SortFunc(b.posted, func(a, b posted) int { return a.at.Compare(b.at) })
+}
+
+// post keeps own, and returns the bulletins of the other front ends.
 func (b *board) post(own cluster.Bulletin) (others []cluster.Bulletin) {
+	all, isBack := b.replace(own)
+
+	heard := lastHeard{}
+	for _, p := range all {
+		if p.IsPermanent {
+			heard[p.FrontEnd] = p.at
+		}
+		if p.FrontEnd != own.FrontEnd {
+			p.Age = max(time.Since(p.at), 0) // a time from the file is by the wall clock, which may have been set back
+			others = append(others, p.Bulletin)
+		}
+	}
+	b.permanent.update(heard, isBack && own.IsPermanent)
+	return others
+}
+
+// replace puts own in place of its front end's previous bulletin, and returns a copy of the board. It reports whether
+// that front end had fallen silent.
+func (b *board) replace(own cluster.Bulletin) (all []posted, isBack bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.posted = slices.DeleteFunc(b.posted, func(p posted) bool { return p.FrontEnd == own.FrontEnd })
+
+	if at := slices.IndexFunc(b.posted, func(p posted) bool { return p.FrontEnd == own.FrontEnd }); at >= 0 {
+		isBack = time.Since(b.posted[at].at) > silence
+		b.posted = slices.Delete(b.posted, at, at+1)
+	}
 	if len(b.posted) == cluster.MaxBulletins {
-		b.posted = slices.Delete(b.posted, 0, 1)
+		// Containers come and go, and must not push out a permanent front end that is down.
+		oldest := max(0, slices.IndexFunc(b.posted, func(p posted) bool { return !p.IsPermanent }))
+		b.posted = slices.Delete(b.posted, oldest, oldest+1)
 	}
 
-	for _, other := range b.posted {
-		other.Age = time.Since(other.at)
-		others = append(others, other.Bulletin)
-	}
 	b.posted = append(b.posted, posted{own, time.Now()})
-	return others
+	return slices.Clone(b.posted), isBack
 }
