@@ -11,7 +11,7 @@ groups:
         annotations:
           summary: "DEMS needs attention. Run demsctl cluster status."
 
-      # Servers that are down cannot raise the alarm, so the next two rules go by the scrapes.
+      # Servers that are down cannot raise the alarm, so the next three rules go by the scrapes.
       - alert: DemsMostServersDown
         expr: avg without (instance) (up and on (job) max_over_time(dems_build_info[7d])) < 0.5
         for: 1m
@@ -25,6 +25,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Prometheus cannot scrape any target of the job {{ $labels.job }}. Check the addresses, TLS and the token."
+
+      # A target that service discovery has dropped has no up series at all.
+      - alert: DemsTargetsGone
+        expr: >-
+          max without (instance, version, goversion) (max_over_time(dems_build_info[7d]))
+          unless max without (instance) (up)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus no longer has any target of the job {{ $labels.job }}. Check its service discovery."
 
       - alert: DemsServerDown
         expr: up == 0 and on (job, instance) max_over_time(dems_build_info[7d])
@@ -43,7 +53,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write; see /readyz?verbose."
 
-      # These errors also occur when a front end sheds load. If all writes fail, DemsAlarm fires.
+      # These errors also occur when a front end sheds load. If requests keep failing otherwise, DemsAlarm fires.
       - alert: DemsRequestsFail
         expr: >-
           sum without (code)

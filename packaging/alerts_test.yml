@@ -356,3 +356,42 @@ tests:
       - {series: 'dems_frontend_node_problem{job="dems",instance="a",node="n2",code="unreachable"}', values: 0x9 1x3 0x26}
     promql_expr_test:
       - {expr: 'max_over_time(ALERTS{severity="critical",alertstate="firing"}[1h])', eval_time: 30m, exp_samples: []}
+
+  # Service discovery drops one target of the first cluster, and all targets of the second.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="dems",cluster="one",instance="a"}', values: 1x40}
+      - {series: 'up{job="dems",cluster="one",instance="b"}', values: 1x9 stale}
+      - {series: 'up{job="dems",cluster="two",instance="c"}', values: 1x9 stale}
+      - {series: 'dems_build_info{job="dems",cluster="one",instance="a",version="1",goversion="2"}', values: 1x40}
+      - {series: 'dems_build_info{job="dems",cluster="one",instance="b",version="1",goversion="2"}', values: 1x9 stale}
+      - {series: 'dems_build_info{job="dems",cluster="two",instance="c",version="1",goversion="2"}', values: 1x9 stale}
+    alert_rule_test:
+      - {alertname: DemsTargetsGone, eval_time: 10m, exp_alerts: []}
+      - alertname: DemsTargetsGone
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: dems, cluster: two}
+            exp_annotations: {summary: "Prometheus no longer has any target of the job dems. Check its service discovery."}
+
+  # The front end has already waited before it reports the first two. The alarm waits five minutes for the third.
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_server_problem{instance="a",code="requests_failing"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_server_problem{instance="a",code="repeated_outages"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_server_problem{instance="a",code="cannot_restart"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_node_problem{instance="a",node="n1",code="data_deleted"}', values: 0x9 1x30}
+    alert_rule_test:
+      - {alertname: DemsServerProblem, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsServerProblem
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, code: requests_failing}
+            exp_annotations: {summary: "a reports the problem requests_failing; see demsctl cluster status."}
+          - exp_labels: {severity: critical, instance: a, code: repeated_outages}
+            exp_annotations: {summary: "a reports the problem repeated_outages; see demsctl cluster status."}
+      - alertname: DemsNodeProblem
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, node: n1, code: data_deleted}
+            exp_annotations: {summary: "n1 has the problem data_deleted; see demsctl cluster status."}
