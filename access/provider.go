@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"dems/internal/harmless"
+	"dems/internal/program/condition"
 )
 
 const (
@@ -29,6 +32,8 @@ const (
 //	awaited   a fetch has begun since
 //	settled   that fetch has succeeded: if the key is still unknown, the provider does not have it
 type provider struct {
+	unreachable condition.Condition
+
 	mu       sync.Mutex
 	found    discovery
 	keys     []jose.JSONWebKey
@@ -57,7 +62,7 @@ func (p *provider) want(id string, tried []jose.JSONWebKey, now time.Time) error
 	defer p.mu.Unlock()
 
 	if !reflect.DeepEqual(tried, p.keys) {
-		return errFetchingKeys // others have arrived while the token was checked
+		return harmless.Mark(errFetchingKeys) // others have arrived while the token was checked
 	}
 
 	// Scheduled fetches do not count here: a key may be rotated right after one.
@@ -72,12 +77,28 @@ func (p *provider) want(id string, tried []jose.JSONWebKey, now time.Time) error
 
 	switch {
 	case p.urgent || p.fetching:
-		return errFetchingKeys
+		return p.markLocked(errFetchingKeys)
 	case p.settled[id]:
 		return errUnknownKey
 	default:
-		return ErrKeysNotFetched
+		return p.markLocked(ErrKeysNotFetched)
 	}
+}
+
+// wantFirst returns the error for a token that arrives before any key has.
+func (p *provider) wantFirst() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.markLocked(errFetchingKeys)
+}
+
+// markLocked marks err as harmless unless the last fetch has failed. Anybody can cause err with a forged token, so it
+// must not raise the alarm while the provider is working.
+func (p *provider) markLocked(err error) error {
+	if p.failed {
+		return err
+	}
+	return harmless.Mark(err)
 }
 
 // begin reports whether a fetch is due. If so, the caller fetches and then calls finish.

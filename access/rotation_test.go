@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dems/internal/harmless"
 )
 
 // runWithProvider returns once a verifier in a bubble has the keys of a new provider.
@@ -46,6 +48,24 @@ func wantAfterFetch(t *testing.T, v *Verifier, token string, want error) {
 	if !errors.Is(err, want) {
 		t.Errorf("got %q, want %q", Reason(err), Reason(want))
 	}
+}
+
+// Anybody can send a token with an unknown key, so that may raise the alarm only while the provider is down.
+func TestUnknownKeyIsHarmlessWhileTheProviderWorks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, l := runWithProvider(t)
+		good := l.customerToken(t)
+		for number, isDown := range []bool{false, true, false} {
+			l.cut.Store(isDown)
+			time.Sleep(retryInterval)
+			_ = verifyAfterFetch(a.verifier, withHeader(good, fmt.Sprintf(`{"alg":"RS256","kid":"first-%d"}`, number)))
+
+			err := verifyAfterFetch(a.verifier, withHeader(good, fmt.Sprintf(`{"alg":"RS256","kid":"second-%d"}`, number)))
+			if !errors.Is(err, ErrKeysNotFetched) || harmless.Is(err) == isDown {
+				t.Errorf("the provider is down: %t; got %v, which is harmless: %t", isDown, err, harmless.Is(err))
+			}
+		}
+	})
 }
 
 // TestRotatedKey shows that a good token of a new key is never refused as invalid.

@@ -136,7 +136,7 @@ func (i *issuer) checkSignature(token *jose.JSONWebSignature, now time.Time) err
 	case i.provider == nil:
 		return errUnknownKey
 	case len(i.keys) == 0:
-		return errFetchingKeys
+		return i.provider.wantFirst()
 	default:
 		return i.provider.want(id, i.keys, now)
 	}

@@ -138,8 +138,11 @@ func (v *Verifier) Run(ctx context.Context) {
 
 // take replaces a provider's keys by the fetched ones. After a failure the old ones stay.
 func (v *Verifier) take(result fetched) {
-	result.issuer.provider.finish(result)
+	provider := result.issuer.provider
+	provider.finish(result)
 	if result.err == nil {
+		provider.unreachable.Clear(v.config.Logger, "the signing keys of an identity provider can be fetched again",
+			"issuer", result.issuer.name)
 		return
 	}
 
@@ -147,7 +150,11 @@ func (v *Verifier) take(result fetched) {
 	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
 		err = fmt.Errorf("%w: pass its CA with --issuers-ca-file", err)
 	}
-	v.config.Logger.Warn("the keys of an identity provider cannot be fetched; those that are there stay",
+	effect := "tokens with the known keys still work"
+	if len(result.issuer.keys) == 0 {
+		effect = "none of its users can sign in"
+	}
+	provider.unreachable.Report(v.config.Logger, slog.LevelWarn, "cannot fetch the signing keys of an identity provider; "+effect,
 		"issuer", result.issuer.name, "keys", len(result.issuer.keys), "error", err)
 }
 
@@ -157,11 +164,11 @@ func (v *Verifier) report(err error) {
 	switch {
 	case err == nil && v.problem != "":
 		v.problem = ""
-		v.config.Logger.Info("every file with keys or issuers of tokens can be read again")
+		v.config.Logger.Info("all token-signing keys and the issuers file can be read again")
 	case err != nil && (err.Error() != v.problem || now.Sub(v.reminded) >= reminderInterval):
 		v.problem, v.reminded = err.Error(), now
-		v.config.Logger.Error("a file with keys or issuers of tokens cannot be read; its last content stays in force",
-			"error", err)
+		v.config.Logger.Error("cannot read a token-signing key or the issuers file; the front end keeps using its previous "+
+			"content, but would not start again", "error", err)
 	}
 }
 
@@ -257,7 +264,7 @@ func (v *Verifier) SetRevocations(revocations map[string]time.Time) {
 	v.revocations.Store(&folded)
 }
 
-// Verify returns who a token names. The error is a *dems.Error with the detail for the client. If
+// Verify returns who a token names. The error wraps a *dems.Error with the detail for the client. If
 // the signature is right and the token is not valid any more or not yet, Verify returns the
 // identity as well, for the audit trail.
 func (v *Verifier) Verify(token string) (Identity, error) { return v.VerifyAt(token, v.config.Now()) }

@@ -21,7 +21,11 @@ import (
 	"dems/frontend/internal/reads"
 	"dems/frontend/internal/work"
 	"dems/frontend/internal/writes"
+	"dems/internal/program/condition"
 )
+
+// outageGrace is how long the front end may be unable to write before it logs that. A start or an election is over sooner.
+const outageGrace = 5 * time.Second
 
 // Config configures a Core.
 type Config struct {
@@ -147,6 +151,7 @@ func assemble(config Config) *Core {
 			Members: tracker, Writes: writer, StrikesOf: strikes.StrikesOf, Cities: asker.FirstCities,
 			KnowsVoid: revocations.isInformed, Workers: group, Logger: logger,
 			FrontEnd: config.ID, Bulletin: config.Bulletin, Void: revocations.lastVoid,
+			CannotWrite: condition.Condition{Grace: outageGrace},
 		},
 		rollbacks: &rollbackWatch{
 			members: tracker, acknowledged: acknowledged, cities: asker.FirstCities, recheck: writer.Recheck,

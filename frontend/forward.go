@@ -15,14 +15,7 @@ func (c *Core) Cities(ctx context.Context) (dems.Cities, bool) {
 
 // Do implements Cluster.
 func (c *Core) Do(ctx context.Context, command dems.Command) (Reply, error) {
-	attempt := c.checker.ClientWrites.Begin()
-	reply, err := c.guard.Do(ctx, command)
-	if err != nil {
-		attempt.Failed(err)
-	} else {
-		attempt.Answered(&command, &reply.Result)
-	}
-	return reply, err
+	return c.guard.Do(ctx, command)
 }
 
 // Read implements Cluster.
@@ -65,6 +58,12 @@ func (c *Core) Registry(ctx context.Context) (cluster.Registry, error) {
 func (c *Core) Status(ctx context.Context) cluster.Status {
 	status, _ := c.checker.Status(ctx)
 	return status
+}
+
+// Observe adds the problems that observer returns to the status, in place of those of an earlier call. The REST layer
+// uses it to report what clients receive. observer is called concurrently, and is told whether the front end can write.
+func (c *Core) Observe(observer func(canWrite bool) []cluster.Problem) {
+	c.checker.Observer.Store(&observer)
 }
 
 // Votes implements Cluster.

@@ -2,7 +2,6 @@ package frontend
 
 import (
 	"context"
-	"slices"
 
 	"dems"
 )
@@ -55,17 +54,5 @@ func doOne(ctx context.Context, c executor, command dems.Command) (Replies, erro
 
 // DoSome implements Streamer.
 func (c *Core) DoSome(ctx context.Context, commands []dems.Command) (Replies, error) {
-	attempt := c.checker.ClientWrites.Begin()
-	replies, err := c.guard.DoSome(ctx, commands)
-	for i := range replies.Results {
-		if commands[i].Op.Mutates() {
-			attempt.Answered(&commands[i], &replies.Results[i])
-		}
-	}
-
-	isWrite := func(command dems.Command) bool { return command.Op.Mutates() }
-	if err != nil && slices.ContainsFunc(commands[len(replies.Results):], isWrite) {
-		attempt.Failed(err)
-	}
-	return replies, err
+	return c.guard.DoSome(ctx, commands)
 }

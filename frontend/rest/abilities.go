@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"io"
+	"slices"
 
 	"dems"
 	"dems/cluster"
@@ -22,6 +23,12 @@ type fullCluster struct {
 	scheduleReader
 	progressTeller
 	peeker
+	observable
+}
+
+type observable interface {
+	// Observe adds the problems that observer returns to the status.
+	Observe(observer func(canWrite bool) []cluster.Problem)
 }
 
 type progressTeller interface {
@@ -36,7 +43,7 @@ type standingTeller interface {
 
 // complete returns a cluster with every ability. It has stand-ins for those that c lacks.
 func complete(c frontend.Cluster) *fullCluster {
-	return &fullCluster{
+	full := &fullCluster{
 		Cluster:        c,
 		Cataloguer:     ability[frontend.Cataloguer](c),
 		Changer:        ability[frontend.Changer](c),
@@ -48,6 +55,30 @@ func complete(c frontend.Cluster) *fullCluster {
 		progressTeller: ability[progressTeller](c),
 		peeker:         ability[peeker](c),
 	}
+
+	if own, has := c.(observable); has {
+		full.observable = own
+	} else {
+		observed := &observedCluster{Cluster: c}
+		full.Cluster, full.observable = observed, observed
+	}
+	return full
+}
+
+// observedCluster makes a cluster observable. It does not know its front end's ID, so the problems become the cluster's.
+type observedCluster struct {
+	frontend.Cluster
+	observer func(canWrite bool) []cluster.Problem
+}
+
+func (c *observedCluster) Observe(observer func(bool) []cluster.Problem) { c.observer = observer }
+
+func (c *observedCluster) Status(ctx context.Context) cluster.Status {
+	status := c.Cluster.Status(ctx)
+	cannotWrite := func(f cluster.FrontEndView) bool { return f.Problems.Has(cluster.CannotWrite) }
+	observed := c.observer(!slices.ContainsFunc(status.FrontEnds, cannotWrite))
+	status.Problems = cluster.NewProblems(append(status.Problems.All(), observed...)...)
+	return status
 }
 
 // ability returns c if it is an A, and otherwise what stands in for it.

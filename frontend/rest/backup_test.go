@@ -16,6 +16,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest/internal/admission"
+	"dems/internal/harmless"
 )
 
 const snapshotHead = "GET /v1/snapshot HTTP/1.1\r\nHost: localhost\r\n\r\n"
@@ -124,7 +125,7 @@ func TestSnapshotBreaksOff(t *testing.T) {
 		}
 		w.expectEnd()
 		synctest.Wait()
-		if text := log.String(); !strings.Contains(text, "not sent to its end") ||
+		if text := log.String(); !strings.Contains(text, "cut off") ||
 			!strings.Contains(text, "the node is gone") || !strings.Contains(text, "bytes=200000") {
 			t.Errorf("the log says %s", text)
 		}
@@ -147,7 +148,7 @@ func TestUnreadSnapshotEnds(t *testing.T) {
 		started := time.Now()
 		w.write(snapshotHead)
 		err := <-ended
-		if took := time.Since(started); err == nil || !strings.Contains(err.Error(), "does not take it") || took != writeTimeout {
+		if took := time.Since(started); err == nil || !harmless.Is(err) || took != writeTimeout {
 			t.Errorf("%v after %v", err, took)
 		}
 	})

@@ -51,7 +51,9 @@ func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
 	x.begun = true
 	outcome, err := b.streams.Serve(ctx, batch.Request{
 		HTTP: x.request, Writer: x.writer, By: x.by, Token: x.token, Pass: &x.pass, Known: known,
+		Failures: x.route.failures,
 	})
+	x.isCounted = err == nil
 	x.sent, x.code, x.failure = outcome.Sent, outcome.Code, outcome.Failure
 	return err
 }

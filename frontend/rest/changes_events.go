@@ -127,6 +127,7 @@ func (s *eventStream) end(ctx context.Context, cause error) error {
 		return nil
 	}
 
+	s.x.failure = cause
 	s.x.output = append(s.x.output, ": end "+dems.CodeOf(cause).String()+"\n\n"...)
 	return s.x.flushUntil(ctx)
 }

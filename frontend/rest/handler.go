@@ -18,6 +18,7 @@ import (
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
+	"dems/frontend/rest/internal/failurecount"
 	"dems/frontend/rest/internal/imports"
 	"dems/frontend/rest/internal/pages"
 )
@@ -29,13 +30,14 @@ import (
 // Handler serves the REST interface. It assembles the parts, takes each request through the checks in
 // their order, and hands it to the part that serves its route. No part knows it.
 type Handler struct {
-	config  Config
-	router  *mux.Router
-	routes  map[*mux.Route]*route
-	recent  recentRoutes
-	metrics *restMetrics
-	audit   *auditTrail
-	stop    context.CancelFunc // tells long requests that the server begins to shut down
+	config    Config
+	router    *mux.Router
+	routes    map[*mux.Route]*route
+	recent    recentRoutes
+	metrics   *restMetrics
+	unmatched *failurecount.Route // counts the requests without a route
+	audit     *auditTrail
+	stop      context.CancelFunc // tells long requests that the server begins to shut down
 
 	// These see every request.
 	arrivals      *arrivals
@@ -92,6 +94,9 @@ func assemble(c *fullCluster, config Config) *Handler {
 	}
 	consumers.register(config.Registry, gate)
 
+	watch := newTroubleWatch(c.Status, config)
+	c.Observe(watch.observe)
+
 	admin := &administration{cluster: c, catalogue: names, now: config.Now}
 	return &Handler{
 		config: config, router: mux.NewRouter().UseEncodedPath(), routes: make(map[*mux.Route]*route),
@@ -109,7 +114,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		imports:    &importRoutes{server: uploads, catalogue: names, authenticator: callers, deadline: config.Deadline},
 		feeds:      consumers,
 		overview:   &overview{cluster: c, catalogue: names},
-		trouble:    newTroubleWatch(c.Status, config.Registry),
+		trouble:    watch,
 		admin:      admin,
 		catalogue:  &catalogueRoutes{catalogue: names, authenticator: callers, admin: admin},
 		qrCodes:    &qrCodes{authenticator: callers},
@@ -125,11 +130,13 @@ func assemble(c *fullCluster, config Config) *Handler {
 // handler is safe for concurrent use.
 func NewHandler(cluster frontend.Cluster, config Config) *Handler {
 	h := assemble(complete(cluster), config.withDefaults())
+	h.unmatched = h.trouble.failures.Route("an unknown route")
 	for _, r := range append(h.routeTable(), h.console.routes()...) {
 		if r.drill && !h.config.EnableFaults {
 			continue
 		}
 		h.metrics.begin(r.path, r.method)
+		r.failures = h.trouble.failures.Route(r.method + " " + r.path)
 		methods := []string{r.method}
 		if r.method == http.MethodGet {
 			methods = append(methods, http.MethodHead)
@@ -305,7 +312,7 @@ func (h *Handler) methodsOf(request *http.Request) (methods []string) {
 func (h *Handler) fail(x *exchange, err error) {
 	x.failure = err
 	if x.begun {
-		h.config.Logger.Info("a response was not sent to its end", "id", x.loggedID(), "path", x.loggedPath(), "bytes", x.sent,
+		h.config.Logger.Info("a response was cut off before its end", "id", x.loggedID(), "path", x.loggedPath(), "bytes", x.sent,
 			"remote", x.request.RemoteAddr, "error", err)
 		panic(http.ErrAbortHandler) // what was sent must not look whole
 	}
@@ -317,7 +324,8 @@ func (h *Handler) fail(x *exchange, err error) {
 			failure.Code = dems.Indeterminate
 		}
 	case !ok || api.StatusOf(failure.Code) == http.StatusInternalServerError:
-		h.config.Logger.Error("request failed", "id", x.loggedID(), "method", x.request.Method, "path", x.loggedPath(), "error", err)
+		h.config.Logger.Error("a request failed with an internal error", "id", x.loggedID(), "method", x.request.Method,
+			"path", x.loggedPath(), "error", err)
 		failure = &dems.Error{Code: dems.Internal}
 	}
 	x.problem(h.adviser.DetailOf(failure), &dems.Result{Code: failure.Code, Item: failure.Item})
@@ -329,24 +337,33 @@ func (h *Handler) finish(x *exchange) {
 	defer h.logRequest(x)
 	defer h.audit.note(x)
 	defer x.pass.Close()
-	if cause := recover(); cause != nil {
-		if cause == http.ErrAbortHandler {
-			panic(cause)
-		}
-		h.config.Logger.Error("panic in a handler", "id", x.loggedID(), "method", x.request.Method, "path", x.loggedPath(),
-			"cause", cause, "stack", string(debug.Stack()))
-		if x.begun {
-			panic(http.ErrAbortHandler) // what was sent must not look whole
-		}
-		clear(x.header)
-		x.header[requestIDHeader] = x.id[:]
-		x.problem("", &dems.Result{Code: dems.Internal})
+
+	cause := recover()
+	if cause != nil && cause != http.ErrAbortHandler {
+		h.failAfterPanic(x, cause)
 	}
+	h.countOutcome(x)
+	if cause != nil && (x.begun || cause == http.ErrAbortHandler) {
+		panic(http.ErrAbortHandler) // what was sent must not look whole
+	}
+
 	if !x.begun {
 		x.header.Set("Content-Length", strconv.Itoa(len(x.output)))
 	} else { // a stream has cleared the deadline, and its end is still to be written
 		_ = http.NewResponseController(x.writer).SetWriteDeadline(time.Now().Add(writeTimeout))
 	}
 	_ = x.send() // a client that is gone needs no answer
-	h.metrics.observe(x, h.config.Now().Sub(x.start))
+	h.metrics.observe(x, h.since(x))
+}
+
+// failAfterPanic makes a panic the response, unless that has begun.
+func (h *Handler) failAfterPanic(x *exchange, cause any) {
+	h.config.Logger.Error("a request hit a bug in the front end (panic); other requests continue", "id", x.loggedID(),
+		"method", x.request.Method, "path", x.loggedPath(), "cause", cause, "stack", string(debug.Stack()))
+	x.failure = &dems.Error{Code: dems.Internal}
+	if !x.begun {
+		clear(x.header)
+		x.header[requestIDHeader] = x.id[:]
+		x.problem("", &dems.Result{Code: dems.Internal})
+	}
 }

@@ -94,6 +94,9 @@ func badQueries(name string, r *route, valid call) (bad []badCall) {
 		queries = append(queries, parameter+"=true&"+parameter+"=true", parameter+"=1&surprise=1", strings.ToUpper(parameter)+"=1",
 			parameter+"=%", parameter+"&"+parameter, parameter+"=%zz")
 	}
+	if r.health { // see TestHealthRoutesIgnoreUnknownParameters
+		queries = nil
+	}
 	for _, query := range queries {
 		bad = append(bad, badCall{name + "?" + query, valid.with(func(c *call) { c.target = path + "?" + query }), dems.MalformedRequest})
 	}

@@ -64,7 +64,7 @@ func TestOpenAPIParametersAreRead(t *testing.T) {
 
 	const wrong = "\x7f"
 	h := newRESTTest(new(restFake))
-	walk(t, func(name string, _ *route, _ object) {
+	walk(t, func(name string, r *route, _ object) {
 		for p := range all {
 			c := validCalls[name]
 			c.target, _, _ = strings.Cut(c.target, "?")
@@ -76,8 +76,9 @@ func TestOpenAPIParametersAreRead(t *testing.T) {
 				read = response.StatusCode == http.StatusBadRequest && !strings.Contains(body, "cannot be made conditional")
 			} else {
 				c.target += "?" + p.name + "=" + url.QueryEscape(wrong)
-				_, body := send(t, h, c)
-				read = !strings.Contains(body, "unknown query parameter")
+				response, body := send(t, h, c)
+				isIgnored := r.health && response.StatusCode == http.StatusOK
+				read = !isIgnored && !strings.Contains(body, "unknown query parameter")
 			}
 
 			if read != slices.Contains(documented[name], p) {

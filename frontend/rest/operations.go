@@ -63,6 +63,7 @@ func (o *operations) operate(ctx context.Context, x *exchange) error {
 // execute has the cluster do a command.
 func (o *operations) execute(ctx context.Context, x *exchange, command dems.Command) (frontend.Reply, error) {
 	if command.Op.Mutates() {
+		x.proposedAt = time.Now()
 		return o.doChange(ctx, x, command)
 	}
 

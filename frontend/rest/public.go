@@ -5,14 +5,10 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
-	"sync"
-	"time"
 
 	"dems/frontend/rest/internal/admission"
+	"dems/internal/program/condition"
 )
-
-// proxyWarningPeriod is the least time between two warnings that a proxy may hide its visitors.
-const proxyWarningPeriod = time.Minute
 
 // publicAccess lets strangers, who do not say who they are, use the routes that are marked public.
 type publicAccess struct {
@@ -22,8 +18,7 @@ type publicAccess struct {
 	logger        *slog.Logger
 	gate          *admission.Gate
 
-	mu     sync.Mutex
-	warned time.Time // when the log last said that a proxy hides its visitors
+	rejecting condition.Condition
 }
 
 func newPublicAccess(config *Config, gate *admission.Gate) *publicAccess {
@@ -60,20 +55,11 @@ func (p *publicAccess) enter(x *exchange) error {
 	return err
 }
 
-// warnOfProxy logs what to set if the address that has sent too much is a proxy's, unless it has just been logged.
+// warnOfProxy logs what to set if the address that has sent too much is a proxy's.
 func (p *publicAccess) warnOfProxy(network netip.Prefix) {
-	p.mu.Lock()
-	isDue := time.Since(p.warned) >= proxyWarningPeriod
-	if isDue {
-		p.warned = time.Now()
-	}
-	p.mu.Unlock()
-
-	if isDue {
-		p.logger.Warn("visitors without a token are rejected, because one address sends too many requests; if it is a "+
-			"proxy, have it set X-Forwarded-For, and start the front end with --plain-http unless the proxy is on "+
-			"this machine; a balancer that passes TLS needs --proxy-protocol", "address", network.Addr())
-	}
+	p.rejecting.Occur(p.logger, slog.LevelWarn, "rejecting visitors without a token, because one address sends too many "+
+		"requests. If it is a proxy, have it set X-Forwarded-For, and start the front end with --plain-http unless the proxy "+
+		"is on this machine. A load balancer that passes TLS through needs --proxy-protocol", "address", network.Addr())
 }
 
 // networkOf returns the address of a client, and whether a proxy has named it. For IPv6 it is the first 64 bits, because

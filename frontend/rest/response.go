@@ -14,6 +14,7 @@ import (
 	"dems"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
+	"dems/internal/harmless"
 )
 
 // response is an http.ResponseWriter that keeps what is written up to api.PieceBytes. So an error until
@@ -87,11 +88,19 @@ func (r *response) send() error {
 	}
 	for piece := range slices.Chunk(r.output, api.PieceBytes) {
 		if err := r.sendPiece(piece); err != nil {
-			return fmt.Errorf("the client does not take it: %w", err)
+			return unread(err)
 		}
 	}
 	r.output = r.output[:0]
 	return nil
+}
+
+// unread explains err, the result of writing to the client. It returns nil if err is nil.
+func unread(err error) error {
+	if err == nil {
+		return nil
+	}
+	return harmless.Mark(fmt.Errorf("the client is not reading the response: %w", err))
 }
 
 // sendPiece sends a piece. Those of a large answer each have their own time to be read.
@@ -132,7 +141,7 @@ func (r *response) flushUntil(ctx context.Context) error {
 
 	err := r.send()
 	if err == nil {
-		err = connection.Flush()
+		err = unread(connection.Flush())
 	}
 
 	if !stop() {

@@ -9,6 +9,7 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/frontend/rest/internal/admission"
+	"dems/frontend/rest/internal/failurecount"
 )
 
 // roles is a set of roles.
@@ -48,6 +49,7 @@ type route struct {
 	drill       bool       // served only where Config.EnableFaults
 	large       bool       // needs a slot, because the answer can be large
 	console     bool       // a file of the console; any query is allowed, for the browser
+	health      bool       // for monitors: unknown query parameters are ignored, and a 503 is not a failure
 	stream      bool       // not bound by Config.Deadline: it writes its response itself, a piece at a time
 	serve       func(ctx context.Context, x *exchange) error
 	// limits are those that a request counts towards until it is answered, beside the limits of all requests.
@@ -55,6 +57,8 @@ type route struct {
 	// join serves a request with the answer to an equal one, and reports whether it has. It comes before the query is
 	// read and a place is taken. May be nil.
 	join func(x *exchange) (bool, error)
+
+	failures *failurecount.Route // NewHandler sets it
 }
 
 // onlyReads reports whether the route changes nothing.
@@ -123,10 +127,10 @@ func (h *Handler) otherRoutes() []route {
 
 		{method: http.MethodGet, path: "/v1/identity", may: everybody, serve: h.authenticator.identity},
 		{method: http.MethodGet, path: "/openapi.json", may: everybody, serve: h.serveOpenAPI},
-		{method: http.MethodGet, path: "/livez", may: everybody, serve: serveLive},
-		{method: http.MethodGet, path: "/readyz", may: everybody, parameters: []string{"verbose"},
+		{method: http.MethodGet, path: "/livez", may: everybody, health: true, serve: serveLive},
+		{method: http.MethodGet, path: "/readyz", may: everybody, health: true, parameters: []string{"verbose"},
 			serve: h.monitoring.ready},
-		{method: http.MethodGet, path: "/healthz/all", may: everybody, serve: h.trouble.serveAlarm},
+		{method: http.MethodGet, path: "/healthz/all", may: everybody, health: true, serve: h.trouble.serveAlarm},
 		{method: http.MethodGet, path: "/metrics", may: observers, serve: h.monitoring.showMetrics},
 	}
 }

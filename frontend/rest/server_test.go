@@ -318,7 +318,7 @@ func TestPanic(t *testing.T) {
 		}
 		w.write("GET /v1/customers/MTLC0001/bookings HTTP/1.1\r\nHost: localhost\r\nDems-User: MTLC0001\r\n\r\n")
 		w.expectEnd()
-		if text := log.String(); strings.Count(text, "panic in a handler") != 2 || !strings.Contains(text, "cause=secret") || !strings.Contains(text, "goroutine") {
+		if text := log.String(); strings.Count(text, "stack=") != 2 || !strings.Contains(text, "cause=secret") || !strings.Contains(text, "goroutine") {
 			t.Errorf("logged: %s", text)
 		}
 	})
@@ -349,7 +349,7 @@ func TestUnusualRequests(t *testing.T) {
 		"GET http://127.0.0.2/livez HTTP/1.1\r\nHost: localhost\r\n\r\n":                           "200 ok",
 		"GET /livez HTTP/1.0\r\n\r\n":                                                              "200 ok",
 		"GET //livez HTTP/1.1\r\nHost: localhost\r\n\r\n":                                          "404 not_found",
-		"GET /livez?%zz HTTP/1.1\r\nHost: localhost\r\n\r\n":                                       "400 malformed_request",
+		"GET /v1/identity?%zz HTTP/1.1\r\nHost: localhost\r\n\r\n":                                 "400 malformed_request",
 		"GET /%zz HTTP/1.1\r\nHost: localhost\r\n\r\n":                                             "400 ",
 		"GET /livez HTTP/1.1\r\nHost: localhost\r\nX: " + strings.Repeat("x", 30_000) + "\r\n\r\n": "431 ",
 		"nonsense\r\n\r\n": "400 ",

@@ -2,7 +2,9 @@ package rest
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -10,6 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"dems/cluster"
+	"dems/frontend/rest/internal/failurecount"
+	"dems/internal/program/condition"
 	"dems/internal/trouble"
 	"dems/internal/wait"
 )
@@ -24,7 +28,12 @@ const (
 // troubleWatch serves the problems of the cluster to people who do not run it, to uptime services and to Prometheus.
 type troubleWatch struct {
 	status   func(ctx context.Context) cluster.Status
-	isRaised atomic.Bool // as of the last look
+	failures *failurecount.Counter
+	logger   *slog.Logger
+	isRaised atomic.Bool                       // as of the last look
+	outages  atomic.Pointer[[]cluster.Problem] // likewise
+
+	alarmLog, failuresLog condition.Condition
 
 	// turn guards the fields below. It is held while the nodes answer, and a mutex would stop virtual time meanwhile.
 	turn     chan struct{}
@@ -33,9 +42,11 @@ type troubleWatch struct {
 	alarm    trouble.Alarm
 }
 
-func newTroubleWatch(status func(ctx context.Context) cluster.Status, registry *prometheus.Registry) *troubleWatch {
-	w := &troubleWatch{status: status, turn: make(chan struct{}, 1)}
-	promauto.With(registry).NewGaugeFunc(prometheus.GaugeOpts{
+func newTroubleWatch(status func(ctx context.Context) cluster.Status, config Config) *troubleWatch {
+	w := &troubleWatch{
+		status: status, failures: failurecount.NewCounter(config.Deadline), logger: config.Logger, turn: make(chan struct{}, 1),
+	}
+	promauto.With(config.Registry).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dems_frontend_alarm", Help: "1 if the alarm is raised, in which case /healthz/all returns 503.",
 	}, func() float64 {
 		if w.isRaised.Load() {
@@ -57,8 +68,42 @@ func (w *troubleWatch) look(ctx context.Context) (sentence string, isRaised bool
 		w.at = time.Now()
 		w.sentence = trouble.Sentence(status)
 		w.isRaised.Store(w.alarm.Note(status, w.at))
+		w.outages.Store(new(w.alarm.Problems()))
+		w.log(status)
 	}
 	return w.sentence, w.isRaised.Load()
+}
+
+// observe returns the problems that the REST layer adds to the status.
+func (w *troubleWatch) observe(canWrite bool) []cluster.Problem {
+	if !canWrite {
+		w.failures.NoteOutage()
+	}
+
+	problems := w.failures.Problems()
+	if outages := w.outages.Load(); outages != nil {
+		problems = append(problems, *outages...)
+	}
+	return problems
+}
+
+// log logs when requests begin and stop failing, and when the alarm is raised and cleared.
+func (w *troubleWatch) log(status cluster.Status) {
+	if failing := w.failures.Failing(); failing != "" {
+		w.failuresLog.Report(w.logger, slog.LevelError, "requests have kept failing for several users, for over a minute",
+			"routes", failing)
+	} else {
+		w.failuresLog.Clear(w.logger, "requests no longer keep failing")
+	}
+
+	problems := trouble.Causes(status)
+	switch {
+	case !w.isRaised.Load():
+		w.alarmLog.Clear(w.logger, "the alarm has cleared")
+	case problems != nil: // otherwise the alarm only waits for a healthy minute
+		w.alarmLog.Report(w.logger, slog.LevelWarn, "the alarm is raised; run demsctl cluster status for advice",
+			"problems", strings.Join(problems, ", "))
+	}
 }
 
 // Watch looks at the cluster until ctx ends, so that the timers of the alarm run while nobody polls. Without it, only

@@ -20,8 +20,9 @@ const (
 
 // Alarm decides whether to call somebody. The zero value is ready to use, by one goroutine at a time.
 type Alarm struct {
-	timers map[timerKey]*timer
-	noted  time.Time // when Note was last called
+	timers  map[timerKey]*timer
+	outages map[string]*outages // by server
+	noted   time.Time           // when Note was last called
 }
 
 // timerKey gives each server one timer for each urgency.
@@ -39,8 +40,11 @@ type timer struct {
 
 // Note takes the status at now, and reports whether the alarm is raised.
 func (a *Alarm) Note(status cluster.Status, now time.Time) (isRaised bool) {
+	found := findingsOf(status)
+	a.noteOutages(found, now)
+
 	unhealthy := map[timerKey]bool{}
-	for _, f := range findingsOf(status) {
+	for _, f := range found {
 		unhealthy[timerKey{f.server, f.urgency}] = true
 	}
 
@@ -66,7 +70,7 @@ func (a *Alarm) Note(status cluster.Status, now time.Time) (isRaised bool) {
 		t.isRaised = t.isRaised || t.total >= delay(key.urgency, status)
 		isRaised = isRaised || t.isRaised
 	}
-	return isRaised
+	return isRaised || a.Problems() != nil
 }
 
 // advance accounts for the time between two calls of Note. isUnhealthy is what the second one has found.

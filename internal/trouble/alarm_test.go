@@ -25,6 +25,7 @@ var nodesByLetter = map[rune]cluster.NodeView{
 	's': {State: cluster.Down, Suffrage: cluster.Voter, Problems: problemsOf(cluster.Stuck)},
 	'l': {State: cluster.Healthy, Suffrage: cluster.Voter, Problems: problemsOf(cluster.LowDisk)},
 	'w': {State: cluster.Healthy, Suffrage: cluster.Voter, Problems: problemsOf(cluster.WrongClock)},
+	'f': {State: cluster.Healthy, Suffrage: cluster.Voter, Problems: problemsOf(cluster.CannotRestart)},
 	'u': {State: cluster.Healthy, Suffrage: cluster.Voter, Problems: problemsOf("from_the_future")},
 	'q': {State: cluster.Incorrect, Suffrage: cluster.None},
 	'r': {State: cluster.Replacing, Suffrage: cluster.Nonvoter, Problems: problemsOf(cluster.CatchingUp, cluster.NoVote)},
@@ -83,9 +84,18 @@ func TestAlarm(t *testing.T) {
 		"writes that work now and then": {
 			slices.Repeat(phases{{"hhh1", 25}, {"hhh", 55}}, 5), []int{170},
 		},
-		"a stuck node":                {phases{{"shh", 10}, {"hhh", 100}}, []int{0, 70}},
-		"a full disk beside a reboot": {phases{{"dhh", 20}, {"dhl", 10}}, []int{20}},
-		"a code of a newer server":    {phases{{"uhh", 10}}, []int{0}},
+		"a sole node that is down most of the time": {
+			append(slices.Repeat(phases{{"d1", 280}, {"h", 65}}, 3), phase{"h", 900}), []int{690, 1570},
+		},
+		"three short outages":                       {slices.Repeat(phases{{"dhh", 115}, {"hhh", 600}}, 3), nil},
+		"three longer outages":                      {slices.Repeat(phases{{"dhh", 130}, {"hhh", 900}}, 3), []int{2165, 2790}},
+		"two reboots":                               {slices.Repeat(phases{{"dhh", 290}, {"hhh", 600}}, 2), nil},
+		"outages over two hours":                    {slices.Repeat(phases{{"dhh", 200}, {"hhh", 2400}}, 4), nil},
+		"a certificate that is copied now and then": {slices.Repeat(phases{{"fhh", 200}, {"hhh", 100}}, 4), nil},
+		"a certificate without its key":             {phases{{"fhh", 600}}, []int{300}},
+		"a stuck node":                              {phases{{"shh", 10}, {"hhh", 100}}, []int{0, 70}},
+		"a full disk beside a reboot":               {phases{{"dhh", 20}, {"dhl", 10}}, []int{20}},
+		"a code of a newer server":                  {phases{{"uhh", 10}}, []int{0}},
 	} {
 		var alarm Alarm
 		var changes []int

@@ -82,6 +82,16 @@ func IsDegraded(node cluster.NodeView) bool {
 	return slices.ContainsFunc(rowsOfNode(node), func(r row) bool { return r.urgency == Degraded })
 }
 
+// Causes lists what in status counts towards the alarm, in the form "node/n2 unreachable".
+func Causes(status cluster.Status) (causes []string) {
+	for _, f := range findingsOf(status) {
+		if cause := f.server + " " + cmp.Or(string(f.code), "unhealthy"); !slices.Contains(causes, cause) {
+			causes = append(causes, cause)
+		}
+	}
+	return causes
+}
+
 // Sentence sums the problems of status up in one sentence, which names no server. It is "" if all is well.
 func Sentence(status cluster.Status) string {
 	found := Words(status)

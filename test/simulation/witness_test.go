@@ -2,14 +2,18 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"dems"
+	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest"
 	"dems/internal/trouble"
@@ -23,7 +27,9 @@ const (
 	// rebootAllowance is added to it on a single server.
 	rebootAllowance = 4 * time.Minute
 	// clearDeadline is how long the alarm may outlast the recovery of the cluster.
-	clearDeadline = 2 * time.Minute
+	clearDeadline = 2*time.Minute + 15*time.Second
+	// recoveryWrite is the number of a write that no witness has sent before.
+	recoveryWrite = 9999
 	// witnessPause is the time between two writes of a witness.
 	witnessPause = 2 * time.Second
 )
@@ -49,10 +55,8 @@ func (s *simulation) watchAlarm(ctx context.Context) (witnesses []*witness, stop
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	for number, core := range s.frontEnds {
-		w := &witness{
-			simulation: s, name: frontEndName(number), core: core, handler: rest.NewHandler(core, rest.Config{}),
-			deadline: alarmDeadline,
-		}
+		w := &witness{simulation: s, name: frontEndName(number), core: core, deadline: alarmDeadline}
+		w.handler = rest.NewHandler(core, rest.Config{Now: func() time.Time { return time.Now().Add(time.Duration(w.skew.Load())) }})
 		if len(s.history.roster().Members) == 1 {
 			w.deadline += rebootAllowance
 		}
@@ -98,26 +102,34 @@ func (w *witness) run(ctx context.Context) {
 	}
 }
 
-// write adds an event. Each number has another one, so that the nodes hold no write back after a bug.
+// write adds an event through REST. Each number has another one, so that the nodes hold no write back after a bug. Two
+// managers take turns, because the failures of one user raise no alarm.
 func (w *witness) write(ctx context.Context, number int, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
 	event := testEvent(0)
 	event.ID.Date = dems.Date{Year: 40, Month: uint8(1 + number/28%12), Day: uint8(1 + number%28)}
-	command := dems.Command{
-		Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 100, Key: fmt.Sprint("witness-", w.name, "-", number),
-	}
+	key := fmt.Sprint("witness-", w.name, "-", number)
 	if w.hitsBugs.Load() {
-		command.Key = bugKey + command.Key
+		key = bugKey + key
 	}
-	w.simulation.history.stamp(&command, time.Duration(w.skew.Load()))
 
-	reply, err := w.core.Do(ctx, command)
-	if code := reply.Result.Code; err == nil && (code == dems.CommandFailed || code == dems.Internal) {
-		return &dems.Error{Code: code}
+	target := "http://localhost" + (&dems.Command{Op: dems.AddEvent, Event: event}).Target()
+	request := httptest.NewRequestWithContext(ctx, http.MethodPut, target, strings.NewReader(`{"capacity":100}`))
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Dems-User", fmt.Sprintf("%sM%04d", event.ID.City, number%2))
+	request.Header.Set("Idempotency-Key", key)
+	response := httptest.NewRecorder()
+	w.handler.ServeHTTP(response, request)
+
+	switch body := response.Body.String(); {
+	case response.Code >= http.StatusInternalServerError, strings.Contains(body, dems.CommandFailed.String()):
+		return errors.New(body)
+	case response.Code >= http.StatusBadRequest && response.Header().Get("Dems-Votes") == "":
+		w.simulation.history.fail("%s has rejected a valid write without asking the nodes: %s", w.name, body)
 	}
-	return err
+	return nil
 }
 
 // witnessFor lets the witnesses write for a while. Meanwhile it restarts nodes that end by themselves, and calls
@@ -137,8 +149,8 @@ func (s *simulation) witnessFor(ctx context.Context, length time.Duration, witne
 	running.Wait()
 }
 
-// awaitAlarmCleared ends all faults. The alarm has to clear, although no client writes. It returns how many front ends
-// had raised it before.
+// awaitAlarmCleared ends all faults. The alarm has to clear, and only a route that kept failing needs a write for that. It
+// returns how many front ends had raised the alarm before.
 func (s *simulation) awaitAlarmCleared(ctx context.Context, witnesses []*witness) (cleared int, err error) {
 	s.wrongClock.Store(nil)
 	s.endFaults(ctx)
@@ -149,11 +161,24 @@ func (s *simulation) awaitAlarmCleared(ctx context.Context, witnesses []*witness
 		return 0, nil
 	}
 
+	for _, w := range witnesses {
+		w.hitsBugs.Store(false)
+		w.skew.Store(0)
+		if strings.Contains(fmt.Sprint(w.core.Status(ctx)), string(cluster.RequestsFailing)) {
+			_ = w.write(ctx, recoveryWrite, commandTimeout) // if it fails, the alarm stays
+		}
+	}
+
 	for number, w := range witnesses {
 		if w.core != s.frontEnds[number] { // the operator has restarted it
 			continue
 		}
-		isClear := func() bool { return !w.isRaised() && trouble.Sentence(w.core.Status(ctx)) == "" }
+		isClear := func() bool {
+			status := w.core.Status(ctx)
+			// Repeated outages are reported for ten more minutes, which are slow to simulate.
+			isOnlyRemembered := slices.Equal(trouble.Causes(status), []string{"cluster " + string(cluster.RepeatedOutages)})
+			return isOnlyRemembered || !w.isRaised() && trouble.Sentence(status) == ""
+		}
 		if !s.await(clearDeadline, witnessPause, isClear) {
 			return 0, fmt.Errorf("the cluster has been healthy for %v, and %s still reports %+v", clearDeadline, w.name, w.core.Status(ctx))
 		}

@@ -14,6 +14,7 @@ var rooms = map[string][]string{
 	"advice":    {"."},
 	"feature":   {},
 	"field":     {"internal/feature"},
+	"harmless":  {},
 	"importing": {".", "internal/advice", "internal/feature", "internal/field", "internal/program", "internal/seating", "internal/wait"},
 	"lineage":   {"cluster"},
 	"network":   {},

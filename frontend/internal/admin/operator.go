@@ -13,6 +13,7 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
 	"dems/frontend/internal/writes"
+	"dems/internal/harmless"
 	"dems/internal/wait"
 )
 
@@ -53,7 +54,7 @@ func (o *Operator) Replace(ctx context.Context, id cluster.NodeID) error {
 		}
 		switch kind, reason := members.Refusal(err); kind {
 		case cluster.BadRequest:
-			return dems.Errorf(dems.Unavailable, "Node %s cannot be replaced now: %s.", id, reason), nil
+			return harmless.Mark(dems.Errorf(dems.Unavailable, "Node %s cannot be replaced now: %s.", id, reason)), nil
 		case cluster.UnknownOutcome:
 			return dems.Errorf(dems.Indeterminate,
 				"It is not known whether node %s is being replaced. Check GET /v1/cluster before you retry.", id), nil
@@ -162,8 +163,9 @@ func (o *Operator) inject(ctx context.Context, nodes []*members.Node, fault clus
 		return unknown
 	}
 	slices.Sort(silent)
-	return cmp.Or(unknown, refused,
-		dems.Errorf(dems.Unavailable, "No response from %s. Check GET /v1/cluster.", strings.Join(silent, ", ")))
+	// A drill often aims at a node that it has just killed.
+	return harmless.Mark(cmp.Or(unknown, refused,
+		dems.Errorf(dems.Unavailable, "No response from %s. Check GET /v1/cluster.", strings.Join(silent, ", "))))
 }
 
 // awaitNode returns the node with an ID. It waits until the nodes are known.

@@ -9,6 +9,7 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/writes"
+	"dems/internal/harmless"
 	"dems/internal/wait"
 )
 
@@ -29,7 +30,7 @@ func (o *Operator) Revoke(ctx context.Context, revocation cluster.Revocation) (s
 		}
 		kind, reason := members.Refusal(err)
 		if kind == cluster.BadRequest {
-			return dems.Errorf(dems.Unavailable, "Nothing was revoked: %s.", reason), nil
+			return harmless.Mark(dems.Errorf(dems.Unavailable, "Nothing was revoked: %s.", reason)), nil
 		}
 		mayBeApplied = mayBeApplied || kind == cluster.UnknownOutcome
 		return nil, err

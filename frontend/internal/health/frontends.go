@@ -50,7 +50,7 @@ type board = map[string]cluster.Bulletin
 
 // post leaves this front end's bulletin with all nodes. It returns the boards of the voters that have answered.
 func (c *Checker) post(ctx context.Context, view *members.View) (boards []board) {
-	own := c.ownBulletin()
+	own, _ := c.ownBulletin()
 	own.Problems = trouble.MostUrgent(own.Problems, replica.MaxBulletinProblems)
 	post := func(ctx context.Context, n *members.Node) ([]cluster.Bulletin, error) {
 		ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
@@ -74,7 +74,7 @@ func confirmed(boards []board, majority int) (all []cluster.Bulletin) {
 		for id, b := range own {
 			witnesses := 0
 			for _, other := range boards {
-				if theirs, has := other[id]; has && theirs.Age <= b.Age && saysTheSame(theirs, b) {
+				if theirs, has := other[id]; has && confirms(theirs, b) {
 					witnesses++
 				}
 			}
@@ -86,9 +86,16 @@ func confirmed(boards []board, majority int) (all []cluster.Bulletin) {
 	return slices.Collect(maps.Values(newestOfEach(all)))
 }
 
-func saysTheSame(a, b cluster.Bulletin) bool {
-	return slices.Equal(a.Problems, b.Problems) && a.IsPermanent == b.IsPermanent &&
-		a.TokenKeys == b.TokenKeys && a.Domain == b.Domain && a.Account == b.Account
+// confirms reports whether a node that has theirs bears out b.
+func confirms(theirs, b cluster.Bulletin) bool {
+	switch {
+	case theirs.Age > b.Age || theirs.IsPermanent != b.IsPermanent:
+		return false
+	case isMissed(b):
+		return true // its content is not shown, and a node that has restarted since no longer has it
+	}
+	return slices.Equal(theirs.Problems, b.Problems) &&
+		theirs.TokenKeys == b.TokenKeys && theirs.Domain == b.Domain && theirs.Account == b.Account
 }
 
 // stranded returns the front ends that tell some voter that they cannot write, and that are not running according to
@@ -109,7 +116,7 @@ func stranded(boards []board, known []cluster.Bulletin) (all []cluster.Bulletin)
 }
 
 // remember returns the newest bulletin of each front end in heard. It adds the permanent front ends from known, which has
-// aged by elapsed. Nodes forget all bulletins when they restart, and that must not hide a front end that is down.
+// aged by elapsed. New nodes, and those before 0.9.0 after a restart, do not know them, and must not hide one that is down.
 func remember(heard, known []cluster.Bulletin, elapsed time.Duration) []cluster.Bulletin {
 	newest := newestOfEach(heard)
 	for _, b := range known {
@@ -132,13 +139,24 @@ func newestOfEach(all []cluster.Bulletin) map[string]cluster.Bulletin {
 	return newest
 }
 
-// ownBulletin returns what this front end knows about itself and its server.
-func (c *Checker) ownBulletin() (own cluster.Bulletin) {
+// ownBulletin returns what this front end knows about itself and its server, and what it has observed of the cluster.
+func (c *Checker) ownBulletin() (own cluster.Bulletin, ofCluster []cluster.Problem) {
 	if c.Bulletin != nil {
 		own = c.Bulletin()
 	}
-	own.Problems = slices.Concat(c.writeProblems(), own.Problems)
-	return own
+	cannotWrite := c.writeProblems()
+	own.Problems = slices.Concat(cannotWrite, own.Problems)
+
+	if observe := c.Observer.Load(); observe != nil {
+		for _, problem := range (*observe)(cannotWrite == nil) {
+			if problem.Code == cluster.RepeatedOutages { // every front end sees those for itself
+				ofCluster = append(ofCluster, problem)
+			} else {
+				own.Problems = append(own.Problems, problem)
+			}
+		}
+	}
+	return own, ofCluster
 }
 
 // frontEnds returns the front ends that have problems, given the bulletin of this one.

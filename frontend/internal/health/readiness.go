@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -146,7 +147,8 @@ func (c *Checker) startProbe() *probe {
 		err := c.Writes.Probe(ctx, reads.AnyRead(*cities))
 		c.hasProbeFailed.Store(err != nil)
 		if err != nil {
-			c.Logger.Warn("the front end cannot write", "error", err)
+			c.probeFails.Occur(c.Logger, slog.LevelWarn, "a test write has failed, so bookings through this front end "+
+				"are probably failing too", "error", err)
 		}
 	})
 	if !started { // the front end stops

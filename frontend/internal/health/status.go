@@ -14,11 +14,12 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
+	"dems/internal/program/condition"
 	"dems/internal/trouble"
 	"dems/quorum"
 )
 
-// Checker finds out how the nodes and this front end are. Only Bulletin and ClientWrites need not be set.
+// Checker finds out how the nodes and this front end are. Only Bulletin and Observer need not be set.
 type Checker struct {
 	Members *members.Tracker
 	Writes  Prober
@@ -35,12 +36,16 @@ type Checker struct {
 	Bulletin func() cluster.Bulletin
 	Void     func() map[string]time.Time // the revocations that are known
 
-	ClientWrites ClientWrites
+	// CannotWrite logs the outages of this front end. Its Grace should outlast an election.
+	CannotWrite condition.Condition
+	// Observer returns more problems; see frontend.Core.Observe.
+	Observer atomic.Pointer[func(canWrite bool) []cluster.Problem]
 
 	heard          atomic.Pointer[[]cluster.Bulletin] // of the other front ends
 	probe          atomic.Pointer[probe]              // under way; nil: none is
 	hasProbeFailed atomic.Bool                        // the last one that has ended
 	restarts       restarts
+	probeFails     condition.Condition
 }
 
 // Prober knows whether the writes of this front end succeed.
@@ -48,6 +53,7 @@ type Prober interface {
 	Session() uint64
 	NotePolls(canWrite bool) quorum.Writes
 	Outcomes() quorum.Writes
+	LastSuccess() time.Time
 	Probe(ctx context.Context, command dems.Command) error
 }
 
@@ -109,7 +115,9 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 		shared = append(shared, clusterProblems(status.Nodes).All()...)
 		ready = view.Configuration.Ready(peers)
 	}
-	status.Problems, status.FrontEnds = cluster.NewProblems(shared...), c.frontEnds(c.ownBulletin())
+	own, observed := c.ownBulletin()
+	status.Problems = cluster.NewProblems(append(shared, observed...)...)
+	status.FrontEnds = c.frontEnds(own)
 	c.restarts.addTo(&status)
 	return status, ready
 }

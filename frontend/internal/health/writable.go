@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"dems/cluster"
@@ -10,20 +11,20 @@ import (
 	"dems/internal/peer/replica"
 )
 
-// writeProblems returns the problem of a front end that could not commit a valid write now. It asks no node, and writes
-// nothing.
+// successMemory is how long a success shows that writes work.
+const successMemory = 2 * time.Second
+
+// writeProblems returns the problem of a front end that could not commit a valid write now, and logs when that begins and
+// ends. It asks no node, and writes nothing.
 func (c *Checker) writeProblems() []cluster.Problem {
-	if obstacle := c.obstacle(c.Members.View()); obstacle != "" {
-		// The obstacle explains the failures so far, so they must not keep the problem alive once it is gone.
-		c.ClientWrites.forget()
-		return []cluster.Problem{cluster.Problemf(cluster.CannotWrite, "It cannot take bookings: %s.", obstacle)}
+	obstacle := c.obstacle(c.Members.View())
+	if obstacle == "" {
+		c.CannotWrite.Clear(c.Logger, "this front end can take bookings again")
+		return nil
 	}
 
-	if code, areFailing := c.ClientWrites.keepFailing(); areFailing {
-		return []cluster.Problem{cluster.Problemf(cluster.CannotWrite, "Its latest valid writes have all failed, the last one "+
-			"with the error %s. Check its log and the nodes' logs, and run demsctl incidents.", code)}
-	}
-	return nil
+	c.CannotWrite.Report(c.Logger, slog.LevelError, "this front end cannot take bookings", "reason", obstacle)
+	return []cluster.Problem{cluster.Problemf(cluster.CannotWrite, "It cannot take bookings: %s.", obstacle)}
 }
 
 // obstacle returns why a write would fail, or "" if nothing is known to be in its way. Unlike the failures of clients,
@@ -33,7 +34,8 @@ func (c *Checker) obstacle(view *members.View) string {
 	ready := view.Configuration.Ready(view.Peers())
 
 	// In a rush or on a slow link, polls can time out although writes succeed.
-	trustsPolls := !writes.OutweighPolls(time.Now()) && !c.ClientWrites.areSucceeding()
+	areSucceeding := time.Since(c.Writes.LastSuccess()).Abs() < successMemory // the clock may have been set back
+	trustsPolls := !writes.OutweighPolls(time.Now()) && !areSucceeding
 
 	// These go by a majority, so that no single node can cause the problem or hide it.
 	followsLeader := func(status *cluster.NodeStatus) bool { return view.HasLeader() && view.Leader.Is(status.Leader) }

@@ -17,7 +17,8 @@ const minFailedWait = time.Second
 
 // writeOutcomes is quorum.Writes for concurrent use.
 type writeOutcomes struct {
-	inDoubt atomic.Bool // otherwise a success takes no lock
+	inDoubt     atomic.Bool  // otherwise a success takes no lock
+	succeededAt atomic.Int64 // in Unix milliseconds
 
 	mu     sync.Mutex
 	writes quorum.Writes
@@ -46,6 +47,7 @@ func (p *Proposer) beginWrite() writeStart {
 func (p *Proposer) noteWrite(ctx context.Context, err error, began writeStart) {
 	switch {
 	case err == nil:
+		p.outcomes.succeededAt.Store(time.Now().UnixMilli())
 		if p.outcomes.inDoubt.Load() {
 			p.outcomes.update(func(w *quorum.Writes) { w.Succeeded(time.Now()) })
 		}
@@ -81,6 +83,9 @@ func (p *Proposer) write(ctx context.Context, command dems.Command, recheck bool
 func (p *Proposer) NotePolls(canWrite bool) quorum.Writes {
 	return p.outcomes.update(func(w *quorum.Writes) { w.Polled(canWrite) })
 }
+
+// LastSuccess returns when a majority last confirmed a write, whether the booking rules accepted it or not.
+func (p *Proposer) LastSuccess() time.Time { return time.UnixMilli(p.outcomes.succeededAt.Load()) }
 
 // Outcomes returns what is known of the last writes.
 func (p *Proposer) Outcomes() quorum.Writes {

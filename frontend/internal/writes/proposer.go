@@ -13,6 +13,7 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/metrics"
 	"dems/frontend/internal/work"
+	"dems/internal/harmless"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -116,7 +117,7 @@ func (p *Proposer) submit(ctx context.Context, command dems.Command, recheck boo
 func (p *Proposer) await(ctx context.Context, r *request) (Replies, error) {
 	r.done = make(chan answer, 1)
 	if !p.queue.add(r) {
-		return Replies{}, dems.Errorf(dems.Unavailable, "Too many requests are waiting for the nodes. Retry later.")
+		return Replies{}, harmless.Mark(dems.Errorf(dems.Unavailable, "Too many requests are waiting for the nodes. Retry later."))
 	}
 	select {
 	case got := <-r.done:

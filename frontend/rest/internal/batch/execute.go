@@ -12,6 +12,8 @@ import (
 	"dems/frontend"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/failurecount"
+	"dems/internal/harmless"
 	"dems/internal/wait"
 )
 
@@ -25,6 +27,9 @@ type lineExecutor struct {
 	answered int    // number of the last line
 	sequence uint64 // a log index at which all answered lines have been executed
 
+	caller dems.UserID
+	began  time.Time // of the last call to the cluster
+
 	ration api.Ration
 	pass   admission.Pass // it is closed whenever answers are encoded
 }
@@ -33,7 +38,8 @@ func newLineExecutor(s *stream) *lineExecutor {
 	advise := func(command *dems.Command, refusal *dems.Result) string {
 		return s.config.Adviser.AdviceFor(s.alive, command, refusal)
 	}
-	return &lineExecutor{stream: s, answers: answerEncoder{advise: advise}, pass: s.request.Pass.ForLines()}
+	caller, _ := dems.ParseUserID(s.request.By) // the head of the request has been checked
+	return &lineExecutor{stream: s, answers: answerEncoder{advise: advise}, caller: caller, pass: s.request.Pass.ForLines()}
 }
 
 // endsStream reports whether an error is the last answer of its stream. The line may be sent again,
@@ -61,7 +67,7 @@ func (e *lineExecutor) run() {
 			return
 		}
 		if len(taken.all) == 0 {
-			e.refuse(e.answered+1, context.Cause(e.stream.open))
+			e.count(nil, e.refuse(e.answered+1, context.Cause(e.stream.open)))
 			return
 		}
 
@@ -81,6 +87,8 @@ func (e *lineExecutor) execute(taken lines) bool {
 	)
 	commands := taken.commands
 	for i, l := range taken.all {
+		var command *dems.Command // nil unless the line has one
+		var response failurecount.Response
 		switch {
 		case l.err != nil:
 		case l.browse != nil:
@@ -89,8 +97,10 @@ func (e *lineExecutor) execute(taken lines) bool {
 			if len(replies.Results) == 0 && failure == nil {
 				replies, failure = e.do(commands[:commandsBeforeBrowse(taken.all[i:])])
 			}
+			command = &commands[0]
 			if len(replies.Results) > 0 {
-				l.err = e.answer(l.number, &commands[0], &replies)
+				response.Code = replies.Results[0].Code
+				l.err = e.answer(l.number, command, &replies)
 				replies.Results = replies.Results[1:]
 			} else {
 				l.err, failure = failure, nil
@@ -100,8 +110,12 @@ func (e *lineExecutor) execute(taken lines) bool {
 
 		e.answered = l.number
 		if l.err != nil {
-			e.refuse(l.number, l.err)
+			refusal := e.refuse(l.number, l.err)
+			if response.Code == dems.OK { // otherwise the nodes have held the command back, which is what counts
+				response = refusal
+			}
 		}
+		e.count(command, response)
 		if endsStream(l.err) {
 			return false
 		}
@@ -110,6 +124,16 @@ func (e *lineExecutor) execute(taken lines) bool {
 		}
 	}
 	return true
+}
+
+// count counts the response to a line for the alarm. command is nil unless the line has one.
+func (e *lineExecutor) count(command *dems.Command, response failurecount.Response) {
+	e.stream.request.Failures.Note(response, func() string {
+		if command == nil {
+			return e.caller.String()
+		}
+		return failurecount.UserOf(e.caller, command.Customer)
+	})
 }
 
 // answer answers a line with the first of some replies, unless the client is too old for it or is held back.
@@ -146,6 +170,7 @@ func (e *lineExecutor) begin() (context.Context, context.CancelFunc, error) {
 	e.send()
 	e.stream.checkToken()
 	e.stream.progress.Add(1)
+	e.began = time.Now()
 
 	// A call that has begun is completed, so that its lines get a definite answer.
 	ctx, cancel := context.WithTimeout(e.stream.alive, e.stream.config.Deadline)
@@ -210,16 +235,16 @@ func (e *lineExecutor) browse(l line) error {
 }
 
 // refuse answers a line with an error. The text of one without a code goes to the log, not to the
-// client.
-func (e *lineExecutor) refuse(number int, err error) {
+// client. It returns what the client receives.
+func (e *lineExecutor) refuse(number int, err error) failurecount.Response {
 	failure, ok := errors.AsType[*dems.Error](err)
 	switch {
-	case e.stream.alive.Err() != nil:
-		return
+	case e.stream.alive.Err() != nil: // nothing more can be written, and the stream as a whole is counted
+		return failurecount.Response{Code: dems.Unavailable, Cause: harmless.Mark(e.stream.alive.Err())}
 	case !ok && errors.Is(err, context.DeadlineExceeded):
 		failure = &dems.Error{Code: dems.Indeterminate}
 	case !ok || api.StatusOf(failure.Code) == http.StatusInternalServerError:
-		e.stream.config.Logger.Error("a line of a batch failed", "line", number, "error", err)
+		e.stream.config.Logger.Error("a line of a batch failed with an internal error", "line", number, "error", err)
 		failure = &dems.Error{Code: dems.Internal}
 	}
 
@@ -227,6 +252,7 @@ func (e *lineExecutor) refuse(number int, err error) {
 		e.stream.outcome.Code, e.stream.outcome.Failure = failure.Code, err
 	}
 	e.answers.problem(number, failure, cmp.Or(e.stream.config.Adviser.DetailOf(failure), failure.Code.Advice()))
+	return failurecount.Response{Code: failure.Code, Cause: err, Waited: time.Since(e.began)}
 }
 
 // send moves the answers to the outbox.

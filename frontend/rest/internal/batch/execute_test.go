@@ -19,6 +19,7 @@ import (
 	"dems/frontend/internal/cost"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/failurecount"
 	"dems/test/draw"
 )
 
@@ -49,6 +50,8 @@ func (plainAdviser) AdviceFor(_ context.Context, command *dems.Command, refusal 
 }
 func (plainAdviser) DetailOf(failure *dems.Error) string { return failure.Detail }
 
+func anyRoute() *failurecount.Route { return failurecount.NewCounter(time.Minute).Route("") }
+
 type answer struct {
 	Line     int    `json:"line"`
 	Status   int    `json:"status"`
@@ -63,7 +66,7 @@ func TestLineBrowsesInItsTurn(t *testing.T) {
 			Cluster: fake, Adviser: plainAdviser{}, Deadline: time.Minute, Now: time.Now,
 		}, prometheus.NewRegistry())
 		pass := admission.New(func() uint64 { return 0 }).Pass(admission.Caller{})
-		e := newLineExecutor(newStream(t.Context(), &server.config, server.lines, Request{Pass: &pass}))
+		e := newLineExecutor(newStream(t.Context(), &server.config, server.lines, Request{Pass: &pass, Failures: anyRoute()}))
 		defer e.stream.abort(nil)
 
 		e.execute(lines{
@@ -126,7 +129,7 @@ func TestStreamsOfOneCallerRestBetweenLongLines(t *testing.T) {
 		}, prometheus.NewRegistry())
 		began := time.Now()
 		gate := admission.New(func() uint64 { return uint64(time.Since(began).Milliseconds()) })
-		request := Request{By: "MTLC0001", Pass: new(gate.Pass(admission.Caller{Name: "MTLC0001"}))}
+		request := Request{By: "MTLC0001", Pass: new(gate.Pass(admission.Caller{Name: "MTLC0001"})), Failures: anyRoute()}
 		schedule := draw.Example(t, dems.GetBookingSchedule)
 
 		var streams sync.WaitGroup

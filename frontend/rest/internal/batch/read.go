@@ -5,6 +5,7 @@ import (
 
 	"dems"
 	"dems/frontend/rest/internal/api"
+	"dems/internal/harmless"
 	"dems/internal/program/input"
 )
 
@@ -48,7 +49,8 @@ func (r *lineReader) readLines() {
 
 		l, command := line{number: number}, dems.Command{}
 		if err != nil {
-			l.err = dems.Errorf(dems.Unavailable, "The request was interrupted. Resend this line and all the lines after it.")
+			l.err = harmless.Mark(dems.Errorf(dems.Unavailable,
+				"The request was interrupted. Resend this line and all the lines after it."))
 		} else {
 			command, l.browse, l.err = r.parse(data)
 		}

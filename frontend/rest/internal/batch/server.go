@@ -14,6 +14,7 @@ import (
 	"dems/frontend"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/failurecount"
 )
 
 const (
@@ -63,12 +64,13 @@ type Config struct {
 
 // Request is a request whose head has been checked.
 type Request struct {
-	HTTP   *http.Request
-	Writer http.ResponseWriter
-	By     string // the user
-	Token  string
-	Pass   *admission.Pass
-	Known  dems.Catalogue // the cities and the types, as far as they are known
+	HTTP     *http.Request
+	Writer   http.ResponseWriter
+	By       string // the user
+	Token    string
+	Pass     *admission.Pass
+	Known    dems.Catalogue      // the cities and the types, as far as they are known
+	Failures *failurecount.Route // counts the response to each line
 }
 
 // Outcome describes a stream that has ended, for the metrics and the audit trail.

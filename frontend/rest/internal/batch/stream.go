@@ -16,6 +16,7 @@ import (
 
 	"dems"
 	"dems/frontend/rest/internal/api"
+	"dems/internal/harmless"
 	"dems/internal/wait"
 )
 
@@ -30,7 +31,7 @@ const (
 	maxLingering  = 5 * time.Second
 )
 
-var errStalled = errors.New("the client neither sends lines nor reads answers")
+var errStalled = harmless.Mark(errors.New("the client neither sends lines nor reads responses"))
 
 // stream is one batch request. Three goroutines work on it at once, each on other lines:
 //
@@ -120,7 +121,8 @@ func (s *stream) start(workers *sync.WaitGroup, work func()) (done wait.Signal) 
 		defer close(done)
 		defer func() {
 			if cause := recover(); cause != nil {
-				s.config.Logger.Error("panic in a batch stream", "cause", cause, "stack", string(debug.Stack()))
+				s.config.Logger.Error("a batch stream hit a bug in the front end (panic); other requests continue",
+					"cause", cause, "stack", string(debug.Stack()))
 				s.abort(fmt.Errorf("panic: %v", cause))
 			}
 		}()
@@ -174,12 +176,12 @@ func (s *stream) checkProgress(quiet time.Duration) {
 	case quiet >= IdleTimeout+2*superviseInterval:
 		s.abort(errStalled)
 	case quiet >= IdleTimeout:
-		s.end(dems.Errorf(dems.Unavailable,
-			"The stream was idle for %v. Resend this line and all the lines after it in a new stream.", IdleTimeout))
+		s.end(harmless.Mark(dems.Errorf(dems.Unavailable,
+			"The stream was idle for %v. Resend this line and all the lines after it in a new stream.", IdleTimeout)))
 	case quiet >= ProxyTimeout && s.isReading.Load() && !s.request.HTTP.ProtoAtLeast(1, 1):
-		s.end(dems.Errorf(dems.Unavailable,
+		s.end(harmless.Mark(dems.Errorf(dems.Unavailable,
 			"The rest of the request has not arrived. Some proxies stop sending a request once the response begins. "+
-				"Resend this line and all the lines after it, or configure the proxy to use HTTP/2."))
+				"Resend this line and all the lines after it, or configure the proxy to use HTTP/2.")))
 	}
 }
 
@@ -215,7 +217,7 @@ func (s *stream) write() {
 	}
 
 	if err := s.outbox.drain(s.alive, send, flush); err != nil {
-		s.abort(fmt.Errorf("the client does not take it: %w", err))
+		s.abort(harmless.Mark(fmt.Errorf("the client is not reading the response: %w", err)))
 	}
 }
 

@@ -1,0 +1,203 @@
+// Package failurecount counts the server failures that clients receive, and decides when they need an operator. It knows
+// nothing about their causes, and starts no goroutine.
+//
+// Two patterns need an operator. In a series, failures for several users continue for over a minute, whatever else
+// succeeds meanwhile. In a streak, every valid request to one route fails, however rare such requests are.
+package failurecount
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/rest/internal/api"
+	"dems/internal/harmless"
+	"dems/internal/trouble"
+)
+
+const (
+	// leastWait is how long a request has to wait until its Unavailable counts as a timeout.
+	leastWait = time.Second
+	// maxNamedRoutes is how many routes the problem lists.
+	maxNamedRoutes = 4
+)
+
+// Unverified stands for the user of a request whose token could not be checked. Such failures may all be for different
+// users, so they are treated that way.
+const Unverified = ""
+
+// UserOf returns whom a request of caller concerns. A shop or a clerk acts for customer, which is zero if the request
+// has none. A customer counts as one user, whomever the request names.
+func UserOf(caller, customer dems.UserID) string {
+	if caller.IsCustomer() || customer == (dems.UserID{}) {
+		return caller.String()
+	}
+	return customer.String()
+}
+
+// Counter counts the failures of one front end. It is safe for concurrent use.
+type Counter struct {
+	deadline time.Duration // of a request
+	epoch    time.Time     // Route.answered counts from it
+
+	mu       sync.Mutex
+	routes   []*Route
+	series   series
+	outageAt time.Time // when the front end last knew that it could not write
+}
+
+// NewCounter returns a counter for requests that time out after deadline.
+func NewCounter(deadline time.Duration) *Counter {
+	// The epoch lies back, so that a route without any answer has had none within the deadline.
+	return &Counter{deadline: deadline, epoch: time.Now().Add(-deadline)}
+}
+
+// Route counts the responses of one route. A success takes no lock unless it ends a streak.
+type Route struct {
+	counter  *Counter
+	name     string
+	answered atomic.Int64 // the time from Counter.epoch to the last success, or to the last rejection by the nodes
+	inStreak atomic.Bool
+
+	// Counter.mu guards the rest.
+	streak   streak
+	failedAt time.Time
+	codes    []dems.Code // of the recent failures
+}
+
+// Route adds a route with a name such as "GET /v1/events".
+func (c *Counter) Route(name string) *Route {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	r := &Route{counter: c, name: name}
+	c.routes = append(c.routes, r)
+	return r
+}
+
+// Response is what a client has received for a request, or for one line of a batch.
+type Response struct {
+	Code   dems.Code
+	Cause  error         // the front end's error; nil if Code is the result of the nodes
+	Waited time.Duration // for the response
+}
+
+func (r *Response) isServerFailure() bool {
+	// The nodes return RateLimited only for commands that they hold back because of a bug.
+	isHeldBack := r.Code == dems.RateLimited && r.Cause == nil
+	return isHeldBack || r.Code == dems.CommandFailed || api.StatusOf(r.Code) >= http.StatusInternalServerError
+}
+
+// Note counts a response. It calls user only for a server failure.
+func (r *Route) Note(response Response, user func() string) {
+	switch {
+	case response.Code == dems.OK:
+		r.noteAnswer()
+		if r.inStreak.Load() {
+			r.endStreak()
+		}
+	case harmless.Is(response.Cause):
+	case response.isServerFailure():
+		r.noteFailure(&response, user())
+	case response.Cause == nil:
+		// A rejection by the booking rules shows that requests reach the nodes, and in a sold-out rush nothing else
+		// does. But it does not show that a valid request would get past a bug, so a streak continues.
+		r.noteAnswer()
+	default:
+		// The front end has rejected an invalid request, which says nothing about valid ones.
+	}
+}
+
+func (r *Route) noteAnswer() { r.answered.Store(int64(time.Since(r.counter.epoch))) }
+
+func (r *Route) endStreak() {
+	r.counter.mu.Lock()
+	defer r.counter.mu.Unlock()
+
+	r.streak = streak{}
+	r.inStreak.Store(false)
+}
+
+func (r *Route) noteFailure(response *Response, user string) {
+	c, now := r.counter, time.Now()
+
+	// Timeouts between answers come from a rush. The outcome of a write can also be unknown after a much shorter wait,
+	// if the leader has just died. Looking back for a whole deadline covers both.
+	hasWaitedForNodes := response.Code == dems.Unavailable && response.Waited >= leastWait && user != Unverified
+	isTimeout := hasWaitedForNodes || response.Code == dems.Indeterminate
+	if isTimeout && now.Sub(c.epoch)-time.Duration(r.answered.Load()) < c.deadline {
+		return
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	needsMajority := response.Code == dems.Unavailable || response.Code == dems.Indeterminate || response.Code == dems.NoMajority
+	if needsMajority && now.Sub(c.outageAt) < c.deadline+trouble.NoteInterval {
+		return // see NoteOutage; the request may have begun before the outage ended
+	}
+
+	c.series.add(user, now)
+	r.streak.add(user, now)
+	r.inStreak.Store(true)
+
+	if now.Sub(r.failedAt) > streakMemory {
+		r.codes = nil
+	}
+	if !slices.Contains(r.codes, response.Code) {
+		r.codes = append(r.codes, response.Code)
+	}
+	r.failedAt = now
+}
+
+// NoteOutage notes that the front end cannot write now. That problem has its own delay, which allows for the reboot of a
+// single server, and it clears as soon as the nodes are back. So the failures that it explains are not counted again.
+// During an outage, NoteOutage has to be called at least every trouble.NoteInterval.
+func (c *Counter) NoteOutage() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.outageAt = time.Now()
+}
+
+// Failing lists the routes whose failures need an operator, with their error codes. It returns "" if there are none.
+func (c *Counter) Failing() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	now := time.Now()
+	var failing []string
+	for _, r := range c.routes {
+		isInSeries := c.series.isLasting(now) && now.Sub(r.failedAt) < seriesGap
+		if isInSeries || r.streak.isLasting(now) {
+			failing = append(failing, r.name+" with "+joinCodes(r.codes))
+		}
+	}
+	if len(failing) > maxNamedRoutes {
+		failing = append(failing[:maxNamedRoutes], fmt.Sprintf("%d more", len(failing)-maxNamedRoutes))
+	}
+	return strings.Join(failing, ", ")
+}
+
+func joinCodes(codes []dems.Code) string {
+	names := make([]string, len(codes))
+	for i, code := range codes {
+		names[i] = code.String()
+	}
+	return strings.Join(names, " or ")
+}
+
+// Problems returns the problem RequestsFailing, or nothing.
+func (c *Counter) Problems() []cluster.Problem {
+	failing := c.Failing()
+	if failing == "" {
+		return nil
+	}
+	return []cluster.Problem{cluster.Problemf(cluster.RequestsFailing,
+		"Requests keep failing for several users: %s. Check its log and the nodes' logs, and run demsctl incidents.", failing)}
+}

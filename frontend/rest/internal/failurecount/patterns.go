@@ -1,0 +1,79 @@
+package failurecount
+
+import "time"
+
+const (
+	// leastLength is how long failures have to continue. Anything shorter is one burst.
+	leastLength = time.Minute
+	// seriesGap is the pause that ends a series.
+	seriesGap = time.Minute
+	// maxStep is the most that one pause adds to the length of a series, so that two short bursts do not make a long one.
+	maxStep = 30 * time.Second
+	// leastStreak is how many failures in a row make a streak.
+	leastStreak = 3
+	// streakMemory is how long a streak counts if no request to its route follows. The alarm clears a minute later, which
+	// is within 15 minutes of the last failure.
+	streakMemory = 13 * time.Minute
+)
+
+func isAnotherUser(user, previous string) bool { return user != previous || user == Unverified }
+
+// series measures for how long failures have kept moving from one user to another. One user who retries for hours
+// therefore adds nothing to a burst in which others failed, too.
+type series struct {
+	user      string    // of the last failure
+	failedAt  time.Time // when that was
+	changedAt time.Time // when a failure was last for another user than the one before
+	length    time.Duration
+}
+
+func (s *series) add(user string, now time.Time) {
+	pause := now.Sub(s.changedAt)
+	switch {
+	case now.Sub(s.failedAt) >= seriesGap:
+		*s = series{changedAt: now}
+	case !isAnotherUser(user, s.user):
+	case pause >= seriesGap:
+		*s = series{changedAt: now}
+	default:
+		s.length += min(pause, maxStep)
+		s.changedAt = now
+	}
+
+	s.user = user
+	s.failedAt = now
+}
+
+func (s *series) isLasting(now time.Time) bool {
+	return s.length > leastLength && now.Sub(s.changedAt) < seriesGap
+}
+
+// streak is the failures of one route since its last success.
+type streak struct {
+	count   int
+	beganAt time.Time
+	user    string    // of the last failure
+	repeats int       // how many of the last failures were for user
+	metAt   time.Time // when a failure last met all conditions
+}
+
+func (s *streak) add(user string, now time.Time) {
+	if s.count == 0 {
+		s.beganAt = now
+	}
+	if isAnotherUser(user, s.user) {
+		s.repeats = 0
+	}
+	s.count++
+	s.repeats++
+	s.user = user
+
+	// The length counts from the beginning of the streak, because clients retry: the last three failures are often
+	// seconds apart, although the customer before them failed an hour ago.
+	hasSeveralUsers := s.repeats < leastStreak
+	if s.count >= leastStreak && hasSeveralUsers && now.Sub(s.beganAt) > leastLength {
+		s.metAt = now
+	}
+}
+
+func (s *streak) isLasting(now time.Time) bool { return now.Sub(s.metAt) < streakMemory }
