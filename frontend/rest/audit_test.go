@@ -22,6 +22,7 @@ func TestAuditTrail(t *testing.T) {
 		{"upgradeCluster", "operator-token", `path=/v1/cluster/upgrade status=200 code=ok sequence=812 clusterLevel=7`},
 		{"putNode", "operator-token", `nodes/n2 status=202 code=ok sequence=812 nodeAddress=n2.example:7000`},
 		{"removeNode", "operator-token", `method=DELETE path=/v1/cluster/nodes/n2 status=202 code=ok sequence=812`},
+		{"injectFault", "operator-token", ` node=n2 fault=slow `},
 		{"putCity", "operator-token", `path=/v1/cities/TOR status=200 code=ok sequence=812 cityName="Old York"`},
 		{"saveSnapshot", "auditor-token", `who=auditor/backup role=auditor token="" address=192.0.2.1:1234 method=GET path=/v1/snapshot status=200 code=ok sequence=812`},
 		{"getCityLog", "manager-token", `who=TORM2345 role=manager`},

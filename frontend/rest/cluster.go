@@ -82,6 +82,7 @@ func (a *administration) inject(ctx context.Context, x *exchange) error {
 	case !cluster.ValidName(string(body.Node)):
 		return noSuchNode(body.Node)
 	}
+	x.asked = []any{"node", body.Node, "fault", fault.Kind.String()}
 	return x.answer(struct {
 		Outcome string `json:"outcome"`
 		cluster.FaultBody

@@ -113,7 +113,11 @@ func (g *Gate) Replace(ctx context.Context, id cluster.NodeID) error {
 
 // Inject implements cluster.Replica, for operators.
 func (g *Gate) Inject(ctx context.Context, fault cluster.Fault) error {
-	if _, err := g.Authority.authorize(ctx, "inject a fault", access.Operator); err != nil {
+	what := "inject a fault"
+	if fault.Kind == cluster.NoFault {
+		what = "clear all faults"
+	}
+	if _, err := g.Authority.authorize(ctx, what, access.Operator); err != nil {
 		return err
 	}
 	return g.Node.Inject(ctx, fault)
