@@ -16,7 +16,7 @@ func (c *hintCounter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func TestUnconfirmedMembersAreLoggedOnce(t *testing.T) {
+func TestOnlyUnknownMembersGetTheHint(t *testing.T) {
 	var hints hintCounter
 	logged := func(config *Config) { config.Logger = slog.New(slog.NewTextHandler(&hints, nil)) }
 
@@ -24,14 +24,11 @@ func TestUnconfirmedMembersAreLoggedOnce(t *testing.T) {
 		h.w.set(h.node(2), dead)
 		time.Sleep(time.Minute)
 		h.w.set(h.node(3), dead)
-		time.Sleep(3 * time.Second)
-		equal(h.t, int64(0), hints.Load())
-
 		time.Sleep(time.Minute)
-		equal(h.t, int64(1), hints.Load())
+		equal(h.t, int64(0), hints.Load())
 
 		h.start("fe2", logged) // it never learns the members
 		time.Sleep(time.Minute)
-		equal(h.t, int64(2), hints.Load())
+		equal(h.t, int64(1), hints.Load())
 	}, logged)
 }

@@ -176,8 +176,8 @@ func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 	// and stays expelled until an operator removes it permanently.
 	isJoiningSingleVoter := len(voters) == 1 && v.Topology.Site(id).Phase == cluster.Joining
 	if byHand && isJoiningSingleVoter {
-		return "a node empties its data directory only if two other nodes confirm its removal; remove it, " +
-			"and add another"
+		return fmt.Sprintf("a replacement needs two other nodes to confirm it; run demsctl cluster remove %s --yes, "+
+			"then add a node with a new ID", id)
 	}
 	if !voters.Has(id) { // no majority depends on a nonvoter
 		return ""

@@ -16,6 +16,7 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/internal/peer/replica"
+	"dems/internal/program/condition"
 	"dems/transport/faulty"
 
 	"github.com/hashicorp/raft"
@@ -45,12 +46,13 @@ type Endpoint struct {
 	failing sync.Once
 	failed  chan struct{}
 
+	outdated condition.Set[string] // servers that are too old, by subject
+
 	mu          sync.Mutex
 	closed      bool
 	connections map[*quic.Conn]caller // the server that dialled each; the zero caller if this endpoint did
 	void        map[string]time.Time  // as access.IsVoid takes it
 	raft        *raftLayer
-	outdated    map[string]time.Time // when servers were last logged as too old, by subject
 }
 
 // Listen opens an endpoint. A front end's endpoint accepts nothing: it only dials.
@@ -62,7 +64,6 @@ func Listen(config Config) (*Endpoint, error) {
 		transport:   &quic.Transport{Conn: socket, StatelessResetKey: config.Credentials.resetKey()},
 		failed:      make(chan struct{}),
 		connections: make(map[*quic.Conn]caller),
-		outdated:    make(map[string]time.Time),
 	}
 	e.membership.Store(&membership{})
 	e.strangers.alarms = make(map[string]Alarm)
@@ -179,7 +180,7 @@ func (e *Endpoint) fail(err error) {
 		return
 	}
 	e.failing.Do(func() {
-		e.config.Logger.Error("the UDP socket failed; nothing reaches this server any more",
+		e.config.Logger.Error("the UDP socket failed; this server can no longer be reached",
 			slog.Any("address", e.Addr()), slog.Any("error", err))
 		close(e.failed)
 	})

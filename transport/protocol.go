@@ -2,10 +2,10 @@ package transport
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"dems/cluster"
 
@@ -72,16 +72,8 @@ func (e *Endpoint) checkLevel(who caller) error {
 
 // logOutdated names a server that is refused for its version, once a minute. Its own log may not say why.
 func (e *Endpoint) logOutdated(who caller, reason error) {
-	e.mu.Lock()
-	isDue := time.Since(e.outdated[who.subject()]) >= time.Minute
-	if isDue {
-		e.outdated[who.subject()] = time.Now()
-	}
-	e.mu.Unlock()
-
-	if isDue {
-		e.config.Logger.Warn("a server is refused: upgrade it", "server", who.subject(), "error", reason)
-	}
+	e.outdated.Of(who.subject()).Occur(e.config.Logger, slog.LevelWarn,
+		"a server was rejected because its version is too old; upgrade it", "server", who.subject(), "error", reason)
 }
 
 // OlderFrontEnds returns the connected front ends that know a lower level than this server, in the order

@@ -246,8 +246,8 @@ func (e *Endpoint) perform(
 ) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			e.config.Logger.Error("panic in an RPC", slog.String("procedure", called.procedure),
-				slog.Any("panic", cause), slog.String("stack", string(debug.Stack())))
+			e.config.Logger.Error("a call from another server failed because of a bug in DEMS",
+				slog.String("procedure", called.procedure), slog.Any("panic", cause), slog.String("stack", string(debug.Stack())))
 			err = errors.New("the node had an internal error; see its log for details")
 		}
 	}()
@@ -394,6 +394,7 @@ func resetStream(stream *quic.Stream) {
 func callError(ctx context.Context, kind cluster.ReplicaErrorKind, err error) error {
 	if refused(err) {
 		kind = cluster.NotApplied
+		err = explainExpiry(err)
 	}
 	if ctx.Err() != nil {
 		err = ctx.Err()

@@ -3,6 +3,7 @@ package transport
 import (
 	"crypto/tls"
 	"errors"
+	"fmt"
 
 	"dems/cluster"
 
@@ -26,6 +27,17 @@ func refused(err error) bool {
 	broken, ok := errors.AsType[*quic.TransportError](err)
 	return ok && broken.Remote && (broken.ErrorCode.IsCryptoError() || // the certificate
 		broken.ErrorCode == quic.ConnectionRefused) // the peer is closing
+}
+
+// certificateExpired is the TLS alert certificate_expired (45), as QUIC reports it (RFC 9001, section 4.8).
+const certificateExpired quic.TransportErrorCode = 0x100 + 45
+
+// explainExpiry adds to err whose certificate it is about. QUIC's own text sounds as if it were the peer's.
+func explainExpiry(err error) error {
+	if broken, ok := errors.AsType[*quic.TransportError](err); ok && broken.ErrorCode == certificateExpired {
+		return fmt.Errorf("the node rejects this server's certificate as expired; renew it, or check the clocks (%w)", err)
+	}
+	return err
 }
 
 // serverTLS accepts servers that the cluster's authority certified.

@@ -7,12 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"time"
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 )
 
@@ -62,6 +64,7 @@ var errUnasked = errors.New("a peer could not be asked")
 func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) error {
 	pause := fetchPauseMin
 	nextWhole := make(map[int]int) // by source: the first attempt that may compare its whole log
+	var failure condition.Condition
 	for attempt := 0; ; attempt++ {
 		err := writer.repair(ctx)
 		if err == nil && (wanted == nil || writer.end.records < wanted.records) {
@@ -74,8 +77,8 @@ func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) erro
 			return err
 		}
 
-		if attempt%20 == 1 { // at once would complain of peers that are just starting
-			l.config.Logger.Warn("city log history cannot be fetched",
+		if attempt > 0 { // the peers may just be starting; the caller logs the end
+			failure.Report(l.config.Logger, slog.LevelWarn, "missing city log records cannot be fetched from the other nodes",
 				"city", writer.city, "path", writer.path, "from", writer.end.records, "error", err)
 		}
 		if attempt >= lastingAttempts {

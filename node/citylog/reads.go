@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"time"
 
 	"dems"
+	"dems/internal/program/condition"
 )
 
 // readsBytes bounds one file of reads. A city has two of them, so reading fills no disk.
@@ -44,8 +46,9 @@ type readLog struct {
 	path    string
 	file    *os.File // nil until it is needed
 	size    int64
-	waiting []byte    // lines that are not yet written
-	looked  time.Time // when file was last compared with the one at path
+	waiting []byte              // lines that are not yet written
+	looked  time.Time           // when file was last compared with the one at path
+	failure condition.Condition // of writes
 }
 
 // writeReads writes the records of reads until ctx ends, and then what is left. It never makes them
@@ -59,7 +62,7 @@ func (l *Logs) writeReads(ctx context.Context) {
 	}()
 
 	var paused <-chan time.Time // not nil for readsPause after a write
-	for failed, isLast := false, false; !isLast; {
+	for isLast := false; !isLast; {
 		select {
 		case <-ctx.Done():
 			isLast = len(l.reads) == 0
@@ -91,10 +94,13 @@ func (l *Logs) writeReads(ctx context.Context) {
 				if l.config.IsDiskLow == nil || !l.config.IsDiskLow() {
 					err = log.write()
 				}
-				if err != nil && !failed {
-					l.config.Logger.Warn("reads are not recorded", "error", err)
+				log.waiting = log.waiting[:0]
+				if err != nil {
+					log.failure.Report(l.config.Logger, slog.LevelWarn,
+						"read requests are served, but cannot be recorded in a city's read log", "path", log.path, "error", err)
+				} else {
+					log.failure.Clear(l.config.Logger, "read requests are being recorded again", "path", log.path)
 				}
-				log.waiting, failed = log.waiting[:0], err != nil
 			}
 		}
 	}

@@ -232,7 +232,8 @@ func (l *Logs) startFetching(ctx context.Context, log *log, wanted *position) er
 	}
 	log.writer, log.replay, log.restored = nil, nil, wanted
 	log.showGap(false, false)
-	l.config.Logger.Info("fetching city log history", "city", log.city, "path", log.path, "from", writer.end.records)
+	l.config.Logger.Info("fetching missing city log records from the other nodes",
+		"city", log.city, "path", log.path, "from", writer.end.records)
 	l.group.Go(func() { l.fetched <- fetched{log, writer, l.fetch(ctx, writer, wanted)} })
 	return nil
 }
@@ -244,7 +245,7 @@ func (l *Logs) resume(ctx context.Context, f fetched) error {
 	if f.err != nil {
 		return f.err
 	}
-	l.config.Logger.Info("city log history was fetched", "city", f.log.city, "records", f.writer.end.records)
+	l.config.Logger.Info("the missing city log records were fetched", "city", f.log.city, "records", f.writer.end.records)
 	if restored != nil {
 		if err := l.compare(ctx, f.log, *restored); err != nil {
 			return err

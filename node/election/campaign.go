@@ -3,12 +3,14 @@ package election
 import (
 	"context"
 	"iter"
+	"log/slog"
 	"strconv"
 	"sync"
 	"time"
 
 	"dems/cluster"
 	"dems/internal/peer/ask"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/quorum"
 
@@ -38,6 +40,9 @@ type election struct {
 	watchdog  *watchdog
 	patience  *patience
 	detector  *failureDetector
+
+	silences condition.Set[cluster.Suspicion] // front ends repeat a suspicion for as long as there is no new leader
+	failures condition.Condition              // of campaigns
 }
 
 // start starts the goroutines of the election. They end when the node is to stop.
@@ -167,8 +172,8 @@ func (e *election) agree(ctx context.Context, s cluster.Suspicion, own cluster.O
 	if now := lastEntry(e.raft); now.LastIndex != own.LastIndex || now.LastTerm != own.LastTerm {
 		return nil // the leader works, and the logs that were compared are out of date
 	}
-	e.config.Logger.Info("the leader does not answer", "leader", s.Leader, "term", s.Term, "agreeing", len(agreeing),
-		"voters", len(voters))
+	e.silences.Of(s).Occur(e.config.Logger, slog.LevelInfo, "the leader does not respond; electing another one needs a majority",
+		"leader", s.Leader, "term", s.Term, "agreeing", len(agreeing), "voters", len(voters))
 	if len(agreeing) < voters.Majority() {
 		return nil
 	}
@@ -203,13 +208,13 @@ func (e *election) force(ctx context.Context, instead cluster.Suspicion) {
 
 	elected := e.awaitLeader(ctx, changes, started)
 	if elected == "" {
-		e.config.Logger.Warn("the leader does not respond, and no new leader has been elected", "leader",
-			instead.Leader, "term", instead.Term)
+		e.failures.Occur(e.config.Logger, slog.LevelWarn, "an election has failed; sales are paused until there is a new leader",
+			"leader", instead.Leader, "term", instead.Term)
 		return
 	}
 
-	e.config.Logger.Warn("the leader that does not respond was replaced", "leader", instead.Leader, "term",
-		instead.Term, "by", elected, "after", time.Since(started))
+	e.config.Logger.Warn("a new leader has taken over from the one that stopped working; sales continue",
+		"leader", instead.Leader, "term", instead.Term, "by", elected, "after", time.Since(started))
 	if elected == e.config.Node.Node {
 		silent := cluster.Incarnation{Node: instead.Leader, Number: memberOf(e.raft, instead.Leader).Incarnation}
 		e.config.Replaces(silent, instead.Term)

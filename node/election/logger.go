@@ -5,29 +5,49 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"dems/internal/program/condition"
 )
 
-const (
-	// repeatPause is how long the same complaint is kept back after it was logged. While a peer is
-	// down, Raft repeats several complaints many times a second.
-	repeatPause = 10 * time.Second
-	// maxComplaints is how many different ones are remembered; beyond it all are forgotten.
-	maxComplaints = 256
-)
+// routine has the beginnings of the warnings that Raft logs during every election, and whenever a peer restarts or
+// catches up. The node says in its own words what they add up to, so they are only for debugging.
+var routine = []string{
+	"heartbeat timeout reached", "Election timeout reached", "not part of stable configuration", "no known peers",
+	"new leader elected", "peer has newer term", "rejecting vote request", "rejecting pre-vote request",
+	"duplicate requestVote", "failed to contact", "failed to heartbeat to",
+	"failed to pipeline appendEntries", "failed to start pipeline replication", "appendEntries rejected",
+	"failed to get previous log", "previous log term mis-match", "failed to flush response",
+	"failed to decode incoming command",
+}
+
+// explained has the messages for those of Raft's other warnings that an operator is likely to see.
+var explained = map[string]string{
+	"failed to make requestVote RPC": "this node is trying to become the leader, and cannot ask another node for its vote",
+	"clearing log suffix":            "this node is discarding log entries that differ from the new leader's",
+	"failed to appendEntries to":     "this node is the leader, and cannot send log entries to another node",
+	"failed to send snapshot to":     "this node is the leader, and cannot send a Raft snapshot to another node",
+	"failed to install snapshot":     "a Raft snapshot could not be transferred from the leader; it will be sent again",
+	"failed to take snapshot":        "this node could not take a Raft snapshot, so its Raft log keeps growing",
+}
+
+// nothingRead is what Raft's decoder puts before the error of a stream that gave it no byte. It reads
+// like corruption, although nothing was decoded.
+const nothingRead = "msgpack decode error [pos 0]: "
 
 // raftLogger passes what Raft logs on to a slog.Logger. It implements hclog.SinkAdapter.
 type raftLogger struct {
 	to       *slog.Logger
 	stopping <-chan struct{} // closed when the node is to stop
 
-	mu   sync.Mutex
-	last map[string]time.Time // when warnings and errors were logged last
+	warnings condition.Set[complaint] // while a peer is down, Raft repeats them many times a second
 }
+
+type complaint struct{ message, peer string }
 
 // NewLogger returns the logger for Raft.
 func NewLogger(logger *slog.Logger) hclog.Logger { return newLogger(logger, nil) }
@@ -36,9 +56,7 @@ func NewLogger(logger *slog.Logger) hclog.Logger { return newLogger(logger, nil)
 // stopping node ends for failures.
 func newLogger(logger *slog.Logger, stopping <-chan struct{}) hclog.Logger {
 	raft := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: hclog.Off, Output: io.Discard})
-	raft.RegisterSink(&raftLogger{
-		to: logger.With("component", "raft"), stopping: stopping, last: make(map[string]time.Time),
-	})
+	raft.RegisterSink(&raftLogger{to: logger.With("component", "raft"), stopping: stopping})
 	return raft
 }
 
@@ -51,52 +69,44 @@ func (l *raftLogger) isStopping() bool {
 	}
 }
 
-// isRepeated reports whether the same was logged a short while ago.
-func (l *raftLogger) isRepeated(message string, arguments []any) bool {
-	key := message
-	for i := 0; i+1 < len(arguments); i += 2 {
-		if name, ok := arguments[i].(string); ok && (name == "peer" || name == "target" || name == "server-id") {
-			key += fmt.Sprint(arguments[i+1])
-		}
-	}
-	now := time.Now()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if now.Sub(l.last[key]) < repeatPause {
-		return true
-	}
-	if len(l.last) >= maxComplaints {
-		clear(l.last)
-	}
-	l.last[key] = now
-	return false
-}
-
-// overtaken is the message that a follower logs when an announcement arrives before its entry.
-const overtaken = "failed to get previous log"
-
-// nothingRead is what Raft's decoder puts before the error of a stream that gave it no byte. It reads
-// like corruption, although nothing was decoded.
-const nothingRead = "msgpack decode error [pos 0]: "
-
-// Accept logs a message. Raft's information is for developers, and its errors mostly mean that a
-// peer is down.
+// Accept logs a message of Raft. A warning keeps Raft's own words under the key "detail".
 func (l *raftLogger) Accept(_ string, from hclog.Level, message string, arguments ...any) {
-	level := slog.LevelDebug
-	if from >= hclog.Warn && message != overtaken && !l.isStopping() {
-		level = slog.LevelWarn
-	}
-	if !l.to.Enabled(context.Background(), level) ||
-		level == slog.LevelWarn && l.isRepeated(message, arguments) {
+	isRoutine := func(beginning string) bool { return strings.HasPrefix(message, beginning) }
+	if from < hclog.Warn || slices.ContainsFunc(routine, isRoutine) || l.isStopping() {
+		if l.to.Enabled(context.Background(), slog.LevelDebug) {
+			l.to.Debug(message, readable(arguments)...)
+		}
 		return
 	}
-	for i, argument := range arguments {
-		if format, ok := argument.(hclog.Format); ok && len(format) > 0 {
-			arguments[i] = fmt.Sprintf(fmt.Sprint(format[0]), format[1:]...)
-		}
-		if err, ok := argument.(error); ok {
-			arguments[i] = strings.Replace(err.Error(), nothingRead, "", 1)
+
+	arguments = readable(arguments)
+	subject := complaint{message: message}
+	for i := 0; i+1 < len(arguments); i += 2 {
+		if key, _ := arguments[i].(string); key == "peer" || key == "target" {
+			subject.peer = fmt.Sprint(arguments[i+1])
 		}
 	}
-	l.to.Log(context.Background(), level, message, arguments...)
+	explanation, isExplained := explained[message]
+	if !isExplained {
+		explanation = "the Raft library, which replicates the data, reports a problem"
+	}
+	l.warnings.Of(subject).Occur(l.to, slog.LevelWarn, explanation, append(arguments, "detail", message)...)
+}
+
+// readable returns a copy of arguments, with Raft's own types as text.
+func readable(arguments []any) []any {
+	arguments = slices.Clone(arguments)
+	for i, argument := range arguments {
+		switch value := argument.(type) {
+		case hclog.Format:
+			if len(value) > 0 {
+				arguments[i] = fmt.Sprintf(fmt.Sprint(value[0]), value[1:]...)
+			}
+		case raft.Server:
+			arguments[i] = value.ID
+		case error:
+			arguments[i] = strings.Replace(value.Error(), nothingRead, "", 1)
+		}
+	}
+	return arguments
 }

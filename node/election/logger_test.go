@@ -3,7 +3,6 @@ package election
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -11,33 +10,30 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 func TestLoggerDropsRepetitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		logger := NewLogger(slog.New(slog.NewTextHandler(&out, nil)))
-		for range 5 {
-			logger.Error("failed to heartbeat to", "peer", "n2", "backoff time", time.Second)
-			logger.With("x", 1).Warn("failed to heartbeat to", "peer", "n3")
+		for range 60 {
+			logger.Error("failed to appendEntries to", "peer", raft.ServerID("n2.1"))
+			logger.Error("failed to appendEntries to", "peer", raft.Server{ID: "n2.1", Address: "n2"})
+			logger.With("x", 1).Warn("failed to appendEntries to", "peer", "n3.1")
 			logger.Info("for developers")
-			logger.Warn(overtaken, "previous-index", 7)
+			logger.Warn("Election timeout reached, restarting election")
+			time.Sleep(time.Second)
 		}
 		if lines := strings.Count(out.String(), "\n"); lines != 2 {
-			t.Fatalf("%d lines:\n%s", lines, out.String())
+			t.Fatalf("%d lines in a minute, want one for each peer:\n%s", lines, out.String())
 		}
-		time.Sleep(repeatPause)
-		logger.Warn("again", "servers", hclog.Fmt("%+v", []int{1}))
-		logger.Error("failed to heartbeat to", "peer", "n2")
-		if lines := strings.Count(out.String(), "\n"); lines != 4 || !strings.Contains(out.String(), "servers=[1]") {
-			t.Fatalf("%d lines:\n%s", lines, out.String())
-		}
-		sink := &raftLogger{to: slog.New(slog.NewTextHandler(&out, nil)), last: make(map[string]time.Time)}
-		for i := range 3 * maxComplaints {
-			sink.Accept("", hclog.Warn, fmt.Sprint("complaint ", i))
-		}
-		if len(sink.last) > maxComplaints {
-			t.Fatalf("%d complaints", len(sink.last))
+
+		logger.Warn("unheard of", "servers", hclog.Fmt("%+v", []int{1}))
+		logger.Error("failed to appendEntries to", "peer", "n2.1")
+		got := out.String()
+		if strings.Count(got, "\n") != 4 || !strings.Contains(got, `servers=[1] detail="unheard of"`) {
+			t.Fatalf("want the repetition after a minute, and the unknown warning:\n%s", got)
 		}
 	})
 }
@@ -48,11 +44,11 @@ func TestRaftDoesNotWarnWhileTheNodeStops(t *testing.T) {
 	config := Config{Logger: slog.New(slog.NewTextHandler(&out, nil)), Work: work}
 	logger := config.raftConfig().Logger
 
-	logger.Error("failed to heartbeat to", "peer", "n2")
+	logger.Error("failed to appendEntries to", "peer", "n2")
 	stop()
-	logger.Error("failed to decode incoming command", "error", "transport shutdown")
+	logger.Error("failed to accept connection", "error", "transport shutdown")
 
-	if got := out.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "heartbeat") {
+	if got := out.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "peer=n2") {
 		t.Errorf("want only the warning from before the stop:\n%s", got)
 	}
 }

@@ -68,7 +68,7 @@ func (p *patience) adjust() {
 		return
 	}
 
-	p.config.Logger.Warn("elections get more time, because disks are slow", "timeout", timeout,
+	p.config.Logger.Warn("the election timeout was raised, because disks are slow", "timeout", timeout,
 		"ownWrite", write, "slowestVote", p.answer)
 
 	// A candidate sets its timer anew only when the heartbeat timeout falls. Small changes must not do

@@ -28,7 +28,8 @@ type checkedSnapshots struct {
 func (s checkedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, reader, err := s.SnapshotStore.Open(id)
 	if err != nil && id == s.of.newestID() && !s.of.isDamaged() {
-		s.of.config.Logger.Warn("the newest snapshot cannot be read, so the node takes another: check its disk",
+		s.of.config.Logger.Warn("the newest Raft snapshot cannot be read, so this node is taking another one; check its disk",
+
 			"snapshot", id, "error", err)
 		s.of.damaged.Store(&id)
 		s.of.grown.Set()

@@ -3,11 +3,13 @@ package election
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"runtime"
 	"sync"
 	"time"
 
 	"dems/cluster"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 
 	"github.com/hashicorp/raft"
@@ -205,18 +207,17 @@ func (l watchedLog) SetUint64(key []byte, value uint64) error {
 // watchWrites asks the peers to take over, again and again, while this node leads and cannot write.
 // Each peer probes this node, which answers that it does not lead.
 func (e *election) watchWrites() {
-	stalled := false
+	var stall condition.Condition
 	for wait.For(e.config.Work, max(e.watchdog.remaining(), e.config.StallTimeout/10)) {
 		fault := e.watchdog.fault()
 		if e.raft.State() != raft.Leader || fault == nil {
-			stalled = false
+			stall.Clear(e.config.Logger, "this node no longer holds up writes: it has recovered, or another node has taken over")
 			continue
 		}
 		term := e.raft.CurrentTerm()
-		if !stalled {
-			e.config.Logger.Error("asking the other nodes to take over as leader", "term", term, "because", fault)
-		}
-		stalled = true
+		stall.Report(e.config.Logger, slog.LevelError,
+			"this node is the leader but cannot write; sales are paused until it recovers or another node takes over",
+			"term", term, "because", fault)
 		ctx, cancel := context.WithTimeout(e.config.Work, agreementTimeout)
 		peers := e.config.peers().IDs()
 		for range e.ask(ctx, cluster.Suspicion{Leader: e.config.Node.Node, Term: term}, peers) {

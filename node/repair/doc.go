@@ -1,6 +1,7 @@
 // Package repair is a node's replica manager. It compares the votes of all members, gives verdicts
 // on nodes that are wrong, takes replacements from step to step while its node leads, has incidents
-// recorded, and finds out when its own node was removed.
+// recorded, and finds out when its own node was removed. It also logs which nodes it cannot reach, the
+// loss of the majority, and replacements. demsd dev shows the lines that have the key "topic".
 //
 // Package quorum decides what follows from the votes and the members. The manager keeps nothing
 // that matters: every step follows from replicated state, so any leader continues where another one

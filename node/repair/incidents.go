@@ -3,6 +3,7 @@ package repair
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"dems/cluster"
@@ -40,7 +41,9 @@ func (m *Manager) Report(report *cluster.Report, by string) error {
 	}
 	switch report.Kind {
 	case cluster.WrongAnswerReport:
-		m.logger.Info("a front end reports a wrong answer", "by", by, "of", who, "strikes", report.Strikes)
+		m.wrongResults.Of(who).Occur(m.logger, slog.LevelInfo,
+			"a front end reports that a node's result differed from the majority's; clients get only the majority's result",
+			"by", by, "of", who, "strikes", report.Strikes)
 		return nil
 	case cluster.AccusationReport:
 		if roster := m.config.Node.Roster(); !roster.Has(who) { // made-up names would crowd out real ones
@@ -109,14 +112,25 @@ func (m *Manager) recordIncidents(ctx context.Context) {
 	}
 }
 
-// watchHealth compares the members' clocks. While this node leads, it notes which members stop
-// answering and which answer again, and has those replaced that are stuck.
+// watchHealth compares the members' clocks, and logs which of them this node cannot reach. While this node leads, it
+// notes which members stop answering and which answer again, and has those replaced that are stuck.
 func (m *Manager) watchHealth(ctx context.Context) {
 	missed := make(map[cluster.Incarnation]int) // answers in a row, of those that missed any
 	lags := make(map[cluster.NodeID]lag)
-	for reached := uint64(0); wait.For(ctx, healthInterval); reached = m.config.Node.Applied() {
-		statuses := m.statuses(ctx)
+	log := newContactLog()
+	for reached := uint64(0); ; reached = m.config.Node.Applied() {
+		began := time.Now()
+		if !wait.For(ctx, healthInterval) {
+			return
+		}
+		statuses, failures := m.poll(ctx)
 		m.recordStatuses(statuses)
+		if ctx.Err() == nil { // a node that is stopping reaches nobody
+			m.logPause(time.Since(began) - healthInterval)
+			m.logPeers(log, statuses, failures)
+			m.logMajority(log, statuses)
+		}
+
 		members := m.config.Node.Roster().Members
 		m.config.Clock.Compare(statuses, quorum.VotersOf(members))
 		if !m.config.Node.IsLeader() || !m.config.Node.IsReady() {

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"dems/cluster"
@@ -93,8 +94,7 @@ func (m *Manager) giveVerdict(ctx context.Context, finding *quorum.Finding) {
 	switch {
 	case err == nil:
 		m.pauseVerdict(finding)
-		m.logger.Warn("verdict given", "on", finding.Who(), "right", finding.Right, "index", finding.Index, "evidence",
-			evidence, "expected", finding.Expected, "answered", finding.Answered)
+		m.logVerdict(finding)
 	case cluster.KindOf(err) == cluster.BadRequest:
 		// The state machine has refused it, usually because this node's last verdict still counts, or the node is
 		// convicted already. An immediate retry would only be refused again.
@@ -104,6 +104,21 @@ func (m *Manager) giveVerdict(ctx context.Context, finding *quorum.Finding) {
 		// It may not have reached the log, so it stays due for the next round. A duplicate would merely be refused.
 		m.logger.Debug("verdict", "on", finding.Node, "error", err)
 	}
+}
+
+type verdictSubject struct {
+	on      cluster.Incarnation
+	isRight bool
+}
+
+func (m *Manager) logVerdict(finding *quorum.Finding) {
+	message := "verdict given: another node's data or results differ from the majority's"
+	if finding.Right {
+		message = "verdict given: a convicted node agrees with the majority again"
+	}
+	m.verdicts.Of(verdictSubject{finding.Who(), finding.Right}).Occur(m.logger, slog.LevelWarn, message,
+		"on", finding.Who(), "right", finding.Right, "index", finding.Index, "evidence", digestKind(finding),
+		"expected", finding.Expected, "answered", finding.Answered)
 }
 
 // pauseVerdict keeps the verdict on finding from being repeated for a while.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/node/internal/clock"
 	"dems/quorum"
@@ -69,6 +70,9 @@ type Manager struct {
 	notes          chan note
 	lastStatuses   lastStatuses
 	deletions      deletions
+	wrongResults   condition.Set[cluster.Incarnation] // that front ends report
+	verdicts       condition.Set[verdictSubject]      // a verdict is repeated until it has an effect
+	steps          condition.Set[string]              // of replacements; one that fails is repeated in every round
 
 	mu       sync.Mutex
 	suspects *quorum.Suspects

@@ -3,6 +3,7 @@ package repair
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"dems/cluster"
@@ -54,21 +55,41 @@ func (m *Manager) electorate(statuses map[cluster.NodeID]cluster.NodeStatus) []c
 
 // statuses asks all other nodes for their status at once, and returns those that answered.
 func (m *Manager) statuses(ctx context.Context) map[cluster.NodeID]cluster.NodeStatus {
+	statuses, _ := m.poll(ctx)
+	return statuses
+}
+
+// poll is like statuses, but also returns why the other nodes have not answered.
+func (m *Manager) poll(ctx context.Context) (statuses map[cluster.NodeID]cluster.NodeStatus, failures map[cluster.NodeID]error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	statuses := make(map[cluster.NodeID]cluster.NodeStatus)
-	statusOf := func(ctx context.Context, id cluster.NodeID) (status cluster.NodeStatus) {
-		if peer := m.peer(id); peer != nil {
-			status, _ = peer.Status(ctx) // without an ID where the node does not answer
-		}
-		return status
+
+	type answer struct {
+		status cluster.NodeStatus
+		err    error
 	}
-	for id, status := range ask.All(ctx, m.peers().IDs(), statusOf) {
-		if status.ID == id {
-			statuses[id] = status
+	statusOf := func(ctx context.Context, id cluster.NodeID) answer {
+		peer := m.peer(id)
+		if peer == nil {
+			return answer{err: errNotConfigured}
+		}
+		status, err := peer.Status(ctx)
+		return answer{status, err}
+	}
+
+	statuses = make(map[cluster.NodeID]cluster.NodeStatus)
+	failures = make(map[cluster.NodeID]error)
+	for id, got := range ask.All(ctx, m.peers().IDs(), statusOf) {
+		switch {
+		case got.status.ID == id:
+			statuses[id] = got.status
+		case got.err != nil:
+			failures[id] = ask.Cause(got.err)
+		default:
+			failures[id] = fmt.Errorf("%s responds at its address", got.status.ID)
 		}
 	}
-	return statuses
+	return statuses, failures
 }
 
 // propose proposes a verdict to the leader, once. If the state machine refuses the entry, the error

@@ -30,8 +30,8 @@ const (
 type Replaced struct{ Removal *quorum.Removal }
 
 func (r *Replaced) Error() string {
-	return fmt.Sprintf("incarnation %d of %s was removed from the cluster, say %v; the next is %d",
-		r.Removal.Incarnation, r.Removal.ID, r.Removal.Peers, r.Removal.Next)
+	return fmt.Sprintf("%s is being replaced: %v confirm that its incarnation %d was removed, so it moves its data "+
+		"aside and rejoins as incarnation %d", r.Removal.ID, r.Removal.Peers, r.Removal.Incarnation, r.Removal.Next)
 }
 
 // awaitRemoval asks whether this incarnation was removed, until it was or ctx ends. Raft does not

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"dems/cluster"
@@ -32,18 +33,22 @@ const (
 // replace carries out replacements, additions and removals step by step while this node leads, until ctx ends. Each
 // step follows from the replicated state alone, so the next leader can continue wherever this one stops.
 func (m *Manager) replace(ctx context.Context) {
-	var loop replacementLoop
+	loop := replacementLoop{log: replacementLog{members: map[cluster.NodeID]*memberLog{}}}
 	for {
 		interval := idleInterval
 		roster := m.config.Node.Roster()
+		m.logMembers(&loop.log, &roster)
 
 		// A replacement concerns followers, too, because the convicted node may be the leader. Only the leader has
 		// anything to do when an operator adds or removes a node.
 		isReplacing := !roster.Settled()
 		if isReplacing || m.leadsChange(&roster) {
-			interval = busyInterval
 			m.deposeConvictedLeader(ctx, &loop, &roster)
-			m.takeNextStep(ctx, &loop, &roster)
+			if needsOperator := m.takeNextStep(ctx, &loop.log, &roster); !needsOperator {
+				interval = busyInterval
+			}
+		} else {
+			m.logNoDelay(&loop.log)
 		}
 
 		if !m.replacementDue.Wait(ctx, interval) {
@@ -55,7 +60,7 @@ func (m *Manager) replace(ctx context.Context) {
 // replacementLoop is what replace remembers between rounds. No step depends on it.
 type replacementLoop struct {
 	convictedLeader quorum.StubbornLeader
-	lastReason      string // why the last step had to wait
+	log             replacementLog
 }
 
 // leadsChange reports whether this node leads while a node is being added or removed.
@@ -70,28 +75,27 @@ func (m *Manager) deposeConvictedLeader(ctx context.Context, loop *replacementLo
 	leader := node.Leader()
 	term := node.Term()
 	if loop.convictedLeader.Due(roster, leader, m.config.ID, term, time.Now()) {
-		m.logger.Warn("the leader was convicted and does not hand over", "leader", leader, "term", term)
+		m.steps.Of("depose "+string(leader)).Occur(m.logger, slog.LevelWarn,
+			"the leader was convicted but has not stepped down, so this node is starting an election", "leader", leader, "term", term)
 		node.ForceElection(ctx, cluster.Suspicion{Leader: leader, Term: term})
 	}
 }
 
 // takeNextStep takes one step, if this node leads. A step that fails is only logged, because the next round plans anew.
-func (m *Manager) takeNextStep(ctx context.Context, loop *replacementLoop, roster *quorum.Roster) {
+// It reports whether only an operator can help, so that there is no hurry.
+func (m *Manager) takeNextStep(ctx context.Context, log *replacementLog, roster *quorum.Roster) (needsOperator bool) {
 	// The roster of a leader that is still replaying its log may show a replacement that ended long ago.
 	if !m.config.Node.IsLeader() || !m.config.Node.IsReady() {
-		return
+		log.delay = nil // this node will not learn when it ends
+		return false
 	}
 
 	step := m.plan(ctx, roster)
-	if step.Action == quorum.Wait && step.Reason != loop.lastReason { // once, and not in every round
-		m.logger.Info("the replacement or change waits", "of", step.Node, "because", step.Reason)
-	}
-	loop.lastReason = step.Reason
-
 	err := m.carryOut(ctx, &step, roster)
-	if isStopping := ctx.Err() != nil; err != nil && !isStopping {
-		m.logger.Info("replacement", "step", step.Action, "of", step.Node, "error", err)
+	if isStopping := ctx.Err() != nil; !isStopping {
+		m.logStep(log, roster, &step, err)
 	}
+	return errors.Is(err, errSecondNodeDiffers)
 }
 
 // plan returns the next step that follows from roster.
@@ -132,7 +136,7 @@ func (m *Manager) handOver(ctx context.Context, successor cluster.NodeID, roster
 	if roster.IsConvicted(m.config.ID) {
 		why = "this node was convicted"
 	}
-	m.logger.Warn(why+"; handing leadership over", "to", successor)
+	m.steps.Of(why).Occur(m.logger, slog.LevelWarn, why+"; handing leadership over", "to", successor)
 	return m.config.Node.HandOver(ctx, successor)
 }
 
@@ -162,8 +166,8 @@ func (m *Manager) changeConfiguration(
 	ctx context.Context, step *quorum.Step, roster *quorum.Roster, before, after string,
 ) error {
 	m.failpoint(before)
-	m.logger.Info("the configuration changes", "step", before,
-		"node", cluster.Incarnation{Node: step.Node, Number: step.Incarnation})
+	who := cluster.Incarnation{Node: step.Node, Number: step.Incarnation}
+	m.steps.Of(before+" "+who.String()).Occur(m.logger, slog.LevelInfo, stepMessages[step.Action], "step", before, "node", who)
 	err := m.config.Node.Change(ctx, step, roster.Configuration)
 	m.failpoint(after)
 	return err
@@ -188,6 +192,8 @@ func (m *Manager) compare(ctx context.Context, step *quorum.Step, roster *quorum
 	isDecided, _ := confirm.Majority(ctx, count, m.peersOf(voters), roster.Index, confirm.AnyError)
 
 	switch {
+	case !isDecided && count.Disputed() && isSecondNode(roster, step.Node): // no third node will ever decide
+		return false, errSecondNodeDiffers
 	case !isDecided: // no digest has a majority, which proves nothing against the nonvoter
 		return false, fmt.Errorf("%d of %d voters have its state at index %d, which is no majority", count.Same()-1,
 			len(voters), roster.Index)

@@ -78,7 +78,8 @@ func (m *Manager) isStuck(ctx context.Context, id cluster.NodeID) bool {
 func (m *Manager) cutLog(id cluster.NodeID) {
 	if log, ok := m.config.Node.(compactor); ok {
 		if err := log.Compact(); err != nil {
-			m.logger.Info("the log keeps the entry at which a node is stuck", "of", id, "error", err)
+			m.logger.Info("the Raft log could not be compacted, so the stuck node may get stuck again after its replacement",
+				"of", id, "error", err)
 		}
 	}
 }

@@ -55,7 +55,7 @@ var commonEvents = []string{
 	"Its addition is withdrawn", "a removed node has ended", "a node's clock is wrong", "a front end's clock is wrong",
 	"a line of a stream is replayed", "a segment is damaged", "city logs are rotated", "reason=expired",
 	"reason=sales_closed", "reason=event_removed", "reason=waitlist outcome=booked", "reason=waitlist outcome=held",
-	"an operator makes mistakes", "The leader has not changed", `"batches in flight" on=fe1 depth=4`,
+	"an operator makes mistakes", "The leader has not changed", `" on=fe1 depth=4`,
 	"an event with seats is rescheduled", "moves to the same title", "an own customer is at the monthly limit",
 	`monthlyLimit\":0}" error=<nil>`, `monthlyLimit\":null}" error=<nil>`, shopIsOpen, takenPlace, seatedParty, passedOn,
 	guestReturns, openedList, exchangedPlaces, passedCart,

@@ -14,6 +14,7 @@ import (
 	"dems/frontend/internal/work"
 	"dems/frontend/internal/writes"
 	"dems/internal/harmless"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 )
 
@@ -70,6 +71,7 @@ func (o *Operator) askLeader(
 ) error {
 	ctx, cancel := o.Workers.Bind(ctx)
 	defer cancel()
+	var failure condition.Condition
 	for {
 		view, ok := o.Members.Await(ctx, (*members.View).HasLeader)
 		if !ok {
@@ -84,7 +86,8 @@ func (o *Operator) askLeader(
 		if kind, reason := members.Refusal(retry); kind == cluster.Unauthenticated {
 			return dems.Errorf(dems.Unauthenticated, "The nodes do not accept the token: %s", reason)
 		}
-		o.Logger.Warn("the leader refused a request", "leader", view.Leader.Name(), "error", retry)
+		failure.Occur(o.Logger, slog.LevelWarn, "the leader did not carry out an operator's request; retrying",
+			"leader", view.Leader.Name(), "error", retry)
 		o.Members.Fail(view.Leader)
 		o.Members.Burst()
 		view.AwaitChange(ctx)

@@ -17,6 +17,7 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
 	"dems/internal/peer/ask"
+	"dems/internal/program/condition"
 	"dems/internal/program/crash"
 	"dems/internal/stored/segment"
 	"dems/internal/wait"
@@ -44,13 +45,14 @@ const (
 
 // segmentCache fetches sealed segments and keeps those that were used last. Consumers share each fetch.
 type segmentCache struct {
-	members *members.Tracker
-	workers *work.Group
-	logger  *slog.Logger
-	sources sources
-	loads   chan struct{} // holds one for each fetch, up to maxSegmentLoads
-	open    atomic.Uint64 // number of the open segment
-	failing atomic.Uint64 // number of the segment whose failure was logged last, until it is fetched
+	members   *members.Tracker
+	workers   *work.Group
+	logger    *slog.Logger
+	sources   sources
+	loads     chan struct{}                 // holds one for each fetch, up to maxSegmentLoads
+	open      atomic.Uint64                 // number of the open segment
+	failures  condition.Set[uint64]         // to fetch a segment, by its number
+	incorrect condition.Set[cluster.NodeID] // copies of segments
 
 	mu           sync.Mutex
 	held         map[uint64]*cachedSegment // by number
@@ -311,17 +313,17 @@ func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, int
 	question := func(ctx context.Context, n *members.Node) ([]byte, error) { return c.ask(ctx, n, described) }
 	into.facts, err = c.sources.fetch(ctx, c.members.View().Voters, question)
 	if err != nil {
-		if c.failing.Swap(described.Number) != described.Number { // consumers ask again and again
-			c.logger.Warn("no node could provide a history segment", "segment", described.Number, "error", err)
-		}
+		c.failures.Of(described.Number).Report(c.logger, slog.LevelWarn,
+			"no node could provide a history segment, so consumers of the change feed cannot get past it",
+			"segment", described.Number, "error", err)
 		return dems.Errorf(dems.Unavailable, "No node can provide the history from %s to %s right now. Try again later. "+
 			"If GET /v1/cluster reports history_lost, an operator has to restore a copy of the missing history or trim it. "+
 			"To continue without these changes, start again from GET /v1/export.", described.First, described.Last)
 	}
 
-	c.failing.CompareAndSwap(described.Number, 0)
+	c.failures.Of(described.Number).Clear(c.logger, "the history segment is available again", "segment", described.Number)
 	if err := into.decode(described.Records); err != nil {
-		c.logger.Error("a confirmed segment cannot be decoded", "segment", described.Number, "error", err)
+		c.logger.Error("a history segment that a majority confirmed cannot be decoded", "segment", described.Number, "error", err)
 		return &dems.Error{Code: dems.Internal}
 	}
 	return nil
@@ -336,7 +338,7 @@ func (c *segmentCache) ask(ctx context.Context, n *members.Node, described *clus
 
 	facts, err := segment.Unpack(packed, *described)
 	if err != nil {
-		c.logger.Warn("a node returned an incorrect history segment",
+		c.incorrect.Of(n.Name()).Occur(c.logger, slog.LevelWarn, "a node returned an incorrect history segment",
 			"node", n.Name(), "segment", described.Number, "error", err)
 	}
 	return facts, err

@@ -14,6 +14,7 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/metrics"
 	"dems/frontend/internal/work"
+	"dems/internal/program/condition"
 	"dems/quorum"
 )
 
@@ -36,6 +37,7 @@ type Judge struct {
 	reporter *reporter
 	slots    chan struct{} // for compareLimit
 	turns    turns
+	warnings condition.Set[cluster.Incarnation]
 
 	struck atomic.Bool // a node has strikes; otherwise right answers cost nothing
 
@@ -108,7 +110,9 @@ func (j *Judge) wrong(id cluster.NodeID, incarnation uint64, evidence quorum.Evi
 	j.metrics.Strikes.WithLabelValues(string(id)).Set(float64(j.strikes.Of(id, incarnation)))
 	j.struck.Store(true)
 	if due {
-		j.logger.Warn("a node answered wrongly", "node", id, "incarnation", incarnation, "strikes", report.Strikes,
+		j.warnings.Of(cluster.Incarnation{Node: id, Number: incarnation}).Occur(j.logger, slog.LevelWarn,
+			"a node's result differed from the majority's; clients get only the majority's result",
+			"node", id, "incarnation", incarnation, "strikes", report.Strikes,
 			"expected", report.Expected, "answered", report.Answered, "indexes", report.Indexes)
 		j.reporter.add(report)
 	}

@@ -3,7 +3,6 @@ package members
 import (
 	"net/netip"
 	"slices"
-	"time"
 
 	"dems"
 	"dems/cluster"
@@ -16,22 +15,6 @@ const maxContacts = 4 * cluster.MaxNodes
 // NodesHint says what to do if a front end cannot confirm who the cluster's nodes are. Package frontend exports it,
 // so its wording is released and cannot change.
 const NodesHint = "If the cluster's nodes have changed, start this front end with the present ones in --nodes."
-
-// unconfirmedPatience is how long the members may be unconfirmed without a warning. Servers start in any order.
-const unconfirmedPatience = 5 * time.Second
-
-// noteTouchLocked logs NodesHint once for each long period in which no majority confirms the members.
-func (m *Tracker) noteTouchLocked(v *View) {
-	switch {
-	case v.IsInTouch():
-		m.lostTouch, m.warned = time.Time{}, false
-	case m.lostTouch.IsZero():
-		m.lostTouch = time.Now()
-	case !m.warned && time.Since(m.lostTouch) >= unconfirmedPatience:
-		m.warned = true
-		m.logger.Warn("no majority confirms the members", "advice", NodesHint)
-	}
-}
 
 // Unavailable returns the error of a request that no majority has answered.
 func (m *Tracker) Unavailable() error {

@@ -12,6 +12,7 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/metrics"
 	"dems/frontend/internal/work"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -47,8 +48,7 @@ type Tracker struct {
 	mu        sync.Mutex              // held while current is replaced
 	convicted map[cluster.NodeID]bool // as a majority last reported it
 	progress  quorum.Progress
-	lostTouch time.Time // since when no majority confirms the members; zero while one does
-	warned    bool      // the log has said so since then
+	log       clusterLog
 }
 
 // NewTracker returns a tracker that begins with the nodes at some addresses. It calls lapsed, with its lock
@@ -60,6 +60,10 @@ func NewTracker(
 	m := &Tracker{
 		dial: dial, logger: logger, metrics: metrics, lapsed: lapsed,
 		pollers: work.NewGroup(), polled: wait.NewSignal(), convicted: map[cluster.NodeID]bool{},
+		log: clusterLog{
+			unknown: condition.Condition{Grace: startGrace}, majority: condition.Condition{Grace: silenceGrace},
+			replaced: map[cluster.NodeID]uint64{},
+		},
 	}
 	first := &View{Replaced: make(chan struct{})}
 	for _, address := range addresses {
@@ -168,9 +172,7 @@ func (m *Tracker) Update(n *Node, status cluster.NodeStatus, err error) {
 	if err == nil {
 		err = m.checkAnswererLocked(n, &status)
 	}
-	if (err == nil) != n.Peer().Answers {
-		m.logger.Info("node reachability changed", "node", n.Address, "reachable", err == nil, "error", err)
-	}
+	m.logPollLocked(n, err)
 	n.Learn(func(peer *quorum.Peer) {
 		if peer.Polled, peer.Answers = true, err == nil; err == nil {
 			peer.Status = status
@@ -202,7 +204,7 @@ func (m *Tracker) reconsiderLocked() {
 	if newer, found := next.Configuration.Newer(next.Peers()); found {
 		next.Configuration, next.Incarnations = newer, quorum.VotersOf(newer.Members)
 		next.Cities, _ = dems.ParseCities(newer.Topology.Cities) // none at level 1
-		m.logger.Info("configuration", "index", newer.Index, "voters", len(next.Incarnations))
+		m.logMembers(&current.Configuration, &newer)
 		for _, member := range newer.Members {
 			m.metrics.Begin(member.ID)
 		}
@@ -214,7 +216,7 @@ func (m *Tracker) reconsiderLocked() {
 	leader, term := next.Configuration.Leader(peers, time.Now())
 	next.Leader, next.Term, next.Short = next.Find(leader), term, next.Configuration.Short(peers)
 	m.noteLapsesLocked(next, peers)
-	m.noteTouchLocked(next)
+	m.logViewLocked(next)
 	m.progress.Observe(&next.Configuration, peers, time.Now())
 	if next.Leader == current.Leader && next.Term == current.Term && next.Short == current.Short &&
 		next.Configuration.Index == current.Configuration.Index && slices.Equal(next.Nodes, current.Nodes) &&
@@ -266,7 +268,8 @@ func (m *Tracker) ForgetConfiguration(index uint64) {
 	if current.Configuration.Index != index {
 		return
 	}
-	m.logger.Warn("the cluster has lost the configuration that this front end knows", "index", index)
+	m.logger.Warn("the cluster was rolled back to before its last membership change, so this front end is relearning the members",
+		"index", index)
 
 	next := new(*current)
 	next.Replaced = make(chan struct{})

@@ -9,6 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/peer/replica"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -22,6 +23,7 @@ type Node struct {
 	usurper cluster.NodeID // answered the last poll in its place; Tracker.mu guards it
 	id      atomic.Pointer[cluster.NodeID]
 	health  atomic.Pointer[cluster.Health] // its last report; nil: none
+	silence condition.Condition            // it does not answer polls
 
 	mu   sync.Mutex
 	last quorum.Peer // what polls and proposals have shown; its ID is not used
@@ -29,7 +31,9 @@ type Node struct {
 
 // NewNode returns a node whose ID is not known yet.
 func NewNode(address string, r cluster.Replica) *Node {
-	return &Node{Address: address, Replica: replica.Complete(r), pollNow: wait.NewSignal()}
+	return &Node{
+		Address: address, Replica: replica.Complete(r), pollNow: wait.NewSignal(), silence: condition.Condition{Grace: silenceGrace},
+	}
 }
 
 // Identify sets the node's ID, unless it has one.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -199,7 +200,8 @@ func readAndDecode[T any](
 func decodeAnswer[T any](r *Reader, query *cluster.Query, encoded []byte, decode func([]byte) (T, error)) (T, error) {
 	value, err := decode(encoded)
 	if err != nil {
-		r.logger.Error("a majority returned a result that cannot be decoded", "query", query.Kind, "error", err)
+		r.undecodable.Occur(r.logger, slog.LevelError, "a read failed, because the majority's result cannot be decoded",
+			"query", query.Kind, "error", err)
 		return value, &dems.Error{Code: dems.Internal}
 	}
 	return value, nil

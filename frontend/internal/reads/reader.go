@@ -16,6 +16,7 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/metrics"
 	"dems/frontend/internal/work"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -59,7 +60,8 @@ type Reader struct {
 	long       chan struct{}            // slots for maxLong
 	briefLists chan struct{}            // slots for maxBriefLists
 
-	cities atomic.Pointer[dems.Cities] // nil: not known yet
+	cities      atomic.Pointer[dems.Cities] // nil: not known yet
+	undecodable condition.Condition
 }
 
 // Judge keeps the strikes of the nodes. No method waits for a node.

@@ -2,6 +2,7 @@ package writes
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
@@ -29,7 +30,8 @@ func (r *batchRun) answerWhole(v *members.View, count *quorum.Count) {
 	switch {
 	case err != nil:
 		// The nodes may have executed the batch, but nobody can tell with which outcome.
-		r.proposer.logger.Error("a majority returned results that cannot be read", "batch", r.batch.number, "error", err)
+		r.proposer.logger.Error("the outcome of some writes is unknown, because the majority's results cannot be decoded",
+			"batch", r.batch.number, "error", err)
 		r.answerAll(dems.Indeterminate)
 	case len(results) == 0:
 		// The nodes have forgotten the session, so they did not execute this attempt. They may have executed another
@@ -111,7 +113,7 @@ func (r *batchRun) requestsOfEntry(entry cluster.Digest, results int) []*request
 // judgeAlteredBatch handles a batch under whose number the nodes executed other commands. The node to
 // which it was proposed has changed it, or has ordered another batch first.
 func (r *batchRun) judgeAlteredBatch(v *members.View, index uint64) {
-	r.proposer.logger.Error("the batch that was executed differs from the one proposed",
+	r.proposer.logger.Error("the nodes executed a different batch of writes than this front end sent",
 		"batch", r.batch.number, "index", index)
 	if r.attempt == nil || r.attempts() > 1 { // it may have been any of several nodes
 		return
@@ -196,7 +198,9 @@ func (r *batchRun) reportNoMajority(ballots []quorum.Ballot) {
 		fmt.Fprintf(&answered, "%s: results %.8s, state %.8s; ", ballots[i].Node, ballots[i].Results, ballots[i].State)
 	}
 	index := r.batch.decision.Load().Index
-	r.proposer.logger.Error("no majority", "batch", r.batch.number, "index", index, "answered", answered.String())
+	r.proposer.disagreement.Occur(r.proposer.logger, slog.LevelError,
+		"writes are failing with no_majority, because the nodes returned different results; see docs/reference/node-failures.md",
+		"batch", r.batch.number, "index", index, "answered", answered.String())
 	r.proposer.judge.Report(cluster.Report{
 		Kind: cluster.NoMajorityReport, Indexes: []uint64{index}, Expected: "a majority with equal results and states",
 		Answered: answered.String()[:min(answered.Len(), cluster.MaxEvidenceBytes)],

@@ -14,6 +14,7 @@ import (
 	"dems/frontend/internal/metrics"
 	"dems/frontend/internal/work"
 	"dems/internal/harmless"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -40,6 +41,8 @@ type Proposer struct {
 	outcomes  writeOutcomes
 	session   atomic.Pointer[session] // nil while none is open
 	ended     chan struct{}           // closed when run has returned
+
+	disagreement condition.Condition // no result has a majority
 }
 
 // Judge keeps the strikes of the nodes. No method waits for a node.
@@ -171,7 +174,7 @@ func (p *Proposer) openSession(ctx context.Context) *session {
 		began := time.Now()
 		err := p.register(ctx, to, entry, timeout)
 		if err == nil {
-			p.logger.Info("session open", "session", registration.Session)
+			p.logger.Info("this front end has opened a session with the nodes, and can send writes", "session", registration.Session)
 			return newSession(p, registration.Session, to)
 		}
 		p.logger.Debug("open session", "node", to.Node.Address, "error", err)

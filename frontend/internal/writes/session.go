@@ -2,6 +2,7 @@ package writes
 
 import (
 	"context"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -27,6 +28,7 @@ type session struct {
 
 	// These belong to run.
 	distanceMeter distanceMeter
+	hasAdjusted   bool // the number of batches in flight, at least once
 	window        window
 	fillWait      fillWait
 	listeners     sync.WaitGroup // for votes, and for answers that come late
@@ -81,7 +83,14 @@ func (s *session) measure() distance {
 	before := s.distanceMeter.distance
 	found := s.distanceMeter.observe(roundTrip, time.Now())
 	if found != before {
-		s.proposer.logger.Info("batches in flight", "depth", found.depth(), "roundTrip", roundTrip)
+		// A busy machine crosses the threshold many times a minute, and the metric shows each time.
+		level := slog.LevelInfo
+		if s.hasAdjusted {
+			level = slog.LevelDebug
+		}
+		s.hasAdjusted = true
+		s.proposer.logger.Log(context.Background(), level, "adapting the number of batches in flight to the round-trip time",
+			"depth", found.depth(), "roundTrip", roundTrip)
 	}
 
 	s.proposer.metrics.Depth.Set(float64(found.depth()))
@@ -133,7 +142,7 @@ func (s *session) launch(ctx, listening context.Context, b *Batch, d distance) {
 // lost ends the session, because a majority of the nodes does not know it. The relay may have
 // claimed wrongly that it was opened, so another one opens the next.
 func (s *session) lost() {
-	s.proposer.logger.Warn("the nodes do not know the session any more", "session", s.id)
+	s.proposer.logger.Warn("the nodes no longer know this front end's session, so it is opening a new one", "session", s.id)
 	s.proposer.targets.Avoid(s.opened)
 	s.end()
 }

@@ -37,8 +37,8 @@ func (a *Archive) warnOfLevel1() {
 	}
 
 	a.hasWarned = true
-	a.config.Logger.Warn("at level 1 the city logs are replicated data: this node writes them until " +
-		"demsctl cluster upgrade has raised the level")
+	a.config.Logger.Warn("at level 1 the city logs are replicated data, so this node writes them despite --no-city-logs " +
+		"until you run demsctl cluster upgrade")
 }
 
 // OfferReads writes ordered reads into the cities' logs of reads.

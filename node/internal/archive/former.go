@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/resources"
@@ -47,6 +48,7 @@ func (f *Former) Expire(ctx context.Context) {
 		f.Logger.Warn("the remains of the node's previous data cannot be deleted", "error", err)
 	}
 
+	var failure condition.Condition
 	for interval := resources.Interval; wait.For(ctx, interval); {
 		at, found := storage.ReplacedAt(dir)
 		isKept := f.NoteKept()
@@ -69,11 +71,11 @@ func (f *Former) Expire(ctx context.Context) {
 			err = storage.DeleteReplaced(ctx, dir)
 		}
 		if err == nil {
-			logger.Info("the node's former data was deleted", "replaced", at, "forSpace", needsSpace)
+			logger.Info("the node's previous data was deleted", "replaced", at, "forSpace", needsSpace)
 			return
 		}
 		if ctx.Err() == nil {
-			logger.Warn("the node's previous data has not been deleted yet", "error", err)
+			failure.Report(logger, slog.LevelWarn, "the node's previous data cannot be deleted yet", "error", err)
 		}
 		interval = min(2*interval, replacedRetryMax)
 	}

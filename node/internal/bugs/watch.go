@@ -126,7 +126,8 @@ func (w *Watch) look(t *Task, passed time.Duration) {
 
 	var stacks strings.Builder
 	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1) // equal stacks are listed once; a Builder never fails
-	w.logger.Error("work hangs", "in", t.work.Name(), "for", t.still.Round(time.Second), "stacks", stacks.String())
+	w.logger.Error("work hangs on this node, because of a bug in DEMS or a stalled machine",
+		"in", t.work.Name(), "for", t.still.Round(time.Second), "stacks", stacks.String())
 	t.hangs = true
 	t.work.Hangs()
 }

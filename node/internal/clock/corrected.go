@@ -37,7 +37,7 @@ func (c *Clock) Compare(statuses map[cluster.NodeID]cluster.NodeStatus, voters q
 
 	if time.Duration(c.doubt.Swap(int64(doubt))) != doubt && doubt > 0 {
 		c.config.Logger.Warn("another node's clock is ahead of this one's, and too few nodes respond to tell which is "+
-			"right: set the clocks", "by", doubt)
+			"right; synchronize the clocks", "by", doubt)
 	}
 
 	c.agreed.Store(isAgreed)
@@ -46,9 +46,14 @@ func (c *Clock) Compare(statuses map[cluster.NodeID]cluster.NodeStatus, voters q
 
 // correct takes the whole minutes by which a majority finds this node's clock behind.
 func (c *Clock) correct(behind time.Duration) {
-	if time.Duration(c.behind.Swap(int64(behind))) != behind {
-		c.config.Logger.Warn("this node's clock differs from the majority's: set it", "behind", behind)
+	if time.Duration(c.behind.Swap(int64(behind))) == behind {
+		return
 	}
+	if behind == 0 {
+		c.config.Logger.Info("this node's clock agrees with the majority's again", "behind", behind)
+		return
+	}
+	c.config.Logger.Warn("this node's clock differs from the majority's; synchronize it", "behind", behind)
 }
 
 // Doubt returns by how much the time may be later than Now, because no majority of the clocks agrees.

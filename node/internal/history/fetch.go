@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"dems/cluster"
+	"dems/internal/program/condition"
 	"dems/internal/stored/segment"
 	"dems/internal/wait"
 )
@@ -29,9 +31,11 @@ type silence map[cluster.NodeID]bool
 
 // fetchMissing fetches what the node lacks until ctx ends.
 func (s *Store) fetchMissing(ctx context.Context) {
+	failure := condition.Condition{Grace: fetchPauseMax} // the peers may just be starting
 	for pause := fetchPauseMin; ctx.Err() == nil; {
 		gaps := s.Gaps()
 		if len(gaps.Missing)+len(gaps.Lost) == 0 {
+			failure.Clear(s.config.Logger, "no history is missing any more")
 			pause = fetchPauseMin
 			s.lacking.Wait(ctx, time.Hour)
 			continue
@@ -45,13 +49,15 @@ func (s *Store) fetchMissing(ctx context.Context) {
 		err := s.fetchAll(ctx, slices.Concat(gaps.Lost, gaps.Missing))
 		switch {
 		case err == nil:
-			s.config.Logger.Info("history was fetched", "segments", len(gaps.Missing)+len(gaps.Lost))
+			const fetched = "the missing history was fetched from the other nodes"
+			if segments := len(gaps.Missing) + len(gaps.Lost); !failure.Clear(s.config.Logger, fetched, "segments", segments) {
+				s.config.Logger.Info(fetched, "segments", segments)
+			}
 		case len(gaps.Missing) == 0:
 			s.lacking.Wait(ctx, max(fetchPauseMax, lostShare*min(time.Since(start), fetchTimeout)))
 		default:
-			if pause < fetchPauseMax && 2*pause >= fetchPauseMax { // at once would complain of starting peers
-				s.config.Logger.Warn("history cannot be fetched", "error", err)
-			}
+			failure.Report(s.config.Logger, slog.LevelWarn,
+				"missing history cannot be fetched from the other nodes; sales are not affected", "error", err)
 			wait.For(ctx, pause)
 			pause = min(2*pause, fetchPauseMax)
 		}

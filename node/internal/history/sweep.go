@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"dems/cluster"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/node/storage"
 )
@@ -23,6 +25,7 @@ const (
 
 // sweep deletes the files that have left the history, until ctx ends.
 func (s *Store) sweep(ctx context.Context) {
+	failure := condition.Condition{Grace: sweepPauseMax}
 	for {
 		select {
 		case <-ctx.Done():
@@ -35,11 +38,10 @@ func (s *Store) sweep(ctx context.Context) {
 		for pause := sweepPauseMin; ctx.Err() == nil; pause = min(2*pause, sweepPauseMax) {
 			err := s.sweepOnce(ctx)
 			if err == nil {
+				failure.Clear(s.config.Logger, "the files of the trimmed history have now been deleted")
 				break
 			}
-			if pause == sweepPauseMax {
-				s.config.Logger.Warn("trimmed history is not deleted yet", "error", err)
-			}
+			failure.Report(s.config.Logger, slog.LevelWarn, "the files of the trimmed history cannot be deleted yet", "error", err)
 			wait.For(ctx, pause)
 		}
 	}
@@ -87,7 +89,7 @@ func (s *Store) delete(confirmed *cluster.History) error {
 		}
 	}
 	if len(paths) > 0 {
-		s.config.Logger.Info("files that have left the history were deleted", "files", len(paths))
+		s.config.Logger.Info("files that are no longer part of the history were deleted", "files", len(paths))
 	}
 	return nil
 }

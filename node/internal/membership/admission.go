@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"dems/cluster"
+	"dems/internal/program/condition"
 	"dems/internal/program/quote"
 	"dems/internal/wait"
 	"dems/node/internal/directory"
@@ -25,8 +27,7 @@ var errRunning = errors.New("the cluster is running")
 // peers. The error is ErrAdmitted, or says why the node cannot enter. For a node that may still found
 // a cluster, it is nil once no peer reports a running one.
 func (j *Joiner) awaitAdmission(ctx context.Context, mayFound bool) error {
-	var said string
-	var saidAt time.Time
+	var reasons condition.Set[string] // the node logs "ready" when the waiting is over
 
 	for ctx.Err() == nil {
 		statuses, _ := j.Peers.LookAround(ctx)
@@ -41,9 +42,8 @@ func (j *Joiner) awaitAdmission(ctx context.Context, mayFound bool) error {
 			return err
 		}
 
-		if ctx.Err() == nil && (why != said || time.Since(saidAt) >= waitingLogInterval) {
-			j.logWaiting(why, running)
-			said, saidAt = why, time.Now()
+		if ctx.Err() == nil {
+			j.logWaiting(reasons.Of(why), why, running)
 		}
 		wait.For(ctx, admissionInterval)
 	}
@@ -71,12 +71,12 @@ func (j *Joiner) isCalledByCluster(ctx context.Context) bool {
 	return false
 }
 
-func (j *Joiner) logWaiting(why string, running []cluster.NodeID) {
+func (j *Joiner) logWaiting(waiting *condition.Condition, why string, running []cluster.NodeID) {
 	if len(running) == 0 {
-		j.Logger.Warn("waiting for peers: no node of the cluster responds", "udp", j.Flags.Peers)
+		waiting.Report(j.Logger, slog.LevelWarn, "waiting for peers: no node of the cluster responds", "udp", j.Flags.Peers)
 		return
 	}
-	j.Logger.Warn("waiting for peers: their cluster exists already", "peer", running[0],
+	waiting.Report(j.Logger, slog.LevelWarn, "waiting for peers: they already belong to a cluster", "peer", running[0],
 		"udp", j.Flags.Peers[running[0]], "why", why)
 }
 
@@ -116,7 +116,7 @@ func (j *Joiner) enter(ctx context.Context, statuses map[cluster.NodeID]cluster.
 	// The next incarnation needs the cluster's cities, whatever the flags say. A restored folder has them.
 	if j.Folder.Newest == nil {
 		if err := j.Folder.Enter(topology, leader.Backup, false); err != nil {
-			j.Logger.Error("the cluster's topology cannot be stored", "error", err)
+			j.Logger.Error("the cluster's list of nodes and cities cannot be saved", "error", err)
 		}
 	}
 	return "", context.Cause(j.Phase.Failed)

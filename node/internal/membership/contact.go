@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/node/internal/directory"
 	"dems/node/internal/lifecycle"
@@ -53,7 +54,7 @@ type Contact struct {
 // Keep looks for the cluster while this node has no leader, until ctx ends. The nodes may
 // have changed while it was away. It ends the node if it was removed, which Raft does not tell it.
 func (c *Contact) Keep(ctx context.Context) {
-	var warned time.Time
+	var rumours condition.Set[cluster.NodeID]
 	for wait.For(ctx, contactInterval) {
 		known := c.Peers.Topology()
 		if err := c.checkDouble(ctx, &known); err != nil {
@@ -77,10 +78,9 @@ func (c *Contact) Keep(ctx context.Context) {
 		for id, status := range statuses {
 			address := status.Topology.Site(id).Address
 			isUnknown := c.Peers.Peer(id) == nil && address != "" && status.Topology.Cluster == known.Cluster
-			if isUnknown && status.Topology.Index > known.Index && time.Since(warned) >= waitingLogInterval {
-				c.Logger.Warn("a node reports that it was added while this one was down, but no other node confirms "+
-					"that; if it is true, add it to --peers", "peer", id, "udp", address)
-				warned = time.Now()
+			if isUnknown && status.Topology.Index > known.Index {
+				rumours.Of(id).Occur(c.Logger, slog.LevelWarn, "a node reports that it was added while this one was down, but no "+
+					"other node confirms that; if it is true, add it to --peers", "peer", id, "udp", address)
 			}
 		}
 

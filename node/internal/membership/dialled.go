@@ -3,11 +3,12 @@ package membership
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"maps"
 	"slices"
-	"time"
 
 	"dems/cluster"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -22,15 +23,20 @@ const undialledLooks = 4
 // answers on the connections that it dials. Nobody could then propose anything, not even its move, so
 // it hands over.
 func (c *Contact) WatchCallers(ctx context.Context) {
-	var warned time.Time
-	whileUndialled(ctx, c.isUndialled, func() {
-		if time.Since(warned) >= waitingLogInterval {
-			topology := c.Peers.Topology()
-			c.Logger.Warn("this node can reach its peers, but they cannot reach it: open its UDP port, and if its "+
-				"address has changed, run demsctl cluster move", "listens", c.Endpoint.Addr(),
-				"dialled", cmp.Or(topology.Site(c.Flags.Self).Address, c.Flags.Peers[c.Flags.Self]))
-			warned = time.Now()
+	var undialled condition.Condition
+	look := func(ctx context.Context) bool {
+		isUndialled := c.isUndialled(ctx)
+		if !isUndialled && c.isDialled() {
+			undialled.Clear(c.Logger, "the other nodes can reach this node again")
 		}
+		return isUndialled
+	}
+
+	whileUndialled(ctx, look, func() {
+		topology := c.Peers.Topology()
+		undialled.Report(c.Logger, slog.LevelWarn, "this node can reach its peers, but they cannot reach it; open its UDP "+
+			"port, and if its address has changed, run demsctl cluster move", "listens", c.Endpoint.Addr(),
+			"dialled", cmp.Or(topology.Site(c.Flags.Self).Address, c.Flags.Peers[c.Flags.Self]))
 		if c.Raft.Member().IsLeader() {
 			_ = c.HandOver(ctx, c.Manager.Successor(ctx)) // it is tried again
 		}
@@ -55,9 +61,13 @@ func whileUndialled(ctx context.Context, isUndialled func(context.Context) bool,
 
 // isUndialled reports whether this node reaches a majority, and no majority has dialled it.
 func (c *Contact) isUndialled(ctx context.Context) bool {
-	voters := c.State.Voters()
+	return !c.isDialled() && c.reachesMajority(ctx, c.State.Voters())
+}
+
+// isDialled reports whether this node and those that have dialled it are a majority.
+func (c *Contact) isDialled() bool {
 	callers := slices.Collect(maps.Keys(c.Endpoint.CallingNodes()))
-	return !voters.IsMajority(append(callers, c.Flags.Self)) && c.reachesMajority(ctx, voters)
+	return c.State.Voters().IsMajority(append(callers, c.Flags.Self))
 }
 
 // reachesMajority reports whether this node leads, or a majority that runs Raft answers it now.

@@ -10,6 +10,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/program/condition"
 	"dems/node/internal/directory"
 	"dems/node/internal/lifecycle"
 	"dems/quorum"
@@ -78,16 +79,18 @@ func (f *Founders) missing() (index uint64, awaited []cluster.NodeID, level clus
 // Finish has the first leader of a new or restored cluster order its level and its ID, once
 // all founders have registered. It returns when that is done or not needed, or ctx ends.
 func (f *Founders) Finish(ctx context.Context, order func(context.Context, cluster.Change) error) {
+	var failure condition.Condition
 	for ctx.Err() == nil {
 		index, awaited, level := f.missing()
 		if len(awaited) == 0 && level == 0 {
+			failure.Clear(f.Logger, "the new cluster's feature level is set")
 			return
 		}
 
 		attempt, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(contactInterval))
 		if len(awaited) == 0 && f.Raft.Member().IsLeader() && f.Phase.Ready.Load() {
 			if err := order(attempt, cluster.Change{Kind: cluster.Raise, Level: level}); err != nil {
-				f.Logger.Info("the cluster's level is not ordered yet", "error", err)
+				failure.Report(f.Logger, slog.LevelInfo, "the new cluster's feature level could not be set yet", "error", err)
 				<-attempt.Done()
 			}
 		}

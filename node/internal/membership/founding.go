@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
 	"dems/cluster"
 	"dems/internal/peer/ask"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/node/election"
 	"dems/node/internal/directory"
@@ -21,8 +23,6 @@ import (
 const (
 	// firstWaitingLog is how long a founder waits silently: the nodes of a new cluster start together.
 	firstWaitingLog = time.Second
-	// waitingLogInterval is how often it repeats an unchanged reason.
-	waitingLogInterval = 30 * time.Second
 	// listeningTime is how long the nodes of a cluster take at most to dial one that has started.
 	listeningTime = 800 * time.Millisecond
 
@@ -67,7 +67,7 @@ func (j *Joiner) found(ctx context.Context) (goal uint64, err error) {
 		// With the first of two entries the node leaves the old cluster, and may answer. The
 		// configuration is the second.
 		goal, index = backup.Index+1, backup.Index+2
-		j.Logger.Info("begins a cluster that was restored from a backup", "index", backup.Index,
+		j.Logger.Info("bootstrapping a cluster from a restored backup", "index", backup.Index,
 			"digest", backup.Digest)
 		err = j.Folder.StartFromBackup(configuration)
 	}
@@ -83,7 +83,7 @@ func (j *Joiner) found(ctx context.Context) (goal uint64, err error) {
 // knows that this node must never found a cluster.
 func (j *Joiner) awaitConsent(ctx context.Context) error {
 	began := time.Now()
-	logged := make(map[string]time.Time) // by peer and reason
+	var reasons condition.Set[string] // by peer and reason
 
 	// A node that has founded a cluster alone has nobody to ask when it comes back without its folder.
 	if len(j.Flags.Peers) == 1 && j.Folder.Newest == nil && !wait.For(ctx, listeningTime) {
@@ -103,13 +103,11 @@ func (j *Joiner) awaitConsent(ctx context.Context) error {
 			return nil
 		}
 
-		maps.DeleteFunc(logged, func(_ string, at time.Time) bool { return time.Since(at) >= waitingLogInterval })
 		for _, id := range slices.Sorted(maps.Keys(objections)) {
-			line := fmt.Sprint(id, objections[id])
-			if logged[line].IsZero() && time.Since(began) >= firstWaitingLog && ctx.Err() == nil {
-				j.Logger.Warn("waiting for peers: a cluster bootstraps only if all its nodes are new",
+			if time.Since(began) >= firstWaitingLog && ctx.Err() == nil {
+				reasons.Of(fmt.Sprint(id, objections[id])).Report(j.Logger, slog.LevelWarn,
+					"waiting for peers: a cluster bootstraps only if all its nodes are new",
 					"peer", id, "udp", j.Flags.Peers[id], "why", objections[id])
-				logged[line] = time.Now()
 			}
 		}
 

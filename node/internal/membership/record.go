@@ -73,7 +73,7 @@ func (r *Record) update(change func(*memberfile.Record)) {
 	stored := memberfile.Read(r.Path)
 	change(&stored)
 	if err := stored.Write(r.Path); err != nil {
-		r.Logger.Error("the members cannot be recorded", "error", err)
+		r.Logger.Error("the list of the cluster's members cannot be saved", "error", err)
 	}
 }
 

@@ -88,9 +88,9 @@ func (j *Joiner) compareFlags() {
 		site, address := topology.Site(id), j.Flags.Peers[id]
 		switch {
 		case site.Phase == "" && !slices.Contains(nodes, id):
-			j.Logger.Warn("--peers does not change the nodes of a cluster; demsctl cluster add does", "peer", id)
+			j.Logger.Warn("--peers does not change the nodes of a cluster; to add one, run demsctl cluster add", "peer", id)
 		case id == j.Flags.Self && site.Phase != "" && address != site.Address && address != site.First:
-			j.Logger.Warn("the cluster has a different address for this node; demsctl cluster move changes it",
+			j.Logger.Warn("the cluster has a different address for this node; to change it, run demsctl cluster move",
 				"has", site.Address, "flag", address)
 		}
 	}

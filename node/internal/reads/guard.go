@@ -92,7 +92,7 @@ func (g *guard) Hangs() {
 	}
 
 	if err := g.server.Record.AddRead(g.Name()); err != nil {
-		g.server.Logger.Error("a failure could not be recorded", "error", err)
+		g.server.Logger.Error("a bug could not be recorded in the data directory, so a restart may hit it again", "error", err)
 	}
 	g.server.State.Block(fmt.Errorf("%w: %s hangs; the node will block it after the next start", state.ErrBug, g.Name()))
 }

@@ -241,8 +241,9 @@ func (a *Agreement) note(refusal cluster.Refusal) error {
 		return err
 	}
 	a.notes.Store(&notes)
-	a.config.Logger.Warn("a command has failed on a majority, and is rejected", "index", refusal.Index,
-		"position", refusal.Position)
+	a.config.Logger.Warn("a majority hit the same bug, so the command was rejected and changed nothing; "+
+		"front ends may hold similar requests back for a while, and other sales continue",
+		"index", refusal.Index, "position", refusal.Position)
 	return nil
 }
 
@@ -253,7 +254,8 @@ func (a *Agreement) store(notes Notes) error {
 		return err
 	}
 	if err := a.config.Record.SetRefusals(encoded); err != nil {
-		a.config.Logger.Warn("only raft.db has the rejected commands, until the next start", "error", err)
+		a.config.Logger.Warn("the second copy of the list of rejected commands could not be saved; raft.db still has it",
+			"error", err)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/program/condition"
 	"dems/internal/stored/durable"
 )
 
@@ -28,9 +29,9 @@ type log struct {
 	buffer   []byte // lines that are not yet written
 	buffered mark   // behind them
 
-	isActive bool      // it was resumed, has the records of level 1, and no write has failed since
-	retry    time.Time // when to try to make it active
-	warned   bool      // a failure was logged, and no write has succeeded since
+	isActive bool                // it was resumed, has the records of level 1, and no write has failed since
+	retry    time.Time           // when to try to make it active
+	failure  condition.Condition // of writes
 
 	reported dems.Position // the end of the trimmed changes, when it was last logged that the log lacks some
 }
@@ -105,7 +106,6 @@ func (l *log) flush() error {
 		if err := errors.Join(l.writeTo(file), file.Close()); err != nil {
 			return err
 		}
-		l.warned = false
 	}
 
 	l.buffer, l.Next = l.buffer[:0], l.buffered

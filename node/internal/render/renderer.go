@@ -220,10 +220,10 @@ func (r *Renderer) reportTrimmed(l *log, view *history.View) {
 
 	logger := r.config.Logger.With("path", l.path, "after_seq", view.Floor.Index)
 	if l.size == 0 {
-		logger.Info("a city log may begin after records that are trimmed")
+		logger.Info("a city log may begin after its first records, because the history was trimmed")
 		return
 	}
-	logger.Warn("a city log may have a gap: records were trimmed while it was not written")
+	logger.Warn("a city log may have a gap: the history was trimmed before its records were written")
 }
 
 // check takes a log out after an error, so that it holds up no other one.
@@ -233,10 +233,9 @@ func (r *Renderer) check(l *log, err error) {
 	}
 
 	l.isActive, l.retry = false, time.Now().Add(retryPause)
-	if !l.warned && !errors.Is(err, errFetching) && !errors.Is(err, context.Canceled) {
-		l.warned = true
-		r.config.Logger.Warn("a city log cannot be written; its records will be added once it is writable again",
-			"error", err)
+	if !errors.Is(err, errFetching) && !errors.Is(err, context.Canceled) {
+		l.failure.Report(r.config.Logger, slog.LevelWarn,
+			"a city log cannot be written; its records will be added once it is writable again", "path", l.path, "error", err)
 	}
 }
 
@@ -295,7 +294,7 @@ func (r *Renderer) renderSealed(ctx context.Context, segment cluster.Segment, vi
 			r.reportTrimmed(l, view)
 		}
 	case errors.Is(err, history.ErrLost):
-		r.config.Logger.Warn("the city logs lack the records of a segment", "error", err)
+		r.config.Logger.Warn("the city logs are missing records, because a history segment is lost", "error", err)
 	default:
 		return err
 	}
@@ -314,7 +313,7 @@ func (r *Renderer) render(segment cluster.Segment, facts []byte) {
 	var cities [3]dems.City
 	for fact, err := range cluster.Facts(facts[r.offset:]) {
 		if err != nil { // only the state of a wrong node has such bytes
-			r.config.Logger.Error("the history cannot be rendered", "segment", segment.Number, "error", err)
+			r.config.Logger.Error("a history segment cannot be decoded for the city logs", "segment", segment.Number, "error", err)
 			break
 		}
 
@@ -351,7 +350,11 @@ func (r *Renderer) finish(next mark) {
 	for _, l := range r.logs {
 		if l.isActive {
 			l.skipTo(next)
+			hasLines := len(l.buffer) > 0
 			r.check(l, l.flush())
+			if hasLines && l.isActive {
+				l.failure.Clear(r.config.Logger, "the city log is being written again", "path", l.path)
+			}
 		}
 	}
 	_ = r.cursor.save() // it counts only for logs that are empty, and their next write reports the error

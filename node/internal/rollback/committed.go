@@ -14,6 +14,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/lineage"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 
 	"github.com/hashicorp/raft"
@@ -217,7 +218,7 @@ func (c *Committed) Run(ended <-chan struct{}, logger *slog.Logger) {
 		c.close()
 	}()
 
-	var failure error
+	var failure condition.Condition
 	for {
 		select {
 		case <-ended:
@@ -230,11 +231,11 @@ func (c *Committed) Run(ended <-chan struct{}, logger *slog.Logger) {
 		case <-time.After(writeDelay):
 		}
 
-		err := c.write()
-		if err != nil && failure == nil {
-			logger.Warn("the node cannot record which entries are committed", "error", err)
+		if err := c.write(); err != nil {
+			failure.Report(logger, slog.LevelWarn, "this node cannot record which entries are committed", "error", err)
+		} else {
+			failure.Clear(logger, "this node can record which entries are committed again")
 		}
-		failure = err
 	}
 }
 

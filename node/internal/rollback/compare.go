@@ -169,7 +169,7 @@ func (g *Guard) act(ctx context.Context, c *comparison) {
 
 	case c.agreed:
 		if g.apart.Swap(false) { // the others were started with their present folders
-			g.config.Logger.Info("no majority has another history any more; this node takes part again")
+			g.config.Logger.Info("the majority's history no longer differs, so this node is taking part again")
 		}
 		g.clear(ctx)
 	}

@@ -230,5 +230,5 @@ func (g *Guard) clear(ctx context.Context) {
 		return
 	}
 	g.note.Store(nil)
-	g.config.Logger.Info("a majority has this node's history")
+	g.config.Logger.Info("the majority has the same history as this node again")
 }

@@ -26,8 +26,8 @@ const (
 func (a *Applier) AuditAgain(ctx context.Context) {
 	a.repeat(ctx, "the audit", func(task *bugs.Task, pause func()) {
 		if changed, err := a.audit(ctx, task, pause); changed && err == nil {
-			a.Logger.Error("the state in memory changed without a command: this node is faulty, and is reporting " +
-				"that to its peers")
+			a.Logger.Error("this node's data changed in memory without a command, so its hardware may be faulty; " +
+				"it is reporting that to the other nodes")
 		}
 	})
 }

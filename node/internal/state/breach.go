@@ -36,13 +36,14 @@ func (a *Applier) checkInvariants(ctx context.Context, taken *fsm.Snapshot, paus
 	// The record stops another binary from starting, because its replay could drop acknowledged orders. It is written
 	// first, since the node may stop while it asks the voters.
 	if err := a.Record.SetBroken(taken.Index(), taken.Digest()); err != nil {
-		a.Logger.Error("a failure could not be recorded", "error", err)
+		a.Logger.Error("a bug could not be recorded in the data directory, so a restart may hit it again", "error", err)
 	}
 
 	found := &brokenState{breach, a.standingOf(ctx, taken, pause)}
 	before := a.broken.Load()
 	if before == nil {
-		a.Logger.Error("the state breaks an invariant", "index", taken.Index(), "error", err)
+		a.Logger.Error("this node's data is inconsistent (it breaks an invariant); see "+bugsPage,
+			"index", taken.Index(), "error", err)
 	} else if found.standing == undecided { // silence does not take back what the voters have said
 		found.standing = before.standing
 	}
@@ -90,7 +91,7 @@ func (a *Applier) CheckForBackup(taken *fsm.Snapshot) error {
 // covered deletes the record of a broken state up to index, which no replay has to reproduce any more.
 func (a *Applier) covered(index uint64) {
 	if err := a.Record.Covered(index); err != nil {
-		a.Logger.Warn("a past failure stays recorded", "error", err)
+		a.Logger.Warn("the record of an earlier bug could not be deleted from the data directory", "error", err)
 	}
 }
 

@@ -50,7 +50,7 @@ func (a *Applier) failEntry(cause error) {
 // record counts a failure.
 func (a *Applier) record(failure bugs.Failure) {
 	if err := a.Record.AddEntry(failure); err != nil {
-		a.Logger.Error("a failure could not be recorded", "error", err)
+		a.Logger.Error("a bug could not be recorded in the data directory, so a restart may hit it again", "error", err)
 	}
 }
 
@@ -65,7 +65,7 @@ func (a *Applier) passed(index uint64) {
 		return
 	}
 	if err := a.Record.Passed(index); err != nil {
-		a.Logger.Warn("a past failure stays recorded", "error", err)
+		a.Logger.Warn("the record of an earlier bug could not be deleted from the data directory", "error", err)
 	}
 }
 

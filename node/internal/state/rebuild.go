@@ -27,7 +27,7 @@ func (s *State) rebuildLocked(a *Applier, index uint64, had cluster.Digest) bool
 		return notes.Replay(a.Folder, machine, machine.Index()+1, index, had)
 	})
 	if err != nil {
-		a.Logger.Warn("the state is read from the disk", "because", err)
+		a.Logger.Warn("the state is read from the disk to undo a failed command, which takes longer", "because", err)
 		machine = nil
 		s.savepoint = nil
 		runtime.GC() // two states may not fit into memory
@@ -38,12 +38,13 @@ func (s *State) rebuildLocked(a *Applier, index uint64, had cluster.Digest) bool
 		})
 	}
 	if err != nil {
-		a.Logger.Error("the state cannot be rebuilt", "error", err)
+		a.Logger.Error("this node cannot undo a failed command, because its data cannot be rebuilt", "error", err)
 		return false
 	}
 
 	s.machine = machine
 	s.savepoint = machine.Savepoint()
-	a.Logger.Info("the state is rebuilt", "index", machine.Index(), "took", time.Since(began))
+	a.Logger.Info("the failed command was undone, and this node's data is intact",
+		"index", machine.Index(), "took", time.Since(began))
 	return true
 }

@@ -2,8 +2,10 @@ package state
 
 import (
 	"errors"
+	"slices"
 	"time"
 
+	"dems"
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/feature"
@@ -123,7 +125,7 @@ func (a *Applier) mayHaveVoted(entry *raft.Log) bool {
 // no peers to ask, and this record keeps it from executing that command.
 func (a *Applier) recordUndecided(entry *raft.Log) {
 	if err := a.Record.SetUndecided(entry.Index); err != nil {
-		a.Logger.Error("a failure could not be recorded", "error", err)
+		a.Logger.Error("a bug could not be recorded in the data directory, so a restart may hit it again", "error", err)
 	}
 }
 
@@ -201,7 +203,8 @@ func (a *Applier) expectsPeersToHang(t *trial) bool {
 // reportFailedCommand records that the command at position in entry has failed, and tries briefly to agree with the
 // peers. The caller rebuilds the state only afterwards, because the node may not survive the rebuild.
 func (a *Applier) reportFailedCommand(entry *raft.Log, t *trial, position int, cause error) {
-	a.Logger.Error("a command has failed", "index", entry.Index, "position", position, "error", cause)
+	a.Logger.Error("a command has failed because of a bug in DEMS; see "+bugsPage,
+		slices.Concat([]any{"index", entry.Index, "position", position}, describeCommand(entry, position), []any{"error", cause})...)
 
 	failure := a.execution.Failure(cause)
 	failure.Command = position + 1 // the record counts from 1
@@ -213,11 +216,30 @@ func (a *Applier) reportFailedCommand(entry *raft.Log, t *trial, position int, c
 	_, _ = a.Agreement.Await(a.Phase.Work, &t.Trial, entry, min(t.waitForPeers(), waitBeforeRebuild))
 }
 
+// describeCommand returns the operation and the events of the command at position in entry, as keys and values for the
+// log. They tell an operator which sales are affected.
+func describeCommand(entry *raft.Log, position int) []any {
+	decoded, err := cluster.DecodeEntry(entry.Data)
+	if err != nil || position < 0 || position >= len(decoded.Batch.Commands) {
+		return nil
+	}
+
+	command := &decoded.Batch.Commands[position]
+	var events []string
+	if command.Event.ID != (dems.EventID{}) {
+		events = append(events, command.Event.String())
+	}
+	for _, item := range command.OrderItems() {
+		events = append(events, item.Event.String())
+	}
+	return []any{"operation", command.Op.String(), "events", events}
+}
+
 // recordExit records that failure, which is recorded already, ends the process. It returns the error to exit with.
 // The next run resumes the trial, and uses the number of exits to decide whether to execute the entry again.
 func (a *Applier) recordExit(failure bugs.Failure) error {
 	if err := a.Record.AddEnd(); err != nil {
-		a.Logger.Error("a failure could not be recorded", "error", err)
+		a.Logger.Error("a bug could not be recorded in the data directory, so a restart may hit it again", "error", err)
 	}
 	return bugError(failure)
 }

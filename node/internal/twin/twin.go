@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -23,8 +24,6 @@ const (
 	retryPause = 100 * time.Millisecond
 	// watchInterval is the time between two looks of a running node that may be a copy.
 	watchInterval = time.Second
-	// logInterval is how often a node that waits repeats an unchanged reason.
-	logInterval = 30 * time.Second
 
 	copyAdvice = "to create a second cluster with this data, back up the copied directory with demsd recover, and " +
 		"restore that backup into new directories with demsd restore"
@@ -59,7 +58,7 @@ type Guard struct {
 // its recorded address leads to this process. The error is ErrFound, or that of ctx.
 func (g *Guard) Await(ctx context.Context) error {
 	var said string
-	var saidAt time.Time
+	var reasons condition.Set[string]
 
 	for isFirst := true; ; isFirst = false {
 		// A node with a new address gives its twin the whole first look, because other copies may dial it.
@@ -81,9 +80,10 @@ func (g *Guard) Await(ctx context.Context) error {
 
 		if why == "" {
 			said = "" // the look may have fallen between the end of the original and its restart, so one more follows
-		} else if why != said || time.Since(saidAt) >= logInterval {
-			g.Logger.Warn("waiting: this node may be a copy of another one", "why", why, "advice", copyAdvice)
-			said, saidAt = why, time.Now()
+		} else {
+			reasons.Of(why).Report(g.Logger, slog.LevelWarn, "this node is waiting, because it may be a copy of another one",
+				"why", why, "advice", copyAdvice)
+			said = why
 		}
 		if !wait.For(ctx, retryPause) {
 			return ctx.Err()

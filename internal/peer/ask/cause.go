@@ -1,0 +1,22 @@
+package ask
+
+import (
+	"context"
+	"errors"
+
+	"dems/cluster"
+)
+
+var errNoResponse = errors.New("no response in time")
+
+// Cause returns why a question to a node has failed with err, for a log. It omits whether the call was applied, which
+// means nothing for a question.
+func Cause(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return errNoResponse
+	}
+	if failure, ok := errors.AsType[*cluster.ReplicaError](err); ok && failure.Err != nil {
+		return failure.Err
+	}
+	return err
+}

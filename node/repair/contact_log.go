@@ -1,0 +1,92 @@
+package repair
+
+import (
+	"log/slog"
+	"slices"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/program/condition"
+	"dems/quorum"
+)
+
+const (
+	// contactGrace is how long peers may fail to respond without a line in the log. Servers start in any order.
+	contactGrace = 2 * time.Second
+	// shortestPause is the shortest standstill of the process that is logged.
+	shortestPause = 5 * time.Second
+)
+
+// contactLog is what the log has said about reaching the other nodes. Only watchHealth uses it.
+type contactLog struct {
+	peers    map[cluster.NodeID]*condition.Condition
+	majority condition.Condition
+}
+
+func newContactLog() *contactLog {
+	return &contactLog{peers: map[cluster.NodeID]*condition.Condition{}, majority: condition.Condition{Grace: contactGrace}}
+}
+
+// logPeers logs which peers do not respond, and why. Every peer that was asked is in statuses or in failures.
+func (m *Manager) logPeers(log *contactLog, statuses map[cluster.NodeID]cluster.NodeStatus, failures map[cluster.NodeID]error) {
+	for id, err := range failures {
+		if log.peers[id] == nil {
+			log.peers[id] = &condition.Condition{Grace: contactGrace}
+		}
+		log.peers[id].Report(m.logger, slog.LevelWarn, "this node cannot reach another node", "peer", id, "error", err)
+	}
+
+	for id, silence := range log.peers {
+		if _, responds := statuses[id]; responds {
+			silence.Clear(m.logger, "this node can reach the other node again", "peer", id)
+		} else if failures[id] == nil {
+			silence.Clear(m.logger, "the unreachable node is no longer part of the cluster", "peer", id)
+			delete(log.peers, id)
+		}
+	}
+}
+
+// logMajority logs when this node loses the majority, and when it regains it.
+func (m *Manager) logMajority(log *contactLog, statuses map[cluster.NodeID]cluster.NodeStatus) {
+	// Only a majority can keep a leader in office. So a leader proves that there is one, even if the peers are too
+	// distant or too busy to return their status in time.
+	if leader := m.config.Node.Leader(); leader != "" {
+		log.majority.Clear(m.logger, "this node has regained the majority, and the cluster has a leader; sales can resume",
+			"topic", "majority", "leader", leader)
+		return
+	}
+
+	voters := m.voters(statuses)
+	unreachable := slices.DeleteFunc(slices.Clone(voters), func(id cluster.NodeID) bool {
+		_, responds := statuses[id]
+		return responds || id == m.config.ID
+	})
+	reachable, needed := len(voters)-len(unreachable), quorum.Majority(len(voters))
+	if reachable >= needed { // an election is under way, and the outage lasts until it succeeds
+		return
+	}
+
+	log.majority.Report(m.logger, slog.LevelError,
+		"this node has lost the majority; sales have stopped, unless the other nodes still reach each other",
+		"topic", "majority", "unreachable", unreachable, "reachable", reachable, "needed", needed)
+}
+
+// voters returns the voting members, as far as this node knows them.
+func (m *Manager) voters(statuses map[cluster.NodeID]cluster.NodeStatus) (ids []cluster.NodeID) {
+	if !m.config.Node.IsReady() { // it has not replayed its log, so its state may have no members yet
+		return m.electorate(statuses)
+	}
+	for _, voter := range quorum.VotersOf(m.config.Node.Roster().Members) {
+		ids = append(ids, voter.Node)
+	}
+	return ids
+}
+
+// logPause logs that the process has stood still, if a timer has fired much too late. Its log would otherwise have no
+// trace of an outage that it caused.
+func (m *Manager) logPause(late time.Duration) {
+	if late >= shortestPause {
+		m.logger.Warn("this node was frozen and could not respond: its process was paused, or its machine stalled",
+			"duration", late.Round(time.Second))
+	}
+}

@@ -1,0 +1,149 @@
+package repair
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/program/condition"
+	"dems/quorum"
+)
+
+// stepGrace is how long a replacement or a membership change may wait or fail without a line in the log.
+const stepGrace = 3 * time.Second
+
+// errSecondNodeDiffers means that the only voter and the node that is being added have different states.
+var errSecondNodeDiffers = errors.New("its state differs from that of the only voting member")
+
+// replacementLog is what the log has said about replacements and membership changes. Only replace uses it.
+type replacementLog struct {
+	members map[cluster.NodeID]*memberLog
+	delay   *condition.Condition // of the leader's next step; nil while this node takes no steps
+	second  condition.Condition  // a second node cannot become a voter
+}
+
+// memberLog is what the log has said about one member.
+type memberLog struct {
+	of         string // the incarnation that is being replaced; "" if none is
+	replacing  condition.Condition
+	quarantine condition.Condition
+}
+
+// isSecondNode reports whether the node id is being added to a single voter. It cannot be outvoted, and it cannot be
+// replaced either: a node empties its data directory only if two others confirm its removal.
+func isSecondNode(roster *quorum.Roster, id cluster.NodeID) bool {
+	voters := quorum.VotersOf(roster.Members)
+	return len(voters) == 1 && !voters.Has(id) && roster.Topology.Site(id).Phase == cluster.Joining
+}
+
+// logMembers logs when the replacement of a member begins and ends. Every node does that, so that any one log has it.
+func (m *Manager) logMembers(log *replacementLog, roster *quorum.Roster) {
+	if !m.config.Node.IsReady() { // it is replaying replacements that ended long ago
+		return
+	}
+
+	for _, status := range roster.MemberStatuses {
+		if log.members[status.Node] == nil {
+			log.members[status.Node] = &memberLog{}
+		}
+		if status.Condition != cluster.Correct && isSecondNode(roster, status.Node) {
+			m.logSecondNode(log, status.Node, "it is stuck or faulty")
+			continue
+		}
+		m.logMember(log.members[status.Node], &status)
+	}
+
+	for id, member := range log.members {
+		if _, isKnown := roster.Of(id); !isKnown {
+			member.replacing.Clear(m.logger, "the node that was being replaced was permanently removed", "of", member.of)
+			delete(log.members, id)
+		}
+	}
+	if len(roster.Changing()) == 0 {
+		log.second.Clear(m.logger, "the addition of the second node is no longer pending; another node can be added")
+	}
+}
+
+func (m *Manager) logMember(log *memberLog, status *cluster.MemberStatus) {
+	if log.of == "" {
+		who := cluster.Incarnation{Node: status.Node, Number: status.Incarnation}
+		if status.Condition != cluster.Correct && status.Condition != cluster.Convicted { // it has the next number already
+			who.Number--
+		}
+		log.of = who.String()
+	}
+
+	if status.Condition == cluster.Quarantined {
+		log.quarantine.Report(m.logger, slog.LevelError,
+			"a node was faulty too often and is quarantined; sales continue as long as a majority works",
+			"topic", "quarantine", "of", log.of,
+			"advice", fmt.Sprintf("repair its machine, then run demsctl cluster replace %s", status.Node))
+		return
+	}
+	log.quarantine.Clear(m.logger, "a node is no longer quarantined", "topic", "quarantine", "of", log.of)
+
+	switch {
+	case status.Condition == cluster.Correct:
+		now := cluster.Incarnation{Node: status.Node, Number: status.Incarnation}.String()
+		message := "the replacement is complete: the node has the majority's data, and is a voting member again"
+		if now == log.of {
+			message = "the convicted node agrees with the majority again, and is not replaced"
+		}
+		log.replacing.Clear(m.logger, message, "topic", "replacement", "of", log.of, "now", now)
+		log.of = ""
+	case status.Node == m.config.ID && status.Condition == cluster.Rejoining: // its previous incarnation has logged why
+		log.replacing.Report(m.logger, slog.LevelInfo, "this node has a new copy of the data, which the leader is checking",
+			"of", log.of)
+	case status.ByHand:
+		log.replacing.Report(m.logger, slog.LevelInfo,
+			"a node is being replaced at an operator's request; sales continue as long as a majority works",
+			"topic", "request", "of", log.of)
+	default:
+		log.replacing.Report(m.logger, slog.LevelWarn,
+			"a node was convicted as faulty, and will be replaced automatically; sales continue as long as a majority works",
+			"topic", "conviction", "of", log.of)
+	}
+}
+
+func (m *Manager) logSecondNode(log *replacementLog, id cluster.NodeID, because any) {
+	log.second.Report(m.logger, slog.LevelError, "the second node cannot become a voting member; sales continue without it",
+		"of", id, "because", because, "advice", fmt.Sprintf("run demsctl cluster remove %s --yes, check the hardware and "+
+			"the DEMS version of both machines, then add a node with a new ID and an empty data directory", id))
+}
+
+// logStep logs why step has to wait or has failed with err, if that lasts.
+func (m *Manager) logStep(log *replacementLog, roster *quorum.Roster, step *quorum.Step, err error) {
+	if log.delay == nil {
+		log.delay = &condition.Condition{Grace: stepGrace}
+	}
+
+	status, _ := roster.Of(step.Node)
+	switch {
+	case errors.Is(err, errSecondNodeDiffers):
+		m.logSecondNode(log, step.Node, err)
+	case status.Condition != cluster.Correct && isSecondNode(roster, step.Node): // logMembers has said what to do
+	case err != nil:
+		log.delay.Report(m.logger, slog.LevelWarn, "a step in replacing, adding or removing a node keeps failing",
+			"step", step.Action, "of", step.Node, "error", err)
+	case step.Reason != "":
+		log.delay.Report(m.logger, slog.LevelInfo, "replacing, adding or removing a node has to wait",
+			"of", step.Node, "because", step.Reason)
+	default:
+		m.logNoDelay(log)
+	}
+}
+
+func (m *Manager) logNoDelay(log *replacementLog) {
+	if log.delay != nil {
+		log.delay.Clear(m.logger, "replacing, adding or removing a node is no longer held up")
+	}
+}
+
+// stepMessages describe the changes of Raft's configuration.
+var stepMessages = map[quorum.Action]string{
+	quorum.Remove:      "removing a node from the cluster's members",
+	quorum.AddNonvoter: "adding a node as a non-voting member, so that it can copy the data",
+	quorum.Compare:     "making a node a voting member, because its data matches the majority's",
+}

@@ -1,0 +1,157 @@
+package lifecycle
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/cluster"
+)
+
+// linesOf returns the lines that server has logged from offset on, and that have all of parts.
+func (s *site) linesOf(server string, offset int, parts ...string) (lines []string) {
+	for line := range strings.Lines(s.logged()[offset:]) {
+		line = strings.TrimSpace(line) + " "
+		lacks := func(part string) bool { return !strings.Contains(line, part) }
+		if !lacks(" on="+server+" ") && !slices.ContainsFunc(parts, lacks) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+func (s *site) wantLines(want int, server string, offset int, parts ...string) []string {
+	s.t.Helper()
+	lines := s.linesOf(server, offset, parts...)
+	if len(lines) != want {
+		s.t.Fatalf("%s has logged %d lines with %q, want %d:\n%s", server, len(lines), parts, want, strings.Join(lines, "\n"))
+	}
+	return lines
+}
+
+var loggedDuration = regexp.MustCompile(` duration=(\S+)`)
+
+func durationIn(line string) time.Duration {
+	found := loggedDuration.FindStringSubmatch(line)
+	if found == nil {
+		return 0
+	}
+	duration, _ := time.ParseDuration(found[1])
+	return duration
+}
+
+func TestLostMajorityIsLogged(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		const outage = 90 * time.Second
+		survivor := s.WaitLeader()
+		others := slices.DeleteFunc(s.IDs(), func(id cluster.NodeID) bool { return id == survivor })
+		servers := []string{string(survivor), "fe1"}
+
+		s.KillNode(others[0])
+		time.Sleep(10 * time.Second)
+		for _, server := range servers {
+			s.wantLines(0, server, 0, "level=ERROR")
+		}
+
+		began := len(s.logged())
+		s.KillNode(others[1])
+		time.Sleep(outage)
+		for _, server := range servers {
+			s.wantLines(2, server, began, "level=ERROR", " reachable=1 ", " needed=2 ") // at once, and after a minute
+			s.wantLines(0, server, began, "--nodes")
+			if lines := s.linesOf(server, began); len(lines) > 16 { // two rounds of a few lines about each node
+				s.t.Errorf("%s floods its log:\n%s", server, strings.Join(lines, ""))
+			}
+		}
+
+		ended := len(s.logged())
+		s.StartNode(others[1])
+		time.Sleep(10 * time.Second)
+		s.book(s.core)
+		for _, server := range servers {
+			line := s.wantLines(1, server, ended, "level=INFO", "majority", " duration=")[0]
+			if logged := durationIn(line); (logged - outage).Abs() > 5*time.Second {
+				s.t.Errorf("%s, want a duration of about %v", line, outage)
+			}
+		}
+	})
+}
+
+// TestConvictionIsLogged also shows that healing is no error.
+func TestConvictionIsLogged(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		leader, wrong := s.WaitLeader(), cluster.NodeID("n3")
+		if leader == wrong {
+			wrong = "n2"
+		}
+		stop := s.load()
+		s.convict(wrong)
+		stop()
+		time.Sleep(3 * time.Second)
+
+		of := " of=" + string(wrong) + ".1 "
+		s.wantLines(1, string(leader), 0, "level=WARN", "topic=conviction", of)
+		s.wantLines(1, string(leader), 0, "level=INFO", "topic=replacement", of, " duration=")
+		s.wantLines(1, "fe1", 0, "level=INFO", " nodeID="+string(wrong), " incarnation=2 ")
+		s.wantLines(0, string(leader), 0, "level=ERROR")
+	})
+}
+
+func TestClearedFaultsAreNoWarning(t *testing.T) {
+	run(t, 1, nil, func(s *site) {
+		before := len(s.logged())
+		s.Inject("n1", cluster.NoFault)
+		s.wantLines(1, "n1", before, "level=INFO", "drill")
+		s.wantLines(0, "n1", before, "level=WARN")
+	})
+}
+
+// TestFaultySecondNode follows the advice for a second node, which can be neither outvoted nor replaced.
+func TestFaultySecondNode(t *testing.T) {
+	advisedRemoval := regexp.MustCompile(`demsctl cluster remove (\w+) --yes`)
+
+	for name, spoil := range map[string]func(s *site){
+		"wrong state": func(s *site) {
+			s.Inject("n2", cluster.WrongState)
+			s.book(s.core)
+		},
+		"convicted as stuck": func(s *site) {
+			entry := cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
+				Node: "n2", Incarnation: 1, By: "n1", Automatic: true, Time: time.Now(), Cause: "it is stuck",
+			}}
+			if _, err := s.Node("n1").Propose(s.t.Context(), cluster.AppendEntry(nil, &entry)); err != nil {
+				s.t.Fatal(err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			slow, isAdded := slowStep("nonvoter-added")
+			run(t, 1, slow, func(s *site) {
+				s.Place("n2", "n2:7000")
+				s.change(put("n2", "n2:7000"))
+				s.StartNode("n2")
+				s.awaitNode("n2", "is a nonvoter", func(cluster.NodeView) bool { return isAdded() })
+				s.WaitReady("n2")
+
+				began := len(s.logged())
+				spoil(s)
+				time.Sleep(50 * time.Second)
+				s.book(s.core)
+				if lines := s.linesOf("n1", began); len(lines) > 2 { // one may be the step that takes a convicted node out
+					s.t.Errorf("the leader floods its log:\n%s", strings.Join(lines, "\n"))
+				}
+
+				advice := advisedRemoval.FindStringSubmatch(s.wantLines(1, "n1", began, "level=ERROR", " of=n2 ")[0])
+				if advice == nil {
+					s.t.Fatal("the line advises no removal")
+				}
+				s.remove(cluster.NodeID(advice[1]))
+				s.add("n3")
+				s.book(s.core)
+				s.wantLines(1, "n1", began, "level=INFO", "second node", " duration=")
+			})
+		})
+	}
+}
