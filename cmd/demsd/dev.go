@@ -63,7 +63,8 @@ func newDevCommand() *cobra.Command {
 		Long: `Run a complete cluster on this machine, for development and for trying DEMS out. Each node and front
 end is a separate process. The command creates their certificates, prints "ready: URL" once the
 cluster responds, and restarts any process that exits. The data is kept, so the next start with the
-same --data-dir continues where the last one stopped.
+same --data-dir continues where the last one stopped. The terminal shows elections, crashes,
+convictions and replacements. Each process has its full log in a subdirectory of --data-dir.
 
 By default, the cluster has three sample cities, keeps past events on sale, and limits how many
 events a customer can book each month outside their home city.
@@ -223,7 +224,12 @@ func (d *dev) supervise(ctx context.Context, s *supervisor, frontEnds []string, 
 		p := d.frontEndProcess(i, listen, l)
 		others.Go(func() { failIf(s.keep(running, running, p, start.frontEndFailed)) })
 	}
-	others.Go(func() { failIf(start.announce(running)) })
+	others.Go(func() {
+		fmt.Fprintf(d.stderr, "Elections, crashes, convictions and replacements appear here. The full logs are in %s\n",
+			filepath.Join(d.dataDir, "*", "log"))
+		failIf(start.announce(running))
+		newNews(d, l.own).follow(running)
+	})
 	<-running.Done()
 	others.Wait()
 	stopNodes()
