@@ -225,8 +225,7 @@ func (d *dev) supervise(ctx context.Context, s *supervisor, frontEnds []string, 
 		others.Go(func() { failIf(s.keep(running, running, p, start.frontEndFailed)) })
 	}
 	others.Go(func() {
-		fmt.Fprintf(d.stderr, "Elections, crashes, convictions and replacements appear here. The full logs are in %s\n",
-			filepath.Join(d.dataDir, "*", "log"))
+		fmt.Fprintf(d.stderr, "The full logs are in %s\n", filepath.Join(d.dataDir, "*", "log"))
 		failIf(start.announce(running))
 		newNews(d, l.own).follow(running)
 	})

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"log/slog"
-	"slices"
 	"time"
 
 	"dems/cluster"
@@ -57,18 +56,27 @@ func (m *Manager) logMajority(log *contactLog, statuses map[cluster.NodeID]clust
 	}
 
 	voters := m.voters(statuses)
-	unreachable := slices.DeleteFunc(slices.Clone(voters), func(id cluster.NodeID) bool {
-		_, responds := statuses[id]
-		return responds || id == m.config.ID
-	})
+	var unreachable, empty []cluster.NodeID
+	for _, id := range voters {
+		switch status, responds := statuses[id]; {
+		case id == m.config.ID:
+		case !responds:
+			unreachable = append(unreachable, id)
+		case status.Fresh: // it has lost its data directory, or is still waiting to bootstrap, so it elects nobody
+			empty = append(empty, id)
+		}
+	}
 	reachable, needed := len(voters)-len(unreachable), quorum.Majority(len(voters))
-	if reachable >= needed { // an election is under way, and the outage lasts until it succeeds
+	if reachable-len(empty) >= needed { // an election is under way, and the outage lasts until it succeeds
 		return
 	}
 
+	attributes := []any{"topic", "majority", "unreachable", unreachable, "reachable", reachable, "needed", needed}
+	if len(empty) > 0 {
+		attributes = append(attributes, "withoutData", empty)
+	}
 	log.majority.Report(m.logger, slog.LevelError,
-		"this node has lost the majority; sales have stopped, unless the other nodes still reach each other",
-		"topic", "majority", "unreachable", unreachable, "reachable", reachable, "needed", needed)
+		"this node has lost the majority; sales have stopped, unless the other nodes still reach each other", attributes...)
 }
 
 // voters returns the voting members, as far as this node knows them.
