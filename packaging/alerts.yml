@@ -26,11 +26,10 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape any target of the job {{ $labels.job }}. Check the addresses, TLS and the token."
 
-      # A target that service discovery has dropped has no up series at all.
+      # A target that service discovery has dropped has no up series at all. Other labels than these two may
+      # change whenever a target is replaced.
       - alert: DemsTargetsGone
-        expr: >-
-          max without (instance, version, goversion) (max_over_time(dems_build_info[7d]))
-          unless max without (instance) (up)
+        expr: max by (job, cluster) (max_over_time(dems_build_info[7d])) unless max by (job, cluster) (up)
         for: 1m
         labels: {severity: critical}
         annotations:

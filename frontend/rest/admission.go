@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/frontend/rest/internal/admission"
+	"dems/internal/harmless"
 )
 
 // documentCost is what sending the OpenAPI document counts. If it were timed, all that a caller's connections
@@ -29,7 +30,7 @@ func (h *Handler) admit(ctx context.Context, x *exchange) error {
 	x.takeSlot = func() error {
 		err := x.pass.TakeSlot(ctx)
 		if err != nil && !x.route.onlyReads() {
-			return ctx.Err() // it is done already
+			return harmless.Mark(ctx.Err()) // it is done already
 		}
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/frontend"
+	"dems/frontend/rest/internal/failurecount"
 	"dems/internal/stored/bookmark"
 )
 
@@ -61,6 +62,9 @@ func (c *consumer) serveEvents(ctx context.Context) error {
 	if c.x.request.Method == http.MethodHead {
 		return c.x.flush()
 	}
+
+	// The stream may stay open for days, so its beginning counts as a success.
+	c.x.route.failures.Note(failurecount.Response{}, nil)
 
 	s := &eventStream{
 		consumer: c, x: c.x, clusterID: page.Cluster.String(), sent: page.After, commented: time.Now(),

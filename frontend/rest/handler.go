@@ -96,11 +96,15 @@ func assemble(c *fullCluster, config Config) *Handler {
 
 	watch := newTroubleWatch(c.Status, config)
 	c.Observe(watch.observe)
+	shutDown := func() {
+		watch.failures.NoteOutage() // the requests that are cut short now are no reason to call anybody
+		stop()
+	}
 
 	admin := &administration{cluster: c, catalogue: names, now: config.Now}
 	return &Handler{
 		config: config, router: mux.NewRouter().UseEncodedPath(), routes: make(map[*mux.Route]*route),
-		metrics: newRESTMetrics(config.Registry, gate.Gauge(admission.Requests)), audit: newAuditTrail(config), stop: stop,
+		metrics: newRESTMetrics(config.Registry, gate.Gauge(admission.Requests)), audit: newAuditTrail(config), stop: shutDown,
 
 		origins: &originPolicy{
 			named: config.Origins, protection: protection, authenticates: config.Verify != nil,
@@ -228,6 +232,8 @@ func (h *Handler) dispatch(x *exchange) error {
 	}
 	if !x.route.stream {
 		ctx = timely
+		deadline, _ := timely.Deadline()
+		x.overdueAt = deadline.Add(-min(deadlineMargin, h.config.Deadline/10))
 	}
 	if x.route.op != 0 {
 		return h.operations.operate(ctx, x)

@@ -48,6 +48,8 @@ func (o *operations) operate(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
+	x.ticket = command.Ticket
+	x.ticketCode = command.Code
 	command.Time = x.start.UTC().Truncate(time.Millisecond)
 	var reply frontend.Reply
 	err = x.pass.Do(ctx, []dems.Command{command}, func(ctx context.Context) (wasLong bool, err error) {
@@ -63,7 +65,7 @@ func (o *operations) operate(ctx context.Context, x *exchange) error {
 // execute has the cluster do a command.
 func (o *operations) execute(ctx context.Context, x *exchange, command dems.Command) (frontend.Reply, error) {
 	if command.Op.Mutates() {
-		x.proposedAt = time.Now()
+		x.overdueAt = time.Now().Add(writePatience)
 		return o.doChange(ctx, x, command)
 	}
 

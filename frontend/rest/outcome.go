@@ -12,8 +12,16 @@ import (
 	"dems/internal/harmless"
 )
 
-// writePatience is longer than a healthy cluster takes for any write, and shorter than the Go client waits for one.
-const writePatience = 2 * time.Second
+// Most clients give up before the front end's deadline. If that never counted as a timeout, requests could hang for hours
+// without an alarm.
+const (
+	// writePatience is how long a client has to wait for a write until its leaving counts. The Go client tries another front
+	// end after 3 s.
+	writePatience = 2 * time.Second
+	// deadlineMargin is how close to the deadline the client of any other request has to wait. A large read can take
+	// seconds on a healthy cluster.
+	deadlineMargin = time.Second
+)
 
 // countOutcome counts what the client of x receives, for the alarm. Every request passes through it, even after a panic.
 func (h *Handler) countOutcome(x *exchange) {
@@ -25,7 +33,7 @@ func (h *Handler) countOutcome(x *exchange) {
 		return
 	}
 
-	response := failurecount.Response{Code: x.code, Cause: x.failure}
+	response := failurecount.Response{Code: x.code, Cause: x.failure, IsReplay: x.header["Idempotency-Replayed"] != nil}
 	switch {
 	case x.code != dems.OK:
 	case x.failure != nil: // the response had begun, and has broken off
@@ -34,28 +42,31 @@ func (h *Handler) countOutcome(x *exchange) {
 		response.Code = dems.Internal
 	}
 
-	if response.Cause != nil {
+	if response.Cause != nil && !x.isUnverified() {
 		response.Waited = h.since(x)
-		if x.wasCancelled() {
-			response.Cause = harmless.Mark(response.Cause)
-		}
+	}
+	if response.Cause != nil && x.wasCancelled() {
+		response.Cause = harmless.Mark(response.Cause)
 	}
 	counter.Note(response, func() string { return h.affectedUser(x) })
 }
 
 func (h *Handler) since(x *exchange) time.Duration { return h.config.Now().Sub(x.start) }
 
-// wasCancelled reports whether the request has failed only because its client has left.
+// wasCancelled reports whether the request has failed only because its client has left early.
 func (x *exchange) wasCancelled() bool {
-	if !x.proposedAt.IsZero() && time.Since(x.proposedAt) >= writePatience {
-		// Most clients give up before the front end's deadline. If this did not count as a timeout, writes could hang for
-		// hours without an alarm.
+	if !x.overdueAt.IsZero() && time.Now().After(x.overdueAt) {
 		return false
 	}
 
 	code := dems.CodeOf(x.failure)
-	isInterrupted := code == dems.Unavailable || code == dems.Indeterminate || errors.Is(x.failure, context.Canceled)
+	isInterrupted := x.begun || code == dems.Unavailable || code == dems.Indeterminate || errors.Is(x.failure, context.Canceled)
 	return isInterrupted && x.request.Context().Err() != nil
+}
+
+// isUnverified reports whether the request has failed because the keys of its token's issuer are missing.
+func (x *exchange) isUnverified() bool {
+	return x.token != "" && x.who.Role == access.Nobody && x.code == dems.Unavailable
 }
 
 // affectedUser returns whom the failure of x concerns.
@@ -64,20 +75,20 @@ func (h *Handler) affectedUser(x *exchange) string {
 	if x.who.Role != access.Nobody {
 		caller = x.who.Subject()
 	}
+	user, isUser := dems.ParseUserID(caller)
 
 	switch {
-	case caller == "" && x.token != "" && x.code == dems.Unavailable:
-		// The keys of the token's issuer are missing, so whoever sends it can put any name into it.
-		return failurecount.Unverified
+	case x.isUnverified(): // whoever sends such a token can put any name into it
+		return failurecount.Anybody
 	case caller == "":
 		network, _ := h.public.networkOf(x.request)
 		return network.String()
+	case !isUser:
+		return caller
+	case user.IsShop() && x.route != nil && x.route.public: // it reads the programme for all its visitors
+		return failurecount.Anybody
 	}
 
-	user, isUser := dems.ParseUserID(caller)
-	if !isUser {
-		return caller
-	}
 	customer, _ := dems.ParseUserID(x.variables["customerID"])
-	return failurecount.UserOf(user, customer)
+	return failurecount.UserOf(&dems.Command{By: user, Customer: customer, Party: dems.Party{Ticket: x.ticket}, Code: x.ticketCode})
 }

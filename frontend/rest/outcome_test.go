@@ -102,6 +102,19 @@ func TestWhatCountsForTheAlarm(t *testing.T) {
 		}
 	}
 
+	scan := func(tickets int) func(int) *http.Request {
+		return func(number int) *http.Request {
+			return call{method: "GET", target: fmt.Sprint("/v1/tickets/", 1+number%tickets)}.bearing("shop-token").request()
+		}
+	}
+	lookUp := func(patience time.Duration) func(int) *http.Request {
+		return func(int) *http.Request {
+			ctx, cancel := context.WithCancel(context.Background())
+			time.AfterFunc(patience, cancel)
+			return validCalls["getEvent"].bearing("shop-token").request().WithContext(ctx)
+		}
+	}
+
 	type answer = func(context.Context, dems.Command) (frontend.Reply, error)
 	result := func(code dems.Code) answer {
 		return func(context.Context, dems.Command) (frontend.Reply, error) {
@@ -129,6 +142,10 @@ func TestWhatCountsForTheAlarm(t *testing.T) {
 		"timeouts":                                 {book("shop-token", 2), hang, true},
 		"clients that leave":                       {leaveAfter(time.Second), hang, false},
 		"clients that give up on writes that hang": {leaveAfter(3 * time.Second), hang, true},
+		"a bug for the tickets of several guests":  {scan(2), result(dems.Internal), true},
+		"a bug for one ticket":                     {scan(1), result(dems.Internal), false},
+		"a shop that gives up on reads that hang":  {lookUp(9900 * time.Millisecond), hang, true},
+		"a shop that leaves a read early":          {lookUp(3 * time.Second), hang, false},
 		"load shedding":                            {book("shop-token", 2), shed, false},
 		"invalid tokens":                           {book("forged-token", 2), nil, false},
 		"an identity provider that is down":        {book("provider-down", 1), nil, true},

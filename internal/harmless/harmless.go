@@ -9,8 +9,13 @@ type marked struct{ error }
 
 func (m marked) Unwrap() error { return m.error }
 
-// Mark returns err with a mark. Its text and its code stay the same. err must not be nil.
-func Mark(err error) error { return marked{err} }
+// Mark returns err with a mark. Its text and its code stay the same. It returns nil if err is nil.
+func Mark(err error) error {
+	if err == nil {
+		return nil
+	}
+	return marked{err}
+}
 
 // Is reports whether err wraps an error that Mark has returned.
 func Is(err error) bool {

@@ -85,10 +85,11 @@ func TestAlarm(t *testing.T) {
 			slices.Repeat(phases{{"hhh1", 25}, {"hhh", 55}}, 5), []int{170},
 		},
 		"a sole node that is down most of the time": {
-			append(slices.Repeat(phases{{"d1", 280}, {"h", 65}}, 3), phase{"h", 900}), []int{690, 1570},
+			append(slices.Repeat(phases{{"d1", 280}, {"h", 65}}, 3), phase{"h", 900}), []int{705, 1570},
 		},
 		"three short outages":                       {slices.Repeat(phases{{"dhh", 115}, {"hhh", 600}}, 3), nil},
 		"three longer outages":                      {slices.Repeat(phases{{"dhh", 130}, {"hhh", 900}}, 3), []int{2165, 2790}},
+		"two reboots and an election":               {append(slices.Repeat(phases{{"dhh", 290}, {"hhh", 600}}, 2), phase{"dhh", 5}, phase{"hhh", 60}), nil},
 		"two reboots":                               {slices.Repeat(phases{{"dhh", 290}, {"hhh", 600}}, 2), nil},
 		"outages over two hours":                    {slices.Repeat(phases{{"dhh", 200}, {"hhh", 2400}}, 4), nil},
 		"a certificate that is copied now and then": {slices.Repeat(phases{{"fhh", 200}, {"hhh", 100}}, 4), nil},

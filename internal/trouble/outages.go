@@ -18,6 +18,8 @@ const (
 	leastOutages = 3
 	outageTotal  = 6 * time.Minute
 	outageWindow = time.Hour
+	// leastOutage is the shortest time that counts as an outage. An election or a restart takes less.
+	leastOutage = 15 * time.Second
 	// outageMemory is how long that still counts after the last outage.
 	outageMemory = 10 * time.Minute
 )
@@ -31,6 +33,8 @@ type outages struct {
 
 type span struct{ from, to time.Time }
 
+func (s span) length() time.Duration { return s.to.Sub(s.from) }
+
 // note accounts for the time between two calls of Alarm.Note. isDown is what the second one has found.
 func (o *outages) note(before, now time.Time, isDown bool) {
 	switch {
@@ -42,17 +46,22 @@ func (o *outages) note(before, now time.Time, isDown bool) {
 		o.spans = append(o.spans, span{now, now})
 	}
 
+	hasGrown := (o.isDown || isDown) && o.spans[len(o.spans)-1].length() >= leastOutage
+	o.isDown = isDown
+
 	windowStart := now.Add(-outageWindow)
 	o.spans = slices.DeleteFunc(o.spans, func(s span) bool { return s.to.Before(windowStart) })
-	var total time.Duration
+	count, total := 0, time.Duration(0)
 	for _, s := range o.spans {
-		total += min(s.to.Sub(s.from), s.to.Sub(windowStart))
+		if s.length() >= leastOutage {
+			count++
+			total += min(s.length(), s.to.Sub(windowStart))
+		}
 	}
 
-	if (o.isDown || isDown) && len(o.spans) >= leastOutages && total > outageTotal {
+	if hasGrown && count >= leastOutages && total > outageTotal {
 		o.metAt = now
 	}
-	o.isDown = isDown
 }
 
 // noteOutages updates the outages of all servers, given what is found at now.

@@ -55,7 +55,7 @@ func TestSingleServerThatIsDownMostOfTheTime(t *testing.T) {
 		}
 
 		h.KillNode("n1")
-		time.Sleep(20 * time.Second)
+		time.Sleep(30 * time.Second)
 		h.wantAlarm(true, "in the third outage")
 		_, status := get(h.handler, "/v1/cluster")
 		h.wantLine(status, `"repeated_outages"`, "node/n1")

@@ -38,6 +38,7 @@ func (g *Gate) Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bullet
 // RememberFrontEnds has the node keep the list of permanent front ends in dir, and reads it. Call it before Open.
 func (g *Gate) RememberFrontEnds(dir string, logger *slog.Logger) {
 	b := &g.board
+	b.permanent.deletion = g.Deletion
 	for id, at := range b.permanent.load(dir, logger) {
 		if len(b.posted) < cluster.MaxBulletins {
 			b.posted = append(b.posted, posted{cluster.Bulletin{FrontEnd: id, IsPermanent: true}, at})

@@ -33,8 +33,9 @@ type lastHeard map[string]time.Time
 
 // permanentRecord keeps permanentFile up to date.
 type permanentRecord struct {
-	path   string // "" if there is no file
-	logger *slog.Logger
+	path     string // "" if there is no file
+	logger   *slog.Logger
+	deletion Deletion
 
 	mu       sync.Mutex
 	saved    lastHeard
@@ -77,6 +78,9 @@ func (r *permanentRecord) update(heard lastHeard, isBack bool) {
 	defer r.mu.Unlock()
 
 	if !isBack && !r.isOutOfDateLocked(heard) || time.Since(r.failedAt) < condition.Interval {
+		return
+	}
+	if r.deletion.IsDeleted() { // a backup can be restored only into an empty directory
 		return
 	}
 

@@ -12,8 +12,12 @@ import (
 	"dems/cluster"
 )
 
+type intactLog struct{ Deletion }
+
+func (*intactLog) IsDeleted() bool { return false }
+
 func restarted(dir string) *board {
-	g := new(Gate)
+	g := &Gate{Deletion: (*intactLog)(nil)}
 	g.RememberFrontEnds(dir, slog.New(slog.DiscardHandler))
 	return &g.board
 }

@@ -99,7 +99,7 @@ func (e *lineExecutor) execute(taken lines) bool {
 			}
 			command = &commands[0]
 			if len(replies.Results) > 0 {
-				response.Code = replies.Results[0].Code
+				response = failurecount.Response{Code: replies.Results[0].Code, IsReplay: replies.Results[0].Replayed}
 				l.err = e.answer(l.number, command, &replies)
 				replies.Results = replies.Results[1:]
 			} else {
@@ -129,10 +129,7 @@ func (e *lineExecutor) execute(taken lines) bool {
 // count counts the response to a line for the alarm. command is nil unless the line has one.
 func (e *lineExecutor) count(command *dems.Command, response failurecount.Response) {
 	e.stream.request.Failures.Note(response, func() string {
-		if command == nil {
-			return e.caller.String()
-		}
-		return failurecount.UserOf(e.caller, command.Customer)
+		return failurecount.UserOf(cmp.Or(command, &dems.Command{By: e.caller}))
 	})
 }
 

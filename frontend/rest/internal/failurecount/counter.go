@@ -28,17 +28,23 @@ const (
 	maxNamedRoutes = 4
 )
 
-// Unverified stands for the user of a request whose token could not be checked. Such failures may all be for different
-// users, so they are treated that way.
-const Unverified = ""
+// Anybody stands for the user of a request that could be anybody's. Such failures are treated as if they were all for
+// different users.
+const Anybody = ""
 
-// UserOf returns whom a request of caller concerns. A shop or a clerk acts for customer, which is zero if the request
-// has none. A customer counts as one user, whomever the request names.
-func UserOf(caller, customer dems.UserID) string {
-	if caller.IsCustomer() || customer == (dems.UserID{}) {
+// UserOf returns whom command concerns, given its sender in command.By. The result is only compared, and never shown.
+func UserOf(command *dems.Command) string {
+	caller := command.By
+	switch {
+	case caller.IsCustomer(): // whomever the request names
 		return caller.String()
+	case command.Customer != dems.UserID{}:
+		return command.Customer.String()
+	case caller.IsShop() || caller.IsDoor():
+		// Each ticket is another guest's. Without a ticket, this is the same for all requests of the caller.
+		return fmt.Sprint(caller, command.Ticket, [len(command.Code)]byte(command.Code))
 	}
-	return customer.String()
+	return caller.String()
 }
 
 // Counter counts the failures of one front end. It is safe for concurrent use.
@@ -54,7 +60,7 @@ type Counter struct {
 
 // NewCounter returns a counter for requests that time out after deadline.
 func NewCounter(deadline time.Duration) *Counter {
-	// The epoch lies back, so that a route without any answer has had none within the deadline.
+	// An epoch in the past keeps a route that was never used from looking as if it had just been answered.
 	return &Counter{deadline: deadline, epoch: time.Now().Add(-deadline)}
 }
 
@@ -83,21 +89,23 @@ func (c *Counter) Route(name string) *Route {
 
 // Response is what a client has received for a request, or for one line of a batch.
 type Response struct {
-	Code   dems.Code
-	Cause  error         // the front end's error; nil if Code is the result of the nodes
-	Waited time.Duration // for the response
+	Code     dems.Code
+	Cause    error         // the front end's error; nil if Code is the result of the nodes
+	Waited   time.Duration // for the nodes
+	IsReplay bool          // Code is the stored result of an earlier request
 }
 
 func (r *Response) isServerFailure() bool {
 	// The nodes return RateLimited only for commands that they hold back because of a bug.
 	isHeldBack := r.Code == dems.RateLimited && r.Cause == nil
-	return isHeldBack || r.Code == dems.CommandFailed || api.StatusOf(r.Code) >= http.StatusInternalServerError
+	has5xx := r.Code != dems.OK && api.StatusOf(r.Code) >= http.StatusInternalServerError
+	return has5xx || isHeldBack || r.Code == dems.CommandFailed
 }
 
 // Note counts a response. It calls user only for a server failure.
 func (r *Route) Note(response Response, user func() string) {
 	switch {
-	case response.Code == dems.OK:
+	case response.Code == dems.OK && !response.IsReplay:
 		r.noteAnswer()
 		if r.inStreak.Load() {
 			r.endStreak()
@@ -107,7 +115,7 @@ func (r *Route) Note(response Response, user func() string) {
 		r.noteFailure(&response, user())
 	case response.Cause == nil:
 		// A rejection by the booking rules shows that requests reach the nodes, and in a sold-out rush nothing else
-		// does. But it does not show that a valid request would get past a bug, so a streak continues.
+		// does. But like a replay, it does not show that a new request would get past a bug, so a streak continues.
 		r.noteAnswer()
 	default:
 		// The front end has rejected an invalid request, which says nothing about valid ones.
@@ -129,7 +137,7 @@ func (r *Route) noteFailure(response *Response, user string) {
 
 	// Timeouts between answers come from a rush. The outcome of a write can also be unknown after a much shorter wait,
 	// if the leader has just died. Looking back for a whole deadline covers both.
-	hasWaitedForNodes := response.Code == dems.Unavailable && response.Waited >= leastWait && user != Unverified
+	hasWaitedForNodes := response.Code == dems.Unavailable && response.Waited >= leastWait
 	isTimeout := hasWaitedForNodes || response.Code == dems.Indeterminate
 	if isTimeout && now.Sub(c.epoch)-time.Duration(r.answered.Load()) < c.deadline {
 		return

@@ -31,6 +31,8 @@ func TestPatterns(t *testing.T) {
 		"a quiet day":                        {"a;a;b", true},
 		"a quiet day with retries":           {"aaaa;;;;bbbb", true},
 		"a quiet day with rejections":        {"a-x;b-x;a-x", true},
+		"a quiet day with replays":           {"ap;bp;ap", true},
+		"customers who retry in turn":        {times(times("a+,", 3)+times("b+,", 3), 2) + "a", true},
 		"two failures on a quiet day":        {"a;b", false},
 		"a quiet day with a success":         {"a;b;a+", false},
 		"a quiet day on two routes":          {"a;B;a", false},
@@ -69,6 +71,7 @@ func play(counter *Counter, story string) {
 	}{
 		'+': {orders, "eve", Response{}},
 		'*': {events, "eve", Response{}},
+		'p': {orders, "eve", Response{IsReplay: true}},
 		'-': {orders, "eve", Response{Code: dems.EventFull}},
 		'x': {orders, "eve", own(dems.MalformedRequest, 0)},
 		'a': {orders, "ann", Response{Code: dems.CommandFailed}},
@@ -80,9 +83,9 @@ func play(counter *Counter, story string) {
 		'u': {orders, "bob", own(dems.Indeterminate, 10*time.Second)},
 		'k': {orders, "ann", own(dems.Indeterminate, 0)},
 		'l': {orders, "bob", own(dems.Indeterminate, 0)},
-		'?': {orders, Unverified, own(dems.Unavailable, 2*time.Second)},
-		's': {orders, Unverified, Response{Code: dems.Unavailable, Cause: harmless.Mark(dems.Unavailable)}},
-		'r': {orders, Unverified, own(dems.RateLimited, 0)},
+		'?': {orders, Anybody, own(dems.Unavailable, 0)},
+		's': {orders, Anybody, Response{Code: dems.Unavailable, Cause: harmless.Mark(dems.Unavailable)}},
+		'r': {orders, Anybody, own(dems.RateLimited, 0)},
 	}
 	pauses := map[rune]time.Duration{'.': 2 * time.Second, ',': 25 * time.Second, ';': 5 * time.Minute}
 

@@ -16,7 +16,7 @@ const (
 	streakMemory = 13 * time.Minute
 )
 
-func isAnotherUser(user, previous string) bool { return user != previous || user == Unverified }
+func isAnotherUser(user, previous string) bool { return user != previous || user == Anybody }
 
 // series measures for how long failures have kept moving from one user to another. One user who retries for hours
 // therefore adds nothing to a burst in which others failed, too.
@@ -28,15 +28,11 @@ type series struct {
 }
 
 func (s *series) add(user string, now time.Time) {
-	pause := now.Sub(s.changedAt)
 	switch {
 	case now.Sub(s.failedAt) >= seriesGap:
 		*s = series{changedAt: now}
-	case !isAnotherUser(user, s.user):
-	case pause >= seriesGap:
-		*s = series{changedAt: now}
-	default:
-		s.length += min(pause, maxStep)
+	case isAnotherUser(user, s.user):
+		s.length += min(now.Sub(s.changedAt), maxStep)
 		s.changedAt = now
 	}
 
