@@ -44,7 +44,15 @@ func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
 		return Reply{}, err
 	}
 
-	short := g.members.View().Short
+	// The nodes would not acknowledge the command. Until its deadline, it would hold up the ordered read that a backup
+	// needs, and a backup is the only way to save the data then.
+	view := g.members.View()
+	if view.LacksIntactMajority() && command.Op.Mutates() {
+		return Reply{}, dems.Errorf(dems.Unavailable,
+			"The nodes' data files were deleted, so nothing can be changed. Ask an operator for help.")
+	}
+
+	short := view.Short
 	if short != "" && g.adds(ctx, command) || short == cluster.LogDisk && !g.removes(ctx, command) {
 		return Reply{}, dems.Errorf(dems.Unavailable,
 			"The nodes have almost no %s left, so nothing can be added. Ask an operator for help, or remove something.", short)
@@ -134,10 +142,11 @@ func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, e
 	// The gate and the low-space guard read the state that the earlier commands have left.
 	view := g.members.View()
 	count := writes.Batchable(commands, view.Level())
-	if view.Short == "" {
+	isRestricted := view.Short != "" || view.LacksIntactMajority()
+	if !isRestricted {
 		count = g.reads.Rehearse(ctx, commands[:count])
 	}
-	if count == 0 || view.Short != "" {
+	if count == 0 || isRestricted {
 		return g.doAlone(ctx, commands[0])
 	}
 

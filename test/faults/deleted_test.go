@@ -3,15 +3,19 @@
 package faults
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"dems/cluster"
+	"dems/internal/wait"
 	"dems/test/conformance"
 	"dems/test/internal/harness"
 )
@@ -49,6 +53,35 @@ func awaitAdvice(c *harness.ProcessCluster) (advice string) {
 	return advice
 }
 
+// keepWriting sends writes until stop is called, as customers do. None may be acknowledged, or hold up the backup.
+// tried is set when one has got its response.
+func keepWriting(c *harness.ProcessCluster) (stop func(), tried wait.Signal) {
+	tried = wait.NewSignal()
+	ctx, cancel := context.WithCancel(c.T.Context())
+	var writing sync.WaitGroup
+	writing.Go(func() {
+		for number := 1; wait.For(ctx, 100*time.Millisecond); number++ {
+			customer := fmt.Sprintf("TORC%04d", 1000+number)
+			writing.Go(func() {
+				answer, err := c.REST().Do(ctx, customer, conformance.Operation{
+					"op": "bookEvent", "customerID": customer, "eventID": "TORM010531", "eventType": "seminar",
+				})
+				if err == nil && answer.Status < 500 {
+					c.T.Errorf("a write got %+v", answer)
+				}
+				tried.Set()
+			})
+		}
+	})
+
+	stop = func() {
+		cancel()
+		writing.Wait()
+	}
+	c.T.Cleanup(stop)
+	return stop, tried
+}
+
 func TestAdviceSavesDeletedData(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes int
@@ -69,13 +102,8 @@ func TestAdviceSavesDeletedData(t *testing.T) {
 			for _, node := range c.Nodes {
 				deleteUnder(c, node, test.file)
 			}
-			answer, err := c.REST().Do(t.Context(), "TORM0001", conformance.Operation{
-				"op": "addEvent", "eventID": "TORM110539", "eventType": "conference", "capacity": 1,
-			})
-			if err == nil && answer.Status < 500 {
-				t.Errorf("a write got %+v", answer)
-			}
-
+			stopCustomers, tried := keepWriting(c)
+			<-tried
 			advice := awaitAdvice(c)
 			save := regexp.MustCompile(`demsctl (snapshot save) (\S+)\. `).FindStringSubmatch(advice)
 			restore := regexp.MustCompile(`demsd restore --from \S+ --data-dir DATA-DIR`).FindString(advice)
@@ -84,6 +112,7 @@ func TestAdviceSavesDeletedData(t *testing.T) {
 			}
 
 			c.Demsctl(append(strings.Fields(save[1]), filepath.Join(c.DataDir, save[2]))...)
+			stopCustomers()
 			for _, name := range c.Processes() {
 				c.Kill(name)
 			}

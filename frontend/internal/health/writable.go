@@ -56,6 +56,8 @@ func (c *Checker) obstacle(view *members.View) string {
 		return "the nodes have not opened a session for it yet"
 	case c.Cities() == nil || !c.KnowsVoid():
 		return "it has not been able to read the cities and the revocations from the nodes yet"
+	case view.LacksIntactMajority(): // a probe would succeed, because it only reads
+		return "a node's Raft log was deleted, and too few other nodes are intact. Follow the advice for data_deleted"
 	case view.Short != "":
 		return fmt.Sprintf("the nodes have nearly no %s left", view.Short)
 	case writes.KeepFailing() && c.hasProbeFailed.Load():
