@@ -85,7 +85,7 @@ func (h *Handler) affectedUser(x *exchange) string {
 		return network.String()
 	case !isUser:
 		return caller
-	case user.IsShop() && x.route != nil && x.route.public: // it reads the programme for all its visitors
+	case user.IsShop() && x.route != nil && (x.route.public || x.route.op == dems.GetEvent): // it reads the programme for all its visitors
 		return failurecount.Anybody
 	}
 

@@ -108,10 +108,10 @@ func TestWhatCountsForTheAlarm(t *testing.T) {
 		}
 	}
 	lookUp := func(patience time.Duration) func(int) *http.Request {
-		return func(int) *http.Request {
+		return func(number int) *http.Request {
 			ctx, cancel := context.WithCancel(context.Background())
 			time.AfterFunc(patience, cancel)
-			return validCalls["getEvent"].bearing("shop-token").request().WithContext(ctx)
+			return scan(2)(number).WithContext(ctx)
 		}
 	}
 
