@@ -36,7 +36,7 @@ type Condition struct {
 	since    time.Time     // when it began; zero while it does not hold
 	isLogged bool          // there is a line about it since then
 	loggedAt time.Time     // of the last line that Report or Occur wrote
-	paidAt   time.Time     // each logged beginning moves this on by Interval; see mayBegin
+	paidAt   time.Time     // each logged beginning moves this on by Interval; see mayBeginLocked
 	unlogged int           // occurrences without a line
 	lasted   time.Duration // of the last of those
 }
@@ -60,7 +60,7 @@ func (c *Condition) Report(logger *slog.Logger, level slog.Level, message string
 		return false
 	case c.isLogged && now.Sub(c.loggedAt) < Interval:
 		return false
-	case !c.isLogged && !c.mayBegin(now):
+	case !c.isLogged && !c.mayBeginLocked(now):
 		return false
 	}
 
@@ -69,7 +69,7 @@ func (c *Condition) Report(logger *slog.Logger, level slog.Level, message string
 	if lasted > 0 {
 		attributes = withDuration(attributes, lasted)
 	}
-	c.write(logger, level, message, attributes)
+	c.writeLocked(logger, level, message, attributes)
 	return true
 }
 
@@ -99,7 +99,7 @@ func (c *Condition) Clear(logger *slog.Logger, message string, attributes ...any
 	// If the flapping has stopped, no later beginning would mention the occurrences that had no line.
 	isDue := wasLogged || c.unlogged > 0 && now.Sub(c.loggedAt) >= 2*Interval
 	if isDue {
-		c.write(logger, slog.LevelInfo, message, withDuration(attributes, c.lasted))
+		c.writeLocked(logger, slog.LevelInfo, message, withDuration(attributes, c.lasted))
 	}
 	c.isActive.Store(c.unlogged > 0)
 	return isDue
@@ -118,12 +118,12 @@ func (c *Condition) Occur(logger *slog.Logger, level slog.Level, message string,
 	}
 
 	c.loggedAt = now
-	c.write(logger, level, message, attributes)
+	c.writeLocked(logger, level, message, attributes)
 	return true
 }
 
-// mayBegin reports whether a beginning may be logged now, and if so counts it. This is a token bucket.
-func (c *Condition) mayBegin(now time.Time) bool {
+// mayBeginLocked reports whether a beginning may be logged now, and if so counts it. This is a token bucket.
+func (c *Condition) mayBeginLocked(now time.Time) bool {
 	if c.paidAt.Before(now) {
 		c.paidAt = now
 	}
@@ -135,8 +135,8 @@ func (c *Condition) mayBegin(now time.Time) bool {
 	return true
 }
 
-// write logs a line. The caller holds c.mu, so that an end never precedes its beginning in the log.
-func (c *Condition) write(logger *slog.Logger, level slog.Level, message string, attributes []any) {
+// writeLocked logs a line. It does so under the lock, so that an end never precedes its beginning in the log.
+func (c *Condition) writeLocked(logger *slog.Logger, level slog.Level, message string, attributes []any) {
 	if c.unlogged > 0 {
 		attributes = append(slices.Clip(attributes), "unlogged", c.unlogged)
 		c.unlogged = 0
