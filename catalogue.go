@@ -51,10 +51,16 @@ type Settings struct {
 	// CloseWhenOver closes an event's sales automatically once the event is over. It is nil below feature level 7. In
 	// an update, nil keeps the current value.
 	CloseWhenOver *bool `json:"closeWhenOver,omitzero"`
+	// CloseAtEnd closes an event's sales at its LocalEndOf in its city's time zone, unless the event has its own Closes
+	// or the city has no zone. It is nil below feature level 8. In an update, nil keeps the current value.
+	CloseAtEnd *bool `json:"closeAtEnd,omitzero"`
 }
 
 // ClosesWhenOver reports whether CloseWhenOver is on.
 func (s Settings) ClosesWhenOver() bool { return s.CloseWhenOver != nil && *s.CloseWhenOver }
+
+// ClosesAtEnd reports whether CloseAtEnd is on.
+func (s Settings) ClosesAtEnd() bool { return s.CloseAtEnd != nil && *s.CloseAtEnd }
 
 // DefaultSettings returns the settings of a new cluster.
 func DefaultSettings() Settings { return Settings{MonthlyLimit: new(MaxForeignBookingsPerMonth)} }
@@ -116,7 +122,7 @@ type Browse struct {
 	Available   bool     // only events with a free seat
 	After       EventKey // the previous page's Next
 	Limit       int      // 1 to MaxPage
-	Query       string   // case-insensitive text to find in the title or venue; requires feature level 2
+	Query       string   // text to find in the title or venue; requires feature level 2, and forgives spelling from level 8
 
 	// The rest needs level 3.
 
@@ -306,6 +312,25 @@ func LastDayOf(id EventID, details *Details) Date {
 		return first.next()
 	}
 	return first
+}
+
+// LocalEndOf returns what the clocks in an event's city show when the event ends, as a time in UTC. That is the endTime
+// on the endDate, or else on the event's date, and a day later if the endTime is not after the startTime. If either
+// time is missing, it is the end of that day. The details can be nil.
+func LocalEndOf(id EventID, details *Details) time.Time {
+	const day = 24 * 60
+	last, minutes := id.Date, day
+	if details != nil {
+		last = cmp.Or(details.EndDate, id.Date, details.Date)
+	}
+
+	if details != nil && details.StartTime != 0 && details.EndTime != 0 {
+		minutes = int(details.EndTime - NewTimeOfDay(0, 0))
+		if details.EndTime <= details.StartTime {
+			minutes += day
+		}
+	}
+	return time.Date(2000+int(last.Year), time.Month(last.Month), int(last.Day), 0, minutes, 0, 0, time.UTC)
 }
 
 // Place returns the event's position in chronological order.

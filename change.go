@@ -367,6 +367,9 @@ func (c *Change) parameters() ParameterSet {
 	if c.If == (Precondition{}) && c.FromOrder == nil {
 		set &^= PreconditionParameters | 1<<ParamFromOrder
 	}
+	if !c.OverLimit {
+		set &^= 1 << ParamOverLimit
+	}
 	return set
 }
 

@@ -257,8 +257,10 @@ var descriptions = [opCount]Description{
 		Permission: CustomerOrManager,
 		Effect:     AddsOrChanges,
 		Level:      3,
-		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamItems, ParamHoldSeconds, ParamFromOrder) | PreconditionParameters,
-		Optional:   setOf(ParamHoldSeconds, ParamFromOrder) | PreconditionParameters,
+		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamItems, ParamHoldSeconds, ParamFromOrder, ParamOverLimit) |
+			PreconditionParameters,
+		Optional:   setOf(ParamHoldSeconds, ParamFromOrder, ParamOverLimit) | PreconditionParameters,
+		ofManagers: setOf(ParamOverLimit),
 		Method:     "PUT",
 		Path:       "/v1/customers/{customerID}/orders/{orderID}",
 		Lookup:     GetOrder,

@@ -39,6 +39,8 @@ const (
 	// the maximum length of a description. Both are in Unicode code points.
 	MaxTitleCharacters       = 200
 	MaxDescriptionCharacters = 2000
+	// MaxFoundTickets is the maximum number of tickets that a search returns.
+	MaxFoundTickets = 100
 	// MaxHoldSeconds is the longest hold that a customer can request. DefaultHoldSeconds is the default, which leaves
 	// enough time to pay.
 	MaxHoldSeconds     = 3600

@@ -142,6 +142,10 @@ type Command struct {
 	// Capacity is automatic.
 	CapacityFollows bool `json:"capacityFollows,omitzero"`
 
+	// OverLimit exempts the items of a putOrder from seatsPerCustomer, if they are in the city of the manager who sends
+	// it. The order does not store it. It requires feature level 8.
+	OverLimit bool `json:"overLimit,omitzero"`
+
 	// Version makes removeEvent fail unless the event's guest list still has this Result.Version.
 	Version uint64 `json:"version,omitzero"`
 }
@@ -191,6 +195,9 @@ func (c *Command) Extensions() ParameterSet {
 	}
 	if c.Version != 0 {
 		set = set.With(ParamVersion)
+	}
+	if c.OverLimit {
+		set = set.With(ParamOverLimit)
 	}
 	return set
 }
@@ -277,6 +284,8 @@ func (c *Command) Advice(code Code) string {
 		return "Managers can upload and remove seating plans only in their own city."
 	case code == ForbiddenRole && c.isScanWithoutCode():
 		return "Only a manager can check guests in or out without their ticket codes."
+	case code == ForbiddenRole && c.OverLimit:
+		return "Only managers can exceed seatsPerCustomer with overLimit."
 	case code == ForbiddenRole && c.FromOrder != nil:
 		return "Only shops and managers can take over an order with fromOrder."
 	case c.Op.description().advice[code] != "":
@@ -355,6 +364,8 @@ type Request struct {
 
 	Version string // as a JSON number
 	OnSale  string // for browseEvents: true or false
+
+	OverLimit string // true or false
 
 	// later has the details after the first eight. Field and Give reach them.
 	later [field.Later]struct {

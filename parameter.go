@@ -60,6 +60,7 @@ const (
 	ParamFromOrder
 	ParamDrawing
 	ParamVersion
+	ParamOverLimit
 )
 
 // The details after the first eight.
@@ -160,6 +161,7 @@ var parameters = withDetails(parameterTable{
 	ParamFromOrder:    {name: "fromOrder", json: asValue, extends: feature.Ushering, advice: wrongFromOrder},
 	ParamDrawing:      {name: "drawing", json: asValue, extends: feature.Drawings, advice: wrongDrawing},
 	ParamVersion:      {name: "version", json: asNumber, extends: feature.Seasons, advice: wrongVersion},
+	ParamOverLimit:    {name: "overLimit", json: asValue, extends: feature.OverLimit, advice: "overLimit must be true or false."},
 })
 
 // withDetails adds a row for each field of events.
@@ -358,6 +360,8 @@ func (p Parameter) fields(r *Request, c *Command) (text *string, value any) {
 		return &r.FromOrder, &c.FromOrder
 	case ParamVersion:
 		return &r.Version, &c.Version
+	case ParamOverLimit:
+		return &r.OverLimit, &c.OverLimit
 	}
 
 	if !p.isDetail() {

@@ -133,8 +133,17 @@ func explainOlder(err error, code dems.Code) error {
 
 // explainOlderParameter does the same for a front end that lacks a query parameter.
 func explainOlderParameter(err error, name string) error {
+	return explainUnknown(err, `unknown query parameter "`+name+`"`)
+}
+
+// explainOlderField does the same for a front end that lacks a field of a body.
+func explainOlderField(err error, name string) error {
+	return explainUnknown(err, `unknown field "`+name+`"`)
+}
+
+func explainUnknown(err error, phrase string) error {
 	failed, ok := errors.AsType[*Error](err)
-	if !ok || failed.Code != dems.MalformedRequest || !strings.Contains(failed.Detail, `unknown query parameter "`+name+`"`) {
+	if !ok || failed.Code != dems.MalformedRequest || !strings.Contains(failed.Detail, phrase) {
 		return err
 	}
 	return olderFrontEnd(failed, dems.UpgradeRequired)

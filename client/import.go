@@ -30,6 +30,7 @@ type Spreadsheet struct {
 	Shorten     bool     // truncates texts that are too long
 	OwnIDs      bool     // assigns a custom ID to every new event
 	SkipInvalid bool     // skips rows that have problems
+	OverLimit   bool     // exempts orders from seatsPerCustomer; requires feature level 8
 
 	Set      []string // values for all rows as column=value, such as date=2031-03-04
 	Only     []string // filters that select rows as heading=values, such as Status=Paid,Attending
@@ -62,6 +63,7 @@ func (s *Spreadsheet) query() url.Values {
 	set("shorten", "true", s.Shorten)
 	set("ids", "own", s.OwnIDs)
 	set("skip-invalid", "true", s.SkipInvalid)
+	set("over-limit", "true", s.OverLimit)
 	return query
 }
 
@@ -103,7 +105,7 @@ func upload[T any](ctx context.Context, c *Client, r *request, file *Spreadsheet
 	}
 
 	if err := c.doStream(ctx, r); err != nil {
-		return nil, explainOlder(err, dems.UpgradeRequired)
+		return nil, explainOlderParameter(explainOlder(err, dems.UpgradeRequired), "over-limit")
 	}
 	return result, nil
 }

@@ -137,6 +137,9 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	if feature.Has(command.Op.Describe().Level, feature.Tickets) {
 		err = explainOlder(err, dems.UpgradeRequired)
 	}
+	if command.OverLimit {
+		err = explainOlderField(err, dems.ParamOverLimit.String())
+	}
 	return result, err
 }
 

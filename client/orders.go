@@ -41,6 +41,17 @@ func (c *Client) PutOrderFrom(
 	return c.Do(ctx, command)
 }
 
+// PutOrderOverLimit is like PutOrder, but exempts the items in the manager's own city from seatsPerCustomer. The order
+// can later be confirmed or reduced as usual, but needs the exemption again to grow. It requires the manager role and
+// feature level 8.
+func (c *Client) PutOrderOverLimit(
+	ctx context.Context, customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32,
+) (*Result, error) {
+	command := putOrderCommand(customer, orderID, items, holdSeconds)
+	command.OverLimit = true
+	return c.Do(ctx, command)
+}
+
 func putOrderCommand(customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32) dems.Command {
 	items = slices.Clone(items)
 	for i := range items {

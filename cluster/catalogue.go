@@ -36,8 +36,11 @@ func cityZoneFields(c *Codec, zone *dems.CityZone) {
 	nameFields(c, &zone.Zone, dems.MaxZoneBytes)
 }
 
-// settingsFields are closeWhenOver after a mark, if it is set, and the monthly limit.
+// settingsFields are closeAtEnd and closeWhenOver, each after a mark and only if it is set, and the monthly limit.
 func settingsFields(c *Codec, settings *dems.Settings) {
+	if markFields(c, deskMark, settings.CloseAtEnd != nil) {
+		c.Flag(pointee(c, &settings.CloseAtEnd))
+	}
 	if markFields(c, splitMark, settings.CloseWhenOver != nil) {
 		c.Flag(pointee(c, &settings.CloseWhenOver))
 	}

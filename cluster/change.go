@@ -31,6 +31,8 @@ const (
 
 	PutZone     ChangeKind = 6 // gives a city a time zone; with a name it is PutCity, too
 	PutSettings ChangeKind = 7
+
+	PutOffsets ChangeKind = 8 // replaces the offsets of all time zones; only the leader itself orders it
 )
 
 // Change is an operator's change of the topology, the history or the settings. Repeating it has no further
@@ -44,8 +46,9 @@ type Change struct {
 
 	Zone     string        // PutZone: its name in the tz database
 	Settings dems.Settings // PutSettings
-	// KeepsLimit makes PutSettings change only Settings.CloseWhenOver.
+	// KeepsLimit makes PutSettings ignore Settings.MonthlyLimit.
 	KeepsLimit bool
+	Offsets    []ZoneOffsets // PutOffsets
 
 	// The leader fills in the rest, but for the Level that an operator asks for.
 
@@ -104,16 +107,24 @@ func (c *Change) Check() error {
 	case PutZone:
 		return checkZone(c.City, c.Zone)
 	case PutSettings:
-		if c.KeepsLimit && c.Settings.CloseWhenOver == nil {
-			return errors.New("a change of the settings names monthlyLimit or closeWhenOver")
+		if c.KeepsLimit && !c.namesClosing() {
+			return errors.New("a change of the settings names monthlyLimit, closeWhenOver or closeAtEnd")
 		}
 		return c.Settings.Validate()
 	}
 	return fmt.Errorf("a change of the unknown kind %d", c.Kind)
 }
 
+// namesClosing reports whether a PutSettings has one of the settings that close sales.
+func (c *Change) namesClosing() bool {
+	return c.Settings.CloseWhenOver != nil || c.Settings.CloseAtEnd != nil
+}
+
 // Needs returns the level that a program has to know to apply the change.
 func (c *Change) Needs() Level {
+	if c.Kind == PutOffsets || c.Kind == PutSettings && c.Settings.CloseAtEnd != nil {
+		return Level(feature.ShowEnds.Level())
+	}
 	if c.Kind == PutSettings && c.Settings.CloseWhenOver != nil {
 		return Level(feature.Seasons.Level())
 	}
@@ -213,9 +224,11 @@ func ChangeFields(c *Codec, change *Change) {
 		Text(c, &change.Zone, dems.MaxZoneBytes)
 	case PutSettings:
 		settingsFields(c, &change.Settings)
-		if change.Settings.CloseWhenOver != nil {
+		if change.namesClosing() {
 			c.Flag(&change.KeepsLimit)
 		}
+	case PutOffsets:
+		OffsetsFields(c, &change.Offsets)
 	default:
 		c.Check(false, "unknown kind of change")
 	}

@@ -118,6 +118,12 @@ func TestLevelOfEntry(t *testing.T) {
 		if entry.Change.Kind >= cluster.PutZone {
 			want = cluster.Level3
 		}
+		if entry.Change.Settings.CloseWhenOver != nil {
+			want = cluster.Level7
+		}
+		if entry.Change.Settings.CloseAtEnd != nil || entry.Change.Kind == cluster.PutOffsets {
+			want = cluster.Level8
+		}
 		if entry.Salt != 0 {
 			want = cluster.Level4
 		}

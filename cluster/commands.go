@@ -103,7 +103,7 @@ const extendedOp = 0x80
 // extensionParameters are those that only an extended command has.
 const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
 	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart |
-	1<<dems.ParamFromOrder | 1<<dems.ParamDrawing | 1<<dems.ParamVersion
+	1<<dems.ParamFromOrder | 1<<dems.ParamDrawing | 1<<dems.ParamVersion | 1<<dems.ParamOverLimit
 
 // The flags in the first byte of an extension. Level 2 has only the first.
 const (
@@ -166,6 +166,9 @@ func extensionFields(c *Codec, command *dems.Command) {
 		command.If.Exists, command.OnlyHeld = flags&mustExist != 0, flags&onlyHeld != 0
 	}
 
+	if markFields(c, deskMark, command.OverLimit) && c.reading {
+		command.OverLimit = true
+	}
 	c.Uint(&command.If.Revision)
 	c.Flag(&command.If.Absent)
 	patchFields(c, &command.Patch)

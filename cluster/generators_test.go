@@ -138,7 +138,9 @@ func drawTopology(t *rapid.T) cluster.Topology {
 }
 
 func drawChange(t *rapid.T) cluster.Change {
-	kinds := []cluster.ChangeKind{cluster.Raise, cluster.PutNode, cluster.RemoveNode, cluster.PutCity, cluster.PutZone, cluster.PutSettings}
+	kinds := []cluster.ChangeKind{
+		cluster.Raise, cluster.PutNode, cluster.RemoveNode, cluster.PutCity, cluster.PutZone, cluster.PutSettings, cluster.PutOffsets,
+	}
 	change := cluster.Change{Kind: rapid.SampledFrom(kinds).Draw(t, "change"), By: drawName(t), Time: draw.Time(t)}
 
 	switch change.Kind {
@@ -157,7 +159,14 @@ func drawChange(t *rapid.T) cluster.Change {
 	case cluster.PutSettings:
 		change.Settings.MonthlyLimit = rapid.Ptr(rapid.IntRange(0, dems.MaxMonthlyLimit), true).Draw(t, "limit")
 		change.Settings.CloseWhenOver = rapid.Ptr(rapid.Bool(), true).Draw(t, "closes")
-		change.KeepsLimit = change.Settings.CloseWhenOver != nil && rapid.Bool().Draw(t, "keeps")
+		change.Settings.CloseAtEnd = rapid.Ptr(rapid.Bool(), true).Draw(t, "closes at end")
+		namesClosing := change.Settings.CloseWhenOver != nil || change.Settings.CloseAtEnd != nil
+		change.KeepsLimit = namesClosing && rapid.Bool().Draw(t, "keeps")
+	case cluster.PutOffsets:
+		offset := rapid.Int64Range(cluster.MinOffset, cluster.MaxOffset)
+		later := cluster.ZonePeriod{From: rapid.Int64Range(1, 1<<27).Draw(t, "from"), Offset: offset.Draw(t, "later")}
+		periods := []cluster.ZonePeriod{{Offset: offset.Draw(t, "first")}, later}
+		change.Offsets = []cluster.ZoneOffsets{{Zone: "Europe/London", Periods: periods}, {Zone: "Unknown"}}
 	}
 	return change
 }

@@ -33,6 +33,9 @@ var splitMark = []byte{0x80, 0x00}
 // typesMark announces the ticket types of a party, an item, a ticket or a seat. It is to 1 what splitMark is to 0.
 var typesMark = []byte{0x81, 0x00}
 
+// deskMark announces what level 8 adds to a command or to the settings. It is to 2 what splitMark is to 0.
+var deskMark = []byte{0x82, 0x00}
+
 // maxTypeBytes is the longest ticket type.
 const maxTypeBytes = dems.MaxTicketTypeCharacters * utf8.UTFMax
 

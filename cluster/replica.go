@@ -125,7 +125,13 @@ const (
 	ListQuery QueryKind = 6
 	// CatalogueQuery asks for the types, the zones and the settings. Package transport uses the number 7.
 	CatalogueQuery QueryKind = 8
+	// TicketQuery searches the tickets. It is always long, and is answered for the same index as a ListQuery. Package
+	// transport uses the numbers 9 to 11.
+	TicketQuery QueryKind = 12
 )
+
+// Meets reports whether the nodes answer for the next index at which the others answer as well.
+func (k QueryKind) Meets() bool { return k == ListQuery || k == TicketQuery }
 
 // IsList reports whether the answer has all events of a type, and so can be long.
 func (q *Query) IsList() bool { return q.Command.Op == dems.ListEventAvailability }
@@ -133,15 +139,16 @@ func (q *Query) IsList() bool { return q.Command.Op == dems.ListEventAvailabilit
 // Query is one read.
 type Query struct {
 	Kind    QueryKind
-	Log     bool         // record the operation in the city logs
-	Command dems.Command // OperationQuery and ListQuery only
-	Browse  dems.Browse  // BrowseQuery. For a page of a schedule it has only Limit and After
+	Log     bool          // record the operation in the city logs
+	Command dems.Command  // OperationQuery and ListQuery only
+	Browse  dems.Browse   // BrowseQuery. For a page of a schedule it has only Limit and After
+	Search  *TicketSearch // TicketQuery only; must not be modified
 	// From is the smallest sequence to return (IncidentsQuery), or the index that other nodes have
 	// answered for, 0 if they were not asked yet (BrowseQuery).
 	From uint64
 
 	Brief   bool          // the node declines the query if the answer takes long
-	Period  time.Duration // ListQuery: the time between the indexes at which nodes answer; 0 leaves it to the node
+	Period  time.Duration // if Kind.Meets: the time between the indexes at which nodes answer; 0 leaves it to the node
 	Sharers int           // further requests that get the answer; each has a record in the city logs
 }
 

@@ -20,9 +20,10 @@ const (
 	Level5 Level = 5 // parties stay together, tickets change places, and a command that meets a bug is refused
 	Level6 Level = 6 // a command that hangs is refused, capacities are stated or follow, and plans have drawings
 	Level7 Level = 7 // ticket types; events that are over can be archived, and are not for sale
+	Level8 Level = 8 // sales close when an event ends, orders over the limit, and searches for tickets
 
 	// MaxLevel is the highest level that this program knows.
-	MaxLevel = Level7
+	MaxLevel = Level8
 )
 
 // ID tells clusters apart that have the same names and certificates. It is random. The zero ID is

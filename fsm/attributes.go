@@ -23,7 +23,7 @@ type details struct {
 	dems.Details
 	brief    *dems.Details // without the long texts; nil if that is all
 	browsed  *dems.Details // without the blocked places
-	searched string        // title and venue as searches compare them; not part of the state
+	searched searchedText  // not part of the state
 }
 
 // shortening clears the details that lists without pages leave out.
@@ -35,7 +35,7 @@ func newDetails(d dems.Details) *details {
 		return nil
 	}
 
-	made := &details{Details: d, searched: searchedText(&d)}
+	made := &details{Details: d, searched: searchedTextOf(&d)}
 
 	switch brief := shortening.Apply(d); brief {
 	case d:

@@ -19,6 +19,7 @@ type catalogue struct {
 	types    []eventType     // the three, then the own ones by name
 	zones    []dems.CityZone // by city; shared with snapshots, so never changed in place
 	settings dems.Settings
+	offsets  []cluster.ZoneOffsets // of the zones that closeAtEnd has needed; likewise never changed in place
 }
 
 // eventType is a type of the catalogue.
@@ -111,7 +112,11 @@ func (c *catalogue) hash() hash {
 	}
 
 	view := c.view()
-	return xxh3.Hash128Seed(cluster.AppendCatalogue(nil, &view), seedFor(catalogueSeed, c.version))
+	encoded := cluster.AppendCatalogue(nil, &view)
+	if len(c.offsets) > 0 { // there are none below level 8
+		encoded = cluster.Append(encoded, &c.offsets, cluster.OffsetsFields)
+	}
+	return xxh3.Hash128Seed(encoded, seedFor(catalogueSeed, c.version))
 }
 
 // versionHash is zero for the three types, whose versions are in the head.
@@ -211,26 +216,33 @@ func (m *Machine) putSettings(change *cluster.Change) (done string) {
 	former := &m.catalogue
 	next := catalogue{settings: change.Settings}
 	next.settings.CloseWhenOver = cmp.Or(next.settings.CloseWhenOver, former.settings.CloseWhenOver)
+	next.settings.CloseAtEnd = cmp.Or(next.settings.CloseAtEnd, former.settings.CloseAtEnd)
 	if change.KeepsLimit {
 		next.settings.MonthlyLimit = former.settings.MonthlyLimit
 	}
 
-	isNewLimit := next.describeLimit() != former.describeLimit()
-	isNewClosing := next.describeClosing() != former.describeClosing()
-	switch {
-	case isNewLimit && isNewClosing:
-		done = next.describeLimit() + " " + next.describeClosing()
-	case isNewLimit:
-		done = next.describeLimit()
-	case isNewClosing:
-		done = next.describeClosing()
-	default:
+	before := former.describeSettings()
+	for i, sentence := range next.describeSettings() {
+		if sentence != before[i] {
+			done += " " + sentence
+		}
+	}
+	if done == "" {
 		return ""
 	}
 
 	m.changeCatalogue(func(c *catalogue) { c.settings = next.settings })
 	m.setTopology(m.topology) // as for a zone
-	return done
+	return done[1:]
+}
+
+// describeSettings returns a sentence for each setting.
+func (c *catalogue) describeSettings() [3]string {
+	atEnd := "Sales do not close when an event ends."
+	if c.settings.ClosesAtEnd() {
+		atEnd = "Sales close when an event ends."
+	}
+	return [...]string{c.describeLimit(), c.describeClosing(), atEnd}
 }
 
 func (c *catalogue) describeLimit() string {

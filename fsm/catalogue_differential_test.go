@@ -128,7 +128,7 @@ func (c *comparison) changeCatalogue() {
 		change.Kind, change.Settings.MonthlyLimit = cluster.PutSettings, anyOf(c, monthlyLimits)
 		c.model.catalogue.limit = change.Settings.MonthlyLimit
 		c.model.step(c.model.state.WithSettings(&change.Settings))
-	case roll < 5:
+	case roll < 5 && !c.drawsDesk: // see moveCity
 		change.Kind, change.City.City, change.Zone = cluster.PutZone, c.city(), c.word("UTC", "America/Vancouver")
 		c.model.catalogue.zones[change.City.City.String()] = change.Zone
 	default:

@@ -118,6 +118,7 @@ type comparison struct {
 	seatings    []pastAnswer // of the pictures of the last step
 
 	drawsTypes bool // events and items have ticket types
+	drawsDesk  bool // orders have overLimit, and the model knows the time zones
 }
 
 type cityLog struct {

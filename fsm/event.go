@@ -111,9 +111,7 @@ func (m *Machine) setAttributes(state *cityState, e *event, next attributes) {
 	e.attributes = next
 	e.start = e.startByAttributes()
 	state.sum.add(e.detailsHash())
-	for _, edge := range e.edges() {
-		m.timers.edges.Set(edge)
-	}
+	m.timers.addWindow(e)
 
 	m.relist(state, &former, e)
 	if former.start.month() != e.start.month() {
@@ -124,9 +122,7 @@ func (m *Machine) setAttributes(state *cityState, e *event, next attributes) {
 // dropDetails removes an event's details from the digest and the timers.
 func (m *Machine) dropDetails(state *cityState, e *event) {
 	state.sum.remove(e.detailsHash())
-	for _, edge := range e.edges() {
-		m.timers.edges.Delete(edge)
-	}
+	m.timers.removeWindow(e)
 }
 
 // dropEvent removes an event with its check-ins and waits. Its tickets and holds are forgotten already.

@@ -188,7 +188,9 @@ func (m *Machine) checkCatalogue() error {
 		}
 	}
 
-	if c.settings.Validate() != nil || (c.settings.CloseWhenOver != nil) != feature.Has(m.Level(), feature.Seasons) {
+	fitsLevel := (c.settings.CloseWhenOver != nil) == feature.Has(m.Level(), feature.Seasons) &&
+		(c.settings.CloseAtEnd != nil) == feature.Has(m.Level(), feature.ShowEnds)
+	if c.settings.Validate() != nil || !fitsLevel {
 		return broken("the settings are impossible")
 	}
 	return nil

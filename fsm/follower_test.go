@@ -42,9 +42,11 @@ func (f *follower) setLimit(limit *int) {
 	f.recent.SetMonthlyLimit(limit)
 }
 
-func (f *follower) setTime(now time.Time, closesWhenOver bool) {
-	f.whole.SetTime(now, closesWhenOver)
-	f.recent.SetTime(now, closesWhenOver)
+func (f *follower) setTime(now time.Time, settings dems.Settings) {
+	for _, l := range []*ledger.Ledger{f.whole, f.recent} {
+		l.SetTime(now, settings.ClosesWhenOver())
+		l.SetClosesAtEnd(settings.ClosesAtEnd())
+	}
 }
 
 func (f *follower) follow(fact *cluster.Fact) {

@@ -86,8 +86,11 @@ func (c *comparison) orderRaise(level cluster.Level) {
 		c.t.Fatalf("the level is %d after a raise to %d", c.first.Level(), level)
 	}
 	c.model.step(c.model.state.Raised(uint8(level)))
-	if c.model.has(feature.Seasons) {
+	if c.model.has(feature.Seasons) && c.model.catalogue.closes == nil {
 		c.model.catalogue.closes = new(false)
+	}
+	if c.model.has(feature.ShowEnds) && c.model.catalogue.closesAtEnd == nil {
+		c.model.catalogue.closesAtEnd = new(false)
 	}
 }
 
@@ -164,9 +167,10 @@ func (c *comparison) compareFacts(applied Applied) {
 		return
 	}
 
-	c.follower.setTime(c.model.AtLeast, c.model.catalogue.answer().Settings.ClosesWhenOver())
+	c.follower.setTime(c.model.AtLeast, c.model.catalogue.answer().Settings)
 	for i := range got {
 		c.noteSeasonCoverage(&got[i])
+		c.noteOverLimit(&got[i])
 		c.follower.follow(&got[i])
 		c.noteCoverage(&got[i])
 		if c.drawsOrders {

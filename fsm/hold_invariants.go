@@ -35,7 +35,9 @@ func (m *Machine) checkHoldsAndWaits() error {
 
 	want := timersOf(&m.state)
 	sameEnds := slices.Equal(m.timers.ends.Items(), want.ends.Items())
-	if !sameEnds || !slices.Equal(m.timers.edges.Items(), want.edges.Items()) || m.timers.lists != want.lists {
+	sameWindows := slices.Equal(m.timers.edges.Items(), want.edges.Items()) &&
+		slices.Equal(m.timers.showEnds.Items(), want.showEnds.Items())
+	if !sameEnds || !sameWindows || m.timers.lists != want.lists {
 		return broken("the timers are not those of the events")
 	}
 	if counts := seatCountsOf(&m.customers, m.pace); !counts.equal(&m.customers.counts) {

@@ -126,10 +126,10 @@ func (s *state) browseEvents(b *dems.Browse, budget int, result *dems.Result) bo
 		wanted.from = max(wanted.from, min(first, cmp.Or(wanted.until, first)))
 	}
 
-	query := fold(b.Query)
+	query := s.eventQueryOf(b.Query)
 	for e := range s.selected(wanted) {
 		hasRoom, isOffered := !b.Available || e.available() > 0, !b.OnSale || s.isOffered(e)
-		if hasRoom && isOffered && e.matches(query) {
+		if hasRoom && isOffered && e.matches(&query) {
 			result.Events = append(result.Events, e.browsedView())
 			budget -= skippedPerStep
 		} else {

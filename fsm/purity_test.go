@@ -51,7 +51,7 @@ func TestImports(t *testing.T) {
 		"dems/internal/stored/legacy", // decoders; test/structure holds that they are pure
 	}
 	// Unicode tables differ between versions of Go, so only searches may use them.
-	searches := []string{"strings", "unicode/utf8", "golang.org/x/text/cases", "golang.org/x/text/unicode/norm"}
+	searches := []string{"strings", "unicode/utf8", "golang.org/x/text/cases", "golang.org/x/text/unicode/norm", "dems/internal/spelling"}
 
 	positions, files := packageSource(t)
 	for _, file := range files {

@@ -22,6 +22,7 @@ const usualAnswerBytes = 64
 //     removed an event of the type in the city
 //   - a list: the last entry that touched an event of the type
 //   - what a removal would do: the last entry that touched any event or the catalogue, or that brought a time
+//   - a search for tickets: the last entry that touched any event, the catalogue or the keys of codes
 //   - the registry, the catalogue: its last change
 //   - the incidents, the revocations: the last one
 //   - a refusal that does not depend on the state (syntax, role, another customer): 0
@@ -50,6 +51,9 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 		return cluster.Answer{Version: m.cluster.lastIncident(), Result: result}
 	case cluster.RevocationsQuery:
 		return cluster.Answer{Version: m.revocations.newest, Result: cluster.AppendRevocations(nil, m.Revocations())}
+	case cluster.TicketQuery:
+		version := max(m.catalogue.lastTouched(), m.catalogue.version, m.codes.version)
+		return cluster.Answer{Version: version, Result: cluster.AppendResults(nil, []dems.Result{m.searchTickets(q.Search)})}
 	}
 
 	results := make([]dems.Result, 1)

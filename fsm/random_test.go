@@ -73,6 +73,9 @@ func (c *comparison) command() dems.Command {
 	if c.drawsTypes {
 		command = c.withTypes(command)
 	}
+	if c.drawsDesk && c.model.has(feature.OverLimit) {
+		command = c.oftenOverLimit(command)
+	}
 	command.Time = c.now
 	if c.random.IntN(4) == 0 {
 		command.Key = "key " + strconv.Itoa(c.random.IntN(40))

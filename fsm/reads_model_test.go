@@ -124,9 +124,17 @@ func lastDay(e dems.EventView) string {
 }
 
 // mentions reports whether the title or the venue has a query. It knows the words of the tests only.
-func mentions(d dems.Details, query string) bool {
+func (m *modelMachine) mentions(d dems.Details, query string) bool {
 	has := func(text string) bool { return strings.Contains(strings.ToUpper(text), strings.ToUpper(query)) }
-	return query == "" || has(d.Title) || has(d.Venue)
+	if query == "" || has(d.Title) || has(d.Venue) {
+		return true
+	}
+
+	plain := func(text string) string {
+		return strings.NewReplacer("É", "E", "’", "", "'", "").Replace(strings.ToUpper(text))
+	}
+	isMissing := func(word string) bool { return !strings.Contains(plain(d.Title+" "+d.Venue), word) }
+	return m.has(feature.LooseSearch) && !slices.ContainsFunc(strings.Fields(plain(query)), isMissing)
 }
 
 // browse returns a page of events and the first one of the next page. After is the last event of the page before, as it
@@ -143,7 +151,7 @@ func (m *modelMachine) browse(b dems.Browse, after dems.EventView) []dems.EventV
 		case b.City != (dems.City{}) && b.City != e.Key.ID.City, ofType != "" && ofType != e.Key.TypeString():
 		case b.ID != (dems.EventID{}) && b.ID != e.Key.ID, b.ShortOnly && !isShort:
 		case max(firstDay(e), b.From.String()) > min(lastDay(e), cmp.Or(b.Until.String(), "9999")): // no day in common
-		case !mentions(shownDetails(e), b.Query), model.Compare(e, after) <= 0:
+		case !m.mentions(shownDetails(e), b.Query), model.Compare(e, after) <= 0:
 		case b.OnSale && !m.state.IsOffered(e.Key, m.AtLeast):
 		case !b.Available || hasSeats(e):
 			page = append(page, listed(e, true))

@@ -187,7 +187,7 @@ func (s *state) addWant(r *seatRequest, w *want) dems.Code {
 	switch {
 	case isBoundByWindow && !s.isOnSale(e):
 		return dems.SalesClosed
-	case count.after > int(e.seatsPerCustomer()):
+	case count.after > r.mostSeatsOf(e):
 		return dems.TooManySeats
 	}
 	if code := r.findRoom(w, count); code != dems.OK {
@@ -197,6 +197,15 @@ func (s *state) addWant(r *seatRequest, w *want) dems.Code {
 		return dems.MonthlyLimit
 	}
 	return dems.OK
+}
+
+// mostSeatsOf returns how many seats of e the customer may have after the request. Permit has refused overLimit unless
+// the user is a manager. No flag lifts dems.MaxSeats, for which a customer's lists have room.
+func (r *seatRequest) mostSeatsOf(e *event) int {
+	if r.command.OverLimit && r.command.By.City == e.key.ID.City {
+		return dems.MaxSeats
+	}
+	return int(e.seatsPerCustomer())
 }
 
 // findRoom checks that the event and the category have room for w, and finds its places. count includes w.

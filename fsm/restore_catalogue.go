@@ -31,6 +31,7 @@ func (in *snapshotReader) takeCatalogue(c *cluster.Codec) error {
 	m.catalogue.types = types
 	m.catalogue.zones = r.Zones
 	m.catalogue.settings = r.Settings
+	m.catalogue.offsets = r.offsets
 	m.customers.forgottenAt = make([]uint64, forgottenGroups)
 	return nil
 }

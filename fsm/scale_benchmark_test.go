@@ -100,6 +100,35 @@ func BenchmarkScale(b *testing.B) {
 	}
 }
 
+// BenchmarkTicketSearch measures searches in the states of BenchmarkScale at level 8, and then bookings without and with
+// closeAtEnd. A manager searches a third of the tickets, and a shop all of them.
+func BenchmarkTicketSearch(b *testing.B) {
+	for _, tickets := range []int{*scaleCustomers / 10, *scaleCustomers} {
+		b.Run(fmt.Sprint("tickets=", tickets), func(b *testing.B) {
+			before := liveHeap()
+			p := newProgramme(b, tickets)
+			p.change(b, p.machine, raiseToLevel(cluster.Level8))
+			p.change(b, p.machine, cluster.Change{Kind: cluster.PutOffsets, Offsets: offsetsOf(b, "America/Toronto")})
+			p.change(b, p.machine, closingChange(true))
+			live := float64(liveHeap() - before)
+
+			for _, by := range []string{tillManager, tillShop} {
+				b.Run("by="+by, func(b *testing.B) {
+					query := cluster.Query{Kind: cluster.TicketQuery, Search: new(searchFor(user(by), "100 77"))}
+					for b.Loop() {
+						p.machine.Query(&query)
+					}
+					b.ReportMetric(live/float64(tickets), "live-B/customer")
+				})
+			}
+
+			b.Run("booking", p.benchmarkBooking)
+			p.change(b, p.machine, closingAtEnd(true))
+			b.Run("booking with closeAtEnd", p.benchmarkBooking)
+		})
+	}
+}
+
 // benchmarkBooking lets random customers book random events.
 func (p *programme) benchmarkBooking(b *testing.B) {
 	random := rand.New(rand.NewPCG(uint64(b.N), p.index))

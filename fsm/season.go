@@ -23,23 +23,32 @@ func (t confirmedTime) firstDayNotOver() dayNumber {
 
 func (s *state) isOver(e *event) bool { return e.lastDay() < s.now.firstDayNotOver() }
 
-// isOnSale reports whether e is inside its sales window.
-func (s *state) isOnSale(e *event) bool {
-	hasEnded := s.catalogue.settings.ClosesWhenOver() && s.isOver(e)
-	return !hasEnded && e.onSale(s.now.atLeast)
+// isClosedBySetting reports whether closeWhenOver or closeAtEnd has ended the sales of e.
+func (s *state) isClosedBySetting(e *event) bool {
+	return s.catalogue.settings.ClosesWhenOver() && s.isOver(e) || s.isClosedAtEnd(e)
 }
+
+// closesBySetting reports whether isClosedBySetting can hold for any event.
+func (c *catalogue) closesBySetting() bool {
+	return c.settings.ClosesWhenOver() || c.settings.ClosesAtEnd()
+}
+
+// isOnSale reports whether e is inside its sales window.
+func (s *state) isOnSale(e *event) bool { return !s.isClosedBySetting(e) && e.onSale(s.now.atLeast) }
 
 // isOffered reports whether e is listed as on sale. One that is over never is, whatever the settings say.
-func (s *state) isOffered(e *event) bool { return e.onSale(s.now.atLeast) && !s.isOver(e) }
-
-// isWaitlistPaused reports whether the waiting list of e is not served, because e is over.
-func (s *state) isWaitlistPaused(e *event) bool {
-	mayBePaused := s.catalogue.settings.ClosesWhenOver() || s.awaitsTime(s.now)
-	return mayBePaused && s.isOver(e)
+func (s *state) isOffered(e *event) bool {
+	return e.onSale(s.now.atLeast) && !s.isOver(e) && !s.isClosedAtEnd(e)
 }
 
-// awaitsTime reports whether closeWhenOver may have been turned off since a time was confirmed. The lists then stay
-// paused until the next one: an operator's change has no time, so the offers that it made could have expired already.
+// isWaitlistPaused reports whether the waiting list of e is not served, because a setting has ended its sales, or
+// may have until a moment ago.
+func (s *state) isWaitlistPaused(e *event) bool {
+	return s.isClosedBySetting(e) || s.awaitsTime(s.now) && (s.isOver(e) || s.hasEndedSomewhere(e))
+}
+
+// awaitsTime reports whether a setting or a zone may have changed since a time was confirmed. The lists then stay paused
+// until the next one: an operator's change has no time, so the offers that it made could have expired already.
 func (s *state) awaitsTime(last confirmedTime) bool {
 	return last.version < s.catalogue.version && feature.Has(s.Level(), feature.Seasons)
 }
@@ -47,7 +56,7 @@ func (s *state) awaitsTime(last confirmedTime) bool {
 // resumedWaitlists returns the events whose lists were paused at the time before, and can be served now. It visits
 // every event, but only after a change of the catalogue or a correction of the clocks.
 func (m *Machine) resumedWaitlists(before confirmedTime) (events []*event) {
-	wentBack := m.now.atLeast < before.atLeast && m.catalogue.settings.ClosesWhenOver()
+	wentBack := m.now.atLeast < before.atLeast && m.catalogue.closesBySetting()
 	if !wentBack && !m.awaitsTime(before) {
 		return nil
 	}
@@ -61,7 +70,8 @@ func (m *Machine) resumedWaitlists(before confirmedTime) (events []*event) {
 }
 
 // IsOutdated reports whether a TimeEntry with the stamp now is needed although nothing is due: other events would be
-// over, the clocks were set back, or waiting lists may be paused for no reason. So an idle cluster has one such entry a day.
+// over, closeAtEnd would close some, the clocks were set back, or waiting lists may be paused for no reason. So an idle
+// cluster has one such entry a day, and with closeAtEnd one for each moment at which events end.
 func (m *Machine) IsOutdated(now cluster.Time) bool {
 	if !feature.Has(m.Level(), feature.Seasons) || m.events.Len() == 0 {
 		return false
@@ -70,12 +80,12 @@ func (m *Machine) IsOutdated(now cluster.Time) bool {
 	next := m.now.after(now)
 	isOtherDay := next.firstDayNotOver() != m.now.firstDayNotOver()
 	listsAwaitTime := m.timers.lists > 0 && m.awaitsTime(m.now)
-	return isOtherDay || next.atLeast < m.now.atLeast || listsAwaitTime
+	return isOtherDay || next.atLeast < m.now.atLeast || listsAwaitTime || m.anyClosesBetween(m.now, next)
 }
 
-// needsDay reports whether batches need a time for the events that are over. Without closeWhenOver, only the batch with
-// the first event does. IsOutdated keeps the day right from then on.
+// needsDay reports whether batches need a time for the events that are over. Unless a setting closes sales, only the
+// batch with the first event does. IsOutdated keeps the day right from then on.
 func (m *Machine) needsDay() bool {
 	isFirst := m.events.Len() == 0 && feature.Has(m.Level(), feature.Seasons)
-	return isFirst || m.catalogue.settings.ClosesWhenOver()
+	return isFirst || m.catalogue.closesBySetting()
 }

@@ -92,9 +92,11 @@ func closingChange(closes bool) cluster.Change {
 	return cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{CloseWhenOver: &closes}, KeepsLimit: true}
 }
 
-// mayRest reports whether the list of an event may stay unserved because the event is over.
+// mayRest reports whether the list of an event may stay unserved because the event is over, or has ended.
 func (c *comparison) mayRest(event dems.EventKey) bool {
-	return c.model.has(feature.Seasons) && c.model.event(event).IsOver(c.model.AtLeast)
+	view := c.model.event(event)
+	mayHaveEnded := c.drawsDesk && dems.LocalEndOf(event.ID, view.Details).Sub(c.model.AtLeast) <= 14*time.Hour
+	return mayHaveEnded || c.model.has(feature.Seasons) && view.IsOver(c.model.AtLeast)
 }
 
 // restAndWake frees a seat of an event that is over while somebody waits, and then ends the list's rest in one of four

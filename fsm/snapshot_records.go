@@ -212,6 +212,7 @@ type catalogueRecord struct {
 	dems.Catalogue
 	version      uint64
 	typeVersions []uint64 // one for each of Types; those of the built-in types are encoded in the head instead
+	offsets      []cluster.ZoneOffsets
 }
 
 func catalogueFields(c *cluster.Codec, r *catalogueRecord) {
@@ -224,6 +225,9 @@ func catalogueFields(c *cluster.Codec, r *catalogueRecord) {
 		if typeOf(dems.KeyOf(named.Name, dems.EventID{})).isOwn() {
 			c.Uint(&r.typeVersions[i])
 		}
+	}
+	if r.Settings.CloseAtEnd != nil { // from level 8 on
+		cluster.OffsetsFields(c, &r.offsets)
 	}
 }
 

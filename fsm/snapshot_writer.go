@@ -174,7 +174,7 @@ func (o *snapshotWriter) writeWaits(m *state) {
 }
 
 func (o *snapshotWriter) writeCatalogue(m *state) {
-	r := catalogueRecord{Catalogue: m.catalogue.view(), version: m.catalogue.version}
+	r := catalogueRecord{Catalogue: m.catalogue.view(), version: m.catalogue.version, offsets: m.catalogue.offsets}
 	for _, t := range m.catalogue.types {
 		r.typeVersions = append(r.typeVersions, t.version)
 	}

@@ -14,6 +14,8 @@ const (
 	skippedPerStep = 4
 	// placesPerStep is how many places of a map are written in the time of a step.
 	placesPerStep = 256
+	// searchSteps stands for the cost of a search for tickets. It visits them all, so it always counts as long.
+	searchSteps = 1 << 20
 )
 
 // Steps returns about how many microseconds Query takes. It is brief itself.
@@ -31,6 +33,8 @@ func (m *Machine) stepsOfAnswer(q *cluster.Query) int {
 	switch q.Kind {
 	case cluster.RevocationsQuery:
 		return 1 + m.revocations.held.Len()
+	case cluster.TicketQuery:
+		return searchSteps
 	case cluster.OperationQuery, cluster.ListQuery:
 		return 1 + m.stepsOfRead(q)
 	}

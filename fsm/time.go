@@ -66,11 +66,16 @@ type timers struct {
 	ends  *btree.BTreeG[timer] // of each hold, and of each waiting list of an event that closes
 	edges *btree.BTreeG[timer] // each opens and closes, past ones too
 	lists int                  // events with a waiting list
+
+	showEnds *btree.BTreeG[showEnd] // past ones too
 }
 
 func newTimers() timers {
 	options := btree.Options{NoLocks: true}
-	return timers{ends: btree.NewBTreeGOptions(timer.less, options), edges: btree.NewBTreeGOptions(timer.less, options)}
+	return timers{
+		ends: btree.NewBTreeGOptions(timer.less, options), edges: btree.NewBTreeGOptions(timer.less, options),
+		showEnds: btree.NewBTreeGOptions(showEnd.less, options),
+	}
 }
 
 // timersOf returns the timers that follow from a state.
@@ -78,14 +83,30 @@ func timersOf(s *state) timers {
 	t := newTimers()
 	for _, e := range s.events.All() {
 		t.addList(e)
-		for _, edge := range e.edges() {
-			t.edges.Set(edge)
-		}
+		t.addWindow(e)
 		for _, h := range e.holds.All() {
 			t.ends.Set(h.timer(e))
 		}
 	}
 	return t
+}
+
+// addWindow adds the moments at which the sales of an event open and close.
+func (t *timers) addWindow(e *event) {
+	for _, edge := range e.edges() {
+		t.edges.Set(edge)
+	}
+	if _, hasOwnEnd := e.closes(); !hasOwnEnd {
+		t.showEnds.Set(e.showEnd())
+	}
+}
+
+// removeWindow undoes addWindow.
+func (t *timers) removeWindow(e *event) {
+	for _, edge := range e.edges() {
+		t.edges.Delete(edge)
+	}
+	t.showEnds.Delete(e.showEnd())
 }
 
 // addList adds an event's waiting list, if it has one.

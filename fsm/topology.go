@@ -66,7 +66,7 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 		return "the cluster has not begun level 3"
 	}
 
-	if change.Kind == cluster.PutSettings && change.Needs() > m.Level() {
+	if (change.Kind == cluster.PutSettings || change.Kind == cluster.PutOffsets) && change.Needs() > m.Level() {
 		return fmt.Sprintf("the cluster has not begun level %d", change.Needs())
 	}
 
@@ -89,6 +89,8 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 		done, refused = m.putZone(change.City, change.Zone)
 	case cluster.PutSettings:
 		done = m.putSettings(change)
+	case cluster.PutOffsets:
+		m.changeCatalogue(func(c *catalogue) { c.offsets = change.Offsets })
 	}
 
 	if done != "" && change.By != "" {
@@ -169,6 +171,9 @@ func (m *Machine) beginFeatures(from, to cluster.Level, raise *cluster.Change) {
 	}
 	if feature.Begins(from, to, feature.Seasons) {
 		m.beginSeasons()
+	}
+	if feature.Begins(from, to, feature.ShowEnds) {
+		m.changeCatalogue(func(c *catalogue) { c.settings.CloseAtEnd = new(false) })
 	}
 }
 

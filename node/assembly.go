@@ -49,6 +49,7 @@ func (n *Node) assemble() error {
 		orderCalls: orderer, readCalls: reader, archiveCalls: n.archive, backupCalls: backups, changeCalls: n.changer,
 		transferCall: n.followers, statusCall: reporter, healthCall: n.watch, witnessCall: n.applier.Agreement,
 		complaintCalls: &complaints{raft: n.raft, recent: n.applier.Recent, report: n.manager.Report},
+		offsetsCall:    n.changer.Zones.Database,
 		injectCall:     &drills{self: n.config.ID, faults: n.applier.Faults, logger: n.config.Logger},
 	}
 	n.assembleMembership(orderer)
@@ -157,6 +158,7 @@ func (n *Node) assembleChanges(orderer *ordering.Orderer) {
 		Flags: n.config.flags(), Logger: n.config.Logger, Turn: changes.NewTurn(), Folder: n.folder, Raft: n.raft,
 		Clock: n.clock, State: n.state, Peers: n.peers, Log: orderer, Manager: n.manager,
 		AwaitFounders: n.founders.Await, CheckWithout: n.followers.CheckWithout,
+		Zones: &changes.Zones{Database: n.config.LoadZone, Peer: n.peers.Server, Voters: n.state.Voters},
 	}
 }
 

@@ -28,6 +28,7 @@ type calls struct {
 	complaintCalls
 	injectCall
 	witnessCall
+	offsetsCall
 }
 
 type (
@@ -62,6 +63,7 @@ type (
 	}
 	healthCall     interface{ cluster.HealthReporter }
 	witnessCall    interface{ replica.Witness }
+	offsetsCall    interface{ replica.Atlas }
 	complaintCalls interface {
 		Suspect(ctx context.Context, suspicion cluster.Suspicion) (cluster.Opinion, error)
 		Report(ctx context.Context, report cluster.Report) error

@@ -82,6 +82,8 @@ type Hooks struct {
 	ShortOf func() string
 	// Now is the node's clock, which may be wrong. Nil: time.Now.
 	Now func() time.Time
+	// LoadZone is the node's tz database, which may be wrong. Nil: time.LoadLocation.
+	LoadZone func(name string) (*time.Location, error)
 	// Failpoint is called at each step of a replacement with the step's name. It may block. Nil:
 	// nothing.
 	Failpoint func(step string)

@@ -179,6 +179,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.followers.Relieve(n.phase.Work, n.config.Logger) })
 	background.Go(func() { n.clock.Survey(n.phase.Work, n.state.Voters) })
 	background.Go(func() { n.timekeeper.Run(n.phase.Work) })
+	background.Go(func() { n.changer.KeepOffsets(n.phase.Work) })
 	background.Go(func() { n.joiner.CatchUp(n.phase.Work, max(goal, n.applier.Committed.Lost().Last)) })
 	background.Go(func() {
 		if err := n.joiner.Register(n.phase.Work); err != nil {

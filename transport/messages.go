@@ -138,10 +138,10 @@ func kindSent(query *cluster.Query) cluster.QueryKind {
 
 func queryFields(c *cluster.Codec, query *cluster.Query) {
 	sent := kindSent(query)
-	cluster.Integer(c, &sent, int(onSaleQuery))
+	cluster.Integer(c, &sent, int(cluster.TicketQuery))
 
 	kind := sent
-	if sent == searchQuery || sent >= ownBrowseQuery {
+	if sent == searchQuery || sent >= ownBrowseQuery && sent <= onSaleQuery {
 		cluster.Text(c, &query.Browse.Query, dems.MaxTitleCharacters*utf8.UTFMax)
 		kind = cluster.BrowseQuery
 	}
@@ -155,6 +155,8 @@ func queryFields(c *cluster.Codec, query *cluster.Query) {
 		cluster.CommandFields(c, &query.Command)
 		c.Check(!query.Command.Op.Mutates(), "an operation that is not a read")
 	case cluster.RegistryQuery, cluster.RevocationsQuery, cluster.CatalogueQuery:
+	case cluster.TicketQuery:
+		cluster.TicketSearchFields(c, &query.Search)
 	case cluster.IncidentsQuery:
 		c.Uint(&query.From)
 	case cluster.BrowseQuery:

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dems/cluster"
+	"dems/internal/feature"
 
 	"github.com/quic-go/quic-go"
 )
@@ -45,7 +46,7 @@ func useProtocol(c *cluster.Codec, protocol cluster.Level) {
 type outdatedError struct{ knows, needed cluster.Level }
 
 func (e outdatedError) Error() string {
-	return fmt.Sprintf("the cluster is at level %d, which needs version 0.%[1]d.0 or later", e.needed)
+	return fmt.Sprintf("the cluster is at level %d, which needs version %s or later", e.needed, feature.FirstVersion(e.needed))
 }
 
 // RequireLevel has the endpoint close and refuse the connections of servers that do not know a level.

@@ -101,7 +101,7 @@ func readsFields(c *cluster.Codec, batch *cluster.QueryBatch) {
 		c.Flag(&query.Brief)
 		cluster.Integer(c, &query.Sharers, maxSharers)
 
-		if query.Kind == cluster.ListQuery {
+		if query.Kind.Meets() {
 			milliseconds := int(query.Period.Milliseconds())
 			cluster.Integer(c, &milliseconds, int(maxPeriod.Milliseconds()))
 			if c.Reading() {

@@ -138,7 +138,7 @@ line.`
 	flags.BoolVar(&wanted.Available, "available", false, "only events that have seats available")
 	flags.BoolVar(&wanted.OnSale, "on-sale", false, "only events that are within their sales window and are not over")
 	flags.StringVarP(&wanted.Query, "search", "q", "",
-		"only events with this `text` in the title or venue (not case-sensitive)")
+		"only events with these `words` in the title or venue (ignoring case and accents)")
 	commandline.KeepQuotes(flags.Lookup("search"))
 	availability := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {

@@ -88,7 +88,10 @@ two adults drops out of a party with a child, the child's ticket might be the on
 prevent this, list the types that you want to keep: --ticket-types Adult,Child.
 
 With --from-order, a shop or manager can move the seats of another held order into this one, which
-deletes the other order. This is useful when a visitor chooses seats first and signs in afterwards.`
+deletes the other order. This is useful when a visitor chooses seats first and signs in afterwards.
+
+With --over-limit, a manager can sell more seats than seatsPerCustomer allows, for example to a school
+class. It applies only to events in the manager's city. Pass it again whenever the order grows.`
 
 	flags := command.Flags()
 	flags.String("hold-seconds", "", "hold the seats for this many `seconds` instead of booking them, "+holdRange)
@@ -99,6 +102,7 @@ deletes the other order. This is useful when a visitor chooses seats first and s
 	flags.Var(new(joinedFlag), "ticket-types", "ticket `types` for the seats, such as Adult,Adult,Child")
 	addApart(flags)
 	flags.String("from-order", "", "take over the seats of this held `order`, such as TORC:guest-7/cart")
+	flags.Bool("over-limit", false, "exempt the order from seatsPerCustomer (managers only)")
 	flags.Bool("if-absent", false, "fail if the order already exists")
 	addIfRevision(flags, "order")
 	return command
@@ -133,6 +137,8 @@ func readOrder(c *dems.Command, words []string, flags *pflag.FlagSet) error {
 	if err != nil {
 		return err
 	}
+
+	c.OverLimit, _ = flags.GetBool("over-limit") // the flag exists
 
 	if text, isGiven := given(flags, "from-order"); isGiven {
 		customer, id, _ := strings.Cut(text, "/")

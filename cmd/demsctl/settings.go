@@ -31,21 +31,30 @@ seat, so lowering it does not affect existing seats.
 An event counts as over from 12:00 UTC on the day after its last date. With --close-when-over, only
 managers can sell seats for such an event, and customers on its waiting list no longer receive
 seats. If you turn this setting off, available seats immediately go to the waiting customers, even
-for past events.`,
+for past events.
+
+With --close-at-end, the same happens as soon as an event ends in its city's time zone. Check the
+zones with "demsctl registry" first, because a wrong zone would stop sales before the show. An event
+with its own closing time is exempt, and so is a city without a zone.`,
 		Example: `  demsctl settings
   demsctl settings --monthly-limit 5
   demsctl settings --monthly-limit none
   demsctl settings --close-when-over
-  demsctl settings --close-when-over=false`,
+  demsctl settings --close-when-over=false
+  demsctl settings --close-at-end`,
 	}
 	flags := command.Flags()
 	flags.String("monthly-limit", "", "set the monthly limit to a `number` from 0 to 1000, or to none for no limit")
 	closes := flags.Bool("close-when-over", false, "stop sales for events that are over")
+	closesAtEnd := flags.Bool("close-at-end", false, "stop sales when an event ends")
 
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
 		var settings dems.Settings
 		if flags.Changed("close-when-over") {
 			settings.CloseWhenOver = closes
+		}
+		if flags.Changed("close-at-end") {
+			settings.CloseAtEnd = closesAtEnd
 		}
 
 		text, setsLimit := given(flags, "monthly-limit")
@@ -56,16 +65,27 @@ for past events.`,
 		}
 
 		return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.SettingsView, error) {
-			switch {
-			case setsLimit:
+			if setsLimit {
 				return api.PutSettings(ctx, settings)
-			case settings.CloseWhenOver != nil:
-				return api.PutCloseWhenOver(ctx, *closes)
 			}
-			return api.Settings(ctx)
+			return putClosing(ctx, api, settings)
 		}, writeSettings)(command, arguments)
 	}
 	return command
+}
+
+// putClosing changes those of the settings that close sales and are not nil, and returns all settings.
+func putClosing(ctx context.Context, api *client.Client, settings dems.Settings) (*client.SettingsView, error) {
+	if settings.CloseAtEnd != nil { // it needs the higher level, so nothing has changed if the cluster lacks that
+		view, err := api.PutCloseAtEnd(ctx, *settings.CloseAtEnd)
+		if err != nil || settings.CloseWhenOver == nil {
+			return view, err
+		}
+	}
+	if settings.CloseWhenOver != nil {
+		return api.PutCloseWhenOver(ctx, *settings.CloseWhenOver)
+	}
+	return api.Settings(ctx)
 }
 
 // parseMonthlyLimit returns nil for no limit. It takes JSON's word for that, too.
@@ -85,10 +105,17 @@ func writeSettings(page io.Writer, view *client.SettingsView) {
 	}
 	fmt.Fprintf(page, "Monthly limit: %s\n", limit)
 
+	writeSwitch(page, "Close when over", view.CloseWhenOver)
+	writeSwitch(page, "Close at end", view.CloseAtEnd)
+}
+
+// writeSwitch prints a setting, unless the cluster's level lacks it.
+func writeSwitch(page io.Writer, name string, isOn *bool) {
 	switch {
-	case view.ClosesWhenOver():
-		fmt.Fprintln(page, "Close when over: yes")
-	case view.CloseWhenOver != nil:
-		fmt.Fprintln(page, "Close when over: no")
+	case isOn == nil:
+	case *isOn:
+		fmt.Fprintf(page, "%s: yes\n", name)
+	default:
+		fmt.Fprintf(page, "%s: no\n", name)
 	}
 }

@@ -20,7 +20,7 @@ func ticketCommand(p *cli.Program) *cobra.Command {
 	cancel := operation(p, dems.CancelTicket, "cancel TICKET", "Cancel a single ticket", `
   demsctl --user TORM2345 ticket cancel 2`, readTicket)
 	cancel.Long = `Cancel a single ticket, leaving the customer's other seats booked. TICKET is the ticket number,
-which you can find with "order show", "booking" or "event bookings --tickets". Once a ticket has
+which you can find with "ticket find", "order show" or "event bookings --tickets". Once a ticket has
 been used, only a manager in the event's city can cancel it.`
 
 	show := operation(p, dems.GetTicket, "show TICKET", "Look up a ticket and its code by ticket number", `
@@ -34,9 +34,10 @@ old code stops working immediately. The seat still belongs to the same customer 
 cannot replace a ticket that has been used.`
 
 	command := &cobra.Command{
-		Use: "ticket", Short: "Show, change, transfer and cancel individual tickets", Example: show.Example,
+		Use: "ticket", Short: "Find, show, change, transfer and cancel individual tickets", Example: show.Example,
 	}
-	command.AddCommand(show, ticketSetTypeCommand(p), ticketReseatCommand(p), replace, ticketTransferCommand(p), cancel, ticketQRCommand(p))
+	command.AddCommand(ticketFindCommand(p), show, ticketSetTypeCommand(p), ticketReseatCommand(p), replace,
+		ticketTransferCommand(p), cancel, ticketQRCommand(p))
 	return command
 }
 

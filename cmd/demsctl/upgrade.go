@@ -20,11 +20,16 @@ import (
 
 // upgradeCaveats returns what an operator has to know of a raise to a level.
 func upgradeCaveats(level cluster.Level) string {
+	needed := "a newer version than this demsctl"
+	if first := feature.FirstVersion(level); first != "" {
+		needed = "version " + first + " or later"
+	}
+
 	caveats := fmt.Sprintf(`The upgrade cannot be undone.
-Once the cluster is at level %d, every server needs version 0.%[1]d.0 or later.
+Once the cluster is at level %d, every server needs %s.
 Existing REST clients keep working, with these exceptions:
   - an older demsctl snapshot save cannot verify a level-%[1]d backup, and may fail to save one
-  - older Go clients report new error codes as "internal"`, level)
+  - older Go clients report new error codes as "internal"`, level, needed)
 
 	if feature.Has(level, feature.Catalogue) {
 		caveats += `
@@ -44,6 +49,12 @@ Existing REST clients keep working, with these exceptions:
   - from level 6, a capacity set before the upgrade is fixed, and no longer changes with the
     categories; use event add --capacity auto to make it automatic again
 Check any seating plans that version 0.5.0 imported from the pretix editor: they may be mirrored.`
+	}
+	if feature.Has(level, feature.ShowEnds) {
+		caveats += `
+From level 8, sales can close when an event ends. The upgrade leaves this off, because a wrong time
+zone would stop sales before the show. Check the zones with demsctl registry, and then run
+demsctl settings --close-at-end.`
 	}
 	return caveats
 }

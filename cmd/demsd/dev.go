@@ -71,7 +71,7 @@ events a customer can book each month outside their home city.
 
 To develop under the same rules as in production, pass --city and --zone when you create the
 cluster. It then gets the same settings as a server set up with demsd setup: it has one city with a
-time zone, has no monthly limit, and stops sales for events that are over. You do not need these
+time zone, has no monthly limit, and stops sales when an event ends. You do not need these
 flags when you restart the cluster, and a restart never resets settings that you have changed. To
 let visitors browse without signing in, as they can in production, also pass --public-events.
 

@@ -64,7 +64,7 @@ func TestCopyAgainstModel(t *testing.T) {
 		})
 	}
 
-	wanted := strings.Fields(`expireHold openSales closeSales exchanged fromOrder formerPlaces waitlist-booked
+	wanted := strings.Fields(`expireHold openSales closeSales exchanged fromOrder overLimit formerPlaces waitlist-booked
 		held booked expired released taken_over cancelled transferred archived
 		ticket-cancelled ticket-event_removed ticket-replaced ticket-transferred ticket-swapped ticket-rebooked ticket-archived`)
 	for _, op := range dems.Ops() {
@@ -85,6 +85,7 @@ func noteSituations(t *testing.T, s *site, target string, seen map[string]bool) 
 	for _, c := range s.changes() {
 		seen[c.Name()] = true
 		seen["exchanged"] = seen["exchanged"] || c.Exchanged != nil
+		seen["overLimit"] = seen["overLimit"] || c.OverLimit
 		seen["fromOrder"] = seen["fromOrder"] || c.FromOrder != nil
 		seen["formerPlaces"] = seen["formerPlaces"] || slices.ContainsFunc(c.Affected, func(a dems.Affected) bool { return a.FormerPlaces != "" })
 		seen["waitlist-booked"] = seen["waitlist-booked"] ||

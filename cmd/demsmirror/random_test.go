@@ -235,4 +235,5 @@ func (r *randomCommands) putOrder(c *dems.Command, export []dems.ExportLine, exi
 		items = append(items, r.item(export))
 	}
 	c.Items, c.Seconds = &items, pick[uint32](r, 0, 600)
+	c.OverLimit = !r.atLevel3 && r.oneIn(4)
 }

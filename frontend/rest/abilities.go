@@ -23,6 +23,7 @@ type fullCluster struct {
 	scheduleReader
 	progressTeller
 	peeker
+	ticketSearcher
 	observable
 }
 
@@ -54,6 +55,7 @@ func complete(c frontend.Cluster) *fullCluster {
 		scheduleReader: ability[scheduleReader](c),
 		progressTeller: ability[progressTeller](c),
 		peeker:         ability[peeker](c),
+		ticketSearcher: ability[ticketSearcher](c),
 	}
 
 	if own, has := c.(observable); has {
@@ -131,6 +133,10 @@ func (standIn) Standing() frontend.Standing {
 func (standIn) ReadSchedule(context.Context, dems.Command, dems.EventKey, int) (frontend.Reply, error) {
 	return frontend.Reply{}, dems.Errorf(dems.UpgradeRequired,
 		"This front end cannot return a schedule in pages. Omit limit and after.")
+}
+
+func (standIn) SearchTickets(context.Context, cluster.TicketSearch) (frontend.Reply, error) {
+	return frontend.Reply{}, &dems.Error{Code: dems.UpgradeRequired}
 }
 
 func (standIn) LogIndex() uint64 { return 0 }

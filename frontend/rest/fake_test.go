@@ -100,6 +100,12 @@ func (f *restFake) Browse(_ context.Context, browse dems.Browse) (frontend.Reply
 	return frontend.Reply{Result: dems.Result{Sequence: 812, Events: events}, Sequence: 812, Agreeing: 2, Asked: 3}, nil
 }
 
+func (f *restFake) SearchTickets(context.Context, cluster.TicketSearch) (frontend.Reply, error) {
+	f.called("SearchTickets")
+	found := []dems.Ticket{{Number: 812, Event: seminar, OrderID: "order-1041"}}
+	return frontend.Reply{Result: dems.Result{Tickets: found}, Sequence: 812, Agreeing: 2, Asked: 3}, nil
+}
+
 func (f *restFake) Registry(ctx context.Context) (cluster.Registry, error) {
 	f.called("Registry")
 	if f.registry != nil {
@@ -390,6 +396,8 @@ var validCalls = withExamples(map[string]call{
 	"getPlan":       {method: "GET", target: "/v1/plans/TOR:main"},
 	"listPlans":     {method: "GET", target: "/v1/plans?city=TOR"},
 	"getPlaces":     {method: "GET", target: "/v1/events/seminar/TORM100519/places"},
+
+	"searchTickets": {method: "POST", target: "/v1/ticket-searches", user: "TORM2345", body: `{"query":"order-1041"}`},
 
 	"batch": {method: "POST", target: "/v1/batch", user: "MTLC0001", contentType: api.LinesType,
 		body: `{"op":"getBookingSchedule","customerID":"MTLC0001"}`},

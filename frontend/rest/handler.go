@@ -60,6 +60,7 @@ type Handler struct {
 	catalogue  *catalogueRoutes
 	qrCodes    *qrCodes
 	qrScans    *qrScans
+	searches   *ticketSearches
 	backups    *backups
 	monitoring *monitoring
 	console    *consoleFiles
@@ -123,6 +124,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		catalogue:  &catalogueRoutes{catalogue: names, authenticator: callers, admin: admin},
 		qrCodes:    &qrCodes{authenticator: callers},
 		qrScans:    &qrScans{authenticator: callers},
+		searches:   &ticketSearches{cluster: c, catalogue: names},
 		backups:    &backups{cluster: c},
 		monitoring: &monitoring{cluster: c, registry: config.Registry, deadline: config.Deadline},
 		console:    &consoleFiles{signIns: config.SignIns},
@@ -326,7 +328,7 @@ func (h *Handler) fail(x *exchange, err error) {
 	switch {
 	case !ok && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)):
 		failure = &dems.Error{Code: dems.Unavailable}
-		if x.route.method != http.MethodGet {
+		if !x.route.onlyReads() {
 			failure.Code = dems.Indeterminate
 		}
 	case !ok || api.StatusOf(failure.Code) == http.StatusInternalServerError:

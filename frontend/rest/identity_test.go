@@ -61,7 +61,7 @@ var roleTable = map[string]string{
 	"getChanges": "-✓✓✓✓✓--", "export": "--✓✓✓✓--", "trimHistory": "----✓---",
 	"getTypes": "-✓✓✓✓✓✓-", "getSettings": "-✓✓✓✓✓✓-", "putSettings": "----✓---",
 	"getCityLog": "--✓✓✓---", "previewImport": "--✓-----", "import": "--✓-----", "drawQRCodes": "-✓✓--✓--",
-	"scanQRCode": "--✓---✓-", "previewPlan": "--✓-----",
+	"scanQRCode": "--✓---✓-", "previewPlan": "--✓-----", "searchTickets": "--✓--✓--",
 	"allHealthy": "✓✓✓✓✓✓✓✓", "getTrouble": "--✓✓✓--✓",
 	"getCluster": "---✓✓--✓", "watchVotes": "---✓✓---", "getIncidents": "---✓✓---", "metrics": "---✓✓--✓", "saveSnapshot": "---✓✓---",
 	"upgradeCluster": "----✓---", "putNode": "----✓---", "removeNode": "----✓---", "putCity": "----✓---",

@@ -253,6 +253,12 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			add("code empty", put(`"code":""`), dems.MalformedRequest)
 			continue
 		}
+		if field.name == "query" { // any other text is one
+			for _, value := range []string{"", " ", strings.Repeat("é", 201)} {
+				add("query "+value, put(`"query":"`+value+`"`), dems.MalformedRequest)
+			}
+			continue
+		}
 		if field.name == "orderID" {
 			for _, value := range []string{"", " ", "..", "é", `\u0000`, strings.Repeat("a", 65)} {
 				add("orderID "+value, put(`"orderID":"`+value+`"`), dems.MalformedRequest)

@@ -50,7 +50,7 @@ func describeRoute(r *route) openapi.Route {
 	described := openapi.Route{
 		Method: r.method, Path: r.path, Op: r.op, Query: r.parameters, Headers: headersOf(r),
 		Body: hasBody(r), MayLackBody: r.mayLackBody, Codes: codesOf(r),
-		AnyToken: r.path == identityPath, Public: r.public, User: r.may == people || r.file,
+		AnyToken: r.path == identityPath, Public: r.public, User: r.may == people || r.file || r.path == ticketSearchesPath,
 	}
 	if r.may == everybody {
 		return described
@@ -107,7 +107,7 @@ func codesOf(r *route) []dems.Code {
 	if r.body != nil || r.file {
 		codes = append(codes, dems.PayloadTooLarge)
 	}
-	if r.method != http.MethodGet && !r.stream {
+	if r.method != http.MethodGet && !r.stream && r.path != ticketSearchesPath {
 		codes = append(codes, dems.Indeterminate)
 	}
 	return codes

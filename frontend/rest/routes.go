@@ -63,7 +63,7 @@ type route struct {
 
 // onlyReads reports whether the route changes nothing.
 func (r *route) onlyReads() bool {
-	return r.method == http.MethodGet || r.path == qrCodesPath || r.path == qrScansPath
+	return r.method == http.MethodGet || r.path == qrCodesPath || r.path == qrScansPath || r.path == ticketSearchesPath
 }
 
 // faultsPath is served only where Config.EnableFaults.
@@ -84,6 +84,7 @@ func (h *Handler) routeTable() []route {
 	return slices.Concat(
 		forCustomers, forManagers, h.otherRoutes(), h.feeds.routes(), h.batches.routes(), h.admin.historyRoutes(),
 		h.catalogue.routes(), h.imports.routes(), h.qrCodes.routes(), h.qrScans.routes(), h.browser.seatingRoutes(),
+		h.searches.routes(),
 	)
 }
 

@@ -78,6 +78,9 @@ func (c *catalogueRoutes) putSettings(ctx context.Context, x *exchange) error {
 	if change.Settings.CloseWhenOver != nil {
 		x.asked = append(x.asked, "closeWhenOver", *change.Settings.CloseWhenOver)
 	}
+	if change.Settings.CloseAtEnd != nil {
+		x.asked = append(x.asked, "closeAtEnd", *change.Settings.CloseAtEnd)
+	}
 
 	if _, err := c.admin.change(ctx, x, change); err != nil {
 		return err
@@ -90,22 +93,24 @@ func (c *catalogueRoutes) putSettings(ctx context.Context, x *exchange) error {
 type settingsBody struct {
 	MonthlyLimit  detail[number] `json:"monthlyLimit"`
 	CloseWhenOver *bool          `json:"closeWhenOver"`
+	CloseAtEnd    *bool          `json:"closeAtEnd"`
 }
 
 // change returns what the body asks for. A body that names no setting is a mistake.
 func (b *settingsBody) change() (cluster.Change, error) {
 	text, given := b.MonthlyLimit.content()
 	change := cluster.Change{
-		Kind: cluster.PutSettings, Settings: dems.Settings{CloseWhenOver: b.CloseWhenOver}, KeepsLimit: !given,
+		Kind: cluster.PutSettings, KeepsLimit: !given,
+		Settings: dems.Settings{CloseWhenOver: b.CloseWhenOver, CloseAtEnd: b.CloseAtEnd},
 	}
-	if text == "" && (given || b.CloseWhenOver != nil) {
+	if text == "" && (given || b.CloseWhenOver != nil || b.CloseAtEnd != nil) {
 		return change, nil
 	}
 
 	limit, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
-		return change, api.Malformed("The body must contain monthlyLimit (a whole number from 0 to %d, or null for no limit), "+
-			"closeWhenOver (true or false), or both.", dems.MaxMonthlyLimit)
+		return change, api.Malformed("The body must contain at least one of monthlyLimit (a whole number from 0 to %d, or null "+
+			"for no limit), closeWhenOver and closeAtEnd (true or false).", dems.MaxMonthlyLimit)
 	}
 
 	change.Settings.MonthlyLimit = new(int(limit))

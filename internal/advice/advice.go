@@ -17,6 +17,9 @@ import (
 // maxChoices is how many choices a sentence names. All categories of an event fit.
 const maxChoices = dems.MaxCategories
 
+// earliestZone is how far the clocks of a city can be ahead of UTC.
+const earliestZone = 14 * time.Hour
+
 // TooFewSeats is the advice for dems.EventFull if a request names several seats or a category.
 const TooFewSeats = "The event or the category does not have enough free seats. Request fewer or different seats, or try again " +
 	"after someone cancels."
@@ -27,6 +30,8 @@ type Refusal struct {
 	Op     dems.Op
 	Wanted dems.Item // the event, and the seats that were asked for
 	Plain  string    // the advice that knows nothing of the event
+	// OverLimit says that the request was exempt from the event's seatsPerCustomer.
+	OverLimit bool
 }
 
 // Of returns the refusal of a command. item is the refused item of an order, or nil.
@@ -35,7 +40,8 @@ func Of(command *dems.Command, code dems.Code, item *int, plain string) Refusal 
 	if items := command.OrderItems(); item != nil && *item >= 0 && *item < len(items) {
 		wanted = items[*item]
 	}
-	return Refusal{Code: code, Op: command.Op, Wanted: wanted, Plain: plain}
+	isExempt := command.OverLimit && command.By.City == wanted.Event.ID.City
+	return Refusal{Code: code, Op: command.Op, Wanted: wanted, Plain: plain, OverLimit: isExempt}
 }
 
 // NeedsEvent reports whether With can say more than the plain advice.
@@ -74,12 +80,17 @@ func (r *Refusal) onSales(event *dems.EventView, details *dems.Details, now time
 		return "The event is not on sale yet: sales open at " + details.Text(dems.ParamOpens) + "."
 	case event.IsOver(now):
 		return "The event is no longer on sale because it is over. Its last day was " + event.LastDay().String() + "."
+	case details.Closes.IsZero() && dems.LocalEndOf(event.Key.ID, event.Details).Sub(now) <= earliestZone:
+		return "The event is no longer on sale because it has ended."
 	}
 	return r.Plain
 }
 
 func (r *Refusal) onLimit(event *dems.EventView, limit uint32) string {
 	switch {
+	case r.OverLimit:
+		return fmt.Sprintf("Even with overLimit, a customer can have at most %d seats at one event. "+
+			"Sell the other seats to another customer ID.", dems.MaxSeats)
 	case r.Op == dems.ReplaceTicket:
 		return fmt.Sprintf("%s The event's seatsPerCustomer is %d, and an order can have at most %d items and %d seats.",
 			r.Plain, limit, dems.MaxOrderItems, dems.MaxSeats)

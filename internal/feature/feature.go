@@ -60,6 +60,14 @@ const (
 	Regrouping
 	// DroppedDrawings means that the change of a put says so if it has dropped the plan's drawing.
 	DroppedDrawings
+	// ShowEnds means that sales can close when an event ends in its city, and that the state has the offsets of time zones.
+	ShowEnds
+	// OverLimit means that a manager can exempt an order from seatsPerCustomer.
+	OverLimit
+	// TicketSearch means that tickets can be found by code, number, order or name.
+	TicketSearch
+	// LooseSearch means that a search of the events ignores accents and apostrophes, and matches each word separately.
+	LooseSearch
 )
 
 // levels has the first level of each feature.
@@ -71,6 +79,18 @@ var levels = [...]uint8{
 	ContainedBugs: 6, Drawings: 6,
 	StatedCapacity: 6, SplitParties: 6, SecondTry: 6,
 	Seasons: 7, TicketTypes: 7, Regrouping: 7, DroppedDrawings: 7,
+	ShowEnds: 8, OverLimit: 8, TicketSearch: 8, LooseSearch: 8,
+}
+
+// versions has the first version of DEMS that knows each level.
+var versions = [...]string{1: "0.1.0", 2: "0.2.0", 3: "0.3.0", 4: "0.4.0", 5: "0.5.0", 6: "0.6.0", 7: "0.7.0", 8: "0.9.0"}
+
+// FirstVersion returns the first version of DEMS that knows a level, or "" if this program does not know the level.
+func FirstVersion[L ~uint8](level L) string {
+	if int(level) >= len(versions) {
+		return ""
+	}
+	return versions[level]
 }
 
 // Level returns the first level that has the feature.

@@ -124,6 +124,8 @@ func Command(t *rapid.T) dems.Command {
 			c.Places = maybePlaces(t, c.Seats)
 		case dems.ParamApart:
 			c.Apart = own(t)
+		case dems.ParamOverLimit:
+			c.OverLimit = own(t)
 		case dems.ParamFromOrder:
 			if own(t) {
 				c.FromOrder = &dems.OrderKey{Customer: User(t, dems.Customer), ID: "guest-cart"}

@@ -49,7 +49,7 @@ func ExtendedRequest(op dems.Op) dems.Request {
 	r.IfMatch, r.IfNoneMatch = "7", "*"
 	r.Seats, r.Category, r.State = "2", "stalls", "held"
 	r.Bookings, r.To = "rebook", "conference/TORA110519"
-	r.Version = "815"
+	r.Version, r.OverLimit = "815", "true"
 	r.Places, r.Apart = `["Stalls/A/1","Stalls/A/2"]`, "true"
 	r.FromOrder = `{"customerID":"MTLC0003","orderID":"guest-cart"}`
 	r.Drawing = `{"positions":[[-25,0],[0,3],[25,0]],"shapes":[{"kind":"text","at":[0,-50],"height":16,"rotation":-5,"text":"<Stage>"},` +

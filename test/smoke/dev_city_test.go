@@ -35,19 +35,19 @@ func TestDevWithProductionSettings(t *testing.T) {
 	}
 
 	c := harness.StartDevOf(t, 1, dir, "DEMSD_CITY=TOR=Torino", "DEMSD_ZONE=Europe/Rome", "DEMSD_AUTH=true")
-	expect(c.Demsctl("settings"), "Monthly limit: none", "Close when over: yes")
+	expect(c.Demsctl("settings"), "Monthly limit: none", "Close when over: yes", "Close at end: yes")
 	registry := c.Demsctl("registry")
 	expect(registry, "Torino", "Europe/Rome")
 	if strings.Contains(registry, "Montreal") {
 		t.Errorf("the sample cities exist:\n%s", registry)
 	}
 
-	c.Demsctl("settings", "--monthly-limit", "3", "--close-when-over=false")
+	c.Demsctl("settings", "--monthly-limit", "3", "--close-when-over=false", "--close-at-end=false")
 	harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
 
 	c = harness.StartDevOf(t, 1, dir, "DEMSD_CITY=TOR=Torino", "DEMSD_ZONE=Europe/Paris")
 	c.ExpectErrors(`The zone stays "Europe/Rome"`)
-	expect(c.Demsctl("settings"), "Monthly limit: 3", "Close when over: no")
+	expect(c.Demsctl("settings"), "Monthly limit: 3", "Close when over: no", "Close at end: no")
 }
 
 // TestDevIsReadyOnlyWithProductionSettings waits for /readyz as a shop's tests do, and not for the ready line. It
@@ -78,9 +78,9 @@ func TestDevIsReadyOnlyWithProductionSettings(t *testing.T) {
 				return err
 			}
 
-			registry, err := api.Registry(t.Context())
-			if err == nil && len(registry.Zones) != 1 { // the zone is the last of the settings
-				t.Fatalf("/readyz has returned 200 with the zones %v, want that of BRS", registry.Zones)
+			settings, err := api.Settings(t.Context())
+			if err == nil && !settings.ClosesAtEnd() { // it is the last of the settings
+				t.Fatal("/readyz has returned 200 before closeAtEnd is on")
 			}
 			return err
 		})

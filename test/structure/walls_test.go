@@ -24,6 +24,7 @@ var rooms = map[string][]string{
 	"program":   {".", "internal/network"},
 	"qrpicture": {},
 	"seating":   {},
+	"spelling":  {"."},
 	"stored":    {".", "cluster", "internal/program"},
 	"trouble":   {"cluster"},
 	"wait":      {},

@@ -5,6 +5,7 @@ import {Failure} from '../common/failure.js';
 import {html} from '../common/markup.js';
 import {blockedIf, confirmation, loaded, note, outcome} from '../common/parts.js';
 import {count} from '../common/words.js';
+import {firstVersions} from './levels.js';
 
 /** @typedef {import('./compare.js').Status} Status */
 /** @typedef {import('../common/types.js').NodeStatus} NodeStatus */
@@ -55,9 +56,10 @@ export class Topology {
 
   /** @param {string} level */
   #askUpgrade(level) {
+    const older = firstVersions[level] ? `older than version ${firstVersions[level]}` : 'that do not support it';
     this.question = {
       title: `Raise the feature level to ${level}?`,
-      text: `This cannot be undone. Servers older than version 0.${level}.0 cannot run in the cluster afterwards. ` +
+      text: `This cannot be undone. Servers ${older} cannot run in the cluster afterwards. ` +
         'Older versions of demsctl cannot verify the backups that they save, ' +
         'and older Go clients report new error codes as “internal”. ' +
         'From level 3, older clients leave events with custom IDs or types out of lists and exports, ' +

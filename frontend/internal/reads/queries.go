@@ -151,6 +151,21 @@ func (r *Reader) browse(ctx context.Context, browse dems.Browse) (members.Reply,
 	return reply, err
 }
 
+// SearchTickets returns the tickets that match a search. It is a long read from the start, and never enters the log, not
+// even to check a node that has answered wrongly.
+func (r *Reader) SearchTickets(ctx context.Context, search cluster.TicketSearch) (members.Reply, error) {
+	if err := r.Require(ctx, feature.TicketSearch); err != nil {
+		return members.Reply{}, err
+	}
+
+	query := cluster.Query{Kind: cluster.TicketQuery, Search: &search, Period: firstPeriod}
+	encoded, reply, err := r.readUntilAgreed(ctx, query)
+	if err == nil {
+		reply.Result, err = decodeAnswer(r, &query, encoded, decodeResult)
+	}
+	return reply, err
+}
+
 // Registry returns the registered nodes, front ends and cities.
 func (r *Reader) Registry(ctx context.Context) (cluster.Registry, error) {
 	registry, _, err := readAndDecode(ctx, r, cluster.Query{Kind: cluster.RegistryQuery}, cluster.DecodeRegistry)

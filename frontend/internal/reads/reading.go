@@ -117,7 +117,7 @@ func (q *reading) cannotGetMajority() bool {
 	// No single node is asked again for a list, so nothing more can come once all have replied.
 	voters := len(q.view.Voters)
 	haveAllReplied := len(q.answers)+len(q.declined) == voters
-	if q.query.Kind == cluster.ListQuery && haveAllReplied {
+	if q.query.Kind.Meets() && haveAllReplied {
 		return true
 	}
 	return voters-len(q.declined) < q.enough
@@ -198,7 +198,7 @@ func (q *reading) tally(v *members.View) (right cluster.Answer, reply members.Re
 
 // lagging returns the nodes that have to be asked again. Nodes that meet at an index are asked again only together.
 func (q *reading) lagging(v *members.View) []quorum.ReadRetry {
-	if q.query.Kind == cluster.ListQuery {
+	if q.query.Kind.Meets() {
 		return nil
 	}
 

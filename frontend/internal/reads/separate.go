@@ -23,7 +23,7 @@ const (
 )
 
 // isSeparate reports whether a query has requests of its own, so that no other read waits for it.
-func isSeparate(query *cluster.Query) bool { return !query.Brief || query.Kind == cluster.ListQuery }
+func isSeparate(query *cluster.Query) bool { return !query.Brief || query.Kind.Meets() }
 
 // readUntilAgreed repeats a read until a majority agrees. If the nodes decline it as long, it asks for the whole
 // answer, unless the context is brief.
@@ -43,7 +43,7 @@ func (r *Reader) readUntilAgreed(ctx context.Context, query cluster.Query) ([]by
 		}
 
 		pause := 10 * members.RetryPause
-		if query.Kind == cluster.ListQuery { // the nodes wait for the next period themselves
+		if query.Kind.Meets() { // the nodes wait for the next period themselves
 			pause = members.RetryPause
 			query.Period = min(2*query.Period, lastPeriod)
 		}

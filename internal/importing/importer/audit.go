@@ -10,6 +10,7 @@ import (
 // Audit finds the bookings of an export that were made under other rules, and that import would refuse today.
 type Audit struct {
 	monthlyLimit *int
+	hasOverLimit bool // the cluster's level has it
 
 	rules  map[dems.EventKey]rules // of the events that have bookings
 	event  dems.EventKey           // of the last booking
@@ -29,6 +30,7 @@ type holding struct {
 const (
 	lacksCategory = iota
 	hasTooManySeats
+	isLargeOrder
 	isOverLimit
 	isSecondBooking
 	lossCount
@@ -38,6 +40,7 @@ var lossAdvice = [lossCount]string{
 	"have no category, but their events now have categories: add one to each row, or import the events without " +
 		"their categories first",
 	"have more seats than their events' seatsPerCustomer: import the events with --set seatsPerCustomer=100 first",
+	"are in orders with more seats than their events' seatsPerCustomer: import them with --over-limit",
 	"exceed the monthly limit: ask an operator to raise it for the import",
 	"were transferred to customers who have other seats for the event that are not in an order: give each of " +
 		"these rows an orderID",
@@ -48,11 +51,15 @@ type loss struct {
 	first guest
 }
 
+// hasOverLimit reports whether a cluster's level has overLimit. It begins with closeAtEnd, and unlike the level that a front
+// end shows, the settings cannot miss a raise.
+func hasOverLimit(settings dems.Settings) bool { return settings.CloseAtEnd != nil }
+
 // NewAudit returns an audit under the settings of a cluster.
 func NewAudit(settings dems.Settings) *Audit {
 	return &Audit{
 		monthlyLimit: settings.MonthlyLimit, rules: make(map[dems.EventKey]rules), seed: maphash.MakeSeed(),
-		abroad: make(map[customerMonth]int),
+		abroad: make(map[customerMonth]int), hasOverLimit: hasOverLimit(settings),
 	}
 }
 
@@ -81,6 +88,9 @@ func (a *Audit) Add(line *dems.ExportLine) {
 		lost = &a.losses[lacksCategory]
 	case int(had.seats)+int(line.Count()) > r.perCustomer:
 		lost = &a.losses[hasTooManySeats]
+		if line.OrderID != "" && a.hasOverLimit {
+			lost = &a.losses[isLargeOrder]
+		}
 	case had.hasBooking && line.OrderID == "":
 		lost = &a.losses[isSecondBooking]
 	case isCounted && a.abroad[month] >= *a.monthlyLimit:

@@ -41,6 +41,7 @@ type rules struct {
 	month         int
 	opens, closes time.Time
 	lastDay       dems.Date
+	localEnd      time.Time
 }
 
 type customerMonth struct {
@@ -52,15 +53,31 @@ func rulesOf(id dems.EventID, details *dems.Details) rules {
 	return rules{
 		perCustomer: int(max(details.SeatsPerCustomer, 1)), categories: details.Categories,
 		month: cmp.Or(id.Date, details.Date).MonthNumber(), opens: details.Opens, closes: details.Closes,
-		lastDay: dems.LastDayOf(id, details),
+		lastDay: dems.LastDayOf(id, details), localEnd: dems.LocalEndOf(id, details),
 	}
 }
 
-func (p *Plan) isOnSale(r rules) bool {
+func (p *Plan) isOnSale(city dems.City, r rules) bool {
 	now := p.options.Today
 	hasClosed := !r.closes.IsZero() && !now.Before(r.closes)
 	hasEnded := p.options.Catalogue.Settings.ClosesWhenOver() && p.isOver(r.lastDay)
-	return !now.Before(r.opens) && !hasClosed && !hasEnded
+	return !now.Before(r.opens) && !hasClosed && !hasEnded && !p.isClosedAtEnd(city, r)
+}
+
+// isClosedAtEnd reports whether closeAtEnd has closed the sales of an event, by this machine's tz database.
+func (p *Plan) isClosedAtEnd(city dems.City, r rules) bool {
+	const earliestZone = 14 * time.Hour
+	now, name := p.options.Today, p.options.Catalogue.Zone(city)
+	if !p.options.Catalogue.Settings.ClosesAtEnd() || name == "" || !r.closes.IsZero() || r.localEnd.Sub(now) > earliestZone {
+		return false
+	}
+
+	zone, err := time.LoadLocation(name)
+	if err != nil {
+		return false
+	}
+	_, offset := now.In(zone).Zone()
+	return r.localEnd.Sub(now) <= time.Duration(offset)*time.Second
 }
 
 // quota returns the seats of a category, and whether the event sells it. One with categories sells no seat without.
@@ -306,6 +323,11 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 		l.abroad[month], *undo = l.abroad[month]+1, append(*undo, func() { l.abroad[month]-- })
 	}
 
+	perCustomer := s.rules.perCustomer
+	if command.OverLimit && p.manages(g.event.ID.City) {
+		perCustomer = dems.MaxSeats
+	}
+
 	switch quota, sold := s.rules.quota(item.Category); {
 	case !sold && !isKept && !s.layout.has(item.Category):
 		return dems.UnknownCategory
@@ -315,9 +337,9 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 		return dems.AlreadyHeld
 	case isKept:
 		return dems.OK
-	case !p.options.User.IsManager() && !p.isOnSale(s.rules):
+	case !p.options.User.IsManager() && !p.isOnSale(g.event.ID.City, s.rules):
 		return dems.SalesClosed
-	case booked+held+seats > s.rules.perCustomer:
+	case booked+held+seats > perCustomer:
 		return dems.TooManySeats
 	case s.taken > s.capacity || s.takenIn[item.Category] > quota:
 		return dems.EventFull

@@ -15,7 +15,10 @@ func (p *Plan) adviseOnSeats(command *dems.Command, code dems.Code, wanted dems.
 		return advice.TooFewSeats
 	}
 
-	refusal := advice.Refusal{Code: code, Op: command.Op, Wanted: wanted, Plain: command.Advice(code)}
+	refusal := advice.Refusal{
+		Code: code, Op: command.Op, Wanted: wanted, Plain: command.Advice(code),
+		OverLimit: command.OverLimit && p.manages(wanted.Event.ID.City),
+	}
 	s := p.ledger.stocks[wanted.Event]
 	if s == nil || !refusal.NeedsEvent() {
 		return refusal.Plain

@@ -15,6 +15,7 @@ type Options struct {
 	Similar     Similar
 	OwnIDs      bool // new events get own IDs even where a short one is free
 	SkipInvalid bool // rows with problems are left out, and the rest is imported
+	OverLimit   bool // orders are exempt from seatsPerCustomer
 	DryRun      bool // the steps will only be shown, so the plan finds out what only sending them would
 	KeepCauses  bool // the plan keeps the cause of each such row
 
@@ -50,13 +51,14 @@ const (
 	FlagSimilar     = "similar"
 	FlagIDs         = "ids"
 	FlagSkipInvalid = "skip-invalid"
+	FlagOverLimit   = "over-limit"
 )
 
 // Flags has the names of all flags that Set takes.
 var Flags = []string{
 	sheet.FlagType, sheet.FlagCapacity, sheet.FlagDateOrder, sheet.FlagYear, sheet.FlagColumn, sheet.FlagAddTypes,
 	sheet.FlagShorten, FlagSimilar, FlagIDs, FlagSkipInvalid, sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest,
-	sheet.FlagZones, sheet.FlagTwoYears,
+	sheet.FlagZones, sheet.FlagTwoYears, FlagOverLimit,
 }
 
 // Set takes a flag. A copy of the options that was made before stays as it is.
@@ -76,6 +78,8 @@ func (o *Options) Set(flag sheet.Flag) error {
 		}
 	case FlagSkipInvalid:
 		o.SkipInvalid = true
+	case FlagOverLimit:
+		o.OverLimit = true
 	default:
 		return o.Options.Set(flag)
 	}

@@ -216,6 +216,7 @@ func (p *Plan) partyStep(o *party) Step {
 	step := Step{Place: o.parts[0].Place, Index: o.parts[0].Index, Parts: o.parts, Expected: dems.Booked}
 	step.categoryFlag = p.reading.CategoryFlag
 	step.lacksCategory = p.reading.LacksCategory
+	step.mayExceedLimit = !p.options.OverLimit && p.options.User.IsManager() && hasOverLimit(p.options.Catalogue.Settings)
 	step.Command = dems.Command{Op: dems.BookEvent, Customer: o.customer, Party: dems.Party{OrderID: o.orderID}}
 
 	lost := o.refusal
@@ -316,6 +317,7 @@ func checkSize(items []dems.Item) *dems.Error {
 // its own. They confirm a held one if they have all its items. No item that the order has is changed.
 func (p *Plan) compareOrder(o *party, step *Step, items []dems.Item) {
 	step.Command.Op, step.Command.Seconds = dems.PutOrder, o.seconds
+	step.Command.OverLimit = p.options.OverLimit
 	if o.seconds != 0 {
 		step.Expected = dems.Held
 	}
@@ -376,6 +378,9 @@ func (s *Step) Explain(code dems.Code, detail string, item *int) string {
 	if code == dems.PreconditionFailed && len(s.Parts) > 0 {
 		return "Order " + s.Command.OrderID + " was created, changed or removed after the import read it, so none " +
 			"of its rows were imported. Check that they are still correct, and import them again."
+	}
+	if code == dems.TooManySeats && s.mayExceedLimit && s.Command.Op == dems.PutOrder {
+		detail += " To import the order anyway, pass --" + FlagOverLimit + "."
 	}
 	if code == dems.NotTogether {
 		detail += " To choose seats that are not side by side, list them in a place column."

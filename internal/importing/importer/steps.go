@@ -31,10 +31,11 @@ type Step struct {
 	// Refusal is set if the command must not be sent. In a dry run it is also set where the cluster would refuse it.
 	Refusal *dems.Error
 
-	categoryFlag  *sheet.Flag // see sheet.Reading
-	lacksCategory bool        // see sheet.Reading
-	newSeats      []dems.Item // that the ledger has yet to judge
-	followsLater  bool        // once the command has given its event a capacity, another lets that follow
+	categoryFlag   *sheet.Flag // see sheet.Reading
+	lacksCategory  bool        // see sheet.Reading
+	newSeats       []dems.Item // that the ledger has yet to judge
+	mayExceedLimit bool        // of seats per customer
+	followsLater   bool        // once the command has given its event a capacity, another lets that follow
 
 	exportedItems []dems.Item // new ones, whose ticket types the event may no longer list
 	listing       listing
@@ -192,6 +193,7 @@ func (p *Plan) step(row *sheet.Row) Step {
 	step := Step{Place: row.Place, Index: row.Index, Command: row.Command}
 	step.categoryFlag = p.reading.CategoryFlag
 	step.lacksCategory = p.reading.LacksCategory
+	step.Command.OverLimit = p.options.OverLimit && row.Command.Op == dems.PutOrder // no file lifts a limit by itself
 	w := p.wishes[row.Index]
 	if w != nil {
 		step.Command.Event = w.key
@@ -288,7 +290,15 @@ func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 	command, user := &step.Command, p.options.User
 	key := command.Event
 
-	level := command.Level()
+	if command.OverLimit && !hasOverLimit(p.options.Catalogue.Settings) { // an older front end would not know the field
+		return &dems.Error{Code: dems.UpgradeRequired,
+			Detail: fmt.Sprintf("--%s needs level %d: raise the cluster's feature level with demsctl cluster upgrade.",
+				FlagOverLimit, feature.OverLimit.Level())}
+	}
+
+	plain := *command
+	plain.OverLimit = false
+	level := plain.Level()
 	if feature.Has(level, feature.Seating) && !p.options.HasSeating() {
 		return &dems.Error{Code: dems.UpgradeRequired,
 			Detail: fmt.Sprintf("This needs level %d: raise the cluster's feature level with demsctl cluster "+
@@ -306,6 +316,8 @@ func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 	switch {
 	case level > p.options.Level:
 		code = dems.UpgradeRequired
+	case command.OverLimit && !user.IsManager():
+		code = dems.ForbiddenRole
 	case step.Expected == dems.Booked && user.IsCustomer() && command.Customer != user:
 		code = dems.ForbiddenCustomer
 	case step.Expected == dems.Created && !p.manages(key.ID.City):

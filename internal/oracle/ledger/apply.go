@@ -35,6 +35,7 @@ func (l *Ledger) Apply(c *dems.Change) error {
 	}
 	l.position = c.ID
 	l.begin(c.By)
+	l.overLimit = c.OverLimit && c.By.IsManager()
 
 	l.operate(c)
 	for i := range c.Effects {
@@ -154,7 +155,8 @@ func (l *Ledger) inspectCustomer(e *event, customer dems.UserID, had int) {
 		return
 	}
 
-	if p.seats > e.seatsPerCustomer() && !l.movesTickets {
+	isExempt := l.movesTickets || l.overLimit && l.by.City == e.key.ID.City && p.seats <= dems.MaxSeats
+	if p.seats > e.seatsPerCustomer() && !isExempt {
 		l.objectf("%s has %d seats at %s, and may have %d", customer, p.seats, e.key, e.seatsPerCustomer())
 	}
 	if p.waits {

@@ -23,6 +23,7 @@ type Ledger struct {
 
 	now            time.Time // see SetTime
 	closesWhenOver bool
+	closesAtEnd    bool // see SetClosesAtEnd
 
 	plans          map[dems.PlanID]*plan
 	orderRevisions map[orderKey]uint64 // the last one of each order, also of those that have ended
@@ -42,6 +43,7 @@ type step struct {
 	problems []string
 
 	movesTickets bool // it is a removal whose tickets keep their numbers
+	overLimit    bool // it is an order that is exempt from seatsPerCustomer in the city of by
 }
 
 // New returns the ledger of an export, or of a new cluster if there are no lines.

@@ -14,6 +14,10 @@ func (l *Ledger) SetTime(now time.Time, closesWhenOver bool) {
 	l.now, l.closesWhenOver = now, closesWhenOver
 }
 
+// SetClosesAtEnd says whether closeAtEnd was on for the next changes. A ledger knows no time zones, so it then lets a
+// waiting list rest once its event has ended in any.
+func (l *Ledger) SetClosesAtEnd(closes bool) { l.closesAtEnd = closes }
+
 func (l *Ledger) isOver(e *event) bool {
 	return dems.EventView{Key: e.key, Details: &e.details}.IsOver(l.now)
 }
@@ -21,7 +25,8 @@ func (l *Ledger) isOver(e *event) bool {
 // mayRest reports whether the waiting list of an event may stay as it is while seats are free.
 func (l *Ledger) mayRest(e *event) bool {
 	isEarly := !l.now.IsZero() && l.now.Before(e.details.Opens) // also after a correction of the clocks
-	return e.mayAwaitOpening || isEarly || l.closesWhenOver && l.isOver(e)
+	mayHaveEnded := l.closesAtEnd && e.details.Closes.IsZero() && dems.LocalEndOf(e.key.ID, &e.details).Sub(l.now) <= 14*time.Hour
+	return e.mayAwaitOpening || isEarly || mayHaveEnded || l.closesWhenOver && l.isOver(e)
 }
 
 // archive forgets the tickets of an event, and the holds of the orders that go on. The effects end the other holds.

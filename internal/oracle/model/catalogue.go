@@ -16,7 +16,7 @@ type settings struct {
 	isNamed      bool
 	monthlyLimit int // math.MaxInt for none
 
-	closesWhenOver bool
+	closesWhenOver, closesAtEnd bool
 }
 
 // WithSettings returns the state in which an operator has set the settings.
@@ -24,6 +24,7 @@ func (s State) WithSettings(named *dems.Settings) State {
 	s.settings = settings{
 		isNamed: true, monthlyLimit: *cmp.Or(named.MonthlyLimit, new(math.MaxInt)),
 		closesWhenOver: *cmp.Or(named.CloseWhenOver, &s.settings.closesWhenOver),
+		closesAtEnd:    *cmp.Or(named.CloseAtEnd, &s.settings.closesAtEnd),
 	}
 	return s
 }
@@ -69,8 +70,10 @@ func (e *event) isOver(now instant) bool {
 	return now >= instantOf(time.Date(2000+int(last.Year), time.Month(last.Month), int(last.Day)+daysAfter, 12, 0, 0, 0, time.UTC))
 }
 
-// hasEnded reports whether the sales of an event have ended because it is over.
-func (s State) hasEnded(e *event) bool { return s.settings.closesWhenOver && e.isOver(s.now) }
+// hasEnded reports whether the sales of an event have ended because it is over, or with the event itself.
+func (s State) hasEnded(e *event) bool {
+	return s.settings.closesWhenOver && e.isOver(s.now) || s.settings.closesAtEnd && s.hasFinished(e)
+}
 
 // IsOffered reports whether an event is among those that are listed as on sale at a time.
 func (s State) IsOffered(key dems.EventKey, now time.Time) bool {

@@ -76,7 +76,7 @@ func (s State) Do(c *dems.Command) (State, dems.Result) {
 		return s, refused(dems.MalformedRequest)
 	case s.level < r.level, isConditionalOrder && !s.has(feature.Tickets), c.FromOrder != nil && !s.has(feature.Ushering),
 		c.Plan != nil && c.Plan.Drawing != nil && !s.has(feature.Drawings),
-		c.Bookings == dems.Archive && !s.has(feature.Seasons):
+		c.Bookings == dems.Archive && !s.has(feature.Seasons), c.OverLimit && !s.has(feature.OverLimit):
 		return s, refused(dems.UpgradeRequired)
 	}
 
@@ -98,11 +98,11 @@ func (s State) permitted(r rule, c *dems.Command) dems.Code {
 
 	isScan := c.Op == dems.CheckIn || c.Op == dems.CheckOut
 	lacksCode := isScan && s.observer != nil && c.Code == dems.TicketCode{} // a drill's history never has one
-	if c.All || lacksCode || c.Exchange {
-		r.roles = managers
-	}
 	if c.FromOrder != nil {
 		r.roles = sellers
+	}
+	if c.All || lacksCode || c.Exchange || c.OverLimit {
+		r.roles = managers
 	}
 
 	switch {

@@ -238,12 +238,13 @@ func (s State) judge(c *dems.Command, claims []claim) (code dems.Code, at int) {
 		s = s.book(one.event, party{seat: one.seat, seats: one.seats - one.kept + one.received})
 
 		e := s.find(one.event)
+		isExempt := c.OverLimit && c.By.City == e.key.ID.City
 		refusals[i] = s.choose(&claims[i], c)
 		switch {
 		case !one.isNew() && one.received == 0:
 		case one.isNew() && c.By.Role != dems.Manager && !s.isOnSale(e):
 			refusals[i] = dems.SalesClosed
-		case e.seatsOf(one.customer) > e.seatsPerCustomer():
+		case e.seatsOf(one.customer) > 100, e.seatsOf(one.customer) > e.seatsPerCustomer() && !isExempt:
 			refusals[i] = dems.TooManySeats
 		case one.isNew() && e.room(one.category) < 0:
 			refusals[i] = dems.EventFull

@@ -3,9 +3,11 @@ package model
 import (
 	"fmt"
 	"hash/maphash"
+	"maps"
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"dems"
 	"dems/internal/oracle/naive"
@@ -19,6 +21,7 @@ type State struct {
 	settings settings
 	plans    []*dems.Plan // by ID
 	level    uint8
+	zones    map[dems.City]*time.Location // never changed in place
 
 	now      instant   // of the present step
 	observer *Observer // nil for a drill, and while a rule tries something out
@@ -69,7 +72,7 @@ func (s State) without(key dems.EventKey) State {
 // Equal reports whether two states are the same. Most events of states that are the same are one
 // and the same in memory.
 func (s State) Equal(other State) bool {
-	if s.level != other.level || !slices.EqualFunc(s.plans, other.plans, samePlan) {
+	if s.level != other.level || !maps.Equal(s.zones, other.zones) || !slices.EqualFunc(s.plans, other.plans, samePlan) {
 		return false
 	}
 	if s.settings != other.settings || !slices.EqualFunc(s.orders, other.orders, (*order).equal) {

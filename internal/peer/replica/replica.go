@@ -28,6 +28,7 @@ type Server interface {
 	ResultsAwaiter
 	Witness
 	Board
+	Atlas
 }
 
 // MaxAhead is how far an entry may be ahead of the nodes' clocks. The leader rejects one that is further ahead.
@@ -40,6 +41,12 @@ const MaxBulletinProblems = 8
 type Board interface {
 	// Post keeps the bulletin of the front end that calls, and returns the latest of each other one.
 	Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bulletin, error)
+}
+
+// Atlas is a replica that tells the leader what its tz database says.
+type Atlas interface {
+	// Offsets returns those of each zone, in the same order. A zone that the database lacks has no periods.
+	Offsets(ctx context.Context, zones []string) ([]cluster.ZoneOffsets, error)
 }
 
 // Witness is a replica that tells its peers about commands that fail.
@@ -95,6 +102,7 @@ func Complete(r cluster.Replica) Full {
 		ResultsAwaiter: ability[ResultsAwaiter](r),
 		Witness:        ability[Witness](r),
 		Board:          ability[Board](r),
+		Atlas:          ability[Atlas](r),
 		expecter:       ability[expecter](r),
 		redialer:       ability[redialer](r),
 		roundTripper:   ability[roundTripper](r),
@@ -119,6 +127,7 @@ type completed struct {
 	ResultsAwaiter
 	Witness
 	Board
+	Atlas
 	expecter
 	redialer
 	roundTripper
@@ -186,6 +195,10 @@ func (unable) Testify(context.Context) (cluster.Testimony, error) {
 
 func (unable) Post(context.Context, cluster.Bulletin) ([]cluster.Bulletin, error) {
 	return nil, lack("keeps no bulletins")
+}
+
+func (unable) Offsets(context.Context, []string) ([]cluster.ZoneOffsets, error) {
+	return nil, lack("knows no time zones")
 }
 
 func (unable) RoundTrip() (time.Duration, bool) { return 0, false }

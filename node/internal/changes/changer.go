@@ -33,6 +33,7 @@ type Changer struct {
 	Folder *storage.Folder
 	Raft   *lifecycle.Raft
 	Clock  *clock.Clock
+	Zones  *Zones
 
 	State interface {
 		View(look func(*fsm.Machine))
@@ -126,6 +127,9 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 		return cluster.Changed{Index: view.Topology.Index}, nil
 	}
 
+	if err := c.prepareOffsets(ctx, &change); err != nil {
+		return cluster.Changed{}, err
+	}
 	if err := c.Order(ctx, change); err != nil {
 		return cluster.Changed{}, err
 	}

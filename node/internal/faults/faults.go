@@ -168,7 +168,7 @@ func (f *Faults) Halfway(command *dems.Command) {
 // SpoilReply makes the answers to reads wrong. Their versions stay right.
 func (f *Faults) SpoilReply(queries []cluster.Query, reply *cluster.QueryReply) {
 	for i := range min(len(queries), len(reply.Answers)) {
-		if queries[i].Kind != cluster.OperationQuery {
+		if kind := queries[i].Kind; kind != cluster.OperationQuery && kind != cluster.TicketQuery {
 			continue
 		}
 		if results, count := f.take(reply.Answers[i].Result, 1); count > 0 {

@@ -59,6 +59,7 @@ type Guarded interface {
 // Public is what every server with a certificate may call.
 type Public interface {
 	replica.Witness
+	replica.Atlas
 	Status(ctx context.Context) (cluster.NodeStatus, error)
 	Health(ctx context.Context) (cluster.Health, error)
 	ReadIndex(ctx context.Context) (uint64, error)

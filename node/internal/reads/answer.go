@@ -67,7 +67,7 @@ func (s *Server) answer(ctx context.Context, a *answering) error {
 
 // look makes the short answers, and freezes the state if there are others.
 func (s *Server) look(ctx context.Context, a *answering) error {
-	if at := slices.IndexFunc(a.queries, func(q cluster.Query) bool { return q.Kind == cluster.ListQuery }); at >= 0 {
+	if at := slices.IndexFunc(a.queries, func(q cluster.Query) bool { return q.Kind.Meets() }); at >= 0 {
 		return s.State.Meet(ctx, cmp.Or(a.queries[at].Period, state.PicturePeriod), a.answerOrFreeze)
 	}
 

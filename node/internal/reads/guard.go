@@ -111,5 +111,8 @@ func nameOf(q *cluster.Query) string {
 	asked.By, asked.Time = dems.UserID{}, time.Time{}
 
 	parameters := fmt.Appendf(cluster.Append(nil, &asked, cluster.CommandFields), "%v", q.Browse)
+	if q.Search != nil {
+		parameters = append(parameters, q.Search.Words...)
+	}
 	return fmt.Sprintf("%s%016x", kindOf(q), xxh3.Hash(parameters))
 }

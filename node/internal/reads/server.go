@@ -96,7 +96,7 @@ func checkQueries(queries []cluster.Query) error {
 	}
 	for i := range queries {
 		switch q := &queries[i]; {
-		case !isKnown(q.Kind):
+		case !isKnown(q.Kind), q.Kind == cluster.TicketQuery && q.Search == nil:
 			return fmt.Errorf("query %d is of an unknown kind", i)
 		case q.Command.Op.Mutates():
 			return fmt.Errorf("query %d is no read but %s", i, q.Command.Op)
@@ -106,7 +106,7 @@ func checkQueries(queries []cluster.Query) error {
 }
 
 func isKnown(kind cluster.QueryKind) bool {
-	return kind >= cluster.OperationQuery && kind <= cluster.ListQuery || kind == cluster.CatalogueQuery
+	return kind >= cluster.OperationQuery && kind <= cluster.ListQuery || kind == cluster.CatalogueQuery || kind == cluster.TicketQuery
 }
 
 // record writes reads into the cities' logs of reads. Each record has the index at which its answer

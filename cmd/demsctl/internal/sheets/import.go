@@ -111,6 +111,7 @@ when uncompressed.`,
 			"such as TORM100519, if it is available)")
 	flags.Bool(importer.FlagSkipInvalid, false,
 		"skip rows that have problems and import the rest; the exit status is then 1")
+	flags.Bool(importer.FlagOverLimit, false, "exempt orders from seatsPerCustomer (managers only)")
 	flags.StringVar(&job.rejects, "rejects", "",
 		"write the rows that were not imported to this `file`, with the reasons")
 	flags.StringVar(&job.sheet, "sheet", "",

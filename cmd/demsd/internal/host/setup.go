@@ -98,7 +98,7 @@ func (s *setup) steps() (steps []step) {
 		{"configure the node and the front end in " + configDir, s.configure},
 		{"start both, now and at every boot", s.start},
 		{"wait for " + s.wanted.url() + "; on a new server, set the zone " + s.Zone + " and no monthly limit, and " +
-			"stop sales for events that are over", s.prepareCluster},
+			"stop sales when an event ends", s.prepareCluster},
 		{"save a backup into " + backupDir + ", now and every hour", s.startTimers},
 	}...)
 }

@@ -85,7 +85,7 @@ func (s *fakeServer) hasProductionSettings() bool {
 	defer api.Close()
 	settings, err := api.Settings(s.t.Context())
 	s.must(err)
-	return *settings.CloseWhenOver
+	return settings.ClosesWhenOver() && settings.ClosesAtEnd()
 }
 
 func (s *fakeServer) turnOffCloseWhenOver() {

@@ -65,7 +65,8 @@ func Prepare(ctx context.Context, api *client.Client, city dems.NamedCity, zone 
 	return notes, nil
 }
 
-// apply turns off the monthly limit unless an operator has chosen one, turns on closeWhenOver, and sets the zone.
+// apply turns off the monthly limit unless an operator has chosen one, sets the zone, and turns on closeWhenOver and
+// closeAtEnd.
 func apply(ctx context.Context, api *client.Client, city dems.City, zone string) error {
 	settings, err := api.Settings(ctx)
 	if err != nil {
@@ -83,6 +84,9 @@ func apply(ctx context.Context, api *client.Client, city dems.City, zone string)
 		}
 	}
 
-	_, err = api.PutCityZone(ctx, city, "", zone)
+	// A sample city begins with another zone, by which no sales may close.
+	if _, err = api.PutCityZone(ctx, city, "", zone); err == nil && settings.CloseAtEnd != nil {
+		_, err = api.PutCloseAtEnd(ctx, true)
+	}
 	return err
 }

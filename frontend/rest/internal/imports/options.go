@@ -27,7 +27,7 @@ var (
 	// Repeatable are those of them that may be sent several times.
 	Repeatable = sheet.Repeatable
 
-	switches = []string{sheet.FlagAddTypes, sheet.FlagShorten, sheet.FlagTwoYears, importer.FlagSkipInvalid}
+	switches = []string{sheet.FlagAddTypes, sheet.FlagShorten, sheet.FlagTwoYears, importer.FlagSkipInvalid, importer.FlagOverLimit}
 )
 
 // parseOptions passes on those of some parameters that a query sets.

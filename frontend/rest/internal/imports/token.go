@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/frontend/rest/internal/api"
+	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"
 )
 
@@ -40,7 +41,9 @@ func parseToken(text string) (token, error) {
 func newNonce() string { return rand.Text()[:26] }
 
 // laterParameters count in a digest only if they are given, so that front ends without them agree on a plan.
-var laterParameters = []string{sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest, sheet.FlagZones, sheet.FlagTwoYears}
+var laterParameters = []string{
+	sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest, sheet.FlagZones, sheet.FlagTwoYears, importer.FlagOverLimit,
+}
 
 // inputDigest leaves out the plan, which the preview's own query lacks.
 func inputDigest(user dems.UserID, query url.Values, file []byte) string {

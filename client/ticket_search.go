@@ -1,0 +1,29 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	"dems"
+)
+
+// FoundTickets is the result of SearchTickets.
+type FoundTickets struct {
+	Reply
+	// Tickets lists exact matches first, and then the tickets of upcoming events before those of past ones. They have no
+	// codes.
+	Tickets []dems.TicketBody `json:"tickets"`
+	More    bool              `json:"more"` // more than dems.MaxFoundTickets tickets match
+}
+
+// SearchTickets finds valid tickets by a ticket code, a ticket number, an order ID, or words of the name in a customer
+// ID. A manager searches the events in their own city. A shop searches all cities, but not by name. It requires feature
+// level 8. The query may be a ticket code, so the user log does not record it.
+func (c *Client) SearchTickets(ctx context.Context, query string) (*FoundTickets, error) {
+	r := &request{
+		method: http.MethodPost, path: "/v1/ticket-searches", body: map[string]string{"query": query}, user: c.user,
+		harmless: true,
+	}
+	found, err := record[FoundTickets](ctx, c, r, "searchTickets", NewKey(), nil)
+	return found, explainOlder(err, dems.UpgradeRequired)
+}

@@ -1,0 +1,132 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/frontend/rest/internal/api"
+	"dems/internal/program/input"
+	"dems/internal/spelling"
+)
+
+const ticketSearchesPath = "/v1/ticket-searches"
+
+// ticketSearches finds tickets. The query may be a ticket's code, so it comes in the body, and no error repeats it.
+type ticketSearches struct {
+	cluster   ticketSearcher
+	catalogue *knownCatalogue
+}
+
+// ticketSearcher is a cluster that searches its tickets; see frontend.Core.SearchTickets.
+type ticketSearcher interface {
+	SearchTickets(ctx context.Context, search cluster.TicketSearch) (frontend.Reply, error)
+}
+
+// searchRequest is the body of POST /v1/ticket-searches.
+type searchRequest struct {
+	Query string `json:"query"`
+}
+
+func (t *ticketSearches) routes() []route {
+	return []route{{
+		method: http.MethodPost, path: ticketSearchesPath, may: managers | shops, large: true,
+		body: bodyOf[searchRequest], serve: t.search,
+	}}
+}
+
+// search serves the tickets that match a query.
+func (t *ticketSearches) search(ctx context.Context, x *exchange) error {
+	by, err := x.searchingUser()
+	if err != nil {
+		return err
+	}
+	search, err := parseTicketSearch(x.body.(*searchRequest).Query)
+	if err != nil {
+		return err
+	}
+	if _, err := t.catalogue.Cities(ctx, by.City); err != nil { // the nodes reject a user of an unknown city
+		return err
+	}
+	state, err := t.catalogue.fresh(ctx)
+	if err != nil {
+		return err
+	}
+
+	search.By, search.LocalTime = by, localTime(x.start, state.Zone(by.City))
+	reply, err := t.cluster.SearchTickets(ctx, search)
+	if err != nil {
+		return err
+	}
+	x.describe(&reply)
+	if reply.Result.Code != dems.OK {
+		return &dems.Error{Code: reply.Result.Code}
+	}
+
+	found := reply.Result.Tickets
+	tickets := make([]dems.TicketBody, min(len(found), dems.MaxFoundTickets))
+	for i := range tickets {
+		tickets[i] = found[i].Body()
+	}
+	x.header["Cache-Control"] = noStore
+	return x.encode(struct {
+		Tickets []dems.TicketBody `json:"tickets"`
+		More    bool              `json:"more"`
+	}{tickets, len(found) > len(tickets)})
+}
+
+// searchingUser returns the manager or the shop who asks. While authentication is off, nothing has checked that yet.
+func (x *exchange) searchingUser() (dems.UserID, error) {
+	by, valid := dems.ParseUserID(x.by)
+	switch {
+	case x.by == "":
+		x.header.Set("Www-Authenticate", `Dems-User realm="dems"`)
+		return by, &dems.Error{Code: dems.Unauthenticated}
+	case !valid:
+		return by, &dems.Error{Code: dems.InvalidUserID}
+	case !by.IsManager() && !by.IsShop():
+		return by, dems.Errorf(dems.ForbiddenRole, "Only managers and shops can search for tickets.")
+	}
+	return by, nil
+}
+
+// parseTicketSearch reads a query as a code, a number, an order ID and a name, as far as it can be each of them.
+func parseTicketSearch(query string) (search cluster.TicketSearch, err error) {
+	query = input.Trim(query)
+	if query == "" || utf8.RuneCountInString(query) > dems.MaxTitleCharacters {
+		return search, api.Malformed("query must have 1 to %d characters: a ticket code, a ticket number, an order ID or "+
+			"a name.", dems.MaxTitleCharacters)
+	}
+
+	if code, isCode := dems.ParseTicketCode(query); isCode {
+		search.Code = code
+	}
+	if digits := strings.TrimPrefix(query, "#"); !strings.HasPrefix(digits, "0") { // order 0007 is not ticket 7
+		if number, err := strconv.ParseUint(digits, 10, 64); err == nil {
+			search.Ticket = number
+		}
+	}
+	if dems.ValidOrderID(query) {
+		search.OrderID = query
+	}
+
+	name := spelling.Name(query)
+	search.Name, search.Words = spelling.Shortened(name), strings.ToLower(name)
+	return search, nil
+}
+
+// localTime returns what the clocks of a zone show at a moment, as a time in UTC. It only orders the tickets, so UTC
+// stands in for a zone that is missing or unknown.
+func localTime(moment time.Time, zone string) time.Time {
+	var offset int
+	if location, err := time.LoadLocation(zone); err == nil {
+		_, offset = moment.In(location).Zone()
+	}
+	return moment.UTC().Add(time.Duration(offset) * time.Second).Truncate(time.Minute)
+}

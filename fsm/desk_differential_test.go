@@ -1,0 +1,245 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+)
+
+// deskZones lie east and west of UTC. Some are half an hour off, or change their clocks by half an hour, or at midnight.
+var deskZones = []string{
+	"America/Toronto", "Europe/London", "Asia/Kolkata", "Pacific/Kiritimati", "Pacific/Pago_Pago", "Australia/Lord_Howe",
+	"America/Havana",
+}
+
+// clockChanges are the days before the nights in which those zones change their clocks.
+var clockChanges = []dems.Date{
+	{Year: 19, Month: 3, Day: 9}, {Year: 19, Month: 3, Day: 30}, {Year: 19, Month: 4, Day: 6},
+	{Year: 19, Month: 10, Day: 5}, {Year: 19, Month: 10, Day: 26}, {Year: 19, Month: 11, Day: 2},
+}
+
+// TestDeskAgainstModel is TestSeasonsAgainstModel for clusters that are raised to level 8. Their time jumps between the
+// ends of their events, closeAtEnd goes on and off, cities change their zones, and managers exceed limits and search.
+func TestDeskAgainstModel(t *testing.T) {
+	wanted := []string{
+		"an event has ended", "an event is about to end", "a list rests after the end", "a list wakes after the end",
+		"an order exceeds the limit", "overLimit forbidden_role", "overLimit too_many_seats", "overLimit event_full",
+		"search upgrade_required", "search forbidden_role", "a code finds", "a number finds",
+		"an order finds", "a name finds", "other spelling finds",
+	}
+
+	playClusters(t, 2, wanted, func(t *testing.T, seed uint64) *comparison {
+		c, searched := newComparison(t, seed), map[cluster.TicketSearch]version{}
+		c.raise(cluster.Level7)
+		c.drawsOwn, c.drawsOrders, c.drawsPlaces, c.drawsDesk = true, true, true, true
+		c.script = c.allPlans()
+		for range 15 {
+			c.step()
+			c.compareSearches(searched)
+		}
+
+		c.orderRaise(cluster.Level8)
+		c.compareVersions()
+		c.operate(cluster.Change{Kind: cluster.PutOffsets, Offsets: offsetsOf(t, deskZones...)})
+		for _, city := range c.first.Cities() {
+			c.moveCity(city.City)
+		}
+
+		for round := range 80 {
+			c.stepThroughEnds()
+			c.compareSearches(searched)
+			if round%4 == 0 {
+				c.restAfterEnd(round)
+			}
+		}
+		c.follower.compare(c.first.Picture())
+		return c
+	})
+}
+
+// operate applies an operator's change that the model has made already.
+func (c *comparison) operate(change cluster.Change) {
+	c.t.Helper()
+	applied := c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: change})
+	if err := c.first.CheckInvariants(); err != nil || applied.Refused != "" {
+		c.t.Fatalf("at %d %+v: %v %s", c.index, change, err, applied.Refused)
+	}
+	c.compareFacts(applied)
+	c.compareCatalogue()
+}
+
+func (c *comparison) moveCity(city dems.City) {
+	c.t.Helper()
+	zone := anyOf(c, deskZones)
+	c.model.catalogue.zones[city.String()] = zone
+	c.model.step(c.model.state.WithZone(city, loadZone(c.t, zone)))
+	c.operate(cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: city}, Zone: zone})
+}
+
+func (c *comparison) closeAtEnd(closes bool) {
+	c.t.Helper()
+	c.model.catalogue.closesAtEnd = &closes
+	c.model.step(c.model.state.WithSettings(&dems.Settings{MonthlyLimit: c.model.catalogue.limit, CloseAtEnd: &closes}))
+	c.operate(closingAtEnd(closes))
+}
+
+func (c *comparison) stepThroughEnds() {
+	c.t.Helper()
+	switch c.random.IntN(16) {
+	case 0, 1, 2:
+		c.closeAtEnd(!c.oneIn(4))
+	case 3:
+		c.closeWhenOver(c.oneIn(2))
+	case 4, 5:
+		c.moveCity(c.city())
+	}
+	if events := c.model.all().Events; len(events) > 0 && c.oneIn(3) {
+		if end, ends := c.model.state.End(anyOf(c, events).Key); ends { // a few stamps later, it has ended
+			c.confirmed = end.Add(-c.seconds(0, 2))
+		}
+	}
+
+	c.step()
+	browse := c.anyBrowse()
+	browse.OnSale = true
+	c.comparePage(browse, c.model.browse(browse, dems.EventView{}))
+}
+
+// restAfterEnd books just before and after the end of an event, mostly on a night when some clocks change. It then
+// frees a seat while somebody waits, and opens the sales again.
+func (c *comparison) restAfterEnd(round int) {
+	c.t.Helper()
+	var s till
+	name := fmt.Sprint("night-", round)
+	event := s.item(name).Event
+	do := func(commands ...dems.Command) { c.propose(c.timed(commands)) }
+	note := func(what string, waiting, available uint32) {
+		if view := c.model.event(event); view.Waiting != waiting || view.Available() != available {
+			c.t.Fatalf("at %d it is not so that %s: %+v", c.index, what, view)
+		}
+		c.happened[what]++
+	}
+
+	c.closeWhenOver(false)
+	c.closeAtEnd(true)
+	ends := dems.NewTimeOfDay(c.random.IntN(4), 15*c.random.IntN(4))
+	do(s.event(name, 1, dems.Details{Date: anyOf(c, clockChanges), StartTime: dems.NewTimeOfDay(20, 0), EndTime: ends}))
+	end, _ := c.model.state.End(event)
+
+	c.confirmed = end.Add(-30 * time.Second)
+	do(s.seats(dems.BookEvent, "first", name), s.seats(dems.JoinWaitlist, "next", name))
+	note("an event is about to end", 1, 0)
+
+	c.confirmed = end.Add(time.Second)
+	do(s.seats(dems.CancelEvent, "first", name))
+	note("a list rests after the end", 1, 1)
+	do(s.seats(dems.BookEvent, "late", name))
+	note("an event has ended", 1, 1)
+
+	switch c.random.IntN(3) {
+	case 0:
+		c.closeAtEnd(false)
+	case 1:
+		c.confirmed = end.Add(-time.Hour)
+	default:
+		do(s.event(name, 0, dems.Details{Date: days[5]}))
+	}
+	do(s.seats(dems.BookEvent, "late", name))
+	note("a list wakes after the end", 0, 0)
+	do(s.removal(name, dems.CancelBookings))
+}
+
+// oftenOverLimit gives some orders overLimit. Most of them come from the manager of their first event.
+func (c *comparison) oftenOverLimit(command dems.Command) dems.Command {
+	if items := command.OrderItems(); command.Op == dems.PutOrder && len(items) > 0 && c.oneIn(3) {
+		command.OverLimit = true
+		if !c.oneIn(6) {
+			command.By = c.managerOf(items[0].Event)
+		}
+	}
+	return command
+}
+
+func (c *comparison) noteOverLimit(fact *cluster.Fact) {
+	if !fact.Command.OverLimit {
+		return
+	}
+
+	c.happened["overLimit "+fact.Result.Code.String()]++
+	for _, line := range c.model.export() {
+		isSold := fact.Result.Code == dems.OK && line.OrderID == fact.Command.OrderID && line.Customer == fact.Command.Customer
+		if isSold && line.Seats > max(1, shownDetails(c.model.event(line.Event.Key)).SeatsPerCustomer) {
+			c.happened["an order exceeds the limit"]++
+		}
+	}
+}
+
+// compareSearches searches the events, and the tickets in each way. seen has the last answer to each search.
+func (c *comparison) compareSearches(seen map[cluster.TicketSearch]version) {
+	c.t.Helper()
+	browse := dems.Browse{Limit: 9, Query: c.word("cafe", "CAFÉ", "let ham", "ham’let", "hamlét", "jazz all", "one x")}
+	events := c.model.browse(browse, dems.EventView{})
+	c.comparePage(browse, events)
+	if len(events) > 0 && strings.Contains(browse.Query, "ham") {
+		c.happened["other spelling finds"]++
+	}
+
+	ticket := []dems.Ticket{{Number: 1 + c.random.Uint64N(c.first.lastBooking+1), OrderID: "none"}} // mostly void
+	if valid := c.model.all().Tickets; len(valid) > 0 && !c.oneIn(4) {
+		ticket[0] = anyOf(c, valid)
+	}
+	c.first.codes.fillIn(ticket)
+
+	for how, query := range []string{
+		ticket[0].Code.String(), fmt.Sprint(ticket[0].Number), ticket[0].OrderID, c.word("alice", "LIC", "c_d auth", "0001", "visit or"),
+	} {
+		if query == "" {
+			continue
+		}
+
+		search, ofCode := searchFor(anyOf(c, []dems.UserID{c.manager(), c.manager(), user(tillShop), c.customer()}), query), uint64(0)
+		search.LocalTime = noonAfter(anyOf(c, days))
+		if how == 0 {
+			search.Code, ofCode = ticket[0].Code, ticket[0].Number
+		}
+
+		want := c.model.state.SearchTickets(search.By, query, ofCode, search.LocalTime)
+		want.Tickets = want.Tickets[:min(len(want.Tickets), dems.MaxFoundTickets+1)]
+		c.compareSearch(&search, want, seen)
+		c.happened["search "+want.Code.String()]++
+		c.happened[[]string{"a code", "a number", "an order", "a name"}[how]+" finds"] += len(want.Tickets)
+	}
+}
+
+// searchFor reads a query of ASCII as a front end does, but not as a code.
+func searchFor(by dems.UserID, query string) cluster.TicketSearch {
+	name := strings.ReplaceAll(query, " ", "-")
+	search := cluster.TicketSearch{By: by, LocalTime: testTime, OrderID: query, Name: name, Words: strings.ToLower(name)}
+	if query[0] != '0' {
+		search.Ticket, _ = strconv.ParseUint(query, 10, 64)
+	}
+	return search
+}
+
+func (c *comparison) compareSearch(search *cluster.TicketSearch, want dems.Result, seen map[cluster.TicketSearch]version) {
+	c.t.Helper()
+	for _, m := range []*Machine{c.first, c.second} {
+		answer := m.Query(&cluster.Query{Kind: cluster.TicketQuery, Search: search})
+		if !bytes.Equal(answer.Result, cluster.AppendResults(nil, []dems.Result{want})) {
+			c.t.Fatalf("at %d %+v differs from the model (-):\n%s", c.index, search, difference(want, c.resultOf(answer)))
+		}
+
+		before, wasAsked := seen[*search]
+		if answer.Version < before.number || wasAsked && answer.Version == before.number && !slices.Equal(answer.Result, before.result) {
+			c.t.Fatalf("at %d %+v has version %d after %d", c.index, search, answer.Version, before.number)
+		}
+		seen[*search] = version{answer.Version, answer.Result}
+	}
+}

@@ -1,0 +1,94 @@
+package fsm
+
+import (
+	"bytes"
+	"cmp"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/feature"
+)
+
+// From level 8 on, closeAtEnd closes the sales of an event when it ends in its city. Like being over, that is not stored:
+// it follows from the event, the offsets of the city's zone and the confirmed time. All times here are in minutes since
+// 1970, and a local one is what the city's clocks show.
+
+func (t confirmedTime) minute() int64 { return int64(t.atLeast / 60_000) }
+
+func (e *event) localEnd() int64 { return dems.LocalEndOf(e.key.ID, e.shown()).Unix() / 60 }
+
+// hasEndedSomewhere reports whether closeAtEnd would have closed the sales of e in any time zone.
+func (s *state) hasEndedSomewhere(e *event) bool {
+	_, hasOwnEnd := e.closes()
+	return !hasOwnEnd && e.localEnd()-cluster.MaxOffset <= s.now.minute() && feature.Has(s.Level(), feature.ShowEnds)
+}
+
+// isClosedAtEnd reports whether closeAtEnd has closed the sales of e. Only on its last day does it look at the zone.
+func (s *state) isClosedAtEnd(e *event) bool {
+	if !s.catalogue.settings.ClosesAtEnd() || !s.hasEndedSomewhere(e) {
+		return false
+	}
+
+	for _, zone := range s.catalogue.zones {
+		if zone.City == e.key.ID.City {
+			return s.catalogue.offsetsOf(zone.Zone).MomentOf(e.localEnd()) <= s.now.minute()
+		}
+	}
+	return false
+}
+
+// offsetsOf returns the offsets of a zone. They have no periods until a majority of the voters has confirmed some.
+func (c *catalogue) offsetsOf(zone string) cluster.ZoneOffsets {
+	for _, known := range c.offsets {
+		if known.Zone == zone {
+			return known
+		}
+	}
+	return cluster.ZoneOffsets{}
+}
+
+// Zones returns the time zones of the cities, the offsets that the state has, and whether closeAtEnd needs them. The
+// caller must not change them.
+func (s *state) Zones() (zones []dems.CityZone, offsets []cluster.ZoneOffsets, areNeeded bool) {
+	return s.catalogue.zones, s.catalogue.offsets, s.catalogue.settings.ClosesAtEnd()
+}
+
+// showEnd is the local end of an event without a closes of its own. It stays the same if the zone or the settings change.
+type showEnd struct {
+	local int64
+	event uint32
+	city  dems.City
+}
+
+func (a showEnd) less(b showEnd) bool {
+	return cmp.Or(bytes.Compare(a.city[:], b.city[:]), cmp.Compare(a.local, b.local), cmp.Compare(a.event, b.event)) < 0
+}
+
+func (e *event) showEnd() showEnd {
+	return showEnd{local: e.localEnd(), event: e.number, city: e.key.ID.City}
+}
+
+// anyClosesBetween reports whether closeAtEnd closes the sales of some event after one time and by another. It visits
+// each local end of about a day once, however many events share it.
+func (m *Machine) anyClosesBetween(before, after confirmedTime) bool {
+	if !m.catalogue.settings.ClosesAtEnd() || after.minute() <= before.minute() {
+		return false
+	}
+
+	ends := m.timers.showEnds.Iter()
+	defer ends.Release()
+	for _, zone := range m.catalogue.zones {
+		offsets := m.catalogue.offsetsOf(zone.Zone)
+		next := showEnd{city: zone.City, local: before.minute() + cluster.MinOffset}
+		for ; ends.Seek(next); next.local = ends.Item().local + 1 {
+			end := ends.Item()
+			if end.city != zone.City || end.local > after.minute()+cluster.MaxOffset {
+				break
+			}
+			if moment := offsets.MomentOf(end.local); moment > before.minute() && moment <= after.minute() {
+				return true
+			}
+		}
+	}
+	return false
+}

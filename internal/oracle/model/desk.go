@@ -1,0 +1,102 @@
+package model
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/internal/feature"
+)
+
+// WithZone returns the state in which a city has a time zone. Unlike the state machine, the model asks package time.
+func (s State) WithZone(city dems.City, zone *time.Location) State {
+	zones := map[dems.City]*time.Location{}
+	maps.Copy(zones, s.zones)
+	zones[city] = zone
+	s.zones = zones
+	return s
+}
+
+// wallEnd returns what the clocks of the event's city show at its end, as a time in UTC.
+func (e *event) wallEnd() time.Time {
+	d := valueOf(e.details)
+	day, _ := time.Parse(time.DateOnly, cmp.Or(d.EndDate, e.date()).String())
+	if d.StartTime == 0 || d.EndTime == 0 {
+		return day.AddDate(0, 0, 1)
+	}
+
+	if d.EndTime.String() <= d.StartTime.String() {
+		day = day.AddDate(0, 0, 1)
+	}
+	hour, minute := d.EndTime.Clock()
+	return day.Add(time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute)
+}
+
+// End returns when closeAtEnd closes the sales of an event, and false if the event is exempt. On a night when the clocks
+// change, that is the last moment at which they show the end. If they skip it, it is as if they had not changed.
+func (s State) End(key dems.EventKey) (time.Time, bool) { return s.endOfSales(s.find(key)) }
+
+func (s State) endOfSales(e *event) (time.Time, bool) {
+	zone := s.zones[e.key.ID.City]
+	if zone == nil || !valueOf(e.details).Closes.IsZero() {
+		return time.Time{}, false
+	}
+
+	offsetAt := func(moment time.Time) time.Duration {
+		_, seconds := moment.In(zone).Zone()
+		return time.Duration(seconds) * time.Second
+	}
+	wall := e.wallEnd()
+	before, after := offsetAt(wall.Add(-24*time.Hour)), offsetAt(wall.Add(24*time.Hour))
+	if offsetAt(wall.Add(-after)) == after {
+		return wall.Add(-after), true
+	}
+	return wall.Add(-before), true
+}
+
+func (s State) hasFinished(e *event) bool {
+	end, ends := s.endOfSales(e)
+	return ends && s.now >= instantOf(end)
+}
+
+// SearchTickets returns all tickets that a user finds with a query of ASCII, when the clocks show wall. For a code, the
+// caller passes the number of its ticket.
+func (s State) SearchTickets(by dems.UserID, query string, ofCode uint64, wall time.Time) dems.Result {
+	switch {
+	case !s.has(feature.TicketSearch):
+		return refused(dems.UpgradeRequired)
+	case !slices.Contains(sellers, by.Role):
+		return refused(dems.ForbiddenRole)
+	}
+
+	isPast := func(e *event) bool { return !e.wallEnd().After(wall) }
+	past := slices.Clone(without(s.events, func(e *event) bool { return !isPast(e) }))
+	slices.Reverse(past)
+
+	words := strings.Fields(strings.ToUpper(strings.ReplaceAll(query, "-", " ")))
+	var exact, named, others []dems.Ticket
+	for _, e := range slices.Concat(without(s.events, isPast), past) {
+		if by.Role == dems.Manager && by.City != e.key.ID.City {
+			continue
+		}
+
+		for _, t := range slices.SortedFunc(slices.Values(e.bookings), func(a, b ticket) int { return cmp.Compare(a.number, b.number) }) {
+			shown, name := t.answer(e.key, dems.NoOutcome).Tickets[0], strings.ToUpper(t.customer.Name)
+			shown.By = dems.UserID{}
+			switch {
+			case t.number == ofCode, fmt.Sprint(t.number) == query, t.order == query:
+				exact = append(exact, shown)
+			case by.Role == dems.Shop, len(words) == 0:
+			case name == strings.Join(words, "-"):
+				named = append(named, shown)
+			case !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(name, word) }):
+				others = append(others, shown)
+			}
+		}
+	}
+	return dems.Result{Tickets: slices.Concat(exact, named, others)}
+}

@@ -1,0 +1,229 @@
+package boxoffice
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/rest"
+	"dems/node"
+	"dems/test/internal/story"
+)
+
+// databases says by how many hours the tz database of each node puts every zone ahead of UTC, or that it lacks them
+// all. The other nodes have a right one.
+type databases map[cluster.NodeID]int
+
+const lacksZones = 99
+
+func (d databases) configure(config *node.Config) {
+	if hours, isWrong := d[config.ID]; isWrong {
+		config.LoadZone = func(name string) (*time.Location, error) {
+			if hours == lacksZones {
+				return nil, errors.New("unknown time zone")
+			}
+			return time.FixedZone(name, hours*3600), nil
+		}
+	}
+}
+
+// runMatinee is run for a cluster with closeAtEnd whose event ends in India, a minute after the virtual time has begun.
+// orders counts how often offsets have entered the log.
+func runMatinee(t *testing.T, zones databases, test func(o *office, end time.Time, orders *atomic.Int32)) {
+	story.Run(t, func(t *testing.T) {
+		o, orders, end := &office{t: t}, new(atomic.Int32), time.Now().Add(time.Minute)
+		o.Cluster = story.Start(t, 3, zones.configure, func(config *node.Config) {
+			if config.ID == "n3" {
+				config.Applied = func(applied node.AppliedEntry) {
+					if entry, _ := cluster.DecodeEntry(applied.Data); entry.Change.Kind == cluster.PutOffsets {
+						orders.Add(1)
+					}
+				}
+			}
+		})
+		o.core = o.Core("fe1")
+		o.Eventually("n1 leads", func(ctx context.Context) error { return o.core.Transfer(ctx, "n1") })
+
+		o.moveTo("Asia/Kolkata")
+		o.change(cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{CloseAtEnd: new(true)}})
+		o.want(dems.OK, dems.Command{Op: dems.AddEvent, By: manager, Event: matinee, Capacity: 9, Patch: dems.NewPatch(dems.Details{
+			Date: dems.Date{Month: 1, Day: 1}, StartTime: dems.NewTimeOfDay(5, 0), EndTime: dems.NewTimeOfDay(5, 31),
+		})})
+		test(o, end, orders)
+	})
+}
+
+var matinee = dems.KeyOf("seminar", dems.EventID{City: manager.City, Name: "matinee"})
+
+func (o *office) change(change cluster.Change) {
+	o.t.Helper()
+	if err := story.Change(o.core, 10*time.Second, change); err != nil {
+		o.t.Fatal(err)
+	}
+}
+
+func (o *office) moveTo(zone string) {
+	o.t.Helper()
+	o.change(cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: manager.City}, Zone: zone})
+}
+
+// wantOnSale waits until a moment, and checks how many events are then listed as on sale.
+func (o *office) wantOnSale(at time.Time, want int) {
+	o.t.Helper()
+	time.Sleep(time.Until(at))
+	if page, err := o.core.Browse(o.t.Context(), dems.Browse{OnSale: true, Limit: 9}); err != nil || len(page.Result.Events) != want {
+		o.t.Fatalf("%d events are on sale (%v), want %d", len(page.Result.Events), err, want)
+	}
+}
+
+func bookMatinee(customer uint16) dems.Command {
+	booking := as(customer, dems.BookEvent)
+	booking.Event = matinee
+	return booking
+}
+
+func TestSalesCloseByTheMajorityOfDatabases(t *testing.T) {
+	for name, zones := range map[string]databases{
+		"leader lacks the zone": {"n1": lacksZones},
+		"leader ahead":          {"n1": 14},
+		"all differ":            {"n1": -12, "n2": 14},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runMatinee(t, zones, func(o *office, end time.Time, orders *atomic.Int32) {
+				o.Eventually("n2 leads", func(ctx context.Context) error { return o.core.Transfer(ctx, "n2") })
+				o.want(dems.OK, bookMatinee(1))
+				time.Sleep(5 * time.Second)
+				idle := o.Status("n2").Applied
+
+				o.wantOnSale(end.Add(-moment), 1)
+				o.wantOnSale(end.Add(2*time.Second), 0)
+				time.Sleep(5 * time.Second)
+				if entries := o.Status("n2").Applied - idle; entries != 1 || orders.Load() != 1 {
+					o.t.Errorf("the idle cluster has ordered %d entries, and offsets %d times; want one of each", entries, orders.Load())
+				}
+				o.want(dems.SalesClosed, bookMatinee(2))
+				o.WaitEqual()
+			})
+		})
+	}
+}
+
+func TestChangeOfZoneHasItsEffectAtOnce(t *testing.T) {
+	runMatinee(t, nil, func(o *office, _ time.Time, _ *atomic.Int32) {
+		o.moveTo("Asia/Tokyo")
+		o.want(dems.SalesClosed, bookMatinee(1))
+		o.moveTo("America/Toronto")
+		o.want(dems.OK, bookMatinee(1))
+
+		forged := cluster.Change{Kind: cluster.PutOffsets}
+		if _, err := o.Node("n1").Change(o.t.Context(), forged); err == nil {
+			o.t.Error("the leader takes offsets from a caller")
+		}
+	})
+}
+
+func TestOneDatabaseAloneClosesNoSales(t *testing.T) {
+	runMatinee(t, databases{"n1": 14, "n2": lacksZones, "n3": lacksZones}, func(o *office, _ time.Time, orders *atomic.Int32) {
+		o.want(dems.OK, bookMatinee(1))
+		if !strings.Contains(o.Log.Of("n1"), "zone=Asia/Kolkata") || orders.Load() != 0 {
+			o.t.Errorf("offsets were ordered %d times, or the leader has not warned of the zone", orders.Load())
+		}
+	})
+}
+
+func TestSearchedCodeIsInNoLog(t *testing.T) {
+	run(t, cluster.Level8, nil, func(o *office) {
+		o.want(dems.OK, as(1, dems.BookEvent))
+		code := o.want(dems.OK, as(1, dems.GetBookingSchedule)).Tickets[0].Code
+		logger := slog.New(slog.NewTextHandler(o.Log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		handler := rest.NewHandler(o.core, rest.Config{Logger: logger, AccessLog: true, Deadline: 3 * time.Second})
+
+		search := func(status int, body string) {
+			o.t.Helper()
+			request := httptest.NewRequest("POST", "http://localhost/v1/ticket-searches", strings.NewReader(fmt.Sprintf(body, code)))
+			request.Header.Set("Content-Type", "application/json")
+			request.Header.Set("Dems-User", manager.String())
+			response := httptest.NewRecorder()
+			handler.ServeHTTP(response, request)
+
+			got := response.Body.String()
+			if response.Code != status || strings.Contains(got, `"ticket":1`) != (status == http.StatusOK) || strings.Contains(got, code.String()) {
+				o.t.Fatalf("%s: %d %s, want %d", body, response.Code, got, status)
+			}
+		}
+
+		const query = `{"query":"%s"}`
+		time.Sleep(time.Second)
+		before := o.Status("n1").Applied
+		search(http.StatusOK, query)
+		search(http.StatusBadRequest, `{"query":"%s`+strings.Repeat("x", 200)+`"}`)
+		search(http.StatusBadRequest, `{"query":["%s"]}`)
+		if after := o.Status("n1").Applied; after != before {
+			o.t.Errorf("searches have added %d entries to the log", after-before)
+		}
+
+		o.Inject("n2", cluster.WrongResults)
+		search(http.StatusOK, query)
+		o.KillNode("n3") // the next search shows that n2 does lie
+		search(http.StatusServiceUnavailable, query)
+		o.StartNode("n3")
+		time.Sleep(5 * time.Second)
+
+		incidents, err := o.core.Incidents(o.t.Context(), 0)
+		written := map[string]string{"the servers' logs": o.Log.String(), "the incidents": fmt.Sprintf("%+v", incidents)}
+		for _, id := range o.IDs() {
+			err = errors.Join(err, filepath.WalkDir(o.Dir(id), func(path string, entry fs.DirEntry, err error) error {
+				if err != nil || entry.IsDir() {
+					return err
+				}
+				data, err := os.ReadFile(path)
+				written[path] = string(data)
+				return err
+			}))
+		}
+		if err != nil || !strings.Contains(o.Log.String(), "/v1/ticket-searches") {
+			o.t.Fatalf("the searches were not logged, or the logs cannot be read: %v", err)
+		}
+
+		for name, text := range written {
+			for _, form := range []string{code.String(), strings.ToLower(code.String()), string(code[:]), fmt.Sprintf("%x", code[:])} {
+				if strings.Contains(text, form) {
+					o.t.Errorf("the code is in %s", name)
+				}
+			}
+		}
+	})
+}
+
+func TestLevel7RefusesTheDesk(t *testing.T) {
+	run(t, cluster.Level7, nil, func(o *office) {
+		order := dems.Command{Op: dems.PutOrder, By: manager, Customer: as(1, 0).Customer, OverLimit: true}
+		order.OrderID, order.Items = "class", &[]dems.Item{{Event: event, Seats: 1}}
+		o.want(dems.UpgradeRequired, order)
+
+		search := cluster.TicketSearch{By: manager, LocalTime: time.Now(), OrderID: "class"}
+		_, searchErr := o.core.SearchTickets(o.t.Context(), search)
+		_, changeErr := o.core.Change(o.t.Context(), cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{CloseAtEnd: new(false)}})
+		if dems.CodeOf(searchErr) != dems.UpgradeRequired || dems.CodeOf(changeErr) != dems.UpgradeRequired {
+			o.t.Errorf("a search: %v; closeAtEnd: %v", searchErr, changeErr)
+		}
+
+		o.change(cluster.Change{Kind: cluster.Raise})
+		o.want(dems.OK, order)
+		if found, err := o.core.SearchTickets(o.t.Context(), search); err != nil || len(found.Result.Tickets) != 1 {
+			o.t.Errorf("after the raise, a search finds %v: %v", found.Result.Tickets, err)
+		}
+	})
+}

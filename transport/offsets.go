@@ -1,0 +1,20 @@
+package transport
+
+import (
+	"context"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/peer/replica"
+)
+
+var offsetsRPC = unary("offsets", zoneNamesFields, cluster.OffsetsFields, replica.Server.Offsets)
+
+// Offsets returns the offsets that the node's tz database has for some time zones.
+func (r *Replica) Offsets(ctx context.Context, zones []string) ([]cluster.ZoneOffsets, error) {
+	return offsetsRPC.ask(ctx, r, zones)
+}
+
+func zoneNamesFields(c *cluster.Codec, zones *[]string) {
+	cluster.List(c, zones, cluster.MaxZones, 1, func(c *cluster.Codec, zone *string) { cluster.Text(c, zone, dems.MaxZoneBytes) })
+}
