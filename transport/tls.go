@@ -35,7 +35,7 @@ const certificateExpired quic.TransportErrorCode = 0x100 + 45
 // explainExpiry adds to err whose certificate it is about. QUIC's own text sounds as if it were the peer's.
 func explainExpiry(err error) error {
 	if broken, ok := errors.AsType[*quic.TransportError](err); ok && broken.ErrorCode == certificateExpired {
-		return fmt.Errorf("the node rejects this server's certificate as expired; renew it, or check the clocks (%w)", err)
+		return fmt.Errorf("the node rejects the certificate of this process as expired; run demsd pki renew, or check the clocks (%w)", err)
 	}
 	return err
 }

@@ -218,6 +218,8 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	if err != nil {
 		return err
 	}
+	flags.Logger.Info("the node is starting", "version", flags.Version)
+	defer context.AfterFunc(ctx, func() { flags.Logger.Info("the node was asked to stop") })()
 	certificates := newCertificates(flags.Logger, registry)
 	certificates.add("servers", credentials)
 	flags.Verifier, err = flags.newVerifier(flags.Logger)

@@ -89,17 +89,18 @@ func (w *troubleWatch) observe(canWrite bool) []cluster.Problem {
 
 // log logs when requests begin and stop failing, and when the alarm is raised and cleared.
 func (w *troubleWatch) log(status cluster.Status) {
+	episode := w.failures.Episode()
+	facts := []any{"first", episode.First, "last", episode.Last, "failures", episode.Count}
 	if failing := w.failures.Failing(); failing != "" {
-		w.failuresLog.Report(w.logger, slog.LevelError, "requests have kept failing for several users, for over a minute",
-			"routes", failing)
+		w.failuresLog.Report(w.logger, slog.LevelError, "requests keep failing for several users", append(facts, "routes", failing)...)
 	} else {
-		w.failuresLog.Clear(w.logger, "requests no longer keep failing")
+		w.failuresLog.ClearAfter(episode.Last.Sub(episode.First), w.logger, "requests have stopped failing", facts...)
 	}
 
 	problems := trouble.Causes(status)
 	switch {
 	case !w.isRaised.Load():
-		w.alarmLog.Clear(w.logger, "the alarm has cleared")
+		w.alarmLog.Clear(w.logger, "the alarm has cleared, because the cluster has been healthy for a minute")
 	case problems != nil: // otherwise the alarm only waits for a healthy minute
 		w.alarmLog.Report(w.logger, slog.LevelWarn, "the alarm is raised; run demsctl cluster status for advice",
 			"problems", strings.Join(problems, ", "))

@@ -213,7 +213,7 @@ func (e *election) force(ctx context.Context, instead cluster.Suspicion) {
 		return
 	}
 
-	e.config.Logger.Warn("a new leader has taken over from the one that stopped working; sales continue",
+	e.config.Logger.Warn("the leader stopped responding, and another node has taken over; sales continue",
 		"leader", instead.Leader, "term", instead.Term, "by", elected, "after", time.Since(started))
 	if elected == e.config.Node.Node {
 		silent := cluster.Incarnation{Node: instead.Leader, Number: memberOf(e.raft, instead.Leader).Incarnation}

@@ -27,7 +27,7 @@ func rehearseBeside(t *testing.T, r release.Release) {
 	}
 	c.StartAll()
 	for _, name := range c.Nodes { // at level 1, that is how a folder learns its address
-		c.WaitSaid(name, "msg=registered")
+		c.WaitSaid(name, "registered")
 	}
 	c.WaitEqual(harness.ReadyDeadline)
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"dems"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/reads"
 	"dems/internal/wait"
@@ -148,7 +149,7 @@ func (c *Checker) startProbe() *probe {
 		c.hasProbeFailed.Store(err != nil)
 		if err != nil {
 			c.probeFails.Occur(c.Logger, slog.LevelWarn, "a test write has failed, so bookings through this front end "+
-				"are probably failing too", "error", err)
+				"are probably failing too", "error", dems.CodeOf(err))
 		}
 	})
 	if !started { // the front end stops

@@ -226,7 +226,7 @@ func (m *Tracker) reconsiderLocked() {
 	}
 	if next.Leader != current.Leader && next.Leader != nil {
 		m.burstEnds.Store(nil)
-		m.logger.Info("leader changed", "leader", next.Leader.Name(), "term", next.Term)
+		m.logger.Info("a leader is known", "leader", next.Leader.Name(), "term", next.Term)
 	}
 	m.current.Store(next)
 	close(current.Replaced)

@@ -133,6 +133,9 @@ func (r *batchRun) answer(request *request, replies Replies, v *members.View) {
 		replies.Sequence = max(replies.Sequence, replies.Results[i].Sequence)
 		if result := &replies.Results[i]; result.Code == dems.CommandFailed && !result.Replayed {
 			r.proposer.metrics.Failed.Inc()
+			r.proposer.bugs.Occur(r.proposer.logger, slog.LevelError, "a request has failed because of a bug in the nodes, and "+
+				"changed nothing; requests like it may be held back, and other sales continue. See the nodes' logs",
+				"op", request.commands[i].Op.String(), "index", result.Sequence)
 		}
 	}
 	r.proposer.acknowledged.Raise(replies.Sequence) // before the client learns of it, so that its next read sees it

@@ -39,6 +39,7 @@ type Proposer struct {
 	queue     queue
 	watch     Watch
 	outcomes  writeOutcomes
+	bugs      condition.Condition
 	session   atomic.Pointer[session] // nil while none is open
 	ended     chan struct{}           // closed when run has returned
 

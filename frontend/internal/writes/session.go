@@ -89,7 +89,7 @@ func (s *session) measure() distance {
 			level = slog.LevelDebug
 		}
 		s.hasAdjusted = true
-		s.proposer.logger.Log(context.Background(), level, "adapting the number of batches in flight to the round-trip time",
+		s.proposer.logger.Log(context.Background(), level, "tuning writes to the round-trip time to the nodes; no action is needed",
 			"depth", found.depth(), "roundTrip", roundTrip)
 	}
 

@@ -4,6 +4,7 @@
 package condition
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -76,6 +77,12 @@ func (c *Condition) Report(logger *slog.Logger, level slog.Level, message string
 // Clear notes that the condition does not hold. If that ends a condition that was logged, Clear logs message at info
 // level with the duration. It reports whether it logged.
 func (c *Condition) Clear(logger *slog.Logger, message string, attributes ...any) bool {
+	return c.ClearAfter(0, logger, message, attributes...)
+}
+
+// ClearAfter is Clear for an owner that notices the beginning or the end late, and knows how long the condition has
+// really lasted. If length is 0, the time since the first Report is logged.
+func (c *Condition) ClearAfter(length time.Duration, logger *slog.Logger, message string, attributes ...any) bool {
 	if !c.isActive.Load() {
 		return false
 	}
@@ -87,7 +94,7 @@ func (c *Condition) Clear(logger *slog.Logger, message string, attributes ...any
 	wasLogged := c.isLogged
 	if !c.since.IsZero() {
 		if lasted := now.Sub(c.since); lasted >= c.Grace {
-			c.lasted = lasted
+			c.lasted = cmp.Or(length, lasted)
 			if !wasLogged {
 				c.unlogged++
 			}

@@ -16,7 +16,8 @@ var ErrPanic = errors.New("it has panicked")
 func Catch(logger *slog.Logger, name string, work func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			logger.Error("panic", "in", name, "cause", cause, "stack", string(debug.Stack()))
+			logger.Error("panic: a bug in DEMS has interrupted some work; the process continues",
+				"in", name, "cause", cause, "stack", string(debug.Stack()))
 			err = ErrPanic
 		}
 	}()

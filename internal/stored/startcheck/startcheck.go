@@ -60,8 +60,8 @@ func (w *Watch) Run(ctx context.Context) {
 			}
 
 			failed = append(failed, check.Files)
-			failing[i].Report(w.logger, slog.LevelError, "this process keeps running, but would fail at its next start; "+
-				"repair the file before you restart it", "files", check.Files, "error", owner.Explain(err))
+			failing[i].Report(w.logger, slog.LevelError, "a file that this process needs is no longer usable, so it "+
+				"would fail at its next start; repair the file before you restart it", "files", check.Files, "error", owner.Explain(err))
 		}
 
 		if len(failed) == 0 {

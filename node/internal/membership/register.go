@@ -28,7 +28,7 @@ func (j *Joiner) Register(ctx context.Context) error {
 		}
 		err := j.proposeRegistration(ctx, registration)
 		if err == nil {
-			j.Logger.Info("registered", "address", registration.Address)
+			j.Logger.Info("registered its address with the cluster", "address", registration.Address)
 			j.compareFlags()
 			return nil
 		}

@@ -44,7 +44,7 @@ func (s *Shortage) Note() {
 	s.isTight.Store(short != "memory" && s.IsMemoryTight != nil && s.IsMemoryTight())
 
 	if short == "" {
-		s.lasting.Clear(s.Logger, "the node has enough disk space and memory again", "short", short, "before", before)
+		s.lasting.Clear(s.Logger, "the node is no longer short of disk space or memory", "short", short, "before", before)
 		return
 	}
 

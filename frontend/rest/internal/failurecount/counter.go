@@ -6,6 +6,7 @@
 package failurecount
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -55,6 +56,7 @@ type Counter struct {
 	mu       sync.Mutex
 	routes   []*Route
 	series   series
+	episode  Episode
 	outageAt time.Time // when the front end last knew that it could not write
 }
 
@@ -151,6 +153,12 @@ func (r *Route) noteFailure(response *Response, user string) {
 		return // see NoteOutage; the request may have begun before the outage ended
 	}
 
+	if now.Sub(c.episode.Last) >= seriesGap && c.failingLocked(now) == nil {
+		c.episode = Episode{First: cmp.Or(r.streak.beganAt, now), Count: r.streak.count}
+	}
+	c.episode.Last = now
+	c.episode.Count++
+
 	c.series.add(user, now)
 	r.streak.add(user, now)
 	r.inStreak.Store(true)
@@ -178,13 +186,9 @@ func (c *Counter) Failing() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	now := time.Now()
 	var failing []string
-	for _, r := range c.routes {
-		isInSeries := c.series.isLasting(now) && now.Sub(r.failedAt) < seriesGap
-		if isInSeries || r.streak.isLasting(now) {
-			failing = append(failing, r.name+" with "+joinCodes(r.codes))
-		}
+	for _, r := range c.failingLocked(time.Now()) {
+		failing = append(failing, r.name+" with "+joinCodes(r.codes))
 	}
 	if len(failing) > maxNamedRoutes {
 		failing = append(failing[:maxNamedRoutes], fmt.Sprintf("%d more", len(failing)-maxNamedRoutes))
@@ -192,10 +196,36 @@ func (c *Counter) Failing() string {
 	return strings.Join(failing, ", ")
 }
 
+func (c *Counter) failingLocked(now time.Time) (failing []*Route) {
+	for _, r := range c.routes {
+		isInSeries := c.series.isLasting(now) && now.Sub(r.failedAt) < seriesGap
+		if isInSeries || r.streak.isLasting(now) {
+			failing = append(failing, r)
+		}
+	}
+	return failing
+}
+
+// Episode describes failures that belong together, for the log.
+type Episode struct {
+	First, Last time.Time
+	Count       int
+}
+
+// Episode returns the latest failures, which include those that Failing reports.
+func (c *Counter) Episode() Episode {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.episode
+}
+
 func joinCodes(codes []dems.Code) string {
 	names := make([]string, len(codes))
 	for i, code := range codes {
 		names[i] = code.String()
+		if code == dems.RateLimited {
+			names[i] += " (held back because of a bug)"
+		}
 	}
 	return strings.Join(names, " or ")
 }

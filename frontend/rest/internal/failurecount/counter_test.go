@@ -104,8 +104,13 @@ func TestFailingListsRoutesAndCodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		counter := NewCounter(10 * time.Second)
 		play(counter, strings.Repeat("a.i.B.", 12))
-		if got, want := counter.Failing(), "PUT /orders with command_failed or rate_limited, GET /events with internal"; got != want {
+		want := "PUT /orders with command_failed or rate_limited (held back because of a bug), " +
+			"GET /events with internal"
+		if got := counter.Failing(); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+		if got := counter.Episode(); got.Count != 36 || got.Last.Sub(got.First) != 70*time.Second {
+			t.Errorf("got %+v", got)
 		}
 	})
 }
