@@ -1,5 +1,18 @@
 package quorum
 
+import "dems/cluster"
+
+// isIntact reports whether the Raft log of the node id, which has sent a status, can be relied on. A node that has not
+// said so does not count: one lost response must not cost the last copy on a disk.
+func (v *View) isIntact(id cluster.NodeID) bool { return !v.Deleted[id] && !v.Unverified[id] }
+
+// CanReplaceDeleted reports whether the node id, whose Raft log was deleted, can be replaced now. Unlike CannotSpare,
+// it also demands a healthy majority for a nonvoter, whose memory may otherwise hold one of the last copies.
+func (v *View) CanReplaceDeleted(id cluster.NodeID) bool {
+	healthy, _ := v.countHealthyVotersBesides(id, false)
+	return healthy >= VotersOf(v.Members).Majority() && v.CannotSpare(id, false) == ""
+}
+
 // HasIntactMajority reports whether the voters whose Raft logs are not known to be deleted are a majority. Without
 // one, no write can be acknowledged. A voter that is down counts as intact, because it may return.
 func (v *View) HasIntactMajority() bool {

@@ -169,13 +169,13 @@ func (v *View) whyCannotBeVoters(voters []cluster.NodeID, further ...demand) str
 	return ""
 }
 
-// isHealthy reports whether a node is a correct member that follows this leader and has applied the
-// topology.
+// isHealthy reports whether a node is a correct member with an intact Raft log, follows this leader and has applied
+// the topology.
 func (v *View) isHealthy(id cluster.NodeID) bool {
 	member := v.member(id)
 	own, _ := v.Of(id)
 	isCorrectMember := member.ID != "" && own.Condition == cluster.Correct
-	if !isCorrectMember || v.Contradicted[id] || !v.isReady(&member) {
+	if !isCorrectMember || v.Contradicted[id] || !v.isIntact(id) || !v.isReady(&member) {
 		return false
 	}
 	if id == v.Self {

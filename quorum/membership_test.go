@@ -17,6 +17,7 @@ func leaderView(sites string, facts ...string) *View {
 	v := &View{
 		Roster: Roster{Members: own.Members, MemberStatuses: own.MemberStatuses, Topology: topology}, Self: "n1",
 		Statuses: map[cluster.NodeID]cluster.NodeStatus{}, Contradicted: map[cluster.NodeID]bool{},
+		Deleted: map[cluster.NodeID]bool{}, Unverified: map[cluster.NodeID]bool{},
 	}
 	for _, node := range topology.Nodes(cluster.Joining, cluster.Joined, cluster.Leaving) {
 		v.Statuses[node] = statusUnder(node, topology)
@@ -63,6 +64,10 @@ func addFact(v *View, node cluster.NodeID, what string) {
 		status.Outdated = []string{"fe1"}
 	case "contradicted":
 		v.Contradicted[node] = true
+	case "deleted":
+		v.Deleted[node] = true
+	case "unverified":
+		v.Unverified[node] = true
 	case "nonvoter":
 		v.Members = append(v.Members, cluster.Member{ID: node, Incarnation: 1, Suffrage: cluster.Nonvoter})
 		v.MemberStatuses = append(v.MemberStatuses, cluster.MemberStatus{Node: node, Incarnation: 1})
@@ -107,6 +112,13 @@ func TestPlanOfChanges(t *testing.T) {
 		"it has the only history": {leaderView("1 2-", "n1 lacks history"), "wait n2", "history"},
 		"nobody has the history":  {leaderView("1 2-", "n1 lacks history", "n2 lacks history"), "remove n2", ""},
 		"no majority knows of it": {leaderView("1 2-", "n2 behind"), "wait n2", "has not applied"},
+
+		"another's log is deleted":    {leaderView("1 2 3-", "n2 deleted"), "wait n3", "healthy"},
+		"another's log may be":        {leaderView("1 2 3-", "n2 unverified"), "wait n3", "healthy"},
+		"the leader's log is deleted": {leaderView("1 2-", "n1 deleted"), "wait n2", "healthy"},
+		"its own log is deleted":      {leaderView("1 2 3-", "n3 deleted"), "remove n3", ""},
+		"wrong beside an unknown log": {leaderView("1 2 3", "n2 convicted", "n3 unverified"), "wait n2", "healthy"},
+		"wrong with an unknown log":   {leaderView("1 2 3", "n2 convicted", "n2 unverified"), "remove n2", ""},
 
 		"another checks its files": {leaderView("1 2 3-", "n2 rechecks"), "wait n3", "verified their history"},
 		"the leader checks them":   {leaderView("1 2-", "n1 rechecks"), "wait n2", "verified their history"},

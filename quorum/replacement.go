@@ -44,6 +44,7 @@ type View struct {
 	Statuses     map[cluster.NodeID]cluster.NodeStatus // of the members that answered, without the leader
 	Contradicted map[cluster.NodeID]bool               // voters with another state than the majority
 	Deleted      map[cluster.NodeID]bool               // nodes whose Raft log was deleted while they ran; may include Self
+	Unverified   map[cluster.NodeID]bool               // nodes that have sent a status, but have not said whether it was
 }
 
 // planReplacement returns the next step of a replacement.
@@ -214,7 +215,7 @@ func (v *View) countHealthyVotersBesides(id cluster.NodeID, byHand bool) (health
 		if !v.isReady(member) || v.Contradicted[member.ID] {
 			continue
 		}
-		if v.Deleted[member.ID] { // it would lose its copy at a restart, and acknowledges no writes
+		if !v.isIntact(member.ID) { // it may lose its copy at a restart, and acknowledge no writes
 			continue
 		}
 

@@ -53,11 +53,11 @@ func (m *Manager) watchDeletions(ctx context.Context) {
 
 		// Nearly always no log is deleted. Then only the leader asks, and only for the peers' health.
 		view := &quorum.View{}
-		isAffected := isDeleted || isLeader && len(m.deletedAmong(ctx, m.peers().IDs())) > 0
+		isAffected := isDeleted || isLeader && m.isAnyPeerDeleted(ctx)
 		if isAffected {
 			view = m.View(ctx)
 		}
-		m.deletions.isReplaceable.Store(isDeleted && view.CannotSpare(m.config.ID, false) == "")
+		m.deletions.isReplaceable.Store(isDeleted && view.CanReplaceDeleted(m.config.ID))
 		m.deletions.lacksIntactMajority.Store(isAffected && isLeader && !view.HasIntactMajority())
 
 		switch {
@@ -95,7 +95,7 @@ func (m *Manager) replaceDeleted(
 	since := make(map[cluster.Incarnation]time.Time)
 	for _, member := range view.Members {
 		isCurrent := view.Statuses[member.ID].Incarnation == member.Incarnation
-		if !view.Deleted[member.ID] || !isCurrent || view.IsConvicted(member.ID) || view.CannotSpare(member.ID, false) != "" {
+		if !view.Deleted[member.ID] || !isCurrent || view.IsConvicted(member.ID) || !view.CanReplaceDeleted(member.ID) {
 			continue
 		}
 
@@ -119,39 +119,62 @@ func (m *Manager) replaceDeleted(
 	return since
 }
 
-// deleted returns the nodes whose Raft logs were deleted, among this one and those that have sent statuses.
-func (m *Manager) deleted(ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus) map[cluster.NodeID]bool {
+// isAnyPeerDeleted reports whether a peer says that its Raft log was deleted.
+func (m *Manager) isAnyPeerDeleted(ctx context.Context) bool {
+	deleted, _ := m.deletedAmong(ctx, m.peers().IDs())
+	return len(deleted) > 0
+}
+
+// deleted returns the nodes whose Raft logs were deleted, among this one and those that have sent statuses. unverified
+// are those that have not said.
+func (m *Manager) deleted(
+	ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus,
+) (deleted, unverified map[cluster.NodeID]bool) {
 	if m.config.OwnLog == nil {
-		return nil
+		return nil, nil
 	}
 
-	deleted := m.deletedAmong(ctx, slices.Collect(maps.Keys(statuses)))
+	deleted, unverified = m.deletedAmong(ctx, slices.Collect(maps.Keys(statuses)))
+	if len(unverified) > 0 { // they have just responded, and one lost call should not delay or reject a replacement
+		var late map[cluster.NodeID]bool
+		late, unverified = m.deletedAmong(ctx, slices.Collect(maps.Keys(unverified)))
+		maps.Copy(deleted, late)
+	}
+
 	if m.config.OwnLog.Check() {
 		deleted[m.config.ID] = true
 	}
-	return deleted
+	return deleted, unverified
 }
 
-// deletedAmong asks peers for their health, and returns those that report a deleted Raft log. A node that lies about
-// this is replaced itself, or holds up a replacement as it could by not responding.
-func (m *Manager) deletedAmong(ctx context.Context, ids []cluster.NodeID) map[cluster.NodeID]bool {
+// deletedAmong asks peers for their health. It returns those that report a deleted Raft log, and those that fail to
+// report. A node that lies about this is replaced itself, or holds up a replacement as it could by not responding.
+func (m *Manager) deletedAmong(ctx context.Context, ids []cluster.NodeID) (deleted, unverified map[cluster.NodeID]bool) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 
-	reportsDeletion := func(ctx context.Context, id cluster.NodeID) bool {
-		reporter, reports := m.peer(id).(cluster.HealthReporter)
-		if !reports {
-			return false
+	type answer struct {
+		health cluster.Health
+		err    error
+	}
+	healthOf := func(ctx context.Context, id cluster.NodeID) (got answer) {
+		if reporter, reports := m.peer(id).(cluster.HealthReporter); reports {
+			got.health, got.err = reporter.Health(ctx)
 		}
-		health, _ := reporter.Health(ctx) // without an answer, it has no problems
-		return cluster.NewProblems(health.Problems...).Has(cluster.DataDeleted)
+		return got
 	}
 
-	deleted := make(map[cluster.NodeID]bool)
-	for id, isDeleted := range ask.All(ctx, ids, reportsDeletion) {
-		if isDeleted {
+	deleted = make(map[cluster.NodeID]bool)
+	unverified = make(map[cluster.NodeID]bool)
+	for id, got := range ask.All(ctx, ids, healthOf) {
+		switch {
+		case got.err != nil && cluster.KindOf(got.err) == cluster.BadRequest:
+			// An old version lacks the call. It counts as intact, or no node could be replaced during an upgrade.
+		case got.err != nil:
+			unverified[id] = true
+		case cluster.NewProblems(got.health.Problems...).Has(cluster.DataDeleted):
 			deleted[id] = true
 		}
 	}
-	return deleted
+	return deleted, unverified
 }

@@ -116,11 +116,12 @@ func (m *Manager) MembersChanged() {
 func (m *Manager) view(ctx context.Context, r *quorum.Roster) *quorum.View {
 	statuses := m.statuses(ctx)
 	own, _ := m.config.Node.Status(ctx) // a leader without a status orders nothing
-	deleted := m.deleted(ctx, statuses)
+	deleted, unverified := m.deleted(ctx, statuses)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return &quorum.View{
-		Roster: *r, Self: m.config.ID, Own: own, Statuses: statuses, Contradicted: m.suspects.Contradicted(), Deleted: deleted,
+		Roster: *r, Self: m.config.ID, Own: own, Statuses: statuses, Contradicted: m.suspects.Contradicted(),
+		Deleted: deleted, Unverified: unverified,
 	}
 }
 
