@@ -106,7 +106,7 @@ func (m *Meter) Pools() []Pool {
 	if total == 0 {
 		return nil
 	}
-	available := figure(machine, "MemAvailable:")<<10 + m.reclaimableARC()
+	available := figure(machine, "MemAvailable:")<<10 + m.reclaimableARC(total)
 	pools := []Pool{{Total: total, Available: min(available, total)}}
 
 	for i, group := range m.groups {
@@ -134,8 +134,15 @@ func (m *Meter) Pools() []Pool {
 
 // reclaimableARC returns the bytes that ZFS would release from its cache, the ARC. The kernel leaves them out of
 // MemAvailable (openzfs/zfs#10255), although the ARC grows into nearly all free memory. It never shrinks below c_min.
-func (m *Meter) reclaimableARC() uint64 {
+// total is MemTotal, in bytes.
+func (m *Meter) reclaimableARC(total uint64) uint64 {
 	stats := m.read("proc/spl/kstat/zfs/arcstats")
+
+	// In an LXC container, meminfo describes the container, but arcstats the host. Its cache frees nothing in here.
+	if all := figure(stats, "memory_all_bytes"); all != 0 && max(all, total)-min(all, total) > total/32 {
+		return 0
+	}
+
 	size := figure(stats, "size")
 	return size - min(size, figure(stats, "c_min"))
 }

@@ -51,6 +51,8 @@ func TestMemoryIsScarce(t *testing.T) {
 		{"MemoryHigh above MemoryMax", v2, files{unit + "memory.high": "4000000000", unit + "memory.max": limit}, true},
 		{"swap", nil, files{"proc/meminfo": full + "SwapFree:  4000000 kB\n"}, true},
 		{"ZFS cache", nil, files{"proc/meminfo": full, arc: "c_min  4  250000000\nsize  4  4000000000\n"}, false},
+		{"ZFS cache of this machine", nil, files{"proc/meminfo": full, arc: "size 4 4000000000\nmemory_all_bytes 4 8190000000\n"}, false},
+		{"ZFS cache of the host", nil, files{"proc/meminfo": full, arc: "size 4 4000000000\nmemory_all_bytes 4 64000000000\n"}, true},
 		{"ZFS cache at its minimum", nil, files{"proc/meminfo": full, arc: "c_min  4  4000000000\nsize  4  3900000000\n"}, true},
 		{"ZFS cache outside a full group", v2, files{unit + "memory.max": limit, arc: "c_min  4  0\nsize  4  4000000000\n"}, true},
 		{"parent", v2, files{slice + "memory.max": limit, slice + "memory.current": nearly}, true},
