@@ -128,8 +128,7 @@ You can set any flag with an environment variable, such as DEMSD_DATA_DIR for --
   demsd restore --help           # restore a backup
   demsd recover --help           # create a backup from a surviving data directory`,
 	}
-	root.PersistentFlags().String("log-level", "info", "minimum severity to log: debug, info, warn or error")
-	root.PersistentFlags().String("log-format", "text", "log format: text, or json for one JSON object per line")
+	addLogFlags(root)
 	root.AddCommand(newDevCommand(), withProfiles(newNodeCommand()), withProfiles(newFrontEndCommand()),
 		newPKICommand(), newHealthCommand())
 	for _, command := range []*cobra.Command{

@@ -28,26 +28,39 @@ var (
 
 // setLogger has everything logged to standard error, at the level of --log-level and in the format of --log-format.
 func setLogger(command *cobra.Command, stderr *logqueue.Queue) error {
-	text := command.Flag("log-level").Value.String()
-	var level slog.Level
-	if err := level.UnmarshalText([]byte(text)); err != nil {
-		return fmt.Errorf("--log-level %q: use debug, info, warn or error", text)
-	}
-
-	var handler slog.Handler
-	switch format, options := logFormat(command), (&slog.HandlerOptions{Level: level}); format {
-	case "text", "":
-		handler = slog.NewTextHandler(stderr.Lossy(), options)
-	case "json":
-		handler = newJSONLog(stderr.Lossy(), options)
-	default:
-		return fmt.Errorf("--log-format %q: use text or json", format)
+	handler, err := newLogHandler(command, logFormat(command), stderr.Lossy())
+	if err != nil {
+		return err
 	}
 
 	logQueue.Store(stderr)
 	slog.SetDefault(slog.New(handler))
 	slog.SetLogLoggerLevel(slog.LevelWarn)
 	return nil
+}
+
+// addLogFlags adds the flags of the log to command and its subcommands.
+func addLogFlags(command *cobra.Command) {
+	command.PersistentFlags().String("log-level", "info", "minimum severity to log: debug, info, warn or error")
+	command.PersistentFlags().String("log-format", "text", "log format: text, or json for one JSON object per line")
+}
+
+// newLogHandler returns a handler that writes in format, at the --log-level of command.
+func newLogHandler(command *cobra.Command, format string, to io.Writer) (slog.Handler, error) {
+	text := command.Flag("log-level").Value.String()
+	var level slog.Level
+	if err := level.UnmarshalText([]byte(text)); err != nil {
+		return nil, fmt.Errorf("--log-level %q: use debug, info, warn or error", text)
+	}
+
+	options := &slog.HandlerOptions{Level: level}
+	switch format {
+	case "text", "":
+		return slog.NewTextHandler(to, options), nil
+	case "json":
+		return newJSONLog(to, options), nil
+	}
+	return nil, fmt.Errorf("--log-format %q: use text or json", format)
 }
 
 // logFormat also works after a wrong flag, when the environment has not been read yet.

@@ -3,9 +3,12 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,24 +23,56 @@ import (
 // environmentFileVariable has the path of the file from which systemd takes the server's variables.
 const environmentFileVariable = "DEMSD_ENVIRONMENT_FILE"
 
-// serverFlags are the flags of a node or a front end.
-type serverFlags interface {
-	// validate rejects the flags with which the server would not start.
-	validate() error
+// unitVariables are the defaults that the packaged units set. A process cannot see one that its file has overridden.
+var unitVariables = map[string]string{
+	"DEMSD_DATA_DIR":     "/var/lib/dems",
+	"DEMSD_PKI_DIR":      "/etc/dems/pki",
+	"DEMSD_MEMBERS_FILE": "/etc/dems/members/members.json",
+	"DEMSD_ACME_DIR":     "/var/lib/dems-frontend",
+	"DEMSD_BACKUP_STAMP": "/var/lib/dems-backup/succeeded",
+	"DEMSD_SOCKET":       "/run/dems-frontend/socket",
+}
+
+// serverFlags are the flags of a node or a front end. F is their own type.
+type serverFlags[F any] interface {
+	// validate rejects the flags with which the server would not start in place of the one that has the flags running.
+	validate(running F) error
 	// fileChecks returns a check for everything that the server loads when it starts, apart from its data.
 	fileChecks() []startcheck.Check
 }
 
 // startChecks returns the checks of a server that runs with flags. newCommand returns its command, with new flags.
-func startChecks[F serverFlags](flags F, newCommand func() (*cobra.Command, F)) []startcheck.Check {
-	checks := flags.fileChecks()
+func startChecks[F serverFlags[F]](flags F, newCommand func() (*cobra.Command, F)) []startcheck.Check {
 	if path := os.Getenv(environmentFileVariable); path != "" {
-		checks = append(checks, environmentCheck(path, os.Args[1:], newCommand))
+		return environmentChecks(path, os.Args[1:], flags, newCommand)
 	}
-	return checks
+	return flags.fileChecks()
 }
 
-func (f *nodeFlags) validate() error { return f.parse() }
+func (f *nodeFlags) validate(running *nodeFlags) error {
+	if err := f.parse(); err != nil {
+		return err
+	}
+	f.Endpoint = running.Endpoint // a check opens no socket
+	if err := f.Validate(); err != nil {
+		return err
+	}
+
+	switch {
+	case !isSameDirectory(f.DataDir, running.DataDir): // even a copy lacks the sales since it was made
+		return fmt.Errorf("--data-dir is %s, but the node's data is in %s: change it back, or move the data while the "+
+			"node is stopped", f.DataDir, running.DataDir)
+	case f.ID != running.ID:
+		return fmt.Errorf("--id is %s, but data directory %s belongs to node %s", f.ID, f.DataDir, running.ID)
+	}
+	return nil
+}
+
+func isSameDirectory(a, b string) bool {
+	first, _ := os.Stat(a) // a missing directory is the same as no other
+	second, _ := os.Stat(b)
+	return filepath.Clean(a) == filepath.Clean(b) || os.SameFile(first, second)
+}
 
 func (f *nodeFlags) fileChecks() []startcheck.Check {
 	return []startcheck.Check{
@@ -53,7 +88,7 @@ func (f *nodeFlags) newVerifier(logger *slog.Logger) (*access.Verifier, error) {
 	return access.NewVerifier(access.VerifierConfig{Dir: f.pkiDir, Logger: logger})
 }
 
-func (f *frontEndFlags) validate() error { return f.check() }
+func (f *frontEndFlags) validate(*frontEndFlags) error { return f.check() }
 
 func (f *frontEndFlags) fileChecks() []startcheck.Check {
 	checks := []startcheck.Check{credentialsCheck(f.pkiDir, transport.RoleFrontEnd, f.id)}
@@ -101,11 +136,23 @@ func credentialsCheck(pkiDir string, role transport.Role, id string) startcheck.
 	}}
 }
 
-// environmentCheck checks the flags that the server would get from the file at path, and the files that those flags
-// specify. arguments are those of its command line.
-func environmentCheck[F serverFlags](path string, arguments []string, newCommand func() (*cobra.Command, F)) startcheck.Check {
-	atStart, _ := envfile.Read(path) // Load reports the error
-	return startcheck.Check{Files: "its configuration file, or a file that is specified there", Load: func() error {
+// environmentChecks returns the checks of a server that has got the flags running from the file at path, and from the
+// arguments of its command line. Once that file has changed, they check the new flags and their files instead.
+func environmentChecks[F serverFlags[F]](
+	path string, arguments []string, running F, newCommand func() (*cobra.Command, F),
+) (checks []startcheck.Check) {
+	atStart, _ := envfile.Read(path) // the last check reports the error
+
+	for _, check := range running.fileChecks() {
+		checks = append(checks, startcheck.Check{Files: check.Files, Load: func() error {
+			if text, err := input.ReadFile(path); err == nil && envfile.File(text) != atStart {
+				return nil // the next start may not need these files
+			}
+			return check.Load()
+		}})
+	}
+
+	return append(checks, startcheck.Check{Files: "its configuration file, or a file that is specified there", Load: func() error {
 		text, err := input.ReadFile(path)
 		switch {
 		case errors.Is(err, fs.ErrPermission): // systemd reads it as root
@@ -116,31 +163,39 @@ func environmentCheck[F serverFlags](path string, arguments []string, newCommand
 			return nil
 		}
 
-		before, now := atStart.Values(), envfile.File(text).Values()
-		getenv := func(name string) string {
-			_, isSet := now[name]
-			_, wasSet := before[name]
-			if isSet || wasSet { // the environment of this process still has the old value
-				return now[name]
-			}
-			return os.Getenv(name)
-		}
-
 		command, flags := newCommand()
-		if err := checkFlags(command, flags, arguments, getenv); err != nil {
+		if err := checkFlags(command, flags, running, arguments, nextEnvironment(atStart, envfile.File(text))); err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
 		return nil
-	}}
+	}})
+}
+
+// nextEnvironment returns the os.Getenv of the next start, if the configuration file has changed from atStart to current.
+func nextEnvironment(atStart, current envfile.File) func(string) string {
+	before, now := atStart.Values(), current.Values()
+	return func(name string) string {
+		if value, isSet := now[name]; isSet {
+			return value
+		}
+		if _, wasSet := before[name]; wasSet { // the environment of this process still has the old value
+			return unitVariables[name]
+		}
+		return os.Getenv(name)
+	}
 }
 
 // checkFlags fills flags as a start of command would, and loads the files that they specify.
-func checkFlags(command *cobra.Command, flags serverFlags, arguments []string, getenv func(string) string) error {
-	command.FParseErrWhitelist.UnknownFlags = true // those of the root command
+func checkFlags[F serverFlags[F]](command *cobra.Command, flags, running F, arguments []string, getenv func(string) string) error {
+	addLogFlags(command)
+	command.FParseErrWhitelist.UnknownFlags = true // those that the root command adds
 	if err := command.ParseFlags(input.Arguments(arguments)); err != nil {
 		return err
 	}
 	if err := commandline.FromEnvironment(command, "DEMSD_", nil, getenv); err != nil {
+		return err
+	}
+	if _, err := newLogHandler(command, strings.ToLower(command.Flag("log-format").Value.String()), io.Discard); err != nil {
 		return err
 	}
 	if command.PreRunE != nil {
@@ -148,7 +203,7 @@ func checkFlags(command *cobra.Command, flags serverFlags, arguments []string, g
 			return err
 		}
 	}
-	if err := flags.validate(); err != nil {
+	if err := flags.validate(running); err != nil {
 		return err
 	}
 

@@ -3,8 +3,10 @@ package main
 import (
 	"errors"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -62,30 +64,103 @@ func TestFrontEndFindsOutThatItCouldNotStartAgain(t *testing.T) {
 }
 
 func TestChangedConfigurationFileIsChecked(t *testing.T) {
-	dir := frontEndFiles(t).pkiDir
+	running := frontEndFiles(t)
+	dir := running.pkiDir
 	path, original := filepath.Join(dir, "frontend.conf"), "DEMSD_NODES=127.0.0.1:7000\n"
 	t.Setenv("DEMSD_NODES", "127.0.0.1:7000")
 	t.Setenv("DEMSD_PKI_DIR", dir)
 	if err := os.WriteFile(path, []byte(original), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	check := environmentCheck(path, []string{"frontend", "--log-level", "debug"}, frontEndCommand)
+	checks := environmentChecks(path, []string{"frontend", "--log-level", "debug"}, running, frontEndCommand)
 
 	for text, fails := range map[string]bool{
 		original:                               false,
 		original + "DEMSD_SITE_NAME=Opera\n":   false,
 		original + "DEMSD_DEADLINE=soon\n":     true,
 		original + "DEMSD_ISSUERS=typo.json\n": true,
+		original + "DEMSD_LOG_FORMAT=xml\n":    true,
+		original + "DEMSD_LOG_LEVEL=loud\n":    false, // the command line overrides it
 		"# no nodes\n":                         true,
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := check.Load(); (err != nil) != fails {
+		if err := loadAll(checks); (err != nil) != fails {
 			t.Errorf("with %q: %v", text, err)
 		}
 	}
-	if err := os.Remove(path); err != nil || check.Load() == nil {
+	if err := os.Remove(path); err != nil || loadAll(checks) == nil {
 		t.Errorf("a missing file was not noticed: %v", err)
+	}
+}
+
+func loadAll(checks []startcheck.Check) (err error) {
+	for _, check := range checks {
+		err = errors.Join(err, check.Load())
+	}
+	return err
+}
+
+func TestNodeChecksTheConfigurationOfItsNextStart(t *testing.T) {
+	newKeys := func() string {
+		dir := frontEndFiles(t).pkiDir
+		err := errors.Join(transport.Issue(dir, dir, transport.RoleNode, "n1"), transport.Issue(dir, dir, transport.RoleNode, "n2"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return dir
+	}
+	running := &nodeFlags{pkiDir: filepath.Join(t.TempDir(), "deleted")}
+	running.ID, running.DataDir, running.Endpoint = "n1", t.TempDir(), new(transport.Endpoint)
+
+	packaged := unitVariables["DEMSD_DATA_DIR"]
+	unitVariables["DEMSD_DATA_DIR"] = running.DataDir
+	defer func() { unitVariables["DEMSD_DATA_DIR"] = packaged }()
+
+	path := filepath.Join(t.TempDir(), "node.conf")
+	write := func(text string) {
+		const common = "DEMSD_ID=n1\nDEMSD_LISTEN=127.0.0.1:7000\nDEMSD_PEERS=n1=127.0.0.1:7000,n2=127.0.0.1:7001\n"
+		if err := os.WriteFile(path, []byte(common+text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("DEMSD_DATA_DIR=" + running.DataDir + "\nDEMSD_PKI_DIR=" + running.pkiDir + "\n")
+	checks := environmentChecks(path, []string{"node"}, running, nodeCommand)
+	if loadAll(checks) == nil {
+		t.Error("the missing certificates were not noticed")
+	}
+
+	keys := "DEMSD_PKI_DIR=" + newKeys() + "\n"
+	for line, named := range map[string]string{
+		"": "", // the unit supplies the data directory
+		"DEMSD_DATA_DIR=" + running.DataDir + "/": "",
+		"DEMSD_DATA_DIR=" + t.TempDir():           "--data-dir",
+		"DEMSD_ID=n2":                             "--id",
+		"DEMSD_LOG_LEVEL=loud":                    "--log-level",
+		"DEMSD_SNAPSHOT_INTERVAL=0s":              path,
+	} {
+		write(keys + line + "\n")
+		if err := loadAll(checks); (err != nil) != (named != "") || err != nil && !strings.Contains(err.Error(), named) {
+			t.Errorf("with %q: got %v, want an error about %q", line, err, named)
+		}
+	}
+}
+
+func TestUnitVariablesAreThoseOfThePackage(t *testing.T) {
+	packaged := map[string]string{}
+	for _, unit := range []string{"dems-node.service", "dems-frontend.service"} {
+		text, err := os.ReadFile(filepath.Join("..", "..", "packaging", unit))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range regexp.MustCompile(`(DEMSD_\w+)=(\S+)`).FindAllStringSubmatch(string(text), -1) {
+			packaged[match[1]] = match[2]
+		}
+	}
+
+	delete(packaged, environmentFileVariable)
+	if !maps.Equal(packaged, unitVariables) {
+		t.Errorf("the units set %v, want %v", packaged, unitVariables)
 	}
 }
