@@ -31,7 +31,8 @@ func holdsData(ctx context.Context, dir string) bool {
 // data is, or "".
 func (h *Host) setDataAside(ctx context.Context, dir string) (former string, err error) {
 	if !holdsData(ctx, dir) {
-		return "", os.RemoveAll(filepath.Join(dir, "node.json"))
+		// The front ends that the node remembers would be reported as dead in its next cluster.
+		return "", errors.Join(os.RemoveAll(filepath.Join(dir, "frontends.json")), os.RemoveAll(filepath.Join(dir, "node.json")))
 	}
 
 	dir, spare, err := makeSpare(dir)
