@@ -186,6 +186,9 @@ func (n *Node) assembleHealth() *health.Reporter {
 	n.restart = startcheck.New(config.Logger, append(slices.Clip(config.StartChecks), startcheck.Check{
 		Files: "a file in its data directory (node.json, topology.json, raft.db, snapshots/ or history/)",
 		Load:  n.folder.CheckStart,
+	}, startcheck.Check{
+		Files: "the file of --members-file",
+		Load:  func() error { return n.record.CheckStart(n.peers.Topology) },
 	})...)
 	n.watch = &health.Watch{
 		Self: n.state.Node(), Logger: config.Logger, Phase: n.phase, Raft: n.raft, Shortage: shortage, Peers: n.peers,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"sync"
 	"time"
 
@@ -91,12 +92,19 @@ func (n *Node) run(ctx context.Context) error {
 	return n.finish()
 }
 
+// deletionTimeout is how long the deletion of a data folder may take from its first file to the Raft log.
+const deletionTimeout = 10 * time.Second
+
 // failUnlessDeleted stops the node after a failed write to its history or city logs. If its data folder was deleted,
 // the node keeps running, because its memory may hold the last copy of the data. The call then returns when it stops.
 func (n *Node) failUnlessDeleted(err error) {
-	if !n.folder.Deletion.Check() {
-		n.phase.Fail(err)
-		return
+	// rm -r may have deleted the history, and not yet have reached the Raft log.
+	for began := time.Now(); !n.folder.Deletion.Check(); {
+		mayBeDeleting := errors.Is(err, fs.ErrNotExist) && time.Since(began) < deletionTimeout
+		if !mayBeDeleting || !wait.For(n.phase.Work, deletionTimeout/100) {
+			n.phase.Fail(err)
+			return
+		}
 	}
 	n.config.Logger.Error("the node has stopped writing its history, because its data directory was deleted", "error", err)
 

@@ -11,6 +11,7 @@ import (
 
 	"dems"
 	"dems/internal/program/condition"
+	"dems/internal/stored/durable"
 )
 
 // readsBytes bounds one file of reads. A city has two of them, so reading fills no disk.
@@ -130,7 +131,7 @@ func (r *readLog) write() (err error) {
 		r.file = nil
 	}
 	if r.file == nil && err == nil {
-		err = os.MkdirAll(filepath.Dir(r.path), 0o700) // it may have been deleted with the file
+		err = durable.MakeSubfolder(filepath.Dir(r.path)) // it may have been deleted with the file
 	}
 	if r.file == nil && err == nil {
 		if r.file, err = os.OpenFile(r.path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600); err == nil {

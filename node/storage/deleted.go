@@ -24,6 +24,9 @@ var errDeleted = errors.New("the Raft log was deleted or replaced, so the node w
 //
 // Such a node keeps running, because its memory may hold the last copy of the data. If the file is moved back, it has
 // all entries, and the node continues normally.
+//
+// A file that is truncated or overwritten in place is damaged, not deleted. bbolt maps it into memory, so the process
+// may crash at any access, and no check could prevent that.
 type Deletion struct {
 	path    string
 	opened  fs.FileInfo
@@ -31,9 +34,7 @@ type Deletion struct {
 
 	isDeleted atomic.Bool
 
-	mu          sync.Mutex
-	size        int64 // at the last check
-	isTruncated bool
+	mu sync.Mutex
 	// first and last are the indexes of the first and the last write that were stored in the deleted file, or 0.
 	first, last uint64
 }
@@ -66,14 +67,7 @@ func (d *Deletion) checkLocked() bool {
 		return d.isDeleted.Load()
 	}
 
-	isSame := err == nil && os.SameFile(info, d.opened)
-	if isSame {
-		// bbolt never shrinks the file, so somebody has emptied it, or copied another one over it. That cannot be undone.
-		d.isTruncated = d.isTruncated || info.Size() < d.size
-		d.size = info.Size()
-	}
-
-	isDeleted := !isSame || d.isTruncated
+	isDeleted := err != nil || !os.SameFile(info, d.opened)
 	if !isDeleted {
 		d.first, d.last = 0, 0
 	}

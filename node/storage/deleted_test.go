@@ -81,17 +81,6 @@ func TestLogThatIsMovedBackIsIntact(t *testing.T) {
 	}
 }
 
-func TestEmptiedLogCountsAsDeleted(t *testing.T) {
-	dir := t.TempDir()
-	folder := mustOpen(t, config(dir))
-	defer mustClose(t, folder)
-	fill(t, folder, 1, 2)
-
-	if err := os.Truncate(filepath.Join(dir, logFile), 0); err != nil || !folder.Deletion.Check() {
-		t.Errorf("it was not noticed: %v", err)
-	}
-}
-
 // CheckStart fails exactly if the next Open does, and changes nothing.
 func TestCheckStartAgreesWithOpen(t *testing.T) {
 	write := func(name, text string) func(string) error {

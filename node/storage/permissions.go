@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"dems/internal/program/quote"
 	"dems/internal/stored/owner"
@@ -74,5 +75,22 @@ func checkPermission(dir, path string, mode uint32) error {
 	}
 	return fmt.Errorf("data directory %s cannot be %s: %w: %s. This is not damage, so keep the files. If the node was "+
 		"once started as another user, run this as root: chown -R %s %s",
-		dir, verb, err, owner.Describe(path), quote.Shell(owner.Self()), quote.Shell(dir))
+		dir, verb, err, owner.Describe(path), quote.Shell(owner.Self()), chownArguments(dir, path))
+}
+
+// chownArguments returns the quoted paths with which chown -R reaches the data folder dir, and path in it. chown follows
+// no symbolic link, and dir or one of its folders may be a link to another disk.
+func chownArguments(dir, path string) string {
+	root, err := filepath.EvalSymlinks(dir)
+	if err != nil {
+		return quote.Shell(dir)
+	}
+
+	relative, _ := filepath.Rel(dir, path) // path was joined to dir
+	name, _, _ := strings.Cut(relative, string(filepath.Separator))
+	entry := filepath.Join(root, name)
+	if target, err := filepath.EvalSymlinks(entry); err == nil && target != entry {
+		return quote.Shell(root) + " " + quote.Shell(target)
+	}
+	return quote.Shell(root)
 }

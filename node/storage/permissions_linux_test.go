@@ -44,6 +44,21 @@ func TestUnreadableFileIsNotDamaged(t *testing.T) {
 	}
 }
 
+func TestChownAdviceResolvesLinks(t *testing.T) {
+	top, err := filepath.EvalSymlinks(t.TempDir())
+	link, data, history := filepath.Join(top, "link"), filepath.Join(top, "data"), filepath.Join(top, "disk")
+	err = errors.Join(err, os.Mkdir(data, 0o700), os.Mkdir(history, 0o700), os.Symlink(data, link),
+		os.Symlink(history, filepath.Join(data, HistoryFolder)), os.WriteFile(filepath.Join(history, "segment"), nil, 0))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	withoutPrivileges(t, func() { err = checkPermissions(link) })
+	if err == nil || !strings.HasSuffix(err.Error(), " "+data+" "+history) {
+		t.Errorf("got %v, want a command for %s and %s", err, data, history)
+	}
+}
+
 // withoutPrivileges calls do on a thread for which the modes of files count, even if the test runs as root.
 func withoutPrivileges(t *testing.T, do func()) {
 	done := make(chan struct{})

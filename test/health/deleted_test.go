@@ -1,6 +1,7 @@
 package health_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"io"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/stored/memberfile"
+	"dems/node"
 	"dems/test/internal/story"
 )
 
@@ -77,7 +80,8 @@ func TestNothingIsAcknowledgedOrEmptiedWithoutAnIntactMajority(t *testing.T) {
 
 				h.wantIncarnations(1, 1, 1)
 				for _, id := range deleted {
-					if advice := h.adviceFor(id); !strings.HasPrefix(advice, "Do not restart") {
+					if advice := h.adviceFor(id); !strings.HasPrefix(advice, "Do not restart") ||
+						!strings.HasSuffix(advice, "disaster-recovery.md.") { // a longer one is cut off
 						t.Errorf("the advice for %s is %q", id, advice)
 					}
 				}
@@ -126,5 +130,100 @@ func TestNodeFindsOutThatItCouldNotStartAgain(t *testing.T) {
 
 		h.must(os.Rename(path+".moved", path))
 		h.awaitStates("healthy")
+	})
+}
+
+// startOnlyNodeWithHistory starts a single node, and gives it sealed segments and a snapshot.
+func (h *harness) startOnlyNodeWithHistory() {
+	h.t.Helper()
+	h.shift = -10 * cluster.SegmentSpan // nodes refuse commands from the future
+	h.StartNode("n1")
+	h.awaitStates("healthy")
+	for range 3 {
+		h.write(3)
+		h.seal()
+	}
+	h.wantSnapshots()
+	if len(h.segments("n1")) == 0 {
+		h.t.Fatal("no segment is sealed")
+	}
+}
+
+func TestBackupSavesDeletedDataAfterAFailedHistoryWrite(t *testing.T) {
+	simulateNodes(t, 1, shortLog, func(h *harness) {
+		h.startOnlyNodeWithHistory()
+
+		// A slow rm -r reaches the history first. The dangling link keeps the node from creating the directory again.
+		history := filepath.Join(h.Dir("n1"), "history")
+		h.must(os.RemoveAll(history))
+		h.must(os.Symlink("missing", history))
+		h.seal()
+		time.Sleep(3 * time.Second)
+		h.must(os.RemoveAll(h.Dir("n1")))
+		time.Sleep(20 * time.Second)
+
+		var saved bytes.Buffer
+		h.must(h.core.Backup(h.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil }))
+		contents, err := node.RestoreContents(h.t.Context(), bytes.NewReader(saved.Bytes()), nil, h.t.TempDir())
+		if err != nil || contents.Events != 1 || contents.Head.ID.Index < uint64(h.writes) || contents.Coverage.IsWhole() {
+			t.Errorf("after %d writes, the backup has %+v, %v", h.writes, contents, err)
+		}
+	})
+}
+
+func TestMovedDataDirectoryIsNotCreatedAgain(t *testing.T) {
+	simulateNodes(t, 1, shortLog, func(h *harness) {
+		h.startOnlyNodeWithHistory()
+		dir := h.Dir("n1")
+		h.write(1) // the city log is rendered after the move
+		h.must(os.Rename(dir, dir+".old"))
+
+		time.Sleep(5 * time.Second)
+		by, _ := dems.ParseUserID("TORM0001")
+		_, err := story.Ask(h.core, 3*time.Second, dems.Command{
+			Op: dems.ListEventAvailability, Time: time.Now(), By: by, Event: dems.EventKey{Type: dems.Seminar},
+		})
+		h.must(err)
+		time.Sleep(time.Minute)
+		if entries, err := os.ReadDir(dir); err == nil {
+			t.Fatalf("the node has created %v", entries)
+		}
+
+		h.must(os.Rename(dir+".old", dir))
+		time.Sleep(5 * time.Second)
+		h.write(1)
+	})
+}
+
+func TestNodeFindsOutThatItsMembersFileWouldStopIt(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "members.json")
+	simulateNodes(t, 1, func(config *node.Config) { config.MembersFile = path }, func(h *harness) {
+		h.StartNode("n1")
+		h.awaitStates("healthy")
+		h.write(1)
+
+		record := memberfile.Read(path)
+		record.Index += 100
+		record.Members["n2"] = "n2:7000"
+		h.must(record.Write(path))
+		time.Sleep(time.Minute)
+		h.wantShown("n1", "cannot_restart", "--members-file")
+	})
+}
+
+func TestBackupSavesDeletedDataAtLevel1(t *testing.T) {
+	simulateNodes(t, 1, func(config *node.Config) { config.Level = 1 }, func(h *harness) {
+		h.StartNode("n1")
+		time.Sleep(5 * time.Second)
+		h.write(3)
+		h.must(os.RemoveAll(h.Dir("n1")))
+		h.must(os.WriteFile(h.Dir("n1"), nil, 0o600)) // the city logs cannot be written again
+
+		var saved bytes.Buffer
+		h.must(h.core.Backup(h.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil }))
+		contents, err := node.RestoreContents(h.t.Context(), bytes.NewReader(saved.Bytes()), nil, h.t.TempDir())
+		if err != nil || contents.Events != 1 || contents.Level != 1 {
+			t.Errorf("the backup has %+v, %v", contents, err)
+		}
 	})
 }

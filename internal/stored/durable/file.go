@@ -59,6 +59,15 @@ func MakeFolder(dir string) error {
 	return SyncFolder(filepath.Dir(dir))
 }
 
+// MakeSubfolder is like MakeFolder, but fails with fs.ErrNotExist if the parent of dir is missing. A running node uses it,
+// so that it does not create its data folder again: a folder that is moved back would end up inside the new one.
+func MakeSubfolder(dir string) error {
+	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return SyncFolder(filepath.Dir(dir))
+}
+
 // UnfinishedPattern matches the names of the files that a Create leaves behind if it is killed.
 const UnfinishedPattern = ".dems-*.tmp"
 

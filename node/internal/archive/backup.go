@@ -83,7 +83,7 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 
 	defer resources.TakeSpareThread()()
 	err = b.Archive.Check(ctx, taken, noPause)
-	if errors.Is(err, citylog.ErrGap) && b.areGapsLost(ctx) && taken.Recompute() == taken.Digest() {
+	if err != nil && b.mayLackHistory(ctx, err) && taken.Recompute() == taken.Digest() {
 		head.Parts, err = true, nil
 	}
 	if err != nil {
@@ -112,6 +112,15 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 		return err
 	}
 	return w.Close()
+}
+
+// mayLackHistory reports whether a backup continues with the history that can be found, although Check has returned err.
+func (b *Backups) mayLackHistory(ctx context.Context, err error) bool {
+	// Nothing can be made durable in a deleted data folder, and this backup may be the only way to save the state.
+	if b.Archive.config.Folder.Deletion.Check() {
+		return true
+	}
+	return errors.Is(err, citylog.ErrGap) && b.areGapsLost(ctx)
 }
 
 // areGapsLost reports whether no other node could give a backup of level 1 with the logs that this one lacks.

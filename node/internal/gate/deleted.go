@@ -7,9 +7,10 @@ import (
 	"dems/node/internal/ordering"
 )
 
-// A front end acknowledges a write once a majority has voted on it, and a node votes only on entries that it has
-// stored. So a node whose Raft log was deleted keeps its votes on writes from the front ends. Each acknowledged write
-// is then on a majority of intact disks, however Raft has counted.
+// A front end acknowledges a batch once a majority has voted on it, and a node votes only on entries that it has
+// stored. So a node whose Raft log was deleted withholds its votes on writes from the front ends. Each acknowledged
+// batch is then on a majority of intact disks, however Raft has counted. Revocations and changes of the cluster need
+// no votes. The leader rejects them once it knows that too many logs were deleted.
 
 // Deletion is implemented by *storage.Deletion.
 type Deletion interface {

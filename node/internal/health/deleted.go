@@ -11,10 +11,13 @@ func (w *Watch) deletionProblems() []cluster.Problem {
 
 	const (
 		cause = "Raft log (raft.db) or data directory was deleted or replaced, so it no longer acknowledges writes."
-		save  = "save its data immediately: demsctl snapshot save rescued.backup. Then restore that backup. On a single " +
-			"server set up with demsd setup, run: demsd restore --in-place --from rescued.backup. Otherwise, stop all " +
-			"nodes and front ends, move each data directory aside, run demsd restore --from rescued.backup --data-dir " +
-			"DATA-DIR for each node, and start them all again. See docs/operating/disaster-recovery.md."
+
+		// The backup comes before any repair, which could go wrong.
+		save = "save the data immediately: demsctl snapshot save rescued.backup. Then, if the files were only moved, move " +
+			"them back. Otherwise, restore that backup. "
+		byHand = " In a manually deployed cluster, stop all nodes and front ends, move each data directory aside, run " +
+			"demsd restore --from rescued.backup --data-dir DATA-DIR for each node, and start them all again. See " +
+			"docs/operating/disaster-recovery.md."
 	)
 
 	var detail string
@@ -25,11 +28,13 @@ func (w *Watch) deletionProblems() []cluster.Problem {
 			"replace " + string(w.Self.Node)
 	case len(w.Peers.All()) == 0:
 		detail = "Do not restart this node or its server: the only copy of the latest sales is in its memory. Its " + cause +
-			" If the files were only moved, move them back. Otherwise, " + save
+			" First " + save + "On a server set up with demsd setup, run both commands as root, and restore with: " +
+			"demsd restore --in-place --from rescued.backup." + byHand
 	default:
 		detail = "Do not restart any node or server: the latest sales may exist only in their memory. This node's " + cause +
-			" Too few other nodes are intact and running to replace it. Start any that are down. If the files were only " +
-			"moved, move them back. If neither helps, " + save
+			" Too few other nodes are intact and running to replace it. Start any that are down. If that does not help, " +
+			save + "On servers set up with demsd setup and demsd join, run the commands as root, and restore as " +
+			"described in docs/operating/server-recovery.md." + byHand
 	}
 	return []cluster.Problem{{Code: cluster.DataDeleted, Detail: detail}}
 }

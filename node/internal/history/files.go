@@ -79,7 +79,7 @@ func WriteFile(dataDir string, of cluster.Segment, packed []byte) error {
 		return err
 	}
 
-	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+	if err := durable.MakeSubfolder(filepath.Dir(path)); err != nil {
 		return err
 	}
 	return durable.Write(path, 0o600, packed)

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"dems/cluster"
+	"dems/internal/stored/owner"
 	"dems/internal/stored/segment"
 )
 
@@ -95,7 +96,12 @@ func (s *Store) own(of cluster.Segment) (packed, facts []byte, err error) {
 		return nil, nil, err // the file may be intact
 	}
 
-	if s.noteMissing(of) && !errors.Is(err, fs.ErrNotExist) {
+	switch isNews := s.noteMissing(of); {
+	case !isNews || errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrPermission):
+		s.config.Logger.Error("the node is not allowed to read a history segment; check the file's owner and mode",
+			"error", owner.Explain(err))
+	default:
 		s.config.Logger.Error("a history segment is damaged, and will be fetched from a peer if one has it", "error", err)
 	}
 	return nil, nil, fmt.Errorf("%w: %w", errLacks, err)

@@ -37,13 +37,26 @@ func (r *Record) Load(folder *storage.Folder, peers map[cluster.NodeID]string) e
 		r.found = memberfile.Record{Exists: r.found.Exists}
 	}
 
-	others, stored := r.found.Others(), &folder.Topology
 	if folder.Fresh() && folder.Newest == nil {
-		maps.Copy(peers, others)
+		maps.Copy(peers, r.found.Others())
 	}
+	return r.checkNotAlone(r.found, &folder.Topology)
+}
 
+// CheckStart returns the error that Load would return at the next start. topology returns the current one.
+func (r *Record) CheckStart(topology func() cluster.Topology) error {
+	found := memberfile.Read(r.Path) // first, so that it is not newer than the topology
+	if found.Node != r.Self {
+		return nil
+	}
+	return r.checkNotAlone(found, new(topology()))
+}
+
+// checkNotAlone returns an error if the node would serve alone with stored, beside the members of found.
+func (r *Record) checkNotAlone(found memberfile.Record, stored *cluster.Topology) error {
+	others := found.Others()
 	isAlone := slices.Equal(stored.Nodes(cluster.Joined, cluster.Leaving), []cluster.NodeID{r.Self})
-	isCurrent := stored.Cluster == r.found.Cluster && stored.Index >= r.found.Index
+	isCurrent := stored.Cluster == found.Cluster && stored.Index >= found.Index
 	if isAlone && !isCurrent && len(others) > 0 {
 		return fmt.Errorf("data directory %s is from a time when this was the only node, but %s lists the additional "+
 			"members %v, and both would sell the same seats: start the node with its current directory, or see "+

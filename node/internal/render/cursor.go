@@ -68,7 +68,7 @@ func create(path string, flags int) (*os.File, error) {
 		return file, err
 	}
 
-	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+	if err := durable.MakeSubfolder(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
 	return os.OpenFile(path, os.O_CREATE|flags, 0o600)
