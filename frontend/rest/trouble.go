@@ -91,10 +91,11 @@ func (w *troubleWatch) observe(canWrite bool) []cluster.Problem {
 func (w *troubleWatch) log(status cluster.Status) {
 	episode := w.failures.Episode()
 	facts := []any{"first", episode.First, "last", episode.Last, "failures", episode.Count}
-	if failing := w.failures.Failing(); failing != "" {
-		w.failuresLog.Report(w.logger, slog.LevelError, "requests keep failing for several users", append(facts, "routes", failing)...)
-	} else {
+	switch failing := w.failures.Failing(); {
+	case failing == "":
 		w.failuresLog.ClearAfter(episode.Last.Sub(episode.First), w.logger, "requests have stopped failing", facts...)
+	case time.Since(episode.Last) < 2*watchInterval: // a later reminder would make the failures seem to continue
+		w.failuresLog.Report(w.logger, slog.LevelError, "requests keep failing for several users", append(facts, "routes", failing)...)
 	}
 
 	problems := trouble.Causes(status)
