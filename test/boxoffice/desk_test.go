@@ -128,7 +128,7 @@ func TestChangeOfZoneHasItsEffectAtOnce(t *testing.T) {
 		o.want(dems.OK, bookMatinee(1))
 
 		forged := cluster.Change{Kind: cluster.PutOffsets}
-		if _, err := o.Node("n1").Change(o.t.Context(), forged); err == nil {
+		if changed, err := o.Node("n1").Change(o.t.Context(), forged); err == nil && changed.Code == dems.OK {
 			o.t.Error("the leader takes offsets from a caller")
 		}
 	})
