@@ -34,10 +34,10 @@ var reasons = map[*dems.Error]string{
 // ErrKeysNotFetched is the error for a token whose key may be a new one of an identity provider that
 // cannot be asked now. Its code is Unavailable, and a retry within moments does not help.
 var ErrKeysNotFetched = dems.Errorf(dems.Unavailable,
-	"The token's signing key is unknown, and its issuer's keys cannot be fetched right now. Retry in %v.", retryInterval)
+	"The token's signing key is unknown, and it could not be looked up at its issuer yet. Retry in %v.", retryInterval)
 
-var errFetchingKeys = dems.Errorf(dems.Unavailable, "The signing keys of the token's issuer are still being fetched. "+
-	"Retry in a moment.")
+var errFetchingKeys = dems.Errorf(dems.Unavailable, "The signing keys of the token's issuer have not arrived yet. "+
+	"Retry in a moment. If this continues, the identity provider may be down.")
 
 func invalid() *dems.Error {
 	return &dems.Error{Code: dems.Unauthenticated, Detail: "The token is not valid for this cluster. Get a new token."}

@@ -15,13 +15,14 @@ import (
 const (
 	// newNameTimeout is how long a request waits to learn whether an unknown city or type is a new one.
 	newNameTimeout = 2 * time.Second
-	// newLevelTimeout replaces it at a level at which the name is new only if a raise is, too.
+	// newLevelTimeout replaces it without a majority, at a level at which the name is new only if a raise is, too.
 	newLevelTimeout = 100 * time.Millisecond
 )
 
 // newNameTimeoutFor returns the timeout for a name that only a cluster with a feature can have added.
 func newNameTimeoutFor(cluster standingTeller, needed feature.Feature) time.Duration {
-	if feature.Has(cluster.Standing().Level, needed) {
+	// A restored cluster seems to be at level 1 for its first moments. While it responds, the read finds that out.
+	if standing := cluster.Standing(); standing.InTouch || feature.Has(standing.Level, needed) {
 		return newNameTimeout
 	}
 	return newLevelTimeout

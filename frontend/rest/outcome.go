@@ -42,8 +42,9 @@ func (h *Handler) countOutcome(x *exchange) {
 		response.Code = dems.Internal
 	}
 
-	if response.Cause != nil && !x.isUnverified() {
+	if response.Cause != nil {
 		response.Waited = h.since(x)
+		response.IsUnverified = x.isUnverified()
 	}
 	if response.Cause != nil && x.wasCancelled() {
 		response.Cause = harmless.Mark(response.Cause)

@@ -110,7 +110,7 @@ func (m *Manager) replaceDeleted(
 		// The plan checks again that the others are intact, right before it removes the node.
 		err := m.record(ctx, cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
 			Node: member.ID, Incarnation: member.Incarnation, By: string(m.config.ID), Automatic: true, Time: m.Now(),
-			Cause: "its Raft log was deleted",
+			Cause: "the Raft log of " + string(member.ID) + " was deleted",
 		}})
 		if err != nil {
 			m.logger.Debug("a node with a deleted Raft log is not convicted yet", "of", member.ID, "error", err)

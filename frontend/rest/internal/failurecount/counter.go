@@ -76,7 +76,7 @@ type Route struct {
 	// Counter.mu guards the rest.
 	streak   streak
 	failedAt time.Time
-	codes    []dems.Code // of the recent failures
+	codes    []string // of the recent failures, as Response.describe returns them
 }
 
 // Route adds a route with a name such as "GET /v1/events".
@@ -93,8 +93,10 @@ func (c *Counter) Route(name string) *Route {
 type Response struct {
 	Code     dems.Code
 	Cause    error         // the front end's error; nil if Code is the result of the nodes
-	Waited   time.Duration // for the nodes
+	Waited   time.Duration // for the response
 	IsReplay bool          // Code is the stored result of an earlier request
+	// IsUnverified says that the request has not got past authentication, because the keys of its issuer are missing.
+	IsUnverified bool
 }
 
 func (r *Response) isServerFailure() bool {
@@ -102,6 +104,17 @@ func (r *Response) isServerFailure() bool {
 	isHeldBack := r.Code == dems.RateLimited && r.Cause == nil
 	has5xx := r.Code != dems.OK && api.StatusOf(r.Code) >= http.StatusInternalServerError
 	return has5xx || isHeldBack || r.Code == dems.CommandFailed
+}
+
+// describe returns the code of a server failure, and explains it where it would mislead.
+func (r *Response) describe() string {
+	switch {
+	case r.IsUnverified:
+		return r.Code.String() + " (the keys of an identity provider cannot be fetched)"
+	case r.Code == dems.RateLimited:
+		return r.Code.String() + " (held back because of a bug)"
+	}
+	return r.Code.String()
 }
 
 // Note counts a response. It calls user only for a server failure.
@@ -139,7 +152,7 @@ func (r *Route) noteFailure(response *Response, user string) {
 
 	// Timeouts between answers come from a rush. The outcome of a write can also be unknown after a much shorter wait,
 	// if the leader has just died. Looking back for a whole deadline covers both.
-	hasWaitedForNodes := response.Code == dems.Unavailable && response.Waited >= leastWait
+	hasWaitedForNodes := response.Code == dems.Unavailable && response.Waited >= leastWait && !response.IsUnverified
 	isTimeout := hasWaitedForNodes || response.Code == dems.Indeterminate
 	if isTimeout && now.Sub(c.epoch)-time.Duration(r.answered.Load()) < c.deadline {
 		return
@@ -166,8 +179,8 @@ func (r *Route) noteFailure(response *Response, user string) {
 	if now.Sub(r.failedAt) > streakMemory {
 		r.codes = nil
 	}
-	if !slices.Contains(r.codes, response.Code) {
-		r.codes = append(r.codes, response.Code)
+	if code := response.describe(); !slices.Contains(r.codes, code) {
+		r.codes = append(r.codes, code)
 	}
 	r.failedAt = now
 }
@@ -188,7 +201,7 @@ func (c *Counter) Failing() string {
 
 	var failing []string
 	for _, r := range c.failingLocked(time.Now()) {
-		failing = append(failing, r.name+" with "+joinCodes(r.codes))
+		failing = append(failing, r.name+" with "+strings.Join(r.codes, " or "))
 	}
 	if len(failing) > maxNamedRoutes {
 		failing = append(failing[:maxNamedRoutes], fmt.Sprintf("%d more", len(failing)-maxNamedRoutes))
@@ -217,17 +230,6 @@ func (c *Counter) Episode() Episode {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.episode
-}
-
-func joinCodes(codes []dems.Code) string {
-	names := make([]string, len(codes))
-	for i, code := range codes {
-		names[i] = code.String()
-		if code == dems.RateLimited {
-			names[i] += " (held back because of a bug)"
-		}
-	}
-	return strings.Join(names, " or ")
 }
 
 // Problems returns the problem RequestsFailing, or nothing.
