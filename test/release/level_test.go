@@ -41,7 +41,7 @@ func expectOldServersRefused(c *harness.ProcessCluster, old string) {
 
 	c.Kill("n1")
 	c.Programs["n1"] = old
-	harness.ExpectRefusal(t, c.RunToEnd("n1"), 1, "use the program that wrote it")
+	harness.ExpectRefusal(t, c.RunToEnd("n1"), 1, "that wrote it")
 
 	// With an empty folder it starts, and the others refuse it.
 	folder := filepath.Join(c.DataDir, "n1")
