@@ -278,6 +278,18 @@ func TestAdviceNamesEveryFlag(t *testing.T) {
 	}
 }
 
+func TestAdviceForCaptionsInTheTypeColumn(t *testing.T) {
+	m := newModel(t, 3)
+	advice, err := m.plan("date,seats,type\n2031-03-04,3,Sold out\n2031-03-05,3,Last tickets\n").Advise(t.Context(), m)
+	m.must(err)
+
+	for _, way := range []string{"type=title", "type=ignore"} {
+		if len(advice.Flags) == 0 || !strings.Contains(advice.Flags[0].Why, way) {
+			t.Errorf("the advice %+v does not offer %s", advice.Flags, way)
+		}
+	}
+}
+
 func TestProblemsAreGroupedByCause(t *testing.T) {
 	table := "event,type,seats\nTORM040331,Gig,lots\n" + strings.Repeat("TORM040331,Film,3\n", 20) + "TORM040331,Talk,3\n"
 

@@ -109,7 +109,7 @@ func (p *rowParser) knownType(c column, text string) dems.EventKey {
 	default:
 		problem := p.fail(c, "%s", p.reading.unknownType())
 		problem.Value = text
-		problem.advise(p.reading.addTypesFlag())
+		problem.advise(p.unknownTypeFlag(c))
 	}
 	return key
 }

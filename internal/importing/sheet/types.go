@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -81,6 +82,23 @@ func (r *Reading) addTypesFlag() *Flag {
 		return nil
 	}
 	return &Flag{Name: FlagAddTypes, Why: "adds the types that the cluster does not have; a type cannot be removed"}
+}
+
+// unknownTypeFlag returns the advice for a column with unknown types. Such a column often holds captions, which must
+// not become permanent types, so the advice also lists the other ways to read it.
+func (p *rowParser) unknownTypeFlag(c column) *Flag {
+	flag, ignoring := p.reading.addTypesFlag(), p.ignoring[c]
+	if flag == nil || ignoring == nil {
+		return flag
+	}
+
+	ways := fmt.Sprintf("--%s %q to ignore it", FlagColumn, ignoring.Value)
+	if !p.has(colTitle) {
+		asTitle := strings.TrimSuffix(ignoring.Value, colIgnored.String()) + colTitle.String()
+		ways = fmt.Sprintf("--%s %q to read it as the title, or %s", FlagColumn, asTitle, ways)
+	}
+	flag.Why += ". If the column holds captions rather than types, pass " + ways
+	return flag
 }
 
 // typeFlag returns the advice for rows without a type. That for bookings must exist.
