@@ -3,8 +3,11 @@ package rest
 import (
 	"context"
 	"net/http"
+	"strings"
+	"time"
 
 	"dems"
+	"dems/frontend"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/pages"
@@ -15,6 +18,14 @@ type browser struct {
 	pages         *pages.Cache
 	catalogue     *knownCatalogue
 	authenticator *authenticator
+	setup         *setupTags
+}
+
+func newBrowser(source frontend.Cluster, deadline time.Duration, catalogue *knownCatalogue, callers *authenticator) *browser {
+	return &browser{
+		pages: pages.NewCache(source, deadline), catalogue: catalogue, authenticator: callers,
+		setup: newSetupTags(source, catalogue),
+	}
 }
 
 // browse serves a page of events.
@@ -29,6 +40,13 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 	})
 	if err != nil {
 		return err
+	}
+
+	if x.wantsSetup() {
+		// The page is useful without the header, whose absence makes the console read the setup itself.
+		if setup, err := b.setup.get(ctx); err == nil {
+			x.header["Dems-Setup"] = setup
+		}
 	}
 
 	browse.ShortOnly = api.IsReleasedClient(x.request)
@@ -53,9 +71,19 @@ func (b *browser) join(x *exchange) (isServed bool, err error) {
 		return false, nil
 	}
 
+	var setup []string
+	if x.wantsSetup() {
+		if setup = b.setup.recent(); setup == nil {
+			return false, nil
+		}
+	}
+
 	page, err := b.pages.Join(x.request.Context(), x.pageKey())
 	if page == nil || x.isLongFor(page) {
 		return false, err
+	}
+	if setup != nil {
+		x.header["Dems-Setup"] = setup
 	}
 	return true, x.showPage(page)
 }
@@ -85,6 +113,15 @@ func (x *exchange) showPage(page *pages.Page) error {
 		x.header["Dems-Votes"] = page.Votes
 	}
 	x.showTagged(page.Body, page.Tag)
+
+	// The tag is weak, so it stands for both forms.
+	x.header.Set("Vary", strings.Join(append(x.header["Vary"], "Accept-Encoding"), ", "))
+	if x.status != http.StatusNotModified && acceptsGzip(x.request.Header) {
+		if compressed := page.Gzip(); compressed != nil {
+			x.header.Set("Content-Encoding", "gzip")
+			x.showShared(compressed)
+		}
+	}
 	return nil
 }
 

@@ -20,7 +20,6 @@ import (
 	"dems/frontend/rest/internal/batch"
 	"dems/frontend/rest/internal/failurecount"
 	"dems/frontend/rest/internal/imports"
-	"dems/frontend/rest/internal/pages"
 )
 
 // Every request is handled in the same order, and the first thing that is wrong is the answer:
@@ -114,7 +113,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		arrivals: newArrivals(config, gate.Gauge(admission.Requests)),
 
 		operations: &operations{cluster: c.Cluster, schedules: c, catalogue: names, adviser: advice},
-		browser:    &browser{pages: pages.NewCache(c, config.Deadline), catalogue: names, authenticator: callers},
+		browser:    newBrowser(c, config.Deadline, names, callers),
 		batches:    &batchRoute{streams: streams, catalogue: names, deadline: config.Deadline},
 		imports:    &importRoutes{server: uploads, catalogue: names, authenticator: callers, deadline: config.Deadline},
 		feeds:      consumers,

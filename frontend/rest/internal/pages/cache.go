@@ -51,6 +51,9 @@ type Page struct {
 	Body            []byte   // JSON
 	Sequence, Votes []string // values of the headers
 	Tag             []string // an ETag that changes with the events, and not with the sequence
+
+	compressOnce sync.Once
+	compressed   []byte
 }
 
 // entry is the last attempt to get a page.
