@@ -10,7 +10,7 @@ import {fill, hallWords} from './common/hallwords.js';
 import {eventOf, keyOf} from './common/keys.js';
 import {html, render} from './common/markup.js';
 import {TicketTypes} from './common/tickettypes.js';
-import {repeat} from './common/time.js';
+import {paces, poll, watchClock} from './common/polling.js';
 
 /** @typedef {import('./common/types.js').Item} Item */
 /** @typedef {import('./common/hall.js').Place} Place */
@@ -18,11 +18,8 @@ import {repeat} from './common/time.js';
 /** mostSeats is the cluster's limit for one order. */
 const mostSeats = 100;
 
-/** pollInterval is in milliseconds. With the reads of the event, it makes at most one request a second. */
-const pollInterval = 1250;
-
 /** expiryLag is for how many milliseconds a map may still show a hold that has expired. */
-const expiryLag = pollInterval + 2000;
+const expiryLag = paces.map.interval + 2000;
 
 const defaultWords = {
   ...hallWords,
@@ -282,7 +279,10 @@ class HallElement extends HTMLElement {
     this.#map.watch(signal);
     this.#watchForm(signal);
     this.#draw();
-    repeat(pollInterval, signal, () => isShown(this.#root.firstElementChild) && this.#poll(reader));
+    poll(paces.map, signal, async () => isShown(this.#root.firstElementChild) ? this.#poll(reader) : undefined);
+    watchClock(signal, () => [reader.sales.opens, reader.sales.closes].map((time = '') => {
+      return this.#now >= Date.parse(time);
+    }), () => this.#draw());
   }
 
   /**
@@ -309,7 +309,7 @@ class HallElement extends HTMLElement {
     const asked = performance.now();
     await reader.refresh();
     if (reader !== this.#reader) {
-      return;
+      return undefined;
     }
 
     const {hall, problem} = reader;
@@ -323,6 +323,7 @@ class HallElement extends HTMLElement {
     if (hasLost) {
       this.#announce();
     }
+    return problem && reader.trouble;
   }
 
   /** @returns {(place: Place) => import('./common/hallmap.js').State} */

@@ -42,6 +42,8 @@ export class HallReader {
   sales = {};
   /** @type {string[] | undefined} they outlast a failed read of the event, since the buyer's items have them */
   ticketTypes = undefined;
+  /** trouble is what the last response has said about the server's load. */
+  trouble = {isBusy: false, retryAfter: 0};
   clock = new Clock();
   #salesAt = -Infinity;
   #plan = '';
@@ -72,12 +74,14 @@ export class HallReader {
     }
 
     const places = await this.#ask(`v1/events/${this.event}/places`);
+    const retryAfter = 1000 * Number(places.headers.get('Retry-After')) || 0;
+    this.trouble = {isBusy: [429, 503].includes(places.status), retryAfter};
     if (!places.ok) {
       return problemOf(places);
     }
 
     const {plan, state} = await places.json();
-    const sales = this.#readSales().catch(() => ({}));
+    const sales = this.#readSales(state).catch(() => ({}));
     if (plan !== this.#plan || state.length !== this.hall?.places.length) {
       const answer = await this.#ask(`v1/plans/${plan}`);
       if (!answer.ok) {
@@ -91,9 +95,15 @@ export class HallReader {
     return undefined;
   }
 
-  /** @returns {Promise<Sales>} */
-  async #readSales() {
-    if (performance.now() - this.#salesAt < salesAge) {
+  /**
+   * readSales reads the event early if a seat may have come free where none was available.
+   * @param {string} letters the new state of each place
+   * @returns {Promise<Sales>}
+   */
+  async #readSales(letters) {
+    const wasFull = [this.sales, ...Object.values(this.sales.byCategory ?? {})].some(({available}) => available === 0);
+    const hasFreed = wasFull && [...letters].some((letter, index) => letter === '.' && this.letters[index] !== '.');
+    if (performance.now() - this.#salesAt < salesAge && !hasFreed) {
       return this.sales;
     }
 

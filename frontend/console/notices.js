@@ -3,10 +3,7 @@
 import {Load} from './common/load.js';
 import {changed, html} from './common/markup.js';
 import {note} from './common/parts.js';
-import {repeat} from './common/time.js';
-
-/** interval is how soon a notice comes and goes, in milliseconds. */
-const interval = 10_000;
+import {paces, watchClock} from './common/polling.js';
 
 const week = 7 * 24 * 60 * 60 * 1000;
 
@@ -20,8 +17,8 @@ export class Notices {
 
   start() {
     const {ended} = this.session.api;
-    this.servers.watch(interval, ended);
-    repeat(interval, ended, () => this.#endOfSignIn() && changed()); // a page may stay open into the last week
+    this.servers.watch(paces.staff, ended);
+    watchClock(ended, () => this.#endOfSignIn(), changed); // a page may stay open into the last week
   }
 
   render() {

@@ -17,6 +17,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -108,7 +109,24 @@ func blankWindow(t *testing.T, browser context.Context, hosts []string) *window 
 		t.Fatal(err)
 	}
 	t.Cleanup(w.close)
+	w.addScript(quickPolls)
 	return w
+}
+
+// quickPolls spares tests the wait for a poll, unless a page sets keepsPace. Only polls are jittered, so only their
+// timers have fractions.
+const quickPolls = `{
+  const start = setTimeout;
+  setTimeout = (task, time = 0) => start(task, window.keepsPace || Number.isInteger(time) ? time : Math.min(time, time > 5000 ? 500 : 800));
+}`
+
+// addScript runs a script before each page that the window loads from now on.
+func (w *window) addScript(source string) {
+	w.t.Helper()
+	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: source}
+	if _, err := chromedp.Call(w.page, page.AddScriptToEvaluateOnNewDocument, script); err != nil {
+		w.t.Fatal(err)
+	}
 }
 
 // watch gets every event of the page, and must return at once.

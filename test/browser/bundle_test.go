@@ -93,7 +93,7 @@ func (s *traffic) take() (files []string, size int) {
 	return files, size
 }
 
-// compareReads fails unless the browser has made all calls in want, and no others except to follow the changes.
+// compareReads fails unless the browser has made all calls in want, and no others. It waits for two polls.
 func (s *traffic) compareReads(want []string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,14 +103,12 @@ func (s *traffic) compareReads(want []string) error {
 		}
 	}
 
-	isPoll := func(read string) bool {
-		return strings.HasPrefix(read, "/v1/changes?") && strings.Contains(read, "&after=")
-	}
-	if !slices.ContainsFunc(s.reads, isPoll) {
-		return errors.New("the browser does not follow the changes yet, so it may not have finished loading")
+	isPage := func(read string) bool { return strings.HasPrefix(read, "/v1/events?") }
+	if others := slices.DeleteFunc(slices.Clone(s.reads), isPage); len(s.reads)-len(others) < 3 {
+		return errors.New("the browser does not poll yet, so it may not have finished loading")
 	}
 	for _, read := range s.reads {
-		if !slices.Contains(want, read) && !isPoll(read) {
+		if !slices.Contains(want, read) {
 			return fmt.Errorf("the browser also reads %s", read)
 		}
 	}

@@ -220,8 +220,8 @@ func testPageNews(t *testing.T, p *consoleProxy) {
 	w.has(0, ".news li")
 
 	p.on("GET /v1/changes", dropConnection)
-	w.shows("Could not load your notices")
 	p.cancel("TORC0001", saturday)
+	w.shows("Could not load your notices")
 	w.do(chromedp.Reload())
 	p.on("GET /v1/changes", passOn)
 	w.shows("Your booking was cancelled.\nGlass, Seminar, Toronto, Sat 21 May, morning. TORM0002 cancelled it.")
@@ -240,6 +240,7 @@ func testPageNews(t *testing.T, p *consoleProxy) {
 		}
 		frontEnd.ServeHTTP(w, r)
 	})
+	p.add("seminar/TORM250533", 1, 0) // the page reads its changes only when the log has grown
 	w.shows("Some notices may be missing.")
 	w.has(2, ".news li")
 }

@@ -142,7 +142,7 @@ func testPageCounter(t *testing.T, p *consoleProxy) {
 	w.press("Sell 3 seats")
 	w.shows("Waiting for confirmation.")
 	p.on("PUT", passOn)
-	w.shows("Sold 3 seats to TORC:walk-in-")
+	w.shows("Sold 3 seats to Walk-in (TORC:walk-in-")
 	p.expectEvent(opera, `"booked":3`)
 
 	walkIn := regexp.MustCompile(`TORC:walk-in-\w+`).FindString(evaluate[string](w, `document.body.innerText`))
@@ -182,7 +182,7 @@ func counterStaysInDoubt(p *consoleProxy, w *window) {
 	w.typeKeys(kb.Enter)
 	w.shows("The last request has not been confirmed.")
 	w.click("Try again")
-	w.shows("Sold a seat to TORC:walk-in-")
+	w.shows("Sold a seat to Walk-in (TORC:walk-in-")
 	p.expectEvent(opera, `"booked":5`)
 }
 

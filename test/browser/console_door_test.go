@@ -236,7 +236,7 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 	w.do(chromedp.Focus(chromedp.CSS("#door-search")), chromedp.KeyEvent(kb.Enter))
 	w.shows("Choose an event before you scan tickets.")
 	w.scan("room 07")
-	w.has(10, ".candidates li")
+	w.shows("Talk 187")
 	w.clickOn(fmt.Sprintf("[data-do=choose][value=%q]", talk(7)))
 	w.shows("not today")
 	w.shows("0 of 2 inside")

@@ -92,6 +92,7 @@ func testPageColleagueAdds(_ *testing.T, p *consoleProxy) {
 	w.fill("#date", "2033-05-20")
 	w.fill("#title", "Mine")
 	w.fill("#offerSeconds", "900")
+	w.click("Use a short ID")
 
 	release := p.delay("PUT")
 	w.click("Add event")
@@ -151,6 +152,7 @@ func testPageSalesWindow(_ *testing.T, p *consoleProxy) {
 
 	w.click("Add an event")
 	w.fill("#date", "2033-05-20")
+	w.click("Use a short ID")
 	w.fill("#opens", opens)
 	w.fill("#closes", opens)
 	w.click("Add event")

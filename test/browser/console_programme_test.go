@@ -29,6 +29,8 @@ type pageTraffic struct {
 func (p *consoleProxy) measure(pattern string) *pageTraffic {
 	traffic := &pageTraffic{t: p.t}
 	p.on(pattern, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		r.Header.Del("Accept-Encoding") // what counts is how much the nodes have to list
+		r.Header.Del("If-None-Match")
 		answer := httptest.NewRecorder()
 		frontEnd.ServeHTTP(answer, r)
 		traffic.add(r.URL.Query().Get("limit") == "1", answer.Body.Len())
@@ -155,7 +157,7 @@ func testPageConventionDay(t *testing.T, p *consoleProxy) {
 	w.shows("There are no events on Thu 26 May 2033.")
 
 	w.fill("#eventSearch", "filk circle 39")
-	w.shows("2 events from May 2033 on")
+	w.shows("3 events from May 2033 on")
 	w.inspect("convention-search")
 	w.fill("#eventSearch", "K7QF2M4XWJ5TZB3HNC6RDYVPGA") // a scanned ticket must not get into an address
 	w.until(`eventSearch.value === 'filk circle 39'`)

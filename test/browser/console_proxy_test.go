@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
 	"dems/frontend"
@@ -206,18 +205,20 @@ func (p *consoleProxy) add(event string, capacity, booked int) {
 // open opens the console as a user, or as nobody. The page may send requests to the other hosts.
 func (p *consoleProxy) open(user string, width int64, others ...string) *window {
 	p.t.Helper()
+	w := p.prepare(user, width, others...)
+	w.do(chromedp.Navigate(p.url + "/"))
+	return w
+}
+
+// prepare is open without loading the page.
+func (p *consoleProxy) prepare(user string, width int64, others ...string) *window {
+	p.t.Helper()
 	w := blankWindow(p.t, p.browser, append(others, p.url))
 	w.do(chromedp.EmulateViewport(width, 800))
-
-	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: pageClock}
+	w.addScript(pageClock)
 	if user != "" {
-		script.Source += fmt.Sprintf(`sessionStorage.dems ??= '{"Dems-User":%q}';`, user)
+		w.addScript(fmt.Sprintf(`sessionStorage.dems ??= '{"Dems-User":%q}';`, user))
 	}
-	if _, err := chromedp.Call(w.page, page.AddScriptToEvaluateOnNewDocument, script); err != nil {
-		p.t.Fatal(err)
-	}
-
-	w.do(chromedp.Navigate(p.url + "/"))
 	return w
 }
 
@@ -314,6 +315,15 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"school class", testPageSchoolClass},
 		{"offer with ticket types", testPageOfferAsksForTypes},
 		{"visitor's ticket types", testPageVisitorsTypes},
+		{"random quantities of a visitor", testVisitorBooksTheSummary},
+		{"random quantities at the counter", testCounterSellsTheSummary},
+		{"names of guests", testPageNamesGuests},
+		{"waiting customer", testCustomerWaitsCheaply},
+		{"idle customer", testIdleCustomerGetsOffer},
+		{"opening of sales", testSalesOpenOnTime},
+		{"busy server", testPollsBackOff},
+		{"map during a sale", testMapDuringSale},
+		{"pace of staff screens", testStaffScreensKeepPace},
 		{"swap without ticket types", testPageSwapHasNoTypes},
 		{"counter before its hall", testPageCounterBeforeHall},
 		{"visitor before the hall", testPageVisitorBeforeHall},

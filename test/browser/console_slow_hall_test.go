@@ -22,7 +22,7 @@ func testPageCounterBeforeHall(_ *testing.T, p *consoleProxy) {
 	release()
 	w.has(2, "[name=seats]")
 	w.typeKeys("4")
-	w.until(`buyer.value === 'TORC0004' && sell0.value === ''`)
+	w.until(`buyer.value === 'TORC0004' && sell0.value === '0'`)
 }
 
 // testPageVisitorBeforeHall shows a booking without its plan. An added seat needs the plan to be beside the others.

@@ -83,6 +83,7 @@ func testManager(t *testing.T, c *harness.DevCluster, w *window) {
 	w.press("Add an event")
 	w.inspectLooks("a new event", "body", allWidths...)
 	w.do(chromedp.SetValue(chromedp.CSS("#date"), "2033-01-11"), chromedp.SetValue(chromedp.CSS("#seats"), "1"))
+	w.click("Use a short ID")
 	w.press("Add event")
 	w.shows("Event added.")
 	for _, customer := range []string{"TORC0005", "TORC0006"} {

@@ -169,7 +169,7 @@ func visitorChangesOrder(p *consoleProxy, w *window) {
 	w.shows("1 seat, box")
 
 	w.click("Add more: " + learLabel)
-	w.shows("Number of seats (up to 3)")
+	w.shows("Up to 3 seats")
 	w.fill("#category", "stalls")
 	w.click("Add a seat to the order")
 	w.has(3, ".order li")
@@ -313,6 +313,7 @@ func testPageOutdatedOrder(_ *testing.T, p *consoleProxy) {
 	w.shows("Add to order")
 
 	p.on(schedule, answerHTML(http.StatusBadGateway))
+	w.do(chromedp.Reload())
 	w.shows("Could not load the bookings.")
 	w.click("Add to order: " + readingLabel)
 	w.shows("The request failed. Nothing was changed.")
@@ -327,7 +328,7 @@ func testPageOutdatedOrder(_ *testing.T, p *consoleProxy) {
 	})
 	w.click("Add to order: " + readingLabel)
 	w.shows("Done.")
-	w.click(addTour)
+	w.pressOn(fmt.Sprintf("[aria-label=%q]", addTour)) // the note covers it
 	w.shows("The request failed. Nothing was changed.")
 	p.expectEvent(reading, `"held":1`)
 }
@@ -383,7 +384,7 @@ func testPageVisitorTurnsPages(t *testing.T, p *consoleProxy) {
 	w.click("Start from Sun 15 May")
 	beginsWith(0)
 	w.do(chromedp.SendKeys(chromedp.CSS("#search"), "Part 39"))
-	w.shows("11 events found by title or venue")
+	w.shows("14 events found by title or venue")
 }
 
 // testPagePublicEvents browses without a token, and signs in to book.

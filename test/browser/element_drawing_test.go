@@ -127,6 +127,7 @@ func testElementPollsLittle(t *testing.T, p *consoleProxy) {
 		_, _ = answer.Body.WriteTo(w) // the browser may have gone
 	})
 
+	w.until(`window.keepsPace = true, performance.clearResourceTimings(), true`)
 	w.until(`window.asked = (part) => performance.getEntriesByType('resource').filter(({name}) => name.includes(part)), true`)
 	w.until(`window.rate = (all) => 1000 * (all.length - 1) / (all.at(-1).startTime - all[0].startTime), true`)
 	w.until(`asked('/events?').length === 2`)
@@ -136,8 +137,8 @@ func testElementPollsLittle(t *testing.T, p *consoleProxy) {
 	if count := bodies.Load(); count > 0 {
 		t.Errorf("%d polls of an unchanged event had a body", count)
 	}
-	if plans := evaluate[int](w, `asked('/plans/').length`); plans != 1 {
-		t.Errorf("the plan was fetched %d times", plans)
+	if plans := evaluate[int](w, `asked('/plans/').length`); plans != 0 {
+		t.Errorf("the plan was fetched %d more times", plans)
 	}
 }
 

@@ -51,14 +51,10 @@ func testPageSchoolClass(t *testing.T, p *consoleProxy) {
 	w.shows("3 × Adult, 25 × Child. The order ID is")
 	w.has(28, ".qr")
 
-	// The first type gets the seats that are left, and counts that contradict the number of seats sell nothing.
+	// No field changes another one.
 	w.click("Next sale")
-	w.clickOn("[name=seats]")
-	w.typeKeys("2")
-	w.countType("Student", "3")
-	w.shows("The ticket types add up to 3, but the number of seats is 2.")
-	w.has(1, "[data-submit=sell] .main[aria-disabled]")
-	w.typeKeys(kb.Backspace + "1")
+	w.click("One more: Student")
+	w.shows("Total: 2 seats. 1 × Adult, 1 × Student")
 	w.click("Sell 2 seats")
 	w.has(2, ".qr")
 	w.click("Back")
@@ -105,6 +101,10 @@ func testPageOfferAsksForTypes(t *testing.T, p *consoleProxy) {
 		w.until(`document.activeElement.dataset.type === 'Adult'`)
 	}
 	w.countType("Child", "2")
+	w.has(1, "[data-do=take][aria-disabled]") // five tickets for three seats
+	w.countType("Adult", "1")
+	w.shows("Total: 3 seats. 1 × Adult, 2 × Child")
+	w.until(`[...document.querySelectorAll('button')].filter(({innerText}) => innerText.startsWith('Book')).length === 1`)
 	w.inspectLooks("types-offer", ".holds")
 	p.expectChanges(0)
 
@@ -196,21 +196,18 @@ func testPageVisitorsTypes(t *testing.T, p *consoleProxy) {
 	})
 	w := p.open(visitor, phone)
 	w.clickOn(".ev [data-do=book]")
-	w.clickOn("#party")
-	w.typeKeys("2")
 	w.countType("Child", "1")
 	w.inspectLooks("types-visitor", ".chooser")
 	w.click("Book 2 seats")
 	w.shows("2 seats, 1 × Adult, 1 × Child")
 
 	w.click("Add a seat to " + concertLabel)
+	w.click("One fewer: Adult")
 	w.countType("Student", "1")
 	w.click("Book a seat")
 	w.shows("3 seats, 1 × Adult, 1 × Child, 1 × Student")
 
 	w.click("Add a seat to " + concertLabel)
-	w.clickOn("#party")
-	w.typeKeys("2")
 	w.countType("Child", "1")
 	w.click("Add to order")
 	w.until(`document.querySelector('.order').innerText.includes('1 × Adult, 1 × Child')`)
@@ -244,7 +241,7 @@ func testPageSwapHasNoTypes(_ *testing.T, p *consoleProxy) {
 	w.clickOn("[data-do=swap]")
 	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", opera))
 	w.shows("Swap to this category")
-	w.has(0, ".ticket-types")
+	w.has(0, ".ticket-types, .quantity")
 }
 
 // testElementTypes keeps the types of a cart, also for a shop that knows none.

@@ -14,19 +14,29 @@ const connection = new Connection(root.href);
 /** fileTimeout is in milliseconds. A front end has received, compared and imported a file by then. */
 const fileTimeout = 110_000;
 
+/** sharedPath matches the responses that all users share. Their ETags change with their content. */
+const sharedPath = /^\/v1\/(events|events\/[^/]+\/[^/]+\/places|plans|plans\/[^/?]+|types)(\?|$)/;
+
+/** mostKept is how many shared responses are kept for revalidation. */
+const mostKept = 64;
+
 /**
  * @typedef {object} Options
  * @property {object} [body]
  * @property {Blob} [file] is sent as it is, in place of a body
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
- * @property {'json' | 'text' | 'backup' | 'stream' | 'lines' | 'tagged'} [as] how the answer is read; default json.
- *   A tagged one has its ETag in tag, and is undefined if it has not changed
+ * @property {'json' | 'text' | 'backup' | 'stream' | 'lines' | 'sequenced'} [as] how the answer is read; default json.
+ *   A sequenced one also has sequence, a log index at which it holds
  */
 
 /** Api sends the requests of one user, and none after that user's session has ended. */
 export class Api {
   clock = new Clock();
+  /** @type {{sequence?: number, setup?: string}} the log index and the setup's tag, from the last page of events */
+  marks = {};
+  /** @type {Map<string, {tag: string, content: any, at: number}>} by path, the one that was used last at the end */
+  #kept = new Map();
 
   /**
    * @param {import('./credentials.js').Credentials} credentials
@@ -47,13 +57,62 @@ export class Api {
    * @returns {Promise<any>}
    */
   async ask(method, path, options = {}) {
+    if (method === 'GET' && sharedPath.test(path)) {
+      return this.#revalidate(path.replace(/\?$/, ''), path, options);
+    }
+    return contentOf(await this.#respond(method, path, options), options).catch(incomplete);
+  }
+
+  /**
+   * kept returns the last shared response from a path, and performance.now() at its arrival.
+   * @param {string} path
+   */
+  kept(path) {
+    return this.#kept.get(path);
+  }
+
+  /**
+   * revalidate returns a shared response, whose body is sent only if it has changed. Callers must not change it.
+   * @param {string} key
+   * @param {string} path
+   * @param {Options} options
+   */
+  async #revalidate(key, path, options) {
+    const kept = this.#kept.get(key);
+    const isPage = path.startsWith('/v1/events?');
+    const headers = {...(kept && {'If-None-Match': kept.tag}), ...(isPage && {Prefer: 'setup'})};
+    const response = await this.#respond('GET', path, {...options, headers});
+    const content = kept && response.status === 304 ? kept.content : await response.json().catch(incomplete);
+
+    const tag = response.headers.get('ETag');
+    this.#kept.delete(key);
+    if (tag) {
+      this.#kept.set(key, {tag, content, at: performance.now()});
+    }
+    if (this.#kept.size > mostKept) {
+      this.#kept.delete([...this.#kept.keys()][0]);
+    }
+    if (!isPage) {
+      return content;
+    }
+
+    // The log can grow while the events stay the same.
+    this.marks = {sequence: sequenceOf(response), setup: response.headers.get('Dems-Setup') ?? undefined};
+    return {...content, sequence: this.marks.sequence ?? content.sequence};
+  }
+
+  /**
+   * respond returns a response that is not an error, or throws a Failure.
+   * @param {string} method
+   * @param {string} path
+   * @param {Options} options
+   */
+  async #respond(method, path, options) {
     const sent = performance.now();
     const response = await this.#sendWithProof(method, path, options);
-    if (response.status === 304 && options.as === 'tagged') {
-      return undefined;
-    }
-    if (!response.ok) {
+    if (!response.ok && response.status !== 304) {
       const failure = await failureOf(response);
+      failure.retryAfter = 1000 * Number(response.headers.get('Retry-After')) || 0;
       if (response.status === 401 && !this.ended.aborted) {
         this.rejected(failure);
       }
@@ -65,11 +124,7 @@ export class Api {
     }
 
     this.clock.learn(response.headers.get('Date'), sent);
-    try {
-      return await contentOf(response, options);
-    } catch {
-      throw new Failure('The response from the server was incomplete.');
-    }
+    return response;
   }
 
   /**
@@ -132,6 +187,16 @@ export class Api {
   }
 }
 
+/** @returns {never} */
+function incomplete() {
+  throw new Failure('The response from the server was incomplete.');
+}
+
+/** @param {Response} response */
+function sequenceOf({headers}) {
+  return Number(headers.get('Dems-Sequence')) || undefined;
+}
+
 /**
  * contentOf throws if an answer was cut. A proxy may end such an answer as if it were whole.
  * @param {Response} response
@@ -143,8 +208,8 @@ async function contentOf(response, {as = 'json'}) {
       return linesOf(response);
     case 'backup':
       return backupOf(response);
-    case 'tagged':
-      return {...await response.json(), tag: response.headers.get('ETag')};
+    case 'sequenced':
+      return {...await response.json(), sequence: sequenceOf(response)};
     case 'stream':
       return response.body;
     default:

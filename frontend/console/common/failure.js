@@ -2,6 +2,9 @@
 
 /** Failure is a request that did not succeed. Its message is for people. */
 export class Failure extends Error {
+  /** retryAfter is for how many milliseconds the server wants to be left alone. */
+  retryAfter = 0;
+
   /**
    * @param {string} message
    * @param {number} status of the answer; 0 if there was none
@@ -18,6 +21,11 @@ export class Failure extends Error {
   /** isOutage reports whether the fault is not the request's, so that it may succeed later. */
   get isOutage() {
     return this.status < 400 || this.status >= 500 || this.status === 408 || this.status === 429;
+  }
+
+  /** isBusy reports whether the server has asked for fewer requests. */
+  get isBusy() {
+    return this.status === 429 || this.status === 503;
   }
 
   /** changedNothing reports whether the request certainly had no effect. A proxy cannot know that. */

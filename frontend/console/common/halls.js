@@ -6,6 +6,7 @@ import {isPast} from './dates.js';
 import {Failure, asFailure} from './failure.js';
 import {categoryWords, hallOf, isSplit} from './hall.js';
 import {changed} from './markup.js';
+import {lastTouch} from './polling.js';
 import {partyOf} from './seats.js';
 import {keyOf} from './words.js';
 
@@ -16,7 +17,7 @@ const [lifetime, pause] = [60_000, 3000];
 
 /** Halls makes nothing wait. It begins to read a hall that is asked for, and has the page drawn when that is there. */
 export class Halls {
-  /** @type {Map<string, {answer?: {plan: any, tag: string}, due: number}>} by path */
+  /** @type {Map<string, {answer?: {plan: any}, due: number}>} by path */
   #known = new Map();
   #isReading = false;
 
@@ -80,8 +81,16 @@ export class Halls {
    * @param {string} path
    */
   #planAt(path) {
+    const {api, hasPlaces, isStaff} = this.session;
+    const kept = !this.#known.has(path) && api.kept(path); // a seat map has just read it
+    if (kept) {
+      this.#known.set(path, {answer: kept.content, due: kept.at + lifetime});
+    }
+
+    // A visitor's page doesn't read a hall again until somebody uses it.
     const {answer, due = 0} = this.#known.get(path) ?? {};
-    if (performance.now() >= due && !this.#isReading && this.session.hasPlaces) {
+    const now = isStaff || !answer ? performance.now() : lastTouch();
+    if (now >= due && !this.#isReading && hasPlaces) {
       this.#read(path, answer);
     }
     return answer?.plan;
@@ -89,16 +98,16 @@ export class Halls {
 
   /**
    * @param {string} path
-   * @param {{plan: any, tag: string}} [last]
+   * @param {{plan: any}} [last]
    */
   async #read(path, last) {
     this.#isReading = true;
-    const headers = last?.tag ? {'If-None-Match': last.tag} : undefined;
-    const next = await this.session.api.ask('GET', path, {headers, as: 'tagged'}).catch(asFailure);
+    const next = await this.session.api.ask('GET', path).catch(asFailure);
     const hasFailed = next instanceof Failure;
-    const due = performance.now() + (hasFailed && next.isOutage ? pause : lifetime);
+    const isOutage = hasFailed && next.isOutage;
+    const due = performance.now() + (isOutage ? pause : lifetime);
 
-    this.#known.set(path, {answer: hasFailed ? last : next ?? last, due});
+    this.#known.set(path, {answer: hasFailed ? last ?? (isOutage ? undefined : {plan: undefined}) : next, due});
     this.#isReading = false;
     changed();
   }

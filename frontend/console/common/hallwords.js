@@ -24,7 +24,6 @@ export const hallWords = {
   zoomOut: 'Zoom out',
   ticketTypes: 'Ticket types',
   noType: 'No type',
-  seat: 'Seat {number}',
   lost: 'No longer available: {places}.',
   most: 'You can select at most {max}. To deselect a seat, click it again.',
 };

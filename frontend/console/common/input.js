@@ -30,8 +30,8 @@ export function listen(handlers) {
 }
 
 /**
- * selectOnEntry selects a stored number, or a text marked with data-default, when its field is entered. No sale depends
- * on that: a field for seats begins empty, and has its default as a placeholder.
+ * selectOnEntry selects a stored number, or a text marked with data-default, when its field is entered, so that
+ * typing replaces it.
  */
 function selectOnEntry() {
   const select = (/** @type {Event} */ {target}) => {
@@ -43,8 +43,15 @@ function selectOnEntry() {
   // WebKit places the caret of a click after the focus has come.
   let enters = false;
   document.addEventListener('focusin', select);
-  document.addEventListener('mousedown', ({target}) => {
-    enters = target !== document.activeElement;
+  document.addEventListener('mousedown', (event) => {
+    enters = event.target !== document.activeElement;
+
+    // A number of tickets never gets a caret from a click, which would turn its 1 and a typed 2 into 12.
+    if (event.target instanceof HTMLInputElement && event.target.matches('.quantity input')) {
+      event.preventDefault();
+      event.target.focus();
+      select(event);
+    }
   });
   document.addEventListener('click', (event) => enters && select(event));
 }

@@ -2,7 +2,7 @@
 
 import {asFailure} from './failure.js';
 import {changed} from './markup.js';
-import {repeat} from './time.js';
+import {paces, poll} from './polling.js';
 
 /**
  * Load is the newest answer to a question that may change, such as "the events of the chosen month".
@@ -24,6 +24,7 @@ export class Load {
   #requests = new AbortController();
   #sent = 0;
   #answered = 0;
+  #underWay = 0;
 
   /**
    * @param {() => Q | undefined} question returns none while there is nothing to load
@@ -51,26 +52,39 @@ export class Load {
   }
 
   /**
-   * watch loads at an interval, and at once when the question changes. When the signal ends, it forgets the answer.
-   * @param {number} interval milliseconds
+   * watch polls, and loads at once when the question changes. When the signal ends, it forgets the answer.
+   * @param {import('./polling.js').Pace} pace
    * @param {AbortSignal} signal
    */
-  watch(interval, signal) {
+  watch(pace, signal) {
     addEventListener('draw', () => this.#isCurrent() || this.refresh(), {signal});
     signal.addEventListener('abort', () => this.#forget());
-    repeat(interval, signal, () => this.refresh());
+    poll(pace, signal, () => this.refresh());
   }
 
   /**
-   * once loads something that does not change: it tries until it has the answer.
+   * follow is watch for a load whose owner knows when to refresh it.
+   * @param {AbortSignal} signal
+   */
+  follow(signal) {
+    signal.addEventListener('abort', () => this.#forget());
+    this.once(signal);
+  }
+
+  /**
+   * once tries until it has an answer to the current question.
    * @param {AbortSignal} signal
    */
   once(signal) {
     addEventListener('draw', () => this.#isCurrent() || this.refresh(), {signal});
-    repeat(1000, signal, () => this.state === 'loaded' || this.refresh());
+    const isSettled = () => this.value !== undefined || (this.#underWay > 0 && this.#isCurrent());
+    poll(paces.retry, signal, async () => isSettled() ? undefined : this.refresh());
   }
 
-  /** refresh loads now, and has the page drawn if there is something new. */
+  /**
+   * refresh loads now, and has the page drawn if there is something new.
+   * @returns {Promise<import('./failure.js').Failure | undefined>}
+   */
   async refresh() {
     const question = this.question();
     if (!this.#isCurrent()) {
@@ -78,17 +92,19 @@ export class Load {
       this.#asked = JSON.stringify(question);
     }
     if (question === undefined) {
-      return;
+      return undefined;
     }
 
     this.#sent++;
+    this.#underWay++;
     const number = this.#sent;
     const {signal} = this.#requests;
     const result = await this.answer(question, signal, this.value).then(
       (value) => ({value}),
       (error) => ({value: this.value, failure: asFailure(error)}));
+    this.#underWay--;
     if (signal.aborted || number < this.#answered) {
-      return; // the question has changed, or a later request was faster
+      return undefined; // the question has changed, or a later request was faster
     }
 
     const isNew = JSON.stringify(result) !== JSON.stringify(this.#result);
@@ -97,6 +113,7 @@ export class Load {
     if (isNew) {
       changed();
     }
+    return this.failure;
   }
 
   #isCurrent() {

@@ -17,18 +17,18 @@ export class Occupancy {
       return shown?.plan ? keyOf(shown) : undefined;
     };
 
-    /** @type {Load<string, {plan: string, state: string, tag: string}>} */
-    this.places = new Load(question, async (key, signal, previous) => {
-      const headers = previous?.tag ? {'If-None-Match': previous.tag} : undefined;
-      return await api.ask('GET', `/v1/events/${key}/places`, {headers, signal, as: 'tagged'}) ?? previous;
-    });
+    /** @type {Load<string, {plan: string, state: string}>} */
+    this.places = new Load(question, (key, signal) => api.ask('GET', `/v1/events/${key}/places`, {signal}));
     /** @type {Load<string, import('./hall.js').Plan>} */
     this.plan = new Load(() => this.places.value?.plan, (id, signal) => readPlan(api, id, signal));
   }
 
-  /** @param {AbortSignal} signal */
-  watch(signal) {
-    this.places.watch(1000, signal);
+  /**
+   * @param {import('./polling.js').Pace} pace
+   * @param {AbortSignal} signal
+   */
+  watch(pace, signal) {
+    this.places.watch(pace, signal);
     this.plan.once(signal);
   }
 

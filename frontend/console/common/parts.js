@@ -25,6 +25,7 @@ const reasons = {
   precondition_failed: 'Someone else has just changed or removed this event or order. Review it, then try again.',
   sales_closed: 'This event is not on sale. Sales have either closed or not opened yet.',
   seats_available: 'A seat has become available, so you can book it now instead of waiting.',
+  too_many_seats: 'That is more seats than one customer can have at this event or in one order. Choose fewer seats.',
   unknown_category: 'The seat categories for this event have changed. Please choose again.',
   unknown_ticket: 'This ticket no longer exists. It has already been cancelled or replaced.',
   unknown_ticket_type: 'The ticket types for this event have changed. Please choose again.',

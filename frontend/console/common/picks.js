@@ -8,7 +8,9 @@ import {focusOn} from './input.js';
 import {changed, html} from './markup.js';
 import {Occupancy} from './occupancy.js';
 import {note} from './parts.js';
-import {TicketTypes} from './tickettypes.js';
+import {paces} from './polling.js';
+import {Quantities} from './quantities.js';
+import {TicketTypes, typeChoices} from './tickettypes.js';
 
 /** @typedef {import('./hall.js').Place} Place */
 
@@ -34,12 +36,14 @@ export class Picks {
     this.buyer = buyer;
     this.occupancy = new Occupancy(session.api, buyer.event);
     this.map = new HallMap(() => this.occupancy.hall, (place) => this.#toggle(place));
-    this.types = new TicketTypes(() => buyer.event()?.ticketTypes, buyer.most);
+    this.types = new TicketTypes(() => buyer.event()?.ticketTypes);
+    this.quantities = new Quantities(this.types.offered);
 
     /** @type {import('./types.js').Handlers} */
     this.handlers = {
       ...this.map.handlers,
       ticketType: (field) => this.types.choose(field),
+      quantity: (control) => this.quantities.change(control),
       clearPicks: () => {
         this.#choice.set([]);
         this.types.clear();
@@ -50,7 +54,7 @@ export class Picks {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.occupancy.watch(signal);
+    this.occupancy.watch(this.session.isStaff ? paces.staff : paces.map, signal);
     this.map.watch(signal);
     addEventListener('draw', () => this.#dropTaken(), {signal});
   }
@@ -60,9 +64,9 @@ export class Picks {
     return this.#choice.chosen.size + this.#choice.lost.length > 0;
   }
 
-  /** @returns {{category?: string, seats: number, places: string[]}[]} one for each category */
+  /** @returns {import('./types.js').Party[]} one for each category, with the types of its places */
   get parties() {
-    return this.#choice.parties;
+    return this.#choice.parties.map((party) => this.types.addTo(party));
   }
 
   /**
@@ -127,8 +131,35 @@ export class Picks {
   /** @param {Place} place */
   #toggle(place) {
     if (!this.#isInDoubt() && !this.usher?.press(place)) {
+      const [former] = this.#choice.chosen.keys();
+      const replaces = former !== undefined && this.buyer.most() === 1;
       this.#choice.toggle(place, this.buyer.most());
+      if (this.#choice.chosen.has(place.name) && this.types.offered().length > 0) {
+        this.types.set(place.name, replaces ? this.types.typeOf(former) : this.#typeFor(place));
+      }
     }
+  }
+
+  /**
+   * typeFor returns the first type of which more tickets were entered than picked, preferably in the place's own
+   * category. So picking seats keeps the numbers that were entered.
+   * @param {Place} place which has just been picked
+   */
+  #typeFor({name, category = ''}) {
+    const others = [...this.#choice.chosen.values()].filter((other) => other.name !== name);
+    const unpicked = (/** @type {string[]} */ categories) => {
+      const wanted = categories.flatMap((one) => this.quantities.typesIn(one));
+      for (const other of others.filter((one) => categories.includes(one.category ?? ''))) {
+        const index = wanted.indexOf(this.types.typeOf(other.name));
+        wanted.splice(index, index < 0 ? 0 : 1);
+      }
+      return wanted;
+    };
+
+    const named = [...Object.keys(this.buyer.event()?.byCategory ?? {}), ...others.map((one) => one.category ?? '')];
+    const anywhere = unpicked([...new Set(['', ...named])]);
+    const here = unpicked([category]).filter((type) => anywhere.includes(type));
+    return [...here, ...anywhere, ...typeChoices(this.types.offered())][0];
   }
 
   /** isInDoubt reports whether the buyer's own request may have taken the places. */
@@ -172,7 +203,7 @@ export class Picks {
     };
     const mayPress = (/** @type {import('./hallmap.js').State} */ state) => Boolean(this.usher) || this.#isOpen(state);
 
-    const words = this.map.describe(this.parties);
+    const words = this.map.describe(this.#choice.parties);
     const advice = this.areMade ? 'Select different seats.' : 'Select seats on the map, ' +
       'or select none to get the best available.';
     return html`

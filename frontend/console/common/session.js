@@ -5,11 +5,12 @@ import {Failure, asFailure} from './failure.js';
 import {Halls} from './halls.js';
 import {cityOf, roleOf} from './ids.js';
 import {Load, always} from './load.js';
+import {paces, poll} from './polling.js';
 import {tab} from './storage.js';
 import {defaultTypes} from './words.js';
 
-/** setupInterval is how soon an upgrade or a change of cities, types or settings shows, in milliseconds. */
-const setupInterval = 3000;
+/** sameMoment is for how many milliseconds after reading the setup its first tag is taken to describe what was read. */
+const sameMoment = 5000;
 
 /** viewsKey names what the views keep for a reload. */
 const viewsKey = 'dems-views';
@@ -24,6 +25,8 @@ const defaultLimit = 3;
 export class Session {
   #ended = new AbortController();
   #needsSettings = false;
+  /** @type {string | undefined} the server's tag for the cities, types, settings and level that are loaded */
+  #setup = undefined;
   halls = new Halls(this);
 
   /**
@@ -55,9 +58,33 @@ export class Session {
   start() {
     this.credentials.store();
     this.identity.once(this.#ended.signal);
-    for (const load of [this.registry, this.boxOffice, this.namedTypes, this.settings]) {
-      load.watch(setupInterval, this.#ended.signal);
+    for (const load of this.#setupLoads) {
+      load.follow(this.#ended.signal);
     }
+    poll(paces.staff, this.#ended.signal, async () => this.isStaff ? this.followSetup(undefined) : undefined, false);
+
+    const until = performance.now() + sameMoment;
+    addEventListener('draw', () => {
+      this.#setup ??= performance.now() < until ? this.api.marks.setup : undefined;
+    }, {signal: this.#ended.signal});
+  }
+
+  get #setupLoads() {
+    return [this.registry, this.boxOffice, this.namedTypes, this.settings];
+  }
+
+  /**
+   * followSetup reads the cities, types, settings and level again, unless their tag is known to be the same.
+   * @param {string | undefined} tag
+   */
+  async followSetup(tag) {
+    if (tag && tag === this.#setup) {
+      return undefined;
+    }
+
+    const failure = (await Promise.all(this.#setupLoads.map((load) => load.refresh()))).find(Boolean);
+    this.#setup = failure ? '' : tag ?? '';
+    return failure;
   }
 
   /** @param {boolean} goesOn the next session is the same user's */
@@ -188,6 +215,11 @@ export class Session {
   /** @returns {boolean} whether the front end takes the user for somebody */
   get isKnown() {
     return this.isBelieved || !['', 'monitor'].includes(this.role); // the console has nothing for a monitor
+  }
+
+  /** @returns {boolean} whether the user's screens are those of staff, who are few and need changes quickly */
+  get isStaff() {
+    return this.isKnown && this.role !== 'customer';
   }
 
   /** @returns {boolean} whether nobody is signed in, and the events are public */

@@ -1,9 +1,10 @@
 // The terms of sale of a customer's events. A schedule does not have them, and the listing has only one page.
 
 import {Failure, asFailure} from './failure.js';
+import {lastTouch} from './polling.js';
 import {keyOf} from './words.js';
 
-/** lifetime is for how many milliseconds an answer is believed. */
+/** lifetime is for how many milliseconds an answer is believed. It is looked up again only if the page is in use. */
 const lifetime = 60_000;
 
 /** @typedef {import('./types.js').EventKey} EventKey */
@@ -32,7 +33,7 @@ export class KnownTerms {
     }
 
     const isOld = (/** @type {EventKey} */ event) => {
-      return performance.now() - (this.#known.get(keyOf(event))?.learned ?? -Infinity) > lifetime;
+      return lastTouch() - (this.#known.get(keyOf(event))?.learned ?? -Infinity) > lifetime;
     };
     await Promise.all([...wanted.values()].filter(isOld).map((event) => this.#lookUp(event, signal)));
     return Object.fromEntries([...wanted.keys()].map((key) => [key, this.#known.get(key)?.terms]));

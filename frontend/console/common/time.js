@@ -35,7 +35,7 @@ export function pause(milliseconds) {
 }
 
 /**
- * repeat calls a task until the signal ends. It rests while nobody can see the page.
+ * repeat calls a task until the signal ends. It rests while nobody can see the page. To ask the server, use poll.
  * @param {number} interval milliseconds
  * @param {AbortSignal} signal
  * @param {() => unknown} task

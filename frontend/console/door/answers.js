@@ -6,6 +6,7 @@ import {placeWords} from '../common/hall.js';
 import {codeLength} from '../common/ids.js';
 import {html} from '../common/markup.js';
 import {clock, count, day} from '../common/words.js';
+import {whoIs} from '../common/names.js';
 
 /** @typedef {import('./scans.js').Scan} Scan */
 /** @typedef {{kind: keyof signs, title: string, text?: string}} Answer */
@@ -131,7 +132,7 @@ export function answer(session, scan, {canUndo, namesEvent}) {
   const facts = [
     `Scan ${number}`,
     ticket && `ticket ${ticket.ticket}`,
-    ticket?.customerID,
+    ticket?.customerID && whoIs(ticket.customerID),
     ticket && namesEvent && `${headingOf(session, event)}, ${when(event)}`,
   ];
 

@@ -12,6 +12,7 @@ import {answer} from './answers.js';
 import {Camera} from './camera.js';
 import {Picker, turnout} from './picker.js';
 import {Scans, plainCode} from './scans.js';
+import {paces} from '../common/polling.js';
 
 /** mostEvents bounds the events of one door. A scan may take a request for each. */
 const mostEvents = 8;
@@ -86,8 +87,8 @@ export class DoorView {
 
   /** @param {AbortSignal} signal */
   start(signal) {
-    this.picker.page.watch(3000, signal);
-    this.current.watch(1000, signal);
+    this.picker.page.watch(paces.staff, signal);
+    this.current.watch(paces.staff, signal);
     repeat(500, signal, () => this.scans.retire());
     document.addEventListener('keydown', catchTyping, {signal});
     signal.addEventListener('abort', () => {

@@ -5,7 +5,9 @@ import {nameOf, nounOf, salesWindow} from '../common/captions.js';
 import {CategoryRows} from './categories.js';
 import {isPast, whenInFull} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
-import {detailFields, differences, editsIn, membersOf, termFields, ticketTypeFields, validate} from './fields.js';
+import {
+  differences, editsIn, leadingFields, membersOf, otherDetailFields, termFields, ticketTypeFields, timeFields, validate,
+} from './fields.js';
 import {isLimit, unsold} from './hallnotes.js';
 import {planOptions, plansOf} from './hallspanel.js';
 import {isOwn, ownEventID, patterns, shortEventID} from '../common/ids.js';
@@ -34,6 +36,7 @@ export class AddPanel {
   eventType = 'seminar';
   /** name is what is typed as an own ID. */
   name = '';
+  wantsShortID = false;
   categories = new CategoryRows();
 
   /** @type {import('../common/types.js').Handlers} */
@@ -83,21 +86,27 @@ export class AddPanel {
   /** @param {HTMLFormElement} form */
   #read(form) {
     const given = new FormData(form);
-    this.typedSlot = String(given.get('slot'));
+    this.typedSlot = String(given.get('slot') ?? this.typedSlot);
     this.typed = editsIn(form, {});
     this.eventType = String(given.get('eventType'));
     this.name = String(given.get('name') ?? '').trim();
+    this.wantsShortID = given.has('short');
     this.clash = undefined; // the question was about what the form held before
     this.categories.read(form);
     validate(form, this.typed);
   }
 
+  /** mayBeShort reports whether the form offers a short ID. As in an import, only the three types take one. */
+  get #mayBeShort() {
+    return !this.name && Object.hasOwn(defaultTypes, this.eventType);
+  }
+
   /**
-   * ownName is the name of the event's own ID. Without one, it gets the short ID of its day and slot. As in an import,
-   * only the three types take short IDs unasked.
+   * ownName is the name of the event's own ID. Without one, it gets the short ID of its day and slot. That is not the
+   * default, because such an event cannot be postponed.
    */
   get #ownName() {
-    if (this.name || Object.hasOwn(defaultTypes, this.eventType)) {
+    if (this.name || !this.view.session.hasCatalogue || (this.wantsShortID && this.#mayBeShort)) {
       return this.name;
     }
 
@@ -113,14 +122,13 @@ export class AddPanel {
       return;
     }
 
-    const given = new FormData(form);
     const city = this.view.session.homeCity;
     const {date, ...undated} = this.typed;
     const name = this.#ownName;
     const members = membersOf({capacity: this.#places ? '' : `${usualSeats}`, ...(name ? this.typed : undated)});
     const draft = {
       eventType: this.eventType,
-      eventID: name ? ownEventID(city, name) : shortEventID(city, date, Number(given.get('slot'))),
+      eventID: name ? ownEventID(city, name) : shortEventID(city, date, Number(this.typedSlot)),
       capacity: members.capacity ?? this.#places,
       details: Object.fromEntries(Object.entries(members).filter(([, value]) => value !== null)),
     };
@@ -188,8 +196,9 @@ export class AddPanel {
     const isKnown = boxOffice.value !== undefined;
     const endsFrom = hasCatalogue ? this.typed.date || this.date : undefined;
     const terms = hasCatalogue && termFields(this.typed, this.categories.render({}, hall));
-    const fields = [detailFields(this.typed, {endsFrom}), terms, hasTicketTypes && ticketTypeFields(this.typed)];
+    const fields = [otherDetailFields(this.typed), terms, hasTicketTypes && ticketTypeFields(this.typed)];
     const details = isKnown ? boxOffice.value && fields : loaded(boxOffice, 'the form', () => false);
+    const when = html`${this.#dateField(!boxOffice.value)}${boxOffice.value && timeFields(this.typed, {endsFrom})}`;
     return html`
       <form data-submit="create" data-input="type" data-key="add ${this.date} ${this.slot}">
         <div class="head">
@@ -197,19 +206,8 @@ export class AddPanel {
           <button type="button" class="quiet" data-do="close">Close</button>
         </div>
         <div class="opts">
-          <div>
-            <label class="lab" for="date">Date</label>
-            <p class="row">
-              <input id="date" type="date" name="date" value="${this.typed.date ?? this.date}" min="${firstDate}"
-                max="${lastDate}" required autofocus>
-              <span class="pick" role="radiogroup" aria-label="Time of day" ${this.#ownName && html`hidden`}>
-                ${choices('slot', lanes, this.typedSlot)}
-              </span>
-              <span class="small if-invalid">Choose a date between 2000 and 2099.</span>
-            </p>
-          </div>
+          ${boxOffice.value ? leadingFields(this.typed, when, true) : when}
           ${this.#typeField()}
-          ${hasCatalogue && nameField(this.name, this.#ownName)}
           ${this.#hallField()}
           <div data-key="seats">
             <label class="lab" for="seats">Seats</label>
@@ -218,10 +216,40 @@ export class AddPanel {
           </div>
           ${seats > 0 && seats < places && unsold(places, seats)}
           ${details}
+          ${hasCatalogue && [nameField(this.name, this.#ownName), this.#mayBeShort && this.#shortField()]}
         </div>
         <p class="submit"><button class="main" ${blockedIf(this.view.action.busy || !isKnown)}>Add event</button></p>
       </form>
       ${this.clash && this.#question(this.clash)}`;
+  }
+
+  /** @param {boolean} takesFocus */
+  #dateField(takesFocus) {
+    return html`
+      <div data-key="date">
+        <label class="lab" for="date">Date</label>
+        <p class="row">
+          <input id="date" type="date" name="date" value="${this.typed.date ?? this.date}" min="${firstDate}"
+            max="${lastDate}" required ${takesFocus && html`autofocus`}>
+          ${!this.view.session.hasCatalogue && this.#slotField()}
+          <span class="small if-invalid">Choose a date between 2000 and 2099.</span>
+        </p>
+      </div>`;
+  }
+
+  #slotField() {
+    return html`
+      <span class="pick" role="radiogroup" aria-label="Time of day">${choices('slot', lanes, this.typedSlot)}</span>`;
+  }
+
+  #shortField() {
+    return html`
+      <div data-key="short">
+        <label><input type="checkbox" name="short" ${this.wantsShortID && html`checked`}>Use a short ID</label>
+        ${this.wantsShortID && html`
+          <p class="row">${this.#slotField()}</p>
+          <p class="small soft">A short ID contains the date, so the event cannot be moved to another day.</p>`}
+      </div>`;
   }
 
   #hallField() {
@@ -304,7 +332,7 @@ function nameField(typed, name) {
           value="${typed}" aria-describedby="naming">
       </div>
       <p class="small soft" id="naming">
-        Events with a custom ID can run at the same time and be moved to another day.
+        If you leave this empty, the ID is made from the title, date and time.
       </p>
     </div>`;
 }

@@ -20,6 +20,7 @@ import {either} from '../common/time.js';
 import {narrow, timetable} from './timetable.js';
 import {TypesPanel} from './typespanel.js';
 import {canHaveEvents, keyOf, monthName, monthOffset, today} from '../common/words.js';
+import {paces} from '../common/polling.js';
 
 /**
  * @typedef {object} Panel A task beside the events.
@@ -142,8 +143,8 @@ export class CityView {
   /** @param {AbortSignal} signal */
   start(signal) {
     this.#viewLeft = signal;
-    this.programme.watch(400, signal);
-    this.nearest.watch(10000, signal);
+    this.programme.watch(paces.staff, signal);
+    this.nearest.watch(paces.staff, signal);
     narrow.addEventListener('change', changed, {signal});
     this.#watchPanel();
   }

@@ -8,12 +8,15 @@ import {customerPath, orderPath, randomName} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
+import {whoIs} from '../common/names.js';
 import {blockedIf, loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
 import {Picks, apartField} from '../common/picks.js';
+import {total} from '../common/quantities.js';
 import {Reseating} from './reseating.js';
 import {aSeat, freeByCategory, merged, seatsIn, typeWords} from '../common/seats.js';
 import {count, keyOf} from '../common/words.js';
+import {paces} from '../common/polling.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
 /** @typedef {import('../common/types.js').Booking} Booking */
@@ -26,8 +29,6 @@ import {count, keyOf} from '../common/words.js';
 export class CounterPanel {
   /** @type {Sale | undefined} the one whose tickets are shown */
   sold = undefined;
-  /** @type {Map<string, number> | undefined} the seats by category, once something is typed */
-  #typed = undefined;
   #name = randomName();
 
   /** @type {Load<boolean, {event: Event}>} */
@@ -39,7 +40,6 @@ export class CounterPanel {
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
-    count: (form) => this.#read(form),
     sell: (form) => this.#sell(form),
     wait: ({form}) => this.#wait(form),
     print: () => print(),
@@ -64,6 +64,7 @@ export class CounterPanel {
     this.reseating = new Reseating(former, this.picks.occupancy);
     this.picks.usher = this.reseating;
     Object.assign(this.handlers, this.picks.handlers, this.reseating.handlers);
+    this.#resetNumbers();
   }
 
   /** @returns {Event} */
@@ -73,10 +74,10 @@ export class CounterPanel {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.current.watch(800, signal);
+    this.current.watch(paces.staff, signal);
     this.picks.watch(signal);
     this.reseating.watch(signal);
-    this.receipt.watch(3000, signal);
+    this.receipt.watch(paces.staff, signal);
     this.passes.pictures.once(signal);
   }
 
@@ -89,29 +90,28 @@ export class CounterPanel {
     return tickets ? [{...this.#event, tickets}] : [];
   }
 
-  /** @param {HTMLFormElement} form */
-  #read(form) {
-    const fields = /** @type {NodeListOf<HTMLInputElement>} */ (form.querySelectorAll('[name=seats]'));
-    const filled = [...fields].filter(({value}) => value !== '');
-    this.#typed = new Map(filled.map(({dataset, value}) => [dataset.category ?? '', Number(value)]));
+  /** @returns {string[]} the categories that have fields. An event without any has the empty name. */
+  #categories() {
+    const names = this.picks.inPlanOrder([...freeByCategory(this.#event).keys()]);
+    return names.length > 0 ? names : [''];
   }
 
-  /** @returns {import('../common/types.js').Party[]} the seats that are wanted */
+  /** resetNumbers proposes one seat, unless the clerk has to choose a category. */
+  #resetNumbers() {
+    const [first, second] = this.#categories();
+    this.picks.quantities.reset(second === undefined ? 1 : 0, first);
+  }
+
+  /** @returns {import('../common/types.js').Party[]} what the button sells, and the summary shows */
   #parties() {
     return this.picks.areMade ? this.picks.parties : this.#counted();
   }
 
-  /**
-   * counted returns the numbers in the fields. An empty one means the sum of its ticket types. Without that, it means
-   * one seat if it is the only field, and else none.
-   */
+  /** counted returns the seats that were entered. */
   #counted() {
-    const names = this.picks.inPlanOrder([...freeByCategory(this.#event).keys()]);
-    const kinds = names.length > 0 ? names : [''];
-    const first = kinds.length === 1 ? 1 : 0;
-    return kinds.map((category) => {
-      return {category, seats: this.#typed?.get(category) ?? (this.picks.types.enteredIn(category) || first)};
-    });
+    return this.#categories().map((category) => {
+      return {category: category || undefined, ...this.picks.quantities.partyIn(category)};
+    }).filter(({seats}) => seats > 0);
   }
 
   /** obstacle says why the wanted seats cannot be sold, if that is known. */
@@ -128,12 +128,14 @@ export class CounterPanel {
       const advice = 'Split the sale, or go back and raise the limit under “Categories”.';
       return `This event is limited to ${count(seatsPerCustomer, 'seat')} per customer. ${advice}`;
     }
-    return seats > 0 ? this.picks.types.mismatch(this.#parties()) : 'Choose at least one seat.';
+    if (this.picks.areMade) {
+      return seats > 0 ? '' : 'Choose at least one seat.';
+    }
+    return this.picks.quantities.obstacle(this.#categories());
   }
 
   /** @param {HTMLFormElement} form */
   async #sell(form) {
-    this.#read(form);
     const named = customerIn(form.customer, this.view.session.homeCity);
     if (this.#obstacle() || named === undefined) {
       return;
@@ -144,11 +146,9 @@ export class CounterPanel {
     const apart = new FormData(form).has('apart') || undefined;
     const customer = named || `${view.session.homeCity}C:walk-in-${this.#name}`;
     const sale = {customer, orderID: `counter-${this.#name}`};
-    const items = this.#parties().filter(({seats}) => seats).map(({category, seats, places}) => {
-      return this.picks.types.addTo({eventType, eventID, seats, category: category || undefined, places, apart});
-    });
+    const items = this.#parties().map((party) => ({eventType, eventID, ...party, apart}));
 
-    const what = `${aSeat(seatsIn(items))} to ${customer}`;
+    const what = `${aSeat(seatsIn(items))} to ${whoIs(customer)}`;
     await view.send({
       what: `Selling ${what}`,
       method: 'PUT',
@@ -160,7 +160,7 @@ export class CounterPanel {
         this.picks.reset();
         this.sold = sale;
         this.#name = randomName();
-        this.#typed = undefined;
+        this.#resetNumbers();
         await this.receipt.refresh();
         if (view.panel === this) {
           focusOn('[data-do=print]');
@@ -179,7 +179,7 @@ export class CounterPanel {
     const {action: {state, failure}, session} = this.view;
     const lacksRoom = state === 'refused' && ['not_together', 'event_full'].includes(failure?.code ?? '');
     const isOnSale = salesAt(this.#event, session.api.clock.now()) === 'open';
-    const parties = this.#counted().filter(({seats}) => seats);
+    const parties = this.#counted();
     const mayWait = lacksRoom && isOnSale && !this.picks.areMade && parties.length === 1;
     return mayWait && (failure?.code === 'event_full' || this.picks.couldSitTogether(parties[0])) && parties[0];
   }
@@ -196,16 +196,16 @@ export class CounterPanel {
     const {eventType, eventID} = this.#event;
     const apart = new FormData(form).has('apart') || !this.picks.couldSitTogether(party) || undefined;
     await this.view.send({
-      what: `Adding ${customer} to the waiting list`,
+      what: `Adding ${whoIs(customer)} to the waiting list`,
       method: 'POST',
       path: `${customerPath(customer)}/waits`,
       body: {eventType, eventID, seats: party.seats, category: party.category || undefined, apart},
       done: ({wait}) => {
         form.reset();
-        this.picks.types.clear();
-        this.#typed = undefined;
+        this.#resetNumbers();
         focusOn('[name=seats]');
-        return {title: `${customer} is on the waiting list for ${aSeat(party.seats)}, at position ${wait.position}.`};
+        const entry = `${aSeat(party.seats)}, at position ${wait.position}`;
+        return {title: `${whoIs(customer)} is on the waiting list for ${entry}.`};
       },
     });
   }
@@ -239,23 +239,23 @@ export class CounterPanel {
     const obstacle = this.#obstacle();
 
     // Several fields wait for the plan, which orders them. They must not take the keys from a name that is being typed.
-    const hasOrder = this.#counted().length === 1 || !this.picks.occupancy.isLoading;
+    const hasOrder = this.#categories().length === 1 || !this.picks.occupancy.isLoading;
     const takesFocus = document.activeElement?.id !== 'buyer';
-    const rows = this.#counted().map(({category, seats}, index) => {
+    const rows = this.#categories().map((category, index) => {
       const available = freeByCategory(event).get(category) ?? event.available;
       const isUnplaced = this.picks.occupancy.hall?.categories.has(category) === false;
-      return html`
-        <p class="quota" data-key="seats ${category}">
-          <label for="sell${index}"><bdi>${this.picks.map.nameOf(category) || 'Seats'}</bdi></label>
-          <input id="sell${index}" name="seats" data-category="${category}" type="number" min="0" max="100"
-            placeholder="${seats}" ${index === 0 && takesFocus && html`autofocus`}>
-          <span class="small soft"
-            >${available > 0 ? `${available.toLocaleString('en')} left` : 'full'}${isUnplaced && ', unnumbered'}</span>
-        </p>`;
+      const left = available > 0 ? `${available.toLocaleString('en')} left` : 'full';
+      return this.picks.quantities.render({
+        id: `sell${index}`,
+        category,
+        name: this.picks.map.nameOf(category),
+        remark: isUnplaced ? `${left}, unnumbered` : left,
+        takesFocus: index === 0 && takesFocus,
+      });
     });
 
     return html`
-      <form class="fields" data-key="sale" data-submit="sell" data-input="count">
+      <form class="fields" data-key="sale" data-submit="sell">
         <fieldset class="opts counted" data-key="counted" ${this.picks.areMade && html`disabled`}>
           ${hasOrder && rows}${event.plan && apartField}
         </fieldset>
@@ -267,6 +267,7 @@ export class CounterPanel {
         </div>
         ${event.paid && html`<p class="small soft" data-key="paid">This is a paid event. Take payment first.</p>`}
         <p class="row ${event.plan && 'submit'}" data-key="sell">
+          ${total(obstacle ? [] : parties, (name) => this.picks.map.nameOf(name))}
           <button class="main" ${blockedIf(this.view.action.busy || obstacle !== '')}
             >Sell ${obstacle ? 'seats' : aSeat(seatsIn(parties))}</button>
           ${this.#waitingParty() && html`

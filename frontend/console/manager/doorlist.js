@@ -72,7 +72,6 @@ export class DoorList {
 
   render() {
     const {state, value, failure} = this.guests;
-    const {hasTicketTypes} = this.panel.view.session;
     const isLoading = this.presses > 0 && state === 'loading';
     const saved = value && `Downloaded ${tally(byCustomer(value.parties), 'booking')}.`;
     const status = isLoading ? 'Loading the list…' : saved;
@@ -80,7 +79,6 @@ export class DoorList {
     return html`
       <p class="row" data-key="door">
         <button data-do="guestList">Print the guest list</button>
-        ${hasTicketTypes && html`<button data-key="totals" data-do="totals">Ticket totals</button>`}
         <button data-key="door" data-do="door" ${blockedIf(isLoading)}>Download the door list (CSV)</button>
         <span class="soft" role="status">${status}</span>
       </p>

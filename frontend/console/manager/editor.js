@@ -249,6 +249,7 @@ export class Editor {
         <button data-key="edit" data-do="edit">Edit details</button>
         ${hasPlaces && html`<button data-key="places" data-do="places">Seat map</button>`}
         ${hasTicketTypes && html`<button data-key="ticket types" data-do="ticketTypes">Ticket types</button>`}
+        ${hasTicketTypes && html`<button data-key="totals" data-do="totals">Ticket totals</button>`}
         ${hasReseating && plan && html`<button data-key="reprints" data-do="reprints">Seat changes</button>`}
       </p>`;
   }

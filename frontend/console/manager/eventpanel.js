@@ -24,6 +24,7 @@ import {ReprintPanel} from './reprints.js';
 import {TotalsPanel} from './totals.js';
 import {Waitlist} from './waitlist.js';
 import {count, keyOf} from '../common/words.js';
+import {paces} from '../common/polling.js';
 
 /**
  * @typedef {object} Guests
@@ -101,10 +102,10 @@ export class EventPanel {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.details.watch(800, signal);
-    this.holds.pager.page.watch(800, signal);
-    this.waitlist.pager.page.watch(800, signal);
-    this.recent.changes.watch(1000, signal);
+    this.details.watch(paces.staff, signal);
+    this.holds.pager.page.watch(paces.staff, signal);
+    this.waitlist.pager.page.watch(paces.staff, signal);
+    this.recent.changes.watch(paces.staff, signal);
     this.finder.watch(signal);
     this.removal.watch(signal);
   }

@@ -213,12 +213,14 @@ function field(texts, name, attributes = '', isHalf = false) {
  * @param {Texts} texts
  * @param {Dates} dates
  */
-function timeFields(texts, {hasDate, endsFrom}) {
+export function timeFields(texts, {hasDate, endsFrom}) {
+  const lastDay = endsFrom && field(texts, 'endDate', html`min="${endsFrom}" max="${lastDate}"`, hasDate);
   return html`
     ${hasDate && field(texts, 'date', html`min="${firstDate}" max="${lastDate}" required`, true)}
-    ${endsFrom && field(texts, 'endDate', html`min="${endsFrom}" max="${lastDate}"`, hasDate)}
+    ${hasDate && lastDay}
     ${field(texts, 'startTime', '', true)}
-    ${field(texts, 'endTime', '', true)}`;
+    ${field(texts, 'endTime', '', true)}
+    ${!hasDate && lastDay}`;
 }
 
 /**
@@ -241,14 +243,30 @@ function salesFields(texts, names) {
  * @param {Dates} dates
  */
 export function detailFields(texts, dates) {
+  return [leadingFields(texts, timeFields(texts, dates)), otherDetailFields(texts)];
+}
+
+/**
+ * leadingFields say what and when an event is.
+ * @param {Texts} texts
+ * @param {unknown} when the fields for its date and time
+ */
+export function leadingFields(texts, when, takesFocus = false) {
+  return html`
+    <div class="fields" data-key="leading">
+      ${field(texts, 'title', html`dir="auto" autocomplete="off" ${takesFocus && html`autofocus`}`)}
+      ${when}
+    </div>`;
+}
+
+/** @param {Texts} texts */
+export function otherDetailFields(texts) {
   const seconds = Number(texts.offerSeconds) || (texts.paid ? paidOffer : 0);
 
   // The parser drops the line break at the start of a textarea, so one in the description stays.
   return html`
     <div class="fields" data-key="fields">
-      ${field(texts, 'title', html`dir="auto" autocomplete="off"`)}
       ${field(texts, 'venue', html`dir="auto"`)}
-      ${timeFields(texts, dates)}
       <div>
         <label class="lab" for="description">${fields.description.label}</label>
         <textarea id="description" name="description" rows="3" dir="auto">${'\n'}${texts.description}</textarea>

@@ -1,6 +1,7 @@
 // A customer in the lists of an event.
 
 import {html} from '../common/markup.js';
+import {guestName} from '../common/names.js';
 
 /**
  * guestLine names a customer, as a button that opens all that the customer has.
@@ -9,8 +10,10 @@ import {html} from '../common/markup.js';
  */
 export function guestLine(customerID, facts) {
   const words = facts.filter(Boolean).join(', ');
+  const name = guestName(customerID);
   return html`
-    <span><button type="button" class="guest" data-do="guest" value="${customerID}"
+    <span>${name && html`<b><bdi>${name}</bdi></b> `}<button type="button" class="guest ${name && 'id'}"
+      data-do="guest" value="${customerID}"
       >${customerID}</button>${words && html`
       <span class="party soft">${words}</span>`}</span>`;
 }

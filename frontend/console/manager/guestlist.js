@@ -9,6 +9,7 @@ import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
 import {Sheet} from './sheet.js';
 import {count} from '../common/words.js';
+import {guestCell, guestName} from '../common/names.js';
 
 /** @typedef {{seats: import('../common/types.js').Guest[], time: string}} Guests */
 
@@ -20,7 +21,8 @@ export class GuestListPanel {
   guests = new Load(always, async (_, signal) => {
     const {api} = this.former.view.session;
     const {seats} = await readGuests(api, this.former.path, signal);
-    seats.sort((one, other) => byName(one.customerID, other.customerID));
+    const order = new Map(seats.map(({customerID}) => [customerID, `${guestName(customerID)} ${customerID}`.trim()]));
+    seats.sort((one, other) => byName(order.get(one.customerID) ?? '', order.get(other.customerID) ?? ''));
     return {seats, time: new Date(api.clock.now()).toISOString()};
   });
 
@@ -56,7 +58,7 @@ export class GuestListPanel {
     const used = seats.filter(({checkedIn}) => checkedIn).length;
     const {shown, view} = this.former;
     const table = this.sheet.render(`guests-${shown.eventID}`, seats, {
-      'Customer': ({customerID}) => customerID,
+      'Customer': ({customerID}) => guestCell(customerID),
       'Ticket': ({ticket}) => ticket,
       'Seat': ({place, split, category}) => {
         return seatingOf({places: [place], split}) || view.session.halls.nameOf(shown, category);

@@ -17,6 +17,8 @@ import {aSeat} from '../common/seats.js';
 import {KnownTerms} from '../common/terms.js';
 import {Transfer} from './transfer.js';
 import {keyOf} from '../common/words.js';
+import {paces} from '../common/polling.js';
+import {whoIs} from '../common/names.js';
 
 /** @typedef {import('./cancellations.js').Cancellation} Cancellation */
 /** @typedef {import('../common/terms.js').Terms} Terms */
@@ -101,9 +103,9 @@ export class GuestPanel {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.schedule.watch(1000, signal);
-    this.retype.order.watch(1000, signal);
-    this.similar.watch(60_000, signal);
+    this.schedule.watch(paces.staff, signal);
+    this.retype.order.watch(paces.staff, signal);
+    this.similar.watch(paces.search, signal);
     this.passes.pictures.once(signal);
   }
 
@@ -128,12 +130,12 @@ export class GuestPanel {
 
     this.asked = '';
     await view.send({
-      what: `${wanted.verb} ${wanted.object} for ${customer}`,
+      what: `${wanted.verb} ${wanted.object} for ${whoIs(customer)}`,
       method: 'DELETE',
       path: wanted.path,
       done: async () => {
         await this.schedule.refresh();
-        return {title: wanted.done, text: `${customer}: ${wanted.lost ?? wanted.text}`};
+        return {title: wanted.done, text: `${whoIs(customer)}: ${wanted.lost ?? wanted.text}`};
       },
     });
     catchFocus('.city .side h2');
@@ -187,7 +189,8 @@ export class GuestPanel {
         </div>`;
     }
     return sections.length > 0 ? sections : html`
-      <p class="soft loading" data-key="nothing" role="status">${this.customer} has no seats. ${this.#spelling}</p>`;
+      <p class="soft loading" data-key="nothing" role="status"
+        >${whoIs(this.customer)} has no seats. ${this.#spelling}</p>`;
   }
 
   /** The advice for a search that finds nothing. A number is read as a short ID here, and as an own one by import. */
@@ -290,7 +293,7 @@ export class GuestPanel {
   /** @param {Cancellation} cancellation */
   #question({path, verb, object, text}) {
     return path === this.asked && confirmation({
-      title: `${verb} ${object} for ${this.customer}?`,
+      title: `${verb} ${object} for ${whoIs(this.customer)}?`,
       text: `${text} This cannot be undone.`,
       yes: `Yes, ${verb.toLowerCase()} ${object}`,
       blocked: this.view.action.busy,

@@ -9,6 +9,7 @@ import {readPlan} from '../common/occupancy.js';
 import {confirmation, loaded} from '../common/parts.js';
 import {PlanUpload} from './planupload.js';
 import {count} from '../common/words.js';
+import {paces} from '../common/polling.js';
 
 /** @typedef {{planID: string, name?: string, places: number}} Listed */
 
@@ -81,7 +82,7 @@ export class HallsPanel {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.plans.watch(2000, signal);
+    this.plans.watch(paces.staff, signal);
     this.plan.once(signal);
     this.upload.answer.once(signal);
     this.map.watch(signal);

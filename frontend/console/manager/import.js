@@ -10,14 +10,11 @@ import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, confirmation, loaded, note, outcome} from '../common/parts.js';
-import {repeat} from '../common/time.js';
+import {paces, poll} from '../common/polling.js';
 import {count, monthName} from '../common/words.js';
 
 /** @typedef {import('./importfile.js').Preview} Preview */
 /** @typedef {import('./importfile.js').Summary} Summary */
-
-/** retryInterval is how soon a preview is asked for again after an outage, in milliseconds. */
-const retryInterval = 1000;
 
 const verdictHeading = '.import .prospect h2';
 
@@ -97,7 +94,10 @@ export class ImportView {
   /** @param {AbortSignal} signal */
   start(signal) {
     this.#acceptDrops(signal);
-    repeat(retryInterval, signal, () => this.answer.failure && !this.#isLoading && this.#load());
+    poll(paces.retry, signal, async () => {
+      await (this.answer.failure && !this.#isLoading && this.#load());
+      return this.answer.failure;
+    });
 
     if (this.file && !this.action.busy) { // the manager may have changed events meanwhile
       this.#renew(this.renewal);

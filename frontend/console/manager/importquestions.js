@@ -40,7 +40,8 @@ export function questions(file, preview, session) {
     'category': () => form.field('category', 'Default seat category', ''),
     'front': () => form.pick('front', 'Where is the stage in the drawing?',
       {top: 'Top', bottom: 'Bottom', left: 'Left', right: 'Right', middle: 'Middle'}),
-    'add-types': () => form.tick('add-types', 'Add the new types', 'Event types cannot be removed later.'),
+    'add-types': () => form.tick('add-types', 'Add the new types', 'Event types cannot be removed later. If the ' +
+      'column holds captions, such as “Sold out”, read it as the title or ignore it instead.'),
     'capacity': () => form.field('capacity', 'Default number of seats', numberFrom(1, 1_000_000)),
     'year': () => form.field('year', 'Year for dates without a year', numberFrom(2000, 2099),
       likelyYear && html`<p class="soft small">Suggested: ${likelyYear}.</p>`),

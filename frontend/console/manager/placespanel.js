@@ -11,6 +11,7 @@ import {Occupancy} from '../common/occupancy.js';
 import {blockedIf, loaded, note} from '../common/parts.js';
 import {Reseating} from './reseating.js';
 import {count} from '../common/words.js';
+import {paces} from '../common/polling.js';
 
 /** @typedef {import('../common/hall.js').Place} Place */
 /** @typedef {import('../common/types.js').Event} Event */
@@ -60,9 +61,9 @@ export class PlacesPanel {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.current.watch(2000, signal);
+    this.current.watch(paces.staff, signal);
     this.plans.once(signal);
-    this.occupancy.watch(signal);
+    this.occupancy.watch(paces.staff, signal);
     this.map.watch(signal);
     this.reseating.watch(signal);
   }

@@ -14,7 +14,7 @@ export const mostFound = 50;
 const mostPages = 20;
 
 /** restPerEvent is for how many milliseconds each event that was read puts off the next reading. */
-const restPerEvent = 10;
+const restPerEvent = 1;
 
 /** @typedef {import('../common/api.js').Api} Api */
 /** @typedef {import('../common/types.js').Listed} Listed */

@@ -10,6 +10,7 @@ import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
 import {aSeat, byCustomer, partyOf, seatsIn, tally} from '../common/seats.js';
 import {count, eventOf, keyOf, list} from '../common/words.js';
+import {whoIs} from '../common/names.js';
 
 const changesShown = 20;
 
@@ -119,7 +120,7 @@ export class Recent {
  */
 function deedOf(session, change, key) {
   const {op, by, customerID, outcome, before, title, date, capacity = 0, affected = []} = change;
-  const who = by === customerID || !customerID ? by : `${by}, for ${customerID},`;
+  const who = by === customerID || !customerID ? by : `${by}, for ${whoIs(customerID)},`;
   if (isOfOrder(change)) {
     return orderDeed(who, change, key);
   }

@@ -5,6 +5,7 @@ import {html} from '../common/markup.js';
 import {ReprintPanel} from './reprints.js';
 import {typeWords} from '../common/seats.js';
 import {Sheet} from './sheet.js';
+import {guestCell} from '../common/names.js';
 
 /** @typedef {import('../common/types.js').Affected} Affected */
 /** @typedef {import('../common/types.js').Event} Event */
@@ -76,7 +77,7 @@ export class RefundPanel {
         </p>
         ${this.moves.length > 0 && html`<p><button data-do="reprint">Show who needs a new ticket</button></p>`}
         ${this.sheet.render(`refunds-${this.event.eventID}`, this.parties, {
-          Customer: ({customerID}) => customerID,
+          Customer: ({customerID}) => guestCell(customerID),
           Order: ({orderID}) => orderID,
           Seats: ({seats = 1, category}) => `${seats} ${this.view.session.halls.nameOf(this.event, category)}`.trim(),
           Types: typeWords,

@@ -16,6 +16,7 @@ import {hasPaused, searchIn} from '../common/search.js';
 import {byCustomer, seatsIn, tally} from '../common/seats.js';
 import {Targets} from './targets.js';
 import {count, keyOf, list} from '../common/words.js';
+import {paces} from '../common/polling.js';
 
 /** planLifetime is for how many milliseconds a plan is kept while nothing that the page can see changes. */
 const planLifetime = 10_000;
@@ -99,8 +100,8 @@ export class Removal {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.plan.watch(800, signal);
-    this.targets.candidates.watch(3000, signal);
+    this.plan.watch(paces.staff, signal);
+    this.targets.candidates.watch(paces.staff, signal);
   }
 
   /** @returns {string | undefined} what decides the target */

@@ -12,6 +12,7 @@ import {loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
 import {Sheet} from './sheet.js';
 import {count, eventOf} from '../common/words.js';
+import {guestCell} from '../common/names.js';
 
 /** changesRead is the most that the feed gives from its end. */
 const changesRead = 1000;
@@ -124,7 +125,7 @@ export class ReprintPanel {
       <p class="fact">These tickets are still valid, but printed copies show the old seat. ${reach}</p>
       <p class="row">${batches}</p>
       ${this.sheet.render('new-tickets', moves, {
-        Customer: ({customerID}) => customerID,
+        Customer: ({customerID = ''}) => guestCell(customerID),
         Ticket: ({ticket}) => ticket,
         Before: ({former}) => placeWords([former]),
         Now: ({place}) => placeWords([place]) || 'no numbered seat',

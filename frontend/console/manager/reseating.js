@@ -11,6 +11,7 @@ import {html} from '../common/markup.js';
 import {blockedIf, loaded} from '../common/parts.js';
 import {ReprintPanel} from './reprints.js';
 import {count, keyOf} from '../common/words.js';
+import {whoIs} from '../common/names.js';
 
 /** @typedef {import('../common/hall.js').Place} Place */
 /** @typedef {{seat?: import('./finder.js').Seat, party?: (string | undefined)[]}} Sitter */
@@ -123,7 +124,7 @@ export class Reseating {
         this.close();
 
         const say = (/** @type {import('./finder.js').Seat} */ seat) => {
-          return `${seat.customerID} now has ${placeWords([seat.place])}.`;
+          return `${whoIs(seat.customerID)} now has ${placeWords([seat.place])}.`;
         };
         return {title: say(ticket), text: exchanged && say(exchanged)};
       },
@@ -200,6 +201,6 @@ export class Reseating {
     const {hall} = this.occupancy;
     const after = party.map((name) => name === seat?.place ? to?.name : name);
     const splits = !party.includes(to?.name) && !isSplit(hall, party) && isSplit(hall, after);
-    return splits && html`<b>This splits up the group booked by ${seat?.customerID}.</b>`;
+    return splits && html`<b>This splits up the group booked by ${whoIs(seat?.customerID ?? '')}.</b>`;
   }
 }

@@ -24,17 +24,19 @@ export class Sheet {
    * @template T
    * @param {string} name of the file
    * @param {T[]} rows
-   * @param {Record<string, (row: T) => unknown>} columns by their headings
+   * @param {Record<string, (row: T) => unknown>} columns by their headings; a cell may be a guestCell
    * @param {Record<string, string>} fileHeadings the headings that differ in the file, where scripts depend on them
    */
   render(name, rows, columns, fileHeadings = {}) {
     const headings = Object.keys(columns).filter((heading) => rows.some(columns[heading]));
-    const cellsOf = (/** @type {T} */ row) => headings.map((heading) => String(columns[heading](row) ?? ''));
+    /** @type {(row: T) => any[]} */
+    const cellsOf = (row) => headings.map((heading) => columns[heading](row) ?? '');
+    const textsOf = (/** @type {T} */ row) => cellsOf(row).map((cell) => String(cell.text ?? cell));
     const header = headings.map((heading) => fileHeadings[heading] ?? heading);
-    this.#save = () => download(`${name}.csv`, csvFile([header, ...rows.map(cellsOf)]));
+    this.#save = () => download(`${name}.csv`, csvFile([header, ...rows.map(textsOf)]));
 
     const lines = rows.slice(this.#first, this.#first + mostRows).map((row) => html`
-      <tr>${cellsOf(row).map((cell) => html`<td>${cell}</td>`)}</tr>`);
+      <tr>${cellsOf(row).map((cell) => html`<td>${cell.markup ?? String(cell)}</td>`)}</tr>`);
     return html`
       <p class="row" data-key="sheet buttons">
         <button class="main" data-do="print">Print</button>

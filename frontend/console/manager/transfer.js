@@ -4,6 +4,7 @@ import {customerIn} from '../common/customer.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
+import {whoIs} from '../common/names.js';
 
 /** @typedef {import('../common/types.js').Ticket} Ticket */
 
@@ -37,7 +38,7 @@ export class Transfer {
   async #replace(customerID) {
     const {panel, ticket: old} = this;
     await panel.view.send({
-      what: customerID ? `Transferring ticket ${old} to ${customerID}` : `Replacing ticket ${old}`,
+      what: customerID ? `Transferring ticket ${old} to ${whoIs(customerID)}` : `Replacing ticket ${old}`,
       method: 'POST',
       path: `/v1/tickets/${old}/replacements`,
       body: {customerID},
@@ -45,7 +46,7 @@ export class Transfer {
         this.ticket = 0;
         await panel.showTickets(ticket.customerID, ticket);
         return {
-          title: `${ticket.customerID} now has ticket ${ticket.ticket}.`,
+          title: `${whoIs(ticket.customerID)} now has ticket ${ticket.ticket}.`,
           text: `Ticket ${old} is no longer valid.`,
         };
       },

@@ -14,6 +14,7 @@ import {Tape} from './tape.js';
 import {repeat} from '../common/time.js';
 import {Topology} from './topology.js';
 import {list} from '../common/words.js';
+import {paces} from '../common/polling.js';
 
 /** @typedef {import('./compare.js').Status} Status */
 /** @typedef {import('./compare.js').Troubled} Troubled */
@@ -77,9 +78,9 @@ export class ClusterView {
   /** @param {AbortSignal} signal */
   start(signal) {
     this.player = new Player();
-    this.status.watch(250, signal);
-    this.history.watch(500, signal);
-    this.meter.watch(1000, signal);
+    this.status.watch(paces.cluster, signal);
+    this.history.watch(paces.cluster, signal);
+    this.meter.watch(paces.rate, signal);
     this.tape.watch(signal);
     repeat(250, signal, () => this.#play());
     signal.addEventListener('abort', () => this.controls.sample.stop());

@@ -61,7 +61,11 @@ function waysToBook(view, event) {
   if (view.swapping) {
     return button(view, event, 'book', 'Swap to this');
   }
-  if (view.claims.holdOn(event) || !view.session.hasCatalogue) {
+  const hold = view.claims.holdOn(event);
+  if (hold && view.claims.types.areNeeded(hold)) {
+    return options(button(view, event, 'book', 'Choose ticket types'));
+  }
+  if (hold || !view.session.hasCatalogue) {
     return button(view, event, 'book', 'Book');
   }
   if (view.order.isFull) {

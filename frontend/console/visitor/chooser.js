@@ -5,6 +5,7 @@ import {focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
 import {Picks, apartField} from '../common/picks.js';
+import {total} from '../common/quantities.js';
 import {aSeat, freeByCategory, seatsIn} from '../common/seats.js';
 import {count, keyOf} from '../common/words.js';
 
@@ -17,8 +18,6 @@ import {count, keyOf} from '../common/words.js';
 export class Chooser {
   /** @type {Event | undefined} as it was when the choice began */
   #opened = undefined;
-  /** seats is 0 while its field is empty. */
-  #seats = 0;
   #category = '';
   #isApart = false;
 
@@ -71,13 +70,13 @@ export class Chooser {
    * @param {Event} event
    */
   isNeeded(event) {
-    const choosesType = Boolean(event.ticketTypes?.length) && !this.view.swapping && !this.view.needsShop(event);
-    return categoriesOf(event).length > 0 || this.#choosesNumber(event) || Boolean(event.plan) || choosesType;
+    return categoriesOf(event).length > 0 || this.#hasQuantities(event) || Boolean(event.plan);
   }
 
   /** @param {Event} event */
-  #choosesNumber({seatsPerCustomer = 1}) {
-    return seatsPerCustomer > 1 && !this.view.swapping;
+  #hasQuantities(event) {
+    const choosesType = Boolean(event.ticketTypes?.length) && !this.view.needsShop(event);
+    return ((event.seatsPerCustomer ?? 1) > 1 || choosesType) && !this.view.swapping;
   }
 
   /** @param {Event} event */
@@ -89,9 +88,10 @@ export class Chooser {
       const roomy = proposed.filter(([, available]) => available >= this.view.seatsWanted).map(([name]) => name);
       const owned = this.view.bookingOf(event)?.tickets?.map(({category = ''}) => category) ?? [];
       this.#category = owned.find((name) => roomy.includes(name)) ?? roomy[0] ?? '';
-      this.#seats = 0;
       this.#isApart = false;
+      this.#opened = event;
       this.picks.reset();
+      this.picks.quantities.reset(1);
     }
 
     this.#opened = event;
@@ -110,9 +110,6 @@ export class Chooser {
     const given = new FormData(form);
     this.#category = String(given.get('category') ?? this.#category);
     this.#isApart = given.has('apart');
-    if (given.has('seats') && form.checkValidity()) {
-      this.#seats = Number(given.get('seats'));
-    }
   }
 
   /** @param {HTMLFormElement} form */
@@ -123,15 +120,10 @@ export class Chooser {
       return undefined;
     }
 
-    const {areMade, parties, types} = this.picks;
-    if (areMade) {
-      return parties.length > 0 && view.book(event, parties.map((one) => types.addTo(one)), collects);
-    }
-
     const party = this.#party(event);
     switch (this.#next(event)) {
       case 'book':
-        return !types.mismatch([party]) && view.book(event, [types.addTo(party)], collects);
+        return view.book(event, this.#items(event), collects);
       case 'wait':
         return view.claims.join(event, party);
       default:
@@ -146,9 +138,30 @@ export class Chooser {
   #party(event) {
     const names = categoriesOf(event).map(([name]) => name);
     const category = names.includes(this.#category) ? this.#category : names.at(0);
-    const entered = this.#seats || this.picks.types.enteredIn(category) || 1;
-    const seats = this.#choosesNumber(event) ? entered : this.view.seatsWanted;
+    const seats = this.#hasQuantities(event) ? this.picks.quantities.partyIn().seats : this.view.seatsWanted;
     return {seats, category: category || undefined, apart: this.#isApart || undefined};
+  }
+
+  /**
+   * items returns what the button books, and the summary shows.
+   * @param {Event} event
+   */
+  #items(event) {
+    const {areMade, parties, quantities} = this.picks;
+    return areMade ? parties : [{...this.#party(event), ...(this.#hasQuantities(event) && quantities.partyIn())}];
+  }
+
+  /**
+   * obstacle says what is wrong with the numbers that were entered. Otherwise it is empty.
+   * @param {Event} event
+   */
+  #obstacle(event) {
+    if (this.picks.areMade || !this.#hasQuantities(event)) {
+      return '';
+    }
+    const most = this.view.order.roomFor(event);
+    const isTooMany = this.#party(event).seats > most;
+    return this.picks.quantities.obstacle() || (isTooMany ? `You can choose up to ${count(most, 'seat')}.` : '');
   }
 
   /**
@@ -159,6 +172,10 @@ export class Chooser {
   #next(event) {
     if (this.picks.areMade) {
       return this.picks.parties.length > 0 ? 'book' : 'nothing';
+    }
+
+    if (this.#obstacle(event)) {
+      return 'nothing';
     }
 
     const {seats, category = ''} = this.#party(event);
@@ -207,18 +224,16 @@ export class Chooser {
       'select seats on the map.';
     const take = view.order.isOpen ? `Add ${seats} to the order` : `Book ${seats}`;
     const mayBeginOrder = next === 'book' && !view.swapping && !view.order.isOpen;
-    const mismatch = next === 'book' && !areMade && !view.swapping && types.mismatch([party]);
-    const isBlocked = this.#isBlocked || Boolean(mismatch);
-    // Counts that add up to more than is free must stay in reach, so that they can be lowered.
-    const asksForTypes = !view.swapping && (next === 'book' || types.enteredIn(party.category) > 0);
+    const obstacle = this.#obstacle(event);
+    const isBlocked = this.#isBlocked || Boolean(obstacle);
     const {words, advice} = {
-      book: {words: view.swapping ? 'Swap to this category' : take, advice: mismatch || anew},
+      book: {words: view.swapping ? 'Swap to this category' : take, advice: anew},
       wait: {
         words: `Join the waiting list for ${seats}`,
         advice: `${this.#shortage(event)} You can join the waiting list.`,
       },
       buy: {words: '', advice: ['That many seats are available now. ', howToBuy(view.session, event)]},
-      nothing: {words: '', advice: !areMade && this.#shortage(event)},
+      nothing: {words: obstacle && 'Book seats', advice: obstacle || (!areMade && this.#shortage(event))},
     }[next];
 
     return html`
@@ -226,12 +241,13 @@ export class Chooser {
         aria-label="Seat selection" tabindex="-1">
         <p><b>Which seats?</b>${view.label(event)}.</p>
         ${this.picks.render()}
-        <fieldset class="row" data-key="best" ${areMade && html`disabled`}>
-          ${this.#categoryField(event)}${this.#numberField(event)}${event.plan && party.seats > 1 && apartField}
+        <fieldset class="best" data-key="best" ${areMade && html`disabled`}>
+          ${this.#categoryField(event)}${this.#quantities(event)}${event.plan && party.seats > 1 && apartField}
         </fieldset>
-        ${asksForTypes && types.render(areMade ? parties : [party], this.picks.map)}
+        ${types.render(parties, this.picks.map)}
         <p role="status" data-key="advice">${advice}</p>
         <p class="do" data-key="do">
+          ${total(next === 'book' ? this.#items(event) : [], (name) => this.picks.map.nameOf(name))}
           ${words && html`<button class="main" data-key="${next}" ${blockedIf(isBlocked)}>${words}</button>`}
           ${mayBeginOrder && html`
             <button type="button" data-key="collect" data-do="chosenForOrder" ${blockedIf(isBlocked)}
@@ -260,13 +276,9 @@ export class Chooser {
   }
 
   /** @param {Event} event */
-  #numberField(event) {
-    const most = this.view.order.roomFor(event);
-    return this.#choosesNumber(event) && html`
-      <div data-key="seats">
-        <label class="lab" for="party">Number of seats (up to ${most})</label>
-        <input id="party" type="number" name="seats" min="1" max="${most}" placeholder="${this.#party(event).seats}">
-      </div>`;
+  #quantities(event) {
+    const remark = `Up to ${count(this.view.order.roomFor(event), 'seat')}`;
+    return this.#hasQuantities(event) && this.picks.quantities.render({id: 'party', remark});
   }
 }
 

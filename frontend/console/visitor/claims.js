@@ -18,7 +18,7 @@ import {eventOf, keyOf} from '../common/words.js';
 /** @typedef {import('../common/types.js').Wait} Wait */
 /** @typedef {'row' | 'ticket'} Place The position of a button. */
 
-const main = html`class="main"`;
+const main = html`class="main" `;
 const quiet = html`class="quiet"`;
 
 /** Claims is the part of the customer's view that joins and leaves lists, and books and releases holds. */
@@ -249,7 +249,9 @@ export class Claims {
       <button class="${style}" data-do="${name}" value="${orderID}" ${blockedIf(this.view.action.busy)}
         aria-label="${verb} the order ${orderID}">${verb} the order</button>`;
 
-    const take = orderID ? ofOrder('takeOrder', 'Book', 'main') : this.#button('take', 'Book it', hold, main);
+    const take = orderID ?
+      ofOrder('takeOrder', 'Book', 'main') :
+      this.#button('take', 'Book it', hold, [main, blockedIf(this.types.obstacle(hold) !== '')]);
     const release = orderID ?
       ofOrder('releaseOrder', 'Release', 'quiet') :
       this.#button('release', 'Release it', hold, quiet);

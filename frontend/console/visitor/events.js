@@ -20,11 +20,13 @@ import {News} from './news.js';
 import {NextFree} from './nextfree.js';
 import {Order} from './order.js';
 import {blockedIf, outcome} from '../common/parts.js';
+import {watchClock} from '../common/polling.js';
 import {Question} from './question.js';
 import {tab} from '../common/storage.js';
 import {KnownTerms} from '../common/terms.js';
 import {Tickets} from './tickets.js';
-import {either, repeat} from '../common/time.js';
+import {either} from '../common/time.js';
+import {Updates} from './updates.js';
 import {eventOf, keyOf} from '../common/words.js';
 
 /** Another event is offered after refusals with these codes. */
@@ -66,6 +68,7 @@ export class EventsView {
     this.order = new Order(this);
     this.tickets = new Tickets(this);
     this.terms = new KnownTerms(session.api);
+    this.updates = new Updates(this);
 
     /** @type {import('../common/types.js').Handlers} */
     this.handlers = {
@@ -146,10 +149,8 @@ export class EventsView {
     this.tickets.start(signal);
     this.chooser.picks.watch(signal);
     addEventListener('hashchange', () => scrollTo(0, 0), {signal});
-    this.schedule.watch(400, signal);
-    this.nextFree.offer.watch(1000, signal);
-    this.news.unread.watch(700, signal);
-    repeat(500, signal, () => this.#showsTime() && changed());
+    this.updates.watch(signal);
+    watchClock(signal, () => this.#timedParts(), changed);
   }
 
   /**
@@ -179,9 +180,11 @@ export class EventsView {
     }, {signal: either(signal, arrived.signal)});
   }
 
-  /** showsTime reports whether the page changes as time passes. */
-  #showsTime() {
-    return this.claims.holds.length > 0 || this.listing.events.value?.events.some(({opens, closes}) => opens || closes);
+  /** timedParts returns what changes on the page as time passes: countdowns, and whether events are on sale. */
+  #timedParts() {
+    const now = this.session.api.clock.now();
+    const events = [...this.listing.events.value?.events ?? [], ...this.schedule.value?.bookings ?? []];
+    return [this.claims.holds.length > 0 && Math.floor(now / 500), events.map((event) => salesAt(event, now))];
   }
 
   /**
@@ -190,8 +193,10 @@ export class EventsView {
    * @returns {Promise<Schedule>}
    */
   async #loadSchedule(customer, signal) {
-    /** @type {import('../common/types.js').Schedule} */
-    const schedule = await this.session.api.get(`${customerPath(customer)}/bookings`, {}, signal);
+    const path = `${customerPath(customer)}/bookings?`;
+    /** @type {import('../common/types.js').Schedule & {sequence?: number}} */
+    const schedule = await this.session.api.ask('GET', path, {signal, as: 'sequenced'});
+    this.updates.scheduleAt = schedule.sequence;
     const {bookings, holds = [], waits = []} = schedule;
     this.news.remember([...bookings, ...holds, ...waits]);
     this.order.learn([...holds, ...bookings.flatMap(({tickets = []}) => tickets)]);
@@ -347,11 +352,16 @@ export class EventsView {
       body,
       headers: steps.headers,
       check: steps.check,
-      refused: (failure) => this.chooser.picks.refused(failure),
+      refused: (failure) => {
+        const isOnMap = this.chooser.picks.refused(failure);
+        if (!isOnMap && !failure.isOutage) {
+          this.updates.afterRequest(); // the page was probably out of date
+        }
+        return isOnMap;
+      },
       done: async ({wait}) => {
         this.dropIntentions();
-        this.listing.events.refresh();
-        await this.schedule.refresh();
+        await this.updates.afterRequest();
         const text = path === 'waits' ? `${what}. Position ${wait.position}.` : `${what}.`;
         return steps.report?.() ?? {title: 'Done.', text};
       },

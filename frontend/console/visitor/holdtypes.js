@@ -1,22 +1,21 @@
 // The choice of ticket types for a hold that is not in an order, such as an offer from a waiting list.
 
-import {hallWords} from '../common/hallwords.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
-import {TicketTypes} from '../common/tickettypes.js';
-import {keyOf} from '../common/words.js';
+import {Quantities, total} from '../common/quantities.js';
+import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
 /** @typedef {import('../common/types.js').Hold} Hold */
 
 /** HoldTypes books such a hold as an order, because the tickets of a plain booking can never get types. */
 export class HoldTypes {
-  /** @type {Map<string, TicketTypes>} by choiceKey */
+  /** @type {Map<string, Quantities>} by choiceKey */
   #choices = new Map();
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
-    holdType: (field) => this.#choices.get(field.closest('[data-hold]').dataset.hold)?.choose(field),
+    holdType: (control) => this.#choices.get(control.closest('[data-hold]').dataset.hold)?.change(control),
   };
 
   /** @param {import('./events.js').EventsView} view */
@@ -40,9 +39,36 @@ export class HoldTypes {
   /** @param {Hold} hold */
   #choiceFor(hold) {
     const key = choiceKey(hold);
-    const choice = this.#choices.get(key) ?? new TicketTypes(() => this.#offered(hold), () => hold.seats ?? 1);
-    this.#choices.set(key, choice);
+    let choice = this.#choices.get(key);
+    if (!choice) {
+      choice = new Quantities(() => this.#offered(hold));
+      choice.reset(hold.seats ?? 1);
+      this.#choices.set(key, choice);
+    }
     return choice;
+  }
+
+  /**
+   * obstacle says why the numbers that were entered cannot be booked. Otherwise it is empty.
+   * @param {Hold} hold
+   */
+  obstacle(hold) {
+    if (!this.areNeeded(hold)) {
+      return '';
+    }
+    const choice = this.#choiceFor(hold);
+    const [held, entered] = [hold.seats ?? 1, choice.partyIn().seats];
+    const mismatch = `You have chosen ${count(entered, 'ticket')} for ${count(held, 'seat')}. Choose exactly ${held}.`;
+    return choice.obstacle() || (entered === held ? '' : mismatch);
+  }
+
+  /**
+   * item returns what the button books, and the summary shows.
+   * @param {Hold} hold
+   */
+  #item(hold) {
+    const {eventType, eventID, category} = hold;
+    return {eventType, eventID, category, ...this.#choiceFor(hold).partyIn()};
   }
 
   /**
@@ -57,21 +83,20 @@ export class HoldTypes {
 
     const fields = `[data-hold="${choiceKey(hold)}"]`;
     document.querySelector(fields)?.scrollIntoView({block: 'center'});
-    focusOn(`${fields} :is(input, select)`);
+    focusOn(`${fields} input`);
     return true;
   }
 
   /** @param {Hold} hold */
   async book(hold) {
-    const choice = this.#choiceFor(hold);
-    if (choice.mismatch([partyOf(hold)])) {
+    if (this.obstacle(hold)) {
       this.ask(hold);
       return;
     }
 
     // The order takes the hold over, with its places.
     this.view.askedAt = '';
-    await this.view.order.bookHeld({eventType: hold.eventType, eventID: hold.eventID, ...choice.addTo(partyOf(hold))});
+    await this.view.order.bookHeld(this.#item(hold));
     catchFocus('.bookings h2');
   }
 
@@ -81,12 +106,13 @@ export class HoldTypes {
       return false;
     }
 
-    const choice = this.#choiceFor(hold);
-    const names = {words: hallWords, nameOf: () => ''};
+    const obstacle = this.obstacle(hold);
+    const id = `held-${keyOf(hold)}`;
     return html`
-      <div data-key="types" data-hold="${choiceKey(hold)}">
-        ${choice.render([partyOf(hold)], names, false, 'holdType')}
-        <p class="small" data-key="mismatch" role="status">${choice.mismatch([partyOf(hold)])}</p>
+      <div class="held-types" data-key="types" data-hold="${choiceKey(hold)}">
+        ${this.#choiceFor(hold).render({id, handler: 'holdType'})}
+        <p data-key="obstacle" role="status">${obstacle}</p>
+        <p>${total(obstacle ? [] : [this.#item(hold)], (name) => this.view.session.halls.nameOf(hold, name))}</p>
       </div>`;
   }
 }
@@ -97,9 +123,4 @@ export class HoldTypes {
  */
 function choiceKey(hold) {
   return `${keyOf(hold)} ${hold.expires}`;
-}
-
-/** @param {Hold} hold */
-function partyOf({seats = 1, category}) {
-  return {seats, category};
 }

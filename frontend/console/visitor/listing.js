@@ -9,6 +9,7 @@ import {focusOn} from '../common/input.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded, note} from '../common/parts.js';
+import {lastTouch} from '../common/polling.js';
 import {row} from './row.js';
 import {hasPaused, searchIn} from '../common/search.js';
 import {freeIn} from '../common/seats.js';
@@ -23,8 +24,8 @@ const pageSize = 100;
 /** monthSize replaces it below level 3, where a day has at most nine events in a city. */
 const monthSize = 1000;
 
-/** typesInterval is how often the filter checks which types have events, in milliseconds. */
-const typesInterval = 60_000;
+/** typesLifetime is after how many milliseconds a touch has the filter check again which types have events. */
+const typesLifetime = 60_000;
 
 /** typePause is the time between two of those checks, so that many types don't exhaust a visitor's rate limit. */
 const typePause = 40;
@@ -53,6 +54,7 @@ export class Listing {
   #comingTypes = [];
   /** checksTypes is false for as long as the page has all coming events, and so shows which types are in use. */
   #checksTypes = false;
+  #typesCheckedAt = 0;
 
   /** @type {Load<boolean, {month: string, pastMonth?: string}>} */
   opening = new Load(always, () => this.#findOpening());
@@ -148,8 +150,14 @@ export class Listing {
     this.#firstPage = undefined; // it may be old by now
     this.opening.once(signal);
     this.later.once(signal);
-    this.usedTypes.watch(typesInterval, signal);
-    this.events.watch(this.session.isKnown ? 400 : 2000, signal); // strangers at one address share a bounded rate
+    this.usedTypes.follow(signal);
+  }
+
+  /** recheckTypes takes a request for each type, so a page that nobody touches does without it. */
+  async recheckTypes() {
+    if (lastTouch() > this.#typesCheckedAt + typesLifetime) {
+      await this.usedTypes.refresh();
+    }
   }
 
   /** @param {Extras} extras */
@@ -259,6 +267,7 @@ export class Listing {
    */
   async #findUsedTypes(names, signal) {
     const used = [];
+    this.#typesCheckedAt = performance.now();
     for (const eventType of names) {
       await pause(typePause);
       if (this.#isOnPage(eventType) || await this.#hasEvents(eventType, signal)) {
@@ -386,7 +395,9 @@ export class Listing {
     const whole = this.#daysBegun().filter((date) => date !== unfinished);
 
     const buttons = this.#dates().map((date) => dayButton(date, byDay.get(date) ?? [], whole.includes(date)));
-    return html`<nav class="days" data-key="days" aria-label="Days of ${monthName(this.month)}">${buttons}</nav>`;
+    return html`
+      <p class="days-month" data-key="month" aria-hidden="true">${monthName(this.month)}</p>
+      <nav class="days" data-key="days" aria-label="Days of ${monthName(this.month)}">${buttons}</nav>`;
   }
 
   /**

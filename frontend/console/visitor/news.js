@@ -23,7 +23,14 @@ const ticketsVoid = 'You have new tickets. Any that you printed or saved earlier
 /** @typedef {import('../common/feed.js').Cursor} Cursor */
 /** @typedef {import('./notices.js').Notice} Notice */
 /** @typedef {import('../common/types.js').Captioned} Captioned */
-/** @typedef {{cursor: Cursor, notices: Notice[], gap?: string}} Unread gap names a place where changes are missing. */
+/**
+ * @typedef {object} Unread
+ * @property {Cursor} cursor
+ * @property {Notice[]} notices
+ * @property {number} changes how many of the customer's changes have been read, with or without a notice
+ * @property {boolean} hasMore the next load has to go on
+ * @property {string} [gap] a place where changes are missing
+ */
 
 /**
  * News shows each notice until the customer has dismissed it. Between visits the browser keeps only a cursor for each
@@ -77,6 +84,8 @@ export class News {
     const query = {filter: {customerID: customer}, last: mostNotices};
     let cursor = previous?.cursor ?? this.#stored();
     let {notices, gap} = this.#pending(previous);
+    let count = previous?.changes ?? 0;
+    let hasMore;
 
     for (let pages = 1; ; pages++) {
       const read = await readChanges(this.session.api, {...query, cursor}, signal);
@@ -84,11 +93,13 @@ export class News {
         gap = JSON.stringify(cursor);
       }
 
-      const known = new Set(notices.map(({key}) => key));
-      const changes = read.changes.filter(({id, time}) => !known.has(`${id} ${time} 0`));
-      notices = changes.reduce((all, change) => withChange(all, change, customer), notices).slice(-mostNotices);
-      cursor = read.cursor;
-      if (!read.hasMore || pages === pagesAtOnce) {
+      // A change that is read again makes its notices again, since replaying an earlier one may withdraw them.
+      const again = new Set(read.changes.map(({id, time}) => `${id} ${time}`));
+      const others = notices.filter(({key}) => !again.has(key.replace(/ \d+$/, '')));
+      notices = read.changes.reduce((all, change) => withChange(all, change, customer), others).slice(-mostNotices);
+      count += read.changes.length + Number(read.isFresh && Boolean(cursor));
+      ({cursor, hasMore} = read);
+      if (!hasMore || pages === pagesAtOnce) {
         break;
       }
     }
@@ -97,7 +108,7 @@ export class News {
     if (notices.length === 0 && !gap) {
       this.#store(cursor);
     }
-    return {cursor, notices, gap};
+    return {cursor, notices, changes: count, hasMore, gap};
   }
 
   /**
@@ -188,6 +199,8 @@ export class News {
     const [headline, cause] = sentences[kind](notice);
     const hold = isOffer(notice) && this.view.claims.holdOn(event);
     const isBookable = hold && !hold.orderID && !this.view.needsShop(hold);
+    const needsTypes = hold && this.view.claims.types.areNeeded(hold);
+    const seats = hold && (hold.seats ?? 1) > 1 ? 'these seats' : 'this seat';
     const moments = isOffer(notice) && expires ?
       html`Book it by <time datetime="${expires}">${moment(expires)}</time>.` :
       html`<time class="small soft" datetime="${time}">Posted ${moment(time)}</time>`;
@@ -199,8 +212,8 @@ export class News {
         ${notice.target && this.session.hasCatalogue && (notice.keepsTickets ? ticketsKept : ticketsVoid)}
         ${moments}
         ${isBookable && html`
-          <button class="main" data-do="accept" value="${keyOf(event)}" ${blockedIf(this.view.action.busy)}
-            >Book ${(hold.seats ?? 1) > 1 ? 'these seats' : 'this seat'}</button>`}
+          <button class="${!needsTypes && 'main'}" data-do="accept" value="${keyOf(event)}"
+            ${blockedIf(this.view.action.busy)}>${needsTypes ? 'Choose ticket types' : `Book ${seats}`}</button>`}
       </li>`;
   }
 

@@ -38,6 +38,8 @@ export function isOfConsole({orderID = ''}) {
 export class Order {
   /** nextID stays until an order has it, so that a request with an unknown outcome cannot begin two. */
   #nextID = prefix + randomName();
+  /** triedID is the last ID under which a request may have had an effect. */
+  #triedID = '';
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
@@ -141,8 +143,7 @@ export class Order {
       return item.places || grows ? item : {...item, places: view.chooser.picks.besideOwned(item)};
     });
     const body = {items: joined(booked, placed).map(plainItem)};
-    const steps = ifUnchanged(view, id, booked, 'booked');
-    return view.send(`Booking ${this.#label(added)}`, 'PUT', `orders/${encodeURIComponent(id)}`, body, steps);
+    return this.#put(`Booking ${this.#label(added)}`, id, body, booked, 'booked');
   }
 
   /**
@@ -150,9 +151,24 @@ export class Order {
    * @param {Item} item
    */
   bookHeld(item) {
-    const id = this.#nextID;
-    const steps = ifUnchanged(this.view, id, [], 'booked');
-    return this.view.send(`Booking ${this.#label([item])}`, 'PUT', `orders/${id}`, {items: [plainItem(item)]}, steps);
+    return this.#put(`Booking ${this.#label([item])}`, this.#nextID, {items: [plainItem(item)]}, [], 'booked');
+  }
+
+  /**
+   * put creates or changes an order, unless it differs from what the page shows.
+   * @param {string} doing
+   * @param {string} id
+   * @param {object} body
+   * @param {Item[]} shown
+   * @param {string} shownState
+   */
+  async #put(doing, id, body, shown, shownState) {
+    const {view} = this;
+    const steps = ifUnchanged(view, id, shown, shownState, id === this.#nextID && id !== this.#triedID);
+    await view.send(doing, 'PUT', `orders/${encodeURIComponent(id)}`, body, steps);
+    if (view.action.state === 'done' || view.action.state === 'unknown') {
+      this.#triedID = id;
+    }
   }
 
   /**
@@ -216,10 +232,10 @@ export class Order {
    * @param {Item[]} items
    */
   #hold(doing, items) {
-    const steps = ifUnchanged(this.view, this.#id, this.holds);
+    const {view, holds} = this;
     return items.length > 0 ?
-      this.view.send(doing, 'PUT', this.#path(), {items: items.map(plainItem), holdSeconds}, steps) :
-      this.view.send(doing, 'DELETE', `${this.#path()}?state=held`, undefined, steps);
+      this.#put(doing, this.#id, {items: items.map(plainItem), holdSeconds}, holds, 'held') :
+      view.send(doing, 'DELETE', `${this.#path()}?state=held`, undefined, ifUnchanged(view, this.#id, holds));
   }
 
   async #book() {

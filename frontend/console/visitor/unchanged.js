@@ -14,14 +14,19 @@ const outdated = 'The order was changed elsewhere, perhaps in another tab. Revie
  * @param {import('./events.js').EventsView} view
  * @param {string} id of the order
  * @param {Item[]} shown its items; none for a new order
+ * @param {boolean} isUntried no request can have created the order, so it needs no look
  */
-export function ifUnchanged({session, customer, schedule}, id, shown, shownState = 'held') {
+export function ifUnchanged({session, customer, schedule}, id, shown, shownState = 'held', isUntried = false) {
   /** @type {Record<string, string>} */
   const headers = {};
 
   const check = async () => {
-    if (schedule.failure) {
-      throw schedule.failure;
+    const failure = schedule.failure && await schedule.refresh(); // the next poll may be far off
+    if (failure) {
+      throw failure;
+    }
+    if (isUntried) {
+      return true;
     }
 
     const answer = await session.api.get(orderPath(customer, id)).catch(asFailure);
