@@ -17,9 +17,6 @@ import (
 // maxChoices is how many choices a sentence names. All categories of an event fit.
 const maxChoices = dems.MaxCategories
 
-// earliestZone is how far the clocks of a city can be ahead of UTC.
-const earliestZone = 14 * time.Hour
-
 // TooFewSeats is the advice for dems.EventFull if a request names several seats or a category.
 const TooFewSeats = "The event or the category does not have enough free seats. Request fewer or different seats, or try again " +
 	"after someone cancels."
@@ -80,10 +77,8 @@ func (r *Refusal) onSales(event *dems.EventView, details *dems.Details, now time
 		return "The event is not on sale yet: sales open at " + details.Text(dems.ParamOpens) + "."
 	case event.IsOver(now):
 		return "The event is no longer on sale because it is over. Its last day was " + event.LastDay().String() + "."
-	case details.Closes.IsZero() && dems.LocalEndOf(event.Key.ID, event.Details).Sub(now) <= earliestZone:
-		return "The event is no longer on sale because it has ended."
 	}
-	return r.Plain
+	return r.Plain // closeAtEnd may be the reason, but only the city's zone tells whether the event has ended
 }
 
 func (r *Refusal) onLimit(event *dems.EventView, limit uint32) string {
