@@ -109,6 +109,7 @@ func TestSalesCloseAtTheEnd(t *testing.T) {
 		"no end":               {"Europe/London", "2031-05-10 14:00", "2031-05-10 23:00"},
 		"no start":             {"Europe/London", "2031-05-10 - 01:00", "2031-05-10 23:00"},
 		"several days":         {"Europe/London", "2031-05-10 10:00 16:00 2031-05-12", "2031-05-12 15:00"},
+		"a run of late shows":  {"Europe/London", "2031-05-10 22:00 02:00 2031-05-12", "2031-05-13 01:00"},
 		"clocks go forward":    {"Europe/London", "2031-03-29 22:00 03:00", "2031-03-30 02:00"},
 		"a time that is never": {"Europe/London", "2031-03-29 22:00 01:30", "2031-03-30 01:30"},
 		"clocks go back":       {"Europe/London", "2031-10-25 22:00 02:00", "2031-10-26 02:00"},

@@ -31,11 +31,12 @@ seat, so lowering it does not affect existing seats.
 An event counts as over from 12:00 UTC on the day after its last date. With --close-when-over, only
 managers can sell seats for such an event, and customers on its waiting list no longer receive
 seats. If you turn this setting off, available seats immediately go to the waiting customers, even
-for past events.
+for past events, unless --close-at-end still closes their sales.
 
 With --close-at-end, the same happens as soon as an event ends in its city's time zone. Check the
 zones with "demsctl registry" first, because a wrong zone would stop sales before the show. An event
-with its own closing time is exempt, and so is a city without a zone.`,
+with its own closing time is exempt, and so is a city without a zone. If you turn this setting off,
+sales reopen, unless --close-when-over still closes them.`,
 		Example: `  demsctl settings
   demsctl settings --monthly-limit 5
   demsctl settings --monthly-limit none
