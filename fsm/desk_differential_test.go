@@ -198,7 +198,8 @@ func (c *comparison) compareSearches(seen map[cluster.TicketSearch]version) {
 	c.first.codes.fillIn(ticket)
 
 	for how, query := range []string{
-		ticket[0].Code.String(), fmt.Sprint(ticket[0].Number), ticket[0].OrderID, c.word("alice", "LIC", "c_d auth", "0001", "visit or"),
+		ticket[0].Code.String(), fmt.Sprint(ticket[0].Number), ticket[0].OrderID,
+		c.word("alice", "LIC", "c_d auth", "0001", "visit or", "li alice a li", "TORC0001", "torc:alice"),
 	} {
 		if query == "" {
 			continue

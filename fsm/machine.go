@@ -25,7 +25,7 @@ type Machine struct {
 	tickets    ticketIndex
 	trace      func(dems.Op)       // see Trace; may be nil
 	traceWork  func(records int)   // see TraceReach; may be nil
-	pace       *pace               // of the check of a snapshot; else nil
+	pace       *pace               // of the check of a snapshot, or of Frozen.QueryPaced; else nil
 	halfway    func(*dems.Command) // see Sabotage; may be nil
 	isSalvaged bool                // it was read with a breach, so an oversold event is not the fault of an entry
 

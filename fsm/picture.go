@@ -64,6 +64,13 @@ func (m *Machine) Freeze(queries []cluster.Query) Frozen {
 // concurrently with everything.
 func (f Frozen) Query(q *cluster.Query) cluster.Answer { return f.machine.Query(q) }
 
+// QueryPaced is Query that calls pause after every few thousand tickets of a search.
+func (f Frozen) QueryPaced(q *cluster.Query, pause func()) cluster.Answer {
+	paced := *f.machine
+	paced.pace = &pace{pause: pause}
+	return paced.Query(q)
+}
+
 // share makes the machine copy what it changes of the events, and of the tables of customers and orders.
 func (m *Machine) share() {
 	m.pictures++

@@ -53,7 +53,8 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 		return cluster.Answer{Version: m.revocations.newest, Result: cluster.AppendRevocations(nil, m.Revocations())}
 	case cluster.TicketQuery:
 		version := max(m.catalogue.lastTouched(), m.catalogue.version, m.codes.version)
-		return cluster.Answer{Version: version, Result: cluster.AppendResults(nil, []dems.Result{m.searchTickets(q.Search)})}
+		found := m.searchTickets(q.Search, m.pace)
+		return cluster.Answer{Version: version, Result: cluster.AppendResults(nil, []dems.Result{found})}
 	}
 
 	results := make([]dems.Result, 1)

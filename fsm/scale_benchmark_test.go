@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 
 	"dems"
@@ -112,9 +113,13 @@ func BenchmarkTicketSearch(b *testing.B) {
 			p.change(b, p.machine, closingChange(true))
 			live := float64(liveHeap() - before)
 
-			for _, by := range []string{tillManager, tillShop} {
-				b.Run("by="+by, func(b *testing.B) {
-					query := cluster.Query{Kind: cluster.TicketQuery, Search: new(searchFor(user(by), "100 77"))}
+			// Every name begins with 10, and none has a z. So the worst query finds all words but its last, and fills no rank.
+			for _, search := range []struct{ name, by, query string }{
+				{"manager", tillManager, "100 77"}, {"shop", tillShop, "100 77"},
+				{"worst", tillManager, strings.Repeat("10 1 0 ", 28) + "z"},
+			} {
+				b.Run("by="+search.name, func(b *testing.B) {
+					query := cluster.Query{Kind: cluster.TicketQuery, Search: new(searchFor(user(search.by), search.query))}
 					for b.Loop() {
 						p.machine.Query(&query)
 					}

@@ -1,10 +1,14 @@
 package fsm
 
 import (
+	"bytes"
+	"cmp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"dems"
+	"dems/cluster"
 	"dems/internal/feature"
 	"dems/internal/spelling"
 
@@ -13,7 +17,7 @@ import (
 )
 
 // Searches use Unicode tables, which differ between versions of Go. So nothing in this file may reach
-// the state, a digest or the result of a command. Only pages of events depend on it.
+// the state, a digest or the result of a command. Only pages of events and searches for tickets depend on it.
 
 // searchedText is the title and the venue as searches compare them. Mostly both forms are one string.
 type searchedText struct{ folded, loose string }
@@ -33,9 +37,22 @@ type eventQuery struct {
 func (s *state) eventQueryOf(text string) eventQuery {
 	query := eventQuery{folded: fold(text)}
 	if feature.Has(s.Level(), feature.LooseSearch) {
-		query.words = strings.Fields(spelling.Loose(query.folded))
+		query.words = neededWords(strings.Fields(spelling.Loose(query.folded)))
 	}
 	return query
+}
+
+// neededWords drops the words that another one contains or repeats, because a text with that one has them too. It puts the
+// longest first, which the fewest texts have. No two of the rest begin at the same byte of a text, so the length of the
+// text bounds the comparisons, however long the query is.
+func neededWords(words []string) (needed []string) {
+	slices.SortStableFunc(words, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
+	for _, word := range words {
+		if !slices.ContainsFunc(needed, func(longer string) bool { return strings.Contains(longer, word) }) {
+			needed = append(needed, word)
+		}
+	}
+	return needed
 }
 
 // matches reports whether the title or the venue contains the query as it is, or whether they contain each of its words.
@@ -56,6 +73,77 @@ func containsAll(text string, words []string) bool {
 		}
 	}
 	return len(words) > 0
+}
+
+// nameQuery is a text to search the IDs of customers for. It compares only ASCII, so all nodes find the same.
+type nameQuery struct {
+	words     []nameWord // none if names are not searched
+	whole     string     // the words as one
+	shortened string     // as the counter would put them into an ID
+
+	id       dems.UserID // zero unless the text is an ID
+	isNumber bool        // the text is the four digits of a short ID
+	number   uint16
+
+	buffer []byte // for a name in lowercase
+}
+
+// nameWord is a word in lowercase. If it ends with a sigma, other has the other form of that letter.
+type nameWord struct{ text, other []byte }
+
+func nameQueryOf(search *cluster.TicketSearch) nameQuery {
+	q := nameQuery{whole: search.Words, shortened: search.Name}
+	for _, word := range neededWords(strings.FieldsFunc(search.Words, func(r rune) bool { return r == '-' })) {
+		q.words = append(q.words, nameWord{[]byte(word), []byte(spelling.WithOtherSigma(word))})
+	}
+
+	if id, isID := dems.ParseUserID(search.Words); isID {
+		q.id = id
+	}
+	if id, isID := dems.ParseUserID(search.By.City.String() + "C" + search.Words); isID && !id.IsOwn() {
+		q.isNumber, q.number = true, id.Number
+	}
+	return q
+}
+
+// isWhole reports whether the query is id, its name or its digits, in any letter case.
+func (q *nameQuery) isWhole(id *dems.UserID) bool {
+	if id.Name == "" {
+		return *id == q.id || q.isNumber && id.Number == q.number
+	}
+
+	isSame := func(text string) bool { return len(id.Name) == len(text) && string(q.lower(id.Name)) == text }
+	return id.Name == q.shortened || isSame(q.whole) || id.City == q.id.City && id.Role == q.id.Role && isSame(q.id.Name)
+}
+
+// isPartOf reports whether name contains every word of the query.
+func (q *nameQuery) isPartOf(name string) bool {
+	lower := q.lower(name)
+	for i := range q.words {
+		word := &q.words[i]
+		if bytes.Contains(lower, word.text) || len(word.other) > 0 && bytes.Contains(lower, word.other) {
+			continue
+		}
+
+		// The next name probably lacks it too. Otherwise words that all names share would be looked for in each.
+		if i > 0 {
+			q.words[0], q.words[i] = q.words[i], q.words[0]
+		}
+		return false
+	}
+	return true
+}
+
+// lower returns name in lowercase. The result is valid until the next call.
+func (q *nameQuery) lower(name string) []byte {
+	lower := append(q.buffer[:0], name...)
+	for i, b := range lower {
+		if 'A' <= b && b <= 'Z' {
+			lower[i] = b - 'A' + 'a'
+		}
+	}
+	q.buffer = lower
+	return lower
 }
 
 // fold returns one text for all that differ only in letter case, or in how accents are composed.

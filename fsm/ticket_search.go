@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"slices"
 
 	"dems"
@@ -12,28 +11,44 @@ import (
 // A search for tickets has no index, so that a ticket needs no memory for one. It visits the tickets of a frozen state,
 // and reads only what pictures have: events, orders, and the IDs of customers.
 
-// match says how well a ticket matches a search. Better ones are listed first.
-type match uint8
+// rank says how well a ticket matches a search. Lower ones are listed first.
+type rank uint8
 
 const (
-	exactMatch match = iota // the code, the number or the order ID
-	wholeName               // else nobody could find Li among all the names that contain it
-	partOfName
+	byNumber rank = iota // or by its code
+	byOrder
+	byWholeName // else nobody could find Li among all the names that contain it
+	byPartOfName
+	byWholeNameInPast
+	byPartOfNameInPast
 	noMatch
 )
+
+// comparedTogether is how many tickets are prefetched together, and then compared.
+const comparedTogether = 32
 
 // ticketFinder compares tickets with one search.
 type ticketFinder struct {
 	*state
 	search *cluster.TicketSearch
-	ofCode uint64   // the number of the ticket that has the code, or 0
-	words  [][]byte // none if names are not searched
-	name   []byte   // the words as one
-	buffer []byte   // for the name of a customer in lowercase
+	pace   *pace
+	ofCode uint64 // the number of the ticket that has the code, or 0
+	names  nameQuery
+
+	found [noMatch][]dems.Ticket
+	full  rank // tickets of this rank and of higher ones come too late for the result
+
+	tickets    []bookedSeat // of one event; they are compared next
+	prefetched uint64       // has no meaning, but keeps the compiler from dropping the reads
+}
+
+type bookedSeat struct {
+	number uint64
+	seat   seat
 }
 
 // searchTickets returns the first dems.MaxFoundTickets tickets that match, and one more if there is one.
-func (s *state) searchTickets(search *cluster.TicketSearch) (result dems.Result) {
+func (s *state) searchTickets(search *cluster.TicketSearch, p *pace) dems.Result {
 	switch by := search.By; {
 	case !by.Valid() || !s.cities.Has(by.City):
 		return dems.Result{Code: dems.InvalidUserID}
@@ -43,85 +58,113 @@ func (s *state) searchTickets(search *cluster.TicketSearch) (result dems.Result)
 		return dems.Result{Code: dems.ForbiddenRole}
 	}
 
-	f := &ticketFinder{state: s, search: search, ofCode: s.codes.ticketOf(search.Code)}
+	f := &ticketFinder{state: s, search: search, pace: p, ofCode: s.codes.ticketOf(search.Code), full: noMatch}
 	var searched selection
 	if search.By.IsManager() {
 		searched.city = search.By.City
-		f.name = []byte(search.Words)
-		f.words = bytes.FieldsFunc(f.name, func(r rune) bool { return r == '-' })
+		f.names = nameQueryOf(search)
 	}
 
-	var found [noMatch][]dems.Ticket
-	for _, e := range s.upcomingFirst(searched, search.LocalTime.Unix()/60) {
-		f.collect(e, &found)
-	}
-
-	all := slices.Concat(found[:]...)
-	return dems.Result{Tickets: all[:min(len(all), dems.MaxFoundTickets+1)]}
-}
-
-// upcomingFirst returns the selected events that end after a local time, the earliest first, and then the others, the
-// latest first.
-func (s *state) upcomingFirst(searched selection, local int64) []*event {
-	var upcoming, past []*event
+	// Upcoming events are listed from the earliest on, and past ones from the latest back.
+	var past []*event
+	now := search.LocalTime.Unix() / 60
 	for e := range s.selected(searched) {
-		if e.localEnd() > local {
-			upcoming = append(upcoming, e)
+		p.count()
+		if e.localEnd() > now {
+			f.visit(e, byWholeName)
 		} else {
 			past = append(past, e)
 		}
 	}
+	for _, e := range slices.Backward(past) {
+		f.visit(e, byWholeNameInPast)
+	}
 
-	slices.Reverse(past)
-	return append(upcoming, past...)
+	all := slices.Concat(f.found[:]...)
+	return dems.Result{Tickets: all[:min(len(all), dems.MaxFoundTickets+1)]}
 }
 
-// collect adds the tickets of e that match to the list of their match, unless that has enough.
-func (f *ticketFinder) collect(e *event, found *[noMatch][]dems.Ticket) {
-	var last seat // the tickets of a party mostly follow each other
-	ofLast, isFirst := noMatch, true
+// visit adds the tickets of e that match. whole is the rank of a whole name at e, and the next is that of a part.
+func (f *ticketFinder) visit(e *event, whole rank) {
 	for number, booking := range e.bookings.All() {
-		if isFirst || booking != last {
-			last, ofLast, isFirst = booking, f.matchOf(booking), false
+		f.pace.count()
+		f.tickets = append(f.tickets, bookedSeat{number, booking})
+		if len(f.tickets) == comparedTogether {
+			f.compareTickets(e, whole)
+		}
+	}
+	f.compareTickets(e, whole)
+}
+
+// compareTickets adds those of f.tickets that match, and empties it.
+func (f *ticketFinder) compareTickets(e *event, whole rank) {
+	if f.wantsNames(whole) {
+		f.prefetchNames()
+	}
+
+	ofSeat := noMatch
+	for i, t := range f.tickets {
+		if i == 0 || t.seat != f.tickets[i-1].seat { // the tickets of a party mostly follow each other
+			ofSeat = f.rankOf(t.seat, whole)
 		}
 
-		how := ofLast
-		if number == f.search.Ticket || number == f.ofCode {
-			how = exactMatch
+		if t.number == f.search.Ticket || t.number == f.ofCode {
+			f.add(e, t, byNumber)
+		} else if ofSeat < f.full {
+			f.add(e, t, ofSeat)
 		}
-		if how != noMatch && len(found[how]) <= dems.MaxFoundTickets {
-			guest, ticket := f.guest(e, booking), e.ticketView(number)
-			ticket.Event, ticket.Place = e.key, e.placeName(number)
-			ticket.Customer, ticket.Category, ticket.OrderID = guest.Customer, guest.Category, guest.OrderID
-			found[how] = append(found[how], ticket)
+	}
+	f.tickets = f.tickets[:0]
+}
+
+func (f *ticketFinder) wantsNames(r rank) bool { return len(f.names.words) > 0 && r < f.full }
+
+// prefetchNames follows the pointers from f.tickets to their customers' names side by side; see prefetch.go.
+func (f *ticketFinder) prefetchNames() {
+	var memory [comparedTogether]*customer
+	customers := memory[:len(f.tickets)]
+	for i, t := range f.tickets {
+		customers[i] = f.customers.at(f.customerOf(t.seat))
+	}
+	for _, c := range customers {
+		f.prefetched += uint64(len(c.id.Name))
+	}
+	for _, c := range customers {
+		if name := c.id.Name; name != "" {
+			f.prefetched += uint64(name[0])
 		}
 	}
 }
 
-// matchOf compares the order and the customer of a seat with the search.
-func (f *ticketFinder) matchOf(booking seat) match {
+// rankOf compares the order and the customer of a seat with the search.
+func (f *ticketFinder) rankOf(booking seat, whole rank) rank {
 	if o := f.orderOf(booking); o != nil && o.id == f.search.OrderID {
-		return exactMatch
+		return byOrder
 	}
-	if len(f.words) == 0 {
+	if !f.wantsNames(whole) {
 		return noMatch
 	}
 
-	name := f.userOf(booking).Name
-	f.buffer = append(f.buffer[:0], name...)
-	for i, b := range f.buffer {
-		if 'A' <= b && b <= 'Z' {
-			f.buffer[i] = b - 'A' + 'a'
-		}
+	switch id := &f.customers.at(f.customerOf(booking)).id; {
+	case f.names.isWhole(id):
+		return whole
+	case f.wantsNames(whole+1) && f.names.isPartOf(id.Name):
+		return whole + 1
 	}
+	return noMatch
+}
 
-	if name == f.search.Name || bytes.Equal(f.buffer, f.name) {
-		return wholeName
-	}
-	for _, word := range f.words {
-		if !bytes.Contains(f.buffer, word) {
-			return noMatch
+func (f *ticketFinder) add(e *event, t bookedSeat, r rank) {
+	guest, ticket := f.guest(e, t.seat), e.ticketView(t.number)
+	ticket.Event, ticket.Place = e.key, e.placeName(t.number)
+	ticket.Customer, ticket.Category, ticket.OrderID = guest.Customer, guest.Category, guest.OrderID
+	f.found[r] = append(f.found[r], ticket)
+
+	count := 0
+	for r := range f.full {
+		if count += len(f.found[r]); count > dems.MaxFoundTickets {
+			f.full = r
+			return
 		}
 	}
-	return partOfName
 }

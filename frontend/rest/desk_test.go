@@ -46,12 +46,16 @@ func TestTicketSearch(t *testing.T) {
 	sell("TORC:Anna-Muller/orders/A-3", "MTL:away")
 	sell("TORC:_mtn_ptf/orders/muller", "TOR:pan")
 	sell("TORC:Muller/orders/2", "TOR:past")
+	sell("TORC0042/orders/B-1", "TOR:pan")
+	sell("TORC:_ql_qh_qi_qn_qq/orders/B-2", "TOR:pan") // Νικος
+	sell("TORC:_ql_qh_qi_qn_qr/orders/B-3", "TOR:pan") // ΝΙΚΟΣ
 
 	for query, want := range map[string][2]string{ // for a manager and for a shop
 		code: {"[2]", "[2]"}, " " + strings.ToLower(code[:5]+"-"+code[5:]): {"[2]", "[2]"},
-		"2": {"[2 5]", "[2 5]"}, "#2": {"[2]", "[2]"}, "A-3": {"[]", "[3]"},
-		"Müller": {"[5 2 1]", "[]"}, "muller": {"[4 5 2 1]", "[4]"}, "MÜLL ann": {"[2 1]", "[]"}, "王芳": {"[4]", "[]"},
-		"anna smith": {"[]", "[]"}, "?": {"[]", "[]"},
+		"2": {"[2 5]", "[2 5]"}, "#2": {"[2 5]", "[2 5]"}, "A-3": {"[]", "[3]"},
+		"Müller": {"[2 5 1]", "[]"}, "muller": {"[4 2 5 1]", "[4]"}, "MÜLL ann": {"[2 1]", "[]"}, "王芳": {"[4]", "[]"},
+		"anna smith": {"[]", "[]"}, "?": {"[]", "[]"}, "ΝΙΚΟΣ": {"[8 7]", "[]"}, "Νικος": {"[7 8]", "[]"},
+		"0042": {"[6]", "[]"}, "TORC0042": {"[6]", "[]"}, "TORC:Anna-Muller": {"[2 1]", "[]"},
 	} {
 		s.wantFound(query, want[0])
 		s.as("OTWS:web").wantFound(query, want[1])

@@ -107,13 +107,14 @@ func parseTicketSearch(query string) (search cluster.TicketSearch, err error) {
 	if code, isCode := dems.ParseTicketCode(query); isCode {
 		search.Code = code
 	}
-	if digits := strings.TrimPrefix(query, "#"); !strings.HasPrefix(digits, "0") { // order 0007 is not ticket 7
-		if number, err := strconv.ParseUint(digits, 10, 64); err == nil {
+	bare := strings.TrimPrefix(query, "#")
+	if !strings.HasPrefix(bare, "0") { // order 0007 is not ticket 7
+		if number, err := strconv.ParseUint(bare, 10, 64); err == nil {
 			search.Ticket = number
 		}
 	}
-	if dems.ValidOrderID(query) {
-		search.OrderID = query
+	if dems.ValidOrderID(bare) {
+		search.OrderID = bare
 	}
 
 	name := spelling.Name(query)

@@ -85,6 +85,19 @@ func Name(typed string) string {
 	return name.String()
 }
 
+// WithOtherSigma returns a word of a Name with the other form of the Greek sigma at its end, or "" if it ends with none.
+// A word that was typed in capitals ends with σ, and otherwise with ς.
+func WithOtherSigma(word string) string {
+	const sigma, finalSigma = "_qr", "_qq"
+	if stem, found := strings.CutSuffix(word, sigma); found {
+		return stem + finalSigma
+	}
+	if stem, found := strings.CutSuffix(word, finalSigma); found {
+		return stem + sigma
+	}
+	return ""
+}
+
 // Shortened returns a result of Name that fits into an ID. A long one ends with its hash, so that names with the same
 // beginning stay apart.
 func Shortened(name string) string {

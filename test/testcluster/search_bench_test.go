@@ -14,6 +14,9 @@ import (
 
 var searchedTickets = flag.Int("tickets", 100_000, "tickets in BenchmarkBookingsBesideSearches, as in 1000000")
 
+// worstSearch has words that every name contains, none within another, and then one that no name contains.
+const worstSearch = `{"query":"an nn na mü ül ll le er z"}`
+
 // BenchmarkBookingsBesideSearches books and cancels a seat, in turns alone and while a manager searches all tickets by
 // name. Each ticket has a customer of its own, which is the worst case. The three nodes share one machine's processors.
 func BenchmarkBookingsBesideSearches(b *testing.B) {
@@ -50,9 +53,13 @@ func BenchmarkBookingsBesideSearches(b *testing.B) {
 	var searches, alone, beside []time.Duration
 	for b.Loop() {
 		bookDuring(&beside, func() {
-			timed(&searches, func() { manager.ask("POST", "/v1/ticket-searches", "TORM0001", `{"query":"Müller 777"}`) })
+			timed(&searches, func() { manager.ask("POST", "/v1/ticket-searches", "TORM0001", worstSearch) })
 		})
-		bookDuring(&alone, func() { time.Sleep(searches[len(searches)-1]) })
+
+		// The front end makes the manager rest twice as long as the search took. That must not count as the next search.
+		took := searches[len(searches)-1]
+		bookDuring(&alone, func() { time.Sleep(took) })
+		time.Sleep(took)
 	}
 
 	for name, durations := range map[string][]time.Duration{"search": searches, "alone": alone, "beside": beside} {

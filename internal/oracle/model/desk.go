@@ -78,7 +78,9 @@ func (s State) SearchTickets(by dems.UserID, query string, ofCode uint64, wall t
 	slices.Reverse(past)
 
 	words := strings.Fields(strings.ToUpper(strings.ReplaceAll(query, "-", " ")))
-	var exact, named, others []dems.Ticket
+	whole := strings.Join(words, "-")
+	var numbered, ordered []dems.Ticket
+	named, others := map[bool][]dems.Ticket{}, map[bool][]dems.Ticket{} // by isPast
 	for _, e := range slices.Concat(without(s.events, isPast), past) {
 		if by.Role == dems.Manager && by.City != e.key.ID.City {
 			continue
@@ -86,17 +88,29 @@ func (s State) SearchTickets(by dems.UserID, query string, ofCode uint64, wall t
 
 		for _, t := range slices.SortedFunc(slices.Values(e.bookings), func(a, b ticket) int { return cmp.Compare(a.number, b.number) }) {
 			shown, name := t.answer(e.key, dems.NoOutcome).Tickets[0], strings.ToUpper(t.customer.Name)
+			id := strings.ToUpper(t.customer.String())
 			shown.By = dems.UserID{}
 			switch {
-			case t.number == ofCode, fmt.Sprint(t.number) == query, t.order == query:
-				exact = append(exact, shown)
+			case t.number == ofCode, fmt.Sprint(t.number) == query:
+				numbered = append(numbered, shown)
+			case t.order == query:
+				ordered = append(ordered, shown)
 			case by.Role == dems.Shop, len(words) == 0:
-			case name == strings.Join(words, "-"):
-				named = append(named, shown)
-			case !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(name, word) }):
-				others = append(others, shown)
+			case id == whole, strings.TrimPrefix(id[len("TORC"):], ":") == whole:
+				named[isPast(e)] = append(named[isPast(e)], shown)
+			case !slices.ContainsFunc(words, func(word string) bool { return !hasWord(name, word) }):
+				others[isPast(e)] = append(others[isPast(e)], shown)
 			}
 		}
 	}
-	return dems.Result{Tickets: slices.Concat(exact, named, others)}
+	return dems.Result{Tickets: slices.Concat(numbered, ordered, named[false], others[false], named[true], others[true])}
+}
+
+// hasWord reports whether name contains word, with either Greek sigma at its end. Both are in capitals.
+func hasWord(name, word string) bool {
+	if strings.HasSuffix(word, "_QQ") || strings.HasSuffix(word, "_QR") {
+		stem := word[:len(word)-1]
+		return strings.Contains(name, stem+"Q") || strings.Contains(name, stem+"R")
+	}
+	return strings.Contains(name, word)
 }

@@ -4,16 +4,21 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/program/pace"
 	"dems/node/internal/bugs"
 	"dems/node/internal/state"
 )
 
 // lockedSteps is how many steps of fsm.Machine.Steps one request takes while entries wait: about a millisecond.
 const lockedSteps = 1024
+
+// maxRest is how long one answer rests in all. With more, a search of a very large state would be too late for the front end.
+const maxRest = 500 * time.Millisecond
 
 // answering is the making of the answers to one request.
 type answering struct {
@@ -38,7 +43,7 @@ func (s *Server) answer(ctx context.Context, a *answering) error {
 		q := queries[i]
 		attempt := func(brief bool) cluster.Answer {
 			q.Brief = brief
-			return a.frozen.Query(&q)
+			return a.frozen.QueryPaced(&q, newPause())
 		}
 		if err := s.answerApart(ctx, a, i, attempt); err != nil {
 			return err
@@ -63,6 +68,18 @@ func (s *Server) answer(ctx context.Context, a *answering) error {
 		}
 	}
 	return nil
+}
+
+// newPause returns the pause of a long answer. It rests even if no entries come: where nodes share their processors, all
+// search at once, and the first booking would wait for a time slice at each step before any node saw its entry.
+func newPause() func() {
+	var calls uint64
+	pacer := pace.New(func() uint64 { calls++; return calls })
+	return func() {
+		if pacer.Rested() < maxRest {
+			pacer.Pause()
+		}
+	}
 }
 
 // look makes the short answers, and freezes the state if there are others.

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems"
@@ -58,4 +59,21 @@ func TestWorkUnderTheLockIsBounded(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestLongAnswerRestsFromItsBeginningUpToALimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pause, rested := newPause(), time.Duration(0)
+		for step := range 1000 {
+			time.Sleep(time.Millisecond) // the work
+			began := time.Now()
+			pause()
+			if rested += time.Since(began); rested == 0 {
+				t.Fatalf("no rest after step %d", step)
+			}
+		}
+		if rested != maxRest {
+			t.Errorf("the answer has rested for %s, want %s", rested, maxRest)
+		}
+	})
 }
