@@ -126,8 +126,6 @@ func testPageCounter(t *testing.T, p *consoleProxy) {
 	w.clickOn(fmt.Sprintf("[value=%q]", opera))
 	w.press("Sell at the counter")
 	w.shows("Choose at least one seat.")
-	w.fill("[data-category=stalls]", "7")
-	w.shows("This event is limited to 6 seats per customer.")
 	w.has(1, "[data-submit=sell] .main[aria-disabled]")
 
 	w.fill("[data-category=stalls]", "2")

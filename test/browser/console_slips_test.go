@@ -44,7 +44,7 @@ func testPageManagersSlips(_ *testing.T, p *consoleProxy) {
 	w.click("TORC:Soren-Weiss")
 	w.has(32, ".lines li")
 
-	w.click("Back")
+	w.clickOn(fmt.Sprintf(".entry[value=%q]", recital))
 	w.click("Postpone")
 	w.fill("#startTime", "16:00")
 	w.click("Close")

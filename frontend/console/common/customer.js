@@ -52,6 +52,21 @@ export function resembles(typed) {
 }
 
 /**
+ * customerOf returns the ID for a whole ID, a number or a name, without checking it.
+ * @param {string} typed
+ * @param {string} city of a customer who is named without one
+ */
+export function customerOf(typed, city) {
+  const name = nameOf(typed);
+  return name && completeUserID(`${city}C`, name);
+}
+
+/** @param {string} typed */
+function nameOf(typed) {
+  return shortened(spelled(typed)) || typed.trim();
+}
+
+/**
  * customerIn returns the ID for a whole ID, a number or a name: Zoë Smith is TORC:Zoe-Smith. It is empty for an empty
  * field. If the text cannot be an ID, the field says why, and there is no result.
  * @param {HTMLInputElement} field
@@ -59,10 +74,8 @@ export function resembles(typed) {
  * @param {string} ifEmpty why the field must not be empty, if that is so
  */
 export function customerIn(field, city, ifEmpty = '') {
-  const name = shortened(spelled(field.value)) || field.value.trim();
-  const id = name && completeUserID(`${city}C`, name);
-
-  field.setCustomValidity(id ? faultOf(name, id, city) : ifEmpty);
+  const id = customerOf(field.value, city);
+  field.setCustomValidity(id ? faultOf(nameOf(field.value), id, city) : ifEmpty);
   const isValid = field.reportValidity();
 
   // The message must not keep the form from being sent later.

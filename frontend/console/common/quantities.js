@@ -14,7 +14,7 @@ import {count} from './words.js';
 /** @typedef {{category: string, type: string | null}} Kind A ticket type in a category. Either may be none. */
 
 /** mostSeats is the cluster's limit for one order. */
-const mostSeats = 100;
+export const mostSeats = 100;
 
 /** Quantities has a number for each ticket type in each category. A number changes only through its own field. */
 export class Quantities {

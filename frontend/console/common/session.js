@@ -8,6 +8,8 @@ import {Load, always} from './load.js';
 import {paces, poll} from './polling.js';
 import {tab} from './storage.js';
 import {defaultTypes} from './words.js';
+import {salesAt} from './captions.js';
+import {endOf} from './showend.js';
 
 /** sameMoment is for how many milliseconds after reading the setup its first tag is taken to describe what was read. */
 const sameMoment = 5000;
@@ -49,8 +51,8 @@ export class Session {
     this.namedTypes = new Load(() => this.hasCatalogue || this.isStranger || undefined, () => {
       return this.api.get('/v1/types');
     });
-    /** @type {Load<true, {monthlyLimit: number | null}>} */
-    this.settings = new Load(() => (this.hasCatalogue && this.#needsSettings) || undefined, () => {
+    /** @type {Load<true, {monthlyLimit: number | null, closeAtEnd?: boolean}>} */
+    this.settings = new Load(() => this.#readsSettings || undefined, () => {
       return this.api.get('/v1/settings');
     });
   }
@@ -270,6 +272,37 @@ export class Session {
    */
   withCity(text, code) {
     return [text, !this.hasOneCity && this.cityName(code)].filter(Boolean).join(', ');
+  }
+
+  /** @returns {boolean} whether the cluster is known to have level 8: closeAtEnd, overLimit and ticket searches */
+  get hasDesk() {
+    return (this.registry.value?.level ?? 0) >= 8;
+  }
+
+  /** @returns {boolean} whether a view has asked for the settings, or closeAtEnd can affect any event */
+  get #readsSettings() {
+    const mayCloseAtEnd = this.hasDesk && Boolean(this.registry.value?.cities.some(({zone}) => zone));
+    return (this.hasCatalogue && this.#needsSettings) || mayCloseAtEnd;
+  }
+
+  /**
+   * withClosing gives an event the time at which closeAtEnd has closed its sales, once that has happened.
+   * @template {import('./types.js').Captioned} T
+   * @param {T} event
+   * @returns {T}
+   */
+  withClosing(event) {
+    const zone = this.settings.value?.closeAtEnd && !event.closes && this.zoneOf(cityOf(event.eventID));
+    const end = zone ? endOf(event, zone) : Infinity;
+    return end <= this.api.clock.now() ? {...event, closes: new Date(end).toISOString()} : event;
+  }
+
+  /**
+   * salesOf returns whether an event is on sale to customers now.
+   * @param {import('./types.js').Captioned} event
+   */
+  salesOf(event) {
+    return salesAt(this.withClosing(event), this.api.clock.now());
   }
 
   /** siteName is the name of the venue, or empty. */

@@ -182,7 +182,8 @@ export class AddPanel {
           const title = hasDetails(draft) ? 'Event saved.' : 'Number of seats updated.';
           return {title, text: `The event already existed. It now has ${count(event.capacity, 'seat')}.`};
         }
-        const sales = salesWindow(event, this.view.session.api.clock.now()) || 'People can book it now.';
+        const sales = salesWindow(this.view.session.withClosing(event), this.view.session.api.clock.now()) ||
+          'People can book it now.';
         const text = isPast(event) ? 'Its date is in the past.' : sales;
         return {title: 'Event added.', text};
       },

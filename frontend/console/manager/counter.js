@@ -1,6 +1,6 @@
 // The panel in which a manager sells seats of an event, and hands their tickets over. It needs level 3.
 
-import {appointment, headingOf, salesAt} from '../common/captions.js';
+import {appointment, headingOf} from '../common/captions.js';
 import {customerIn} from '../common/customer.js';
 import {isSplit, placeWords} from '../common/hall.js';
 import {handout} from './handout.js';
@@ -9,10 +9,10 @@ import {focusOn} from '../common/input.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {whoIs} from '../common/names.js';
-import {blockedIf, loaded} from '../common/parts.js';
+import {blockedIf, loaded, note} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
 import {Picks, apartField} from '../common/picks.js';
-import {total} from '../common/quantities.js';
+import {mostSeats, total} from '../common/quantities.js';
 import {Reseating} from './reseating.js';
 import {aSeat, freeByCategory, merged, seatsIn, typeWords} from '../common/seats.js';
 import {count, keyOf} from '../common/words.js';
@@ -21,6 +21,7 @@ import {paces} from '../common/polling.js';
 /** @typedef {import('../common/types.js').Event} Event */
 /** @typedef {import('../common/types.js').Booking} Booking */
 /** @typedef {{customer: string, orderID: string}} Sale */
+/** @typedef {{customer: string, seats: number}} Excess A sale that exceeds the event's limit for one customer. */
 
 /**
  * CounterPanel sells with an order, so the seats of several categories are booked together or not at all. A sale keeps
@@ -30,6 +31,10 @@ export class CounterPanel {
   /** @type {Sale | undefined} the one whose tickets are shown */
   sold = undefined;
   #name = randomName();
+  /** @type {Excess | undefined} the one that the clerk is asked about */
+  #asked = undefined;
+  /** @type {Excess | undefined} the one that the clerk has allowed. It outlasts a refusal for another reason. */
+  #allowed = undefined;
 
   /** @type {Load<boolean, {event: Event}>} */
   current = new Load(always, (_, signal) => this.view.session.api.get(this.former.path, {}, signal));
@@ -41,6 +46,15 @@ export class CounterPanel {
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     sell: (form) => this.#sell(form),
+    exceedLimit: ({form}) => {
+      this.#allowed = this.#asked;
+      focusOn('[data-key=sell] .main');
+      return this.#sell(form);
+    },
+    keepLimit: () => {
+      this.#asked = undefined;
+      focusOn('[data-key=sell] .main');
+    },
     wait: ({form}) => this.#wait(form),
     print: () => print(),
     nextSale: () => {
@@ -59,7 +73,7 @@ export class CounterPanel {
     this.picks = new Picks(this.view.session, {
       action: this.view.action,
       event: () => this.#event,
-      most: () => this.#event.seatsPerCustomer ?? 1,
+      most: () => this.view.session.hasDesk ? mostSeats : this.#event.seatsPerCustomer ?? 1,
     });
     this.reseating = new Reseating(former, this.picks.occupancy);
     this.picks.usher = this.reseating;
@@ -124,9 +138,12 @@ export class CounterPanel {
 
     const {seatsPerCustomer = 1} = this.#event;
     const seats = seatsIn(this.#parties());
-    if (seats > seatsPerCustomer) {
+    if (seats > seatsPerCustomer && !this.view.session.hasDesk) {
       const advice = 'Split the sale, or go back and raise the limit under “Categories”.';
       return `This event is limited to ${count(seatsPerCustomer, 'seat')} per customer. ${advice}`;
+    }
+    if (seats > mostSeats) {
+      return `One sale can have at most ${mostSeats} seats. Split the sale.`;
     }
     if (this.picks.areMade) {
       return seats > 0 ? '' : 'Choose at least one seat.';
@@ -148,17 +165,27 @@ export class CounterPanel {
     const sale = {customer, orderID: `counter-${this.#name}`};
     const items = this.#parties().map((party) => ({eventType, eventID, ...party, apart}));
 
-    const what = `${aSeat(seatsIn(items))} to ${whoIs(customer)}`;
+    const seats = seatsIn(items);
+    const overLimit = (this.#allowed?.customer === customer && seats <= this.#allowed.seats) || undefined;
+    this.#asked = undefined;
+
+    const what = `${aSeat(seats)} to ${whoIs(customer)}`;
     await view.send({
       what: `Selling ${what}`,
       method: 'PUT',
       path: orderPath(customer, sale.orderID),
-      body: {items},
-      refused: (failure) => this.picks.refused(failure),
+      body: {items, overLimit},
+      refused: (failure) => {
+        // A panel that was left cannot ask, so the view shows the refusal.
+        const asks = failure.code === 'too_many_seats' && view.session.hasDesk && !overLimit && view.panel === this;
+        this.#asked = asks ? {customer, seats} : undefined;
+        return asks || this.picks.refused(failure);
+      },
       done: async (/** @type {{order: {items: Booking[]}}} */ {order}) => {
         this.reseating.close();
         this.picks.reset();
         this.sold = sale;
+        this.#allowed = undefined;
         this.#name = randomName();
         this.#resetNumbers();
         await this.receipt.refresh();
@@ -178,10 +205,12 @@ export class CounterPanel {
   #waitingParty() {
     const {action: {state, failure}, session} = this.view;
     const lacksRoom = state === 'refused' && ['not_together', 'event_full'].includes(failure?.code ?? '');
-    const isOnSale = salesAt(this.#event, session.api.clock.now()) === 'open';
+    const isOnSale = session.salesOf(this.#event) === 'open';
     const parties = this.#counted();
     const mayWait = lacksRoom && isOnSale && !this.picks.areMade && parties.length === 1;
-    return mayWait && (failure?.code === 'event_full' || this.picks.couldSitTogether(parties[0])) && parties[0];
+    const isInLimit = seatsIn(parties) <= (this.#event.seatsPerCustomer ?? 1); // only an order can exceed it
+    return mayWait && isInLimit &&
+      (failure?.code === 'event_full' || this.picks.couldSitTogether(parties[0])) && parties[0];
   }
 
   /** @param {HTMLFormElement} form */
@@ -233,6 +262,23 @@ export class CounterPanel {
       ${!this.receipt.value && html`<p data-key="next">${next}</p>`}`;
   }
 
+  /**
+   * question gives the focus to the harmless answer, so that a key that is pressed twice sells nothing.
+   * @param {Excess} excess
+   */
+  #question({customer, seats}) {
+    const limit = count(this.#event.seatsPerCustomer ?? 1, 'seat');
+    return note({
+      key: 'limit',
+      title: `Sell ${aSeat(seats)} over the limit?`,
+      text: html`With this sale, ${whoIs(customer)} would have more than the ${limit} allowed per customer.
+        The limit stays the same for everyone else.`,
+      buttons: html`
+        <button type="button" class="main" data-do="exceedLimit">Yes, sell over the limit</button>
+        <button type="button" class="quiet" data-do="keepLimit" autofocus>Go back</button>`,
+    });
+  }
+
   /** @param {Event} event */
   #form(event) {
     const parties = this.#parties();
@@ -266,6 +312,7 @@ export class CounterPanel {
           <input id="buyer" name="customer" autocapitalize="off" spellcheck="false" autocomplete="off">
         </div>
         ${event.paid && html`<p class="small soft" data-key="paid">This is a paid event. Take payment first.</p>`}
+        ${!obstacle && this.#asked?.seats === seatsIn(parties) && this.#question(this.#asked)}
         <p class="row ${event.plan && 'submit'}" data-key="sell">
           ${total(obstacle ? [] : parties, (name) => this.picks.map.nameOf(name))}
           <button class="main" ${blockedIf(this.view.action.busy || obstacle !== '')}

@@ -9,12 +9,13 @@ import {handout} from './handout.js';
 import {customerPath, nameIn} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
-import {html} from '../common/markup.js';
+import {changed, html} from '../common/markup.js';
 import {blockedIf, confirmation, loaded, pastTag} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
 import {Retype} from './retype.js';
 import {aSeat} from '../common/seats.js';
 import {KnownTerms} from '../common/terms.js';
+import {TicketSearch, longestQuery} from './ticketsearch.js';
 import {Transfer} from './transfer.js';
 import {keyOf} from '../common/words.js';
 import {paces} from '../common/polling.js';
@@ -49,22 +50,26 @@ export class GuestPanel {
   similar = new Load(() => {
     const {bookings, holds, waits} = this.schedule.value ?? {};
     const isVain = bookings && [bookings, holds, waits].every((list) => !list?.length);
-    return isVain && !this.former ? nameIn(this.customer) : undefined;
+    return isVain && !this.former && !this.view.session.hasDesk ? nameIn(this.customer) : undefined;
   }, async (name, signal) => await this.view.lastEvent?.finder.findName(name, signal) ?? []);
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     ...this.transfer.handlers,
     ...this.retype.handlers,
-    findGuest: (form) => {
-      const field = form.elements.customer;
-      this.customer = customerIn(field, this.view.session.homeCity) ?? '';
-      field.value = this.customer || field.value;
-      this.asked = '';
-      this.handedOut = '';
-      this.view.action.moveOn();
+    findGuest: (form) => this.#find(form.elements.customer),
+    guest: (button) => {
+      if (this.search.isAsked) {
+        this.#turnTo(button.value);
+        focusOn('[data-do=results]');
+      } else {
+        this.view.lastEvent?.showGuest(button.value);
+      }
     },
-    guest: (button) => this.view.lastEvent?.showGuest(button.value),
+    results: () => {
+      this.#turnTo('');
+      focusOn('#guest');
+    },
     back: () => this.former?.comeBack(),
     handOut: (button) => {
       this.handedOut = this.handedOut === button.value ? '' : button.value;
@@ -91,6 +96,7 @@ export class GuestPanel {
     this.customer = customer;
     this.former = former;
     this.key = former?.key;
+    this.search = new TicketSearch(view.session);
     this.terms = new KnownTerms(view.session.api);
     this.passes = new Passes(view.session, () => {
       return this.schedule.value?.bookings.filter((booking) => keyOf(booking) === this.handedOut) ?? [];
@@ -107,6 +113,34 @@ export class GuestPanel {
     this.retype.order.watch(paces.staff, signal);
     this.similar.watch(paces.search, signal);
     this.passes.pictures.once(signal);
+    signal.addEventListener('abort', () => this.search.ask(undefined));
+  }
+
+  /** @param {HTMLInputElement} field */
+  async #find(field) {
+    const text = field.value.trim();
+    if (!this.search.takes(text)) {
+      this.search.ask(undefined);
+      this.#turnTo(customerIn(field, this.view.session.homeCity) ?? '');
+      field.value = this.customer || field.value;
+      return;
+    }
+
+    this.#turnTo('');
+    const named = await this.search.ask(text);
+    if (named) {
+      this.search.ask(undefined);
+      this.#turnTo(named);
+      changed();
+    }
+  }
+
+  /** @param {string} customer */
+  #turnTo(customer) {
+    this.customer = customer;
+    this.asked = '';
+    this.handedOut = '';
+    this.view.action.moveOn();
   }
 
   /**
@@ -143,6 +177,8 @@ export class GuestPanel {
 
   render() {
     const {customer, former, view: {session}} = this;
+    const id = `${session.homeCity}C0001`;
+    const [example, name] = session.hasDesk ? ['Lee', 'Name, ticket, order or customer ID'] : [id, 'Customer ID'];
     return html`
       <div class="panel" data-key="guest">
         <div class="head">
@@ -151,17 +187,31 @@ export class GuestPanel {
         </div>
         ${!former && html`
           <form class="finder" data-key="finder" data-submit="findGuest">
-            <input id="guest" name="customer" data-default placeholder="${session.homeCity}C0001"
-              aria-label="Customer ID" title="Customer ID, such as ${session.homeCity}C0001" required
+            <input id="guest" name="customer" data-default placeholder="${example}" maxlength="${longestQuery}"
+              aria-label="${name}" title="${name}, such as ${example}" required
               autocapitalize="off" spellcheck="false" autocomplete="off" autofocus>
             <button>Find</button>
           </form>`}
-        ${customer ? loaded(this.schedule, 'the bookings', (schedule) => this.#lists(schedule)) : html`
-          <p class="small soft" data-key="advice">
-            Enter the customer ID, or just the part after ${session.homeCity}C.
-            ${session.hasCatalogue && 'To search by ticket number, order ID or part of a name, select the event first.'}
+        ${customer && this.search.isAsked && html`
+          <p class="row" data-key="results">
+            <b>${whoIs(customer)}</b> <button class="quiet" data-do="results">Back to the results</button>
           </p>`}
+        ${customer ? loaded(this.schedule, 'the bookings', (schedule) => this.#lists(schedule)) : this.#start()}
       </div>`;
+  }
+
+  /** start is what the panel shows until a customer is chosen. */
+  #start() {
+    const {hasCatalogue, hasDesk, homeCity} = this.view.session;
+    if (this.search.isAsked) {
+      return this.search.render();
+    }
+    return html`
+      <p class="small soft" data-key="advice">
+        ${hasDesk ? 'Enter part of a name, a ticket number or code, an order ID, or a whole customer ID.' : html`
+          Enter the customer ID, or just the part after ${homeCity}C.
+          ${hasCatalogue && 'To search by ticket number, order ID or part of a name, select the event first.'}`}
+      </p>`;
   }
 
   /** @param {Schedule} schedule */
@@ -199,8 +249,10 @@ export class GuestPanel {
       return '';
     }
     const number = /^(\w{4})(\d{4})$/.exec(this.customer);
-    return number ? `For an imported guest, try ${number[1]}:${Number(number[2])}.` :
-      'To search by part of a name, select the event first.';
+    if (number) {
+      return `For an imported guest, try ${number[1]}:${Number(number[2])}.`;
+    }
+    return this.view.session.hasDesk ? '' : 'To search by part of a name, select the event first.';
   }
 
   /** @param {import('../common/types.js').Booking} booking */

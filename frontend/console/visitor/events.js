@@ -4,7 +4,7 @@ import {Action} from '../common/action.js';
 import {bookingsOf} from './bookings.js';
 import {howToBuy} from '../common/buying.js';
 import {calendarEntry, withRevision} from './calendar.js';
-import {kindOf, labelOf, salesAt} from '../common/captions.js';
+import {kindOf, labelOf} from '../common/captions.js';
 import {choicesFor} from './choices.js';
 import {Chooser} from './chooser.js';
 import {Claims} from './claims.js';
@@ -184,7 +184,7 @@ export class EventsView {
   #timedParts() {
     const now = this.session.api.clock.now();
     const events = [...this.listing.events.value?.events ?? [], ...this.schedule.value?.bookings ?? []];
-    return [this.claims.holds.length > 0 && Math.floor(now / 500), events.map((event) => salesAt(event, now))];
+    return [this.claims.holds.length > 0 && Math.floor(now / 500), events.map((event) => this.session.salesOf(event))];
   }
 
   /**
@@ -386,7 +386,7 @@ export class EventsView {
    * @param {Captioned} event
    */
   salesOf(event) {
-    return this.session.role === 'manager' ? 'open' : salesAt(event, this.session.api.clock.now());
+    return this.session.role === 'manager' ? 'open' : this.session.salesOf(event);
   }
 
   /**
@@ -412,7 +412,7 @@ export class EventsView {
    * @param {Event} event
    */
   mayWaitFor(event) {
-    const isOnSale = salesAt(event, this.session.api.clock.now()) === 'open'; // no manager joins a list otherwise
+    const isOnSale = this.session.salesOf(event) === 'open'; // no manager joins a list otherwise
     return Boolean(event.revision) && isOnSale && !this.swapping && !isPast(event);
   }
 

@@ -35,7 +35,7 @@ export function row(session, event, date, {button, standing, below}) {
         <progress max="${capacity}" value="${capacity - available}" aria-hidden="true"></progress>
         ${standing || (demand(event) && html`<span class="small soft">${demand(event)}</span>`)}
       </span>
-      ${about(event, session.api.clock.now())}
+      ${about(session.withClosing(event), session.api.clock.now())}
       ${button || html`<span></span>`}
     </div>
     ${below}`;

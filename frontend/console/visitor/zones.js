@@ -1,6 +1,7 @@
 // Time zones for calendar files, from the browser's own knowledge of them.
 
 import {dayLength} from '../common/dates.js';
+import {offsetsOf} from '../common/showend.js';
 
 const minute = 60_000;
 
@@ -45,19 +46,4 @@ function findShift(offsetAt, start) {
     }
   }
   return last + minute;
-}
-
-/** @param {string} timeZone */
-function offsetsOf(timeZone) {
-  try {
-    const format = new Intl.DateTimeFormat('en-US', {
-      timeZone, hourCycle: 'h23', year: 'numeric', month: 'numeric', day: 'numeric', hour: 'numeric', minute: 'numeric',
-    });
-    return (/** @type {number} */ time) => {
-      const parts = Object.fromEntries(format.formatToParts(time).map(({type, value}) => [type, Number(value)]));
-      return Date.UTC(parts.year, parts.month - 1, parts.day, parts.hour, parts.minute) - time;
-    };
-  } catch {
-    return undefined;
-  }
 }

@@ -1,0 +1,150 @@
+// The search for tickets at all events of a manager's city. It needs level 8.
+
+import {appointment, headingOf} from '../common/captions.js';
+import {customerOf} from '../common/customer.js';
+import {groupBy} from '../common/groups.js';
+import {guestLine} from './guestline.js';
+import {placeWords} from '../common/hall.js';
+import {patterns} from '../common/ids.js';
+import {Load} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {loaded, note} from '../common/parts.js';
+import {merged} from '../common/seats.js';
+import {count, keyOf} from '../common/words.js';
+
+/** @typedef {import('../common/types.js').Captioned} Captioned */
+/**
+ * @typedef {import('../common/types.js').EventKey & {ticket: number, customerID: string, category?: string,
+ *   orderID?: string, place?: string, ticketType?: string, checkedIn?: unknown, outside?: unknown}} Found
+ */
+/** @typedef {{tickets: Found[], more: boolean, events: Captioned[]}} Result */
+
+/** longestQuery is the cluster's limit. */
+export const longestQuery = 200;
+
+/** likeCode matches text without its separators that may be a ticket code, even a mistyped one. */
+const likeCode = /[a-z0-9]{20}/i;
+
+/**
+ * TicketSearch asks once for each press of a button, because the cluster reads all tickets to answer. The query may be
+ * a ticket code, so it must not become part of an address or be stored.
+ */
+export class TicketSearch {
+  /** @type {{query: string, press: number} | undefined} */
+  #asked = undefined;
+  #presses = 0;
+
+  /** @type {Load<{query: string, press: number}, Result>} */
+  result = new Load(() => this.#asked, async ({query}, signal) => {
+    const {api} = this.session;
+    /** @type {{tickets: Found[], more: boolean}} */
+    const {tickets, more} = await api.ask('POST', '/v1/ticket-searches', {body: {query}, signal});
+
+    // An event that cannot be read is shown by its ID.
+    const events = await Promise.all(groupBy(tickets, keyOf).map(async ([{eventType, eventID}]) => {
+      const page = await api.get('/v1/events', {eventType, eventID}, signal).catch(() => undefined);
+      return page?.events[0] ?? {eventType, eventID};
+    }));
+    return {tickets, more, events};
+  });
+
+  /** @param {import('../common/session.js').Session} session */
+  constructor(session) {
+    this.session = session;
+  }
+
+  get isAsked() {
+    return this.#asked !== undefined;
+  }
+
+  /**
+   * takes reports whether a text is searched for. A whole customer ID is looked up instead.
+   * @param {string} text
+   */
+  takes(text) {
+    const [, prefix] = /^([a-z]{3}c)(:.+|\d{4})$/i.exec(text) ?? [];
+    const isID = prefix && (prefix === prefix.toUpperCase() || prefix.toUpperCase() === `${this.session.homeCity}C`);
+    return this.session.hasDesk && text !== '' && !isID;
+  }
+
+  /**
+   * ask ends the search that is under way, and begins the next.
+   * @param {string | undefined} query
+   * @returns {Promise<string | undefined>} the customer, if the query is the whole name of the only one who is found
+   */
+  async ask(query) {
+    const asked = query === undefined ? undefined : {query, press: ++this.#presses};
+    this.#asked = asked;
+    const failure = await this.result.refresh();
+    if (failure?.code === 'upgrade_required') { // the cluster was restored at a lower level
+      await this.session.registry.refresh();
+    }
+
+    const {value} = this.result;
+    const named = asked && asked === this.#asked && customerOf(asked.query, this.session.homeCity);
+    const isOnly = value && !value.more && value.tickets.every(({customerID}) => customerID === named);
+    return isOnly ? value.tickets[0]?.customerID : undefined;
+  }
+
+  render() {
+    const {failure} = this.result;
+    if (failure) {
+      const title = 'The search failed. Click “Find” to try again.';
+      return note({key: 'search', title, text: failure.message, refused: true});
+    }
+
+    return loaded(this.result, 'the tickets', ({tickets, more, events}) => html`
+      <section data-key="found">
+        <p role="status">
+          <b>${more && 'The first '}${tickets.length > 0 ? count(tickets.length, 'ticket') : 'No tickets'} found</b>
+        </p>
+        <ul class="owned">${events.map((event) => this.#event(event, tickets))}</ul>
+        ${more && html`<p data-key="more">There are more results. Enter more of the name to narrow the search.</p>`}
+        ${this.#lookUp(tickets)}
+      </section>`);
+  }
+
+  /**
+   * @param {Captioned} event
+   * @param {Found[]} tickets of all events
+   */
+  #event(event, tickets) {
+    const here = tickets.filter((ticket) => keyOf(ticket) === keyOf(event));
+    const groups = groupBy(here, ({customerID, orderID, category}) => `${customerID} ${orderID} ${category}`);
+    const parties = groups.map((party) => {
+      const [{customerID, ticket}] = party;
+      const [seats] = merged(party, () => '');
+      const inside = party.filter(({checkedIn}) => checkedIn).length;
+      const outside = party.filter((one) => one.outside).length;
+      return html`<p>${guestLine(customerID, [
+        party.length === 1 && `ticket ${ticket}`,
+        this.session.halls.partyOf(event, seats),
+        placeWords(party.map(({place}) => place)),
+        inside && `${inside} checked in`,
+        outside && `${outside} checked out`,
+      ])}</p>`;
+    });
+    return html`
+      <li data-key="${keyOf(event)}">
+        <p><b><bdi>${headingOf(this.session, event)}</bdi></b></p>
+        <p class="soft">${('capacity' in event) && appointment(event)}</p>
+        ${parties}
+      </li>`;
+  }
+
+  /**
+   * lookUp leads to the customer whom the query names. The search misses one who only holds seats or waits for some.
+   * @param {Found[]} tickets
+   */
+  #lookUp(tickets) {
+    const query = this.#asked?.query ?? '';
+    const id = customerOf(query, this.session.homeCity);
+    const mayBeCode = likeCode.test(id.replace(/[^a-z0-9]/gi, '').slice(4));
+    const isID = !mayBeCode && new RegExp(`^${patterns.customer}$`).test(id);
+    return isID && !tickets.some(({customerID}) => customerID === id) && html`
+      <p class="small soft" data-key="lookUp">
+        The search covers only this city's tickets. For holds and waiting lists, look up
+        <button type="button" class="guest" data-do="guest" value="${id}">${id}</button>
+      </p>`;
+  }
+}

@@ -1,0 +1,159 @@
+//go:build linux
+
+package browser
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp/kb"
+)
+
+const festivalPlay = "play/TOR:peter-pan"
+
+// openFestivalCounter adds Peter Pan as examples/festival.csv has it, but in the page's month, and enters 28 seats.
+func openFestivalCounter(p *consoleProxy) *window {
+	p.must("TORM0001", http.MethodPut, "/v1/types/play", `{"label":"Play"}`)
+	p.put(festivalPlay, eventFields{
+		"title": "Peter Pan", "venue": "Harbour Hall", "date": "2033-05-21", "startTime": "10:30", "endTime": "12:00", "capacity": 300,
+		"seatsPerCustomer": 6, "categories": map[string]int{"stalls": 220, "balcony": 80}, "ticketTypes": []string{"Adult", "Child"},
+	})
+
+	w := p.open("TORM0001", 1400)
+	w.clickOn(fmt.Sprintf("[value=%q]", festivalPlay))
+	w.click("Sell at the counter")
+	w.fill("[data-category=stalls][data-type=Adult]", "3")
+	w.fill("[data-category=stalls][data-type=Child]", "25")
+	w.fill("#buyer", "Hillside Primary School")
+	return w
+}
+
+// testPageDesk sells to a school class, and finds it by a part of its name and by a code.
+func testPageDesk(t *testing.T, p *consoleProxy) {
+	const school = "TORC:Hillside-Primary-School"
+	p.raise()
+	w := openFestivalCounter(p)
+	w.click("Sell 28 seats")
+	w.shows("Sell 28 seats over the limit?")
+	w.inspectLooks("desk-limit", "body", desk)
+	w.click("Yes, sell over the limit")
+	w.shows("Sold 28 seats to " + school)
+	p.expectEvent(festivalPlay, `"booked":28`, `"seatsPerCustomer":6`)
+	if _, keys := p.sent(); keys != 2 {
+		t.Errorf("the sale took %d idempotency keys, want 2", keys)
+	}
+
+	var searches atomic.Int32
+	p.on("POST /v1/ticket-searches", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		searches.Add(1)
+		frontEnd.ServeHTTP(w, r)
+	})
+	w.click("Find a guest")
+	w.fill("#guest", "hillside")
+	w.click("Find")
+	w.shows("28 tickets found")
+	w.until(`document.querySelector('[data-key=found] li').innerText.startsWith('Peter Pan')`)
+	w.has(1, "[data-key=found] li .guest")
+	w.inspectLooks("desk-found", "body", desk)
+	w.click(school)
+	w.has(28, ".lines li")
+	w.click("Back to the results")
+	w.shows("28 tickets found")
+
+	code := p.codesOf(school)[0]
+	w.fill("#guest", strings.ToLower(code[:13]+" "+code[13:]))
+	w.click("Find")
+	w.shows("1 ticket found")
+	w.has(0, "[data-key=lookUp]")
+	traces := evaluate[string](w, `JSON.stringify([location.href, history.state, {...localStorage}, {...sessionStorage},
+	  performance.getEntries().map(({name}) => name)])`)
+	if strings.Contains(strings.ToUpper(traces), code[:13]) {
+		t.Errorf("the code is in %s", traces)
+	}
+	if got := searches.Load(); got != 2 {
+		t.Errorf("the page has searched %d times, want 2", got)
+	}
+}
+
+// testPageDeskAtLevel7 checks that the page sends nothing that needs level 8.
+func testPageDeskAtLevel7(_ *testing.T, p *consoleProxy) {
+	p.must("", http.MethodPost, "/v1/cluster/upgrade?to=7", "")
+	w := openFestivalCounter(p)
+	w.shows("This event is limited to 6 seats per customer.")
+	w.has(1, "[data-submit=sell] .main[aria-disabled]")
+
+	p.order("TORC:Soren-Weiss", "1", 0, orderItem(festivalPlay, 2, "stalls"))
+	w.click("Find a guest")
+	w.shows("select the event first")
+	w.typeKeys("weiß", kb.Enter)
+	w.click("TORC:Soren-Weiss")
+	w.has(2, ".lines li")
+	p.expectChanges(0)
+}
+
+// testPageEndedMatinee opens the programme at 17:00 in Toronto, between two shows.
+func testPageEndedMatinee(_ *testing.T, p *consoleProxy) {
+	p.raise()
+	p.on("GET /v1/registry", answerWith(http.StatusOK, "application/json",
+		`{"level":8,"cities":[{"city":"TOR","name":"Toronto","zone":"America/Toronto"}]}`))
+	p.must("", http.MethodPut, "/v1/settings", `{"monthlyLimit":3,"closeAtEnd":true}`)
+	show := func(title, start, end string) eventFields {
+		return eventFields{"title": title, "date": "2033-05-20", "startTime": start, "endTime": end, "capacity": 5}
+	}
+	p.put("seminar/TOR:matinee", show("Matinee", "14:00", "16:00"))
+	p.put("seminar/TOR:evening", show("Evening", "20:00", "00:00"))
+	p.on("GET /v1/(events|identity|types|settings|customers)", datedAt(time.Date(2033, 5, 20, 21, 0, 0, 0, time.UTC)))
+
+	w := p.open("TORC0001", 1400)
+	w.shows("Sales closed")
+	w.has(1, `[aria-label^="Book"][aria-label*="Evening"]`)
+	w.has(0, `[aria-label^="Book"][aria-label*="Matinee"]`)
+	w.inspectLooks("desk-ended", "body", desk)
+}
+
+// datedAt sets the servers' clock, as far as a page can tell.
+func datedAt(now time.Time) proxyFault {
+	return func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		w.Header().Set("Date", now.Format(http.TimeFormat))
+		frontEnd.ServeHTTP(w, r)
+	}
+}
+
+// testPageDeskRules checks the page's copies of two rules of the cluster: the spelling of names, and the end of an event.
+func testPageDeskRules(t *testing.T, p *consoleProxy) {
+	names, err := os.ReadFile("../../internal/spelling/testdata/names.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	w := p.open("", 1400)
+	w.shows("Choose a role")
+	evaluate[bool](w, `Boolean(Promise.all([import('./sources/common/customer.js'), import('./sources/common/showend.js')])
+	  .then((modules) => Object.assign(window, ...modules)))`)
+	w.until(`Boolean(window.endOf)`)
+
+	// Text that has no spelling stays as it is, so that the field can refuse it.
+	wrong := evaluate[[]string](w, string(names)+`.filter(({typed, name}) => customerOf(typed, 'TOR') !== 'TORC:' + (name || typed))
+	  .map(({typed}) => typed + ' is ' + customerOf(typed, 'TOR'))`)
+	if len(wrong) > 0 {
+		t.Errorf("the counter spells names differently: %q", wrong)
+	}
+
+	for _, test := range []struct{ zone, details, want string }{
+		{"Asia/Kolkata", `date: '2033-05-20', startTime: '14:00', endTime: '16:00'`, "2033-05-20T10:30"},
+		{"America/Toronto", `date: '2033-05-20', startTime: '20:00', endTime: '00:00'`, "2033-05-21T04:00"},
+		{"America/Toronto", `date: '2033-05-20', endDate: '2033-05-22', endTime: '16:00'`, "2033-05-23T04:00"},
+		{"America/Toronto", `date: '2033-11-05', startTime: '22:00', endTime: '01:30'`, "2033-11-06T06:30"}, // shown twice
+		{"America/Toronto", `date: '2033-03-12', startTime: '22:00', endTime: '04:00'`, "2033-03-13T08:00"},
+	} {
+		got := evaluate[string](w, fmt.Sprintf(`new Date(endOf({eventID: 'TOR:a', %s}, %q)).toISOString()`, test.details, test.zone))
+		if !strings.HasPrefix(got, test.want) {
+			t.Errorf("%s in %s ends at %s, want %s", test.details, test.zone, got, test.want)
+		}
+	}
+}
