@@ -12,8 +12,12 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// setupAge is for how long a tag of the setup is reused.
-const setupAge = 500 * time.Millisecond
+const (
+	// setupAge is for how long a tag of the setup is reused.
+	setupAge = 500 * time.Millisecond
+	// setupTimeout leaves a request the time to get its page without the tag.
+	setupTimeout = 5 * time.Second
+)
 
 // setupTags sums up the cities, event types, settings and feature level in the header Dems-Setup. An open page of the
 // console then polls only its events, and reads the rest again when the header changes.
@@ -25,6 +29,9 @@ type setupTags struct {
 type setupTag struct {
 	value []string
 	asked time.Time
+	took  time.Duration // to read it
+	// isRenewing says that a request is reading the next tag, and began as soon as this one had expired.
+	isRenewing atomic.Bool
 }
 
 func newSetupTags(source frontend.Cluster, catalogue *knownCatalogue) *setupTags {
@@ -41,7 +48,7 @@ func newSetupTags(source frontend.Cluster, catalogue *knownCatalogue) *setupTags
 
 		setup := []any{registry.Cities, state.Types, state.Zones, state.Settings, catalogue.cluster.Standing().Level}
 		content, err := json.Marshal(setup, json.Deterministic(true))
-		return &setupTag{value: []string{api.ContentTag(content, nil)}, asked: asked}, err
+		return &setupTag{value: []string{api.ContentTag(content, nil)}, asked: asked, took: time.Since(asked)}, err
 	})}
 }
 
@@ -53,7 +60,7 @@ func (x *exchange) wantsSetup() bool {
 
 // recent returns the header's value if that needs no read, and else nil.
 func (s *setupTags) recent() []string {
-	if tag := s.newest.Load(); tag != nil && time.Since(tag.asked) < setupAge {
+	if tag := s.newest.Load(); tag != nil && (time.Since(tag.asked) < setupAge || tag.isRenewing.Load()) {
 		return tag.value
 	}
 	return nil
@@ -65,6 +72,14 @@ func (s *setupTags) get(ctx context.Context) ([]string, error) {
 		return value, nil
 	}
 
+	// In a rush, the other requests keep the old tag meanwhile. Otherwise they would all wait for the nodes.
+	if old := s.newest.Load(); old != nil && time.Since(old.asked) < 2*setupAge+old.took {
+		old.isRenewing.Store(true)
+		defer old.isRenewing.Store(false)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
+	defer cancel()
 	tag, err := s.reads.fresh(ctx)
 	if err != nil {
 		return nil, err

@@ -123,6 +123,10 @@ async function rest(signal, longest, shortest) {
     }
   }, {signal: ended, once: true});
 
+  // Timers stand still while a phone sleeps, but its calendar clock does not.
+  const overdueAt = Date.now() + longest;
+  touches.addEventListener('touch', () => Date.now() > overdueAt && over.abort(), {signal: ended});
+
   if (!ended.aborted) {
     await new Promise((resolve) => ended.addEventListener('abort', resolve));
   }

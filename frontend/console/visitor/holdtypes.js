@@ -109,7 +109,7 @@ export class HoldTypes {
     const obstacle = this.obstacle(hold);
     const id = `held-${keyOf(hold)}`;
     return html`
-      <div class="held-types" data-key="types" data-hold="${choiceKey(hold)}">
+      <div class="held-types" data-key="types ${choiceKey(hold)}" data-hold="${choiceKey(hold)}">
         ${this.#choiceFor(hold).render({id, handler: 'holdType'})}
         <p data-key="obstacle" role="status">${obstacle}</p>
         <p>${total(obstacle ? [] : [this.#item(hold)], (name) => this.view.session.halls.nameOf(hold, name))}</p>

@@ -38,8 +38,8 @@ export function isOfConsole({orderID = ''}) {
 export class Order {
   /** nextID stays until an order has it, so that a request with an unknown outcome cannot begin two. */
   #nextID = prefix + randomName();
-  /** triedID is the last ID under which a request may have had an effect. */
-  #triedID = '';
+  /** @type {Set<string>} the IDs under which a request may have had an effect */
+  #tried = new Set();
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
@@ -164,10 +164,10 @@ export class Order {
    */
   async #put(doing, id, body, shown, shownState) {
     const {view} = this;
-    const steps = ifUnchanged(view, id, shown, shownState, id === this.#nextID && id !== this.#triedID);
+    const steps = ifUnchanged(view, id, shown, shownState, id === this.#nextID && !this.#tried.has(id));
     await view.send(doing, 'PUT', `orders/${encodeURIComponent(id)}`, body, steps);
     if (view.action.state === 'done' || view.action.state === 'unknown') {
-      this.#triedID = id;
+      this.#tried.add(id);
     }
   }
 

@@ -21,9 +21,15 @@ export function ifUnchanged({session, customer, schedule}, id, shown, shownState
   const headers = {};
 
   const check = async () => {
-    const failure = schedule.failure && await schedule.refresh(); // the next poll may be far off
-    if (failure) {
-      throw failure;
+    if (schedule.failure) { // the next poll may be far off
+      const before = JSON.stringify(schedule.value);
+      const failure = await schedule.refresh();
+      if (failure) {
+        throw failure;
+      }
+      if (before && before !== JSON.stringify(schedule.value)) { // the user has decided without seeing a booking
+        throw new Failure(outdated, 412);
+      }
     }
     if (isUntried) {
       return true;

@@ -20,6 +20,10 @@ export class Updates {
   /** changesAt is the length of the log before the customer's changes were last read. */
   #changesAt = 0;
   #programmeAt = 0;
+  /** isBehind says that the schedule may lack the effect of the user's own request. */
+  #isBehind = false;
+  /** @type {unknown} the last request whose outcome was unknown */
+  #doubted = undefined;
 
   /** @param {import('./events.js').EventsView} view */
   constructor(view) {
@@ -41,7 +45,10 @@ export class Updates {
 
     if (this.session.isStranger) {
       poll(paces.programme, signal, () => this.#catchUp(), false);
-    } else if (!this.session.isStaff) {
+    } else if (this.session.isStaff) {
+      poll(paces.programme, signal, async () => void await listing.recheckTypes(), false);
+    } else {
+      poll(paces.retry, signal, () => this.#followOwnRequest(), false);
       poll(paces.offers, signal, () => this.#catchUp(), false);
       onWake(signal, () => this.#catchUp());
     }
@@ -52,6 +59,7 @@ export class Updates {
     const {listing, schedule, news} = this.view;
     const page = listing.events.refresh();
     await Promise.all([schedule.refresh(), news.unread.value?.notices.length && news.unread.refresh()]);
+    this.#isBehind = Boolean(schedule.failure);
 
     // The bookings don't wait for the counts of the programme.
     page.then(async () => {
@@ -60,6 +68,19 @@ export class Updates {
         await listing.events.refresh();
       }
     });
+  }
+
+  /** followOwnRequest reads the schedule until it shows the outcome of a request, so that nobody books twice. */
+  async #followOwnRequest() {
+    const {action, schedule} = this.view;
+    if (action.state === 'unknown' && !action.busy && action.order !== this.#doubted) {
+      this.#doubted = action.order;
+      this.#isBehind = true;
+    }
+
+    const failure = this.#isBehind ? await schedule.refresh() : undefined;
+    this.#isBehind = Boolean(failure);
+    return failure;
   }
 
   async #catchUp() {
@@ -73,7 +94,7 @@ export class Updates {
     const {sequence, setup} = failure ? {sequence: undefined, setup: undefined} : session.api.marks;
     const [personal] = await Promise.all([
       session.isStranger ? undefined : this.#readPersonal(sequence),
-      session.followSetup(setup),
+      failure?.isOutage ? undefined : session.followSetup(setup), // that would be four more requests that fail
       (sequence !== before || view.nextFree.offer.failure) && view.nextFree.offer.refresh(),
       view.listing.recheckTypes(),
     ]);
