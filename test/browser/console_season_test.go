@@ -76,7 +76,7 @@ func testPageDeadEnds(_ *testing.T, p *consoleProxy) {
 	w.pressOn(fmt.Sprintf(".entry[value=%q]", play))
 	w.pressNamed("Sell at the counter")
 	w.fill("[data-submit=sell] [type=number]", "5")
-	w.shows("raise the limit under “Categories”")
+	w.shows("Sell 5 seats") // the limit is no dead end: the counter asks the clerk
 
 	w.pressNamed("Back")
 	w.fill("#sought", "LIC")

@@ -354,7 +354,7 @@ func checkAddAndRemove(t *testing.T, c *composeCluster) {
 	expectIdle := func() {
 		harness.Eventually(t, harness.ReadyDeadline, "n1 idles", func() error {
 			got, err := c.try("docker", "logs", c.container("n1"))
-			if !strings.Contains(got.Stderr, "idles") {
+			if !strings.Contains(got.Stderr, "until you stop it") {
 				return errors.Join(err, errors.New(got.Stderr))
 			}
 			return nil

@@ -44,6 +44,6 @@ func Reads(customer, today string) [][]string {
 	return [][]string{
 		{"/v1/identity?"},
 		{"/v1/registry?", "/v1/events?from=" + today + "&limit=100", "/v1/customers/" + customer + "/bookings?"},
-		{"/v1/types?", "/v1/changes?customerID=" + customer + "&last=100"},
+		{"/v1/types?", "/v1/settings?", "/v1/changes?customerID=" + customer + "&last=100"},
 	}
 }
