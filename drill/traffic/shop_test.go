@@ -10,6 +10,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/drill/history"
+	"dems/test/race"
 )
 
 // TestShop shows that the clients meet the rules of orders and tickets, that the model explains them from the
@@ -24,6 +25,9 @@ func TestShop(t *testing.T) {
 func testShop(t *testing.T, level cluster.Level, cases []string) {
 	if shortening > 1 { // the rare ones would take too many rounds
 		cases = cases[:3]
+	}
+	if race.Slowdown > 1 { // the run without the detector waits for the other cases, which can take five rounds
+		cases = cases[:1]
 	}
 
 	runUntilAllHappen(t, 1, cases, func(t *testing.T, round int, happened map[string]int) {
