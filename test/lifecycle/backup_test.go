@@ -146,7 +146,7 @@ func TestNewerSnapshotIsCalledNewer(t *testing.T) {
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		_, err = io.WriteString(sink, "DEMSSNAP\x09")
+		_, err = sink.Write(append([]byte("DEMSSNAP"), byte(cluster.MaxLevel+2))) // two above the newest format
 		if err := errors.Join(err, sink.Close()); err != nil {
 			s.t.Fatal(err)
 		}
