@@ -136,7 +136,9 @@ func TestDeadNodeIsNoticed(t *testing.T) {
 				if votes > test.most || proposal > test.most {
 					t.Errorf("noticed after %v and %v, want at most %v", votes, proposal, test.most)
 				}
-				// From now on nothing is sent.
+				// From now on nothing is sent. A node that is still closing could accept one more connection, and then the
+				// outcome of a call is rightly unknown.
+				synctest.Wait()
 				begin := time.Now()
 				_, err := replica.ReadIndex(t.Context())
 				kind(t, err, cluster.NotApplied)
