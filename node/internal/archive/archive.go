@@ -95,7 +95,7 @@ func Open(config Config) (_ *Archive, err error) {
 		cities = keptCities(state.Level1)
 	}
 	a.logs, err = citylog.Open(citylog.Config{
-		Dir: filepath.Join(dir, storage.CityLogFolder), Cities: cities, State: presentRecords{config.State},
+		Dir: filepath.Join(dir, storage.CityLogFolder), Cities: cities, State: currentRecords{config.State},
 		Directory: peers, Logger: config.Logger, Archive: filepath.Join(dir, storage.Level1Folder),
 		Archived: wasRaised, Postponed: a.awaitsDrop, IsDiskLow: config.IsDiskLow,
 	})

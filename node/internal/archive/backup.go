@@ -94,14 +94,14 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 	invariants := startCheck(b.Archive.config.Logger, func() error { return b.CheckInvariants(taken) })
 	defer func() { <-invariants.done }()
 
-	w, err := backup.NewWriter(pieces{ctx, send, invariants}, head)
+	w, err := backup.NewWriter(partWriter{ctx, send, invariants}, head)
 	if err == nil {
 		_, err = taken.WriteTo(w.State())
 	}
 	switch {
 	case err != nil || !withHistory:
 	case head.Parts:
-		err = (&historyCopy{from: b.Archive, look: b.View, to: w}).run(ctx, backup.HistoryOf(taken))
+		err = (&historyCopy{from: b.Archive, askPeers: b.View, to: w}).run(ctx, backup.HistoryOf(taken))
 	default:
 		err = b.writeCityLogs(w, head.Logs)
 	}
@@ -161,15 +161,15 @@ func (c *runningCheck) wait(until <-chan time.Time) error {
 	return nil
 }
 
-// pieces is a writer that sends every write as a part of a backup. While the check runs, it sends one in each
+// partWriter is a writer that sends every write as a part of a backup. While the check runs, it sends one in each
 // checkedPartPause. So a short check fails before the first part, and a long one leaves nobody waiting in silence.
-type pieces struct {
+type partWriter struct {
 	ctx   context.Context
 	send  func(cluster.BackupPart) error
 	check *runningCheck
 }
 
-func (p pieces) Write(data []byte) (int, error) {
+func (p partWriter) Write(data []byte) (int, error) {
 	if err := cmp.Or(p.check.wait(time.After(checkedPartPause)), context.Cause(p.ctx)); err != nil {
 		return 0, err
 	}

@@ -28,7 +28,7 @@ func TestPartsTrickleUntilTheCheckEnds(t *testing.T) {
 				return test.result
 			})
 			began, sent := time.Now(), 0
-			to := pieces{t.Context(), func(cluster.BackupPart) error { sent++; return nil }, check}
+			to := partWriter{t.Context(), func(cluster.BackupPart) error { sent++; return nil }, check}
 
 			var err error
 			for i := 0; i < parts && err == nil; i++ {

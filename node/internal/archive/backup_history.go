@@ -30,9 +30,9 @@ const (
 // historyCopy copies the history into a backup, each part from this node or else from a peer. It leaves
 // out what no node supplies: a backup with the bookings is better than none.
 type historyCopy struct {
-	from *Archive
-	look func(context.Context) *quorum.View
-	to   *backup.Writer
+	from     *Archive
+	askPeers func(context.Context) *quorum.View
+	to       *backup.Writer
 	// view is nil until a part was left out. It then spares the wait for a dead peer with every further one.
 	view *quorum.View
 }
@@ -54,7 +54,7 @@ func (c *historyCopy) run(ctx context.Context, kept cluster.History) error {
 }
 
 func (c *historyCopy) copySegment(ctx context.Context, sealed cluster.Segment) error {
-	if present := c.from.segments.View(); sealed.Number < present.FirstKept() {
+	if current := c.from.segments.View(); sealed.Number < current.FirstKept() {
 		return nil // a trim has overtaken the backup
 	}
 
@@ -93,7 +93,7 @@ func (c *historyCopy) obtain(ctx context.Context, part string, try func() error)
 			if c.view == nil {
 				c.from.config.Logger.Warn("a backup is missing history that no node can supply",
 					"first", part, "error", err)
-				c.view = c.look(ctx)
+				c.view = c.askPeers(ctx)
 			}
 			return context.Cause(ctx)
 		}

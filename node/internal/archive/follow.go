@@ -26,7 +26,7 @@ func (a *Archive) Append(records []fsm.Record) {
 	}
 
 	a.logs.Append(records)
-	a.archive()
+	a.archiveLevel1()
 }
 
 // warnOfLevel1 says once why a node writes city logs although it was told not to. A node that only
@@ -80,12 +80,12 @@ func (a *Archive) Installed(machine *fsm.Machine) {
 		a.logs.Add(machine.Cities())
 	}
 	a.logs.Restored(recordsOf(machine))
-	a.archive()
+	a.archiveLevel1()
 }
 
-// archive has the records of level 1 moved at the raise, and dropped at a trim. It follows their last
+// archiveLevel1 has the records of level 1 moved at the raise, and dropped at a trim. It follows their last
 // Append.
-func (a *Archive) archive() {
+func (a *Archive) archiveLevel1() {
 	view := a.segments.View()
 	if !view.HasBegun() || a.isArchived && slices.Equal(view.Level1, a.archived) {
 		return

@@ -29,24 +29,24 @@ func keptCities(logs []cluster.Level1Log) (cities dems.Cities) {
 	return cities
 }
 
-// recorded is a state machine or its snapshot.
-type recorded interface {
+// stateWithHistory is a state machine or its snapshot.
+type stateWithHistory interface {
 	citylog.State
 	History() cluster.History
 }
 
 // recordsOf returns what a state says about the records of level 1.
-func recordsOf(state recorded) citylog.State {
+func recordsOf(state stateWithHistory) citylog.State {
 	if kept := state.History(); kept.HasBegun() {
 		return level1Records(kept.Level1)
 	}
 	return state
 }
 
-// presentRecords are the records of level 1 that the state counts whenever it is asked. They implement citylog.State.
-type presentRecords struct{ state State }
+// currentRecords are the records of level 1 that the state counts whenever it is asked. They implement citylog.State.
+type currentRecords struct{ state State }
 
-func (p presentRecords) CityLog(city dems.City) (records uint64, chain cluster.Digest) {
+func (p currentRecords) CityLog(city dems.City) (records uint64, chain cluster.Digest) {
 	p.state.View(func(machine *fsm.Machine) { records, chain = recordsOf(machine).CityLog(city) })
 	return records, chain
 }

@@ -32,10 +32,10 @@ func WatchCrashes(record *Record, logged uint64) (*CrashWatch, error) {
 
 	var by string
 	failure := Failure{Cause: Crashes}
-	_, unmarked := fmt.Sscanf(mark, "%s %d %q", &by, &failure.Index, &failure.Operation)
+	_, markErr := fmt.Sscanf(mark, "%s %d %q", &by, &failure.Index, &failure.Operation)
 	if report == "" {
 		logged = 0
-	} else if unmarked == nil && by == program() {
+	} else if markErr == nil && by == program() {
 		if err := record.AddEntry(failure); err != nil {
 			return nil, err
 		}

@@ -102,7 +102,7 @@ type recorded struct {
 // Record is the failures of this program in one incarnation of a node. Its methods are safe for concurrent use.
 type Record struct {
 	dir     string
-	present atomic.Pointer[recorded] // never changed in place
+	current atomic.Pointer[recorded] // never changed in place
 
 	mu sync.Mutex // is held during a change
 }
@@ -117,7 +117,7 @@ func OpenRecord(dir string, incarnation uint64) *Record {
 	}
 
 	r := &Record{dir: dir}
-	r.present.Store(&stored)
+	r.current.Store(&stored)
 	return r
 }
 
@@ -152,7 +152,7 @@ func readRecord(dir string) (stored recorded) {
 }
 
 // Entry returns the last failure of an entry, or the zero Failure.
-func (r *Record) Entry() Failure { return r.present.Load().Entry }
+func (r *Record) Entry() Failure { return r.current.Load().Entry }
 
 // AddEntry counts a failure of an entry.
 func (r *Record) AddEntry(failure Failure) error {
@@ -171,14 +171,14 @@ func (r *Record) AddEntry(failure Failure) error {
 
 // SetUndecided records that a majority may have refused a command of an entry.
 func (r *Record) SetUndecided(index uint64) error {
-	if index <= r.present.Load().Undecided {
+	if index <= r.current.Load().Undecided {
 		return nil
 	}
 	return r.change(func(next *recorded) { next.Undecided = index })
 }
 
 // Refusals returns what SetRefusals has stored last, or "".
-func (r *Record) Refusals() string { return string(r.present.Load().Refusals) }
+func (r *Record) Refusals() string { return string(r.current.Load().Refusals) }
 
 // SetRefusals stores a copy of the node's encoded refusals.
 func (r *Record) SetRefusals(encoded []byte) error {
@@ -190,7 +190,7 @@ func (r *Record) AddEnd() error { return r.change(func(next *recorded) { next.En
 
 // Votes is Passed for an entry on which the node is about to vote, if the record says that it never has.
 func (r *Record) Votes(index uint64) error {
-	if !r.present.Load().Entry.IsUnvoted {
+	if !r.current.Load().Entry.IsUnvoted {
 		return nil
 	}
 	return r.Passed(index)
@@ -199,7 +199,7 @@ func (r *Record) Votes(index uint64) error {
 // Passed forgets the failure of an entry up to an index that the state has reached.
 func (r *Record) Passed(index uint64) error {
 	isPassed := func(failed uint64) bool { return failed != 0 && failed <= index }
-	if present := r.present.Load(); !isPassed(present.Entry.Index) && !isPassed(present.Undecided) {
+	if current := r.current.Load(); !isPassed(current.Entry.Index) && !isPassed(current.Undecided) {
 		return nil
 	}
 
@@ -214,7 +214,7 @@ func (r *Record) Passed(index uint64) error {
 }
 
 // Broken returns the index of a broken state that no snapshot covers, or 0.
-func (r *Record) Broken() uint64 { return r.present.Load().Broken }
+func (r *Record) Broken() uint64 { return r.current.Load().Broken }
 
 // SetBroken records that the state breaks an invariant at an index.
 func (r *Record) SetBroken(index uint64, digest cluster.Digest) error {
@@ -254,7 +254,7 @@ func (r *Record) AddRead(name string) error {
 
 // HeldReads returns the names of the reads that are held back now.
 func (r *Record) HeldReads() (names []string) {
-	for _, held := range r.present.Load().Reads {
+	for _, held := range r.current.Load().Reads {
 		if time.Now().Before(held.Until) {
 			names = append(names, held.Name)
 		}
@@ -267,7 +267,7 @@ func (r *Record) change(edit func(next *recorded)) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	next := *r.present.Load()
+	next := *r.current.Load()
 	next.Program = program()
 	edit(&next)
 
@@ -278,7 +278,7 @@ func (r *Record) change(edit func(next *recorded)) error {
 	if err != nil {
 		return fmt.Errorf("write %s: %w", RecordFile, err)
 	}
-	r.present.Store(&next)
+	r.current.Store(&next)
 	return nil
 }
 

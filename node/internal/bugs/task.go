@@ -14,9 +14,9 @@ type Task struct {
 
 	// The rest belongs to Watch.Run.
 
-	seen  uint64
-	still time.Duration
-	hangs bool
+	seen       uint64
+	stalledFor time.Duration
+	hangs      bool
 }
 
 const resting = 0

@@ -22,10 +22,10 @@ const (
 	StepLimit   = 15 * time.Second
 	recordLimit = 200 * time.Microsecond
 
-	// The watch looks once in idleTick, and once in closeTick while a task stands still. A tick counts for longestTick
+	// The watch looks once in idleTick, and once in stallTick while a task stands still. A tick counts for longestTick
 	// at most. So time in which the process was paused, throttled or swapped out hardly counts.
 	idleTick    = 200 * time.Millisecond
-	closeTick   = 10 * time.Millisecond
+	stallTick   = 10 * time.Millisecond
 	longestTick = 25 * time.Millisecond
 )
 
@@ -94,11 +94,11 @@ func (w *Watch) Run(ctx context.Context) {
 		tick = idleTick
 		var hanging []string
 		for _, t := range w.all() {
-			switch w.look(t, passed); {
+			switch w.check(t, passed); {
 			case t.hangs:
 				hanging = append(hanging, t.work.Name())
-			case t.still > 0:
-				tick = closeTick
+			case t.stalledFor > 0:
+				tick = stallTick
 			}
 		}
 		slices.Sort(hanging)
@@ -112,22 +112,22 @@ func (w *Watch) all() []*Task {
 	return slices.Collect(maps.Keys(w.tasks))
 }
 
-// look adds some time to a task that stands still, and reports the task when it reaches its limit.
-func (w *Watch) look(t *Task, passed time.Duration) {
+// check adds some time to a task that stands still, and reports the task when it reaches its limit.
+func (w *Watch) check(t *Task, passed time.Duration) {
 	if step := t.step.Load(); step == resting || step != t.seen {
-		t.seen, t.still, t.hangs = step, 0, false
+		t.seen, t.stalledFor, t.hangs = step, 0, false
 		return
 	}
 
-	t.still += passed
-	if t.hangs || t.still < t.work.Limit() {
+	t.stalledFor += passed
+	if t.hangs || t.stalledFor < t.work.Limit() {
 		return
 	}
 
 	var stacks strings.Builder
 	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1) // equal stacks are listed once; a Builder never fails
 	w.logger.Error("work hangs on this node, because of a bug in DEMS or a stalled machine",
-		"in", t.work.Name(), "for", t.still.Round(time.Second), "stacks", stacks.String())
+		"in", t.work.Name(), "for", t.stalledFor.Round(time.Second), "stacks", stacks.String())
 	t.hangs = true
 	t.work.Hangs()
 }
@@ -139,10 +139,10 @@ func (w *Watch) Do(name string, work func(*Task) error) error {
 		return ErrHang
 	}
 
-	apart := &workApart{name: name, watch: w, hung: wait.NewSignal()}
+	separate := &separateWork{name: name, watch: w, hung: wait.NewSignal()}
 	done := make(chan error, 1)
 	go func() {
-		t := w.Begin(apart)
+		t := w.Begin(separate)
 		defer w.End(t)
 
 		t.Step()
@@ -152,7 +152,7 @@ func (w *Watch) Do(name string, work func(*Task) error) error {
 	select {
 	case err := <-done:
 		return err
-	case <-apart.hung:
+	case <-separate.hung:
 		return ErrHang
 	}
 }
@@ -179,16 +179,16 @@ func (w *Watch) Failed() string {
 	return strings.Join(slices.Concat(w.panicked, w.Hanging()), ", ")
 }
 
-// workApart is the Work of Do.
-type workApart struct {
+// separateWork is the Work of Do.
+type separateWork struct {
 	name  string
 	watch *Watch
 	hung  wait.Signal
 }
 
-func (a *workApart) Name() string         { return a.name }
-func (a *workApart) Limit() time.Duration { return limitFor(a.watch.records.Load()) }
-func (a *workApart) Hangs()               { a.hung.Set() }
+func (a *separateWork) Name() string         { return a.name }
+func (a *separateWork) Limit() time.Duration { return limitFor(a.watch.records.Load()) }
+func (a *separateWork) Hangs()               { a.hung.Set() }
 
 // IsFailure reports whether an error is that of a panic or a hang.
 func IsFailure(err error) bool { return errors.Is(err, crash.ErrPanic) || errors.Is(err, ErrHang) }

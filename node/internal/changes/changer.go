@@ -96,12 +96,12 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 	}
 
 	var found quorum.Sighting
-	var looking sync.WaitGroup
+	var probing sync.WaitGroup
 	if change.Kind == cluster.PutNode {
-		looking.Go(func() { found = c.lookAt(ctx, change.Address) })
+		probing.Go(func() { found = c.probe(ctx, change.Address) })
 	}
 	view := c.settledView(ctx)
-	looking.Wait()
+	probing.Wait()
 	if c.isBehindRouter(&change, &found) {
 		found.Status = view.Own
 	}
@@ -168,7 +168,7 @@ func (c *Changer) settledView(ctx context.Context) *quorum.View {
 	return view
 }
 
-func (c *Changer) lookAt(ctx context.Context, address string) quorum.Sighting {
+func (c *Changer) probe(ctx context.Context, address string) quorum.Sighting {
 	ctx, cancel := context.WithTimeout(ctx, directory.ContactTimeout)
 	defer cancel()
 

@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// offsetsLook is how often a node looks whether it leads and has to ask for offsets.
-	offsetsLook = time.Second
-	// offsetsLife is how long the leader relies on what the voters have said. Their databases change only with an update.
-	offsetsLife = time.Hour
+	// offsetsCheckInterval is how often a node looks whether it leads and has to ask for offsets.
+	offsetsCheckInterval = time.Second
+	// offsetsLifetime is how long the leader relies on what the voters have said. Their databases change only with an update.
+	offsetsLifetime = time.Hour
 	// offsetsRetry takes its place while a zone is not confirmed, or the voters differ and one of them is missing.
 	offsetsRetry = time.Minute
 )
@@ -34,14 +34,14 @@ type Zones struct {
 }
 
 // neededZones returns the sorted zones whose offsets are needed once a change is made, and the offsets that the state has.
-func (c *Changer) neededZones(change *cluster.Change) (names []string, present []cluster.ZoneOffsets) {
+func (c *Changer) neededZones(change *cluster.Change) (names []string, stored []cluster.ZoneOffsets) {
 	c.State.View(func(machine *fsm.Machine) {
 		zones, offsets, areNeeded := machine.Zones()
 		if !areNeeded && !change.Settings.ClosesAtEnd() || !feature.Has(machine.Level(), feature.ShowEnds) {
 			return
 		}
 
-		present = offsets
+		stored = offsets
 		for _, zone := range zones {
 			names = append(names, zone.Zone)
 		}
@@ -51,7 +51,7 @@ func (c *Changer) neededZones(change *cluster.Change) (names []string, present [
 	})
 
 	slices.Sort(names)
-	return slices.Compact(names), present
+	return slices.Compact(names), stored
 }
 
 // prepareOffsets orders the offsets that a change needs. They come first, so the change has its whole effect immediately.
@@ -71,7 +71,7 @@ func (c *Changer) KeepOffsets(ctx context.Context) {
 		asked []string // for these zones
 		due   time.Time
 	)
-	for wait.For(ctx, offsetsLook) {
+	for wait.For(ctx, offsetsCheckInterval) {
 		member := c.Raft.Member()
 		if !member.IsLeader() {
 			continue
@@ -84,7 +84,7 @@ func (c *Changer) KeepOffsets(ctx context.Context) {
 
 		term, asked, due = member.Term(), names, time.Now().Add(offsetsRetry)
 		if c.renewOffsets(ctx) {
-			due = time.Now().Add(offsetsLife)
+			due = time.Now().Add(offsetsLifetime)
 		}
 	}
 }
@@ -107,7 +107,7 @@ func (c *Changer) renewOffsets(ctx context.Context) (isSettled bool) {
 // orderOffsets gives the state the confirmed offsets of the zones that are needed once a change is made. A zone that is
 // not confirmed keeps what it has. The caller has the turn. isSettled is false if asking again may give a better result.
 func (c *Changer) orderOffsets(ctx context.Context, change *cluster.Change) (isSettled bool, err error) {
-	names, present := c.neededZones(change)
+	names, stored := c.neededZones(change)
 	if len(names) == 0 {
 		return true, nil
 	}
@@ -119,12 +119,12 @@ func (c *Changer) orderOffsets(ctx context.Context, change *cluster.Change) (isS
 	isNew := false
 	for i, name := range names {
 		confirmed, ok := quorum.ConfirmOffsets(reported[i], len(voters))
-		switch at := slices.IndexFunc(present, func(z cluster.ZoneOffsets) bool { return z.Zone == name }); {
+		switch at := slices.IndexFunc(stored, func(z cluster.ZoneOffsets) bool { return z.Zone == name }); {
 		case ok:
 			next = append(next, confirmed)
-			isNew = isNew || at < 0 || !present[at].Equal(confirmed)
+			isNew = isNew || at < 0 || !stored[at].Equal(confirmed)
 		case at >= 0:
-			next = append(next, present[at])
+			next = append(next, stored[at])
 		default:
 			c.Logger.Warn("no majority of the voting members knows a time zone, so its sales may close up to 26 hours late: "+
 				"update their tz databases", "zone", name)
@@ -138,11 +138,11 @@ func (c *Changer) orderOffsets(ctx context.Context, change *cluster.Change) (isS
 	return isSettled, err
 }
 
-// gatherOffsets returns for each zone the offsets of the voters that know it. isWhole is false if it has had to give up
+// gatherOffsets returns for each zone the offsets of the voters that know it. allResponded is false if it has had to give up
 // on a voter. It does not wait for the rest once a majority agrees on every zone, because they cannot change the result.
 func (c *Changer) gatherOffsets(
 	ctx context.Context, voters quorum.Voters, names []string,
-) (reported [][]cluster.ZoneOffsets, isWhole bool) {
+) (reported [][]cluster.ZoneOffsets, allResponded bool) {
 	ctx, cancel := context.WithTimeout(ctx, directory.ContactTimeout)
 	defer cancel()
 
@@ -162,10 +162,10 @@ func (c *Changer) gatherOffsets(
 		})
 	}
 
-	reported, isWhole = make([][]cluster.ZoneOffsets, len(names)), true
+	reported, allResponded = make([][]cluster.ZoneOffsets, len(names)), true
 	for _, offsets := range ask.All(ctx, voters, question) {
 		if len(offsets) != len(names) {
-			isWhole = false
+			allResponded = false
 			continue
 		}
 
@@ -178,5 +178,5 @@ func (c *Changer) gatherOffsets(
 			return reported, true
 		}
 	}
-	return reported, isWhole
+	return reported, allResponded
 }

@@ -14,9 +14,9 @@ import (
 // An entry can pass it only with a still later time, which drops everything. The leader orders that if the
 // operator has asked for everything.
 
-// presentSpan is how far the time of a trim may lie behind the nodes' clocks and still mean the present.
+// nowTolerance is how far the time of a trim may lie behind the nodes' clocks and still mean the present.
 // A request takes a moment to arrive.
-const presentSpan = 10 * time.Second
+const nowTolerance = 10 * time.Second
 
 // trimBound returns the time for the entry of a trim: the one asked for, or one after all stamps.
 func trimBound(h *cluster.History, before, now time.Time) time.Time {
@@ -28,9 +28,9 @@ func trimBound(h *cluster.History, before, now time.Time) time.Time {
 
 	// A time beyond the horizon is not trusted to mean everything. It may be the nodes' clocks that are
 	// wrong, and then the stamps are right.
-	isPresent := !before.Before(now.Add(-presentSpan)) && !before.After(horizon)
+	meansNow := !before.Before(now.Add(-nowTolerance)) && !before.After(horizon)
 	keepsSome := before.Before(now) && hasStampBetween(h, before, horizon)
-	if !isPresent || keepsSome {
+	if !meansNow || keepsSome {
 		return before
 	}
 	return latest.Add(time.Millisecond)

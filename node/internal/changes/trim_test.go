@@ -32,7 +32,7 @@ func TestTrimBound(t *testing.T) {
 		"right stamps":           {sealed(old, recent), now, now, ""},
 		"a fast front end":       {sealed(now.Add(clock.MaxAhead)), now, now, ""},
 		"the present":            {sealed(ahead, old), now, everything, "Segment 1 and all later"},
-		"a moment ago":           {sealed(old, ahead), now.Add(-presentSpan), everything, ""},
+		"a moment ago":           {sealed(old, ahead), now.Add(-nowTolerance), everything, ""},
 		"in a minute":            {sealed(ahead, now.Add(clock.MaxAhead)), now.Add(time.Minute), everything, "timestamp 2032-05-01"},
 		"before a younger fact":  {sealed(ahead, recent), recent, recent, "--before now"},
 		"the past":               {sealed(ahead), now.Add(-time.Minute), now.Add(-time.Minute), "--before now"},

@@ -34,20 +34,20 @@ type Config struct {
 
 // Clock is the voters' time as one node knows it. Its methods are safe for concurrent use.
 type Clock struct {
-	config  Config
-	behind  atomic.Int64  // how far this node's clock is behind, a time.Duration
-	doubt   atomic.Int64  // how much further it may be behind while no majority agrees
-	agreed  atomic.Bool   // the last Compare has found the correction; else Survey tries
-	turn    chan struct{} // full while the voters are asked
-	unclear wait.Signal   // for Survey
-	problem atomic.Pointer[cluster.Problem]
+	config    Config
+	behind    atomic.Int64  // how far this node's clock is behind, a time.Duration
+	doubt     atomic.Int64  // how much further it may be behind while no majority agrees
+	agreed    atomic.Bool   // the last Compare has found the correction; else Survey tries
+	turn      chan struct{} // full while the voters are asked
+	surveyDue wait.Signal   // for Survey
+	problem   atomic.Pointer[cluster.Problem]
 
-	mu       sync.Mutex
-	readings map[cluster.NodeID]clockReading
-	absent   map[cluster.NodeID]bool // peers that have let farTimeout pass, and not answered since
-	voters   []cluster.NodeID        // of the last round; it stops at a majority of these
-	asked    time.Time               // when the last round ended
-	needed   time.Time               // when Confirm was last called
+	mu          sync.Mutex
+	readings    map[cluster.NodeID]clockReading
+	absent      map[cluster.NodeID]bool // peers that have let farTimeout pass, and not answered since
+	voters      []cluster.NodeID        // of the last round; it stops at a majority of these
+	lastRound   time.Time               // when the last round ended
+	lastConfirm time.Time               // when Confirm was last called
 }
 
 // clockReading is what a peer's clock showed at some moment between two readings of the monotonic clock.
@@ -59,7 +59,7 @@ type clockReading struct {
 // New returns a clock that goes by this node's own until it learns better.
 func New(config Config) *Clock {
 	return &Clock{
-		config: config, turn: make(chan struct{}, 1), unclear: wait.NewSignal(), absent: map[cluster.NodeID]bool{},
+		config: config, turn: make(chan struct{}, 1), surveyDue: wait.NewSignal(), absent: map[cluster.NodeID]bool{},
 	}
 }
 

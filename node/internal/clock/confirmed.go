@@ -37,13 +37,13 @@ var errNoClocks = errors.New("no majority of the voting members has reported the
 // recent readings, so they are asked only while somebody needs that time.
 func (c *Clock) Confirm(ctx context.Context, voters []cluster.NodeID) (cluster.Time, error) {
 	c.mu.Lock()
-	c.needed = time.Now()
+	c.lastConfirm = time.Now()
 	c.mu.Unlock()
 
-	now, ok := c.present(voters)
+	now, ok := c.fromReadings(voters)
 	if !ok {
 		c.readAll(ctx, voters, 0)
-		now, ok = c.present(voters)
+		now, ok = c.fromReadings(voters)
 	}
 	if !ok {
 		return cluster.Time{}, cluster.NewReplicaError(cluster.NotApplied, errNoClocks)
@@ -54,7 +54,7 @@ func (c *Clock) Confirm(ctx context.Context, voters []cluster.NodeID) (cluster.T
 // KeepFresh renews the readings before they expire if they are in use, so batches need not wait.
 func (c *Clock) KeepFresh(ctx context.Context, voters []cluster.NodeID) {
 	c.mu.Lock()
-	due := time.Since(c.needed) < readingLife && time.Since(c.asked) > readingLife/2
+	due := time.Since(c.lastConfirm) < readingLife && time.Since(c.lastRound) > readingLife/2
 	c.mu.Unlock()
 
 	if due {
@@ -62,13 +62,13 @@ func (c *Clock) KeepFresh(ctx context.Context, voters []cluster.NodeID) {
 	}
 }
 
-// present returns the time by the readings of the last round, if they are still valid.
-func (c *Clock) present(voters []cluster.NodeID) (cluster.Time, bool) {
+// fromReadings returns the time by the readings of the last round, if they are still valid.
+func (c *Clock) fromReadings(voters []cluster.NodeID) (cluster.Time, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	// With other voters, the readings may make a majority only together with a wrong clock.
-	age := time.Since(c.asked)
+	age := time.Since(c.lastRound)
 	if age > readingLife || !slices.Equal(c.voters, voters) {
 		return cluster.Time{}, false
 	}
@@ -89,7 +89,7 @@ func (c *Clock) readAll(ctx context.Context, voters []cluster.NodeID, recent tim
 	}
 
 	c.mu.Lock()
-	done := c.asked.After(called.Add(-recent)) && slices.Equal(c.voters, voters)
+	done := c.lastRound.After(called.Add(-recent)) && slices.Equal(c.voters, voters)
 	c.mu.Unlock()
 	if done {
 		return
@@ -105,7 +105,7 @@ func (c *Clock) readAll(ctx context.Context, voters []cluster.NodeID, recent tim
 
 	if _, ok := c.estimate(readings, voters, len(voters)); ok {
 		c.mu.Lock()
-		c.readings, c.voters, c.asked = readings, voters, time.Now()
+		c.readings, c.voters, c.lastRound = readings, voters, time.Now()
 		c.mu.Unlock()
 	}
 }

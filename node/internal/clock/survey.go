@@ -15,7 +15,7 @@ const tolerance = 2 * time.Second
 // Survey reads the clocks of all voters whenever Compare has seen one that differs or is silent, until ctx ends. It
 // waits for far nodes, whose statuses come too late for Compare. So it also finds an absent one that is back.
 func (c *Clock) Survey(ctx context.Context, voters func() quorum.Voters) {
-	for c.unclear.Wait(ctx, time.Hour) {
+	for c.surveyDue.Wait(ctx, time.Hour) {
 		c.survey(ctx, voters())
 	}
 }
@@ -35,15 +35,15 @@ func (c *Clock) survey(ctx context.Context, voters quorum.Voters) {
 		c.problem.Store(nil)
 		return
 	}
-	c.problem.Store(judge(c.config.Own(), bounds))
+	c.problem.Store(clockProblem(c.config.Own(), bounds))
 
 	if !c.agreed.Load() && width(bounds) <= tolerance {
 		c.correct(bounds.AtMost.Sub(c.config.Own()).Round(time.Minute))
 	}
 }
 
-// judge returns the problem of a clock beside the time that a majority confirms, or nil.
-func judge(own time.Time, confirmed cluster.Time) *cluster.Problem {
+// clockProblem returns the problem of a clock beside the time that a majority confirms, or nil.
+func clockProblem(own time.Time, confirmed cluster.Time) *cluster.Problem {
 	problem := func(format string, by time.Duration) *cluster.Problem {
 		return new(cluster.Problemf(cluster.WrongClock, format, by.Round(time.Second)))
 	}
@@ -68,7 +68,7 @@ func (c *Clock) noteStatuses(statuses map[cluster.NodeID]cluster.NodeStatus, vot
 		status, answers := statuses[voter.Node]
 		agrees := answers && status.Time.Sub(own).Abs() <= tolerance && !c.isAbsent(voter.Node)
 		if voter.Node != c.config.Self && !agrees {
-			c.unclear.Set()
+			c.surveyDue.Set()
 			return
 		}
 	}

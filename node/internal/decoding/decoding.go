@@ -11,12 +11,12 @@ import (
 	"dems/cluster"
 )
 
-// memory has lists of commands that are zero up to their capacity.
-var memory = sync.Pool{New: func() any { return new([]dems.Command) }}
+// commandPool has lists of commands that are zero up to their capacity.
+var commandPool = sync.Pool{New: func() any { return new([]dems.Command) }}
 
 // Entry is cluster.DecodeEntry for a caller that calls release once, and uses the entry's commands only until then.
 func Entry(data []byte) (entry cluster.Entry, release func(), err error) {
-	commands := memory.Get().(*[]dems.Command)
+	commands := commandPool.Get().(*[]dems.Command)
 	entry, err = cluster.DecodeEntryInto(*commands, data)
 	if err != nil {
 		return entry, func() {}, err // the memory may have some commands, and is not used again
@@ -25,6 +25,6 @@ func Entry(data []byte) (entry cluster.Entry, release func(), err error) {
 	*commands = entry.Batch.Commands
 	return entry, func() {
 		clear(*commands)
-		memory.Put(commands)
+		commandPool.Put(commands)
 	}, nil
 }

@@ -98,8 +98,8 @@ func (f *Faults) Clear() {
 	}
 }
 
-// spoils reports whether a fault still applies, and uses it for one call. A nil fault does not.
-func (a *activeFault) spoils(isCall bool) bool {
+// applies reports whether a fault still applies, and uses it for one call. A nil fault does not.
+func (a *activeFault) applies(isCall bool) bool {
 	return a != nil && a.left != 0 && (!isCall || a.take(1) > 0)
 }
 
@@ -133,14 +133,14 @@ func (a *activeFault) end() {
 // Spoil makes the results of a batch wrong, and their digest with them. It does not touch the
 // state.
 func (f *Faults) Spoil(commands int, b *votes.Ballot) {
-	results, count := f.take(b.Results, commands)
+	results, count := f.takeWrongResults(b.Results, commands)
 	if count == 0 {
 		return
 	}
 	for i := range count {
-		results[i] = wrong(&results[i], b.Vote.Node)
+		results[i] = wrongResult(&results[i], b.Vote.Node)
 	}
-	_, entry, _ := cluster.DecodeExecuted(b.Results) // take has decoded them
+	_, entry, _ := cluster.DecodeExecuted(b.Results) // takeWrongResults has decoded them
 	b.Results = cluster.AppendExecuted(nil, results, entry)
 	b.Vote.Results = cluster.DigestOf(b.Results)
 }
@@ -148,19 +148,19 @@ func (f *Faults) Spoil(commands int, b *votes.Ballot) {
 // Halfway panics in a command that sets the fault cluster.Bug off, or hangs until the fault is ended.
 func (f *Faults) Halfway(command *dems.Command) {
 	hangs := command.OrderID == cluster.HangOrderID
-	isMeant := hangs || command.OrderID == cluster.BugOrderID
-	if command.Op != dems.PutOrder || !isMeant {
+	isTrigger := hangs || command.OrderID == cluster.BugOrderID
+	if command.Op != dems.PutOrder || !isTrigger {
 		return
 	}
 
 	f.mu.Lock()
 	bug := f.active[cluster.Bug]
-	strikes := bug.spoils(true)
+	isTriggered := bug.applies(true)
 	f.mu.Unlock()
 
-	if strikes && hangs {
+	if isTriggered && hangs {
 		<-bug.cleared
-	} else if strikes {
+	} else if isTriggered {
 		panic("a drill has planted a bug")
 	}
 }
@@ -171,8 +171,8 @@ func (f *Faults) SpoilReply(queries []cluster.Query, reply *cluster.QueryReply) 
 		if kind := queries[i].Kind; kind != cluster.OperationQuery && kind != cluster.TicketQuery {
 			continue
 		}
-		if results, count := f.take(reply.Answers[i].Result, 1); count > 0 {
-			results[0] = wrong(&results[0], reply.Node)
+		if results, count := f.takeWrongResults(reply.Answers[i].Result, 1); count > 0 {
+			results[0] = wrongResult(&results[0], reply.Node)
 			reply.Answers[i].Result = cluster.AppendResults(nil, results)
 		}
 	}
@@ -191,8 +191,8 @@ func (f *Faults) SpoilSegment(packed []byte) {
 	}
 }
 
-// take decodes results and returns how many of them are to be wrong, at most so many.
-func (f *Faults) take(encoded []byte, most int) (results []dems.Result, count int) {
+// takeWrongResults decodes results and returns how many of them are to be wrong, at most so many.
+func (f *Faults) takeWrongResults(encoded []byte, limit int) (results []dems.Result, count int) {
 	if f == nil {
 		return nil, 0
 	}
@@ -200,36 +200,36 @@ func (f *Faults) take(encoded []byte, most int) (results []dems.Result, count in
 	defer f.mu.Unlock()
 	if fault := f.active[cluster.WrongResults]; fault != nil && fault.left != 0 {
 		results, _ = cluster.DecodeResults(encoded) // none if they cannot be decoded
-		count = fault.take(min(most, len(results)))
+		count = fault.take(min(limit, len(results)))
 	}
 	return results, count
 }
 
-// refusals are the codes of wrong answers.
-var refusals = [...]dems.Code{dems.EventFull, dems.EventNotFound, dems.MonthlyLimit, dems.NotBooked, dems.AlreadyBooked}
+// wrongCodes are the codes of wrong answers.
+var wrongCodes = [...]dems.Code{dems.EventFull, dems.EventNotFound, dems.MonthlyLimit, dems.NotBooked, dems.AlreadyBooked}
 
-// wrong returns a result that could be right but is not: mostly a refusal, and for an order or a
+// wrongResult returns a result that could be right but is not: mostly a refusal, and for an order or a
 // ticket the same result with one other detail. It may change the right one. Nodes with neighbouring
 // names give different ones: two nodes with the same wrong answer would be a majority of three.
-func wrong(right *dems.Result, node cluster.NodeID) dems.Result {
+func wrongResult(right *dems.Result, node cluster.NodeID) dems.Result {
 	sum := 0
 	for i := range len(node) {
 		sum += int(node[i])
 	}
-	if misstate(right, uint8(1+sum%len(refusals))) {
+	if alterDetail(right, uint8(1+sum%len(wrongCodes))) {
 		return *right
 	}
 
-	code := refusals[sum%len(refusals)]
+	code := wrongCodes[sum%len(wrongCodes)]
 	if right.Code == code {
 		code = dems.SameEvent
 	}
 	return dems.Result{Code: code, Sequence: right.Sequence}
 }
 
-// misstate adds to a code, to the seats of an order or to the number of a ticket. It reports false if the
+// alterDetail adds to a code, to the seats of an order or to the number of a ticket. It reports false if the
 // result is about no order and no single ticket.
-func misstate(result *dems.Result, more uint8) bool {
+func alterDetail(result *dems.Result, more uint8) bool {
 	hasItems := result.Order != nil && len(result.Order.Items) > 0
 	switch {
 	case hasItems && len(result.Order.Items[0].Tickets) > 0:
@@ -254,10 +254,10 @@ func (f *Faults) Hold(ctx context.Context, isCall bool) error {
 	var delay time.Duration
 	var released <-chan struct{}
 	f.mu.Lock()
-	if slow := f.active[cluster.Slow]; slow.spoils(isCall) {
+	if slow := f.active[cluster.Slow]; slow.applies(isCall) {
 		delay = slow.delay
 	}
-	if mute := f.active[cluster.Mute]; mute.spoils(isCall) {
+	if mute := f.active[cluster.Mute]; mute.applies(isCall) {
 		released = mute.over
 		if isCall {
 			released = mute.cleared
@@ -287,5 +287,5 @@ func (f *Faults) Lies() bool {
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.active[cluster.WrongResults].spoils(false)
+	return f.active[cluster.WrongResults].applies(false)
 }

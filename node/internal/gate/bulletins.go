@@ -72,7 +72,7 @@ func (b *board) replace(own cluster.Bulletin) (all []posted, isBack bool) {
 	defer b.mu.Unlock()
 
 	if at := slices.IndexFunc(b.posted, func(p posted) bool { return p.FrontEnd == own.FrontEnd }); at >= 0 {
-		isBack = time.Since(b.posted[at].at) > silence
+		isBack = time.Since(b.posted[at].at) > silenceThreshold
 		b.posted = slices.Delete(b.posted, at, at+1)
 	}
 	if len(b.posted) == cluster.MaxBulletins {

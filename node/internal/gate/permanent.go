@@ -23,9 +23,9 @@ const (
 	permanentFile = "frontends.json"
 	// refreshInterval is how far the file may lag behind a front end that is running. It keeps an idle disk idle.
 	refreshInterval = time.Hour
-	// silence is how long a front end has to be silent before the exact time of its last bulletin is saved. That time
+	// silenceThreshold is how long a front end has to be silent before the exact time of its last bulletin is saved. That time
 	// decides whether a revocation has retired the front end, or only an earlier certificate of it.
-	silence = 15 * time.Second
+	silenceThreshold = 15 * time.Second
 )
 
 // lastHeard maps the ID of each permanent front end to the time of its last bulletin.
@@ -101,7 +101,7 @@ func (r *permanentRecord) update(heard lastHeard, isBack bool) {
 func (r *permanentRecord) isOutOfDateLocked(heard lastHeard) bool {
 	for id, at := range heard {
 		saved, isSaved := r.saved[id]
-		if !isSaved || at.Sub(saved).Abs() > refreshInterval || time.Since(at) > silence && !at.Equal(saved) {
+		if !isSaved || at.Sub(saved).Abs() > refreshInterval || time.Since(at) > silenceThreshold && !at.Equal(saved) {
 			return true
 		}
 	}

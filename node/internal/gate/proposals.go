@@ -40,7 +40,7 @@ type Proposals struct {
 // for front ends, whose right it has checked. A node registers itself and gives its own verdicts.
 // Nobody speaks for another server, so a verdict counts as the voice of its node alone. Incidents
 // and replacements come from the leader itself.
-func mayPropose(role transport.Role, name string, votes bool, entry *cluster.Entry) bool {
+func mayPropose(role transport.Role, name string, isVoter bool, entry *cluster.Entry) bool {
 	switch role {
 	case transport.RoleFrontEnd:
 		return entry.Kind == cluster.BatchEntry || entry.Kind == cluster.RevocationEntry ||
@@ -48,7 +48,7 @@ func mayPropose(role transport.Role, name string, votes bool, entry *cluster.Ent
 	case transport.RoleNode:
 		switch entry.Kind {
 		case cluster.BatchEntry, cluster.RegisterFrontEndEntry, cluster.RevocationEntry:
-			return votes
+			return isVoter
 		case cluster.RegisterNodeEntry:
 			return entry.Registration.ID == name
 		case cluster.VerdictEntry:

@@ -34,7 +34,7 @@ type Reporter struct {
 	}
 	Archive interface {
 		Gaps() []string
-		Recheck(leaving []cluster.NodeID) (goesOn bool)
+		Recheck(leaving []cluster.NodeID) (inProgress bool)
 	}
 }
 

@@ -18,16 +18,16 @@ const (
 	fetchTimeout  = 5 * time.Second // for one segment from one peer
 	fetchPauseMin = 100 * time.Millisecond
 	fetchPauseMax = 5 * time.Second
-	// The pause between two searches for lost segments is at least lostShare times the search.
-	lostShare = 50
+	// The pause between two searches for lost segments is at least lostPauseFactor times the search.
+	lostPauseFactor = 50
 )
 
 // ErrLost means that every node has answered that it lacks a segment.
 var ErrLost = errors.New("no node has it any more")
 
-// silence is the peers that have failed during one round. Waiting for them with every segment would
+// silentPeers is the peers that have failed during one round. Waiting for them with every segment would
 // take hours.
-type silence map[cluster.NodeID]bool
+type silentPeers map[cluster.NodeID]bool
 
 // fetchMissing fetches what the node lacks until ctx ends.
 func (s *Store) fetchMissing(ctx context.Context) {
@@ -54,7 +54,7 @@ func (s *Store) fetchMissing(ctx context.Context) {
 				s.config.Logger.Info(fetched, "segments", segments)
 			}
 		case len(gaps.Missing) == 0:
-			s.lacking.Wait(ctx, max(fetchPauseMax, lostShare*min(time.Since(start), fetchTimeout)))
+			s.lacking.Wait(ctx, max(fetchPauseMax, lostPauseFactor*min(time.Since(start), fetchTimeout)))
 		default:
 			failure.Report(s.config.Logger, slog.LevelWarn,
 				"missing history cannot be fetched from the other nodes; sales are not affected", "error", err)
@@ -66,10 +66,10 @@ func (s *Store) fetchMissing(ctx context.Context) {
 
 // fetchAll tries each segment once, the last first: consumers want the newest. It returns the last error.
 func (s *Store) fetchAll(ctx context.Context, segments []cluster.Segment) (failure error) {
-	silent := make(silence)
+	silent := make(silentPeers)
 	for _, wanted := range slices.Backward(segments) {
 		start := time.Now()
-		_, _, err := s.own(wanted) // somebody may have put a copy back
+		_, _, err := s.readLocal(wanted) // somebody may have put a copy back
 		if errors.Is(err, errLacks) {
 			_, _, err = s.fetch(ctx, wanted, silent)
 		}
@@ -88,42 +88,42 @@ func (s *Store) fetchAll(ctx context.Context, segments []cluster.Segment) (failu
 	return failure
 }
 
-func (s *Store) lacks(of cluster.Segment) bool {
+func (s *Store) lacks(seg cluster.Segment) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	_, isMissing := s.missing[of.Number]
+	_, isMissing := s.missing[seg.Number]
 	return isMissing
 }
 
 // fetch asks one peer after another for a segment, and stores the first copy that has its digest.
-func (s *Store) fetch(ctx context.Context, of cluster.Segment, silent silence) (packed, facts []byte, err error) {
-	var doubt error // why a peer may have the segment after all
+func (s *Store) fetch(ctx context.Context, seg cluster.Segment, silent silentPeers) (packed, facts []byte, err error) {
+	var inconclusive error // why a peer may have the segment after all
 	for _, id := range s.sources() {
 		if silent[id] {
-			doubt = fmt.Errorf("segment %d: node %s does not respond", of.Number, id)
+			inconclusive = fmt.Errorf("segment %d: node %s does not respond", seg.Number, id)
 			continue
 		}
 
-		packed, facts, err := s.ask(ctx, id, of)
+		packed, facts, err := s.ask(ctx, id, seg)
 		if err == nil {
 			s.source.Store(&id)
-			s.keep(of, packed)
+			s.storeFetched(seg, packed)
 			return packed, facts, nil
 		}
 
 		// Other bytes prove no loss: the peer's state may be wrong, or this node's.
 		if kind := cluster.KindOf(err); kind != cluster.BadRequest {
-			doubt = fmt.Errorf("segment %d from node %s: %w", of.Number, id, err)
+			inconclusive = fmt.Errorf("segment %d from node %s: %w", seg.Number, id, err)
 			silent[id] = kind != cluster.NotReady && !errors.Is(err, segment.ErrDamaged)
 		}
 	}
 
-	if doubt != nil {
-		return nil, nil, doubt
+	if inconclusive != nil {
+		return nil, nil, inconclusive
 	}
-	s.noteLost(of)
-	return nil, nil, fmt.Errorf("segment %d: %w", of.Number, ErrLost)
+	s.noteLost(seg)
+	return nil, nil, fmt.Errorf("segment %d: %w", seg.Number, ErrLost)
 }
 
 // sources returns the peers, first the one that has supplied a segment last.
@@ -136,7 +136,7 @@ func (s *Store) sources() []cluster.NodeID {
 	return slices.Concat(ids[first:], ids[:first])
 }
 
-func (s *Store) ask(ctx context.Context, id cluster.NodeID, of cluster.Segment) (packed, facts []byte, err error) {
+func (s *Store) ask(ctx context.Context, id cluster.NodeID, seg cluster.Segment) (packed, facts []byte, err error) {
 	peer := s.config.Peers.Server(id)
 	if peer == nil {
 		return nil, nil, errors.New("it is no longer a peer")
@@ -144,16 +144,16 @@ func (s *Store) ask(ctx context.Context, id cluster.NodeID, of cluster.Segment) 
 
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	if packed, err = peer.Segment(ctx, of.Number); err != nil {
+	if packed, err = peer.Segment(ctx, seg.Number); err != nil {
 		return nil, nil, err
 	}
 
-	facts, err = segment.Unpack(packed, of)
+	facts, err = segment.Unpack(packed, seg)
 	return packed, facts, err
 }
 
-// keep stores a verified segment if the node still lacks it. After a failure it goes on lacking it.
-func (s *Store) keep(of cluster.Segment, packed []byte) {
+// storeFetched stores a verified segment if the node still lacks it. After a failure it goes on lacking it.
+func (s *Store) storeFetched(seg cluster.Segment, packed []byte) {
 	s.writing <- struct{}{}
 	defer func() { <-s.writing }()
 
@@ -162,23 +162,23 @@ func (s *Store) keep(of cluster.Segment, packed []byte) {
 		return
 	default:
 	}
-	if !s.lacks(of) {
+	if !s.lacks(seg) {
 		return
 	}
 
-	if err := WriteFile(s.config.DataDir, of, packed); err != nil {
+	if err := WriteFile(s.config.DataDir, seg, packed); err != nil {
 		s.config.Logger.Debug("a fetched segment cannot be stored", "error", err)
 		return
 	}
 	s.repaired.Add(1)
-	s.notePresent(of)
+	s.notePresent(seg)
 }
 
-func (s *Store) noteLost(of cluster.Segment) {
+func (s *Store) noteLost(seg cluster.Segment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if _, isMissing := s.missing[of.Number]; isMissing {
-		s.missing[of.Number] = true
+	if _, isMissing := s.missing[seg.Number]; isMissing {
+		s.missing[seg.Number] = true
 	}
 }

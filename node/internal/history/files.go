@@ -19,8 +19,8 @@ import (
 const extension = ".zst"
 
 // Name returns the name of a segment's file.
-func Name(of cluster.Segment) string {
-	return fmt.Sprintf("%010d-%x%s", of.Number, of.Digest[:8], extension)
+func Name(seg cluster.Segment) string {
+	return fmt.Sprintf("%010d-%x%s", seg.Number, seg.Digest[:8], extension)
 }
 
 // numberOf returns the number of the segment that a file is named for, also while it is written.
@@ -31,14 +31,14 @@ func numberOf(name string) (uint64, bool) {
 }
 
 // Path returns the file of a segment in a data folder.
-func Path(dataDir string, of cluster.Segment) string {
-	return filepath.Join(dataDir, storage.HistoryFolder, Name(of))
+func Path(dataDir string, seg cluster.Segment) string {
+	return filepath.Join(dataDir, storage.HistoryFolder, Name(seg))
 }
 
 // ReadFile returns a segment of a data folder, packed and unpacked. The error names the file. It is
 // fs.ErrNotExist for a missing file, and segment.ErrDamaged for one with other bytes.
-func ReadFile(dataDir string, of cluster.Segment) (packed, facts []byte, err error) {
-	file, err := os.Open(Path(dataDir, of))
+func ReadFile(dataDir string, seg cluster.Segment) (packed, facts []byte, err error) {
+	file, err := os.Open(Path(dataDir, seg))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -54,7 +54,7 @@ func ReadFile(dataDir string, of cluster.Segment) (packed, facts []byte, err err
 		return nil, nil, fmt.Errorf("%s: %w", file.Name(), err)
 	}
 
-	facts, err = segment.Unpack(packed, of)
+	facts, err = segment.Unpack(packed, seg)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", file.Name(), err)
 	}
@@ -62,18 +62,18 @@ func ReadFile(dataDir string, of cluster.Segment) (packed, facts []byte, err err
 }
 
 // HasFiles reports whether a data folder has a file for the segment of, and one for other facts under its number.
-func HasFiles(dataDir string, of cluster.Segment) (same, other bool) {
+func HasFiles(dataDir string, seg cluster.Segment) (same, other bool) {
 	names, _ := listFiles(dataDir) // a folder that cannot be read shows neither
 	for name := range names {
 		number, isSegment := numberOf(name)
-		other = other || isSegment && number == of.Number && !strings.HasPrefix(name, Name(of))
+		other = other || isSegment && number == seg.Number && !strings.HasPrefix(name, Name(seg))
 	}
-	return names[Name(of)], other
+	return names[Name(seg)], other
 }
 
 // WriteFile stores a packed segment in a data folder, durably. The caller has verified it.
-func WriteFile(dataDir string, of cluster.Segment, packed []byte) error {
-	path := Path(dataDir, of)
+func WriteFile(dataDir string, seg cluster.Segment, packed []byte) error {
+	path := Path(dataDir, seg)
 	err := durable.Write(path, 0o600, packed)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err

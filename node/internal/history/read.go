@@ -23,7 +23,7 @@ func (s *Store) Segment(_ context.Context, number uint64) ([]byte, error) {
 		return nil, cluster.NewReplicaError(cluster.NotReady, fmt.Errorf("this node knows no segment %d", number))
 	}
 
-	packed, facts, err := s.own(described)
+	packed, facts, err := s.readLocal(described)
 	switch {
 	case errors.Is(err, errLacks):
 		return nil, cluster.NewReplicaError(cluster.BadRequest, fmt.Errorf("segment %d: %w", number, errLacks))
@@ -37,8 +37,8 @@ func (s *Store) Segment(_ context.Context, number uint64) ([]byte, error) {
 
 // Packed returns a verified segment, from a peer if this node lacks it. The error is ErrLost if no
 // node has it.
-func (s *Store) Packed(ctx context.Context, of cluster.Segment) ([]byte, error) {
-	packed, facts, err := s.any(ctx, of)
+func (s *Store) Packed(ctx context.Context, seg cluster.Segment) ([]byte, error) {
+	packed, facts, err := s.readOrFetch(ctx, seg)
 	if err == nil && packed == nil {
 		packed = segment.Pack(facts)
 	}
@@ -46,22 +46,22 @@ func (s *Store) Packed(ctx context.Context, of cluster.Segment) ([]byte, error) 
 }
 
 // Facts is Packed for the uncompressed bytes. The caller must not change them.
-func (s *Store) Facts(ctx context.Context, of cluster.Segment) ([]byte, error) {
+func (s *Store) Facts(ctx context.Context, seg cluster.Segment) ([]byte, error) {
 	s.mu.Lock()
-	fresh := factsAmong(s.fresh, of)
+	fresh := factsAmong(s.fresh, seg)
 	s.mu.Unlock()
 	if fresh != nil {
 		return fresh, nil
 	}
 
-	_, facts, err := s.any(ctx, of)
+	_, facts, err := s.readOrFetch(ctx, seg)
 	return facts, err
 }
 
 // Verify returns an error unless this node has intact files of all sealed segments of a history.
 func (s *Store) Verify(ctx context.Context, state cluster.History) error {
 	for _, kept := range state.Sealed {
-		_, _, err := s.own(kept)
+		_, _, err := s.readLocal(kept)
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
@@ -69,35 +69,35 @@ func (s *Store) Verify(ctx context.Context, state cluster.History) error {
 	return nil
 }
 
-func (s *Store) any(ctx context.Context, of cluster.Segment) (packed, facts []byte, err error) {
-	packed, facts, err = s.own(of)
+func (s *Store) readOrFetch(ctx context.Context, seg cluster.Segment) (packed, facts []byte, err error) {
+	packed, facts, err = s.readLocal(seg)
 	if errors.Is(err, errLacks) {
-		return s.fetch(ctx, of, make(silence))
+		return s.fetch(ctx, seg, make(silentPeers))
 	}
 	return packed, facts, err
 }
 
-// own returns this node's copy of a segment, and notes whether it has one. Packed is nil for a segment
+// readLocal returns this node's copy of a segment, and notes whether it has one. Packed is nil for a segment
 // that is still in memory.
-func (s *Store) own(of cluster.Segment) (packed, facts []byte, err error) {
+func (s *Store) readLocal(seg cluster.Segment) (packed, facts []byte, err error) {
 	s.mu.Lock()
-	facts = s.unwrittenLocked(of)
+	facts = s.unwrittenLocked(seg)
 	s.mu.Unlock()
 	if facts != nil {
 		return nil, facts, nil
 	}
 
-	packed, facts, err = ReadFile(s.config.DataDir, of)
+	packed, facts, err = ReadFile(s.config.DataDir, seg)
 	switch {
 	case err == nil:
-		s.notePresent(of)
+		s.notePresent(seg)
 		return packed, facts, nil
 	case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.ENOMEM):
 		return nil, nil, err // the file may be intact
 	}
 
-	switch isNews := s.noteMissing(of); {
-	case !isNews || errors.Is(err, fs.ErrNotExist):
+	switch isNew := s.noteMissing(seg); {
+	case !isNew || errors.Is(err, fs.ErrNotExist):
 	case errors.Is(err, fs.ErrPermission):
 		s.config.Logger.Error("the node is not allowed to read a history segment; check the file's owner and mode",
 			"error", owner.Explain(err))
@@ -108,32 +108,32 @@ func (s *Store) own(of cluster.Segment) (packed, facts []byte, err error) {
 }
 
 // noteMissing has a kept segment fetched. It reports whether that is news.
-func (s *Store) noteMissing(of cluster.Segment) bool {
+func (s *Store) noteMissing(seg cluster.Segment) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	_, isKnown := s.missing[of.Number]
-	if isKnown || !s.keepsLocked(of) {
+	_, isKnown := s.missing[seg.Number]
+	if isKnown || !s.keepsLocked(seg) {
 		return false
 	}
 
-	s.missing[of.Number] = false
+	s.missing[seg.Number] = false
 	s.lacking.Set()
 	return true
 }
 
-func (s *Store) notePresent(of cluster.Segment) {
+func (s *Store) notePresent(seg cluster.Segment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if _, wasMissing := s.missing[of.Number]; wasMissing && s.keepsLocked(of) {
-		delete(s.missing, of.Number)
+	if _, wasMissing := s.missing[seg.Number]; wasMissing && s.keepsLocked(seg) {
+		delete(s.missing, seg.Number)
 		s.changed.Set()
 	}
 }
 
 // keepsLocked reports whether the state has a segment.
-func (s *Store) keepsLocked(of cluster.Segment) bool {
-	kept, found := s.view.Segment(of.Number)
-	return found && kept.Digest == of.Digest
+func (s *Store) keepsLocked(seg cluster.Segment) bool {
+	kept, found := s.view.Segment(seg.Number)
+	return found && kept.Digest == seg.Digest
 }

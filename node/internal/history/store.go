@@ -56,14 +56,14 @@ type View struct {
 
 // Store keeps the sealed segments of one node. Its methods are safe for concurrent use.
 type Store struct {
-	config  Config
-	writing chan struct{} // full while a file is written or deleted
-	done    chan struct{} // closed when Run has ended
-	sealed  wait.Signal   // for write
-	lacking wait.Signal   // for fetchMissing
-	dropped wait.Signal   // for sweep
-	doubted wait.Signal   // for scrub
-	changed wait.Signal   // for the reader of Changed
+	config     Config
+	writing    chan struct{} // full while a file is written or deleted
+	done       chan struct{} // closed when Run has ended
+	sealed     wait.Signal   // for write
+	lacking    wait.Signal   // for fetchMissing
+	dropped    wait.Signal   // for sweep
+	recheckDue wait.Signal   // for scrub
+	changed    wait.Signal   // for the reader of Changed
 
 	packer segment.Packer // used while writing is full
 
@@ -71,15 +71,15 @@ type Store struct {
 	repaired atomic.Uint64                  // segments that were fetched and stored
 	size     atomic.Int64                   // of all files, when they were looked at last
 
-	mu        sync.Mutex
-	view      View
-	unwritten []cluster.SealedSegment // oldest first
-	fresh     []cluster.SealedSegment // the last that were written
-	written   chan struct{}           // closed and replaced whenever unwritten gets shorter
-	missing   map[uint64]bool         // kept segments without an intact file; true if no peer has one either
-	leaving   []cluster.NodeID        // of the last call of Recheck
-	unread    []cluster.Segment       // in the scrub's present reading of all files; shared with a view
-	hurries   bool                    // Recheck waits for that reading
+	mu           sync.Mutex
+	view         View
+	unwritten    []cluster.SealedSegment // oldest first
+	fresh        []cluster.SealedSegment // the last that were written
+	written      chan struct{}           // closed and replaced whenever unwritten gets shorter
+	missing      map[uint64]bool         // kept segments without an intact file; true if no peer has one either
+	leaving      []cluster.NodeID        // of the last call of Recheck
+	unread       []cluster.Segment       // in the scrub's present reading of all files; shared with a view
+	isRechecking bool                    // Recheck waits for that reading
 }
 
 // Open returns the store of a data folder whose state has a history. It reads no segment.
@@ -87,7 +87,7 @@ func Open(config Config, state cluster.History) (*Store, error) {
 	s := &Store{
 		config: config, writing: make(chan struct{}, 1), done: make(chan struct{}), written: make(chan struct{}),
 		sealed: wait.NewSignal(), lacking: wait.NewSignal(), dropped: wait.NewSignal(), changed: wait.NewSignal(),
-		doubted: wait.NewSignal(),
+		recheckDue: wait.NewSignal(),
 	}
 	return s, s.Restored(state)
 }
@@ -321,11 +321,11 @@ func (s *Store) keepFreshLocked(written cluster.SealedSegment) {
 }
 
 // unwrittenLocked returns the facts of a segment that waits for the disk, or nil.
-func (s *Store) unwrittenLocked(of cluster.Segment) []byte { return factsAmong(s.unwritten, of) }
+func (s *Store) unwrittenLocked(seg cluster.Segment) []byte { return factsAmong(s.unwritten, seg) }
 
-func factsAmong(segments []cluster.SealedSegment, of cluster.Segment) []byte {
+func factsAmong(segments []cluster.SealedSegment, seg cluster.Segment) []byte {
 	for _, one := range segments {
-		if one.Number == of.Number && one.Digest == of.Digest {
+		if one.Number == seg.Number && one.Digest == seg.Digest {
 			return one.Facts
 		}
 	}

@@ -158,8 +158,8 @@ func TestFilesAreReadOnceForEachRemoval(t *testing.T) {
 			t.Helper()
 			began := s.Recheck([]cluster.NodeID{leaving})
 			synctest.Wait() // no time passes, so the scrub finds nothing
-			if goesOn := s.Recheck([]cluster.NodeID{leaving}); !began || goesOn || !slices.Equal(s.Lacking(), lacking) {
-				t.Errorf("%s: began %t, goes on %t, lacks %v, want %v", leaving, began, goesOn, s.Lacking(), lacking)
+			if inProgress := s.Recheck([]cluster.NodeID{leaving}); !began || inProgress || !slices.Equal(s.Lacking(), lacking) {
+				t.Errorf("%s: began %t, goes on %t, lacks %v, want %v", leaving, began, inProgress, s.Lacking(), lacking)
 			}
 		}
 

@@ -52,7 +52,7 @@ func (s *Store) sweepOnce(ctx context.Context) error {
 	if err := s.Sync(ctx, view.Open.Number); err != nil {
 		return err
 	}
-	paths, err := s.needless(&view.History)
+	paths, err := s.obsoleteFiles(&view.History)
 	if err != nil || len(paths)+len(view.Trimmed) == 0 {
 		return err
 	}
@@ -72,7 +72,7 @@ func (s *Store) sweepOnce(ctx context.Context) error {
 // delete deletes the files that a confirmed history does not need. A crash may bring them back, and
 // the next start deletes them again.
 func (s *Store) delete(confirmed *cluster.History) error {
-	paths, err := s.needless(confirmed)
+	paths, err := s.obsoleteFiles(confirmed)
 	if err != nil {
 		return err
 	}
@@ -94,9 +94,9 @@ func (s *Store) delete(confirmed *cluster.History) error {
 	return nil
 }
 
-// needless returns the files of trimmed segments and level-1 records, and those of segments with other
+// obsoleteFiles returns the files of trimmed segments and level-1 records, and those of segments with other
 // digests. Files of later segments stay: the state will get there.
-func (s *Store) needless(state *cluster.History) (paths []string, err error) {
+func (s *Store) obsoleteFiles(state *cluster.History) (paths []string, err error) {
 	names, err := listFiles(s.config.DataDir)
 	if err != nil {
 		return nil, err

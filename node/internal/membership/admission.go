@@ -26,13 +26,13 @@ var errRunning = errors.New("the cluster is running")
 // awaitAdmission waits until an operator has added this empty node to the running cluster of its
 // peers. The error is ErrAdmitted, or says why the node cannot enter. For a node that may still found
 // a cluster, it is nil once no peer reports a running one.
-func (j *Joiner) awaitAdmission(ctx context.Context, mayFound bool) error {
+func (j *Joiner) awaitAdmission(ctx context.Context, mayBootstrap bool) error {
 	var reasons condition.Set[string] // the node logs "ready" when the waiting is over
 
 	for ctx.Err() == nil {
 		statuses, _ := j.Peers.LookAround(ctx)
 		running := j.runningPeers(statuses)
-		if len(running) == 0 && mayFound {
+		if len(running) == 0 && mayBootstrap {
 			j.Peers.Follow(nil)
 			return nil
 		}

@@ -54,7 +54,7 @@ type Contact struct {
 // Keep looks for the cluster while this node has no leader, until ctx ends. The nodes may
 // have changed while it was away. It ends the node if it was removed, which Raft does not tell it.
 func (c *Contact) Keep(ctx context.Context) {
-	var rumours condition.Set[cluster.NodeID]
+	var unconfirmed condition.Set[cluster.NodeID]
 	for wait.For(ctx, contactInterval) {
 		known := c.Peers.Topology()
 		if err := c.checkDouble(ctx, &known); err != nil {
@@ -79,7 +79,7 @@ func (c *Contact) Keep(ctx context.Context) {
 			address := status.Topology.Site(id).Address
 			isUnknown := c.Peers.Peer(id) == nil && address != "" && status.Topology.Cluster == known.Cluster
 			if isUnknown && status.Topology.Index > known.Index {
-				rumours.Of(id).Occur(c.Logger, slog.LevelWarn, "a node reports that it was added while this one was down, but no "+
+				unconfirmed.Of(id).Occur(c.Logger, slog.LevelWarn, "a node reports that it was added while this one was down, but no "+
 					"other node confirms that; if it is true, add it to --peers", "peer", id, "udp", address)
 			}
 		}
@@ -104,15 +104,15 @@ func (c *Contact) Keep(ctx context.Context) {
 // not connect to those nodes, but people should learn why the node does not take part. Nodes without a
 // log prove nothing: this node may have the only copy.
 func (c *Contact) CheckBackup(statuses map[cluster.NodeID]cluster.NodeStatus) error {
-	said := make(map[cluster.BackupID][]cluster.NodeID)
+	nodesByBackup := make(map[cluster.BackupID][]cluster.NodeID)
 	topology := c.Peers.Topology()
 	electorate := quorum.Electorate(c.Flags.Self, c.Flags.Others(), &topology)
 	for _, id := range electorate {
 		if status, found := statuses[id]; found && !status.Fresh && status.Backup != c.Folder.Marker.Backup {
-			said[status.Backup] = append(said[status.Backup], id)
+			nodesByBackup[status.Backup] = append(nodesByBackup[status.Backup], id)
 		}
 	}
-	for theirs, nodes := range said {
+	for theirs, nodes := range nodesByBackup {
 		if len(nodes) >= quorum.Majority(len(electorate)) {
 			return otherBackup(c.Dir, c.Folder.Marker.Backup, nodes, theirs)
 		}

@@ -13,10 +13,10 @@ import (
 	"dems/quorum"
 )
 
-// undialledLooks is how many looks in a row, one every contactInterval, must find that its peers have not
+// undialledChecks is how many looks in a row, one every contactInterval, must find that its peers have not
 // dialled a node. They try at least once a second. Looks are counted instead of time, because a process
 // that was paused has lost its connections, and its peers have had no chance to make new ones.
-const undialledLooks = 4
+const undialledChecks = 4
 
 // WatchCallers notices, until ctx ends, that this node reaches its peers while they do not find it: it
 // runs at an address that the cluster does not know. Such a node can win an election, because Raft
@@ -24,7 +24,7 @@ const undialledLooks = 4
 // it hands over.
 func (c *Contact) WatchCallers(ctx context.Context) {
 	var undialled condition.Condition
-	look := func(ctx context.Context) bool {
+	check := func(ctx context.Context) bool {
 		isUndialled := c.isUndialled(ctx)
 		if !isUndialled && c.isDialled() {
 			undialled.Clear(c.Logger, "the other nodes can reach this node again")
@@ -32,7 +32,7 @@ func (c *Contact) WatchCallers(ctx context.Context) {
 		return isUndialled
 	}
 
-	whileUndialled(ctx, look, func() {
+	whileUndialled(ctx, check, func() {
 		topology := c.Peers.Topology()
 		undialled.Report(c.Logger, slog.LevelWarn, "this node can reach its peers, but they cannot reach it; open its UDP "+
 			"port, and if its address has changed, run demsctl cluster move", "listens", c.Endpoint.Addr(),
@@ -43,17 +43,17 @@ func (c *Contact) WatchCallers(ctx context.Context) {
 	})
 }
 
-// whileUndialled looks until ctx ends, and calls react whenever the last undialledLooks looks all said so.
+// whileUndialled looks until ctx ends, and calls react whenever the last undialledChecks looks all said so.
 func whileUndialled(ctx context.Context, isUndialled func(context.Context) bool, react func()) {
-	looks := 0
+	checks := 0
 	for wait.For(ctx, contactInterval) {
 		if !isUndialled(ctx) {
-			looks = 0
+			checks = 0
 			continue
 		}
 
-		looks++
-		if looks >= undialledLooks {
+		checks++
+		if checks >= undialledChecks {
 			react()
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 func TestOnlyLooksInARowShowAnUndialledNode(t *testing.T) {
 	for name, test := range map[string]struct {
-		looks     string // d: dialled; u: undialled; p: undialled, after a pause of the process
+		checks    string // d: dialled; u: undialled; p: undialled, after a pause of the process
 		reactions int
 	}{
 		"paused":            {"dpudd", 0},
@@ -23,11 +23,11 @@ func TestOnlyLooksInARowShowAnUndialledNode(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 
-				looks, reactions := test.looks, 0
-				look := func(context.Context) bool {
-					next := looks[0]
-					looks = looks[1:]
-					if looks == "" {
+				checks, reactions := test.checks, 0
+				check := func(context.Context) bool {
+					next := checks[0]
+					checks = checks[1:]
+					if checks == "" {
 						cancel()
 					}
 					if next == 'p' {
@@ -35,7 +35,7 @@ func TestOnlyLooksInARowShowAnUndialledNode(t *testing.T) {
 					}
 					return next != 'd'
 				}
-				whileUndialled(ctx, look, func() { reactions++ })
+				whileUndialled(ctx, check, func() { reactions++ })
 
 				if reactions != test.reactions {
 					t.Errorf("%d reactions, want %d", reactions, test.reactions)

@@ -41,10 +41,10 @@ var (
 	errPeerUnready = errors.New("it holds data from a cluster and is not ready: " + foldersHint)
 )
 
-// found writes the cluster's first configuration, with all configured nodes as voters, once every
+// bootstrap writes the cluster's first configuration, with all configured nodes as voters, once every
 // peer has consented. Every node writes the same, into an empty data folder or one that was
 // restored from the same backup. It returns the last entry that the state machine sees.
-func (j *Joiner) found(ctx context.Context) (goal uint64, err error) {
+func (j *Joiner) bootstrap(ctx context.Context) (goal uint64, err error) {
 	if err := j.awaitConsent(ctx); err != nil {
 		return 0, err
 	}

@@ -69,8 +69,8 @@ type Node interface {
 	Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error)
 }
 
-// ask returns a node to ask, this one included; nil if it is not configured.
-func (j *Joiner) ask(id cluster.NodeID) Node {
+// nodeByID returns a node to ask, this one included; nil if it is not configured.
+func (j *Joiner) nodeByID(id cluster.NodeID) Node {
 	if id == j.Flags.Self {
 		return j.Node
 	}
@@ -96,12 +96,12 @@ func (j *Joiner) Join(ctx context.Context) (goal uint64, err error) {
 		return 0, j.awaitAdmission(ctx, false)
 	}
 
-	goal, err = j.found(ctx)
+	goal, err = j.bootstrap(ctx)
 	for errors.Is(err, errRunning) {
 		if err := j.awaitAdmission(ctx, true); err != nil {
 			return 0, err
 		}
-		goal, err = j.found(ctx)
+		goal, err = j.bootstrap(ctx)
 	}
 	isEmpty := j.Folder.Marker.Backup == cluster.BackupID{}
 	if (errors.Is(err, ErrLostData) || errors.Is(err, errOtherBackup) && isEmpty) && j.Manager.AwaitReplacement(ctx) {

@@ -23,7 +23,7 @@ type Record struct {
 	Dir    string
 	Logger *slog.Logger
 
-	found    memberfile.Record
+	recorded memberfile.Record
 	restored uint64 // the index of the backup that the folder was made from
 
 	mu sync.Mutex // guards the file, from reading it until it is written
@@ -32,31 +32,31 @@ type Record struct {
 // Load reads the record. For an empty folder, it adds the recorded members to peers. It refuses a folder with which
 // the node would serve alone, beside those members.
 func (r *Record) Load(folder *storage.Folder, peers map[cluster.NodeID]string) error {
-	r.found, r.restored = memberfile.Read(r.Path), folder.Marker.Backup.Index
-	if r.found.Node != r.Self { // the server has been given another node, whose flags are newer
-		r.found = memberfile.Record{Exists: r.found.Exists}
+	r.recorded, r.restored = memberfile.Read(r.Path), folder.Marker.Backup.Index
+	if r.recorded.Node != r.Self { // the server has been given another node, whose flags are newer
+		r.recorded = memberfile.Record{Exists: r.recorded.Exists}
 	}
 
 	if folder.Fresh() && folder.Newest == nil {
-		maps.Copy(peers, r.found.Others())
+		maps.Copy(peers, r.recorded.Others())
 	}
-	return r.checkNotAlone(r.found, &folder.Topology)
+	return r.checkNotAlone(r.recorded, &folder.Topology)
 }
 
 // CheckStart returns the error that Load would return at the next start. topology returns the current one.
 func (r *Record) CheckStart(topology func() cluster.Topology) error {
-	found := memberfile.Read(r.Path) // first, so that it is not newer than the topology
-	if found.Node != r.Self {
+	recorded := memberfile.Read(r.Path) // first, so that it is not newer than the topology
+	if recorded.Node != r.Self {
 		return nil
 	}
-	return r.checkNotAlone(found, new(topology()))
+	return r.checkNotAlone(recorded, new(topology()))
 }
 
 // checkNotAlone returns an error if the node would serve alone with stored, beside the members of found.
-func (r *Record) checkNotAlone(found memberfile.Record, stored *cluster.Topology) error {
-	others := found.Others()
+func (r *Record) checkNotAlone(recorded memberfile.Record, stored *cluster.Topology) error {
+	others := recorded.Others()
 	isAlone := slices.Equal(stored.Nodes(cluster.Joined, cluster.Leaving), []cluster.NodeID{r.Self})
-	isCurrent := stored.Cluster == found.Cluster && stored.Index >= found.Index
+	isCurrent := stored.Cluster == recorded.Cluster && stored.Index >= recorded.Index
 	if isAlone && !isCurrent && len(others) > 0 {
 		return fmt.Errorf("data directory %s is from a time when this was the only node, but %s lists the additional "+
 			"members %v, and both would sell the same seats: start the node with its current directory, or see "+
@@ -101,7 +101,7 @@ func (r *Record) former() memberfile.Former {
 
 // checkNew returns an error if an empty cluster would take the place of one that exists.
 func (r *Record) checkNew() error {
-	if !r.found.Exists {
+	if !r.recorded.Exists {
 		return nil
 	}
 	return fmt.Errorf("%w, according to %s: mount its disk or move %s back. If the data is lost, restore a backup "+
@@ -110,5 +110,5 @@ func (r *Record) checkNew() error {
 
 // isTakenBy reports whether another newcomer has got site, whose ID this node has chosen at the same time.
 func (r *Record) isTakenBy(site cluster.Site, ownAddress string) bool {
-	return r.found.IsNewcomer() && site.Address != ownAddress
+	return r.recorded.IsNewcomer() && site.Address != ownAddress
 }

@@ -49,7 +49,7 @@ func (j *Joiner) Register(ctx context.Context) error {
 // proposeRegistration proposes a registration once, and asks all nodes whether they have accepted
 // it. It believes no single node: the leader itself may have been started with other cities.
 func (j *Joiner) proposeRegistration(ctx context.Context, registration cluster.Registration) error {
-	leader := j.ask(j.Raft.Member().Leader())
+	leader := j.nodeByID(j.Raft.Member().Leader())
 	if leader == nil {
 		return cluster.ErrNoLeader
 	}
@@ -145,7 +145,7 @@ func (j *Joiner) countRegistered(
 func (j *Joiner) registryOf(ctx context.Context, id cluster.NodeID, index uint64) (cluster.Registry, error) {
 	ctx, cancel := context.WithTimeout(ctx, directory.AskTimeout)
 	defer cancel()
-	peer := j.ask(id)
+	peer := j.nodeByID(id)
 	if peer == nil {
 		return cluster.Registry{}, fmt.Errorf("%s is not a node of the cluster", id)
 	}

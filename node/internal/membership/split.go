@@ -53,12 +53,12 @@ type rivals map[string]transport.Alarm
 // Watch looks for a rival until ctx ends. It believes what two looks in a row have found: the statuses of one cluster
 // can contradict each other for a moment.
 func (s *Split) Watch(ctx context.Context) {
-	s.lookForOriginal(ctx)
+	s.detectRehearsal(ctx)
 
 	var suspected rivals
 	for round := 0; wait.For(ctx, splitInterval); round++ {
 		addresses := slices.AppendSeq(s.Endpoint.TakeStrangers(), maps.Keys(suspected))
-		found := s.look(ctx, addresses, round%formerRounds == 0)
+		found := s.findRivals(ctx, addresses, round%formerRounds == 0)
 
 		confirmed := maps.Clone(found)
 		maps.DeleteFunc(confirmed, func(address string, alarm transport.Alarm) bool {
@@ -66,13 +66,13 @@ func (s *Split) Watch(ctx context.Context) {
 			return !wasFound || earlier.IsGivenUp != alarm.IsGivenUp
 		})
 		s.confirmed.Store(&confirmed)
-		s.tell(ctx, confirmed)
+		s.sendAlarms(ctx, confirmed)
 		suspected = found
 	}
 }
 
-// look returns the rivals at addresses and, if withFormer is true, among the former members.
-func (s *Split) look(ctx context.Context, addresses []string, withFormer bool) rivals {
+// findRivals returns the rivals at addresses and, if withFormer is true, among the former members.
+func (s *Split) findRivals(ctx context.Context, addresses []string, withFormer bool) rivals {
 	own := side{s.Peers.Topology(), s.Raft.Member().Leader(), s.Backup}
 	if own.leader == "" {
 		return nil
@@ -89,8 +89,8 @@ func (s *Split) look(ctx context.Context, addresses []string, withFormer bool) r
 	found := rivals{}
 	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(addresses, former.Addresses))))
 	for address, status := range ask.All(ctx, all, s.visit) {
-		isConcerned := slices.Contains(addresses, address) || status.Topology.Cluster == former.Cluster
-		if alarm, isRival := own.compare(side{status.Topology, status.Leader, status.Backup}, &former); isRival && isConcerned {
+		isRelated := slices.Contains(addresses, address) || status.Topology.Cluster == former.Cluster
+		if alarm, isRival := own.compare(side{status.Topology, status.Leader, status.Backup}, &former); isRival && isRelated {
 			alarm.IsGivenUp = alarm.IsGivenUp && s.isTrusted(ctx, address)
 			found[address] = alarm
 		}
@@ -98,9 +98,9 @@ func (s *Split) look(ctx context.Context, addresses []string, withFormer bool) r
 	return found
 }
 
-// lookForOriginal forgets the former members if this node still runs among them, too. Then it has given nobody up, and
+// detectRehearsal forgets the former members if this node still runs among them, too. Then it has given nobody up, and
 // is a rehearsal. It looks only at the first start after a restore: an original that answers later has returned.
-func (s *Split) lookForOriginal(ctx context.Context) {
+func (s *Split) detectRehearsal(ctx context.Context) {
 	former := s.Record.former()
 	if former.Own == "" {
 		return
@@ -137,8 +137,8 @@ func statusOnce(ctx context.Context, node *transport.Replica) (cluster.NodeStatu
 	return node.Status(ctx)
 }
 
-// tell leaves an alarm with each of found.
-func (s *Split) tell(ctx context.Context, found rivals) {
+// sendAlarms leaves an alarm with each of found.
+func (s *Split) sendAlarms(ctx context.Context, found rivals) {
 	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
 	defer cancel()
 
@@ -194,14 +194,14 @@ func (s side) hasVoter(id cluster.NodeID) bool {
 // Problem returns the problem TwoClusters, or nil. Its detail names addresses.
 func (s *Split) Problem() *cluster.Problem {
 	leader := s.Raft.Member().Leader()
-	told, found := rivals(s.Endpoint.Alarms()), rivals{}
+	received, found := rivals(s.Endpoint.Alarms()), rivals{}
 	if confirmed := s.confirmed.Load(); confirmed != nil {
 		found = *confirmed
 	}
-	if leader == "" || len(told)+len(found) == 0 {
+	if leader == "" || len(received)+len(found) == 0 {
 		return nil
 	}
-	return &cluster.Problem{Code: cluster.TwoClusters, Detail: describeRivals(s.following(leader), told, found)}
+	return &cluster.Problem{Code: cluster.TwoClusters, Detail: describeRivals(s.ownAddresses(leader), received, found)}
 }
 
 // describeRivals says what to stop, and how to find what that has sold. own has the addresses of this side.
@@ -239,8 +239,8 @@ func describeRivals(own []string, sources ...rivals) string {
 		`They can then rejoin with "demsd join --set-aside".`, cause, lines)
 }
 
-// following returns the addresses of this node and of the peers that follow leader, too.
-func (s *Split) following(leader cluster.NodeID) (addresses []string) {
+// ownAddresses returns the addresses of this node and of the peers that follow leader, too.
+func (s *Split) ownAddresses(leader cluster.NodeID) (addresses []string) {
 	statuses, silent := s.Heard()
 	for _, site := range s.Peers.Topology().Sites {
 		follows := statuses[site.Node].Leader == leader && !slices.Contains(silent, site.Node)
