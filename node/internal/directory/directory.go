@@ -14,25 +14,25 @@ import (
 	"dems/transport"
 )
 
-// Directory knows the other nodes and has a client of each. At level 1 they are those of
-// the flags. From level 2 on they are those of the topology. It implements cluster.Directory.
+// Directory lists the other nodes, and has a client for each. At feature level 1, the list comes from the flags. From
+// level 2 on, it comes from the topology. Directory implements cluster.Directory, and is safe for concurrent use.
 type Directory struct {
 	flags    Flags
 	endpoint *transport.Endpoint
 	folder   *storage.Folder
-	stored   func(*cluster.Topology)
-	keeping  chan struct{} // full during Keep, so that mu is not held while the disk writes
+	stored   func(*cluster.Topology) // see New
+	keeping  chan struct{}           // a lock that serialises Keep, so that mu is not held while the disk writes
 
 	mu       sync.RWMutex
-	known    cluster.Topology
-	leads    []cluster.Topology // from peers, while this node has missed changes; they only add nodes
+	known    cluster.Topology   // the newest topology that was stored or passed to Keep
+	leads    []cluster.Topology // see Follow
 	replicas map[cluster.NodeID]*transport.Replica
-	ids      []cluster.NodeID // of the replicas, in order
-	changed  chan struct{}    // closed when they change
+	ids      []cluster.NodeID // the sorted keys of replicas
+	changed  chan struct{}    // closed and replaced when ids changes
 }
 
-// New returns the directory of a node, and tells the endpoint of its cluster. It calls stored with each
-// topology that it has stored in folder.
+// New returns the directory of a node, and configures endpoint with the cluster's ID and addresses. The directory calls
+// stored after each topology that it writes to folder.
 func New(flags Flags, endpoint *transport.Endpoint, folder *storage.Folder, stored func(*cluster.Topology)) *Directory {
 	d := &Directory{
 		flags: flags, endpoint: endpoint, folder: folder, keeping: make(chan struct{}, 1), known: folder.Topology,
@@ -43,18 +43,20 @@ func New(flags Flags, endpoint *transport.Endpoint, folder *storage.Folder, stor
 	return d
 }
 
+// Peers implements cluster.Directory.
 func (d *Directory) Peers() ([]cluster.NodeID, <-chan struct{}) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return d.ids, d.changed
 }
 
-// All returns the other nodes in order. The caller must not change them.
+// All returns the sorted IDs of the other nodes. The caller must not change the slice.
 func (d *Directory) All() []cluster.NodeID {
 	ids, _ := d.Peers()
 	return ids
 }
 
+// Peer returns the client for node id, or nil if id is unknown or is this node.
 func (d *Directory) Peer(id cluster.NodeID) cluster.Replica {
 	if client := d.client(id); client != nil {
 		return client
@@ -62,7 +64,7 @@ func (d *Directory) Peer(id cluster.NodeID) cluster.Replica {
 	return nil
 }
 
-// Server is Peer with every call that a node answers.
+// Server is like Peer, but returns the wider interface that has all of a node's calls.
 func (d *Directory) Server(id cluster.NodeID) replica.Server {
 	if client := d.client(id); client != nil {
 		return client
@@ -76,19 +78,21 @@ func (d *Directory) client(id cluster.NodeID) *transport.Replica {
 	return d.replicas[id]
 }
 
-// TimeOf returns what the clock of a peer shows.
+// TimeOf asks peer id for the time on its clock.
 func (d *Directory) TimeOf(ctx context.Context, id cluster.NodeID) (time.Time, error) {
 	status, err := d.StatusAt(ctx, id, "")
 	return status.Time, err
 }
 
+// Topology returns the newest topology that the node has accepted.
 func (d *Directory) Topology() cluster.Topology {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return d.known
 }
 
-// Keep takes a topology that was applied or proven, if it is newer than the known one.
+// Keep adopts next if it is newer than the known topology. The caller has either applied next from the log, or has
+// proof of it from other nodes. Keep writes it to disk only if the level, the cluster's ID or the sites have changed.
 func (d *Directory) Keep(next cluster.Topology) error {
 	d.keeping <- struct{}{}
 	defer func() { <-d.keeping }()
@@ -111,7 +115,9 @@ func (d *Directory) Keep(next cluster.Topology) error {
 	return nil
 }
 
-// Follow replaces the leads.
+// Follow replaces the leads. A lead is a topology that a peer has reported, and which helps a node that has missed
+// changes to find the current members. Leads only add nodes and addresses to dial. They are not stored, and are ignored
+// once the known topology is as new as they are.
 func (d *Directory) Follow(leads []cluster.Topology) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -120,8 +126,8 @@ func (d *Directory) Follow(leads []cluster.Topology) {
 	d.updateLocked()
 }
 
-// addressesLocked returns all nodes, this one included, with the addresses at which they may be.
-// Certificates and the cluster's ID make it safe to dial several.
+// addressesLocked returns the possible addresses of each node, including this one. Dialling a wrong address is safe,
+// because a connection checks the peer's certificate and cluster ID.
 func (d *Directory) addressesLocked() map[cluster.NodeID][]string {
 	addresses := make(map[cluster.NodeID][]string)
 	add := func(id cluster.NodeID, address string) {
@@ -141,8 +147,9 @@ func (d *Directory) addressesLocked() map[cluster.NodeID][]string {
 		}
 	}
 
-	// An address that was edited in the flags counts, too. No majority could order the move of a
-	// cluster whose nodes have all got new addresses.
+	// Without a topology, the flags are the only source. With one, an address in the flags is used only if the operator
+	// has edited it, which shows in its being different from the site's first address. Otherwise a cluster whose nodes
+	// all have new addresses could never form the majority that it needs to record them.
 	for id, address := range d.flags.Peers {
 		site := d.known.Site(id)
 		if !d.known.HasID() || site.Phase != "" && site.First != address {
@@ -152,7 +159,7 @@ func (d *Directory) addressesLocked() map[cluster.NodeID][]string {
 	return addresses
 }
 
-// updateLocked brings the endpoint and the clients up to date.
+// updateLocked passes the current addresses to the endpoint, and opens and closes clients to match them.
 func (d *Directory) updateLocked() {
 	addresses := d.addressesLocked()
 	d.endpoint.SetCluster(d.known.Cluster, addresses)

@@ -13,15 +13,16 @@ import (
 )
 
 const (
-	// AskTimeout bounds one question to another node.
+	// AskTimeout bounds one call to another node.
 	AskTimeout = 2 * time.Second
-	// ContactTimeout bounds one look for the cluster, and the leader's look at the address of a new node.
+	// ContactTimeout bounds a round of calls to nodes that may well be down, such as LookAround, or the leader's probe
+	// of a new node's address.
 	ContactTimeout = 700 * time.Millisecond
 )
 
-// LookAround asks every node that it can find for its status: its peers, those of its flags, and
-// those that have dialled it. The directory follows the topologies that they report. Strangers are
-// the nodes that belong to another cluster.
+// LookAround asks every node that it can find for its status: the known peers, the nodes in the flags, and the nodes
+// that have dialled this one. If credible responses contain a newer topology, they become the leads; see Follow.
+// strangers lists the nodes that rejected the call because they belong to another cluster.
 func (d *Directory) LookAround(
 	ctx context.Context,
 ) (statuses map[cluster.NodeID]cluster.NodeStatus, strangers []cluster.NodeID) {
@@ -30,7 +31,7 @@ func (d *Directory) LookAround(
 
 	type contact struct {
 		id      cluster.NodeID
-		address string // "": as the directory has it
+		address string // "" for a known peer, which has a client already
 	}
 	var contacts []contact
 	for _, id := range d.All() {
@@ -72,7 +73,7 @@ func (d *Directory) LookAround(
 	return statuses, strangers
 }
 
-// StatusAt returns the status of whatever node answers at an address or, without one, of a peer.
+// StatusAt returns the status of whichever node responds at address. If address is "", it asks the known peer id.
 func (d *Directory) StatusAt(ctx context.Context, id cluster.NodeID, address string) (cluster.NodeStatus, error) {
 	if address != "" {
 		replica := d.endpoint.Replica(address)

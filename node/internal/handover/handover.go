@@ -1,8 +1,8 @@
-// Package handover lets a leader look at its followers before it relies on them: before it hands over to one, and
-// before the cluster loses a voter. Writes go on meanwhile.
+// Package handover lets a leader check that its followers are keeping up before it relies on them: before it transfers
+// leadership to one, and before the cluster loses a voter. Writes continue during a check.
 //
-// It owns the choice of a successor that is fit to lead, and hands over when the leader's disk is slow. It never
-// changes the members and proposes nothing. Its goroutines have ended when a call returns. The caller runs Relieve.
+// It owns the choice of a successor, and transfers leadership if the leader's disk is slow. It never changes the
+// members and proposes no entries. The caller runs Relieve, and no goroutine of the package outlives a call.
 package handover
 
 import (
@@ -24,19 +24,20 @@ import (
 )
 
 const (
-	// followTimeout is how long a follower has to apply what its leader had applied, on fast disks.
+	// followTimeout is how long a follower gets to reach the leader's applied index. Member.Patience extends it on slow
+	// disks.
 	followTimeout = time.Second
-	// followInterval is how often the follower is asked meanwhile.
+	// followInterval is how often the follower's status is polled during that time.
 	followInterval = 5 * time.Millisecond
-	// reliefInterval is how often a leader checks whether its disk holds the cluster up.
+	// reliefInterval is how often Relieve checks whether the leader's disk slows the cluster down.
 	reliefInterval = time.Second
-	// reliefPause is the pause after it has tried to hand over for that reason.
+	// reliefPause is how long Relieve waits after it has tried to transfer leadership.
 	reliefPause = 10 * time.Second
 )
 
 var errSilent = errors.New("it does not respond to the leader")
 
-// Followers are the other voters as their leader sees them. Their methods are safe for concurrent use.
+// Followers checks the other voters on behalf of the leader. Its methods are safe for concurrent use.
 type Followers struct {
 	Self  cluster.NodeID
 	Raft  *lifecycle.Raft
@@ -48,8 +49,9 @@ type Followers struct {
 	}
 }
 
-// awaitFollowing waits until a voter has applied what this node has now. An answer alone would prove
-// too little: a node whose disk hangs answers, too.
+// awaitFollowing waits until voter has applied every entry that this node has applied so far. After a timeout, it
+// returns the reason why voter has not. A mere response would not show that voter can commit entries, because a node
+// whose disk hangs still responds.
 func (f *Followers) awaitFollowing(ctx context.Context, voter cluster.Incarnation) error {
 	if voter.Node == f.Self {
 		return nil
@@ -81,7 +83,7 @@ func (f *Followers) awaitFollowing(ctx context.Context, voter cluster.Incarnatio
 	}
 }
 
-// checkWritable returns an error unless so many of some voters follow this leader that writes go on.
+// checkWritable returns an error unless at least needed of voters are keeping up with this leader.
 func (f *Followers) checkWritable(ctx context.Context, voters quorum.Voters, needed int) error {
 	following, reason := 0, errors.New("too few voting members would be left")
 	for voter, err := range ask.All(ctx, voters, f.awaitFollowing) {
@@ -98,7 +100,7 @@ func (f *Followers) checkWritable(ctx context.Context, voters quorum.Voters, nee
 	return reason
 }
 
-// CheckWithout returns an error if writes would stop once a node is no voter any more.
+// CheckWithout returns an error if writes would stop once node id is removed from the voters.
 func (f *Followers) CheckWithout(ctx context.Context, id cluster.NodeID) error {
 	voters := f.State.Voters()
 	if !voters.Has(id) {
@@ -109,8 +111,9 @@ func (f *Followers) CheckWithout(ctx context.Context, id cluster.NodeID) error {
 	return f.checkWritable(ctx, rest, rest.Majority())
 }
 
-// CheckRevocation returns a BadRequest if this node leads, and writes would stop because a voter is
-// revoked while another one is down. A cluster of two stops with either node, and may revoke both.
+// CheckRevocation returns a BadRequest error if revoking subject would stop writes, because subject is a voter
+// ("node/ID") and another voter is down. A revoked node stays a voter, so the size of a majority does not change. Only
+// the leader checks; on other nodes the result is nil.
 func (f *Followers) CheckRevocation(ctx context.Context, subject string) error {
 	name, isNode := strings.CutPrefix(subject, "node/")
 	voters := f.State.Voters()
@@ -119,6 +122,7 @@ func (f *Followers) CheckRevocation(ctx context.Context, subject string) error {
 	}
 
 	rest := besides(voters, cluster.NodeID(name))
+	// A cluster of one or two voters needs all of them, so any such revocation stops writes. It must still be possible.
 	if len(rest) < voters.Majority() {
 		return nil
 	}
@@ -132,8 +136,8 @@ func besides(voters quorum.Voters, id cluster.NodeID) quorum.Voters {
 	return slices.DeleteFunc(slices.Clone(voters), func(voter cluster.Incarnation) bool { return voter.Node == id })
 }
 
-// transfer hands leadership to a node, "" to any that can keep it. If none can, the error is a
-// BadRequest.
+// transfer transfers leadership to the node to, or to any suitable voter if to is "". If there is no suitable
+// successor, it returns a BadRequest error.
 func (f *Followers) transfer(ctx context.Context, member *election.Member, to cluster.NodeID) error {
 	if err := member.MustLead(); err != nil {
 		return err
@@ -146,8 +150,8 @@ func (f *Followers) transfer(ctx context.Context, member *election.Member, to cl
 	return member.Transfer(ctx, successor)
 }
 
-// FindSuccessor returns the first voter that turns out fit to lead. Wanted is the only one to
-// consider, or "".
+// FindSuccessor returns the first voter that proves suitable as the next leader: it is keeping up, and is neither
+// convicted nor being removed. If wanted is not "", only that node is considered.
 func (f *Followers) FindSuccessor(ctx context.Context, wanted cluster.NodeID) (cluster.NodeID, error) {
 	roster := f.State.Roster()
 	voters := besides(quorum.VotersOf(roster.Members), f.Self)
@@ -179,7 +183,7 @@ func (f *Followers) FindSuccessor(ctx context.Context, wanted cluster.NodeID) (c
 	return "", reason
 }
 
-// Transfer implements cluster.Replica. A transfer from the leader to itself is done already.
+// Transfer implements cluster.Replica. A transfer from the leader to itself succeeds without doing anything.
 func (f *Followers) Transfer(ctx context.Context, to cluster.NodeID) error {
 	member, err := f.Raft.Running()
 	if err != nil {
@@ -191,15 +195,16 @@ func (f *Followers) Transfer(ctx context.Context, to cluster.NodeID) error {
 	return f.transfer(ctx, member, to)
 }
 
-// HandOver is Transfer for the node's own reasons, which may not take long.
+// HandOver is like Transfer, but for transfers that the node itself decides on. It sets a short timeout of its own.
 func (f *Followers) HandOver(ctx context.Context, to cluster.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(directory.AskTimeout))
 	defer cancel()
 	return f.transfer(ctx, f.Raft.Member(), to)
 }
 
-// Relieve hands over whenever this node leads with a slow disk and a voter is much faster, until ctx ends. Every
-// write waits for the leader's disk, but only for the faster followers. If all are slow, the leader stays.
+// Relieve transfers leadership whenever this node is the leader, its disk is slow, and another voter's disk is much
+// faster. It returns when ctx ends. Every write waits for the leader's disk, but only for the fastest of the followers,
+// so a slow disk does less harm in a follower. If all disks are slow, the leader stays.
 func (f *Followers) Relieve(ctx context.Context, logger *slog.Logger) {
 	for wait.For(ctx, reliefInterval) {
 		member := f.Raft.Member()

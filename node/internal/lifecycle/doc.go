@@ -1,5 +1,5 @@
-// Package lifecycle says which phase a node is in: it catches up, works, stops, or has failed.
+// Package lifecycle tracks whether a node is catching up, working, stopping or has failed.
 //
-// It owns the reason of a failure, and what callers are told of it. It never starts or stops a part of the node:
-// they watch the phase, and package node keeps their order. It starts no goroutine.
+// It owns the reason for a failure, and the error that callers get because of it. It never starts or stops a component:
+// the components watch the Phase, and package node determines the order of shutdown. It starts no goroutine.
 package lifecycle

@@ -10,23 +10,24 @@ import (
 )
 
 var (
-	// ErrAdmitted ends a node that a running cluster has admitted.
+	// ErrAdmitted stops an empty node that has been added to a running cluster. The node is then opened again, as a
+	// member of that cluster.
 	ErrAdmitted = errors.New("the node was added to a running cluster")
-	// ErrRemoved ends a node that an operator has removed for good.
+	// ErrRemoved stops a node that an operator has removed permanently.
 	ErrRemoved = errors.New("the node was removed from the cluster")
-	// ErrCatchingUp is why a node that is not ready refuses a call.
+	// ErrCatchingUp is the reason for rejecting a call while the node is not ready.
 	ErrCatchingUp = errors.New("the node is still catching up after its start")
 )
 
-// Phase is the phase that a node is in. A node works until it is to stop or has failed, and
-// ends when Raft has ended. Its methods are safe for concurrent use.
+// Phase holds the signals by which the components of a node follow its start and shutdown. It is unrelated to
+// cluster.Phase, the stage of a node's membership. It is safe for concurrent use.
 type Phase struct {
-	Failed context.Context         // ends when the node has failed; its cause is the reason
-	Fail   context.CancelCauseFunc // makes the node fail for good; the first reason counts
-	Work   context.Context         // ends when the node is to stop or has failed: it takes no new work
-	Stop   context.CancelFunc
-	Ended  chan struct{} // closed when Raft has ended: everything that waits returns
-	Ready  atomic.Bool   // the node has caught up with what it knew before the start
+	Failed context.Context         // cancelled when the node has failed; its cause is the reason
+	Fail   context.CancelCauseFunc // cancels Failed; only the first reason is kept
+	Work   context.Context         // cancelled by Stop or Fail; the node then accepts no new work
+	Stop   context.CancelFunc      // begins an orderly shutdown
+	Ended  chan struct{}           // closed when Raft has stopped, which releases all calls that still wait
+	Ready  atomic.Bool             // the node has caught up since its start, and may serve reads
 }
 
 // NewPhase returns the phase of a node that has just been opened.
@@ -37,10 +38,10 @@ func NewPhase() *Phase {
 	return l
 }
 
-// HasFailed reports whether the node has failed. It then neither answers nor votes any more.
+// HasFailed reports whether the node has failed. A failed node neither serves requests nor votes.
 func (l *Phase) HasFailed() bool { return l.Failed.Err() != nil }
 
-// Gone returns an error if the node answers nothing any more.
+// Gone returns the error for callers if the node has failed or Raft has stopped, and nil otherwise.
 func (l *Phase) Gone() error {
 	if l.HasFailed() {
 		return cluster.NewReplicaError(cluster.NotReady, reasonForCallers(context.Cause(l.Failed)))
@@ -53,8 +54,8 @@ func (l *Phase) Gone() error {
 	}
 }
 
-// reasonForCallers returns what callers are told of why a node has ended. One that was admitted or replaced
-// opens its folder again, and one that was removed has done nothing wrong.
+// reasonForCallers converts reason, the argument of Fail, into the error that other servers get. Fail also stops nodes
+// that have no fault: an admitted or replaced node is about to start again, and a removed node is just stopping.
 func reasonForCallers(reason error) error {
 	_, isReplaced := errors.AsType[*repair.Replaced](reason)
 	switch {

@@ -7,8 +7,8 @@ import (
 	"dems/node/election"
 )
 
-// Raft holds a node's member of the Raft cluster, which starts later than the parts that ask it. Its methods are
-// safe for concurrent use.
+// Raft gives access to the node's Raft instance, an election.Member. The indirection is needed because the components
+// that use the instance are created before it starts. Its methods are safe for concurrent use.
 type Raft struct {
 	phase  *Phase
 	member atomic.Pointer[election.Member]
@@ -17,13 +17,13 @@ type Raft struct {
 // NewRaft returns a Raft that has not started.
 func NewRaft(phase *Phase) *Raft { return &Raft{phase: phase} }
 
-// Started takes the member.
+// Started records that Raft has started as member.
 func (r *Raft) Started(member *election.Member) { r.member.Store(member) }
 
-// Member returns the member, nil until it has started.
+// Member returns the Raft instance, or nil if it has not started yet.
 func (r *Raft) Member() *election.Member { return r.member.Load() }
 
-// Running returns the member to ask, or an error if it takes no new work.
+// Running returns the Raft instance, or an error if the node is still starting, is stopping or has failed.
 func (r *Raft) Running() (*election.Member, error) {
 	switch member := r.Member(); {
 	case r.phase.HasFailed():

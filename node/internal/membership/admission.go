@@ -20,20 +20,25 @@ import (
 // admissionInterval is how often a new node asks whether it was added.
 const admissionInterval = 250 * time.Millisecond
 
-// errRunning means that there is nothing to found: a peer belongs to a cluster with an ID.
+// errRunning means that this node must not bootstrap a cluster, because a peer already belongs to a cluster with an ID.
+// From feature level 2 on, a cluster gets its ID when bootstrapping is complete.
 var errRunning = errors.New("the cluster is running")
 
-// awaitAdmission waits until an operator has added this empty node to the running cluster of its
-// peers. The error is ErrAdmitted, or says why the node cannot enter. For a node that may still found
-// a cluster, it is nil once no peer reports a running one.
+// awaitAdmission waits until an operator has added this empty node to the running cluster of its peers, and then
+// returns lifecycle.ErrAdmitted. Any other error says why the node cannot join.
+//
+// If mayBootstrap is true, it returns nil as soon as no peer reports a running cluster any more, so that the caller can
+// try to bootstrap one.
 func (j *Joiner) awaitAdmission(ctx context.Context, mayBootstrap bool) error {
-	var reasons condition.Set[string] // the node logs "ready" when the waiting is over
+	// Each reason for waiting is logged as a condition of its own. None needs to be cleared, because the node logs
+	// "ready" when the wait is over.
+	var reasons condition.Set[string]
 
 	for ctx.Err() == nil {
 		statuses, _ := j.Peers.LookAround(ctx)
 		running := j.runningPeers(statuses)
 		if len(running) == 0 && mayBootstrap {
-			j.Peers.Follow(nil)
+			j.Peers.Follow(nil) // forget the nodes that the running cluster had reported
 			return nil
 		}
 
@@ -50,8 +55,8 @@ func (j *Joiner) awaitAdmission(ctx context.Context, mayBootstrap bool) error {
 	return ctx.Err()
 }
 
-// runningPeers returns the peers whose cluster has an ID: those of the flags, and others that count
-// this node as one of theirs.
+// runningPeers returns the peers that belong to a cluster with an ID, according to statuses. A peer that is not in this
+// node's flags counts only if its topology lists this node.
 func (j *Joiner) runningPeers(statuses map[cluster.NodeID]cluster.NodeStatus) []cluster.NodeID {
 	return slices.DeleteFunc(slices.Clone(j.Peers.All()), func(id cluster.NodeID) bool {
 		topology := statuses[id].Topology
@@ -59,8 +64,8 @@ func (j *Joiner) runningPeers(statuses map[cluster.NodeID]cluster.NodeStatus) []
 	})
 }
 
-// isCalledByCluster reports whether this empty node belongs to a cluster whose present nodes are not
-// in its flags. They dial it.
+// isCalledByCluster reports whether a running cluster exists although the flags may not list any of its current nodes.
+// An empty node can discover such a cluster only because those nodes dial it.
 func (j *Joiner) isCalledByCluster(ctx context.Context) bool {
 	for id := range j.Endpoint.CallingNodes() {
 		if j.Flags.Peers[id] == "" && j.Folder.Newest == nil {
@@ -80,7 +85,9 @@ func (j *Joiner) logWaiting(waiting *condition.Condition, why string, running []
 		"udp", j.Flags.Peers[running[0]], "why", why)
 }
 
-// enter makes one attempt to enter the cluster. Without an error, it says why the node has to wait.
+// enter makes one attempt to join the running cluster whose nodes have reported statuses. If the node has to keep
+// waiting, why gives the reason and err is nil. Otherwise err says why the node has to stop, which is
+// lifecycle.ErrAdmitted if it has joined.
 func (j *Joiner) enter(ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus) (why string, err error) {
 	leader, found := j.leaderStatus(ctx, statuses)
 	if !found {
@@ -103,17 +110,22 @@ func (j *Joiner) enter(ctx context.Context, statuses map[cluster.NodeID]cluster.
 	case j.Record.isTakenBy(topology.Site(j.Flags.Self), j.Flags.Peers[j.Flags.Self]):
 		return "the node with this ID was added at " + topology.Site(j.Flags.Self).Address, nil
 
+	// The normal case: an operator has added this node, and it has never been a member.
 	case phase == cluster.Joining && !wasMember:
 		if err := j.Folder.Enter(topology, leader.Backup, true); err != nil {
 			return "", err
 		}
 		return "", lifecycle.ErrAdmitted
 
+	// The node has been a member, so it has lost its data. It can return only as a new incarnation, which requires the
+	// cluster to replace it.
 	case !j.Manager.AwaitReplacement(ctx):
 		return "", j.lostData(leader.ID, "it is a node of cluster "+topology.Cluster.String())
 	}
 
-	// The next incarnation needs the cluster's cities, whatever the flags say. A restored folder has them.
+	// The node has been removed for its replacement, and AwaitReplacement has stopped it. The next incarnation must
+	// start with the cluster's cities, whatever the flags say, so they are stored now. A directory that was restored
+	// from a backup has them already.
 	if j.Folder.Newest == nil {
 		if err := j.Folder.Enter(topology, leader.Backup, false); err != nil {
 			j.Logger.Error("the cluster's list of nodes and cities cannot be saved", "error", err)
@@ -126,8 +138,8 @@ func (j *Joiner) addCommand() string {
 	return fmt.Sprintf("demsctl cluster add %s %s", j.Flags.Self, quote.Shell(j.Flags.Peers[j.Flags.Self]))
 }
 
-// leaderStatus returns a status of the leader that covers everything committed. An older one could
-// call this node new although it has voted since, with a folder that is lost.
+// leaderStatus finds the leader among statuses, and returns a status of it that reflects every committed entry. An
+// outdated status could describe this node as new, although it has since been a voter and then lost its data directory.
 func (j *Joiner) leaderStatus(
 	ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus,
 ) (leader cluster.NodeStatus, found bool) {
@@ -140,7 +152,9 @@ func (j *Joiner) leaderStatus(
 			continue
 		}
 		if status.Topology.Site(j.Flags.Self).Phase == "" {
-			return status, true // waiting is always safe, and a barrier is an entry in the log
+			// The node has not been added, so it will only keep waiting, which is safe even if the status is outdated.
+			// ReadIndex would append a barrier to the leader's log at every poll.
+			return status, true
 		}
 
 		if _, err := peer.ReadIndex(ctx); err == nil {

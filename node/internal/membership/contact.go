@@ -20,18 +20,18 @@ import (
 const (
 	// contactInterval is how often a node without a leader looks for its cluster.
 	contactInterval = 500 * time.Millisecond
-	// farewellTime is how long the second to last node tells front ends that it was removed. They
-	// poll every second, and would not believe the last node alone.
+	// farewellTime is how long a removed node keeps running if only one node remains. Front ends would not believe the
+	// remaining node alone, so they need to see the removal in this node's status, too. They poll every second.
 	farewellTime = 2 * time.Second
 )
 
-// RemovedError says that a node was removed, and what remains to do.
+// RemovedError returns the error with which node id stops after its permanent removal. dir is its data directory.
 func RemovedError(id cluster.NodeID, dir string) error {
 	return fmt.Errorf("%w: %s will never respond again, and data directory %s is kept; to use this machine again, add "+
 		"it with a new ID and an empty directory", lifecycle.ErrRemoved, id, dir)
 }
 
-// Contact watches whether a running node is still where its cluster is.
+// Contact checks that a running node still belongs to its cluster, and that the other nodes can reach it.
 type Contact struct {
 	Flags  directory.Flags
 	Dir    string
@@ -47,12 +47,16 @@ type Contact struct {
 		Successor(ctx context.Context) cluster.NodeID
 	}
 
-	HandOver func(ctx context.Context, to cluster.NodeID) error
-	Fail     func(reason error) // ends the node for good
+	HandOver func(ctx context.Context, to cluster.NodeID) error // transfers leadership
+	Fail     func(reason error)                                 // stops the node permanently
 }
 
-// Keep looks for the cluster while this node has no leader, until ctx ends. The nodes may
-// have changed while it was away. It ends the node if it was removed, which Raft does not tell it.
+// Keep keeps the node in contact with its cluster until ctx ends. While the node has no leader or is being removed,
+// Keep asks all nodes that it can find for their topology, because the members may have changed while this node was
+// down.
+//
+// Keep stops the node if it has been removed, since Raft does not notify a removed node. It also stops a node whose
+// data directory belongs to another cluster.
 func (c *Contact) Keep(ctx context.Context) {
 	var unconfirmed condition.Set[cluster.NodeID]
 	for wait.For(ctx, contactInterval) {
@@ -75,6 +79,8 @@ func (c *Contact) Keep(ctx context.Context) {
 			return
 		}
 
+		// An unknown node may claim to be a newer member. The directory does not adopt a node that no other node
+		// confirms, so only the operator can resolve this.
 		for id, status := range statuses {
 			address := status.Topology.Site(id).Address
 			isUnknown := c.Peers.Peer(id) == nil && address != "" && status.Topology.Cluster == known.Cluster
@@ -90,7 +96,9 @@ func (c *Contact) Keep(ctx context.Context) {
 		}
 
 		var err error
-		if proof.Cluster == known.Cluster { // without an ID, the node cannot be sure that it is meant
+		// Store the proof, so that the node still knows of its removal after a restart. A node that does not know its
+		// cluster's ID does not store it, because the proof could be about a node of the same name in another cluster.
+		if proof.Cluster == known.Cluster {
 			err = c.Peers.Keep(proof)
 		}
 		if len(proof.Nodes(cluster.Joined)) == 1 {
@@ -100,9 +108,9 @@ func (c *Contact) Keep(ctx context.Context) {
 	}
 }
 
-// CheckBackup returns an error if a majority comes from another backup than this node. Raft does
-// not connect to those nodes, but people should learn why the node does not take part. Nodes without a
-// log prove nothing: this node may have the only copy.
+// CheckBackup returns an error if, according to statuses, a majority of the nodes was restored from a different backup
+// than this node. Raft already refuses to connect to such nodes; the error tells the operator why this node does not
+// take part. Empty nodes are not counted, because this node may have the only copy of the data.
 func (c *Contact) CheckBackup(statuses map[cluster.NodeID]cluster.NodeStatus) error {
 	nodesByBackup := make(map[cluster.BackupID][]cluster.NodeID)
 	topology := c.Peers.Topology()

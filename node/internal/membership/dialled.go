@@ -13,15 +13,17 @@ import (
 	"dems/quorum"
 )
 
-// undialledChecks is how many looks in a row, one every contactInterval, must find that its peers have not
-// dialled a node. They try at least once a second. Looks are counted instead of time, because a process
-// that was paused has lost its connections, and its peers have had no chance to make new ones.
+// undialledChecks is how many consecutive checks, one per contactInterval, must find that the peers have not dialled
+// this node before it reacts. Peers redial at least once a second. The node counts checks instead of measuring time,
+// because a process that was paused has lost its connections, and its peers have had no chance to reconnect yet.
 const undialledChecks = 4
 
-// WatchCallers notices, until ctx ends, that this node reaches its peers while they do not find it: it
-// runs at an address that the cluster does not know. Such a node can win an election, because Raft
-// answers on the connections that it dials. Nobody could then propose anything, not even its move, so
-// it hands over.
+// WatchCallers logs a warning while this node can reach its peers but they cannot reach it, for example because it runs
+// at an address that the cluster does not know. It returns when ctx ends.
+//
+// Such a node can win an election, because Raft's responses arrive on the connections that the node has dialled. No
+// other server could then propose anything, not even the change of its address. WatchCallers therefore also transfers
+// leadership.
 func (c *Contact) WatchCallers(ctx context.Context) {
 	var undialled condition.Condition
 	check := func(ctx context.Context) bool {
@@ -38,12 +40,13 @@ func (c *Contact) WatchCallers(ctx context.Context) {
 			"port, and if its address has changed, run demsctl cluster move", "listens", c.Endpoint.Addr(),
 			"dialled", cmp.Or(topology.Site(c.Flags.Self).Address, c.Flags.Peers[c.Flags.Self]))
 		if c.Raft.Member().IsLeader() {
-			_ = c.HandOver(ctx, c.Manager.Successor(ctx)) // it is tried again
+			_ = c.HandOver(ctx, c.Manager.Successor(ctx)) // after a failure, the next check tries again
 		}
 	})
 }
 
-// whileUndialled looks until ctx ends, and calls react whenever the last undialledChecks looks all said so.
+// whileUndialled calls isUndialled every contactInterval until ctx ends. It calls react whenever the last
+// undialledChecks calls have all returned true.
 func whileUndialled(ctx context.Context, isUndialled func(context.Context) bool, react func()) {
 	checks := 0
 	for wait.For(ctx, contactInterval) {
@@ -64,13 +67,14 @@ func (c *Contact) isUndialled(ctx context.Context) bool {
 	return !c.isDialled() && c.reachesMajority(ctx, c.State.Voters())
 }
 
-// isDialled reports whether this node and those that have dialled it are a majority.
+// isDialled reports whether this node and the nodes that have dialled it form a majority of the voters.
 func (c *Contact) isDialled() bool {
 	callers := slices.Collect(maps.Keys(c.Endpoint.CallingNodes()))
 	return c.State.Voters().IsMajority(append(callers, c.Flags.Self))
 }
 
-// reachesMajority reports whether this node leads, or a majority that runs Raft answers it now.
+// reachesMajority reports whether this node is the leader, or forms a majority of voters with the peers that respond
+// now. Peers that are empty, or that consider this node removed, do not count: they are not expected to dial it.
 func (c *Contact) reachesMajority(ctx context.Context, voters quorum.Voters) bool {
 	if c.Raft.Member().IsLeader() {
 		return true

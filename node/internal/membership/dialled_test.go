@@ -9,7 +9,7 @@ import (
 
 func TestOnlyLooksInARowShowAnUndialledNode(t *testing.T) {
 	for name, test := range map[string]struct {
-		checks    string // d: dialled; u: undialled; p: undialled, after a pause of the process
+		checks    string // one letter per check. d: dialled; u: undialled; p: undialled, after a pause of the process
 		reactions int
 	}{
 		"paused":            {"dpudd", 0},

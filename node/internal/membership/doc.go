@@ -1,9 +1,15 @@
-// Package membership makes a node part of its cluster and keeps it there. Joiner founds or enters the cluster,
-// registers the node and waits until it has caught up. Founders holds entries back until a new cluster is complete.
-// Contact finds a cluster that has changed meanwhile, and ends a node that does not belong to it. Record keeps a
-// node that has lost its folder from founding a second cluster. Split notices a second cluster that sells.
+// Package membership makes a node part of its cluster, and checks that it stays in the right one.
 //
-// The package owns the first configuration and the moment at which a node is ready. It never adds or removes
-// another node (package changes), never empties a data folder, and takes its rules from package quorum. The caller
-// runs the methods that last; other goroutines have ended when a call returns.
+//   - Joiner bootstraps ("founds") a new cluster or joins a running one, registers the node, and waits until it has
+//     caught up.
+//   - Founders delays the entries of front ends until all initial nodes ("founders") of a new cluster have registered.
+//   - Contact finds the cluster again if its nodes changed while this node was down. It stops a node that was removed,
+//     or that has the data directory of another cluster.
+//   - Record keeps a list of the members outside the data directory, so that a node that has lost that directory does
+//     not bootstrap a second cluster.
+//   - Split detects a second cluster that sells the same seats.
+//
+// The package owns the first Raft configuration, and decides when a node is ready. It never adds or removes another
+// node (package changes does) and never empties a data directory. Its rules come from package quorum. Long-running
+// methods run in the caller's goroutines, and no goroutine of the package outlives a call.
 package membership

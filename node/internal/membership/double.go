@@ -13,9 +13,16 @@ import (
 	"dems/quorum"
 )
 
-// checkDouble returns an error if this node has founded an empty cluster alone, while the nodes that
-// were added to its former one were down. It would sell their seats again.
+// checkDouble returns an error if this node's cluster is a duplicate ("double") of the one that the node belongs to.
+// known is the node's current topology. A duplicate arises as follows:
+//
+//   - A node bootstraps a cluster alone. Other nodes are added later, but its flags still list only itself.
+//   - It loses its data directory, and restarts while the other nodes are down, so it bootstraps a new, empty cluster.
+//   - The other nodes return, and dial it as a member of their cluster.
+//
+// If the node kept running, it would sell their seats again.
 func (c *Contact) checkDouble(ctx context.Context, known *cluster.Topology) error {
+	// A cluster that was restored from a backup was created on purpose. Split covers that case.
 	if len(known.Sites) != 1 || c.Folder.Marker.Backup != (cluster.BackupID{}) {
 		return nil
 	}
@@ -29,7 +36,8 @@ func (c *Contact) checkDouble(ctx context.Context, known *cluster.Topology) erro
 		replica := c.Endpoint.Replica(addresses[id])
 		defer replica.Close()
 
-		replica.Expect(cluster.ID{}) // a call that names this node's cluster would be refused
+		// By default, a call carries the ID of this node's cluster, and a node of another cluster rejects it.
+		replica.Expect(cluster.ID{})
 		status, _ := replica.Status(ctx)
 		return status.Topology
 	}

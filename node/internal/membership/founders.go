@@ -16,14 +16,15 @@ import (
 	"dems/quorum"
 )
 
-// foundersTimeout is how long a proposal waits for the founders before it is refused.
+// foundersTimeout is how long a proposal waits for the initial nodes to register before it is rejected.
 const foundersTimeout = time.Second
 
-// Founders follows a new or restored cluster until all its founders have registered and it has its level. Its
-// methods are safe for concurrent use.
+// Founders completes the bootstrapping of a new or restored cluster. That takes two steps: all initial nodes
+// ("founders") register, and then the leader sets the feature level and the cluster's ID. Its methods are safe for
+// concurrent use.
 type Founders struct {
 	Flags  directory.Flags
-	Backup cluster.BackupID // that the cluster was restored from
+	Backup cluster.BackupID // the backup that the cluster was restored from; zero if none
 	Logger *slog.Logger
 	Phase  *lifecycle.Phase
 	Raft   *lifecycle.Raft
@@ -32,11 +33,12 @@ type Founders struct {
 		Wait(ctx context.Context, index uint64) error
 	}
 
-	founded atomic.Bool
+	founded atomic.Bool // Await has seen that bootstrapping is complete
 }
 
-// Await returns nil once an entry of a kind may be ordered. Entries from front ends wait
-// until all founders have registered and the cluster has its level.
+// Await returns nil once an entry of the given kind may be appended to the log. Entries from front ends wait up to
+// foundersTimeout for bootstrapping to complete, and all others pass immediately. An initial node that loses its data
+// before it has registered looks like a new node, so no client's write may depend on it.
 func (f *Founders) Await(ctx context.Context, kind cluster.EntryKind) error {
 	isFromFrontEnd := kind == cluster.BatchEntry || kind == cluster.RegisterFrontEndEntry ||
 		kind == cluster.RevocationEntry
@@ -60,14 +62,14 @@ func (f *Founders) Await(ctx context.Context, kind cluster.EntryKind) error {
 	}
 }
 
-// missing returns the index of the state, the founders that have not registered in it, and the
-// level that is still to be ordered, 0 if none.
+// missing returns what bootstrapping still lacks in the current state, whose index is index. awaited lists the initial
+// nodes that have not registered. level is the feature level that the leader has yet to set, or 0.
 func (f *Founders) missing() (index uint64, awaited []cluster.NodeID, level cluster.Level) {
 	f.State.View(func(machine *fsm.Machine) {
 		index = machine.Index()
 		members, registry := machine.Members(), machine.Registry()
 		switch {
-		case len(members) == 0 || index <= f.Backup.Index: // before the first configuration
+		case len(members) == 0 || index <= f.Backup.Index: // the first configuration has not been applied yet
 			awaited = f.Flags.Founders()
 		case !machine.Topology().HasID():
 			awaited, level = quorum.AwaitedFounders(members, &registry), machine.FoundingLevel()
@@ -76,8 +78,9 @@ func (f *Founders) missing() (index uint64, awaited []cluster.NodeID, level clus
 	return index, awaited, level
 }
 
-// Finish has the first leader of a new or restored cluster order its level and its ID, once
-// all founders have registered. It returns when that is done or not needed, or ctx ends.
+// Finish completes bootstrapping. Once all initial nodes have registered, the node that is the leader calls order with
+// the change that sets the cluster's feature level and ID. Every node runs Finish, because any of them may become the
+// leader. It returns when the change is applied or not needed, or when ctx ends.
 func (f *Founders) Finish(ctx context.Context, order func(context.Context, cluster.Change) error) {
 	var failure condition.Condition
 	for ctx.Err() == nil {
@@ -91,16 +94,17 @@ func (f *Founders) Finish(ctx context.Context, order func(context.Context, clust
 		if len(awaited) == 0 && f.Raft.Member().IsLeader() && f.Phase.Ready.Load() {
 			if err := order(attempt, cluster.Change{Kind: cluster.Raise, Level: level}); err != nil {
 				failure.Report(f.Logger, slog.LevelInfo, "the new cluster's feature level could not be set yet", "error", err)
-				<-attempt.Done()
+				<-attempt.Done() // pause before the next attempt
 			}
 		}
-		_ = f.State.Wait(attempt, index+1) // the timeout covers a change of the leader
+		// Wait for the next entry. The timeout is needed because this node can become the leader without applying one.
+		_ = f.State.Wait(attempt, index+1)
 		cancel()
 	}
 }
 
-// AwaitsSelf reports whether this node is ready, and a founder that has yet to register. If it
-// died now, the others would take no write.
+// AwaitsSelf reports whether this node is ready, but is an initial node that has not registered yet. If it crashed now,
+// the other nodes would accept no writes until it returned.
 func (f *Founders) AwaitsSelf() bool {
 	if f.founded.Load() || !f.Phase.Ready.Load() {
 		return false

@@ -21,9 +21,10 @@ import (
 )
 
 const (
-	// firstWaitingLog is how long a founder waits silently: the nodes of a new cluster start together.
+	// firstWaitingLog is how long a node waits for its peers before it logs a warning. The nodes of a new cluster
+	// normally start at about the same time, so a short wait is expected.
 	firstWaitingLog = time.Second
-	// listeningTime is how long the nodes of a cluster take at most to dial one that has started.
+	// listeningTime is the longest that the nodes of a running cluster take to dial a member that has just started.
 	listeningTime = 800 * time.Millisecond
 
 	recoverHint = "if most nodes have lost their directories, keep the remaining ones and see demsd recover --help"
@@ -31,25 +32,26 @@ const (
 )
 
 var (
-	// ErrLostData means that this node has been a member before and lost what it knew.
+	// ErrLostData means that this node's data directory is empty, although the node has been a member of a cluster.
 	ErrLostData = errors.New("the data directory is empty, but this node has been a member before")
 
-	// errOtherBackup means that this node and others were not restored from the same backup. Their
-	// logs could have the same entries while their states differ.
+	// errOtherBackup means that this node and others were not restored from the same backup. Their logs could have the
+	// same indexes and terms while their states differ, which Raft would not detect.
 	errOtherBackup = errors.New("either all nodes of a cluster must be restored from the same backup, or none")
 
 	errPeerUnready = errors.New("it holds data from a cluster and is not ready: " + foldersHint)
 )
 
-// bootstrap writes the cluster's first configuration, with all configured nodes as voters, once every
-// peer has consented. Every node writes the same, into an empty data folder or one that was
-// restored from the same backup. It returns the last entry that the state machine sees.
+// bootstrap waits until every peer has consented, and then writes the cluster's first Raft configuration, in which all
+// nodes of the flags are voters. Every initial node writes the same configuration, into a data directory that is either
+// empty or restored from the same backup. For goal, see Join.
 func (j *Joiner) bootstrap(ctx context.Context) (goal uint64, err error) {
 	if err := j.awaitConsent(ctx); err != nil {
 		return 0, err
 	}
 
-	// A restored cluster keeps the level of its backup.
+	// An empty directory starts a new cluster. A restored one has a snapshot, and keeps the feature level of its
+	// backup.
 	if j.Folder.Newest == nil {
 		if err := j.Record.checkNew(); err != nil {
 			return 0, err
@@ -64,8 +66,8 @@ func (j *Joiner) bootstrap(ctx context.Context) (goal uint64, err error) {
 	if backup == (cluster.BackupID{}) {
 		err = election.Bootstrap(j.Folder.Log, j.Folder.Snapshots, configuration)
 	} else {
-		// With the first of two entries the node leaves the old cluster, and may answer. The
-		// configuration is the second.
+		// The log of a restored cluster begins with two entries. The first removes the members of the old cluster from
+		// the state, and the node may serve reads once it has applied it. The second is the new configuration.
 		goal, index = backup.Index+1, backup.Index+2
 		j.Logger.Info("bootstrapping a cluster from a restored backup", "index", backup.Index,
 			"digest", backup.Digest)
@@ -79,13 +81,15 @@ func (j *Joiner) bootstrap(ctx context.Context) (goal uint64, err error) {
 	return goal, nil
 }
 
-// awaitConsent asks the peers until all of them consent in one round. It returns an error if one
-// knows that this node must never found a cluster.
+// awaitConsent asks the peers until all of them consent to bootstrapping in the same round. It returns an error if a
+// response shows that this node must not bootstrap a cluster; see objections.
 func (j *Joiner) awaitConsent(ctx context.Context) error {
 	began := time.Now()
 	var reasons condition.Set[string] // by peer and reason
 
-	// A node that has founded a cluster alone has nobody to ask when it comes back without its folder.
+	// If the flags list only this node, there is no peer to ask. But the node may have bootstrapped a cluster earlier,
+	// which has grown since, and then lost its directory. The other members need time to dial it, so that
+	// isCalledByCluster finds them.
 	if len(j.Flags.Peers) == 1 && j.Folder.Newest == nil && !wait.For(ctx, listeningTime) {
 		return ctx.Err()
 	}
@@ -117,8 +121,9 @@ func (j *Joiner) awaitConsent(ctx context.Context) error {
 	}
 }
 
-// objections asks all peers once, and returns why some do not consent yet. The error is a refusal
-// for good.
+// objections asks all peers once. For each peer that does not consent yet, it returns the reason. It returns an error
+// instead if waiting cannot help: this node has lost its data, a peer was restored from a different backup, or the
+// cluster is already running.
 func (j *Joiner) objections(ctx context.Context) (map[cluster.NodeID]error, error) {
 	ctx, cancel := context.WithTimeout(ctx, directory.AskTimeout)
 	defer cancel()
@@ -136,7 +141,8 @@ func (j *Joiner) objections(ctx context.Context) (map[cluster.NodeID]error, erro
 	return objections, nil
 }
 
-// askConsent returns nil if a peer consents that this node founds the cluster.
+// askConsent returns nil if the status of peer id allows this node to bootstrap the cluster. Otherwise it returns the
+// reason.
 func (j *Joiner) askConsent(ctx context.Context, id cluster.NodeID) error {
 	status, err := j.Peers.StatusAt(ctx, id, "")
 	if err != nil {
@@ -168,8 +174,12 @@ func (j *Joiner) askConsent(ctx context.Context, id cluster.NodeID) error {
 	}
 }
 
-// checkUnregistered returns nil if a peer has never registered this node. If the peer knows a
-// leader, its registry has to cover everything acknowledged.
+// checkUnregistered returns nil if the registry of peer id does not contain this node. The peer has already written the
+// first configuration. An empty node may still do the same, unless it has registered before, which means that it has
+// lost its data.
+//
+// leader is the leader that the peer knows, or "". If there is one, the peer must first catch up with it, because an
+// outdated registry could lack the registration.
 func (j *Joiner) checkUnregistered(ctx context.Context, id, leader cluster.NodeID) error {
 	var index uint64
 	var err error
@@ -194,13 +204,14 @@ func (j *Joiner) checkUnregistered(ctx context.Context, id, leader cluster.NodeI
 	return nil
 }
 
-// lostData says how a peer knows this node, and what to do.
+// lostData returns ErrLostData with advice for the operator. evidence is what peer knows about this node's past.
 func (j *Joiner) lostData(peer cluster.NodeID, evidence string) error {
 	return fmt.Errorf("%w, according to %s: %s: start it with its previous data directory %s, or %w; %s",
 		ErrLostData, peer, evidence, j.Dir, storage.ErrReplace, recoverHint)
 }
 
-// otherBackup says which nodes come from another backup than a data folder, and what to do.
+// otherBackup returns errOtherBackup with advice for the operator. The data directory dir was restored from the backup
+// own, but nodes, which is one ID or a list, from the backup theirs.
 func otherBackup(dir string, own cluster.BackupID, nodes any, theirs cluster.BackupID) error {
 	return fmt.Errorf("%w: %v comes from %s, and data directory %s from %s: restore the same backup into an empty "+
 		"directory for each node, or start this one with an empty directory and %w; %s",

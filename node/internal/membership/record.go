@@ -13,27 +13,32 @@ import (
 	"dems/node/storage"
 )
 
-// formerLifetime is how long a node looks for the members that were given up. Later it notices only those that dial it.
+// formerLifetime is how long after a restore Split keeps contacting the former members. After that, it notices them
+// only if they dial this node.
 const formerLifetime = 90 * 24 * time.Hour
 
-// Record is what a node remembers of its cluster outside the data folder. Without a Path it remembers nothing.
+// Record maintains the members file (--members-file), in which a node lists the members of its cluster. The file is
+// outside the data directory, so it survives if that directory is lost or rolled back. If Path is "", nothing is
+// recorded.
 type Record struct {
 	Path   string
 	Self   cluster.NodeID
-	Dir    string
+	Dir    string // the data directory, for error messages
 	Logger *slog.Logger
 
-	recorded memberfile.Record
-	restored uint64 // the index of the backup that the folder was made from
+	recorded memberfile.Record // the content of the file at the time of Load
+	restored uint64            // the index of the backup that the data directory was restored from; 0 if none
 
 	mu sync.Mutex // guards the file, from reading it until it is written
 }
 
-// Load reads the record. For an empty folder, it adds the recorded members to peers. It refuses a folder with which
-// the node would serve alone, beside those members.
+// Load reads the file. If folder is empty, Load adds the recorded members to peers, so that the node looks for its
+// cluster there. It returns an error if folder is outdated; see checkNotAlone.
 func (r *Record) Load(folder *storage.Folder, peers map[cluster.NodeID]string) error {
 	r.recorded, r.restored = memberfile.Read(r.Path), folder.Marker.Backup.Index
-	if r.recorded.Node != r.Self { // the server has been given another node, whose flags are newer
+	// The server now runs a node with a different ID, so its flags are newer than the file. The file still shows that a
+	// cluster exists.
+	if r.recorded.Node != r.Self {
 		r.recorded = memberfile.Record{Exists: r.recorded.Exists}
 	}
 
@@ -43,16 +48,20 @@ func (r *Record) Load(folder *storage.Folder, peers map[cluster.NodeID]string) e
 	return r.checkNotAlone(r.recorded, &folder.Topology)
 }
 
-// CheckStart returns the error that Load would return at the next start. topology returns the current one.
+// CheckStart returns the error that Load would return if the node were restarted now. topology returns the node's
+// current topology.
 func (r *Record) CheckStart(topology func() cluster.Topology) error {
-	recorded := memberfile.Read(r.Path) // first, so that it is not newer than the topology
+	// Read the file before the topology. Otherwise a change in between would make the topology look outdated.
+	recorded := memberfile.Read(r.Path)
 	if recorded.Node != r.Self {
 		return nil
 	}
 	return r.checkNotAlone(recorded, new(topology()))
 }
 
-// checkNotAlone returns an error if the node would serve alone with stored, beside the members of found.
+// checkNotAlone returns an error if stored, the topology in the data directory, has this node as its only voter, while
+// recorded lists other members and is newer or of another cluster. The directory is then an old copy. The node would
+// elect itself, and sell the same seats as the other members.
 func (r *Record) checkNotAlone(recorded memberfile.Record, stored *cluster.Topology) error {
 	others := recorded.Others()
 	isAlone := slices.Equal(stored.Nodes(cluster.Joined, cluster.Leaving), []cluster.NodeID{r.Self})
@@ -66,9 +75,11 @@ func (r *Record) checkNotAlone(recorded memberfile.Record, stored *cluster.Topol
 	return nil
 }
 
-// Keep records topology. A failure stops no sale: the next start or change writes the file again.
+// Keep writes the members of topology to the file. A failure is only logged, because it need not stop sales: the file
+// is written again at the next start or change of the topology.
 func (r *Record) Keep(topology *cluster.Topology) {
-	// A node that leaves keeps its last record, which shows whether it has ever voted.
+	// The file lists only nodes in the phase Joined. If a node that is leaving updated it, the node would look like one
+	// that has never been a voter (see memberfile.Record.IsNewcomer).
 	phase := topology.Site(r.Self).Phase
 	if r.Path == "" || phase == cluster.Leaving || phase == cluster.Removed {
 		return
@@ -90,7 +101,8 @@ func (r *Record) update(change func(*memberfile.Record)) {
 	}
 }
 
-// former returns the members that were given up. It has no addresses if that is long ago.
+// former returns the members that were left behind when this cluster was restored from the data of another one. After
+// formerLifetime, it omits their addresses.
 func (r *Record) former() memberfile.Former {
 	former := memberfile.Read(r.Path).Former
 	if time.Since(former.Left) >= formerLifetime {
@@ -99,7 +111,8 @@ func (r *Record) former() memberfile.Former {
 	return former
 }
 
-// checkNew returns an error if an empty cluster would take the place of one that exists.
+// checkNew returns an error if the file existed at the start. The server has then been part of a cluster, and must not
+// bootstrap an empty one in its place.
 func (r *Record) checkNew() error {
 	if !r.recorded.Exists {
 		return nil
@@ -108,7 +121,9 @@ func (r *Record) checkNew() error {
 		"with demsd restore. To start again without any data, delete that file", ErrLostData, r.Path, r.Dir)
 }
 
-// isTakenBy reports whether another newcomer has got site, whose ID this node has chosen at the same time.
+// isTakenBy reports whether site, the cluster's record for this node's ID, belongs to another server. That happens if
+// two servers join simultaneously and choose the same ID. The cluster then has the other server's address instead of
+// ownAddress.
 func (r *Record) isTakenBy(site cluster.Site, ownAddress string) bool {
 	return r.recorded.IsNewcomer() && site.Address != ownAddress
 }

@@ -58,7 +58,7 @@ func TestRecordKeepsTheMembersThatWereGivenUp(t *testing.T) {
 		}
 
 		expect(topologyOf(1, 20, "n1", "n2", "n3", "n4"))
-		expect(topologyOf(1, 30, "n1", "n2", "n3")) // a removed node knows that it is out
+		expect(topologyOf(1, 30, "n1", "n2", "n3")) // n4 was removed properly, so it is no former member
 		expect(cluster.Topology{}, "n2:7000", "n3:7000")
 		expect(topologyOf(2, 40, "n1"), "n2:7000", "n3:7000")
 		expect(topologyOf(3, 40, "n1"), "n2:7000", "n3:7000")

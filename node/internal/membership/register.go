@@ -16,11 +16,14 @@ import (
 // errRefused means that a majority of the nodes does not accept this one.
 var errRefused = errors.New("the cluster rejects this node")
 
-// Register proposes this node's registration until a majority has accepted it. It returns an error
-// if a majority refuses: the node was started with other cities, and all its results would be
-// wrong. A node that has been replaced does not fail here; it learns of its removal from its peers.
+// Register proposes this node's registration until a majority has accepted it or ctx ends. It returns an error if a
+// majority rejects it: the node was then started with different cities, and all its results would be wrong.
+//
+// A node that is being removed or has been replaced may be rejected, too. That is no error here, because the node
+// learns of its removal from its peers.
 func (j *Joiner) Register(ctx context.Context) error {
 	for attempt := 0; ctx.Err() == nil; attempt++ {
+		// A node has no session, so that field carries the feature level that it wants a new cluster to start at.
 		registration := cluster.Registration{
 			ID: string(j.Flags.Self), Address: j.Flags.Peers[j.Flags.Self], Version: j.Version,
 			Cities: j.Cities.String(), Time: time.Now().UTC().Truncate(time.Millisecond),
@@ -39,15 +42,17 @@ func (j *Joiner) Register(ctx context.Context) error {
 		}
 		j.Logger.Debug("registration", "error", err)
 		if errors.Is(err, cluster.ErrNoLeader) {
-			attempt = 0 // until a node is registered, nobody knows that it has a past
+			// Keep the pauses short, so that the node registers right after the election. If it lost its data directory
+			// before registering, its peers would mistake it for a new node.
+			attempt = 0
 		}
 		pause(ctx, attempt)
 	}
 	return nil
 }
 
-// proposeRegistration proposes a registration once, and asks all nodes whether they have accepted
-// it. It believes no single node: the leader itself may have been started with other cities.
+// proposeRegistration proposes registration once, and asks all nodes whether they have accepted it. The leader's reply
+// is not enough, because the leader itself may have been started with different cities.
 func (j *Joiner) proposeRegistration(ctx context.Context, registration cluster.Registration) error {
 	leader := j.nodeByID(j.Raft.Member().Leader())
 	if leader == nil {
@@ -61,7 +66,7 @@ func (j *Joiner) proposeRegistration(ctx context.Context, registration cluster.R
 	index := reply.Vote.Index
 	reason, ok := errors.AsType[*cluster.ReplicaError](err)
 	refused := ok && reason.Kind == cluster.BadRequest
-	if refused { // it is in the log nevertheless, at an index that the reply does not name
+	if refused { // the entry is in the log anyway, but an error carries no index
 		index, err = leader.ReadIndex(asking)
 	}
 	if err != nil {
@@ -81,7 +86,8 @@ func (j *Joiner) proposeRegistration(ctx context.Context, registration cluster.R
 		"start every node with the same --cities", errRefused, refusing, len(nodes), j.Cities)
 }
 
-// compareFlags warns of flags that an operator may have edited in order to change the cluster.
+// compareFlags logs a warning if --peers differs from the cluster's topology. An operator may have edited the flag in
+// the belief that this adds or moves a node.
 func (j *Joiner) compareFlags() {
 	topology, nodes := j.Peers.Topology(), j.clusterNodes()
 	for _, id := range j.Flags.Founders() {
@@ -96,8 +102,9 @@ func (j *Joiner) compareFlags() {
 	}
 }
 
-// clusterNodes returns the nodes of the topology. At level 1 it returns the configured ones, without
-// those that are known not to be the cluster's.
+// clusterNodes returns the nodes whose majority decides on a registration. Normally they come from the topology. A
+// cluster at feature level 1 has none, so they are the nodes in the flags, less any that the state shows not to be
+// members.
 func (j *Joiner) clusterNodes() []cluster.NodeID {
 	if topology := j.Peers.Topology(); topology.HasID() {
 		return topology.Nodes(cluster.Joined, cluster.Leaving)
@@ -105,15 +112,15 @@ func (j *Joiner) clusterNodes() []cluster.NodeID {
 
 	roster := j.State.Roster()
 	known := roster.Nodes()
-	if len(known) == 0 || roster.Index <= j.Folder.Marker.Backup.Index {
+	if len(known) == 0 || roster.Index <= j.Folder.Marker.Backup.Index { // no configuration has been applied yet
 		return j.Flags.Founders()
 	}
 
 	return slices.DeleteFunc(j.Flags.Founders(), func(id cluster.NodeID) bool { return !slices.Contains(known, id) })
 }
 
-// countRegistered asks every node, this one included, whether its registry has a registration once
-// an index is applied there. It returns when a majority agrees or all have answered.
+// countRegistered asks each of nodes, which may include this one, whether its registry contains registration once it
+// has applied index. It returns as soon as a majority agrees, or when all calls have finished.
 func (j *Joiner) countRegistered(
 	ctx context.Context, nodes []cluster.NodeID, registration cluster.Registration, index uint64,
 ) (accepting, refusing int) {
@@ -141,7 +148,7 @@ func (j *Joiner) countRegistered(
 	return accepting, refusing
 }
 
-// registryOf reads the registry of a node once it has applied an index.
+// registryOf returns the registry of node id, once that node has applied index.
 func (j *Joiner) registryOf(ctx context.Context, id cluster.NodeID, index uint64) (cluster.Registry, error) {
 	ctx, cancel := context.WithTimeout(ctx, directory.AskTimeout)
 	defer cancel()
