@@ -21,12 +21,12 @@ import (
 	"dems/node/storage"
 )
 
-// Config says whose entries an archive keeps.
+// Config connects an Archive with its node.
 type Config struct {
-	Dir          string      // the data folder
-	CityLogBytes int64       // bounds the rendered files of each city
-	NoCityLogs   bool        // nothing is rendered, and no reads are recorded
-	IsDiskLow    func() bool // the same, for as long as it lasts
+	Dir          string      // the data directory
+	CityLogBytes int64       // limits the total size of each city's rendered files
+	NoCityLogs   bool        // turns off the rendered city logs and the logs of reads
+	IsDiskLow    func() bool // suspends the same files while it returns true
 	Logger       *slog.Logger
 
 	Folder *storage.Folder
@@ -34,42 +34,41 @@ type Config struct {
 	State  State
 	Peers  Directory
 	Watch  *bugs.Watch
-	// Confirm returns an error unless a majority of the voters has had a state of this node.
+	// Confirm returns an error unless a majority of the voters had the same state at the snapshot's index.
 	Confirm func(context.Context, *fsm.Snapshot) error
-	// IsConfirmed reports whether a majority has had the present one. It also works while the node stops.
+	// IsConfirmed reports whether a majority confirms the node's current state. It also works during shutdown.
 	IsConfirmed func(context.Context) bool
 }
 
-// State is the state that the archive belongs to.
+// State gives access to the node's state machine.
 type State interface {
-	Begin() uint64
+	Begin() uint64 // the index of the state when the node started
 	Cities() dems.Cities
 	View(look func(*fsm.Machine))
 	Take(ctx context.Context) (*fsm.Snapshot, error)
 }
 
-// Directory is the other nodes, which may have what this one lacks.
+// Directory gives access to the other nodes, from which missing records and segments are fetched.
 type Directory interface {
 	cluster.Directory
 	history.Peers
 }
 
-// Archive is everything that a node keeps of applied entries beside its state. Follow, Append, BeforeInstall and
-// Installed are called one at a time; the other methods are safe for concurrent use.
+// Archive manages the files that the package comment lists. Calls of Follow, Append, BeforeInstall and Installed must
+// not overlap. The other methods are safe for concurrent use.
 type Archive struct {
 	config   Config
-	logs     *citylog.Logs // the records of level 1, and of reads
+	logs     *citylog.Logs // the level-1 records, and the logs of reads
 	segments *history.Store
 	renderer *render.Renderer
 
-	// archived is the records of level 1 that logs were told to keep, if isArchived.
+	// archived is the list of level-1 logs that archiveLevel1 last acted on. It is valid only if isArchived is true.
 	archived   []cluster.Level1Log
 	isArchived bool
-	hasWarned  bool // that level 1 needs the city logs
+	hasWarned  bool // warnOfLevel1 has logged its warning
 }
 
-// Open opens what the node keeps beside its state: the records of level 1, the sealed segments,
-// and the city logs that are rendered from both.
+// Open opens the level-1 records, the sealed segments and the rendered city logs in config.Dir.
 func Open(config Config) (_ *Archive, err error) {
 	a, dir, peers := &Archive{config: config}, config.Dir, joinedPeers{config.Peers}
 	isReady := func() bool { return config.Phase.Ready.Load() && !a.awaitsDrop() }
@@ -85,7 +84,9 @@ func Open(config Config) (_ *Archive, err error) {
 		return nil, err
 	}
 
-	// The state may be from before the raise, which Raft then replays. The folder knows better.
+	// The state comes from the last snapshot, which may be older than the raise. The level-1 records may then have been
+	// moved already, although Raft has yet to replay the raise. The renderer's cursor file or the stored topology shows
+	// that.
 	cursor := filepath.Join(dir, storage.HistoryFolder, rendered.File)
 	_, err = os.Stat(cursor)
 	wasRaised := err == nil || state.HasBegun() || feature.Has(config.Folder.Topology.Level, feature.History)
@@ -112,8 +113,8 @@ func Open(config Config) (_ *Archive, err error) {
 	return a, nil
 }
 
-// Start starts the goroutines that write, in a group. When ctx ends they make everything durable and close the
-// files, unless the cause is citylog.ErrAbandoned. Fail is called if a write fails.
+// Start starts the goroutines that write the files, and adds them to writing. When ctx ends, they sync and close the
+// files, unless its cause is citylog.ErrAbandoned. They call fail if a write fails.
 func (a *Archive) Start(ctx context.Context, writing *sync.WaitGroup, fail func(error)) {
 	writing.Go(func() {
 		if err := a.logs.Run(ctx); err != nil {
@@ -134,14 +135,15 @@ func (a *Archive) Start(ctx context.Context, writing *sync.WaitGroup, fail func(
 // Close closes the files of an archive that was never started.
 func (a *Archive) Close() error { return a.logs.Close() }
 
-// awaitsDrop reports whether the state may still name history that the cluster's backup has lacked. The entry
-// that gives the cluster its ID drops that, and a restart replays it. Until then, nothing counts as missing.
+// awaitsDrop reports whether the cluster was restored from a backup with incomplete history, and the state may still
+// list the missing parts. The entry that gives the restored cluster its ID drops them from the state. Until the node
+// has applied that entry, or replayed it after a restart, it neither fetches nor reports missing history.
 func (a *Archive) awaitsDrop() bool {
 	return a.config.Folder.Marker.Lacks != nil && (!a.config.Phase.Ready.Load() || !a.config.Peers.Topology().HasID())
 }
 
-// joinedPeers is a directory without the nodes that are being added. One that never comes must not
-// count as a node that may have the history.
+// joinedPeers is a Directory that omits the nodes that are still being added. History counts as lost only once every
+// peer has said that it lacks it, so an added node that never starts would prevent that conclusion.
 type joinedPeers struct{ Directory }
 
 func (j joinedPeers) Peers() ([]cluster.NodeID, <-chan struct{}) {

@@ -20,10 +20,12 @@ import (
 	"dems/quorum"
 )
 
-// MaxBackups is how many backups a node sends at once. Each keeps a copy of what changes meanwhile.
+// MaxBackups is how many backups a node sends simultaneously. Each holds a copy-on-write snapshot, which takes more
+// memory as the state changes.
 const MaxBackups = 2
 
-// checkedPartPause is well below the 30 s that a front end waits for a part.
+// checkedPartPause is the time between two parts of a backup while its invariants are being checked; see partWriter. It
+// is well below the 30 s that a front end waits for a part.
 const checkedPartPause = 3 * time.Second
 
 // Backups sends backups of a running node.
@@ -33,22 +35,23 @@ type Backups struct {
 		WaitToAnswer(ctx context.Context, index uint64) error
 		Take(ctx context.Context) (*fsm.Snapshot, error)
 	}
-	Sending   slots.Slots                        // MaxBackups of them
+	Sending   slots.Slots                        // has MaxBackups slots
 	Work      context.Context                    // ends when the node is to stop
-	MayAnswer func() error                       // nil if front ends may see the node's state
-	View      func(context.Context) *quorum.View // asks the peers what they have
+	MayAnswer func() error                       // returns nil if front ends may read the node's state
+	View      func(context.Context) *quorum.View // asks the peers for their status, including their gaps
 
-	CheckInvariants func(*fsm.Snapshot) error // also makes a breach a problem of the node
+	// CheckInvariants checks a snapshot's consistency. It also reports a violation as a problem of the node.
+	CheckInvariants func(*fsm.Snapshot) error
 }
 
-// Backup implements cluster.Replica. The node only checks the state's digest and invariants, and compares the
-// history with the state. The caller has to ask other nodes whether they have the same state at
-// that index.
+// Backup implements cluster.Replica. The node checks the state's digest and invariants, and that the history matches
+// the state. That does not show that the state is correct: the caller has to ask other nodes whether they have the same
+// state at that index.
 func (b *Backups) Backup(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
 	return b.backup(ctx, minIndex, true, send)
 }
 
-// BackupState implements cluster.StateSaver, as Backup does.
+// BackupState implements cluster.StateSaver. It is like Backup, but omits the history.
 func (b *Backups) BackupState(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
 	return b.backup(ctx, minIndex, false, send)
 }
@@ -63,7 +66,7 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 		return cluster.NewReplicaError(cluster.NotReady, err)
 	}
 	defer release()
-	if err := b.State.WaitToAnswer(ctx, max(minIndex, 1)); err != nil { // the ID of a backup needs an index
+	if err := b.State.WaitToAnswer(ctx, max(minIndex, 1)); err != nil { // a backup's ID cannot have index 0
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -83,6 +86,8 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 
 	defer resources.TakeSpareThread()()
 	err = b.Archive.Check(ctx, taken, noPause)
+	// Saving the state matters more than a complete history. Check has failed before verifying the digest, so that is
+	// done here. Parts selects the format in which pieces of the history may be missing.
 	if err != nil && b.mayLackHistory(ctx, err) && taken.Recompute() == taken.Digest() {
 		head.Parts, err = true, nil
 	}
@@ -90,7 +95,8 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 		return cluster.NewReplicaError(cluster.NotReady, err)
 	}
 
-	// Nobody could restore a broken state, and the client does not build it.
+	// A state that violates an invariant could not be restored. The client only stores the records without loading
+	// them, so the node has to check. The check runs while the backup is being sent.
 	invariants := startCheck(b.Archive.config.Logger, func() error { return b.CheckInvariants(taken) })
 	defer func() { <-invariants.done }()
 
@@ -114,16 +120,19 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 	return w.Close()
 }
 
-// mayLackHistory reports whether a backup continues with the history that can be found, although Check has returned err.
+// mayLackHistory reports whether a backup should continue with whatever history is available, although Archive.Check
+// has returned err.
 func (b *Backups) mayLackHistory(ctx context.Context, err error) bool {
-	// Nothing can be made durable in a deleted data folder, and this backup may be the only way to save the state.
+	// In a deleted data directory, syncing the history fails, and this backup may be the only way to save the state.
 	if b.Archive.config.Folder.Deletion.Check() {
 		return true
 	}
 	return errors.Is(err, citylog.ErrGap) && b.areGapsLost(ctx)
 }
 
-// areGapsLost reports whether no other node could give a backup of level 1 with the logs that this one lacks.
+// areGapsLost reports whether the level-1 records that this node lacks are unavailable everywhere: repairs have failed
+// repeatedly, and no responding member has them. Otherwise the backup should fail, because another node or a later
+// attempt can produce a complete one.
 func (b *Backups) areGapsLost(ctx context.Context) bool {
 	gaps := b.Archive.logs.Gaps()
 	if len(gaps) == 0 || slices.ContainsFunc(gaps, func(gap citylog.Gap) bool { return !gap.Lasting }) {
@@ -134,10 +143,11 @@ func (b *Backups) areGapsLost(ctx context.Context) bool {
 	return !slices.ContainsFunc(gaps, func(gap citylog.Gap) bool { return view.AnybodyHas(gap.File) })
 }
 
-// runningCheck is a check that may take longer than a front end waits for the next part of a backup.
+// runningCheck is an invariant check that runs in its own goroutine, because it may take longer than a front end waits
+// for the next part of a backup.
 type runningCheck struct {
 	done chan struct{}
-	err  error
+	err  error // valid once done is closed
 }
 
 func startCheck(logger *slog.Logger, check func() error) *runningCheck {
@@ -149,7 +159,7 @@ func startCheck(logger *slog.Logger, check func() error) *runningCheck {
 	return c
 }
 
-// wait returns the result of the check, or nil if until comes first.
+// wait waits for the check and returns its result. It returns nil if until fires first. until may be nil.
 func (c *runningCheck) wait(until <-chan time.Time) error {
 	select {
 	case <-c.done:
@@ -161,8 +171,9 @@ func (c *runningCheck) wait(until <-chan time.Time) error {
 	return nil
 }
 
-// partWriter is a writer that sends every write as a part of a backup. While the check runs, it sends one in each
-// checkedPartPause. So a short check fails before the first part, and a long one leaves nobody waiting in silence.
+// partWriter sends each write as one part of a backup. While check is running, it sends only one part per
+// checkedPartPause. A quick check thus fails before any data is sent, and a slow one does not make the front end time
+// out.
 type partWriter struct {
 	ctx   context.Context
 	send  func(cluster.BackupPart) error
@@ -179,7 +190,7 @@ func (p partWriter) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// writeCityLogs writes the city logs of level 1, which are complete.
+// writeCityLogs writes the city logs of a level-1 backup. The caller has checked that they have no gaps.
 func (b *Backups) writeCityLogs(w *backup.Writer, logs []fsm.CityLog) error {
 	for _, log := range logs {
 		for number := uint64(0); number < log.Records; {

@@ -19,21 +19,22 @@ import (
 )
 
 const (
-	// historyAttempts is how often a backup asks all nodes for a part of the history before it goes on
-	// without it, and historyPause the time between two attempts.
+	// historyAttempts is how many times a backup asks all nodes for a part of the history before it continues without
+	// that part. historyPause is the time between two attempts.
 	historyAttempts = 3
 	historyPause    = 200 * time.Millisecond
 	// pageTimeout bounds asking one node for a page of level-1 records.
 	pageTimeout = 5 * time.Second
 )
 
-// historyCopy copies the history into a backup, each part from this node or else from a peer. It leaves
-// out what no node supplies: a backup with the bookings is better than none.
+// historyCopy copies the history into a backup. It takes each part from this node if possible, and otherwise from a
+// peer. It omits parts that no node supplies, because a backup of the bookings alone is better than none.
 type historyCopy struct {
 	from     *Archive
 	askPeers func(context.Context) *quorum.View
 	to       *backup.Writer
-	// view is nil until a part was left out. It then spares the wait for a dead peer with every further one.
+	// view shows which parts the responding members have. It is nil until the first part has been omitted. From then
+	// on, parts that none of them has are skipped, so that a dead peer does not cause timeouts for every one.
 	view *quorum.View
 }
 
@@ -55,7 +56,7 @@ func (c *historyCopy) run(ctx context.Context, kept cluster.History) error {
 
 func (c *historyCopy) copySegment(ctx context.Context, sealed cluster.Segment) error {
 	if current := c.from.segments.View(); sealed.Number < current.FirstKept() {
-		return nil // a trim has overtaken the backup
+		return nil // the segment has been trimmed since the backup began
 	}
 
 	var packed []byte
@@ -69,6 +70,7 @@ func (c *historyCopy) copySegment(ctx context.Context, sealed cluster.Segment) e
 	return c.to.Segment(sealed.Number, packed)
 }
 
+// sourceError marks err as a failure to get a part, as opposed to a failure to write the backup.
 func sourceError(err error) error {
 	if err == nil {
 		return nil
@@ -76,8 +78,8 @@ func sourceError(err error) error {
 	return fmt.Errorf("%w: %w", backup.ErrSource, err)
 }
 
-// obtain tries to get a part, which is named as in NodeStatus.Gaps. It returns an error only if the
-// backup cannot go on.
+// obtain calls try until it succeeds, or until the part has to be omitted. part is the name that NodeStatus.Gaps uses
+// for it. obtain returns an error only if the whole backup has to fail.
 func (c *historyCopy) obtain(ctx context.Context, part string, try func() error) error {
 	if c.view != nil && !c.view.AnybodyHas(part) {
 		return nil
@@ -103,7 +105,7 @@ func (c *historyCopy) obtain(ctx context.Context, part string, try func() error)
 	}
 }
 
-// copyLevel1 copies a log from the first node that has it whole.
+// copyLevel1 copies log from the first node that has all its records, beginning with this node.
 func (c *historyCopy) copyLevel1(ctx context.Context, log fsm.CityLog) error {
 	err := c.to.Level1(log, pagesOf(ctx, c.from, log.City))
 	ids, _ := c.from.config.Peers.Peers()
@@ -115,7 +117,7 @@ func (c *historyCopy) copyLevel1(ctx context.Context, log fsm.CityLog) error {
 	return err
 }
 
-// pagesOf yields the level-1 records that a node has of a city.
+// pagesOf reads the level-1 records of city from the node from, and yields them page by page.
 func pagesOf(ctx context.Context, from citylog.Source, city dems.City) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for number := uint64(0); ; {

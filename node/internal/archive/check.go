@@ -16,8 +16,8 @@ import (
 // persistTimeout bounds how long a snapshot waits for the city logs to be durable.
 const persistTimeout = time.Minute
 
-// Check makes the records that the state counts durable, and compares the state with its digest. It calls
-// pause between the steps of that.
+// Check prepares taken for being stored or sent. It syncs the records and segments that taken refers to, and verifies
+// the digest of taken by recomputing it. It calls pause between steps, so that the caller can slow the work down.
 func (a *Archive) Check(ctx context.Context, taken *fsm.Snapshot, pause func()) error {
 	ctx, cancel := context.WithTimeout(ctx, persistTimeout)
 	defer cancel()
@@ -35,8 +35,9 @@ func (a *Archive) Check(ctx context.Context, taken *fsm.Snapshot, pause func()) 
 
 func noPause() {}
 
-// syncHistory makes durable what a snapshot counts and Raft will not replay. From level 2 on it is no
-// error to lack older history: the snapshot does not make that worse.
+// syncHistory syncs the level-1 records and sealed segments that taken refers to. Once taken is stored as a Raft
+// snapshot, the entries that produced them are never replayed. From level 2 on, a gap in older history is no error,
+// because the snapshot does not make it worse.
 func (a *Archive) syncHistory(ctx context.Context, taken *fsm.Snapshot) error {
 	kept := taken.History()
 	err := a.logs.Sync(ctx, recordsOf(taken))
@@ -46,7 +47,8 @@ func (a *Archive) syncHistory(ctx context.Context, taken *fsm.Snapshot) error {
 	return a.segments.Sync(ctx, kept.Open.Number)
 }
 
-// confirmedState returns the present state, if it passes Check and a majority of the voters has it.
+// confirmedState returns a snapshot of the current state. It returns an error unless the snapshot passes Check and a
+// majority of the voters had the same state.
 func (a *Archive) confirmedState(ctx context.Context) (*fsm.Snapshot, error) {
 	taken, err := a.config.State.Take(ctx)
 	if err == nil {
@@ -67,8 +69,9 @@ func (a *Archive) confirmedHistory(ctx context.Context) (cluster.History, error)
 	return taken.History(), nil
 }
 
-// checkComplete returns an error unless a majority confirms this node's state now, and its files hold all
-// history up to that state. The former data may have the only copy of history that all nodes lack.
+// checkComplete returns an error unless a majority confirms this node's current state, and the node's files hold all
+// history up to that state. It guards the deletion of an earlier incarnation's data, which may contain the only copy of
+// history that all nodes lack.
 func (a *Archive) checkComplete(ctx context.Context) error {
 	taken, err := a.confirmedState(ctx)
 	if err != nil {

@@ -10,16 +10,17 @@ import (
 	"dems/node/citylog"
 )
 
-// Follow takes the history after an entry, and the segments that the entry has sealed. The caller holds the lock of
-// the state, so Follow never waits.
+// Follow is called after each applied entry, with the resulting history and the segments that the entry has sealed. The
+// caller holds the state's lock, so Follow never blocks.
 func (a *Archive) Follow(state cluster.History, sealed []cluster.SealedSegment) {
 	a.segments.Follow(state, sealed)
 }
 
-// AwaitRoom waits while too many sealed segments are not written yet.
+// AwaitRoom blocks while too many sealed segments are waiting to be written.
 func (a *Archive) AwaitRoom() { a.segments.AwaitRoom() }
 
-// Append takes the level-1 records of some entries, after their Follow.
+// Append appends the level-1 records of applied entries to the city logs. Follow must have been called for those
+// entries.
 func (a *Archive) Append(records []fsm.Record) {
 	if len(records) > 0 && a.config.NoCityLogs {
 		a.warnOfLevel1()
@@ -29,8 +30,8 @@ func (a *Archive) Append(records []fsm.Record) {
 	a.archiveLevel1()
 }
 
-// warnOfLevel1 says once why a node writes city logs although it was told not to. A node that only
-// replays the time before a raise says nothing.
+// warnOfLevel1 logs once why the node writes city logs despite NoCityLogs. It logs nothing while the node is catching
+// up, because the node may only be replaying entries from before the raise.
 func (a *Archive) warnOfLevel1() {
 	if a.hasWarned || !a.config.Phase.Ready.Load() || a.segments.View().HasBegun() {
 		return
@@ -41,7 +42,7 @@ func (a *Archive) warnOfLevel1() {
 		"until you run demsctl cluster upgrade")
 }
 
-// OfferReads writes ordered reads into the cities' logs of reads.
+// OfferReads adds facts, which are reads that went through the Raft log, to the logs of reads of the cities concerned.
 func (a *Archive) OfferReads(cities dems.Cities, facts []cluster.Fact) {
 	if a.config.NoCityLogs {
 		return
@@ -54,7 +55,7 @@ func (a *Archive) OfferReads(cities dems.Cities, facts []cluster.Fact) {
 	a.logs.OfferReads(reads)
 }
 
-// AppendReads writes reads that were not ordered into the cities' logs of reads.
+// AppendReads adds reads that bypassed the Raft log to the cities' logs of reads.
 func (a *Archive) AppendReads(ctx context.Context, reads []citylog.Read) error {
 	if a.config.NoCityLogs {
 		return nil
@@ -62,7 +63,7 @@ func (a *Archive) AppendReads(ctx context.Context, reads []citylog.Read) error {
 	return a.logs.AppendReads(ctx, reads)
 }
 
-// AppendRead appends the record of a read for each city that it concerns.
+// AppendRead appends to reads the log line of command and result, once for each of cities that the command concerns.
 func AppendRead(reads []citylog.Read, cities dems.Cities, command *dems.Command, result *dems.Result) []citylog.Read {
 	line := fsm.AppendRecord(nil, command, result)
 	for _, city := range fsm.RecordCities(nil, cities, command, result.Code) {
@@ -71,10 +72,12 @@ func AppendRead(reads []citylog.Read, cities dems.Cities, command *dems.Command,
 	return reads
 }
 
-// BeforeInstall takes the history of a snapshot from the leader, before that becomes the node's state.
+// BeforeInstall is called with the history of a Raft snapshot from the leader, before that snapshot replaces the node's
+// state.
 func (a *Archive) BeforeInstall(state cluster.History) error { return a.segments.Restored(state) }
 
-// Installed has the city logs follow a snapshot from the leader, once that is the node's state.
+// Installed is called after a Raft snapshot from the leader has become the node's state, machine. It tells the city
+// logs which level-1 records they should now have.
 func (a *Archive) Installed(machine *fsm.Machine) {
 	if !machine.History().HasBegun() {
 		a.logs.Add(machine.Cities())
@@ -83,8 +86,8 @@ func (a *Archive) Installed(machine *fsm.Machine) {
 	a.archiveLevel1()
 }
 
-// archiveLevel1 has the records of level 1 moved at the raise, and dropped at a trim. It follows their last
-// Append.
+// archiveLevel1 has the level-1 records moved into the history after the raise, and updates which of them are kept
+// after a trim. Otherwise it does nothing. It must run after the last level-1 record has been appended.
 func (a *Archive) archiveLevel1() {
 	view := a.segments.View()
 	if !view.HasBegun() || a.isArchived && slices.Equal(view.Level1, a.archived) {

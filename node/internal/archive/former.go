@@ -17,11 +17,12 @@ import (
 	"dems/quorum"
 )
 
-// replacedRetryMax bounds the pause between attempts to delete the former data. Each attempt may read
-// all history.
+// replacedRetryMax bounds the pause between attempts to delete an earlier incarnation's data. The pause grows, because
+// each attempt may read the whole history.
 const replacedRetryMax = 5 * time.Minute
 
-// Former is the data of a node's earlier incarnations. Its methods are safe for concurrent use.
+// Former manages the data of a node's earlier incarnations, which each replacement moves to replaced/. Its methods are
+// safe for concurrent use.
 type Former struct {
 	Self     cluster.NodeID
 	Dir      string
@@ -34,12 +35,15 @@ type Former struct {
 		IsVoter() bool
 	}
 
-	kept atomic.Pointer[[]string] // what storage.RolledBack has returned last
+	kept atomic.Pointer[[]string] // see Kept
 }
 
-// Expire deletes the data of an earlier incarnation after its day, or earlier if the disk is
-// nearly full, and at once what of it is not kept. It returns when there is no such data or ctx ends.
-// Entries that the cluster has lost stay until an operator takes them away.
+// Expire deletes replaced/ after storage.ReplacedLifetime, or earlier if the disk is nearly full. It does so only once
+// the new incarnation is a voter and has the complete history. Leftovers that were already marked for deletion are
+// deleted immediately.
+//
+// Expire never deletes a directory with committed entries that the cluster has lost in a rollback. It only watches such
+// a directory until an operator removes it. It returns when no earlier data is left, or when ctx ends.
 func (f *Former) Expire(ctx context.Context) {
 	dir := f.Dir
 	logger := f.Logger.With("path", filepath.Join(dir, storage.ReplacedFolder))
@@ -81,19 +85,20 @@ func (f *Former) Expire(ctx context.Context) {
 	}
 }
 
-// isCheckedVoter reports whether this incarnation has caught up, votes, and is not convicted. The
-// leader gives a new incarnation its vote only after it has compared their states.
+// isCheckedVoter reports whether this incarnation has caught up, is a voter, and is not convicted. The leader makes a
+// new incarnation a voter only after comparing their states.
 func (f *Former) isCheckedVoter() bool {
 	roster := f.State.Roster()
 	return f.Phase.Ready.Load() && f.State.IsVoter() && !roster.IsConvicted(f.Self)
 }
 
-// NoteKept looks which folders of former data hold entries that the cluster has lost, and reports whether any does.
+// NoteKept scans the data directory to update the result of Kept, and reports whether that result is non-empty.
 func (f *Former) NoteKept() bool {
 	kept := storage.RolledBack(f.Dir)
 	f.kept.Store(&kept)
 	return len(kept) > 0
 }
 
-// Kept returns the folders that NoteKept has found last.
+// Kept returns the directories of earlier incarnations that must be kept, because they hold committed entries that the
+// cluster has lost in a rollback. NoteKept must have been called before.
 func (f *Former) Kept() []string { return *f.kept.Load() }

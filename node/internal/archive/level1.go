@@ -7,7 +7,8 @@ import (
 	"dems/node/citylog"
 )
 
-// level1Records are the records that the raise has frozen. They implement citylog.State.
+// level1Records describes the city logs as they were frozen when the cluster left feature level 1. It implements
+// citylog.State.
 type level1Records []cluster.Level1Log
 
 func (logs level1Records) CityLog(city dems.City) (records uint64, chain cluster.Digest) {
@@ -19,7 +20,7 @@ func (logs level1Records) CityLog(city dems.City) (records uint64, chain cluster
 	return 0, cluster.Digest{}
 }
 
-// keptCities returns the cities whose records of level 1 are part of the history.
+// keptCities returns the cities in logs whose level-1 records have not been trimmed or declared lost.
 func keptCities(logs []cluster.Level1Log) (cities dems.Cities) {
 	for _, log := range logs {
 		if !log.Gone {
@@ -35,7 +36,8 @@ type stateWithHistory interface {
 	History() cluster.History
 }
 
-// recordsOf returns what a state says about the records of level 1.
+// recordsOf returns the count and hash of each city's level-1 records, according to state. At level 1 the state tracks
+// them itself. From level 2 on, its history has the final values.
 func recordsOf(state stateWithHistory) citylog.State {
 	if kept := state.History(); kept.HasBegun() {
 		return level1Records(kept.Level1)
@@ -43,7 +45,7 @@ func recordsOf(state stateWithHistory) citylog.State {
 	return state
 }
 
-// currentRecords are the records of level 1 that the state counts whenever it is asked. They implement citylog.State.
+// currentRecords implements citylog.State by looking at the node's current state in every call.
 type currentRecords struct{ state State }
 
 func (p currentRecords) CityLog(city dems.City) (records uint64, chain cluster.Digest) {

@@ -19,10 +19,11 @@ func (a *Archive) Gaps() (files []string) {
 	return append(files, cluster.SegmentGaps(a.segments.Lacking())...)
 }
 
-// Recheck has the segments read once while the same nodes are leaving. It reports whether that still goes on.
+// Recheck has all segment files verified before the nodes in leaving are removed, and reports whether that is still in
+// progress. See history.Store.Recheck.
 func (a *Archive) Recheck(leaving []cluster.NodeID) bool { return a.segments.Recheck(leaving) }
 
-// Problems returns the problems of the history that this node lacks.
+// Problems returns the problems HistoryMissing and HistoryLost for the parts of the history that this node lacks.
 func (a *Archive) Problems() (problems []cluster.Problem) {
 	if a.awaitsDrop() {
 		return nil
@@ -44,14 +45,17 @@ func (a *Archive) Problems() (problems []cluster.Problem) {
 	return problems
 }
 
-// HindersSnapshots reports whether a gap in the records of level 1 keeps the node from taking snapshots.
+// HindersSnapshots reports whether a gap in the level-1 records prevents Raft snapshots. It does so only at level 1.
 func (a *Archive) HindersSnapshots() bool {
 	return len(a.logs.Gaps()) > 0 && !a.segments.View().HasBegun()
 }
 
-// lostProblem returns the problem of segments that no node has, which are in order.
+// lostProblem returns the problem HistoryLost for lost, the segments that no node has, in ascending order. The text
+// includes the command that trims them from the history kept.
 func lostProblem(lost []cluster.Segment, kept *cluster.History) cluster.Problem {
-	// A trim stops at the first segment with a fact that is too late. Clocks differ, so that need not be the last.
+	// A trim deletes segments from the oldest on, and stops at the first one with a fact at or after the given time.
+	// The clocks of front ends differ, so an earlier segment can have a later timestamp than the last lost one. The
+	// time must be after all of them.
 	last := lost[len(lost)-1]
 	latest := last.Latest
 	for _, earlier := range kept.Sealed {
@@ -64,8 +68,8 @@ func lostProblem(lost []cluster.Segment, kept *cluster.History) cluster.Problem 
 		"or delete it and all earlier history with: %s", describeSegments(lost), trimCommand(latest))
 }
 
-// trimCommand returns the command that drops the history up to and including a time. It lacks --yes, so
-// it first says what it would do.
+// trimCommand returns the command that trims the history up to and including latest. It omits --yes, so the command
+// first shows what it would delete.
 func trimCommand(latest time.Time) string {
 	return "demsctl history trim --before " + latest.Add(time.Millisecond).UTC().Format("2006-01-02T15:04:05.000Z")
 }
@@ -88,7 +92,7 @@ func level1Problem(gap citylog.Gap, kept *cluster.History) cluster.Problem {
 	return cluster.Problemf(cluster.HistoryMissing, "%s is missing records and is being repaired.", file)
 }
 
-// describeSegments names the first of some segments, and counts the rest.
+// describeSegments returns the file name of the first segment in all, and the number of the others.
 func describeSegments(all []cluster.Segment) string {
 	first := path.Join(storage.HistoryFolder, history.Name(all[0]))
 	if len(all) == 1 {

@@ -9,7 +9,8 @@ import (
 	"dems/node/citylog"
 )
 
-// A trim drops only what is strictly earlier than its time, and cannot be undone.
+// A trim deletes only what is strictly earlier than its time, and cannot be undone, so the suggested time must be
+// exact.
 func TestLostHistoryNamesTheTrimThatDropsIt(t *testing.T) {
 	at := func(second int) time.Time { return time.Date(2031, 5, 1, 9, 0, second, 72e6, time.UTC) }
 	kept := &cluster.History{Raised: 1, Level1End: at(1), Sealed: []cluster.Segment{

@@ -10,7 +10,8 @@ import (
 	"dems/cluster"
 )
 
-// CityLogSize returns the bytes of the file that has a city's name in logs/.
+// CityLogSize returns the size in bytes of the current log file of city in logs/. That file has the level-1 records
+// until they are moved into the history, and the rendered log afterwards.
 func (a *Archive) CityLogSize(city dems.City) int64 {
 	if !a.logs.Moved() {
 		return a.logs.Size(city)
@@ -23,7 +24,7 @@ func (a *Archive) CityLogSize(city dems.City) int64 {
 	return info.Size()
 }
 
-// CityLog implements cluster.Replica. From level 2 on it serves the records from before the raise.
+// CityLog implements cluster.Replica. It serves only level-1 records, even after the level has been raised.
 func (a *Archive) CityLog(_ context.Context, city dems.City, first uint64, maxBytes int) (cluster.CityLogPage, error) {
 	if err := a.config.Phase.Gone(); err != nil {
 		return cluster.CityLogPage{}, err
@@ -52,7 +53,7 @@ func (a *Archive) Segment(ctx context.Context, number uint64) ([]byte, error) {
 	return a.segments.Segment(ctx, number)
 }
 
-// History returns what the state knows of the history. The caller must not change its lists.
+// History returns the current state's description of the history. The caller must not change its slices.
 func (a *Archive) History() cluster.History { return a.segments.View().History }
 
 // MissingSegments returns how many sealed segments the node lacks.
@@ -67,5 +68,5 @@ func (a *Archive) SegmentBytes() int64 { return a.segments.Size() }
 // FetchedSegments returns how many segments the node has fetched from its peers.
 func (a *Archive) FetchedSegments() uint64 { return a.segments.Repaired() }
 
-// Rendered returns the index up to which all city logs are written, from level 2 on.
+// Rendered returns the log index up to which all city logs have been rendered. It is meaningful from level 2 on.
 func (a *Archive) Rendered() uint64 { return a.renderer.Rendered() }

@@ -1,13 +1,16 @@
-// Package history keeps a node's sealed segments: DIR/history/<number>-<digest>.zst. The replicated
-// state says which segments exist and what their digests are. Files are written once and never changed.
+// Package history stores a node's sealed segments, as the files DIR/history/<number>-<digest>.zst. The replicated state
+// lists the segments that should exist (the "kept" segments), with their digests. A file is written once and never
+// changed.
 //
-// A segment is written after it is sealed, off the apply path. Sync makes it durable before a snapshot
-// is kept; until then Raft's replay seals it again after a crash. Every read verifies the digest. A
-// segment that is missing or damaged is fetched from a peer, and accepted by its digest alone.
+// A segment is written in the background after it is sealed. Before a Raft snapshot is stored, Sync waits until the
+// segments that it covers are on disk. A later segment may be lost in a crash, because replaying the Raft log seals it
+// again. Every read of a file verifies its digest. A segment that is missing or damaged is fetched from a peer. One
+// peer suffices, because the digest proves the copy correct.
 //
-// The node's own state may be wrong. So a file's name has its digest, and other bytes never overwrite
-// it. Files are deleted only by a state that a majority has confirmed.
+// The node's own state may be wrong, and must not be able to destroy correct files. A file's name therefore includes
+// its digest, so a segment with different content never overwrites it. Files are deleted only according to a state that
+// a majority has confirmed.
 //
-// The package never decodes a fact. Run starts one goroutine that fetches, one that checks files and one
-// that deletes them, and waits for them.
+// The package never decodes a fact. Run starts three goroutines, and waits for them: fetchMissing fetches segments,
+// scrub verifies files, and sweep deletes obsolete ones.
 package history

@@ -18,18 +18,19 @@ const (
 	fetchTimeout  = 5 * time.Second // for one segment from one peer
 	fetchPauseMin = 100 * time.Millisecond
 	fetchPauseMax = 5 * time.Second
-	// The pause between two searches for lost segments is at least lostPauseFactor times the search.
+	// The pause between two searches for lost segments is lostPauseFactor times the duration of the search. It is at
+	// least fetchPauseMax, and a search counts as at most fetchTimeout.
 	lostPauseFactor = 50
 )
 
-// ErrLost means that every node has answered that it lacks a segment.
+// ErrLost means that this node lacks a segment, and every peer has responded that it lacks it, too.
 var ErrLost = errors.New("no node has it any more")
 
-// silentPeers is the peers that have failed during one round. Waiting for them with every segment would
-// take hours.
+// silentPeers is the set of peers that have failed to respond during one round of fetching. They are skipped for the
+// rest of the round, because a timeout for every segment could add up to hours.
 type silentPeers map[cluster.NodeID]bool
 
-// fetchMissing fetches what the node lacks until ctx ends.
+// fetchMissing fetches the segments that the node lacks, until ctx ends.
 func (s *Store) fetchMissing(ctx context.Context) {
 	failure := condition.Condition{Grace: fetchPauseMax} // the peers may just be starting
 	for pause := fetchPauseMin; ctx.Err() == nil; {
@@ -53,7 +54,7 @@ func (s *Store) fetchMissing(ctx context.Context) {
 			if segments := len(gaps.Missing) + len(gaps.Lost); !failure.Clear(s.config.Logger, fetched, "segments", segments) {
 				s.config.Logger.Info(fetched, "segments", segments)
 			}
-		case len(gaps.Missing) == 0:
+		case len(gaps.Missing) == 0: // only lost segments remain; keep checking, since an operator may restore a copy
 			s.lacking.Wait(ctx, max(fetchPauseMax, lostPauseFactor*min(time.Since(start), fetchTimeout)))
 		default:
 			failure.Report(s.config.Logger, slog.LevelWarn,
@@ -64,12 +65,13 @@ func (s *Store) fetchMissing(ctx context.Context) {
 	}
 }
 
-// fetchAll tries each segment once, the last first: consumers want the newest. It returns the last error.
+// fetchAll makes one attempt to get each of segments, and returns the last error. It goes backwards, because consumers
+// of the change feed mostly need the newest segments.
 func (s *Store) fetchAll(ctx context.Context, segments []cluster.Segment) (failure error) {
 	silent := make(silentPeers)
 	for _, wanted := range slices.Backward(segments) {
 		start := time.Now()
-		_, _, err := s.readLocal(wanted) // somebody may have put a copy back
+		_, _, err := s.readLocal(wanted) // an operator may have restored the file
 		if errors.Is(err, errLacks) {
 			_, _, err = s.fetch(ctx, wanted, silent)
 		}
@@ -80,7 +82,7 @@ func (s *Store) fetchAll(ctx context.Context, segments []cluster.Segment) (failu
 			failure = err
 		}
 
-		// Bookings keep at least half of the disk's time.
+		// Pause for as long as the segment took, up to a limit, to leave the disk to bookings about half of the time.
 		if !wait.For(ctx, min(time.Since(start), fetchPauseMin)) {
 			return ctx.Err()
 		}
@@ -96,9 +98,10 @@ func (s *Store) lacks(seg cluster.Segment) bool {
 	return isMissing
 }
 
-// fetch asks one peer after another for a segment, and stores the first copy that has its digest.
+// fetch asks one peer after another for seg, and stores and returns the first copy with the right digest. It skips the
+// peers in silent, and adds those that do not respond.
 func (s *Store) fetch(ctx context.Context, seg cluster.Segment, silent silentPeers) (packed, facts []byte, err error) {
-	var inconclusive error // why a peer may have the segment after all
+	var inconclusive error // why some peer may still have the segment, which is then not lost
 	for _, id := range s.sources() {
 		if silent[id] {
 			inconclusive = fmt.Errorf("segment %d: node %s does not respond", seg.Number, id)
@@ -112,7 +115,8 @@ func (s *Store) fetch(ctx context.Context, seg cluster.Segment, silent silentPee
 			return packed, facts, nil
 		}
 
-		// Other bytes prove no loss: the peer's state may be wrong, or this node's.
+		// Only BadRequest means that the peer lacks the segment (see Store.Segment). A copy with a different digest
+		// does not prove a loss, because either the peer's state or this node's may be wrong.
 		if kind := cluster.KindOf(err); kind != cluster.BadRequest {
 			inconclusive = fmt.Errorf("segment %d from node %s: %w", seg.Number, id, err)
 			silent[id] = kind != cluster.NotReady && !errors.Is(err, segment.ErrDamaged)
@@ -126,7 +130,7 @@ func (s *Store) fetch(ctx context.Context, seg cluster.Segment, silent silentPee
 	return nil, nil, fmt.Errorf("segment %d: %w", seg.Number, ErrLost)
 }
 
-// sources returns the peers, first the one that has supplied a segment last.
+// sources returns the peers in the order in which to ask them, beginning with the one that last supplied a segment.
 func (s *Store) sources() []cluster.NodeID {
 	ids, _ := s.config.Peers.Peers()
 	first := 0
@@ -152,13 +156,14 @@ func (s *Store) ask(ctx context.Context, id cluster.NodeID, seg cluster.Segment)
 	return packed, facts, err
 }
 
-// storeFetched stores a verified segment if the node still lacks it. After a failure it goes on lacking it.
+// storeFetched writes packed, a verified copy of seg, if the node still lacks that segment. If the write fails, the
+// segment stays missing and is fetched again.
 func (s *Store) storeFetched(seg cluster.Segment, packed []byte) {
 	s.writing <- struct{}{}
 	defer func() { <-s.writing }()
 
 	select {
-	case <-s.done: // the folder may belong to the next incarnation
+	case <-s.done: // the store has stopped, and the directory may already belong to the node's next incarnation
 		return
 	default:
 	}

@@ -18,25 +18,27 @@ import (
 
 const extension = ".zst"
 
-// Name returns the name of a segment's file.
+// Name returns the file name of seg.
 func Name(seg cluster.Segment) string {
 	return fmt.Sprintf("%010d-%x%s", seg.Number, seg.Digest[:8], extension)
 }
 
-// numberOf returns the number of the segment that a file is named for, also while it is written.
+// numberOf returns the segment number in a file name, and reports whether name is that of a segment. It also accepts
+// the temporary name that a file has while it is being written.
 func numberOf(name string) (uint64, bool) {
 	digits, rest, _ := strings.Cut(strings.TrimSuffix(name, ".tmp"), "-")
 	number, err := strconv.ParseUint(digits, 10, 64)
 	return number, err == nil && len(rest) == 16+len(extension) && strings.HasSuffix(rest, extension)
 }
 
-// Path returns the file of a segment in a data folder.
+// Path returns the path of the file of seg in dataDir.
 func Path(dataDir string, seg cluster.Segment) string {
 	return filepath.Join(dataDir, storage.HistoryFolder, Name(seg))
 }
 
-// ReadFile returns a segment of a data folder, packed and unpacked. The error names the file. It is
-// fs.ErrNotExist for a missing file, and segment.ErrDamaged for one with other bytes.
+// ReadFile reads and verifies the file of seg in dataDir. It returns the content both compressed (packed) and
+// uncompressed (facts). An error includes the path. It wraps fs.ErrNotExist if the file is missing, and
+// segment.ErrDamaged if the content does not match seg.
 func ReadFile(dataDir string, seg cluster.Segment) (packed, facts []byte, err error) {
 	file, err := os.Open(Path(dataDir, seg))
 	if err != nil {
@@ -61,9 +63,10 @@ func ReadFile(dataDir string, seg cluster.Segment) (packed, facts []byte, err er
 	return packed, facts, nil
 }
 
-// HasFiles reports whether a data folder has a file for the segment of, and one for other facts under its number.
+// HasFiles reports whether dataDir has a file for seg (same), and whether it has a file with the same number but a
+// different digest (other). It looks only at file names.
 func HasFiles(dataDir string, seg cluster.Segment) (same, other bool) {
-	names, _ := listFiles(dataDir) // a folder that cannot be read shows neither
+	names, _ := listFiles(dataDir) // if the directory cannot be read, both results are false
 	for name := range names {
 		number, isSegment := numberOf(name)
 		other = other || isSegment && number == seg.Number && !strings.HasPrefix(name, Name(seg))
@@ -71,7 +74,7 @@ func HasFiles(dataDir string, seg cluster.Segment) (same, other bool) {
 	return names[Name(seg)], other
 }
 
-// WriteFile stores a packed segment in a data folder, durably. The caller has verified it.
+// WriteFile writes packed as the file of seg in dataDir, and syncs it. The caller must have verified packed.
 func WriteFile(dataDir string, seg cluster.Segment, packed []byte) error {
 	path := Path(dataDir, seg)
 	err := durable.Write(path, 0o600, packed)
@@ -85,7 +88,7 @@ func WriteFile(dataDir string, seg cluster.Segment, packed []byte) error {
 	return durable.Write(path, 0o600, packed)
 }
 
-// listFiles returns the names in the history folder. It reads no file.
+// listFiles returns the set of file names in the history directory of dataDir.
 func listFiles(dataDir string) (map[string]bool, error) {
 	entries, err := os.ReadDir(filepath.Join(dataDir, storage.HistoryFolder))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

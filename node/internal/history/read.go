@@ -15,7 +15,8 @@ import (
 // errLacks means that this node has no intact copy of a segment.
 var errLacks = errors.New("this node has no intact copy")
 
-// Segment implements cluster.SegmentServer. It sends only what matches this node's digest.
+// Segment implements cluster.SegmentServer. It sends only a copy that matches the digest in this node's state. A
+// BadRequest error means that the node should have the segment but lacks it. NotReady means that it cannot tell.
 func (s *Store) Segment(_ context.Context, number uint64) ([]byte, error) {
 	view := s.View()
 	described, isKept := view.Segment(number)
@@ -35,8 +36,8 @@ func (s *Store) Segment(_ context.Context, number uint64) ([]byte, error) {
 	return packed, nil
 }
 
-// Packed returns a verified segment, from a peer if this node lacks it. The error is ErrLost if no
-// node has it.
+// Packed returns the verified, compressed content of seg, from a peer if this node lacks it. The error wraps ErrLost if
+// no node has it.
 func (s *Store) Packed(ctx context.Context, seg cluster.Segment) ([]byte, error) {
 	packed, facts, err := s.readOrFetch(ctx, seg)
 	if err == nil && packed == nil {
@@ -45,7 +46,7 @@ func (s *Store) Packed(ctx context.Context, seg cluster.Segment) ([]byte, error)
 	return packed, err
 }
 
-// Facts is Packed for the uncompressed bytes. The caller must not change them.
+// Facts is like Packed, but returns the uncompressed bytes. The caller must not change them.
 func (s *Store) Facts(ctx context.Context, seg cluster.Segment) ([]byte, error) {
 	s.mu.Lock()
 	fresh := factsAmong(s.fresh, seg)
@@ -58,7 +59,7 @@ func (s *Store) Facts(ctx context.Context, seg cluster.Segment) ([]byte, error) 
 	return facts, err
 }
 
-// Verify returns an error unless this node has intact files of all sealed segments of a history.
+// Verify returns an error unless this node has an intact copy of every sealed segment in state.
 func (s *Store) Verify(ctx context.Context, state cluster.History) error {
 	for _, kept := range state.Sealed {
 		_, _, err := s.readLocal(kept)
@@ -77,8 +78,8 @@ func (s *Store) readOrFetch(ctx context.Context, seg cluster.Segment) (packed, f
 	return packed, facts, err
 }
 
-// readLocal returns this node's copy of a segment, and notes whether it has one. Packed is nil for a segment
-// that is still in memory.
+// readLocal returns this node's copy of seg, and updates the set of missing segments with what it finds. packed is nil
+// if the segment has not been written to disk yet.
 func (s *Store) readLocal(seg cluster.Segment) (packed, facts []byte, err error) {
 	s.mu.Lock()
 	facts = s.unwrittenLocked(seg)
@@ -93,7 +94,7 @@ func (s *Store) readLocal(seg cluster.Segment) (packed, facts []byte, err error)
 		s.notePresent(seg)
 		return packed, facts, nil
 	case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.ENOMEM):
-		return nil, nil, err // the file may be intact
+		return nil, nil, err // the process is short of resources, and the file may be intact
 	}
 
 	switch isNew := s.noteMissing(seg); {
@@ -107,7 +108,8 @@ func (s *Store) readLocal(seg cluster.Segment) (packed, facts []byte, err error)
 	return nil, nil, fmt.Errorf("%w: %w", errLacks, err)
 }
 
-// noteMissing has a kept segment fetched. It reports whether that is news.
+// noteMissing marks seg as missing and wakes fetchMissing. It returns false, and does nothing, if seg was already
+// marked or the state does not list it.
 func (s *Store) noteMissing(seg cluster.Segment) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,7 +134,7 @@ func (s *Store) notePresent(seg cluster.Segment) {
 	}
 }
 
-// keepsLocked reports whether the state has a segment.
+// keepsLocked reports whether the current state lists seg, with the same digest.
 func (s *Store) keepsLocked(seg cluster.Segment) bool {
 	kept, found := s.view.Segment(seg.Number)
 	return found && kept.Digest == seg.Digest

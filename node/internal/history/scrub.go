@@ -12,29 +12,32 @@ import (
 )
 
 const (
-	// statInterval is how often the sizes and times of the files are looked at, unless that takes more
-	// than a scrubShare of the time.
+	// statInterval is the shortest time between two checks of the files' sizes and modification times.
 	statInterval = 2 * time.Second
-	// The scrub takes one part in scrubShare of one processor.
+	// The scrub paces itself so that each of its two checks runs for about 1/scrubShare of the time.
 	scrubShare = 200
-	// The pause between two readings of all files is scrubPauseFactor times the last one, at least scrubInterval.
+	// A pass reads every file once. The pause after a pass is scrubPauseFactor times its duration, and at least
+	// scrubInterval.
 	scrubPauseFactor = 20
 	scrubInterval    = 10 * time.Second
 )
 
-// fileStamp is what shows of a change to a file without reading it.
+// fileStamp is a file's size and modification time, which reveal most changes without reading the file.
 type fileStamp struct{ size, modified int64 }
 
 // scrubber is the progress of the scrub.
 type scrubber struct {
 	*Store
-	stamps map[uint64]fileStamp
-	began  time.Time // of the present or the next reading of all files
+	stamps map[uint64]fileStamp // by segment number, as statFiles last found them
+	began  time.Time            // when the current pass began; between passes, when the next one is due
 }
 
-// Recheck has the scrub read all files in a hurry, once while the same nodes are leaving. It reports whether some are
-// still unread. At its own pace the scrub may take days, and those nodes may have the only other copies. What is
-// found shows in Lacking.
+// Recheck starts a fast pass over all files whenever leaving, the nodes that are being removed, differs from the
+// previous call and is not empty. It reports whether that pass is still in progress. Damaged segments appear in
+// Lacking.
+//
+// The leaving nodes may have the only other copies, so damage must be found before they are gone. At its normal pace,
+// the scrub could take days.
 func (s *Store) Recheck(leaving []cluster.NodeID) (inProgress bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -49,8 +52,8 @@ func (s *Store) Recheck(leaving []cluster.NodeID) (inProgress bool) {
 	return s.isRechecking
 }
 
-// scrub finds damaged files that nobody reads, until ctx ends. It reads those at once that look
-// changed, and slowly all of them.
+// scrub searches for damaged files until ctx ends, since old segments may otherwise never be read. It runs two checks:
+// statFiles quickly finds files that look changed, and read slowly verifies all of them.
 func (s *Store) scrub(ctx context.Context) {
 	progress := scrubber{Store: s, began: time.Now()}
 	for pause := statInterval; s.recheckDue.Wait(ctx, pause); {
@@ -60,11 +63,13 @@ func (s *Store) scrub(ctx context.Context) {
 
 		start = time.Now()
 		progress.read(ctx, interval/scrubShare)
-		pause = min(max(interval, scrubShare*time.Since(start)), 2*pause) // a busy moment delays nothing for long
+		// The pause at most doubles, so one round that was slow on a busy machine does not suspend the scrub for long.
+		pause = min(max(interval, scrubShare*time.Since(start)), 2*pause)
 	}
 }
 
-// statFiles verifies the files that are gone or were changed since the last look.
+// statFiles verifies those of segments whose file is missing, or has a different stamp than in the previous call. It
+// also updates the total size.
 func (s *scrubber) statFiles(ctx context.Context, segments []cluster.Segment) {
 	stamps, size := make(map[uint64]fileStamp, len(segments)), int64(0)
 	for _, kept := range segments {
@@ -76,7 +81,7 @@ func (s *scrubber) statFiles(ctx context.Context, segments []cluster.Segment) {
 
 		before, wasSeen := s.stamps[kept.Number]
 		if ctx.Err() == nil && (err != nil || wasSeen && before != stamps[kept.Number]) {
-			_, _, _ = s.readLocal(kept) // notes what it finds
+			_, _, _ = s.readLocal(kept) // marks the segment as missing if it is
 		}
 	}
 
@@ -84,7 +89,7 @@ func (s *scrubber) statFiles(ctx context.Context, segments []cluster.Segment) {
 	s.size.Store(size)
 }
 
-// read verifies the next files for about a duration, or all of them for Recheck.
+// read continues the current pass for about atMost. A pass for Recheck has no time limit.
 func (s *scrubber) read(ctx context.Context, atMost time.Duration) {
 	for start := time.Now(); ctx.Err() == nil; {
 		unread, isRechecking := s.remaining()
@@ -94,17 +99,18 @@ func (s *scrubber) read(ctx context.Context, atMost time.Duration) {
 		}
 
 		opened := time.Now()
+		// An error other than errLacks is temporary, so the next call tries the same file again.
 		if _, _, err := s.readLocal(unread[0]); err != nil && !errors.Is(err, errLacks) {
-			return // it could not be opened just now
+			return
 		}
 		s.noteRead(unread[0])
 		if isRechecking {
-			wait.For(ctx, min(time.Since(opened), fetchPauseMin)) // bookings keep at least half of the disk's time
+			wait.For(ctx, min(time.Since(opened), fetchPauseMin)) // leaves the disk to bookings about half of the time
 		}
 	}
 }
 
-// remaining returns the rest of the present reading of all files. It begins the next one if that is due.
+// remaining returns the segments that the current pass has yet to read. It begins the next pass if that is due.
 func (s *scrubber) remaining() (unread []cluster.Segment, isRechecking bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -115,7 +121,8 @@ func (s *scrubber) remaining() (unread []cluster.Segment, isRechecking bool) {
 	return s.unread, s.isRechecking
 }
 
-// noteRead moves behind a segment, unless Recheck has begun anew meanwhile.
+// noteRead removes read from the front of the current pass, unless Recheck has restarted the pass in the meantime.
+// After the last segment, it schedules the next pass.
 func (s *scrubber) noteRead(read cluster.Segment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

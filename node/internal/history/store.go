@@ -18,11 +18,12 @@ import (
 	"dems/internal/wait"
 )
 
-// unwrittenBytes is how many bytes of sealed segments may wait for the disk. Beyond it the state
-// machine waits.
+// unwrittenBytes is how many bytes of sealed segments may be waiting to be written. Beyond that, AwaitRoom blocks the
+// state machine.
 const unwrittenBytes = 16 << 20
 
-// freshSegments is how many segments stay in memory after they are written. The city logs need them next.
+// freshSegments is how many segments stay in memory after they are written, because the renderer of the city logs is
+// about to read them.
 const freshSegments = 4
 
 var errStopped = errors.New("the history is closed")
@@ -30,7 +31,7 @@ var errStopped = errors.New("the history is closed")
 // Peers are the other nodes.
 type Peers interface {
 	Peers() (ids []cluster.NodeID, changed <-chan struct{})
-	Server(id cluster.NodeID) replica.Server // nil if the node is no peer
+	Server(id cluster.NodeID) replica.Server // nil if id is not a peer
 }
 
 // Config connects a store with its node.
@@ -38,51 +39,54 @@ type Config struct {
 	DataDir string
 	Peers   Peers // the nodes that may have segments
 	Logger  *slog.Logger
-	// Ready reports whether the node has caught up. Before that it fetches nothing: its state may name
-	// segments that were trimmed long ago, and the log is more urgent.
+	// Ready reports whether the node has caught up. Until then, fetchMissing and sweep wait: an old state may list
+	// segments that were trimmed long ago, and catching up with the Raft log is more urgent.
 	Ready func() bool
-	// Confirmed returns the history of a present state that a majority of the voters shares.
+	// Confirmed returns the history of the node's current state, or an error unless a majority of the voters confirms
+	// that state.
 	Confirmed func(ctx context.Context) (cluster.History, error)
-	// Rendered reports whether the city logs have all facts up to a log index.
+	// Rendered reports whether the city logs contain all facts up to the log index index.
 	Rendered func(index uint64) bool
 }
 
 // View is the history at one moment. It never changes.
 type View struct {
 	cluster.History
-	// Trimmed are the segments before the sealed ones whose files have not been deleted yet.
+	// Trimmed lists the segments that have been trimmed from the state, but whose files have not been deleted yet. They
+	// precede those in Sealed.
 	Trimmed []cluster.Segment
 }
 
 // Store keeps the sealed segments of one node. Its methods are safe for concurrent use.
 type Store struct {
 	config     Config
-	writing    chan struct{} // full while a file is written or deleted
+	writing    chan struct{} // a lock that is held while a segment file is written, and by Restored
 	done       chan struct{} // closed when Run has ended
-	sealed     wait.Signal   // for write
-	lacking    wait.Signal   // for fetchMissing
-	dropped    wait.Signal   // for sweep
-	recheckDue wait.Signal   // for scrub
-	changed    wait.Signal   // for the reader of Changed
+	sealed     wait.Signal   // wakes Run, which writes the unwritten segments
+	lacking    wait.Signal   // wakes fetchMissing
+	dropped    wait.Signal   // wakes sweep
+	recheckDue wait.Signal   // wakes scrub
+	changed    wait.Signal   // see Changed
 
-	packer segment.Packer // used while writing is full
+	packer segment.Packer // guarded by writing
 
-	source   atomic.Pointer[cluster.NodeID] // the peer that has supplied a segment last
+	source   atomic.Pointer[cluster.NodeID] // the peer that last supplied a segment
 	repaired atomic.Uint64                  // segments that were fetched and stored
-	size     atomic.Int64                   // of all files, when they were looked at last
+	size     atomic.Int64                   // see Size
 
 	mu           sync.Mutex
 	view         View
-	unwritten    []cluster.SealedSegment // oldest first
-	fresh        []cluster.SealedSegment // the last that were written
+	unwritten    []cluster.SealedSegment // sealed but not on disk yet, oldest first
+	fresh        []cluster.SealedSegment // the most recently written; see freshSegments
 	written      chan struct{}           // closed and replaced whenever unwritten gets shorter
-	missing      map[uint64]bool         // kept segments without an intact file; true if no peer has one either
-	leaving      []cluster.NodeID        // of the last call of Recheck
-	unread       []cluster.Segment       // in the scrub's present reading of all files; shared with a view
-	isRechecking bool                    // Recheck waits for that reading
+	missing      map[uint64]bool         // numbers of kept segments without an intact file; true if no peer has one either
+	leaving      []cluster.NodeID        // the argument of the last call of Recheck
+	unread       []cluster.Segment       // the rest of the scrub's current pass; shares memory with a View
+	isRechecking bool                    // Recheck has started that pass, so it runs fast
 }
 
-// Open returns the store of a data folder whose state has a history. It reads no segment.
+// Open returns the store for config.DataDir. state is the history in the node's current state. Open lists the files,
+// but reads none of them.
 func Open(config Config, state cluster.History) (*Store, error) {
 	s := &Store{
 		config: config, writing: make(chan struct{}, 1), done: make(chan struct{}), written: make(chan struct{}),
@@ -92,10 +96,11 @@ func Open(config Config, state cluster.History) (*Store, error) {
 	return s, s.Restored(state)
 }
 
-// Restored says that a snapshot's state has replaced the state. It must be called by the goroutine
-// that calls Follow.
+// Restored is called when a Raft snapshot replaces the node's state, with the history of that snapshot. It works out
+// anew which segments are missing. It must be called by the goroutine that calls Follow.
 func (s *Store) Restored(state cluster.History) error {
-	s.writing <- struct{}{} // no segment moves from memory into a file meanwhile
+	// A segment that was written between listFiles and the look at unwritten would appear in neither.
+	s.writing <- struct{}{}
 	defer func() { <-s.writing }()
 
 	names, err := listFiles(s.config.DataDir)
@@ -121,7 +126,8 @@ func (s *Store) Restored(state cluster.History) error {
 	return nil
 }
 
-// Follow takes the history after an entry, and the segments that the entry has sealed. It does not wait.
+// Follow is called after each applied entry, with the resulting history and the segments that the entry has sealed. It
+// never blocks.
 func (s *Store) Follow(state cluster.History, sealed []cluster.SealedSegment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -141,11 +147,12 @@ func (s *Store) Follow(state cluster.History, sealed []cluster.SealedSegment) {
 	s.view.History = state
 }
 
-// trimLocked notes that the segments before a number have left the state.
+// trimLocked moves the segments with numbers below firstKept to view.Trimmed, and wakes sweep.
 func (s *Store) trimLocked(firstKept uint64) {
 	before := slices.Clip(s.view.Sealed)
 
-	// The state machine hands over no segment that it drops at once, but the city logs may still need it.
+	// A trim can also drop the open segment, which the state machine then does not pass to Follow as sealed. The city
+	// logs may still need its facts, so the store seals and writes it itself.
 	if open := s.view.Open; open.Number < firstKept {
 		open.Digest = cluster.DigestOf(s.view.Tail)
 		before = append(before, open)
@@ -163,19 +170,21 @@ func (s *Store) trimLocked(firstKept uint64) {
 	s.dropped.Set()
 }
 
-// View returns the history that the store has followed to.
+// View returns the history as of the last call of Follow or Restored.
 func (s *Store) View() View {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.view
 }
 
-// Changed is set whenever the view has changed or a gap has closed. It is for one reader.
+// Changed returns a signal that is set whenever the view changes or a missing segment is back. Only one goroutine may
+// wait for it.
 func (s *Store) Changed() wait.Signal { return s.changed }
 
-// AwaitRoom waits while too many sealed segments are in memory only.
+// AwaitRoom blocks while more than unwrittenBytes of sealed segments are waiting to be written.
 func (s *Store) AwaitRoom() {
-	_ = s.await(context.Background(), func(unwritten []cluster.SealedSegment) bool { // after the end nobody needs them
+	// The only possible error is that the store has stopped, and then there is nothing to wait for.
+	_ = s.await(context.Background(), func(unwritten []cluster.SealedSegment) bool {
 		total := 0
 		for _, one := range unwritten {
 			total += len(one.Facts)
@@ -184,14 +193,15 @@ func (s *Store) AwaitRoom() {
 	})
 }
 
-// Sync waits until the segments before a number are durable, as far as this node has sealed them.
+// Sync waits until all segments that this node has sealed, with numbers below before, are on disk. It does not wait for
+// missing segments to be fetched.
 func (s *Store) Sync(ctx context.Context, before uint64) error {
 	return s.await(ctx, func(unwritten []cluster.SealedSegment) bool {
 		return len(unwritten) == 0 || unwritten[0].Number >= before
 	})
 }
 
-// await waits until a condition on the unwritten segments holds.
+// await waits until holds returns true for the unwritten segments.
 func (s *Store) await(ctx context.Context, holds func([]cluster.SealedSegment) bool) error {
 	for {
 		s.mu.Lock()
@@ -211,7 +221,7 @@ func (s *Store) await(ctx context.Context, holds func([]cluster.SealedSegment) b
 	}
 }
 
-// Gaps are the kept segments of which a node has no intact file, each in order.
+// Gaps lists the kept segments for which a node has no intact file. Both lists are in ascending order.
 type Gaps struct {
 	Missing []cluster.Segment // a peer may have them
 	Lost    []cluster.Segment // every peer has answered that it lacks them, too
@@ -241,14 +251,15 @@ func (s *Store) Lacking() []uint64 {
 	return slices.Sorted(maps.Keys(s.missing))
 }
 
-// Size returns the bytes of the files of kept segments, as they were some seconds ago.
+// Size returns the total size in bytes of the files of kept segments, as the scrub last measured it.
 func (s *Store) Size() int64 { return s.size.Load() }
 
 // Repaired returns how many segments the store has fetched from peers.
 func (s *Store) Repaired() uint64 { return s.repaired.Load() }
 
-// Run keeps the files until ctx ends. It returns early if a sealed segment cannot be written; the node
-// must stop then. Segments that are unwritten at the end are sealed again at the next start.
+// Run writes, fetches, verifies and deletes files until ctx ends. It returns early if a sealed segment cannot be
+// written, and the node must then stop. Segments that are still unwritten at the end are sealed again when the next
+// start replays the Raft log.
 func (s *Store) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
@@ -290,7 +301,7 @@ func (s *Store) writeOldest() error {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.unwritten = slices.Clone(s.unwritten[1:]) // frees the facts
+	s.unwritten = slices.Clone(s.unwritten[1:]) // a copy, so that the written facts can be garbage-collected
 	s.keepFreshLocked(waiting[0])
 	close(s.written)
 	s.written = make(chan struct{})
@@ -301,14 +312,16 @@ func (s *Store) writeOldest() error {
 func (s *Store) write(sealed *cluster.SealedSegment) error {
 	dir := s.config.DataDir
 
-	// Raft's replay seals segments again. The crash may have come before the file's name was durable.
+	// Replaying the Raft log seals segments again, so the file may exist already. The directory still needs a sync,
+	// because a crash may have come between renaming the file and syncing the directory.
 	if _, _, err := ReadFile(dir, sealed.Segment); err == nil {
 		return durable.SyncFolder(filepath.Dir(Path(dir, sealed.Segment)))
 	}
 	return WriteFile(dir, sealed.Segment, s.packer.Pack(sealed.Facts))
 }
 
-// keepFreshLocked keeps a segment that was just written, unless a large removal has filled it.
+// keepFreshLocked adds written to fresh, and evicts the oldest segment if necessary. It skips an oversized segment,
+// such as the removal of a large event produces, to limit memory.
 func (s *Store) keepFreshLocked(written cluster.SealedSegment) {
 	if len(written.Facts) > 2*cluster.SegmentBytes {
 		return
@@ -320,7 +333,7 @@ func (s *Store) keepFreshLocked(written cluster.SealedSegment) {
 	s.fresh = append(s.fresh, written)
 }
 
-// unwrittenLocked returns the facts of a segment that waits for the disk, or nil.
+// unwrittenLocked returns the facts of seg if it is waiting to be written, and nil otherwise.
 func (s *Store) unwrittenLocked(seg cluster.Segment) []byte { return factsAmong(s.unwritten, seg) }
 
 func factsAmong(segments []cluster.SealedSegment, seg cluster.Segment) []byte {

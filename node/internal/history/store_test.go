@@ -21,7 +21,7 @@ func sealedOf(number uint64, facts []byte) cluster.SealedSegment {
 	return cluster.SealedSegment{Segment: described, Facts: facts}
 }
 
-// historyOf returns a history that keeps some successive segments.
+// historyOf returns a history whose sealed segments are kept, which must have consecutive numbers.
 func historyOf(kept ...cluster.SealedSegment) cluster.History {
 	state := cluster.History{Raised: 1, Open: cluster.Segment{Number: kept[len(kept)-1].Number + 1}}
 	for _, one := range kept {
@@ -82,7 +82,7 @@ func TestWrongStateDestroysNothing(t *testing.T) {
 		if gaps := s.Gaps(); len(gaps.Missing) != 1 || len(gaps.Lost) > 0 {
 			t.Errorf("gaps %+v", gaps)
 		}
-		s.Follow(historyOf(wrong), []cluster.SealedSegment{wrong}) // as its replay does
+		s.Follow(historyOf(wrong), []cluster.SealedSegment{wrong}) // as replaying the log would
 		time.Sleep(time.Minute)
 		for _, good := range []cluster.SealedSegment{first, second} {
 			_, _, err := ReadFile(config.DataDir, good.Segment)
@@ -157,7 +157,7 @@ func TestFilesAreReadOnceForEachRemoval(t *testing.T) {
 		recheck := func(leaving cluster.NodeID, lacking ...uint64) {
 			t.Helper()
 			began := s.Recheck([]cluster.NodeID{leaving})
-			synctest.Wait() // no time passes, so the scrub finds nothing
+			synctest.Wait() // no time passes, so only a pass for Recheck can find the damage
 			if inProgress := s.Recheck([]cluster.NodeID{leaving}); !began || inProgress || !slices.Equal(s.Lacking(), lacking) {
 				t.Errorf("%s: began %t, goes on %t, lacks %v, want %v", leaving, began, inProgress, s.Lacking(), lacking)
 			}

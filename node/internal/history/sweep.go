@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	// renderTimeout is how long trimmed files wait for the city logs to have their records.
+	// renderTimeout is how long the deletion of trimmed files waits for their facts to be rendered into the city logs.
 	renderTimeout = 10 * time.Second
 	sweepPauseMin = 100 * time.Millisecond
-	sweepPauseMax = time.Minute // each attempt computes the digest of the state
+	sweepPauseMax = time.Minute // long, because each attempt recomputes the digest of the whole state
 )
 
-// sweep deletes the files that have left the history, until ctx ends.
+// sweep deletes obsolete files after each trim, start or installed Raft snapshot, until ctx ends.
 func (s *Store) sweep(ctx context.Context) {
 	failure := condition.Condition{Grace: sweepPauseMax}
 	for {
@@ -47,6 +47,8 @@ func (s *Store) sweep(ctx context.Context) {
 	}
 }
 
+// sweepOnce makes one attempt to delete the obsolete files. It first checks with the node's own state whether there are
+// any, because getting a confirmed state is expensive.
 func (s *Store) sweepOnce(ctx context.Context) error {
 	view := s.View()
 	if err := s.Sync(ctx, view.Open.Number); err != nil {
@@ -69,8 +71,8 @@ func (s *Store) sweepOnce(ctx context.Context) error {
 	return s.delete(&confirmed)
 }
 
-// delete deletes the files that a confirmed history does not need. A crash may bring them back, and
-// the next start deletes them again.
+// delete deletes the files that are obsolete according to confirmed. The deletion is not synced: if a crash brings the
+// files back, the next start deletes them again.
 func (s *Store) delete(confirmed *cluster.History) error {
 	paths, err := s.obsoleteFiles(confirmed)
 	if err != nil {
@@ -94,8 +96,9 @@ func (s *Store) delete(confirmed *cluster.History) error {
 	return nil
 }
 
-// obsoleteFiles returns the files of trimmed segments and level-1 records, and those of segments with other
-// digests. Files of later segments stay: the state will get there.
+// obsoleteFiles returns the paths of the files that state does not need: trimmed segments, trimmed level-1 records, and
+// segments whose digest differs from the one in state. Files of segments that state has not sealed yet are not
+// obsolete, because state may just be behind.
 func (s *Store) obsoleteFiles(state *cluster.History) (paths []string, err error) {
 	names, err := listFiles(s.config.DataDir)
 	if err != nil {
