@@ -75,7 +75,7 @@ func TestRecordCountsOneProgramAtOneEntry(t *testing.T) {
 		t.Error("the next incarnation has the failures")
 	}
 
-	members, _, _ := bytes.Cut(stored, []byte(",\n")) // earlier programs write no checksum
+	members, _, _ := bytes.Cut(stored, []byte(",\n")) // drops the checksum, which earlier versions did not write
 	ofAnother := append(bytes.ReplaceAll(members, []byte(program()), []byte("repaired")), '}')
 	for _, other := range [][]byte{stored[:20], bytes.ReplaceAll(stored, []byte(":9"), []byte(":8")), ofAnother} {
 		if err := os.WriteFile(path, other, 0o600); err != nil || OpenRecord(dir, 1).Entry().IsFinal() {

@@ -9,25 +9,31 @@ import (
 	"strings"
 )
 
-// crashFile gets Go's report if the process crashes. A kill leaves no report.
+// crashFile is a file in the data directory. Its first line is the mark, which identifies the entry that is being
+// applied, or is blank. If the process crashes, the Go runtime appends its report. A process that is killed leaves no
+// report.
 const crashFile = "crash.txt"
 
-// markBytes is the length of the first line of crashFile, without its line feed.
+// markBytes is the fixed length of the mark, without its line feed, so that it can be overwritten in place.
 const markBytes = 127
 
-// CrashWatch finds the entry at which a fatal error of the runtime, such as a stack overflow, ends the process. No code
-// runs after such an error. So after a crash, the node marks each entry in a file before it replays it, and the runtime
-// appends its report to that file. A nil CrashWatch does nothing.
+// CrashWatch finds the entry at which a fatal error of the runtime, such as a stack overflow, kills the process. No
+// code runs after such an error, so the entry has to be written down beforehand. Only a run that follows a crash does
+// that: it marks each entry in crashFile before replaying it. If it crashes again, the next run finds the mark together
+// with a crash report.
+//
+// For a nil CrashWatch, Marks returns false and Close does nothing.
 type CrashWatch struct {
 	file   *os.File
-	logged uint64 // the last entry to mark; 0 unless the last run has crashed
+	logged uint64 // the index of the last entry to mark; 0 unless the previous run crashed
 }
 
-// WatchCrashes counts the crash of the last run, if that was at a marked entry, and has the next one reported. Logged
-// is the last index of the log. A process can do that for one folder at a time.
+// WatchCrashes adds a failure to record if the previous run of this program crashed at a marked entry. It then directs
+// the runtime's crash output to a new crashFile. logged is the last index in the Raft log. A process has only one crash
+// output, so it can watch only one data directory at a time.
 func WatchCrashes(record *Record, logged uint64) (*CrashWatch, error) {
 	path := filepath.Join(record.dir, crashFile)
-	last, _ := os.ReadFile(path) // without it, the node takes one more crash to find the entry
+	last, _ := os.ReadFile(path) // if this fails, finding the entry just takes one more crash
 	mark, report, _ := strings.Cut(string(last), "\n")
 
 	var by string
@@ -54,29 +60,29 @@ func WatchCrashes(record *Record, logged uint64) (*CrashWatch, error) {
 	return &CrashWatch{file: file, logged: logged}, nil
 }
 
-// Marks reports whether the entry at an index has to be marked.
+// Marks reports whether the entry at index has to be marked.
 func (c *CrashWatch) Marks(index uint64) bool { return c != nil && index <= c.logged }
 
-// Mark says which operation of which entry is about to be executed.
+// Mark records that operation, in the entry at index, is about to be executed.
 func (c *CrashWatch) Mark(index uint64, operation string) {
 	c.write(fmt.Sprintf("%s %d %q", program(), index, operation))
 }
 
-// Unmark says that the entry is applied.
+// Unmark clears the mark once the entry has been applied.
 func (c *CrashWatch) Unmark() { c.write("") }
 
-// write replaces the mark. The kernel keeps it after a crash, so it needs no sync.
+// write overwrites the mark. It needs no sync, because the kernel keeps written data if only the process crashes.
 func (c *CrashWatch) write(mark string) {
-	_, _ = c.file.WriteAt(fmt.Appendf(nil, "%-*.*s", markBytes, markBytes, mark), 0) // the node works without it
+	_, _ = c.file.WriteAt(fmt.Appendf(nil, "%-*.*s", markBytes, markBytes, mark), 0) // the node works without a mark
 }
 
-// Close removes the file.
+// Close stops the crash output, and removes the file.
 func (c *CrashWatch) Close() {
 	if c == nil {
 		return
 	}
 
-	// A file that stays has no report, and does no harm.
+	// Errors are ignored: a file that is left behind contains no report, so the next run disregards it.
 	_ = debug.SetCrashOutput(nil, debug.CrashOptions{})
 	_ = c.file.Close()
 	_ = os.Remove(c.file.Name())

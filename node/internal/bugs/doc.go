@@ -1,6 +1,15 @@
-// Package bugs keeps a bug of the program from ending a node again and again.
+// Package bugs keeps a bug in DEMS from crashing or blocking a node again and again.
 //
-// A Watch notices work on stored data that hangs, and a Record remembers in the data folder where the program has
-// failed. The package never decides who leads, and never changes the state. The caller runs Watch.Run. Watch.Do starts
-// a goroutine, which it leaves behind if the work hangs, because Go cannot end a goroutine.
+//   - Watch is a watchdog for work on stored data. The work reports each of its steps to a Task, and hangs if one step
+//     exceeds its time limit.
+//   - Execution reports the application of log entries to the Watch, and knows at which entry and command it has
+//     failed.
+//   - CrashWatch finds the entry at which a fatal error of the Go runtime kills the process.
+//   - Record stores failures in the data directory, so that the next run can avoid them.
+//
+// In this package, a "program" is one build of the binary, identified by its hash. A different program may have the bug
+// fixed.
+//
+// The package never decides who leads, and never changes the state. The caller runs Watch.Run. Watch.Do starts a
+// goroutine, which it leaves behind if the work hangs, because Go cannot stop a goroutine.
 package bugs

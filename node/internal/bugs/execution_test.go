@@ -32,7 +32,7 @@ func (l *limits) apply(entry cluster.Entry, hung int) {
 	}
 }
 
-// of returns the limit of command when it has made its changes.
+// of applies command, and returns the time limit that it had just after making its changes.
 func (l *limits) of(command dems.Command, hung int) (limit time.Duration) {
 	l.t.Helper()
 	l.machine.Sabotage(func(*dems.Command) { limit = l.execution.Limit() })

@@ -6,28 +6,30 @@ import (
 	"time"
 )
 
-// Task is the progress of some work. One goroutine at a time calls its methods.
+// Task reports the progress of one piece of work to a Watch. The work is either in a step, which has a time limit, or
+// resting, which has none. Only one goroutine at a time may call its methods.
 type Task struct {
 	work  Work
-	steps uint64
-	step  atomic.Uint64 // the number of the present one, or resting
+	steps uint64        // how many steps have begun
+	step  atomic.Uint64 // the number of the current step, or resting
 
-	// The rest belongs to Watch.Run.
+	// Only the goroutine of Watch.Run uses the following fields.
 
-	seen       uint64
-	stalledFor time.Duration
-	hangs      bool
+	seen       uint64        // the value of step at the last check
+	stalledFor time.Duration // how long step has had that value
+	hangs      bool          // that step has been reported as a hang
 }
 
+// resting is the value of Task.step while no step is running.
 const resting = 0
 
-// Step says that the next step begins.
+// Step begins the next step, which restarts the time limit.
 func (t *Task) Step() {
 	t.steps++
 	t.step.Store(t.steps)
 }
 
-// After returns a function that rests during a pause, and then begins the next step.
+// After wraps pause. The returned function rests while it calls pause, and then begins the next step.
 func (t *Task) After(pause func()) func() {
 	return func() {
 		t.Rest()
@@ -36,10 +38,11 @@ func (t *Task) After(pause func()) func() {
 	}
 }
 
-// Rest says that the work waits, for the disk or the network, until the next Step. That may take any time.
+// Rest suspends the time limit until the next Step. The work calls it before it waits for something that may take any
+// time, such as the disk or the network.
 func (t *Task) Rest() { t.step.Store(resting) }
 
-// Writer returns a writer that rests during each write.
+// Writer wraps to, so that the task rests during each write and begins a new step after it.
 func (t *Task) Writer(to io.Writer) io.Writer { return restingWriter{to, t} }
 
 type restingWriter struct {

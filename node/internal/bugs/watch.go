@@ -17,59 +17,61 @@ import (
 )
 
 const (
-	// A step may take StepLimit, and recordLimit more for each record that it can visit. The longest lawful step, the
-	// removal of an event, takes some microseconds for each of its tickets.
+	// A step may take StepLimit, plus recordLimit for each record that it can visit. The slowest legitimate step,
+	// removing an event, takes a few microseconds per ticket.
 	StepLimit   = 15 * time.Second
 	recordLimit = 200 * time.Microsecond
 
-	// The watch looks once in idleTick, and once in stallTick while a task stands still. A tick counts for longestTick
-	// at most. So time in which the process was paused, throttled or swapped out hardly counts.
+	// Run checks the tasks every idleTick, and every stallTick while one of them makes no progress. At most longestTick
+	// of the time between two checks counts towards a limit. Time during which the process was paused, throttled or
+	// swapped out therefore hardly counts.
 	idleTick    = 200 * time.Millisecond
 	stallTick   = 10 * time.Millisecond
 	longestTick = 25 * time.Millisecond
 )
 
-// ErrHang is the error of work that has stood still for its limit.
+// ErrHang means that a step has exceeded its time limit.
 var ErrHang = errors.New("it hangs")
 
-// Work is what a Task watches. The watch calls its methods beside the work, and only if that stands still.
+// Work describes what a Task is doing. Watch.Run calls its methods concurrently with the work, and only while the work
+// makes no progress.
 type Work interface {
-	// Name names the present step. Equal steps have equal names.
+	// Name describes the current step. The same work must get the same name each time it runs.
 	Name() string
-	// Limit returns how long the present step may take.
+	// Limit returns how long the current step may take.
 	Limit() time.Duration
-	// Hangs is called once if it takes longer.
+	// Hangs is called once if the step exceeds that limit.
 	Hangs()
 }
 
 // Watch notices work that hangs. Its methods are safe for concurrent use.
 type Watch struct {
 	logger  *slog.Logger
-	records atomic.Int64
-	hanging atomic.Pointer[[]string] // the names of the steps that hang, in order
+	records atomic.Int64             // see Scale
+	hanging atomic.Pointer[[]string] // the sorted names of the steps that hang
 
 	mu       sync.Mutex
 	tasks    map[*Task]struct{}
-	panicked []string // the names of the work of Keep
+	panicked []string // the names of the work that has panicked in Keep
 }
 
-// NewWatch returns a watch, which notices nothing until Run.
+// NewWatch returns a Watch. It detects no hangs until Run is called.
 func NewWatch(logger *slog.Logger) *Watch {
 	w := &Watch{logger: logger, tasks: map[*Task]struct{}{}}
 	w.hanging.Store(new([]string))
 	return w
 }
 
-// Scale takes the number of records of the state.
+// Scale sets the number of records in the state. The time limit for work on the whole state grows with it.
 func (w *Watch) Scale(records int) { w.records.Store(int64(records)) }
 
-// limitFor returns how long a step may take that can visit so many records.
+// limitFor returns the time limit of a step that can visit the given number of records.
 func limitFor(records int64) time.Duration { return StepLimit + time.Duration(records)*recordLimit }
 
 // Hanging returns the names of the steps that hang now. The caller must not change them.
 func (w *Watch) Hanging() []string { return *w.hanging.Load() }
 
-// Begin watches work until End. The task rests at first.
+// Begin starts watching work, until End is called. The returned task is resting.
 func (w *Watch) Begin(work Work) *Task {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -79,7 +81,7 @@ func (w *Watch) Begin(work Work) *Task {
 	return t
 }
 
-// End forgets a task.
+// End stops watching t.
 func (w *Watch) End(t *Task) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -112,7 +114,8 @@ func (w *Watch) all() []*Task {
 	return slices.Collect(maps.Keys(w.tasks))
 }
 
-// check adds some time to a task that stands still, and reports the task when it reaches its limit.
+// check adds passed to the stalled time of t if t is still in the same step. When that time reaches the limit, check
+// logs the stacks of all goroutines and reports the hang.
 func (w *Watch) check(t *Task, passed time.Duration) {
 	if step := t.step.Load(); step == resting || step != t.seen {
 		t.seen, t.stalledFor, t.hangs = step, 0, false
@@ -132,8 +135,9 @@ func (w *Watch) check(t *Task, passed time.Duration) {
 	t.work.Hangs()
 }
 
-// Do calls work that holds no lock, and returns its error, crash.ErrPanic or ErrHang. Work that hangs goes on after
-// the call. Until it ends, other work of that name fails at once, so that it does not take one processor after another.
+// Do runs work in a new goroutine, and returns its error, crash.ErrPanic or ErrHang. Work that hangs keeps running
+// after Do has returned, so it must not hold a lock. Until it finishes, Do returns ErrHang immediately for other work
+// with the same name, so that endless loops do not occupy one processor after another.
 func (w *Watch) Do(name string, work func(*Task) error) error {
 	if slices.Contains(w.Hanging(), name) {
 		return ErrHang
@@ -157,7 +161,8 @@ func (w *Watch) Do(name string, work func(*Task) error) error {
 	}
 }
 
-// Keep is Do for work that goes on as long as the node. After a panic the node does without it, and Failed names it.
+// Keep is like Do, but for background work that runs as long as the node. The task is resting when work begins. If work
+// panics, it is not restarted: the node continues without it, and Failed lists name.
 func (w *Watch) Keep(name string, work func(*Task)) {
 	err := w.Do(name, func(t *Task) error {
 		t.Rest()
@@ -172,14 +177,15 @@ func (w *Watch) Keep(name string, work func(*Task)) {
 	}
 }
 
-// Failed names the work that hangs, and the work of Keep that has panicked. It returns "" if there is none.
+// Failed returns the names of the work that hangs, and of the work that has panicked in Keep, separated by commas. It
+// returns "" if there is none.
 func (w *Watch) Failed() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return strings.Join(slices.Concat(w.panicked, w.Hanging()), ", ")
 }
 
-// separateWork is the Work of Do.
+// separateWork implements Work for the goroutine that Do starts.
 type separateWork struct {
 	name  string
 	watch *Watch
@@ -190,5 +196,5 @@ func (a *separateWork) Name() string         { return a.name }
 func (a *separateWork) Limit() time.Duration { return limitFor(a.watch.records.Load()) }
 func (a *separateWork) Hangs()               { a.hung.Set() }
 
-// IsFailure reports whether an error is that of a panic or a hang.
+// IsFailure reports whether err stands for a panic or a hang.
 func IsFailure(err error) bool { return errors.Is(err, crash.ErrPanic) || errors.Is(err, ErrHang) }

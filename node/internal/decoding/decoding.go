@@ -1,5 +1,5 @@
-// Package decoding decodes log entries that are only looked at, in memory that is used again. The commands
-// of a stream's batch take ten times the bytes of the entry.
+// Package decoding helps callers that only inspect a log entry. It decodes entries into pooled memory, because the
+// decoded commands of a large batch can take ten times the size of the entry.
 //
 // It never keeps an entry, and starts no goroutine.
 package decoding
@@ -11,15 +11,17 @@ import (
 	"dems/cluster"
 )
 
-// commandPool has lists of commands that are zero up to their capacity.
+// commandPool holds slices of commands. Their elements are zero up to the capacity, so nothing of one entry leaks into
+// the next.
 var commandPool = sync.Pool{New: func() any { return new([]dems.Command) }}
 
-// Entry is cluster.DecodeEntry for a caller that calls release once, and uses the entry's commands only until then.
+// Entry is like cluster.DecodeEntry, but decodes the commands into pooled memory. The caller must call release exactly
+// once, and must not use the entry's commands afterwards.
 func Entry(data []byte) (entry cluster.Entry, release func(), err error) {
 	commands := commandPool.Get().(*[]dems.Command)
 	entry, err = cluster.DecodeEntryInto(*commands, data)
 	if err != nil {
-		return entry, func() {}, err // the memory may have some commands, and is not used again
+		return entry, func() {}, err // the slice may be partly filled, so it does not return to the pool
 	}
 
 	*commands = entry.Batch.Commands

@@ -22,7 +22,8 @@ func batchOf(count int, command dems.Command) []byte {
 	return cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
 }
 
-// TestEarlierEntriesLeaveNothing decodes short commands after long ones, of which some were malformed.
+// TestEarlierEntriesLeaveNothing checks that pooled memory is clean, by decoding short batches after long and malformed
+// ones.
 func TestEarlierEntriesLeaveNothing(t *testing.T) {
 	long, short := batchOf(9, dems.Command{Op: dems.AddEvent, Capacity: 5}), batchOf(3, dems.Command{Op: dems.GetEvent})
 	cut := slices.Clone(long[:len(long)-10])

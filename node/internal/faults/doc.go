@@ -1,5 +1,6 @@
-// Package faults makes a node misbehave in a drill: it is slow, mute or wrong, or its network is.
+// Package faults makes a node misbehave in a drill. The node can be slow or mute, return wrong results, have a wrong
+// state, hit a simulated bug, or have an impaired network.
 //
-// It owns the faults that last. It never stores one, does nothing in a node that was not started for drills, and
-// starts no goroutine.
+// The package owns the active faults. It never stores them, does nothing unless the node was started with
+// --enable-faults, and starts no goroutine.
 package faults

@@ -13,13 +13,14 @@ import (
 	"dems/node/internal/votes"
 )
 
-// ErrReleased is the error of a call that a fault held until the fault ended. The call was not
-// carried out.
+// ErrReleased is the error of a call that a mute node has blocked until the fault ended. The call was not carried out.
 var ErrReleased = errors.New("a fault kept the node from responding")
 
-// Faults are how a node misbehaves in a drill. Nil faults, of a node that was not started for
-// drills, do nothing. Faults are not stored: they end with the node. Their methods are safe for
+// Faults holds the active faults of a node. They are not stored, so a restart clears them. Its methods are safe for
 // concurrent use.
+//
+// A node that was not started for drills has a nil *Faults. Inject then returns an error, Clear and Halfway must not be
+// called, and the other methods do nothing.
 type Faults struct {
 	corrupt func(seed uint64) string
 	network Network
@@ -28,23 +29,24 @@ type Faults struct {
 	active map[cluster.FaultKind]*activeFault // wrong-results, slow, mute and bug, at most one of each
 }
 
-// Network is what connects the node with others. Drills cut it and slow it down. As with a cut
-// cable, the node itself does not notice.
+// Network is the node's connection to other servers, which drills can cut or slow down. As with a cut cable, the node
+// gets no error.
 type Network interface {
-	Impair(ctx context.Context, fault cluster.Fault) error // the error is for people
+	Impair(ctx context.Context, fault cluster.Fault) error // the error's text is shown to the operator
 	Heal()
 }
 
-// activeFault is a fault that lasts.
+// activeFault is a fault that stays in effect until it is cleared, or until it is used up by affecting the requested
+// number of calls. Faults.mu guards it.
 type activeFault struct {
 	delay   time.Duration
-	left    int           // requests or calls that it still spoils; negative: no limit
-	over    chan struct{} // closed when it spoils no more calls
-	cleared chan struct{} // closed when it was ended, not when it is used up
+	left    int           // how many more calls or results it affects; negative if there is no limit
+	over    chan struct{} // closed when it is used up or cleared
+	cleared chan struct{} // closed only when it is cleared or replaced
 }
 
-// New returns the faults of a node, nil unless it was started for drills. Corrupt changes the
-// state at random, as the seed says, and returns what it did.
+// New returns the Faults of a node, or nil if enabled is false. corrupt makes a random change to the state, determined
+// by seed, and returns a description of it.
 func New(enabled bool, corrupt func(seed uint64) string, network Network) *Faults {
 	if !enabled {
 		return nil
@@ -52,8 +54,8 @@ func New(enabled bool, corrupt func(seed uint64) string, network Network) *Fault
 	return &Faults{corrupt: corrupt, network: network, active: make(map[cluster.FaultKind]*activeFault)}
 }
 
-// Inject starts a fault, which replaces one of the same kind, or ends all faults. It returns what
-// it did to the state, if anything.
+// Inject starts fault, which replaces an active fault of the same kind. The kind NoFault clears all faults. For
+// WrongState, done describes the change to the state.
 func (f *Faults) Inject(ctx context.Context, fault cluster.Fault) (done string, err error) {
 	problem := fault.Check()
 	if f == nil {
@@ -87,7 +89,7 @@ func (f *Faults) Inject(ctx context.Context, fault cluster.Fault) (done string, 
 	return "", nil
 }
 
-// Clear ends all faults. A changed state stays changed.
+// Clear clears all faults. It does not undo a change to the state.
 func (f *Faults) Clear() {
 	f.network.Heal()
 	f.mu.Lock()
@@ -98,12 +100,13 @@ func (f *Faults) Clear() {
 	}
 }
 
-// applies reports whether a fault still applies, and uses it for one call. A nil fault does not.
+// applies reports whether a is still in effect. If isCall is true, it also counts one call against the limit. a may be
+// nil.
 func (a *activeFault) applies(isCall bool) bool {
 	return a != nil && a.left != 0 && (!isCall || a.take(1) > 0)
 }
 
-// take uses a fault for as many of the wanted calls as it has left, and returns their number.
+// take counts up to wanted calls or results against the limit, and returns how many of them a affects. a may be nil.
 func (a *activeFault) take(wanted int) int {
 	if a == nil || a.left == 0 || wanted <= 0 {
 		return 0
@@ -118,7 +121,7 @@ func (a *activeFault) take(wanted int) int {
 	return taken
 }
 
-// end ends a fault and releases all calls that it holds.
+// end clears a, and releases all calls that it blocks. a may be nil.
 func (a *activeFault) end() {
 	if a == nil {
 		return
@@ -130,8 +133,8 @@ func (a *activeFault) end() {
 	close(a.cleared)
 }
 
-// Spoil makes the results of a batch wrong, and their digest with them. It does not touch the
-// state.
+// Spoil falsifies the results in b while the fault WrongResults is active, and updates their digest to match. commands
+// is the number of commands in the batch. The state is not changed.
 func (f *Faults) Spoil(commands int, b *votes.Ballot) {
 	results, count := f.takeWrongResults(b.Results, commands)
 	if count == 0 {
@@ -145,7 +148,8 @@ func (f *Faults) Spoil(commands int, b *votes.Ballot) {
 	b.Vote.Results = cluster.DigestOf(b.Results)
 }
 
-// Halfway panics in a command that sets the fault cluster.Bug off, or hangs until the fault is ended.
+// Halfway simulates a bug in the middle of command. While the fault cluster.Bug is active, an order with the ID
+// cluster.BugOrderID panics, and one with cluster.HangOrderID hangs until the fault is cleared.
 func (f *Faults) Halfway(command *dems.Command) {
 	hangs := command.OrderID == cluster.HangOrderID
 	isTrigger := hangs || command.OrderID == cluster.BugOrderID
@@ -165,7 +169,7 @@ func (f *Faults) Halfway(command *dems.Command) {
 	}
 }
 
-// SpoilReply makes the answers to reads wrong. Their versions stay right.
+// SpoilReply falsifies the results in reply while the fault WrongResults is active. Their versions stay correct.
 func (f *Faults) SpoilReply(queries []cluster.Query, reply *cluster.QueryReply) {
 	for i := range min(len(queries), len(reply.Answers)) {
 		if kind := queries[i].Kind; kind != cluster.OperationQuery && kind != cluster.TicketQuery {
@@ -178,7 +182,8 @@ func (f *Faults) SpoilReply(queries []cluster.Query, reply *cluster.QueryReply) 
 	}
 }
 
-// SpoilSegment changes a packed segment while results are wrong. It does not count as a wrong result.
+// SpoilSegment damages packed, a compressed segment, while the fault WrongResults is active. That does not count
+// against the fault's limit.
 func (f *Faults) SpoilSegment(packed []byte) {
 	if f == nil {
 		return
@@ -191,7 +196,8 @@ func (f *Faults) SpoilSegment(packed []byte) {
 	}
 }
 
-// takeWrongResults decodes results and returns how many of them are to be wrong, at most so many.
+// takeWrongResults decodes encoded if the fault WrongResults is active. count is how many of the results the caller
+// should falsify. It is at most limit, and is counted against the fault's own limit.
 func (f *Faults) takeWrongResults(encoded []byte, limit int) (results []dems.Result, count int) {
 	if f == nil {
 		return nil, 0
@@ -205,12 +211,14 @@ func (f *Faults) takeWrongResults(encoded []byte, limit int) (results []dems.Res
 	return results, count
 }
 
-// wrongCodes are the codes of wrong answers.
+// wrongCodes are the error codes that falsified results have.
 var wrongCodes = [...]dems.Code{dems.EventFull, dems.EventNotFound, dems.MonthlyLimit, dems.NotBooked, dems.AlreadyBooked}
 
-// wrongResult returns a result that could be right but is not: mostly a refusal, and for an order or a
-// ticket the same result with one other detail. It may change the right one. Nodes with neighbouring
-// names give different ones: two nodes with the same wrong answer would be a majority of three.
+// wrongResult returns a plausible but wrong version of right, which it may modify. For an order or a ticket, one detail
+// is changed. Any other result becomes a rejection.
+//
+// The change depends on node, so nodes with consecutive IDs, such as n1 and n2, are wrong in different ways. Two nodes
+// with the same wrong result would be a majority in a cluster of three.
 func wrongResult(right *dems.Result, node cluster.NodeID) dems.Result {
 	sum := 0
 	for i := range len(node) {
@@ -227,8 +235,8 @@ func wrongResult(right *dems.Result, node cluster.NodeID) dems.Result {
 	return dems.Result{Code: code, Sequence: right.Sequence}
 }
 
-// alterDetail adds to a code, to the seats of an order or to the number of a ticket. It reports false if the
-// result is about no order and no single ticket.
+// alterDetail adds more to one value in result: the first byte of a ticket code, an order's number of seats, or a
+// ticket's number. It returns false if result has neither an order nor exactly one ticket.
 func alterDetail(result *dems.Result, more uint8) bool {
 	hasItems := result.Order != nil && len(result.Order.Items) > 0
 	switch {
@@ -244,9 +252,11 @@ func alterDetail(result *dems.Result, more uint8) bool {
 	return true
 }
 
-// Hold delays a call while the node is slow, and holds it while the node is mute, until the fault
-// or ctx ends. If Hold returns an error, the call must not be answered. A message of an open stream
-// counts as no call, and is released when the fault has spoiled its last call.
+// Hold delays the caller while the node is slow. While the node is mute, it blocks until the fault or ctx ends, and
+// then returns an error. After an error, the call must not be carried out.
+//
+// isCall is false for a message on an open stream. Such a message does not count against the fault's limit, and is
+// released as soon as the fault is used up. A call stays blocked until the fault is cleared.
 func (f *Faults) Hold(ctx context.Context, isCall bool) error {
 	if f == nil {
 		return nil
@@ -278,8 +288,8 @@ func (f *Faults) Hold(ctx context.Context, isCall bool) error {
 	}
 }
 
-// Lies reports whether the node gives wrong results. It does not use the fault up: a drill counts the requests
-// of clients, and a consumer of the feed would take them away.
+// Lies reports whether the fault WrongResults is active. It does not count against the fault's limit: a drill means
+// that limit for clients' requests, and a consumer of the change feed would otherwise use it up.
 func (f *Faults) Lies() bool {
 	if f == nil {
 		return false

@@ -31,7 +31,7 @@ func (w *fakeNetwork) Impair(_ context.Context, fault cluster.Fault) error {
 
 func (w *fakeNetwork) Heal() { w.healed++ }
 
-// started returns faults of which one is injected.
+// started returns new Faults in which fault has been injected.
 func started(t *testing.T, fault cluster.Fault) *Faults {
 	t.Helper()
 	f := New(true, func(uint64) string { return "altered" }, new(fakeNetwork))
@@ -41,7 +41,7 @@ func started(t *testing.T, fault cluster.Fault) *Faults {
 	return f
 }
 
-// cast returns a ballot of a node with results.
+// cast returns the ballot of node for results.
 func cast(node cluster.NodeID, results ...dems.Result) votes.Ballot {
 	encoded := cluster.AppendExecuted(nil, results, cluster.Digest{9})
 	return votes.Ballot{Results: encoded, Vote: cluster.Vote{
@@ -49,7 +49,7 @@ func cast(node cluster.NodeID, results ...dems.Result) votes.Ballot {
 	}}
 }
 
-// call returns a function that holds a call, and message one that holds a message of a stream.
+// call returns a function that passes a call through Hold. message does the same for a message on a stream.
 func call(f *Faults) func(context.Context) error {
 	return func(ctx context.Context) error { return f.Hold(ctx, true) }
 }
@@ -139,7 +139,7 @@ func TestWrongResultsChangeNothingElse(t *testing.T) {
 			if b.Vote != before.Vote {
 				t.Fatalf("%+v became %+v", before.Vote, b.Vote)
 			}
-			decode(t, before) // a copy of the right results has not changed
+			decode(t, before) // the ballot that was copied before is still intact
 		}
 	}
 }
@@ -290,8 +290,8 @@ func TestFaultsEndAndReplaceTheirKind(t *testing.T) {
 	}
 }
 
-// TestNetworkFaultsAreLeftToTheNetwork shows that the node hands faults of the network on, and ends
-// them together with all others.
+// TestNetworkFaultsAreLeftToTheNetwork shows that network faults are passed on to the Network, and are cleared together
+// with all others.
 func TestNetworkFaultsAreLeftToTheNetwork(t *testing.T) {
 	w := new(fakeNetwork)
 	f := New(true, nil, w)
@@ -387,8 +387,7 @@ func TestMuteNodesAnswerNothing(t *testing.T) {
 	})
 }
 
-// TestMuteCallsStayUnanswered shows that calls stay unanswered after their fault has ended by
-// itself, while streams go on.
+// TestMuteCallsStayUnanswered shows that calls stay blocked after their fault is used up, while streams continue.
 func TestMuteCallsStayUnanswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := started(t, cluster.Fault{Kind: cluster.Mute, Requests: 2})
