@@ -22,10 +22,11 @@ import (
 	"dems/transport"
 )
 
-// spreadPause is the time between two looks at followers that have yet to apply a change.
+// spreadPause is the time between two polls of followers that have not applied the previous change yet.
 const spreadPause = 50 * time.Millisecond
 
-// Changer checks and orders changes while its node leads. Its methods are safe for concurrent use.
+// Changer checks changes and appends them to the log while its node is the leader. Its methods are safe for concurrent
+// use.
 type Changer struct {
 	Flags  directory.Flags
 	Logger *slog.Logger
@@ -52,20 +53,20 @@ type Changer struct {
 		Replace(ctx context.Context, id cluster.NodeID, by string) error
 	}
 
-	// AwaitFounders returns nil once an entry of a kind may be ordered.
+	// AwaitFounders returns nil once the cluster has bootstrapped far enough to accept an entry of the given kind.
 	AwaitFounders func(context.Context, cluster.EntryKind) error
-	// CheckWithout returns an error if writes would stop once a node is no voter any more.
+	// CheckWithout returns an error if writes would stop once the given node is removed from the voters.
 	CheckWithout func(context.Context, cluster.NodeID) error
 }
 
-// Turn is full while a change, a replacement or a step of one is between its check and its entry. Two that are safe
-// alone may not be safe together.
+// Turn is a lock that a change, a replacement or one of their steps holds from its safety check until its entry is
+// applied. Two changes that are each safe may be unsafe together. It is a channel so that a waiter can give up.
 type Turn chan struct{}
 
-// NewTurn returns a turn that nobody has.
+// NewTurn returns an unlocked Turn.
 func NewTurn() Turn { return make(Turn, 1) }
 
-// await takes the turn until end is called.
+// await locks t, or fails if ctx ends first. The caller calls end to unlock it.
 func (t Turn) await(ctx context.Context) (end func(), err error) {
 	select {
 	case t <- struct{}{}:
@@ -88,6 +89,7 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 	}
 	defer endTurn()
 
+	// ReadIndex fails unless this node is the leader, and waits until it has applied all earlier entries.
 	if _, err := c.Log.ReadIndex(ctx); err != nil {
 		return cluster.Changed{}, err
 	}
@@ -103,6 +105,7 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 	view := c.settledView(ctx)
 	probing.Wait()
 	if c.isBehindRouter(&change, &found) {
+		// Treat the address as if this node had responded there.
 		found.Status = view.Own
 	}
 
@@ -124,7 +127,7 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 
 	change.Level = cmp.Or(change.Level, cluster.MaxLevel)
 	if change.Kind == cluster.Raise && view.HasLevel(change.Level) {
-		return cluster.Changed{Index: view.Topology.Index}, nil
+		return cluster.Changed{Index: view.Topology.Index}, nil // the cluster already has that level
 	}
 
 	if err := c.prepareOffsets(ctx, &change); err != nil {
@@ -137,7 +140,8 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 	return changed, nil
 }
 
-// trim orders a trim and says what it has dropped. The caller has the turn, so no other trim comes between.
+// trim orders change, a trim of the history, and returns what it has deleted. The caller holds the Turn, so no other
+// trim can affect the comparison of the history before and after.
 func (c *Changer) trim(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
 	var before, after cluster.History
 	c.State.View(func(machine *fsm.Machine) { before = machine.History() })
@@ -158,7 +162,8 @@ func (c *Changer) trim(ctx context.Context, change cluster.Change) (cluster.Chan
 	return changed, nil
 }
 
-// settledView returns a view in which the followers have had a moment to apply the change before.
+// settledView returns a view of the cluster. If followers have not applied the previous change yet, it waits briefly
+// for them, so that a change that directly follows another is not rejected needlessly.
 func (c *Changer) settledView(ctx context.Context) *quorum.View {
 	began := time.Now()
 	view := c.Manager.View(ctx)
@@ -168,6 +173,7 @@ func (c *Changer) settledView(ctx context.Context) *quorum.View {
 	return view
 }
 
+// probe returns what kind of server, if any, responds at address.
 func (c *Changer) probe(ctx context.Context, address string) quorum.Sighting {
 	ctx, cancel := context.WithTimeout(ctx, directory.ContactTimeout)
 	defer cancel()
@@ -176,8 +182,9 @@ func (c *Changer) probe(ctx context.Context, address string) quorum.Sighting {
 	return quorum.Sighting{Status: status, Stranger: transport.Stranger(err)}
 }
 
-// isBehindRouter reports whether change moves a sole node to the address that it was started with, and nobody answers
-// there. A router may forward only from outside, and no other node can look.
+// isBehindRouter reports whether change moves the cluster's only node to the address in its own flags, and nothing has
+// responded there (found). Such a move is allowed, because a router may forward that address only for traffic from
+// outside, and there is no other node that could probe it.
 func (c *Changer) isBehindRouter(change *cluster.Change, found *quorum.Sighting) bool {
 	topology := c.Peers.Topology()
 	isSole := slices.Equal(topology.Nodes(cluster.Joined, cluster.Leaving), []cluster.NodeID{change.Node})
@@ -185,14 +192,17 @@ func (c *Changer) isBehindRouter(change *cluster.Change, found *quorum.Sighting)
 	return change.Kind == cluster.PutNode && isSole && isSilent && change.Address == c.Flags.Peers[c.Flags.Self]
 }
 
-// Order completes a change and has it appended. A raise gets the addresses of this node's flags.
-// It also gets a new ID and what the cluster's backup has lacked, which only count if the cluster has no ID,
-// and a new secret for the codes of tickets.
+// Order fills in the fields of change that the leader determines, and appends it to the log without further checks.
+//
+// Apart from the time, these fields matter only for a raise of the feature level: a new secret for ticket codes, and
+// the addresses from this node's flags. The raise that gives the cluster its ID also uses that ID, and the list of
+// history that was missing from the backup that the cluster was restored from.
 func (c *Changer) Order(ctx context.Context, change cluster.Change) error {
 	change.Time = c.Clock.Now()
 	var random cluster.ID
-	_, _ = rand.Read(random[:])                                                               // never fails
-	change.Cluster = cmp.Or(c.Peers.Topology().Cluster, c.Folder.Log.LoggedCluster(), random) // one for all raises
+	_, _ = rand.Read(random[:]) // never fails
+	// All raises must carry the same ID, including one that is already in the log but has not been applied yet.
+	change.Cluster = cmp.Or(c.Peers.Topology().Cluster, c.Folder.Log.LoggedCluster(), random)
 
 	_, _ = rand.Read(change.Secret[:]) // never fails
 
@@ -215,7 +225,7 @@ func (c *Changer) Replace(ctx context.Context, id cluster.NodeID) error {
 	return c.ReplaceFor(ctx, id, "")
 }
 
-// ReplaceFor has a node replaced because somebody asks for it.
+// ReplaceFor starts the replacement of node id. by says who has requested it, and may be "".
 func (c *Changer) ReplaceFor(ctx context.Context, id cluster.NodeID, by string) error {
 	member, err := c.Raft.Running()
 	if err != nil {
@@ -233,7 +243,8 @@ func (c *Changer) ReplaceFor(ctx context.Context, id cluster.NodeID, by string) 
 	return c.Manager.Replace(ctx, id, by)
 }
 
-// Step does a step of the replica manager. It fails if the configuration is no longer the one with that index.
+// Step changes the Raft configuration according to step, which the replica manager has planned. configuration is the
+// index of the Raft configuration that the plan was based on. Step fails if the configuration has changed since.
 func (c *Changer) Step(ctx context.Context, step *quorum.Step, configuration uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, directory.AskTimeout)
 	defer cancel()

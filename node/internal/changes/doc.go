@@ -1,6 +1,7 @@
-// Package changes carries out what changes a cluster: an operator's change of nodes, cities, level or history, a
-// replacement, and each step that the replica manager plans.
+// Package changes carries out changes to a cluster on the leader: an operator's changes to the nodes, cities, settings,
+// feature level or history, replacements, and each step that the replica manager (package repair) plans. To "order" a
+// change means to append it to the Raft log.
 //
-// It owns the turn, by which they happen one at a time. It never asks who may change something (package gate), and
-// the rules of what is safe are those of package quorum. Its goroutines have ended when a call returns.
+// The package owns the Turn, a lock that lets only one of these happen at a time. It never checks permissions (package
+// gate does), and its safety rules come from package quorum. No goroutine of the package outlives a call.
 package changes

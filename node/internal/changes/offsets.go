@@ -16,24 +16,30 @@ import (
 )
 
 const (
-	// offsetsCheckInterval is how often a node looks whether it leads and has to ask for offsets.
+	// offsetsCheckInterval is how often a node checks whether it is the leader and has to ask the voters for offsets.
 	offsetsCheckInterval = time.Second
-	// offsetsLifetime is how long the leader relies on what the voters have said. Their databases change only with an update.
+	// offsetsLifetime is how long the leader relies on the voters' responses. Their tz databases change only with a
+	// software update.
 	offsetsLifetime = time.Hour
-	// offsetsRetry takes its place while a zone is not confirmed, or the voters differ and one of them is missing.
+	// offsetsRetry replaces offsetsLifetime if a zone is unconfirmed, or if the voters disagree and one has not
+	// responded.
 	offsetsRetry = time.Minute
 )
 
-// Zones is what a Changer needs to keep the offsets of time zones in the state, for closeAtEnd. It orders what a
-// majority of the voters' databases confirms, and only if the state has something else. So the leader's own database
-// counts no more than any other, and an idle cluster orders nothing.
+// Zones is what a Changer needs to keep the UTC offsets of the cities' time zones in the state.
+//
+// The setting closeAtEnd closes an event's sales when the event ends, in local time. The state machine cannot use the
+// node's tz database for that, because databases differ between nodes. The leader therefore puts the offsets into the
+// log. It uses what a majority of the voters' databases confirms, so its own counts no more than any other. It appends
+// an entry only if the offsets differ from those in the state, so an idle cluster's log does not grow.
 type Zones struct {
 	Database Database
 	Peer     func(cluster.NodeID) replica.Server // nil for an unknown node
 	Voters   func() quorum.Voters
 }
 
-// neededZones returns the sorted zones whose offsets are needed once a change is made, and the offsets that the state has.
+// neededZones returns the sorted names of the zones whose offsets the state will need after change, and the offsets
+// that it has now. change may be the zero Change. No zones are needed while closeAtEnd is off.
 func (c *Changer) neededZones(change *cluster.Change) (names []string, stored []cluster.ZoneOffsets) {
 	c.State.View(func(machine *fsm.Machine) {
 		zones, offsets, areNeeded := machine.Zones()
@@ -54,7 +60,8 @@ func (c *Changer) neededZones(change *cluster.Change) (names []string, stored []
 	return slices.Compact(names), stored
 }
 
-// prepareOffsets orders the offsets that a change needs. They come first, so the change has its whole effect immediately.
+// prepareOffsets orders the offsets that change needs. They precede change in the log, so that it takes full effect
+// immediately.
 func (c *Changer) prepareOffsets(ctx context.Context, change *cluster.Change) error {
 	if change.Kind != cluster.PutZone && !change.Settings.ClosesAtEnd() {
 		return nil
@@ -67,9 +74,9 @@ func (c *Changer) prepareOffsets(ctx context.Context, change *cluster.Change) er
 // KeepOffsets keeps the offsets up to date while this node leads, until ctx ends.
 func (c *Changer) KeepOffsets(ctx context.Context) {
 	var (
-		term  uint64   // in which it has last asked
-		asked []string // for these zones
-		due   time.Time
+		term  uint64    // the Raft term in which this node last asked the voters
+		asked []string  // the zones that it asked for
+		due   time.Time // when to ask again, even if neither has changed
 	)
 	for wait.For(ctx, offsetsCheckInterval) {
 		member := c.Raft.Member()
@@ -89,7 +96,7 @@ func (c *Changer) KeepOffsets(ctx context.Context) {
 	}
 }
 
-// renewOffsets is orderOffsets outside an operator's change.
+// renewOffsets takes the Turn and calls orderOffsets. isSettled is false if the caller should try again soon.
 func (c *Changer) renewOffsets(ctx context.Context) (isSettled bool) {
 	ctx, cancel := context.WithTimeout(ctx, directory.AskTimeout+directory.ContactTimeout)
 	defer cancel()
@@ -104,8 +111,9 @@ func (c *Changer) renewOffsets(ctx context.Context) (isSettled bool) {
 	return isSettled && err == nil
 }
 
-// orderOffsets gives the state the confirmed offsets of the zones that are needed once a change is made. A zone that is
-// not confirmed keeps what it has. The caller has the turn. isSettled is false if asking again may give a better result.
+// orderOffsets asks the voters for the offsets of the zones that are needed after change, and orders them if they
+// differ from those in the state. A zone that no majority confirms keeps its stored offsets. isSettled is false if
+// asking again may give a better result. The caller holds the Turn.
 func (c *Changer) orderOffsets(ctx context.Context, change *cluster.Change) (isSettled bool, err error) {
 	names, stored := c.neededZones(change)
 	if len(names) == 0 {
@@ -138,8 +146,9 @@ func (c *Changer) orderOffsets(ctx context.Context, change *cluster.Change) (isS
 	return isSettled, err
 }
 
-// gatherOffsets returns for each zone the offsets of the voters that know it. allResponded is false if it has had to give up
-// on a voter. It does not wait for the rest once a majority agrees on every zone, because they cannot change the result.
+// gatherOffsets asks voters for the offsets of the zones in names. reported[i] has one element for each voter that
+// knows names[i]. As soon as a majority agrees on every zone, it returns with allResponded set, because the other
+// voters cannot change the result. Otherwise, allResponded is false if a voter has failed to respond.
 func (c *Changer) gatherOffsets(
 	ctx context.Context, voters quorum.Voters, names []string,
 ) (reported [][]cluster.ZoneOffsets, allResponded bool) {
@@ -156,6 +165,7 @@ func (c *Changer) gatherOffsets(
 		}
 		return offsets
 	}
+	// lacksMajority reports whether no majority of the voters has reported identical offsets for one zone.
 	lacksMajority := func(zones []cluster.ZoneOffsets) bool {
 		return !slices.ContainsFunc(zones, func(z cluster.ZoneOffsets) bool {
 			return len(zones)-len(slices.DeleteFunc(slices.Clone(zones), z.Equal)) >= quorum.Majority(len(voters))

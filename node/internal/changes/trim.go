@@ -9,25 +9,29 @@ import (
 	"dems/node/internal/clock"
 )
 
-// The state machine trims by the stamps of facts, and stops at the first segment with a later one. A fact
-// that was ordered while the clocks were ahead would thus keep all later history until its stamp has come.
-// An entry can pass it only with a still later time, which drops everything. The leader orders that if the
-// operator has asked for everything.
+// The state machine trims the history by the timestamps of facts. It deletes segments from the oldest on, and stops at
+// the first one with a timestamp at or after the time in the entry. A fact that was recorded while the clocks were far
+// ahead would thus protect all later history until that future time arrives.
+//
+// Only an entry with an even later time gets past such a fact, and that entry deletes all history. The leader uses such
+// a time only if the operator has asked to trim everything, with "--before now".
 
-// nowTolerance is how far the time of a trim may lie behind the nodes' clocks and still mean the present.
-// A request takes a moment to arrive.
+// nowTolerance is how far the requested time of a trim may be behind the nodes' clocks and still mean "now". A request
+// takes a moment to arrive.
 const nowTolerance = 10 * time.Second
 
-// trimBound returns the time for the entry of a trim: the one asked for, or one after all stamps.
+// trimBound returns the time to put into the entry that trims h. Normally that is before, the time that the operator
+// has requested. If h has timestamps in the future and before means "now", it is a time after all timestamps in h.
 func trimBound(h *cluster.History, before, now time.Time) time.Time {
-	horizon := now.Add(clock.MaxAhead) // right clocks have stamped nothing later
+	horizon := now.Add(clock.MaxAhead) // the latest timestamp that correct clocks can have produced
 	latest := slices.MaxFunc(trimStamps(h), time.Time.Compare)
 	if !latest.After(horizon) {
 		return before
 	}
 
-	// A time beyond the horizon is not trusted to mean everything. It may be the nodes' clocks that are
-	// wrong, and then the stamps are right.
+	// A requested time beyond the horizon does not mean "now". The nodes' clocks may be the ones that are behind, in
+	// which case the timestamps are right and the time is meant literally. Nor is everything deleted if there are
+	// correctly stamped facts after the requested time, which the operator expects to keep.
 	meansNow := !before.Before(now.Add(-nowTolerance)) && !before.After(horizon)
 	keepsSome := before.Before(now) && hasStampBetween(h, before, horizon)
 	if !meansNow || keepsSome {
@@ -36,7 +40,8 @@ func trimBound(h *cluster.History, before, now time.Time) time.Time {
 	return latest.Add(time.Millisecond)
 }
 
-// trimStamps returns the latest stamp of each part of a history that a trim drops as a whole.
+// trimStamps returns the latest timestamp of each part of h that a trim deletes as a whole: the level-1 records, and
+// each segment.
 func trimStamps(h *cluster.History) []time.Time {
 	stamps := []time.Time{level1Stamp(h), h.Open.Latest}
 	for i := range h.Sealed {
@@ -45,7 +50,7 @@ func trimStamps(h *cluster.History) []time.Time {
 	return stamps
 }
 
-// level1Stamp returns the latest stamp of the level-1 records, or zero if none are kept.
+// level1Stamp returns the latest timestamp of the records from feature level 1, or the zero time if h has none left.
 func level1Stamp(h *cluster.History) time.Time {
 	if !slices.ContainsFunc(h.Level1, func(log cluster.Level1Log) bool { return !log.Gone }) {
 		return time.Time{}
@@ -53,8 +58,8 @@ func level1Stamp(h *cluster.History) time.Time {
 	return h.Level1End
 }
 
-// hasStampBetween reports whether the state shows a fact with a stamp in a period. It has the newest facts
-// themselves, and of each sealed segment the first and the latest stamp.
+// hasStampBetween reports whether h shows a fact with a timestamp between from and to, inclusive. It sees every fact of
+// the open segment, but only the first and the latest timestamp of each sealed one.
 func hasStampBetween(h *cluster.History, from, to time.Time) bool {
 	isBetween := func(stamp time.Time) bool { return !stamp.Before(from) && !stamp.After(to) }
 	for fact, err := range cluster.Facts(h.Tail) {
@@ -66,8 +71,8 @@ func hasStampBetween(h *cluster.History, from, to time.Time) bool {
 	return slices.ContainsFunc(h.Sealed, func(s cluster.Segment) bool { return isBetween(s.Began) || isBetween(s.Latest) })
 }
 
-// trimObstacle says, for people, if a stamp in the future has stopped the trim that left a history. It
-// returns "" if none has.
+// trimObstacle returns a message for the operator if a timestamp in the future has stopped a trim, and "" otherwise. h
+// is the history after the trim.
 func trimObstacle(h *cluster.History, now time.Time) string {
 	oldest := &h.Open
 	if len(h.Sealed) > 0 {

@@ -27,7 +27,7 @@ func TestTrimBound(t *testing.T) {
 	for name, test := range map[string]struct {
 		history      cluster.History
 		before, want time.Time
-		obstacle     string // if the history is left as it is
+		obstacle     string // part of the message if a trim has left this history unchanged
 	}{
 		"right stamps":           {sealed(old, recent), now, now, ""},
 		"a fast front end":       {sealed(now.Add(clock.MaxAhead)), now, now, ""},

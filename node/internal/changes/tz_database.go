@@ -8,10 +8,10 @@ import (
 	"dems/cluster"
 )
 
-// Database is the tz database of one node: it loads a zone by its name. Nil stands for time.LoadLocation.
+// Database loads a time zone by name from one node's tz database. A nil Database uses time.LoadLocation.
 type Database func(name string) (*time.Location, error)
 
-// Offsets implements replica.Atlas.
+// Offsets implements replica.Atlas. It returns one element for each of zones. An unknown zone has no periods.
 func (load Database) Offsets(_ context.Context, zones []string) ([]cluster.ZoneOffsets, error) {
 	if load == nil {
 		load = time.LoadLocation
@@ -27,14 +27,16 @@ func (load Database) Offsets(_ context.Context, zones []string) ([]cluster.ZoneO
 	return offsets, nil
 }
 
-// periodsOf returns the periods of a zone in the years in which events can take place, or none if no entry could hold
-// them. They do not depend on the present time, so they need no renewal when the clocks change.
+// periodsOf returns the periods of constant UTC offset in zone, for the years in which events can take place, 2000 to
+// 2099. It returns nil if an offset or the number of periods exceeds what a log entry can encode. The result does not
+// depend on the current time, so it needs no update when daylight saving time begins or ends.
 func periodsOf(zone *time.Location) (periods []cluster.ZonePeriod) {
 	at := time.Date(1999, time.December, 31, 0, 0, 0, 0, time.UTC).In(zone)
 	last := time.Date(2100, time.January, 3, 0, 0, 0, 0, time.UTC)
 
 	for !at.IsZero() && at.Before(last) {
 		_, seconds := at.Zone()
+		// Both fields are in minutes, and From is rounded up.
 		period := cluster.ZonePeriod{From: (at.Unix() + 59) / 60, Offset: int64(seconds / 60)}
 		switch count := len(periods); {
 		case period.Offset < cluster.MinOffset || period.Offset > cluster.MaxOffset || count == cluster.MaxZonePeriods:
@@ -45,7 +47,9 @@ func periodsOf(zone *time.Location) (periods []cluster.ZonePeriod) {
 			periods = append(periods, period)
 		}
 
-		// Where a rule stands for the later years, Go ends a period on 31 December of a leap year, even for a time on that day.
+		// For later years, a zone has a recurring rule instead of a list of transitions. In a leap year of that range,
+		// ZoneBounds ends the last period at the start of 31 December, even for a time on that day. The loop would then
+		// never advance, so it steps through that day by the hour.
 		_, end := at.ZoneBounds()
 		if !end.IsZero() && end.Sub(at) < time.Minute {
 			end = at.Add(time.Hour)

@@ -1,15 +1,15 @@
-// Package clock estimates the time that a majority of the voters' clocks shows, so a node with a wrong clock works
-// like any other. One estimate serves two uses:
+// Package clock estimates the time that a majority of the voters' clocks shows, so that a node with a wrong clock works
+// like any other. It offers that time in two forms:
 //
-//   - Confirm gives bounds in milliseconds, for holds and sales windows. It needs recent readings, and fails without
-//     a majority.
-//   - Now corrects the node's own clock by whole minutes, for entries and tokens. It never waits or fails, and keeps
-//     the last correction while too few voters answer.
+//   - Confirm returns a lower and an upper bound in milliseconds, for holds and sales windows. It needs recent readings
+//     of the peers' clocks, and fails without a majority.
+//   - Now returns the node's own clock, corrected by whole minutes, for stamping entries and checking tokens. It never
+//     waits or fails. Compare updates the correction, and keeps the last one while too few voters respond.
 //
-// Survey finds out whether the node's own clock is wrong.
+// In addition, Survey finds out whether the node's own clock is wrong, so that the node can report that as a problem.
 //
-// The package owns the readings and the correction. It never sets a clock, and never decides what is due. Its
-// goroutines have ended when a call returns.
+// The package owns the readings and the correction. It never sets the system clock, and never decides what is due. No
+// goroutine of the package outlives a call.
 package clock
 
 import (
@@ -24,47 +24,48 @@ import (
 	"dems/quorum"
 )
 
-// Config says which clocks to go by.
+// Config gives a Clock access to the nodes' clocks.
 type Config struct {
 	Self   cluster.NodeID
 	Own    func() time.Time                                         // this node's wall clock
-	Read   func(context.Context, cluster.NodeID) (time.Time, error) // a peer's; Compare does not call it
+	Read   func(context.Context, cluster.NodeID) (time.Time, error) // asks a peer for its wall clock
 	Logger *slog.Logger
 }
 
 // Clock is the voters' time as one node knows it. Its methods are safe for concurrent use.
 type Clock struct {
 	config    Config
-	behind    atomic.Int64  // how far this node's clock is behind, a time.Duration
-	doubt     atomic.Int64  // how much further it may be behind while no majority agrees
-	agreed    atomic.Bool   // the last Compare has found the correction; else Survey tries
-	turn      chan struct{} // full while the voters are asked
-	surveyDue wait.Signal   // for Survey
+	behind    atomic.Int64  // the correction: how far this node's clock is behind, as a time.Duration
+	doubt     atomic.Int64  // see Doubt
+	agreed    atomic.Bool   // the last Compare has determined the correction; if not, Survey tries to
+	turn      chan struct{} // a lock that lets only one readAll run at a time
+	surveyDue wait.Signal   // wakes Survey
 	problem   atomic.Pointer[cluster.Problem]
 
 	mu          sync.Mutex
-	readings    map[cluster.NodeID]clockReading
-	absent      map[cluster.NodeID]bool // peers that have let farTimeout pass, and not answered since
-	voters      []cluster.NodeID        // of the last round; it stops at a majority of these
-	lastRound   time.Time               // when the last round ended
-	lastConfirm time.Time               // when Confirm was last called
+	readings    map[cluster.NodeID]clockReading // from the last successful round of readAll
+	absent      map[cluster.NodeID]bool         // peers that missed farTimeout, and have not responded since
+	voters      []cluster.NodeID                // the voters at the time of that round
+	lastRound   time.Time                       // when that round ended
+	lastConfirm time.Time                       // when Confirm was last called
 }
 
-// clockReading is what a peer's clock showed at some moment between two readings of the monotonic clock.
+// clockReading is the time that a peer's clock showed at some moment between sent and received.
 type clockReading struct {
-	shown          time.Time // cut to milliseconds
-	sent, received time.Time
+	shown          time.Time // truncated to milliseconds
+	sent, received time.Time // by this node's monotonic clock
 }
 
-// New returns a clock that goes by this node's own until it learns better.
+// New returns a Clock without a correction.
 func New(config Config) *Clock {
 	return &Clock{
 		config: config, turn: make(chan struct{}, 1), surveyDue: wait.NewSignal(), absent: map[cluster.NodeID]bool{},
 	}
 }
 
-// estimate returns the bounds of the present time that a majority of a number of voters confirms. It counts the
-// clocks of some nodes: this node's own, and of the others what they have shown.
+// estimate returns the bounds of the current time that a majority confirms, or false if too few clocks are known.
+// voters is the total number of voters. Only the clocks of the nodes in counted are used: this node's own is read
+// directly, and a peer's is its entry in readings plus the time that has passed since.
 func (c *Clock) estimate(
 	readings map[cluster.NodeID]clockReading, counted []cluster.NodeID, voters int,
 ) (cluster.Time, bool) {
@@ -86,4 +87,5 @@ func (c *Clock) estimate(
 	return quorum.ConfirmTime(clocks, voters)
 }
 
+// width returns the distance between the bounds of t, which is how uncertain t is.
 func width(t cluster.Time) time.Duration { return t.AtMost.Sub(t.AtLeast) }

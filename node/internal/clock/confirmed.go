@@ -13,28 +13,30 @@ import (
 )
 
 const (
-	// readingLife is how long a reading of a peer's clock is carried forward by this node's monotonic
-	// clock. It bounds how long a clock that was set goes unnoticed.
+	// readingLife is how long a reading of a peer's clock is extrapolated with this node's monotonic clock. It bounds
+	// how long it goes unnoticed that somebody has set the peer's clock.
 	readingLife = 2 * time.Second
-	// clocksAgree is how far apart the bounds of a time may be for the other clocks not to matter.
+	// clocksAgree is the width of an estimate that is precise enough not to wait for the remaining voters.
 	clocksAgree = 50 * time.Millisecond
-	// maxDoubt is how far apart they may be for the readings to last. Wider ones come from a node that
-	// was slow or away, so they last only that long themselves: it may be back.
+	// maxDoubt is the greatest width of an estimate whose readings are used for all of readingLife. A wider one results
+	// from a peer that was slow or down, and may have recovered. Its readings therefore expire sooner, when they are
+	// maxDoubt old.
 	maxDoubt = 250 * time.Millisecond
-	// stragglerTimeout is how long the other voters are waited for if a majority has answered and
-	// disagrees.
+	// stragglerTimeout is how long to wait for the remaining voters if a majority has responded, but the estimate is
+	// wider than clocksAgree.
 	stragglerTimeout = 100 * time.Millisecond
-	// farTimeout takes its place if a clock is wrong, because only the others can outvote it. A voter that
-	// lets it pass is absent, and delays no further round that long.
+	// farTimeout replaces stragglerTimeout if one of the clocks is wrong. Only the remaining voters can outvote that
+	// clock, so even distant ones are worth waiting for. A voter that does not respond within farTimeout is marked as
+	// absent, and later rounds do not wait that long for it.
 	farTimeout = 700 * time.Millisecond
-	// readTimeout bounds one round of questions.
+	// readTimeout bounds one round of reading the voters' clocks.
 	readTimeout = 10 * time.Second
 )
 
 var errNoClocks = errors.New("no majority of the voting members has reported the time")
 
-// Confirm returns bounds of the present time, for holds and sales windows. It asks the voters first unless it has
-// recent readings, so they are asked only while somebody needs that time.
+// Confirm returns bounds of the current time that a majority of voters confirms, for holds and sales windows. If it has
+// no recent readings, it reads the clocks first. The peers are thus asked only while that time is needed.
 func (c *Clock) Confirm(ctx context.Context, voters []cluster.NodeID) (cluster.Time, error) {
 	c.mu.Lock()
 	c.lastConfirm = time.Now()
@@ -51,7 +53,8 @@ func (c *Clock) Confirm(ctx context.Context, voters []cluster.NodeID) (cluster.T
 	return now, nil
 }
 
-// KeepFresh renews the readings before they expire if they are in use, so batches need not wait.
+// KeepFresh renews the readings before they expire if Confirm has been called recently, so that batches need not wait
+// for new ones.
 func (c *Clock) KeepFresh(ctx context.Context, voters []cluster.NodeID) {
 	c.mu.Lock()
 	due := time.Since(c.lastConfirm) < readingLife && time.Since(c.lastRound) > readingLife/2
@@ -62,12 +65,13 @@ func (c *Clock) KeepFresh(ctx context.Context, voters []cluster.NodeID) {
 	}
 }
 
-// fromReadings returns the time by the readings of the last round, if they are still valid.
+// fromReadings returns the estimate from the readings of the last round, or false if they are no longer valid.
 func (c *Clock) fromReadings(voters []cluster.NodeID) (cluster.Time, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	// With other voters, the readings may make a majority only together with a wrong clock.
+	// A round stops as soon as a majority of its voters agrees. If the voters have changed since, those readings may
+	// form a majority only together with a wrong clock, so they are not used.
 	age := time.Since(c.lastRound)
 	if age > readingLife || !slices.Equal(c.voters, voters) {
 		return cluster.Time{}, false
@@ -77,8 +81,8 @@ func (c *Clock) fromReadings(voters []cluster.NodeID) (cluster.Time, bool) {
 	return now, ok && (age <= maxDoubt || width(now) <= maxDoubt)
 }
 
-// readAll reads the clocks of the voters, unless another caller has done so since the call or at
-// most a duration before it. It keeps the former readings if no majority answers.
+// readAll reads the clocks of voters, and stores the readings. It does nothing if another round has ended while it
+// waited for its turn, or up to recent before it was called. If no majority responds, it keeps the previous readings.
 func (c *Clock) readAll(ctx context.Context, voters []cluster.NodeID, recent time.Duration) {
 	called := time.Now()
 	select {
@@ -99,7 +103,8 @@ func (c *Clock) readAll(ctx context.Context, voters []cluster.NodeID, recent tim
 	readings := c.gather(ctx, voters)
 	now, ok := c.estimate(readings, voters, len(voters))
 	isExact := ok && width(now) <= maxDoubt
-	if !isExact && time.Since(began) > maxDoubt { // answers that took long say little, and the next may be quick
+	// A slow response gives wide bounds. The delay may be over by now, so a second round may narrow them.
+	if !isExact && time.Since(began) > maxDoubt {
 		maps.Copy(readings, c.gather(ctx, voters))
 	}
 
@@ -110,7 +115,7 @@ func (c *Clock) readAll(ctx context.Context, voters []cluster.NodeID, recent tim
 	}
 }
 
-// gather asks the other voters until a majority agrees, all have answered, or the rest is too slow.
+// gather reads the clocks of the other voters until a majority agrees, all have responded, or the rest take too long.
 func (c *Clock) gather(ctx context.Context, voters []cluster.NodeID) map[cluster.NodeID]clockReading {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
@@ -124,10 +129,12 @@ func (c *Clock) gather(ctx context.Context, voters []cluster.NodeID) map[cluster
 	for id, reading := range c.readOthers(ctx, voters) {
 		readings[id] = reading
 		now, ok := c.estimate(readings, voters, len(voters))
-		hasWrongClock := width(now) > time.Since(began)+maxDoubt // slow answers do not explain the doubt
+		// Slow responses can widen the estimate by at most the duration of this round. If it is clearly wider, the
+		// clocks themselves differ.
+		hasWrongClock := width(now) > time.Since(began)+maxDoubt
 
 		switch {
-		case !ok:
+		case !ok: // no majority yet
 		case width(now) <= clocksAgree:
 			return readings
 		case hasWrongClock && slices.ContainsFunc(voters, mayAnswer):

@@ -11,7 +11,8 @@ import (
 	"dems/quorum"
 )
 
-// TestClocksAreReadAgainForANewVoter has a leader with a wrong clock that has read two right peers.
+// TestClocksAreReadAgainForANewVoter adds a voter after a leader with a wrong clock has read two correct peers. With
+// four voters, those two are no longer a majority.
 func TestClocksAreReadAgainForANewVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		read := func(ctx context.Context, id cluster.NodeID) (time.Time, error) {
@@ -31,13 +32,14 @@ func TestClocksAreReadAgainForANewVoter(t *testing.T) {
 	})
 }
 
-// TestDoubtEndsWithItsCause has readings that are far apart for a while, and then peers that are right and quick.
+// TestDoubtEndsWithItsCause checks that an imprecise estimate is replaced as soon as the peers respond quickly and
+// correctly again.
 func TestDoubtEndsWithItsCause(t *testing.T) {
 	const outage = 1200 * time.Millisecond
 
 	for name, test := range map[string]struct {
 		early func(id cluster.NodeID) (time.Time, error)
-		pause time.Duration // from the first time to the one that has to be exact
+		pause time.Duration // between the first Confirm and the second, which has to be precise
 	}{
 		"the peers answer late": {early: func(cluster.NodeID) (time.Time, error) {
 			time.Sleep(outage)
@@ -75,7 +77,8 @@ func TestDoubtEndsWithItsCause(t *testing.T) {
 	}
 }
 
-// TestAbsentVoterIsAwaitedOnce has a wrong clock beside a far voter that is silent for a while.
+// TestAbsentVoterIsAwaitedOnce has one peer with a wrong clock, and a distant one that is silent for a while. Only the
+// first round may wait long for the silent peer.
 func TestAbsentVoterIsAwaitedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const far = 200 * time.Millisecond

@@ -8,16 +8,18 @@ import (
 	"dems/quorum"
 )
 
-// Compare finds out by how much this node's clock is behind, from statuses that have just arrived. While too few
-// answer, the last result stays: otherwise one wrong node could bring log time ahead whenever another one is down.
+// Compare updates the correction of this node's clock from statuses, which the peers have just returned. If too few of
+// voters have responded to agree on a correction, the previous one stays. Otherwise a single wrong clock could move the
+// time in the log ahead whenever another node is down.
 func (c *Clock) Compare(statuses map[cluster.NodeID]cluster.NodeStatus, voters quorum.Voters) {
 	now, own := time.Now(), c.config.Own()
 	ahead := func(shown time.Time) time.Duration { return shown.Sub(own).Round(time.Minute) }
 
-	counted := []cluster.NodeID{c.config.Self} // also while it has no vote
+	counted := []cluster.NodeID{c.config.Self} // this node's clock counts even while it is a nonvoter
 	readings := make(map[cluster.NodeID]clockReading)
 	for id, status := range statuses {
-		if voters.Has(id) { // the answers took a moment
+		// The statuses took an unknown moment to arrive, so the differences are rounded to whole minutes.
+		if voters.Has(id) {
 			counted = append(counted, id)
 			readings[id] = clockReading{shown: own.Add(ahead(status.Time)), sent: now, received: now}
 		}
@@ -44,7 +46,7 @@ func (c *Clock) Compare(statuses map[cluster.NodeID]cluster.NodeStatus, voters q
 	c.noteStatuses(statuses, voters)
 }
 
-// correct takes the whole minutes by which a majority finds this node's clock behind.
+// correct sets the correction to behind, a whole number of minutes, and logs if it has changed.
 func (c *Clock) correct(behind time.Duration) {
 	if time.Duration(c.behind.Swap(int64(behind))) == behind {
 		return
@@ -56,14 +58,17 @@ func (c *Clock) correct(behind time.Duration) {
 	c.config.Logger.Warn("this node's clock differs from the majority's; synchronize it", "behind", behind)
 }
 
-// Doubt returns by how much the time may be later than Now, because no majority of the clocks agrees.
+// Doubt returns how much later than Now the true time may be. It is zero unless a peer's clock is ahead, and too few
+// voters respond to tell which clock is right.
 func (c *Clock) Doubt() time.Duration { return time.Duration(c.doubt.Load()) }
 
-// Now returns the time as entries carry it: that of a majority.
+// Now returns this node's clock with the correction applied. It is in UTC and whole milliseconds, as log entries store
+// it.
 func (c *Clock) Now() time.Time {
 	return c.config.Own().Add(time.Duration(c.behind.Load())).UTC().Truncate(time.Millisecond)
 }
 
-// MaxAhead is how far an entry may be ahead of the nodes' clocks. Log time follows the entries.
-// One that is far ahead would make idempotency keys expire and convictions end in quarantine.
+// MaxAhead is how far the timestamp of an entry may be ahead of the nodes' clocks. The state machine takes its time
+// from these timestamps, so an entry that is far ahead would make idempotency keys expire early. It would also stop
+// that time from advancing, so that convictions far apart would count as within one hour, and lead to quarantine.
 const MaxAhead = replica.MaxAhead

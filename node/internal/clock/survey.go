@@ -9,11 +9,12 @@ import (
 	"dems/quorum"
 )
 
-// tolerance is how far a clock may be off without being a problem.
+// tolerance is how far a clock may differ from the majority's before the node reports a problem.
 const tolerance = 2 * time.Second
 
-// Survey reads the clocks of all voters whenever Compare has seen one that differs or is silent, until ctx ends. It
-// waits for far nodes, whose statuses come too late for Compare. So it also finds an absent one that is back.
+// Survey keeps Problem up to date until ctx ends. It reads the clocks of all voters whenever Compare has seen a voter
+// that is silent or has a different time, and at least once an hour. Unlike Compare, it waits for distant nodes. It
+// therefore also notices when a voter that was marked as absent responds again.
 func (c *Clock) Survey(ctx context.Context, voters func() quorum.Voters) {
 	for c.surveyDue.Wait(ctx, time.Hour) {
 		c.survey(ctx, voters())
@@ -21,7 +22,7 @@ func (c *Clock) Survey(ctx context.Context, voters func() quorum.Voters) {
 }
 
 func (c *Clock) survey(ctx context.Context, voters quorum.Voters) {
-	ctx, cancel := context.WithTimeout(ctx, farTimeout+stragglerTimeout) // long enough to find a voter absent
+	ctx, cancel := context.WithTimeout(ctx, farTimeout+stragglerTimeout) // long enough to mark a voter as absent
 	defer cancel()
 
 	ids := make([]cluster.NodeID, len(voters))
@@ -37,12 +38,14 @@ func (c *Clock) survey(ctx context.Context, voters quorum.Voters) {
 	}
 	c.problem.Store(clockProblem(c.config.Own(), bounds))
 
+	// Compare may have failed to determine the correction only because the statuses of distant nodes came too late.
 	if !c.agreed.Load() && width(bounds) <= tolerance {
 		c.correct(bounds.AtMost.Sub(c.config.Own()).Round(time.Minute))
 	}
 }
 
-// clockProblem returns the problem of a clock beside the time that a majority confirms, or nil.
+// clockProblem returns the problem WrongClock if own, the time on this node's clock, is too far from confirmed, or if
+// confirmed is too uncertain to tell. Otherwise it returns nil.
 func clockProblem(own time.Time, confirmed cluster.Time) *cluster.Problem {
 	problem := func(format string, by time.Duration) *cluster.Problem {
 		return new(cluster.Problemf(cluster.WrongClock, format, by.Round(time.Second)))
@@ -61,7 +64,8 @@ func clockProblem(own time.Time, confirmed cluster.Time) *cluster.Problem {
 	return nil
 }
 
-// noteStatuses asks for a survey, unless all voters have just shown this node's time.
+// noteStatuses clears the problem if statuses shows that all other voters agree with this node's clock. Otherwise it
+// wakes Survey.
 func (c *Clock) noteStatuses(statuses map[cluster.NodeID]cluster.NodeStatus, voters quorum.Voters) {
 	own := c.config.Own()
 	for _, voter := range voters {

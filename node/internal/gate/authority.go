@@ -16,20 +16,21 @@ import (
 
 // Authority checks the tokens of the people who administer the cluster.
 type Authority struct {
-	Verifier *access.Verifier // nil: nobody is checked
+	Verifier *access.Verifier // nil if authentication is off
 	Clock    *clock.Clock
 	Phase    *lifecycle.Phase
 	Logger   *slog.Logger
 }
 
-// authorize returns the identity of the person for whom a server calls, or an error if the person's
-// role may not do this. The call carries the person's token, so the node need not believe the front
-// end.
+// authorize returns the identity of the person on whose behalf a server is calling, or an error unless that person has
+// one of roles. what describes the action, for errors and the log. The call carries the person's token, so the node
+// need not trust the front end.
 func (a *Authority) authorize(ctx context.Context, what string, roles ...access.Role) (who access.Identity, err error) {
 	if a.Verifier == nil {
 		return access.Identity{}, nil
 	}
 	who, err = a.verify(access.Bearer(ctx))
+	// A node that is still catching up may not know yet that the token has been revoked.
 	if err == nil && !a.Phase.Ready.Load() {
 		return who, cluster.NewReplicaError(cluster.NotReady, fmt.Errorf("%s: %w", what, lifecycle.ErrCatchingUp))
 	}
@@ -46,9 +47,10 @@ func (a *Authority) authorize(ctx context.Context, what string, roles ...access.
 	return who, nil
 }
 
-// verify checks a token by the majority's time. While that is in doubt, a token may also be valid by
-// the later clock, which never revives an expired one. Otherwise a slow node would lock out the
-// operator who comes to repair the others.
+// verify checks token against the majority's time. If the clocks disagree and too few nodes respond to tell which is
+// right, a token is also accepted if it is valid by the later clock. Otherwise a node whose clock is behind would
+// reject the new token of the operator who comes to repair the other nodes. A later time never makes an expired token
+// valid.
 func (a *Authority) verify(token string) (access.Identity, error) {
 	now := a.Clock.Now()
 	if doubt := a.Clock.Doubt(); doubt > 0 {
@@ -59,7 +61,7 @@ func (a *Authority) verify(token string) (access.Identity, error) {
 	return a.Verifier.VerifyAt(token, now)
 }
 
-// via names a person and the server that calls for the person: alice via fe1.
+// via describes the caller as the person who and the server that relays the request, such as "alice via fe1".
 func via(ctx context.Context, who access.Identity) string {
 	_, server, _ := transport.Caller(ctx)
 	if who.Name == "" {

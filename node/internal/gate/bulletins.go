@@ -12,7 +12,9 @@ import (
 	"dems/transport"
 )
 
-// board keeps the latest bulletin of each front end in memory. The zero value is ready to use.
+// board keeps the latest bulletin of each front end in memory. A bulletin is a front end's report on its own problems.
+// Front ends have no connections to each other, so they exchange bulletins through the nodes. The zero value is ready
+// to use.
 type board struct {
 	permanent permanentRecord
 
@@ -25,7 +27,8 @@ type posted struct {
 	at time.Time
 }
 
-// Post implements replica.Board. A front end can only speak for itself.
+// Post implements replica.Board. It stores own, the caller's bulletin, and returns those of the other front ends. The
+// name comes from the caller's certificate, so no front end can post for another.
 func (g *Gate) Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bulletin, error) {
 	role, name, _ := transport.Caller(ctx)
 	if role != transport.RoleFrontEnd {
@@ -35,7 +38,8 @@ func (g *Gate) Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bullet
 	return g.board.post(own), nil
 }
 
-// RememberFrontEnds has the node keep the list of permanent front ends in dir, and reads it. Call it before Open.
+// RememberFrontEnds loads the list of permanent front ends from the data directory dir, and has the gate keep it up to
+// date there; see permanentFile. Call it before Open.
 func (g *Gate) RememberFrontEnds(dir string, logger *slog.Logger) {
 	b := &g.board
 	b.permanent.deletion = g.Deletion
@@ -57,7 +61,9 @@ func (b *board) post(own cluster.Bulletin) (others []cluster.Bulletin) {
 			heard[p.FrontEnd] = p.at
 		}
 		if p.FrontEnd != own.FrontEnd {
-			p.Age = max(time.Since(p.at), 0) // a time from the file is by the wall clock, which may have been set back
+			// A time that was loaded from the file has no monotonic reading, and the wall clock may have been set back
+			// since.
+			p.Age = max(time.Since(p.at), 0)
 			others = append(others, p.Bulletin)
 		}
 	}
@@ -65,8 +71,8 @@ func (b *board) post(own cluster.Bulletin) (others []cluster.Bulletin) {
 	return others
 }
 
-// replace puts own in place of its front end's previous bulletin, and returns a copy of the board. It reports whether
-// that front end had fallen silent.
+// replace puts own in place of its front end's previous bulletin, and returns a copy of all bulletins. isBack reports
+// whether that previous bulletin was older than silenceThreshold.
 func (b *board) replace(own cluster.Bulletin) (all []posted, isBack bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -76,7 +82,8 @@ func (b *board) replace(own cluster.Bulletin) (all []posted, isBack bool) {
 		b.posted = slices.Delete(b.posted, at, at+1)
 	}
 	if len(b.posted) == cluster.MaxBulletins {
-		// Containers come and go, and must not push out a permanent front end that is down.
+		// The board is full. Evict the oldest front end that is not permanent, if there is one. Short-lived front ends
+		// in containers must not push out a permanent one that is down.
 		oldest := max(0, slices.IndexFunc(b.posted, func(p posted) bool { return !p.IsPermanent }))
 		b.posted = slices.Delete(b.posted, oldest, oldest+1)
 	}

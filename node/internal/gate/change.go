@@ -11,9 +11,9 @@ import (
 	"dems/quorum"
 )
 
-// relayChange passes a change on to the leader. A raise goes only to a leader that knows its level,
-// because one of version 0.2.0 raises to level 2 whatever it is asked for. Nor can that one decode
-// a change of a later level.
+// relayChange passes change on to leader. For a raise of the feature level, and for a change that needs level 3 or
+// higher, it first checks that the leader supports that level. A leader of version 0.2.0 would raise to level 2
+// whichever level was requested, and could not decode the newer changes.
 func relayChange(ctx context.Context, leader replica.Server, change cluster.Change) (cluster.Changed, error) {
 	if change.Kind != cluster.Raise && !feature.Has(change.Needs(), feature.Catalogue) {
 		return leader.Change(ctx, change)

@@ -11,10 +11,10 @@ import (
 	"dems/internal/peer/replica"
 )
 
-// olderLeader knows level 2, and accepts every change.
+// olderLeader is a leader that supports only feature level 2, and accepts every change.
 type olderLeader struct {
 	replica.Server
-	failure error // of its status
+	failure error // returned by Status
 	changes int
 }
 

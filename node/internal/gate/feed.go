@@ -43,8 +43,8 @@ func (g *Gate) ExportPart(ctx context.Context, ticket, number uint64) ([]byte, e
 	return lines, err
 }
 
-// falsify changes the byte in the middle of some data, for a drill. Nodes with different names nearly always
-// change it differently: two with the same wrong answer would be a majority of three.
+// falsify changes the middle byte of data, for a drill. The change depends on the node's ID, so two nodes nearly always
+// differ. Two nodes with the same wrong result would be a majority in a cluster of three.
 func (g *Gate) falsify(data []byte) {
 	if len(data) > 0 {
 		data[len(data)/2] ^= cluster.DigestOf([]byte(g.Self))[0] | 1

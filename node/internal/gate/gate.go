@@ -13,15 +13,15 @@ import (
 	"dems/transport"
 )
 
-// Gate is a node as other servers see it: it checks what they may do and, in drills, is slow, mute or wrong. A call
-// that a fault keeps from being answered is not carried out, so its outcome is certain. Faults do not touch what the
-// node does by itself.
+// Gate is a node as other servers see it. It checks their permissions and, in drills, makes the node slow, mute or
+// wrong. A call that a fault leaves unanswered is not carried out, so its outcome is certain. These faults do not
+// affect the node's calls to itself.
 //
-// It does not embed Node: a new method of replica.Server has to be declared here, with its check or in Public. Until
-// then the node does not compile.
+// Gate deliberately does not embed Node. A new method of replica.Server must either be declared here with its check, or
+// be added to Public. Until then the code does not compile, so no call is left unchecked by accident.
 type Gate struct {
 	Public
-	lineage.Peer // a Lineage, which checks its callers
+	lineage.Peer // a *Lineage, which checks its callers itself
 
 	Self      cluster.NodeID
 	Node      Guarded
@@ -33,7 +33,7 @@ type Gate struct {
 	Peers     interface {
 		Server(id cluster.NodeID) replica.Server
 	}
-	// ReplaceFor has a node replaced in somebody's name.
+	// ReplaceFor starts the replacement of node id, and records that by has requested it.
 	ReplaceFor func(ctx context.Context, id cluster.NodeID, by string) error
 
 	board board
@@ -41,7 +41,7 @@ type Gate struct {
 
 var _ replica.Server = (*Gate)(nil)
 
-// Guarded are the calls that the gate checks, or spoils in a drill.
+// Guarded has the node's calls that the gate wraps, to check permissions or to falsify the results in a drill.
 type Guarded interface {
 	cluster.Changer
 	cluster.FeedSource
@@ -56,7 +56,7 @@ type Guarded interface {
 	Backup(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error
 }
 
-// Public is what every server with a certificate may call.
+// Public has the calls that any server with a valid certificate may make. The gate passes them on unchanged.
 type Public interface {
 	replica.Witness
 	replica.Atlas
@@ -69,8 +69,8 @@ type Public interface {
 	StateAt(ctx context.Context, index uint64) (cluster.Digest, error)
 }
 
-// Open returns the handler for the node's endpoint. Faults end with work, so no call is held longer than the node
-// runs.
+// Open returns the handler for the node's endpoint. When work ends, all faults are cleared, so that no call stays
+// blocked after the node has stopped.
 func (g *Gate) Open(work context.Context) transport.Gate {
 	if g.Faults != nil {
 		context.AfterFunc(work, g.Faults.Clear)
@@ -78,8 +78,8 @@ func (g *Gate) Open(work context.Context) transport.Gate {
 	return g
 }
 
-// Admit implements transport.Gate: a slow node delays every call, and a mute one holds it. Inject
-// is never held: otherwise nobody could end the faults of a mute node.
+// Admit implements transport.Gate, and runs before every call. In a drill, a slow node delays the call, and a mute node
+// blocks it. Inject is exempt, because it is the call that clears the faults.
 func (g *Gate) Admit(ctx context.Context, procedure string) error {
 	if procedure == transport.InjectProcedure {
 		return nil
@@ -133,6 +133,7 @@ func (g *Gate) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.Que
 	return reply, err
 }
 
+// Results implements cluster.Replica. A front end gets results only for its own sessions.
 func (g *Gate) Results(ctx context.Context, session, number uint64) (cluster.BatchReply, error) {
 	if err := g.Proposals.checkSession(ctx, session); err != nil {
 		return cluster.BatchReply{}, err
@@ -148,13 +149,15 @@ func (g *Gate) AwaitResults(ctx context.Context, session, number uint64) (cluste
 	return g.durableReply(g.Node.AwaitResults(ctx, session, number))
 }
 
-// Votes implements cluster.Replica. When the node becomes mute, open streams send nothing until
-// the fault ends. They break then, and readers subscribe again and get the votes that they missed.
+// Votes implements cluster.Replica. While the node is mute, open streams send nothing. When the fault ends, they fail,
+// and their readers subscribe again and get the votes that they missed.
 func (g *Gate) Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error {
 	if err := g.Proposals.checkSession(ctx, session); err != nil {
 		return err
 	}
-	if session != 0 { // other nodes ask for all sessions, and acknowledge nothing
+	// Session 0 stands for all sessions, and only nodes may ask for it. They acknowledge nothing to clients, so they
+	// get every vote.
+	if session != 0 {
 		send = g.durableVotes(send)
 	}
 	return g.Node.Votes(ctx, session, heldMessages(ctx, g.Faults, send))
@@ -169,7 +172,7 @@ func (g *Gate) Backup(ctx context.Context, minIndex uint64, send func(cluster.Ba
 	return g.Node.Backup(ctx, minIndex, heldMessages(ctx, g.Faults, send))
 }
 
-// BackupState implements cluster.StateSaver, as Backup does.
+// BackupState implements cluster.StateSaver, with the same checks as Backup.
 func (g *Gate) BackupState(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
 	if _, err := g.Authority.authorize(ctx, "save a backup", access.Auditor, access.Operator); err != nil {
 		return err
@@ -195,7 +198,7 @@ func (g *Gate) Change(ctx context.Context, change cluster.Change) (cluster.Chang
 	}
 
 	if change.Kind == cluster.Raise && change.Level == 0 {
-		change.Level = cluster.Level2 // servers of version 0.2.0 name no level, and know no other
+		change.Level = cluster.Level2 // servers of version 0.2.0 send no level, and support none above 2
 	}
 
 	role, _, _ := transport.Caller(ctx)
@@ -208,7 +211,8 @@ func (g *Gate) Change(ctx context.Context, change cluster.Change) (cluster.Chang
 	return g.Node.Change(ctx, change)
 }
 
-// heldMessages returns a function that sends messages if the faults allow it.
+// heldMessages wraps send, so that the messages of a stream are delayed while the node is slow, and blocked while it is
+// mute.
 func heldMessages[T any](ctx context.Context, f *faults.Faults, send func(T) error) func(T) error {
 	return func(message T) error {
 		if err := f.Hold(ctx, false); err != nil {

@@ -13,7 +13,8 @@ import (
 	"dems/transport"
 )
 
-// Lineage answers the nodes that compare their histories with this one's. It implements lineage.Peer.
+// Lineage serves the calls with which nodes detect and resolve a rollback of data directories. A node's lineage lists
+// the Raft terms of the entries that it has committed; see package rollback. Lineage implements lineage.Peer.
 type Lineage struct {
 	Backup    cluster.BackupID
 	Committed *rollback.Committed
@@ -24,13 +25,15 @@ type Lineage struct {
 	Propose   func(ctx context.Context, entry []byte) (cluster.BatchReply, error)
 }
 
-// Lineage implements lineage.Peer. A node answers before it has caught up: it may never do so.
+// Lineage implements lineage.Peer. The node responds even before it has caught up, because a node with a conflicting
+// log may never catch up.
 func (l *Lineage) Lineage(context.Context) (lineage.Report, error) {
 	report := lineage.Report{Backup: l.Backup, Committed: l.Committed.Lineage()}
 	return report, l.Phase.Gone()
 }
 
-// Resign implements lineage.Peer. A node resigns only for itself.
+// Resign implements lineage.Peer. With it, a node whose log conflicts with the majority's asks the leader to replace
+// it. The node is identified by its certificate, so it cannot have another node replaced. incarnation is the caller's.
 func (l *Lineage) Resign(ctx context.Context, incarnation uint64) error {
 	role, name, _ := transport.Caller(ctx)
 	if role != transport.RoleNode {
@@ -45,7 +48,9 @@ func (l *Lineage) Resign(ctx context.Context, incarnation uint64) error {
 		return err
 	}
 
-	// The node may have been replaced in the history that was lost, and be a later incarnation than this one knows.
+	// There is nothing to do if the caller is already being replaced, or if its incarnation is an old one. But
+	// incarnation may be higher than the leader knows, if the caller was replaced in the entries that the majority has
+	// lost. The entry therefore uses the incarnation in the leader's state.
 	roster := l.State.Roster()
 	status, known := roster.Of(cluster.NodeID(name))
 	isMember := status.Condition == cluster.Correct || status.Condition == cluster.Rejoining

@@ -18,13 +18,16 @@ import (
 )
 
 const (
-	// permanentFile says when the node last heard from each permanent front end. Without it, a front end that is dead
-	// would vanish from the status once the other servers have restarted.
+	// permanentFile records when the node last heard from each permanent front end. A permanent front end is one whose
+	// absence is a problem, unlike one in a short-lived container. Without the file, a dead one would vanish from the
+	// cluster status once the other servers had restarted.
 	permanentFile = "frontends.json"
-	// refreshInterval is how far the file may lag behind a front end that is running. It keeps an idle disk idle.
+	// refreshInterval is how outdated the saved time of a running front end may be. It is long so that an idle node
+	// rarely writes to its disk.
 	refreshInterval = time.Hour
-	// silenceThreshold is how long a front end has to be silent before the exact time of its last bulletin is saved. That time
-	// decides whether a revocation has retired the front end, or only an earlier certificate of it.
+	// silenceThreshold is how long a front end has to be silent before the exact time of its last bulletin is saved.
+	// The cluster status compares that time with the time of a revocation, to tell whether the front end itself was
+	// retired, or only an earlier certificate of it was revoked.
 	silenceThreshold = 15 * time.Second
 )
 
@@ -33,7 +36,7 @@ type lastHeard map[string]time.Time
 
 // permanentRecord keeps permanentFile up to date.
 type permanentRecord struct {
-	path     string // "" if there is no file
+	path     string // "" if RememberFrontEnds was not called; nothing is saved then
 	logger   *slog.Logger
 	deletion Deletion
 
@@ -69,9 +72,11 @@ func (r *permanentRecord) load(dir string, logger *slog.Logger) lastHeard {
 	return heard
 }
 
-// update saves heard if the file is out of date. isBack says that a front end has just ended a silence.
+// update saves heard if the file is out of date. isBack forces a save: a permanent front end has just returned after a
+// silence, and the file must no longer show the start of that silence as its last bulletin.
 func (r *permanentRecord) update(heard lastHeard, isBack bool) {
-	// A slow disk delays only the one bulletin that is being saved. Another follows within seconds.
+	// Skip the update if another is running, so that a slow disk delays only one bulletin. The next bulletin arrives
+	// within seconds, and tries again.
 	if r.path == "" || !r.mu.TryLock() {
 		return
 	}
@@ -80,7 +85,8 @@ func (r *permanentRecord) update(heard lastHeard, isBack bool) {
 	if !isBack && !r.isOutOfDateLocked(heard) || time.Since(r.failedAt) < condition.Interval {
 		return
 	}
-	if r.deletion.IsDeleted() { // a backup can be restored only into an empty directory
+	// Do not put a file into a data directory that has been emptied: a backup can be restored only into an empty one.
+	if r.deletion.IsDeleted() {
 		return
 	}
 
@@ -98,6 +104,8 @@ func (r *permanentRecord) update(heard lastHeard, isBack bool) {
 	r.failing.Clear(r.logger, "the list of permanent front ends can be saved again")
 }
 
+// isOutOfDateLocked reports whether heard has to be saved: the set of front ends has changed, a saved time is off by
+// more than refreshInterval, or a front end has fallen silent and its exact time is not saved yet.
 func (r *permanentRecord) isOutOfDateLocked(heard lastHeard) bool {
 	for id, at := range heard {
 		saved, isSaved := r.saved[id]

@@ -14,32 +14,32 @@ import (
 	"dems/transport"
 )
 
-// Proposals takes the entries that other servers propose.
+// Proposals checks the entries that other servers propose, and passes them on to Raft or to the leader.
 type Proposals struct {
 	Authority *Authority
 	Raft      *lifecycle.Raft
-	Orderer   *ordering.Orderer // no interface: each decoded entry would be allocated
+	Orderer   *ordering.Orderer // not an interface, which would move each decoded entry to the heap
 	Peers     cluster.Directory
-	Relays    slots.Slots     // for the entries on their way to the leader
+	Relays    slots.Slots     // limits how many entries are being relayed to the leader
 	Work      context.Context // ends when the node is to stop
 	State     interface {
 		FrontEnd(session uint64) string
 		WaitToAnswer(ctx context.Context, index uint64) error
 	}
 
-	// Results returns this node's results of a batch.
+	// Results returns this node's results for a batch.
 	Results func(ctx context.Context, session, batch uint64) (cluster.BatchReply, error)
-	// CheckRevocation returns an error if writes would stop once a subject is revoked.
+	// CheckRevocation returns an error if revoking subject would stop writes.
 	CheckRevocation func(ctx context.Context, subject string) error
 }
 
-// mayPropose reports whether a server may propose an entry. Votes says whether the server is a
-// voter.
+// mayPropose reports whether the server with the given role and name may propose entry. isVoter says whether that
+// server is a voter.
 //
-// A front end proposes batches, revocations and its own registration. A voter relays all of them
-// for front ends, whose right it has checked. A node registers itself and gives its own verdicts.
-// Nobody speaks for another server, so a verdict counts as the voice of its node alone. Incidents
-// and replacements come from the leader itself.
+// A front end may propose batches, revocations and its own registration. A voter may relay all of these, because it has
+// checked the front end's permission. Any node may propose its own registration and its own verdicts, but not those of
+// another node, so one node cannot fake the verdicts for a conviction. No server may propose incidents or replacements,
+// which the leader appends itself.
 func mayPropose(role transport.Role, name string, isVoter bool, entry *cluster.Entry) bool {
 	switch role {
 	case transport.RoleFrontEnd:
@@ -58,8 +58,8 @@ func mayPropose(role transport.Role, name string, isVoter bool, entry *cluster.E
 	return false
 }
 
-// propose has an entry appended. If this node does not lead, it relays what a front end
-// proposes to the leader. It never relays what a node proposes, so no entry goes in circles.
+// propose checks entry and has it appended to the log. A follower relays the entry of a front end to the leader. It
+// never relays the entry of a node, so an entry cannot travel in a circle.
 func (p *Proposals) propose(ctx context.Context, entry []byte) (cluster.BatchReply, error) {
 	member, err := p.Raft.Running()
 	if err != nil {
@@ -84,7 +84,7 @@ func (p *Proposals) propose(ctx context.Context, entry []byte) (cluster.BatchRep
 		if err := p.CheckRevocation(ctx, decoded.Revocation.Subject); err != nil {
 			return cluster.BatchReply{}, err
 		}
-		if who.Name != "" {
+		if who.Name != "" { // record the person in the token, whatever the front end has put there
 			decoded.Revocation.By = who.Subject()
 			entry = cluster.AppendEntry(nil, &decoded)
 		}
@@ -101,7 +101,8 @@ func (p *Proposals) propose(ctx context.Context, entry []byte) (cluster.BatchRep
 	return p.Orderer.Order(ctx, member, entry, &decoded)
 }
 
-// relay has the leader append an entry for a front end, and returns what this node got for it.
+// relay has leader append entry for a front end. It returns this node's own vote and results instead of the leader's,
+// because the front end counts the reply as this node's.
 func (p *Proposals) relay(
 	ctx context.Context, leader cluster.Replica, entry []byte, decoded *cluster.Entry,
 ) (cluster.BatchReply, error) {
@@ -119,13 +120,13 @@ func (p *Proposals) relay(
 	}
 	session, number := decoded.Batch.Session, decoded.Batch.Number
 	if decoded.Kind == cluster.RegisterFrontEndEntry {
-		session = decoded.Registration.Session // the registration counts as batch 0
+		session = decoded.Registration.Session // the result of a registration is stored as batch 0 of its session
 	}
 	var own cluster.BatchReply
 	if err = p.State.WaitToAnswer(ctx, reply.Vote.Index); err == nil {
 		own, err = p.Results(ctx, session, number)
 	}
-	if err != nil { // the leader has applied it
+	if err != nil { // the leader has applied the entry, so the error must not say NotApplied
 		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.UnknownOutcome, err)
 	}
 	return own, nil

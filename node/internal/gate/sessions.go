@@ -8,18 +8,21 @@ import (
 	"dems/transport"
 )
 
-// A session belongs to the front end that has opened it. Only that one proposes batches in it and
-// learns their votes and results: otherwise another front end could propose a batch under the next
-// number, whose results would be taken for the answers to other requests.
+// A session belongs to the front end that has opened it. Only that front end may propose batches in it, and read their
+// votes and results. Otherwise another front end could propose a batch with the session's next number, and the owner
+// would take its results for those of its own requests.
 //
-// A voter that relays a batch has checked this, and the leader believes it. So a hostile voter can
-// still propose a batch in the session of any front end.
+// A voter checks this before it relays a batch, and the leader trusts that check. A hostile voter can therefore still
+// propose a batch in the session of any front end.
 
 var errForeignSession = errors.New("the session belongs to another front end")
 
-// checkSession returns an error if a front end calls about a session of another one. This node may
-// not have applied yet that the session was opened, so it first learns what the leader has applied.
-// A session that is unknown then has been forgotten, and its batches have no effect.
+// checkSession returns an error if the caller is a front end, and session belongs to another one. It also rejects
+// session 0, with which nodes ask for the votes of all sessions.
+//
+// If session is unknown, this node may not have applied its registration yet, so it catches up with the leader and
+// looks again. A session that is still unknown has been dropped from the state. It is allowed, because its batches have
+// no effect.
 func (p *Proposals) checkSession(ctx context.Context, session uint64) error {
 	role, name, _ := transport.Caller(ctx)
 	if role != transport.RoleFrontEnd {

@@ -10,17 +10,20 @@ import (
 	"dems/cluster"
 )
 
-// The timers of the alarm are in a front end's memory, so a front end that keeps crashing cannot time its own crashes.
-// But it registers at every start, and every node applies that entry. The nodes therefore keep the time for it.
+// A front end raises an alert once a problem has lasted for some time. Those timers are in its memory, so a front end
+// that keeps crashing never raises one about itself. But it registers at every start, and every node applies that
+// entry. The nodes therefore measure how long the crashes have lasted.
 
 const (
-	// loopGap is how long a front end has to run, so that its next start does not continue a loop.
+	// loopGap is the time between two starts from which they no longer belong to the same loop.
 	loopGap = time.Minute
-	// loopTime is how long a loop has to last. It is the delay of the alarm for an unhealthy server.
+	// loopTime is how long a loop has to last before it is reported. It equals the delay of the alert for an unhealthy
+	// server.
 	loopTime = 5 * time.Minute
-	// harmlessRestarts is how many restarts in a row are no loop, however long they take. An operator may cause them.
+	// Up to harmlessRestarts consecutive restarts are not reported, however long they take, because an operator may
+	// cause that many.
 	harmlessRestarts = 10
-	// maxNamedFrontEnds is how many front ends the problem names.
+	// maxNamedFrontEnds is how many front ends the text of the problem lists.
 	maxNamedFrontEnds = 8
 )
 
@@ -40,7 +43,7 @@ type starts struct {
 	restarts    int
 }
 
-// Note takes the registration of a front end. The caller passes them in the order of the log.
+// Note records the start of a front end from its registration r. The caller passes registrations in log order.
 func (c *CrashLoops) Note(r cluster.Registration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

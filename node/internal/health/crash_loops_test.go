@@ -10,10 +10,10 @@ import (
 
 func TestCrashLoops(t *testing.T) {
 	for name, test := range map[string]struct {
-		frontEnds int // that start in turns
+		frontEnds int // how many front ends take turns to start
 		starts    int
 		gap       time.Duration
-		after     time.Duration // from the last start until the question
+		after     time.Duration // from the last start until the call of Problem
 		want      bool
 	}{
 		"a fast loop":                 {1, 301, time.Second, 0, true},

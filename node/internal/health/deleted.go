@@ -2,8 +2,8 @@ package health
 
 import "dems/cluster"
 
-// deletionProblems returns the problem of a node whose Raft log was deleted. It looks at the file again, because the
-// leader relies on the answer before it replaces another node.
+// deletionProblems returns the problem DataDeleted if the node's Raft log was deleted. It checks the file at every call
+// instead of using a cached result, because the leader relies on this report before it replaces another node.
 func (w *Watch) deletionProblems() []cluster.Problem {
 	if !w.IsLogDeleted() {
 		return nil

@@ -1,5 +1,5 @@
-// Package health is what a node says about itself: its status, and its problems.
+// Package health produces a node's reports about itself: its status (Reporter) and its problems (Watch).
 //
-// It owns the last look at the node's progress and the recent starts of front ends, and logs when a problem begins or
-// ends. It never repairs anything and never asks another server. The caller runs Watch.Run.
+// It owns the record of the node's recent progress and of the recent starts of front ends, and logs when a problem
+// begins or clears. It never repairs anything and never calls another server. The caller runs Watch.Run.
 package health

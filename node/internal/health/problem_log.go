@@ -8,7 +8,8 @@ import (
 	"dems/internal/program/condition"
 )
 
-// problemLog logs when a problem begins, that it lasts, and when it clears. It is not safe for concurrent use.
+// problemLog logs when a problem begins, repeats that while it lasts, and logs when it clears. It is not safe for
+// concurrent use.
 type problemLog struct {
 	logger *slog.Logger
 	codes  map[cluster.ProblemCode]*loggedProblem
@@ -19,7 +20,7 @@ type loggedProblem struct {
 	isPresent bool
 }
 
-// note takes the node's current problems.
+// note logs problems, the node's current problems, and logs which of the earlier ones have cleared.
 func (l *problemLog) note(problems []cluster.Problem) {
 	if l.codes == nil {
 		l.codes = make(map[cluster.ProblemCode]*loggedProblem)
@@ -46,12 +47,13 @@ func (l *problemLog) note(problems []cluster.Problem) {
 	}
 }
 
-// isAdvanceNotice reports whether a problem lasts for weeks before anything fails. It is not repeated every minute.
+// isAdvanceNotice reports whether code is a warning that comes weeks before anything fails. Such a problem is logged
+// once, instead of every minute.
 func isAdvanceNotice(code cluster.ProblemCode) bool {
 	return code == cluster.CAExpiring || code == cluster.CertificateEnding
 }
 
-// levelOf returns slog.LevelError for the problem after which a restart would lose data.
+// levelOf returns the log level for code. Only DataDeleted is an error, because a restart could then lose data.
 func levelOf(code cluster.ProblemCode) slog.Level {
 	if code == cluster.DataDeleted {
 		return slog.LevelError

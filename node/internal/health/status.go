@@ -14,7 +14,7 @@ import (
 	"dems/transport"
 )
 
-// Reporter gives the status of a node. Its methods are safe for concurrent use.
+// Reporter produces the status of a node. Its methods are safe for concurrent use.
 type Reporter struct {
 	Flags   directory.Flags
 	Version string
@@ -41,6 +41,7 @@ type Reporter struct {
 // Status implements cluster.Replica.
 func (r *Reporter) Status(context.Context) (cluster.NodeStatus, error) {
 	member := r.Raft.Member()
+	// A leader that cannot write may be unable to step down. It must not look like a working leader to other servers.
 	if err := member.Stalled(); err != nil {
 		return cluster.NodeStatus{}, cluster.NewReplicaError(cluster.NotReady, err)
 	}
@@ -65,11 +66,13 @@ func (r *Reporter) Status(context.Context) (cluster.NodeStatus, error) {
 	known := summary.Configuration
 	known.Topology = summary.Topology
 
-	// In this order, the gaps have all that a finished check has found. They are of the state above, or a later one.
+	// Recheck must come before Gaps: if it reports that the check has finished, Gaps then includes all damage that the
+	// check has found. Both come after Summary, so the gaps are those of the reported state or a later one.
 	status.Rechecking = r.Archive.Recheck(known.Topology.Nodes(cluster.Leaving))
 	status.Gaps = r.Archive.Gaps()
 
 	status.Configuration = max(known.Index, known.Topology.Index)
+	// Report the newer topology. After a restart, the stored one is ahead of the state until the log has been replayed.
 	if known.Topology.Index >= status.Topology.Index {
 		status.Topology = known.Topology
 	}
@@ -80,14 +83,16 @@ func (r *Reporter) Status(context.Context) (cluster.NodeStatus, error) {
 	return status, nil
 }
 
-// KnowsNothing reports whether this node has learned nothing of a cluster yet. A node that was
-// restored from a backup knows an old cluster, and of the new one only the two entries that it has
-// written itself.
+// KnowsNothing reports whether this node has not taken part in a cluster yet, which its status shows as Fresh. That
+// includes a node that was restored from a backup, as long as its log has at most the two entries that it wrote itself
+// when bootstrapping.
 func (r *Reporter) KnowsNothing() bool {
 	member, marker := r.Raft.Member(), r.Folder.Marker
 	if r.State.Applied() != r.State.Begin() || member.Leader() != "" {
 		return false
 	}
+	// The directory had no log at the start. An initial node writes its log before it starts Raft, and any other node
+	// has none until a leader contacts it.
 	if r.Folder.Fresh() && (member == nil || !marker.IsFounder()) {
 		return true
 	}

@@ -20,10 +20,10 @@ import (
 	"dems/quorum"
 )
 
-// startGrace is how long a node that has started may wait for peers and a leader without a warning.
+// startGrace is how long after its start a node may lack peers or a leader without reporting a problem.
 const startGrace = 3 * time.Second
 
-// Watch follows the problems of a node. Its methods are safe for concurrent use.
+// Watch collects the problems of a node from its components, and logs them. Its methods are safe for concurrent use.
 type Watch struct {
 	Self     cluster.Incarnation
 	Logger   *slog.Logger
@@ -43,21 +43,21 @@ type Watch struct {
 
 	// Heard returns the last status of each peer, and the peers that are silent.
 	Heard            func() (statuses map[cluster.NodeID]cluster.NodeStatus, silent []cluster.NodeID)
-	KnowsNothing     func() bool // of a cluster
-	IsAwaitedFounder func() bool
+	KnowsNothing     func() bool // see Reporter.KnowsNothing
+	IsAwaitedFounder func() bool // a new cluster is waiting for this node to register
 	Certificate      func() []cluster.Problem
 	Bugs             func() []cluster.Problem
 	SnapshotFailure  func() error
-	WrongClock       func() *cluster.Problem // nil if it is right
-	TwoClusters      func() *cluster.Problem // nil if no second one is known
-	CrashLoop        func() *cluster.Problem // nil if no front end is in one
-	Contradiction    func() *rollback.Note   // of entries that this node has committed; nil if there is none
-	RolledBack       func() []string         // the folders of former data with entries that the cluster has lost
+	WrongClock       func() *cluster.Problem // nil if the node's clock is right
+	TwoClusters      func() *cluster.Problem // nil if no second cluster is known
+	CrashLoop        func() *cluster.Problem // nil if no front end keeps restarting
+	Contradiction    func() *rollback.Note   // nil unless peers contradict entries that this node has committed
+	RolledBack       func() []string         // directories of earlier incarnations with entries that the cluster has lost
 	IsLogDeleted     func() bool
-	IsReplaceable    func() bool // although its log was deleted
+	IsReplaceable    func() bool // enough other nodes are intact to replace this one after its log was deleted
 	CannotRestart    func() []cluster.Problem
 
-	observed atomic.Pointer[[]cluster.Problem] // what Run has found last
+	observed atomic.Pointer[[]cluster.Problem] // the last result of observe
 }
 
 // Health implements cluster.HealthReporter.
@@ -75,7 +75,8 @@ func (w *Watch) Health(context.Context) (cluster.Health, error) {
 	return cluster.Health{Problems: problems, Silent: silent}, nil
 }
 
-// localProblems returns the problems that no other server can see in this node's status.
+// localProblems returns the problems that only this node can detect. Other servers derive the rest from its status, as
+// observe does.
 func (w *Watch) localProblems() []cluster.Problem {
 	problems := slices.Concat(w.deletionProblems(), w.Certificate(), w.CannotRestart())
 	add := func(code cluster.ProblemCode, format string, arguments ...any) {
@@ -101,17 +102,18 @@ func (w *Watch) localProblems() []cluster.Problem {
 	problems = append(problems, w.rollbackProblems()...)
 	problems = append(problems, w.Archive.Problems()...)
 
-	// Raft tries again only after a while, but a gap hinders no snapshot once it is closed or the level raised.
+	// A failure is remembered until the next snapshot, which may be a while away. If the cause was a gap in the city
+	// logs, it is not reported once that gap has been repaired or the feature level raised.
 	failure := w.SnapshotFailure()
 	isHindered := w.Archive.HindersSnapshots()
-	_, isBreach := errors.AsType[*fsm.Breach](failure) // which is a problem of its own
+	_, isBreach := errors.AsType[*fsm.Breach](failure) // a violated invariant is reported as a separate problem
 	if failure != nil && !isBreach && (isHindered || !errors.Is(failure, citylog.ErrGap)) {
 		add(cluster.SnapshotsFailing, "Its last Raft snapshot failed, so its Raft log keeps growing. See the node's log for the cause.")
 	}
 	return problems
 }
 
-// Problems returns all problems that this node knows of itself.
+// Problems returns all problems of this node: the local ones, and those that Run has last observed.
 func (w *Watch) Problems() cluster.Problems {
 	var observed []cluster.Problem
 	if last := w.observed.Load(); last != nil {
@@ -120,7 +122,7 @@ func (w *Watch) Problems() cluster.Problems {
 	return cluster.NewProblems(slices.Concat(observed, w.localProblems())...)
 }
 
-// Run follows this node's problems, and logs them, until ctx ends.
+// Run periodically checks this node's problems and logs them, until ctx ends.
 func (w *Watch) Run(ctx context.Context) {
 	var progress quorum.Progress
 	log := problemLog{logger: w.Logger}
@@ -136,8 +138,9 @@ func (w *Watch) Run(ctx context.Context) {
 	}
 }
 
-// observe judges this node as a front end does, by the statuses that the replica manager asks for
-// anyway. It does not wait for the state machine, which may be the part that hangs.
+// observe returns the problems that a front end would derive from the statuses of this node and its peers, such as
+// having no leader or falling behind. It uses the statuses that the replica manager polls anyway. It never waits for
+// the state machine, which may be the part that hangs.
 func (w *Watch) observe(progress *quorum.Progress) []cluster.Problem {
 	configuration := w.State.Configuration()
 	peers := []quorum.Peer{{ID: w.Self.Node, Polled: true, Answers: true, Status: cluster.NodeStatus{
@@ -146,7 +149,8 @@ func (w *Watch) observe(progress *quorum.Progress) []cluster.Problem {
 		Short: w.Shortage.Last(), Members: configuration.Members,
 	}}}
 
-	// A silent peer is taken to be as far as any other. It may be the leader, from which this node is cut off.
+	// A silent peer is assumed to have applied as much as the most advanced one. It may be a working leader, from which
+	// only this node is cut off.
 	statuses, silent := w.Heard()
 	var furthest uint64
 	for _, status := range statuses {
@@ -165,11 +169,12 @@ func (w *Watch) observe(progress *quorum.Progress) []cluster.Problem {
 	return progress.Problems(&configuration, peers, &peers[0], now)
 }
 
-// noteGrace is how long a note about the node's present data shows no problem. Within it the node is
-// mostly replaced, or the leader that has contradicted it.
+// noteGrace is how long a contradiction of this node's log may last before it is reported. Within that time, usually
+// either this node is replaced, or the leader that contradicted it is.
 const noteGrace = 5 * time.Second
 
-// rollbackProblems returns the problem of a node that has committed entries which its peers have lost.
+// rollbackProblems returns the problem RolledBack if this node has committed entries that its peers have lost. They can
+// be in its current data, or in that of an earlier incarnation.
 func (w *Watch) rollbackProblems() (problems []cluster.Problem) {
 	const cause = "The data directories of other nodes were rolled back to an earlier moment"
 
