@@ -29,14 +29,14 @@ const recordBuffer = 64 << 10
 // The records up to a snapshot are in the file alone. Later ones follow from the Raft log too, and a
 // crash may have cut them off or torn them. Only those that the file lacks are held in memory.
 type recordFile struct {
-	city    dems.City
-	path    string
-	file    *os.File // nil if it is missing
-	filter  recordFilter
-	reader  *bufio.Reader
-	right   uint64   // how many records at the start of the file are known to be right
-	rebuilt [][]byte // the records after those
-	lost    error    // why the records up to the snapshot cannot be read; nil if they can
+	city     dems.City
+	path     string
+	file     *os.File // nil if it is missing
+	filter   recordFilter
+	reader   *bufio.Reader
+	verified uint64   // how many records at the start of the file are known to be right
+	rebuilt  [][]byte // the records after those
+	lost     error    // why the records up to the snapshot cannot be read; nil if they can
 }
 
 // recordFilter returns the ordered records of a file.
@@ -123,13 +123,13 @@ func (f *recordFile) readLine() ([]byte, error) {
 
 func (f *recordFile) check(state fsm.CityLog) error {
 	var chain cluster.Digest
-	for ; f.right < state.Records; f.right++ {
+	for ; f.verified < state.Records; f.verified++ {
 		line, err := f.readLine()
 		switch {
 		case errors.Is(err, io.EOF):
-			return fmt.Errorf("records are missing: it has %d, and the first %d are needed", f.right, state.Records)
+			return fmt.Errorf("records are missing: it has %d, and the first %d are needed", f.verified, state.Records)
 		case errors.Is(err, bufio.ErrBufferFull):
-			return fmt.Errorf("it is damaged: line %d is not a record", f.right+1)
+			return fmt.Errorf("it is damaged: line %d is not a record", f.verified+1)
 		case err != nil:
 			return err
 		}
@@ -151,7 +151,7 @@ func (f *recordFile) add(record []byte) {
 	if len(f.rebuilt) == 0 {
 		line, err := f.readLine()
 		if err == nil && bytes.Equal(line, record) {
-			f.right++
+			f.verified++
 			return
 		}
 	}
@@ -167,14 +167,14 @@ func (f *recordFile) difference() string {
 		return fmt.Sprintf("city log %s is missing; all its records were rebuilt from the Raft log", f.path)
 	case len(f.rebuilt) > 0:
 		return fmt.Sprintf("city log %s ends or differs at line %d; the rest was rebuilt from the Raft log",
-			f.path, f.right+1)
+			f.path, f.verified+1)
 	}
 
 	if _, err := f.readLine(); err != nil {
 		return ""
 	}
 	return fmt.Sprintf("city log %s is ahead of the Raft log: the operations from line %d on are not in the backup",
-		f.path, f.right+1)
+		f.path, f.verified+1)
 }
 
 // records yields all records, after the last add. The backup verifies their chain digest again.
@@ -183,7 +183,7 @@ func (f *recordFile) records(ctx context.Context) iter.Seq2[[]byte, error] {
 		if f.file != nil {
 			f.reader.Reset(f.filter(&interruptible{ctx, io.NewSectionReader(f.file, 0, math.MaxInt64)}))
 		}
-		for range f.right {
+		for range f.verified {
 			line, err := f.readLine()
 			if err != nil {
 				yield(nil, fmt.Errorf("city log %s: %w", f.path, err))

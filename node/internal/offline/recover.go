@@ -51,7 +51,7 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 		r.close()
 		broken := r.machine.Index()
 		r.machine = nil // the search builds other states, and two may not fit into memory
-		err = findSound(ctx, dir, folder, broken, r.breach)
+		err = locateBreach(ctx, dir, folder, broken, r.breach)
 	}
 	if obstacle, found := errors.AsType[*Obstacle](err); found && obstacle.Before != 0 {
 		if obstacle.LeftOut, err = describeLeftOut(ctx, folder, obstacle.Before); err == nil {
@@ -109,13 +109,13 @@ func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before ui
 
 	notes, err := refusals.DecodeNotes(folder.Refusals())
 	if err == nil && folder.IsLogDamaged() {
-		notes, err = notes.OrFurther(bugs.RefusalsIn(dir))
+		notes, err = notes.OrNewerCopy(bugs.RefusalsIn(dir))
 	}
 	if err != nil {
 		return nil, err
 	}
 
-	r := &recovery{dir: dir, notes: notes, machine: fsm.New(folder.Cities), segments: segmentFiles{dir: dir}}
+	r := &recovery{dir: dir, refusals: notes, machine: fsm.New(folder.Cities), segments: segmentFiles{dir: dir}}
 	err = folder.ReadSnapshot(func(state io.Reader) (uint64, error) { return r.restore(&interruptible{ctx, state}) })
 	if err == nil {
 		r.former = formerRunIn(dir, r.machine.Index())
@@ -165,7 +165,7 @@ func (r *recovery) finish(ctx context.Context, state *fsm.Snapshot, notes []stri
 type recovery struct {
 	dir      string
 	machine  *fsm.Machine
-	notes    refusals.Notes
+	refusals refusals.Notes
 	logs     []*recordFile // of level 1, in the order of the cities
 	segments segmentFiles
 	raised   []string   // capacities and categories
@@ -211,7 +211,7 @@ func (r *recovery) restore(snapshot io.Reader) (index uint64, err error) {
 
 // apply applies an entry, and keeps what it adds to the history.
 func (r *recovery) apply(entry *raft.Log) error {
-	applied, err := r.notes.Apply(r.machine, entry)
+	applied, err := r.refusals.Apply(r.machine, entry)
 	if err != nil {
 		return err
 	}

@@ -80,7 +80,7 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 
 		execution.Begin(entry.Index, hangsBefore(entry))
 		err := execution.Run(r.machine, func() error { return r.apply(entry) })
-		if _, isNoted := r.notes.Of(entry); err == nil && entry.Index == undecided && !isNoted {
+		if _, isNoted := r.refusals.Of(entry); err == nil && entry.Index == undecided && !isNoted {
 			return &Obstacle{Before: entry.Index, Cause: fmt.Sprintf("a command in entry %d may have been rejected, "+
 				"so first try the directories of any other nodes; to execute it anyway, move %s out of the directory",
 				entry.Index, bugs.RecordFile)}
@@ -116,9 +116,9 @@ func isUnanswered(dir string, index uint64) bool {
 	return known.IsUnvoted && known.Index <= index && storage.LastExecuted(dir) < known.Index
 }
 
-// findSound returns the Obstacle of a breach that the state has at an index. It bisects the log, because a check visits
+// locateBreach returns the Obstacle of a breach that the state has at an index. It bisects the log, because a check visits
 // the whole state.
-func findSound(ctx context.Context, dir string, folder *storage.Stopped, broken uint64, breach error) error {
+func locateBreach(ctx context.Context, dir string, folder *storage.Stopped, broken uint64, breach error) error {
 	isSound := func(index uint64) (bool, error) {
 		r, err := rebuild(ctx, dir, folder, index+1)
 		if err != nil {

@@ -19,7 +19,7 @@ const readBuffer = 1 << 20
 
 // Restore fills an empty data folder from a backup. The comment of node.Restore is its contract.
 func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Contents, error) {
-	source, err := begin(ctx, from)
+	source, err := rewind(ctx, from)
 	if err != nil {
 		return backup.Contents{}, err
 	}
@@ -50,8 +50,8 @@ func RestoreInspected(ctx context.Context, from io.ReadSeeker, contents backup.C
 	return contents, restoration.Finish()
 }
 
-// begin returns a backup from its beginning on.
-func begin(ctx context.Context, from io.ReadSeeker) (io.Reader, error) {
+// rewind returns a backup from its beginning on.
+func rewind(ctx context.Context, from io.ReadSeeker) (io.Reader, error) {
 	if _, err := from.Seek(0, io.SeekStart); err != nil {
 		return nil, fmt.Errorf("read backup: %w", err)
 	}
@@ -60,7 +60,7 @@ func begin(ctx context.Context, from io.ReadSeeker) (io.Reader, error) {
 
 func fill(ctx context.Context, restoration *storage.Restoration, dir string, from io.ReadSeeker,
 	contents *backup.Contents) error {
-	source, err := begin(ctx, from)
+	source, err := rewind(ctx, from)
 	if err != nil {
 		return err
 	}

@@ -21,8 +21,8 @@ import (
 // shorter, so the leader knows of each before its end.
 const duePeriod = 250 * time.Millisecond
 
-// ownClockDoubt is how far the corrected clock of a node may be behind: Clock.Now corrects by whole minutes.
-const ownClockDoubt = 2 * time.Minute
+// maxOwnClockLag is how far the corrected clock of a node may be behind: Clock.Now corrects by whole minutes.
+const maxOwnClockLag = 2 * time.Minute
 
 // Timekeeper is the leader's part in holds and sales windows. It stamps batches with the confirmed
 // time, and orders the end of what is due. A cluster that uses neither pays for one entry a day, which tells the
@@ -64,7 +64,7 @@ func (k *Timekeeper) propose(
 	case cluster.BatchEntry:
 		entry, err = k.stamp(ctx, member, entry, needs)
 	case cluster.RevocationEntry:
-		err = k.require(ctx, member, "revocation", decoded.Revocation.Needs())
+		err = k.requireLevel(ctx, member, "revocation", decoded.Revocation.Needs())
 	}
 	if err != nil {
 		return nil, err
@@ -83,9 +83,9 @@ func (k *Timekeeper) propose(
 	return applied.(*state.Response), nil // as state.Applier returns it
 }
 
-// require refuses an entry that needs a higher level than the cluster has: an older follower could not
+// requireLevel refuses an entry that needs a higher level than the cluster has: an older follower could not
 // decode it and would stall, or would give it another meaning.
-func (k *Timekeeper) require(ctx context.Context, member *election.Member, what string, needs cluster.Level) error {
+func (k *Timekeeper) requireLevel(ctx context.Context, member *election.Member, what string, needs cluster.Level) error {
 	if err := k.settle(ctx, member); err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (k *Timekeeper) stamp(
 	ctx context.Context, member *election.Member, batch []byte, needs cluster.Level,
 ) ([]byte, error) {
 	pending := k.pending.Load() > 0 // read first: a proposal leaves it only after it is applied or unsettled
-	if err := k.require(ctx, member, "batch", needs); err != nil {
+	if err := k.requireLevel(ctx, member, "batch", needs); err != nil {
 		return nil, err
 	}
 
@@ -153,18 +153,18 @@ func (k *Timekeeper) Run(ctx context.Context) {
 
 		member := k.Raft.Member()
 		if member.IsLeader() {
-			pause = k.endDue(ctx, member)
+			pause = k.proposeTimeIfDue(ctx, member)
 		}
 	}
 }
 
-// endDue orders one entry if something is due, or the state's time is outdated. It
+// proposeTimeIfDue orders one entry if something is due, or the state's time is outdated. It
 // returns how long to wait before the next look.
-func (k *Timekeeper) endDue(ctx context.Context, member *election.Member) time.Duration {
+func (k *Timekeeper) proposeTimeIfDue(ctx context.Context, member *election.Member) time.Duration {
 	k.Clock.KeepFresh(ctx, k.voters())
 
 	// The node's own clock only decides whether the voters are asked.
-	latest := k.Clock.Now().Add(ownClockDoubt)
+	latest := k.Clock.Now().Add(maxOwnClockLag)
 	due, found := k.State.NextDue()
 	if !found && !k.State.IsOutdated(cluster.Time{AtLeast: latest, AtMost: latest}) {
 		return duePeriod

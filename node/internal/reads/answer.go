@@ -35,7 +35,7 @@ type answering struct {
 // frozen state of the same index, or from a picture of the events.
 func (s *Server) answer(ctx context.Context, a *answering) error {
 	queries := a.queries
-	if err := s.look(ctx, a); err != nil {
+	if err := s.readState(ctx, a); err != nil {
 		return err
 	}
 
@@ -45,7 +45,7 @@ func (s *Server) answer(ctx context.Context, a *answering) error {
 			q.Brief = brief
 			return a.frozen.QueryPaced(&q, newPause())
 		}
-		if err := s.answerApart(ctx, a, i, attempt); err != nil {
+		if err := s.answerUnlocked(ctx, a, i, attempt); err != nil {
 			return err
 		}
 	}
@@ -63,7 +63,7 @@ func (s *Server) answer(ctx context.Context, a *answering) error {
 			}
 			return picture.Browse(&q.Browse)
 		}
-		if err := s.answerApart(ctx, a, i, attempt); err != nil {
+		if err := s.answerUnlocked(ctx, a, i, attempt); err != nil {
 			return err
 		}
 	}
@@ -82,15 +82,15 @@ func newPause() func() {
 	}
 }
 
-// look makes the short answers, and freezes the state if there are others.
-func (s *Server) look(ctx context.Context, a *answering) error {
+// readState makes the short answers, and freezes the state if there are others.
+func (s *Server) readState(ctx context.Context, a *answering) error {
 	if at := slices.IndexFunc(a.queries, func(q cluster.Query) bool { return q.Kind.Meets() }); at >= 0 {
 		return s.State.Meet(ctx, cmp.Or(a.queries[at].Period, state.PicturePeriod), a.answerOrFreeze)
 	}
 
 	s.State.View(a.answerShort)
 	if len(a.deferred) > 0 { // all answers hold at one index, so it begins again
-		s.State.Present(a.answerOrFreeze)
+		s.State.ViewExclusively(a.answerOrFreeze)
 	}
 	return nil
 }
@@ -127,8 +127,8 @@ func (a *answering) answerOrFreeze(machine *fsm.Machine) {
 	}
 }
 
-// answerApart answers a query without the state's lock. A long answer waits until no other is being made.
-func (s *Server) answerApart(ctx context.Context, a *answering, i int, attempt func(brief bool) cluster.Answer) error {
+// answerUnlocked answers a query without the state's lock. A long answer waits until no other is being made.
+func (s *Server) answerUnlocked(ctx context.Context, a *answering, i int, attempt func(brief bool) cluster.Answer) error {
 	a.try(&a.queries[i], false, func() { a.reply.Answers[i] = attempt(true) })
 	if a.reply.Answers[i].Declined == 0 || a.queries[i].Brief {
 		return nil

@@ -22,23 +22,23 @@ const (
 	// front end asks again. With the lock a hang ends the node, so it gets lockedLimit.
 	briefLimit  = 1500 * time.Millisecond
 	lockedLimit = 2500 * time.Millisecond
-	// manyHeld is how many reads of one operation are held back one by one. From then on all of them are.
-	manyHeld = 3
+	// blockAllAfter is how many reads of one operation are held back one by one. From then on all of them are.
+	blockAllAfter = 3
 )
 
 // guard keeps a read that panics or hangs from harming the others of its request. Such a read gets an answer without
 // a result, which front ends of every version report as an internal error. It implements bugs.Work.
 type guard struct {
-	server *Server
-	task   *bugs.Task
-	held   []string // the names of the reads that hang, or have ended the node
+	server  *Server
+	task    *bugs.Task
+	blocked []string // the names of the reads that hang, or have ended the node
 
 	query   atomic.Pointer[cluster.Query] // of the present step
 	hasLock atomic.Bool
 }
 
 func (g *guard) begin(s *Server) {
-	g.server, g.held = s, append(s.Record.HeldReads(), s.State.Watch.Hanging()...)
+	g.server, g.blocked = s, append(s.Record.HeldReads(), s.State.Watch.Hanging()...)
 	g.task = s.State.Watch.Begin(g)
 }
 
@@ -46,7 +46,7 @@ func (g *guard) end() { g.server.State.Watch.End(g.task) }
 
 // try does short work for a query, and reports whether that has ended well.
 func (g *guard) try(q *cluster.Query, hasLock bool, work func()) bool {
-	if g.holdsBack(q) {
+	if g.isBlocked(q) {
 		return false
 	}
 
@@ -62,18 +62,18 @@ func (g *guard) try(q *cluster.Query, hasLock bool, work func()) bool {
 	return err == nil
 }
 
-func (g *guard) holdsBack(q *cluster.Query) bool {
-	if len(g.held) == 0 {
+func (g *guard) isBlocked(q *cluster.Query) bool {
+	if len(g.blocked) == 0 {
 		return false
 	}
 
-	kind, alike := kindOf(q), 0
-	for _, name := range g.held {
+	kind, alike := namePrefixOf(q), 0
+	for _, name := range g.blocked {
 		if strings.HasPrefix(name, kind) {
 			alike++
 		}
 	}
-	return alike >= manyHeld || alike > 0 && slices.Contains(g.held, nameOf(q))
+	return alike >= blockAllAfter || alike > 0 && slices.Contains(g.blocked, nameOf(q))
 }
 
 func (g *guard) Name() string { return nameOf(g.query.Load()) }
@@ -97,8 +97,8 @@ func (g *guard) Hangs() {
 	g.server.State.Block(fmt.Errorf("%w: %s hangs; the node will block it after the next start", state.ErrBug, g.Name()))
 }
 
-// kindOf returns how the names of all reads of a query's operation begin.
-func kindOf(q *cluster.Query) string {
+// namePrefixOf returns how the names of all reads of a query's operation begin.
+func namePrefixOf(q *cluster.Query) string {
 	if q.Command.Op == 0 {
 		return fmt.Sprintf("the query of kind %d #", q.Kind)
 	}
@@ -114,5 +114,5 @@ func nameOf(q *cluster.Query) string {
 	if q.Search != nil {
 		parameters = append(parameters, q.Search.Words...)
 	}
-	return fmt.Sprintf("%s%016x", kindOf(q), xxh3.Hash(parameters))
+	return fmt.Sprintf("%s%016x", namePrefixOf(q), xxh3.Hash(parameters))
 }

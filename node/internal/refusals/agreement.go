@@ -21,19 +21,19 @@ import (
 )
 
 const (
-	// The first question to the peers takes firstAsk at most, and a tenth of that passes before the next. Both double
-	// up to longestAsk, for peers that are far.
-	firstAsk   = 100 * time.Millisecond
-	longestAsk = 2 * time.Second
-	// FarPeers is the patience with which Await hears every peer that WouldRefuse does.
-	FarPeers = 2 * longestAsk
+	// The first question to the peers takes firstAskTimeout at most, and a tenth of that passes before the next. Both double
+	// up to maxAskTimeout, for peers that are far.
+	firstAskTimeout = 100 * time.Millisecond
+	maxAskTimeout   = 2 * time.Second
+	// DistantPeersPatience is the patience with which Await hears every peer that WouldRefuse does.
+	DistantPeersPatience = 2 * maxAskTimeout
 	// stuckAfter is how long a node waits at one entry before it calls itself stuck.
 	stuckAfter = 5 * time.Second
 
-	// A node asks for the notes of its peers after its start, and when an entry comes lateBy later than the one before.
+	// A node asks for the notes of its peers after its start, and when an entry comes lagThreshold later than the one before.
 	// It asks again if it has taken that long to get as far as they were.
 	// Without a majority it goes on after surveyTimeout. At worst it then executes a refused command, and is outvoted.
-	lateBy        = time.Second
+	lagThreshold  = time.Second
 	surveyTimeout = 5 * time.Second
 )
 
@@ -64,11 +64,11 @@ type Agreement struct {
 	notes   atomic.Pointer[Notes]
 	pending atomic.Pointer[pending] // nil unless an entry is in question
 
-	heard    []cluster.Testimony // last
-	surveyed time.Time           // last
-	horizon  uint64              // how far the peers were then, if they were ahead
-	delay    time.Duration       // between the leader's time of the last entry and this node's
-	waited   time.Duration       // at the present entry
+	heard        []cluster.Testimony // last
+	surveyed     time.Time           // last
+	peersApplied uint64              // how far the peers were then, if they were ahead
+	delay        time.Duration       // between the leader's time of the last entry and this node's
+	waited       time.Duration       // at the present entry
 }
 
 // pending is an entry that is in question. It never changes.
@@ -83,7 +83,7 @@ func Open(config Config) (*Agreement, error) {
 	logged, copied := config.Folder.Extent.Refusals, config.Record.Refusals()
 	notes, err := DecodeNotes(logged)
 	if err == nil && config.IsLogOlder {
-		notes, err = notes.OrFurther(copied)
+		notes, err = notes.OrNewerCopy(copied)
 	}
 	if err != nil {
 		return nil, err
@@ -139,8 +139,8 @@ func (a *Agreement) Failed(trial *quorum.Trial, position int) {
 // Waited returns how long the node has asked its peers about the present entry.
 func (a *Agreement) Waited() time.Duration { return a.waited }
 
-// IsPassed reports whether a peer has said that it has executed the entry.
-func (a *Agreement) IsPassed(trial *quorum.Trial) bool {
+// HasPeerExecuted reports whether a peer has said that it has executed the entry.
+func (a *Agreement) HasPeerExecuted(trial *quorum.Trial) bool {
 	return slices.ContainsFunc(a.heard, func(peer cluster.Testimony) bool {
 		_, isNoted := trial.NoteIn(peer.Notes)
 		return peer.Applied >= trial.Entry.Index && !isNoted
@@ -174,11 +174,11 @@ func (a *Agreement) Await(
 	if a.pending.Load() == nil {
 		err = a.surveyIfDue(ctx, entry)
 	}
-	isQuestioned := trial.Failures > 0 || slices.ContainsFunc(a.heard, func(peer cluster.Testimony) bool {
+	isInDoubt := trial.Failures > 0 || slices.ContainsFunc(a.heard, func(peer cluster.Testimony) bool {
 		_, isNoted := trial.NoteIn(peer.Notes)
 		return isNoted
 	})
-	if err == nil && isQuestioned {
+	if err == nil && isInDoubt {
 		ruling, err = a.settle(ctx, trial, patience)
 	}
 
@@ -192,7 +192,7 @@ func (a *Agreement) Await(
 // settle asks the peers until the entry is decided, or patience has passed. After a failure, only a refusal decides it.
 func (a *Agreement) settle(ctx context.Context, trial *quorum.Trial, patience time.Duration) (quorum.Ruling, error) {
 	began, before := time.Now(), a.waited
-	for timeout := min(firstAsk+before, longestAsk); ; timeout = min(2*timeout, longestAsk) {
+	for timeout := min(firstAskTimeout+before, maxAskTimeout); ; timeout = min(2*timeout, maxAskTimeout) {
 		trial.Peers, trial.IsVoter = a.countPeers(), a.isVoter()
 		a.publish(trial)
 		a.ask(ctx, timeout, func() bool {
@@ -214,7 +214,7 @@ func (a *Agreement) settle(ctx context.Context, trial *quorum.Trial, patience ti
 
 // WouldRefuse asks the peers once, and reports whether Await would now refuse a command of trial.
 func (a *Agreement) WouldRefuse(ctx context.Context, trial quorum.Trial) bool {
-	ctx, cancel := context.WithTimeout(ctx, longestAsk)
+	ctx, cancel := context.WithTimeout(ctx, maxAskTimeout)
 	defer cancel()
 
 	trial.Peers, trial.IsVoter = a.countPeers(), a.isVoter()
@@ -264,9 +264,9 @@ func (a *Agreement) store(notes Notes) error {
 // the others have.
 func (a *Agreement) surveyIfDue(ctx context.Context, entry *raft.Log) error {
 	defer func() { a.delay = time.Since(entry.AppendedAt) }()
-	isDue := a.surveyed.IsZero() || time.Since(entry.AppendedAt)-a.delay >= lateBy
-	if a.horizon != 0 && entry.Index > a.horizon {
-		isDue, a.horizon = isDue || time.Since(a.surveyed) >= lateBy, 0
+	isDue := a.surveyed.IsZero() || time.Since(entry.AppendedAt)-a.delay >= lagThreshold
+	if a.peersApplied != 0 && entry.Index > a.peersApplied {
+		isDue, a.peersApplied = isDue || time.Since(a.surveyed) >= lagThreshold, 0
 	}
 	if !isDue {
 		return nil
@@ -274,7 +274,7 @@ func (a *Agreement) surveyIfDue(ctx context.Context, entry *raft.Log) error {
 
 	began := time.Now()
 	a.heard = nil
-	for timeout := firstAsk; time.Since(began) < surveyTimeout; timeout = min(2*timeout, longestAsk) {
+	for timeout := firstAskTimeout; time.Since(began) < surveyTimeout; timeout = min(2*timeout, maxAskTimeout) {
 		if a.ask(ctx, timeout, a.hasHeardMajority); a.hasHeardMajority() {
 			break
 		}
@@ -286,7 +286,7 @@ func (a *Agreement) surveyIfDue(ctx context.Context, entry *raft.Log) error {
 	a.surveyed = time.Now()
 	for _, peer := range a.heard {
 		if peer.Applied > entry.Index {
-			a.horizon = max(a.horizon, peer.Applied)
+			a.peersApplied = max(a.peersApplied, peer.Applied)
 		}
 	}
 	return nil

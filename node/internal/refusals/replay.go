@@ -31,18 +31,18 @@ func DecodeNotes(stored string) (Notes, error) {
 	return cluster.Decode([]byte(stored), "the stored refusals", cluster.RefusalsFields)
 }
 
-// OrFurther returns the notes of a copy if they reach further. It is only for a log that is damaged or older: beside a
+// OrNewerCopy returns the notes of a copy if they reach further. It is only for a log that is damaged or older: beside a
 // sound one the copy may be the wrong file, such as one from before a restoration.
-func (n Notes) OrFurther(copied string) (Notes, error) {
+func (n Notes) OrNewerCopy(copied string) (Notes, error) {
 	other, err := DecodeNotes(copied)
-	if other.reach() > n.reach() {
+	if other.lastIndex() > n.lastIndex() {
 		return other, nil
 	}
 	return n, err
 }
 
-// reach returns the index of the last refusal, or 0.
-func (n Notes) reach() uint64 {
+// lastIndex returns the index of the last refusal, or 0.
+func (n Notes) lastIndex() uint64 {
 	if len(n) == 0 {
 		return 0
 	}

@@ -17,8 +17,8 @@ type (
 )
 
 // after returns the mark behind a fact.
-func after(place dems.Position) mark {
-	return mark{From: dems.Position{Index: place.Index, Place: place.Place + 1}}
+func after(position dems.Position) mark {
+	return mark{From: dems.Position{Index: position.Index, Place: position.Place + 1}}
 }
 
 // cursor is the progress of all logs. Its file is overwritten in place, which is cheap enough to follow every write.

@@ -26,8 +26,8 @@ type Level1 interface {
 // errFetching means that the records of level 1 are on their way from a peer.
 var errFetching = errors.New("the records of level 1 are being fetched")
 
-// begin gives a new log the records of level 1, as far as they are kept and fit.
-func (r *Renderer) begin(ctx context.Context, l *log, view *history.View) error {
+// beginWithLevel1 gives a new log the records of level 1, as far as they are kept and fit.
+func (r *Renderer) beginWithLevel1(ctx context.Context, l *log, view *history.View) error {
 	first, end, err := r.level1Records(l.city, view)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (r *Renderer) level1Records(city dems.City, view *history.View) (first, end
 		later += segment.City(city).Records
 	}
 	end = view.Level1[at].Records
-	first = end - min(end, r.fitting()-min(r.fitting(), later))
+	first = end - min(end, r.maxRecords()-min(r.maxRecords(), later))
 
 	for _, gap := range r.config.Level1.Gaps() {
 		switch {
@@ -87,7 +87,7 @@ func (r *Renderer) copyLevel1(ctx context.Context, l *log, next, end uint64) err
 			}
 			next++
 		}
-		if next < end && !rest(ctx, start) {
+		if next < end && !pauseAfter(ctx, start) {
 			return ctx.Err()
 		}
 	}

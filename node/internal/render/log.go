@@ -37,16 +37,16 @@ type log struct {
 }
 
 // wants reports whether the log lacks the record of a fact of its city. Facts must come in order.
-func (l *log) wants(place dems.Position) bool {
+func (l *log) wants(position dems.Position) bool {
 	next := l.buffered
-	if place.Compare(next.From) < 0 {
+	if position.Compare(next.From) < 0 {
 		return false
 	}
-	if next.Skip == 0 || place.Index != next.From.Index {
+	if next.Skip == 0 || position.Index != next.From.Index {
 		return true
 	}
 
-	l.buffered = mark{From: after(place).From, Skip: next.Skip - 1}
+	l.buffered = mark{From: after(position).From, Skip: next.Skip - 1}
 	return false
 }
 

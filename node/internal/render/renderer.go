@@ -151,7 +151,7 @@ func (r *Renderer) round(ctx context.Context) (isComplete bool) {
 			return false
 		}
 		if len(segments)-i > backlogSegments {
-			rest(ctx, start)
+			pauseAfter(ctx, start)
 		}
 		if ctx.Err() != nil || r.isDiskLow() {
 			return false
@@ -170,8 +170,8 @@ func (r *Renderer) round(ctx context.Context) (isComplete bool) {
 
 func (r *Renderer) isDiskLow() bool { return r.config.IsDiskLow != nil && r.config.IsDiskLow() }
 
-// rest pauses after a piece of a long work. It reports whether ctx is still alive.
-func rest(ctx context.Context, start time.Time) bool {
+// pauseAfter pauses after a piece of a long work. It reports whether ctx is still alive.
+func pauseAfter(ctx context.Context, start time.Time) bool {
 	return wait.For(ctx, min(backlogRest*time.Since(start), time.Second))
 }
 
@@ -194,20 +194,20 @@ func (r *Renderer) activate(ctx context.Context, l *log, view *history.View) {
 	passed := l.Next.From // the cursor may be further than the last line of a quiet city
 	err := l.resume(max(r.config.Logged, view.Version))
 	if err == nil && l.Stage != rendered.Following {
-		err = r.begin(ctx, l, view)
+		err = r.beginWithLevel1(ctx, l, view)
 	}
 	if err == nil && wasTrimmed(passed, view) && wasTrimmed(l.Next.From, view) {
 		r.reportTrimmed(l, view)
 	}
 
 	l.isActive, r.offset = true, 0
-	r.check(l, err)
+	r.deactivateOnError(l, err)
 }
 
 // wasTrimmed reports whether changes from a position on are trimmed, and in no segment that the node still knows.
 func wasTrimmed(from dems.Position, view *history.View) bool {
-	isAtHand := len(view.Trimmed) > 0 && view.Trimmed[0].First.Compare(from) <= 0
-	return view.FirstKept() > 1 && !view.Floor.IsZero() && from.Compare(view.Floor) <= 0 && !isAtHand
+	isStillOnDisk := len(view.Trimmed) > 0 && view.Trimmed[0].First.Compare(from) <= 0
+	return view.FirstKept() > 1 && !view.Floor.IsZero() && from.Compare(view.Floor) <= 0 && !isStillOnDisk
 }
 
 // reportTrimmed says from where on a log is whole. Its file has no line for that, so that it has only records.
@@ -226,8 +226,8 @@ func (r *Renderer) reportTrimmed(l *log, view *history.View) {
 	logger.Warn("a city log may have a gap: the history was trimmed before its records were written")
 }
 
-// check takes a log out after an error, so that it holds up no other one.
-func (r *Renderer) check(l *log, err error) {
+// deactivateOnError takes a log out after an error, so that it holds up no other one.
+func (r *Renderer) deactivateOnError(l *log, err error) {
 	if err == nil {
 		return
 	}
@@ -239,8 +239,8 @@ func (r *Renderer) check(l *log, err error) {
 	}
 }
 
-// fitting returns a number of records that is more than the files of a city hold.
-func (r *Renderer) fitting() uint64 { return uint64(r.config.MaxBytes/minLineBytes) + 1 }
+// maxRecords returns a number of records that is more than the files of a city hold.
+func (r *Renderer) maxRecords() uint64 { return uint64(r.config.MaxBytes/minLineBytes) + 1 }
 
 // pending returns the sealed segments that active logs need. A log skips what later records would
 // push out of its files.
@@ -259,7 +259,7 @@ func (r *Renderer) pending(view *history.View) []cluster.Segment {
 		first := sort.Search(len(all), func(i int) bool { return all[i].Last.Compare(l.buffered.From) >= 0 })
 		for i, records := len(all)-1, uint64(0); i > first; i-- {
 			records += all[i].City(l.city).Records
-			if records >= r.fitting() {
+			if records >= r.maxRecords() {
 				l.skipTo(mark{From: all[i].First})
 				first = i
 			}
@@ -341,7 +341,7 @@ func (r *Renderer) add(l *log, fact *cluster.Fact) {
 	}
 
 	r.task.Rest()
-	r.check(l, l.add(r.line, after(fact.ID)))
+	r.deactivateOnError(l, l.add(r.line, after(fact.ID)))
 	r.task.Step()
 }
 
@@ -351,7 +351,7 @@ func (r *Renderer) finish(next mark) {
 		if l.isActive {
 			l.skipTo(next)
 			hasLines := len(l.buffer) > 0
-			r.check(l, l.flush())
+			r.deactivateOnError(l, l.flush())
 			if hasLines && l.isActive {
 				l.failure.Clear(r.config.Logger, "the city log is being written again", "path", l.path)
 			}

@@ -55,9 +55,9 @@ func (p *past) entry(facts int) {
 	open := &p.state.Open
 
 	p.state.Version++
-	for place := range facts {
+	for position := range facts {
 		fact := cluster.Fact{
-			ID:     dems.Position{Index: p.state.Version, Place: uint32(place)},
+			ID:     dems.Position{Index: p.state.Version, Place: uint32(position)},
 			Result: dems.Result{Sequence: p.state.Version, Code: dems.EventFull},
 			Command: dems.Command{
 				Op: dems.AddEvent, Time: time.UnixMilli(1).UTC(), By: by, Capacity: uint32(len(p.lines) + 1),

@@ -25,7 +25,7 @@ func (l *log) resume(newest uint64) error {
 	}
 
 	found, err := readEnding(file)
-	if err == nil && found.size < found.torn {
+	if err == nil && found.size < found.fileSize {
 		err = file.Truncate(found.size)
 	}
 	if err := errors.Join(err, file.Close()); err != nil {
@@ -35,7 +35,7 @@ func (l *log) resume(newest uint64) error {
 	hasRecord := found.lines > 0 && found.index <= newest
 	switch {
 	case !hasRecord:
-	case found.isAll && l.First.From.Index == found.index: // the file began within that entry
+	case found.isOnlyEntry && l.First.From.Index == found.index: // the file began within that entry
 		l.Next = mark{From: l.First.From, Skip: l.First.Skip + found.lines}
 	default:
 		l.Next = mark{From: dems.Position{Index: found.index}, Skip: found.lines}
@@ -50,11 +50,11 @@ func (l *log) resume(newest uint64) error {
 
 // ending describes the last records of a file.
 type ending struct {
-	index uint64 // of the last record's entry
-	lines int    // of that entry; 0 if the file has no record
-	isAll bool   // no record of another entry precedes them
-	size  int64  // up to the end of the last whole line
-	torn  int64  // with what follows that line
+	index       uint64 // of the last record's entry
+	lines       int    // of that entry; 0 if the file has no record
+	isOnlyEntry bool   // no record of another entry precedes them
+	size        int64  // up to the end of the last whole line
+	fileSize    int64  // with what follows that line
 }
 
 func readEnding(file *os.File) (ending, error) {
@@ -71,8 +71,8 @@ func readEnding(file *os.File) (ending, error) {
 		}
 
 		found := parseEnding(data)
-		found.size, found.torn = offset+found.size, info.Size()
-		if !found.isAll || offset == 0 || window >= windowMax {
+		found.size, found.fileSize = offset+found.size, info.Size()
+		if !found.isOnlyEntry || offset == 0 || window >= windowMax {
 			return found, nil
 		}
 	}
@@ -81,7 +81,7 @@ func readEnding(file *os.File) (ending, error) {
 // parseEnding describes the last bytes of a file. It passes over lines that are no records.
 func parseEnding(data []byte) ending {
 	data = data[:bytes.LastIndexByte(data, '\n')+1]
-	found := ending{isAll: true, size: int64(len(data))}
+	found := ending{isOnlyEntry: true, size: int64(len(data))}
 
 	for len(data) > 0 {
 		start := bytes.LastIndexByte(data[:len(data)-1], '\n') + 1
@@ -94,7 +94,7 @@ func parseEnding(data []byte) ending {
 			found.index = index
 			found.lines++
 		default:
-			found.isAll = false
+			found.isOnlyEntry = false
 			return found
 		}
 	}

@@ -12,8 +12,8 @@ const (
 	diskFloor = 64 << 20
 	// snapshotCopies is how many snapshots are on the disk at once: two are kept while the next is written.
 	snapshotCopies = 3
-	// lastBytes is what a snapshot always leaves to the Raft log.
-	lastBytes = 8 << 20
+	// logHeadroom is what a snapshot always leaves to the Raft log.
+	logHeadroom = 8 << 20
 )
 
 // Disk is the disk of a data folder. Its methods are safe for concurrent use.
@@ -48,7 +48,7 @@ func (d *Disk) IsLow() bool { return d.Short() != "" }
 // Fits reports whether some more bytes of a snapshot leave room for the Raft log.
 func Fits(dir string, bytes int) bool {
 	left, all := space(dir)
-	return all == 0 || left >= uint64(bytes)+min(lastBytes, reserve(all, diskFloor)/2)
+	return all == 0 || left >= uint64(bytes)+min(logHeadroom, reserve(all, diskFloor)/2)
 }
 
 // space returns the bytes of a folder's file system, 0 if they are not known.

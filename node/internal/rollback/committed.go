@@ -73,7 +73,7 @@ func OpenCommitted(dir string, incarnation uint64, log raft.LogStore, newest *ra
 	}
 
 	switch spans := ReadCommitted(dir, incarnation); {
-	case holds(log, newest, spans.End()):
+	case containsEnd(log, newest, spans.End()):
 		c.spans = spans
 	case endsBefore(log, newest, spans.End()):
 		c.lost = spans.End()
@@ -119,9 +119,9 @@ func isBefore(term, index uint64, span lineage.Span) bool {
 	return cmp.Or(cmp.Compare(term, span.Term), cmp.Compare(index, span.Last)) < 0
 }
 
-// holds reports whether a folder has the last entry of a span. The files of a folder that was copied
+// containsEnd reports whether a folder has the last entry of a span. The files of a folder that was copied
 // while its node ran are of different moments.
-func holds(log raft.LogStore, newest *raft.SnapshotMeta, span lineage.Span) bool {
+func containsEnd(log raft.LogStore, newest *raft.SnapshotMeta, span lineage.Span) bool {
 	if newest != nil && span.Last <= newest.Index {
 		return span.Term <= newest.Term
 	}
@@ -183,14 +183,14 @@ func (c *Committed) spanUpTo(after, index, term uint64) lineage.Span {
 
 	span := lineage.Span{Term: term, First: first, Last: index}
 	if isOfTerm(first) {
-		span.Began = beginning(&entry)
+		span.Began = termStartTime(&entry)
 	}
 	return span
 }
 
-// beginning returns the time of an entry that begins a term, and 0 for every other one. Raft appends an
+// termStartTime returns the time of an entry that begins a term, and 0 for every other one. Raft appends an
 // empty entry when it has elected a leader, and at no other time.
-func beginning(entry *raft.Log) uint64 {
+func termStartTime(entry *raft.Log) uint64 {
 	if entry.Type != raft.LogNoop {
 		return 0
 	}

@@ -21,9 +21,9 @@ const (
 
 // answer is what a peer has said about its history.
 type answer struct {
-	answered  bool
-	isOlder   bool // its program does not compare histories, so it contradicts nothing
-	committed lineage.Lineage
+	answered     bool
+	isOldVersion bool // its program does not compare histories, so it contradicts nothing
+	committed    lineage.Lineage
 }
 
 func (g *Guard) answerOf(ctx context.Context, id cluster.NodeID) answer {
@@ -35,15 +35,15 @@ func (g *Guard) answerOf(ctx context.Context, id cluster.NodeID) answer {
 	report, err := peer.Lineage(ctx)
 	switch {
 	case cluster.KindOf(err) == cluster.BadRequest:
-		return answer{answered: true, isOlder: true}
+		return answer{answered: true, isOldVersion: true}
 	case err != nil || report.Backup != g.config.Backup:
 		return answer{}
 	}
 	return answer{answered: true, committed: report.Committed}
 }
 
-// reign is a leader and its term.
-type reign struct {
+// leadership is a leader and its term.
+type leadership struct {
 	leader cluster.NodeID
 	term   uint64
 }
@@ -59,7 +59,7 @@ type comparison struct {
 
 // ask compares this node's history with those of the voters, until a majority has decided and the leader,
 // if there is one, has answered.
-func (g *Guard) ask(ctx context.Context, present reign) (c comparison) {
+func (g *Guard) ask(ctx context.Context, current leadership) (c comparison) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 
@@ -74,10 +74,10 @@ func (g *Guard) ask(ctx context.Context, present reign) (c comparison) {
 	answers := make(map[cluster.NodeID]answer)
 	for voter, theirs := range ask.All(ctx, voters, answerOf) {
 		answers[voter.Node] = theirs
-		c = compare(own, answers, present, voters.Majority())
+		c = compare(own, answers, current, voters.Majority())
 
-		_, hasLeaderAnswered := answers[present.leader]
-		awaitsLeader := present.leader != "" && !hasLeaderAnswered
+		_, hasLeaderAnswered := answers[current.leader]
+		awaitsLeader := current.leader != "" && !hasLeaderAnswered
 		if c.contradicted || c.agreed && !awaitsLeader {
 			break
 		}
@@ -86,7 +86,7 @@ func (g *Guard) ask(ctx context.Context, present reign) (c comparison) {
 }
 
 // compare compares a node's history with the answers so far.
-func compare(own lineage.Lineage, answers map[cluster.NodeID]answer, present reign, majority int) (c comparison) {
+func compare(own lineage.Lineage, answers map[cluster.NodeID]answer, current leadership, majority int) (c comparison) {
 	agreeing := 0
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		theirs := answers[id]
@@ -97,8 +97,8 @@ func compare(own lineage.Lineage, answers map[cluster.NodeID]answer, present rei
 			agreeing++
 		}
 
-		if id == present.leader {
-			hasCommitted := theirs.isOlder || theirs.committed.End().Term == present.term
+		if id == current.leader {
+			hasCommitted := theirs.isOldVersion || theirs.committed.End().Term == current.term
 			c.followsLeader = hasCommitted && !contradicts
 		}
 	}
@@ -137,16 +137,16 @@ func difference(own, theirs lineage.Lineage, all map[cluster.NodeID]answer) (ind
 // A node that follows its leader asks nobody.
 func (g *Guard) Run() {
 	ctx := g.config.Work
-	var compared reign
+	var compared leadership
 	for {
-		present := reign{g.config.Node.Leader(), g.config.Node.Term()}
-		isDue := present.leader == "" || present != compared || g.note.Load() != nil
+		current := leadership{g.config.Node.Leader(), g.config.Node.Term()}
+		isDue := current.leader == "" || current != compared || g.note.Load() != nil
 		if isDue && g.config.Committed.End().Last > 0 {
-			compared = reign{}
-			c := g.ask(ctx, present)
+			compared = leadership{}
+			c := g.ask(ctx, current)
 			g.act(ctx, &c)
 			if c.agreed && c.followsLeader {
-				compared = present
+				compared = current
 			}
 		}
 
@@ -160,7 +160,7 @@ func (g *Guard) Run() {
 func (g *Guard) act(ctx context.Context, c *comparison) {
 	switch {
 	case c.contradicted:
-		g.keep(c.differs, c.others)
+		g.createNote(c.differs, c.others)
 		if !g.apart.Swap(true) {
 			g.config.Logger.Error("a majority has a different history, so this node is asking to be replaced",
 				"nodes", c.others)
@@ -171,7 +171,7 @@ func (g *Guard) act(ctx context.Context, c *comparison) {
 		if g.apart.Swap(false) { // the others were started with their present folders
 			g.config.Logger.Info("the majority's history no longer differs, so this node is taking part again")
 		}
-		g.clear(ctx)
+		g.clearNote(ctx)
 	}
 }
 
@@ -194,13 +194,13 @@ func (g *Guard) resign(ctx context.Context, majority []cluster.NodeID) {
 // BeforeEmptying writes the note if a majority has another history. The node may have been convicted for
 // its state, or replaced by hand, before it has compared them.
 func (g *Guard) BeforeEmptying() {
-	ctx, cancel := context.WithTimeout(g.config.Work, patience)
+	ctx, cancel := context.WithTimeout(g.config.Work, compareTimeout)
 	defer cancel()
 
 	for g.note.Load() == nil && g.config.Committed.End().Last > 0 {
-		c := g.ask(ctx, reign{})
+		c := g.ask(ctx, leadership{})
 		if c.contradicted {
-			g.keep(c.differs, c.others)
+			g.createNote(c.differs, c.others)
 		}
 		if c.agreed || c.contradicted || !wait.For(ctx, retryPause) {
 			return

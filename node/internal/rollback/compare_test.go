@@ -14,7 +14,7 @@ func TestOneFalseHistoryIsNoMajority(t *testing.T) {
 	got := compare(lineage.Lineage{first, second}, map[cluster.NodeID]answer{
 		"n2": {answered: true, committed: lineage.Lineage{second, third}},
 		"n3": {answered: true, committed: lineage.Lineage{invented, second, third}},
-	}, reign{}, 2)
+	}, leadership{}, 2)
 	if got.contradicted || len(got.others) != 1 {
 		t.Errorf("%+v", got)
 	}

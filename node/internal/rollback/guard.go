@@ -20,7 +20,7 @@ import (
 const (
 	// patience is how long a node tries to compare histories before a snapshot or an emptying replaces
 	// its data. It cannot wait for ever: the snapshot may have the address at which the leader answers.
-	patience = 2 * time.Second
+	compareTimeout = 2 * time.Second
 	// retryPause is the pause between those attempts.
 	retryPause = 50 * time.Millisecond
 )
@@ -102,7 +102,7 @@ func (g *Guard) CheckCandidate(term, index uint64) error {
 // CheckEntries returns an error if a leader's request contradicts committed entries. The leader's term
 // must not be over: only then does Raft promise that it has them all.
 func (g *Guard) CheckEntries(request *raft.AppendEntriesRequest, applied uint64) error {
-	g.meet(request.Term, applied)
+	g.addApplied(request.Term, applied)
 	previous, end := request.PrevLogEntry, g.config.Committed.End()
 	isHeartbeat := previous == 0 && len(request.Entries) == 0
 	continues := previous == end.Last && request.PrevLogTerm == end.Term
@@ -128,9 +128,9 @@ func (g *Guard) CheckEntries(request *raft.AppendEntriesRequest, applied uint64)
 	return nil
 }
 
-// meet completes the committed entries before the leader of a later term is checked. The state machine
+// addApplied completes the committed entries before the leader of a later term is checked. The state machine
 // has not seen the empty ones, but Raft would never apply others in their place.
-func (g *Guard) meet(term, applied uint64) {
+func (g *Guard) addApplied(term, applied uint64) {
 	committed := g.config.Committed
 	if end := committed.End(); term <= end.Term || applied <= end.Last {
 		return
@@ -150,7 +150,7 @@ func lineageOf(request *raft.AppendEntriesRequest) (shown lineage.Lineage) {
 
 	for _, entry := range request.Entries {
 		if len(shown) == 0 || shown.End().Term != entry.Term {
-			shown = append(shown, lineage.Span{Term: entry.Term, First: entry.Index, Began: beginning(entry)})
+			shown = append(shown, lineage.Span{Term: entry.Term, First: entry.Index, Began: termStartTime(entry)})
 		}
 		shown[len(shown)-1].Last = entry.Index
 	}
@@ -160,7 +160,7 @@ func lineageOf(request *raft.AppendEntriesRequest) (shown lineage.Lineage) {
 // CheckSnapshot is CheckEntries for a snapshot. A snapshot does not show which entries it has replaced,
 // so the guard asks its sender.
 func (g *Guard) CheckSnapshot(request *raft.InstallSnapshotRequest, applied uint64) error {
-	g.meet(request.Term, applied)
+	g.addApplied(request.Term, applied)
 	own := g.config.Committed.Lineage()
 	if len(own) == 0 {
 		return nil
@@ -171,7 +171,7 @@ func (g *Guard) CheckSnapshot(request *raft.InstallSnapshotRequest, applied uint
 		return g.refuse(request.RPCHeader, index)
 	}
 
-	ctx, cancel := context.WithTimeout(g.config.Work, patience)
+	ctx, cancel := context.WithTimeout(g.config.Work, compareTimeout)
 	defer cancel()
 
 	sender := cluster.NodeID(request.Addr)
@@ -187,15 +187,15 @@ func (g *Guard) CheckSnapshot(request *raft.InstallSnapshotRequest, applied uint
 
 // refuse notes that a leader has another entry at an index, and returns the error for it.
 func (g *Guard) refuse(leader raft.RPCHeader, index uint64) error {
-	g.keep(index, []cluster.NodeID{cluster.NodeID(leader.Addr)})
+	g.createNote(index, []cluster.NodeID{cluster.NodeID(leader.Addr)})
 	g.compare.Set()
 	return fmt.Errorf("%s has committed a different entry at index %d: data directories were rolled back to an "+
 		"earlier moment",
 		g.config.Self.Node, index)
 }
 
-// keep writes the note, unless there is one.
-func (g *Guard) keep(differs uint64, others []cluster.NodeID) {
+// createNote writes the note, unless there is one.
+func (g *Guard) createNote(differs uint64, others []cluster.NodeID) {
 	g.noting <- struct{}{}
 	defer func() { <-g.noting }()
 	if g.note.Load() != nil {
@@ -216,8 +216,8 @@ func (g *Guard) keep(differs uint64, others []cluster.NodeID) {
 		"nodes", others, "differs", differs, "committed", note.Committed)
 }
 
-// clear removes the note once the node has gone on with the majority: the other history has lost.
-func (g *Guard) clear(ctx context.Context) {
+// clearNote removes the note once the node has gone on with the majority: the other history has lost.
+func (g *Guard) clearNote(ctx context.Context) {
 	note := g.note.Load()
 	if note == nil || g.config.Committed.End().Last <= note.Committed || !g.config.Node.IsConfirmed(ctx) {
 		return

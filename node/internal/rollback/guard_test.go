@@ -144,7 +144,7 @@ func TestOnlyAMajoritySetsANodeApart(t *testing.T) {
 		g := newTestGuard(t, nodes)
 		expect := func(when string, wantsApart, wantsNote bool) {
 			t.Helper()
-			c := g.ask(t.Context(), reign{})
+			c := g.ask(t.Context(), leadership{})
 			g.act(t.Context(), &c)
 			if _, isNoted := ReadNote(g.config.Dir); (g.Apart() != nil) != wantsApart || isNoted != wantsNote {
 				t.Errorf("%s: %v, noted: %t", when, g.Apart(), isNoted)
@@ -212,7 +212,7 @@ func TestVoterThatKnowsOnlyASnapshot(t *testing.T) {
 		"behind the node":              {known[0], false},
 	} {
 		g := newTestGuard(t, trio{"n2": other, "n3": {test.third}})
-		if c := g.ask(t.Context(), reign{"n2", 7}); c.contradicted != test.isContradicted || c.agreed == c.contradicted {
+		if c := g.ask(t.Context(), leadership{"n2", 7}); c.contradicted != test.isContradicted || c.agreed == c.contradicted {
 			t.Errorf("%s: %+v", name, c)
 		}
 	}

@@ -9,25 +9,25 @@ import (
 	"hash/crc32"
 )
 
-const member = ",\n  \"checksum\": "
+const checksumField = ",\n  \"checksum\": "
 
 var errWrongChecksum = errors.New("wrong checksum")
 
 // Add adds the checksum to a JSON object that has members.
 func Add(object []byte) []byte {
-	members := bytes.TrimSuffix(bytes.TrimSpace(object), []byte("}"))
-	return finish(bytes.TrimSpace(members))
+	fields := bytes.TrimSuffix(bytes.TrimSpace(object), []byte("}"))
+	return appendChecksum(bytes.TrimSpace(fields))
 }
 
-func finish(members []byte) []byte {
-	sum := crc32.Checksum(members, crc32.MakeTable(crc32.Castagnoli))
-	return fmt.Appendf(nil, "%s%s\"%08x\"\n}\n", members, member, sum)
+func appendChecksum(fields []byte) []byte {
+	sum := crc32.Checksum(fields, crc32.MakeTable(crc32.Castagnoli))
+	return fmt.Appendf(nil, "%s%s\"%08x\"\n}\n", fields, checksumField, sum)
 }
 
 // Check returns an error if data has a checksum that is wrong.
 func Check(data []byte) error {
-	members, _, found := bytes.Cut(data, []byte(member))
-	if found && !bytes.Equal(bytes.TrimSpace(finish(members)), bytes.TrimSpace(data)) {
+	fields, _, found := bytes.Cut(data, []byte(checksumField))
+	if found && !bytes.Equal(bytes.TrimSpace(appendChecksum(fields)), bytes.TrimSpace(data)) {
 		return errWrongChecksum
 	}
 	return nil

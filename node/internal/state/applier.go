@@ -181,7 +181,7 @@ func (a *Applier) finishEntry(entry *raft.Log, applied *fsm.Applied) {
 
 	// A later crash is not this entry's fault, and a recorded failure at this entry has been overcome.
 	a.execution.End()
-	a.passed(entry.Index)
+	a.forgetFailureUpTo(entry.Index)
 
 	// A sealed segment of the history stays in memory until it is written. If the disk is slower than the log, the node
 	// waits here, and does not run out of memory.

@@ -197,7 +197,7 @@ func TestNothingIsAppliedAfterAFailure(t *testing.T) {
 func TestCommittedEndsAtTheLastAppliedEntry(t *testing.T) {
 	f := newFixture(t)
 	for range 2 {
-		f.record(bugs.Failure{Index: 3})
+		f.recordFailure(bugs.Failure{Index: 3})
 	}
 	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(3, 1)})
 	if got := f.Committed.End().Last; got != 2 {

@@ -96,7 +96,7 @@ func (a *Applier) audit(ctx context.Context, task *bugs.Task, pause func()) (cha
 	changed = taken.RecomputePaced(task.After(pause)) != digest
 	task.Rest()
 	if changed {
-		index, digest = a.State.resum(a.Past)
+		index, digest = a.State.recomputeDigest(a.Past)
 	}
 	// The vote for the entry itself has to come first: of two votes of a node at one index, the
 	// later counts. It does no harm if newer entries have come meanwhile: the vote stays true.
@@ -120,8 +120,8 @@ func (s *State) snapshot() *fsm.Snapshot {
 	return s.machine.Snapshot()
 }
 
-// resum makes the digest that of the records, and notes it among the past states.
-func (s *State) resum(past *votes.PastStates) (index uint64, digest cluster.Digest) {
+// recomputeDigest makes the digest that of the records, and notes it among the past states.
+func (s *State) recomputeDigest(past *votes.PastStates) (index uint64, digest cluster.Digest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.machine.Resum()

@@ -50,7 +50,7 @@ func (a *Applier) checkInvariants(ctx context.Context, taken *fsm.Snapshot, paus
 
 	// No client has had a response from an outvoted state, so a fixed binary is welcome to compute another one.
 	if found.standing == outvoted {
-		a.covered(taken.Index())
+		a.forgetBreachUpTo(taken.Index())
 	}
 	a.broken.Store(found)
 	return err
@@ -88,8 +88,8 @@ func (a *Applier) CheckForBackup(taken *fsm.Snapshot) error {
 	return err
 }
 
-// covered deletes the record of a broken state up to index, which no replay has to reproduce any more.
-func (a *Applier) covered(index uint64) {
+// forgetBreachUpTo deletes the record of a broken state up to index, which no replay has to reproduce any more.
+func (a *Applier) forgetBreachUpTo(index uint64) {
 	if err := a.Record.Covered(index); err != nil {
 		a.Logger.Warn("the record of an earlier bug could not be deleted from the data directory", "error", err)
 	}

@@ -36,7 +36,7 @@ func (a *Applier) failEntry(cause error) {
 	}
 
 	failure := a.execution.Failure(cause)
-	a.record(failure)
+	a.recordFailure(failure)
 	err := bugError(failure)
 	if failure.Cause == bugs.Breaks {
 		err = fmt.Errorf("apply log entry: %w: %w", cause, err)
@@ -47,8 +47,8 @@ func (a *Applier) failEntry(cause error) {
 	a.Phase.Fail(err)
 }
 
-// record counts a failure.
-func (a *Applier) record(failure bugs.Failure) {
+// recordFailure counts a failure.
+func (a *Applier) recordFailure(failure bugs.Failure) {
 	if err := a.Record.AddEntry(failure); err != nil {
 		a.Logger.Error("a bug could not be recorded in the data directory, so a restart may hit it again", "error", err)
 	}
@@ -59,8 +59,8 @@ func bugError(failure bugs.Failure) error {
 	return fmt.Errorf("%w: %s; keep the data directory, and see %s", ErrBug, failure, bugsPage)
 }
 
-// passed forgets a failure that the state has got past.
-func (a *Applier) passed(index uint64) {
+// forgetFailureUpTo forgets a failure that the state has got past.
+func (a *Applier) forgetFailureUpTo(index uint64) {
 	if a.Phase.HasFailed() { // the entry has taken too long
 		return
 	}

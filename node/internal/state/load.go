@@ -37,14 +37,14 @@ func (a *Applier) Load() error {
 		a.State.install(machine, meta)
 		a.Past.Restored(machine.Index(), machine.Digest())
 		a.Agreement.Restored(machine.Index(), machine.Refusals())
-		a.passed(machine.Index())
+		a.forgetFailureUpTo(machine.Index())
 		a.State.applied.advance(machine.Index())
 	}
 
 	// An older record is a valid file. Only the snapshot and the other files show that the node has voted since.
 	switch last := a.Record.Entry(); {
 	case last.IsUnvoted && storage.HasExecuted(a.Dir, last.Index):
-		a.passed(last.Index)
+		a.forgetFailureUpTo(last.Index)
 	case last.IsUnvoted:
 		a.previousRun.firstUnvoted = last.Index
 	}

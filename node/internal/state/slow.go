@@ -108,6 +108,6 @@ func (a *Applier) exitOnHang(failure bugs.Failure) {
 		failure.IsUnvoted = !t.WasLogged
 	}
 
-	a.record(failure)
+	a.recordFailure(failure)
 	a.State.Block(a.recordExit(failure))
 }

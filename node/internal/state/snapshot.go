@@ -72,10 +72,10 @@ func (a *Applier) Restore(reader io.ReadCloser) error {
 	a.followTopology()
 	a.Archive.Installed(machine)
 	a.snapshotFailure.Store(nil)
-	a.covered(machine.Index())
+	a.forgetBreachUpTo(machine.Index())
 	a.broken.Store(nil)
 	a.Agreement.Restored(machine.Index(), machine.Refusals())
-	a.passed(machine.Index())
+	a.forgetFailureUpTo(machine.Index())
 	a.revoke()
 	a.State.applied.advance(machine.Index())
 	a.Logger.Info("installed a snapshot from the leader", "index", machine.Index(), "digest", machine.Digest())
@@ -86,8 +86,8 @@ func (a *Applier) Restore(reader io.ReadCloser) error {
 // snapshot is the state at one index. It implements raft.FSMSnapshot.
 type snapshot struct {
 	*fsm.Snapshot
-	of     *Applier
-	covers *brokenState // of an earlier state, or nil
+	applier       *Applier
+	earlierBreach *brokenState // of an earlier state, or nil
 }
 
 const (
@@ -110,41 +110,41 @@ const (
 // that breaks an invariant, or whose bytes do not give that state back: no node could load it, and the log would be gone.
 // After an error, Raft deletes the file, and keeps the log and the previous snapshot.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	err := s.of.State.Watch.Do("the snapshot", func(task *bugs.Task) error {
+	err := s.applier.State.Watch.Do("the snapshot", func(task *bugs.Task) error {
 		task.Rest()
 		return s.persist(sink, task)
 	})
 	if err != nil {
-		s.of.snapshotFailure.Store(&err)
+		s.applier.snapshotFailure.Store(&err)
 		return err
 	}
 
-	s.of.snapshotFailure.Store(nil)
-	s.of.covered(s.Index())
-	s.of.broken.CompareAndSwap(s.covers, nil)
+	s.applier.snapshotFailure.Store(nil)
+	s.applier.forgetBreachUpTo(s.Index())
+	s.applier.broken.CompareAndSwap(s.earlierBreach, nil)
 	return nil
 }
 
 func (s *snapshot) persist(sink raft.SnapshotSink, task *bugs.Task) error {
 	defer resources.TakeSpareThread()()
 
-	ctx, pacer := context.Background(), pace.New(s.of.State.Applied)
+	ctx, pacer := context.Background(), pace.New(s.applier.State.Applied)
 	pauseCheck := func() {
-		if s.of.State.Applied() < s.Index()+pacedEntries {
+		if s.applier.State.Applied() < s.Index()+pacedEntries {
 			pacer.Pause()
 		}
 	}
 
-	if err := s.of.Archive.Check(ctx, s.Snapshot, task.After(pauseCheck)); err != nil {
+	if err := s.applier.Archive.Check(ctx, s.Snapshot, task.After(pauseCheck)); err != nil {
 		return err
 	}
 	task.Rest()
-	if err := s.of.ConfirmOwn(ctx, s.Snapshot); err != nil {
+	if err := s.applier.ConfirmOwn(ctx, s.Snapshot); err != nil {
 		return err
 	}
 
 	task.Step()
-	if err := s.of.checkInvariants(ctx, s.Snapshot, task.After(pacer.Pause)); err != nil {
+	if err := s.applier.checkInvariants(ctx, s.Snapshot, task.After(pacer.Pause)); err != nil {
 		return err
 	}
 	if _, err := s.WriteTo(task.Writer(pacer.Writer(sink))); err != nil {
@@ -161,8 +161,8 @@ func (s *snapshot) persist(sink raft.SnapshotSink, task *bugs.Task) error {
 // readBack returns an error unless the records in the unfinished snapshot id have the digest that the voters confirmed.
 // Checksums cannot show that, because a writer with a bug computes them over its own wrong bytes.
 func (s *snapshot) readBack(id string, pause func(), task *bugs.Task) error {
-	return s.of.Folder.Snapshots.ReadUnfinished(id, func(written io.Reader) error {
-		outline, err := fsm.ReadOutline(pausingReader{written, task, pause}, s.of.Cities)
+	return s.applier.Folder.Snapshots.ReadUnfinished(id, func(written io.Reader) error {
+		outline, err := fsm.ReadOutline(pausingReader{written, task, pause}, s.applier.Cities)
 		switch {
 		case err != nil:
 			return err

@@ -50,9 +50,9 @@ type State struct {
 	pictures     pictures
 	waitingReads []*waitingRead
 
-	exports exports
-	long    chan struct{} // full during WorkLong
-	blocked chan error
+	exports  exports
+	longWork chan struct{} // full during WorkLong
+	blocked  chan error
 }
 
 // New returns the empty state of a node. Applier.Load fills it.
@@ -61,7 +61,7 @@ func New(
 ) *State {
 	s := &State{
 		node: node, phase: phase, backup: backup.Index, machine: fsm.New(cities),
-		applied: appliedIndex{advanced: wait.NewSignal()}, long: make(chan struct{}, 1),
+		applied: appliedIndex{advanced: wait.NewSignal()}, longWork: make(chan struct{}, 1),
 		Watch: watch, blocked: make(chan error, 1),
 	}
 	s.savepoint = s.machine.Savepoint()
@@ -111,16 +111,16 @@ func (s *State) Cities() dems.Cities {
 
 // View calls look with the state. The state does not change until look returns, and must not be
 // kept.
-func (s *State) View(look func(*fsm.Machine)) {
+func (s *State) View(inspect func(*fsm.Machine)) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	look(s.machine)
+	inspect(s.machine)
 }
 
 // ViewForAnswer is View for what leaves the node. After an error the state may be undefined, and
 // nothing that look has read may be used.
-func (s *State) ViewForAnswer(look func(*fsm.Machine)) error {
-	s.View(look)
+func (s *State) ViewForAnswer(inspect func(*fsm.Machine)) error {
+	s.View(inspect)
 	return s.phase.Gone()
 }
 
@@ -129,8 +129,8 @@ func (s *State) ViewForAnswer(look func(*fsm.Machine)) error {
 // bugs.Watch.Do; after one, the caller must not use what the work writes.
 func (s *State) WorkLong(ctx context.Context, name string, work func()) error {
 	select {
-	case s.long <- struct{}{}:
-		defer func() { <-s.long }()
+	case s.longWork <- struct{}{}:
+		defer func() { <-s.longWork }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -141,7 +141,7 @@ func (t *trial) waitForPeers() time.Duration {
 	if t.beforeRestart.IsSlow() {
 		// superviseSlowExecution may have ended the last run because the peers were ready to refuse the command. The
 		// node has to wait long enough to hear the same peers again, however far they are, or it hangs once more.
-		return max(pause, refusals.FarPeers)
+		return max(pause, refusals.DistantPeersPatience)
 	}
 	return pause
 }
@@ -193,7 +193,7 @@ func (a *Applier) expectsPeersToHang(t *trial) bool {
 	switch {
 	case !hasHungOnce || !hasPeers || !t.canRefuse():
 		return false
-	case a.Agreement.IsPassed(&t.Trial): // a peer has executed the entry, so the hang was this node's own
+	case a.Agreement.HasPeerExecuted(&t.Trial): // a peer has executed the entry, so the hang was this node's own
 		return false
 	default: // a peer that hangs notices it within the limit
 		return a.Agreement.Waited() < bugs.StepLimit
@@ -209,7 +209,7 @@ func (a *Applier) reportFailedCommand(entry *raft.Log, t *trial, position int, c
 	failure := a.execution.Failure(cause)
 	failure.Command = position + 1 // the record counts from 1
 	failure.IsUnvoted = !t.WasLogged
-	a.record(failure)
+	a.recordFailure(failure)
 	a.Agreement.Failed(&t.Trial, position)
 
 	// Await stores a refusal itself, and applyOne asks for the ruling again, so the results are not needed.

@@ -11,31 +11,31 @@ import (
 // waitingRead is a read that waits for the first entry of the next period. All nodes find the same entry, so they
 // answer for the same index however fast the state changes.
 type waitingRead struct {
-	period time.Duration
-	after  stamp // of the last entry when the read came
-	look   func(*fsm.Machine)
-	done   chan struct{} // closed when look has returned
+	period  time.Duration
+	after   stamp // of the last entry when the read came
+	inspect func(*fsm.Machine)
+	done    chan struct{} // closed when look has returned
 }
 
-// Present calls look with the state. Unlike View it excludes all others, so look may freeze the state.
-func (s *State) Present(look func(*fsm.Machine)) {
+// ViewExclusively calls look with the state. Unlike View it excludes all others, so look may freeze the state.
+func (s *State) ViewExclusively(inspect func(*fsm.Machine)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	look(s.machine)
+	inspect(s.machine)
 }
 
-// Meet is Present after the first entry of the next period. If no entry comes for a period, other nodes have this
+// Meet is ViewExclusively after the first entry of the next period. If no entry comes for a period, other nodes have this
 // state too, and look gets it. Either way the state is not older than the call, which keeps reads linearizable.
 //
 // The period has at least a millisecond. After an error, look is not called any more.
-func (s *State) Meet(ctx context.Context, period time.Duration, look func(*fsm.Machine)) error {
+func (s *State) Meet(ctx context.Context, period time.Duration, inspect func(*fsm.Machine)) error {
 	s.mu.Lock()
 	if time.Since(s.pictures.applied) >= period {
 		defer s.mu.Unlock()
-		look(s.machine)
+		inspect(s.machine)
 		return nil
 	}
-	read := &waitingRead{period: period, after: s.pictures.stamp, look: look, done: make(chan struct{})}
+	read := &waitingRead{period: period, after: s.pictures.stamp, inspect: inspect, done: make(chan struct{})}
 	s.waitingReads = append(s.waitingReads, read)
 	s.mu.Unlock()
 
@@ -59,7 +59,7 @@ func (s *State) Meet(ctx context.Context, period time.Duration, look func(*fsm.M
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	look(s.machine)
+	inspect(s.machine)
 	return nil
 }
 
@@ -69,7 +69,7 @@ func (s *State) answerWaitingReadsLocked() {
 		if s.pictures.stamp.samePeriod(read.after, read.period) {
 			return false
 		}
-		read.look(s.machine)
+		read.inspect(s.machine)
 		close(read.done)
 		return true
 	})

@@ -15,15 +15,15 @@ import (
 	"dems/transport"
 )
 
-// A look waits for answers for lookTicks ticks, 1.4 s. Ticks are counted instead of time, because a
+// A look waits for answers for lookupTicks ticks, 1.4 s. Ticks are counted instead of time, because a
 // process that was paused has given nobody a chance to answer.
 const (
-	lookTick  = 20 * time.Millisecond
-	lookTicks = 70
+	lookupTick  = 20 * time.Millisecond
+	lookupTicks = 70
 )
 
-// place is an address at which a node is looked for.
-type place struct {
+// target is an address at which a node is looked for.
+type target struct {
 	node    cluster.NodeID
 	address string
 }
@@ -34,40 +34,40 @@ type answer struct {
 	err    error
 }
 
-// look is one round of questions, and the rules for its answers. A node's recorded address is that of
+// lookup is one round of questions, and the rules for its answers. A node's recorded address is that of
 // the topology or, at level 1, the registered one.
-type look struct {
+type lookup struct {
 	*Guard
 	topology cluster.Topology
 	voters   quorum.Voters
-	answers  map[place]answer
+	answers  map[target]answer
 }
 
-func (g *Guard) newLook() *look {
-	l := &look{Guard: g, topology: g.Topology(), voters: g.Voters(), answers: make(map[place]answer)}
-	if g.own != "" {
-		l.answers[place{g.Node.Node, g.own}] = answer{err: transport.ErrItself}
+func (g *Guard) newLookup() *lookup {
+	l := &lookup{Guard: g, topology: g.Topology(), voters: g.Voters(), answers: make(map[target]answer)}
+	if g.ownAddress != "" {
+		l.answers[target{g.Node.Node, g.ownAddress}] = answer{err: transport.ErrItself}
 	}
 	return l
 }
 
-// look asks for this node wherever the folder has known it, and for the other voters at their recorded
+// lookup asks for this node wherever the folder has known it, and for the other voters at their recorded
 // addresses. It ends when all have answered, the time is over, or isEnough reports true.
-func (g *Guard) look(ctx context.Context, isEnough func(*look) bool) *look {
-	l := g.newLook()
-	l.ask(ctx, append(l.ownPlaces(), l.peerPlaces()...), isEnough)
-	l.ask(ctx, l.ownPlaces(), isEnough) // the peers may have named another one
+func (g *Guard) lookup(ctx context.Context, isEnough func(*lookup) bool) *lookup {
+	l := g.newLookup()
+	l.ask(ctx, append(l.ownTargets(), l.peerTargets()...), isEnough)
+	l.ask(ctx, l.ownTargets(), isEnough) // the peers may have named another one
 
-	if l.isAtHome() {
-		g.own = l.ownPlaces()[0].address
+	if l.reachesItself() {
+		g.ownAddress = l.ownTargets()[0].address
 	}
 	return l
 }
 
 // ask probes the places that were not asked yet. A probe that is cut off still reports whether it had
 // found a server.
-func (l *look) ask(ctx context.Context, places []place, isEnough func(*look) bool) {
-	places = slices.DeleteFunc(places, func(p place) bool {
+func (l *lookup) ask(ctx context.Context, targets []target, isEnough func(*lookup) bool) {
+	targets = slices.DeleteFunc(targets, func(p target) bool {
 		_, isAsked := l.answers[p]
 		return isAsked
 	})
@@ -77,66 +77,66 @@ func (l *look) ask(ctx context.Context, places []place, isEnough func(*look) boo
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ticker := time.NewTicker(lookTick)
+	ticker := time.NewTicker(lookupTick)
 	defer ticker.Stop()
 
 	var probing sync.WaitGroup
 	defer probing.Wait()
-	answers, answered := make([]answer, len(places)), make(chan int)
-	for i, p := range places {
+	answers, answered := make([]answer, len(targets)), make(chan int)
+	for i, p := range targets {
 		probing.Go(func() {
 			answers[i].status, answers[i].err = l.Network.Probe(ctx, p.node, p.address)
 			answered <- i
 		})
 	}
 
-	for open, ticks := len(places), 0; open > 0; {
+	for open, ticks := len(targets), 0; open > 0; {
 		select {
 		case i := <-answered:
-			l.answers[places[i]] = answers[i]
+			l.answers[targets[i]] = answers[i]
 			open--
 		case <-ticker.C:
 			ticks++
 		}
-		if ticks >= lookTicks || isEnough(l) {
+		if ticks >= lookupTicks || isEnough(l) {
 			cancel()
 		}
 	}
 }
 
-func (l *look) recorded(id cluster.NodeID) string {
+func (l *lookup) recorded(id cluster.NodeID) string {
 	return cmp.Or(l.topology.Site(id).Address, l.Registered[id])
 }
 
-// ownPlaces returns where this node or its twin may be. The first place is where the cluster dials it.
-func (l *look) ownPlaces() (places []place) {
-	id, named := l.Node.Node, l.namedAddress()
-	addresses := []string{named, l.recorded(id), l.Registered[id], l.Flag}
-	hasMoved := named != "" && named != l.recorded(id) && l.topology.HasID()
+// ownTargets returns where this node or its twin may be. The first place is where the cluster dials it.
+func (l *lookup) ownTargets() (targets []target) {
+	id, fromPeers := l.Node.Node, l.addressFromPeers()
+	addresses := []string{fromPeers, l.recorded(id), l.Registered[id], l.Flag}
+	hasMoved := fromPeers != "" && fromPeers != l.recorded(id) && l.topology.HasID()
 	if hasMoved { // a process at a former address is the copy
 		addresses = addresses[:1]
 	}
 
 	for _, address := range addresses {
-		if p := (place{id, address}); address != "" && !slices.Contains(places, p) {
-			places = append(places, p)
+		if p := (target{id, address}); address != "" && !slices.Contains(targets, p) {
+			targets = append(targets, p)
 		}
 	}
-	return places
+	return targets
 }
 
-func (l *look) peerPlaces() (places []place) {
+func (l *lookup) peerTargets() (targets []target) {
 	for _, voter := range l.voters {
 		if address := l.recorded(voter.Node); voter.Node != l.Node.Node && address != "" {
-			places = append(places, place{voter.Node, address})
+			targets = append(targets, target{voter.Node, address})
 		}
 	}
-	return places
+	return targets
 }
 
 // peers returns the statuses of the other voters that have answered and have an address for this node.
-func (l *look) peers() (statuses []cluster.NodeStatus) {
-	for _, p := range l.peerPlaces() {
+func (l *lookup) peers() (statuses []cluster.NodeStatus) {
+	for _, p := range l.peerTargets() {
 		got, isAsked := l.answers[p]
 		if isAsked && got.err == nil && l.isOfCluster(&got.status) && addressOf(l.Node.Node, &got.status) != "" {
 			statuses = append(statuses, got.status)
@@ -147,7 +147,7 @@ func (l *look) peers() (statuses []cluster.NodeStatus) {
 
 // isOfCluster reports whether a status may be that of a member of this node's cluster. A folder without
 // the cluster's ID may have been copied before the raise.
-func (l *look) isOfCluster(status *cluster.NodeStatus) bool {
+func (l *lookup) isOfCluster(status *cluster.NodeStatus) bool {
 	isEmpty := status.Fresh && status.Incarnation == 1 && !status.Topology.HasID()
 	mayHaveID := !l.topology.HasID() || status.Topology.Cluster == l.topology.Cluster
 	return !isEmpty && mayHaveID && status.Backup == l.Backup
@@ -163,57 +163,59 @@ func addressOf(id cluster.NodeID, status *cluster.NodeStatus) string {
 	return status.Topology.Site(id).Address
 }
 
-// outweigh reports whether the voters have no majority without some of them. That takes more nodes than
+// areNeededForMajority reports whether the voters have no majority without some of them. That takes more nodes than
 // can be wrong.
-func (l *look) outweigh(some []cluster.NodeID) bool {
-	return len(some) > 0 && len(l.voters)-len(some) < l.voters.Majority()
+func (l *lookup) areNeededForMajority(nodes []cluster.NodeID) bool {
+	return len(nodes) > 0 && len(l.voters)-len(nodes) < l.voters.Majority()
 }
 
-// namedAddress returns the address that enough peers have for this node, or "". It never takes the word
+// addressFromPeers returns the address that enough peers have for this node, or "". It never takes the word
 // of one peer, or of those that know less than this node.
-func (l *look) namedAddress() string {
-	naming := make(map[string][]cluster.NodeID)
+func (l *lookup) addressFromPeers() string {
+	reporters := make(map[string][]cluster.NodeID)
 	for _, status := range l.peers() {
 		if status.Topology.Index < l.topology.Index {
 			continue
 		}
 
 		address := addressOf(l.Node.Node, &status)
-		naming[address] = append(naming[address], status.ID)
-		if len(naming[address]) > 1 && l.outweigh(naming[address]) {
+		reporters[address] = append(reporters[address], status.ID)
+		if len(reporters[address]) > 1 && l.areNeededForMajority(reporters[address]) {
 			return address
 		}
 	}
 	return ""
 }
 
-// isAtHome reports whether the cluster's address for this node leads to this process.
-func (l *look) isAtHome() bool {
-	return errors.Is(l.answers[l.ownPlaces()[0]].err, transport.ErrItself)
+// reachesItself reports whether the cluster's address for this node leads to this process.
+func (l *lookup) reachesItself() bool {
+	return errors.Is(l.answers[l.ownTargets()[0]].err, transport.ErrItself)
 }
 
 // hasRecordedFlag reports whether the node's own flag is its recorded address, or the one before any move.
-func (l *look) hasRecordedFlag() bool {
+func (l *lookup) hasRecordedFlag() bool {
 	return l.Flag == l.recorded(l.Node.Node) || l.Flag == l.topology.Site(l.Node.Node).First
 }
 
 // hasNewFlag reports whether the node starts with an address that its folder has never known.
-func (l *look) hasNewFlag() bool { return !l.hasRecordedFlag() && l.Flag != l.Registered[l.Node.Node] }
+func (l *lookup) hasNewFlag() bool {
+	return !l.hasRecordedFlag() && l.Flag != l.Registered[l.Node.Node]
+}
 
 // isDialled reports whether the peers that have dialled this process make a majority with it.
-func (l *look) isDialled() bool {
+func (l *lookup) isDialled() bool {
 	callers := slices.Collect(maps.Keys(l.Network.CallingNodes()))
 	return len(l.voters) > 1 && l.voters.IsMajority(append(callers, l.Node.Node))
 }
 
 // twin returns ErrFound if the original of this node has answered. Only a process with the node's key
 // can do that, so no peer can make a node stop.
-func (l *look) twin() error {
-	if l.isAtHome() {
+func (l *lookup) twin() error {
+	if l.reachesItself() {
 		return nil
 	}
 
-	for _, p := range l.ownPlaces() {
+	for _, p := range l.ownTargets() {
 		if got, isAsked := l.answers[p]; isAsked && got.err == nil && l.isOriginal(&got.status) {
 			return foundError(p.node, p.address)
 		}
@@ -223,19 +225,19 @@ func (l *look) twin() error {
 
 // isOriginal reports whether a process with this node's certificate counts as the original. One that has
 // missed a replacement or a move of the node is itself left over from before.
-func (l *look) isOriginal(status *cluster.NodeStatus) bool {
+func (l *lookup) isOriginal(status *cluster.NodeStatus) bool {
 	id := l.Node.Node
 	hasMissedMove := status.Topology.Index < l.topology.Index && addressOf(id, status) != l.recorded(id)
 	return l.isOfCluster(status) && status.Incarnation >= l.Node.Number && !hasMissedMove
 }
 
-// objection returns why a node whose twin has not answered has to wait, or "".
-func (l *look) objection() string {
-	if l.isAtHome() || l.isDialled() {
+// reasonToWait returns why a node whose twin has not answered has to wait, or "".
+func (l *lookup) reasonToWait() string {
+	if l.reachesItself() || l.isDialled() {
 		return ""
 	}
 
-	for _, p := range l.ownPlaces() {
+	for _, p := range l.ownTargets() {
 		if err := l.answers[p].err; isUndecided(err) {
 			return fmt.Sprintf("a process at %s has the certificate of %s, but returns no status: %v",
 				p.address, p.node, err)
@@ -244,17 +246,17 @@ func (l *look) objection() string {
 
 	// The original may be restarting. A node that has moved loses nothing by waiting: it gets no entries
 	// until its peers dial it.
-	var aloof []cluster.NodeID
+	var notDialling []cluster.NodeID
 	callers, haveLeader := l.Network.CallingNodes(), false
 	for _, status := range l.peers() {
 		if callers[status.ID] == "" {
-			aloof = append(aloof, status.ID)
+			notDialling = append(notDialling, status.ID)
 			haveLeader = haveLeader || status.Leader != ""
 		}
 	}
-	if l.outweigh(aloof) && (haveLeader || l.hasNewFlag()) {
+	if l.areNeededForMajority(notDialling) && (haveLeader || l.hasNewFlag()) {
 		return fmt.Sprintf("it can reach its peers %v, but they cannot reach it at %s: open its UDP port, and if its "+
-			"address has changed, run demsctl cluster move", aloof, l.ownPlaces()[0].address)
+			"address has changed, run demsctl cluster move", notDialling, l.ownTargets()[0].address)
 	}
 	return ""
 }

@@ -51,19 +51,19 @@ type Guard struct {
 	Network    Network
 	Logger     *slog.Logger
 
-	own string // a recorded address that has led to this process
+	ownAddress string // a recorded address that has led to this process
 }
 
 // Await returns nil once the node may take part in Raft and answer other servers. That is at once if
 // its recorded address leads to this process. The error is ErrFound, or that of ctx.
 func (g *Guard) Await(ctx context.Context) error {
-	var said string
+	var lastReason string
 	var reasons condition.Set[string]
 
 	for isFirst := true; ; isFirst = false {
 		// A node with a new address gives its twin the whole first look, because other copies may dial it.
-		l := g.look(ctx, func(l *look) bool {
-			return l.isAtHome() || (!isFirst || !l.hasNewFlag()) && l.isDialled()
+		l := g.lookup(ctx, func(l *lookup) bool {
+			return l.reachesItself() || (!isFirst || !l.hasNewFlag()) && l.isDialled()
 		})
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -72,18 +72,18 @@ func (g *Guard) Await(ctx context.Context) error {
 			return err
 		}
 
-		why := l.objection()
-		isSettled := said == "" || l.isAtHome() || l.isDialled()
+		why := l.reasonToWait()
+		isSettled := lastReason == "" || l.reachesItself() || l.isDialled()
 		if why == "" && isSettled {
 			return nil
 		}
 
 		if why == "" {
-			said = "" // the look may have fallen between the end of the original and its restart, so one more follows
+			lastReason = "" // the look may have fallen between the end of the original and its restart, so one more follows
 		} else {
 			reasons.Of(why).Report(g.Logger, slog.LevelWarn, "this node is waiting, because it may be a copy of another one",
 				"why", why, "advice", copyAdvice)
-			said = why
+			lastReason = why
 		}
 		if !wait.For(ctx, retryPause) {
 			return ctx.Err()
@@ -98,12 +98,12 @@ func (g *Guard) Watch(ctx context.Context, hasLeader func() bool) error {
 	for wait.For(ctx, watchInterval) {
 		if hasLeader() {
 			g.Registered[g.Node.Node] = g.Flag // at level 1, nothing else records a new address
-			if l := g.newLook(); l.isAtHome() || l.hasRecordedFlag() {
+			if l := g.newLookup(); l.reachesItself() || l.hasRecordedFlag() {
 				continue
 			}
 		}
 
-		l := g.look(ctx, func(*look) bool { return false })
+		l := g.lookup(ctx, func(*lookup) bool { return false })
 		if err := l.twin(); err != nil {
 			return err
 		}

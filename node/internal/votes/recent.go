@@ -17,10 +17,10 @@ const (
 	// again.
 	maxRecentBallots = 4096
 	maxRecentBytes   = 64 << 20
-	// Beyond usualBytes only the newest keptResults ballots keep their results. Front ends ask for results at
+	// Beyond softLimitBytes only the newest keptResults ballots keep their results. Front ends ask for results at
 	// once, and those of a stream would otherwise always fill maxRecentBytes.
-	usualBytes  = 8 << 20
-	keptResults = 256
+	softLimitBytes = 8 << 20
+	keptResults    = 256
 	// maxReaders is how many servers read votes at once. The node refuses more.
 	maxReaders = 256
 	// maxWaiters is how many calls wait for results at once. The node refuses more.
@@ -43,14 +43,14 @@ type Ballot struct {
 type Recent struct {
 	readers, waiters slots.Slots // one token for each
 
-	mu      sync.Mutex
-	ballots []Ballot
-	first   uint64        // number of the first of them, counted from the start of the node
-	weight  int           // of the ballots
-	bare    int           // how many of the oldest have lost their results
-	changed chan struct{} // closed when there are new ones
-	hurried time.Time     // when Hurry was last called
-	hurries wait.Signal   // closed by the next call of Hurry
+	mu             sync.Mutex
+	ballots        []Ballot
+	first          uint64        // number of the first of them, counted from the start of the node
+	weight         int           // of the ballots
+	withoutResults int           // how many of the oldest have lost their results
+	changed        chan struct{} // closed when there are new ones
+	hurried        time.Time     // when Hurry was last called
+	hurries        wait.Signal   // closed by the next call of Hurry
 }
 
 // NewRecent returns recent votes without a ballot.
@@ -96,16 +96,16 @@ func (r *Recent) Publish(ballots []Ballot) {
 			r.ballots[0] = Ballot{} // the memory behind the slice may live on
 			r.ballots = r.ballots[1:]
 			r.first++
-			r.bare = max(0, r.bare-1)
+			r.withoutResults = max(0, r.withoutResults-1)
 		}
 		r.ballots = append(r.ballots, b)
 		r.weight += b.weight()
 	}
 
-	for r.weight > usualBytes && len(r.ballots)-r.bare > keptResults {
-		r.weight -= r.ballots[r.bare].weight()
-		r.ballots[r.bare].Results = nil
-		r.bare++
+	for r.weight > softLimitBytes && len(r.ballots)-r.withoutResults > keptResults {
+		r.weight -= r.ballots[r.withoutResults].weight()
+		r.ballots[r.withoutResults].Results = nil
+		r.withoutResults++
 	}
 
 	close(r.changed)
@@ -116,7 +116,7 @@ func (r *Recent) Publish(ballots []Ballot) {
 func (r *Recent) Find(session, number uint64) (Ballot, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.findLocked(session, number, r.bare)
+	return r.findLocked(session, number, r.withoutResults)
 }
 
 // findLocked searches the ballots from a position on.

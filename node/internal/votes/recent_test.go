@@ -22,7 +22,7 @@ func ballots(session uint64, first, last, size int) []Ballot {
 }
 
 func TestOldVotesOutlastTheirResults(t *testing.T) {
-	const count, size = maxRecentBallots + 10, 2 * usualBytes / keptResults
+	const count, size = maxRecentBallots + 10, 2 * softLimitBytes / keptResults
 	r, results := NewRecent(), make([]byte, size)
 	for _, b := range ballots(1, 1, count, 0) {
 		b.Results = results
