@@ -1,6 +1,7 @@
-// Package offline works on the data folder of a node that does not run: it fills an empty folder from a backup, and
-// writes a backup from a folder.
+// Package offline works on the data directory of a node that is not running. Restore fills an empty directory from a
+// backup, and Recover writes a backup from a directory. CheckProgram runs before a node starts, and checks that a new
+// binary will not change results that were acknowledged.
 //
-// It owns the reading of stored history without a node. It never speaks to another server, never changes a folder
-// that it recovers, and starts no goroutine.
+// The package never contacts another server, and never modifies a directory that it recovers. Recover replays the log
+// in a goroutine, which it leaves behind if an entry hangs.
 package offline

@@ -23,24 +23,33 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// formerRun is what a folder shows of another program that has noted a broken state. This program may be repaired. It
-// would then refuse an oversold order that was acknowledged, renumber later tickets, and look sound. So its replay has
-// to give the same: the digest of the note or, if the note has none, what the history has recorded.
+// formerRun checks that this binary reproduces the results of a different binary, which recorded a breach (a violated
+// invariant) in the data directory.
 //
-// A nil formerRun stands for a folder without such a note.
+// This binary may have a fix for the bug. Suppose that the bug oversold an event. A replay with the fix would reject an
+// order that was acknowledged, and renumber all later tickets, yet the state would look valid. The replay must
+// therefore reach the state digest that was recorded with the breach. Version 0.5.0 recorded no digest. In that case,
+// the replay is compared with the city logs and the history segments instead.
+//
+// A nil *formerRun stands for a directory without such a record, and accepts any replay.
 type formerRun struct {
 	dir   string
-	noted cluster.BackupID
+	noted cluster.BackupID // the index and digest of the state with the breach; the digest may be zero
 
-	isReached bool              // the replay has got as far as the note
-	differs   error             // the first difference
-	records   map[uint64]uint64 // the index of each record in the city logs that the replay has not given, by its hash
-	refused   []uint64          // entries in which the replay refuses a write, and no file shows that the former one has
-	replayed  uint64            // the last entry
-	confirmed uint64            // the last entry of a segment that both programs have sealed
+	isReached bool  // the replay has applied the entry at noted.Index
+	differs   error // the first difference
+	// The remaining fields matter only without a digest.
+	//
+	// records maps the hash of each record in the city logs to its entry's index, or to 0 once the replay has produced
+	// it too.
+	records   map[uint64]uint64
+	refused   []uint64 // entries with a write that the replay rejects, although no file shows that rejection
+	replayed  uint64   // the last entry that was replayed
+	confirmed uint64   // the last entry of the latest segment that both binaries sealed identically
 }
 
-// formerRunIn returns the former run of dir, for a replay that begins after the entry at index begin.
+// formerRunIn returns the formerRun for a replay of dir that starts after the entry at index begin. It returns nil
+// unless another binary has recorded a breach after that index.
 func formerRunIn(dir string, begin uint64) *formerRun {
 	index, digest := bugs.BrokenByAnother(dir)
 	if index <= begin {
@@ -58,7 +67,7 @@ func formerRunIn(dir string, begin uint64) *formerRun {
 	return f
 }
 
-// hashRecord hashes a record of a city log without its sentence, which another version may word otherwise.
+// hashRecord hashes a record of a city log without its "text" field, which another version may word differently.
 func hashRecord(record string) uint64 {
 	if text := strings.LastIndex(record, `"text":"`); text >= 0 {
 		record = record[:text]
@@ -68,7 +77,8 @@ func hashRecord(record string) uint64 {
 
 func (f *formerRun) hasDigest() bool { return f.noted.Digest != cluster.Digest{} }
 
-// compare takes the effect of the next entry of the replay.
+// compare is called for each replayed entry, with its index and effects, and records any difference from the other
+// binary.
 func (f *formerRun) compare(index uint64, applied *fsm.Applied) {
 	if f == nil || f.differs != nil {
 		return
@@ -85,12 +95,14 @@ func (f *formerRun) compare(index uint64, applied *fsm.Applied) {
 	}
 }
 
+// compareRecords marks the city log records that the entry at index has reproduced. A rejected write without a matching
+// record is suspicious, because the other binary may have accepted it before its city logs were written.
 func (f *formerRun) compareRecords(index uint64, applied *fsm.Applied) {
 	take := func(line []byte) (wasRecorded bool) {
 		hash := hashRecord(string(line))
 		_, wasRecorded = f.records[hash]
 		if wasRecorded {
-			f.records[hash] = 0 // two commands may give the same record
+			f.records[hash] = 0 // not deleted, because two commands may produce the same record
 		}
 		return wasRecorded
 	}
@@ -110,6 +122,8 @@ func (f *formerRun) compareRecords(index uint64, applied *fsm.Applied) {
 	}
 }
 
+// compareSegments compares the segments that the replay has sealed with the files that the other binary wrote. A match
+// proves that all their entries had the same results.
 func (f *formerRun) compareSegments(sealed []cluster.SealedSegment) {
 	for _, one := range sealed {
 		switch isSame, isOther := history.HasFiles(f.dir, one.Segment); {
@@ -122,7 +136,7 @@ func (f *formerRun) compareSegments(sealed []cluster.SealedSegment) {
 	}
 }
 
-// check returns an error unless the replay so far has given what the former program has.
+// check returns an error unless the replay has reached the breach, and has reproduced the other binary's results.
 func (f *formerRun) check() error {
 	switch {
 	case f == nil:
@@ -133,9 +147,11 @@ func (f *formerRun) check() error {
 		return fmt.Errorf("the replay ends before entry %d", f.noted.Index)
 	}
 
+	// Find the first record in the city logs that the replay has not produced. Those up to f.confirmed are ignored: a
+	// matching segment is verified by its digest, whereas a city log may be damaged.
 	first := uint64(math.MaxUint64)
 	for index := range maps.Values(f.records) {
-		if index > f.confirmed { // a segment has a digest, and a city log may be damaged
+		if index > f.confirmed {
 			first = min(first, index)
 		}
 	}
@@ -149,7 +165,8 @@ func (f *formerRun) check() error {
 	return nil
 }
 
-// CheckProgram returns an error if only the former program can repeat the log of folder, which is open in dir.
+// CheckProgram returns an error if another binary has recorded a breach in the data directory, and this binary would
+// replay the log with different results. See formerRun. folder is the opened directory, and dir is its path.
 func CheckProgram(dir string, folder *storage.Folder, cities dems.Cities, logger *slog.Logger) error {
 	var begin uint64
 	if folder.Newest != nil {
@@ -161,7 +178,7 @@ func CheckProgram(dir string, folder *storage.Folder, cities dems.Cities, logger
 	}
 
 	err := crash.Catch(logger, "the replay of the log", func() error { return former.replay(folder, cities) })
-	if former.isReached { // the node deals with a later entry that fails
+	if former.isReached { // an entry that fails after the breach is handled by the running node, like any other
 		err = nil
 	}
 	if err = errors.Join(err, former.check()); err != nil {
@@ -172,8 +189,8 @@ func CheckProgram(dir string, folder *storage.Folder, cities dems.Cities, logger
 	return nil
 }
 
-// replay compares the entries of folder up to the note. Without a digest, it goes on to the end of that segment, whose
-// file covers them.
+// replay applies and compares the entries in folder up to the breach. If no digest was recorded, it continues until the
+// next segment is sealed, because that segment's file can confirm the entries before it.
 func (f *formerRun) replay(folder *storage.Folder, cities dems.Cities) error {
 	notes, err := refusals.DecodeNotes(folder.Extent.Refusals)
 	if err != nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// recoverLegacy is Recover for a data folder of commit 0efb4f2. The backup is of level 1.
+// recoverLegacy is Recover for a data directory in the legacy format, which DEMS wrote before it had version numbers
+// (commit 0efb4f2; see package legacy). It converts the state to feature level 1.
 func recoverLegacy(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
 	folder, err := storage.OpenLegacy(ctx, dir)
 	if err != nil {
@@ -45,7 +46,7 @@ func recoverLegacy(ctx context.Context, dir string, to io.Writer) (Recovered, er
 	return converted.finish(ctx, r.state.Finish(), append([]string{note}, folder.Notes...), to)
 }
 
-// legacyRecovery is a state of 0efb4f2 and its city logs while they are read from a data folder.
+// legacyRecovery holds a state in the legacy format and its city logs, while they are rebuilt from a data directory.
 type legacyRecovery struct {
 	state  *fsm.Legacy
 	cities dems.Cities

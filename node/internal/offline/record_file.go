@@ -21,35 +21,38 @@ import (
 	"dems/node/storage"
 )
 
-// recordBuffer is how many bytes of a city log are read at once. Every record is shorter.
+// recordBuffer is the buffer size for reading a city log. Every record fits into it, so a longer line means damage.
 const recordBuffer = 64 << 10
 
-// recordFile reads the file of a city log without changing it.
+// recordFile reads a city log of feature level 1, without modifying it. At that level, the state holds only the number
+// of a city's records and a chained digest of them.
 //
-// The records up to a snapshot are in the file alone. Later ones follow from the Raft log too, and a
-// crash may have cut them off or torn them. Only those that the file lacks are held in memory.
+// The records up to the snapshot's index exist only in the file. Later ones are also recreated by replaying the Raft
+// log, and a crash may have left them missing or incomplete in the file. Only the records that the file lacks are held
+// in memory.
 type recordFile struct {
 	city     dems.City
 	path     string
 	file     *os.File // nil if it is missing
 	filter   recordFilter
 	reader   *bufio.Reader
-	verified uint64   // how many records at the start of the file are known to be right
-	rebuilt  [][]byte // the records after those
+	verified uint64   // how many records at the start of the file are known to be correct
+	rebuilt  [][]byte // the records that follow those, from the replay
 	lost     error    // why the records up to the snapshot cannot be read; nil if they can
 }
 
-// recordFilter returns the ordered records of a file.
+// recordFilter returns a reader for the lines of file that the state counts. A log in the legacy format also has lines
+// for reads that bypassed the Raft log, which the filter drops.
 type recordFilter func(file io.Reader) io.Reader
 
-// openRecordFile opens the level-1 records of a city in a data folder, and checks that they begin with
-// those that a state counts. A file that is missing or damaged is no error, but lost.
+// openRecordFile opens the level-1 log of state.City in the data directory dir, and checks that it begins with the
+// records that state describes. If the file is missing or damaged, it returns no error, but sets the lost field.
 func openRecordFile(ctx context.Context, dir string, state fsm.CityLog) (*recordFile, error) {
 	return openFilteredFile(ctx, level1Path(dir, state.City), state, func(file io.Reader) io.Reader { return file })
 }
 
-// CheckRecords returns an error unless a data folder has the level-1 records of a city that a state counts. It only
-// reads, so the node may run meanwhile.
+// CheckRecords returns an error unless the data directory dir has the level-1 records that state describes. It only
+// reads, so the node may be running.
 func CheckRecords(ctx context.Context, dir string, state fsm.CityLog) error {
 	file, err := openRecordFile(ctx, dir, state)
 	if err != nil {
@@ -60,15 +63,19 @@ func CheckRecords(ctx context.Context, dir string, state fsm.CityLog) error {
 	return file.lost
 }
 
-// level1Path returns the file with the level-1 records of a city. They move at the raise, and a crash may
-// have come first. A file of that name that is rendered from the history has no index beside it.
+// level1Path returns the path of the file with the level-1 records of city.
+//
+// When the feature level is raised to 2, the node moves that file out of the city logs' directory, but it may have
+// crashed before doing so. After the move, a new log with the same name is generated from the history. The two can be
+// told apart, because only a level-1 log has an .index file beside it.
 func level1Path(dir string, city dems.City) string {
 	moved := filepath.Join(dir, storage.Level1Folder, city.String()+".log")
 	if _, err := os.Stat(moved); err == nil {
 		return moved
 	}
 
-	// Without an intact node.json, only a folder with a topology is read at all, and that has a history.
+	// If node.json is missing or damaged, the level is unknown. Such a directory is recovered only if it has a
+	// topology, which implies level 2 or higher.
 	level, err := storage.StoredLevel(dir)
 	hasHistory := err != nil || level == 0 || feature.Has(level, feature.History)
 	_, err = os.Stat(filepath.Join(dir, storage.CityLogFolder, city.String()+".index"))
@@ -82,7 +89,7 @@ func cityLogPath(dir string, city dems.City) string {
 	return filepath.Join(dir, storage.CityLogFolder, city.String()+".log")
 }
 
-// openFilteredFile is openRecordFile for a file that has other lines between the records.
+// openFilteredFile is like openRecordFile, but opens the file at path, and reads it through filter.
 func openFilteredFile(ctx context.Context, path string, state fsm.CityLog, filter recordFilter) (*recordFile, error) {
 	f := &recordFile{city: state.City, path: path, filter: filter}
 	file, err := os.Open(f.path)
@@ -92,7 +99,7 @@ func openFilteredFile(ctx context.Context, path string, state fsm.CityLog, filte
 	case errors.Is(err, fs.ErrNotExist):
 		f.lost = fmt.Errorf("city log %s is missing, and its first %d records are in no other file", path, state.Records)
 		return f, nil
-	case err != nil: // the file may be intact
+	case err != nil: // the file may be intact, so it does not count as lost
 		return nil, fmt.Errorf("city log: %w", err)
 	}
 
@@ -121,6 +128,7 @@ func (f *recordFile) readLine() ([]byte, error) {
 	return f.reader.ReadSlice('\n')
 }
 
+// check reads the first state.Records lines, and compares their chained digest with state.Chain.
 func (f *recordFile) check(state fsm.CityLog) error {
 	var chain cluster.Digest
 	for ; f.verified < state.Records; f.verified++ {
@@ -142,7 +150,8 @@ func (f *recordFile) check(state fsm.CityLog) error {
 	return nil
 }
 
-// add takes the next record, as the Raft log gives it.
+// add is called with each record that the replay produces. It compares record with the next line of the file. From the
+// first difference on, it keeps the records in memory instead.
 func (f *recordFile) add(record []byte) {
 	if f.lost != nil {
 		return
@@ -158,7 +167,8 @@ func (f *recordFile) add(record []byte) {
 	f.rebuilt = append(f.rebuilt, record)
 }
 
-// difference says, after the last add, how the file differs from the records; "" if it does not.
+// difference returns a note on how the file differs from the replayed records, or "" if it does not. Call it after the
+// last add.
 func (f *recordFile) difference() string {
 	switch {
 	case f.lost != nil:
@@ -177,7 +187,8 @@ func (f *recordFile) difference() string {
 		f.path, f.verified+1)
 }
 
-// records yields all records, after the last add. The backup verifies their chain digest again.
+// records yields the verified records from the file, and then the rebuilt ones. Call it after the last add. It reads
+// the file a second time without checking it, because the backup writer verifies the chained digest again.
 func (f *recordFile) records(ctx context.Context) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		if f.file != nil {
@@ -202,7 +213,7 @@ func (f *recordFile) records(ctx context.Context) iter.Seq2[[]byte, error] {
 	}
 }
 
-// writeTo writes all records into a backup without parts.
+// writeTo writes all records to w, a backup in the older format, in which backup.Head.Parts is false.
 func (f *recordFile) writeTo(ctx context.Context, w *backup.Writer) error {
 	for line, err := range f.records(ctx) {
 		if err == nil {

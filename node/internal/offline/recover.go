@@ -22,7 +22,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Recovered is node.Recovered, which explains the fields.
+// Recovered has the same fields as node.Recovered, which documents them.
 type Recovered struct {
 	Head             backup.Head
 	LastOperation    time.Time
@@ -31,7 +31,8 @@ type Recovered struct {
 	Level            cluster.Level
 }
 
-// Recover writes a backup of the data folder of a stopped node. The comment of node.RecoverBefore is its contract.
+// Recover writes a backup of dir, the data directory of a stopped node. If before is not 0, it leaves out the entries
+// from that index on. node.Recover and node.RecoverBefore document the details.
 func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Recovered, error) {
 	if storage.IsLegacy(dir) && before != 0 {
 		return Recovered{}, fmt.Errorf("data directory %s has a format that does not allow entries to be left out", dir)
@@ -50,7 +51,7 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 	if err == nil && r.breach != nil {
 		r.close()
 		broken := r.machine.Index()
-		r.machine = nil // the search builds other states, and two may not fit into memory
+		r.machine = nil // locateBreach builds other states, and two may not fit into memory
 		err = locateBreach(ctx, dir, folder, broken, r.breach)
 	}
 	if obstacle, found := errors.AsType[*Obstacle](err); found && obstacle.Before != 0 {
@@ -101,7 +102,9 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 	return r.finish(ctx, r.machine.Snapshot(), notes, to)
 }
 
-// rebuild builds the state before an index, raises what is oversold, and checks the invariants. The caller closes it.
+// rebuild recreates the state just before the entry at index before, from a snapshot and the log. If a bug has oversold
+// an event, it raises the capacity to match. It then checks the invariants, and leaves any violation in the breach
+// field of the result, which the caller must close.
 func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before uint64) (*recovery, error) {
 	if _, exists := folder.BeginBefore(before); !exists {
 		return nil, fmt.Errorf("data directory %s %w before entry %d any more", dir, storage.ErrNoData, before)
@@ -134,7 +137,8 @@ func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before ui
 	return r, nil
 }
 
-// finish writes the backup of a state and describes it.
+// finish writes the backup of state, and returns its description. That includes notes, and additional notes on missing
+// or damaged history.
 func (r *recovery) finish(ctx context.Context, state *fsm.Snapshot, notes []string, to io.Writer) (Recovered, error) {
 	recovered := Recovered{Head: backup.HeadOf(state), Notes: notes, Level: state.Level()}
 	recovered.Events, recovered.Bookings = state.Counts()
@@ -150,6 +154,7 @@ func (r *recovery) finish(ctx context.Context, state *fsm.Snapshot, notes []stri
 		if note := file.difference(); note != "" && !isDropped {
 			recovered.Notes = append(recovered.Notes, note)
 		}
+		// Only the backup format with parts can omit a city's records.
 		recovered.Head.Parts = recovered.Head.Parts || file.lost != nil
 	}
 
@@ -161,19 +166,19 @@ func (r *recovery) finish(ctx context.Context, state *fsm.Snapshot, notes []stri
 	return recovered, nil
 }
 
-// recovery is a state and its history while they are read from a data folder.
+// recovery holds a state and its history while they are rebuilt from a data directory.
 type recovery struct {
 	dir      string
 	machine  *fsm.Machine
-	refusals refusals.Notes
-	logs     []*recordFile // of level 1, in the order of the cities
+	refusals refusals.Notes // the commands that the replay has to skip
+	logs     []*recordFile  // the city logs of feature level 1, in the order of the cities
 	segments segmentFiles
-	raised   []string   // capacities and categories
-	breach   error      // that remains after that
-	former   *formerRun // may be nil
+	raised   []string   // notes on the capacities that were raised because they were oversold
+	breach   error      // an invariant that is violated even after that, or nil
+	former   *formerRun // nil unless another binary has recorded a breach
 }
 
-// openLogs opens the level-1 records that the state counts.
+// openLogs opens the level-1 city logs, except those that the state marks as trimmed or lost.
 func (r *recovery) openLogs(ctx context.Context) error {
 	for _, log := range backup.HistoryOf(r.machine).Level1 {
 		if log.Gone {
@@ -189,7 +194,7 @@ func (r *recovery) openLogs(ctx context.Context) error {
 	return nil
 }
 
-// logOf returns a city's level-1 records, which the state counts.
+// logOf returns the level-1 log of city, which openLogs must have opened.
 func (r *recovery) logOf(city dems.City) *recordFile {
 	return r.logs[slices.IndexFunc(r.logs, func(file *recordFile) bool { return file.city == city })]
 }
@@ -200,8 +205,10 @@ func (r *recovery) close() {
 	}
 }
 
+// restore loads the state from snapshot, and returns its index. It accepts a state that violates an invariant, because
+// later entries may remove the violation.
 func (r *recovery) restore(snapshot io.Reader) (index uint64, err error) {
-	machine, _, err := fsm.Salvage(bufio.NewReader(snapshot), r.machine.Cities()) // later entries may end a breach
+	machine, _, err := fsm.Salvage(bufio.NewReader(snapshot), r.machine.Cities())
 	if err != nil {
 		return 0, err
 	}
@@ -209,7 +216,7 @@ func (r *recovery) restore(snapshot io.Reader) (index uint64, err error) {
 	return machine.Index(), nil
 }
 
-// apply applies an entry, and keeps what it adds to the history.
+// apply applies entry to the state, and collects the records and segments that it adds to the history.
 func (r *recovery) apply(entry *raft.Log) error {
 	applied, err := r.refusals.Apply(r.machine, entry)
 	if err != nil {
@@ -224,7 +231,7 @@ func (r *recovery) apply(entry *raft.Log) error {
 	return nil
 }
 
-// write writes the backup, and returns the notes on segments.
+// write writes the backup, and returns notes on the segments that were missing or damaged.
 func (r *recovery) write(ctx context.Context, head *backup.Head, state *fsm.Snapshot, to io.Writer) ([]string, error) {
 	buffered := bufio.NewWriterSize(to, recordBuffer)
 	w, err := backup.NewWriter(buffered, *head)

@@ -18,10 +18,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxListed is how many of the commands that are left out are named one by one.
+// maxListed is how many omitted commands describeLeftOut lists individually. It only counts the rest.
 const maxListed = 50
 
-// Obstacle is node.Obstacle, which explains the fields.
+// Obstacle is the error for an entry that a recovery cannot get past. It has the same fields as node.Obstacle, which
+// documents them.
 type Obstacle struct {
 	Before   uint64
 	Cause    string
@@ -36,11 +37,11 @@ type Obstacle struct {
 
 func (o *Obstacle) Error() string { return o.Cause }
 
-// errEnough ends the reading of a log.
+// errEnough stops ReadEntries at the first entry that is to be left out.
 var errEnough = errors.New("enough entries")
 
-// replay applies the entries before an index. The error of one that panics, hangs or fails is an Obstacle. After a
-// hang, a goroutine stays behind.
+// replay applies the log entries whose index is less than before. If one panics, hangs or fails, the error is an
+// *Obstacle. After a hang, the goroutine that executes the entry is left running.
 func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before uint64) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -57,12 +58,15 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 	execution := watch.Execute(func(failure bugs.Failure) { end(obstacle(failure)) })
 	watching.Go(func() { watch.Run(ctx) })
 
+	// known is the last failure that this binary has recorded in the directory. undecided is an entry whose trial the
+	// node had not finished, so its peers may have refused one of the commands.
 	known, undecided, executed := bugs.FailureIn(r.dir), bugs.UndecidedIn(r.dir), storage.LastExecuted(r.dir)
-	if undecided <= executed { // the record is an older one
+	if undecided <= executed { // the node has got past that entry since, so the record is outdated
 		undecided = 0
 	}
 
-	// An entry that the node has executed gets the time of a third try, because this machine may be slower.
+	// An entry that the node has executed is known to finish, but this machine may be slower. It therefore gets the
+	// longer time limit of an entry that has already hung bugs.Chances times.
 	hangsBefore := func(entry *raft.Log) int {
 		if entry.Index <= executed {
 			return bugs.Chances
@@ -74,7 +78,8 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 		switch {
 		case entry.Index >= before:
 			return errEnough
-		case entry.Index == known.Index && known.Cause == bugs.Crashes && known.IsFinal(): // it would end this process
+		// A fatal error of the runtime cannot be caught, so an entry that keeps causing one is not tried again.
+		case entry.Index == known.Index && known.Cause == bugs.Crashes && known.IsFinal():
 			return obstacle(known)
 		}
 
@@ -109,15 +114,16 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 	}
 }
 
-// isUnanswered reports whether the folder in dir proves that its node has voted on no entry from index on. Without
-// that proof, they count as acknowledged.
+// isUnanswered reports whether the files in dir prove that the node has not voted on any entry from index on. Without
+// that proof, the operator has to assume that those entries were acknowledged.
 func isUnanswered(dir string, index uint64) bool {
 	known := bugs.FailureIn(dir)
 	return known.IsUnvoted && known.Index <= index && storage.LastExecuted(dir) < known.Index
 }
 
-// locateBreach returns the Obstacle of a breach that the state has at an index. It bisects the log, because a check visits
-// the whole state.
+// locateBreach is called when the state at index broken has breach, a violated invariant. It searches for an earlier
+// index at which the state is valid, and returns an *Obstacle that tells the operator to recover up to there. It
+// bisects the log, because each check visits the whole state.
 func locateBreach(ctx context.Context, dir string, folder *storage.Stopped, broken uint64, breach error) error {
 	isSound := func(index uint64) (bool, error) {
 		r, err := rebuild(ctx, dir, folder, index+1)
@@ -128,6 +134,7 @@ func locateBreach(ctx context.Context, dir string, folder *storage.Stopped, brok
 		return r.breach == nil, nil
 	}
 
+	// Go back through the snapshots, and finally to the empty state, until one is valid.
 	sound := uint64(0)
 	for found := false; !found; {
 		var exists bool
@@ -156,7 +163,8 @@ func locateBreach(ctx context.Context, dir string, folder *storage.Stopped, brok
 		}
 	}
 
-	// Without the entries that follow an older snapshot, nothing later than that can be built.
+	// If the log no longer has the entries that follow that snapshot, the search has only checked the snapshot itself
+	// again and again, and no later state can be built.
 	if begin, _ := folder.BeginBefore(broken); !folder.Continues() {
 		sound = begin
 	}
@@ -164,7 +172,7 @@ func locateBreach(ctx context.Context, dir string, folder *storage.Stopped, brok
 	return &Obstacle{Before: sound + 1, Cause: cause, IsBreach: true}
 }
 
-// describeLeftOut returns lines on the writes from an index on.
+// describeLeftOut describes the writes in the log from index first on, as lines for the operator.
 func describeLeftOut(ctx context.Context, folder *storage.Stopped, first uint64) (lines []string, err error) {
 	if !folder.Continues() {
 		return []string{fmt.Sprintf("everything from entry %d on; the city logs list those operations, with that seq "+
@@ -193,7 +201,8 @@ func describeLeftOut(ctx context.Context, folder *storage.Stopped, first uint64)
 	return lines, err
 }
 
-// describeEntry lists what users and operators have asked for in an entry.
+// describeEntry calls list for each write, revocation or change of the cluster in entry. It ignores reads, and the
+// entries that servers propose for their own purposes.
 func describeEntry(entry *raft.Log, list func(entry *raft.Log, kind, details string)) {
 	decoded, err := cluster.DecodeEntry(entry.Data)
 	switch {

@@ -15,11 +15,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxLost is how many lost operations are named one by one. The operator has to repeat each.
+// maxLost is how many lost operations describeLoss lists individually. It is high, because the operator has to repeat
+// each of them.
 const maxLost = 10_000
 
-// rebuildDespiteDamage is rebuild from the newest snapshot that is intact. If damage has taken entries that before
-// does not leave out, the error is an Obstacle.
+// rebuildDespiteDamage is like rebuild, but falls back on an older snapshot if the newest is damaged. If damage has
+// destroyed entries with an index less than before, the error is an *Obstacle, so that the operator has to leave them
+// out explicitly.
 func rebuildDespiteDamage(ctx context.Context, dir string, folder *storage.Stopped, before uint64) (*recovery, error) {
 	r, err := rebuild(ctx, dir, folder, before)
 	for err != nil {
@@ -39,8 +41,10 @@ func rebuildDespiteDamage(ctx context.Context, dir string, folder *storage.Stopp
 	return r, nil
 }
 
-// describeLoss returns lines on the operations of loss, which may be nil. It prefers the records of the city logs, which
-// also show seats and outcomes. They may lack the last moments, so the entries that can be read fill in.
+// describeLoss describes the operations in the entries of loss, as lines for the operator. loss may be nil.
+//
+// It prefers the records in the city logs, which also show seats and outcomes. But the city logs are written with a
+// delay, and may lack the last operations. Those are taken from the lost entries that are still readable.
 func describeLoss(dir string, loss *storage.Loss) []string {
 	if loss == nil {
 		return nil
@@ -86,7 +90,7 @@ func describeLoss(dir string, loss *storage.Loss) []string {
 	return lines
 }
 
-// readRecords calls visit with each record that can be read in the city logs of a folder.
+// readRecords calls visit with each readable record of the city logs in folder, and the index of its entry.
 func readRecords(folder string, visit func(index uint64, record string)) {
 	for _, pattern := range []string{"???.log.old", "???.log"} {
 		names, _ := fs.Glob(os.DirFS(folder), pattern) // the pattern is valid

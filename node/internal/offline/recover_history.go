@@ -12,19 +12,19 @@ import (
 	"dems/node/internal/history"
 )
 
-// maxSegmentNotes is how many missing or damaged segments a recovery names one by one.
+// maxSegmentNotes is how many missing or damaged segments a recovery lists individually.
 const maxSegmentNotes = 10
 
-// segmentFiles reads the sealed segments of a data folder without changing it.
+// segmentFiles reads the sealed history segments of a data directory, without modifying it.
 //
-// A segment that the Raft log seals again may never have been written. Only such segments are held in
-// memory, so the length of the log bounds them.
+// Replaying the Raft log seals some segments again, and the node may have stopped before it wrote their files. Only
+// segments without a valid file are held in memory, so the length of the log limits the memory that they need.
 type segmentFiles struct {
 	dir     string
-	rebuilt map[uint64][]byte // packed, by number
+	rebuilt map[uint64][]byte // those segments, compressed, by their number
 }
 
-// add takes the segments that an entry of the Raft log has sealed.
+// add is called with the segments that a replayed entry has sealed. It keeps those that have no valid file.
 func (f *segmentFiles) add(sealed []cluster.SealedSegment) {
 	for _, one := range sealed {
 		if _, _, err := history.ReadFile(f.dir, one.Segment); err == nil {
@@ -38,7 +38,8 @@ func (f *segmentFiles) add(sealed []cluster.SealedSegment) {
 	}
 }
 
-// writeTo writes segments into a backup. It returns notes that name the files that it has done without.
+// writeTo writes the segments that sealed lists to the backup w. It returns notes on the files that were missing or
+// damaged.
 func (f *segmentFiles) writeTo(ctx context.Context, w *backup.Writer, sealed []cluster.Segment) ([]string, error) {
 	var notes []string
 	for _, one := range sealed {
@@ -55,14 +56,16 @@ func (f *segmentFiles) writeTo(ctx context.Context, w *backup.Writer, sealed []c
 		}
 	}
 
-	if more := len(notes) - maxSegmentNotes; more > 1 { // the last one decides where the history begins
+	// The last note is always kept, because the history of a restored cluster begins after the last missing segment.
+	if more := len(notes) - maxSegmentNotes; more > 1 {
 		summary := fmt.Sprintf("%d more segments are missing or damaged", more)
 		notes = append(notes[:maxSegmentNotes-1], summary, notes[len(notes)-1])
 	}
 	return notes, nil
 }
 
-// read returns a packed segment, or nil if it is lost.
+// read returns the compressed facts of a segment, or nil if it is lost. note is "" unless its file is missing or
+// damaged.
 func (f *segmentFiles) read(of cluster.Segment) (packed []byte, note string, err error) {
 	path := history.Path(f.dir, of)
 	if packed := f.rebuilt[of.Number]; packed != nil {
@@ -73,7 +76,7 @@ func (f *segmentFiles) read(of cluster.Segment) (packed []byte, note string, err
 	switch {
 	case err == nil:
 		return packed, "", nil
-	case errors.Is(err, fs.ErrPermission): // the file may be intact
+	case errors.Is(err, fs.ErrPermission): // the file may be intact, so the backup must not silently omit it
 		return nil, "", fmt.Errorf("history: %w", err)
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Sprintf("segment %s is missing; the backup omits it", path), nil

@@ -17,7 +17,8 @@ import (
 // readBuffer is how many bytes of a backup are read from the disk at once.
 const readBuffer = 1 << 20
 
-// Restore fills an empty data folder from a backup. The comment of node.Restore is its contract.
+// Restore checks the backup in from, and fills the empty data directory dir from it. node.Restore documents the
+// details.
 func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Contents, error) {
 	source, err := rewind(ctx, from)
 	if err != nil {
@@ -31,7 +32,8 @@ func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir st
 	return RestoreInspected(ctx, from, contents, cities, dir)
 }
 
-// RestoreInspected is Restore after its check. The comment of node.RestoreInspected is its contract.
+// RestoreInspected is Restore for a backup that has already been checked, with the result contents.
+// node.RestoreInspected documents the details.
 func RestoreInspected(ctx context.Context, from io.ReadSeeker, contents backup.Contents, cities dems.Cities,
 	dir string) (backup.Contents, error) {
 	head := &contents.Head
@@ -50,7 +52,7 @@ func RestoreInspected(ctx context.Context, from io.ReadSeeker, contents backup.C
 	return contents, restoration.Finish()
 }
 
-// rewind returns a backup from its beginning on.
+// rewind returns a buffered reader for the backup in from, starting at its first byte.
 func rewind(ctx context.Context, from io.ReadSeeker) (io.Reader, error) {
 	if _, err := from.Seek(0, io.SeekStart); err != nil {
 		return nil, fmt.Errorf("read backup: %w", err)
@@ -58,6 +60,8 @@ func rewind(ctx context.Context, from io.ReadSeeker) (io.Reader, error) {
 	return bufio.NewReaderSize(&interruptible{ctx, from}, readBuffer), nil
 }
 
+// fill copies the state and the history from the backup to the data directory. It sets contents.Coverage to how much of
+// the history the backup contained.
 func fill(ctx context.Context, restoration *storage.Restoration, dir string, from io.ReadSeeker,
 	contents *backup.Contents) error {
 	source, err := rewind(ctx, from)
@@ -90,7 +94,9 @@ func fill(ctx context.Context, restoration *storage.Restoration, dir string, fro
 		return restoration.Records(part.City, part.Lines)
 	})
 
-	// At level 1 the state cannot forget records. The cluster reports them as lost.
+	// If the backup lacks part of the history, the directory records that, and the first leader of the restored cluster
+	// removes that part from the state. Feature level 1 has no way to do so, and the cluster reports the records as
+	// lost instead.
 	if err != nil || contents.Coverage.IsWhole() || !feature.Has(contents.Level, feature.History) {
 		return err
 	}

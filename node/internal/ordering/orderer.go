@@ -15,39 +15,40 @@ import (
 	"dems/node/internal/lifecycle"
 )
 
-// Orderer puts entries into the log while its node leads. Its methods are safe for concurrent use.
+// Orderer appends entries to the Raft log while its node is the leader. Its methods are safe for concurrent use.
 type Orderer struct {
 	Raft  *lifecycle.Raft
 	Clock *clock.Clock
 	Time  *Timekeeper
 	Peers cluster.Directory
 	State interface{ Applied() uint64 }
-	// AwaitFounders returns nil once an entry of a kind may be ordered.
+	// AwaitFounders returns nil once an entry of the given kind may be proposed. In a new cluster, entries from front
+	// ends have to wait until all initial nodes have registered.
 	AwaitFounders func(context.Context, cluster.EntryKind) error
-	// LacksDurability reports whether this node's Raft log was deleted, or those of too many others. It does not wait.
+	// LacksDurability reports whether a write might not survive a restart, because the Raft log file was deleted on
+	// this node, or on so many others that no majority has one. It does not block.
 	LacksDurability func() bool
 }
 
-// ErrDeleted is why a write is not accepted, or not acknowledged.
+// ErrDeleted is the reason for rejecting a write, or for not acknowledging it, while LacksDurability is true.
 var ErrDeleted = errors.New("a Raft log was deleted, so a write would not survive a restart; see demsctl cluster status")
 
-// Propose implements cluster.Replica. It appends an entry to the log if this node leads, and
-// returns what this node got for it. The entry must not be changed afterwards. If ctx ends first,
-// the outcome is unknown.
+// Propose implements cluster.Replica. If this node is the leader, it appends entry to the log, and returns this node's
+// vote and results. The caller must not modify entry afterwards. If ctx is done first, the outcome is unknown.
 func (o *Orderer) Propose(ctx context.Context, entry []byte) (cluster.BatchReply, error) {
 	member, err := o.Raft.Running()
 	if err != nil {
 		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.NotApplied, err)
 	}
 	decoded, err := cluster.DecodeEntry(entry)
-	if err != nil { // in the log, it would stop every node
+	if err != nil { // once committed, an entry that cannot be decoded would stop every node
 		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.BadRequest, err)
 	}
 	return o.Order(ctx, member, entry, &decoded)
 }
 
-// latestTime returns the latest time in an entry. The time of a node's registration does not count:
-// it is for people only, and a node whose clock is wrong registers, too.
+// latestTime returns the latest timestamp in entry. It ignores that of a node's registration, which is only displayed,
+// so that a node with a wrong clock can still register.
 func latestTime(entry *cluster.Entry) time.Time {
 	if entry.Kind == cluster.RegisterNodeEntry {
 		return time.Time{}
@@ -64,7 +65,7 @@ func latestTime(entry *cluster.Entry) time.Time {
 	return latest
 }
 
-// Order has an entry appended if this node leads.
+// Order is Propose for a caller that has already decoded entry into decoded. member is this node's running Raft member.
 func (o *Orderer) Order(
 	ctx context.Context, member *election.Member, entry []byte, decoded *cluster.Entry,
 ) (cluster.BatchReply, error) {
@@ -95,9 +96,9 @@ func (o *Orderer) Order(
 	return cluster.BatchReply{Vote: got.Ballot.Vote, Results: got.Ballot.Results}, nil
 }
 
-// ReadIndex implements cluster.Replica. A node that has applied the index knows everything that
-// was acknowledged before the call. It is the index of an entry that the state machine sees, so
-// callers can wait for it.
+// ReadIndex implements cluster.Replica. It returns an index that covers every write that was acknowledged before the
+// call, and fails unless this node is the leader. The index is that of an entry that the state machine applies, and not
+// of the barrier itself, so callers can wait for their applied index to reach it.
 func (o *Orderer) ReadIndex(ctx context.Context) (uint64, error) {
 	member, err := o.Raft.Running()
 	if err != nil {
@@ -106,13 +107,14 @@ func (o *Orderer) ReadIndex(ctx context.Context) (uint64, error) {
 	if err := member.Barrier(ctx); err != nil {
 		return 0, err
 	}
-	if _, err := o.Raft.Running(); err != nil { // a node that has failed passes over entries
+	// A node that has failed skips entries, so its applied index may be too low although the barrier has succeeded.
+	if _, err := o.Raft.Running(); err != nil {
 		return 0, cluster.NewReplicaError(cluster.NotApplied, err)
 	}
 	return o.State.Applied(), nil
 }
 
-// LeaderIndex asks the leader for an index that covers everything acknowledged.
+// LeaderIndex returns the result of ReadIndex on the leader, which may be this node.
 func (o *Orderer) LeaderIndex(ctx context.Context) (uint64, error) {
 	member := o.Raft.Member()
 	ctx, cancel := context.WithTimeout(ctx, member.Patience(directory.AskTimeout))

@@ -10,14 +10,16 @@ import (
 	"dems/node/election"
 )
 
-// salts draws a salt for each term in which the node leads. It is never stored, so no disk that goes back brings
-// it back.
+// salts generates a random salt for each term in which the node is the leader. The salt goes into the codes of new
+// tickets. If the disks are rolled back and ticket numbers are reused, the new tickets therefore get different codes
+// from the lost ones. The generator's state is only in memory, so a rollback cannot bring an old salt back.
 type salts struct {
 	mu   sync.Mutex
 	term uint64
 	salt uint64
 }
 
+// of returns the salt for term, which is never 0.
 func (s *salts) of(term uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -30,8 +32,12 @@ func (s *salts) of(term uint64) uint64 {
 	return s.salt
 }
 
-// salted returns an entry that may issue tickets as it is to be appended. The leader has applied the entries of
-// former terms. So a raise that it has not applied yet is its own, and that brings a fresh salt itself.
+// salted adds the current term's salt to entry, if the feature level supports salts. It is for entries that can issue
+// tickets: batches and time entries.
+//
+// The caller has called settle, so the level includes every raise from earlier terms. A raise that is not applied yet
+// was proposed by this leader, and carries a fresh random secret. The state machine derives a salt from that secret, so
+// an unsalted entry that follows the raise is safe.
 func (k *Timekeeper) salted(member *election.Member, entry []byte) []byte {
 	if level, _ := k.State.NeedsTime(); !feature.Has(level, feature.Tickets) {
 		return entry

@@ -17,16 +17,17 @@ import (
 	"dems/quorum"
 )
 
-// duePeriod is how often a node looks whether it leads and something will be due. No hold is
-// shorter, so the leader knows of each before its end.
+// duePeriod is how often the leader checks whether something is due. No hold is shorter, so the leader sees each one
+// before it expires.
 const duePeriod = 250 * time.Millisecond
 
-// maxOwnClockLag is how far the corrected clock of a node may be behind: Clock.Now corrects by whole minutes.
+// maxOwnClockLag is how far Clock.Now may be behind the voters' clocks. It corrects the node's own clock only by whole
+// minutes.
 const maxOwnClockLag = 2 * time.Minute
 
-// Timekeeper is the leader's part in holds and sales windows. It stamps batches with the confirmed
-// time, and orders the end of what is due. A cluster that uses neither pays for one entry a day, which tells the
-// state which events are over.
+// Timekeeper brings the time into the log, for holds, waiting lists and sales windows. On the leader, it stamps batches
+// with the time that the voters confirm, and proposes a time entry when something is due. A cluster that uses none of
+// these features gets only one time entry a day, which tells the state machine which events are over.
 type Timekeeper struct {
 	Raft  *lifecycle.Raft
 	Clock *clock.Clock
@@ -37,14 +38,17 @@ type Timekeeper struct {
 		IsOutdated(now cluster.Time) bool
 	}
 
-	// The state says whether batches need a time, but only for the entries that it has applied.
-	settled atomic.Uint64 // the term in which this node has applied all entries but the pending ones
-	pending atomic.Int64  // proposals with commands of level 2 that are not applied yet
+	// State.NeedsTime says whether batches need a stamp, but it reflects only applied entries. An entry that is still
+	// in flight may create the first hold, after which the next batch needs a stamp too. These two fields account for
+	// such entries.
+	settled atomic.Uint64 // the term in which settle last succeeded; 0 if it has to run again
+	pending atomic.Int64  // proposals in flight with commands of level 2 or higher, which may involve the time
 
 	salts salts
 }
 
-// propose has an entry appended, a batch with its stamp if it needs one.
+// propose appends entry to the log, and waits until it is applied. decoded is the decoded entry. A batch first gets a
+// stamp and a salt, if it needs them.
 func (k *Timekeeper) propose(
 	ctx context.Context, member *election.Member, entry []byte, decoded *cluster.Entry,
 ) (*state.Response, error) {
@@ -75,16 +79,16 @@ func (k *Timekeeper) propose(
 	}
 	applied, err := member.Propose(ctx, entry)
 	if err != nil {
-		if timed { // it may still be applied
+		if timed { // the entry may still be applied after pending has stopped counting it
 			k.settled.Store(0)
 		}
 		return nil, err
 	}
-	return applied.(*state.Response), nil // as state.Applier returns it
+	return applied.(*state.Response), nil // the type that state.Applier returns to Raft
 }
 
-// requireLevel refuses an entry that needs a higher level than the cluster has: an older follower could not
-// decode it and would stall, or would give it another meaning.
+// requireLevel returns an error if needs, the feature level of an entry, is higher than the cluster's. A follower with
+// an older binary would stop at such an entry, or interpret it differently. what describes the entry in the error.
 func (k *Timekeeper) requireLevel(ctx context.Context, member *election.Member, what string, needs cluster.Level) error {
 	if err := k.settle(ctx, member); err != nil {
 		return err
@@ -97,11 +101,14 @@ func (k *Timekeeper) requireLevel(ctx context.Context, member *election.Member, 
 	return nil
 }
 
-// stamp returns a batch as it is to be appended, unless it needs a higher level.
+// stamp returns batch with the confirmed time added, or unchanged if nothing depends on the time. It fails if needs,
+// the batch's feature level, is higher than the cluster's.
 func (k *Timekeeper) stamp(
 	ctx context.Context, member *election.Member, batch []byte, needs cluster.Level,
 ) ([]byte, error) {
-	pending := k.pending.Load() > 0 // read first: a proposal leaves it only after it is applied or unsettled
+	// pending is read before settled and the state. A proposal leaves pending only after it was applied or has reset
+	// settled, so in this order at least one of the three reveals it.
+	pending := k.pending.Load() > 0
 	if err := k.requireLevel(ctx, member, "batch", needs); err != nil {
 		return nil, err
 	}
@@ -118,8 +125,9 @@ func (k *Timekeeper) stamp(
 	return cluster.Stamp(batch, now), nil
 }
 
-// settle waits until this leader has applied the entries of former terms, and its own whose outcome
-// it has not learned.
+// settle waits until this leader has applied the entries of earlier terms, by committing a barrier once per term. It
+// repeats that after a proposal that counted as pending has ended with an error, because that entry may still be in the
+// log, waiting to be applied.
 func (k *Timekeeper) settle(ctx context.Context, member *election.Member) error {
 	term := member.Term()
 	if k.settled.Load() == term {
@@ -127,7 +135,8 @@ func (k *Timekeeper) settle(ctx context.Context, member *election.Member) error 
 	}
 
 	err := member.Barrier(ctx)
-	if err != nil && cluster.KindOf(err) == cluster.UnknownOutcome { // of the barrier; the batch was not proposed
+	// Only the barrier's outcome is unknown. The caller's entry has certainly not been proposed.
+	if err != nil && cluster.KindOf(err) == cluster.UnknownOutcome {
 		return cluster.NewReplicaError(cluster.NotApplied, err)
 	}
 	if err == nil {
@@ -146,7 +155,7 @@ func (k *Timekeeper) voters() []cluster.NodeID {
 	return ids
 }
 
-// Run orders the end of holds and waiting lists while this node leads, until ctx ends.
+// Run proposes time entries whenever this node is the leader and one is needed, until ctx is done.
 func (k *Timekeeper) Run(ctx context.Context) {
 	for pause := duePeriod; wait.For(ctx, pause); {
 		pause = duePeriod
@@ -158,12 +167,13 @@ func (k *Timekeeper) Run(ctx context.Context) {
 	}
 }
 
-// proposeTimeIfDue orders one entry if something is due, or the state's time is outdated. It
-// returns how long to wait before the next look.
+// proposeTimeIfDue proposes a time entry if something is due, or if the time in the state is outdated. It returns how
+// long to wait before the next call.
 func (k *Timekeeper) proposeTimeIfDue(ctx context.Context, member *election.Member) time.Duration {
 	k.Clock.KeepFresh(ctx, k.voters())
 
-	// The node's own clock only decides whether the voters are asked.
+	// Confirming the time means asking the voters. The node's own clock is used only to skip that when no entry can be
+	// needed.
 	latest := k.Clock.Now().Add(maxOwnClockLag)
 	due, found := k.State.NextDue()
 	if !found && !k.State.IsOutdated(cluster.Time{AtLeast: latest, AtMost: latest}) {
@@ -175,14 +185,14 @@ func (k *Timekeeper) proposeTimeIfDue(ctx context.Context, member *election.Memb
 		return duePeriod
 	}
 	switch {
-	case k.State.IsOutdated(now):
+	case k.State.IsOutdated(now): // an entry is needed, whether or not anything is due
 	case !found:
 		return duePeriod
 	case now.AtLeast.Before(due):
 		return min(duePeriod, due.Sub(now.AtLeast))
 	}
 
-	if k.settle(ctx, member) != nil { // before that, the level may be a former one
+	if k.settle(ctx, member) != nil { // salted needs the current feature level
 		return duePeriod
 	}
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry, Time: now})

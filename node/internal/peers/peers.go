@@ -1,5 +1,6 @@
-// Package peers serves the parts of a node whose peers are either fixed or come from a directory.
-// Follow starts a goroutine for each peer and waits for all of them.
+// Package peers gives packages election and repair one way to access the other nodes, whether those come from a
+// cluster.Directory, which follows changes of the membership, or from a fixed map. Set.Follow starts a goroutine for
+// each peer, and waits for all of them before it returns.
 package peers
 
 import (
@@ -11,13 +12,14 @@ import (
 	"dems/cluster"
 )
 
-// Set is the other nodes, each as a P. P is an interface that cluster.Replica implements.
+// Set is the other nodes of the cluster. P is the interface through which the user of the set calls them, and must be a
+// subset of cluster.Replica.
 type Set[P any] struct {
 	Directory cluster.Directory
-	Fixed     map[cluster.NodeID]P // counts only without a directory
+	Fixed     map[cluster.NodeID]P // used only if Directory is nil
 }
 
-// IDs returns the peers in order. The caller must not change them.
+// IDs returns the sorted IDs of the peers. The caller must not modify the slice.
 func (s Set[P]) IDs() []cluster.NodeID {
 	ids, _ := s.watch()
 	return ids
@@ -30,7 +32,7 @@ func (s Set[P]) watch() (ids []cluster.NodeID, changed <-chan struct{}) {
 	return s.Directory.Peers()
 }
 
-// Get returns a peer, or nil.
+// Get returns the peer id, or nil if there is none.
 func (s Set[P]) Get(id cluster.NodeID) P {
 	if s.Directory == nil {
 		return s.Fixed[id]
@@ -40,8 +42,8 @@ func (s Set[P]) Get(id cluster.NodeID) P {
 	return peer
 }
 
-// Follow calls serve for every node that is or becomes a peer, until ctx ends. The context of a call
-// ends when its node is no peer any more.
+// Follow calls serve in a new goroutine for every node that is or becomes a peer, until ctx is done. The context of a
+// call is cancelled when its node stops being a peer.
 func (s Set[P]) Follow(ctx context.Context, serve func(context.Context, cluster.NodeID)) {
 	var serving sync.WaitGroup
 	defer serving.Wait()

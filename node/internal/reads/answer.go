@@ -14,25 +14,27 @@ import (
 	"dems/node/internal/state"
 )
 
-// lockedSteps is how many steps of fsm.Machine.Steps one request takes while entries wait: about a millisecond.
+// lockedSteps limits the work that one request does under the state's lock, where it delays the applying of entries.
+// The unit is that of fsm.Machine.Steps, about a microsecond.
 const lockedSteps = 1024
 
-// maxRest is how long one answer rests in all. With more, a search of a very large state would be too late for the front end.
+// maxRest limits the total time for which one long answer is paused by throttling. With more, a search of a very large
+// state would miss the front end's deadline.
 const maxRest = 500 * time.Millisecond
 
-// answering is the making of the answers to one request.
+// answering holds the progress of one request, which can contain several queries.
 type answering struct {
 	guard
 	queries []cluster.Query
 	reply   *cluster.QueryReply
 
-	cities   dems.Cities // of the state that has answered
-	deferred []int       // the queries that did not fit into lockedSteps
-	frozen   fsm.Frozen
+	cities   dems.Cities // the cities in the state that the answers come from
+	deferred []int       // the indexes in queries of those that did not fit into lockedSteps
+	frozen   fsm.Frozen  // a copy-on-write view of that state, for the deferred queries
 }
 
-// answer answers queries. Only short answers are made under the state's lock. The others come from a
-// frozen state of the same index, or from a picture of the events.
+// answer fills in a.reply. Only short answers are computed under the state's lock. Long ones come from a frozen view of
+// the state at the same index, and pages of events from a picture.
 func (s *Server) answer(ctx context.Context, a *answering) error {
 	queries := a.queries
 	if err := s.readState(ctx, a); err != nil {
@@ -70,8 +72,11 @@ func (s *Server) answer(ctx context.Context, a *answering) error {
 	return nil
 }
 
-// newPause returns the pause of a long answer. It rests even if no entries come: where nodes share their processors, all
-// search at once, and the first booking would wait for a time slice at each step before any node saw its entry.
+// newPause returns the function that throttles a long answer between its steps.
+//
+// A pace.Pacer normally pauses only while entries are being applied. This one is given a counter that always advances,
+// so it always pauses. Nodes that share processors all run the same search simultaneously. The first booking to arrive
+// would then wait for a time slice at each of its steps, before any node applied its entry and began to pause.
 func newPause() func() {
 	var calls uint64
 	pacer := pace.New(func() uint64 { calls++; return calls })
@@ -82,20 +87,24 @@ func newPause() func() {
 	}
 }
 
-// readState makes the short answers, and freezes the state if there are others.
+// readState computes the short answers, and freezes the state if any queries are deferred. If a query is of a kind for
+// which the nodes must choose a common index, it waits for that index with State.Meet.
 func (s *Server) readState(ctx context.Context, a *answering) error {
 	if at := slices.IndexFunc(a.queries, func(q cluster.Query) bool { return q.Kind.Meets() }); at >= 0 {
 		return s.State.Meet(ctx, cmp.Or(a.queries[at].Period, state.PicturePeriod), a.answerOrFreeze)
 	}
 
 	s.State.View(a.answerShort)
-	if len(a.deferred) > 0 { // all answers hold at one index, so it begins again
+	// Freezing needs the write lock, and the state may change before that is acquired. All answers must be for the same
+	// index, so the short ones are computed again.
+	if len(a.deferred) > 0 {
 		s.State.ViewExclusively(a.answerOrFreeze)
 	}
 	return nil
 }
 
-// answerShort answers the queries that fit into lockedSteps, and defers the others. It leaves out pages of events.
+// answerShort answers the queries that fit into lockedSteps, and defers the others. It skips browsing queries, which
+// are answered from a picture.
 func (a *answering) answerShort(machine *fsm.Machine) {
 	a.reply.Applied, a.reply.Topology = machine.Index(), machine.Topology().Index
 	a.cities, a.deferred = machine.Cities(), nil
@@ -109,6 +118,7 @@ func (a *answering) answerShort(machine *fsm.Machine) {
 
 		a.reply.Answers[i] = cluster.Answer{}
 		a.try(q, true, func() {
+			// A query of one step is never deferred, because a frozen state only has what longer queries need.
 			if steps := machine.Steps(q); steps > max(left, 1) {
 				a.deferred = append(a.deferred, i)
 			} else {
@@ -119,6 +129,8 @@ func (a *answering) answerShort(machine *fsm.Machine) {
 	}
 }
 
+// answerOrFreeze is answerShort, but also freezes the state for the deferred queries. If freezing fails because of a
+// bug, they keep the zero Answer, which reports that. The caller holds the write lock.
 func (a *answering) answerOrFreeze(machine *fsm.Machine) {
 	a.answerShort(machine)
 	freeze := func() { a.frozen = machine.Freeze(a.queries) }
@@ -127,7 +139,9 @@ func (a *answering) answerOrFreeze(machine *fsm.Machine) {
 	}
 }
 
-// answerUnlocked answers a query without the state's lock. A long answer waits until no other is being made.
+// answerUnlocked answers a.queries[i] without the state's lock. It first calls attempt with brief set, which declines
+// if the answer would take long. Unless the query itself asks for a brief answer, it then calls attempt again without
+// that limit, taking turns with other long reads.
 func (s *Server) answerUnlocked(ctx context.Context, a *answering, i int, attempt func(brief bool) cluster.Answer) error {
 	a.try(&a.queries[i], false, func() { a.reply.Answers[i] = attempt(true) })
 	if a.reply.Answers[i].Declined == 0 || a.queries[i].Brief {

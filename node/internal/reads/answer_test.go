@@ -13,7 +13,7 @@ import (
 	"dems/node/internal/bugs"
 )
 
-// machineWith returns a state with so many seminars.
+// machineWith returns a state in which manager has added the given number of events.
 func machineWith(t *testing.T, manager dems.UserID, events int) *fsm.Machine {
 	machine := fsm.New(dems.DefaultCities())
 	apply := func(entry cluster.Entry) {
@@ -32,7 +32,8 @@ func machineWith(t *testing.T, manager dems.UserID, events int) *fsm.Machine {
 	return machine
 }
 
-// Neither one long answer nor many short ones are made under the lock.
+// Both a single long answer and a large number of short ones must be deferred, instead of being computed under the
+// lock.
 func TestWorkUnderTheLockIsBounded(t *testing.T) {
 	manager, _ := dems.ParseUserID("TORM0001")
 	list := cluster.Query{Kind: cluster.OperationQuery, Command: dems.Command{

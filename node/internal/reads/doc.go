@@ -1,5 +1,7 @@
-// Package reads answers what changes nothing: queries, votes and results, past digests, and the feed of changes.
+// Package reads serves the requests to a node that change nothing: queries, votes and results, past state digests, and
+// the history for the change feed.
 //
-// It owns the rule of when front ends may see a node's state: the node runs, has caught up, and has a vote. It never
-// changes the state, never asks another server, and starts no goroutine.
+// It decides when front ends may see the node's state: the node must be running, have caught up, and be a voter. It
+// never changes the state, and never contacts another server. Long reads run in a goroutine of state.State.WorkLong,
+// and the package starts no others.
 package reads

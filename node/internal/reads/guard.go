@@ -18,22 +18,24 @@ import (
 )
 
 const (
-	// A short answer takes about a millisecond. Without the lock of the state it hangs after briefLimit, before a
-	// front end asks again. With the lock a hang ends the node, so it gets lockedLimit.
+	// These are the times after which a short answer, which normally takes about a millisecond, counts as a hang.
+	// briefLimit applies without the state's lock, and is short enough to block the read before a front end retries it.
+	// lockedLimit applies with the lock. It is longer, because the node then has to exit.
 	briefLimit  = 1500 * time.Millisecond
 	lockedLimit = 2500 * time.Millisecond
-	// blockAllAfter is how many reads of one operation are held back one by one. From then on all of them are.
+	// Once blockAllAfter different reads of one operation are blocked, all reads of that operation are.
 	blockAllAfter = 3
 )
 
-// guard keeps a read that panics or hangs from harming the others of its request. Such a read gets an answer without
-// a result, which front ends of every version report as an internal error. It implements bugs.Work.
+// guard keeps a read that panics or hangs from harming the other reads in its request, and blocks reads that are known
+// to hang. A read that panics or is blocked gets the zero Answer, which front ends of every version report as an
+// internal error. guard implements bugs.Work.
 type guard struct {
 	server  *Server
 	task    *bugs.Task
-	blocked []string // the names of the reads that hang, or have ended the node
+	blocked []string // the names (see nameOf) of reads that hang now, or recently made the node exit
 
-	query   atomic.Pointer[cluster.Query] // of the present step
+	query   atomic.Pointer[cluster.Query] // the query that try is running
 	hasLock atomic.Bool
 }
 
@@ -44,7 +46,8 @@ func (g *guard) begin(s *Server) {
 
 func (g *guard) end() { g.server.State.Watch.End(g.task) }
 
-// try does short work for a query, and reports whether that has ended well.
+// try runs work, a short computation for q, and reports whether it completed. It returns false if work panics, or if q
+// is blocked. hasLock says whether the caller holds the state's lock.
 func (g *guard) try(q *cluster.Query, hasLock bool, work func()) bool {
 	if g.isBlocked(q) {
 		return false
@@ -62,6 +65,7 @@ func (g *guard) try(q *cluster.Query, hasLock bool, work func()) bool {
 	return err == nil
 }
 
+// isBlocked reports whether q must not be run, because the same read or too many of its operation have hung.
 func (g *guard) isBlocked(q *cluster.Query) bool {
 	if len(g.blocked) == 0 {
 		return false
@@ -85,9 +89,11 @@ func (g *guard) Limit() time.Duration {
 	return briefLimit
 }
 
+// Hangs is called by the watchdog when the current read exceeds its limit. If the read holds the state's lock, no entry
+// can be applied any more. The node then records the read, so that it is blocked after the restart, and exits.
 func (g *guard) Hangs() {
 	if !g.hasLock.Load() {
-		resources.TakeSpareThread() // for good, because the read may never end
+		resources.TakeSpareThread() // never released, because the read may occupy a thread forever
 		return
 	}
 
@@ -97,7 +103,7 @@ func (g *guard) Hangs() {
 	g.server.State.Block(fmt.Errorf("%w: %s hangs; the node will block it after the next start", state.ErrBug, g.Name()))
 }
 
-// namePrefixOf returns how the names of all reads of a query's operation begin.
+// namePrefixOf returns the prefix that nameOf gives to all reads with the same operation as q.
 func namePrefixOf(q *cluster.Query) string {
 	if q.Command.Op == 0 {
 		return fmt.Sprintf("the query of kind %d #", q.Kind)
@@ -105,7 +111,8 @@ func namePrefixOf(q *cluster.Query) string {
 	return fmt.Sprintf("the read %s #", q.Command.Op)
 }
 
-// nameOf names what a query asks for, whoever asks and whenever. The name reveals no parameter.
+// nameOf returns a name that identifies the read q, regardless of its user and time. The name appears in logs and
+// problems, so it contains only a hash of the parameters.
 func nameOf(q *cluster.Query) string {
 	asked := q.Command
 	asked.By, asked.Time = dems.UserID{}, time.Time{}

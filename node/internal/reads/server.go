@@ -24,26 +24,26 @@ var (
 	errNotApplied = errors.New("the node has not applied the batch, or has forgotten it")
 )
 
-// Server answers from the state of one node. Its methods are safe for concurrent use.
+// Server serves reads from the state of one node. Its methods are safe for concurrent use.
 type Server struct {
-	State   *state.State // no interface: each call of View would allocate
+	State   *state.State // not an interface, because each closure passed to View would then be allocated
 	Phase   *lifecycle.Phase
 	Raft    *lifecycle.Raft
 	Recent  *votes.Recent
 	Past    *votes.PastStates
 	Record  *bugs.Record
 	Logger  *slog.Logger
-	Queries slots.Slots // for the calls that may wait for the state
-	// AppendReads writes into the cities' logs of reads.
+	Queries slots.Slots // limits the concurrent calls that may wait for the state to reach an index
+	// AppendReads records reads in <CITY>.reads.log, this node's own log of the reads that it has served for each city.
 	AppendReads func(context.Context, []citylog.Read) error
 }
 
-// Query implements cluster.Replica. All answers hold at one index, which is at least
-// batch.MinIndex, except pages of events, which hold a moment earlier.
+// Query implements cluster.Replica. All answers come from the state at one index, which is at least batch.MinIndex.
+// Only pages of events come from a picture, which may be slightly older.
 //
-// A node that has not caught up does not answer: its state may be older than one that it has voted
-// with. Nor does a node without a vote: a front end that has missed a change of the configuration
-// may still count its answers.
+// A node that has not caught up since its start returns an error, because its state may be older than one that it has
+// already voted on. So does a node that is not a voter, because a front end that has missed a change of the
+// configuration might still count its answers.
 func (s *Server) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
 	if err := checkQueries(batch.Queries); err != nil {
 		return cluster.QueryReply{}, cluster.NewReplicaError(cluster.BadRequest, err)
@@ -69,7 +69,7 @@ func (s *Server) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.Q
 	if err := s.answer(ctx, a); err != nil {
 		return cluster.QueryReply{}, cluster.NewReplicaError(cluster.NotReady, err)
 	}
-	if err := s.Phase.Gone(); err != nil { // perhaps while it was being answered
+	if err := s.Phase.Gone(); err != nil { // the node may have failed meanwhile, leaving the state half changed
 		return cluster.QueryReply{}, err
 	}
 	return reply, s.record(ctx, a)
@@ -109,8 +109,8 @@ func isKnown(kind cluster.QueryKind) bool {
 	return kind >= cluster.OperationQuery && kind <= cluster.ListQuery || kind == cluster.CatalogueQuery || kind == cluster.TicketQuery
 }
 
-// record writes reads into the cities' logs of reads. Each record has the index at which its answer
-// holds.
+// record writes the reads of a to the cities' logs of reads, if their queries ask for that. Each record has the index
+// of the state that the answer came from.
 func (s *Server) record(ctx context.Context, a *answering) error {
 	var reads []citylog.Read
 	for i := range a.queries {
@@ -133,6 +133,7 @@ func (s *Server) record(ctx context.Context, a *answering) error {
 		if err != nil {
 			*answer = cluster.Answer{}
 		}
+		// A front end sends identical requests as one query, but each request gets its own record.
 		reads = append(reads, slices.Repeat(reads[first:], q.Sharers)...)
 	}
 	if len(reads) == 0 {
@@ -144,6 +145,7 @@ func (s *Server) record(ctx context.Context, a *answering) error {
 	return nil
 }
 
+// Votes implements cluster.Replica. See votes.Recent.Stream.
 func (s *Server) Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error {
 	if _, err := s.Raft.Running(); err != nil {
 		return cluster.NewReplicaError(cluster.NotReady, err)
@@ -151,8 +153,8 @@ func (s *Server) Votes(ctx context.Context, session uint64, send func([]cluster.
 	return s.Recent.Stream(ctx, s.Phase.Ended, session, send)
 }
 
-// Results implements cluster.Replica. The vote has no digest of the state if it is no longer
-// among the recent votes.
+// Results implements cluster.Replica. If the batch is no longer among the recent ballots, the results come from those
+// that the state stores for retries, and the vote has no state digest.
 func (s *Server) Results(_ context.Context, session, number uint64) (cluster.BatchReply, error) {
 	if err := s.Phase.Gone(); err != nil {
 		return cluster.BatchReply{}, err
@@ -186,9 +188,10 @@ func (s *Server) AwaitResults(ctx context.Context, session, number uint64) (clus
 	return cluster.BatchReply{Vote: b.Vote, Results: b.Results}, s.Phase.Gone()
 }
 
+// StateAt implements cluster.Replica. It returns this node's state digest at index, if the node still remembers it.
 func (s *Server) StateAt(_ context.Context, index uint64) (cluster.Digest, error) {
 	digest, known := s.Past.At(index)
-	if err := s.Phase.Gone(); err != nil { // perhaps while it was being looked up
+	if err := s.Phase.Gone(); err != nil { // checked afterwards, because the node may have failed meanwhile
 		return cluster.Digest{}, err
 	}
 	if !known {

@@ -21,19 +21,20 @@ import (
 )
 
 const (
-	// The first question to the peers takes firstAskTimeout at most, and a tenth of that passes before the next. Both double
-	// up to maxAskTimeout, for peers that are far.
+	// The first round of requests to the peers times out after firstAskTimeout. The timeout doubles with each round, up
+	// to maxAskTimeout, so that distant peers are heard too. The pause between rounds is a tenth of the timeout.
 	firstAskTimeout = 100 * time.Millisecond
 	maxAskTimeout   = 2 * time.Second
-	// DistantPeersPatience is the patience with which Await hears every peer that WouldRefuse does.
+	// DistantPeersPatience is a value for the patience of Await. It is long enough for the timeout to grow to
+	// maxAskTimeout, so Await hears from every peer that WouldRefuse can hear from.
 	DistantPeersPatience = 2 * maxAskTimeout
-	// stuckAfter is how long a node waits at one entry before it calls itself stuck.
+	// stuckAfter is how long a node waits for its peers at one entry before it reports that it is stuck.
 	stuckAfter = 5 * time.Second
 
-	// A node asks for the notes of its peers after its start, and when an entry comes lagThreshold later than the one before.
-	// It asks again if it has taken that long to get as far as they were.
-	// Without a majority it goes on after surveyTimeout. At worst it then executes a refused command, and is outvoted.
-	lagThreshold  = time.Second
+	// lagThreshold is the delay after which a node assumes that it has fallen behind its peers. See surveyIfDue.
+	lagThreshold = time.Second
+	// surveyTimeout is how long a survey waits for enough peers. The node then continues without them. At worst, it
+	// executes a command that they have refused, and is outvoted.
 	surveyTimeout = 5 * time.Second
 )
 
@@ -47,13 +48,13 @@ type Config struct {
 		Topology() cluster.Topology
 		Server(id cluster.NodeID) replica.Server
 	}
-	// State is asked for nothing that needs its lock.
+	// The methods of State must not take the state's lock, because they are also called while an entry holds it.
 	State interface {
 		Node() cluster.Incarnation
 		Applied() uint64
 		Voters() quorum.Voters
 	}
-	// IsLogOlder says that raft.db lacks entries which the node has applied.
+	// IsLogOlder says that raft.db is outdated: it lacks entries that the node has applied, so it may lack notes too.
 	IsLogOlder bool
 }
 
@@ -62,23 +63,25 @@ type Config struct {
 type Agreement struct {
 	config  Config
 	notes   atomic.Pointer[Notes]
-	pending atomic.Pointer[pending] // nil unless an entry is in question
+	pending atomic.Pointer[pending] // nil unless the node is in doubt about the current entry
 
-	heard        []cluster.Testimony // last
-	surveyed     time.Time           // last
-	peersApplied uint64              // how far the peers were then, if they were ahead
-	delay        time.Duration       // between the leader's time of the last entry and this node's
-	waited       time.Duration       // at the present entry
+	heard        []cluster.Testimony // the latest testimony of each peer
+	surveyed     time.Time           // when the last survey ended
+	peersApplied uint64              // the highest index that a peer had applied then; 0 unless it is still ahead
+	delay        time.Duration       // from the leader appending the previous entry to its arrival here
+	waited       time.Duration       // see Waited
 }
 
-// pending is an entry that is in question. It never changes.
+// pending describes an entry that has failed here, or in which a peer has refused a command. It is immutable, so that
+// other goroutines can read it.
 type pending struct {
 	index   uint64
-	failing cluster.Refusal
+	failing cluster.Refusal // the command that has failed here, if this node may help to refuse it
 	isStuck bool
 }
 
-// Open returns the agreement with the notes of a data folder.
+// Open returns an Agreement with the notes that are stored in the data directory. If raft.db and the second copy
+// differ, it rewrites both.
 func Open(config Config) (*Agreement, error) {
 	logged, copied := config.Folder.Extent.Refusals, config.Record.Refusals()
 	notes, err := DecodeNotes(logged)
@@ -100,13 +103,15 @@ func Open(config Config) (*Agreement, error) {
 // Notes returns the node's refusals.
 func (a *Agreement) Notes() Notes { return *a.notes.Load() }
 
-// Restored takes the refusals of a snapshot, in place of the notes up to its index.
+// Restored is called when the state is replaced by a snapshot at index. It replaces the notes up to index with
+// refusals, which are those in the snapshot.
 func (a *Agreement) Restored(index uint64, refusals []cluster.Refusal) {
 	later := slices.DeleteFunc(slices.Clone(a.Notes()), func(note cluster.Refusal) bool { return note.Index <= index })
 	a.notes.Store(new(slices.Concat(Notes(refusals), later)))
 }
 
-// Stuck returns the index of an entry at which the node has waited for long, or 0.
+// Stuck returns the index of the current entry if the node has waited for its peers for stuckAfter, or if Await has
+// failed. Otherwise it returns 0.
 func (a *Agreement) Stuck() uint64 {
 	if p := a.pending.Load(); p != nil && p.isStuck {
 		return p.index
@@ -114,7 +119,7 @@ func (a *Agreement) Stuck() uint64 {
 	return 0
 }
 
-// Testify implements replica.Witness. A node answers before it has caught up, and while it rebuilds its state.
+// Testify implements replica.Witness. It works even before the node has caught up, and while it rebuilds its state.
 func (a *Agreement) Testify(context.Context) (cluster.Testimony, error) {
 	state := a.config.State
 	said := cluster.Testimony{Node: state.Node(), IsVoter: a.isVoter(), Applied: state.Applied()}
@@ -122,12 +127,15 @@ func (a *Agreement) Testify(context.Context) (cluster.Testimony, error) {
 		said.Pending, said.Failing = p.index, p.failing
 	}
 
-	notes := a.Notes() // last, so they have all up to the applied index
+	// The notes are read after the applied index, so that they include every refusal up to it. A peer takes an applied
+	// entry without a note as evidence that its commands were executed.
+	notes := a.Notes()
 	said.Notes = notes[max(0, len(notes)-cluster.MaxRefusals):]
 	return said, nil
 }
 
-// Failed counts the failure of the command at a position, and tells peers of it if the rule allows that.
+// Failed counts a failure of the command at position in the entry of trial. Testify reports the failure to the peers
+// from now on, provided that this node may help to refuse the command (Trial.MayDecide).
 func (a *Agreement) Failed(trial *quorum.Trial, position int) {
 	if trial.Entry.Position != position {
 		trial.Entry.Position, trial.Failures = position, 0
@@ -136,10 +144,10 @@ func (a *Agreement) Failed(trial *quorum.Trial, position int) {
 	a.publish(trial)
 }
 
-// Waited returns how long the node has asked its peers about the present entry.
+// Waited returns how long the node has been asking its peers about the current entry.
 func (a *Agreement) Waited() time.Duration { return a.waited }
 
-// HasPeerExecuted reports whether a peer has said that it has executed the entry.
+// HasPeerExecuted reports whether a peer has testified that it applied the entry of trial without a refusal.
 func (a *Agreement) HasPeerExecuted(trial *quorum.Trial) bool {
 	return slices.ContainsFunc(a.heard, func(peer cluster.Testimony) bool {
 		_, isNoted := trial.NoteIn(peer.Notes)
@@ -147,12 +155,13 @@ func (a *Agreement) HasPeerExecuted(trial *quorum.Trial) bool {
 	})
 }
 
-// Done says that the entry is applied.
+// Done is called when the current entry has been applied, and resets what is known about it.
 func (a *Agreement) Done() {
 	a.waited = 0
 	a.pending.Store(nil)
 }
 
+// publish makes the progress of trial visible to Testify and Stuck.
 func (a *Agreement) publish(trial *quorum.Trial) {
 	p := &pending{index: trial.Entry.Index, isStuck: a.waited >= stuckAfter}
 	if trial.Failures > 0 && trial.MayDecide() {
@@ -161,9 +170,12 @@ func (a *Agreement) publish(trial *quorum.Trial) {
 	a.pending.Store(p)
 }
 
-// Await returns the ruling on an entry. With RefuseCommand, the Notes have the refusal. It returns at once unless a
-// command has failed here, or a peer has a note. Otherwise it asks the peers, for as long as patience at most.
-// It returns an error if ctx ends first, or a note cannot be written. The node is stuck then.
+// Await returns the ruling on entry, whose trial is trial. If the ruling is RefuseCommand, Notes includes the refusal.
+//
+// Await first runs a survey if one is due. It then returns ExecuteEntry immediately, unless a command of entry has
+// failed here, or a peer has a note for entry. In those cases it keeps asking the peers, for about patience at most.
+//
+// It returns an error if ctx is done first, or if a note cannot be stored. The node is then stuck.
 func (a *Agreement) Await(
 	ctx context.Context, trial *quorum.Trial, entry *raft.Log, patience time.Duration,
 ) (ruling quorum.Ruling, err error) {
@@ -189,7 +201,8 @@ func (a *Agreement) Await(
 	return ruling, err
 }
 
-// settle asks the peers until the entry is decided, or patience has passed. After a failure, only a refusal decides it.
+// settle asks the peers repeatedly until the entry is decided, or patience has elapsed. If a command has failed here,
+// only a refusal ends the wait early, because executing the entry again would probably fail again.
 func (a *Agreement) settle(ctx context.Context, trial *quorum.Trial, patience time.Duration) (quorum.Ruling, error) {
 	began, before := time.Now(), a.waited
 	for timeout := min(firstAskTimeout+before, maxAskTimeout); ; timeout = min(2*timeout, maxAskTimeout) {
@@ -197,7 +210,9 @@ func (a *Agreement) settle(ctx context.Context, trial *quorum.Trial, patience ti
 		a.publish(trial)
 		a.ask(ctx, timeout, func() bool {
 			ruling, _ := trial.Decide(a.heard)
-			return ruling == quorum.RefuseCommand // an old testimony without a note may be outdated
+			// Only a refusal ends the round early. Any other ruling may rest on old testimonies, from peers that have
+			// stored a note since.
+			return ruling == quorum.RefuseCommand
 		})
 		a.waited = before + time.Since(began)
 
@@ -222,7 +237,8 @@ func (a *Agreement) WouldRefuse(ctx context.Context, trial quorum.Trial) bool {
 	return ruling == quorum.RefuseCommand
 }
 
-// countPeers returns how many other nodes the cluster has. Peers.All would count those that a single peer has named.
+// countPeers returns how many other nodes the cluster has, according to the topology. Peers.All also lists nodes that
+// only a single peer has reported, so one faulty peer could use it to change the size of a majority.
 func (a *Agreement) countPeers() int {
 	peers := a.config.Peers
 	return len(quorum.Electorate(a.config.State.Node().Node, peers.All(), new(peers.Topology()))) - 1
@@ -232,7 +248,7 @@ func (a *Agreement) isVoter() bool {
 	return slices.Contains(a.config.State.Voters(), a.config.State.Node())
 }
 
-// note makes a refusal durable.
+// note stores refusal durably, and then adds it to the node's notes.
 func (a *Agreement) note(refusal cluster.Refusal) error {
 	notes := slices.Concat(a.Notes(), Notes{refusal})
 	slices.SortStableFunc(notes, func(a, b cluster.Refusal) int { return cmp.Compare(a.Index, b.Index) })
@@ -247,7 +263,7 @@ func (a *Agreement) note(refusal cluster.Refusal) error {
 	return nil
 }
 
-// store writes notes into the Raft log, and a copy into the record of failures.
+// store writes notes to raft.db, and a second copy to the record of failures.
 func (a *Agreement) store(notes Notes) error {
 	encoded := cluster.Append(nil, (*[]cluster.Refusal)(&notes), cluster.RefusalsFields)
 	if err := a.config.Folder.Log.SetRefusals(encoded); err != nil {
@@ -260,8 +276,13 @@ func (a *Agreement) store(notes Notes) error {
 	return nil
 }
 
-// surveyIfDue learns the notes of a majority, if this node may be behind it. A repaired program would not fail where
-// the others have.
+// surveyIfDue runs a survey, which fetches the peers' notes, if this node may have missed a trial. That matters if it
+// runs a fixed binary: the command that the others have refused would not fail here, so nothing else would make the
+// node ask. A survey is due:
+//   - at the first entry after the node has started
+//   - if entry took lagThreshold longer to arrive from the leader than the previous entry
+//   - if the node has caught up with where the peers were at the last survey, and that took at least lagThreshold, so
+//     that they may have moved on
 func (a *Agreement) surveyIfDue(ctx context.Context, entry *raft.Log) error {
 	defer func() { a.delay = time.Since(entry.AppendedAt) }()
 	isDue := a.surveyed.IsZero() || time.Since(entry.AppendedAt)-a.delay >= lagThreshold
@@ -292,7 +313,9 @@ func (a *Agreement) surveyIfDue(ctx context.Context, entry *raft.Log) error {
 	return nil
 }
 
-// hasHeardMajority reports whether every majority of the voters has a node whose notes this one knows.
+// hasHeardMajority reports whether this node knows the notes of at least one member of every possible majority. It then
+// knows of every refusal that a majority has stored. For a voter, that means that the voters it has not heard from are
+// too few to form a majority.
 func (a *Agreement) hasHeardMajority() bool {
 	heard := 0
 	for i := range a.heard {
@@ -304,10 +327,13 @@ func (a *Agreement) hasHeardMajority() bool {
 	if voters := a.config.State.Voters(); slices.Contains(voters, a.config.State.Node()) {
 		return len(voters)-1-heard < voters.Majority()
 	}
-	return heard >= quorum.Majority(a.countPeers()) // a newcomer's state may have voters that are long gone
+	// A node that is not a voter is still catching up, and the voters in its state may be long gone. It counts its
+	// current peers instead.
+	return heard >= quorum.Majority(a.countPeers())
 }
 
-// ask asks all peers until it has heard enough. A peer that does not answer keeps its last testimony.
+// ask collects the peers' testimonies in a.heard, until isEnough returns true or timeout has elapsed. If a peer does
+// not respond, its previous testimony is kept.
 func (a *Agreement) ask(ctx context.Context, timeout time.Duration, isEnough func() bool) {
 	if isEnough() {
 		return
@@ -323,11 +349,11 @@ func (a *Agreement) ask(ctx context.Context, timeout time.Duration, isEnough fun
 	}
 }
 
-// testimonies asks all peers, and yields the answers as they arrive.
+// testimonies asks all peers, and yields their testimonies as they arrive.
 func (a *Agreement) testimonies(ctx context.Context) iter.Seq[cluster.Testimony] {
 	question := func(ctx context.Context, id cluster.NodeID) (said cluster.Testimony) {
 		if peer := a.config.Peers.Server(id); peer != nil {
-			said, _ = peer.Testify(ctx) // without a node after an error
+			said, _ = peer.Testify(ctx) // after an error, said.Node is zero, so the loop below drops it
 		}
 		return said
 	}

@@ -8,7 +8,7 @@ import (
 	"dems/quorum"
 )
 
-// Two passing faults in one batch must not make a sole voter refuse a command.
+// Transient failures of two different commands in one batch must not make a sole voter refuse a command.
 func TestOnlyFailuresOfOneCommandAddUp(t *testing.T) {
 	var agreement Agreement
 	var trial quorum.Trial
@@ -19,7 +19,7 @@ func TestOnlyFailuresOfOneCommandAddUp(t *testing.T) {
 	}
 }
 
-// firstOf is the state of the first of some voters.
+// firstOf is a Config.State with the given voters, for the node that is the first of them.
 type firstOf quorum.Voters
 
 func (v firstOf) Node() cluster.Incarnation { return v[0] }
@@ -39,7 +39,8 @@ func TestSurveyNeedsOneNodeOfEachMajority(t *testing.T) {
 	}
 }
 
-// rumours are the peers of n1 in a cluster of three, after one of them has named two more.
+// rumours is the Config.Peers of n1 in a cluster of three, after one peer has reported two additional nodes that are
+// not in the topology.
 type rumours struct{}
 
 func (rumours) All() []cluster.NodeID                { return []cluster.NodeID{"n2", "n3", "n4", "n5"} }

@@ -15,15 +15,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// rebuildAttempts is how often Rebuild begins, because a snapshot may cut the log meanwhile.
+// rebuildAttempts is how often Rebuild tries. An attempt can fail because a concurrent Raft snapshot deletes the
+// entries that it is about to replay.
 const rebuildAttempts = 3
 
 var errOtherState = errors.New("the log gives another state")
 
-// Notes are the refusals of a node, in the order of the log. They are never changed in place.
+// Notes lists the commands that a node has refused, in the order of the log. A Notes value is never modified in place.
 type Notes []cluster.Refusal
 
-// DecodeNotes decodes the notes of a data folder.
+// DecodeNotes decodes stored, the notes as they are kept in raft.db or in the record of failures.
 func DecodeNotes(stored string) (Notes, error) {
 	if stored == "" {
 		return nil, nil
@@ -31,8 +32,11 @@ func DecodeNotes(stored string) (Notes, error) {
 	return cluster.Decode([]byte(stored), "the stored refusals", cluster.RefusalsFields)
 }
 
-// OrNewerCopy returns the notes of a copy if they reach further. It is only for a log that is damaged or older: beside a
-// sound one the copy may be the wrong file, such as one from before a restoration.
+// OrNewerCopy decodes copied, the second copy of the notes in the record of failures. It returns that copy if it ends
+// with a later refusal than n, and otherwise n.
+//
+// Use it only if raft.db is damaged or outdated. If raft.db is intact, a copy that differs may not belong to it, for
+// example because it is left over from before a restore.
 func (n Notes) OrNewerCopy(copied string) (Notes, error) {
 	other, err := DecodeNotes(copied)
 	if other.lastIndex() > n.lastIndex() {
@@ -49,14 +53,14 @@ func (n Notes) lastIndex() uint64 {
 	return n[len(n)-1].Index
 }
 
-// Of returns the refusal that concerns an entry.
+// Of returns the refusal of a command in entry, and reports whether there is one.
 func (n Notes) Of(entry *raft.Log) (cluster.Refusal, bool) {
 	trial := quorum.Trial{Entry: cluster.Refusal{Index: entry.Index, Term: entry.Term}}
 	return trial.NoteIn(n)
 }
 
-// Apply applies an entry of any type to a machine, with its refusal if it has one. A running node, a rebuild and a
-// recovery all apply entries through it.
+// Apply applies entry, which may be of any type, to machine. If n has a refusal for entry, that command is skipped. A
+// running node, a rebuild and demsd recover all apply entries through this method.
 func (n Notes) Apply(machine *fsm.Machine, entry *raft.Log) (fsm.Applied, error) {
 	switch refusal, isRefused := n.Of(entry); {
 	case entry.Type == raft.LogConfiguration:
@@ -70,7 +74,8 @@ func (n Notes) Apply(machine *fsm.Machine, entry *raft.Log) (fsm.Applied, error)
 	return machine.Apply(entry.Index, entry.Data)
 }
 
-// Rebuild builds the state before an entry anew from a node's folder. It has to have the digest that the node had.
+// Rebuild recreates the state just before the entry at index before, from a snapshot and the log in folder. It returns
+// an error unless the result has the digest had, which the node had at that point.
 func (n Notes) Rebuild(folder *storage.Folder, cities dems.Cities, before uint64, had cluster.Digest) (*fsm.Machine, error) {
 	for attempt := 1; ; attempt++ {
 		machine, next, err := NewestBefore(folder, cities, before)
@@ -83,7 +88,8 @@ func (n Notes) Rebuild(folder *storage.Folder, cities dems.Cities, before uint64
 	}
 }
 
-// NewestBefore returns the state of the newest snapshot before an index, and the index of the next entry.
+// NewestBefore loads the newest snapshot in folder whose index is less than before, or returns an empty state if there
+// is none. It also returns the index of the first entry to apply to that state.
 func NewestBefore(folder *storage.Folder, cities dems.Cities, before uint64) (*fsm.Machine, uint64, error) {
 	snapshots, err := folder.Snapshots.List()
 	at := slices.IndexFunc(snapshots, func(s *raft.SnapshotMeta) bool { return s.Index < before })
@@ -95,7 +101,8 @@ func NewestBefore(folder *storage.Folder, cities dems.Cities, before uint64) (*f
 	return machine, snapshots[at].Index + 1, err
 }
 
-// Replay applies the entries from next up to before-1. The machine must then have the digest had.
+// Replay applies the entries from next up to before-1 to machine. It returns an error unless the resulting digest
+// equals had.
 func (n Notes) Replay(folder *storage.Folder, machine *fsm.Machine, next, before uint64, had cluster.Digest) error {
 	for ; next < before; next++ {
 		var entry raft.Log
@@ -113,7 +120,7 @@ func (n Notes) Replay(folder *storage.Folder, machine *fsm.Machine, next, before
 	return nil
 }
 
-// ReadSnapshot returns the state of one of a folder's snapshots.
+// ReadSnapshot loads the Raft snapshot id from folder.
 func ReadSnapshot(folder *storage.Folder, cities dems.Cities, id string) (*fsm.Machine, error) {
 	_, reader, err := folder.Snapshots.Open(id)
 	if err != nil {

@@ -16,18 +16,20 @@ type (
 	progress = rendered.Progress
 )
 
-// after returns the mark behind a fact.
+// after returns the mark just after the fact at position.
 func after(position dems.Position) mark {
 	return mark{From: dems.Position{Index: position.Index, Place: position.Place + 1}}
 }
 
-// cursor is the progress of all logs. Its file is overwritten in place, which is cheap enough to follow every write.
+// cursor is the progress of all logs. Its file is overwritten in place, which is cheap enough to do after every write
+// to the logs.
 type cursor struct {
 	path   string
 	cities rendered.Cursor
 }
 
-// readCursor returns an empty cursor if the file is missing or damaged. The logs then tell where they are.
+// readCursor reads the cursor file at path. If the file is missing or damaged, the cursor is empty, and each log's
+// position is derived from its last lines.
 func readCursor(path string) *cursor { return &cursor{path: path, cities: rendered.Read(path)} }
 
 // of returns the progress of a city's log.
@@ -38,7 +40,7 @@ func (c *cursor) of(city string) *progress {
 	return c.cities[city]
 }
 
-// save writes the cursor. That survives the end of the process, but not a loss of power.
+// save writes the cursor without syncing it, so it survives a crash of the process, but not a power failure.
 func (c *cursor) save() error {
 	encoded, err := c.cities.Encode()
 	if err != nil {
@@ -61,7 +63,7 @@ func (c *cursor) sync() error {
 	return errors.Join(durable.SyncFolder(c.path), durable.SyncFolder(filepath.Dir(c.path)))
 }
 
-// create opens a file. It makes the file and its folder if they do not exist.
+// create opens the file at path with flags. It creates the file and its directory if they do not exist.
 func create(path string, flags int) (*os.File, error) {
 	file, err := os.OpenFile(path, os.O_CREATE|flags, 0o600)
 	if !errors.Is(err, fs.ErrNotExist) {

@@ -15,18 +15,20 @@ import (
 	"dems/node/internal/rendered"
 )
 
-// Level1 has the records from before the raise. *citylog.Logs implements it.
+// Level1 provides the city log records that were written at feature level 1, before the cluster had a history.
+// *citylog.Logs implements it.
 type Level1 interface {
-	// Moved reports whether they have left the folder of the city logs.
+	// Moved reports whether their files have been moved out of the city logs' directory, which frees the file names.
 	Moved() bool
 	Gaps() []citylog.Gap
 	Page(city dems.City, first, end uint64, maxBytes int) (cluster.CityLogPage, error)
 }
 
-// errFetching means that the records of level 1 are on their way from a peer.
+// errFetching means that this node lacks level-1 records, and is still fetching them from a peer.
 var errFetching = errors.New("the records of level 1 are being fetched")
 
-// beginWithLevel1 gives a new log the records of level 1, as far as they are kept and fit.
+// beginWithLevel1 starts the new log l with its city's level-1 records, as far as they still exist and fit into the
+// files. If an earlier copy was interrupted, it starts again.
 func (r *Renderer) beginWithLevel1(ctx context.Context, l *log, view *history.View) error {
 	first, end, err := r.level1Records(l.city, view)
 	if err != nil {
@@ -47,7 +49,9 @@ func (r *Renderer) beginWithLevel1(ctx context.Context, l *log, view *history.Vi
 	return nil
 }
 
-// level1Records returns the numbers of the records with which a log begins.
+// level1Records returns the range of level-1 records, from first up to end-1, that the log of city begins with. It
+// leaves out the oldest ones if later records would rotate them out of the files anyway. The range is empty if the
+// records were trimmed or are lost.
 func (r *Renderer) level1Records(city dems.City, view *history.View) (first, end uint64, err error) {
 	at := slices.IndexFunc(view.Level1, func(kept cluster.Level1Log) bool { return kept.City == city })
 	if at < 0 || view.Level1[at].Gone {
@@ -73,6 +77,7 @@ func (r *Renderer) level1Records(city dems.City, view *history.View) (first, end
 	return first, end, nil
 }
 
+// copyLevel1 writes the level-1 records from next up to end-1 to l, and syncs the file.
 func (r *Renderer) copyLevel1(ctx context.Context, l *log, next, end uint64) error {
 	for next < end {
 		start := time.Now()

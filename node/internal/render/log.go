@@ -14,29 +14,30 @@ import (
 
 const (
 	oldSuffix   = ".old"
-	bufferBytes = 256 << 10 // collected before a write, unless nothing else is waiting
+	bufferBytes = 256 << 10 // how much is buffered before a write, while more facts are waiting
 )
 
-// log is the files of one city.
+// log writes the city log of one city.
 type log struct {
 	*progress
 	city   dems.City
 	path   string
-	limit  int64 // bytes of one file
+	limit  int64 // the maximum size of one file, in bytes
 	cursor *cursor
 
-	size     int64  // of the file when it was seen last
+	size     int64  // of the file when it was last checked or written
 	buffer   []byte // lines that are not yet written
-	buffered mark   // behind them
+	buffered mark   // the position after those lines; becomes Next when they are written
 
-	isActive bool                // it was resumed, has the records of level 1, and no write has failed since
-	retry    time.Time           // when to try to make it active
-	failure  condition.Condition // of writes
+	isActive bool                // it is ready for facts: Renderer.activate succeeded, and no write failed since
+	retry    time.Time           // the earliest time for the next attempt to activate it
+	failure  condition.Condition // keeps a continuing write error from being logged at every attempt
 
-	reported dems.Position // the end of the trimmed changes, when it was last logged that the log lacks some
+	reported dems.Position // the history's Floor when Renderer.reportTrimmed last logged a message
 }
 
-// wants reports whether the log lacks the record of a fact of its city. Facts must come in order.
+// wants reports whether the log still needs the record of the fact at position, which concerns its city. It counts down
+// the mark's Skip, so it must be called once for each such fact, in order.
 func (l *log) wants(position dems.Position) bool {
 	next := l.buffered
 	if position.Compare(next.From) < 0 {
@@ -50,15 +51,15 @@ func (l *log) wants(position dems.Position) bool {
 	return false
 }
 
-// skipTo passes over all facts before a mark.
+// skipTo advances the log to next, without writing the facts before it. It never moves the log back.
 func (l *log) skipTo(next mark) {
 	if next.From.Compare(l.buffered.From) > 0 {
 		l.buffered = next
 	}
 }
 
-// add appends a line, behind which the log is at a mark. Where a file ends depends on the lines alone,
-// so that all nodes have the same files.
+// add buffers line, and advances the log to next. It rotates the file first if line would not fit. The point of
+// rotation thus depends only on the lines, and not on when they are flushed, so all nodes have the same files.
 func (l *log) add(line []byte, next mark) error {
 	if l.size+int64(len(l.buffer)+len(line)) > l.limit {
 		if err := l.makeRoom(len(line)); err != nil {
@@ -73,7 +74,8 @@ func (l *log) add(line []byte, next mark) error {
 	return l.flush()
 }
 
-// makeRoom renames the file in place of the one before, unless somebody else has made room.
+// makeRoom flushes the buffer, and renames the file to <CITY>.log.old, which replaces the previous one. It skips the
+// rename if needed more bytes fit after all, because an operator has rotated or truncated the file.
 func (l *log) makeRoom(needed int) error {
 	if err := l.flush(); err != nil {
 		return err
@@ -89,14 +91,15 @@ func (l *log) makeRoom(needed int) error {
 		return nil
 	}
 
-	// Afterwards only the cursor says where the log is.
+	// After the rename, the log has no last line to resume from, so the cursor must be durable first. So must the lines
+	// that the cursor counts as written. SyncFolder also syncs the content of a file.
 	if err := errors.Join(ignoreMissing(durable.SyncFolder(l.path)), l.cursor.sync()); err != nil {
 		return err
 	}
 	return ignoreMissing(durable.Rename(l.path, l.path+oldSuffix))
 }
 
-// flush writes the buffer to the file that has the log's name now.
+// flush appends the buffer to the file at l.path. It opens the file each time, in case an operator has rotated it.
 func (l *log) flush() error {
 	if len(l.buffer) > 0 {
 		file, err := create(l.path, os.O_RDWR|os.O_APPEND)
@@ -120,12 +123,13 @@ func (l *log) writeTo(file *os.File) error {
 
 	lines := l.buffer
 	switch last := make([]byte, 1); {
+	// A new file begins. resume needs First if the file starts in the middle of an entry's records.
 	case info.Size() == 0:
 		l.First = l.Next
 		if err := l.cursor.sync(); err != nil {
 			return err
 		}
-	case info.Size() != l.size: // somebody may have cut the file within a line
+	case info.Size() != l.size: // an operator may have truncated the file in the middle of a line
 		if _, err := file.ReadAt(last, info.Size()-1); err == nil && last[0] != '\n' {
 			lines = append([]byte{'\n'}, lines...)
 		}
@@ -139,11 +143,12 @@ func (l *log) writeTo(file *os.File) error {
 		return nil
 	}
 
-	// A file that a loss of power leaves empty would look rotated, and its lines would not come again.
+	// The first write to a file is synced. If a power failure left the file empty, it would look as if an operator had
+	// rotated it. The log would then resume from the cursor, and these lines would never be written again.
 	return errors.Join(file.Sync(), ignoreMissing(durable.SyncFolder(filepath.Dir(l.path))))
 }
 
-// clear deletes what the log has.
+// clear empties the log's file, and deletes its .old file.
 func (l *log) clear() error {
 	l.size = 0
 	return errors.Join(ignoreMissing(os.Truncate(l.path, 0)), ignoreMissing(os.Remove(l.path+oldSuffix)))

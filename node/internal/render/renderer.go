@@ -20,23 +20,24 @@ import (
 )
 
 const (
-	// gatherTime lets the records of many entries share one write, after their clients have the answers.
+	// gatherTime is the delay before new facts are written. It lets the records of many entries share one write, which
+	// happens after their clients have had their responses.
 	gatherTime = 100 * time.Millisecond
-	// roundPause is the least time between two rounds while a log lacks something.
+	// roundPause is the minimum time between two rounds if the first one was incomplete.
 	roundPause = 10 * time.Millisecond
-	// retryPause is the time after which a log that lacks something is tried again.
+	// retryPause is the time before a log that has failed, or a segment that could not be read, is tried again.
 	retryPause = 250 * time.Millisecond
-	// lastRoundTimeout bounds the rendering while the node stops.
+	// lastRoundTimeout limits the final round, which runs while the node is stopping.
 	lastRoundTimeout = time.Second
-	// With more than backlogSegments to go, each is followed by a pause of backlogRest times its
-	// duration. So years of history take a third of one processor.
+	// While more than backlogSegments segments remain to be rendered, each is followed by a pause of backlogRest times
+	// its duration. Catching up on years of history thus uses only a third of one processor.
 	backlogSegments = 4
 	backlogRest     = 2
-	// minLineBytes is less than any record has.
+	// minLineBytes is a lower bound for the length of a record.
 	minLineBytes = 128
 )
 
-// History has the facts. *history.Store implements it.
+// History provides the facts to render. *history.Store implements it.
 type History interface {
 	View() history.View
 	Changed() wait.Signal
@@ -45,18 +46,20 @@ type History interface {
 
 // Config says what to render and where.
 type Config struct {
-	Dir      string // of the logs; made whenever it is not there
-	Cursor   string // a file outside Dir
-	MaxBytes int64  // of the files of one city together
-	Logged   uint64 // the last index that the node had stored at its start
+	Dir      string // the directory of the city logs; created whenever it is missing
+	Cursor   string // the path of the cursor file, which must be outside Dir
+	MaxBytes int64  // the maximum size of one city's two files together
+	Logged   uint64 // the last index that the node had stored when it started
 	History  History
 	Level1   Level1
-	Cities   func() dems.Cities // of the present state
-	Ready    func() bool        // reports whether the node has caught up, which is more urgent
-	// Confirmed reports whether a majority has had the node's present state. A restart repairs a wrong
-	// state, but not the lines that it gave. Nil: every state counts as confirmed.
+	Cities   func() dems.Cities // returns the cities in the current state
+	Ready    func() bool        // reports whether the node has caught up, which takes priority over rendering
+	// Confirmed reports whether a majority has had the node's current state. Rendering waits for that, because a
+	// restart repairs a wrong state, but not the lines that were written from it. If Confirmed is nil, every state
+	// counts as confirmed.
 	Confirmed func(context.Context) bool
-	// IsDiskLow reports whether the logs have to wait, and leave the disk to what the node cannot do without. Nil: never.
+	// IsDiskLow reports whether disk space is short. Rendering then pauses, to leave the space to the files that the
+	// node cannot run without. It may be nil.
 	IsDiskLow func() bool
 	Logger    *slog.Logger
 }
@@ -68,23 +71,24 @@ type Renderer struct {
 
 	confirmed uint64 // the version of the history that a majority is known to have had
 
-	task   *bugs.Task // has a step for each fact
+	task   *bugs.Task // reports progress to the watchdog for hangs after each line
 	cursor *cursor
 	logs   map[dems.City]*log
-	// The active logs have passed the first offset bytes of the segment with this number.
+	// number and offset say where render continues: the active logs have processed the first offset bytes of facts in
+	// the segment with this number. That avoids decoding the whole open segment in every round.
 	number uint64
 	offset int
-	line   []byte
+	line   []byte // the record of the current fact, shared by all cities that it concerns
 }
 
-// New returns a renderer, which touches no file before the level is 2.
+// New returns a Renderer. It writes no file until the cluster has reached feature level 2.
 func New(config Config) *Renderer {
 	return &Renderer{
 		config: config, task: new(bugs.Task), cursor: readCursor(config.Cursor), logs: make(map[dems.City]*log),
 	}
 }
 
-// Path returns the present file of a city's log.
+// Path returns the path of the current log file of city.
 func (r *Renderer) Path(city dems.City) string {
 	return filepath.Join(r.config.Dir, city.String()+".log")
 }
@@ -93,8 +97,9 @@ func (r *Renderer) Path(city dems.City) string {
 // concurrent use.
 func (r *Renderer) Rendered() uint64 { return r.rendered.Load() }
 
-// Run follows the history until ctx ends. Logs that were up to date then get the last records, unless
-// the cause is citylog.ErrAbandoned.
+// Run writes new facts to the logs until ctx is done. If the logs were up to date at that point, it runs a final round
+// for the last records. It skips that if the cause of ctx is citylog.ErrAbandoned, which means that the node was
+// removed or killed.
 func (r *Renderer) Run(ctx context.Context, task *bugs.Task) {
 	r.task = task
 	isComplete := false
@@ -104,7 +109,7 @@ func (r *Renderer) Run(ctx context.Context, task *bugs.Task) {
 
 		switch {
 		case ctx.Err() != nil:
-			isComplete = wasComplete
+			isComplete = wasComplete // the round was interrupted, so its result says nothing
 		case isComplete:
 			r.config.History.Changed().Wait(ctx, time.Hour)
 			wait.For(ctx, gatherTime)
@@ -122,10 +127,10 @@ func (r *Renderer) Run(ctx context.Context, task *bugs.Task) {
 		defer cancel()
 		r.round(last)
 	}
-	_ = r.cursor.sync() // it counts only for logs that are empty
+	_ = r.cursor.sync() // an error matters little: a log resumes from the cursor only if its file is empty
 }
 
-// round renders what is new. It reports whether nothing is left to try again.
+// round writes all facts that the logs lack. It reports whether it completed, or has to be tried again.
 func (r *Renderer) round(ctx context.Context) (isComplete bool) {
 	view := r.config.History.View()
 	if !view.HasBegun() {
@@ -147,7 +152,7 @@ func (r *Renderer) round(ctx context.Context) (isComplete bool) {
 	for i, segment := range segments {
 		start := time.Now()
 		if err := r.renderSealed(ctx, segment, &view); err != nil {
-			wait.For(ctx, retryPause) // the node reports the segment as a problem
+			wait.For(ctx, retryPause) // not logged here: the node's status reports the missing segment
 			return false
 		}
 		if len(segments)-i > backlogSegments {
@@ -170,7 +175,8 @@ func (r *Renderer) round(ctx context.Context) (isComplete bool) {
 
 func (r *Renderer) isDiskLow() bool { return r.config.IsDiskLow != nil && r.config.IsDiskLow() }
 
-// pauseAfter pauses after a piece of a long work. It reports whether ctx is still alive.
+// pauseAfter throttles long work. It sleeps in proportion to the duration of the step that began at start, and returns
+// false if ctx is done.
 func pauseAfter(ctx context.Context, start time.Time) bool {
 	return wait.For(ctx, min(backlogRest*time.Since(start), time.Second))
 }
@@ -185,13 +191,16 @@ func (r *Renderer) logOf(city dems.City) *log {
 	return r.logs[city]
 }
 
-// activate has a log follow the history from where its files are.
+// activate prepares an inactive log to receive facts. It finds the position at which the log's file ends, and copies
+// the level-1 records if the log is new.
 func (r *Renderer) activate(ctx context.Context, l *log, view *history.View) {
 	if l.isActive || time.Now().Before(l.retry) {
 		return
 	}
 
-	passed := l.Next.From // the cursor may be further than the last line of a quiet city
+	// resume moves Next to the file's last line. For a city with few records, the cursor may be much further, and then
+	// shows that the trimmed facts in between were not for this city.
+	passed := l.Next.From
 	err := l.resume(max(r.config.Logged, view.Version))
 	if err == nil && l.Stage != rendered.Following {
 		err = r.beginWithLevel1(ctx, l, view)
@@ -200,18 +209,21 @@ func (r *Renderer) activate(ctx context.Context, l *log, view *history.View) {
 		r.reportTrimmed(l, view)
 	}
 
+	// This log may need facts that the others have already processed, so render starts at the beginning of the segment.
 	l.isActive, r.offset = true, 0
 	r.deactivateOnError(l, err)
 }
 
-// wasTrimmed reports whether changes from a position on are trimmed, and in no segment that the node still knows.
+// wasTrimmed reports whether the facts at position from are unavailable, because they were trimmed from the history and
+// the files of their segments have been deleted.
 func wasTrimmed(from dems.Position, view *history.View) bool {
 	isStillOnDisk := len(view.Trimmed) > 0 && view.Trimmed[0].First.Compare(from) <= 0
 	return view.FirstKept() > 1 && !view.Floor.IsZero() && from.Compare(view.Floor) <= 0 && !isStillOnDisk
 }
 
-// reportTrimmed says from where on a log is whole. Its file has no line for that, so that it has only records.
-// It may be whole before that, too: the trimmed changes may be of other cities, or come again from Raft's log.
+// reportTrimmed logs that l may lack records up to view.Floor, where the trimmed history ends. The city log itself gets
+// no such line, because it must contain only records. The log may in fact be complete: the trimmed facts may have
+// concerned other cities, or may be recreated by replaying the Raft log.
 func (r *Renderer) reportTrimmed(l *log, view *history.View) {
 	if l.reported == view.Floor {
 		return
@@ -226,7 +238,7 @@ func (r *Renderer) reportTrimmed(l *log, view *history.View) {
 	logger.Warn("a city log may have a gap: the history was trimmed before its records were written")
 }
 
-// deactivateOnError takes a log out after an error, so that it holds up no other one.
+// deactivateOnError deactivates l for retryPause if err is not nil, so that one failing log does not delay the others.
 func (r *Renderer) deactivateOnError(l *log, err error) {
 	if err == nil {
 		return
@@ -239,11 +251,11 @@ func (r *Renderer) deactivateOnError(l *log, err error) {
 	}
 }
 
-// maxRecords returns a number of records that is more than the files of a city hold.
+// maxRecords returns an upper bound for the number of records that fit into a city's two files.
 func (r *Renderer) maxRecords() uint64 { return uint64(r.config.MaxBytes/minLineBytes) + 1 }
 
-// pending returns the sealed segments that active logs need. A log skips what later records would
-// push out of its files.
+// pending returns the sealed segments that the active logs still need, oldest first. It advances a log past old
+// segments whose records would be rotated out of its files by later ones anyway.
 func (r *Renderer) pending(view *history.View) []cluster.Segment {
 	all := view.Sealed
 	if len(view.Trimmed) > 0 {
@@ -269,7 +281,8 @@ func (r *Renderer) pending(view *history.View) []cluster.Segment {
 	return all[oldest:]
 }
 
-// renderSealed renders a sealed segment. It passes over one that will never be there again.
+// renderSealed writes the records of a sealed segment. It skips a segment that is trimmed or lost. It returns an error
+// if the segment cannot be read now, but may become available.
 func (r *Renderer) renderSealed(ctx context.Context, segment cluster.Segment, view *history.View) error {
 	var needing []*log
 	for _, l := range r.logs {
@@ -303,7 +316,8 @@ func (r *Renderer) renderSealed(ctx context.Context, segment cluster.Segment, vi
 	return nil
 }
 
-// render gives the active logs their records of a segment, and moves them behind it.
+// render writes the records for facts, the content of segment, to the active logs, and advances the logs to the
+// segment's end.
 func (r *Renderer) render(segment cluster.Segment, facts []byte) {
 	if r.number != segment.Number || r.offset > len(facts) {
 		r.number, r.offset = segment.Number, 0
@@ -312,7 +326,7 @@ func (r *Renderer) render(segment cluster.Segment, facts []byte) {
 	r.task.Step()
 	var cities [3]dems.City
 	for fact, err := range cluster.Facts(facts[r.offset:]) {
-		if err != nil { // only the state of a wrong node has such bytes
+		if err != nil { // only a node with a wrong state has such a segment
 			r.config.Logger.Error("a history segment cannot be decoded for the city logs", "segment", segment.Number, "error", err)
 			break
 		}
@@ -330,7 +344,8 @@ func (r *Renderer) render(segment cluster.Segment, facts []byte) {
 	}
 }
 
-// add gives a log the record of a fact, if it lacks it. The first log that does renders the line.
+// add appends the record of fact to l, if l needs it. l may be nil. The line is formatted once, for the first log that
+// needs it.
 func (r *Renderer) add(l *log, fact *cluster.Fact) {
 	if l == nil || !l.isActive || !l.wants(fact.ID) {
 		return
@@ -345,7 +360,8 @@ func (r *Renderer) add(l *log, fact *cluster.Fact) {
 	r.task.Step()
 }
 
-// finish writes the buffers of the active logs, which have all records before a mark, and then the cursor.
+// finish advances the active logs to next, and flushes them. It then saves the cursor. The caller has added all records
+// before next.
 func (r *Renderer) finish(next mark) {
 	for _, l := range r.logs {
 		if l.isActive {
@@ -357,5 +373,7 @@ func (r *Renderer) finish(next mark) {
 			}
 		}
 	}
-	_ = r.cursor.save() // it counts only for logs that are empty, and their next write reports the error
+	// An error is ignored. Only a log with an empty file resumes from the cursor, and the next write to such a file
+	// syncs the cursor and reports the error.
+	_ = r.cursor.save()
 }

@@ -23,14 +23,14 @@ import (
 
 var toronto = dems.City{'T', 'O', 'R'}
 
-// past is a history of one city, and the lines that its log should have.
+// past is a fake History and Level1 for one city. lines is what its log should contain.
 type past struct {
 	state  cluster.History
 	sealed map[uint64][]byte
-	errors map[uint64]error // of segments
-	reads  int              // of segments
+	errors map[uint64]error // what reading a segment returns, by its number; 0 stands for level 1
+	reads  int              // how many segments were read
 	lines  [][]byte
-	level1 int // how many lines are from before the raise
+	level1 int // how many of lines are level-1 records
 	gaps   []citylog.Gap
 }
 
@@ -48,7 +48,7 @@ func newPast(level1 int) *past {
 	return p
 }
 
-// entry adds an entry with some facts.
+// entry adds a log entry with the given number of facts.
 func (p *past) entry(facts int) {
 	event, _ := dems.ParseEventID("TORM100530")
 	by, _ := dems.ParseUserID("TORM0001")
@@ -105,7 +105,7 @@ func (p *past) Page(_ dems.City, first, end uint64, _ int) (cluster.CityLogPage,
 	return cluster.CityLogPage{First: first, Records: bytes.Join(p.lines[first:min(end, first+3)], nil)}, nil
 }
 
-// node is a renderer that can be started again.
+// node is a Renderer that a test can restart.
 type node struct {
 	*Renderer
 	t    *testing.T
@@ -151,7 +151,7 @@ func (n *node) want(lines ...[]byte) {
 	}
 }
 
-// grow adds some entries.
+// grow adds random entries to p.
 func grow(p *past, random *rand.Rand) {
 	for range 1 + random.IntN(3) {
 		p.entry(1 + random.IntN(12))
@@ -169,7 +169,7 @@ func forSeeds(t *testing.T, body func(t *testing.T, random *rand.Rand)) {
 	}
 }
 
-// What was taken away and what is there are together every record once.
+// The lines that an operator has rotated away and the current file must together contain every record exactly once.
 func TestRotationsAndCrashesLeaveEveryRecordOnce(t *testing.T) {
 	forSeeds(t, func(t *testing.T, random *rand.Rand) {
 		p := newPast(random.IntN(10))
@@ -213,7 +213,8 @@ func TestRotationsAndCrashesLeaveEveryRecordOnce(t *testing.T) {
 	})
 }
 
-// One node renders entry by entry and one is restarted. Files end within entries.
+// A node that keeps running and one that restarts after every entry must write the same files, even if a rotation falls
+// in the middle of an entry.
 func TestFilesAreBoundedAndEqual(t *testing.T) {
 	forSeeds(t, func(t *testing.T, random *rand.Rand) {
 		p, limit := newPast(random.IntN(10)), 6000+random.Int64N(6000)
@@ -316,7 +317,7 @@ func TestForeignContentHoldsNothingUp(t *testing.T) {
 		n.catchUp()
 		n.want(p.lines[0][:10], []byte("\n"), p.lines[2])
 
-		// The file of another cluster, which is further.
+		// The file comes from another cluster, whose log has reached a higher index.
 		foreign := []byte(`{"time":"x","seq":9999,"op":"addEvent"}` + "\na note\n")
 		n.must(os.WriteFile(n.path, foreign, 0o600))
 		n.restart()
@@ -324,7 +325,7 @@ func TestForeignContentHoldsNothingUp(t *testing.T) {
 		n.catchUp()
 		n.want(foreign, p.lines[3])
 
-		// The name cannot be written for a while.
+		// The log's path is temporarily not writable.
 		n.must(errors.Join(os.Remove(n.path), os.Mkdir(n.path, 0o700)))
 		p.entry(2)
 		if n.round(t.Context()) {

@@ -16,8 +16,11 @@ const (
 	windowMax = 16 << 20 // more than the lines of any entry
 )
 
-// resume finds out where the log goes on, and cuts off a line that a crash or a full disk has torn. No
-// record of this node is later than the entry with the index newest.
+// resume determines where the log continues, from the last lines of its file. If the file has no record, the position
+// from the cursor stays. It also removes an incomplete last line, which a crash or a full disk can leave.
+//
+// newest is the highest index that a record from this node can have. A file that ends with a higher one comes from
+// elsewhere, such as another cluster, and is treated as if it had no record.
 func (l *log) resume(newest uint64) error {
 	file, err := create(l.path, os.O_RDWR)
 	if err != nil {
@@ -35,7 +38,7 @@ func (l *log) resume(newest uint64) error {
 	hasRecord := found.lines > 0 && found.index <= newest
 	switch {
 	case !hasRecord:
-	case found.isOnlyEntry && l.First.From.Index == found.index: // the file began within that entry
+	case found.isOnlyEntry && l.First.From.Index == found.index: // the file begins in the middle of that entry
 		l.Next = mark{From: l.First.From, Skip: l.First.Skip + found.lines}
 	default:
 		l.Next = mark{From: dems.Position{Index: found.index}, Skip: found.lines}
@@ -50,11 +53,11 @@ func (l *log) resume(newest uint64) error {
 
 // ending describes the last records of a file.
 type ending struct {
-	index       uint64 // of the last record's entry
-	lines       int    // of that entry; 0 if the file has no record
+	index       uint64 // the index of the last record's entry
+	lines       int    // how many records of that entry the file has; 0 if it has no record at all
 	isOnlyEntry bool   // no record of another entry precedes them
-	size        int64  // up to the end of the last whole line
-	fileSize    int64  // with what follows that line
+	size        int64  // the offset just after the last complete line
+	fileSize    int64  // including an incomplete last line
 }
 
 func readEnding(file *os.File) (ending, error) {
@@ -78,7 +81,7 @@ func readEnding(file *os.File) (ending, error) {
 	}
 }
 
-// parseEnding describes the last bytes of a file. It passes over lines that are no records.
+// parseEnding describes data, the last bytes of a file. It ignores lines that are not records.
 func parseEnding(data []byte) ending {
 	data = data[:bytes.LastIndexByte(data, '\n')+1]
 	found := ending{isOnlyEntry: true, size: int64(len(data))}
@@ -101,7 +104,7 @@ func parseEnding(data []byte) ending {
 	return found
 }
 
-// indexOf returns the member "seq" of a record.
+// indexOf returns the "seq" field of the record in line, which is the index of its entry.
 func indexOf(line []byte) (index uint64, isRecord bool) {
 	_, rest, _ := bytes.Cut(line, []byte(`","seq":`))
 	digits, _, _ := bytes.Cut(rest, []byte{','})

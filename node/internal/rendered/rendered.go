@@ -1,5 +1,6 @@
-// Package rendered encodes the cursor that says how far the city logs are rendered. The renderer writes it, and the
-// checks of a data folder read it as evidence of what the node has executed. The package starts no goroutine.
+// Package rendered defines the cursor file, which records how much of the history has been written ("rendered") to each
+// city log. Package render writes the file. The checks of a data directory also read it, as evidence of which entries
+// the node has executed. The package starts no goroutine.
 package rendered
 
 import (
@@ -13,21 +14,26 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// File is the name of the cursor. It lies beside the history, because the folder of the city logs may be deleted.
+// File is the name of the cursor file. It is in the history's directory, because operators may delete the directory of
+// the city logs.
 const File = "city-logs.cursor"
 
-// Mark says which fact a log gets next: the first from a position on, after some records of that entry.
-// A line names its entry but not its place in it, so a file tells only the number of these records.
+// Mark identifies the next fact to write to a city log. It is the city's first fact at or after From, once Skip of the
+// city's facts in the entry From.Index have been skipped.
+//
+// Skip is needed for a mark that is derived from the log file itself. A line contains its entry's index, but not its
+// position within the entry, so the file shows only how many lines of that entry were written.
 type Mark struct {
 	From dems.Position `json:"from"`
 	Skip int           `json:"skip,omitzero"`
 }
 
-// Stage says how far a log is with the records of level 1, which come first.
+// Stage says whether a city log has received its records from feature level 1. Those are not part of the history, and
+// are copied to the start of the log before any fact is written.
 //
-//	Unknown → Copying    the log has no record
-//	Unknown → Following  it has one, so only the cursor was lost
-//	Copying → Following  all are written; after a crash before that, they are written anew
+//	Unknown → Copying    the log file has no records, and there are level-1 records to copy
+//	Unknown → Following  the file has records, so only the cursor was lost; or there is nothing to copy
+//	Copying → Following  all are copied; after a crash before that, the copy starts again
 type Stage string
 
 // The stages.
@@ -37,14 +43,14 @@ const (
 	Following Stage = "following"
 )
 
-// Progress is what the cursor keeps of a log.
+// Progress is what the cursor stores for one city log.
 type Progress struct {
 	Stage Stage `json:"stage"`
-	First Mark  `json:"first"` // at the beginning of the present file
-	Next  Mark  `json:"next"`  // behind the last line that was written
+	First Mark  `json:"first"` // where the current log file begins
+	Next  Mark  `json:"next"`  // just after the last line that was written
 }
 
-// Cursor is the progress of each city's log. Its file has one line: a CRC-32 and JSON.
+// Cursor maps each city to the progress of its log. Its file has one line: a CRC-32, a space, and the map as JSON.
 type Cursor map[string]*Progress
 
 // Read returns the cursor at path, or an empty one if the file is missing or damaged.
@@ -70,7 +76,8 @@ func seal(encoded []byte) []byte {
 	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(encoded), encoded)
 }
 
-// LastIndex returns the last entry of which a log has got a record, or 0.
+// LastIndex returns the index of the last entry whose facts the cursor shows to have been rendered, or 0. It uses only
+// marks that lie after a fact of their entry, which are those with a Place above 0.
 func (c Cursor) LastIndex() (index uint64) {
 	for _, log := range c {
 		if log != nil && log.Next.From.Place > 0 {

@@ -13,31 +13,32 @@ import (
 )
 
 const (
-	// Interval is how often a node looks at its disk, its memory and its progress.
+	// Interval is how often a node checks its disk, its memory and its progress.
 	Interval = time.Second
-	// It also looks after hurriedInterval if the state may have grown by hurriedBytes.
+	// The disk and memory are checked as often as every hurriedInterval while the state grows quickly, which means by
+	// hurriedBytes since the last check.
 	hurriedInterval = 100 * time.Millisecond
 	hurriedBytes    = 128 << 10
-	// The reserve of a resource is one part in reserveShare, at most maxReserve. It is raised to the resource's
-	// floor, but not beyond one part in floorShare.
+	// The reserve of a disk or of memory is 1/reserveShare of its size, but at most maxReserve. If that is less than
+	// diskFloor or memoryFloor, it is raised to that minimum, but not above 1/floorShare of the size.
 	maxReserve   = 512 << 20
 	reserveShare = 20
 	floorShare   = 3
 )
 
-// Shortage remembers what is nearly used up. The status says it, so front ends refuse what makes the state grow.
-// Its methods are safe for concurrent use.
+// Shortage remembers which resource, if any, is nearly used up. The node reports that in its status, so that front ends
+// can reject requests that would make the state grow. Its methods are safe for concurrent use.
 type Shortage struct {
-	Look          func() string // returns what is nearly used up now, as ShortOf does
-	IsMemoryTight func() bool   // nil: it never is
+	Look          func() string // checks the resources, and returns a result like that of ShortOf
+	IsMemoryTight func() bool   // reports whether to warn that memory is filling up; may be nil
 	Logger        *slog.Logger
 
 	last    atomic.Pointer[string]
 	isTight atomic.Bool
-	lasting condition.Condition
+	lasting condition.Condition // keeps a continuing shortage from being logged at every check
 }
 
-// Note looks again.
+// Note checks the resources, stores the result for Last and Warnings, and logs a shortage or its end.
 func (s *Shortage) Note() {
 	before, short := s.Last(), s.Look()
 	s.last.Store(&short)
@@ -56,7 +57,7 @@ func (s *Shortage) Note() {
 		"new bookings are rejected", "short", short, "before", before)
 }
 
-// Last returns what Note has found last, "" if nothing.
+// Last returns the resource that was short at the last check, or "" if none was.
 func (s *Shortage) Last() string {
 	if last := s.last.Load(); last != nil {
 		return *last
@@ -64,7 +65,7 @@ func (s *Shortage) Last() string {
 	return ""
 }
 
-// Warnings returns the problem of a node whose memory is about to run short. It stops no sale.
+// Warnings returns a low_memory problem if memory is filling up, but is not short yet. Sales continue in that case.
 func (s *Shortage) Warnings() []cluster.Problem {
 	if !s.isTight.Load() {
 		return nil
@@ -73,7 +74,7 @@ func (s *Shortage) Warnings() []cluster.Problem {
 		"nearly full. Archive past events with demsctl event archive, or add memory.")}
 }
 
-// Run keeps looking until ctx ends. Size estimates the bytes of the state.
+// Run calls Note periodically until ctx is done. size estimates the size of the state in bytes.
 func (s *Shortage) Run(ctx context.Context, size func() uint64) {
 	s.Note()
 	looked, sizeThen := time.Now(), size()
@@ -88,7 +89,8 @@ func (s *Shortage) Run(ctx context.Context, size func() uint64) {
 	}
 }
 
-// ShortOf returns what is nearly used up on the machine of a disk, "" if nothing is.
+// ShortOf returns the result of disk.Short if that finds a shortage. Otherwise it returns "memory" if memory is nearly
+// used up, or "".
 func ShortOf(disk *Disk) string {
 	if short := disk.Short(); short != "" {
 		return short
@@ -99,7 +101,8 @@ func ShortOf(disk *Disk) string {
 	return ""
 }
 
-// reserve returns how many of all bytes are kept for what does not make the state grow.
+// reserve returns the reserve for a resource of all bytes, with floor as the usual minimum. The reserve is left for
+// work that does not make the state grow.
 func reserve(all, floor uint64) uint64 {
 	return max(min(all/reserveShare, maxReserve), min(all/floorShare, floor))
 }

@@ -17,8 +17,8 @@ func TestDiskIsShort(t *testing.T) {
 		{512, 100 << 10, 0, 0, ""},
 		{1511, 100 << 10, 1000, 2000, "disk"}, // a large state
 		{1512, 100 << 10, 1000, 2000, ""},
-		{612, 100 << 10, 1000, 2900, ""},  // while it is written
-		{511, 100 << 10, 1, 2000, "disk"}, // it has shrunk
+		{612, 100 << 10, 1000, 2900, ""},  // while the third snapshot is being written
+		{511, 100 << 10, 1, 2000, "disk"}, // the state has shrunk since the stored snapshots
 		{63, 200, 0, 0, "disk"},
 		{22, 64, 0, 0, ""},
 		{33, 64, 4, 0, "disk"}, // before the first snapshot

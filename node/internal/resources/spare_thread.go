@@ -5,15 +5,18 @@ import (
 	"sync"
 )
 
-// spareThread counts the long computations of this process that have a second thread.
+// spareThread counts the calls of TakeSpareThread that have not been released yet.
 var spareThread struct {
 	sync.Mutex
 	users int
 }
 
-// TakeSpareThread lets a process that runs one thread at a time run two, until release is called. It is
-// for work on the whole state. Go would let that keep the only thread for 10 ms or more at each step of
-// a request; the kernel switches at once.
+// TakeSpareThread raises GOMAXPROCS from 1 to 2, until all callers have called release. It does nothing if the process
+// already has more than one thread for other reasons.
+//
+// Call it before a long computation, such as one that visits the whole state. With GOMAXPROCS=1, the computation would
+// delay each step of every request by Go's time slice of 10 ms or more. With a second thread, the kernel preempts it
+// immediately.
 func TakeSpareThread() (release func()) {
 	spareThread.Lock()
 	defer spareThread.Unlock()

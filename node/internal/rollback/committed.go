@@ -21,32 +21,34 @@ import (
 )
 
 const (
-	// CommittedFile has the lineage of a data folder.
+	// CommittedFile is the name of the file in the data directory that stores the lineage.
 	CommittedFile = "committed"
-	// writeDelay is how long after a commit the file is written. The answer has left by then, and one
-	// write covers all commits of that time.
+	// writeDelay is how long after a commit the file is written. The response has been sent by then, and one write
+	// covers all commits in that time.
 	writeDelay = 10 * time.Millisecond
 	// maxFileBytes bounds the content of the file: four numbers for each span, and the incarnation.
 	maxFileBytes = (4*lineage.MaxSpans + 2) * binary.MaxVarintLen64
 )
 
-// Committed is the lineage of the entries that a node has applied, also before its start. Raft stores no
-// commit index. It is safe for concurrent use.
+// Committed records the lineage of the entries that a node has applied, across restarts, because Raft does not store
+// its commit index. A lineage has one span, a range of indexes, for each term. Committed is safe for concurrent use.
 //
-// Its file is never synced. A file that is old, torn or lost says less, but nothing wrong: an entry is
-// durable before it is applied.
+// Its file is never synced. If the file is outdated, damaged or missing, the node knows of fewer committed entries. But
+// the file never lists an entry that a crash can remove from the log, because entries are durable before they are
+// applied.
 type Committed struct {
 	path        string
 	incarnation uint64
 	log         raft.LogStore
-	grown       wait.Signal
+	grown       wait.Signal  // tells Run that spans has changed
 	lost        lineage.Span // see Lost
 
-	// IsAlone reports whether no other node has the log. The file is then the only proof of a loss, and is written
-	// before an entry is acknowledged. It may be nil, and is set before the first entry is applied.
+	// IsAlone reports whether the cluster has no other node. The file is then the only way to notice that the Raft log
+	// has lost entries, so Add writes it before the entry is acknowledged. IsAlone may be nil, and must be set before
+	// the first entry is applied.
 	IsAlone func() bool
 
-	writing chan struct{} // full while the fields below are used
+	writing chan struct{} // a lock for the next two fields: holds an element while write runs
 	file    *os.File      // nil until the first write, and after one that failed
 	written uint64        // the last index in the file
 
@@ -56,7 +58,7 @@ type Committed struct {
 
 // stored is the content of CommittedFile.
 type stored struct {
-	incarnation uint64 // an older program leaves the file behind when it empties the folder
+	incarnation uint64 // identifies a file that an older version left behind when it replaced the node
 	spans       lineage.Lineage
 }
 
@@ -65,7 +67,8 @@ func storedFields(c *cluster.Codec, s *stored) {
 	lineage.Fields(c, &s.spans)
 }
 
-// OpenCommitted returns what a data folder knows to be committed. Newest is its newest snapshot, or nil.
+// OpenCommitted reads the lineage that the data directory dir has for incarnation, and checks it against log and
+// newest. newest is the newest Raft snapshot, or nil.
 func OpenCommitted(dir string, incarnation uint64, log raft.LogStore, newest *raft.SnapshotMeta) *Committed {
 	c := &Committed{
 		path: filepath.Join(dir, CommittedFile), incarnation: incarnation, log: log, grown: wait.NewSignal(),
@@ -75,10 +78,11 @@ func OpenCommitted(dir string, incarnation uint64, log raft.LogStore, newest *ra
 	switch spans := ReadCommitted(dir, incarnation); {
 	case containsEnd(log, newest, spans.End()):
 		c.spans = spans
-	case endsBefore(log, newest, spans.End()):
+	case endsBefore(log, newest, spans.End()): // raft.db was rolled back or truncated
 		c.lost = spans.End()
 	default:
-		_ = os.Remove(c.path) // if it stays, the first write replaces it
+		// The file is missing, or describes a different log. If it cannot be removed, the first write replaces it.
+		_ = os.Remove(c.path)
 	}
 
 	if newest != nil {
@@ -87,8 +91,8 @@ func OpenCommitted(dir string, incarnation uint64, log raft.LogStore, newest *ra
 	return c
 }
 
-// ReadCommitted returns what the file in dir says of an incarnation, or of any if that is 0. It returns nil if the
-// file is missing or damaged.
+// ReadCommitted returns the lineage in the file in dir. It returns nil if the file is missing or damaged, or belongs to
+// an incarnation other than incarnation. An incarnation of 0 matches any.
 func ReadCommitted(dir string, incarnation uint64) lineage.Lineage {
 	file, ok := readStored(filepath.Join(dir, CommittedFile))
 	isOfAnother := incarnation != 0 && file.incarnation != incarnation
@@ -98,7 +102,8 @@ func ReadCommitted(dir string, incarnation uint64) lineage.Lineage {
 	return file.spans
 }
 
-// Lost returns the span of the last applied entry if the folder lacked that entry at the start, and else the zero one.
+// Lost returns the last span of the stored lineage if, when the node started, its Raft log and snapshot ended before
+// that span did. The node has then lost entries that it had applied. Otherwise Lost returns the zero Span.
 func (c *Committed) Lost() lineage.Span { return c.lost }
 
 // endsBefore reports whether log and the newest snapshot both end before span does.
@@ -114,13 +119,14 @@ func endsBefore(log raft.LogStore, newest *raft.SnapshotMeta, span lineage.Span)
 	return isBefore(entry.Term, entry.Index, span)
 }
 
-// isBefore compares the end of a log with that of span, as Raft compares those of a candidate and a voter.
+// isBefore reports whether a log whose last entry has term and index is less up to date than one that ends with span.
+// This is the comparison that Raft uses in elections.
 func isBefore(term, index uint64, span lineage.Span) bool {
 	return cmp.Or(cmp.Compare(term, span.Term), cmp.Compare(index, span.Last)) < 0
 }
 
-// containsEnd reports whether a folder has the last entry of a span. The files of a folder that was copied
-// while its node ran are of different moments.
+// containsEnd reports whether log has the last entry of span, or the snapshot newest covers it. That can be false if
+// the directory was copied while its node was running, because its files are then from different moments.
 func containsEnd(log raft.LogStore, newest *raft.SnapshotMeta, span lineage.Span) bool {
 	if newest != nil && span.Last <= newest.Index {
 		return span.Term <= newest.Term
@@ -130,7 +136,8 @@ func containsEnd(log raft.LogStore, newest *raft.SnapshotMeta, span lineage.Span
 	return log.GetLog(span.Last, &entry) == nil && entry.Term == span.Term
 }
 
-// readStored reads the file: a CRC-32, the content with its length, and the rest of a longer earlier one.
+// readStored reads the file at path: a CRC-32, and then the content, prefixed with its length. The file is overwritten
+// without being truncated, so bytes of a longer, earlier version may follow.
 func readStored(path string) (file stored, ok bool) {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -150,7 +157,7 @@ func readStored(path string) (file stored, ok bool) {
 	return file, err == nil
 }
 
-// Add notes that an entry is committed, and so are all before it.
+// Add records that the entry with index and term is committed, and therefore all entries before it.
 func (c *Committed) Add(index, term uint64) {
 	c.extend(index, term)
 	if c.IsAlone != nil && c.IsAlone() {
@@ -163,7 +170,7 @@ func (c *Committed) extend(index, term uint64) {
 	defer c.mu.Unlock()
 
 	switch end := c.spans.End(); {
-	case index <= end.Last || term < end.Term: // the log is applied again after a start
+	case index <= end.Last || term < end.Term: // already known: the log is being replayed after a restart
 		return
 	case term == end.Term && len(c.spans) > 0:
 		c.spans[len(c.spans)-1].Last = index
@@ -174,7 +181,8 @@ func (c *Committed) extend(index, term uint64) {
 	c.grown.Set()
 }
 
-// spanUpTo returns the span that ends with an entry, as far back as the log has it after another index.
+// spanUpTo returns the span of the entries of term that ends at index. It begins no earlier than after+1, and includes
+// earlier entries only if they are still in the log.
 func (c *Committed) spanUpTo(after, index, term uint64) lineage.Span {
 	var entry raft.Log
 	isOfTerm := func(at uint64) bool { return c.log.GetLog(at, &entry) == nil && entry.Term == term }
@@ -188,8 +196,8 @@ func (c *Committed) spanUpTo(after, index, term uint64) lineage.Span {
 	return span
 }
 
-// termStartTime returns the time of an entry that begins a term, and 0 for every other one. Raft appends an
-// empty entry when it has elected a leader, and at no other time.
+// termStartTime returns the time of entry in Unix milliseconds if it is the first of its term, and otherwise 0. Raft
+// appends a no-op entry when a leader is elected, and at no other time.
 func termStartTime(entry *raft.Log) uint64 {
 	if entry.Type != raft.LogNoop {
 		return 0
@@ -214,7 +222,7 @@ func (c *Committed) Lineage() lineage.Lineage {
 // Run writes the file after commits, until ended is closed.
 func (c *Committed) Run(ended <-chan struct{}, logger *slog.Logger) {
 	defer func() {
-		_ = c.write() // an old file says nothing wrong
+		_ = c.write() // an outdated file is harmless; see Committed
 		c.close()
 	}()
 
@@ -239,14 +247,17 @@ func (c *Committed) Run(ended <-chan struct{}, logger *slog.Logger) {
 	}
 }
 
-// write overwrites the file in place. Some file systems sync a file that is renamed or truncated.
+// write stores the lineage, if it has grown. It overwrites the file in place, because some file systems sync a file
+// when it is renamed or truncated.
 func (c *Committed) write() error {
 	c.writing <- struct{}{}
 	defer func() { <-c.writing }()
 
 	spans := c.Lineage()
 	end := spans.End()
-	if end.Last == c.written || isBefore(end.Term, end.Last, c.lost) { // the proof of a loss has to outlast a restart
+	// Until the node has applied the lost entries again, the old file stays, so that Lost still reports them after
+	// another restart.
+	if end.Last == c.written || isBefore(end.Term, end.Last, c.lost) {
 		return nil
 	}
 
@@ -274,7 +285,7 @@ func (c *Committed) write() error {
 // close closes the file, if it is open.
 func (c *Committed) close() {
 	if c.file != nil {
-		_ = c.file.Close() // a file that is lost says nothing wrong
+		_ = c.file.Close() // a lost write is harmless; see Committed
 		c.file = nil
 	}
 }

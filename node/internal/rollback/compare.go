@@ -13,19 +13,21 @@ import (
 )
 
 const (
-	// compareInterval is how often a node compares histories until it is in step with its leader.
+	// compareInterval is how often a node compares histories, until a majority and the leader agree with it.
 	compareInterval = 250 * time.Millisecond
-	// askTimeout bounds one question to all voters.
+	// askTimeout limits one round of requests to all voters.
 	askTimeout = 500 * time.Millisecond
 )
 
 // answer is what a peer has said about its history.
 type answer struct {
 	answered     bool
-	isOldVersion bool // its program does not compare histories, so it contradicts nothing
+	isOldVersion bool // it runs a version without lineages, so it counts as agreeing
 	committed    lineage.Lineage
 }
 
+// answerOf asks node id for its lineage. A node that was restored from a different backup belongs to another cluster,
+// and counts as not having responded.
 func (g *Guard) answerOf(ctx context.Context, id cluster.NodeID) answer {
 	peer := g.config.Node.Peer(id)
 	if peer == nil {
@@ -48,17 +50,18 @@ type leadership struct {
 	term   uint64
 }
 
-// comparison is the outcome of one question to all voters.
+// comparison is the outcome of comparing this node's history with those of the voters.
 type comparison struct {
-	agreed        bool             // a majority contradicts nothing
-	contradicted  bool             // a majority has another history
-	others        []cluster.NodeID // the voters that have another history
+	agreed        bool             // a majority has responded without contradicting this node
+	contradicted  bool             // a majority has a different history
+	others        []cluster.NodeID // the voters that have a different history
 	differs       uint64           // an index at which one of them differs
-	followsLeader bool             // the leader has committed in its term, and contradicts nothing
+	followsLeader bool             // the leader has committed an entry in its term, and does not contradict this node
 }
 
-// ask compares this node's history with those of the voters, until a majority has decided and the leader,
-// if there is one, has answered.
+// ask fetches the voters' lineages, and compares them with this node's. It returns once a majority contradicts the
+// node, or once a majority agrees and current.leader, if there is one, has responded. Otherwise it returns after
+// askTimeout, or when all have responded.
 func (g *Guard) ask(ctx context.Context, current leadership) (c comparison) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -85,7 +88,7 @@ func (g *Guard) ask(ctx context.Context, current leadership) (c comparison) {
 	return c
 }
 
-// compare compares a node's history with the answers so far.
+// compare compares own, this node's lineage, with the answers that have arrived so far.
 func compare(own lineage.Lineage, answers map[cluster.NodeID]answer, current leadership, majority int) (c comparison) {
 	agreeing := 0
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
@@ -107,11 +110,14 @@ func compare(own lineage.Lineage, answers map[cluster.NodeID]answer, current lea
 	return c
 }
 
-// difference returns an index at which a voter's history differs from a node's own.
+// difference reports whether theirs, a voter's lineage, conflicts with own, and returns an index at which they differ.
+// all has the answers of all voters so far.
 //
-// A voter that has caught up by a snapshot knows no terms before it. But if it has committed in a later term
-// of another voter, it has that voter's history, and differs wherever that one does. That other voter may be
-// wrong, so it does not speak for one that has this node's last entry.
+// A voter that has caught up from a snapshot knows no terms before that snapshot, so its lineage may show no conflict
+// although its history differs. If its last term is later than this node's, and a second voter's lineage includes that
+// term, the two share a history. The first voter then conflicts wherever the second one does.
+//
+// The second voter may be lying, so this inference is not made if theirs itself includes this node's last entry.
 func difference(own, theirs lineage.Lineage, all map[cluster.NodeID]answer) (index uint64, found bool) {
 	index, found = own.Contradicts(theirs)
 	term := theirs.End().Term
@@ -133,8 +139,9 @@ func difference(own, theirs lineage.Lineage, all map[cluster.NodeID]answer) (ind
 	return 0, false
 }
 
-// Run compares histories until the node stops: after its start, without a leader, and with each new one.
-// A node that follows its leader asks nobody.
+// Run compares this node's history with those of the voters, until the node stops. It does so after the start, after
+// each change of leader or term, and for as long as there is no leader or the node has a Note. Once a majority and the
+// current leader agree with the node, it sends no more requests.
 func (g *Guard) Run() {
 	ctx := g.config.Work
 	var compared leadership
@@ -156,7 +163,7 @@ func (g *Guard) Run() {
 	}
 }
 
-// act makes the transition that a comparison calls for.
+// act changes the guard's state (see Guard) according to c.
 func (g *Guard) act(ctx context.Context, c *comparison) {
 	switch {
 	case c.contradicted:
@@ -168,14 +175,15 @@ func (g *Guard) act(ctx context.Context, c *comparison) {
 		g.resign(ctx, c.others)
 
 	case c.agreed:
-		if g.apart.Swap(false) { // the others were started with their present folders
+		if g.apart.Swap(false) { // for example, the others were restarted with their up-to-date directories
 			g.config.Logger.Info("the majority's history no longer differs, so this node is taking part again")
 		}
 		g.clearNote(ctx)
 	}
 }
 
-// resign asks the majority to replace this node. All but the leader refuse.
+// resign asks the nodes in majority to replace this node. It has left Raft, and doesn't know which of them is the
+// leader, so it asks them all. The others reject the request.
 func (g *Guard) resign(ctx context.Context, majority []cluster.NodeID) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -191,8 +199,9 @@ func (g *Guard) resign(ctx context.Context, majority []cluster.NodeID) {
 	}
 }
 
-// BeforeEmptying writes the note if a majority has another history. The node may have been convicted for
-// its state, or replaced by hand, before it has compared them.
+// BeforeEmptying is called before the node moves its data to replaced/. It writes the Note if a majority has a
+// different history. Run may not have found that out yet, if the node was convicted for its wrong state, or replaced by
+// an operator.
 func (g *Guard) BeforeEmptying() {
 	ctx, cancel := context.WithTimeout(g.config.Work, compareTimeout)
 	defer cancel()

@@ -1,12 +1,14 @@
-// Package rollback protects a node's committed entries from peers whose data folders have returned from
-// an earlier moment. If those peers are a majority, they go on with another history, and Raft would
-// overwrite the last copy of what was acknowledged meanwhile.
+// Package rollback protects a node's committed entries from peers whose data directories were rolled back, for example
+// to a disk snapshot. If those peers are a majority, they commit different entries at the same indexes. Raft would then
+// overwrite the last copy of the writes that were acknowledged before the rollback. In this package, a node's "history"
+// is its sequence of committed entries, and not the history of facts.
 //
-// Committed remembers what the node knows to be committed. Guard refuses Raft's messages that contradict
-// it, and compares it with what the peers know. If a majority has another history, the node leaves Raft
-// and asks to be replaced. A Note then travels with its data to replaced/, and keeps it there.
+// Committed remembers the terms of the entries that the node knows to be committed, its lineage. Guard rejects Raft
+// messages that contradict the lineage, and compares it with those of the peers. If a majority has a different history,
+// the node leaves Raft and asks to be replaced. Its data then moves to replaced/, together with a Note that keeps the
+// data from being deleted automatically.
 //
-// If the node's own log has gone back, Guard lets it elect only a leader that has the lost entries.
+// If the node's own Raft log was rolled back, Guard lets it vote only for a candidate that has the lost entries.
 //
 // The package deletes no data, and decides no replacement. Its caller runs Committed.Run and Guard.Run.
 package rollback

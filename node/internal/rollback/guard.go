@@ -18,26 +18,27 @@ import (
 )
 
 const (
-	// patience is how long a node tries to compare histories before a snapshot or an emptying replaces
-	// its data. It cannot wait for ever: the snapshot may have the address at which the leader answers.
+	// compareTimeout is how long a node tries to compare histories before its data is overwritten by the leader's
+	// snapshot, or moved to replaced/. It cannot wait forever, because the leader's current address may be known only
+	// from the very snapshot that is waiting.
 	compareTimeout = 2 * time.Second
-	// retryPause is the pause between those attempts.
+	// retryPause is the pause between two attempts to compare histories.
 	retryPause = 50 * time.Millisecond
 )
 
 var errApart = errors.New("the node is not participating in Raft, because a majority has a different history")
 
-// Node is a guard's own node.
+// Node is what a Guard needs from the node that it runs in.
 type Node interface {
 	Voters() quorum.Voters
 	Peer(id cluster.NodeID) lineage.Peer // nil if the node is unknown
 	Leader() cluster.NodeID              // "" if none is known
 	Term() uint64
-	// IsConfirmed reports whether a majority has had the node's present state.
+	// IsConfirmed reports whether a majority has had the node's current state.
 	IsConfirmed(ctx context.Context) bool
 }
 
-// Config says which node a guard works for.
+// Config connects a Guard with its node.
 type Config struct {
 	Dir       string
 	Self      cluster.Incarnation
@@ -45,27 +46,30 @@ type Config struct {
 	Committed *Committed
 	Node      Node
 	Logger    *slog.Logger
-	Work      context.Context // ends when the node is to stop
+	Work      context.Context // done when the node is stopping
 	Fail      func(error)     // is called when the note cannot be written
 }
 
-// Guard keeps a node from losing committed entries unnoticed. It is safe for concurrent use.
+// Guard keeps Raft from overwriting a node's committed entries unnoticed. It is safe for concurrent use. It has three
+// states:
 //
-//	state     begins when                         Raft's messages
-//	in step   the node starts, or is confirmed    pass
-//	noted     a leader contradicts its entries    pass, unless they contradict them
-//	apart     a majority contradicts them         are refused, and none is sent
+//	state   begins when                               Raft messages
+//	normal  the node starts without a Note, or a      are accepted, unless they contradict the
+//	        majority confirms its state (clearNote)   committed entries
+//	noted   a leader contradicts the committed        as above; a Note now protects the data
+//	        entries
+//	apart   a majority contradicts them               are all rejected, and none are sent
 //
-// One leader is not enough to set a node apart: that leader may be the one with the lost history.
+// One leader is not enough to make a node leave Raft, because that leader may itself be the node that was rolled back.
 type Guard struct {
 	config  Config
-	apart   atomic.Bool
-	note    atomic.Pointer[Note] // nil: in step
-	noting  chan struct{}        // full while the note's file changes
-	compare wait.Signal          // a leader was refused
+	apart   atomic.Bool          // the node has left Raft
+	note    atomic.Pointer[Note] // nil in the normal state
+	noting  chan struct{}        // a lock: holds an element while the note's file is written or deleted
+	compare wait.Signal          // wakes Run when a leader's request was rejected
 }
 
-// NewGuard returns the guard of a data folder.
+// NewGuard returns a Guard for the data directory config.Dir. It loads a Note that an earlier process has left there.
 func NewGuard(config Config) *Guard {
 	g := &Guard{config: config, noting: make(chan struct{}, 1), compare: wait.NewSignal()}
 	if note, found := ReadNote(config.Dir); found && note.IsOf(config.Self.Number) {
@@ -78,10 +82,10 @@ func NewGuard(config Config) *Guard {
 	return g
 }
 
-// Note returns the note about the node's present data, or nil.
+// Note returns the note about the node's current data, or nil if no conflict is known.
 func (g *Guard) Note() *Note { return g.note.Load() }
 
-// Apart returns an error while the node takes no part in Raft.
+// Apart returns an error while the node stays out of Raft, because a majority has a different history.
 func (g *Guard) Apart() error {
 	if g.apart.Load() {
 		return errApart
@@ -89,8 +93,9 @@ func (g *Guard) Apart() error {
 	return nil
 }
 
-// CheckCandidate returns an error if a log that ends with term and index lacks entries that this node has applied and
-// lost. The node votes as if it still had them. Otherwise it could elect a leader with a peer that never got them.
+// CheckCandidate returns an error if a candidate whose log ends with term and index lacks entries that this node has
+// applied, but has since lost from its Raft log. The node thus votes as if it still had them. Otherwise it could form a
+// majority with a peer that never received them, and elect a leader without them.
 func (g *Guard) CheckCandidate(term, index uint64) error {
 	if lost := g.config.Committed.Lost(); isBefore(term, index, lost) {
 		return fmt.Errorf("the candidate lacks committed entries up to %d, which the raft.db of %s has lost", lost.Last,
@@ -99,14 +104,17 @@ func (g *Guard) CheckCandidate(term, index uint64) error {
 	return nil
 }
 
-// CheckEntries returns an error if a leader's request contradicts committed entries. The leader's term
-// must not be over: only then does Raft promise that it has them all.
+// CheckEntries returns an error if request contradicts entries that this node knows to be committed. applied is Raft's
+// applied index.
+//
+// Call it only if the request's term is at least the node's current term. Raft guarantees only for such a leader that
+// it has all committed entries, so an outdated leader may differ without any rollback.
 func (g *Guard) CheckEntries(request *raft.AppendEntriesRequest, applied uint64) error {
 	g.addApplied(request.Term, applied)
 	previous, end := request.PrevLogEntry, g.config.Committed.End()
 	isHeartbeat := previous == 0 && len(request.Entries) == 0
 	continues := previous == end.Last && request.PrevLogTerm == end.Term
-	isBeyond := previous > end.Last && request.PrevLogTerm >= end.Term // Raft compares it with the log
+	isBeyond := previous > end.Last && request.PrevLogTerm >= end.Term // Raft's own consistency check covers this
 	if isHeartbeat || continues || isBeyond {
 		return nil
 	}
@@ -115,7 +123,8 @@ func (g *Guard) CheckEntries(request *raft.AppendEntriesRequest, applied uint64)
 		return g.refuse(request.RPCHeader, index)
 	}
 
-	// A machine that resumes from a snapshot of its memory goes on in the same term.
+	// Equal terms are not always enough. A leader that is resumed from a snapshot of its virtual machine's memory
+	// continues in the same term, and appends different entries. So the contents are compared too.
 	for _, entry := range request.Entries {
 		var own raft.Log
 		if entry.Index > end.Last || g.config.Committed.log.GetLog(entry.Index, &own) != nil {
@@ -128,8 +137,9 @@ func (g *Guard) CheckEntries(request *raft.AppendEntriesRequest, applied uint64)
 	return nil
 }
 
-// addApplied completes the committed entries before the leader of a later term is checked. The state machine
-// has not seen the empty ones, but Raft would never apply others in their place.
+// addApplied extends the lineage to applied, Raft's applied index, before a request from the leader of a later term is
+// checked. The lineage normally ends at the last entry that the state machine has seen, which excludes no-ops and
+// barriers. But those are committed too, and Raft would never apply other entries that replaced them.
 func (g *Guard) addApplied(term, applied uint64) {
 	committed := g.config.Committed
 	if end := committed.End(); term <= end.Term || applied <= end.Last {
@@ -142,7 +152,7 @@ func (g *Guard) addApplied(term, applied uint64) {
 	}
 }
 
-// lineageOf returns what a request shows of the leader's log.
+// lineageOf returns the part of the leader's lineage that request reveals: its entries, and the one before them.
 func lineageOf(request *raft.AppendEntriesRequest) (shown lineage.Lineage) {
 	if previous := request.PrevLogEntry; previous > 0 {
 		shown = append(shown, lineage.Span{Term: request.PrevLogTerm, First: previous, Last: previous})
@@ -157,8 +167,8 @@ func lineageOf(request *raft.AppendEntriesRequest) (shown lineage.Lineage) {
 	return shown
 }
 
-// CheckSnapshot is CheckEntries for a snapshot. A snapshot does not show which entries it has replaced,
-// so the guard asks its sender.
+// CheckSnapshot is CheckEntries for a snapshot. A snapshot reveals only the term of its last entry, so the guard also
+// asks the sender for its lineage. If the sender does not respond within compareTimeout, the snapshot is accepted.
 func (g *Guard) CheckSnapshot(request *raft.InstallSnapshotRequest, applied uint64) error {
 	g.addApplied(request.Term, applied)
 	own := g.config.Committed.Lineage()
@@ -185,7 +195,8 @@ func (g *Guard) CheckSnapshot(request *raft.InstallSnapshotRequest, applied uint
 	return errors.Join(g.Apart(), g.config.Work.Err())
 }
 
-// refuse notes that a leader has another entry at an index, and returns the error for it.
+// refuse handles a request from leader that conflicts with the committed entry at index. It writes the Note, wakes Run
+// to ask the other voters, and returns the error for the request.
 func (g *Guard) refuse(leader raft.RPCHeader, index uint64) error {
 	g.createNote(index, []cluster.NodeID{cluster.NodeID(leader.Addr)})
 	g.compare.Set()
@@ -194,7 +205,8 @@ func (g *Guard) refuse(leader raft.RPCHeader, index uint64) error {
 		g.config.Self.Node, index)
 }
 
-// createNote writes the note, unless there is one.
+// createNote writes the Note, unless there already is one. differs is an index at which the nodes in others have a
+// different entry.
 func (g *Guard) createNote(differs uint64, others []cluster.NodeID) {
 	g.noting <- struct{}{}
 	defer func() { <-g.noting }()
@@ -216,7 +228,8 @@ func (g *Guard) createNote(differs uint64, others []cluster.NodeID) {
 		"nodes", others, "differs", differs, "committed", note.Committed)
 }
 
-// clearNote removes the note once the node has gone on with the majority: the other history has lost.
+// clearNote deletes the Note once the node has committed additional entries, and a majority confirms its state. The
+// cluster has then continued with this node's history, so its data needs no special protection.
 func (g *Guard) clearNote(ctx context.Context) {
 	note := g.note.Load()
 	if note == nil || g.config.Committed.End().Last <= note.Committed || !g.config.Node.IsConfirmed(ctx) {

@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// known is what a node knows that has applied testLog up to index 6.
+// known is the lineage of a node that has applied testLog up to index 6.
 var known = lineage.Lineage{{Term: 2, First: 1, Last: 3, Began: 2000}, {Term: 4, First: 4, Last: 6, Began: 4000}}
 
 func must(t *testing.T, err error) {
@@ -70,7 +70,7 @@ func TestWhatARestartedNodeKnows(t *testing.T) {
 		dir := t.TempDir()
 		path := filepath.Join(dir, CommittedFile)
 		c := applied(t, dir)
-		must(t, os.WriteFile(path, make([]byte, 100), 0o600)) // a longer one was there
+		must(t, os.WriteFile(path, make([]byte, 100), 0o600)) // a longer, earlier version of the file
 		must(t, c.write())
 		c.close()
 		if data, _ := os.ReadFile(path); test.isTorn {
@@ -84,7 +84,7 @@ func TestWhatARestartedNodeKnows(t *testing.T) {
 	}
 }
 
-// trio is n1 of three nodes, with what the others report.
+// trio is the Node for n1 in a cluster of three. It maps the other nodes to the lineages that they report.
 type trio map[cluster.NodeID]lineage.Lineage
 
 type reporting lineage.Lineage
@@ -111,7 +111,7 @@ func newTestGuard(t *testing.T, others trio) *Guard {
 func TestWhichEntriesAreRefused(t *testing.T) {
 	for name, test := range map[string]struct {
 		entry     raft.Log
-		after     uint64 // the term before it
+		after     uint64 // the term of the previous entry
 		applied   uint64
 		isRefused bool
 	}{
@@ -184,7 +184,7 @@ func TestNodeComparesBeforeItIsEmptied(t *testing.T) {
 	}
 }
 
-// BenchmarkBooking is what the guard adds to each batch on a follower.
+// BenchmarkBooking measures the work that the guard adds to each batch on a follower.
 func BenchmarkBooking(b *testing.B) {
 	committed := OpenCommitted(b.TempDir(), 1, raft.NewInmemStore(), nil)
 	g := NewGuard(Config{Dir: b.TempDir(), Committed: committed})
@@ -198,7 +198,7 @@ func BenchmarkBooking(b *testing.B) {
 	}
 }
 
-// TestVoterThatKnowsOnlyASnapshot has n2 contradict the node, and n3 know nothing of the entries that differ.
+// In TestVoterThatKnowsOnlyASnapshot, n2 contradicts the node, and n3's lineage starts after the entries that differ.
 func TestVoterThatKnowsOnlyASnapshot(t *testing.T) {
 	other := lineage.Lineage{{Term: 3, First: 4, Last: 19}, {Term: 7, First: 20, Last: 30, Began: 7000}}
 

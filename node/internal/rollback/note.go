@@ -13,19 +13,20 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// NoteFile has the Note of a data folder, or of the former data in it.
+// NoteFile is the name of the file that holds a Note, in a data directory or in its replaced/ subdirectory.
 const NoteFile = "rollback.json"
 
-// Note says that a folder has committed entries that other nodes contradict.
+// Note records that a data directory has committed entries that other nodes contradict. It may hold the only copy of
+// acknowledged writes.
 type Note struct {
 	Incarnation uint64    `json:"incarnation"`
-	Found       time.Time `json:"found"`
+	Found       time.Time `json:"found"`     // when the conflict was detected
 	Differs     uint64    `json:"differs"`   // an index at which the histories differ
 	Committed   uint64    `json:"committed"` // the last index that the node knew to be committed
 }
 
-// ReadNote returns the note of a folder, and reports whether it has one. A note that is damaged is
-// the zero Note: it protects the data all the same.
+// ReadNote returns the note in dir, and reports whether there is one. If the file is damaged, it returns the zero Note
+// and true, so that the data stays protected.
 func ReadNote(dir string) (note Note, found bool) {
 	data, err := os.ReadFile(filepath.Join(dir, NoteFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -37,8 +38,8 @@ func ReadNote(dir string) (note Note, found bool) {
 	return note, true
 }
 
-// IsOf reports whether a note is about an incarnation. An older program leaves the note behind when it
-// empties the folder.
+// IsOf reports whether n concerns the data of incarnation. It may be about an earlier one, because older versions of
+// DEMS leave the file behind when they move the data to replaced/. A damaged note matches every incarnation.
 func (n Note) IsOf(incarnation uint64) bool { return n.Incarnation == incarnation || n == Note{} }
 
 func writeNote(dir string, note Note) error {
@@ -49,7 +50,7 @@ func writeNote(dir string, note Note) error {
 	return durable.Write(filepath.Join(dir, NoteFile), 0o600, seal.Add(data))
 }
 
-// RemoveNote removes the note of a folder, if it has one.
+// RemoveNote deletes the note in dir, if there is one.
 func RemoveNote(dir string) error {
 	err := os.Remove(filepath.Join(dir, NoteFile))
 	if errors.Is(err, fs.ErrNotExist) {

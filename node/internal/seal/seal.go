@@ -1,5 +1,6 @@
-// Package seal gives the JSON files of a data folder a last member, which is a checksum of all bytes before it.
-// Earlier programs ignore the member, and drop it when they write the file. So a file without it is valid, too.
+// Package seal adds a checksum to the JSON files in a data directory. It is the last field of the object, and covers
+// all bytes before that field. Older versions of DEMS ignore the field, and drop it when they rewrite the file, so a
+// file without a checksum is valid too.
 package seal
 
 import (
@@ -13,12 +14,13 @@ const checksumField = ",\n  \"checksum\": "
 
 var errWrongChecksum = errors.New("wrong checksum")
 
-// Add adds the checksum to a JSON object that has members.
+// Add returns object with a checksum field added. object must be a JSON object with at least one field.
 func Add(object []byte) []byte {
 	fields := bytes.TrimSuffix(bytes.TrimSpace(object), []byte("}"))
 	return appendChecksum(bytes.TrimSpace(fields))
 }
 
+// appendChecksum completes fields, a JSON object without its closing brace, with the checksum field and the brace.
 func appendChecksum(fields []byte) []byte {
 	sum := crc32.Checksum(fields, crc32.MakeTable(crc32.Castagnoli))
 	return fmt.Appendf(nil, "%s%s\"%08x\"\n}\n", fields, checksumField, sum)

@@ -1,16 +1,16 @@
-// Package slots bounds how many calls of a kind a node serves at once. It owns the count. It never lets a call wait
-// for a slot, and starts no goroutine.
+// Package slots limits how many calls of one kind a node serves concurrently. A call that finds no free slot fails
+// instead of waiting. The package starts no goroutine.
 package slots
 
 import "dems/cluster"
 
-// Slots has one token for each call that is being served.
+// Slots is a semaphore. The channel holds one element for each call that is being served.
 type Slots chan struct{}
 
-// New returns a number of free slots.
+// New returns Slots that admit up to number concurrent calls.
 func New(number int) Slots { return make(Slots, number) }
 
-// Take takes a slot until the returned function is called. It returns an error if there is none.
+// Take occupies a slot until release is called. It returns cluster.ErrBusy if no slot is free.
 func (s Slots) Take() (release func(), err error) {
 	select {
 	case s <- struct{}{}:

@@ -10,14 +10,14 @@ import (
 // appliedIndex is the index of the last applied entry. It counts only entries that the state
 // machine sees: no barriers, and no empty entries of new leaders. The zero value is ready to use.
 type appliedIndex struct {
-	advanced wait.Signal // for the failure detector; may be nil
+	advanced wait.Signal // set by every advance, for State.Advanced; may be nil
 
 	mu      sync.Mutex
 	index   uint64
 	changed chan struct{} // closed when the index grows; nil while nobody waits
 }
 
-// advance sets the index, unless it would go back, and wakes the goroutines that wait.
+// advance raises the applied index to index, and wakes the waiting goroutines. It never lowers the index.
 func (a *appliedIndex) advance(index uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

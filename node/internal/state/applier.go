@@ -26,7 +26,7 @@ import (
 // raft.BatchingFSM.
 type Applier struct {
 	Dir           string
-	Cities        dems.Cities // of the data folder
+	Cities        dems.Cities // the cities that the data directory was opened with
 	AuditInterval time.Duration
 	Logger        *slog.Logger
 	Metrics       Metrics
@@ -42,45 +42,51 @@ type Applier struct {
 	Agreement *refusals.Agreement
 	Record    *bugs.Record
 	Crashes   *bugs.CrashWatch // may be nil
-	// Committed is the terms of the entries that were applied, also before the start.
+	// Committed records the terms of the applied entries, including those of earlier runs, to detect rolled-back disks.
 	Committed *rollback.Committed
 
-	// Before is called before every entry, as a part of its execution. Nil: nothing.
+	// Before is a hook for tests, called before each execution of an entry. Its time counts towards the entry's limit
+	// for hangs. It may be nil.
 	Before func(ctx context.Context, index uint64)
-	// Halfway is called in the middle of a command, so that tests can make it fail there. See fsm.Machine.Sabotage.
+	// Halfway is called in the middle of each command, so that tests and drills can make it fail there. It may be nil.
+	// See fsm.Machine.Sabotage.
 	Halfway func(*dems.Command)
-	// Observe is called with every entry, before anybody can learn of it. Nil: nothing.
+	// Observe is called after each entry is applied, before any reader can see its effects. It may be nil.
 	Observe func(AppliedEntry)
 	// MembersChanged is called after entries that may concern the cluster's members.
 	MembersChanged func()
-	// FrontEndRegistered is called with every registration of a front end, also in a replay. Nil: nothing.
+	// FrontEndRegistered is called for each registration of a front end, even while old entries are replayed. It may be
+	// nil.
 	FrontEndRegistered func(cluster.Registration)
-	// KeepTopology is called with every new topology.
+	// KeepTopology is called with every new topology, and stores it in the data directory.
 	KeepTopology func(cluster.Topology) error
 	// Revoked is called with all revocations of tokens and certificates, in the form that access.IsVoid takes.
 	Revoked func(map[string]time.Time)
-	// Confirm asks voters for their state at an index. It returns an error if a majority of them
-	// had another digest or, for this node's own state, if no majority had the same.
+	// Confirm asks the voters among members for their state digest at index, for no longer than atMost. It returns an
+	// error if a majority had a digest other than digest. own says that the digest is of this node's own state, and not
+	// of a snapshot from the leader. Confirm then also returns an error unless a majority had the same digest.
 	Confirm func(ctx context.Context, atMost time.Duration, members []cluster.Member, index uint64,
 		digest cluster.Digest, own bool) error
 
-	// snapshotFailure is why the last snapshot was not kept; nil if it was.
+	// snapshotFailure is the error of the last attempt to write a snapshot, or nil if that succeeded.
 	snapshotFailure atomic.Pointer[error]
-	broken          atomic.Pointer[brokenState] // the last one found, until a snapshot covers it
-	execution       *bugs.Execution
-	applying        atomic.Uint64                // the index of the present entry, or 0
-	currentTrial    atomic.Pointer[trial]        // of the present execution, or nil
-	slow            atomic.Pointer[bugs.Failure] // the present entry if the node is stuck at it, and keeps trying; else nil
+	broken          atomic.Pointer[brokenState]  // the last breach found; nil once a later snapshot is kept
+	execution       *bugs.Execution              // tracks the running entry and command, to report where one fails
+	applying        atomic.Uint64                // the index of the entry being applied, or 0
+	currentTrial    atomic.Pointer[trial]        // the trial of that entry, or nil
+	slow            atomic.Pointer[bugs.Failure] // set while the node is stuck at a slow entry; see slow.go
 	previousRun     previousRun
 }
 
-// previousRun is what the record of failures said when the node started. It does not change after Load.
+// previousRun is what the record of failures (bugs.Record) said about the previous process when the node started. It
+// does not change after Load.
 type previousRun struct {
-	hang         bugs.Failure // the hang that ended the process, or zero
+	hang         bugs.Failure // the hang that made the process exit, or zero
 	firstUnvoted uint64       // the node has voted on no entry from this index on; 0 if that is unknown
 }
 
-// Archive keeps what the entries leave beside the state. Package archive explains the methods.
+// Archive stores the history and the city logs, which entries produce in addition to the state. Package archive
+// documents the methods.
 type Archive interface {
 	Follow(state cluster.History, sealed []cluster.SealedSegment)
 	AwaitRoom()
@@ -99,7 +105,7 @@ type Metrics struct {
 	EarlyKeyAge prometheus.Gauge
 }
 
-// AppliedEntry is node.AppliedEntry, which explains the fields.
+// AppliedEntry has the same fields as node.AppliedEntry, which documents them.
 type AppliedEntry struct {
 	Incarnation uint64
 	Index       uint64
@@ -110,11 +116,12 @@ type AppliedEntry struct {
 	Refusal     cluster.Refusal
 }
 
-// Response is what a proposal's future carries. It implements election.Response.
+// Response is the result of applying one entry. On the leader, Raft passes it to the goroutine that proposed the entry.
+// It implements election.Response.
 type Response struct {
 	Ballot  votes.Ballot
 	term    uint64
-	Refused string // why the entry was refused; "" if it was accepted, or a batch
+	Refused string // why the state machine rejected the entry; always "" for a batch, whose commands have results
 }
 
 func (r *Response) Entry() (index, term uint64) { return r.Ballot.Vote.Index, r.term }
@@ -123,7 +130,7 @@ func (r *Response) Entry() (index, term uint64) { return r.Ballot.Vote.Index, r.
 func (a *Applier) Apply(entry *raft.Log) any { return a.ApplyBatch([]*raft.Log{entry})[0] }
 
 // ApplyBatch implements raft.BatchingFSM. It applies committed entries, and then publishes this node's votes on them.
-// The lock is held for one entry at a time, so that reads wait for one only.
+// It releases the state's lock between entries, so that a read waits for at most one entry.
 func (a *Applier) ApplyBatch(entries []*raft.Log) []any {
 	defer a.applying.Store(0)
 
@@ -137,7 +144,8 @@ func (a *Applier) ApplyBatch(entries []*raft.Log) []any {
 			continue
 		}
 		applied, err := a.applyOne(entry)
-		if err != nil { // the node has failed, or Await has marked it as stuck, so stopsBefore is true from now on
+		// After an error, the node has failed or is stuck, so stopsBefore is true for all later entries.
+		if err != nil {
 			responses[i] = cluster.ErrFailed
 			continue
 		}
@@ -164,8 +172,8 @@ type batchOutput struct {
 	last    *raft.Log    // the last entry that was applied; nil if none was
 }
 
-// publish passes output on. The applied index advances last, so that a caller who has waited for an index finds its
-// vote and its records.
+// publish hands output to the other parts of the node. The applied index advances last, so that a caller who has waited
+// for an index finds its vote and its records.
 func (a *Applier) publish(output *batchOutput) {
 	a.Committed.Add(output.last.Index, output.last.Term)
 	a.Recent.Publish(output.ballots)
@@ -179,7 +187,8 @@ func (a *Applier) finishEntry(entry *raft.Log, applied *fsm.Applied) {
 	a.countInMetrics(entry, applied)
 	a.notify(entry, applied)
 
-	// A later crash is not this entry's fault, and a recorded failure at this entry has been overcome.
+	// The entry has succeeded. A later crash must not be blamed on it, and any record of its earlier failures is
+	// obsolete.
 	a.execution.End()
 	a.forgetFailureUpTo(entry.Index)
 
@@ -190,7 +199,8 @@ func (a *Applier) finishEntry(entry *raft.Log, applied *fsm.Applied) {
 	}
 }
 
-// recordReads writes facts, the reads in entry, into the cities' read logs, unless that was done before a restart.
+// recordReads writes facts, the reads that entry contained, to the cities' logs of reads. It skips a replayed entry,
+// whose reads would otherwise be logged again.
 func (a *Applier) recordReads(entry *raft.Log, facts []cluster.Fact) {
 	if len(facts) == 0 || a.isReplayed(entry) {
 		return
@@ -199,8 +209,8 @@ func (a *Applier) recordReads(entry *raft.Log, facts []cluster.Fact) {
 	a.Archive.OfferReads(a.State.Cities(), facts)
 }
 
-// countInMetrics counts the incidents of entry, and the idempotency keys that it has dropped early. A replay counts
-// nothing, because old events would look like new ones and trigger alerts.
+// countInMetrics counts the incidents of entry, and the idempotency keys that it evicted before they expired. A replay
+// counts nothing, because old events would look like new ones and trigger alerts.
 func (a *Applier) countInMetrics(entry *raft.Log, applied *fsm.Applied) {
 	hasNews := len(applied.Incidents) > 0 || applied.EarlyKeys > 0
 	if !hasNews || a.isReplayed(entry) {
@@ -222,8 +232,8 @@ func (a *Applier) notify(entry *raft.Log, applied *fsm.Applied) {
 		a.followTopology()
 	}
 
-	// Votes normally go to the other nodes in bundles, a little late. A verdict means that some node looks wrong, and
-	// the others need the newest votes to give theirs.
+	// Votes are normally sent to the other nodes in groups, after a short delay. A verdict means that some node looks
+	// wrong, and the others need the newest votes to reach their own verdicts.
 	if applied.Kind == cluster.VerdictEntry && !a.isReplayed(entry) {
 		a.Recent.Hurry()
 	}
@@ -238,17 +248,18 @@ func (a *Applier) notify(entry *raft.Log, applied *fsm.Applied) {
 		}
 	}
 
-	// Batches of commands are nearly all entries, and never concern the members. Any other entry may.
-	// A configuration has no Kind; the test of entry.Type only makes that case explicit.
+	// Nearly all entries are batches of commands, which never concern the members. Any other entry may. A Raft
+	// configuration entry has no Kind, so the test of entry.Type only makes that case explicit.
 	isBatch := entry.Type != raft.LogConfiguration && applied.Kind == cluster.BatchEntry
 	if !isBatch {
 		a.MembersChanged()
 	}
 }
 
-// isReplayed reports whether entry belongs to the past, so that it must not be logged or counted as news.
+// isReplayed reports whether entry is an old one that this node is catching up on. Its effects must then not be logged
+// or counted as if they had just happened.
 func (a *Applier) isReplayed(entry *raft.Log) bool {
-	if a.Folder.MayHaveExecuted(entry) { // before a restart
+	if a.Folder.MayHaveExecuted(entry) { // the previous process may have applied it
 		return true
 	}
 
@@ -258,8 +269,8 @@ func (a *Applier) isReplayed(entry *raft.Log) bool {
 
 // ballot returns this node's vote on entry: the digests of its results and of the state after it.
 //
-// A front end finds its batch by the session and the number in the vote. Any other entry has empty results, and is
-// batch 0 of session 0, unless it registers a front end.
+// A front end recognises the vote on its batch by the session and the batch number. Other entries have empty results,
+// and both numbers are 0, except that a front end's registration has a session.
 func (a *Applier) ballot(entry *raft.Log, applied *fsm.Applied) votes.Ballot {
 	b := votes.Ballot{Results: applied.Results, Vote: cluster.Vote{
 		Node: a.State.node.Node, Incarnation: a.State.node.Number, Index: entry.Index, Session: applied.Session,
@@ -269,11 +280,11 @@ func (a *Applier) ballot(entry *raft.Log, applied *fsm.Applied) votes.Ballot {
 
 	switch applied.Kind {
 	case cluster.BatchEntry:
-		a.Faults.Spoil(applied.Commands, &b) // does nothing unless a drill has made this node answer wrongly
+		a.Faults.Spoil(applied.Commands, &b) // does nothing unless a drill makes this node return wrong results
 	case cluster.RegisterFrontEndEntry:
-		// A registration counts as batch 0 of the session that it opens. A node that relays it to the leader finds its
-		// own ballot by that. applied has a session only for batches, so the entry is decoded again. The state machine
-		// has just decoded the same bytes, so that cannot fail.
+		// A registration counts as batch 0 of the session that it opens. A follower that relays the registration to the
+		// leader looks up its own ballot by these numbers. applied.Session is set only for batches, so the entry is
+		// decoded again. The state machine has just decoded the same bytes, so that cannot fail.
 		if decoded, err := cluster.DecodeEntry(entry.Data); err == nil {
 			b.Vote.Session = decoded.Registration.Session
 		}
@@ -281,21 +292,24 @@ func (a *Applier) ballot(entry *raft.Log, applied *fsm.Applied) votes.Ballot {
 	return b
 }
 
-// followTopology passes the topology of the state to KeepTopology. It runs before the node publishes its vote and
-// advances its applied index. The node's status may show the new topology a moment earlier.
+// followTopology passes the topology in the state to KeepTopology. It runs before the node publishes its vote and
+// advances its applied index, so the topology is stored by then. The node's status comes directly from the state, and
+// may show the new topology slightly earlier.
 func (a *Applier) followTopology() {
 	var topology cluster.Topology
 	a.State.View(func(machine *fsm.Machine) { topology = a.State.TopologyOf(machine) })
 
-	if topology.Level == 0 { // the state has none yet, or only that of the cluster that its backup comes from
+	// The state has no topology yet, or only that of the cluster whose backup it was restored from.
+	if topology.Level == 0 {
 		return
 	}
-	if err := a.KeepTopology(topology); err != nil { // after a restart, the node might look for peers that are gone
+	// With an outdated topology on disk, the node might look for peers that are gone after its next start.
+	if err := a.KeepTopology(topology); err != nil {
 		a.Phase.Fail(err)
 	}
 }
 
-// revoke applies the revocations of the state to this server.
+// revoke passes the state's revocations to Revoked, so that this process rejects those tokens and certificates.
 func (a *Applier) revoke() {
 	var void map[string]time.Time
 	a.State.View(func(machine *fsm.Machine) { void = cluster.VoidBefore(machine.Revocations()) })

@@ -98,8 +98,8 @@ func (f *fixture) damage() {
 	*(*uint64)(unsafe.Pointer(version.UnsafeAddr()))++
 }
 
-// entry returns a log entry with a front end's registration or, from number 1 on, a batch of its
-// session.
+// entry returns the log entry at index. It registers a front end if number is 0, and is otherwise the batch with that
+// number in the front end's session.
 func entry(index, number uint64) *raft.Log {
 	e := cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: 7, Time: time.UnixMilli(1)}}
 	if number > 0 {
@@ -193,7 +193,8 @@ func TestNothingIsAppliedAfterAFailure(t *testing.T) {
 	}
 }
 
-// Otherwise the next start would take the record of a failure for an older one.
+// Committed must not include entries that a stuck node has skipped. Otherwise the next start would conclude that the
+// node had got past the failure, and discard its record as outdated.
 func TestCommittedEndsAtTheLastAppliedEntry(t *testing.T) {
 	f := newFixture(t)
 	for range 2 {
@@ -205,8 +206,8 @@ func TestCommittedEndsAtTheLastAppliedEntry(t *testing.T) {
 	}
 }
 
-// TestUndefinedStateIsNeverReadable shows that the node has failed before anybody can read the
-// state that an entry has left which could not be applied.
+// TestUndefinedStateIsNeverReadable applies an entry that fails, which may leave the state half changed. The node must
+// be marked as failed before any reader can get the state's lock.
 func TestUndefinedStateIsNeverReadable(t *testing.T) {
 	f := newFixture(t)
 	fail, readable := f.Phase.Fail, false
@@ -330,7 +331,7 @@ func TestConfigurationDuringReplay(t *testing.T) {
 	}
 }
 
-// question is a call of confirm.
+// question holds the arguments of one call of Applier.Confirm.
 type question struct {
 	voters int
 	index  uint64
@@ -338,7 +339,7 @@ type question struct {
 	own    bool
 }
 
-// answering makes the voters answer with an error, or nil, and returns the questions that they get.
+// answering makes Applier.Confirm return answer, and returns the list in which its calls are recorded.
 func (f *fixture) answering(answer error) *[]question {
 	var asked []question
 	f.Confirm = func(_ context.Context, _ time.Duration, voters []cluster.Member, index uint64, digest cluster.Digest, own bool) error {

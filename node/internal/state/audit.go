@@ -15,14 +15,15 @@ import (
 )
 
 const (
-	// The pause after an audit is at least auditShare times its duration, so audits take half a
-	// percent of one processor.
+	// The pause after an audit is normally at least auditShare times its duration, so audits take half a percent of one
+	// processor.
 	auditShare = 200
 	// voteAgainInterval is how often a convicted node repeats its last votes.
 	voteAgainInterval = time.Second
 )
 
-// AuditAgain audits the state again and again until ctx ends: memory may change without a command.
+// AuditAgain periodically audits the state until ctx is done. An audit detects data that has changed in memory without
+// a command, for example because of faulty hardware.
 func (a *Applier) AuditAgain(ctx context.Context) {
 	a.repeat(ctx, "the audit", func(task *bugs.Task, pause func()) {
 		if changed, err := a.audit(ctx, task, pause); changed && err == nil {
@@ -32,10 +33,11 @@ func (a *Applier) AuditAgain(ctx context.Context) {
 	})
 }
 
-// CheckAgain checks the invariants again and again until ctx ends. A quiet cluster may take no snapshot for weeks.
+// CheckAgain periodically checks the invariants until ctx is done. Snapshots check them too, but a quiet cluster may
+// take no snapshot for weeks.
 //
-// When a breach has ended, it calls compact for a snapshot. Otherwise a repaired program would execute the entries of
-// the breach again, and refuse orders that were acknowledged.
+// If an earlier breach has disappeared from the state, CheckAgain calls compact to take a Raft snapshot. Without one, a
+// fixed binary would replay the entries that caused the breach, and reject orders that were acknowledged.
 func (a *Applier) CheckAgain(ctx context.Context, compact func() error) {
 	checked := a.State.Begin()
 	a.repeat(ctx, "the check of the invariants", func(task *bugs.Task, pause func()) {
@@ -44,22 +46,23 @@ func (a *Applier) CheckAgain(ctx context.Context, compact func() error) {
 		}
 		taken, err := a.State.Take(ctx)
 		if err != nil {
-			return // the node stops
+			return // the node has failed or is stopping
 		}
 
 		defer resources.TakeSpareThread()()
 		task.Step()
-		isSound := a.checkInvariants(ctx, taken, task.After(pause)) == nil // a breach is a problem of the node
+		isSound := a.checkInvariants(ctx, taken, task.After(pause)) == nil // it records a breach itself
 		task.Rest()
 
 		if isSound && a.isBroken() && compact() != nil {
-			return // Raft has logged it, and the next round tries again
+			return // Raft has logged the error, and the next round tries again
 		}
 		checked = taken.Index()
 	})
 }
 
-// repeat does work that visits the whole state, with pauses, until ctx ends or the work meets a bug.
+// repeat calls work periodically, until ctx is done or work panics. work visits the whole state, and calls pause
+// between its steps, which throttles it while entries are arriving. name identifies it in logs and problems.
 func (a *Applier) repeat(ctx context.Context, name string, work func(task *bugs.Task, pause func())) {
 	a.State.Watch.Keep(name, func(task *bugs.Task) {
 		for pause := a.AuditInterval; wait.For(ctx, pause); {
@@ -72,17 +75,19 @@ func (a *Applier) repeat(ctx context.Context, name string, work func(task *bugs.
 	})
 }
 
-// auditPause returns the pause after an audit, from the pause before it and the time that it took.
-// The pause at most doubles: an audit that took long because others had the processor must not
-// delay the next one for minutes.
+// auditPause returns how long to wait before the next audit. interval is the minimum, last is the previous pause, and
+// took is the duration of the audit. The pause at most doubles, so that one audit that was slowed down by a busy
+// machine does not delay the next for minutes.
 func auditPause(interval, last, took time.Duration) time.Duration {
 	return min(max(interval, auditShare*took), 2*last)
 }
 
-// audit compares the digest of the state with its records, and votes for the state that it finds.
-// So peers compare the state even if no entry has come for long. If memory has changed, the digest
-// becomes that of the records, and every later vote shows it. Audit returns an error, without a
-// vote, if ctx has ended or the node has failed.
+// audit recomputes the state digest from the records, and publishes a vote with the result. The peers thus compare
+// their states even if no entry has arrived for a long time.
+//
+// changed reports that the recomputed digest differs from the running one, which means that memory is corrupted. The
+// recomputed digest then replaces the running one, so that every later vote shows the damage. audit returns an error,
+// without voting, if ctx is done or the node has failed.
 func (a *Applier) audit(ctx context.Context, task *bugs.Task, pause func()) (changed bool, err error) {
 	if a.Phase.HasFailed() {
 		return false, cluster.ErrFailed
@@ -98,8 +103,8 @@ func (a *Applier) audit(ctx context.Context, task *bugs.Task, pause func()) (cha
 	if changed {
 		index, digest = a.State.recomputeDigest(a.Past)
 	}
-	// The vote for the entry itself has to come first: of two votes of a node at one index, the
-	// later counts. It does no harm if newer entries have come meanwhile: the vote stays true.
+	// ApplyBatch must publish its vote on the entry at index first, because a node's later vote at an index overrides
+	// its earlier one. Newer entries may be applied meanwhile, which does not invalidate a vote on this index.
 	if err := a.State.applied.wait(ctx, index); err != nil {
 		return changed, err
 	}
@@ -113,14 +118,15 @@ func (a *Applier) audit(ctx context.Context, task *bugs.Task, pause func()) (cha
 	return changed, nil
 }
 
-// snapshot is Take without the wait.
+// snapshot returns a snapshot of the state. Unlike Take, it doesn't wait for the city logs.
 func (s *State) snapshot() *fsm.Snapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.machine.Snapshot()
 }
 
-// recomputeDigest makes the digest that of the records, and notes it among the past states.
+// recomputeDigest replaces the running state digest with one that is computed from the records, and adds it to past. It
+// returns the current index and the new digest.
 func (s *State) recomputeDigest(past *votes.PastStates) (index uint64, digest cluster.Digest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,9 +138,8 @@ func (s *State) recomputeDigest(past *votes.PastStates) (index uint64, digest cl
 	return index, digest
 }
 
-// VoteAgain repeats this node's votes on the last batches while it is convicted, until ctx ends. If
-// its answers were wrong and are right again, peers learn of it even if no request comes, and the
-// conviction can lapse.
+// VoteAgain repeats this node's votes on the last batches while it is convicted, until ctx is done. If the node has
+// recovered from returning wrong results, its peers see that even when no requests arrive, and can lift the conviction.
 func (a *Applier) VoteAgain(ctx context.Context) {
 	for wait.For(ctx, voteAgainInterval) {
 		if roster := a.State.Roster(); roster.IsConvicted(a.State.node.Node) && !a.Phase.HasFailed() {
@@ -143,8 +148,7 @@ func (a *Applier) VoteAgain(ctx context.Context) {
 	}
 }
 
-// ballotsAgain returns this node's ballots on the last batches, from the results that its state
-// keeps.
+// ballotsAgain recreates this node's ballots on the last batches, from the results that the state stores for retries.
 func (a *Applier) ballotsAgain() []votes.Ballot {
 	var batches []fsm.StoredBatch
 	a.State.View(func(machine *fsm.Machine) { batches = machine.LastBatches(quorum.WrongRun) })
@@ -155,6 +159,7 @@ func (a *Applier) ballotsAgain() []votes.Ballot {
 			Node: a.State.node.Node, Incarnation: a.State.node.Number, Index: batch.Index, Session: batch.Session,
 			Batch: batch.Number, Results: cluster.DigestOf(batch.Results), State: state,
 		}}
+		// A fault that a drill has injected must affect the repeated votes too.
 		if results, err := cluster.DecodeResults(batch.Results); err == nil {
 			a.Faults.Spoil(len(results), &ballots[i])
 		}

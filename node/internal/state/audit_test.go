@@ -43,7 +43,7 @@ func TestAuditFindsDamage(t *testing.T) {
 		t.Errorf("digest %s, before %s, of the records %s", after, before, f.State.machine.Recompute())
 	}
 	expect(5, after)
-	if changed, err := f.audit(t.Context(), new(bugs.Task), noPause); changed || err != nil { // the audit before has found it
+	if changed, err := f.audit(t.Context(), new(bugs.Task), noPause); changed || err != nil { // already corrected
 		t.Fatal(changed, err)
 	}
 	right := newFixture(t)

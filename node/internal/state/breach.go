@@ -10,7 +10,7 @@ import (
 	"dems/fsm"
 )
 
-// standing is what the other voters say about a state of this node.
+// standing says whether the voters had the same state as this node at some index.
 type standing uint8
 
 const (
@@ -19,13 +19,15 @@ const (
 	outvoted                  // a majority had another state
 )
 
-// brokenState is a breach in the state of this node. It concerns the whole cluster only if that state is confirmed.
+// brokenState describes a breach, which is a violated invariant, in this node's state. The breach affects the whole
+// cluster only if the standing of that state is confirmed.
 type brokenState struct {
 	breach   *fsm.Breach
 	standing standing
 }
 
-// checkInvariants checks a state of this node, and keeps a breach for Problems. It calls pause between its steps.
+// checkInvariants checks the invariants of taken, a snapshot of this node's state. If it finds a breach, it records
+// that for Problems, and returns it. It calls pause between its steps.
 func (a *Applier) checkInvariants(ctx context.Context, taken *fsm.Snapshot, pause func()) error {
 	err := taken.CheckInvariants(pause)
 	breach, isBroken := errors.AsType[*fsm.Breach](err)
@@ -33,8 +35,8 @@ func (a *Applier) checkInvariants(ctx context.Context, taken *fsm.Snapshot, paus
 		return err
 	}
 
-	// The record stops another binary from starting, because its replay could drop acknowledged orders. It is written
-	// first, since the node may stop while it asks the voters.
+	// The record keeps a different binary from starting unless its replay reproduces this state, because it could
+	// otherwise drop acknowledged orders. It is written first, since the node may stop while it asks the voters.
 	if err := a.Record.SetBroken(taken.Index(), taken.Digest()); err != nil {
 		a.Logger.Error("a bug could not be recorded in the data directory, so a restart may hit it again", "error", err)
 	}
@@ -44,11 +46,12 @@ func (a *Applier) checkInvariants(ctx context.Context, taken *fsm.Snapshot, paus
 	if before == nil {
 		a.Logger.Error("this node's data is inconsistent (it breaks an invariant); see "+bugsPage,
 			"index", taken.Index(), "error", err)
-	} else if found.standing == undecided { // silence does not take back what the voters have said
+	} else if found.standing == undecided { // keep what the voters said at an earlier check
 		found.standing = before.standing
 	}
 
-	// No client has had a response from an outvoted state, so a fixed binary is welcome to compute another one.
+	// No client has had a response from an outvoted state. A fixed binary may therefore compute a different one, and
+	// the record must not stop it from starting.
 	if found.standing == outvoted {
 		a.forgetBreachUpTo(taken.Index())
 	}
@@ -56,7 +59,7 @@ func (a *Applier) checkInvariants(ctx context.Context, taken *fsm.Snapshot, paus
 	return err
 }
 
-// standingOf asks the voters about taken.
+// standingOf asks the voters whether they had the same state as taken.
 func (a *Applier) standingOf(ctx context.Context, taken *fsm.Snapshot, pause func()) standing {
 	count := a.State.countVoters(ctx, a.Peers, taken.Index(), taken.Digest())
 	_, contradicting := count.Contradicted()
@@ -68,17 +71,20 @@ func (a *Applier) standingOf(ctx context.Context, taken *fsm.Snapshot, pause fun
 	case contradicting > 0:
 		return outvoted
 	case count.Confirmed() && taken.RecomputePaced(pause) == taken.Digest():
-		// The voters confirm only the digest. If this node's memory has changed by itself, its records differ from theirs.
+		// The voters confirm only the digest, so it is recomputed. If this node's memory is corrupted, its records
+		// differ from theirs although the stored digest is the same.
 		return confirmed
 	case !count.Confirmed() && isFoundWrong:
-		// A quarantined node stays at an old index, which the voters forget.
+		// A quarantined node stays at an old index, whose digest the voters eventually forget. They can no longer
+		// contradict it, but they have already convicted it.
 		return outvoted
 	default:
 		return undecided
 	}
 }
 
-// CheckForBackup is checkInvariants with an error for whoever wants a backup. The text of a breach is only in the log.
+// CheckForBackup checks the invariants of taken before it is sent as a backup. The error is for the client, so it omits
+// the details of a breach, which can identify customers. They are only in the node's log.
 func (a *Applier) CheckForBackup(taken *fsm.Snapshot) error {
 	err := a.checkInvariants(a.Phase.Work, taken, func() {})
 	if _, isBroken := errors.AsType[*fsm.Breach](err); isBroken {
@@ -88,19 +94,22 @@ func (a *Applier) CheckForBackup(taken *fsm.Snapshot) error {
 	return err
 }
 
-// forgetBreachUpTo deletes the record of a broken state up to index, which no replay has to reproduce any more.
+// forgetBreachUpTo deletes the record of a breach at or before index. It is called when a replay of the log no longer
+// has to reproduce that state.
 func (a *Applier) forgetBreachUpTo(index uint64) {
 	if err := a.Record.Covered(index); err != nil {
 		a.Logger.Warn("the record of an earlier bug could not be deleted from the data directory", "error", err)
 	}
 }
 
-// isBroken reports whether a breach was found, also before the start, and no snapshot has replaced that state yet.
+// isBroken reports whether this or an earlier process has found a breach, and no valid snapshot has been kept since.
 func (a *Applier) isBroken() bool { return a.broken.Load() != nil || a.Record.Broken() != 0 }
 
-// brokenProblem describes the broken state. Only a confirmed one is a reason to stop the cluster.
+// brokenProblem returns the problem that reports the breach. It advises stopping the cluster only if a majority had the
+// same state.
 func (a *Applier) brokenProblem() cluster.Problem {
-	// After a restart there is only the record, until the next check.
+	// After a restart, only the record on disk shows the breach. Its event and standing are unknown until the next
+	// check.
 	what, said := "its state", undecided
 	if broken := a.broken.Load(); broken != nil {
 		said = broken.standing

@@ -10,11 +10,11 @@ import (
 	"dems/quorum"
 )
 
-// confirmTimeout is how long the voters have to reach a state of this node.
+// confirmTimeout is how long countVoters waits for voters that have not yet applied the index in question.
 const confirmTimeout = 2 * time.Second
 
-// IsConfirmed reports whether a majority of the voters has had this node's present state. Unlike the
-// replica manager, it also works while the node stops.
+// IsConfirmed reports whether a majority of the voters had the same digest as this node's current state, at the same
+// index. Unlike repair.Manager.Confirm, it also works while the node is stopping.
 func (s *State) IsConfirmed(ctx context.Context, peers cluster.Directory) bool {
 	var index uint64
 	var digest cluster.Digest
@@ -25,7 +25,8 @@ func (s *State) IsConfirmed(ctx context.Context, peers cluster.Directory) bool {
 	return s.countVoters(ctx, peers, index, digest).Confirmed()
 }
 
-// countVoters asks the voters which state they had at index, where this node had digest.
+// countVoters asks the voters for their state digest at index, and counts the responses. digest is this node's own
+// digest at index, which counts too if the node is a voter.
 func (s *State) countVoters(ctx context.Context, peers cluster.Directory, index uint64, digest cluster.Digest) *quorum.DigestCount {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
@@ -42,6 +43,6 @@ func (s *State) countVoters(ctx context.Context, peers cluster.Directory, index 
 		}
 	}
 
-	_, _ = confirm.Majority(ctx, count, others, index, confirm.AnyError) // the count says it all
+	_, _ = confirm.Majority(ctx, count, others, index, confirm.AnyError) // the outcome is in count
 	return count
 }

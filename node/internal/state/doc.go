@@ -1,7 +1,10 @@
-// Package state holds the replicated state of a node. State is the side that other parts read. Applier is the side
-// that Raft calls: it applies entries, votes on their results, takes and installs snapshots, and audits the memory.
+// Package state holds the replicated state of a node. The other parts of the node read it through State. Raft changes
+// it through Applier, which applies entries, votes on their results, takes and installs snapshots, and audits the state
+// in memory.
 //
-// The package owns the state machine and its lock, the applied index, and the pictures and exports of the events.
-// It never decides what a command does (package fsm), never proposes an entry, and writes no history itself. The
-// caller runs AuditAgain, CheckAgain and VoteAgain; other goroutines have ended when a call returns, unless they hang.
+// The package owns the state machine and its lock, the applied index, and the pictures and exports of the events. It
+// never decides what a command does (package fsm does), never proposes an entry, and writes no history itself.
+//
+// The caller runs three background loops: Applier.AuditAgain, CheckAgain and VoteAgain. Any goroutine that the package
+// starts itself has exited when the call that started it returns, unless its work hangs.
 package state

@@ -13,10 +13,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// execute applies entry once. t is nil if no command can be refused.
+// execute makes one attempt to apply entry. t is nil if no command can be refused.
 //
-// After a failure the state is undefined. So before the lock is released, the state is rebuilt and the error is
-// errRebuilt, or the node has failed.
+// A failed attempt may leave the state half changed, and no reader must see that. Before execute releases the lock, it
+// therefore either rebuilds the state and returns errRebuilt, or makes the node fail.
 func (a *Applier) execute(entry *raft.Log, t *trial) (fsm.Applied, error) {
 	start := time.Now()
 	a.currentTrial.Store(t)
@@ -43,15 +43,16 @@ func (a *Applier) execute(entry *raft.Log, t *trial) (fsm.Applied, error) {
 	return applied, nil
 }
 
-// undoOrFailLocked handles cause, the error of an execution of entry. If the trial can continue, it returns to the
-// state with the digest before, and returns errRebuilt. Otherwise the node has failed, and it returns cause.
+// undoOrFailLocked handles cause, the error of an execution of entry. If the trial can continue, it rebuilds the
+// previous state, whose digest is before, and returns errRebuilt. Otherwise the node fails, and it returns cause.
 func (s *State) undoOrFailLocked(a *Applier, entry *raft.Log, t *trial, before cluster.Digest, cause error) error {
 	// The node has failed already, for example because the execution ended only after it was reported as a hang.
 	if errors.Is(cause, bugs.ErrHang) || errors.Is(cause, cluster.ErrFailed) {
 		return cause
 	}
 
-	// A failure outside a command, or a second one in the same entry, leaves nothing to refuse.
+	// A failure outside a command leaves nothing to refuse. Nor does a failure after a refusal, because an entry can
+	// have only one.
 	position, isInCommand := s.machine.Failed()
 	isRefusable := isInCommand && t.canRefuse()
 	if !isRefusable && !errors.Is(cause, errDisputed) {
@@ -59,7 +60,7 @@ func (s *State) undoOrFailLocked(a *Applier, entry *raft.Log, t *trial, before c
 		return cause
 	}
 
-	defer s.mu.PauseLocked()() // readers stay out, while this goroutine waits for its peers
+	defer s.mu.PauseLocked()() // readers stay locked out while this goroutine waits for its peers
 	if isRefusable {
 		a.reportFailedCommand(entry, t, position, cause)
 	}
@@ -85,19 +86,22 @@ func (s *State) applyLocked(a *Applier, entry *raft.Log, mayVote bool) (applied 
 	switch {
 	case err != nil:
 		return applied, err
-	case a.Phase.HasFailed(): // meanwhile, in another goroutine
+	case a.Phase.HasFailed(): // another goroutine made the node fail during the execution
 		return applied, cluster.ErrFailed
 	case !mayVote:
 		return applied, errDisputed
 	}
 
-	// From here on others can learn of the execution, so the record must not deny it.
+	// The record of failures may say that this node has never voted on entry. That must be erased before anyone can see
+	// the result. Otherwise, after a crash, the node could help to refuse a command that it has acknowledged.
 	if err := a.Record.Votes(entry.Index); err != nil {
 		a.Phase.Fail(storage.WriteError(bugs.RecordFile, a.Dir, err))
 		return applied, cluster.ErrFailed
 	}
 	return applied, a.execution.Run(s.machine, func() error {
-		if s.pictures.follow(entry, s.machine) { // the next changes of events are copied anyway
+		// After a picture or a savepoint, the first change of each event copies it. Taking both together means that
+		// events are copied only once.
+		if s.pictures.follow(entry, s.machine) {
 			s.savepoint = s.machine.Savepoint()
 		}
 		s.answerWaitingReadsLocked()

@@ -19,41 +19,43 @@ import (
 )
 
 const (
-	// maxExports is how many exports a node keeps at once. Each keeps a copy of what changes meanwhile.
+	// maxExports is how many exports a node keeps at the same time. Each holds a picture, which retains the old version
+	// of everything that changes meanwhile.
 	maxExports = 32
-	// exportQuiet is how long no entry has to come until an export gives up waiting for its index.
+	// An export waits for the index in its request, so that all nodes export the same state. It uses the current state
+	// instead if no entry arrives for exportQuiet, or after exportWait in total.
 	exportQuiet = 100 * time.Millisecond
-	// exportWait is how long it waits for its index at most.
-	exportWait = time.Second
+	exportWait  = time.Second
 )
 
-// exportWork names the making of a part in logs and problems.
+// exportWork identifies the encoding of an export in logs and problems.
 const exportWork = "the export"
 
 var errNoExport = errors.New("the export is not kept here")
 
-// exports are those that front ends have asked for. The zero value is ready to use.
+// exports holds the exports that front ends have requested and are still reading. The zero value is ready to use.
 type exports struct {
 	mu   sync.Mutex
-	kept map[uint64]*export // by ticket
+	kept map[uint64]*export // by ExportRequest.Ticket, a random ID that the front end chooses
 }
 
-// export is the events of one picture, as lines.
+// export is one picture of the events, which is encoded on demand as JSON lines. The lines are grouped into numbered
+// parts of about cluster.ExportPartBytes.
 type export struct {
 	request  cluster.ExportRequest
 	once     sync.Once
 	taken    chan struct{} // closed when picture and topology are set
 	picture  *fsm.Picture
-	topology uint64 // its index then
+	topology uint64 // the index of the topology when the picture was taken
 
 	mu      sync.Mutex
 	dropped bool
-	number  uint64                // of the part that next returns
-	next    func() ([]byte, bool) // nil: no part was asked for yet
+	number  uint64                // the number of the part that next will return
+	next    func() ([]byte, bool) // from iter.Pull, like stop; nil until a part is requested
 	stop    func()
 }
 
-// follow gives a picture to the exports that wait for the entry that was just applied.
+// follow is called after each entry. It takes the picture of each export whose index machine has reached.
 func (e *exports) follow(machine *fsm.Machine) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -65,7 +67,7 @@ func (e *exports) follow(machine *fsm.Machine) {
 	}
 }
 
-// add begins to keep an export.
+// add registers an export for request. It fails if there are too many, or if the request's ID is in use.
 func (e *exports) add(request cluster.ExportRequest) (*export, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -115,7 +117,8 @@ func (e *export) drop() {
 	}
 }
 
-// part returns the lines of a part. It makes all parts before it that it has not made yet.
+// part returns the lines of the part with the given number. Parts can only be encoded in order, so it encodes and
+// discards any that the caller skips, and fails for one that it has already passed.
 func (e *export) part(ctx context.Context, number uint64) ([]byte, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -141,7 +144,7 @@ func (e *export) part(ctx context.Context, number uint64) ([]byte, error) {
 	return nil, ctx.Err()
 }
 
-// exportParts yields lines as JSON, a part at a time. Each part has memory of its own.
+// exportParts encodes lines as JSON, and yields them one part at a time. It does not reuse a slice that it has yielded.
 func exportParts(lines iter.Seq[dems.ExportLine]) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var part []byte
@@ -163,7 +166,8 @@ func exportParts(lines iter.Seq[dems.ExportLine]) iter.Seq[[]byte] {
 	}
 }
 
-// Export is cluster.FeedSource.Export for a node that may answer.
+// Export implements cluster.FeedSource.Export. The caller has checked that the node may serve reads. After sending the
+// digests, Export blocks until ctx is done, so that the front end can fetch the parts with ExportPart.
 func (s *State) Export(
 	ctx context.Context, request cluster.ExportRequest, send func(cluster.ExportProgress) error,
 ) error {
@@ -190,7 +194,7 @@ func (s *State) Export(
 	return cluster.NewReplicaError(cluster.NotReady, ctx.Err())
 }
 
-// beginExport has an export wait for its index.
+// beginExport registers an export, whose picture will be taken when the state reaches request.Index.
 func (s *State) beginExport(request cluster.ExportRequest) (*export, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -204,7 +208,8 @@ func (s *State) beginExport(request cluster.ExportRequest) (*export, error) {
 	return s.exports.add(request)
 }
 
-// awaitExport returns when an export has its picture. If its index does not come, that is the present state.
+// awaitExport returns once kept has its picture. If the requested index is not reached in time, awaitExport takes the
+// picture of the current state.
 func (s *State) awaitExport(ctx context.Context, kept *export) {
 	for range exportWait / exportQuiet {
 		before := s.applied.get()
@@ -225,7 +230,8 @@ func (s *State) awaitExport(ctx context.Context, kept *export) {
 	kept.take(s.machine)
 }
 
-// describeExport sends the digest of each part, and then the position.
+// describeExport encodes all parts of kept, and sends the size and digest of each, which the front end compares between
+// nodes. The last message has the position in the change feed that the export corresponds to.
 func (s *State) describeExport(
 	ctx context.Context, kept *export, send func(cluster.ExportProgress) error,
 ) error {
@@ -233,7 +239,9 @@ func (s *State) describeExport(
 		return err
 	}
 
-	defer resources.TakeSpareThread()() // so that not each part changes the number of threads
+	// WorkLong takes and releases the spare thread for each part. Holding it for the whole export avoids changing
+	// GOMAXPROCS that often.
+	defer resources.TakeSpareThread()()
 
 	next, stop := iter.Pull(exportParts(kept.picture.Export(kept.request.City)))
 	defer func() { stop() }()
@@ -245,7 +253,7 @@ func (s *State) describeExport(
 			part = cluster.ExportPart{Bytes: uint64(len(lines)), Digest: cluster.DigestOf(lines)}
 		})
 		if errors.Is(err, bugs.ErrHang) {
-			stop = func() {} // an iterator that runs must not be stopped
+			stop = func() {} // next is still running in the goroutine that hangs, so stop must not be called
 		}
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return cluster.NewReplicaError(cluster.NotReady, err)

@@ -13,23 +13,25 @@ import (
 )
 
 var (
-	// ErrBug is node.ErrBug.
+	// ErrBug is exported as node.ErrBug, which documents it.
 	ErrBug = errors.New("DEMS has hit a bug")
-	// ErrStuck is node.ErrStuck.
+	// ErrStuck is exported as node.ErrStuck, which documents it.
 	ErrStuck = errors.New("the node is stuck, and accepts no more entries")
 )
 
 const (
-	// recoverCommand is in details of problems, which name no path.
+	// recoverCommand is quoted in the messages of problems. It has placeholders, because problems contain no local
+	// paths.
 	recoverCommand = "demsd recover --data-dir DATA-DIR --to FILE"
 	bugsPage       = "docs/operating/bugs.md"
 
-	// outrunTimeout bounds asking the peers how far they are.
+	// outrunTimeout is how long IsOutrun waits for the peers' applied indexes.
 	outrunTimeout = 500 * time.Millisecond
 )
 
-// failEntry records that an entry has failed, and makes the node fail.
+// failEntry records that the current entry has failed with cause, and makes the node fail.
 func (a *Applier) failEntry(cause error) {
+	// An entry that needs a newer version of DEMS is not a bug, so it is not recorded.
 	if errors.Is(cause, cluster.ErrNewer) {
 		a.Phase.Fail(fmt.Errorf("apply log entry: %w", cause))
 		return
@@ -47,21 +49,21 @@ func (a *Applier) failEntry(cause error) {
 	a.Phase.Fail(err)
 }
 
-// recordFailure counts a failure.
+// recordFailure adds failure to the record of failures in the data directory.
 func (a *Applier) recordFailure(failure bugs.Failure) {
 	if err := a.Record.AddEntry(failure); err != nil {
 		a.Logger.Error("a bug could not be recorded in the data directory, so a restart may hit it again", "error", err)
 	}
 }
 
-// bugError returns the error with which a failure ends the node.
+// bugError returns the error with which the node exits after failure.
 func bugError(failure bugs.Failure) error {
 	return fmt.Errorf("%w: %s; keep the data directory, and see %s", ErrBug, failure, bugsPage)
 }
 
-// forgetFailureUpTo forgets a failure that the state has got past.
+// forgetFailureUpTo deletes the recorded failure of an entry at or before index, which the state has now reached.
 func (a *Applier) forgetFailureUpTo(index uint64) {
-	if a.Phase.HasFailed() { // the entry has taken too long
+	if a.Phase.HasFailed() { // the entry may have finished only after its hang was recorded, and that record must stay
 		return
 	}
 	if err := a.Record.Passed(index); err != nil {
@@ -69,8 +71,9 @@ func (a *Applier) forgetFailureUpTo(index uint64) {
 	}
 }
 
-// stuckAt returns the index of an entry that this program has given up, that is slow, or on which the node has not been
-// able to agree with its peers. It returns 0 if there is none.
+// stuckAt returns the index of the entry at which the node is stuck, or 0. There are three causes: the entry is slow,
+// the node cannot agree with its peers about a refusal, or the entry has failed so often that this binary no longer
+// tries it.
 func (a *Applier) stuckAt() uint64 {
 	if slow := a.slow.Load(); slow != nil {
 		return slow.Index
@@ -83,8 +86,8 @@ func (a *Applier) stuckAt() uint64 {
 	return index
 }
 
-// Stuck returns ErrStuck if the node does not get past an entry. It stays in Raft, so that its peers learn what is
-// committed. But it applies nothing from that entry on, orders nothing, and takes no snapshot.
+// Stuck returns ErrStuck if the node cannot get past an entry. Such a node stays in Raft, because its peers may need it
+// to learn what is committed. But it applies nothing from that entry on, proposes nothing, and takes no snapshots.
 func (a *Applier) Stuck() error {
 	if a.stuckAt() != 0 {
 		return ErrStuck
@@ -92,7 +95,7 @@ func (a *Applier) Stuck() error {
 	return nil
 }
 
-// stopsBefore reports whether an entry must not be applied.
+// stopsBefore reports whether the entry at index must be skipped, because the node has failed or is stuck.
 func (a *Applier) stopsBefore(index uint64) bool {
 	stuck := a.stuckAt()
 	isPastStuck := stuck != 0 && index >= stuck
@@ -102,7 +105,8 @@ func (a *Applier) stopsBefore(index uint64) bool {
 // Applying returns the index of the entry that the node is applying or is stuck at, or 0.
 func (a *Applier) Applying() uint64 { return cmp.Or(a.stuckAt(), a.applying.Load()) }
 
-// Block makes the node fail because work hangs that has the lock of the state. The node cannot stop in order then.
+// Block makes the node fail with reason, because some work hangs while it holds the state's lock. An orderly shutdown
+// would wait for that lock forever, so Block also signals Blocked, which makes Node.Run return without one.
 func (s *State) Block(reason error) {
 	s.phase.Fail(reason)
 	select {
@@ -111,10 +115,11 @@ func (s *State) Block(reason error) {
 	}
 }
 
-// Blocked returns a channel with the first reason of Block.
+// Blocked returns a channel that receives the reason of the first call of Block.
 func (s *State) Blocked() <-chan error { return s.blocked }
 
-// IsOutrun reports whether a majority of the voters, without this node, has applied an entry. It needs no lock.
+// IsOutrun reports whether a majority of the voters, not counting this node, has applied the entry at index. It does
+// not take the state's lock.
 func (s *State) IsOutrun(ctx context.Context, peers cluster.Directory, index uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, outrunTimeout)
 	defer cancel()
@@ -140,7 +145,7 @@ func (s *State) IsOutrun(ctx context.Context, peers cluster.Directory, index uin
 	return false
 }
 
-// whyStuck describes the entry at which the node is stuck, or returns "".
+// whyStuck explains to an operator why the node is stuck. It returns "" if the node is not.
 func (a *Applier) whyStuck() string {
 	if slow := a.slow.Load(); slow != nil {
 		return slow.String() + "; it keeps trying with more time. If the machine is slow, give it more processor time. Also " +
@@ -160,7 +165,7 @@ func (a *Applier) whyStuck() string {
 	}
 }
 
-// Problems returns the problems that bugs have caused. It needs no lock.
+// Problems returns the problems that bugs have caused on this node. It does not take the state's lock.
 func (a *Applier) Problems() (problems []cluster.Problem) {
 	if failure := a.whyStuck(); failure != "" {
 		problems = append(problems, cluster.Problemf(cluster.Stuck, "It has stopped applying entries, because %s. "+

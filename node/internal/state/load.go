@@ -12,8 +12,8 @@ import (
 	"dems/node/storage"
 )
 
-// Load begins with the newest snapshot of the data folder, before anybody else uses the state. It does not need
-// the archive.
+// Load initialises the state from the newest Raft snapshot in the data directory, and reads the record of failures. It
+// must be called before anything else uses the state. a.Archive may still be nil.
 func (a *Applier) Load() error {
 	a.execution = a.State.Watch.Execute(a.exitOnHang)
 	a.execution.Crashes = a.Crashes
@@ -41,7 +41,9 @@ func (a *Applier) Load() error {
 		a.State.applied.advance(machine.Index())
 	}
 
-	// An older record is a valid file. Only the snapshot and the other files show that the node has voted since.
+	// The record of failures may say that the node has never voted on an entry, which allows it to help refuse a
+	// command of that entry. But the file may be an outdated copy. If other files show that the node has executed the
+	// entry since, the record is dropped. The snapshot's index was checked in the same way above.
 	switch last := a.Record.Entry(); {
 	case last.IsUnvoted && storage.HasExecuted(a.Dir, last.Index):
 		a.forgetFailureUpTo(last.Index)

@@ -6,8 +6,11 @@ import (
 	"dems"
 )
 
-// stateLock is a sync.RWMutex whose writer can have all others wait for a channel instead. It does so while it waits
-// for its peers, because the virtual time of tests stands still as long as a goroutine waits for a mutex.
+// stateLock is a sync.RWMutex with an additional "paused" mode. During a pause, the writer still excludes everyone
+// else, but they wait on a channel instead of the mutex.
+//
+// The mode exists for tests that use testing/synctest, whose fake clock does not advance while any goroutine is blocked
+// on a mutex. A writer that waits for its peers or a timer would otherwise wait forever.
 type stateLock struct {
 	mu     sync.RWMutex
 	paused chan struct{} // closed at the end of a pause; nil without one
@@ -44,7 +47,8 @@ func (l *stateLock) PauseLocked() (resume func()) {
 	}
 }
 
-// Pausing returns an Applier.Halfway that calls halfway in a pause. So a test can hang in it.
+// Pausing wraps halfway, a test's hook for Applier.Halfway, so that it runs during a pause of the state's lock. The
+// hook can then block to simulate a hang, without stopping the test's fake clock.
 func (s *State) Pausing(halfway func(*dems.Command)) func(*dems.Command) {
 	return func(command *dems.Command) {
 		defer s.mu.PauseLocked()()

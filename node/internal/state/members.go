@@ -9,18 +9,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// configurations are the cluster's configurations that this node knows. They are safe for
-// concurrent use.
+// configurations holds the Raft configurations that this node knows. It is safe for concurrent use.
 type configurations struct {
 	applied knownConfiguration // the last that was applied
-	logged  knownConfiguration // the last in the log at the start, perhaps never committed
+	logged  knownConfiguration // the last one in the Raft log when the node started; it may never be committed
 }
 
-// newest returns the newest configuration that the node knows. Until the node is ready it replays
-// its log, and the last configuration in the log is newer than the applied one.
+// newest chooses between applied, the last applied configuration, and c.logged. ready says whether the node has caught
+// up since its start. Until then it is replaying its log, so applied may be long outdated. Afterwards, a logged
+// configuration that is still not applied may never have been committed, and is ignored.
 func (c *configurations) newest(applied quorum.Configuration, ready bool) quorum.Configuration {
 	logged := c.logged.get()
-	if applied.Index == 0 { // it has applied none yet
+	if applied.Index == 0 { // the node has not applied any configuration yet
 		return logged
 	}
 	if !ready && logged.Index > applied.Index {
@@ -29,7 +29,7 @@ func (c *configurations) newest(applied quorum.Configuration, ready bool) quorum
 	return applied
 }
 
-// knownConfiguration is a configuration, or the empty one of index 0 while none is known.
+// knownConfiguration holds a configuration for concurrent use. Until one is set, get returns the zero configuration.
 type knownConfiguration struct {
 	atomic.Pointer[quorum.Configuration]
 }

@@ -8,37 +8,40 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// PicturePeriod is how often a picture of the events is taken while they change. A picture is shown
-// until the next one is taken or nothing was applied for another period, so it is hardly older than
-// two periods.
+// PicturePeriod is how often a picture of the events is taken while they change. A picture is used until the next one
+// is taken, or until no entry has been applied for one period. It is therefore at most about two periods old.
 const PicturePeriod = 250 * time.Millisecond
 
-// pictures has the events as they were a moment ago, for people who browse. They neither wait for
-// writes nor hold them up.
+// pictures holds a recent read-only view of the events, from which browsing requests are served. Those requests neither
+// wait for writes nor delay them.
 //
-// All nodes take a picture after the same entries: the first of each period. So they can show the
-// same events, however fast those change. While nothing changes, a node shows its newest state.
+// The timestamps in the entries divide the log into periods, and every node takes a picture after the first entry of
+// each period. The nodes therefore return identical pages, however fast the events change. When no entries arrive, a
+// node shows its current state.
 type pictures struct {
-	last    *fsm.Picture // nil: none since the node has started or installed a snapshot
-	stamp   stamp        // of the last entry
-	applied time.Time    // when it was applied here
+	last    *fsm.Picture // nil if none was taken since the node started or installed a snapshot
+	stamp   stamp        // of the last applied entry
+	applied time.Time    // when this node applied that entry, by its own clock
 }
 
-// stamp is the time of an entry, in Unix milliseconds. It has two clocks, so that neither a
-// leader nor a front end whose clock stands still can keep old events on show.
+// stamp is the time of an entry according to two clocks, in Unix milliseconds. A new period begins when either clock
+// enters one, so pictures are still renewed if the other clock stands still.
 type stamp struct {
 	leader   int64  // when the leader appended the entry
-	commands uint64 // the latest time that front ends gave to commands
+	commands uint64 // the latest time that any front end has put on a command
 }
 
-// samePeriod reports whether two entries lie in the same period of some length.
+// samePeriod reports whether s and other are in the same period by both clocks. period is the length of the periods.
 func (s stamp) samePeriod(other stamp, period time.Duration) bool {
 	length := period.Milliseconds()
 	return s.leader/length == other.leader/length && s.commands/uint64(length) == other.commands/uint64(length)
 }
 
-// follow takes a picture if an entry that was just applied begins a period, changes a plan, or gives an event one. So
-// a manager reads back the plan that was just put, and a new event has its map at once. It reports whether it has.
+// follow is called after entry was applied to machine. It takes a picture if entry is the first of a period, and
+// reports whether it took one.
+//
+// It also takes one if entry has changed a seating plan, or assigned one to an event. A manager can then read back a
+// plan right after uploading it, and a new event has its seat map immediately.
 func (p *pictures) follow(entry *raft.Log, machine *fsm.Machine) (isTaken bool) {
 	before := p.stamp
 	p.stamp = stamp{leader: entry.AppendedAt.UnixMilli(), commands: machine.Clock()}
@@ -52,23 +55,24 @@ func (p *pictures) follow(entry *raft.Log, machine *fsm.Machine) (isTaken bool) 
 	return isTaken
 }
 
-// shown returns the picture to show, or nil if the caller has to take one of the current state. index is that of the
-// current state, and others is an index for which other nodes have answered, or 0.
+// shown returns the picture to show, or nil if the caller has to take a new one of the current state. index is the
+// index of the current state. others is the index at which other nodes have answered the same query, or 0.
 func (p *pictures) shown(index, others uint64) *fsm.Picture {
 	switch {
 	case p.last == nil:
 		return nil
-	case p.last.Index() == index: // it is that of the current state
+	case p.last.Index() == index: // the picture is up to date
 		return p.last
-	case time.Since(p.applied) >= PicturePeriod: // the log is quiet, so no entry will bring a newer picture
+	case time.Since(p.applied) >= PicturePeriod: // no entries are arriving that would trigger a new picture
 		return nil
-	case index == others: // other nodes have found the log quiet a moment before this one would
+	case index == others: // other nodes reached the case above slightly earlier, and this node must match them
 		return nil
 	}
 	return p.last
 }
 
-// Picture returns the events as they were a moment ago. See shown for others.
+// Picture returns a recent picture of the events. others is the index at which other nodes have answered the same
+// query, or 0. If the current state has that index, the picture is of the current state.
 func (s *State) Picture(others uint64) (shown *fsm.Picture) {
 	s.mu.RLock()
 	shown = s.pictures.shown(s.machine.Index(), others)

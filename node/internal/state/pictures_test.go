@@ -60,8 +60,8 @@ func TestPictures(t *testing.T) {
 	})
 }
 
-// TestPicturesOfALeaderWithoutTime applies entries that all have the same time of the leader. The
-// times of their commands are enough.
+// TestPicturesOfALeaderWithoutTime applies entries from a leader whose clock stands still. The times of the commands
+// must be enough to trigger new pictures.
 func TestPicturesOfALeaderWithoutTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &State{machine: fsm.New(dems.DefaultCities())}

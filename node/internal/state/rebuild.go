@@ -10,10 +10,11 @@ import (
 	"dems/node/internal/resources"
 )
 
-// rebuildLocked discards the state, and builds that before an entry: from the savepoint or, if the bug has reached
-// that, from the data folder. It reports whether the result has the digest which the node had.
+// rebuildLocked undoes a failed execution of the entry at index. It discards the state, and rebuilds the state before
+// that entry by replaying the log from the savepoint. If the bug has also damaged the savepoint, it starts from a Raft
+// snapshot instead. had is the digest before the entry, and rebuildLocked reports whether it has reproduced it.
 func (s *State) rebuildLocked(a *Applier, index uint64, had cluster.Digest) bool {
-	defer resources.TakeSpareThread()() // Raft and the peers need answers meanwhile
+	defer resources.TakeSpareThread()() // the node must keep responding to Raft and its peers meanwhile
 	began := time.Now()
 	s.machine = fsm.New(a.Cities)
 	s.pictures = pictures{}

@@ -13,23 +13,27 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// No time limit can tell a hang from a slow machine. So a node never gives up an entry because it takes long. It
-// reports that it is stuck, and keeps trying with ever more time. Such an execution may last for hours, so the node
-// abandons it as soon as its peers have decided without it.
+// No time limit can distinguish a hang from a slow machine, so a node never gives up on an entry because it takes long.
+// After bugs.Chances hangs, it reports that it is stuck, and keeps trying with ever longer limits. Such an execution
+// may last for hours. The node therefore abandons it, by exiting, once its peers are ready to refuse the command or a
+// majority has applied the entry.
 
 const (
 	// peerPollInterval is how often a node that is stuck at a slow entry asks its peers.
 	peerPollInterval = time.Second
-	// replacementGrace is how long an execution continues after a majority has got past the entry. The leader needs half
-	// of that to replace the node, which notices it after its next start.
+	// replacementGrace is how long an execution continues after a majority has applied the entry. The leader needs
+	// about half of that time to replace the stuck node. The node finds out about the replacement after its next start.
 	replacementGrace = 20 * time.Second
 )
 
 // IsTryingSlowEntry reports whether the node is stuck at an entry that it keeps trying.
 func (a *Applier) IsTryingSlowEntry() bool { return a.slow.Load() != nil }
 
-// earlierHangs returns how many hangs earn entry more time. Those of one entry count for the whole replay. Otherwise
-// two slow entries would take turns to end the node.
+// earlierHangs returns the number of earlier hangs that count for entry, which determines its time limit.
+//
+// The record on disk holds only the last entry that hung. Its count therefore also applies to all entries that are
+// replayed after the restart. Otherwise, with two slow entries in the log, a hang at one would reset the limit of the
+// other, and the node would never get past both.
 func (a *Applier) earlierHangs(entry *raft.Log) int {
 	hang := a.previousRun.hang
 	if entry.Index == hang.Index || a.mayHaveVoted(entry) {
@@ -38,9 +42,9 @@ func (a *Applier) earlierHangs(entry *raft.Log) int {
 	return 0
 }
 
-// superviseSlowExecution watches an execution of entry that has more time than usual. It shows the node as stuck, and
-// ends the process if the node is to stop, or if its peers have decided without it. The caller calls done after the
-// execution. t may be nil.
+// superviseSlowExecution watches an execution of entry that has a longer time limit than usual. It reports the node as
+// stuck, and makes the process exit when awaitDecision returns. The caller calls done after the execution. t may be
+// nil.
 func (a *Applier) superviseSlowExecution(entry *raft.Log, t *trial) (done func()) {
 	var open quorum.Trial // a copy, because t changes if the execution fails
 	if t.canRefuse() {
@@ -52,7 +56,9 @@ func (a *Applier) superviseSlowExecution(entry *raft.Log, t *trial) (done func()
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		slow := a.previousRun.hang
-		if !isExpectedToHang { // most entries of a replay are quick, so the node is not stuck unless this one is not
+		// Most entries of a replay are quick. The node reports that it is stuck only if this one exceeds the normal
+		// limit.
+		if !isExpectedToHang {
 			if !wait.For(running, bugs.StepLimit) {
 				return
 			}
@@ -61,7 +67,7 @@ func (a *Applier) superviseSlowExecution(entry *raft.Log, t *trial) (done func()
 
 		a.slow.Store(&slow)
 		a.awaitDecision(running, entry, open)
-		if running.Err() == nil { // the execution is still running, and only the end of the process stops it
+		if running.Err() == nil { // the execution is still running, and only exiting can stop it
 			a.State.Block(cmp.Or(context.Cause(a.Phase.Failed), bugError(slow)))
 		}
 	})
@@ -74,7 +80,8 @@ func (a *Applier) superviseSlowExecution(entry *raft.Log, t *trial) (done func()
 	}
 }
 
-// isExpectedToHang reports whether entry has hung in the previous run, and still has the part that did. t may be nil.
+// isExpectedToHang reports whether entry is the one that hung in the previous process, unless the command that hung has
+// since been refused. t may be nil.
 func (a *Applier) isExpectedToHang(entry *raft.Log, t *trial) bool {
 	hang := a.previousRun.hang
 	wasInCommand := hang.Command != 0
@@ -85,7 +92,9 @@ func (a *Applier) isExpectedToHang(entry *raft.Log, t *trial) bool {
 	return entry.Index == hang.Index
 }
 
-// awaitDecision returns when the execution of entry has become needless, the node is to stop, or ctx ends.
+// awaitDecision polls the peers during a slow execution of entry, whose trial is open. It returns when they are ready
+// to refuse the command, or replacementGrace after a majority has applied entry. It also returns when the node is
+// stopping, or ctx is done.
 func (a *Applier) awaitDecision(ctx context.Context, entry *raft.Log, open quorum.Trial) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -99,11 +108,12 @@ func (a *Applier) awaitDecision(ctx context.Context, entry *raft.Log, open quoru
 	}
 }
 
-// exitOnHang records failure, a hang, and ends the process, because Go cannot stop a goroutine.
+// exitOnHang records failure, a hang, and makes the process exit, because Go cannot stop the goroutine that hangs.
 func (a *Applier) exitOnHang(failure bugs.Failure) {
-	t := a.currentTrial.Load() // it does not change while its execution runs
+	t := a.currentTrial.Load() // safe to read: the goroutine that modifies the trial is the one that hangs
 	command := a.execution.Command()
-	if command != 0 && t.canRefuse() && t.canRefuseHangs { // with these fields, the next run resumes the trial
+	// If the command can be refused, these fields let the next process resume the trial.
+	if command != 0 && t.canRefuse() && t.canRefuseHangs {
 		failure.Command = command
 		failure.IsUnvoted = !t.WasLogged
 	}

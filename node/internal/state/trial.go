@@ -17,23 +17,24 @@ import (
 )
 
 // A bug in the state machine can make one command panic or hang on every node. No client has had a response to such a
-// command, so the nodes can agree to refuse it, and apply its entry without it. Reaching that agreement is a trial.
-// quorum.Trial has the rules, and refusals.Agreement asks the peers. This file decides when to execute the entry, and
-// when to wait.
+// command, so the nodes can agree to refuse it, which means to apply its entry without it. Reaching that agreement is a
+// trial. quorum.Trial has the rules, and refusals.Agreement asks the peers. This file decides when to execute the
+// entry, and when to wait.
 
 const (
 	// waitBeforeRebuild is how long a node tries to agree with its peers before it rebuilds its state.
 	waitBeforeRebuild = 250 * time.Millisecond
-	// A command that has failed is tried again after firstRetry. That grows fourfold up to longestRetry, because each
-	// failure costs a rebuild.
+	// A command that has failed is tried again after firstRetry. The pause grows fourfold each time, up to
+	// longestRetry, because each failure costs a rebuild of the state.
 	firstRetry   = 250 * time.Millisecond
 	longestRetry = time.Minute
 )
 
 var (
-	// errRebuilt means that an execution does not count, and the state is again that before its entry.
+	// errRebuilt means that an execution was undone, and the state is back to what it was before the entry.
 	errRebuilt = errors.New("the state was rebuilt")
-	// errDisputed means that an entry was executed, but a majority may have refused one of its commands.
+	// errDisputed means that an entry was executed, but the result must be discarded, because a majority may have
+	// refused one of its commands.
 	errDisputed = errors.New("a peer has refused a command of the entry")
 )
 
@@ -42,20 +43,20 @@ var (
 // Where a *trial is nil, nothing in the entry can be refused.
 type trial struct {
 	quorum.Trial
-	ruling        quorum.Ruling // the latest
-	executions    int           // of the entry, since the node started
+	ruling        quorum.Ruling // the latest result of Agreement.Await
+	executions    int           // how often this process has executed the entry
 	beforeRestart bugs.Failure  // how a command of the entry failed before the node started; zero if none did
 
 	canRefuseHangs bool // the feature level also allows refusing a command that hangs
 }
 
 // applyOne applies entry. If one of its commands fails, the node agrees with its peers to refuse that command, or tries
-// again. After an error the node has failed, or stops.
+// again. An error means that the node has failed, is stuck or is stopping.
 func (a *Applier) applyOne(entry *raft.Log) (fsm.Applied, error) {
 	a.applying.Store(entry.Index)
 
-	// A configuration has no command to refuse, and at a low feature level the peers may not know refusals.
-	// Only this goroutine changes the level, so it needs no lock.
+	// A configuration has no command to refuse, and at a low feature level the peers may not support refusals. Only
+	// this goroutine changes the level, so reading it needs no lock.
 	if entry.Type != raft.LogCommand || !feature.Has(a.State.machine.Level(), feature.FailedCommands) {
 		return a.execute(entry, nil)
 	}
@@ -100,7 +101,7 @@ func (a *Applier) beginTrial(entry *raft.Log) *trial {
 		canRefuseHangs: feature.Has(a.State.machine.Level(), feature.ContainedBugs),
 	}
 
-	// A hang ends the process, so its failure can count towards a refusal only through the record on disk.
+	// The process exits after a hang, so only the record on disk can make that failure count towards a refusal.
 	last := a.Record.Entry()
 	wasInCommand := last.Command != 0
 	if last.Index == entry.Index && wasInCommand {
@@ -115,7 +116,7 @@ func (a *Applier) beginTrial(entry *raft.Log) *trial {
 // a command of entry, because a client may have been told that the command succeeded.
 func (a *Applier) mayHaveVoted(entry *raft.Log) bool {
 	firstUnvoted := a.previousRun.firstUnvoted
-	if firstUnvoted != 0 && entry.Index >= firstUnvoted { // the entry was in the log, but the node never got that far
+	if firstUnvoted != 0 && entry.Index >= firstUnvoted { // it may have been in the log, but the node never got that far
 		return false
 	}
 	return a.Folder.MayHaveExecuted(entry)
@@ -139,14 +140,15 @@ func (t *trial) waitForPeers() time.Duration {
 
 	pause := retryPause(t.executions)
 	if t.beforeRestart.IsSlow() {
-		// superviseSlowExecution may have ended the last run because the peers were ready to refuse the command. The
-		// node has to wait long enough to hear the same peers again, however far they are, or it hangs once more.
+		// superviseSlowExecution may have made the previous process exit because the peers were ready to refuse the
+		// command. The node has to wait long enough to hear from the same peers again, however distant they are.
+		// Otherwise it would execute the entry and hang once more.
 		return max(pause, refusals.DistantPeersPatience)
 	}
 	return pause
 }
 
-// retryPause returns the pause after a number of executions that did not count.
+// retryPause returns how long to wait before the next execution of an entry. executions is how many were undone so far.
 func retryPause(executions int) time.Duration {
 	pause := firstRetry
 	for i := 1; i < executions && pause < longestRetry; i++ {
@@ -159,7 +161,7 @@ func retryPause(executions int) time.Duration {
 // t may be nil.
 func (t *trial) canRefuse() bool { return t != nil && t.ruling != quorum.RefuseCommand }
 
-// mayVote reports whether an execution of the entry would count. t may be nil.
+// mayVote reports whether the node may keep the result of executing the entry, and vote on it. t may be nil.
 func (t *trial) mayVote() bool { return t == nil || t.ruling != quorum.AwaitPeers }
 
 // decidesAlone reports whether this node is the only member, and may refuse a command.
@@ -172,13 +174,14 @@ func (t *trial) isWorthExecuting() bool {
 		// The entry now runs without the command that fails.
 		return true
 	case quorum.AwaitPeers:
-		// A peer has refused a command, and the node must not vote, so a success would be undone. But a failure here
-		// may complete the majority for that refusal. One attempt shows that, and only if this node's failure counts.
+		// A peer has refused a command, and the node must not vote, so a successful execution would be undone. But a
+		// failure here may complete the majority for that refusal. One attempt is enough to find out, and is useful
+		// only if this node may help to refuse the command.
 		isFirstAttempt := t.executions == 0 && t.Failures == 0
 		return isFirstAttempt && t.MayDecide()
 	default: // quorum.ExecuteEntry
-		// The fault may have been a passing one. But a command that has repeatedly ended the process would only do so
-		// again, and the node has to stay up to agree on the refusal.
+		// An earlier failure may have been transient, so the node tries again. But a command that has repeatedly made
+		// the process exit would only do so again, and the node has to stay up to agree on the refusal.
 		return !t.beforeRestart.NeedsRefusal()
 	}
 }
@@ -193,9 +196,9 @@ func (a *Applier) expectsPeersToHang(t *trial) bool {
 	switch {
 	case !hasHungOnce || !hasPeers || !t.canRefuse():
 		return false
-	case a.Agreement.HasPeerExecuted(&t.Trial): // a peer has executed the entry, so the hang was this node's own
+	case a.Agreement.HasPeerExecuted(&t.Trial): // the entry does not hang everywhere, so no refusal will come
 		return false
-	default: // a peer that hangs notices it within the limit
+	default: // a peer that hangs too detects that within bugs.StepLimit
 		return a.Agreement.Waited() < bugs.StepLimit
 	}
 }
@@ -235,8 +238,9 @@ func describeCommand(entry *raft.Log, position int) []any {
 	return []any{"operation", command.Op.String(), "events", events}
 }
 
-// recordExit records that failure, which is recorded already, ends the process. It returns the error to exit with.
-// The next run resumes the trial, and uses the number of exits to decide whether to execute the entry again.
+// recordExit records that the process is about to exit because of failure, which recordFailure has already stored. It
+// returns the error to exit with. The next process resumes the trial, and uses the number of exits to decide whether to
+// execute the entry again.
 func (a *Applier) recordExit(failure bugs.Failure) error {
 	if err := a.Record.AddEnd(); err != nil {
 		a.Logger.Error("a bug could not be recorded in the data directory, so a restart may hit it again", "error", err)

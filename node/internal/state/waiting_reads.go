@@ -8,26 +8,31 @@ import (
 	"dems/fsm"
 )
 
-// waitingRead is a read that waits for the first entry of the next period. All nodes find the same entry, so they
-// answer for the same index however fast the state changes.
+// waitingRead is a call of Meet that is waiting for the first entry of the next period.
 type waitingRead struct {
 	period  time.Duration
-	after   stamp // of the last entry when the read came
+	after   stamp // of the last entry that was applied when the read arrived
 	inspect func(*fsm.Machine)
-	done    chan struct{} // closed when look has returned
+	done    chan struct{} // closed when inspect has returned
 }
 
-// ViewExclusively calls look with the state. Unlike View it excludes all others, so look may freeze the state.
+// ViewExclusively is View under the write lock. inspect may therefore call methods such as fsm.Machine.Freeze, which
+// must not run concurrently with any other.
 func (s *State) ViewExclusively(inspect func(*fsm.Machine)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	inspect(s.machine)
 }
 
-// Meet is ViewExclusively after the first entry of the next period. If no entry comes for a period, other nodes have this
-// state too, and look gets it. Either way the state is not older than the call, which keeps reads linearizable.
+// Meet is ViewExclusively at an index that the other nodes are likely to choose too, so that their results can be
+// compared however fast the state changes.
 //
-// The period has at least a millisecond. After an error, look is not called any more.
+// The timestamps in the entries divide the log into periods of length period, which are the same on every node. Meet
+// calls inspect right after the first entry of the next period is applied. If no entries are arriving, the nodes have
+// the same state anyway, and inspect gets the current one. Either way, the state is at least as new as the call, which
+// keeps reads linearizable.
+//
+// period must be at least a millisecond. If Meet returns an error, inspect has not been called and never will be.
 func (s *State) Meet(ctx context.Context, period time.Duration, inspect func(*fsm.Machine)) error {
 	s.mu.Lock()
 	if time.Since(s.pictures.applied) >= period {
@@ -39,7 +44,8 @@ func (s *State) Meet(ctx context.Context, period time.Duration, inspect func(*fs
 	s.waitingReads = append(s.waitingReads, read)
 	s.mu.Unlock()
 
-	// If entries go on, the next period begins within one. The second allows for their way to this node.
+	// While entries keep arriving, the next period begins within one period. The timeout allows another period for the
+	// entry to reach this node.
 	timeout := time.NewTimer(2 * period)
 	defer timeout.Stop()
 	select {
@@ -52,7 +58,7 @@ func (s *State) Meet(ctx context.Context, period time.Duration, inspect func(*fs
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at := slices.Index(s.waitingReads, read)
-	if at < 0 { // an entry has answered it at the last moment
+	if at < 0 { // answerWaitingReadsLocked served the read before this goroutine got the lock
 		return nil
 	}
 	s.waitingReads = slices.Delete(s.waitingReads, at, at+1)
@@ -63,7 +69,7 @@ func (s *State) Meet(ctx context.Context, period time.Duration, inspect func(*fs
 	return nil
 }
 
-// answerWaitingReadsLocked answers the reads whose period the last entry has ended.
+// answerWaitingReadsLocked serves the waiting reads for which the entry that was just applied is in a new period.
 func (s *State) answerWaitingReadsLocked() {
 	s.waitingReads = slices.DeleteFunc(s.waitingReads, func(read *waitingRead) bool {
 		if s.pictures.stamp.samePeriod(read.after, read.period) {

@@ -15,14 +15,14 @@ import (
 	"dems/transport"
 )
 
-// A look waits for answers for lookupTicks ticks, 1.4 s. Ticks are counted instead of time, because a
-// process that was paused has given nobody a chance to answer.
+// A round of probes waits for responses for lookupTicks ticks, which is 1.4 s. It counts ticks instead of measuring
+// time, so that a pause of this process does not use up the time that the others have to respond.
 const (
 	lookupTick  = 20 * time.Millisecond
 	lookupTicks = 70
 )
 
-// target is an address at which a node is looked for.
+// target is a node, and an address at which to probe for it.
 type target struct {
 	node    cluster.NodeID
 	address string
@@ -34,8 +34,8 @@ type answer struct {
 	err    error
 }
 
-// lookup is one round of questions, and the rules for its answers. A node's recorded address is that of
-// the topology or, at level 1, the registered one.
+// lookup is one search for the original. It holds the responses to the probes, and its methods draw conclusions from
+// them.
 type lookup struct {
 	*Guard
 	topology cluster.Topology
@@ -51,12 +51,12 @@ func (g *Guard) newLookup() *lookup {
 	return l
 }
 
-// lookup asks for this node wherever the folder has known it, and for the other voters at their recorded
-// addresses. It ends when all have answered, the time is over, or isEnough reports true.
+// lookup probes for this node at each address that the data directory has for it, and for the other voters at their
+// recorded addresses. It returns when all have responded, the time is up, or isEnough returns true.
 func (g *Guard) lookup(ctx context.Context, isEnough func(*lookup) bool) *lookup {
 	l := g.newLookup()
 	l.ask(ctx, append(l.ownTargets(), l.peerTargets()...), isEnough)
-	l.ask(ctx, l.ownTargets(), isEnough) // the peers may have named another one
+	l.ask(ctx, l.ownTargets(), isEnough) // the peers may have reported a new address for this node
 
 	if l.reachesItself() {
 		g.ownAddress = l.ownTargets()[0].address
@@ -64,8 +64,8 @@ func (g *Guard) lookup(ctx context.Context, isEnough func(*lookup) bool) *lookup
 	return l
 }
 
-// ask probes the places that were not asked yet. A probe that is cut off still reports whether it had
-// found a server.
+// ask concurrently probes those of targets that have no answer yet. It also collects the results of probes that it
+// cancels, because their errors show whether a server with the node's certificate was found.
 func (l *lookup) ask(ctx context.Context, targets []target, isEnough func(*lookup) bool) {
 	targets = slices.DeleteFunc(targets, func(p target) bool {
 		_, isAsked := l.answers[p]
@@ -104,16 +104,19 @@ func (l *lookup) ask(ctx context.Context, targets []target, isEnough func(*looku
 	}
 }
 
+// recorded returns the recorded address of node id: the one in the topology or, at feature level 1, the one that the
+// node last registered.
 func (l *lookup) recorded(id cluster.NodeID) string {
 	return cmp.Or(l.topology.Site(id).Address, l.Registered[id])
 }
 
-// ownTargets returns where this node or its twin may be. The first place is where the cluster dials it.
+// ownTargets returns the addresses at which this node or its twin may be running. The first is the one that the cluster
+// uses to reach the node.
 func (l *lookup) ownTargets() (targets []target) {
 	id, fromPeers := l.Node.Node, l.addressFromPeers()
 	addresses := []string{fromPeers, l.recorded(id), l.Registered[id], l.Flag}
 	hasMoved := fromPeers != "" && fromPeers != l.recorded(id) && l.topology.HasID()
-	if hasMoved { // a process at a former address is the copy
+	if hasMoved { // a process at a previous address cannot be the original
 		addresses = addresses[:1]
 	}
 
@@ -134,7 +137,8 @@ func (l *lookup) peerTargets() (targets []target) {
 	return targets
 }
 
-// peers returns the statuses of the other voters that have answered and have an address for this node.
+// peers returns the statuses of the other voters that have responded, belong to this cluster, and have an address for
+// this node.
 func (l *lookup) peers() (statuses []cluster.NodeStatus) {
 	for _, p := range l.peerTargets() {
 		got, isAsked := l.answers[p]
@@ -145,15 +149,15 @@ func (l *lookup) peers() (statuses []cluster.NodeStatus) {
 	return statuses
 }
 
-// isOfCluster reports whether a status may be that of a member of this node's cluster. A folder without
-// the cluster's ID may have been copied before the raise.
+// isOfCluster reports whether status may come from a member of this node's cluster. A cluster gets its ID when it is
+// raised to feature level 2. If this data directory has no ID, it may have been copied before then, so any ID matches.
 func (l *lookup) isOfCluster(status *cluster.NodeStatus) bool {
 	isEmpty := status.Fresh && status.Incarnation == 1 && !status.Topology.HasID()
 	mayHaveID := !l.topology.HasID() || status.Topology.Cluster == l.topology.Cluster
 	return !isEmpty && mayHaveID && status.Backup == l.Backup
 }
 
-// addressOf returns the address that a status has for a node, or "".
+// addressOf returns the address of node id according to status, or "".
 func addressOf(id cluster.NodeID, status *cluster.NodeStatus) string {
 	for _, member := range status.Members {
 		if member.ID == id && !status.Topology.HasID() {
@@ -163,14 +167,14 @@ func addressOf(id cluster.NodeID, status *cluster.NodeStatus) string {
 	return status.Topology.Site(id).Address
 }
 
-// areNeededForMajority reports whether the voters have no majority without some of them. That takes more nodes than
-// can be wrong.
+// areNeededForMajority reports whether the voters cannot form a majority without at least one of nodes. DEMS assumes
+// that a majority is correct, so nodes then includes a correct one.
 func (l *lookup) areNeededForMajority(nodes []cluster.NodeID) bool {
 	return len(nodes) > 0 && len(l.voters)-len(nodes) < l.voters.Majority()
 }
 
-// addressFromPeers returns the address that enough peers have for this node, or "". It never takes the word
-// of one peer, or of those that know less than this node.
+// addressFromPeers returns the address that enough peers report for this node, or "". It needs at least two, and so
+// many that not all of them can be faulty. It ignores peers whose topology is older than this node's.
 func (l *lookup) addressFromPeers() string {
 	reporters := make(map[string][]cluster.NodeID)
 	for _, status := range l.peers() {
@@ -192,24 +196,26 @@ func (l *lookup) reachesItself() bool {
 	return errors.Is(l.answers[l.ownTargets()[0]].err, transport.ErrItself)
 }
 
-// hasRecordedFlag reports whether the node's own flag is its recorded address, or the one before any move.
+// hasRecordedFlag reports whether the node's address in --peers is its recorded address, or the address that it had
+// before it was first moved. Operators need not update the flag after a move.
 func (l *lookup) hasRecordedFlag() bool {
 	return l.Flag == l.recorded(l.Node.Node) || l.Flag == l.topology.Site(l.Node.Node).First
 }
 
-// hasNewFlag reports whether the node starts with an address that its folder has never known.
+// hasNewFlag reports whether the node's address in --peers is one that its data directory has no record of.
 func (l *lookup) hasNewFlag() bool {
 	return !l.hasRecordedFlag() && l.Flag != l.Registered[l.Node.Node]
 }
 
-// isDialled reports whether the peers that have dialled this process make a majority with it.
+// isDialled reports whether this node and the peers that have connected to this process form a majority. It is always
+// false for a sole voter.
 func (l *lookup) isDialled() bool {
 	callers := slices.Collect(maps.Keys(l.Network.CallingNodes()))
 	return len(l.voters) > 1 && l.voters.IsMajority(append(callers, l.Node.Node))
 }
 
-// twin returns ErrFound if the original of this node has answered. Only a process with the node's key
-// can do that, so no peer can make a node stop.
+// twin returns ErrFound if the original of this node has responded. That requires the node's private key, so a faulty
+// peer cannot make the node stop.
 func (l *lookup) twin() error {
 	if l.reachesItself() {
 		return nil
@@ -223,15 +229,16 @@ func (l *lookup) twin() error {
 	return nil
 }
 
-// isOriginal reports whether a process with this node's certificate counts as the original. One that has
-// missed a replacement or a move of the node is itself left over from before.
+// isOriginal reports whether status, which comes from another process with this node's certificate, is that of the
+// original. A process that has missed a replacement or a move of the node is itself an outdated copy.
 func (l *lookup) isOriginal(status *cluster.NodeStatus) bool {
 	id := l.Node.Node
 	hasMissedMove := status.Topology.Index < l.topology.Index && addressOf(id, status) != l.recorded(id)
 	return l.isOfCluster(status) && status.Incarnation >= l.Node.Number && !hasMissedMove
 }
 
-// reasonToWait returns why a node whose twin has not answered has to wait, or "".
+// reasonToWait returns why the node must not start yet, although no original has responded. It returns "" if the node
+// may start.
 func (l *lookup) reasonToWait() string {
 	if l.reachesItself() || l.isDialled() {
 		return ""
@@ -244,8 +251,10 @@ func (l *lookup) reasonToWait() string {
 		}
 	}
 
-	// The original may be restarting. A node that has moved loses nothing by waiting: it gets no entries
-	// until its peers dial it.
+	// The original may just be restarting. The sign of that is a cluster that this node can reach, but that does not
+	// connect to this process. A node that has really moved loses nothing by waiting, because it receives no entries
+	// until its peers connect to it. If the peers have no leader and the address is not new, the whole cluster may
+	// simply be starting, so the node does not wait.
 	var notDialling []cluster.NodeID
 	callers, haveLeader := l.Network.CallingNodes(), false
 	for _, status := range l.peers() {
@@ -261,7 +270,8 @@ func (l *lookup) reasonToWait() string {
 	return ""
 }
 
-// isUndecided reports whether the error of a probe comes from a process that may be the twin.
+// isUndecided reports whether err, the error of a probe, comes from another process that has this node's certificate,
+// and so may be the original.
 func isUndecided(err error) bool {
 	isNoTwin := errors.Is(err, transport.ErrItself) || errors.Is(err, transport.ErrAbsent) ||
 		cluster.KindOf(err) == cluster.OtherCluster

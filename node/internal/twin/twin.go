@@ -1,9 +1,10 @@
-// Package twin keeps a copy of a node's data folder out of the cluster that it was copied from. A copy
-// has the ID, the certificate and the cluster of its original, so no other server can tell them apart.
-// The copy finds out by itself: its original answers where the cluster dials the node.
+// Package twin keeps a node that was started on a copy of a data directory from joining the original's cluster. The
+// copy and the original, called twins, have the same node ID, certificate and cluster ID, so no other server can tell
+// them apart. The copy has to find out itself: if it calls the address that the cluster has for the node, the original
+// responds.
 //
-// The package only asks for statuses, which every version answers and which change nothing. Its
-// goroutines end before its methods return.
+// The package only sends status requests, which every version of DEMS supports and which change nothing. Its goroutines
+// have exited when its methods return.
 package twin
 
 import (
@@ -20,16 +21,16 @@ import (
 )
 
 const (
-	// retryPause is the time between two looks of a node that waits.
+	// retryPause is the time between two lookups while Await keeps the node waiting.
 	retryPause = 100 * time.Millisecond
-	// watchInterval is the time between two looks of a running node that may be a copy.
+	// watchInterval is the time between two lookups of a running node that may be a copy.
 	watchInterval = time.Second
 
 	copyAdvice = "to create a second cluster with this data, back up the copied directory with demsd recover, and " +
 		"restore that backup into new directories with demsd restore"
 )
 
-// ErrFound means that the node runs already, in another process and with another copy of its folder.
+// ErrFound means that the same node is already running in another process, with another copy of its data directory.
 var ErrFound = errors.New("this node is a copy of one that is running")
 
 // Network is the part of a transport.Endpoint that a Guard needs.
@@ -41,27 +42,29 @@ type Network interface {
 // Guard looks for the twin of one node. Its methods must not be called concurrently.
 type Guard struct {
 	Node   cluster.Incarnation
-	Backup cluster.BackupID // that the cluster was restored from
+	Backup cluster.BackupID // the backup that the cluster was restored from, or zero
 	Flag   string           // the node's own address in --peers
-	// Registered has the address with which each node last started, as far as the folder knows. The
-	// Guard owns the map, which is not nil.
+	// Registered has the address with which each node last started, according to the data directory. It must not be
+	// nil, and the Guard modifies it.
 	Registered map[cluster.NodeID]string
 	Topology   func() cluster.Topology
 	Voters     func() quorum.Voters
 	Network    Network
 	Logger     *slog.Logger
 
-	ownAddress string // a recorded address that has led to this process
+	ownAddress string // an address that is known to lead to this process, and is not probed again
 }
 
-// Await returns nil once the node may take part in Raft and answer other servers. That is at once if
-// its recorded address leads to this process. The error is ErrFound, or that of ctx.
+// Await returns nil once the node may take part in Raft and serve other servers. It returns immediately if the node's
+// recorded address leads to this process. The error is ErrFound, or that of ctx.
 func (g *Guard) Await(ctx context.Context) error {
 	var lastReason string
 	var reasons condition.Set[string]
 
 	for isFirst := true; ; isFirst = false {
-		// A node with a new address gives its twin the whole first look, because other copies may dial it.
+		// If a majority has connected to this process, the cluster evidently uses it, and the lookup can end early. But
+		// with a new address, those peers may be copies that were started together with this one. The first lookup then
+		// runs to its end, so that the original has time to respond.
 		l := g.lookup(ctx, func(l *lookup) bool {
 			return l.reachesItself() || (!isFirst || !l.hasNewFlag()) && l.isDialled()
 		})
@@ -79,7 +82,9 @@ func (g *Guard) Await(ctx context.Context) error {
 		}
 
 		if why == "" {
-			lastReason = "" // the look may have fallen between the end of the original and its restart, so one more follows
+			// The reason to wait has disappeared, but the original may just have been restarting during this lookup.
+			// The node therefore starts only after one more.
+			lastReason = ""
 		} else {
 			reasons.Of(why).Report(g.Logger, slog.LevelWarn, "this node is waiting, because it may be a copy of another one",
 				"why", why, "advice", copyAdvice)
@@ -91,13 +96,18 @@ func (g *Guard) Await(ctx context.Context) error {
 	}
 }
 
-// Watch returns ErrFound if a twin answers later, or nil when ctx ends. It looks while the node runs at
-// another address than the recorded one: the original may have been down. It also looks while the node
-// has no leader: the cluster may have moved the node since the folder was copied.
+// Watch keeps looking for the original while the node runs. It returns ErrFound if the original responds, or nil when
+// ctx is done.
+//
+// It sends requests in only two situations. If the node runs at an address other than the recorded one, the original
+// may have been down during Await. If the node has no leader, the cluster may have moved the original to a new address
+// since the directory was copied.
 func (g *Guard) Watch(ctx context.Context, hasLeader func() bool) error {
 	for wait.For(ctx, watchInterval) {
 		if hasLeader() {
-			g.Registered[g.Node.Node] = g.Flag // at level 1, nothing else records a new address
+			// A node that has a leader registers its current address. At feature level 1 there is no topology, so that
+			// becomes its recorded address.
+			g.Registered[g.Node.Node] = g.Flag
 			if l := g.newLookup(); l.reachesItself() || l.hasRecordedFlag() {
 				continue
 			}

@@ -1,6 +1,6 @@
-// Package votes remembers what a node has said about the entries that it applied: its recent votes with their
+// Package votes remembers what a node has computed for the entries that it applied: its recent votes with their
 // results, and the digests of its past states.
 //
-// It owns their bounds, and the streams of votes. It never makes a vote, never compares one with another node's, and
-// starts no goroutine.
+// The package limits the memory that they use, and streams the votes to front ends and other nodes. It never creates a
+// vote, never compares one with another node's, and starts no goroutine.
 package votes

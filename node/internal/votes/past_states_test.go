@@ -34,7 +34,7 @@ func TestPastStatesAfterChanges(t *testing.T) {
 	for _, index := range []uint64{2, 5, 6, 9, 10, 12} {
 		h.Add(index, digestOf(index))
 	}
-	h.Add(12, digestOf(700)) // memory had changed by itself
+	h.Add(12, digestOf(700)) // as after an audit that found corrupted memory
 	if got, known := h.At(12); !known || got != digestOf(700) {
 		t.Errorf("%v %v", got, known)
 	}

@@ -12,22 +12,23 @@ import (
 )
 
 const (
-	// maxRecentBallots and maxRecentBytes bound the recent votes that a node keeps with their
-	// results. Front ends ask for no older ones. A reader that falls behind so far has to subscribe
-	// again.
+	// maxRecentBallots and maxRecentBytes limit the number of ballots that a node keeps, and the size of their results.
+	// Front ends don't ask for older ones. A subscriber that falls further behind has to subscribe again.
 	maxRecentBallots = 4096
 	maxRecentBytes   = 64 << 20
-	// Beyond softLimitBytes only the newest keptResults ballots keep their results. Front ends ask for results at
-	// once, and those of a stream would otherwise always fill maxRecentBytes.
+	// While the results exceed softLimitBytes, those of the oldest ballots are dropped, except for the newest
+	// keptResults ballots. Front ends fetch results promptly, so old ones are rarely needed. Without this limit, the
+	// large results of a batch stream would always fill maxRecentBytes.
 	softLimitBytes = 8 << 20
 	keptResults    = 256
-	// maxReaders is how many servers read votes at once. The node refuses more.
+	// maxReaders limits the concurrent calls of Stream. Additional calls fail.
 	maxReaders = 256
-	// maxWaiters is how many calls wait for results at once. The node refuses more.
+	// maxWaiters limits the concurrent calls of Await. Additional calls fail.
 	maxWaiters = maxReaders * cluster.MaxStoredBatches
-	// gatherTime is how long votes are gathered for replica managers. No client waits for those.
+	// gatherTime is how long a stream to another node collects votes before it sends them together. Nodes use these
+	// votes only to detect a wrong node, so no client waits for them.
 	gatherTime = 200 * time.Millisecond
-	// hurryTime is how long no votes are gathered after a sign that a node may be wrong.
+	// hurryTime is how long votes are sent without that delay after a call of Hurry.
 	hurryTime = 10 * time.Second
 )
 
@@ -39,21 +40,21 @@ type Ballot struct {
 	Results []byte
 }
 
-// Recent holds the recent ballots.
+// Recent holds a node's latest ballots. It is safe for concurrent use.
 type Recent struct {
-	readers, waiters slots.Slots // one token for each
+	readers, waiters slots.Slots // one slot for each call of Stream and of Await
 
 	mu             sync.Mutex
 	ballots        []Ballot
-	first          uint64        // number of the first of them, counted from the start of the node
-	weight         int           // of the ballots
-	withoutResults int           // how many of the oldest have lost their results
-	changed        chan struct{} // closed when there are new ones
+	first          uint64        // the sequence number of ballots[0]: how many were dropped before it
+	weight         int           // the sum of Ballot.weight over ballots
+	withoutResults int           // how many of the oldest ballots have had their results dropped
+	changed        chan struct{} // closed and replaced by each Publish
 	hurried        time.Time     // when Hurry was last called
 	hurries        wait.Signal   // closed by the next call of Hurry
 }
 
-// NewRecent returns recent votes without a ballot.
+// NewRecent returns an empty Recent.
 func NewRecent() *Recent {
 	return &Recent{
 		changed: make(chan struct{}), hurries: wait.NewSignal(),
@@ -61,7 +62,8 @@ func NewRecent() *Recent {
 	}
 }
 
-// Hurry has the gathered votes sent at once, and those of the next hurryTime.
+// Hurry makes the streams to other nodes send their collected votes immediately, and stop collecting for hurryTime. It
+// is called when a node may be wrong, so that the others can reach a verdict quickly.
 func (r *Recent) Hurry() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -71,7 +73,7 @@ func (r *Recent) Hurry() {
 	r.hurries = wait.NewSignal()
 }
 
-// gather waits for further votes, unless there is a reason to hurry.
+// gather waits for gatherTime, so that more votes can be sent together. Hurry cancels the wait.
 func (r *Recent) gather(ctx context.Context) {
 	r.mu.Lock()
 	hurried, hurries := r.hurried, r.hurries
@@ -82,18 +84,20 @@ func (r *Recent) gather(ctx context.Context) {
 	}
 }
 
-// weight returns how much of maxRecentBytes the ballot takes. The results of a very large removal take just
-// over half: only one of them is kept, and the next batch does not push it out before its vote is read.
+// weight returns how much b counts towards maxRecentBytes. Huge results, such as those of removing a very large event,
+// count as just over half of the limit, whatever their size. Only one of them is therefore kept at a time, and it
+// leaves room for the next batch, which would otherwise evict it before its vote is read.
 func (b *Ballot) weight() int { return min(len(b.Results), maxRecentBytes/2+1) }
 
-// Publish adds ballots in the order of their indexes, and drops the oldest.
+// Publish appends ballots, which must be in the order of their indexes, and wakes the streams and waiters. It drops the
+// oldest ballots and results to stay within the limits.
 func (r *Recent) Publish(ballots []Ballot) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, b := range ballots {
 		for len(r.ballots) == maxRecentBallots || r.weight+b.weight() > maxRecentBytes {
 			r.weight -= r.ballots[0].weight()
-			r.ballots[0] = Ballot{} // the memory behind the slice may live on
+			r.ballots[0] = Ballot{} // the backing array would otherwise keep the results from being collected
 			r.ballots = r.ballots[1:]
 			r.first++
 			r.withoutResults = max(0, r.withoutResults-1)
@@ -112,14 +116,14 @@ func (r *Recent) Publish(ballots []Ballot) {
 	r.changed = make(chan struct{})
 }
 
-// Find returns the last ballot on a batch, if it has its results. It is mostly one of the newest.
+// Find returns the latest ballot on batch number of session, provided that its results are still kept.
 func (r *Recent) Find(session, number uint64) (Ballot, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.findLocked(session, number, r.withoutResults)
 }
 
-// findLocked searches the ballots from a position on.
+// findLocked searches r.ballots[from:] for a batch. It starts with the newest ballot, which is the likeliest match.
 func (r *Recent) findLocked(session, number uint64, from int) (Ballot, bool) {
 	for i := len(r.ballots) - 1; i >= from; i-- {
 		if vote := &r.ballots[i].Vote; vote.Session == session && vote.Batch == number {
@@ -129,8 +133,8 @@ func (r *Recent) findLocked(session, number uint64, from int) (Ballot, bool) {
 	return Ballot{}, false
 }
 
-// Await returns the ballot on a batch as soon as it is among the newest keptResults. It fails when ctx ends or the
-// node stops.
+// Await waits for the ballot on batch number of session, and returns it. It searches only the newest keptResults
+// ballots, which always have their results. It fails when ctx is done or stopped is closed.
 func (r *Recent) Await(ctx context.Context, stopped <-chan struct{}, session, number uint64) (Ballot, error) {
 	release, err := r.waiters.Take()
 	if err != nil {
@@ -168,9 +172,9 @@ func (r *Recent) Size() (bytes int) {
 	return bytes
 }
 
-// after returns the wanted votes from number from on, and the next number. A new reader starts at
-// the oldest vote. Changed is closed when there are more. Ok is false if the reader has missed
-// votes.
+// after returns the votes that wanted accepts, starting at the sequence number from. If isNew is set, it starts at the
+// oldest vote instead. next is the value of from for the next call, and changed is closed when there are more votes. ok
+// is false if votes from that number on have already been dropped.
 func (r *Recent) after(from uint64, isNew bool, wanted func(*cluster.Vote) bool) (
 	votes []cluster.Vote, next uint64, changed <-chan struct{}, ok bool,
 ) {
@@ -190,9 +194,11 @@ func (r *Recent) after(from uint64, isNew bool, wanted func(*cluster.Vote) bool)
 	return votes, r.first + uint64(len(r.ballots)), r.changed, true
 }
 
-// Stream sends the recent votes on a session, and then every vote on it and on entries that belong
-// to no session. For session 0 it sends all votes, and gathers them. It ends when ctx ends, the node
-// stops, or send fails.
+// Stream calls send with this node's votes, until ctx is done, stopped is closed, or send fails.
+//
+// A front end passes its session. It gets the kept votes on that session's batches, and then each new vote that
+// concerns its session or no session at all. Another node passes session 0. It gets all votes, collected for
+// gatherTime.
 func (r *Recent) Stream(
 	ctx context.Context, stopped <-chan struct{}, session uint64, send func([]cluster.Vote) error,
 ) error {

@@ -157,7 +157,7 @@ func TestStreamsEnd(t *testing.T) {
 	r := NewRecent()
 	stopped := make(chan struct{})
 	close(stopped)
-	for range 20 { // whichever is seen first
+	for range 20 { // repeated, because select chooses at random between ready channels
 		err := r.Stream(t.Context(), stopped, 5, nil)
 		if !errors.Is(err, cluster.ErrStopping) {
 			t.Fatal(err)
