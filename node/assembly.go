@@ -50,7 +50,7 @@ func (n *Node) assemble() error {
 		transferCall: n.followers, statusCall: reporter, healthCall: n.watch, witnessCall: n.applier.Agreement,
 		complaintCalls: &complaints{raft: n.raft, recent: n.applier.Recent, report: n.manager.Report},
 		offsetsCall:    n.changer.Zones.Database,
-		injectCall:     &drills{self: n.config.ID, faults: n.applier.Faults, logger: n.config.Logger},
+		injectCall:     &faultInjector{self: n.config.ID, faults: n.applier.Faults, logger: n.config.Logger},
 	}
 	n.assembleMembership(orderer)
 	n.assembleGate(orderer, backups)
@@ -75,11 +75,11 @@ func (n *Node) openState(self repair.Node) (err error) {
 		Work: phase.Work, Clock: n.clock, Failpoint: config.Failpoint, OwnLog: n.folder.Deletion,
 	})
 
-	seen := guarded{state: n.state, raft: n.raft, peers: n.peers}
+	guardView := guarded{state: n.state, raft: n.raft, peers: n.peers}
 	committed := rollback.OpenCommitted(dir, node.Number, n.folder.Log, n.folder.Newest)
 	committed.IsAlone = func() bool { return len(n.peers.All()) == 0 }
 	n.guard = rollback.NewGuard(rollback.Config{
-		Dir: dir, Self: node, Backup: marker.Backup, Committed: committed, Node: seen, Logger: config.Logger,
+		Dir: dir, Self: node, Backup: marker.Backup, Committed: committed, Node: guardView, Logger: config.Logger,
 		Work: phase.Work, Fail: func(err error) { phase.Fail(storage.WriteError(rollback.NoteFile, dir, err)) },
 	})
 
@@ -124,7 +124,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 	n.archive, err = archive.Open(archive.Config{
 		Dir: dir, CityLogBytes: cmp.Or(config.CityLogBytes, DefaultConfig().CityLogBytes), Logger: config.Logger,
 		Folder: n.folder, Phase: phase, State: n.state, Peers: n.peers, Confirm: n.applier.ConfirmOwn,
-		IsConfirmed: seen.IsConfirmed, NoCityLogs: config.NoCityLogs, IsDiskLow: n.disk.IsLow,
+		IsConfirmed: guardView.IsConfirmed, NoCityLogs: config.NoCityLogs, IsDiskLow: n.disk.IsLow,
 		Watch: n.state.Watch,
 	})
 	n.applier.Archive = n.archive

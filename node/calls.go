@@ -102,13 +102,13 @@ func (c *complaints) Report(ctx context.Context, report cluster.Report) error {
 }
 
 // drills injects faults, and logs them.
-type drills struct {
+type faultInjector struct {
 	self   cluster.NodeID
 	faults *faults.Faults
 	logger *slog.Logger
 }
 
-func (d *drills) Inject(ctx context.Context, fault cluster.Fault) error {
+func (d *faultInjector) Inject(ctx context.Context, fault cluster.Fault) error {
 	done, err := d.faults.Inject(ctx, fault)
 	if err != nil {
 		return err

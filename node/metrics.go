@@ -76,7 +76,7 @@ func (n *Node) registerMetrics() error {
 	gauge("recent_votes_bytes", "Size of the results of recent Raft log entries, which the node keeps in "+
 		"memory.", nil, recentBytes)
 	gauge("ring_bytes", "An older name for dems_node_recent_votes_bytes, kept for existing dashboards.", nil, recentBytes)
-	m.watchHistory(n.archive, gauge)
+	m.addHistoryMetrics(n.archive, gauge)
 	m.MustRegister(cityLogSizes(n.state.Cities, n.archive.CityLogSize))
 	for _, code := range cluster.ProblemCodes() {
 		if code != cluster.Unreachable && code != cluster.CutOff { // only front ends see these
@@ -94,7 +94,7 @@ func (n *Node) registerMetrics() error {
 }
 
 // watchHistory adds the metrics of the history.
-func (m *metrics) watchHistory(a *archive.Archive, gauge func(string, string, prometheus.Labels, func() float64)) {
+func (m *metrics) addHistoryMetrics(a *archive.Archive, gauge func(string, string, prometheus.Labels, func() float64)) {
 	gauge("history_segments", "Number of completed segments in the history.", nil,
 		func() float64 { return float64(len(a.History().Sealed)) })
 	gauge("history_missing_segments", "Number of completed history segments that are missing on this node.", nil,

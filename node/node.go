@@ -69,9 +69,9 @@ type Node struct {
 	former     *archive.Former
 	restart    *startcheck.Watch
 
-	ran      atomic.Bool // Run was called, and closes the city logs
-	closing  sync.Once
-	closeErr error
+	hasStartedArchive atomic.Bool // Run was called, and closes the city logs
+	closing           sync.Once
+	closeErr          error
 }
 
 var _ cluster.Replica = (*Node)(nil)
@@ -166,7 +166,7 @@ func (n *Node) Close() error {
 		if n.config.Metrics != nil {
 			n.config.Metrics.Unregister(n.metrics)
 		}
-		if !n.ran.Load() {
+		if !n.hasStartedArchive.Load() {
 			n.closeErr = n.archive.Close()
 		}
 		n.crashes.Close()

@@ -57,7 +57,7 @@ func (n *Node) run(ctx context.Context) error {
 		return n.endEarly(err)
 	}
 
-	n.ran.Store(true)
+	n.hasStartedArchive.Store(true)
 	logs, endLogs := context.WithCancelCause(context.Background())
 	var writing, background sync.WaitGroup
 	n.archive.Start(logs, &writing, n.failUnlessDeleted)

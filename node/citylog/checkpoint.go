@@ -83,7 +83,7 @@ func lastOf(checkpoints []checkpoint) checkpoint {
 }
 
 // around returns the last checkpoint at or before a record, and those after it.
-func around(checkpoints []checkpoint, first uint64) (before checkpoint, ahead []checkpoint) {
+func splitAt(checkpoints []checkpoint, first uint64) (before checkpoint, ahead []checkpoint) {
 	after := sort.Search(len(checkpoints), func(i int) bool { return checkpoints[i].records > first })
 	return lastOf(checkpoints[:after]), checkpoints[after:]
 }

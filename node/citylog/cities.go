@@ -78,7 +78,7 @@ func (l *Logs) begin(ctx context.Context, log *log, state position) error {
 		log.gap.Store(nil) // of the time before a move
 	}
 
-	l.doubt(log) // opening has read only what follows the last checkpoint
+	l.requestVerify(log) // opening has read only what follows the last checkpoint
 	return nil
 }
 

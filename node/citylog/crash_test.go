@@ -85,7 +85,7 @@ func TestLogWithoutAnIndex(t *testing.T) {
 			t.Errorf("record %d: %d in all, %q, %v", number, page.Total, page.Records, err)
 		}
 	}
-	if found := len(logs.find(mtl).shown.Load().checkpoints); from.calls > 0 || found < 3 {
+	if found := len(logs.find(mtl).published.Load().checkpoints); from.calls > 0 || found < 3 {
 		t.Errorf("a peer was asked %d times, %d checkpoints", from.calls, found)
 	}
 }

@@ -32,7 +32,7 @@ func (l *Logs) Gaps() (gaps []Gap) {
 	return gaps
 }
 
-func (r *readable) showGap(lasting, lost bool) {
+func (r *readable) publishGap(lasting, lost bool) {
 	r.gap.Store(&Gap{File: filepath.Base(r.path), Lasting: lasting, Lost: lost})
 }
 
@@ -47,13 +47,13 @@ func (l *Logs) inspect(ctx context.Context) error {
 			return err
 		}
 
-		info, damage := w.look()
+		info, damage := w.statPath()
 		if log.garbled.Swap(false) && damage == "" {
 			damage = "overwritten"
 		}
 		if damage == "" {
 			if w.seen.Size() == info.Size() && !w.seen.ModTime().Equal(info.ModTime()) {
-				l.doubt(log)
+				l.requestVerify(log)
 			}
 			w.seen = info
 			continue
@@ -75,7 +75,7 @@ func (l *Logs) inspect(ctx context.Context) error {
 
 // look returns the file at the log's path, and what was done to it as far as that shows without
 // reading it: "" if nothing. The buffer must be empty.
-func (w *writer) look() (info fs.FileInfo, damage string) {
+func (w *writer) statPath() (info fs.FileInfo, damage string) {
 	info, err := os.Stat(w.path)
 	switch {
 	case err != nil:
@@ -91,9 +91,9 @@ func (w *writer) look() (info fs.FileInfo, damage string) {
 }
 
 // doubt has a whole log compared with its checkpoints in the background.
-func (l *Logs) doubt(log *log) {
-	log.doubted.Store(true)
-	l.doubts.Set()
+func (l *Logs) requestVerify(log *log) {
+	log.needsVerify.Store(true)
+	l.verifyDue.Set()
 }
 
 // verify reads the logs that are in doubt, until ctx ends.
@@ -102,11 +102,11 @@ func (l *Logs) verify(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-l.doubts:
+		case <-l.verifyDue:
 		}
 
 		for _, log := range l.all() {
-			if log.doubted.Swap(false) && log.isGarbled(ctx) {
+			if log.needsVerify.Swap(false) && log.isGarbled(ctx) {
 				log.garbled.Store(true)
 			}
 		}
@@ -115,15 +115,15 @@ func (l *Logs) verify(ctx context.Context) {
 
 // isGarbled reports whether the file has other lines than were written.
 func (r *readable) isGarbled(ctx context.Context) bool {
-	shown := r.shown.Load()
+	published := r.published.Load()
 	file, err := os.Open(r.path)
 	if err != nil {
 		return false // inspect finds a file that is gone
 	}
 	defer file.Close() // only read
 
-	intact, err := shown.intact(ctx, file)
-	return err == nil && intact != shown.end && r.shown.Load().opened == shown.opened
+	intact, err := published.intact(ctx, file)
+	return err == nil && intact != published.end && r.published.Load().opened == published.opened
 }
 
 // intact returns the last checkpoint up to which a file is as it was written. The end counts as one.
@@ -155,7 +155,7 @@ type scanner struct {
 
 // scan returns a scanner that begins at the last checkpoint at or before a record.
 func (v *view) scan(file io.ReaderAt, first uint64) *scanner {
-	from, ahead := around(v.checkpoints, first)
+	from, ahead := splitAt(v.checkpoints, first)
 	rest := io.NewSectionReader(file, from.offset, v.end.offset-from.offset)
 	return &scanner{
 		checkpoint: from, proven: from, ahead: ahead, end: v.end, reader: bufio.NewReaderSize(rest, maxLineBytes),

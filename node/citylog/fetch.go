@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	fetchTimeout    = 5 * time.Second // for one page
-	wholeAttempts   = 20              // between two comparisons with one peer's whole log
-	lastingAttempts = 5               // after which a gap counts as lasting: some seconds
-	fetchPauseMin   = 50 * time.Millisecond
-	fetchPauseMax   = 5 * time.Second
+	fetchTimeout      = 5 * time.Second // for one page
+	fullFetchInterval = 20              // between two comparisons with one peer's whole log
+	lastingAttempts   = 5               // after which a gap counts as lasting: some seconds
+	fetchPauseMin     = 50 * time.Millisecond
+	fetchPauseMax     = 5 * time.Second
 )
 
 // Source is a peer, which has the same ordered records.
@@ -56,22 +56,22 @@ var errMismatch = errors.New("fetched records have another chain digest")
 var errNotFetched = errors.New("no peer has supplied the records")
 
 // errUnasked means that a peer may have the records: it did not answer, or they could not be stored.
-var errUnasked = errors.New("a peer could not be asked")
+var errInconclusive = errors.New("a peer could not be asked")
 
 // fetch appends the records to a log that the replicated state counts and the log does not have. It
 // tries until it has them or ctx ends. It needs no peer if a file of this node reaches the wanted
 // position; the caller then compares the two.
 func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) error {
 	pause := fetchPauseMin
-	nextWhole := make(map[int]int) // by source: the first attempt that may compare its whole log
+	nextFullFetch := make(map[int]int) // by source: the first attempt that may compare its whole log
 	var failure condition.Condition
 	for attempt := 0; ; attempt++ {
 		err := writer.repair(ctx)
 		if err == nil && (wanted == nil || writer.end.records < wanted.records) {
-			if !l.awaitTurn(ctx) {
+			if !l.waitWhilePostponed(ctx) {
 				return nil
 			}
-			err = l.fetchOnce(ctx, writer, attempt, nextWhole)
+			err = l.fetchOnce(ctx, writer, attempt, nextFullFetch)
 		}
 		if !errors.Is(err, errNotFetched) && !errors.Is(err, errNotRebuilt) {
 			return err
@@ -82,7 +82,7 @@ func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) erro
 				"city", writer.city, "path", writer.path, "from", writer.end.records, "error", err)
 		}
 		if attempt >= lastingAttempts {
-			writer.showGap(true, errors.Is(err, errNotFetched) && !errors.Is(err, errUnasked))
+			writer.publishGap(true, errors.Is(err, errNotFetched) && !errors.Is(err, errInconclusive))
 		}
 		if !wait.For(ctx, pause) {
 			return nil
@@ -92,7 +92,7 @@ func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) erro
 }
 
 // awaitTurn waits while fetching is postponed. It reports whether ctx is still alive.
-func (l *Logs) awaitTurn(ctx context.Context) bool {
+func (l *Logs) waitWhilePostponed(ctx context.Context) bool {
 	for l.config.Postponed != nil && l.config.Postponed() {
 		if !wait.For(ctx, fetchPauseMin) {
 			return false
@@ -105,7 +105,7 @@ func (l *Logs) awaitTurn(ctx context.Context) bool {
 //
 // If a peer's records do not follow this node's log, either may be wrong. The peer's whole log
 // replaces the local one if it matches the replicated state.
-func (l *Logs) fetchOnce(ctx context.Context, writer *writer, attempt int, nextWhole map[int]int) error {
+func (l *Logs) fetchOnce(ctx context.Context, writer *writer, attempt int, nextFullFetch map[int]int) error {
 	var target position
 	target.records, target.chain = l.config.State.CityLog(writer.city)
 
@@ -114,8 +114,8 @@ func (l *Logs) fetchOnce(ctx context.Context, writer *writer, attempt int, nextW
 		number := (attempt + i) % len(sources) // another one is first each time
 		source := sources[number]
 		records, err := l.fetchFile(ctx, source, writer.city, writer.end.position, target)
-		if errors.Is(err, errMismatch) && writer.end.records > 0 && attempt >= nextWhole[number] {
-			nextWhole[number] = attempt + wholeAttempts
+		if errors.Is(err, errMismatch) && writer.end.records > 0 && attempt >= nextFullFetch[number] {
+			nextFullFetch[number] = attempt + fullFetchInterval
 			if records, err = l.fetchFile(ctx, source, writer.city, position{}, target); err == nil {
 				if err := l.setAside(writer, 0); err != nil {
 					return errors.Join(err, records.Close())
@@ -137,7 +137,7 @@ func (l *Logs) fetchFile(
 ) (*os.File, error) {
 	file, err := os.CreateTemp(filepath.Dir(l.find(city).path), city.String()+".fetch-*")
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errUnasked, err)
+		return nil, fmt.Errorf("%w: %w", errInconclusive, err)
 	}
 	writer := bufio.NewWriterSize(file, bufferBytes)
 	err = os.Remove(file.Name())
@@ -169,7 +169,7 @@ func fetchFrom(ctx context.Context, source Source, city dems.City, from, to posi
 			}
 			end = end.after(line)
 			if _, err := writer.Write(line); err != nil {
-				return fmt.Errorf("%w: %w", errUnasked, err)
+				return fmt.Errorf("%w: %w", errInconclusive, err)
 			}
 		}
 	}
@@ -186,7 +186,7 @@ func fetchPage(ctx context.Context, source Source, city dems.City, first uint64)
 	page, err := source.CityLog(ctx, city, first, MaxPageBytes)
 	switch kind := cluster.KindOf(err); {
 	case err != nil && kind != cluster.NotReady && kind != cluster.BadRequest:
-		return nil, fmt.Errorf("%w: %w", errUnasked, err)
+		return nil, fmt.Errorf("%w: %w", errInconclusive, err)
 	case err != nil:
 		return nil, err
 	case page.First != first:

@@ -54,7 +54,7 @@ func TestDroppedRecordsAreFetched(t *testing.T) {
 	state := newState(total)
 	blocked := make(chan struct{})
 	config := Config{Dir: t.TempDir(), Cities: cities, State: state.at(10), Sources: []Source{&slow{source: source{state: state}, blocked: blocked}}}
-	logs := runWith(t, config, func(l *Logs) { l.held = total / 3 * len(state.lines[0]) })
+	logs := runWith(t, config, func(l *Logs) { l.heldLimit = total / 3 * len(state.lines[0]) })
 	for first := 10; first < total; first += 100 {
 		logs.Append(state.records(first, min(first+100, total)))
 	}

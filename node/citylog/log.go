@@ -32,12 +32,12 @@ type log struct {
 
 // readable is what every goroutine may use of a log.
 type readable struct {
-	city    dems.City
-	path    string
-	shown   atomic.Pointer[view]
-	gap     atomic.Pointer[Gap] // nil: no record is missing
-	doubted atomic.Bool         // verify is to read the file
-	garbled atomic.Bool         // verify has found other lines than were written
+	city        dems.City
+	path        string
+	published   atomic.Pointer[view]
+	gap         atomic.Pointer[Gap] // nil: no record is missing
+	needsVerify atomic.Bool         // verify is to read the file
+	garbled     atomic.Bool         // verify has found other lines than were written
 }
 
 // writer appends to the files of a log. It belongs to the goroutine that has it.
@@ -97,13 +97,13 @@ func (w *writer) recover() error {
 			break
 		}
 		if err == nil {
-			err = w.count(line)
+			err = w.advance(line)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	w.show()
+	w.publish()
 	if info, err := w.file.Stat(); err != nil || info.Size() == w.end.offset {
 		return err
 	}
@@ -142,7 +142,7 @@ func (w *writer) recoverIndex() error {
 
 func (w *writer) append(line []byte) error {
 	w.buffer = append(w.buffer, line...)
-	if err := w.count(line); err != nil || len(w.buffer) < bufferBytes {
+	if err := w.advance(line); err != nil || len(w.buffer) < bufferBytes {
 		return err
 	}
 	return w.flush()
@@ -168,12 +168,12 @@ func (w *writer) appendFile(ctx context.Context, file *os.File) error {
 }
 
 // count moves the end behind a line, and writes a checkpoint if one is due.
-func (w *writer) count(line []byte) error {
+func (w *writer) advance(line []byte) error {
 	w.end = w.end.after(line)
 	if w.end.records-lastOf(w.checkpoints).records < checkpointRecords {
 		return nil
 	}
-	return w.save()
+	return w.writeCheckpoint()
 }
 
 func (w *writer) flush() error {
@@ -184,12 +184,12 @@ func (w *writer) flush() error {
 		return err
 	}
 	w.buffer = w.buffer[:0]
-	w.show()
+	w.publish()
 	return nil
 }
 
 // save makes the log durable and writes a checkpoint.
-func (w *writer) save() error {
+func (w *writer) writeCheckpoint() error {
 	if err := w.flush(); err != nil || w.end.offset == lastOf(w.checkpoints).offset {
 		return err
 	}
@@ -200,20 +200,20 @@ func (w *writer) save() error {
 		return err
 	}
 	w.checkpoints = append(w.checkpoints, w.end)
-	w.show()
+	w.publish()
 	return nil
 }
 
 // sync makes the log and the index durable up to their ends.
 func (w *writer) sync() error {
-	if err := w.save(); err != nil {
+	if err := w.writeCheckpoint(); err != nil {
 		return err
 	}
 	return w.index.Sync()
 }
 
 // show lets readers see what is written.
-func (w *writer) show() { w.shown.Store(&view{w.end, w.checkpoints, w.opened}) }
+func (w *writer) publish() { w.published.Store(&view{w.end, w.checkpoints, w.opened}) }
 
 // hold keeps a record until those before it are there. At the limit it drops all records that it
 // keeps: they are fetched like those before them.

@@ -60,19 +60,19 @@ type State interface {
 
 // Logs are the city logs of one node.
 type Logs struct {
-	config   Config
-	logs     atomic.Pointer[[]*log] // only Archive takes logs out
-	asked    *archiveRequest        // that has ended the writing; only Run uses it
-	start    map[dems.City]position // of the state when the logs were opened
-	queue    chan message
-	fetched  chan fetched
-	reads    chan []Read
-	doubts   wait.Signal    // for verify
-	done     chan struct{}  // closed when Run has ended
-	group    sync.WaitGroup // the goroutines that Run starts
-	held     int            // heldBytes
-	archived bool           // the ordered records are in Config.Archive; only Open and Run use it
-	moved    atomic.Bool    // they were compared with the state there, too
+	config         Config
+	logs           atomic.Pointer[[]*log] // only Archive takes logs out
+	pendingArchive *archiveRequest        // that has ended the writing; only Run uses it
+	start          map[dems.City]position // of the state when the logs were opened
+	queue          chan message
+	fetched        chan fetched
+	reads          chan []Read
+	verifyDue      wait.Signal    // for verify
+	done           chan struct{}  // closed when Run has ended
+	group          sync.WaitGroup // the goroutines that Run starts
+	heldLimit      int            // heldBytes
+	archived       bool           // the ordered records are in Config.Archive; only Open and Run use it
+	moved          atomic.Bool    // they were compared with the state there, too
 }
 
 // message is records to append, the state of a snapshot that was installed, or a request to make
@@ -104,7 +104,7 @@ type fetched struct {
 func Open(config Config) (*Logs, error) {
 	l := &Logs{
 		config: config, queue: make(chan message, queueLimit), fetched: make(chan fetched, dems.MaxCities),
-		reads: make(chan []Read, queueLimit), done: make(chan struct{}), held: heldBytes, doubts: wait.NewSignal(),
+		reads: make(chan []Read, queueLimit), done: make(chan struct{}), heldLimit: heldBytes, verifyDue: wait.NewSignal(),
 	}
 	l.logs.Store(new([]*log))
 	if config.Archived {
@@ -138,7 +138,7 @@ func (l *Logs) Size(city dems.City) int64 {
 	if log == nil {
 		return 0
 	}
-	return log.shown.Load().end.offset
+	return log.published.Load().end.offset
 }
 
 // Append adds ordered records in the order in which they were applied. It skips records that a log

@@ -21,8 +21,8 @@ func (l *Logs) Page(city dems.City, first, end uint64, maxBytes int) (cluster.Ci
 	if log == nil {
 		return cluster.CityLogPage{}, fmt.Errorf("no city %s", city)
 	}
-	shown := log.shown.Load()
-	page := cluster.CityLogPage{First: first, Total: shown.end.records}
+	published := log.published.Load()
+	page := cluster.CityLogPage{First: first, Total: published.end.records}
 	end = min(end, page.Total)
 	if first >= page.Total && log.gap.Load() != nil { // an empty page would say that the log ends here
 		return cluster.CityLogPage{}, fmt.Errorf("%s: %w", log.path, ErrGap)
@@ -35,11 +35,11 @@ func (l *Logs) Page(city dems.City, first, end uint64, maxBytes int) (cluster.Ci
 		return cluster.CityLogPage{}, err
 	}
 	defer file.Close() // only read
-	for lines := shown.scan(file, first); lines.records < end; {
+	for lines := published.scan(file, first); lines.records < end; {
 		number := lines.records
 		line, err := lines.next()
 		if errors.Is(err, errGarbled) {
-			l.doubt(log)
+			l.requestVerify(log)
 		}
 		if err != nil {
 			return cluster.CityLogPage{}, fmt.Errorf("city log %s: record %d: %w", log.path, number, err)

@@ -44,12 +44,12 @@ const readsPause = 20 * time.Millisecond
 
 // readLog holds the records of one city's reads.
 type readLog struct {
-	path    string
-	file    *os.File // nil until it is needed
-	size    int64
-	waiting []byte              // lines that are not yet written
-	looked  time.Time           // when file was last compared with the one at path
-	failure condition.Condition // of writes
+	path      string
+	file      *os.File // nil until it is needed
+	size      int64
+	waiting   []byte              // lines that are not yet written
+	checkedAt time.Time           // when file was last compared with the one at path
+	failure   condition.Condition // of writes
 }
 
 // writeReads writes the records of reads until ctx ends, and then what is left. It never makes them
@@ -110,10 +110,10 @@ func (l *Logs) writeReads(ctx context.Context) {
 // wasRotated reports whether the file was deleted, renamed or truncated. It looks once in an
 // inspectInterval.
 func (r *readLog) wasRotated() bool {
-	if time.Since(r.looked) < inspectInterval {
+	if time.Since(r.checkedAt) < inspectInterval {
 		return false
 	}
-	r.looked = time.Now()
+	r.checkedAt = time.Now()
 
 	info, err := os.Stat(r.path)
 	return err != nil || info.Size() != r.size

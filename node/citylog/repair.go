@@ -31,12 +31,12 @@ func (w *writer) repair(ctx context.Context) (err error) {
 // still has all of them if the log was only deleted, renamed or replaced. It is not interrupted: the
 // open file may be the last copy.
 func (w *writer) salvage() error {
-	intact, err := w.shown.Load().intact(context.Background(), w.file)
+	intact, err := w.published.Load().intact(context.Background(), w.file)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNotRebuilt, err)
 	}
 
-	if _, damage := w.look(); damage != "" || intact != w.end {
+	if _, damage := w.statPath(); damage != "" || intact != w.end {
 		if err := w.rebuild(intact.offset); err != nil {
 			return err
 		}
@@ -96,7 +96,7 @@ func setAside(path string) error {
 // reopen opens the file that is at the log's path now. It indexes the file anew, so every line is
 // read.
 func (w *writer) reopen() error {
-	w.shown.Store(new(view))
+	w.published.Store(new(view))
 	if err := errors.Join(w.close(), os.RemoveAll(w.indexPath())); err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (w *writer) reopen() error {
 // adopt opens a longer file that somebody has put in the place of a log with a gap: it may be a copy
 // with the missing records. After any other change the log counts as damaged.
 func (w *writer) adopt(ctx context.Context) error {
-	info, damage := w.look()
+	info, damage := w.statPath()
 	if damage == "" {
 		return nil
 	}
@@ -116,7 +116,7 @@ func (w *writer) adopt(ctx context.Context) error {
 			return nil
 		}
 		before = info
-		info, _ = w.look()
+		info, _ = w.statPath()
 	}
 	if info == nil || info.Size() <= w.end.offset {
 		w.damaged = true

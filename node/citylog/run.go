@@ -27,12 +27,12 @@ func (l *Logs) Run(ctx context.Context) error {
 	}()
 
 	for {
-		l.asked = nil
-		if err := l.keep(ctx); err != nil || l.asked == nil {
+		l.pendingArchive = nil
+		if err := l.runInDir(ctx); err != nil || l.pendingArchive == nil {
 			return err
 		}
 
-		if err := l.archive(l.asked.keep); err != nil {
+		if err := l.archive(l.pendingArchive.keep); err != nil {
 			_ = l.Close() // some are closed already
 			return err
 		}
@@ -41,7 +41,7 @@ func (l *Logs) Run(ctx context.Context) error {
 }
 
 // keep writes the logs in their present folder, until ctx ends or they are to be archived. It closes them.
-func (l *Logs) keep(ctx context.Context) (err error) {
+func (l *Logs) runInDir(ctx context.Context) (err error) {
 	working, stop := context.WithCancel(context.Background())
 	l.group.Go(func() { l.verify(working) })
 	defer func() {
@@ -65,7 +65,7 @@ func (l *Logs) keep(ctx context.Context) (err error) {
 
 	err = l.serve(ctx, working)
 	if errors.Is(context.Cause(ctx), ErrAbandoned) {
-		l.asked = nil
+		l.pendingArchive = nil
 		return nil
 	}
 	for err == nil && len(l.queue) > 0 {
@@ -110,7 +110,7 @@ func (l *Logs) handle(ctx context.Context, m message) error {
 		}
 	}
 	if m.archive != nil && !l.isArchived(m.archive.keep) {
-		l.asked = m.archive
+		l.pendingArchive = m.archive
 		return errArchive
 	}
 	if m.add != nil {
@@ -134,18 +134,18 @@ func (l *Logs) record(ctx context.Context, record fsm.Record) error {
 	log := l.find(record.City)
 	switch {
 	case log.writer != nil && record.Number < log.writer.end.records:
-		return l.confirm(ctx, log, record)
+		return l.checkReplayed(ctx, log, record)
 	case log.writer != nil && record.Number == log.writer.end.records:
 		log.replay = nil
 		return log.writer.append(record.Line)
 	}
-	log.hold(record, l.held)
+	log.hold(record, l.heldLimit)
 	return l.startFetching(ctx, log, nil)
 }
 
 // confirm compares a record that Raft replays with the log. If they differ, the log is written anew
 // from there.
-func (l *Logs) confirm(ctx context.Context, log *log, record fsm.Record) error {
+func (l *Logs) checkReplayed(ctx context.Context, log *log, record fsm.Record) error {
 	replay := log.replay
 	if replay == nil || record.Number != replay.records {
 		return nil
@@ -195,7 +195,7 @@ func (l *Logs) compare(ctx context.Context, log *log, state position) error {
 	}
 
 	err := w.flush()
-	lines := w.shown.Load().scan(w.file, state.records)
+	lines := w.published.Load().scan(w.file, state.records)
 	for err == nil && lines.records < state.records {
 		_, err = lines.next()
 	}
@@ -231,7 +231,7 @@ func (l *Logs) startFetching(ctx context.Context, log *log, wanted *position) er
 		return err
 	}
 	log.writer, log.replay, log.restored = nil, nil, wanted
-	log.showGap(false, false)
+	log.publishGap(false, false)
 	l.config.Logger.Info("fetching missing city log records from the other nodes",
 		"city", log.city, "path", log.path, "from", writer.end.records)
 	l.group.Go(func() { l.fetched <- fetched{log, writer, l.fetch(ctx, writer, wanted)} })

@@ -354,7 +354,7 @@ func TestRemovalNeedsAMajority(t *testing.T) {
 			}
 			f.expel("n3")
 		})
-		pass(idleLearnInterval)
+		pass(slowPollInterval)
 		replaced, ok := errors.AsType[*Replaced](f.stopped)
 		if !ok || replaced.Removal.Next != 2 || fmt.Sprint(replaced.Removal.Peers) != "[n2 n3]" {
 			t.Errorf("stopped because of %v", f.stopped)

@@ -27,8 +27,8 @@ func (m *Manager) checkRefusals(ctx context.Context, id cluster.NodeID, roster *
 
 	atIndex := func(ctx context.Context, of cluster.Incarnation) cluster.Testimony {
 		for {
-			if said := m.testimonyOf(ctx, of.Node); said.Applied >= roster.Index || !wait.For(ctx, busyInterval) {
-				return said
+			if testimony := m.testimonyOf(ctx, of.Node); testimony.Applied >= roster.Index || !wait.For(ctx, busyInterval) {
+				return testimony
 			}
 		}
 	}
@@ -36,8 +36,8 @@ func (m *Manager) checkRefusals(ctx context.Context, id cluster.NodeID, roster *
 	voters := quorum.VotersOf(roster.Members)
 	newcomer := atIndex(ctx, cluster.Incarnation{Node: id})
 	var heard []cluster.Testimony
-	for _, said := range ask.All(ctx, voters, atIndex) {
-		heard = append(heard, said)
+	for _, testimony := range ask.All(ctx, voters, atIndex) {
+		heard = append(heard, testimony)
 		if newcomer.Applied >= roster.Index && quorum.SharesRefusals(&newcomer, roster.Index, voters, heard) {
 			return nil
 		}
@@ -51,9 +51,9 @@ func (m *Manager) mayAwaitRefusal(ctx context.Context, id cluster.NodeID, voters
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 
-	said := m.testimonyOf(ctx, id)
+	testimony := m.testimonyOf(ctx, id)
 	hasNote := func(ctx context.Context, voter cluster.Incarnation) bool {
-		isAwaited := func(note cluster.Refusal) bool { return note.Index == said.Pending }
+		isAwaited := func(note cluster.Refusal) bool { return note.Index == testimony.Pending }
 		return slices.ContainsFunc(m.testimonyOf(ctx, voter.Node).Notes, isAwaited)
 	}
 	for _, isNoted := range ask.All(ctx, voters, hasNote) {
@@ -61,14 +61,14 @@ func (m *Manager) mayAwaitRefusal(ctx context.Context, id cluster.NodeID, voters
 			return true
 		}
 	}
-	return said.Node.Node != id
+	return testimony.Node.Node != id
 }
 
 // testimonyOf returns the testimony of a node, or the zero one if it does not answer.
 func (m *Manager) testimonyOf(ctx context.Context, id cluster.NodeID) cluster.Testimony {
 	if peer, is := m.peer(id).(witness); is {
-		if said, err := peer.Testify(ctx); err == nil && said.Node.Node == id {
-			return said
+		if testimony, err := peer.Testify(ctx); err == nil && testimony.Node.Node == id {
+			return testimony
 		}
 	}
 	return cluster.Testimony{}

@@ -15,14 +15,14 @@ import (
 const (
 	// learnInterval is how often a node that may have been removed asks, idleLearnInterval how
 	// often one that merely knows no leader does.
-	learnInterval     = 25 * time.Millisecond
-	idleLearnInterval = time.Second
+	fastPollInterval = 25 * time.Millisecond
+	slowPollInterval = time.Second
 	// silenceTimeout is how long a node that lost its data asks whether it is being replaced while
 	// too few peers answer.
 	silenceTimeout = 5 * time.Second
 	// fastQuestions is how often in a row a node asks after learnInterval. A node in quarantine, or
 	// one that cannot be spared, may wait for days.
-	fastQuestions = 400
+	maxFastPolls = 400
 )
 
 // Replaced is the error with which a node stops when its incarnation was removed from the cluster.
@@ -53,9 +53,9 @@ func (m *Manager) awaitRemoval(ctx context.Context) {
 		} else {
 			roundsExpecting = 0
 		}
-		interval := idleLearnInterval
-		if isExpected && roundsExpecting <= fastQuestions {
-			interval = learnInterval
+		interval := slowPollInterval
+		if isExpected && roundsExpecting <= maxFastPolls {
+			interval = fastPollInterval
 		}
 		if !m.removalDue.Wait(ctx, interval) {
 			return
@@ -109,7 +109,7 @@ func (m *Manager) AwaitReplacement(ctx context.Context) bool {
 		} else if denied || time.Since(lastClaim) > silenceTimeout {
 			return false
 		}
-		if !wait.For(ctx, learnInterval) {
+		if !wait.For(ctx, fastPollInterval) {
 			return false
 		}
 	}

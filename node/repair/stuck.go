@@ -18,8 +18,8 @@ const stuckRounds = 8
 
 // lag is what the leader knows of a member until that has caught up. It outlasts the member's restarts.
 type lag struct {
-	rounds int  // in which the member was stuck
-	isCut  bool // the leader has cut its log since
+	rounds      int  // in which the member was stuck
+	isCompacted bool // the leader has cut its log since
 }
 
 // replaceStuck convicts the members that cannot get past an entry, if the others can do without them. The conviction
@@ -52,9 +52,9 @@ func (m *Manager) replaceStuck(
 		switch {
 		case known.rounds < stuckRounds: // it may still get past the entry
 		case m.view(ctx, &roster).CannotSpare(member.ID, false) != "": // the others cannot do without it
-		case !known.isCut: // that takes time, so the next round asks the member again
-			m.cutLog(member.ID)
-			known.isCut = true
+		case !known.isCompacted: // that takes time, so the next round asks the member again
+			m.compactLog(member.ID)
+			known.isCompacted = true
 		default:
 			m.convictStuck(ctx, &member)
 		}
@@ -75,7 +75,7 @@ func (m *Manager) isStuck(ctx context.Context, id cluster.NodeID) bool {
 }
 
 // cutLog has the next incarnation of the node id get a snapshot. It would meet the entry again otherwise.
-func (m *Manager) cutLog(id cluster.NodeID) {
+func (m *Manager) compactLog(id cluster.NodeID) {
 	if log, ok := m.config.Node.(compactor); ok {
 		if err := log.Compact(); err != nil {
 			m.logger.Info("the Raft log could not be compacted, so the stuck node may get stuck again after its replacement",

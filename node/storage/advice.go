@@ -28,14 +28,14 @@ func advise(config *Config, err error) error {
 		"lost: demsd recover --data-dir " + quote.Shell(config.Dir) + " --to recovered.backup"
 	switch members := countMembers(config); {
 	case members == 1:
-		damage.cure = "This node is the only one in its cluster, so keep its data directory. " + recovery
+		damage.advice = "This node is the only one in its cluster, so keep its data directory. " + recovery
 	case members == 2:
-		damage.cure = "The only other node is not a majority, so it cannot replace this one. Keep both data " +
+		damage.advice = "The only other node is not a majority, so it cannot replace this one. Keep both data " +
 			"directories, stop that node, and create a backup for demsd restore from its directory: demsd recover " +
 			"--data-dir DIR --to FILE. On servers set up with demsd setup, stop this one and run this on the other " +
 			"instead: demsd go-alone --others-stopped"
 	case members == 0 && config.Founders <= 2:
-		damage.cure = fmt.Sprintf("Keep the data directory. Only if other nodes in its cluster are serving requests, "+
+		damage.advice = fmt.Sprintf("Keep the data directory. Only if other nodes in its cluster are serving requests, "+
 			"run demsctl cluster replace %s --wait=false and give this node a new directory. Otherwise recover it. %s",
 			config.ID, recovery)
 	default:

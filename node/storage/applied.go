@@ -61,7 +61,7 @@ func (f *Folder) MayHaveExecuted(entry *raft.Log) bool {
 }
 
 // beyond returns the finding that the data of dir ends at index last, which is too early.
-func (a applied) beyond(dir string, last uint64) string {
+func (a applied) describeMissing(dir string, last uint64) string {
 	return fmt.Sprintf("entries %d to %d are missing: raft log %s and the snapshots in %s end before them, but %s shows "+
 		"that this node has applied them", last+1, a.index, filepath.Join(dir, logFile),
 		filepath.Join(dir, snapshotFolder), a.file)
@@ -81,9 +81,9 @@ func (f *Folder) checkApplied(config *Config) error {
 
 	self := cluster.Incarnation{Node: f.Marker.ID, Number: f.Marker.Incarnation}
 	electsItself := slices.Equal(quorum.VotersOf(election.Members(f.configuration())), quorum.Voters{self})
-	foundsAnew := f.Fresh() && f.Marker.IsFounder() && config.Founders == 1
-	if electsItself || foundsAnew || countMembers(config) == 1 {
-		return damaged("%s", f.applied.beyond(config.Dir, last))
+	bootstrapsAlone := f.Fresh() && f.Marker.IsFounder() && config.Founders == 1
+	if electsItself || bootstrapsAlone || countMembers(config) == 1 {
+		return damaged("%s", f.applied.describeMissing(config.Dir, last))
 	}
 	return nil
 }

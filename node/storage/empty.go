@@ -57,15 +57,15 @@ func Empty(ctx context.Context, config Config, removal *quorum.Removal, failpoin
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	done, err := finish(ctx, &config, failpoint)
+	done, err := finishEmptying(ctx, &config, failpoint)
 	if err != nil {
 		return err
 	}
 	if done != nil && done.ID == removal.ID && done.Next == removal.Next {
 		return nil // the same, begun before
 	}
-	next, err := whose(ctx, &config, removal)
-	if err == nil && next {
+	isEmptied, err := checkOwner(ctx, &config, removal)
+	if err == nil && isEmptied {
 		err = fmt.Errorf("data directory %s already belongs to incarnation %d", config.Dir, removal.Next)
 	}
 	if err == nil {
@@ -78,13 +78,13 @@ func Empty(ctx context.Context, config Config, removal *quorum.Removal, failpoin
 		return err
 	}
 	failpoint("empty-proof")
-	_, err = finish(ctx, &config, failpoint)
+	_, err = finishEmptying(ctx, &config, failpoint)
 	return err
 }
 
 // whose returns an error unless a data folder is that of the removed incarnation or has no past. It
 // reports whether the folder is already that of the next incarnation.
-func whose(ctx context.Context, config *Config, removal *quorum.Removal) (next bool, err error) {
+func checkOwner(ctx context.Context, config *Config, removal *quorum.Removal) (isEmptied bool, err error) {
 	if removal.ID != config.ID {
 		return false, fmt.Errorf("node %s was removed, and this is node %s", removal.ID, config.ID)
 	}
@@ -116,7 +116,7 @@ func checkBackup(ctx context.Context, config *Config, removal *quorum.Removal) e
 	if err := folder.check(ctx, config, true); err != nil {
 		return err
 	}
-	if !folder.Fresh() || folder.isSeed() {
+	if !folder.Fresh() || folder.isFreshlyRestored() {
 		return fmt.Errorf("the cluster that removed it comes from %s, and data directory %s from %s", removal.Backup,
 			config.Dir, marker.Backup)
 	}
@@ -126,7 +126,7 @@ func checkBackup(ctx context.Context, config *Config, removal *quorum.Removal) e
 // finish finishes emptying a data folder if removal.json says that this was begun. It returns the
 // proof, nil if there is none. The folder must be locked. Steps may be repeated. Once node.json
 // names the next incarnation, the folder belongs to it, and finish deletes nothing more.
-func finish(ctx context.Context, config *Config, failpoint func(step string)) (*quorum.Removal, error) {
+func finishEmptying(ctx context.Context, config *Config, failpoint func(step string)) (*quorum.Removal, error) {
 	path := filepath.Join(config.Dir, removalFile)
 	data, err := readFile(config.Dir, removalFile)
 	if data == nil {
@@ -139,11 +139,11 @@ func finish(ctx context.Context, config *Config, failpoint func(step string)) (*
 	if err != nil {
 		return nil, damaged("%s is damaged (%w), so nothing is deleted (%s)", path, err, moveAway)
 	}
-	next, err := whose(ctx, config, removal)
+	isEmptied, err := checkOwner(ctx, config, removal)
 	if err != nil {
 		return nil, damaged("%s does not belong here, so nothing is deleted: %w (%s)", path, withoutAdvice(err), moveAway)
 	}
-	if !next {
+	if !isEmptied {
 		if err := keepReplaced(ctx, config); err != nil {
 			return nil, WriteError("the node's former data", filepath.Join(config.Dir, ReplacedFolder), err)
 		}

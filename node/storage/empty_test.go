@@ -224,7 +224,7 @@ func TestEmptyingIsFinished(t *testing.T) {
 				}
 				finishing := config(dir)
 				at, err := until(func() error {
-					_, err := finish(t.Context(), &finishing, stopAt(second))
+					_, err := finishEmptying(t.Context(), &finishing, stopAt(second))
 					return err
 				})
 				if err != nil || at != second && i < slices.Index(Steps, "empty-marker") {

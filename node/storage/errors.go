@@ -31,7 +31,7 @@ func WriteError(what, dir string, err error) error {
 // damageError says which file is damaged, and what to do.
 type damageError struct {
 	finding error
-	cure    string // see advise; "" is to replace the node
+	advice  string // see advise; "" is to replace the node
 }
 
 // damaged returns a damageError with a finding as fmt.Errorf makes it.
@@ -40,14 +40,14 @@ func damaged(format string, arguments ...any) error {
 }
 
 func (e damageError) Error() string {
-	if e.cure == "" {
+	if e.advice == "" {
 		return fmt.Sprintf("%v: %v", e.finding, ErrReplace)
 	}
-	return fmt.Sprintf("%v. %s", e.finding, e.cure)
+	return fmt.Sprintf("%v. %s", e.finding, e.advice)
 }
 
 func (e damageError) Unwrap() []error {
-	if e.cure == "" {
+	if e.advice == "" {
 		return []error{e.finding, ErrReplace}
 	}
 	return []error{e.finding, ErrReplace, ErrRecover}

@@ -63,7 +63,7 @@ type Folder struct {
 
 // Fresh reports whether this incarnation has never been part of a cluster: the folder has neither
 // log entries nor snapshots, or only what was restored from a backup.
-func (f *Folder) Fresh() bool { return f.Extent.Last == 0 && f.Newest == nil || f.isSeed() }
+func (f *Folder) Fresh() bool { return f.Extent.Last == 0 && f.Newest == nil || f.isFreshlyRestored() }
 
 // Open checks and opens a data folder. It makes the folder if it does not exist, and first finishes
 // an interrupted Empty.
@@ -99,7 +99,7 @@ func Open(ctx context.Context, config Config) (*Folder, error) {
 }
 
 func openLocked(ctx context.Context, config Config) (*Folder, error) {
-	removal, err := finish(ctx, &config, func(string) {})
+	removal, err := finishEmptying(ctx, &config, func(string) {})
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +153,7 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	folder.Log.deletion, folder.Snapshots.deletion, folder.marking.deletion = folder.Deletion, folder.Deletion, folder.Deletion
 	folder.Log.noteRaise(folder.Extent.raise)
 	folder.Log.marking, folder.Snapshots.marking = folder.marking, folder.marking
-	if err = folder.begin(&config, marked, restored); err != nil {
+	if err = folder.initialize(&config, marked, restored); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
 	if err := folder.sealAll(config.Dir); err != nil {
@@ -163,9 +163,9 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 }
 
 // begin writes what makes the folder this node's, and undoes what a crash has left half done.
-func (f *Folder) begin(config *Config, marked bool, restored *restoration) (err error) {
+func (f *Folder) initialize(config *Config, marked bool, restored *restoration) (err error) {
 	marker := f.Marker
-	if !marked && f.isSeed() { // the log that is to come follows on a snapshot of this term
+	if !marked && f.isFreshlyRestored() { // the log that is to come follows on a snapshot of this term
 		err = f.Log.SetUint64([]byte(election.KeyTerm), restoredTerm)
 	}
 	if !marked && err == nil {
@@ -173,9 +173,9 @@ func (f *Folder) begin(config *Config, marked bool, restored *restoration) (err 
 		err = errors.Join(os.RemoveAll(leftover), durable.SyncFolder(config.Dir), writeMarker(config.Dir, marker))
 	}
 	if restored != nil && err == nil {
-		err = restored.adopt(config.Dir, &marker)
+		err = restored.removeFile(config.Dir, &marker)
 	}
-	if err == nil && marker.IsFounder() && f.Fresh() && !f.isSeed() && f.Extent.Term > 0 {
+	if err == nil && marker.IsFounder() && f.Fresh() && !f.isFreshlyRestored() && f.Extent.Term > 0 {
 		err = election.UndoBootstrap(f.Log)
 	}
 	if err == nil && f.Extent.stale {
@@ -292,20 +292,20 @@ func (f *Folder) check(ctx context.Context, config *Config, marked bool) error {
 
 	// Only the snapshot of a restored folder has no members, until the node founds its cluster.
 	hasOwnData := f.Extent.Last > 0 || f.Newest != nil && len(f.Newest.Configuration.Servers) > 0
-	switch isNamed := f.Marker.Backup != (cluster.BackupID{}); {
+	switch isFromBackup := f.Marker.Backup != (cluster.BackupID{}); {
 	case marked || hasOwnData:
-	case isNamed && !f.isSeed():
+	case isFromBackup && !f.isFreshlyRestored():
 		return fmt.Errorf("data directory %s does not hold %s, which its %s specifies: %s",
 			config.Dir, f.Marker.Backup, restoredFile, restoreAgain)
-	case !isNamed && !present && f.Newest != nil:
+	case !isFromBackup && !present && f.Newest != nil:
 		return fmt.Errorf("data directory %s holds a restored state, but neither %s nor %s: %s",
 			config.Dir, restoringFile, restoredFile, restoreAgain)
 	}
-	if !marked && (!f.Fresh() || f.Extent.Term > 0 && !f.isSeed()) {
+	if !marked && (!f.Fresh() || f.Extent.Term > 0 && !f.isFreshlyRestored()) {
 		return damaged("data directory %s holds a Raft log or snapshots but no %s (move it back if you can)",
 			config.Dir, markerFile)
 	}
-	return f.checkWhole(path, after, marked)
+	return f.checkContinuity(path, after, marked)
 }
 
 func (f *Folder) checkSnapshots(ctx context.Context, config *Config) error {
@@ -317,7 +317,7 @@ func (f *Folder) checkSnapshots(ctx context.Context, config *Config) error {
 		return err
 	}
 	f.Newest, err = f.Snapshots.newest(all, config.Logger)
-	if errors.Is(err, ErrReplace) && isNewestSpare(ctx, config.Dir, all) {
+	if errors.Is(err, ErrReplace) && canRebuildNewest(ctx, config.Dir, all) {
 		return damaged("%w (the Raft log contains all of its data, so first move that snapshot out of the data "+
 			"directory, and start the node again)", withoutAdvice(err))
 	}
@@ -325,7 +325,7 @@ func (f *Folder) checkSnapshots(ctx context.Context, config *Config) error {
 }
 
 // isNewestSpare reports whether the log leads from the state before the newest of all snapshots to that one.
-func isNewestSpare(ctx context.Context, dir string, all []election.SnapshotName) bool {
+func canRebuildNewest(ctx context.Context, dir string, all []election.SnapshotName) bool {
 	var older election.SnapshotName
 	if len(all) > 1 {
 		older = all[1]
@@ -337,7 +337,7 @@ func isNewestSpare(ctx context.Context, dir string, all []election.SnapshotName)
 // checkWhole checks that the log continues where the newest snapshot ends, and that nothing was cut
 // off. A later incarnation than the first writes the term before its first entry, and a crash may
 // come between. That incarnation does not count for anything before it has entries.
-func (f *Folder) checkWhole(path string, after uint64, marked bool) error {
+func (f *Folder) checkContinuity(path string, after uint64, marked bool) error {
 	extent := &f.Extent
 	switch {
 	case extent.Last > after && extent.First > after+1:

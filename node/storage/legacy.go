@@ -80,7 +80,7 @@ func IsLegacy(dir string) bool {
 func hasLegacyEntries(path string) (isLegacy, known bool) {
 	_ = viewLog(path, func(log raft.LogStore, first, last uint64) error {
 		for _, index := range []uint64{last, first} {
-			current := checked{log}.GetLog(index, new(raft.Log)) == nil
+			current := checkedLog{log}.GetLog(index, new(raft.Log)) == nil
 			if current || (legacyLog{log}).GetLog(index, new(raft.Log)) == nil {
 				isLegacy, known = !current, true
 				break
@@ -170,7 +170,7 @@ func OpenLegacy(ctx context.Context, dir string) (*Legacy, error) {
 	}
 
 	if len(snapshots) > 0 {
-		l.newest = snapshots[0]
+		l.base = snapshots[0]
 	}
 	return l, nil
 }
@@ -214,7 +214,7 @@ func (l *Legacy) ReadEntries(ctx context.Context, apply func(*raft.Log) error) e
 		}
 	}
 
-	if l.newest.ID == "" && l.extent.Last == 0 {
+	if l.base.ID == "" && l.extent.Last == 0 {
 		return fmt.Errorf("data directory %s %w: no entry in %s, no snapshot in %s",
 			l.dir, ErrNoData, path, filepath.Join(l.dir, snapshotFolder))
 	}
@@ -222,18 +222,18 @@ func (l *Legacy) ReadEntries(ctx context.Context, apply func(*raft.Log) error) e
 }
 
 func (l *Legacy) replay(ctx context.Context, path string, log raft.LogStore, apply func(*raft.Log) error) error {
-	if l.extent.First > l.newest.Index+1 {
+	if l.extent.First > l.base.Index+1 {
 		return fmt.Errorf("raft log %s begins at index %d, and the snapshot before it is missing in %s",
 			path, l.extent.First, filepath.Join(l.dir, snapshotFolder))
 	}
 
-	term := l.newest.Term
-	stale, err := election.Contradicts(log, &raft.SnapshotMeta{Index: l.newest.Index, Term: term})
+	term := l.base.Term
+	stale, err := election.Contradicts(log, &raft.SnapshotMeta{Index: l.base.Index, Term: term})
 	if err != nil {
-		return corruptAt(path, l.newest.Index, err)
+		return corruptAt(path, l.base.Index, err)
 	}
 
-	for index := l.newest.Index + 1; index <= l.extent.Last && ctx.Err() == nil; index++ {
+	for index := l.base.Index + 1; index <= l.extent.Last && ctx.Err() == nil; index++ {
 		var entry raft.Log
 		if err := log.GetLog(index, &entry); err != nil {
 			return corruptAt(path, index, err)

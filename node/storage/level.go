@@ -105,7 +105,7 @@ func writeTopology(dir string, topology *cluster.Topology) error {
 // Enter gives an empty folder to a running cluster: to a node that an operator has added, or else
 // to one that is about to be replaced. The folder has to be opened again afterwards.
 func (f *Folder) Enter(topology *cluster.Topology, backup cluster.BackupID, added bool) error {
-	if !f.Fresh() || f.isSeed() {
+	if !f.Fresh() || f.isFreshlyRestored() {
 		return fmt.Errorf("data directory %s is not empty: a node must join a running cluster with an empty one",
 			f.marking.dir)
 	}

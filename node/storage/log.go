@@ -46,9 +46,9 @@ func checksum(entry *raft.Log) []byte {
 }
 
 // checked is a log whose GetLog verifies and removes the checksum of an entry.
-type checked struct{ raft.LogStore }
+type checkedLog struct{ raft.LogStore }
 
-func (c checked) GetLog(index uint64, entry *raft.Log) error {
+func (c checkedLog) GetLog(index uint64, entry *raft.Log) error {
 	if err := c.LogStore.GetLog(index, entry); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (l *Log) report(err error) error {
 }
 
 // written reports a write that failed.
-func (l *Log) written(what string, err error) error {
+func (l *Log) checkWrite(what string, err error) error {
 	if err != nil {
 		return l.report(WriteError(what, l.dir, err))
 	}
@@ -86,7 +86,7 @@ func (l *Log) FirstIndex() (uint64, error) { return l.bolt.FirstIndex() }
 func (l *Log) LastIndex() (uint64, error) { return l.bolt.LastIndex() }
 
 func (l *Log) GetLog(index uint64, entry *raft.Log) error {
-	err := checked{l.bolt}.GetLog(index, entry)
+	err := checkedLog{l.bolt}.GetLog(index, entry)
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
 		return l.report(corruptAt(l.path, index, err))
 	}
@@ -96,7 +96,7 @@ func (l *Log) GetLog(index uint64, entry *raft.Log) error {
 // Contradicts reports whether the log contradicts a snapshot from the leader. If so, the node must
 // stop without acknowledging the snapshot. The next Open removes the log.
 func (l *Log) Contradicts(snapshot *raft.SnapshotMeta) (bool, error) {
-	return election.Contradicts(checked{l.bolt}, snapshot)
+	return election.Contradicts(checkedLog{l.bolt}, snapshot)
 }
 
 func (l *Log) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
@@ -121,18 +121,18 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	err := l.bolt.StoreLogs(sealed)
 	l.deletion.stored(entries)
 	l.observe(time.Since(start))
-	return l.written("raft log", err)
+	return l.checkWrite("raft log", err)
 }
 
 func (l *Log) DeleteRange(first, last uint64) error {
 	l.forgetRaise(first, last)
 	l.writing()
-	return l.written("raft log", l.bolt.DeleteRange(first, last))
+	return l.checkWrite("raft log", l.bolt.DeleteRange(first, last))
 }
 
 func (l *Log) Set(key, value []byte) error {
 	l.writing()
-	return l.written("raft term and vote", l.bolt.Set(key, sealValue(key, value)))
+	return l.checkWrite("raft term and vote", l.bolt.Set(key, sealValue(key, value)))
 }
 
 // SetRefusals makes the encoded refusals of the node durable.

@@ -91,7 +91,7 @@ const restoreAgain = "move the directory away, and restore the backup again"
 // CheckRestored returns an error if a folder that has only a restored state names another backup or other cities than
 // that state does. restored.json has no checksum.
 func (f *Folder) CheckRestored(backup cluster.BackupID, cities dems.Cities) error {
-	if !f.isSeed() || backup == f.Marker.Backup && cities.String() == f.Marker.Cities {
+	if !f.isFreshlyRestored() || backup == f.Marker.Backup && cities.String() == f.Marker.Cities {
 		return nil
 	}
 	return fmt.Errorf("data directory %s was restored from %s with the cities %s, according to its %s, but its state "+
@@ -159,13 +159,13 @@ func checkEmpty(dir string) error {
 	if err != nil {
 		return fmt.Errorf("data directory %s: %w", dir, err)
 	}
-	_, interrupted := os.Lstat(filepath.Join(dir, restoringFile))
+	_, statErr := os.Lstat(filepath.Join(dir, restoringFile))
 	for _, entry := range entries {
 		switch name := entry.Name(); {
 		case name == "lost+found":
 		case name == restoringFile+".tmp", strings.HasPrefix(name, probePrefix):
 			// Left by a restoration that was interrupted before it wrote anything else.
-		case interrupted == nil && (name == restoringFile || slices.Contains(restoredFolders, name)):
+		case statErr == nil && (name == restoringFile || slices.Contains(restoredFolders, name)):
 		default:
 			return fmt.Errorf("data directory %s is not empty (it holds %s): a backup can only be restored into an "+
 				"empty directory", dir, name)
@@ -269,7 +269,7 @@ func (r *Restoration) Abort() error {
 }
 
 // adopt deletes restored.json when node.json says the same. A crash may have come between the two.
-func (r *restoration) adopt(dir string, marker *Marker) error {
+func (r *restoration) removeFile(dir string, marker *Marker) error {
 	if marker.Backup != r.Backup || marker.Incarnation != 1 {
 		return damaged("data directory %s holds %s, but %s says that it was restored from %s", dir, marker.Backup,
 			restoredFile, r.Backup)
@@ -282,7 +282,7 @@ func (r *restoration) adopt(dir string, marker *Marker) error {
 
 // isSeed reports whether the folder has only what was restored from a backup: the incarnation has
 // no log yet.
-func (f *Folder) isSeed() bool {
+func (f *Folder) isFreshlyRestored() bool {
 	return f.Marker.Backup != cluster.BackupID{} && f.Marker.IsFounder() && f.Extent.Last == 0 &&
 		f.Newest != nil && f.Newest.Index == f.Marker.Backup.Index
 }
@@ -291,7 +291,7 @@ func (f *Folder) isSeed() bool {
 // state with an entry that ends the old cluster, and the configuration of the new one. Nodes that
 // were restored from the same backup, and are given the same configuration, write the same.
 func (f *Folder) StartFromBackup(configuration raft.Configuration) error {
-	if !f.isSeed() {
+	if !f.isFreshlyRestored() {
 		return errors.New("the data directory has not been restored from a backup, or has been used since")
 	}
 	// A crash after this one leaves a folder that is still a seed.

@@ -49,7 +49,7 @@ func keepRolledBack(config *Config, note rollback.Note) error {
 	replaced, partial := filepath.Join(dir, ReplacedFolder), filepath.Join(dir, partialFolder)
 
 	// Only an interrupted call has begun to delete the data, or has put it there.
-	if !exists(filepath.Join(dir, logFile)) || isSameFile(dir, replaced, rollback.NoteFile) {
+	if !exists(filepath.Join(dir, logFile)) || haveSameContent(dir, replaced, rollback.NoteFile) {
 		return durable.SyncFolder(dir)
 	}
 
@@ -76,7 +76,7 @@ func keepRolledBack(config *Config, note rollback.Note) error {
 }
 
 // isSameFile reports whether two folders have a small file with the same content.
-func isSameFile(one, other, name string) bool {
+func haveSameContent(one, other, name string) bool {
 	first, _ := readFile(one, name)
 	second, _ := readFile(other, name)
 	return first != nil && second != nil && string(first) == string(second)

@@ -39,7 +39,7 @@ type Snapshots struct {
 	fail     func(error)
 	marking  *marking
 	deletion *Deletion
-	turn     chan struct{} // full while a snapshot gets its name
+	naming   chan struct{} // full while a snapshot gets its name
 
 	mu         sync.Mutex
 	known      []*raft.SnapshotMeta     // as they were when they were written or the folder was opened; newest first
@@ -51,7 +51,7 @@ func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshot
 	if err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
-	return &Snapshots{store: store, dir: dir, fail: fail, turn: make(chan struct{}, 1),
+	return &Snapshots{store: store, dir: dir, fail: fail, naming: make(chan struct{}, 1),
 		unfinished: map[string]*snapshotSink{}}, nil
 }
 
@@ -64,10 +64,10 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 		return nil, errDeleted
 	}
 
-	s.turn <- struct{}{}
+	s.naming <- struct{}{}
 	time.Sleep(election.SnapshotNameInterval)
 	sink, err := s.store.Create(version, index, term, configuration, configurationIndex, transport)
-	<-s.turn
+	<-s.naming
 	if err != nil {
 		return nil, s.report(err)
 	}
@@ -104,7 +104,7 @@ func (s *Snapshots) Bytes() (total uint64) {
 }
 
 // learn reads the description of a snapshot that was just written.
-func (s *Snapshots) learn(id string) error {
+func (s *Snapshots) loadMeta(id string) error {
 	listed, err := s.store.List()
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (s *Snapshots) learn(id string) error {
 
 	for _, meta := range listed {
 		if meta.ID == id {
-			s.describe(id, meta)
+			s.setMeta(id, meta)
 			return nil
 		}
 	}
@@ -120,7 +120,7 @@ func (s *Snapshots) learn(id string) error {
 }
 
 // describe replaces what is known of a snapshot. Nil forgets it.
-func (s *Snapshots) describe(id string, meta *raft.SnapshotMeta) {
+func (s *Snapshots) setMeta(id string, meta *raft.SnapshotMeta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -133,11 +133,11 @@ func (s *Snapshots) describe(id string, meta *raft.SnapshotMeta) {
 }
 
 // keep lists a snapshot that was just written, and deletes the oldest ones.
-func (s *Snapshots) keep(id string) error {
+func (s *Snapshots) commit(id string) error {
 	if err := sealFile(filepath.Join(s.dir, snapshotFolder, id), election.SnapshotMetaFile); err != nil {
 		return err
 	}
-	if err := s.learn(id); err != nil {
+	if err := s.loadMeta(id); err != nil {
 		return err
 	}
 
@@ -186,7 +186,7 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 
 // Remove deletes a snapshot. One that cannot be used has to go, or the next start would fail on it.
 func (s *Snapshots) Remove(id string) error {
-	s.describe(id, nil)
+	s.setMeta(id, nil)
 	folder := filepath.Join(s.dir, snapshotFolder)
 	if err := os.RemoveAll(filepath.Join(folder, id)); err != nil {
 		return err
@@ -250,7 +250,7 @@ func (s *snapshotSink) Close() error {
 	if err := s.SnapshotSink.Close(); err != nil {
 		return s.report(err)
 	}
-	return s.report(s.snapshots.keep(s.ID()))
+	return s.report(s.snapshots.commit(s.ID()))
 }
 
 // Cancel deletes the unfinished snapshot.
@@ -300,7 +300,7 @@ func (s *Snapshots) newest(all []election.SnapshotName, logger *slog.Logger) (*r
 	}
 	for _, meta := range listed {
 		if slices.Contains(all, election.SnapshotName{ID: meta.ID, Term: meta.Term, Index: meta.Index}) {
-			s.describe(meta.ID, meta)
+			s.setMeta(meta.ID, meta)
 		}
 	}
 	if known, _ := s.List(); newest != nil && (len(known) == 0 || known[0].ID != newest.ID) {
@@ -324,7 +324,7 @@ func (s *Snapshots) configure(id string, configuration raft.Configuration) error
 	if err != nil {
 		return err
 	}
-	return s.learn(id)
+	return s.loadMeta(id)
 }
 
 // snapshotReader reads a snapshot, and says which one it is.

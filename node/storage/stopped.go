@@ -37,7 +37,7 @@ type Stopped struct {
 	dir    string
 	lock   *os.File
 	all    []election.SnapshotName // the newest first
-	newest election.SnapshotName   // to begin with; zero if there is no snapshot
+	base   election.SnapshotName   // to begin with; zero if there is no snapshot
 	extent Extent
 
 	hasLog    bool             // a restored folder gets raft.db at its first start
@@ -174,7 +174,7 @@ func exists(path string) bool {
 func (s *Stopped) BeginBefore(index uint64) (begin uint64, exists bool) {
 	for _, snapshot := range s.all {
 		if snapshot.Index < index {
-			s.newest = snapshot
+			s.base = snapshot
 			return snapshot.Index, true
 		}
 	}
@@ -182,26 +182,26 @@ func (s *Stopped) BeginBefore(index uint64) (begin uint64, exists bool) {
 	if s.extent.First != 1 || index == 0 {
 		return 0, false
 	}
-	s.newest = election.SnapshotName{}
+	s.base = election.SnapshotName{}
 	return 0, true
 }
 
 // Continues reports whether the log has all that follows the state that reading begins with.
 func (s *Stopped) Continues() bool {
-	if len(s.all) == 0 || s.newest == s.all[0] {
+	if len(s.all) == 0 || s.base == s.all[0] {
 		return true
 	}
-	return !s.extent.stale && s.extent.First <= s.newest.Index+1 && s.extent.Last >= s.all[0].Index
+	return !s.extent.stale && s.extent.First <= s.base.Index+1 && s.extent.Last >= s.all[0].Index
 }
 
 // ReadSnapshot calls restore with the state of the newest snapshot, if there is one. Restore reads the
 // state to its end, verifies it, and returns its index.
 func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)) error {
-	if s.newest.ID == "" {
+	if s.base.ID == "" {
 		return nil
 	}
 
-	folder := filepath.Join(s.dir, snapshotFolder, s.newest.ID)
+	folder := filepath.Join(s.dir, snapshotFolder, s.base.ID)
 	state, err := os.Open(filepath.Join(folder, election.SnapshotStateFile))
 	if err != nil {
 		return snapshotError{fmt.Errorf("snapshot: %w", err)}
@@ -220,14 +220,14 @@ func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)
 	path := filepath.Join(folder, election.SnapshotMetaFile)
 	meta, err := os.ReadFile(path)
 	if err == nil {
-		err = cmp.Or(seal.Check(meta), election.CheckSnapshotMeta(meta, s.newest, hash.Sum(nil)))
+		err = cmp.Or(seal.Check(meta), election.CheckSnapshotMeta(meta, s.base, hash.Sum(nil)))
 	}
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, fs.ErrPermission): // the file may be intact
 		return snapshotError{fmt.Errorf("snapshot: %w", err)}
-	case index == s.newest.Index: // the state has checksums of its own, and is the one that its folder names
+	case index == s.base.Index: // the state has checksums of its own, and is the one that its folder names
 		s.Notes = append(s.Notes, fmt.Sprintf("%s is damaged (%v); the snapshot is intact without it", path, err))
 		return nil
 	}
@@ -238,11 +238,11 @@ func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)
 // store the commit index, so the last ones may be uncommitted. Entries that the snapshot proves to be
 // uncommitted are left out.
 func (s *Stopped) ReadEntries(ctx context.Context, apply func(*raft.Log) error) error {
-	if s.extent.Last <= s.newest.Index || !s.Continues() {
+	if s.extent.Last <= s.base.Index || !s.Continues() {
 		return nil
 	}
 	if s.extent.stale {
-		s.noteStale(s.newest.Index + 1)
+		s.noteStale(s.base.Index + 1)
 		return nil
 	}
 
@@ -254,11 +254,11 @@ func (s *Stopped) ReadEntries(ctx context.Context, apply func(*raft.Log) error) 
 			return withoutAdvice(openError(path, err))
 		}
 		defer store.Close() // only read
-		get = checked{store}.GetLog
+		get = checkedLog{store}.GetLog
 	}
 
-	term := s.newest.Term
-	for index := s.newest.Index + 1; index <= s.extent.Last && ctx.Err() == nil; index++ {
+	term := s.base.Term
+	for index := s.base.Index + 1; index <= s.extent.Last && ctx.Err() == nil; index++ {
 		var entry raft.Log
 		if err := get(index, &entry); err != nil {
 			return withoutAdvice(corruptAt(path, index, err))

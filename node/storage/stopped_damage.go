@@ -34,12 +34,12 @@ func (s *Stopped) IsLogDamaged() bool { return s.salvaged != nil || s.loss != ni
 // with the state before it. Otherwise, or if there is no such state, it returns an error.
 func (s *Stopped) SkipSnapshot(ctx context.Context, cause error) error {
 	_, isDamaged := errors.AsType[snapshotError](cause)
-	if !isDamaged || errors.Is(cause, fs.ErrPermission) || s.newest != s.all[0] {
+	if !isDamaged || errors.Is(cause, fs.ErrPermission) || s.base != s.all[0] {
 		return cause
 	}
 
-	if s.newest.Index > s.applied.index {
-		s.applied.index, s.applied.file = s.newest.Index, filepath.Join(s.dir, snapshotFolder, s.newest.ID)
+	if s.base.Index > s.applied.index {
+		s.applied.index, s.applied.file = s.base.Index, filepath.Join(s.dir, snapshotFolder, s.base.ID)
 	}
 	s.all = s.all[1:]
 	if err := s.examine(ctx); err != nil {
@@ -60,9 +60,9 @@ func (e snapshotError) Unwrap() error { return e.error }
 
 // examine finds out how far the log continues the newest snapshot, and what is lost.
 func (s *Stopped) examine(ctx context.Context) error {
-	s.newest, s.loss, s.salvaged = election.SnapshotName{}, nil, nil
+	s.base, s.loss, s.salvaged = election.SnapshotName{}, nil, nil
 	if len(s.all) > 0 {
-		s.newest = s.all[0]
+		s.base = s.all[0]
 	}
 
 	path, folder := filepath.Join(s.dir, logFile), filepath.Join(s.dir, snapshotFolder)
@@ -71,19 +71,19 @@ func (s *Stopped) examine(ctx context.Context) error {
 		return s.salvage(withoutAdvice(err), true)
 	}
 
-	last := max(s.extent.Last, s.newest.Index)
+	last := max(s.extent.Last, s.base.Index)
 	switch {
 	case err != nil:
 		return err
-	case s.extent.First > s.newest.Index+1:
+	case s.extent.First > s.base.Index+1:
 		return s.salvage(fmt.Errorf("raft log %s begins at index %d, and the snapshot before it is missing in %s",
 			path, s.extent.First, folder), false)
 	case last == 0 && s.applied.index > 0:
-		return errors.New(s.applied.beyond(s.dir, last))
+		return errors.New(s.applied.describeMissing(s.dir, last))
 	case last == 0:
 		return fmt.Errorf("data directory %s %w: no entry in %s, no snapshot in %s", s.dir, ErrNoData, path, folder)
 	case last < s.applied.index:
-		s.loss = &Loss{Finding: s.applied.beyond(s.dir, last), First: last + 1, Last: s.applied.index}
+		s.loss = &Loss{Finding: s.applied.describeMissing(s.dir, last), First: last + 1, Last: s.applied.index}
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ func (s *Stopped) readExtent(ctx context.Context, path string) error {
 	}
 	defer file.Close() // only read
 
-	s.extent, err = checkLog(ctx, path, metaOf(s.newest), true)
+	s.extent, err = checkLog(ctx, path, metaOf(s.base), true)
 	return err
 }
 
@@ -113,9 +113,9 @@ func (s *Stopped) salvage(finding error, mayContinue bool) (err error) {
 		return err
 	}
 
-	reach := s.newest.Index
+	reach := s.base.Index
 	if mayContinue {
-		reach = s.salvaged.reach(s.newest.Index, s.newest.Term)
+		reach = s.salvaged.reach(s.base.Index, s.base.Term)
 	}
 	if first := s.salvaged.entries[s.backup.Index+1]; reach == 0 && s.backup.Index > 0 && first != nil {
 		return fmt.Errorf("%w; the log continues the backup with the sequence %d: restore that into a spare "+
