@@ -28,10 +28,11 @@ import (
 	"dems/node/storage"
 )
 
-// assemble makes the parts of a node whose folder is open, and gives each what it needs of the others. No part gets
-// the Node.
+// assemble creates the components of a node whose data directory is open, and passes each what it needs from the
+// others. No component gets the Node itself.
 func (n *Node) assemble() error {
-	// The replica manager calls parts that call it, so it learns of them last. It does nothing before Run.
+	// The repair.Manager and the other components depend on each other. The cycle is broken by passing the manager an
+	// empty adapter, which is filled in at the end. That is safe, because the manager doesn't use it before Run.
 	self := &managed{}
 	if err := n.openState(self); err != nil {
 		return err
@@ -63,7 +64,8 @@ func (n *Node) assemble() error {
 	return nil
 }
 
-// openState loads the state from the data folder, and opens everything that follows the log.
+// openState loads the state from the data directory, and creates the components that apply the Raft log or store what
+// results from it. self is the adapter through which the repair.Manager calls the node.
 func (n *Node) openState(self repair.Node) (err error) {
 	config, marker, phase := n.config, &n.folder.Marker, n.phase
 	dir, node := config.DataDir, cluster.Incarnation{Node: marker.ID, Number: marker.Incarnation}
@@ -131,6 +133,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 	return err
 }
 
+// assembleOrdering creates the components that admit entries to the Raft log.
 func (n *Node) assembleOrdering() *ordering.Orderer {
 	n.founders = &membership.Founders{
 		Flags: n.config.flags(), Backup: n.folder.Marker.Backup, Logger: n.config.Logger, Phase: n.phase, Raft: n.raft,
@@ -144,6 +147,7 @@ func (n *Node) assembleOrdering() *ordering.Orderer {
 	}
 }
 
+// assembleReads creates the component that serves reads and votes.
 func (n *Node) assembleReads() *reads.Server {
 	n.queries = slots.New(n.config.MaxQueries)
 	return &reads.Server{
@@ -152,6 +156,7 @@ func (n *Node) assembleReads() *reads.Server {
 	}
 }
 
+// assembleChanges creates the components that carry out operators' changes to the cluster, and transfer leadership.
 func (n *Node) assembleChanges(orderer *ordering.Orderer) {
 	n.followers = &handover.Followers{Self: n.config.ID, Raft: n.raft, Peers: n.peers, State: n.state}
 	n.changer = &changes.Changer{
@@ -162,6 +167,7 @@ func (n *Node) assembleChanges(orderer *ordering.Orderer) {
 	}
 }
 
+// assembleHealth creates the components that detect the node's problems. It returns the one that reports its status.
 func (n *Node) assembleHealth() *health.Reporter {
 	config := n.config
 	shortage := &resources.Shortage{Look: config.ShortOf, IsMemoryTight: resources.IsMemoryTight, Logger: config.Logger}
@@ -201,6 +207,7 @@ func (n *Node) assembleHealth() *health.Reporter {
 	return reporter
 }
 
+// assembleMembership creates the components that join the cluster, and find it again after losing contact.
 func (n *Node) assembleMembership(orderer *ordering.Orderer) {
 	config := n.config
 	n.joiner = &membership.Joiner{
@@ -216,6 +223,7 @@ func (n *Node) assembleMembership(orderer *ordering.Orderer) {
 	}
 }
 
+// assembleGate creates the gate, which checks every call from another server before a component handles it.
 func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver) {
 	config := n.config
 	authority := &gate.Authority{Verifier: config.Verifier, Clock: n.clock, Phase: n.phase, Logger: config.Logger}

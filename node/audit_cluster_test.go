@@ -20,8 +20,8 @@ import (
 // never is an interval longer than any test.
 const never = time.Hour
 
-// votesOf reads the votes of some nodes until there is an index at which all have voted, and the
-// last votes of two are for different states. It returns that index.
+// votesOf reads the votes of the nodes in ids until all have voted on one index, and the last votes of two of them have
+// different states. It returns that index.
 func votesOf(t *testing.T, c *testcluster.Cluster, ids ...cluster.NodeID) uint64 {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -57,7 +57,7 @@ func votesOf(t *testing.T, c *testcluster.Cluster, ids ...cluster.NodeID) uint64
 	return found
 }
 
-// TestAuditFindsDamageWithoutClients proposes nothing after the damage.
+// TestAuditFindsDamageWithoutClients corrupts a node's memory and then proposes nothing, so only the audit can find it.
 func TestAuditFindsDamageWithoutClients(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -88,7 +88,8 @@ func TestDamagedLeaderIsReplaced(t *testing.T) {
 	})
 }
 
-// TestConfirm asks voters about states that all had, that none had, and that none knows.
+// TestConfirm asks the voters to confirm a state that all of them had, one that none had, and one at an index that none
+// knows.
 func TestConfirm(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -96,7 +97,7 @@ func TestConfirm(t *testing.T) {
 		c.OpenSession(session)
 		reply := c.Propose(batch(1, addEvent("MTL", 100)))
 		c.WaitEqual()
-		const long, short = 20 * time.Second, 300 * time.Millisecond // where voters decide, and where none can
+		const long, short = 20 * time.Second, 300 * time.Millisecond // for when the voters can decide, and when not
 		asking := c.Node("n1")
 		index, wrong := reply.Vote.Index, cluster.Digest{1, 2, 3}
 		right, err := asking.StateAt(t.Context(), index)

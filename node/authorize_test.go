@@ -46,7 +46,7 @@ func (k *tokens) verifier() *access.Verifier {
 	return verifier
 }
 
-// as returns a context with a token of an identity.
+// as returns a context with a token for who.
 func (k *tokens) as(who access.Identity) context.Context {
 	token, err := k.signer.Sign(who, time.Hour)
 	if err != nil {
@@ -116,7 +116,7 @@ func TestNodesCheckTokens(t *testing.T) {
 	})
 }
 
-// TestIncidentsNameTheOperator has alice replace a node over the front end fe1.
+// TestIncidentsNameTheOperator has the operator alice replace a node through the front end fe1.
 func TestIncidentsNameTheOperator(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

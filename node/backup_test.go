@@ -20,7 +20,7 @@ import (
 	"dems/test/testcluster"
 )
 
-// save returns a backup of a node's state at an index or later, and its ID.
+// save returns the ID and the content of a backup of the node id, at minIndex or later.
 func save(t *testing.T, from *testcluster.Cluster, id cluster.NodeID, minIndex uint64) (cluster.BackupID, []byte) {
 	t.Helper()
 	var saved cluster.BackupID

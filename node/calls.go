@@ -15,7 +15,8 @@ import (
 	"dems/transport"
 )
 
-// calls are the methods of Node that its parts answer. Each interface is one part.
+// calls combines the methods with which a Node serves requests. Each embedded interface is implemented by one component
+// (see assemble), so Node gets these methods without forwarding each of them.
 type calls struct {
 	orderCalls
 	readCalls
@@ -61,9 +62,9 @@ type (
 	statusCall interface {
 		Status(ctx context.Context) (cluster.NodeStatus, error)
 	}
-	healthCall     interface{ cluster.HealthReporter }
-	witnessCall    interface{ replica.Witness }
-	offsetsCall    interface{ replica.Atlas }
+	healthCall     interface{ cluster.HealthReporter } // the node's problems
+	witnessCall    interface{ replica.Witness }        // which commands have failed on the node
+	offsetsCall    interface{ replica.Atlas }          // the UTC offsets in the node's time zone database
 	complaintCalls interface {
 		Suspect(ctx context.Context, suspicion cluster.Suspicion) (cluster.Opinion, error)
 		Report(ctx context.Context, report cluster.Report) error
@@ -73,11 +74,12 @@ type (
 	}
 )
 
-// complaints passes on what other servers say against a node.
+// complaints handles what other servers report about a node: that the leader doesn't respond (Suspect), or that a node
+// has returned wrong results (Report).
 type complaints struct {
 	raft   *lifecycle.Raft
 	recent *votes.Recent
-	report func(report *cluster.Report, by string) error
+	report func(report *cluster.Report, by string) error // repair.Manager.Report
 }
 
 func (c *complaints) Suspect(ctx context.Context, suspicion cluster.Suspicion) (cluster.Opinion, error) {
@@ -96,12 +98,14 @@ func (c *complaints) Report(ctx context.Context, report cluster.Report) error {
 	if _, err := c.raft.Running(); err != nil {
 		return cluster.NewReplicaError(cluster.NotReady, err)
 	}
-	c.recent.Hurry() // the nodes judge by each other's votes
+	// The nodes verify a report by comparing their own votes. Votes are normally collected for a moment before they are
+	// sent, which would delay the verdict.
+	c.recent.Hurry()
 	_, by, _ := transport.Caller(ctx)
 	return c.report(&report, by)
 }
 
-// drills injects faults, and logs them.
+// faultInjector injects the faults of failure drills, and logs them.
 type faultInjector struct {
 	self   cluster.NodeID
 	faults *faults.Faults
@@ -123,7 +127,7 @@ func (d *faultInjector) Inject(ctx context.Context, fault cluster.Fault) error {
 	return nil
 }
 
-// loggedFault is a phrase in a text log, and an object in a JSON log.
+// loggedFault is a fault as a log attribute. A text log prints the result of String, and a JSON log prints the fields.
 type loggedFault cluster.FaultBody
 
 func (f loggedFault) String() string {

@@ -28,7 +28,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// kind returns what kind of ReplicaError an error is; it fails the test for any other error.
+// kind returns the kind of err, and fails the test if err is not a ReplicaError.
 func kind(t testing.TB, err error) cluster.ReplicaErrorKind {
 	t.Helper()
 	got, ok := errors.AsType[*cluster.ReplicaError](err)
@@ -210,7 +210,7 @@ func TestReadsWaitForAnIndexAndAreRecorded(t *testing.T) {
 	})
 }
 
-// changed returns a batch that gives the event as many seats as its number.
+// changed returns the batch with the given number, which sets the event's capacity to that number.
 func changed(number int) []byte { return batch(number, addEvent("MTL", uint32(number))) }
 
 // TestListsAgreeDuringChanges asks all nodes for a list while the events keep changing.
@@ -310,7 +310,7 @@ func TestRefusedProposals(t *testing.T) {
 	})
 }
 
-// waitRefused asks the leader until it refuses a call for good.
+// waitRefused calls ask with the leader until the leader rejects the call with cluster.BadRequest.
 func waitRefused(t *testing.T, c *testcluster.Cluster, ask func(ctx context.Context, leader cluster.NodeID) error) {
 	t.Helper()
 	c.Eventually("the leader refuses it", func(ctx context.Context) error {
@@ -560,8 +560,8 @@ func TestNodeStopsWhenItsSocketFails(t *testing.T) {
 	})
 }
 
-// TestFollowersLearnOfCommitsAtOnce makes Raft's own announcements of commits come too late for the
-// test.
+// TestFollowersLearnOfCommitsAtOnce delays Raft's own commit notifications beyond the end of the test, so followers can
+// only learn of commits from the node's announcements.
 func TestFollowersLearnOfCommitsAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

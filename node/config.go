@@ -20,83 +20,89 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// MinCityLogBytes is the least Config.CityLogBytes: each of a city's two files holds some records.
+// MinCityLogBytes is the minimum of Config.CityLogBytes. The limit is shared by a city's current and previous log file,
+// and each must have room for a few records.
 const MinCityLogBytes = 2 << 10
 
-// Config says which node to run and how. DefaultConfig returns the defaults of all settings.
+// Config specifies which node to run and how. DefaultConfig returns the defaults of all settings.
 type Config struct {
 	ID      cluster.NodeID
-	DataDir string                    // made if it is not there; no other process may use it
-	Peers   map[cluster.NodeID]string // founders or first contacts, and this node, each with its HOST:PORT (UDP)
-	Cities  dems.Cities               // of a new cluster; the same on all its founders
-	// Level is the highest level at which a cluster that this node founds begins. Default: cluster.MaxLevel.
+	DataDir string // created if it is missing; no other process may use it
+	// Peers maps nodes, including this one, to their UDP addresses (HOST:PORT). For a new cluster, it lists the initial
+	// nodes. For an existing cluster, it lists the nodes to contact first.
+	Peers  map[cluster.NodeID]string
+	Cities dems.Cities // for bootstrapping a cluster; must be the same on all initial nodes
+	// Level is the highest feature level at which this node allows a new cluster to start. Default: cluster.MaxLevel.
 	Level cluster.Level
-	// MembersFile records the members, and that the cluster exists. It belongs outside DataDir. While it is there, the
-	// node founds no empty cluster. Default: none.
+	// MembersFile is the path of a file in which the node records the members of its cluster. It must be outside
+	// DataDir: if the data is lost, the file stops the node from bootstrapping an empty cluster. Default: none.
 	MembersFile string
 	// Endpoint is the node's socket. Run serves it. The caller closes it after Run has returned.
 	Endpoint *transport.Endpoint
-	Version  string                // of the program, to register
+	Version  string                // of the binary; the node publishes it in the cluster's registry
 	Logger   *slog.Logger          // nil: silent
 	Metrics  prometheus.Registerer // nil: no metrics
 
 	election.Settings
 
-	// CityLogBytes bounds the rendered log files of each city, from level 2 on. Default, also for 0: 1 GiB.
+	// CityLogBytes limits the size of each city's log files from feature level 2, where they are generated from the
+	// history. Default, also for 0: 1 GiB.
 	CityLogBytes int64
-	// NoCityLogs makes the node write neither those files nor the logs of reads. Files that exist stay as
-	// they are. At level 1 the city logs are replicated data, and the node writes them nevertheless.
+	// NoCityLogs stops the node from writing city logs, including the logs of reads. Existing files are left alone. At
+	// level 1 the city logs are replicated data, so the node still writes them.
 	NoCityLogs bool
 
-	// Verifier checks the tokens of people who administer the cluster. The caller runs it. Danger:
-	// with nil nobody is checked, which is for tests.
+	// Verifier checks the tokens of people who administer the cluster. The caller must run it. Danger: if it is nil, no
+	// token is checked. That is meant for tests.
 	Verifier *access.Verifier
-	// EnableFaults lets drills make the node misbehave (Inject). Danger: never where data matters.
+	// EnableFaults allows failure drills to make the node misbehave (see Inject). Danger: never set it where the data
+	// matters.
 	EnableFaults bool
-	// RecordCrashes has Go's report of a fatal error written into the data folder, so that an entry which crashes the
-	// process makes the node stuck. Danger: it is for one node of a process only.
+	// RecordCrashes makes the Go runtime write its report of a fatal error to the data directory. After a restart, the
+	// node can then recognise an entry that keeps crashing it, and reports that it is stuck instead of trying again.
+	// Danger: the setting affects the whole process, so only one node in a process may use it.
 	RecordCrashes bool
-	// StartChecks repeat what the caller has loaded before Open. The node runs them once a minute, together with the
-	// checks of its data folder, and reports cannot_restart if one fails.
+	// StartChecks load the files again that the caller needed before Open, to find out whether a restart would work.
+	// The node runs them once a minute, together with the checks of its data directory, and reports cannot_restart if
+	// one fails.
 	StartChecks []startcheck.Check
 
-	// The rest has good defaults; only tests change it.
+	// The remaining fields have good defaults, and only tests change them.
 
-	// MaxProposals is how many proposals may be in flight, and how many more may be on their way to
-	// another leader. The node refuses the rest as not applied. Default 128.
+	// MaxProposals limits the proposals in flight, and separately those that the node is forwarding to the leader.
+	// Additional ones fail with cluster.NotApplied. Default 128.
 	MaxProposals int
-	// MaxQueries is how many query calls may wait for the state that they need. The node refuses
-	// the rest as not ready. Default 1,024.
+	// MaxQueries limits the query calls that may wait until the node has applied the index that they need. Additional
+	// ones fail with cluster.NotReady. Default 1,024.
 	MaxQueries int
-	// AuditInterval is how often the node compares its state with its digest in the background, to
-	// find memory that changed by itself. Default 5 s. It is longer for large states: audits take
-	// at most half a percent of one processor.
+	// AuditInterval is how often the node recomputes the digest of its state in the background, to detect corrupted
+	// memory. Default 5 s. For a large state the interval is longer, so that audits use at most half a percent of one
+	// processor.
 	AuditInterval time.Duration
 	Hooks
 }
 
 // Hooks let tests watch a node and interfere with it.
 type Hooks struct {
-	// ShortOf returns what is nearly used up, "disk" or "memory", else "". Nil: the node looks at
-	// the machine.
+	// ShortOf returns the resource that is nearly used up: "disk", "memory" or "". If it is nil, the node measures the
+	// machine's resources.
 	ShortOf func() string
 	// Now is the node's clock, which may be wrong. Nil: time.Now.
 	Now func() time.Time
-	// LoadZone is the node's tz database, which may be wrong. Nil: time.LoadLocation.
+	// LoadZone is the node's time zone database, which may be wrong. Nil: time.LoadLocation.
 	LoadZone func(name string) (*time.Location, error)
-	// Failpoint is called at each step of a replacement with the step's name. It may block. Nil:
-	// nothing.
+	// Failpoint is called at each step of a replacement with the step's name. It may block, and may be nil.
 	Failpoint func(step string)
-	// Applying is called before every entry. It may block until ctx ends, as a state machine that hangs does. Nil:
-	// nothing.
+	// Applying is called before each entry is applied. To simulate a state machine that hangs, it may block until ctx
+	// ends. It may be nil.
 	Applying func(ctx context.Context, index uint64)
-	// Halfway is called when a command has made its changes. It may panic or hang, as a bug does. Nil: only a drill
-	// does that.
+	// Halfway is called during a command, after the command has changed the state. To simulate a bug, it may panic or
+	// hang. If it is nil and EnableFaults is set, failure drills use this hook.
 	Halfway func(*dems.Command)
-	// Applied is called with every entry that the node applies, before anybody can learn of it. The
-	// node applies nothing else until Applied returns. Nil: nothing.
+	// Applied is called with every entry that the node applies, before any other server can learn the result. The node
+	// applies nothing else until Applied returns. It may be nil.
 	Applied func(AppliedEntry)
-	// Writing is called before each write to the Raft log. It may block, as a slow disk does. Nil: nothing.
+	// Writing is called before each write to the Raft log. To simulate a slow disk, it may block. It may be nil.
 	Writing func()
 }
 
@@ -104,11 +110,11 @@ type Hooks struct {
 type AppliedEntry struct {
 	Incarnation uint64 // of the node
 	Index       uint64
-	Data        []byte           // encoded by cluster.AppendEntry; nil for a configuration
-	Members     []cluster.Member // of a configuration only
-	Appended    time.Time        // of a configuration only
+	Data        []byte           // encoded by cluster.AppendEntry; nil for a Raft configuration
+	Members     []cluster.Member // set only for a Raft configuration
+	Appended    time.Time        // when the leader appended the entry; set only for a Raft configuration
 	State       cluster.Digest   // of the node's state after the entry
-	Refusal     cluster.Refusal  // zero unless a command of the entry was refused
+	Refusal     cluster.Refusal  // the command that was skipped because it triggers a bug, or zero
 }
 
 // DefaultConfig returns the defaults.
@@ -155,9 +161,11 @@ func (c *Config) Validate() error {
 	return c.Settings.Validate()
 }
 
+// flags returns the settings of --id and --peers.
 func (c *Config) flags() directory.Flags { return directory.Flags{Self: c.ID, Peers: c.Peers} }
 
-// revoke closes the connections and refuses the tokens that were revoked.
+// revoke closes the connections of revoked servers, and makes the verifier reject revoked tokens. void maps each
+// revoked name to a time: all certificates and tokens that were issued to that name earlier are invalid.
 func (c *Config) revoke(void map[string]time.Time) {
 	c.Endpoint.Revoke(void)
 	if c.Verifier != nil {

@@ -1,26 +1,26 @@
-// Package node is one replica: a member of the Raft cluster that applies the log to the state
-// machine, votes on its results, answers reads, and keeps the history and the city logs.
+// Package node is one replica: a member of the Raft cluster that applies the log to the state machine, votes on its
+// results, serves reads, and stores the history and the city logs.
 //
-// The package owns the assembly: Open makes the parts and gives each what it needs of the others, and
-// Run starts and stops them in order. No part knows the Node. Raft itself is in package election, the
-// data directory in storage, the city logs of level 1 in citylog, and replacements in repair. The other
-// parts are in internal:
+// This package only assembles the node. Open creates the components and passes each what it needs from the others, and
+// Run starts and stops them in order. No component has access to the Node. Raft itself is in package election, the data
+// directory in storage, the city logs of feature level 1 in citylog, and replacements in repair. The other components
+// are in internal:
 //
-//   - gate checks the calls of other servers; ordering, reads, changes, handover and health answer them.
-//   - state applies the log; votes and archive keep what follows from it.
-//   - history stores the sealed segments for archive; render writes the city logs from them, and rendered
-//     encodes how far it has got.
-//   - bugs records panics and hangs; refusals agrees with the peers to refuse a command that causes one.
-//   - membership bootstraps or joins the cluster; directory knows its nodes, and clock their time.
-//   - twin and rollback guard against copies of data directories; offline restores and recovers them.
-//   - decoding, faults, lifecycle, peers, resources, seal and slots serve the others.
+//   - gate checks the calls of other servers, and ordering, reads, changes, handover and health serve them.
+//   - state applies the log. votes keeps the resulting votes, and archive the history and the city logs.
+//   - history stores the sealed segments for archive. render generates the city logs from them, and rendered
+//     records its progress.
+//   - bugs records panics and hangs. refusals agrees with the peers to skip a command that causes one.
+//   - membership bootstraps or joins the cluster. directory tracks its nodes, and clock compares their clocks.
+//   - twin detects a second process that runs with a copy of the data directory, and rollback detects
+//     directories that were rolled back. offline converts between backups and data directories.
+//   - decoding, faults, lifecycle, peers, resources, seal and slots are helpers for the others.
 //
-// A node does not answer before it has caught up with what it knew before a restart, nor ever again
-// after a write failed or an entry could not be applied. The package never decides what a command
-// does (package fsm) and never speaks to clients: front ends come through package transport and
-// compare what several nodes say.
-//
-// Open starts no goroutine. Once Run knows that the node is no twin, it starts those of the archive and
-// the watches of socket, health and twin. It starts Raft and the rest when the node has joined its
-// cluster. All have ended when Run returns.
+// After a restart, a node serves no reads until it has caught up with the state that it had before. It stops serving
+// permanently if a disk write fails or an entry cannot be applied. The package never decides what a command does
+// (package fsm does), and never talks to clients. Only front ends do, which call the nodes through package transport
+// and compare their results.  Open starts no goroutine. Run first makes sure that the same node isn't already running
+// elsewhere. It then starts the goroutines of the archive, and those that watch the socket, the node's health and the
+// appearance of a twin. It starts Raft and the remaining goroutines once the node has joined its cluster. All of them
+// have exited when Run returns, unless one hangs; see ErrBug.
 package node

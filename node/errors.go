@@ -9,26 +9,28 @@ import (
 )
 
 var (
-	// ErrAdmitted is the error of Run when a running cluster has admitted the node. The data folder
-	// now has the cluster's ID and cities. The caller opens the node again.
+	// ErrAdmitted is returned by Run when an empty node has been added to a running cluster. The data directory now has
+	// that cluster's ID and cities, and the caller must open the node again to use them.
 	ErrAdmitted = lifecycle.ErrAdmitted
 
-	// ErrRemoved is the error of Run and of Open when an operator has removed the node for good. Its
-	// data folder stays as it is.
+	// ErrRemoved is returned by Run and Open when an operator has permanently removed the node. Its data directory is
+	// left unchanged.
 	ErrRemoved = lifecycle.ErrRemoved
 
-	// ErrLostData means that this node has been a member before and lost what it knew.
+	// ErrLostData means that the cluster knows this node as a member, but the node has lost its data.
 	ErrLostData = membership.ErrLostData
 
-	// ErrBug is the error of Run when an entry has failed, or when work hangs that blocks the state. The node may have
-	// left goroutines and open files behind, so the process has to end. It is the error of Open for a snapshot that is
-	// whole and breaks an invariant. Every node may have the same, so the data folder must be kept.
+	// ErrBug is returned by Run when applying an entry has failed, or when a goroutine hangs while it holds the state's
+	// lock. The node may have left goroutines and open files behind, so the process must exit.
+	//
+	// Open returns ErrBug if a Raft snapshot is undamaged, but its state violates an invariant. All nodes may have the
+	// same state, so the data directory must be kept.
 	ErrBug = state.ErrBug
 
-	// ErrStuck comes with ErrBug when the node has stopped in order, and will not try the entry again. The caller opens
-	// the node again, which then reports the problem.
+	// ErrStuck accompanies ErrBug when the node has shut down cleanly, and won't try the failing entry again. Instead
+	// of exiting, the caller opens the node again, which then reports the problem "stuck".
 	ErrStuck = state.ErrStuck
 
-	// ErrKilled is the error of Run after Kill.
+	// ErrKilled is returned by Run after Kill.
 	ErrKilled = errors.New("killed")
 )

@@ -22,7 +22,7 @@ func (n *Node) Raft() *raft.Raft {
 	return nil
 }
 
-// inside returns a field that other packages do not see, by the names that lead to it.
+// inside returns an unexported field of of. names is the path of field names that leads to it.
 func inside[T any](of any, names ...string) T {
 	value := reflect.ValueOf(of)
 	for _, name := range names {
@@ -31,8 +31,7 @@ func inside[T any](of any, names ...string) T {
 	return *(*T)(unsafe.Pointer(value.UnsafeAddr()))
 }
 
-// Damage changes the state in memory as a broken memory module does, without a method of the state
-// machine.
+// Damage changes the state in memory as a faulty memory module would, bypassing the state machine's methods.
 func (n *Node) Damage() {
 	mu := (*sync.RWMutex)(unsafe.Pointer(reflect.ValueOf(n.state).Elem().FieldByName("mu").UnsafeAddr()))
 	mu.Lock()
@@ -47,13 +46,13 @@ func (n *Node) Confirm(ctx context.Context, atMost time.Duration, index uint64, 
 	return n.manager.Confirm(ctx, atMost, n.state.Configuration().Members, index, digest, false)
 }
 
-// ConfirmOwn asks them about the node's own state.
+// ConfirmOwn is like Confirm, for the node's own state.
 func (n *Node) ConfirmOwn(ctx context.Context, atMost time.Duration, index uint64, digest cluster.Digest) error {
 	return n.manager.Confirm(ctx, atMost, n.state.Configuration().Members, index, digest, true)
 }
 
-// Campaign has the node campaign, as it does when the leader does not answer. It returns false if
-// it does not follow.
+// Campaign makes the node campaign, as it does when the leader does not respond. It returns false if the node is not a
+// follower.
 func (n *Node) Campaign(ctx context.Context) bool {
 	if n.Raft().State() != raft.Follower {
 		return false

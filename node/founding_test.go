@@ -88,8 +88,8 @@ func expectStillBooked(t *testing.T, c *testcluster.Cluster, number int) {
 	}
 }
 
-// TestEmptyMajorityFoundsNothing starts two nodes without their folders, and the survivor later.
-// When the folders are back, the cluster goes on.
+// TestEmptyMajorityFoundsNothing starts two nodes without their data directories, and later the third with its data.
+// They must not bootstrap a new cluster. Once the directories are back, the cluster continues.
 func TestEmptyMajorityFoundsNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -159,8 +159,8 @@ func TestMorePeersFoundNothing(t *testing.T) {
 	})
 }
 
-// TestInterruptedFounding lets any number of nodes write the first configuration before a crash.
-// Front ends wait until the rest has come, also when the first nodes have a leader.
+// TestInterruptedFounding lets any number of nodes write the first configuration before a crash. Front ends must wait
+// until the remaining nodes have started, even if the first ones have a leader.
 func TestInterruptedFounding(t *testing.T) {
 	t.Parallel()
 	for early := 1; early < 5; early++ {
@@ -189,8 +189,8 @@ func TestInterruptedFounding(t *testing.T) {
 	}
 }
 
-// TestClusterThatServedWithoutAFounder has the log of version 0.1.0 for a cluster whose third node
-// never came. It serves on, and the node can still come.
+// TestClusterThatServedWithoutAFounder starts with a log from version 0.1.0, of a cluster whose third node never
+// started. The cluster keeps serving, and that node can still join.
 func TestClusterThatServedWithoutAFounder(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -208,8 +208,8 @@ func TestClusterThatServedWithoutAFounder(t *testing.T) {
 	})
 }
 
-// TestUsedRestoredFolderIsNotFresh asks a node of a restored cluster before its Raft has started.
-// Nodes that were restored again would take "fresh" for consent.
+// TestUsedRestoredFolderIsNotFresh asks a node of a restored cluster for its status before its Raft has started. If it
+// claimed to be fresh, nodes that were restored again would take that as consent to bootstrap.
 func TestUsedRestoredFolderIsNotFresh(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

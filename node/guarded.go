@@ -11,7 +11,7 @@ import (
 	"dems/quorum"
 )
 
-// guarded is a node as its rollback guard sees it. It implements rollback.Node.
+// guarded implements rollback.Node. It gives the rollback.Guard what it needs from the node's other components.
 type guarded struct {
 	state *state.State
 	raft  *lifecycle.Raft
@@ -24,7 +24,8 @@ func (g guarded) Term() uint64                         { return g.raft.Member().
 func (g guarded) Peer(id cluster.NodeID) lineage.Peer  { return g.peers.Server(id) }
 func (g guarded) IsConfirmed(ctx context.Context) bool { return g.state.IsConfirmed(ctx, g.peers) }
 
-// executor is a node as the watchdog of its elections sees it. It implements election.Executor.
+// executor implements election.Executor. It lets package election see whether the node is making progress in applying
+// entries.
 type executor struct {
 	applier *state.Applier
 	peers   *directory.Directory

@@ -35,9 +35,8 @@ func (w waiting) Handle(_ context.Context, record slog.Record) error {
 	return nil
 }
 
-// TestLaterIncarnationDoesNotConfirmNewCluster has n2, which has no data, ask n3 whether it has
-// been a member. The cluster has removed and emptied n3, so n3 does not know, and n2 makes no new
-// cluster.
+// TestLaterIncarnationDoesNotConfirmNewCluster has n2, which has no data, ask n3 whether it has been a member. The
+// cluster has removed and emptied n3, so n3 cannot know, and n2 must not bootstrap a new cluster.
 func TestLaterIncarnationDoesNotConfirmNewCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

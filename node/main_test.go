@@ -14,7 +14,7 @@ import (
 // stalls for a quarter of a second costs the leader its lease.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const session = 7 // of the front end that tests propose as
+const session = 7 // the session of the front end that the tests act as
 
 func user(role dems.Role, number int) dems.UserID {
 	return dems.UserID{City: dems.City{'M', 'T', 'L'}, Role: role, Number: uint16(number)}
@@ -56,7 +56,7 @@ func schedule(customer int) cluster.Query {
 	}}
 }
 
-// bookings returns n bookings of as many customers, different in every batch.
+// bookings returns n bookings by n customers, who differ for each batch number.
 func bookings(number, n int) []dems.Command {
 	commands := make([]dems.Command, n)
 	for i := range commands {

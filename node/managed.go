@@ -13,16 +13,17 @@ import (
 	"dems/quorum"
 )
 
-// managed is a node as its replica manager sees it. It implements repair.Node.
+// managed implements repair.Node. It gives the repair.Manager what it needs from the node's other components.
 type managed struct {
 	repair.Peer
 	replica.Witness
 
-	backup cluster.BackupID
+	backup cluster.BackupID // the backup that the cluster was restored from, if any
 	state  *state.State
 	phase  *lifecycle.Phase
 	raft   *lifecycle.Raft
 
+	// These are methods of other components; see Node.assemble.
 	step           func(ctx context.Context, step *quorum.Step, configuration uint64) error
 	handOver       func(ctx context.Context, to cluster.NodeID) error
 	checkBackup    func(statuses map[cluster.NodeID]cluster.NodeStatus) error
@@ -39,8 +40,12 @@ func (m *managed) Term() uint64           { return m.raft.Member().Term() }
 
 func (m *managed) Stop(reason error) {
 	if _, isReplaced := errors.AsType[*Replaced](reason); isReplaced {
+		// The data directory is about to be emptied. First ask the peers whether it has committed entries that they
+		// have lost, in which case its data must be kept until an operator removes it.
 		m.beforeEmptying()
-		if m.phase.Work.Err() != nil { // the comparison was cut short; the next start finds the proof again
+		// If the node began to shut down meanwhile, that check may be incomplete. Run must then not return Replaced.
+		// The node learns of its removal again after the next start.
+		if m.phase.Work.Err() != nil {
 			return
 		}
 	}
@@ -51,8 +56,8 @@ func (m *managed) ForceElection(ctx context.Context, instead cluster.Suspicion) 
 	m.raft.Member().ForceElection(ctx, instead)
 }
 
-// LastHealth leaves out incidents from before the backup that the cluster was restored from: they
-// are about other nodes.
+// LastHealth implements repair.Node. In a restored cluster, it ignores the incidents that came with the backup, because
+// they concern the nodes of the original cluster.
 func (m *managed) LastHealth(who cluster.Incarnation) (last cluster.Incident) {
 	m.state.View(func(machine *fsm.Machine) {
 		last, _ = machine.LastHealth(who.Node, who.Number, m.backup.Index)

@@ -12,13 +12,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// metrics are a node's metrics for Prometheus. The registry has all of them, so that a node can be
-// opened again in the same process.
+// metrics are a node's metrics for Prometheus. They have a registry of their own, which is registered with
+// Config.Metrics as one collector. Close can thus unregister them all, and the node can be opened again in the same
+// process.
 type metrics struct {
 	*prometheus.Registry
 	factory  promauto.Factory
-	applying state.Metrics
-	store    prometheus.Histogram
+	applying state.Metrics        // updated by the state.Applier
+	store    prometheus.Histogram // the duration of writes to the Raft log
 }
 
 // latencies are buckets from 10 µs to 2.6 s.
@@ -53,7 +54,7 @@ func newMetrics() *metrics {
 	return m
 }
 
-// registerMetrics adds the metrics that are computed when they are read, and registers all.
+// registerMetrics adds the metrics that are computed on demand, and registers all metrics with Config.Metrics.
 func (n *Node) registerMetrics() error {
 	m := n.metrics
 	gauge := func(name, help string, labels prometheus.Labels, value func() float64) {
@@ -79,7 +80,7 @@ func (n *Node) registerMetrics() error {
 	m.addHistoryMetrics(n.archive, gauge)
 	m.MustRegister(cityLogSizes(n.state.Cities, n.archive.CityLogSize))
 	for _, code := range cluster.ProblemCodes() {
-		if code != cluster.Unreachable && code != cluster.CutOff { // only front ends see these
+		if code != cluster.Unreachable && code != cluster.CutOff { // only a front end can detect these
 			gauge("problem", "1 if the node currently has the problem with this code.", prometheus.Labels{"code": string(code)},
 				func() float64 { return oneIf(n.watch.Problems().Has(code)) })
 		}
@@ -93,7 +94,7 @@ func (n *Node) registerMetrics() error {
 	return nil
 }
 
-// watchHistory adds the metrics of the history.
+// addHistoryMetrics adds the metrics of the history. gauge adds one gauge, given its name, help, labels and value.
 func (m *metrics) addHistoryMetrics(a *archive.Archive, gauge func(string, string, prometheus.Labels, func() float64)) {
 	gauge("history_segments", "Number of completed segments in the history.", nil,
 		func() float64 { return float64(len(a.History().Sealed)) })
@@ -110,7 +111,8 @@ func (m *metrics) addHistoryMetrics(a *archive.Archive, gauge func(string, strin
 	}, func() float64 { return float64(a.FetchedSegments()) })
 }
 
-// cityLogSizes has a gauge for each city that the state has when the metrics are read.
+// cityLogSizes returns a collector with one gauge per city. It calls cities at each collection, because cities can be
+// added while the node runs.
 func cityLogSizes(cities func() dems.Cities, sizeOf func(dems.City) int64) prometheus.CollectorFunc {
 	description := prometheus.NewDesc("dems_node_city_log_bytes", "Size of each city's log files.", []string{"city"}, nil)
 

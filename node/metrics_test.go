@@ -10,7 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// TestFormerMetricName checks that the name of commit 0efb4f2 shows the value of its successor.
+// TestFormerMetricName checks that a metric's old name, from commit 0efb4f2, still reports the same value as its new
+// name.
 func TestFormerMetricName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

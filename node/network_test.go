@@ -14,8 +14,8 @@ import (
 	"dems/test/testcluster"
 )
 
-// TestLeaderCutOffByDrill cuts the leader off from the other nodes, in each direction, but not from
-// front ends. Another node leads, and all are equal again after the fault has ended by itself.
+// TestLeaderCutOffByDrill cuts the leader off from the other nodes, in each direction, but not from front ends. Another
+// node leads, and all nodes agree again once the fault has expired.
 func TestLeaderCutOffByDrill(t *testing.T) {
 	for _, direction := range []cluster.Direction{cluster.BothWays, cluster.Incoming, cluster.Outgoing} {
 		t.Run(direction.String(), func(t *testing.T) {

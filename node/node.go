@@ -32,44 +32,46 @@ import (
 	"dems/node/storage"
 )
 
-// Node is one replica. It implements cluster.Replica for callers in its own process, which the
-// faults of drills do not affect. Its methods are safe for concurrent use.
+// Node is one replica. It implements cluster.Replica for callers in the same process. Their calls bypass the gate, so
+// they aren't affected by faults that a drill injects there. Its methods are safe for concurrent use.
 type Node struct {
 	calls
 
 	config  *Config
 	metrics *metrics
-	phase   *lifecycle.Phase
-	raft    *lifecycle.Raft
+	phase   *lifecycle.Phase // tracks whether the node is ready, stopping or has failed
+	raft    *lifecycle.Raft  // holds the Raft member once Run has started it
 
-	// The node's stores, in the order in which openState opens them.
-	folder  *storage.Folder
-	record  *membership.Record
-	disk    *resources.Disk
-	peers   *directory.Directory
-	clock   *clock.Clock
-	state   *state.State
-	manager *repair.Manager
-	guard   *rollback.Guard
-	crashes *bugs.CrashWatch
-	applier *state.Applier
-	archive *archive.Archive
+	// The components that load or hold the node's data, in the order in which Open creates them.
+	folder  *storage.Folder      // the data directory
+	record  *membership.Record   // the file Config.MembersFile
+	disk    *resources.Disk      // the free space on the disk
+	peers   *directory.Directory // the other nodes and their addresses
+	clock   *clock.Clock         // the time according to a majority of the nodes
+	state   *state.State         // the state machine
+	manager *repair.Manager      // judges and replaces nodes
+	guard   *rollback.Guard      // detects data directories that were rolled back
+	crashes *bugs.CrashWatch     // nil unless Config.RecordCrashes is set
+	applier *state.Applier       // applies the Raft log to state
+	archive *archive.Archive     // the history and the city logs
 
-	// The parts that Run starts or asks.
-	queries    slots.Slots
-	gate       *gate.Gate
-	joiner     *membership.Joiner
-	founders   *membership.Founders
-	contact    *membership.Contact
-	split      *membership.Split
-	followers  *handover.Followers
-	changer    *changes.Changer
-	timekeeper *ordering.Timekeeper
-	watch      *health.Watch
-	former     *archive.Former
-	restart    *startcheck.Watch
+	// The remaining components.
+	queries    slots.Slots          // enforces Config.MaxQueries
+	gate       *gate.Gate           // checks the calls of other servers
+	joiner     *membership.Joiner   // bootstraps or joins the cluster
+	founders   *membership.Founders // tracks whether all initial nodes of a new cluster have registered
+	contact    *membership.Contact  // looks for the cluster while the node has no leader
+	split      *membership.Split    // detects a second cluster that sells the same seats
+	followers  *handover.Followers  // transfers leadership
+	changer    *changes.Changer     // carries out operators' changes to the cluster
+	timekeeper *ordering.Timekeeper // adds the confirmed time to batches, and expires holds
+	watch      *health.Watch        // tracks the node's problems
+	former     *archive.Former      // deletes the data of earlier incarnations when it expires
+	restart    *startcheck.Watch    // checks regularly that a restart would work
 
-	hasStartedArchive atomic.Bool // Run was called, and closes the city logs
+	// hasStartedArchive is set once Run has started the archive. From then on the archive closes its own files, and
+	// Close must not.
+	hasStartedArchive atomic.Bool
 	closing           sync.Once
 	closeErr          error
 }
@@ -80,19 +82,19 @@ func (c *Config) storageConfig() storage.Config {
 	return storage.Config{Dir: c.DataDir, ID: c.ID, Cities: c.Cities, Logger: c.Logger, Founders: len(c.Peers)}
 }
 
-// Replaced is the error of Run when this incarnation was removed from the cluster. The caller
-// empties the data folder with Empty, which requires this proof, and opens the node again.
+// Replaced is returned by Run when this incarnation was removed from the cluster. It holds the proof of the removal.
+// The caller passes it to Empty, and then opens the node again.
 type Replaced = repair.Replaced
 
-// Empty turns the data folder of a node that was removed into the folder of its next incarnation,
-// which Open opens. The node must have ended. If Empty is interrupted, the next Open finishes its
-// work. The former data is kept as storage.Empty describes.
+// Empty prepares the data directory of a removed node for its next incarnation, which the caller then opens. Run must
+// have returned. If Empty is interrupted, the next Open finishes its work. The previous data is kept as storage.Empty
+// describes.
 func Empty(ctx context.Context, config Config, replaced *Replaced) error {
 	return storage.Empty(ctx, config.storageConfig(), replaced.Removal, config.Failpoint)
 }
 
-// Open checks and opens a node's data folder. Errors say what is wrong with the folder and what to
-// do. The node does nothing until Run. If Run is never called, Close closes the folder.
+// Open checks and opens a node's data directory. Its errors say what is wrong with the directory and what to do. The
+// node does nothing until Run. A caller that never calls Run must call Close.
 func Open(ctx context.Context, config Config) (*Node, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -136,13 +138,14 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		return nil, errors.Join(err, n.peers.Close(), n.folder.Close())
 	}
 	if err := n.registerMetrics(); err != nil {
-		n.config.Metrics = nil // Close must not unregister another node's
+		n.config.Metrics = nil // or Close could unregister the colliding metrics of another node
 		return nil, errors.Join(err, n.Close())
 	}
 	return n, nil
 }
 
-// adoptFolder takes what the data folder and the record of the members know better than the configuration.
+// adoptFolder lets what the node has stored override its configuration. It fails if the node was permanently removed,
+// replaces Config.Cities with the stored cities, and loads the members file.
 func (n *Node) adoptFolder() (err error) {
 	if n.folder.Topology.Site(n.config.ID).Phase == cluster.Removed {
 		return membership.RemovedError(n.config.ID, n.config.DataDir)
@@ -159,7 +162,8 @@ func (n *Node) adoptFolder() (err error) {
 	return n.record.Load(n.folder, n.config.Peers)
 }
 
-// Close closes what Open opened. It is for nodes that never run: Run closes everything itself.
+// Close closes what Open opened. Callers need it only for a node that never runs, because Run calls it before
+// returning.
 func (n *Node) Close() error {
 	n.closing.Do(func() {
 		n.phase.Stop()
@@ -175,9 +179,9 @@ func (n *Node) Close() error {
 	return n.closeErr
 }
 
-// History returns what the node's state knows of the history. The caller must not change its lists.
+// History returns the description of the history in the node's state. The caller must not change its slices.
 func (n *Node) History() cluster.History { return n.archive.History() }
 
-// Kill makes Run end as a crash would: nothing is flushed, and leadership is not handed over. Run
-// returns ErrKilled. It is for tests.
+// Kill stops the node as a crash would: nothing is flushed, and leadership is not transferred. Run returns ErrKilled.
+// Kill is for tests.
 func (n *Node) Kill() { n.phase.Fail(ErrKilled) }

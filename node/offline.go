@@ -15,44 +15,50 @@ import (
 // Recovered describes a backup that Recover has written.
 type Recovered struct {
 	Head             backup.Head
-	LastOperation    time.Time // the latest time of any ordered operation; zero if there was none
+	LastOperation    time.Time // the latest time of any operation in the Raft log; zero if there was none
 	Events, Bookings int
-	Notes            []string      // for the operator: what was rebuilt or left out, each with its file
-	Level            cluster.Level // that a restored cluster has
+	Notes            []string      // for the operator: what was rebuilt or left out, and which file it concerns
+	Level            cluster.Level // the feature level that a cluster restored from the backup will have
 }
 
-// Recover writes a backup of the data folder of a stopped node: its newest snapshot and the entries
-// that continue it. No majority has confirmed this state. Later operations may be missing, and the last
-// ones may never have been acknowledged.
+// Recover writes a backup of dir, the data directory of a stopped node. The state in the backup results from the newest
+// Raft snapshot and the log entries after it. No majority has confirmed that state: later operations may be missing,
+// and the last ones may never have been acknowledged.
 //
-// The backup is without city logs and segments that are missing or damaged, and a note names each file. A capacity
-// or a category that a bug has oversold is raised, with a note. Other bugs are an Obstacle, and so is damage that
-// has cost entries. Notes name damage that has cost none, and the entries that an older Raft log lacks.
+// Recover works around the following problems, and describes each in Recovered.Notes:
 //
-// Recover changes nothing in the folder, and leaves a goroutine behind only if an entry hangs.
-// It checks the state before it writes
-// anything, and takes as much memory as the state. The error wraps storage.ErrInUse if the node runs,
-// and storage.ErrNoData if the folder is empty.
+//   - City logs and history segments that are missing or damaged are left out.
+//   - If a bug has oversold an event or a category, its capacity is raised.
+//   - Damage to other files is tolerated if no log entry is lost.
+//   - If the Raft log is intact, but older than the other files, the entries that it lacks are left out.
+//
+// For any other bug, and for damage that has destroyed log entries, the error is an *Obstacle. The error wraps
+// storage.ErrInUse if the node is running, and storage.ErrNoData if the directory is empty.
+//
+// Recover changes nothing in dir, and checks the state before it writes anything. It needs enough memory for the whole
+// state. It leaves a goroutine behind only if applying an entry hangs.
 func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
 	return RecoverBefore(ctx, dir, 0, to)
 }
 
-// Obstacle is the error of Recover when a bug or damage keeps it from using the whole log.
+// Obstacle is the error of Recover when a bug or damage prevents it from using the whole Raft log. RecoverBefore may
+// still be able to recover the state before the entry concerned.
 type Obstacle struct {
-	Before   uint64   // the index for RecoverBefore; 0 if none helps
-	Cause    string   // for the operator
-	IsBreach bool     // the entry was executed, and has broken the state; otherwise it fails
-	MayRecur bool     // it fails outside a command, so a later entry may do the same work
-	LeftOut  []string // describes the writes from that index on
-	IsDamage bool     // no bug is the cause: a damaged file has lost the entry
+	Before   uint64   // the index to pass to RecoverBefore; 0 if no index would help
+	Cause    string   // the explanation for the operator
+	IsBreach bool     // the entry was executed, and left a state that violates an invariant
+	MayRecur bool     // the entry failed in background work, which a later entry may trigger again
+	LeftOut  []string // describes the writes from Before on, which RecoverBefore would leave out
+	IsDamage bool     // the cause is a damaged file that has lost the entry, and not a bug
 
-	IsHang       bool // the entry takes too long, which a slow machine can cause, too
-	IsUnanswered bool // the folder proves that its node has answered for no entry from Before on
+	IsHang       bool // the entry took too long, because of a bug or a slow machine
+	IsUnanswered bool // the directory proves that its node returned no result for any entry from Before on
 }
 
 func (o *Obstacle) Error() string { return o.Cause }
 
-// RecoverBefore is Recover that leaves out the entries from an index on, unless that is 0. Notes describe them.
+// RecoverBefore is like Recover, but leaves out the entries from index before on, and describes them in
+// Recovered.Notes. If before is 0, it leaves out nothing.
 func RecoverBefore(ctx context.Context, dir string, before uint64, to io.Writer) (Recovered, error) {
 	recovered, err := offline.Recover(ctx, dir, before, to)
 	if obstacle, found := errors.AsType[*offline.Obstacle](err); found {
@@ -61,26 +67,25 @@ func RecoverBefore(ctx context.Context, dir string, before uint64, to io.Writer)
 	return Recovered(recovered), err
 }
 
-// Restore fills the data folder of a node of a new cluster from a backup, and returns the backup's
-// head. The folder must be empty or not exist. After an error, a node can start with all of it or
-// with nothing. If there are cities, they must be those of the backup. The cluster keeps the
-// level of the backup.
+// Restore fills dir, the data directory for a node of a new cluster, from a backup, and returns the backup's head. dir
+// must be empty or not exist. Restoring is atomic: even after an error, a node never starts with only part of the
+// backup. If cities is not empty, it must match the cities of the backup. The cluster keeps the backup's feature level.
 //
-// Restore reads the backup twice: it checks everything, as a starting node does, before it writes
-// anything. It takes as much memory as the state.
+// Restore reads the backup twice, because it checks everything, as a starting node does, before it writes anything. It
+// needs enough memory for the whole state.
 func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Head, error) {
 	contents, err := RestoreContents(ctx, from, cities, dir)
 	return contents.Head, err
 }
 
-// RestoreContents is Restore with a description of the history that the cluster will have.
+// RestoreContents is like Restore, but also describes the history that the restored cluster will have.
 func RestoreContents(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Contents, error) {
 	return offline.Restore(ctx, from, cities, dir)
 }
 
-// RestoreInspected is RestoreContents for a backup that the caller has checked, which needs little memory. contents is
-// the result of backup.Inspect, or of backup.InspectAny unless that is Newer. The latter does not check the invariants,
-// so a node may then refuse to start with the folder.
+// RestoreInspected is like RestoreContents, but skips the check of the backup, and therefore needs little memory.
+// contents must be the result of backup.Inspect or backup.InspectAny for the same backup, and contents.Newer must be
+// false. InspectAny doesn't check the state's invariants, so with its result a node may later refuse to start in dir.
 func RestoreInspected(ctx context.Context, from io.ReadSeeker, contents backup.Contents, cities dems.Cities,
 	dir string) (backup.Contents, error) {
 	return offline.RestoreInspected(ctx, from, contents, cities, dir)

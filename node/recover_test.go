@@ -21,7 +21,7 @@ import (
 	"dems/test/testcluster"
 )
 
-// folderState returns the times and contents of everything in a folder, and the folder's own time.
+// folderState returns the times and contents of everything in a directory, and the directory's own time.
 func folderState(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	state := map[string]string{}
@@ -42,7 +42,7 @@ func folderState(t *testing.T, dir string) map[string]string {
 	return state
 }
 
-// recoverUnchanged calls Recover, and checks that the folder stays as it is.
+// recoverUnchanged calls Recover, and checks that the directory stays as it is.
 func recoverUnchanged(t *testing.T, dir string) (node.Recovered, []byte, error) {
 	t.Helper()
 	before := folderState(t, dir)
@@ -54,10 +54,11 @@ func recoverUnchanged(t *testing.T, dir string) (node.Recovered, []byte, error) 
 	return recovered, data.Bytes(), err
 }
 
-// expectOwnBackups kills all nodes. Each folder must give the bytes that the running cluster gave.
+// expectOwnBackups kills all nodes. Recovering each data directory must yield the same backup as the running cluster
+// did.
 func expectOwnBackups(t *testing.T, c *testcluster.Cluster) []byte {
 	t.Helper()
-	time.Sleep(5 * time.Second) // registrations and incidents are ordered
+	time.Sleep(5 * time.Second) // until the pending registrations and incidents are in the log
 	c.WaitEqual()
 	_, want := save(t, c, "n1", 0)
 	for _, id := range c.IDs() {
@@ -74,8 +75,8 @@ func expectOwnBackups(t *testing.T, c *testcluster.Cluster) []byte {
 	return want
 }
 
-// TestRecoverGivesTheClustersBackup reads folders without a snapshot, of a replaced node, freshly
-// restored, and of a restored cluster that has run.
+// TestRecoverGivesTheClustersBackup reads directories without a snapshot, of a replaced node, freshly restored, and of
+// a restored cluster that has run.
 func TestRecoverGivesTheClustersBackup(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -118,7 +119,7 @@ func TestRecoverWithoutMarkerReportsNoLoss(t *testing.T) {
 	})
 }
 
-// survivorFolder returns a folder of level 1 with two snapshots and a log tail, and its backup. Most records of
+// survivorFolder returns a directory of level 1 with two snapshots and a log tail, and its backup. Most records of
 // Montreal lie before the newest snapshot, all of Toronto after it.
 func survivorFolder(t *testing.T) (dir string, want []byte) {
 	dir = t.TempDir()
@@ -147,8 +148,8 @@ func survivorFolder(t *testing.T) (dir string, want []byte) {
 	return dir, want
 }
 
-// TestRecoverNamesDamage expects the name of the file in every case: in a note beside the backup
-// if the state is whole, else in the error.
+// TestRecoverNamesDamage expects the damaged file to be mentioned in every case: in a note if the state can be
+// recovered, and otherwise in the error.
 func TestRecoverNamesDamage(t *testing.T) {
 	t.Parallel()
 	source, want := survivorFolder(t)

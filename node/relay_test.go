@@ -136,7 +136,7 @@ func TestRelayWhileLeadersChange(t *testing.T) {
 	})
 }
 
-// TestRelayByMuteOrStoppedNode shows that batches which such nodes get are not applied.
+// TestRelayByMuteOrStoppedNode shows that a batch is not applied if it is sent to a muted or stopped node.
 func TestRelayByMuteOrStoppedNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -166,7 +166,7 @@ func TestNonmembersCannotRelay(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Config{})
 		c.OpenSession(session)
 		voter := others(c, c.WaitLeader())[0]
-		c.StopNode(voter) // its name and its place are taken below
+		c.StopNode(voter) // the test impersonates it below
 		entry := batch(1, addEvent("MTL", 2))
 		for name, want := range map[string]string{"n4": "may not propose", string(voter): ""} {
 			endpoint := c.Endpoint(transport.RoleNode, name)

@@ -56,7 +56,7 @@ func (f *formerData) expect(kept bool, when string) {
 func TestDiscardedHistoryIsDeletedInTheBackground(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var watched atomic.Value // the folder, from the second replacement on
+		var watched atomic.Value // the directory, from the second replacement on
 		var discarded atomic.Int64
 		f := replaceSecond(t, func(step string) {
 			if dir, isSet := watched.Load().(string); isSet && step == "empty-done" {

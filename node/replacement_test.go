@@ -14,7 +14,7 @@ import (
 	"dems/test/testcluster"
 )
 
-// drill starts a cluster whose nodes accept faults, with a session and an event.
+// drill starts a cluster whose nodes accept injected faults, and creates a session and an event.
 func drill(t *testing.T, nodes int) *testcluster.Cluster {
 	c := testcluster.Start(t, testcluster.Config{Nodes: nodes, Change: func(config *node.Config) { config.EnableFaults = true }})
 	c.OpenSession(session)
@@ -35,7 +35,7 @@ func inject(t *testing.T, c *testcluster.Cluster, id cluster.NodeID, fault clust
 	})
 }
 
-// memberStatus returns the status of a node, as another node or itself reports it.
+// memberStatus returns the status of the node of, as the node at reports it.
 func memberStatus(ctx context.Context, c *testcluster.Cluster, of, at cluster.NodeID) (cluster.MemberStatus, error) {
 	status, err := c.Replica(at).Status(ctx)
 	if err != nil {
@@ -49,7 +49,7 @@ func memberStatus(ctx context.Context, c *testcluster.Cluster, of, at cluster.No
 	return cluster.MemberStatus{}, fmt.Errorf("%s does not know %s", at, of)
 }
 
-// waitBack waits until a node is a voter again, as an incarnation.
+// waitBack waits until the given incarnation of the node id is a voter.
 func waitBack(t *testing.T, c *testcluster.Cluster, id cluster.NodeID, incarnation uint64) {
 	t.Helper()
 	c.Eventually(fmt.Sprintf("%s is back as incarnation %d", id, incarnation), func(ctx context.Context) error {
@@ -66,7 +66,7 @@ func waitBack(t *testing.T, c *testcluster.Cluster, id cluster.NodeID, incarnati
 	})
 }
 
-// incidents returns the incidents about a node, in order, as a node knows them.
+// incidents returns the incidents about the node of, in order, as the node at knows them.
 func incidents(c *testcluster.Cluster, of, at cluster.NodeID) []cluster.Incident {
 	var all []cluster.Incident
 	c.Eventually(fmt.Sprintf("%s answers with incidents", at), func(ctx context.Context) error {
@@ -86,7 +86,7 @@ func incidents(c *testcluster.Cluster, of, at cluster.NodeID) []cluster.Incident
 	return about
 }
 
-// waitIncident waits until a node knows an incident of a kind about a node.
+// waitIncident waits until the node at knows an incident of the given kind about the node of.
 func waitIncident(c *testcluster.Cluster, of, at cluster.NodeID, kind cluster.IncidentKind) {
 	c.Eventually(fmt.Sprintf("%s has recorded %s of %s", at, kind, of), func(context.Context) error {
 		found := incidents(c, of, at)
@@ -290,9 +290,8 @@ func TestOldFolderIsRefused(t *testing.T) {
 	})
 }
 
-// asked returns a check for Eventually that asks the leader to replace a node until it has
-// accepted. It does not ask again if an earlier request was accepted whose answer did not come in
-// time.
+// asked returns a check for Eventually that asks the leader to replace the node id, until the leader accepts. It does
+// not ask again if an earlier request was accepted, but its response was late.
 func asked(c *testcluster.Cluster, id cluster.NodeID) func(ctx context.Context) error {
 	var before uint64
 	return func(ctx context.Context) error {
@@ -348,8 +347,8 @@ func TestIncidents(t *testing.T) {
 	})
 }
 
-// waitSettled waits until all nodes are registered, so that they propose nothing by themselves. An
-// entry between two faults would reveal the first one alone.
+// waitSettled waits until all nodes are registered, after which they propose nothing on their own. A test that injects
+// two faults needs that, because an entry in between would reveal the first fault alone.
 func waitSettled(c *testcluster.Cluster) {
 	c.Eventually("all nodes are registered", func(ctx context.Context) error {
 		known, err := registry(ctx, c, c.WaitLeader())
@@ -361,9 +360,8 @@ func waitSettled(c *testcluster.Cluster) {
 	c.WaitEqual()
 }
 
-// TestTwoWrongOfThree has two nodes be wrong in different ways, so that neither can be convicted.
-// An operator has the right one lead and replaces one of the others. The last one is then
-// convicted.
+// TestTwoWrongOfThree makes two nodes wrong in different ways, so that neither can be convicted. An operator makes the
+// correct node the leader, and replaces one of the others. The remaining one is then convicted.
 func TestTwoWrongOfThree(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

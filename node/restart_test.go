@@ -31,8 +31,8 @@ func snapshotsOften(config *node.Config) {
 	config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 20*time.Millisecond, 16, 8
 }
 
-// losePower cuts the city logs of a stopped node anywhere after what is durable for certain, and
-// puts garbage where unwritten blocks may be.
+// losePower simulates a power failure. It truncates the city logs of a stopped node anywhere after their synced part,
+// and puts garbage where unwritten blocks may be.
 func losePower(t *testing.T, random *rand.Rand, dir string) {
 	t.Helper()
 	for _, named := range dems.DefaultCities() {
@@ -74,7 +74,7 @@ func durableBytes(t *testing.T, path string, records []byte) int {
 	return durable
 }
 
-// atEachLevel runs a test in virtual time, with clusters that are founded at each level.
+// atEachLevel runs test in virtual time, once with a new cluster at each feature level.
 func atEachLevel(t *testing.T, change func(*node.Config), test func(*testing.T, *testcluster.Cluster)) {
 	for level := cluster.Level1; level <= cluster.MaxLevel; level++ {
 		t.Run(fmt.Sprintf("level %d", level), func(t *testing.T) {
@@ -272,7 +272,7 @@ func fillLogOfLeaderAlone(t *testing.T, c *testcluster.Cluster) (old cluster.Nod
 	return old
 }
 
-// TestLostDataFolder empties a member's folder. The node must not join as a new one.
+// TestLostDataFolder empties a member's directory. The node must not join as a new one.
 func TestLostDataFolder(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -304,7 +304,7 @@ func TestLostDataFolder(t *testing.T) {
 	})
 }
 
-// TestRefusedStarts opens a folder twice, and one whose snapshot is no state.
+// TestRefusedStarts opens a data directory twice, and then one whose snapshot doesn't contain a valid state.
 func TestRefusedStarts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -330,7 +330,7 @@ func TestRefusedStarts(t *testing.T) {
 		if err != nil || len(ids) == 0 {
 			t.Fatalf("%v %v", ids, err)
 		}
-		// A snapshot whose own checksum is right and whose content is no state.
+		// Write a snapshot that has the right checksum, but doesn't contain a valid state.
 		store, err := raft.NewFileSnapshotStore(c.Dir("n1"), 2, io.Discard)
 		if err != nil {
 			t.Fatal(err)

@@ -44,7 +44,7 @@ func eventful(t *testing.T) (c *testcluster.Cluster, last uint64, saved cluster.
 	return c, last, saved, data
 }
 
-// restored makes a cluster of nodes that were all restored from a backup, without starting them.
+// restored creates a cluster whose nodes are all restored from the backup in data, without starting them.
 func restored(t *testing.T, data []byte, config testcluster.Config) *testcluster.Cluster {
 	t.Helper()
 	c := testcluster.New(t, config)
@@ -278,7 +278,7 @@ func TestLateNodeOfARestoredCluster(t *testing.T) {
 		c.WaitEqual()
 		waitRegistered(c, "n3")
 
-		c.StopNode("n3") // restored once more, it would not know what it has promised
+		c.StopNode("n3") // if it were restored again, it would forget its Raft votes and entries
 		if err := os.RemoveAll(c.Dir("n3")); err != nil {
 			t.Fatal(err)
 		}
@@ -423,8 +423,8 @@ func expectRefusal(t *testing.T, c *testcluster.Cluster, id cluster.NodeID, want
 	}
 }
 
-// testMembersOfDifferentClusters gives a node the folder of a member of another cluster, whose log
-// has entries at the same indexes and in the same term as that of its peers.
+// testMembersOfDifferentClusters gives a node the data directory of a member of another cluster. That directory's log
+// has entries with the same indexes and term as the logs of the node's peers.
 func testMembersOfDifferentClusters(t *testing.T, data, other []byte, refusal string) {
 	strangers := restored(t, other, testcluster.Config{})
 	startAll(strangers)
@@ -472,7 +472,7 @@ func TestRestoreRefusesDamage(t *testing.T) {
 				t.Fatalf("%s at byte %d: the folder was made", what, at)
 			}
 		}
-		for at := 0; at < len(data); at += 1 + len(data)/30 { // backup tries every bit
+		for at := 0; at < len(data); at += 1 + len(data)/30 { // the tests of package backup try every bit
 			damaged := slices.Clone(data)
 			damaged[at] ^= 1 << (at % 8)
 			refuse("flipped", at, damaged)
@@ -495,7 +495,7 @@ func TestRestoreRefusesDamage(t *testing.T) {
 	})
 }
 
-// changing is a backup that has another content when it is read for the second time.
+// changing is a backup whose content changes when it is read for the second time.
 type changing struct {
 	*bytes.Reader
 	second []byte
@@ -510,7 +510,7 @@ func (c *changing) Seek(offset int64, whence int) (int64, error) {
 	return c.Reader.Seek(offset, whence)
 }
 
-// TestBackupThatChangesWhileItIsRestored expects an error, and an empty folder.
+// TestBackupThatChangesWhileItIsRestored expects an error, and an empty directory.
 func TestBackupThatChangesWhileItIsRestored(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

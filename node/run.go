@@ -15,18 +15,20 @@ import (
 	"dems/quorum"
 )
 
-// Run first makes sure that the node is no copy of one that runs. It serves until ctx ends or the
-// node fails. It then stops in this order: it refuses new work, hands over leadership, waits for
-// proposals in flight, ends Raft, ends vote streams and background work, makes the city logs durable,
-// and closes the data folder.
+// Run serves until ctx ends or the node fails. Before it starts serving, it makes sure that the same node isn't already
+// running with another copy of the data directory.
 //
-// It returns nil or why the node failed, for example a failed write, an entry that could not be
-// applied, or a registration that was refused. The process should exit then, except after Replaced,
-// ErrAdmitted and ErrStuck. Run may be called once.
+// The node shuts down in this order: it rejects new work, transfers leadership, waits for proposals in flight, stops
+// Raft, stops the vote streams and the background work, syncs the city logs, and closes the data directory.
+//
+// Run returns nil, or the reason why the node failed, such as a failed disk write, an entry that could not be applied,
+// or a registration that the cluster rejected. The process should then exit, except after Replaced, ErrAdmitted and
+// ErrStuck. Run may be called only once.
 func (n *Node) Run(ctx context.Context) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	running, stop := context.WithCancel(context.Background()) // a hang may also block the stop
+	// The watchdog that detects hangs must outlive ctx, because a hang can also block the shutdown.
+	running, stop := context.WithCancel(context.Background())
 	defer stop()
 	watching.Go(func() { n.state.Watch.Run(running) })
 
@@ -36,20 +38,22 @@ func (n *Node) Run(ctx context.Context) error {
 	case err := <-ended:
 		return err
 	case err := <-n.state.Blocked():
+		// A goroutine hangs while it holds the state's lock, so run may never return.
 		select {
 		case <-ended:
 		case <-time.After(blockedTimeout):
 		}
 		if ctx.Err() != nil && errors.Is(err, ErrBug) && n.applier.IsTryingSlowEntry() {
-			return nil // the node was asked to stop, and has met no new failure
+			return nil // the hang is a known one that the node was retrying, and the caller wants it to stop anyway
 		}
 		return err
 	}
 }
 
-// blockedTimeout is how long a node whose state is blocked tries to stop in order.
+// blockedTimeout is how long Run waits for a clean shutdown while a goroutine hangs with the state's lock.
 const blockedTimeout = 200 * time.Millisecond
 
+// run does the work of Run, apart from watching for hangs.
 func (n *Node) run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, n.phase.Stop)()
 	guard := n.newTwinGuard()
@@ -92,13 +96,16 @@ func (n *Node) run(ctx context.Context) error {
 	return n.finish()
 }
 
-// deletionTimeout is how long the deletion of a data folder may take from its first file to the Raft log.
+// deletionTimeout is how long a recursive deletion of the data directory is assumed to take, at most, from the first
+// file to the Raft log.
 const deletionTimeout = 10 * time.Second
 
-// failUnlessDeleted stops the node after a failed write to its history or city logs. If its data folder was deleted,
-// the node keeps running, because its memory may hold the last copy of the data. The call then returns when it stops.
+// failUnlessDeleted handles err, a failed write to the history or the city logs. Normally it stops the node. But if the
+// data directory was deleted, the node keeps running, because its memory may hold the last copy of the data. In that
+// case the call blocks until the node stops.
 func (n *Node) failUnlessDeleted(err error) {
-	// rm -r may have deleted the history, and not yet have reached the Raft log.
+	// A missing file may mean that rm -r has deleted the history, but hasn't reached the Raft log yet. So wait a while
+	// for the Raft log to disappear before treating err as an ordinary failure.
 	for began := time.Now(); !n.folder.Deletion.Check(); {
 		mayBeDeleting := errors.Is(err, fs.ErrNotExist) && time.Since(began) < deletionTimeout
 		if !mayBeDeleting || !wait.For(n.phase.Work, deletionTimeout/100) {
@@ -108,7 +115,8 @@ func (n *Node) failUnlessDeleted(err error) {
 	}
 	n.config.Logger.Error("the node has stopped writing its history, because its data directory was deleted", "error", err)
 
-	// If the directory is moved back, only a restart resumes the writing. Everything is on the disk again by then.
+	// If the directory is moved back, the node stops after all, because only a restart resumes writing the history.
+	// That is safe, since the Raft log is in place again and has all entries.
 	for wait.For(n.phase.Work, time.Second) {
 		if !n.folder.Deletion.Check() {
 			n.phase.Fail(err)
@@ -116,7 +124,8 @@ func (n *Node) failUnlessDeleted(err error) {
 	}
 }
 
-// endEarly ends a node that has started nothing.
+// endEarly shuts down a node that hasn't started any component yet. reason counts as a failure unless the node was
+// already asked to stop.
 func (n *Node) endEarly(reason error) error {
 	if n.phase.Work.Err() == nil {
 		n.phase.Fail(reason)
@@ -126,7 +135,7 @@ func (n *Node) endEarly(reason error) error {
 	return n.finish()
 }
 
-// finish closes the data folder, and returns the error of Run.
+// finish closes the data directory, and returns the error of Run.
 func (n *Node) finish() error {
 	if _, isReplaced := errors.AsType[*Replaced](context.Cause(n.phase.Failed)); isReplaced {
 		if err := n.folder.PrepareReplacement(new(n.peers.Topology())); err != nil {
@@ -141,8 +150,8 @@ func (n *Node) finish() error {
 	return err
 }
 
-// logFailure logs why the node has failed, if it has. It reports whether the city logs are not
-// needed any more: the node was removed or killed.
+// logFailure logs why the node has failed, if it has. It reports whether the city logs should be abandoned instead of
+// synced, which is the case if the node is being replaced or was killed.
 func (n *Node) logFailure() (abandoned bool) {
 	reason := context.Cause(n.phase.Failed)
 	if reason == nil {
@@ -163,9 +172,10 @@ func (n *Node) logFailure() (abandoned bool) {
 	return replaced || errors.Is(reason, ErrKilled)
 }
 
-// start makes the node a member of the cluster, and starts what runs until the node stops.
+// start joins or bootstraps the cluster. It then starts Raft, and adds the goroutines that run until the node stops to
+// background.
 func (n *Node) start(background *sync.WaitGroup) error {
-	goal, err := n.joiner.Join(n.phase.Work)
+	goal, err := n.joiner.Join(n.phase.Work) // goal is the index that the node must apply before it serves reads
 	if err != nil {
 		return err
 	}
@@ -208,7 +218,7 @@ func (n *Node) startRaft() error {
 		Settings: n.config.Settings, Node: n.state.Node(), Directory: n.peers, MaxCalls: n.config.MaxProposals,
 		Logger: n.config.Logger, Work: n.phase.Work, Applied: n.state.Advanced(), Guard: n.guard,
 		IsConvicted: func(id cluster.NodeID) bool {
-			summary, _ := n.state.Summary() // an election must not wait for a slow entry
+			summary, _ := n.state.Summary() // unlike Roster, it doesn't wait while a slow entry is being applied
 			roster := quorum.Roster{MemberStatuses: summary.MemberStatuses, Members: summary.Configuration.Members}
 			return roster.IsConvicted(id)
 		},
@@ -219,8 +229,8 @@ func (n *Node) startRaft() error {
 	return err
 }
 
-// handOver hands over leadership, so that nobody has to wait for an election. A node that has
-// failed asks Raft for nothing any more.
+// handOver transfers leadership before a shutdown, so that clients don't have to wait for an election. A node that has
+// failed skips this, and makes no more calls to Raft.
 func (n *Node) handOver(member *election.Member) {
 	if n.phase.HasFailed() || !member.IsLeader() || len(n.peers.All()) == 0 {
 		return
@@ -234,7 +244,7 @@ func (n *Node) handOver(member *election.Member) {
 		err = member.Transfer(context.Background(), successor) // it has its own timeouts
 	}
 	if err != nil {
-		// That is normal when all nodes stop at once. Nodes that stay elect a leader.
+		// This is normal if all nodes are stopping simultaneously. Otherwise, the remaining nodes elect a leader.
 		n.config.Logger.Info("leadership could not be handed over before stopping; the remaining nodes will elect a leader",
 			"error", err)
 	}

@@ -81,7 +81,7 @@ func (l *listener) wait(c *testcluster.Cluster, number uint64) (vote cluster.Vot
 	return vote
 }
 
-// everyCall returns all calls that a fault may hold.
+// everyCall returns all calls that an injected fault can block.
 func everyCall(replica cluster.Replica) map[string]func(context.Context) error {
 	return map[string]func(context.Context) error{
 		"Propose": func(ctx context.Context) error { _, err := replica.Propose(ctx, batch(9, book("MTL", 9))); return err },
@@ -120,7 +120,7 @@ func TestMuteNodeStillVotesAndApplies(t *testing.T) {
 		heard.wait(c, 1)
 		inject(t, c, mute, cluster.Fault{Kind: cluster.Mute})
 		reply := c.Propose(batch(2, book("MTL", 1)))
-		c.WaitApplied(mute, reply.Vote.Index) // which is asked inside the process
+		c.WaitApplied(mute, reply.Vote.Index) // this asks the node in-process, which the fault doesn't affect
 		const timeout = 200 * time.Millisecond
 		var group sync.WaitGroup
 		for name, call := range everyCall(c.Replica(mute)) {
@@ -197,7 +197,7 @@ func TestWrongResultsWithRightState(t *testing.T) {
 		if vote.Results == right.Vote.Results || vote.State != right.Vote.State || vote.Index != right.Vote.Index {
 			t.Errorf("it votes %+v, the leader %+v", vote, right.Vote)
 		}
-		reply, err := c.Replica(wrong).Results(t.Context(), session, 2) // uses nothing up
+		reply, err := c.Replica(wrong).Results(t.Context(), session, 2) // doesn't count towards the fault's requests
 		if err != nil || cluster.DigestOf(reply.Results) != vote.Results || reply.Vote.Results != vote.Results {
 			t.Errorf("%+v, %v", reply, err)
 		}
@@ -283,7 +283,7 @@ func TestServersCannotProposeForOthers(t *testing.T) {
 		c.StopNode("n3")
 		n3 := c.Endpoint(transport.RoleNode, "n3")
 		defer n3.Close()
-		asNode := func(leader cluster.NodeID) cluster.Replica { return n3.Peer(leader) } // which n3 closes
+		asNode := func(leader cluster.NodeID) cluster.Replica { return n3.Peer(leader) } // n3 closes the connection
 		asFrontEnd := func(leader cluster.NodeID) cluster.Replica { return c.Replica(leader) }
 		inside := func(leader cluster.NodeID) cluster.Replica { return c.Node(leader) }
 		// propose proposes an entry to the leader.

@@ -81,7 +81,7 @@ func TestFrontEndsSeeOnlyTheirOwnVotes(t *testing.T) {
 					cancel()
 				}
 			}
-			if !proposed { // from now on it sees what is new
+			if !proposed { // from now on, the stream delivers new votes
 				proposed = true
 				c.Propose(batch(1, addEvent("MTL", 10)))
 				c.Propose(batch(2, book("MTL", 1)))

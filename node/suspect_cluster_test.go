@@ -18,9 +18,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// startWithLongTimeouts starts a cluster whose nodes wait minutes for a leader's heartbeats. So
-// only this function and suspicions cause elections, one in each term. It returns the suspicion of
-// the leader.
+// startWithLongTimeouts starts a cluster whose nodes wait minutes for a leader's heartbeats. So only this function and
+// suspicions cause elections, one in each term. It also returns a Suspicion that accuses the leader.
 //
 // Call it in virtual time. In real time, a busy machine makes a healthy leader miss a probe.
 func startWithLongTimeouts(t *testing.T, nodes int, change func(*node.Config)) (*testcluster.Cluster, cluster.Suspicion) {
@@ -33,7 +32,7 @@ func startWithLongTimeouts(t *testing.T, nodes int, change func(*node.Config)) (
 	}})
 	// Messages take time, so that the clock advances while a test sends them without a pause.
 	c.Network.SetAll(faultnet.Link{Delay: 40 * time.Millisecond})
-	t.Cleanup(func() { // if they were stopped in order, handing over could take minutes
+	t.Cleanup(func() { // a clean shutdown could spend minutes on transferring leadership
 		for _, id := range c.IDs() {
 			if n := c.Node(id); n != nil {
 				n.Kill()
@@ -116,15 +115,14 @@ func silence(c *testcluster.Cluster, id cluster.NodeID) {
 	c.Network.Partition([]string{c.Address(id)}, all)
 }
 
-// TestPreferredCandidateCannotCampaign has the preferred one of two survivors campaign because of
-// its own timer, before the other one has given up the leader and would vote for it. The other one
-// must then campaign itself.
+// TestPreferredCandidateCannotCampaign has the preferred one of two survivors campaign because of its own timer, while
+// the other one still trusts the old leader and so withholds its vote. The other one must then campaign itself.
 func TestPreferredCandidateCannotCampaign(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const soon = 50 * time.Millisecond
 		c, s := startWithLongTimeouts(t, 3, func(config *node.Config) {
-			if config.ID == "n2" { // Raft wants no lease longer than the timeout below
+			if config.ID == "n2" { // Raft requires a lease that is no longer than the timeout below
 				config.LeaderLease = soon
 			}
 		})

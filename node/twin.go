@@ -8,14 +8,17 @@ import (
 	"dems/node/internal/twin"
 )
 
-// ErrTwin is the error of Run when the node runs already, with another copy of its data folder.
-// Another start does not help.
+// ErrTwin is returned by Run when the node has a twin: another process that is already running as the same node, with a
+// copy of the same data directory. Restarting doesn't help.
 var ErrTwin = twin.ErrFound
 
+// newTwinGuard returns the guard that looks for a twin. It passes the guard the address that each node registered last,
+// according to the Raft snapshot and the log entries after it.
 func (n *Node) newTwinGuard() *twin.Guard {
 	registered := make(map[cluster.NodeID]string)
 	n.state.View(func(machine *fsm.Machine) {
-		if machine.Index() > n.folder.Marker.Backup.Index { // else they are those of the backup's cluster
+		// A state that was just restored from a backup still lists the nodes of the original cluster.
+		if machine.Index() > n.folder.Marker.Backup.Index {
 			for _, node := range machine.RegisteredNodes() {
 				registered[cluster.NodeID(node.ID)] = node.Address
 			}
@@ -29,8 +32,11 @@ func (n *Node) newTwinGuard() *twin.Guard {
 	}
 }
 
-// awaitTwinGuard returns nil once the node may speak to its cluster. An empty or freshly restored folder
-// is the copy of none: the rules of founding keep it out of a cluster that knows the node.
+// awaitTwinGuard waits until guard allows the node to talk to its cluster, or returns an error if it finds a twin.
+//
+// A node whose data directory is new or freshly restored skips the check, because that directory isn't a copy of a
+// member's. If the cluster already knows a node with this ID, the rules for bootstrapping and joining keep the new one
+// out.
 func (n *Node) awaitTwinGuard(guard *twin.Guard) error {
 	if n.folder.Fresh() && n.state.Node().Number == 1 && !n.folder.Topology.HasID() {
 		return nil
@@ -38,7 +44,7 @@ func (n *Node) awaitTwinGuard(guard *twin.Guard) error {
 	return guard.Await(n.phase.Work)
 }
 
-// watchTwin ends the node if its original answers after all.
+// watchTwin stops the node if a twin turns up later, for example because it was down when this node started.
 func (n *Node) watchTwin(guard *twin.Guard) {
 	if err := guard.Watch(n.phase.Work, func() bool { return n.raft.Member().Leader() != "" }); err != nil {
 		n.phase.Fail(err)

@@ -11,25 +11,26 @@ import (
 	"dems/fsm"
 )
 
-// indexHeader is the first line of an index file; the city follows.
+// indexHeader begins the first line of an index file. The rest of that line is the city.
 const indexHeader = "dems city log index 2 "
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// position is a number of ordered records with the chain digest over them.
+// position identifies the content of a city log up to some record. The replicated state has one for each city, so a log
+// is correct if it reaches the same position.
 type position struct {
-	records uint64
-	chain   cluster.Digest
+	records uint64         // the number of records
+	chain   cluster.Digest // a running hash of those records; see fsm.ChainRecord
 }
 
-// checkpoint says what lies before an offset of a city log. The log was durable up to there when
-// the checkpoint was written.
+// checkpoint is a position together with its offset in the log file. The index file stores checkpoints, each only after
+// the log has been synced up to its offset.
 type checkpoint struct {
 	position
 	offset int64 // bytes
 }
 
-// after returns the checkpoint behind one more line.
+// after returns the checkpoint that follows c if line is appended to the log.
 func (c checkpoint) after(line []byte) checkpoint {
 	c.offset += int64(len(line))
 	c.records++
@@ -37,14 +38,14 @@ func (c checkpoint) after(line []byte) checkpoint {
 	return c
 }
 
-// appendLine appends the checkpoint's line: three fields and their CRC-32C in hexadecimal.
+// appendLine appends c to dst as a line of the index file: its three fields, and their CRC-32C in hexadecimal.
 func (c checkpoint) appendLine(dst []byte) []byte {
 	start := len(dst)
 	dst = fmt.Appendf(dst, "%d %s %d ", c.records, c.chain, c.offset)
 	return fmt.Appendf(dst, "%08x\n", crc32.Checksum(dst[start:], castagnoli))
 }
 
-// parseCheckpoint is the inverse of appendLine. It accepts nothing else.
+// parseCheckpoint is the inverse of appendLine. It accepts only exactly what appendLine writes.
 func parseCheckpoint(line []byte) (c checkpoint, ok bool) {
 	var chain []byte
 	var sum uint32
@@ -53,9 +54,8 @@ func parseCheckpoint(line []byte) (c checkpoint, ok bool) {
 	return c, err == nil && bytes.Equal(c.appendLine(nil), line)
 }
 
-// parseIndex returns the checkpoints of an index file and how many bytes they take. It stops at the
-// first line that is not whole or does not follow the one before. A file with another header takes
-// 0 bytes.
+// parseIndex returns the checkpoints in data, the content of city's index file, and the size of the valid part in
+// bytes. It stops at the first line that is torn, damaged or out of order. If the header is wrong, size is 0.
 func parseIndex(data []byte, city dems.City) (checkpoints []checkpoint, size int) {
 	for i, line := range bytes.SplitAfter(data, []byte{'\n'}) {
 		if i == 0 {
@@ -82,7 +82,7 @@ func lastOf(checkpoints []checkpoint) checkpoint {
 	return checkpoints[len(checkpoints)-1]
 }
 
-// around returns the last checkpoint at or before a record, and those after it.
+// splitAt returns the last checkpoint at or before record number first, and all checkpoints after it.
 func splitAt(checkpoints []checkpoint, first uint64) (before checkpoint, ahead []checkpoint) {
 	after := sort.Search(len(checkpoints), func(i int) bool { return checkpoints[i].records > first })
 	return lastOf(checkpoints[:after]), checkpoints[after:]

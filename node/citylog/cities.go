@@ -8,14 +8,15 @@ import (
 	"dems/internal/stored/durable"
 )
 
+// addRequest asks the goroutine of Run to open the logs of cities.
 type addRequest struct {
 	cities dems.Cities
 	done   chan struct{} // closed when their logs are open
 }
 
-// Add opens the logs of the cities that have none yet, and waits for that. It must be called by the
-// goroutine that appends, before Append or Restored names these cities. If a log cannot be opened,
-// Run returns the error.
+// Add opens a log for each of cities that has none yet, and waits until they are open. It must be called by the
+// goroutine that calls Append, before Append or Restored is called for these cities. If a log cannot be opened, Run
+// returns the error.
 func (l *Logs) Add(cities dems.Cities) {
 	missing := slices.DeleteFunc(slices.Clone(cities), func(c dems.NamedCity) bool { return l.find(c.City) != nil })
 	if len(missing) == 0 {
@@ -23,15 +24,15 @@ func (l *Logs) Add(cities dems.Cities) {
 	}
 
 	request := &addRequest{cities: missing, done: make(chan struct{})}
-	_ = send(context.Background(), l, l.queue, message{add: request}) // fails only after the end
+	_ = send(context.Background(), l, l.queue, message{add: request}) // fails only if Run has returned
 	select {
 	case <-request.done:
 	case <-l.done:
 	}
 }
 
-// add opens the logs of new cities. After a restart their files may have records already. Raft replays
-// these, or installs a snapshot, so the files are compared from their first record on.
+// add opens the logs of new cities. After a restart, their files may already have records. Raft then replays those
+// records or installs a snapshot, so the comparison with the state starts at the first record.
 func (l *Logs) add(ctx context.Context, request *addRequest) error {
 	before := len(l.all())
 	if err := l.open(request.cities); err != nil {
@@ -47,7 +48,7 @@ func (l *Logs) add(ctx context.Context, request *addRequest) error {
 	return nil
 }
 
-// open opens the logs of some cities, and makes the names of their files durable.
+// open opens or creates the logs of cities, and syncs their directory.
 func (l *Logs) open(cities dems.Cities) error {
 	dir := l.dir()
 	if err := durable.MakeFolder(dir); err != nil {
@@ -65,7 +66,8 @@ func (l *Logs) open(cities dems.Cities) error {
 	return durable.SyncFolder(dir)
 }
 
-// begin compares a log that was just opened with the state from which its records follow.
+// begin prepares a log that was just opened. state is the log's position according to the replicated state, from which
+// Append will continue. begin compares the log with it, and starts a repair if necessary.
 func (l *Logs) begin(ctx context.Context, log *log, state position) error {
 	if log.writer.shortened {
 		l.config.Logger.Error("a city log was truncated or deleted and is being repaired; never rotate these files",
@@ -75,10 +77,12 @@ func (l *Logs) begin(ctx context.Context, log *log, state position) error {
 		return err
 	}
 	if log.writer != nil {
-		log.gap.Store(nil) // of the time before a move
+		// The log isn't being repaired, so it is complete. Clear any gap that archive has carried over from before the
+		// move.
+		log.gap.Store(nil)
 	}
 
-	l.requestVerify(log) // opening has read only what follows the last checkpoint
+	l.requestVerify(log) // opening has read only the records after the last checkpoint
 	return nil
 }
 

@@ -235,7 +235,7 @@ func TestReadsAreBounded(t *testing.T) {
 	}
 }
 
-// TestLogWorksWithoutReads has a folder in the place of the file for reads.
+// TestLogWorksWithoutReads has a directory in the place of the file for reads.
 func TestLogWorksWithoutReads(t *testing.T) {
 	dir, state := t.TempDir(), newState(4)
 	if err := os.Mkdir(filepath.Join(dir, "MTL.reads.log"), 0o700); err != nil {

@@ -42,7 +42,7 @@ func TestRestartAfterCrash(t *testing.T) {
 	for round := range 50 {
 		cut := int(durable.offset) + random.IntN(len(data)-int(durable.offset)+1)
 		torn := append([]byte(nil), data[:cut]...)
-		var sources []Source // needed where the damage does not show before the replay
+		var sources []Source // needed if the damage doesn't show before the replay
 		switch round % 5 {
 		case 1:
 			torn = append(torn, make([]byte, random.IntN(5000))...)
@@ -200,7 +200,7 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// FuzzIndex shows that only lines that save writes count as checkpoints.
+// FuzzIndex shows that only lines written by writeCheckpoint count as checkpoints.
 func FuzzIndex(f *testing.F) {
 	header := indexHeader + "MTL\n"
 	f.Add([]byte(header))

@@ -11,15 +11,15 @@ import (
 	"time"
 )
 
-// inspectInterval is how often the files are compared with what was written. People and programs
-// such as logrotate take them for ordinary logs.
+// inspectInterval is how often the files are checked for changes from outside. People, and programs such as logrotate,
+// mistake them for ordinary logs and rotate or truncate them.
 const inspectInterval = time.Second
 
 // Gap describes a city log that lacks records.
 type Gap struct {
-	File    string // its name in the folder of the logs
+	File    string // the file's name, without its directory
 	Lasting bool   // several attempts to repair it have failed
-	Lost    bool   // in the last one, every peer has answered and none had the records
+	Lost    bool   // in the last attempt, every peer responded, and none had the records
 }
 
 // Gaps returns the logs that lack records. It is safe for concurrent use.
@@ -32,11 +32,12 @@ func (l *Logs) Gaps() (gaps []Gap) {
 	return gaps
 }
 
+// publishGap makes Gaps report this log. The parameters become the fields of the Gap.
 func (r *readable) publishGap(lasting, lost bool) {
 	r.gap.Store(&Gap{File: filepath.Base(r.path), Lasting: lasting, Lost: lost})
 }
 
-// inspect starts the repair of every log whose file is not as it was written.
+// inspect starts a repair of every log whose file was changed from outside.
 func (l *Logs) inspect(ctx context.Context) error {
 	for _, log := range l.all() {
 		w := log.writer
@@ -52,6 +53,8 @@ func (l *Logs) inspect(ctx context.Context) error {
 			damage = "overwritten"
 		}
 		if damage == "" {
+			// The file was modified although its size is the same, so it may have been edited in place. Only reading it
+			// can tell.
 			if w.seen.Size() == info.Size() && !w.seen.ModTime().Equal(info.ModTime()) {
 				l.requestVerify(log)
 			}
@@ -62,6 +65,8 @@ func (l *Logs) inspect(ctx context.Context) error {
 		l.config.Logger.Error("a city log was changed from outside and is being repaired; never rotate these files",
 			"path", w.path, "damage", damage, "records", w.end.records)
 		w.damaged = true
+		// The repaired log must reach the position from which Append continues. That is the end of the log, unless Raft
+		// is still replaying records that the log already had.
 		reached := w.end.position
 		if log.replay != nil {
 			reached = log.replay.position
@@ -73,8 +78,9 @@ func (l *Logs) inspect(ctx context.Context) error {
 	return nil
 }
 
-// look returns the file at the log's path, and what was done to it as far as that shows without
-// reading it: "" if nothing. The buffer must be empty.
+// statPath returns information on the file that is now at the log's path. damage describes how that file was changed
+// from outside, as far as its identity and size show, or is "". w.buffer must be empty, because the expected size
+// includes it.
 func (w *writer) statPath() (info fs.FileInfo, damage string) {
 	info, err := os.Stat(w.path)
 	switch {
@@ -90,13 +96,14 @@ func (w *writer) statPath() (info fs.FileInfo, damage string) {
 	return info, ""
 }
 
-// doubt has a whole log compared with its checkpoints in the background.
+// requestVerify asks verify to compare the whole of log with its checkpoints in the background.
 func (l *Logs) requestVerify(log *log) {
 	log.needsVerify.Store(true)
 	l.verifyDue.Set()
 }
 
-// verify reads the logs that are in doubt, until ctx ends.
+// verify reads the logs for which requestVerify was called, until ctx ends. It marks those that are garbled, so that
+// the next inspect repairs them.
 func (l *Logs) verify(ctx context.Context) {
 	for {
 		select {
@@ -113,7 +120,7 @@ func (l *Logs) verify(ctx context.Context) {
 	}
 }
 
-// isGarbled reports whether the file has other lines than were written.
+// isGarbled reports whether the file's content differs from what was written.
 func (r *readable) isGarbled(ctx context.Context) bool {
 	published := r.published.Load()
 	file, err := os.Open(r.path)
@@ -123,10 +130,11 @@ func (r *readable) isGarbled(ctx context.Context) bool {
 	defer file.Close() // only read
 
 	intact, err := published.intact(ctx, file)
+	// If the file was reopened meanwhile, as a repair does, published may describe a different file.
 	return err == nil && intact != published.end && r.published.Load().opened == published.opened
 }
 
-// intact returns the last checkpoint up to which a file is as it was written. The end counts as one.
+// intact returns the last checkpoint up to which file matches what was written. If all of it matches, that is v.end.
 func (v *view) intact(ctx context.Context, file io.ReaderAt) (intact checkpoint, err error) {
 	for lines := v.scan(file, 0); lines.records < v.end.records && ctx.Err() == nil; {
 		_, err := lines.next()
@@ -141,19 +149,19 @@ func (v *view) intact(ctx context.Context, file io.ReaderAt) (intact checkpoint,
 	return intact, ctx.Err()
 }
 
-// errGarbled means that a file has other lines than were written.
+// errGarbled means that a file's content differs from what was written.
 var errGarbled = errors.New("the file is not as it was written")
 
 // scanner reads the lines of a log, and compares them with every checkpoint that it passes.
 type scanner struct {
-	checkpoint              // behind the last line
-	proven     checkpoint   // the last that the lines have matched
-	ahead      []checkpoint // that are still to be passed
-	end        checkpoint
+	checkpoint              // the position and offset after the last line read
+	proven     checkpoint   // the last checkpoint that the lines have matched
+	ahead      []checkpoint // the checkpoints that are still to be passed
+	end        checkpoint   // the end of the log, which is checked like a checkpoint
 	reader     *bufio.Reader
 }
 
-// scan returns a scanner that begins at the last checkpoint at or before a record.
+// scan returns a scanner for file that starts at the last checkpoint at or before record number first.
 func (v *view) scan(file io.ReaderAt, first uint64) *scanner {
 	from, ahead := splitAt(v.checkpoints, first)
 	rest := io.NewSectionReader(file, from.offset, v.end.offset-from.offset)
@@ -162,7 +170,8 @@ func (v *view) scan(file io.ReaderAt, first uint64) *scanner {
 	}
 }
 
-// next returns the next line, which is valid until the next call.
+// next returns the next line, which is valid until the next call. It returns errGarbled if the file ends early, or if
+// the lines so far don't match a checkpoint.
 func (s *scanner) next() ([]byte, error) {
 	line, err := s.reader.ReadSlice('\n')
 	if err == io.EOF || err == bufio.ErrBufferFull {
@@ -178,7 +187,7 @@ func (s *scanner) next() ([]byte, error) {
 		due = s.ahead[0]
 	}
 	switch {
-	case s.records < due.records:
+	case s.records < due.records: // the next checkpoint is not reached yet
 	case s.checkpoint != due:
 		return nil, errGarbled
 	default:

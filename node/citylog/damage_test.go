@@ -14,7 +14,7 @@ import (
 // mishaps are what people and programs do to the file of a log.
 var mishaps = []struct {
 	name string
-	kept bool // an open file keeps the records
+	kept bool // the open file still has the records afterwards
 	do   func(path string, data []byte) error
 }{
 	{"truncated", false, func(path string, _ []byte) error { return os.Truncate(path, 0) }},
@@ -63,7 +63,8 @@ func (r *running) suffer(mishap func(path string, data []byte) error) {
 	}
 }
 
-// expectRepaired checks that the file gets whole although nobody asks for it, and takes the rest.
+// expectRepaired checks that the file is repaired without any call that would trigger it, and then accepts the
+// remaining records.
 func (r *running) expectRepaired(state *state, records int) {
 	r.t.Helper()
 	time.Sleep(2 * fetchPauseMax)
@@ -105,7 +106,7 @@ func TestDamageIsRepaired(t *testing.T) {
 	}
 }
 
-// Later writes hide an edit that keeps the size.
+// An edit that keeps the file's size can't be detected by its modification time once later records are written.
 func TestEditIsFoundByReading(t *testing.T) {
 	withLog(t, "page", true, func(t *testing.T, logs *running, state *state) {
 		logs.suffer(mishaps[len(mishaps)-1].do)

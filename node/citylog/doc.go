@@ -1,24 +1,24 @@
-// Package citylog keeps the city logs of one node: DIR/<CITY>.log, with one JSON line for each
-// ordered operation, and DIR/<CITY>.index, with checkpoints that say how many records lie before an
-// offset. Records are numbered from 0 and are the same on every node.
+// Package citylog keeps the city logs of one node at feature level 1, where they are replicated data. DIR/<CITY>.log
+// has one JSON line, called an ordered record, for each write that concerns the city. These records are numbered from
+// 0, and are the same on every node. The replicated state holds their number and their chain digest, a running hash.
+// DIR/<CITY>.index holds checkpoints, which map record numbers to offsets.
 //
-// These are the records of level 1. At the raise they move to another folder, where they are kept and
-// repaired in the same way, and no more are added.
+// When the cluster is raised to level 2 or higher, these files move to an archive directory. They are still served and
+// repaired there, but no records are added. From then on, package render generates the city logs from the history.
 //
-// Reads are the node's own. Their records go into DIR/<CITY>.reads.log, which is bounded and never
-// made durable.
+// At every level, the package also records the reads that this node serves, in DIR/<CITY>.reads.log. These records
+// differ from node to node. The file has a limited size, and is never synced.
 //
-// After a crash, a log is cut at the first line that is not whole. Raft replays the records that
-// are missing then, because Sync makes the log durable before a snapshot is kept. More may be
-// missing if the node installed the snapshot of another one, or if files were damaged. Those
-// records are fetched from the peers, and appended only if their chain digest is the one in the
-// replicated state.
+// After a crash, a log is truncated at the first torn line. Raft then replays the missing records, because Sync makes
+// the log durable before a Raft snapshot is kept. More records can be missing if the node has installed a snapshot from
+// the leader, or if files were damaged. The log then has a gap. The missing records are fetched from the peers, and are
+// appended only if they lead to the chain digest in the replicated state.
 //
-// Every second and before a snapshot, each file is compared with what was written by its identity,
-// size and time. It is read whole after the start and when there is doubt. A damaged log is rebuilt
-// from the part of the open file that matches its checkpoints; the rest is fetched.
+// Every second, and before each snapshot, each file is checked for changes from outside by its identity, size and
+// modification time. It is read completely after a start, and whenever it may have been edited. A damaged log is
+// rebuilt from the part of the open file that matches its checkpoints, and the rest is fetched.
 //
-// The package never decides what a record says and never applies commands. Run is one goroutine
-// that writes the logs, and starts one for reads and one that verifies files. While a log has a gap,
-// another one repairs it. Run waits for them before it returns.
+// The package never decides what a record says, and never applies commands. Run writes the logs, and starts one
+// goroutine that writes the records of reads and one that verifies files. It starts another for each log with a gap,
+// which repairs that log. Run waits for all of them before it returns.
 package citylog

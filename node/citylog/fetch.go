@@ -19,20 +19,20 @@ import (
 )
 
 const (
-	fetchTimeout      = 5 * time.Second // for one page
-	fullFetchInterval = 20              // between two comparisons with one peer's whole log
-	lastingAttempts   = 5               // after which a gap counts as lasting: some seconds
+	fetchTimeout      = 5 * time.Second // for one page of records
+	fullFetchInterval = 20              // the attempts until a peer's whole log may be fetched again
+	lastingAttempts   = 5               // failed attempts until a gap counts as lasting: a few seconds
 	fetchPauseMin     = 50 * time.Millisecond
 	fetchPauseMax     = 5 * time.Second
 )
 
-// Source is a peer, which has the same ordered records.
+// Source is a peer from which missing records can be fetched.
 type Source interface {
-	// CityLog returns ordered records from number first on, whole lines, about maxBytes of them.
+	// CityLog returns the ordered records of city from number first on, as whole lines of about maxBytes in total.
 	CityLog(ctx context.Context, city dems.City, first uint64, maxBytes int) (cluster.CityLogPage, error)
 }
 
-// sources returns the present peers.
+// sources returns the current peers.
 func (l *Logs) sources() []Source {
 	if l.config.Directory == nil {
 		return l.config.Sources
@@ -55,15 +55,18 @@ var errMismatch = errors.New("fetched records have another chain digest")
 // errNotFetched means that no peer has supplied the missing records.
 var errNotFetched = errors.New("no peer has supplied the records")
 
-// errUnasked means that a peer may have the records: it did not answer, or they could not be stored.
+// errInconclusive means that an attempt has failed although the peer may have the records: the peer did not respond, or
+// this node could not store them. The records then don't count as lost.
 var errInconclusive = errors.New("a peer could not be asked")
 
-// fetch appends the records to a log that the replicated state counts and the log does not have. It
-// tries until it has them or ctx ends. It needs no peer if a file of this node reaches the wanted
-// position; the caller then compares the two.
+// fetch repairs the log of writer, and appends the records that it lacks compared with the replicated state. It retries
+// until it has succeeded or ctx ends, and returns only errors that a retry can't fix.
+//
+// If wanted is not nil, and a local repair yields at least wanted.records records, fetch asks no peer. The caller must
+// then compare the log with wanted.
 func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) error {
 	pause := fetchPauseMin
-	nextFullFetch := make(map[int]int) // by source: the first attempt that may compare its whole log
+	nextFullFetch := make(map[int]int) // for each source, the first attempt that may fetch its whole log
 	var failure condition.Condition
 	for attempt := 0; ; attempt++ {
 		err := writer.repair(ctx)
@@ -77,7 +80,8 @@ func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) erro
 			return err
 		}
 
-		if attempt > 0 { // the peers may just be starting; the caller logs the end
+		// The first failure isn't logged, because the peers may still be starting. resume logs the eventual success.
+		if attempt > 0 {
 			failure.Report(l.config.Logger, slog.LevelWarn, "missing city log records cannot be fetched from the other nodes",
 				"city", writer.city, "path", writer.path, "from", writer.end.records, "error", err)
 		}
@@ -91,7 +95,7 @@ func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) erro
 	}
 }
 
-// awaitTurn waits while fetching is postponed. It reports whether ctx is still alive.
+// waitWhilePostponed waits until Config.Postponed allows fetching. It returns false if ctx ends first.
 func (l *Logs) waitWhilePostponed(ctx context.Context) bool {
 	for l.config.Postponed != nil && l.config.Postponed() {
 		if !wait.For(ctx, fetchPauseMin) {
@@ -101,17 +105,18 @@ func (l *Logs) waitWhilePostponed(ctx context.Context) bool {
 	return true
 }
 
-// fetchOnce asks one peer after another until one has all missing records with the right chain digest.
+// fetchOnce asks one peer after another until one supplies all missing records with the right chain digest.
 //
-// If a peer's records do not follow this node's log, either may be wrong. The peer's whole log
-// replaces the local one if it matches the replicated state.
+// If a peer's records don't lead from the end of the local log to that digest, either log may be wrong. fetchOnce then
+// fetches the peer's whole log, which replaces the local one if it matches the replicated state. That is expensive, so
+// nextFullFetch limits how often it happens for each peer.
 func (l *Logs) fetchOnce(ctx context.Context, writer *writer, attempt int, nextFullFetch map[int]int) error {
 	var target position
 	target.records, target.chain = l.config.State.CityLog(writer.city)
 
 	problems, sources := errNotFetched, l.sources()
 	for i := range sources {
-		number := (attempt + i) % len(sources) // another one is first each time
+		number := (attempt + i) % len(sources) // each attempt starts with a different peer
 		source := sources[number]
 		records, err := l.fetchFile(ctx, source, writer.city, writer.end.position, target)
 		if errors.Is(err, errMismatch) && writer.end.records > 0 && attempt >= nextFullFetch[number] {
@@ -130,8 +135,9 @@ func (l *Logs) fetchOnce(ctx context.Context, writer *writer, attempt int, nextF
 	return problems
 }
 
-// fetchFile fetches the records from one position to another into a file without a name, which a
-// crash leaves nothing of. An error means that they were not the right ones, or not all.
+// fetchFile fetches the records between the positions from and to into a temporary file. The file is unlinked
+// immediately, so that a crash leaves nothing behind. fetchFile fails unless it gets all the records, with the right
+// chain digest.
 func (l *Logs) fetchFile(
 	ctx context.Context, source Source, city dems.City, from, to position,
 ) (*os.File, error) {
@@ -153,6 +159,8 @@ func (l *Logs) fetchFile(
 	return file, nil
 }
 
+// fetchFrom copies the records between the positions from and to, from source to writer. It returns errMismatch if they
+// don't lead to the chain digest of to.
 func fetchFrom(ctx context.Context, source Source, city dems.City, from, to position, writer io.Writer) error {
 	end := checkpoint{position: from}
 	for end.records < to.records {
@@ -179,12 +187,14 @@ func fetchFrom(ctx context.Context, source Source, city dems.City, from, to posi
 	return nil
 }
 
-// fetchPage fetches whole lines, at least one.
+// fetchPage fetches at least one record of city, starting at number first.
 func fetchPage(ctx context.Context, source Source, city dems.City, first uint64) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	page, err := source.CityLog(ctx, city, first, MaxPageBytes)
 	switch kind := cluster.KindOf(err); {
+	// NotReady and BadRequest are responses, with which the peer says that it can't supply the records. Any other error
+	// leaves that open.
 	case err != nil && kind != cluster.NotReady && kind != cluster.BadRequest:
 		return nil, fmt.Errorf("%w: %w", errInconclusive, err)
 	case err != nil:

@@ -42,7 +42,7 @@ func TestSnapshotInstalledWhileRunning(t *testing.T) {
 	logs.Append(state.records(0, 5))
 	logs.Restored(state.at(100))
 	logs.Append(state.records(100, 120))
-	logs.Restored(state.at(250)) // the gap is not closed yet, or just
+	logs.Restored(state.at(250)) // the gap is still open, or has only just been closed
 	logs.Append(state.records(250, 260))
 	logs.synced(state.at(260))
 	logs.expect(state.lines[:260])
@@ -207,7 +207,7 @@ func TestWrongPeerDoesNotReplaceLog(t *testing.T) {
 	first.end(nil)
 	returning := &returning{source: source{state: state}, tried: make(chan struct{}), back: make(chan struct{})}
 	logs := run(t, dir, state.at(40), &source{state: state, lie: true}, returning)
-	for range 4 { // each time between two questions to the wrong one
+	for range 4 { // each time between two requests to the wrong peer
 		select {
 		case <-returning.tried:
 		case <-time.After(10 * time.Second):
@@ -225,7 +225,7 @@ func TestWrongPeerDoesNotReplaceLog(t *testing.T) {
 	}
 }
 
-// returning is a peer that is down until it is back.
+// returning is a peer that is down at first, and comes back later.
 type returning struct {
 	source
 	tried, back chan struct{}

@@ -11,7 +11,7 @@ const maxLineBytes = 64 << 10
 
 var operationMark = []byte(`,"op":"`)
 
-// valid reports whether a line is whole: a JSON object with an operation, and a line feed.
+// valid reports whether line is a complete record: a JSON object with an "op" field, followed by a line feed.
 func valid(line []byte) bool {
 	end := len(line) - 1
 	if end < 2 || end >= maxLineBytes || line[end] != '\n' || line[0] != '{' || line[end-1] != '}' {

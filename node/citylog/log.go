@@ -16,44 +16,49 @@ import (
 )
 
 const (
-	bufferBytes       = 256 << 10 // collected before a write, unless nothing else is waiting
-	checkpointRecords = 8192      // between checkpoints: bounds what is read to find a record, and after a crash
+	bufferBytes       = 256 << 10 // how much is buffered before a write, while more records are waiting
+	checkpointRecords = 8192      // records between checkpoints; limits the reading to find a record, or after a crash
 )
 
-// log is one city's log. It belongs to the goroutine of Run.
+// log is one city's log. Only the goroutine of Run uses its fields, except for those of readable.
 type log struct {
 	*readable
-	writer    *writer      // nil while another goroutine has it, which appends records that are missing
-	replay    *scanner     // how far Raft has replayed what the log has already; nil: nothing to compare
-	restored  *position    // to compare the log with once its gap is closed; nil: none
-	held      []fsm.Record // that come after the missing ones
-	heldBytes int
+	// writer is nil while the log has a gap, because the goroutine that repairs the log owns it then.
+	writer *writer
+	// replay reads the records that Raft is replaying and that the file already has, so that they can be compared. It
+	// is nil if there are none.
+	replay *scanner
+	// restored is the position with which resume must compare the log once its gap is closed, or nil.
+	restored *position
+	// held has the records that have arrived during the gap. resume appends them.
+	held      []fsm.Record
+	heldBytes int // the size of held
 }
 
-// readable is what every goroutine may use of a log.
+// readable is the part of a log that is safe for concurrent use.
 type readable struct {
 	city        dems.City
 	path        string
-	published   atomic.Pointer[view]
-	gap         atomic.Pointer[Gap] // nil: no record is missing
-	needsVerify atomic.Bool         // verify is to read the file
-	garbled     atomic.Bool         // verify has found other lines than were written
+	published   atomic.Pointer[view] // what has been written to the file
+	gap         atomic.Pointer[Gap]  // nil if no record is missing
+	needsVerify atomic.Bool          // asks verify to read the file
+	garbled     atomic.Bool          // verify has found that the content differs from what was written
 }
 
-// writer appends to the files of a log. It belongs to the goroutine that has it.
+// writer appends to a log and its index. One goroutine at a time owns it: that of Run, or the one that repairs the log.
 type writer struct {
 	*readable
 	file, index *os.File
 	buffer      []byte       // lines that are not yet written
-	end         checkpoint   // of all lines, buffer included
-	checkpoints []checkpoint // all in the index
-	opened      fs.FileInfo  // identifies file
+	end         checkpoint   // the end of the log, including buffer
+	checkpoints []checkpoint // all checkpoints in the index
+	opened      fs.FileInfo  // identifies file, to detect that it was replaced
 	seen        fs.FileInfo  // the file at the last inspection
-	shortened   bool         // the index knew of more records than the file had when it was opened
-	damaged     bool         // the file is to be salvaged
+	shortened   bool         // when it was opened, the file was shorter than its index said
+	damaged     bool         // the file was changed from outside, so repair must call salvage
 }
 
-// view is the part of a log that readers see: the written lines.
+// view is an immutable description of the lines that have been written to the file, for concurrent readers.
 type view struct {
 	end         checkpoint
 	checkpoints []checkpoint
@@ -66,7 +71,7 @@ func openLog(dir string, city dems.City) (*log, error) {
 	return l, l.writer.open()
 }
 
-// open opens the log and cuts off what a crash left torn.
+// open opens the log and its index, and removes any torn lines that a crash has left at their ends.
 func (w *writer) open() (err error) {
 	if w.file, err = os.OpenFile(w.path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600); err != nil {
 		return err
@@ -84,7 +89,8 @@ func (w *writer) indexPath() string { return w.path[:len(w.path)-len("log")] + "
 
 func (w *writer) close() error { return errors.Join(w.file.Close(), w.index.Close()) }
 
-// recover finds the end of the log from its last checkpoint on, and cuts off the rest.
+// recover finds the end of the log by reading from its last checkpoint, and truncates the file after the last valid
+// line.
 func (w *writer) recover() error {
 	if err := w.recoverIndex(); err != nil {
 		return err
@@ -110,7 +116,8 @@ func (w *writer) recover() error {
 	return w.file.Truncate(w.end.offset)
 }
 
-// recoverIndex reads the checkpoints that fit the log, and cuts off the rest.
+// recoverIndex loads the valid checkpoints that lie within the log file, and rewrites the index if it has anything
+// else.
 func (w *writer) recoverIndex() error {
 	info, err := w.file.Stat()
 	if err != nil {
@@ -148,7 +155,7 @@ func (w *writer) append(line []byte) error {
 	return w.flush()
 }
 
-// appendFile appends all lines of a file, unless ctx ends before, and closes it.
+// appendFile appends all lines of file to the log, and closes file. It stops early if ctx ends.
 func (w *writer) appendFile(ctx context.Context, file *os.File) error {
 	defer file.Close() // only read
 	reader := bufio.NewReaderSize(io.NewSectionReader(file, 0, math.MaxInt64), maxLineBytes)
@@ -167,7 +174,7 @@ func (w *writer) appendFile(ctx context.Context, file *os.File) error {
 	return nil
 }
 
-// count moves the end behind a line, and writes a checkpoint if one is due.
+// advance moves w.end past line, and writes a checkpoint if one is due.
 func (w *writer) advance(line []byte) error {
 	w.end = w.end.after(line)
 	if w.end.records-lastOf(w.checkpoints).records < checkpointRecords {
@@ -188,7 +195,7 @@ func (w *writer) flush() error {
 	return nil
 }
 
-// save makes the log durable and writes a checkpoint.
+// writeCheckpoint syncs the log, and then appends a checkpoint for its end to the index. It doesn't sync the index.
 func (w *writer) writeCheckpoint() error {
 	if err := w.flush(); err != nil || w.end.offset == lastOf(w.checkpoints).offset {
 		return err
@@ -212,11 +219,11 @@ func (w *writer) sync() error {
 	return w.index.Sync()
 }
 
-// show lets readers see what is written.
+// publish makes the written lines visible to readers.
 func (w *writer) publish() { w.published.Store(&view{w.end, w.checkpoints, w.opened}) }
 
-// hold keeps a record until those before it are there. At the limit it drops all records that it
-// keeps: they are fetched like those before them.
+// hold keeps record in memory until the gap before it is closed. If the held records would exceed limit bytes, it drops
+// the earlier ones, which then have to be fetched from the peers too.
 func (l *log) hold(record fsm.Record, limit int) {
 	if l.heldBytes += len(record.Line); l.heldBytes > limit {
 		l.held, l.heldBytes = nil, len(record.Line)

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// queueLimit is how many messages wait for the writing goroutine, each with the records of at
-	// most a few entries. At the limit Append waits, and with it the state machine.
+	// queueLimit is how many messages can wait for the goroutine of Run, each with the records of at most a few
+	// entries. At the limit, Append blocks, and so does the state machine that calls it.
 	queueLimit = 256
 	// heldBytes is how many bytes of records are held back for one city while its log has a gap.
 	heldBytes = 16 << 20
@@ -27,28 +27,29 @@ var (
 	ErrGap = errors.New("city log history is still being fetched from peers")
 	// errStopped means that Run has ended.
 	errStopped = errors.New("city logs are closed")
-	// ErrAbandoned as the cause of Run's context makes Run end as a crash would: nothing is written
-	// any more.
+	// ErrAbandoned, as the cause with which Run's context is cancelled, makes Run return as if the process had crashed:
+	// it writes and syncs nothing more.
 	ErrAbandoned = errors.New("city logs are abandoned")
 )
 
-// Config says where the logs are and what they are compared with.
+// Config specifies where the logs are and what they are compared with.
 type Config struct {
-	Dir    string      // made if it is not there
-	Cities dems.Cities // of the state when the logs are opened; Add adds others
-	// State is the replicated state. Its method is called concurrently with everything.
+	Dir    string      // created if it is missing
+	Cities dems.Cities // the cities whose logs Open opens; Add opens others
+	// State is the current replicated state. It must be safe for concurrent use.
 	State   State
-	Sources []Source // the peers
-	// Directory replaces Sources, unless it is nil.
+	Sources []Source // the peers; used only if Directory is nil
+	// Directory provides the current peers.
 	Directory cluster.Directory
 	Logger    *slog.Logger
-	// Archive is where Archive puts the ordered records. Records of reads stay in Dir.
+	// Archive is the directory to which Logs.Archive moves the ordered records. Records of reads stay in Dir.
 	Archive string
-	// Archived says that the ordered records belong into Archive already. Open moves those that are not.
+	// Archived says that the feature level has already been raised, so the ordered records belong in Archive. Open
+	// moves any that are still in Dir.
 	Archived bool
-	// Postponed reports whether missing records are not to be fetched yet. Nil: never.
+	// Postponed reports whether fetching missing records has to wait. It may be nil.
 	Postponed func() bool
-	// IsDiskLow reports whether the records of reads have to be dropped. Nil: never.
+	// IsDiskLow reports whether the disk is nearly full, in which case records of reads are dropped. It may be nil.
 	IsDiskLow func() bool
 }
 
@@ -61,25 +62,24 @@ type State interface {
 // Logs are the city logs of one node.
 type Logs struct {
 	config         Config
-	logs           atomic.Pointer[[]*log] // only Archive takes logs out
-	pendingArchive *archiveRequest        // that has ended the writing; only Run uses it
-	start          map[dems.City]position // of the state when the logs were opened
-	queue          chan message
-	fetched        chan fetched
-	reads          chan []Read
-	verifyDue      wait.Signal    // for verify
-	done           chan struct{}  // closed when Run has ended
-	group          sync.WaitGroup // the goroutines that Run starts
-	heldLimit      int            // heldBytes
-	archived       bool           // the ordered records are in Config.Archive; only Open and Run use it
-	moved          atomic.Bool    // they were compared with the state there, too
+	logs           atomic.Pointer[[]*log] // replaced as a whole; only archiving removes logs from it
+	pendingArchive *archiveRequest        // the request that has made runInDir return; only Run uses it
+	start          map[dems.City]position // where runInDir starts each log, according to the state
+	queue          chan message           // the work for the goroutine of Run
+	fetched        chan fetched           // the results of the goroutines that repair logs
+	reads          chan []Read            // the work for writeReads
+	verifyDue      wait.Signal            // wakes verify
+	done           chan struct{}          // closed when Run returns
+	group          sync.WaitGroup         // the goroutines that verify and repair logs
+	heldLimit      int                    // the constant heldBytes, unless a test lowers it
+	archived       bool                   // the ordered records are in Config.Archive; only Open and Run use it
+	moved          atomic.Bool            // like archived, but set only after begin has checked the logs there
 }
 
-// message is records to append, the state of a snapshot that was installed, or a request to make
-// records durable, to add cities or to archive.
+// message is one piece of work for the goroutine of Run. Only one of its fields is set.
 type message struct {
-	records  []fsm.Record
-	restored map[dems.City]position
+	records  []fsm.Record           // from Append
+	restored map[dems.City]position // from Restored: the positions in the installed snapshot
 	sync     *syncRequest
 	add      *addRequest
 	archive  *archiveRequest
@@ -87,20 +87,19 @@ type message struct {
 
 type syncRequest struct {
 	state State
-	reply chan error // holds one
+	reply chan error // buffered, so that Run never waits for the caller
 }
 
-// fetched brings back the writer of a log. It says that the missing records have been appended, or
-// why not.
+// fetched is the result of a goroutine that has repaired a log. It returns the log's writer to the goroutine of Run.
 type fetched struct {
 	log    *log
 	writer *writer
 	err    error
 }
 
-// Open opens the logs and cuts off lines that a crash left torn. Run compares the logs with the
-// state as it is now; the records of later entries have to come from Append. Close or Run closes
-// the files.
+// Open opens the logs, and removes any torn lines that a crash has left. It notes the positions that config.State has
+// now. Run compares the logs with them, and expects all later records to come from Append. The caller must call either
+// Run or Close.
 func Open(config Config) (*Logs, error) {
 	l := &Logs{
 		config: config, queue: make(chan message, queueLimit), fetched: make(chan fetched, dems.MaxCities),
@@ -119,10 +118,10 @@ func Open(config Config) (*Logs, error) {
 	return l, nil
 }
 
-// Close closes logs that never ran.
+// Close closes the files. Callers need it only if they never call Run.
 func (l *Logs) Close() error { return l.each((*writer).close) }
 
-// each calls do for every log that is not being fetched, and joins the errors.
+// each calls do with the writer of every log that is not being repaired, and joins the errors.
 func (l *Logs) each(do func(*writer) error) (err error) {
 	for _, log := range l.all() {
 		if log.writer != nil {
@@ -146,12 +145,12 @@ func (l *Logs) Size(city dems.City) int64 {
 // must not be changed afterwards.
 func (l *Logs) Append(records []fsm.Record) {
 	if len(records) > 0 {
-		_ = send(context.Background(), l, l.queue, message{records: records}) // after the end nobody needs them
+		_ = send(context.Background(), l, l.queue, message{records: records}) // fails only if Run has returned
 	}
 }
 
-// Restored says that a snapshot's state has replaced the state. It must be called by the goroutine
-// that appends.
+// Restored tells the logs that a Raft snapshot was installed, and that state is the result. Records that the snapshot
+// has skipped are then fetched. It must be called by the goroutine that calls Append.
 func (l *Logs) Restored(state State) {
 	_ = send(context.Background(), l, l.queue, message{restored: l.positions(state)})
 }
@@ -165,8 +164,8 @@ func (l *Logs) positions(state State) map[dems.City]position {
 	return all
 }
 
-// Sync makes every record durable that the state counts. It returns ErrGap while some are missing;
-// the other logs are durable then.
+// Sync makes the logs durable, with at least the records that state counts. If a log lacks some of them, Sync returns
+// ErrGap, but still syncs the other logs.
 func (l *Logs) Sync(ctx context.Context, state State) error {
 	request := &syncRequest{state: state, reply: make(chan error, 1)}
 	if err := send(ctx, l, l.queue, message{sync: request}); err != nil {
@@ -182,7 +181,7 @@ func (l *Logs) Sync(ctx context.Context, state State) error {
 	}
 }
 
-// send hands something to a goroutine of Run.
+// send sends what on the channel to, which a goroutine of Run reads. It fails if Run has returned or ctx ends.
 func send[T any](ctx context.Context, l *Logs, to chan<- T, what T) error {
 	select {
 	case <-l.done:

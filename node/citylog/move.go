@@ -15,22 +15,25 @@ import (
 	"dems/internal/stored/durable"
 )
 
-// errArchive ends the writing until an archiveRequest is carried out.
+// errArchive is how handle interrupts runInDir, so that Run can carry out an archiveRequest.
 var errArchive = errors.New("the logs are to be archived")
 
 type archiveRequest struct{ keep dems.Cities }
 
-// Archive has the logs moved to Config.Archive, if they are not there, once the records before the
-// call are written. From then on only those of some cities are served and repaired. It does not wait.
-// It must be called by the goroutine that appends, and no record may follow.
+// Archive requests that the logs be moved to Config.Archive, after the records that were appended so far are written.
+// From then on, only the logs of the cities in keep are served and repaired. If the logs are already there, only the
+// set of cities changes.
+//
+// Archive doesn't wait for the move. It must be called by the goroutine that calls Append, and no record may follow.
 func (l *Logs) Archive(keep dems.Cities) {
-	_ = send(context.Background(), l, l.queue, message{archive: &archiveRequest{keep}}) // else the next Open does
+	// If Run has returned, the next Open moves the logs.
+	_ = send(context.Background(), l, l.queue, message{archive: &archiveRequest{keep}})
 }
 
-// Moved reports whether the logs are in Config.Archive, so that their names in Config.Dir are free.
+// Moved reports whether the logs are in Config.Archive, so that their file names in Config.Dir can be reused.
 func (l *Logs) Moved() bool { return l.moved.Load() }
 
-// dir returns the folder of the ordered records.
+// dir returns the directory of the ordered records.
 func (l *Logs) dir() string {
 	if l.archived {
 		return l.config.Archive
@@ -38,8 +41,9 @@ func (l *Logs) dir() string {
 	return l.config.Dir
 }
 
-// finishMove moves what a crash has left of a move, or all logs if the node has missed the moment.
-// A log that is still to be moved has its index beside it. Other files of its name are rendered.
+// finishMove moves the level-1 logs that are still in Config.Dir, because a crash has interrupted the move or the node
+// stopped before it. It recognises them by their index files. A log without an index has the same name, but was
+// generated from the history after the move, and must stay.
 func (l *Logs) finishMove() error {
 	var left []dems.City
 	indexes, _ := fs.Glob(os.DirFS(l.config.Dir), "[A-Z][A-Z][A-Z].index") // the pattern is valid
@@ -51,19 +55,19 @@ func (l *Logs) finishMove() error {
 	return moveLogs(l.config.Dir, l.config.Archive, left)
 }
 
-// isArchived reports whether the logs are in the archive, and are those of some cities.
+// isArchived reports whether the logs are already in the archive, and are exactly those of cities.
 func (l *Logs) isArchived(cities dems.Cities) bool {
 	isOther := func(log *log) bool { return !cities.Has(log.city) }
 	return l.archived && len(l.all()) == len(cities) && !slices.ContainsFunc(l.all(), isOther)
 }
 
-// archive moves the closed logs, and opens those again that are kept.
+// archive moves the logs, which must be closed, to Config.Archive, and reopens those of the cities in keep.
 func (l *Logs) archive(keep dems.Cities) error {
 	var written []dems.City
 	for _, log := range l.all() {
 		written = append(written, log.city)
 
-		// A cluster that was founded at level 2 has no use for these files.
+		// A cluster that was bootstrapped at level 2 or higher has only empty files here, which aren't worth archiving.
 		if log.writer.end.records == 0 && !keep.Has(log.city) {
 			_, _ = os.Remove(log.path), os.Remove(log.writer.indexPath())
 		}
@@ -94,7 +98,8 @@ func (l *Logs) archive(keep dems.Cities) error {
 	return durable.SyncFolder(l.config.Archive)
 }
 
-// moveLogs moves the files of some cities, each index after its log. It can be repeated after a crash.
+// moveLogs moves the logs and indexes of cities from the directory from to the directory to. Each index moves after its
+// log, so that finishMove finds an interrupted move.
 func moveLogs(from, to string, cities []dems.City) error {
 	if err := durable.MakeFolder(to); err != nil {
 		return err
@@ -110,7 +115,7 @@ func moveLogs(from, to string, cities []dems.City) error {
 	return nil
 }
 
-// moveFile moves a file durably, if it exists. The logs may be on a disk of their own.
+// moveFile moves a file durably, if it exists. It copies the file if the two paths are on different file systems.
 func moveFile(from, to string) error {
 	err := durable.Rename(from, to)
 	if errors.Is(err, syscall.EXDEV) {
@@ -129,7 +134,7 @@ func moveFile(from, to string) error {
 	return err
 }
 
-// copyFile makes a durable copy of a file, whole or not at all.
+// copyFile copies a file atomically and durably.
 func copyFile(from, to string) error {
 	source, err := os.Open(from)
 	if err != nil {

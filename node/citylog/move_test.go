@@ -63,7 +63,7 @@ func crashWhileMoving(t *testing.T, moved []string) {
 		t.Fatalf("left behind: %v, %v", left, err)
 	}
 
-	// The name is free for a rendered log now.
+	// The file name can now be used for a log that is generated from the history.
 	rendered := filepath.Join(config.Dir, "MTL.log")
 	must(os.WriteFile(rendered, s.lines[19], 0o600))
 	run(expectWhole)

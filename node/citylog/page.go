@@ -10,12 +10,12 @@ import (
 	"dems/cluster"
 )
 
-// MaxPageBytes bounds a page of more than one record.
+// MaxPageBytes limits the size of a page, unless the page consists of a single record.
 const MaxPageBytes = 1 << 20
 
-// Page returns ordered records of a city from number first on, none from number end on: as many
-// whole lines as fit into maxBytes, but at least one if there is one. Total counts the records that
-// have been written; the last ones may follow a moment later. Page is safe for concurrent use.
+// Page returns the ordered records of city from number first up to, but not including, number end. It returns as many
+// whole lines as fit into maxBytes, but at least one if there is one. The page's Total counts the records in the file,
+// which may lag a moment behind Append. Page is safe for concurrent use.
 func (l *Logs) Page(city dems.City, first, end uint64, maxBytes int) (cluster.CityLogPage, error) {
 	log := l.find(city)
 	if log == nil {

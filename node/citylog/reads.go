@@ -14,7 +14,8 @@ import (
 	"dems/internal/stored/durable"
 )
 
-// readsBytes bounds one file of reads. A city has two of them, so reading fills no disk.
+// readsBytes limits the size of a read log. Each city has at most two, the current and the previous one, so reads
+// cannot fill the disk.
 const readsBytes = 64 << 20
 
 var errDiskLow = errors.New("the disk is nearly full")
@@ -25,12 +26,12 @@ type Read struct {
 	Line []byte // a JSON object and a line feed
 }
 
-// AppendReads adds records of reads. It waits while too many are waiting, at most until ctx ends.
+// AppendReads queues reads for the read logs. If the queue is full, it waits until there is room or ctx ends.
 func (l *Logs) AppendReads(ctx context.Context, reads []Read) error {
 	return send(ctx, l, l.reads, reads)
 }
 
-// OfferReads is AppendReads for a caller that must not wait. It drops the records if too many are waiting.
+// OfferReads is like AppendReads, but never waits. If the queue is full, it drops reads.
 func (l *Logs) OfferReads(reads []Read) {
 	select {
 	case l.reads <- reads:
@@ -38,8 +39,8 @@ func (l *Logs) OfferReads(reads []Read) {
 	}
 }
 
-// readsPause is the least time between two writes of few reads. Each write wakes threads, which costs more than the
-// reads themselves.
+// readsPause is the minimum time between two writes to the read logs, unless a buffer is full. Each write wakes
+// operating system threads, which costs more than serving a few reads.
 const readsPause = 20 * time.Millisecond
 
 // readLog holds the records of one city's reads.
@@ -48,17 +49,17 @@ type readLog struct {
 	file      *os.File // nil until it is needed
 	size      int64
 	waiting   []byte              // lines that are not yet written
-	checkedAt time.Time           // when file was last compared with the one at path
-	failure   condition.Condition // of writes
+	checkedAt time.Time           // when wasRotated last checked the file
+	failure   condition.Condition // writes are failing
 }
 
-// writeReads writes the records of reads until ctx ends, and then what is left. It never makes them
-// durable. Nobody depends on them, so a failed write costs no more than the records.
+// writeReads writes the records of reads until ctx ends and the queue is empty. It never syncs them. Nothing depends on
+// these records, so a failed write only loses them, and doesn't stop the node.
 func (l *Logs) writeReads(ctx context.Context) {
 	logs := make(map[dems.City]*readLog)
 	defer func() {
 		for _, log := range logs {
-			_ = log.file.Close() // an error for one that was never opened
+			_ = log.file.Close() // fails harmlessly if the file was never opened
 		}
 	}()
 
@@ -71,7 +72,7 @@ func (l *Logs) writeReads(ctx context.Context) {
 			paused = nil
 		case reads := <-l.reads:
 			for _, read := range reads {
-				if !read.City.Valid() { // it becomes the name of a file
+				if !read.City.Valid() { // the city becomes part of a file name
 					continue
 				}
 
@@ -107,8 +108,8 @@ func (l *Logs) writeReads(ctx context.Context) {
 	}
 }
 
-// wasRotated reports whether the file was deleted, renamed or truncated. It looks once in an
-// inspectInterval.
+// wasRotated reports whether the file was deleted, renamed or truncated from outside. It checks at most once per
+// inspectInterval, and returns false in between.
 func (r *readLog) wasRotated() bool {
 	if time.Since(r.checkedAt) < inspectInterval {
 		return false
@@ -119,8 +120,8 @@ func (r *readLog) wasRotated() bool {
 	return err != nil || info.Size() != r.size
 }
 
-// write writes the lines that wait. A file that would be too large is renamed first, in place of
-// the one before.
+// write writes r.waiting to the file. If that would exceed readsBytes, it first renames the file to PATH.old, replacing
+// any previous one, and starts a new file.
 func (r *readLog) write() (err error) {
 	if r.file != nil && r.wasRotated() {
 		err = r.file.Close()

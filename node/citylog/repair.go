@@ -13,10 +13,12 @@ import (
 	"dems/internal/wait"
 )
 
-// errNotRebuilt means that a log is as it was before the attempt to rebuild it.
+// errNotRebuilt means that an attempt to rebuild a log has failed, and has left the writer unchanged. It can be
+// retried.
 var errNotRebuilt = errors.New("the file cannot be written anew")
 
-// repair does for a log with a gap what is possible without peers.
+// repair does the part of a repair that needs no peer: it adopts a longer file that was put at the log's path, or else
+// salvages the intact records of a damaged log.
 func (w *writer) repair(ctx context.Context) (err error) {
 	if !w.damaged {
 		err = w.adopt(ctx)
@@ -27,9 +29,9 @@ func (w *writer) repair(ctx context.Context) (err error) {
 	return err
 }
 
-// salvage makes a damaged log consist of its intact records. It reads them from the open file, which
-// still has all of them if the log was only deleted, renamed or replaced. It is not interrupted: the
-// open file may be the last copy.
+// salvage rebuilds a damaged log from its intact records. It reads them from the open file, which still has all of them
+// if the log was only deleted, renamed or replaced. It can't be cancelled, because the open file may be the last copy,
+// and would be lost when it is closed.
 func (w *writer) salvage() error {
 	intact, err := w.published.Load().intact(context.Background(), w.file)
 	if err != nil {
@@ -45,7 +47,8 @@ func (w *writer) salvage() error {
 	return nil
 }
 
-// rebuild replaces the file at the log's path with the first bytes of the open file.
+// rebuild replaces the file at the log's path with the first keep bytes of the open file. The replaced file is set
+// aside.
 func (w *writer) rebuild(keep int64) error {
 	fresh := w.path + ".new"
 	err := w.copyTo(fresh, keep)
@@ -56,13 +59,13 @@ func (w *writer) rebuild(keep int64) error {
 		err = os.Rename(fresh, w.path)
 	}
 	if err != nil {
-		_ = os.Remove(fresh) // the next attempt overwrites it otherwise
+		_ = os.Remove(fresh) // if this fails, the next attempt overwrites the file
 		return fmt.Errorf("%w: %w", errNotRebuilt, err)
 	}
 	return w.reopen()
 }
 
-// copyTo writes the first bytes of the open file to another one, durably.
+// copyTo writes the first size bytes of the open file to path, and syncs them.
 func (w *writer) copyTo(path string, size int64) error {
 	if err := durable.MakeFolder(filepath.Dir(path)); err != nil { // it may have been deleted with the log
 		return err
@@ -76,8 +79,8 @@ func (w *writer) copyTo(path string, size int64) error {
 	return errors.Join(err, file.Sync(), file.Close())
 }
 
-// setAside renames a file for people to examine, unless it is missing or empty. It overwrites no
-// earlier one, which may have records that no other file has.
+// setAside renames the file at path to PATH.damaged for people to examine, unless it is missing or empty. If that name
+// is taken, it adds a number, because the earlier file may have records that no other file has.
 func setAside(path string) error {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
@@ -93,8 +96,8 @@ func setAside(path string) error {
 	}
 }
 
-// reopen opens the file that is at the log's path now. It indexes the file anew, so every line is
-// read.
+// reopen opens the file that is now at the log's path. It discards the index and builds a new one, which reads every
+// line.
 func (w *writer) reopen() error {
 	w.published.Store(new(view))
 	if err := errors.Join(w.close(), os.RemoveAll(w.indexPath())); err != nil {
@@ -103,14 +106,15 @@ func (w *writer) reopen() error {
 	return errors.Join(w.open(), durable.SyncFolder(filepath.Dir(w.path)))
 }
 
-// adopt opens a longer file that somebody has put in the place of a log with a gap: it may be a copy
-// with the missing records. After any other change the log counts as damaged.
+// adopt handles changes to the file of a log that has a gap. If someone has put a longer file at the log's path, it may
+// be a copy with the missing records, so adopt opens it. After any other change, it marks the log as damaged.
 func (w *writer) adopt(ctx context.Context) error {
 	info, damage := w.statPath()
 	if damage == "" {
 		return nil
 	}
 
+	// Wait until the size is stable, because a file that is growing is still being copied.
 	for before := fs.FileInfo(nil); info != nil && (before == nil || before.Size() != info.Size()); {
 		if !wait.For(ctx, inspectInterval) { // a file that grows is still being copied
 			return nil
@@ -123,7 +127,9 @@ func (w *writer) adopt(ctx context.Context) error {
 		return nil
 	}
 
-	file, err := os.OpenFile(w.path, os.O_RDWR, 0) // a copy that belongs to root must not stop the node
+	// An error from reopen would stop the node. So check first that the file can be opened, which fails if root made
+	// the copy, for example.
+	file, err := os.OpenFile(w.path, os.O_RDWR, 0)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNotRebuilt, err)
 	}

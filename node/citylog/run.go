@@ -13,9 +13,8 @@ import (
 	"dems/fsm"
 )
 
-// Run writes the logs until ctx ends. It then writes what is queued, makes everything durable, and
-// closes the files. It returns early if a write fails. Later records are lost then, so the node
-// must stop.
+// Run writes the logs until ctx ends. It then writes what is queued, syncs everything, and closes the files. If a write
+// fails, Run returns the error early. The node must then stop, because later records would be lost.
 func (l *Logs) Run(ctx context.Context) error {
 	var reading sync.WaitGroup
 	reads, stop := context.WithCancel(context.Background())
@@ -36,17 +35,19 @@ func (l *Logs) Run(ctx context.Context) error {
 			_ = l.Close() // some are closed already
 			return err
 		}
-		l.start = l.positions(l.config.State) // no record follows
+		l.start = l.positions(l.config.State) // the state's positions are final, because no record follows Archive
 	}
 }
 
-// keep writes the logs in their present folder, until ctx ends or they are to be archived. It closes them.
+// runInDir maintains the logs in their current directory until ctx ends, or until they have to be archived, in which
+// case l.pendingArchive is set. It closes the logs before it returns.
 func (l *Logs) runInDir(ctx context.Context) (err error) {
 	working, stop := context.WithCancel(context.Background())
 	l.group.Go(func() { l.verify(working) })
 	defer func() {
 		stop()
 		l.group.Wait()
+		// Take back the writers from the goroutines that were repairing logs, so that Close closes them.
 		for len(l.fetched) > 0 {
 			f := <-l.fetched
 			f.log.writer = f.writer
@@ -60,7 +61,7 @@ func (l *Logs) runInDir(ctx context.Context) (err error) {
 		}
 	}
 	if l.archived {
-		l.moved.Store(true) // not before the gaps show
+		l.moved.Store(true) // only now, so that a caller who sees Moved also sees the gaps that begin has found
 	}
 
 	err = l.serve(ctx, working)
@@ -75,13 +76,15 @@ func (l *Logs) runInDir(ctx context.Context) (err error) {
 		return err
 	}
 
-	if err := l.inspect(working); err != nil { // a file that was deleted is lost once it is closed
+	// The records of a file that was deleted would be lost when it is closed. inspect starts a repair that saves them,
+	// and the deferred function waits for it.
+	if err := l.inspect(working); err != nil {
 		return err
 	}
 	return l.each((*writer).sync)
 }
 
-// serve handles messages until ctx ends. The goroutines that it starts end with working.
+// serve handles messages and inspects the files until ctx ends. The repairs that it starts run until working ends.
 func (l *Logs) serve(ctx, working context.Context) (err error) {
 	inspections := time.NewTicker(inspectInterval)
 	defer inspections.Stop()
@@ -129,7 +132,8 @@ func (l *Logs) handle(ctx context.Context, m message) error {
 	return nil
 }
 
-// record takes one ordered record.
+// record handles one ordered record from Append. If the log already has the record, it compares the two. If it is the
+// next record, it appends it. Otherwise the log has a gap, and the record is held until that is closed.
 func (l *Logs) record(ctx context.Context, record fsm.Record) error {
 	log := l.find(record.City)
 	switch {
@@ -143,12 +147,12 @@ func (l *Logs) record(ctx context.Context, record fsm.Record) error {
 	return l.startFetching(ctx, log, nil)
 }
 
-// confirm compares a record that Raft replays with the log. If they differ, the log is written anew
-// from there.
+// checkReplayed compares record, which Raft is replaying, with the line that the log already has for it. If they
+// differ, it rebuilds the log with only the earlier records, and then handles record again.
 func (l *Logs) checkReplayed(ctx context.Context, log *log, record fsm.Record) error {
 	replay := log.replay
 	if replay == nil || record.Number != replay.records {
-		return nil
+		return nil // the log isn't being compared at this record, so the duplicate is just skipped
 	}
 
 	confirmed := replay.checkpoint
@@ -163,13 +167,13 @@ func (l *Logs) checkReplayed(ctx context.Context, log *log, record fsm.Record) e
 	if err := l.setAside(log.writer, confirmed.offset); err != nil {
 		return err
 	}
-	if err := l.compare(ctx, log, confirmed.position); err != nil { // what was kept may be damaged, too
+	if err := l.compare(ctx, log, confirmed.position); err != nil { // the earlier records may be damaged too
 		return err
 	}
 	return l.record(ctx, record)
 }
 
-// compareAll compares the logs with the replicated state after a snapshot was installed.
+// compareAll compares each log with its position in state, after a snapshot was installed.
 func (l *Logs) compareAll(ctx context.Context, state map[dems.City]position) (err error) {
 	for _, log := range l.all() {
 		if err == nil {
@@ -179,13 +183,15 @@ func (l *Logs) compareAll(ctx context.Context, state map[dems.City]position) (er
 	return err
 }
 
-// compare compares a log with the replicated state. While records are being fetched, it leaves that
-// to resume: they may lead to an older state.
+// compare compares log with state, its position according to the replicated state. It starts a repair if the log is too
+// short or has different records.
 func (l *Logs) compare(ctx context.Context, log *log, state position) error {
 	w := log.writer
 	log.replay = nil
 	switch {
 	case w == nil:
+		// A repair is running, and may be fetching the records for an older state. resume compares the log when it is
+		// done.
 		log.restored = &state
 		return nil
 	case state.records > w.end.records:
@@ -194,6 +200,8 @@ func (l *Logs) compare(ctx context.Context, log *log, state position) error {
 		return nil
 	}
 
+	// The log doesn't end at state. Usually it is longer, because the node has restarted from a snapshot. Check that it
+	// passes through state, so that the records which Raft replays from there can be compared with the rest.
 	err := w.flush()
 	lines := w.published.Load().scan(w.file, state.records)
 	for err == nil && lines.records < state.records {
@@ -213,15 +221,16 @@ func (l *Logs) compare(ctx context.Context, log *log, state position) error {
 	return l.startFetching(ctx, log, &state)
 }
 
-// setAside renames a log for people to examine, and begins it anew with its first bytes.
+// setAside renames a log that differs from the replicated state, so that people can examine it. The new file starts
+// with the first keep bytes of the old one.
 func (l *Logs) setAside(writer *writer, keep int64) error {
 	l.config.Logger.Error("a city log differs from what the cluster recorded, so it is being moved aside and repaired",
 		"path", writer.path, "records", writer.end.records)
 	return writer.rebuild(keep)
 }
 
-// startFetching starts the goroutine that appends what is missing after the end of a log, unless it
-// runs. Wanted is the position from which records are held, nil if it is not known.
+// startFetching starts a goroutine that repairs log and appends the missing records, unless one is already running.
+// wanted is the position from which Append continues, or nil if that is not known.
 func (l *Logs) startFetching(ctx context.Context, log *log, wanted *position) error {
 	writer := log.writer
 	if writer == nil {
@@ -238,7 +247,7 @@ func (l *Logs) startFetching(ctx context.Context, log *log, wanted *position) er
 	return nil
 }
 
-// resume goes on with a log after what was missing has been appended.
+// resume takes back the writer of a log whose repair has finished, and appends the records that were held meanwhile.
 func (l *Logs) resume(ctx context.Context, f fetched) error {
 	restored, held := f.log.restored, f.log.held
 	f.log.writer, f.log.restored, f.log.held, f.log.heldBytes = f.writer, nil, nil, 0
@@ -252,16 +261,17 @@ func (l *Logs) resume(ctx context.Context, f fetched) error {
 		}
 	}
 	err := l.handle(ctx, message{records: held})
-	if f.log.writer != nil {
+	if f.log.writer != nil { // otherwise another gap was found, and a new repair is running
 		err = errors.Join(err, f.log.writer.flush())
 		f.log.gap.Store(nil)
 	}
 	return err
 }
 
-// sync makes the logs durable. They must be complete up to a state.
+// sync implements Sync on the goroutine of Run.
 func (l *Logs) sync(ctx context.Context, state State) error {
-	// After a snapshot, Raft no longer has the records that a damaged file has lost.
+	// The caller is about to keep a snapshot, after which Raft can no longer replay the records that a damaged file has
+	// lost. So look for damage now.
 	if err := l.inspect(ctx); err != nil {
 		return err
 	}

@@ -11,13 +11,16 @@ import (
 	"dems/quorum"
 )
 
-// Confirm asks the voters among members for their state at index. It returns an error if a
-// majority had a digest other than digest. It waits for at most atMost for voters that have not
-// reached index yet.
+// Confirm checks digest, the digest of a Raft snapshot at index, against the states that the voters among members had
+// at that index. It returns an error if a majority had a different digest. It waits up to atMost for voters that have
+// not reached index yet.
 //
-// If too few voters know, the answer depends on whose state it is. A snapshot from the leader is
-// accepted: the cluster may need this node, and its next votes are compared. A snapshot of the
-// node's own state is not: it would cut the log, and could be all that another node gets later.
+// If too few voters respond to decide, the result depends on own, which says whether the snapshot is this node's own:
+//
+//   - A snapshot from the leader is accepted. The cluster may need this node, and a wrong state would still
+//     show in its next votes.
+//   - The node's own snapshot is rejected. Keeping it would compact the log, and the unconfirmed state could
+//     then be all that another node gets later.
 func (m *Manager) Confirm(
 	ctx context.Context, atMost time.Duration, members []cluster.Member, index uint64, digest cluster.Digest, own bool,
 ) error {
@@ -36,7 +39,7 @@ func (m *Manager) Confirm(
 			count.Add(digest)
 		}
 	}
-	_, _ = confirm.Majority(ctx, count, m.peersOf(others), index, confirm.AnyError) // the count says it all
+	_, _ = confirm.Majority(ctx, count, m.peersOf(others), index, confirm.AnyError) // count holds the outcome
 	other, having := count.Contradicted()
 	switch {
 	case having > 0:

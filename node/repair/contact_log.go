@@ -10,16 +10,18 @@ import (
 )
 
 const (
-	// contactGrace is how long peers may fail to respond without a line in the log. Servers start in any order.
+	// contactGrace is how long a peer may fail to respond before that is logged. It avoids warnings while the servers
+	// of a cluster start one after another.
 	contactGrace = 2 * time.Second
-	// shortestPause is the shortest standstill of the process that is logged.
+	// shortestPause is how long the process must have been frozen for that to be logged.
 	shortestPause = 5 * time.Second
 )
 
-// contactLog is what the log has said about reaching the other nodes. Only watchHealth uses it.
+// contactLog tracks which problems with reaching other nodes have been logged, so that the end of each can be logged
+// too. Only watchHealth uses it.
 type contactLog struct {
-	peers    map[cluster.NodeID]*condition.Condition
-	majority condition.Condition
+	peers    map[cluster.NodeID]*condition.Condition // a peer doesn't respond
+	majority condition.Condition                     // this node cannot reach a majority
 }
 
 func newContactLog() *contactLog {
@@ -45,10 +47,10 @@ func (m *Manager) logPeers(log *contactLog, statuses map[cluster.NodeID]cluster.
 	}
 }
 
-// logMajority logs when this node loses the majority, and when it regains it.
+// logMajority logs when this node can no longer reach a majority of the voters, and when it can again.
 func (m *Manager) logMajority(log *contactLog, statuses map[cluster.NodeID]cluster.NodeStatus) {
-	// Only a majority can keep a leader in office. So a leader proves that there is one, even if the peers are too
-	// distant or too busy to return their status in time.
+	// A leader steps down without a majority. So a leader proves that there is one, even if the peers are too distant
+	// or too busy to return their status in time.
 	if leader := m.config.Node.Leader(); leader != "" {
 		log.majority.Clear(m.logger, "this node has regained the majority, and the cluster has a leader; sales can resume",
 			"topic", "majority", "leader", leader)
@@ -62,12 +64,14 @@ func (m *Manager) logMajority(log *contactLog, statuses map[cluster.NodeID]clust
 		case id == m.config.ID:
 		case !responds:
 			unreachable = append(unreachable, id)
-		case status.Fresh: // it has lost its data directory, or is still waiting to bootstrap, so it elects nobody
+		case status.Fresh: // it has lost its data or is waiting to bootstrap, so it can't help to elect a leader
 			empty = append(empty, id)
 		}
 	}
 	reachable, needed := len(voters)-len(unreachable), quorum.Majority(len(voters))
-	if reachable-len(empty) >= needed { // an election is under way, and the outage lasts until it succeeds
+	// Enough voters are reachable, so an election is under way. An outage that was logged isn't over until the election
+	// succeeds.
+	if reachable-len(empty) >= needed {
 		return
 	}
 
@@ -90,8 +94,8 @@ func (m *Manager) voters(statuses map[cluster.NodeID]cluster.NodeStatus) (ids []
 	return ids
 }
 
-// logPause logs that the process has stood still, if a timer has fired much too late. Its log would otherwise have no
-// trace of an outage that it caused.
+// logPause logs that the process was frozen, if a round of watchHealth has taken much too long. late is the excess.
+// Without this line, the node's log would have no trace of an outage that the node caused.
 func (m *Manager) logPause(late time.Duration) {
 	if late >= shortestPause {
 		m.logger.Warn("this node was frozen and could not respond: its process was paused, or its machine stalled",

@@ -16,18 +16,19 @@ import (
 const (
 	// deletionInterval is how often the leader, and a node whose Raft log was deleted, ask which logs are intact.
 	deletionInterval = 2 * time.Second
-	// deletionGrace is how long an intact majority must have existed before a node with a deleted log is replaced. A
-	// script that deletes one node's files may be on its way to the others, and a file that was moved may come back.
+	// deletionGrace is how long the other nodes must have been able to replace a node with a deleted log before it is
+	// replaced. A script that has deleted one node's files may be about to delete the others' too, and a file that was
+	// only moved may be moved back.
 	deletionGrace = 10 * time.Second
 )
 
 // OwnLog tells a manager whether its node's Raft log was deleted. *storage.Deletion implements it.
 type OwnLog interface {
 	Check() (isDeleted bool)
-	Noticed() wait.Signal // is set when the result changes
+	Noticed() wait.Signal // is set when the result of Check changes
 }
 
-// deletions is what watchDeletions has found last.
+// deletions holds the latest findings of watchDeletions.
 type deletions struct {
 	isReplaceable       atomic.Bool
 	lacksIntactMajority atomic.Bool
@@ -36,22 +37,25 @@ type deletions struct {
 // IsReplaceable reports whether this node's Raft log was deleted, and enough other nodes are intact to replace it.
 func (m *Manager) IsReplaceable() bool { return m.deletions.isReplaceable.Load() }
 
-// LacksIntactMajority reports whether this node leads, and too many Raft logs were deleted to acknowledge a write.
+// LacksIntactMajority reports whether this node is the leader, and so many Raft logs were deleted that no majority
+// could store a write durably.
 func (m *Manager) LacksIntactMajority() bool { return m.deletions.lacksIntactMajority.Load() }
 
-// watchDeletions has the nodes replaced whose Raft logs were deleted, until ctx ends.
+// watchDeletions checks regularly whether the Raft logs of running nodes were deleted, until ctx ends. As the leader,
+// it has such nodes replaced, or transfers leadership if its own log was deleted.
 func (m *Manager) watchDeletions(ctx context.Context) {
 	own := m.config.OwnLog
 	if own == nil {
 		return
 	}
 
-	var replaceable map[cluster.Incarnation]time.Time // since when
+	var replaceable map[cluster.Incarnation]time.Time // see replaceDeleted
 	for own.Noticed().Wait(ctx, deletionInterval) {
 		isDeleted := own.Check()
 		isLeader := m.config.Node.IsLeader() && m.config.Node.IsReady()
 
-		// Nearly always no log is deleted. Then only the leader asks, and only for the peers' health.
+		// A full view costs a status request to every peer. Normally no log is deleted, so the leader only asks for the
+		// peers' health, and a follower asks nothing.
 		view := &quorum.View{}
 		isAffected := isDeleted || isLeader && m.isAnyPeerDeleted(ctx)
 		if isAffected {
@@ -72,8 +76,8 @@ func (m *Manager) watchDeletions(ctx context.Context) {
 	}
 }
 
-// handOverToIntact transfers leadership, because this node accepts no writes. If no other node is intact, it stays the
-// leader: backups need one.
+// handOverToIntact transfers leadership to a node with an intact log, because a leader with a deleted log accepts no
+// writes. If there is no such node, this one stays the leader, because taking a backup requires a leader.
 func (m *Manager) handOverToIntact(ctx context.Context, view *quorum.View) {
 	successor := view.Successor()
 	if successor == "" {
@@ -87,8 +91,8 @@ func (m *Manager) handOverToIntact(ctx context.Context, view *quorum.View) {
 	m.logger.Info("transferred leadership, because this node's Raft log was deleted", "to", successor)
 }
 
-// replaceDeleted convicts the members with deleted logs that the others could have done without for deletionGrace.
-// before says since when that has been so, and the result is its next value.
+// replaceDeleted convicts each member whose log was deleted, once it has been replaceable for deletionGrace without
+// interruption. It returns since when each such member has been replaceable. before is the result of the previous call.
 func (m *Manager) replaceDeleted(
 	ctx context.Context, view *quorum.View, before map[cluster.Incarnation]time.Time,
 ) map[cluster.Incarnation]time.Time {
@@ -107,7 +111,8 @@ func (m *Manager) replaceDeleted(
 			continue
 		}
 
-		// The plan checks again that the others are intact, right before it removes the node.
+		// The conviction removes nothing yet. quorum.Plan checks again that the others are intact, right before the
+		// removal.
 		err := m.record(ctx, cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
 			Node: member.ID, Incarnation: member.Incarnation, By: string(m.config.ID), Automatic: true, Time: m.Now(),
 			Cause: "the Raft log of " + string(member.ID) + " was deleted",
@@ -125,8 +130,8 @@ func (m *Manager) isAnyPeerDeleted(ctx context.Context) bool {
 	return len(deleted) > 0
 }
 
-// deleted returns the nodes whose Raft logs were deleted, among this one and those that have sent statuses. unverified
-// are those that have not said.
+// deleted returns the nodes whose Raft logs were deleted, among this node and the peers in statuses. unverified has the
+// peers that didn't respond when they were asked about their logs.
 func (m *Manager) deleted(
 	ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus,
 ) (deleted, unverified map[cluster.NodeID]bool) {
@@ -135,7 +140,9 @@ func (m *Manager) deleted(
 	}
 
 	deleted, unverified = m.deletedAmong(ctx, slices.Collect(maps.Keys(statuses)))
-	if len(unverified) > 0 { // they have just responded, and one lost call should not delay or reject a replacement
+	// These peers have just returned their status, so ask them once more. One lost call shouldn't delay a replacement,
+	// or make an operator's request for one fail.
+	if len(unverified) > 0 {
 		var late map[cluster.NodeID]bool
 		late, unverified = m.deletedAmong(ctx, slices.Collect(maps.Keys(unverified)))
 		maps.Copy(deleted, late)
@@ -147,8 +154,11 @@ func (m *Manager) deleted(
 	return deleted, unverified
 }
 
-// deletedAmong asks peers for their health. It returns those that report a deleted Raft log, and those that fail to
-// report. A node that lies about this is replaced itself, or holds up a replacement as it could by not responding.
+// deletedAmong asks the peers in ids for their health. It returns those that report a deleted Raft log, and those that
+// don't respond.
+//
+// A peer's claim needs no confirmation. By lying, a peer can only get itself replaced, or delay the replacement of
+// another node, which it could also do by not responding.
 func (m *Manager) deletedAmong(ctx context.Context, ids []cluster.NodeID) (deleted, unverified map[cluster.NodeID]bool) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
@@ -169,7 +179,8 @@ func (m *Manager) deletedAmong(ctx context.Context, ids []cluster.NodeID) (delet
 	for id, got := range ask.All(ctx, ids, healthOf) {
 		switch {
 		case got.err != nil && cluster.KindOf(got.err) == cluster.BadRequest:
-			// An old version lacks the call. It counts as intact, or no node could be replaced during an upgrade.
+			// The peer runs an old version without this call. It counts as intact, because otherwise no node could be
+			// replaced during an upgrade.
 		case got.err != nil:
 			unverified[id] = true
 		case cluster.NewProblems(got.health.Problems...).Has(cluster.DataDeleted):

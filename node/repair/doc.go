@@ -1,13 +1,15 @@
-// Package repair is a node's replica manager. It compares the votes of all members, gives verdicts
-// on nodes that are wrong, takes replacements from step to step while its node leads, has incidents
-// recorded, and finds out when its own node was removed. It also logs which nodes it cannot reach, the
-// loss of the majority, and replacements. demsd dev shows the lines that have the key "topic".
+// Package repair is a node's replica manager, the component that detects faulty nodes and replaces them. The manager:
 //
-// Package quorum decides what follows from the votes and the members. The manager keeps nothing
-// that matters: every step follows from replicated state, so any leader continues where another one
-// ended. The manager never changes a data folder.
+//   - compares the votes of all members, and proposes verdicts on nodes that are wrong;
+//   - carries out the steps of replacements and records incidents, while its node is the leader;
+//   - finds out when its own node was removed;
+//   - logs unreachable nodes, the loss of the majority, and replacements. demsd dev shows the lines that have
+//     the key "topic".
 //
-// Start starts a goroutine for the votes of each node, and one each for verdicts, replacements,
-// incidents, the members' health, and the removal of the own node. All end when the node is to
-// stop.
+// The rules for all these decisions are in package quorum. The manager has no state that would have to survive it:
+// every step follows from the replicated state, so a new leader continues where the previous one stopped. The manager
+// never changes a data directory.
+//
+// Start starts one goroutine for the votes of each node, and one each for verdicts, replacements, incidents, the
+// members' health, deleted Raft logs, and the removal of its own node. All of them exit when Config.Work ends.
 package repair

@@ -24,12 +24,12 @@ type fake struct {
 	roster     quorum.Roster
 	statuses   map[cluster.NodeID]cluster.NodeStatus // no status: the node does not answer
 	states     map[cluster.NodeID]cluster.Digest
-	said       map[cluster.NodeID]cluster.Testimony // a node with a pending entry is stuck
+	said       map[cluster.NodeID]cluster.Testimony // each node's testimony; a node with a pending entry is stuck
 	testifying func(cluster.NodeID)                 // is called before each testimony; may be nil
-	compacting func()                               // is called when the log is cut; may be nil
+	compacting func()                               // is called when the log is compacted; may be nil
 	votes      []cluster.Vote
 	health     cluster.Incident // the last incident
-	failures   []error          // of the next proposals, in turn; nil succeeds
+	failures   []error          // the results of the next proposals, in order; nil means success
 	entries    []cluster.Entry  // proposed successfully
 	steps      []string         // failpoints
 	change     func(step *quorum.Step) error
@@ -38,14 +38,14 @@ type fake struct {
 
 // pass lets time pass, until every goroutine waits.
 func pass(duration time.Duration) {
-	time.Sleep(duration) // of the bubble's clock
+	time.Sleep(duration) // in synctest's virtual time
 	synctest.Wait()
 }
 
 func digest(text string) cluster.Digest { return cluster.DigestOf([]byte(text)) }
 
-// run runs a test in a bubble with a manager whose node is ready and follows n3. All nodes are
-// correct voters.
+// run runs a test in a synctest bubble, with a manager whose node is ready and follows n3. All nodes are correct
+// voters.
 func run(t *testing.T, test func(t *testing.T, f *fake)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -81,7 +81,7 @@ func (f *fake) do(change func()) {
 	change()
 }
 
-// answer has a node answer as an incarnation, with what the cluster's state says.
+// answer makes the node id respond as the given incarnation, with a status that matches the cluster's state.
 func (f *fake) answer(id cluster.NodeID, incarnation uint64) {
 	f.statuses[id] = cluster.NodeStatus{
 		ID: id, Incarnation: incarnation, Ready: true, Configuration: 1, Members: f.roster.Members, MemberStatuses: f.roster.MemberStatuses,

@@ -12,27 +12,28 @@ import (
 )
 
 const (
-	// maxNotes is how many notes wait to become incidents. The rest are dropped: incidents are for
-	// people, and a lasting problem is noted again.
+	// maxNotes is how many incidents can be queued for recordIncidents. Additional ones are dropped. That is acceptable
+	// because incidents only inform people, and a lasting problem is noted again.
 	maxNotes = 64
-	// notePause is how long the same incident is not recorded again.
+	// notePause is how long repetitions of an incident are ignored.
 	notePause = 10 * time.Second
-	// maxNoted is how many incidents are remembered for that. At the limit all are forgotten.
+	// maxNoted limits Manager.noted, which is used to recognise repetitions. At the limit, the map is cleared.
 	maxNoted = 256
 	// healthInterval is how often the members are asked for their status.
 	healthInterval = time.Second
-	// missedAnswers is how many missing answers in a row are an incident.
+	// missedAnswers is how many status requests in a row a member must miss before that is recorded as an incident.
 	missedAnswers = 2
 )
 
-// note is an incident that is not in the log yet.
+// note is an incident that is queued for the Raft log.
 type note struct {
 	incident cluster.Incident
-	key      string // equal for equal incidents; "" if the incident is always recorded
+	key      string // identifies repetitions of the incident; "" if repetitions are recorded too
 }
 
-// Report accepts what a front end has observed. The manager acts on it only if its own records say
-// the same.
+// Report handles a report from the front end by. A single wrong result is only logged. An accusation, or a request
+// without a majority, becomes an incident. An accusation leads to a verdict only if the votes that this node has seen
+// support it.
 func (m *Manager) Report(report *cluster.Report, by string) error {
 	who := cluster.Incarnation{Node: report.Node, Number: report.Incarnation}
 	incident := cluster.Incident{
@@ -46,7 +47,7 @@ func (m *Manager) Report(report *cluster.Report, by string) error {
 			"by", by, "of", who, "strikes", report.Strikes)
 		return nil
 	case cluster.AccusationReport:
-		if roster := m.config.Node.Roster(); !roster.Has(who) { // made-up names would crowd out real ones
+		if roster := m.config.Node.Roster(); !roster.Has(who) { // accusations of invented nodes could displace real ones
 			return cluster.NewReplicaError(cluster.BadRequest, fmt.Errorf("%s is no member", who))
 		}
 		m.mu.Lock()
@@ -66,12 +67,14 @@ func (m *Manager) Report(report *cluster.Report, by string) error {
 	default:
 		return cluster.NewReplicaError(cluster.BadRequest, fmt.Errorf("unknown kind %d of report", report.Kind))
 	}
-	m.note(incident, fmt.Sprint(incident.Kind, incident.Node, incident.Incarnation)) // whoever reports it
+	// The key leaves out the front end, so that reports of the same problem from several front ends become one
+	// incident.
+	m.note(incident, fmt.Sprint(incident.Kind, incident.Node, incident.Incarnation))
 	return nil
 }
 
-// note has an incident recorded if this node leads, unless an equal one was noted a short while
-// ago.
+// note queues incident for the Raft log, if this node is the leader. It drops the incident if the queue is full, or if
+// one with the same non-empty key was queued within notePause.
 func (m *Manager) note(incident cluster.Incident, key string) {
 	if !m.config.Node.IsLeader() {
 		return
@@ -92,7 +95,7 @@ func (m *Manager) note(incident cluster.Incident, key string) {
 	}
 }
 
-// recordIncidents puts incidents into the log until ctx ends.
+// recordIncidents appends the queued incidents to the Raft log until ctx ends.
 func (m *Manager) recordIncidents(ctx context.Context) {
 	for {
 		var next note
@@ -105,19 +108,21 @@ func (m *Manager) recordIncidents(ctx context.Context) {
 			m.logger.Debug("incident", "kind", next.incident.Kind, "error", err)
 			if kind := cluster.KindOf(err); kind == cluster.NotApplied || kind == cluster.NotLeader {
 				m.mu.Lock()
-				delete(m.noted, next.key) // it may be tried again
+				delete(m.noted, next.key) // it is certainly not in the log, so a repetition must not be ignored
 				m.mu.Unlock()
 			}
 		}
 	}
 }
 
-// watchHealth compares the members' clocks, and logs which of them this node cannot reach. While this node leads, it
-// notes which members stop answering and which answer again, and has those replaced that are stuck.
+// watchHealth polls the peers for their status until ctx ends. It compares their clocks, and logs which of them this
+// node cannot reach. While this node is the leader, it also records incidents for members that stop or resume
+// responding, and has stuck members replaced.
 func (m *Manager) watchHealth(ctx context.Context) {
-	missed := make(map[cluster.Incarnation]int) // answers in a row, of those that missed any
+	missed := make(map[cluster.Incarnation]int) // the status requests in a row that each member has missed
 	lags := make(map[cluster.NodeID]lag)
 	log := newContactLog()
+	// reached is the index that this node had applied at the end of the previous round.
 	for reached := uint64(0); ; reached = m.config.Node.Applied() {
 		began := time.Now()
 		if !wait.For(ctx, healthInterval) {
@@ -144,7 +149,8 @@ func (m *Manager) watchHealth(ctx context.Context) {
 		missed = make(map[cluster.Incarnation]int)
 		for _, member := range members {
 			who := cluster.Incarnation{Node: member.ID, Number: member.Incarnation}
-			// This node is not asked, but may have been suspected by another leader.
+			// This node doesn't poll itself, so it counts as responding. noteHealth is still called for it, because a
+			// previous leader may have recorded a suspicion of it that needs a recovery.
 			if _, answers := statuses[member.ID]; !answers && member.ID != m.config.ID {
 				missed[who] = before[who] + 1
 			}
@@ -153,9 +159,11 @@ func (m *Manager) watchHealth(ctx context.Context) {
 	}
 }
 
-// noteHealth notes what has changed since the last incident about a node. That incident is
-// replicated state. So nothing is missed if one leader suspects a node and another one gets its
-// next answer, or if an incident could not be recorded.
+// noteHealth notes an incident if the member who has stopped responding (a suspicion) or responds again (a recovery).
+// missed is how many status requests in a row it has missed.
+//
+// The comparison is with the last such incident in the replicated state, and not with anything that this node
+// remembers. A change is therefore still recorded after a change of leader, or after an earlier attempt has failed.
 func (m *Manager) noteHealth(who cluster.Incarnation, missed int) {
 	last := m.config.Node.LastHealth(who)
 	switch suspected := last.Kind == cluster.SuspicionIncident; {
@@ -166,20 +174,21 @@ func (m *Manager) noteHealth(who cluster.Incarnation, missed int) {
 	}
 }
 
-// noteChange notes a suspicion or a recovery. It is recorded once after the last incident about the
-// node.
+// noteChange notes a suspicion or a recovery of who. The key contains the sequence of the last such incident. So the
+// same change isn't queued again while it is on its way to the log, but the next change is queued without a pause.
 func (m *Manager) noteChange(who cluster.Incarnation, kind cluster.IncidentKind, detail string) {
 	last := m.config.Node.LastHealth(who)
 	m.note(cluster.Incident{Kind: kind, Node: who.Node, Incarnation: who.Number, By: string(m.config.ID),
 		Detail: detail}, fmt.Sprintf("%v %s %d", kind, who, last.Sequence))
 }
 
-// NoteSilentLeader notes that this node has succeeded a leader that did not answer.
+// NoteSilentLeader notes that this node has taken over from who, the leader of term, because who didn't respond.
 func (m *Manager) NoteSilentLeader(who cluster.Incarnation, term uint64) {
 	m.noteChange(who, cluster.SuspicionIncident, fmt.Sprintf("did not answer a majority while it led in term %d", term))
 }
 
-// NoteLeader notes that this node has become the leader. From now on its clock matters.
+// NoteLeader notes that this node has become the leader of term. It first compares its clock with those of the peers,
+// because the leader's time goes into log entries.
 func (m *Manager) NoteLeader(term uint64) {
 	m.config.Clock.Compare(m.statuses(m.config.Work), quorum.VotersOf(m.config.Node.Roster().Members))
 	m.note(cluster.Incident{

@@ -11,16 +11,15 @@ import (
 )
 
 const (
-	// votesPause is the pause before a node's votes are asked for again.
+	// votesPause is the delay before a broken stream of votes is opened again.
 	votesPause = 100 * time.Millisecond
-	// judgeInterval is how often accusations, and verdicts that could not be given, are checked
-	// again.
+	// judgeInterval is how often judge checks accusations again, and retries verdicts that it failed to propose.
 	judgeInterval = 250 * time.Millisecond
 	// allSessions asks Peer.Votes for the votes on every entry, and not only on the batches of one front end.
 	allSessions = 0
 )
 
-// watchVotes adds the votes of the node id to the records until ctx ends. It subscribes again whenever the stream
+// watchVotes adds the votes of the node id to m.suspects until ctx ends. It subscribes again whenever the stream
 // breaks.
 func (m *Manager) watchVotes(ctx context.Context, id cluster.NodeID) {
 	for ctx.Err() == nil {
@@ -44,14 +43,15 @@ func (m *Manager) addVotes(id cluster.NodeID, votes []cluster.Vote) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	// A peer can be ahead of this node. But the records could not hold a vote further ahead together with this node's own.
+	// A peer can be ahead of this node, but m.suspects holds only a window of quorum.Window indexes. A vote that is
+	// further ahead wouldn't fit into that window together with this node's own votes.
 	lastPlausible := m.config.Node.Applied() + quorum.Window
 	if m.suspects.Add(id, votes, lastPlausible) {
 		m.verdictDue.Set()
 	}
 }
 
-// judge gives verdicts until ctx ends. A verdict is a log entry that says that a node is wrong, or right again. It
+// judge proposes verdicts until ctx ends. A verdict is a log entry that says that a node is wrong, or right again. It
 // rests only on the votes that this node has seen itself, and takes effect only together with the verdicts of other
 // nodes.
 func (m *Manager) judge(ctx context.Context) {
@@ -65,17 +65,17 @@ func (m *Manager) judge(ctx context.Context) {
 	}
 }
 
-// dueFindings returns the findings on which a verdict is to be given now.
+// dueFindings returns the findings on which this node should propose a verdict now.
 func (m *Manager) dueFindings(now time.Time) []quorum.Finding {
-	roster := m.config.Node.Roster() // before mu is held, so that entries are applied meanwhile
+	roster := m.config.Node.Roster() // this may wait for an entry that is being applied, so call it before locking mu
 
-	// A node that has not caught up may have a view of the members that is long out of date. The state machine refuses
-	// the verdicts of a nonvoter.
+	// A node that has not caught up may have a list of members that is long out of date. And the state machine would
+	// reject the verdicts of a nonvoter.
 	mayJudge := m.config.Node.IsReady() && m.config.Node.IsVoter()
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.suspects.SetVoters(roster.Members) // in any case, so that the records are current once the node may judge
+	m.suspects.SetVoters(roster.Members) // even if the node may not judge yet, so that m.suspects is current once it may
 	if !mayJudge {
 		return nil
 	}
@@ -96,16 +96,18 @@ func (m *Manager) giveVerdict(ctx context.Context, finding *quorum.Finding) {
 		m.pauseVerdict(finding)
 		m.logVerdict(finding)
 	case cluster.KindOf(err) == cluster.BadRequest:
-		// The state machine has refused it, usually because this node's last verdict still counts, or the node is
-		// convicted already. An immediate retry would only be refused again.
+		// The state machine has rejected the verdict, usually because this node's previous verdict still counts, or
+		// because the other node is already convicted. An immediate retry would only be rejected again.
 		m.pauseVerdict(finding)
 		m.logger.Debug("verdict refused", "on", finding.Node, "error", err)
 	default:
-		// It may not have reached the log, so it stays due for the next round. A duplicate would merely be refused.
+		// The verdict may not have reached the log, so it stays due for the next round. A duplicate would merely be
+		// rejected.
 		m.logger.Debug("verdict", "on", finding.Node, "error", err)
 	}
 }
 
+// verdictSubject identifies the repetitions of a verdict, so that logVerdict doesn't log each of them.
 type verdictSubject struct {
 	on      cluster.Incarnation
 	isRight bool
@@ -121,17 +123,17 @@ func (m *Manager) logVerdict(finding *quorum.Finding) {
 		"expected", finding.Expected, "answered", finding.Answered)
 }
 
-// pauseVerdict keeps the verdict on finding from being repeated for a while.
+// pauseVerdict records that the verdict on finding was given, so that it isn't due again for a while.
 func (m *Manager) pauseVerdict(finding *quorum.Finding) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.suspects.Given(finding, time.Now())
 }
 
-// digestKind returns the word that precedes the digests of finding in a verdict. It becomes part of the replicated
-// state.
+// digestKind returns the prefix for the digests in a verdict on finding, which says whether they are digests of the
+// state or of results. It becomes part of the replicated state, so it must not be reworded.
 func digestKind(finding *quorum.Finding) string {
-	if finding.WrongState || finding.Right { // that a node is right again is shown by its state, too
+	if finding.WrongState || finding.Right { // the evidence that a node is right again is also a digest of its state
 		return "state "
 	}
 	return "results "

@@ -13,7 +13,7 @@ import (
 	"dems/quorum"
 )
 
-// Peer is a node as replica managers call it.
+// Peer has the calls that the manager makes to any node, including its own.
 type Peer interface {
 	Status(ctx context.Context) (cluster.NodeStatus, error)
 	StateAt(ctx context.Context, index uint64) (cluster.Digest, error)
@@ -21,62 +21,66 @@ type Peer interface {
 	Propose(ctx context.Context, entry []byte) (cluster.BatchReply, error)
 }
 
-// Node is a replica manager's own node.
+// Node is the node that the manager belongs to.
 type Node interface {
 	Peer
-	Roster() quorum.Roster
-	LastHealth(node cluster.Incarnation) cluster.Incident // the last suspicion or recovery of a node
+	Roster() quorum.Roster                                // the members and their conditions, from the replicated state
+	LastHealth(node cluster.Incarnation) cluster.Incident // the last suspicion or recovery; see noteHealth
 	Applied() uint64                                      // index of the last applied entry
-	IsReady() bool                                        // reports whether it has caught up with what it knew
+	IsReady() bool                                        // reports whether it has caught up since its start
 	IsVoter() bool
-	Leader() cluster.NodeID // "" where none is known
+	Leader() cluster.NodeID // "" if no leader is known
 	IsLeader() bool
 	Term() uint64
-	// Change does a step that changes the configuration. It fails if the configuration is no longer
-	// the one with that index.
+	// Change carries out step, which changes the Raft configuration. It fails if configuration is no longer the index
+	// of the current configuration.
 	Change(ctx context.Context, step *quorum.Step, configuration uint64) error
+	// HandOver transfers leadership to the node to.
 	HandOver(ctx context.Context, to cluster.NodeID) error
-	// ForceElection has the node campaign against a leader that does not hand over.
+	// ForceElection makes the node campaign against a leader that has failed to transfer leadership. The parameter
+	// instead identifies that leader and its term.
 	ForceElection(ctx context.Context, instead cluster.Suspicion)
-	// CheckBackup returns an error if a majority comes from another backup than the node.
+	// CheckBackup returns an error if statuses show that a majority was restored from a different backup than this
+	// node, and therefore belongs to another cluster.
 	CheckBackup(statuses map[cluster.NodeID]cluster.NodeStatus) error
-	// Stop ends the node for good.
+	// Stop shuts the node down, and makes its Run return reason.
 	Stop(reason error)
 }
 
-// Config says which node a manager works for.
+// Config specifies the node that a manager works for.
 type Config struct {
 	ID          cluster.NodeID
 	Incarnation uint64
 	Node        Node
-	Peers       map[cluster.NodeID]Peer // every other node
-	Directory   cluster.Directory       // replaces Peers, unless it is nil
+	Peers       map[cluster.NodeID]Peer // every other node; used only if Directory is nil
+	Directory   cluster.Directory       // the current peers
 	Logger      *slog.Logger
-	Work        context.Context   // ends when the node is to stop
-	Now         func() time.Time  // the node's clock
-	Clock       *clock.Clock      // is corrected by the manager; nil: one of its own, from Now
-	Failpoint   func(step string) // is called at each of Steps; nil: nothing
-	OwnLog      OwnLog            // nil: deleted Raft logs are not looked for
+	Work        context.Context   // ends when the node shuts down
+	Now         func() time.Time  // the node's own clock; used only if Clock is nil
+	Clock       *clock.Clock      // the manager corrects it with the peers' times; if nil, New creates one
+	Failpoint   func(step string) // is called at each of Steps; may be nil
+	OwnLog      OwnLog            // if nil, the manager doesn't check for deleted Raft logs
 }
 
-// Manager is a node's replica manager. It has many methods because the steps from a finding to a
-// healthy member all ask the same peers. Its methods are safe for concurrent use.
+// Manager is a node's replica manager. Detecting, convicting and replacing a node are in one type because they all
+// query the same peers. Its methods are safe for concurrent use.
 type Manager struct {
 	config         *Config
 	logger         *slog.Logger
-	replacementDue wait.Signal // for replace: the members' statuses or the configuration may have changed
-	removalDue     wait.Signal // the same for awaitRemoval
-	verdictDue     wait.Signal
-	notes          chan note
+	replacementDue wait.Signal // wakes replace when the members' statuses or the configuration may have changed
+	removalDue     wait.Signal // wakes awaitRemoval in the same cases
+	verdictDue     wait.Signal // wakes judge
+	notes          chan note   // the queue of recordIncidents
 	lastStatuses   lastStatuses
 	deletions      deletions
-	wrongResults   condition.Set[cluster.Incarnation] // that front ends report
-	verdicts       condition.Set[verdictSubject]      // a verdict is repeated until it has an effect
-	steps          condition.Set[string]              // of replacements; one that fails is repeated in every round
+	// These keep repeated events from flooding the node's log.
+	wrongResults condition.Set[cluster.Incarnation]
+	verdicts     condition.Set[verdictSubject] // a verdict is repeated until it has an effect
+	steps        condition.Set[string]         // a failing step of a replacement is repeated in every round
 
 	mu       sync.Mutex
-	suspects *quorum.Suspects
-	noted    map[string]time.Time // when incidents were noted last, by the key of their note
+	suspects *quorum.Suspects     // the recent votes of all nodes, and the accusations against them
+	noted    map[string]time.Time // when an incident with each key was last queued
 }
 
 // New returns a replica manager.
@@ -92,7 +96,7 @@ func New(config Config) *Manager {
 	}
 }
 
-// Start starts the manager's goroutines in a group.
+// Start starts the manager's goroutines, and adds them to group.
 func (m *Manager) Start(group *sync.WaitGroup) {
 	work := m.config.Work
 	group.Go(func() { m.peers().Follow(work, m.watchVotes) })
@@ -105,17 +109,17 @@ func (m *Manager) Start(group *sync.WaitGroup) {
 	group.Go(func() { m.awaitRemoval(work) })
 }
 
-// MembersChanged says that the members' statuses or the configuration may have changed.
+// MembersChanged tells the manager that the members' statuses or the configuration may have changed.
 func (m *Manager) MembersChanged() {
 	m.replacementDue.Set()
 	m.removalDue.Set()
 	m.verdictDue.Set()
 }
 
-// view asks the peers for their status, and returns the view for quorum.Plan.
+// view asks the peers for their status, and combines the responses with r into the input of quorum.Plan.
 func (m *Manager) view(ctx context.Context, r *quorum.Roster) *quorum.View {
 	statuses := m.statuses(ctx)
-	own, _ := m.config.Node.Status(ctx) // a leader without a status orders nothing
+	own, _ := m.config.Node.Status(ctx) // after an error, own is the zero status, as for a peer that doesn't respond
 	deleted, unverified := m.deleted(ctx, statuses)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -125,25 +129,24 @@ func (m *Manager) view(ctx context.Context, r *quorum.Roster) *quorum.View {
 	}
 }
 
-// View returns the cluster as this node finds it now.
+// View asks the peers for their status, and returns this node's current view of the cluster.
 func (m *Manager) View(ctx context.Context) *quorum.View {
 	roster := m.config.Node.Roster()
 	return m.view(ctx, &roster)
 }
 
-// Successor returns the node that leads next when this one hands over, "" if no node can keep the
-// lead.
+// Successor returns the node to which this one would transfer leadership, or "" if no other node is fit to lead.
 func (m *Manager) Successor(ctx context.Context) cluster.NodeID {
 	return m.View(ctx).Successor()
 }
 
-// Now returns the time as entries carry it: that of a majority.
+// Now returns the time to put into log entries: this node's clock, corrected to agree with a majority of the nodes.
 func (m *Manager) Now() time.Time { return m.config.Clock.Now() }
 
-// ClockDoubt returns by how much the time may be later than Now, because no majority of the clocks agrees.
+// ClockDoubt returns how much later than Now the true time may be, if no majority of the clocks agrees.
 func (m *Manager) ClockDoubt() time.Duration { return m.config.Clock.Doubt() }
 
-// failpoint tells tests of a step.
+// failpoint calls Config.Failpoint, with which tests pause or crash the node at step.
 func (m *Manager) failpoint(step string) {
 	if m.config.Failpoint != nil {
 		m.config.Failpoint(step)

@@ -138,7 +138,7 @@ func TestLeaderWithAWrongStateRemovesNobody(t *testing.T) {
 	})
 }
 
-// n2 is stuck at entry 7. Only n3 has a note, which may be false.
+// n2 is stuck at entry 7. Only n3 claims to have refused a command of that entry, and the claim may be false.
 func TestNodeThatWaitsBecauseOfANoteIsNotReplaced(t *testing.T) {
 	for noted, want := range map[uint64]bool{7: false, 6: true} {
 		run(t, func(t *testing.T, f *fake) {
@@ -154,7 +154,7 @@ func TestNodeThatWaitsBecauseOfANoteIsNotReplaced(t *testing.T) {
 	}
 }
 
-// n2 has waited for the note of entry 7, and adopts it while the leader asks its questions.
+// n2 has been waiting for the refusal of entry 7 to be confirmed, and adopts it between two of the leader's requests.
 func TestNodeIsConvictedOnlyWhileItIsStuck(t *testing.T) {
 	for asked := range 3 * stuckRounds {
 		run(t, func(t *testing.T, f *fake) {
@@ -178,7 +178,7 @@ func TestNodeIsConvictedOnlyWhileItIsStuck(t *testing.T) {
 	}
 }
 
-// n2 is stuck alone, and gets past its entry after some rounds, or while the leader cuts its log.
+// n2 is stuck alone, and gets past its entry after some rounds, or while the leader compacts its log.
 func TestNodeThatGetsThroughIsNotReplaced(t *testing.T) {
 	for name, want := range map[string]bool{"early": false, "during the snapshot": false, "never": true} {
 		run(t, func(t *testing.T, f *fake) {

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// askTimeout bounds one question to a node.
+	// askTimeout limits the time for one proposal.
 	askTimeout = 2 * time.Second
-	// statusTimeout bounds asking all members for their status.
+	// statusTimeout limits the time for asking the peers for their status or health.
 	statusTimeout = 300 * time.Millisecond
 )
 
 var errNotConfigured = errors.New("the member is not among this node's peers: start every node with the same --peers")
 
-// peer returns a node to ask, this one included; nil if it is not configured.
+// peer returns the node id, which may be this node. It returns nil if id is not a known peer.
 func (m *Manager) peer(id cluster.NodeID) Peer {
 	if id == m.config.ID {
 		return m.config.Node
@@ -29,7 +29,7 @@ func (m *Manager) peer(id cluster.NodeID) Peer {
 	return m.peers().Get(id)
 }
 
-// peersOf returns those of some nodes that can be asked.
+// peersOf returns a Peer for each of nodes, and skips unknown ones.
 func (m *Manager) peersOf(nodes []cluster.Incarnation) (known []Peer) {
 	for _, node := range nodes {
 		if peer := m.peer(node.Node); peer != nil {
@@ -43,8 +43,8 @@ func (m *Manager) peers() peers.Set[Peer] {
 	return peers.Set[Peer]{Directory: m.config.Directory, Fixed: m.config.Peers}
 }
 
-// electorate returns the nodes that decide whether this incarnation was removed, this one included.
-// This node may have missed changes, so it takes the newest topology that the statuses confirm.
+// electorate returns the nodes whose majority decides whether this incarnation was removed, including this node. This
+// node may have missed membership changes, so it uses the newest topology that statuses confirm.
 func (m *Manager) electorate(statuses map[cluster.NodeID]cluster.NodeStatus) []cluster.NodeID {
 	var topology cluster.Topology
 	if m.config.Directory != nil {
@@ -53,13 +53,13 @@ func (m *Manager) electorate(statuses map[cluster.NodeID]cluster.NodeStatus) []c
 	return quorum.Electorate(m.config.ID, m.peers().IDs(), &topology)
 }
 
-// statuses asks all other nodes for their status at once, and returns those that answered.
+// statuses asks all other nodes for their status in parallel, and returns the statuses of those that respond in time.
 func (m *Manager) statuses(ctx context.Context) map[cluster.NodeID]cluster.NodeStatus {
 	statuses, _ := m.poll(ctx)
 	return statuses
 }
 
-// poll is like statuses, but also returns why the other nodes have not answered.
+// poll is like statuses, but also returns an error for each peer that has not returned its status.
 func (m *Manager) poll(ctx context.Context) (statuses map[cluster.NodeID]cluster.NodeStatus, failures map[cluster.NodeID]error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
@@ -92,8 +92,8 @@ func (m *Manager) poll(ctx context.Context) (statuses map[cluster.NodeID]cluster
 	return statuses, failures
 }
 
-// propose proposes a verdict to the leader, once. If the state machine refuses the entry, the error
-// is a BadRequest. After any other error the entry may or may not be in the log.
+// propose sends entry, which is a verdict, to the leader once. If the state machine rejects the entry, the error is a
+// cluster.BadRequest. After any other error, the entry may or may not be in the log.
 func (m *Manager) propose(ctx context.Context, entry cluster.Entry) error {
 	leader := m.peer(m.config.Node.Leader())
 	if leader == nil {
@@ -105,8 +105,8 @@ func (m *Manager) propose(ctx context.Context, entry cluster.Entry) error {
 	return err
 }
 
-// record puts an incident or a replacement into the log. It fails unless this node leads: leaders
-// take neither from others.
+// record appends entry, which is an incident or a replacement, to the log. It fails unless this node is the leader,
+// because a leader doesn't accept these kinds of entry from other nodes.
 func (m *Manager) record(ctx context.Context, entry cluster.Entry) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()

@@ -12,19 +12,23 @@ import (
 	"dems/quorum"
 )
 
-// witness is a Peer that tells of commands that fail.
+// witness is a Peer that can report which commands have failed on it, and which it has refused. To refuse a command is
+// to skip it because it triggers a bug; see quorum.Trial.
 type witness interface {
 	Testify(ctx context.Context) (cluster.Testimony, error)
 }
 
 var errOtherRefusals = errors.New("no majority of the voters has refused the same commands")
 
-// checkRefusals returns nil once a majority of the voters has the refusals of a node that is to be promoted.
+// checkRefusals returns nil if the nonvoter id has refused the same commands as a majority of the voters, up to the
+// index of roster. Otherwise, the node must not become a voter, because it could execute a command that the others
+// skip. checkRefusals waits for nodes that are behind, until ctx ends.
 func (m *Manager) checkRefusals(ctx context.Context, id cluster.NodeID, roster *quorum.Roster) error {
 	if !feature.Has(roster.Topology.Level, feature.FailedCommands) {
 		return nil
 	}
 
+	// atIndex polls a node until it has applied roster.Index or ctx ends, and returns its last testimony.
 	atIndex := func(ctx context.Context, of cluster.Incarnation) cluster.Testimony {
 		for {
 			if testimony := m.testimonyOf(ctx, of.Node); testimony.Applied >= roster.Index || !wait.For(ctx, busyInterval) {
@@ -45,8 +49,9 @@ func (m *Manager) checkRefusals(ctx context.Context, id cluster.NodeID, roster *
 	return errOtherRefusals
 }
 
-// mayAwaitRefusal reports whether a node may only wait to hear more of a voter's note. It is cut off from some peers
-// then, or the note is false. Neither is a reason to replace it.
+// mayAwaitRefusal reports whether the node id may be stalled only because a voter claims to have refused a command of
+// its next entry. In that case, the node has to wait until enough other peers confirm or deny the refusal. If it waits
+// for long, it is cut off from some peers, or the claim is false, and neither is a reason to replace it.
 func (m *Manager) mayAwaitRefusal(ctx context.Context, id cluster.NodeID, voters quorum.Voters) bool {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
@@ -61,10 +66,11 @@ func (m *Manager) mayAwaitRefusal(ctx context.Context, id cluster.NodeID, voters
 			return true
 		}
 	}
-	return testimony.Node.Node != id
+	return testimony.Node.Node != id // the node hasn't responded, so it may be waiting
 }
 
-// testimonyOf returns the testimony of a node, or the zero one if it does not answer.
+// testimonyOf asks the node id about its failed and refused commands. It returns the zero Testimony if the node doesn't
+// respond.
 func (m *Manager) testimonyOf(ctx context.Context, id cluster.NodeID) cluster.Testimony {
 	if peer, is := m.peer(id).(witness); is {
 		if testimony, err := peer.Testify(ctx); err == nil && testimony.Node.Node == id {

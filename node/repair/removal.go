@@ -13,20 +13,19 @@ import (
 )
 
 const (
-	// learnInterval is how often a node that may have been removed asks, idleLearnInterval how
-	// often one that merely knows no leader does.
+	// fastPollInterval is how often a node that expects its removal asks its peers about it. slowPollInterval is how
+	// often a node asks that merely has no leader or is not ready.
 	fastPollInterval = 25 * time.Millisecond
 	slowPollInterval = time.Second
-	// silenceTimeout is how long a node that lost its data asks whether it is being replaced while
-	// too few peers answer.
+	// silenceTimeout is how long AwaitReplacement keeps asking while too few peers respond.
 	silenceTimeout = 5 * time.Second
-	// fastQuestions is how often in a row a node asks after learnInterval. A node in quarantine, or
-	// one that cannot be spared, may wait for days.
+	// maxFastPolls is how many times in a row a node asks at fastPollInterval before it slows down. A node that is
+	// quarantined, or that the cluster cannot do without, may wait for days.
 	maxFastPolls = 400
 )
 
-// Replaced is the error with which a node stops when its incarnation was removed from the cluster.
-// It holds the proof with which the data folder can be emptied.
+// Replaced is the error with which a node stops when its incarnation was removed from the cluster. It holds the proof
+// that is required to empty the data directory.
 type Replaced struct{ Removal *quorum.Removal }
 
 func (r *Replaced) Error() string {
@@ -34,13 +33,14 @@ func (r *Replaced) Error() string {
 		"aside and rejoins as incarnation %d", r.Removal.ID, r.Removal.Peers, r.Removal.Incarnation, r.Removal.Next)
 }
 
-// awaitRemoval asks whether this incarnation was removed, until it was or ctx ends. Raft does not
-// tell a removed follower, and the node's own log may never say so. So it asks its peers, and
-// believes a majority.
+// awaitRemoval stops the node once this incarnation has been removed from the cluster. It runs until then, or until ctx
+// ends. Raft does not notify a removed follower, and the removal may never reach its log. So the node asks its peers,
+// and believes a majority.
 func (m *Manager) awaitRemoval(ctx context.Context) {
-	roundsExpecting := 0 // in a row
+	roundsExpecting := 0 // consecutive rounds in which the node has expected its removal
 	for {
-		// A node that was down during its replacement expects nothing. It only finds that no leader talks to it.
+		// A node that was down during its replacement doesn't expect its removal. All it notices is that it has no
+		// leader, or never becomes ready, so it asks in those cases too.
 		isExpected := m.mayBeRemoved()
 		if isExpected || m.config.Node.Leader() == "" || !m.config.Node.IsReady() {
 			if hasStopped := m.stopIfRemoved(ctx); hasStopped {
@@ -63,7 +63,8 @@ func (m *Manager) awaitRemoval(ctx context.Context) {
 	}
 }
 
-// stopIfRemoved asks the peers once. It stops the node if they prove its removal, or come from another backup.
+// stopIfRemoved asks the peers once for their status. It stops the node if they prove its removal, or if a majority was
+// restored from a different backup.
 func (m *Manager) stopIfRemoved(ctx context.Context) (hasStopped bool) {
 	m.failpoint("learn")
 	statuses := m.statuses(ctx)
@@ -81,16 +82,16 @@ func (m *Manager) stopIfRemoved(ctx context.Context) (hasStopped bool) {
 	return true
 }
 
-// mayBeRemoved reports whether, by this node's own state, its incarnation has to leave or has left.
+// mayBeRemoved reports whether this node's own state shows that its incarnation is convicted, or has been superseded.
 func (m *Manager) mayBeRemoved() bool {
 	roster := m.config.Node.Roster()
 	own, known := roster.Of(m.config.ID)
 	return known && (own.Condition == cluster.Convicted || own.Incarnation > m.config.Incarnation)
 }
 
-// AwaitReplacement waits until a node that lost its data has been removed. Then it stops the node
-// and returns true. It returns false if the peers deny that the node is being replaced, or if too
-// few have answered for silenceTimeout.
+// AwaitReplacement is for a node that has lost its data. It waits until the peers prove that the node was removed, and
+// then stops the node with Replaced and returns true. It returns false if the peers deny that the node is being
+// replaced, if too few have responded for silenceTimeout, or if ctx ends.
 func (m *Manager) AwaitReplacement(ctx context.Context) bool {
 	lastClaim := time.Now()
 	for {
@@ -126,7 +127,7 @@ func (m *Manager) HasSuccessor(ctx context.Context) bool {
 	return false
 }
 
-// proofIn returns what the peers' statuses prove.
+// proofIn returns the proof that this incarnation was removed, or an error if the peers' statuses don't prove that.
 func (m *Manager) proofIn(statuses map[cluster.NodeID]cluster.NodeStatus) (*quorum.Removal, error) {
 	nodes := m.electorate(statuses)
 	return quorum.ProveRemoval(m.config.ID, m.config.Incarnation, nodes, statuses)

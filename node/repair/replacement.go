@@ -12,8 +12,8 @@ import (
 	"dems/quorum"
 )
 
-// Steps are the steps of a replacement at which Config.Failpoint is called, in order: first those
-// of the leader, then those of the node that is replaced. They end where storage.Steps begin.
+// Steps lists the steps of a replacement at which Config.Failpoint is called, in order. The last two happen on the node
+// that is being replaced, and the others on the leader. On the replaced node, storage.Steps follow.
 var Steps = []string{
 	"hand-over", "remove", "removed", "add-nonvoter", "nonvoter-added", "compare", "add-voter", "voter-added",
 	"learn", "learned",
@@ -23,7 +23,7 @@ const (
 	// idleInterval is how often the leader checks whether to replace a node, unless it is woken
 	// earlier.
 	idleInterval = 500 * time.Millisecond
-	// busyInterval is how often it checks during a replacement.
+	// busyInterval is how often the leader checks during a replacement.
 	busyInterval = 20 * time.Millisecond
 	// compareTimeout is how long a new incarnation has to reach the index at which states are
 	// compared.
@@ -41,7 +41,7 @@ func (m *Manager) replace(ctx context.Context) {
 
 		// A replacement concerns followers, too, because the convicted node may be the leader. Only the leader has
 		// anything to do when an operator adds or removes a node.
-		isReplacing := !roster.Settled()
+		isReplacing := !roster.Settled() // a node is convicted or is being replaced
 		if isReplacing || m.leadsChange(&roster) {
 			m.deposeConvictedLeader(ctx, &loop, &roster)
 			if needsOperator := m.takeNextStep(ctx, &loop.log, &roster); !needsOperator {
@@ -57,9 +57,9 @@ func (m *Manager) replace(ctx context.Context) {
 	}
 }
 
-// replacementLoop is what replace remembers between rounds. No step depends on it.
+// replacementLoop is what replace remembers between rounds. The steps of a replacement don't depend on it.
 type replacementLoop struct {
-	convictedLeader quorum.StubbornLeader
+	convictedLeader quorum.StubbornLeader // times how long a convicted leader has stayed in office
 	log             replacementLog
 }
 
@@ -81,12 +81,13 @@ func (m *Manager) deposeConvictedLeader(ctx context.Context, loop *replacementLo
 	}
 }
 
-// takeNextStep takes one step, if this node leads. A step that fails is only logged, because the next round plans anew.
-// It reports whether only an operator can help, so that there is no hurry.
+// takeNextStep takes one step of a replacement or membership change, if this node is the leader. A step that fails is
+// only logged, because the next round plans again. takeNextStep reports whether only an operator can help, in which
+// case the caller needn't retry quickly.
 func (m *Manager) takeNextStep(ctx context.Context, log *replacementLog, roster *quorum.Roster) (needsOperator bool) {
 	// The roster of a leader that is still replaying its log may show a replacement that ended long ago.
 	if !m.config.Node.IsLeader() || !m.config.Node.IsReady() {
-		log.delay = nil // this node will not learn when it ends
+		log.delay = nil // another leader takes over the delayed step, so this node couldn't log the end of the delay
 		return false
 	}
 
@@ -104,7 +105,7 @@ func (m *Manager) plan(ctx context.Context, roster *quorum.Roster) quorum.Step {
 	step := quorum.Plan(view)
 	step.Planned = roster.Index // Node.Change drops the step if the roster has changed while the peers were asked
 
-	// The plan rests on this node's state, which may be wrong. A removal makes a node give up its data, so the other
+	// The plan rests on this node's state, which may be wrong. A removal makes a node discard its data, so the other
 	// voters have to agree first.
 	if step.Action == quorum.Remove && !view.ConfirmsRemoval(step.Node) {
 		step.Action = quorum.Wait
@@ -145,14 +146,14 @@ func (m *Manager) promoteIfRight(ctx context.Context, step *quorum.Step, roster 
 	m.failpoint("compare")
 	equal, err := m.compare(ctx, step, roster)
 	switch {
-	case err != nil: // it is not known yet, so the next round compares again
+	case err != nil: // the outcome is not known yet, so the next round compares again
 		return err
 	case equal:
 		return m.changeConfiguration(ctx, step, roster, "add-voter", "voter-added")
 	default:
 		// The node has started empty, as a replacement or as a new node, and has reached a wrong state. There are no
-		// verdicts on a nonvoter, so the leader convicts it. The removal counts as automatic, so a node that keeps doing
-		// this ends up in quarantine.
+		// verdicts on a nonvoter, so the leader convicts it. The conviction counts as automatic, so a node that keeps
+		// doing this ends up in quarantine.
 		return m.record(ctx, cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
 			Node: step.Node, Incarnation: step.Incarnation, By: string(m.config.ID), Automatic: true, Time: m.Now(),
 			Cause: "its state differs from the majority's after it has caught up",
@@ -197,9 +198,9 @@ func (m *Manager) compare(ctx context.Context, step *quorum.Step, roster *quorum
 	case !isDecided: // no digest has a majority, which proves nothing against the nonvoter
 		return false, fmt.Errorf("%d of %d voters have its state at index %d, which is no majority", count.Same()-1,
 			len(voters), roster.Index)
-	case !count.Confirmed(): // another digest has
+	case !count.Confirmed(): // a majority has a different digest
 		return false, nil
-	default: // before it votes, it also has to know which commands the voters have refused
+	default: // the state is right, but a voter must also know which commands the others have refused
 		return true, m.checkRefusals(ctx, step.Node, roster)
 	}
 }
@@ -226,8 +227,8 @@ func (m *Manager) digestOfNonvoter(ctx context.Context, step *quorum.Step, index
 	return digest, nil
 }
 
-// Replace has the node id replaced because the operator by asks for it. It returns when the replacement is
-// in the log, not when it is done.
+// Replace starts the replacement of the node id at an operator's request. by is the operator's name. It returns when
+// the request is in the log, and doesn't wait until the replacement is done.
 func (m *Manager) Replace(ctx context.Context, id cluster.NodeID, by string) error {
 	roster := m.config.Node.Roster()
 	status, known := roster.Of(id)

@@ -11,34 +11,37 @@ import (
 	"dems/quorum"
 )
 
-// stepGrace is how long a replacement or a membership change may wait or fail without a line in the log.
+// stepGrace is how long a step of a replacement or membership change may wait or keep failing before that is logged.
 const stepGrace = 3 * time.Second
 
 // errSecondNodeDiffers means that the only voter and the node that is being added have different states.
 var errSecondNodeDiffers = errors.New("its state differs from that of the only voting member")
 
-// replacementLog is what the log has said about replacements and membership changes. Only replace uses it.
+// replacementLog tracks what has been logged about replacements and membership changes, so that the end of each
+// condition can be logged too. Only the goroutine of replace uses it.
 type replacementLog struct {
 	members map[cluster.NodeID]*memberLog
-	delay   *condition.Condition // of the leader's next step; nil while this node takes no steps
-	second  condition.Condition  // a second node cannot become a voter
+	delay   *condition.Condition // the leader's next step has to wait or fails; nil while this node takes no steps
+	second  condition.Condition  // the second node of a cluster cannot become a voter; see isSecondNode
 }
 
-// memberLog is what the log has said about one member.
+// memberLog tracks what has been logged about one member.
 type memberLog struct {
-	of         string // the incarnation that is being replaced; "" if none is
+	of         string // the incarnation that is being replaced, for the log key "of"; "" if none is
 	replacing  condition.Condition
 	quarantine condition.Condition
 }
 
-// isSecondNode reports whether the node id is being added to a single voter. It cannot be outvoted, and it cannot be
-// replaced either: a node empties its data directory only if two others confirm its removal.
+// isSecondNode reports whether the node id is being added to a cluster with a single voter. If that node is faulty,
+// only an operator can help. One voter cannot outvote it, and it cannot be replaced, because a node empties its data
+// directory only if at least two others confirm its removal.
 func isSecondNode(roster *quorum.Roster, id cluster.NodeID) bool {
 	voters := quorum.VotersOf(roster.Members)
 	return len(voters) == 1 && !voters.Has(id) && roster.Topology.Site(id).Phase == cluster.Joining
 }
 
-// logMembers logs when the replacement of a member begins and ends. Every node does that, so that any one log has it.
+// logMembers logs when the replacement of a member begins and ends. Every node does so, so that an operator finds these
+// events in any node's log.
 func (m *Manager) logMembers(log *replacementLog, roster *quorum.Roster) {
 	if !m.config.Node.IsReady() { // it is replaying replacements that ended long ago
 		return
@@ -66,10 +69,12 @@ func (m *Manager) logMembers(log *replacementLog, roster *quorum.Roster) {
 	}
 }
 
+// logMember logs the condition in status if it has changed.
 func (m *Manager) logMember(log *memberLog, status *cluster.MemberStatus) {
 	if log.of == "" {
 		who := cluster.Incarnation{Node: status.Node, Number: status.Incarnation}
-		if status.Condition != cluster.Correct && status.Condition != cluster.Convicted { // it has the next number already
+		// Once a node has been removed, its status already has the number of its next incarnation.
+		if status.Condition != cluster.Correct && status.Condition != cluster.Convicted {
 			who.Number--
 		}
 		log.of = who.String()
@@ -93,7 +98,8 @@ func (m *Manager) logMember(log *memberLog, status *cluster.MemberStatus) {
 		}
 		log.replacing.Clear(m.logger, message, "topic", "replacement", "of", log.of, "now", now)
 		log.of = ""
-	case status.Node == m.config.ID && status.Condition == cluster.Rejoining: // its previous incarnation has logged why
+	// This is the new incarnation. The previous one has already logged the reason for the replacement.
+	case status.Node == m.config.ID && status.Condition == cluster.Rejoining:
 		log.replacing.Report(m.logger, slog.LevelInfo, "this node has a new copy of the data, which the leader is checking",
 			"of", log.of)
 	case status.ByHand:
@@ -113,7 +119,7 @@ func (m *Manager) logSecondNode(log *replacementLog, id cluster.NodeID, because 
 			"the DEMS version of both machines, then add a node with a new ID and an empty data directory", id))
 }
 
-// logStep logs why step has to wait or has failed with err, if that lasts.
+// logStep logs why step has to wait, or that it has failed with err, once that has lasted for stepGrace.
 func (m *Manager) logStep(log *replacementLog, roster *quorum.Roster, step *quorum.Step, err error) {
 	if log.delay == nil {
 		log.delay = &condition.Condition{Grace: stepGrace}
@@ -123,7 +129,7 @@ func (m *Manager) logStep(log *replacementLog, roster *quorum.Roster, step *quor
 	switch {
 	case errors.Is(err, errSecondNodeDiffers):
 		m.logSecondNode(log, step.Node, err)
-	case status.Condition != cluster.Correct && isSecondNode(roster, step.Node): // logMembers has said what to do
+	case status.Condition != cluster.Correct && isSecondNode(roster, step.Node): // logMembers has logged advice
 	case err != nil:
 		log.delay.Report(m.logger, slog.LevelWarn, "a step in replacing, adding or removing a node keeps failing",
 			"step", step.Action, "of", step.Node, "error", err)

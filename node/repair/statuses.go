@@ -8,17 +8,17 @@ import (
 	"dems/cluster"
 )
 
-// silentAfter is how many answers in a row a peer misses until it counts as silent.
+// silentAfter is how many status requests in a row a peer must miss to count as silent.
 const silentAfter = 3
 
-// lastStatuses is what the peers have answered to the regular questions for their status.
+// lastStatuses holds the results of watchHealth's regular status requests.
 type lastStatuses struct {
 	mu       sync.Mutex
-	statuses map[cluster.NodeID]cluster.NodeStatus // the last of each peer
-	missed   map[cluster.NodeID]int                // answers in a row
+	statuses map[cluster.NodeID]cluster.NodeStatus // the last status that each peer returned
+	missed   map[cluster.NodeID]int                // how many requests in a row each peer has missed
 }
 
-// recordStatuses records the answers to one question to all peers.
+// recordStatuses records the responses to one round of status requests, and forgets nodes that are no longer peers.
 func (m *Manager) recordStatuses(statuses map[cluster.NodeID]cluster.NodeStatus) {
 	m.lastStatuses.mu.Lock()
 	defer m.lastStatuses.mu.Unlock()
@@ -39,8 +39,8 @@ func (m *Manager) recordStatuses(statuses map[cluster.NodeID]cluster.NodeStatus)
 	}
 }
 
-// Heard returns the last status of each peer that has ever answered, and the peers that have not
-// answered for some seconds. It asks nobody.
+// Heard returns the last status of each peer that has ever responded, and the peers that have missed the last
+// silentAfter requests. It uses stored results, and makes no calls.
 func (m *Manager) Heard() (statuses map[cluster.NodeID]cluster.NodeStatus, silent []cluster.NodeID) {
 	m.lastStatuses.mu.Lock()
 	defer m.lastStatuses.mu.Unlock()

@@ -7,25 +7,29 @@ import (
 	"dems/quorum"
 )
 
-// compactor is a Node that can cut its Raft log.
+// compactor is a Node that can take a Raft snapshot and compact its log on demand.
 type compactor interface {
 	Compact() error
 }
 
-// stuckRounds is in how many rounds a member has to be stuck alone. Nodes that have waited for the same thing, such as
-// a slow entry or a note, do not get past it at the same moment.
+// stuckRounds is how many rounds of watchHealth must find a member stuck before it is convicted. If all nodes were held
+// up by the same thing, such as a slow entry or the decision to refuse a command, they don't get past it at the same
+// moment. The last one must not be convicted for that.
 const stuckRounds = 8
 
-// lag is what the leader knows of a member until that has caught up. It outlasts the member's restarts.
+// lag is what the leader remembers about a stuck member until that member has caught up. It is kept when the member
+// restarts.
 type lag struct {
-	rounds      int  // in which the member was stuck
-	isCompacted bool // the leader has cut its log since
+	rounds      int  // how many rounds have found the member stuck
+	isCompacted bool // the leader has already called compactLog for this member
 }
 
-// replaceStuck convicts the members that cannot get past an entry, if the others can do without them. The conviction
-// follows that entry in the log. So only nodes that have got past it apply the conviction, and confirm the removal.
+// replaceStuck convicts the members that cannot get past an entry, if the cluster can do without them. The conviction
+// comes after that entry in the log. So only nodes that have got past the entry can apply the conviction and confirm
+// the removal, and a bug that stops all nodes removes none.
 //
-// It asks only those that are behind reached, an index which this node had a while ago. It keeps lags current.
+// reached is an index that this node applied at least one round ago. Only members that are still behind it are asked
+// whether they are stuck. replaceStuck updates lags.
 func (m *Manager) replaceStuck(
 	ctx context.Context, statuses map[cluster.NodeID]cluster.NodeStatus, reached uint64, lags map[cluster.NodeID]lag,
 ) {
@@ -42,7 +46,9 @@ func (m *Manager) replaceStuck(
 			continue
 		}
 
-		// In this order, a node that adopts a refusal between the two questions is no longer stuck at the second.
+		// The order of these two requests matters, because the member may adopt a refusal and continue in between. It
+		// is then no longer stuck at the second request. In the opposite order, it would appear stuck without waiting
+		// for a refusal, and could be convicted.
 		if m.mayAwaitRefusal(ctx, member.ID, quorum.VotersOf(roster.Members)) || !m.isStuck(ctx, member.ID) {
 			continue
 		}
@@ -51,8 +57,8 @@ func (m *Manager) replaceStuck(
 		known.rounds++
 		switch {
 		case known.rounds < stuckRounds: // it may still get past the entry
-		case m.view(ctx, &roster).CannotSpare(member.ID, false) != "": // the others cannot do without it
-		case !known.isCompacted: // that takes time, so the next round asks the member again
+		case m.view(ctx, &roster).CannotSpare(member.ID, false) != "": // the cluster cannot do without it
+		case !known.isCompacted: // compacting takes time, so check in the next round that the member is still stuck
 			m.compactLog(member.ID)
 			known.isCompacted = true
 		default:
@@ -62,6 +68,7 @@ func (m *Manager) replaceStuck(
 	}
 }
 
+// isStuck reports whether the node id says that it cannot get past an entry.
 func (m *Manager) isStuck(ctx context.Context, id cluster.NodeID) bool {
 	reporter, reports := m.peer(id).(cluster.HealthReporter)
 	if !reports {
@@ -70,11 +77,12 @@ func (m *Manager) isStuck(ctx context.Context, id cluster.NodeID) bool {
 
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	health, _ := reporter.Health(ctx) // without an answer, it has no problems
+	health, _ := reporter.Health(ctx) // a node that doesn't respond doesn't count as stuck
 	return cluster.NewProblems(health.Problems...).Has(cluster.Stuck)
 }
 
-// cutLog has the next incarnation of the node id get a snapshot. It would meet the entry again otherwise.
+// compactLog compacts this node's Raft log, so that the next incarnation of the stuck node id catches up from a
+// snapshot. Otherwise it would have to apply the entry at which it got stuck again.
 func (m *Manager) compactLog(id cluster.NodeID) {
 	if log, ok := m.config.Node.(compactor); ok {
 		if err := log.Compact(); err != nil {

@@ -14,10 +14,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// advise gives damage the cure that fits the cluster of the folder. It returns other errors as they are.
+// advise adds advice to a damageError that suits the size of the node's cluster. It returns other errors unchanged.
 //
-// Only a majority of the other nodes can replace a node. With fewer than three members, an empty folder would stay
-// empty or begin an empty cluster.
+// The default advice is to replace the node, but that requires a majority without it. With fewer than three members, a
+// node with an emptied data directory would stay empty, or would bootstrap an empty cluster. The operator must recover
+// the data instead.
 func advise(config *Config, err error) error {
 	damage, isDamage := errors.AsType[damageError](err)
 	if !isDamage || config.Founders == 0 {
@@ -34,7 +35,7 @@ func advise(config *Config, err error) error {
 			"directories, stop that node, and create a backup for demsd restore from its directory: demsd recover " +
 			"--data-dir DIR --to FILE. On servers set up with demsd setup, stop this one and run this on the other " +
 			"instead: demsd go-alone --others-stopped"
-	case members == 0 && config.Founders <= 2:
+	case members == 0 && config.Founders <= 2: // the size is unknown, but the cluster started small
 		damage.advice = fmt.Sprintf("Keep the data directory. Only if other nodes in its cluster are serving requests, "+
 			"run demsctl cluster replace %s --wait=false and give this node a new directory. Otherwise recover it. %s",
 			config.ID, recovery)
@@ -44,11 +45,12 @@ func advise(config *Config, err error) error {
 	return damage
 }
 
-// countMembers returns how many nodes the cluster of a folder has, by the files that are intact, or 0 if none tells.
-// Founders alone do not tell: the cluster may have grown or shrunk since.
+// countMembers returns how many nodes the cluster has, according to the intact files in config.Dir, or 0 if they don't
+// show that. config.Founders alone isn't reliable, because the cluster may have grown or shrunk since it was
+// bootstrapped.
 func countMembers(config *Config) int {
 	if marker, marked, _ := readMarker(config.Dir); marked && marker.Format == markerFormat && config.Founders > 1 {
-		return config.Founders // level 1 has no other members
+		return config.Founders // the members of a cluster at level 1 never change
 	}
 
 	topology, err := readTopology(config.Dir, true)
@@ -57,9 +59,10 @@ func countMembers(config *Config) int {
 	}
 	members := len(topology.Nodes(cluster.Joined)) + len(topology.Nodes(cluster.Leaving))
 	if members > 2 || topology.Site(config.ID).Phase == cluster.Joining {
-		return max(members, 3) // the others are a majority without this node
+		return max(members, 3) // the others are a majority without this node, so advise as for three members
 	}
 
+	// The cluster looks small. Also count the voters in Raft's configuration, unless topology.json is newer.
 	configuration, index := lastConfiguration(config.Dir)
 	if index < topology.Index {
 		return members
@@ -73,7 +76,7 @@ func countMembers(config *Config) int {
 	return max(members, voters)
 }
 
-// lastConfiguration returns the last intact configuration of Raft in a folder, and its index.
+// lastConfiguration returns the newest intact Raft configuration in the snapshots and the log of dir, and its index.
 func lastConfiguration(dir string) (last raft.Configuration, index uint64) {
 	snapshots, _, _ := election.ListSnapshots(dir)
 	for _, snapshot := range snapshots {
@@ -96,5 +99,6 @@ func lastConfiguration(dir string) (last raft.Configuration, index uint64) {
 	return last, index
 }
 
-// Damaged returns the error for damage that the caller has found in the folder, with the cure that fits its cluster.
+// Damaged returns an error for damage that the caller has found in the data directory. The error consists of finding,
+// and advice that suits the size of the cluster.
 func (f *Folder) Damaged(finding error) error { return advise(f.config, damaged("%w", finding)) }

@@ -14,17 +14,20 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// An older raft.db is a valid file. Only the other files of the folder show that it lacks entries.
+// If raft.db is replaced with an older copy, it is still a valid file. Only the other files of the data directory can
+// show that it lacks entries.
 
-// applied is how far the files beside the log show that a node has got. An entry is durable before it is applied, so
-// no crash leaves such a file ahead of the log.
+// applied says how far the node has applied the Raft log, according to files other than the log. An entry is synced
+// before it is applied, so a crash never leaves these files ahead of the log. If they are ahead, the log has lost
+// entries.
 type applied struct {
-	index    uint64 // the last entry that the node has begun
-	file     string // which shows that
-	rendered uint64 // the last entry in the city logs
+	index    uint64 // the last entry that the node has at least started to apply
+	file     string // the path of the file that shows index
+	rendered uint64 // the last entry that was written to the city logs
 }
 
-// lastApplied reads the evidence of dir: the file of committed entries, and the cursor of the city logs.
+// lastApplied reads the two files in dir that record the node's progress: rollback.CommittedFile, and the cursor that
+// says how far the city logs were generated.
 func lastApplied(dir string, marker *Marker) applied {
 	cursor := filepath.Join(dir, HistoryFolder, rendered.File)
 	a := applied{
@@ -37,38 +40,41 @@ func lastApplied(dir string, marker *Marker) applied {
 	return a
 }
 
-// LastExecuted returns the last entry that the files of dir show its node to have got past, or 0.
+// LastExecuted returns the last index that the node has finished executing, as far as the files in dir prove it, or 0.
 func LastExecuted(dir string) uint64 {
-	marker, _, _ := readMarker(dir) // without it, any incarnation counts
+	marker, _, _ := readMarker(dir) // if node.json is unreadable, the files of any incarnation count
 	last := lastApplied(dir, &marker)
 
-	// A follower also counts an entry as committed that it is still executing, when it meets a new leader.
+	// When a follower hears from a new leader, it can record an entry as committed while it is still executing that
+	// entry. So unless the node is the only member, only the city logs prove that an entry was finished.
 	if last.index > last.rendered && countMembers(&Config{Dir: dir, ID: marker.ID}) != 1 {
 		return last.rendered
 	}
 	return last.index
 }
 
-// HasExecuted reports whether the files of dir show that its node has got past the entry at index.
+// HasExecuted reports whether the files in dir prove that the node has finished executing the entry at index.
 func HasExecuted(dir string, index uint64) bool { return index <= LastExecuted(dir) }
 
-// MayHaveExecuted reports whether the node may have executed entry before the folder was opened. It is the counterpart
-// of HasExecuted: the log had the entry then, or another file shows that it once had.
+// MayHaveExecuted reports whether the node may have executed entry before the data directory was opened. That is the
+// case if the log had the entry at that time, or if another file shows that the node had reached its index. Unlike
+// HasExecuted, it returns true when in doubt.
 func (f *Folder) MayHaveExecuted(entry *raft.Log) bool {
-	// An entry of a later term may have taken the place of one that was never committed.
+	// An entry of a later term can't have been in the log. It may have replaced an uncommitted entry at the same index.
 	wasLogged := entry.Index <= f.Extent.LastCommand && entry.Term <= f.Extent.Term
 	return wasLogged || entry.Index <= f.applied.index
 }
 
-// beyond returns the finding that the data of dir ends at index last, which is too early.
+// describeMissing returns a message saying that the data in dir ends at index last, although the node has applied more.
 func (a applied) describeMissing(dir string, last uint64) string {
 	return fmt.Sprintf("entries %d to %d are missing: raft log %s and the snapshots in %s end before them, but %s shows "+
 		"that this node has applied them", last+1, a.index, filepath.Join(dir, logFile),
 		filepath.Join(dir, snapshotFolder), a.file)
 }
 
-// checkApplied returns an error if the folder has lost applied entries, and the node would go on without asking a
-// peer. Any other node gets them from its leader; see rollback.Guard.CheckCandidate.
+// checkApplied returns an error if the data directory has lost entries that the node has applied, and the node would
+// continue without consulting any peer. A node with peers may start, because it gets the entries back from the leader;
+// see rollback.Guard.CheckCandidate.
 func (f *Folder) checkApplied(config *Config) error {
 	last := f.Extent.Last
 	if f.Newest != nil {
@@ -88,7 +94,7 @@ func (f *Folder) checkApplied(config *Config) error {
 	return nil
 }
 
-// configuration returns the one with which Raft is going to start.
+// configuration returns the Raft configuration with which the node is going to start.
 func (f *Folder) configuration() raft.Configuration {
 	if f.Extent.ConfigurationIndex == 0 && f.Newest != nil {
 		return f.Newest.Configuration
@@ -96,7 +102,9 @@ func (f *Folder) configuration() raft.Configuration {
 	return f.Extent.Configuration
 }
 
-// checkAgreement compares the files of a folder with each other. That finds damage to those that have no checksum yet.
+// checkAgreement compares node.json, topology.json and the newest snapshot's meta.json with each other. That detects
+// damage to files that an earlier version wrote without a checksum. It is skipped if node.json and meta.json both have
+// one.
 func (f *Folder) checkAgreement(dir string) error {
 	isChecked := isSealed(dir, markerFile)
 	if f.Newest != nil {
@@ -117,8 +125,9 @@ func (f *Folder) checkAgreement(dir string) error {
 	return f.Marker.checkCities(dir, &f.Topology)
 }
 
-// checkCities returns an error if a founder's marker has no checksum, and other first cities than topology. With wrong
-// ones, the log would give another state.
+// checkCities returns an error if m and topology disagree about the cluster's initial cities. Replaying the log with
+// the wrong cities would produce a different state. It only checks a node.json without a checksum, of an initial node
+// of a cluster that wasn't restored from a backup.
 func (m *Marker) checkCities(dir string, topology *cluster.Topology) error {
 	if isSealed(dir, markerFile) || !m.IsFounder() || m.Backup != (cluster.BackupID{}) || m.Cities == topology.FirstCities {
 		return nil

@@ -11,23 +11,25 @@ import (
 	"syscall"
 )
 
-// This file, pages.go and salvage.go hold what the package knows of raft-boltdb and bbolt beyond their documentation.
-// TestLibraryVersions in test/structure fails when one of them changes: check all of it then.
+// This file, pages.go and salvage.go contain everything that relies on undocumented internals of raft-boltdb and bbolt.
+// TestLibraryVersions in test/structure fails when either library is upgraded, as a reminder to review these files.
 
 // stableKeys are all keys of the stable store.
 var stableKeys = []string{election.KeyTerm, election.KeyVoteTerm, election.KeyVote, keyRefusals}
 
-// keyRefusals has the commands of the log that are not executed. bugs.Record keeps a copy.
+// keyRefusals is the key under which the node stores its refusals: the commands in the log that it skips because they
+// trigger a bug. bugs.Record keeps a copy.
 const keyRefusals = "Refusals"
 
-// structure is what the keys of raft.db show.
+// structure summarises the buckets and keys of raft.db.
 type structure struct {
-	buckets int      // 0 if the making of the file was interrupted
-	last    uint64   // index
-	gaps    []uint64 // the last index of each run of entries that are missing between others
+	buckets int      // normally 2, "conf" and "logs"; 0 if the creation of the file was interrupted
+	last    uint64   // the highest index in the log
+	gaps    []uint64 // for each range of missing entries, its last index
 }
 
-// checkStructure walks all pages and keys of a file that has passed checkMeta. The caller recovers from memory faults.
+// checkStructure walks all pages and keys of the file at path, which must have passed checkMeta. The file is mapped
+// into memory, so the caller must recover from memory faults.
 func checkStructure(path string) (structure, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -52,6 +54,8 @@ func checkStructure(path string) (structure, error) {
 	return found, nil
 }
 
+// read fills s from data, the content of a bbolt file. Like bbolt, it starts at the meta page with the higher
+// transaction ID.
 func (s *structure) read(data []byte) error {
 	number := binary.NativeEndian.Uint64
 	pageSize := uint64(binary.NativeEndian.Uint32(data[pageSizeOffset:]))
@@ -97,8 +101,9 @@ func (s *structure) addIndex(e element) error {
 	return nil
 }
 
-// lastGap returns the last index up to snapshot that the log lacks after its first entry, or 0. A crash during the
-// installation of a snapshot leaves such a gap, and version 0.1.0 always did.
+// lastGap returns the highest index that is missing between the log's first entry and index snapshot, or 0. Such a gap
+// remains if a node crashes while it installs a snapshot from the leader, before it has deleted its old entries.
+// Version 0.1.0 left one even without a crash.
 func (s *structure) lastGap(snapshot uint64) uint64 {
 	if s.last > 0 && s.last < snapshot {
 		return snapshot
@@ -111,8 +116,8 @@ func (s *structure) lastGap(snapshot uint64) uint64 {
 	return 0
 }
 
-// isUnfinished reports whether a file has at most bbolt's first write, of four pages before any transaction. A full
-// disk or a power cut may have left any part of it.
+// isUnfinished reports whether the file at path, which has size bytes, is a bbolt file that never saw a transaction.
+// bbolt creates a file by writing four pages, and a full disk or a power failure may leave any part of them.
 func isUnfinished(path string, size int64) bool {
 	pageSize := os.Getpagesize()
 	if size > 4*int64(pageSize) {
@@ -120,12 +125,12 @@ func isUnfinished(path string, size int64) bool {
 	}
 
 	data, err := os.ReadFile(path)
-	data = append(data, make([]byte, pageSize)...)
+	data = append(data, make([]byte, pageSize)...) // pad a short file with zeros, so that the fields can be read
 	return err == nil && page(data).id() == 0 && binary.NativeEndian.Uint64(data[transactionOffset:]) == 0
 }
 
-// The head of a bbolt file, in bytes: two pages, each a page header and a meta block that ends in
-// its checksum.
+// A bbolt file starts with two meta pages. Each has a page header, and a meta block that ends with its checksum. The
+// offsets are in bytes from the start of the page.
 const (
 	metaBytes         = 56 // without the checksum
 	pageSizeOffset    = pageHeaderBytes + 8
@@ -135,9 +140,9 @@ const (
 	metaMagic         = 0xED0CDAED
 )
 
-// checkMeta checks that both meta blocks of a bbolt file are whole. If one is damaged, bbolt uses
-// the other one, and with it the state before the last write, which may have been a vote or an
-// acknowledged entry. A crash does not damage a meta block: disks write far larger blocks at once.
+// checkMeta checks that both meta blocks of a bbolt file are intact. If one is damaged, bbolt silently uses the other,
+// and may thus lose the last write, which may have been a Raft vote or an acknowledged entry. A crash can't cause such
+// damage, because disks write much larger blocks atomically.
 func checkMeta(path string) (err error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -9,8 +9,9 @@ import (
 	"dems/node/internal/seal"
 )
 
-// CheckStart repeats the cheap checks of Open, and returns an error if the next Open would fail. It creates, locks and
-// repairs nothing. It leaves a deleted Raft log to Deletion, and the content of the snapshots to the node's scrub.
+// CheckStart repeats the cheap checks of Open while the node is running, and returns an error if the next Open would
+// fail. It creates, locks and repairs nothing. It doesn't report a deleted Raft log, which Deletion does. Nor does it
+// read the states in the snapshots, which the node verifies separately in the background.
 func (f *Folder) CheckStart() error {
 	if f.Deletion.Check() {
 		return nil
@@ -20,7 +21,7 @@ func (f *Folder) CheckStart() error {
 		return err
 	}
 
-	// The usual advice for damage is for a node that has stopped. This one still has its data.
+	// The usual advice for damage assumes that the node has stopped. This node still has its data in memory.
 	if err := withoutAdvice(f.checkSmallFiles()); err != nil {
 		return fmt.Errorf("%w. If you cannot repair that, take a backup while the node is running. Then replace the node "+
 			"or, with fewer than three nodes, restore the backup", err)
@@ -54,9 +55,9 @@ func (f *Folder) checkSmallFiles() error {
 	return f.Snapshots.checkNewest()
 }
 
-// checkNewest returns an error unless the newest snapshot is still on the disk, with an intact description.
+// checkNewest returns an error unless the newest snapshot is still on the disk, with an intact meta.json.
 func (s *Snapshots) checkNewest() error {
-	known, _ := s.List() // first, so that a snapshot which is finished meanwhile cannot be missed below
+	known, _ := s.List() // before reading the disk, or a snapshot that is finished in between would seem to be missing
 	all, _, err := election.ListSnapshots(s.dir)
 	if err != nil {
 		return err

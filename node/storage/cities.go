@@ -2,8 +2,8 @@ package storage
 
 import "dems/cluster"
 
-// StoredCities returns the cities that a data folder was made or restored for, as dems.Cities.String
-// has them. It returns "" for a new folder, and changes nothing.
+// StoredCities returns the cities that the data directory dir was created or restored with, in the format of
+// dems.Cities.String. It returns "" for a new directory, and changes nothing.
 func StoredCities(dir string) (string, error) {
 	marker, found, err := readMarker(dir)
 	if found || err != nil {
@@ -17,8 +17,8 @@ func StoredCities(dir string) (string, error) {
 	return restored.Cities, nil
 }
 
-// StoredBackup returns the backup that the cluster of a data folder was restored from, or the zero ID if there is none.
-// It changes nothing.
+// StoredBackup returns the ID of the backup that the cluster of dir was restored from, or the zero ID if it wasn't
+// restored. It changes nothing.
 func StoredBackup(dir string) (cluster.BackupID, error) {
 	marker, found, err := readMarker(dir)
 	if found || err != nil {
@@ -32,8 +32,8 @@ func StoredBackup(dir string) (cluster.BackupID, error) {
 	return restored.Backup, nil
 }
 
-// StoredLevel returns the highest level of which a data folder has held data. From level 2 on, a node
-// takes its cities from the folder. It returns 0 for a new folder, and changes nothing.
+// StoredLevel returns the highest feature level of any data that dir has held, or 0 for a new directory. It changes
+// nothing. From level 2, a node takes its cities from the directory instead of --cities.
 func StoredLevel(dir string) (cluster.Level, error) {
 	marker, found, err := readMarker(dir)
 	if found || err != nil {

@@ -6,13 +6,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// loggedRaise is the first raise in a log, which may be uncommitted. The zero value is none.
+// loggedRaise describes the first entry in the log that raises the feature level. That entry also gives the cluster its
+// ID. It may be uncommitted. The zero value means that there is no such entry.
 type loggedRaise struct {
 	index   uint64
 	cluster cluster.ID
 }
 
-// raiseIn returns the raise that an entry holds, or none.
+// raiseIn describes entry if it raises the feature level, and returns the zero value otherwise.
 func raiseIn(entry *raft.Log) loggedRaise {
 	if entry.Type != raft.LogCommand || !cluster.IsChange(entry.Data) {
 		return loggedRaise{}
@@ -25,8 +26,9 @@ func raiseIn(entry *raft.Log) loggedRaise {
 	return loggedRaise{entry.Index, decoded.Change.Cluster}
 }
 
-// LoggedCluster returns the ID that the cluster gets by the first raise in the log, or the zero ID.
-// With it, a node that has stored the raise but not applied it shows that it belongs to the cluster.
+// LoggedCluster returns the cluster ID in the first log entry that raises the feature level, or the zero ID. A node
+// that has stored this entry, but hasn't applied it yet, presents the ID to its peers to show that it belongs to their
+// cluster.
 func (l *Log) LoggedCluster() cluster.ID {
 	if raise := l.raise.Load(); raise != nil {
 		return raise.cluster
@@ -34,13 +36,14 @@ func (l *Log) LoggedCluster() cluster.ID {
 	return cluster.ID{}
 }
 
+// noteRaise remembers raise, unless it is the zero value or an earlier one is already known.
 func (l *Log) noteRaise(raise loggedRaise) {
 	if raise.index != 0 {
 		l.raise.CompareAndSwap(nil, new(raise))
 	}
 }
 
-// forgetRaise forgets a raise among entries that are deleted.
+// forgetRaise forgets the raise if it is among the entries from first to last, which are being deleted.
 func (l *Log) forgetRaise(first, last uint64) {
 	if raise := l.raise.Load(); raise != nil && first <= raise.index && raise.index <= last {
 		l.raise.CompareAndSwap(raise, nil)

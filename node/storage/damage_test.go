@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestDamagedLog flips bits in raft.db and cuts it. Either the folder is refused with an error that
-// names the file, or no used byte was hit and every entry is there.
+// TestDamagedLog flips bits in raft.db and cuts it. Either the directory is refused with an error that names the file,
+// or no used byte was hit and every entry is there.
 func TestDamagedLog(t *testing.T) {
 	const last = 60
 	image := t.TempDir()
@@ -116,7 +116,7 @@ func TestEntryDamagedLater(t *testing.T) {
 	fill(t, folder, 1, 3)
 	bad := command(2)
 	bad.Extensions = []byte{1, 2, 3, 4}
-	if err := folder.Log.bolt.StoreLog(bad); err != nil { // past the checksum
+	if err := folder.Log.bolt.StoreLog(bad); err != nil { // bypasses the code that adds the checksum
 		t.Fatal(err)
 	}
 	if err := folder.Log.bolt.Set([]byte(election.KeyVote), []byte("n1 without a checksum")); err != nil {

@@ -19,14 +19,14 @@ import (
 
 var errDeleted = errors.New("the Raft log was deleted or replaced, so the node writes nothing to its data directory")
 
-// Deletion notices when raft.db is no longer the file that the node has open. Writes to a deleted file still succeed,
+// Deletion detects that raft.db is no longer the file that the node has open. Writes to a deleted file still succeed,
 // but the next start would not find them. Its methods are safe for concurrent use.
 //
-// Such a node keeps running, because its memory may hold the last copy of the data. If the file is moved back, it has
-// all entries, and the node continues normally.
+// A node whose log was deleted keeps running, because its memory may hold the last copy of the data. If the file was
+// only moved and is moved back, it has all entries, and the node continues normally.
 //
-// A file that is truncated or overwritten in place is damaged, not deleted. bbolt maps it into memory, so the process
-// may crash at any access, and no check could prevent that.
+// A file that is truncated or overwritten in place counts as damaged, not as deleted. bbolt maps the file into memory,
+// so the process may then crash at any access, and no check could prevent that.
 type Deletion struct {
 	path    string
 	opened  fs.FileInfo
@@ -35,7 +35,8 @@ type Deletion struct {
 	isDeleted atomic.Bool
 
 	mu sync.Mutex
-	// first and last are the indexes of the first and the last write that were stored in the deleted file, or 0.
+	// first and last are the lowest and highest index of the writes (see decoding.IsWrite) that were stored after the
+	// deletion, or 0.
 	first, last uint64
 }
 
@@ -48,9 +49,9 @@ func watchDeletion(path string) (*Deletion, error) {
 	return &Deletion{path: path, opened: opened, noticed: wait.NewSignal()}, nil
 }
 
-// Check looks at the file, and reports whether it was deleted or replaced. That costs one system call.
+// Check reports whether the file was deleted or replaced. It costs one system call.
 func (d *Deletion) Check() bool {
-	if d == nil { // the folder is still being opened
+	if d == nil { // the directory is still being opened
 		return false
 	}
 
@@ -63,7 +64,7 @@ func (d *Deletion) checkLocked() bool {
 	// The path is checked, and not the number of links: the directory may have been renamed, or covered by a mount.
 	info, err := os.Stat(d.path)
 	isMissing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
-	if err != nil && !isMissing { // the file may be intact, and CheckStart reports the error
+	if err != nil && !isMissing { // the file may be intact, so keep the last result; CheckStart reports the error
 		return d.isDeleted.Load()
 	}
 
@@ -80,11 +81,12 @@ func (d *Deletion) checkLocked() bool {
 // IsDeleted returns the result of the last check.
 func (d *Deletion) IsDeleted() bool { return d.isDeleted.Load() }
 
-// Noticed is set whenever IsDeleted changes. It is for one reader.
+// Noticed returns a signal that is set whenever IsDeleted changes. Only one goroutine may wait for it.
 func (d *Deletion) Noticed() wait.Signal { return d.noticed }
 
-// stored checks the file after entries were written to it, and before anybody can learn of them. So no deletion goes
-// unnoticed that precedes the end of the write.
+// stored must be called after entries were written to the file, and before Raft learns that they are stored. If the
+// file was deleted, it records which of them Affects has to report. Checking after the write ensures that a deletion
+// during the write is noticed too.
 func (d *Deletion) stored(entries []*raft.Log) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -119,8 +121,8 @@ func (d *Deletion) Affects(index uint64) bool {
 	return d.first != 0 && d.first <= index && index <= d.last
 }
 
-// PrepareReplacement writes node.json and topology.json again if they were deleted together with the Raft log. The
-// next incarnation takes its cities and its peers from them. Call it only once the node's removal is proven.
+// PrepareReplacement writes node.json and topology.json again if they were deleted together with the Raft log, because
+// the next incarnation takes its cities and its peers from them. Call it only once the node's removal is proven.
 func (f *Folder) PrepareReplacement(topology *cluster.Topology) error {
 	dir := f.marking.dir
 	if exists(filepath.Join(dir, markerFile)) {

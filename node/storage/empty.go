@@ -14,10 +14,10 @@ import (
 	"dems/quorum"
 )
 
-// The folders of a data folder whose files other packages keep.
+// The subdirectories of a data directory whose files are managed by other packages.
 const (
 	CityLogFolder = "logs"
-	HistoryFolder = "history"                 // the sealed segments, from level 2 on
+	HistoryFolder = "history"                 // the sealed segments, from feature level 2
 	Level1Folder  = HistoryFolder + "/level1" // the city logs as they were when the level was raised
 )
 
@@ -26,16 +26,16 @@ var Steps = []string{
 	"empty-proof", "empty-kept", "empty-log", "empty-snapshots", "empty-city-logs", "empty-marker", "empty-done",
 }
 
-// Empty moves the log, terms, votes, snapshots, history and city logs of a removed incarnation to
-// ReplacedFolder, and makes the folder that of the next incarnation. Everything else in the folder
-// stays. Operations that were put into ReplacedFolder less than ReplacedLifetime ago are never
-// overwritten: the data of this incarnation is deleted instead. Data with committed entries that the
-// cluster has lost is always kept; see RolledBack.
+// Empty prepares the data directory of a removed incarnation for the next incarnation. It moves the Raft log with its
+// term and vote, the snapshots, the history and the city logs to ReplacedFolder. Other files stay where they are.
 //
-// The proof must be of the folder's own incarnation; otherwise Empty changes nothing. It writes the
-// proof into the folder first, so that Open can finish what a crash interrupts. The folder must not
-// be open, here or in another process. The failpoint, which may be nil, is called after each of
-// Steps.
+// If ReplacedFolder already holds clients' operations, and is less than ReplacedLifetime old, it is not overwritten,
+// and the data of this incarnation is deleted instead. However, data with committed entries that the cluster has lost
+// is always kept; see RolledBack.
+//
+// removal must prove the removal of the incarnation that owns the directory, or Empty changes nothing. Empty first
+// stores the proof in removal.json, so that Open can finish the work after a crash. The directory must not be open in
+// any process. failpoint, which may be nil, is called after each of Steps.
 func Empty(ctx context.Context, config Config, removal *quorum.Removal, failpoint func(step string)) (err error) {
 	if failpoint == nil {
 		failpoint = func(string) {}
@@ -62,7 +62,7 @@ func Empty(ctx context.Context, config Config, removal *quorum.Removal, failpoin
 		return err
 	}
 	if done != nil && done.ID == removal.ID && done.Next == removal.Next {
-		return nil // the same, begun before
+		return nil // an earlier call for this removal was interrupted, and has now been finished
 	}
 	isEmptied, err := checkOwner(ctx, &config, removal)
 	if err == nil && isEmptied {
@@ -82,8 +82,9 @@ func Empty(ctx context.Context, config Config, removal *quorum.Removal, failpoin
 	return err
 }
 
-// whose returns an error unless a data folder is that of the removed incarnation or has no past. It
-// reports whether the folder is already that of the next incarnation.
+// checkOwner returns an error unless removal applies to the data directory. It does if the directory belongs to the
+// removed incarnation or the next one, or has never been used. isEmptied reports whether it already belongs to the next
+// one.
 func checkOwner(ctx context.Context, config *Config, removal *quorum.Removal) (isEmptied bool, err error) {
 	if removal.ID != config.ID {
 		return false, fmt.Errorf("node %s was removed, and this is node %s", removal.ID, config.ID)
@@ -92,7 +93,8 @@ func checkOwner(ctx context.Context, config *Config, removal *quorum.Removal) (i
 	if err != nil {
 		return false, err
 	}
-	if !marked { // its content could be of any incarnation
+	// Without node.json, nothing shows which incarnation the data belongs to, so check fails if a node has stored any.
+	if !marked {
 		return false, (&Folder{}).check(ctx, config, false)
 	}
 	if err := marker.check(config); err != nil {
@@ -105,8 +107,8 @@ func checkOwner(ctx context.Context, config *Config, removal *quorum.Removal) (i
 	return marker.Incarnation == removal.Next, nil
 }
 
-// checkBackup returns an error if a folder with a past is not of the cluster that removed the node,
-// but of one with the same names that was restored from another backup.
+// checkBackup returns an error if the data directory has data from a different cluster than the one that removed the
+// node. That can happen if two clusters have the same node IDs, but weren't restored from the same backup.
 func checkBackup(ctx context.Context, config *Config, removal *quorum.Removal) error {
 	marker, marked, err := readMarker(config.Dir)
 	if err != nil || !marked || marker.Backup == removal.Backup {
@@ -123,16 +125,19 @@ func checkBackup(ctx context.Context, config *Config, removal *quorum.Removal) e
 	return nil
 }
 
-// finish finishes emptying a data folder if removal.json says that this was begun. It returns the
-// proof, nil if there is none. The folder must be locked. Steps may be repeated. Once node.json
-// names the next incarnation, the folder belongs to it, and finish deletes nothing more.
+// finishEmptying empties the data directory if it has a removal.json, and returns the proof in that file, or nil if
+// there is none. The directory must be locked.
+//
+// Every step can be repeated after a crash. Once node.json has the number of the next incarnation, the directory
+// belongs to that incarnation, and finishEmptying deletes only removal.json.
 func finishEmptying(ctx context.Context, config *Config, failpoint func(step string)) (*quorum.Removal, error) {
 	path := filepath.Join(config.Dir, removalFile)
 	data, err := readFile(config.Dir, removalFile)
 	if data == nil {
 		return nil, err
 	}
-	if _, _, err := readMarker(config.Dir); errors.Is(err, cluster.ErrNewer) { // so is the proof, then
+	// If a newer version wrote node.json, it also wrote the proof, which must not be reported as damaged.
+	if _, _, err := readMarker(config.Dir); errors.Is(err, cluster.ErrNewer) {
 		return nil, err
 	}
 	removal, err := decodeRemoval(data)
@@ -178,15 +183,16 @@ func finishEmptying(ctx context.Context, config *Config, failpoint func(step str
 // moveAway says what to do about a removal.json that cannot be used.
 const moveAway = "first move the file away and start the node again"
 
-// deleteAll deletes what an incarnation has left, and makes an empty raft.db, which node.json
-// requires. All of it is durable when deleteAll returns, so nothing comes back once the folder is
-// that of the next incarnation.
+// deleteAll deletes the data of the removed incarnation, and creates an empty raft.db, because a directory with a
+// node.json must have one. All of this is durable when deleteAll returns, so a power failure can't bring old files back
+// once the directory belongs to the next incarnation.
 func deleteAll(config *Config, failpoint func(step string)) error {
 	path := filepath.Join(config.Dir, logFile)
 	if err := os.RemoveAll(path); err != nil {
 		return err
 	}
-	// Even after a power loss, a folder that still has its log has everything else.
+	// Make this deletion durable before the others. keepReplaced relies on the rest of the data being complete as long
+	// as raft.db exists, even after a power failure.
 	if err := durable.SyncFolder(config.Dir); err != nil {
 		return err
 	}
@@ -212,8 +218,7 @@ func deleteAll(config *Config, failpoint func(step string)) error {
 	return errors.Join(bolt.Close(), durable.SyncFolder(config.Dir))
 }
 
-// deleteContent deletes what is in a folder, if it exists. The folder itself stays: a disk may be
-// mounted there.
+// deleteContent deletes everything in dir, if it exists. dir itself stays, because it may be a mount point.
 func deleteContent(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

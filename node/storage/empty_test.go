@@ -22,10 +22,10 @@ import (
 	"dems/test/removed"
 )
 
-// keptFiles stay when a folder is emptied.
+// keptFiles stay when a directory is emptied.
 var keptFiles = []string{"pid", "log", "notes of an operator"}
 
-// usedFolder returns a data folder of n1 in which an incarnation has left every kind of file.
+// usedFolder returns a data directory of n1 in which an incarnation has left every kind of file.
 func usedFolder(t *testing.T, incarnation uint64) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -53,7 +53,7 @@ func usedFolder(t *testing.T, incarnation uint64) string {
 	return dir
 }
 
-// content returns the files of a folder with their content.
+// content returns the files of a directory with their content.
 func content(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := make(map[string]string)
@@ -71,8 +71,8 @@ func content(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// expectNew makes sure that a folder opens as that of a new incarnation and holds nothing of an
-// older one outside ReplacedFolder.
+// expectNew makes sure that a directory opens as that of a new incarnation and holds nothing of an older one outside
+// ReplacedFolder.
 func expectNew(t *testing.T, dir string, incarnation uint64) {
 	t.Helper()
 	folder := mustOpen(t, config(dir))
@@ -105,7 +105,7 @@ func stopAt(step string) func(string) {
 
 type stopped string
 
-// until runs a function and returns the step at which a failpoint ended it, or "".
+// until calls do, and returns the step at which a failpoint from stopAt interrupted it, or "".
 func until(do func() error) (at string, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -209,8 +209,8 @@ func TestOpenFolderIsNotEmptied(t *testing.T) {
 	})
 }
 
-// TestEmptyingIsFinished stops an emptying at each step, stops finishing it at each step, and then
-// starts the node.
+// TestEmptyingIsFinished interrupts Empty at each step, then interrupts the attempt to finish it at each step, and
+// finally starts the node.
 func TestEmptyingIsFinished(t *testing.T) {
 	for i, first := range Steps {
 		for _, second := range append([]string{""}, Steps[1:]...) {
@@ -276,8 +276,8 @@ func TestEmptyingIsKilled(t *testing.T) {
 	}
 }
 
-// These environment variables tell the child of TestEmptyingIsKilled which folder to empty, and at
-// which step to wait until it is killed.
+// These environment variables tell the child of TestEmptyingIsKilled which directory to empty, and at which step to
+// wait until it is killed.
 const childFolder, childStep = "DEMS_TEST_EMPTY", "DEMS_TEST_EMPTY_STEP"
 
 func emptyAndWait(dir string) {
@@ -330,8 +330,8 @@ func TestUnusableRemovalFile(t *testing.T) {
 	}
 }
 
-// TestProofOfPreviousRemovalDeletesNothing puts an old removal.json, perhaps from a backup, into
-// the folder of the incarnation that followed.
+// TestProofOfPreviousRemovalDeletesNothing puts an old removal.json, perhaps from a backup, into the directory of the
+// incarnation that followed.
 func TestProofOfPreviousRemovalDeletesNothing(t *testing.T) {
 	dir := usedFolder(t, 2)
 	before := content(t, dir)
@@ -371,8 +371,8 @@ func TestEmptyingAFolderWithoutAPast(t *testing.T) {
 	}
 }
 
-// TestEmptyingThatFails has a file in the place of a folder. When it is removed, the next start
-// finishes the emptying.
+// TestEmptyingThatFails has a file in the place of a directory. When it is removed, the next start finishes the
+// emptying.
 func TestEmptyingThatFails(t *testing.T) {
 	for _, name := range []string{snapshotFolder, CityLogFolder} {
 		dir := usedFolder(t, 1)

@@ -6,15 +6,15 @@ import (
 	"syscall"
 )
 
-// ErrInUse means that another process has the data folder open.
+// ErrInUse means that another process has the data directory open.
 var ErrInUse = errors.New("in use by another process")
 
 // ErrReplace means that a restart does not help: the node has lost something, and the cluster has
 // to replace it.
 var ErrReplace = errors.New("replace this node")
 
-// ErrRecover comes with ErrReplace if the cluster may have no majority without this node. The folder has to be kept
-// then, and the error says how to recover the data.
+// ErrRecover accompanies ErrReplace if the cluster may have no majority without this node. The data directory must then
+// be kept, and the error says how to recover the data.
 var ErrRecover = errors.New("recover this node")
 
 // WriteError returns an error that says what could not be written, where, why, and what to do.
@@ -31,10 +31,10 @@ func WriteError(what, dir string, err error) error {
 // damageError says which file is damaged, and what to do.
 type damageError struct {
 	finding error
-	advice  string // see advise; "" is to replace the node
+	advice  string // set by advise; "" means the default, which is to replace the node
 }
 
-// damaged returns a damageError with a finding as fmt.Errorf makes it.
+// damaged returns a damageError. Its finding is formatted as by fmt.Errorf.
 func damaged(format string, arguments ...any) error {
 	return damageError{finding: fmt.Errorf(format, arguments...)}
 }
@@ -61,17 +61,17 @@ func withoutAdvice(err error) error {
 	return err
 }
 
-// corrupt returns an error that says which file is damaged and how.
+// corrupt returns a damageError saying that the Raft log at path is corrupt because of cause.
 func corrupt(path string, cause any) error {
 	return damaged("raft log %s is corrupt: %v", path, cause)
 }
 
-// corruptAt is corrupt for one entry.
+// corruptAt is like corrupt, for the entry at index.
 func corruptAt(path string, index uint64, cause any) error {
 	return damageError{finding: entryError{fmt.Errorf("raft log %s is corrupt at index %d: %v", path, index, cause), index}}
 }
 
-// entryError is a finding about the entry at an index.
+// entryError is the finding of corruptAt. It lets a recovery find out which entry is damaged.
 type entryError struct {
 	error
 	index uint64

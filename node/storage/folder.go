@@ -25,48 +25,50 @@ import (
 
 const (
 	logFile     = "raft.db"
-	probePrefix = ".writable-" // of files that show that a folder can be written
+	probePrefix = ".writable-" // begins the names of the temporary files with which prepare tests for write access
 )
 
-// Config says which folder to open and for which node.
+// Config specifies which data directory to open, and for which node.
 type Config struct {
 	Dir    string
 	ID     cluster.NodeID
 	Cities dems.Cities
 	Logger *slog.Logger
-	// Founders is how many nodes the node was started with, itself included. It decides the advice on damage
-	// where the folder does not tell its members. With 0, the advice is always to replace the node.
+	// Founders is the number of nodes in --peers, including this one. If the files don't show how many members the
+	// cluster has, it determines the advice in errors about damage. If it is 0, the advice is always to replace the
+	// node.
 	Founders int
 	// Fail is called with the error when a write has failed or damage was found. The node must then
 	// stop.
 	Fail func(error)
-	// Observe is called with the duration of each write of log entries. Nil: nothing.
+	// Observe is called with the duration of each write of log entries. It may be nil.
 	Observe func(time.Duration)
-	// Writing is called before each write to the Raft log. Tests block in it, as a slow disk does. Nil: nothing.
+	// Writing is called before each write to the Raft log. Tests block in it to simulate a slow disk. It may be nil.
 	Writing func()
 }
 
-// Folder is an open data folder. No other process has it open.
+// Folder is an open data directory, locked against other processes. Marker, Topology, Extent and Newest describe the
+// directory as it was when it was opened, and are not updated afterwards.
 type Folder struct {
-	Marker    Marker           // when the folder was opened
-	Topology  cluster.Topology // as it was stored then
+	Marker    Marker           // the content of node.json
+	Topology  cluster.Topology // the content of topology.json; zero if there is none
 	Log       *Log
 	Snapshots *Snapshots
 	Deletion  *Deletion
-	Extent    Extent             // of the log when the folder was opened
-	Newest    *raft.SnapshotMeta // the newest snapshot then, nil if there was none
-	applied   applied            // then
+	Extent    Extent             // describes the Raft log
+	Newest    *raft.SnapshotMeta // the newest snapshot; nil if there was none
+	applied   applied            // the node's progress before the directory was opened
 	marking   *marking
 	config    *Config
-	lock      *os.File // the folder itself
+	lock      *os.File // the directory itself, on which the lock is held
 }
 
-// Fresh reports whether this incarnation has never been part of a cluster: the folder has neither
-// log entries nor snapshots, or only what was restored from a backup.
+// Fresh reports whether this incarnation has never been part of a cluster: the directory has neither log entries nor
+// snapshots, or only what was restored from a backup.
 func (f *Folder) Fresh() bool { return f.Extent.Last == 0 && f.Newest == nil || f.isFreshlyRestored() }
 
-// Open checks and opens a data folder. It makes the folder if it does not exist, and first finishes
-// an interrupted Empty.
+// Open checks and opens a data directory. It creates the directory if it does not exist, and finishes an interrupted
+// Empty.
 func Open(ctx context.Context, config Config) (*Folder, error) {
 	if config.Observe == nil {
 		config.Observe = func(time.Duration) {}
@@ -98,6 +100,7 @@ func Open(ctx context.Context, config Config) (*Folder, error) {
 	return folder, nil
 }
 
+// openLocked does the work of Open once the directory is locked.
 func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	removal, err := finishEmptying(ctx, &config, func(string) {})
 	if err != nil {
@@ -115,7 +118,7 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !marked {
+	if !marked { // this is the first start, and initialize will write node.json
 		marker = Marker{Format: markerFormat, ID: config.ID, Incarnation: 1, Cities: config.Cities.String()}
 		if restored != nil {
 			marker.Format, marker.Cities, marker.Backup = restored.Format, restored.Cities, restored.Backup
@@ -162,10 +165,13 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	return folder, nil
 }
 
-// begin writes what makes the folder this node's, and undoes what a crash has left half done.
+// initialize makes the writes that are needed before Raft starts. It claims a new directory for this node, and cleans
+// up what a crash has left half done. marked says whether node.json exists, and restored is the content of
+// restored.json, or nil.
 func (f *Folder) initialize(config *Config, marked bool, restored *restoration) (err error) {
 	marker := f.Marker
-	if !marked && f.isFreshlyRestored() { // the log that is to come follows on a snapshot of this term
+	// Raft's term must not be lower than that of the restored snapshot.
+	if !marked && f.isFreshlyRestored() {
 		err = f.Log.SetUint64([]byte(election.KeyTerm), restoredTerm)
 	}
 	if !marked && err == nil {
@@ -175,6 +181,7 @@ func (f *Folder) initialize(config *Config, marked bool, restored *restoration) 
 	if restored != nil && err == nil {
 		err = restored.removeFile(config.Dir, &marker)
 	}
+	// An initial node with a term but no entries has crashed in the middle of bootstrapping.
 	if err == nil && marker.IsFounder() && f.Fresh() && !f.isFreshlyRestored() && f.Extent.Term > 0 {
 		err = election.UndoBootstrap(f.Log)
 	}
@@ -190,12 +197,12 @@ func (f *Folder) initialize(config *Config, marked bool, restored *restoration) 
 	return err
 }
 
-// Close closes the folder. Raft must have ended.
+// Close closes the data directory. Raft must have stopped.
 func (f *Folder) Close() error { return errors.Join(f.Log.bolt.Close(), f.lock.Close()) }
 
-// Lock takes a folder until the file that it returns is closed, here and in every process that
-// inherited it. This comes before everything else, because files that look like the remains of a
-// crash may belong to a running node.
+// Lock locks dir until the returned file is closed, in this process and in any that has inherited it. Callers must take
+// the lock before they clean up anything, because files that look like the remains of a crash may belong to a running
+// node.
 func Lock(ctx context.Context, dir string) (*os.File, error) {
 	folder, err := os.Open(dir)
 	if err != nil {
@@ -213,7 +220,7 @@ func Lock(ctx context.Context, dir string) (*os.File, error) {
 	return folder, nil
 }
 
-// prepare makes the folder if it does not exist, and checks that it can be written.
+// prepare creates dir if it does not exist, and checks that it is writable.
 func prepare(dir string) error {
 	info, err := os.Stat(dir)
 	switch {
@@ -238,8 +245,9 @@ func prepare(dir string) error {
 	return errors.Join(probe.Close(), os.Remove(probe.Name()))
 }
 
-// syncParents makes the path to a new data folder durable, whoever has made it. It ends at the first
-// folder that this user cannot read and write, and so has not made.
+// syncParents syncs the ancestors of a new data directory, so that its path survives a power failure. Any of them may
+// have just been created, possibly by the caller. It stops at the first one that this user cannot read and write, and
+// therefore hasn't created.
 func syncParents(dir string) error {
 	dir, err := filepath.Abs(dir)
 	for err == nil && dir != filepath.Dir(dir) {
@@ -250,13 +258,14 @@ func syncParents(dir string) error {
 		err = durable.SyncFolder(dir)
 	}
 
-	if errors.Is(err, syscall.EINVAL) { // a file system above the folder's own has no sync
+	if errors.Is(err, syscall.EINVAL) { // an ancestor is on a file system that doesn't support syncing directories
 		return nil
 	}
 	return err
 }
 
-// check checks the content of the folder before anything is opened for writing.
+// check checks the Raft log and the snapshots before anything is opened for writing, and sets f.Snapshots, f.Newest and
+// f.Extent. marked says whether the directory has a node.json.
 func (f *Folder) check(ctx context.Context, config *Config, marked bool) error {
 	path := filepath.Join(config.Dir, logFile)
 	info, err := os.Stat(path)
@@ -271,7 +280,7 @@ func (f *Folder) check(ctx context.Context, config *Config, marked bool) error {
 		return damaged("raft log %s is missing, but node %s has run here (move it back if you can)", path, config.ID)
 	case marked && info.Size() == 0:
 		return damaged("raft log %s is empty, but node %s has run here", path, config.ID)
-	case !marked && present && isUnfinished(path, info.Size()):
+	case !marked && present && isUnfinished(path, info.Size()): // a crash has interrupted the first start
 		if err := os.Remove(path); err != nil {
 			return WriteError("raft log", config.Dir, err)
 		}
@@ -290,10 +299,11 @@ func (f *Folder) check(ctx context.Context, config *Config, marked bool) error {
 		}
 	}
 
-	// Only the snapshot of a restored folder has no members, until the node founds its cluster.
+	// A restored snapshot has no members until the node bootstraps its cluster. Any other snapshot, and any log entry,
+	// shows that a node has run here.
 	hasOwnData := f.Extent.Last > 0 || f.Newest != nil && len(f.Newest.Configuration.Servers) > 0
 	switch isFromBackup := f.Marker.Backup != (cluster.BackupID{}); {
-	case marked || hasOwnData:
+	case marked || hasOwnData: // this is not a freshly restored directory, which the other cases are about
 	case isFromBackup && !f.isFreshlyRestored():
 		return fmt.Errorf("data directory %s does not hold %s, which its %s specifies: %s",
 			config.Dir, f.Marker.Backup, restoredFile, restoreAgain)
@@ -324,7 +334,8 @@ func (f *Folder) checkSnapshots(ctx context.Context, config *Config) error {
 	return err
 }
 
-// isNewestSpare reports whether the log leads from the state before the newest of all snapshots to that one.
+// canRebuildNewest reports whether the node could do without the newest snapshot, all[0]. It can if the log has every
+// entry up to that snapshot, starting from the previous snapshot or, if there is none, from the beginning.
 func canRebuildNewest(ctx context.Context, dir string, all []election.SnapshotName) bool {
 	var older election.SnapshotName
 	if len(all) > 1 {
@@ -334,25 +345,28 @@ func canRebuildNewest(ctx context.Context, dir string, all []election.SnapshotNa
 	return err == nil && !extent.stale && extent.First <= older.Index+1 && extent.Last >= all[0].Index
 }
 
-// checkWhole checks that the log continues where the newest snapshot ends, and that nothing was cut
-// off. A later incarnation than the first writes the term before its first entry, and a crash may
-// come between. That incarnation does not count for anything before it has entries.
+// checkContinuity checks that the log at path continues from the newest snapshot, which ends at index after, and that
+// the log's term is consistent with the rest of the directory.
 func (f *Folder) checkContinuity(path string, after uint64, marked bool) error {
 	extent := &f.Extent
 	switch {
 	case extent.Last > after && extent.First > after+1:
 		return damaged("raft log %s begins at index %d, but the newest snapshot ends at %d: snapshots are missing "+
 			"(move them back if you can)", path, extent.First, after)
-	case f.Newest != nil && extent.Term < f.Newest.Term && marked: // a restored folder gets the term first
+	// A restored directory is exempt until it has a node.json, because initialize sets its term only then.
+	case f.Newest != nil && extent.Term < f.Newest.Term && marked:
 		return damaged("raft log %s is at term %d, but the newest snapshot is of term %d: it is not this node's log",
 			path, extent.Term, f.Newest.Term)
+	// An initial node writes its first entry while bootstrapping, before it can vote or reach term 2. So its entries
+	// were lost. Other nodes are exempt: they store a term before they receive their first entry, and may crash in
+	// between. That is harmless, because they don't count towards a majority until they have entries.
 	case f.Marker.IsFounder() && f.Fresh() && (extent.Term > 1 || extent.voted):
 		return damaged("raft log %s is empty, but this node has taken part in term %d: its log is lost", path, extent.Term)
 	}
 	return nil
 }
 
-// openBolt opens raft.db for writing. The checks before it have found most damage.
+// openBolt opens raft.db for writing. The earlier checks find most damage, but bbolt may still panic on some.
 func openBolt(path string) (bolt *raftboltdb.BoltStore, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {

@@ -23,14 +23,14 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// RefuseLegacy returns an error if commit 0efb4f2 wrote a data folder, and only then. The error has the
-// commands that convert the folder. RefuseLegacy writes nothing.
+// RefuseLegacy returns an error if dir is a legacy data directory (see IsLegacy), and nil otherwise. The error lists
+// the commands that convert the directory. RefuseLegacy writes nothing.
 func RefuseLegacy(dir string) error {
 	if !IsLegacy(dir) {
 		return nil
 	}
 
-	// The folders of different machines often have one name, so the file gets that of the node.
+	// The data directories on different machines often have the same name, so the backup is named after the node.
 	file := "upgrade.backup"
 	if marker, _, _ := readMarker(dir); cluster.ValidName(string(marker.ID)) {
 		file = fmt.Sprintf("upgrade-%s.backup", marker.ID)
@@ -46,10 +46,11 @@ Give tokens.pub to every server. Then start the nodes with the new folders`,
 		dir, legacy.Version, quote.Shell(dir), file)
 }
 
-// IsLegacy reports whether commit 0efb4f2 wrote a data folder. It writes nothing.
+// IsLegacy reports whether dir was written by commit 0efb4f2, an early version of DEMS with a different storage format
+// (see package legacy). It writes nothing.
 //
-// The format in node.json is the same as at level 1. The checksums of the entries tell the two apart. If no
-// entry can be read, the other files decide.
+// That version's node.json has the same format number as today's at level 1, but its log entries have a different
+// checksum. If no entry can be read, IsLegacy looks for JSON fields and index headers that only that version wrote.
 func IsLegacy(dir string) bool {
 	marker, _, _ := readMarker(dir)
 	if marker.Format > markerFormat {
@@ -75,8 +76,9 @@ func IsLegacy(dir string) bool {
 	})
 }
 
-// hasLegacyEntries looks at both ends of a Raft log, because one may be damaged. Opening the folder reports
-// any damage.
+// hasLegacyEntries reports whether the entries of the Raft log at path have legacy checksums. It tries the last and the
+// first entry, because one may be damaged. known is false if neither can be read. Errors are ignored here, because
+// opening the directory reports them.
 func hasLegacyEntries(path string) (isLegacy, known bool) {
 	_ = viewLog(path, func(log raft.LogStore, first, last uint64) error {
 		for _, index := range []uint64{last, first} {
@@ -91,9 +93,10 @@ func hasLegacyEntries(path string) (isLegacy, known bool) {
 	return isLegacy, known
 }
 
-// viewLog calls view with a Raft log that is open for reading. It does not wait for a running node.
+// viewLog opens the Raft log at path read-only, and calls view with it and its first and last index. If a node has the
+// log open, viewLog fails instead of waiting.
 func viewLog(path string, view func(log raft.LogStore, first, last uint64) error) (err error) {
-	// Damage in a mapped file shows as a panic of bbolt or as a memory fault.
+	// The file is mapped into memory, so damage can cause a memory fault as well as a panic in bbolt.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -116,7 +119,7 @@ func viewLog(path string, view func(log raft.LogStore, first, last uint64) error
 	}
 
 	options := boltOptions(true)
-	options.Timeout = time.Nanosecond // 0 waits for ever
+	options.Timeout = time.Nanosecond // 0 would wait forever
 	store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: options})
 	if err != nil {
 		return openError(path, err)
@@ -131,7 +134,7 @@ func viewLog(path string, view func(log raft.LogStore, first, last uint64) error
 	return view(store, first, last)
 }
 
-// legacyLog is a log whose GetLog verifies the checksum of 0efb4f2.
+// legacyLog is a log whose GetLog verifies the checksums of a legacy data directory.
 type legacyLog struct{ raft.LogStore }
 
 func (l legacyLog) GetLog(index uint64, entry *raft.Log) error {
@@ -146,14 +149,14 @@ func (l legacyLog) GetLog(index uint64, entry *raft.Log) error {
 	return nil
 }
 
-// Legacy is Stopped for a data folder of commit 0efb4f2.
+// Legacy is like Stopped, for a legacy data directory (see IsLegacy).
 type Legacy struct {
 	Stopped
-	marked bool // else it was restored and never started, and has no log
+	marked bool // node.json exists; if not, the directory was restored but never used, and has no log
 }
 
-// OpenLegacy locks a data folder of 0efb4f2, so that no node of either version starts with it. It writes
-// nothing.
+// OpenLegacy opens the legacy data directory dir, and locks it, so that no node of either version can start with it. It
+// writes nothing.
 func OpenLegacy(ctx context.Context, dir string) (*Legacy, error) {
 	lock, err := Lock(ctx, dir)
 	if err != nil {
@@ -201,7 +204,7 @@ func (l *Legacy) readCities() error {
 	return nil
 }
 
-// ReadEntries is Stopped.ReadEntries. The error wraps ErrNoData if there is neither a snapshot nor an entry.
+// ReadEntries is like Stopped.ReadEntries. The error wraps ErrNoData if there is neither a snapshot nor an entry.
 func (l *Legacy) ReadEntries(ctx context.Context, apply func(*raft.Log) error) error {
 	path := filepath.Join(l.dir, logFile)
 	if l.marked {
@@ -238,7 +241,7 @@ func (l *Legacy) replay(ctx context.Context, path string, log raft.LogStore, app
 		if err := log.GetLog(index, &entry); err != nil {
 			return corruptAt(path, index, err)
 		}
-		if stale || entry.Term < term { // terms never fall within one history
+		if stale || entry.Term < term { // terms never decrease in a valid log, so the rest was never committed
 			l.noteStale(index)
 			return nil
 		}

@@ -17,11 +17,11 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// topologyFile has the newest topology that the node knows, from level 2 on. A node needs it to
-// reach its peers before it has applied its log again. It stays when the folder is emptied.
+// topologyFile stores the newest topology that the node knows, from feature level 2. A node needs it to reach its peers
+// before it has replayed its log. Empty leaves the file in place.
 const topologyFile = "topology.json"
 
-// marking keeps node.json of an open folder up to date. It is safe for concurrent use.
+// marking keeps the marker (node.json) of an open data directory up to date. It is safe for concurrent use.
 type marking struct {
 	dir      string
 	deletion *Deletion
@@ -30,6 +30,7 @@ type marking struct {
 	marker Marker
 }
 
+// update applies change to the marker, and writes node.json if the result is different.
 func (m *marking) update(change func(*Marker)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -46,8 +47,9 @@ func (m *marking) update(change func(*Marker)) error {
 	return err
 }
 
-// unlessDeleted calls write, unless the Raft log was deleted. The folder may be gone or belong to other data then, and
-// a failed write would stop a node that has the last copy in its memory.
+// unlessDeleted calls write, unless the Raft log was deleted. In that case the directory may be gone, or may hold other
+// data by now. It also ignores an error that coincides with a deletion, because the error would stop a node whose
+// memory may hold the last copy of the data.
 func (m *marking) unlessDeleted(write func() error) (isWritten bool, err error) {
 	if m.deletion.Check() {
 		return false, nil
@@ -58,16 +60,17 @@ func (m *marking) unlessDeleted(write func() error) (isWritten bool, err error) 
 	return err == nil, err
 }
 
-// raise marks the folder before it gets data of a level. An older program then names the format,
-// and does not take the data for damage.
+// raise increases the format in node.json to level. It must be called before any data of that feature level is stored.
+// An older binary then reports an unsupported format, instead of mistaking the data for damage.
 func (m *marking) raise(level cluster.Level) error {
-	if level <= markerFormat || level > cluster.MaxLevel { // the node keeps nothing that it cannot read
+	// A level above MaxLevel isn't recorded, because this binary would then reject its own directory.
+	if level <= markerFormat || level > cluster.MaxLevel {
 		return nil
 	}
 	return m.update(func(marker *Marker) { marker.Format = max(marker.Format, int(level)) })
 }
 
-// snapshotHead is a writer that keeps the first bytes of a snapshot, which name its level.
+// snapshotHead is an io.Writer that keeps the first bytes of a snapshot, which contain its feature level.
 type snapshotHead []byte
 
 func (h *snapshotHead) Write(data []byte) (int, error) {
@@ -77,7 +80,7 @@ func (h *snapshotHead) Write(data []byte) (int, error) {
 
 func (h *snapshotHead) level() cluster.Level { return fsm.LevelOfSnapshot(*h) }
 
-// WishLevel records the level at which the cluster that this node founds is to begin.
+// WishLevel records in node.json the feature level that this node requests for the cluster that it is bootstrapping.
 func (f *Folder) WishLevel(level cluster.Level) error {
 	return f.marking.update(func(marker *Marker) { marker.FoundingLevel = level })
 }
@@ -89,7 +92,7 @@ func (f *Folder) FoundingLevel() cluster.Level {
 	return f.marking.marker.FoundingLevel
 }
 
-// KeepTopology stores a topology. Calls must not overlap.
+// KeepTopology writes topology to topology.json. Calls must not overlap.
 func (f *Folder) KeepTopology(topology *cluster.Topology) error {
 	if err := f.marking.raise(topology.Level); err != nil {
 		return err
@@ -102,8 +105,11 @@ func writeTopology(dir string, topology *cluster.Topology) error {
 	return replaceFile(dir, topologyFile, seal.Add(encodeJSON(topology)))
 }
 
-// Enter gives an empty folder to a running cluster: to a node that an operator has added, or else
-// to one that is about to be replaced. The folder has to be opened again afterwards.
+// Enter assigns an empty data directory to a running cluster, by storing the cluster's feature level, initial cities
+// and topology. The directory must be opened again afterwards.
+//
+// added is true for a node that an operator has added, which also stores backup, the cluster's backup ID. It is false
+// for a member that has lost its data and is about to be replaced.
 func (f *Folder) Enter(topology *cluster.Topology, backup cluster.BackupID, added bool) error {
 	if !f.Fresh() || f.isFreshlyRestored() {
 		return fmt.Errorf("data directory %s is not empty: a node must join a running cluster with an empty one",
@@ -122,8 +128,8 @@ func (f *Folder) Enter(topology *cluster.Topology, backup cluster.BackupID, adde
 	return f.KeepTopology(topology)
 }
 
-// readTopology returns the stored topology, or the zero one. In a folder without node.json, the
-// file is a leftover and is deleted.
+// readTopology returns the topology in topology.json, or the zero Topology if there is none. marked says whether dir
+// has a node.json. If it doesn't, topology.json is left over from earlier data, and is deleted.
 func readTopology(dir string, marked bool) (topology cluster.Topology, err error) {
 	path := filepath.Join(dir, topologyFile)
 	if !marked {
@@ -141,7 +147,8 @@ func readTopology(dir string, marked bool) (topology cluster.Topology, err error
 	if err == nil && (!feature.Has(topology.Level, feature.Topology) || !topology.HasID() || len(topology.Sites) == 0) {
 		err = errors.New("it lacks the level, the cluster or the nodes")
 	}
-	if err == nil { // the node sends it to others
+	// The node sends the topology to other servers, so it must also be valid in the network encoding.
+	if err == nil {
 		encoded := cluster.Append(nil, &topology, cluster.TopologyFields)
 		_, err = cluster.Decode(encoded, "topology", cluster.TopologyFields)
 	}

@@ -45,7 +45,7 @@ func checksum(entry *raft.Log) []byte {
 	return binary.LittleEndian.AppendUint32(nil, sum)
 }
 
-// checked is a log whose GetLog verifies and removes the checksum of an entry.
+// checkedLog is a log whose GetLog verifies and removes the checksum of an entry.
 type checkedLog struct{ raft.LogStore }
 
 func (c checkedLog) GetLog(index uint64, entry *raft.Log) error {
@@ -67,13 +67,13 @@ func verify(entry *raft.Log) error {
 	return nil
 }
 
-// report reports an error to Config.Fail and returns it.
+// report passes err to Config.Fail, and returns it.
 func (l *Log) report(err error) error {
 	l.fail(err)
 	return err
 }
 
-// written reports a write that failed.
+// checkWrite handles err, the result of writing what. If the write has failed, it reports and returns a WriteError.
 func (l *Log) checkWrite(what string, err error) error {
 	if err != nil {
 		return l.report(WriteError(what, l.dir, err))
@@ -93,8 +93,8 @@ func (l *Log) GetLog(index uint64, entry *raft.Log) error {
 	return err
 }
 
-// Contradicts reports whether the log contradicts a snapshot from the leader. If so, the node must
-// stop without acknowledging the snapshot. The next Open removes the log.
+// Contradicts reports whether the log contradicts a snapshot from the leader; see election.Contradicts. If it does, the
+// node must stop without acknowledging the snapshot. The next Open deletes the log's entries.
 func (l *Log) Contradicts(snapshot *raft.SnapshotMeta) (bool, error) {
 	return election.Contradicts(checkedLog{l.bolt}, snapshot)
 }
@@ -135,7 +135,7 @@ func (l *Log) Set(key, value []byte) error {
 	return l.checkWrite("raft term and vote", l.bolt.Set(key, sealValue(key, value)))
 }
 
-// SetRefusals makes the encoded refusals of the node durable.
+// SetRefusals durably stores the node's encoded refusals, the commands that it skips because they trigger a bug.
 func (l *Log) SetRefusals(encoded []byte) error { return l.Set([]byte(keyRefusals), encoded) }
 
 func (l *Log) Get(key []byte) ([]byte, error) {
@@ -162,13 +162,13 @@ func (l *Log) GetUint64(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(value), nil
 }
 
-// sealValue appends a checksum to a value.
+// sealValue returns value followed by a checksum of key and value.
 func sealValue(key, value []byte) []byte {
 	sum := crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 	return binary.LittleEndian.AppendUint32(append([]byte(nil), value...), sum)
 }
 
-// openValue is the inverse of sealValue.
+// openValue is the inverse of sealValue. It verifies the checksum, and that a numeric value has 8 bytes.
 func openValue(key, sealed []byte) ([]byte, error) {
 	if len(sealed) < 4 || string(sealValue(key, sealed[:len(sealed)-4])) != string(sealed) {
 		return nil, fmt.Errorf("%s has a wrong checksum", key)

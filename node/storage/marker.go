@@ -19,30 +19,35 @@ import (
 
 const (
 	markerFile   = "node.json"
-	markerFormat = 1 // of a new folder; from then on the highest level of which it has held data
+	markerFormat = 1 // the format of a new directory; it rises to the highest feature level of any data stored there
 )
 
-// Marker is the content of node.json: it says whose data folder this is. It is first written for
-// each incarnation, after an empty raft.db and before Raft's first write.
+// Marker is the content of node.json, which says which node owns the data directory. Each incarnation first writes it
+// after creating an empty raft.db, and before Raft's first write.
 type Marker struct {
-	Format      int            `json:"format"`
+	Format      int            `json:"format"` // see markerFormat
 	ID          cluster.NodeID `json:"id"`
-	Incarnation uint64         `json:"incarnation"` // grows each time the node is emptied and added again
-	Cities      string         `json:"cities"`      // as dems.Cities.String; a log without a snapshot begins with them
-	// Backup is what the cluster was restored from. Nodes with different ones do not connect.
+	Incarnation uint64         `json:"incarnation"` // increases each time the node is replaced
+	// Cities has the initial cities, in the format of dems.Cities.String. A node without a snapshot replays its log on
+	// an empty state with these cities.
+	Cities string `json:"cities"`
+	// Backup identifies the backup that the cluster was restored from, if any. Nodes with different values do not
+	// connect to each other.
 	Backup cluster.BackupID `json:"backup,omitzero"`
-	// Lacks is the history that was not in that backup; nil if all was, or in a later incarnation.
+	// Lacks describes the history that was missing from that backup. It is nil if nothing was missing, and in later
+	// incarnations.
 	Lacks *Lacks `json:"lacks,omitzero"`
-	// FoundingLevel is the level at which the node wants the cluster to begin that it has founded.
+	// FoundingLevel is the feature level that the node requested for the cluster when it bootstrapped it.
 	FoundingLevel cluster.Level `json:"foundingLevel,omitzero"`
 	Added         bool          `json:"added,omitzero"` // an operator has added the node to a running cluster
 }
 
-// IsFounder reports whether the incarnation writes the first entries of its log itself. Others get
-// them from a leader.
+// IsFounder reports whether this incarnation is one of the cluster's initial nodes. These bootstrap ("found") the
+// cluster by writing the first entries of their logs themselves. All other nodes get those entries from a leader.
 func (m *Marker) IsFounder() bool { return m.Incarnation == 1 && !m.Added }
 
-// checkFormat returns an error unless this program can read what a marker belongs to.
+// checkFormat returns an error unless this binary supports m.Format. what describes the file or directory for the
+// error.
 func (m *Marker) checkFormat(what string) error {
 	if m.Format >= markerFormat && m.Format <= int(cluster.MaxLevel) {
 		return nil
@@ -50,7 +55,7 @@ func (m *Marker) checkFormat(what string) error {
 	return formatError{what, m.Format}
 }
 
-// formatError says that a file has a format that this program does not know.
+// formatError says that a file has a format that this binary does not support.
 type formatError struct {
 	what   string
 	format int
@@ -69,8 +74,8 @@ func (e formatError) Is(target error) bool {
 	return target == cluster.ErrNewer && e.format > int(cluster.MaxLevel)
 }
 
-// checkNotNewer returns an error if a JSON file has a newer format. It reads no other member: their
-// types may have changed.
+// checkNotNewer returns an error if data, the content of the JSON file at path, has a newer format than this binary
+// supports. It decodes only the field "format", because the types of the others may have changed.
 func checkNotNewer(path string, data []byte) error {
 	var file struct {
 		Format int `json:"format"`
@@ -81,7 +86,7 @@ func checkNotNewer(path string, data []byte) error {
 	return nil
 }
 
-// readMarker returns the marker of a data folder; found is false if there is none.
+// readMarker returns the marker of a data directory; found is false if there is none.
 func readMarker(dir string) (marker Marker, found bool, err error) {
 	data, err := readFile(dir, markerFile)
 	if data == nil {
@@ -97,7 +102,9 @@ func readMarker(dir string) (marker Marker, found bool, err error) {
 	return marker, true, nil
 }
 
-// formatHint returns a further sentence on a marker that seems newer, if its checksum is that of a known format.
+// formatHint returns an additional sentence for the error about a node.json whose format seems too new, or "". If the
+// file's checksum is wrong, but would be right with a supported format number, then only that number was damaged or
+// edited. The sentence says which number to restore.
 func formatHint(data []byte) string {
 	_, rest, _ := bytes.Cut(data, []byte(","))
 	for format := markerFormat; format <= int(cluster.MaxLevel) && seal.Check(data) != nil; format++ {
@@ -108,7 +115,7 @@ func formatHint(data []byte) string {
 	return ""
 }
 
-// check compares the marker with how the node was started.
+// check returns an error if the marker is invalid, or doesn't match the ID and cities that the node was started with.
 func (m *Marker) check(config *Config) error {
 	if err := m.checkFormat("data directory " + config.Dir); err != nil {
 		return err
@@ -119,7 +126,9 @@ func (m *Marker) check(config *Config) error {
 			config.Dir, m.ID, config.ID)
 	case m.Incarnation == 0:
 		return damaged("%s is damaged (no incarnation)", filepath.Join(config.Dir, markerFile))
-	case m.Cities != config.Cities.String() && m.Format == markerFormat: // later the flag only founds
+	// At level 1, the cities never change, so --cities must match. From level 2, operators can add cities, so the flag
+	// is used only to bootstrap a cluster, and is ignored afterwards.
+	case m.Cities != config.Cities.String() && m.Format == markerFormat:
 		return fmt.Errorf("data directory %s was created for the cities %s, but the node was started with %s: "+
 			"--cities cannot change the cities of a cluster; see demsctl city add",
 			config.Dir, m.Cities, config.Cities)
@@ -131,13 +140,13 @@ func writeMarker(dir string, marker Marker) error {
 	return replaceFile(dir, markerFile, seal.Add(encodeJSON(marker)))
 }
 
-// encodeJSON returns the content of a small file of a data folder.
+// encodeJSON encodes value in the style of the small JSON files in a data directory.
 func encodeJSON(value any) []byte {
-	data, _ := json.Marshal(value, jsontext.WithIndent("  ")) // none of them can fail
+	data, _ := json.Marshal(value, jsontext.WithIndent("  ")) // cannot fail for the types that this package stores
 	return append(data, '\n')
 }
 
-// readFile reads a small file of a data folder, nil if there is none.
+// readFile returns the content of the small file name in dir, or nil if it doesn't exist.
 func readFile(dir, name string) ([]byte, error) {
 	data, err := os.ReadFile(filepath.Join(dir, name))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -149,8 +158,7 @@ func readFile(dir, name string) ([]byte, error) {
 	return data, nil
 }
 
-// replaceFile writes a file of a data folder. After a power loss the folder has either the new file
-// or the old one.
+// replaceFile writes the file name in dir atomically. After a power failure, it has either the new content or the old.
 func replaceFile(dir, name string, data []byte) error {
 	if err := durable.Write(filepath.Join(dir, name), 0o600, data); err != nil {
 		return WriteError(name, dir, err)

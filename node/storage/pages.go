@@ -6,8 +6,9 @@ import (
 	"fmt"
 )
 
-// bbolt has no checksums of its pages, and believes their counts and pointers. With a wrong one it skips entries, runs
-// in a circle, or panics on a goroutine of its own. So this file reads the pages before bbolt does.
+// bbolt's pages have no checksums, and bbolt trusts their counts and pointers. If one is wrong, it skips entries, loops
+// forever, or panics on a goroutine of its own. The code in this file therefore validates the pages before bbolt reads
+// them. Their layout is as follows, with sizes in bytes:
 //
 //	page            id[8] flags[2] count[2] overflow[4], the elements, and then their keys and values without gaps
 //	branch element  offset[4] key size[4] child[8]
@@ -17,12 +18,12 @@ const (
 	pageHeaderBytes   = 16
 	elementBytes      = 16
 	bucketHeaderBytes = 16
-	branchPage        = 1
-	leafPage          = 2
-	bucketElement     = 1
+	branchPage        = 1 // in a page's flags
+	leafPage          = 2 // in a page's flags
+	bucketElement     = 1 // in a leaf element's flags: the value is a bucket
 )
 
-// page begins with a page header.
+// page is the content of a bbolt file from the start of a page. It may extend beyond the end of that page.
 type page []byte
 
 func (p page) id() uint64       { return binary.NativeEndian.Uint64(p) }
@@ -35,7 +36,7 @@ type element struct {
 	key, value []byte
 	flags      uint64
 	child      uint64
-	begin, end int // of key and value within the page
+	begin, end int // the offsets in the page at which the key begins and the value ends
 }
 
 // element reads element i of a branch or a leaf. It reports whether all of it lies within p.
@@ -67,7 +68,7 @@ func (p page) element(i int, isBranch bool) (e element, fits bool) {
 type tree struct {
 	data     []byte
 	pageSize uint64
-	seen     []bool // for each page that the file has in use or free
+	seen     []bool // which pages have been visited, by ID
 }
 
 // bucket calls visit with the elements of the bucket that value describes, in the order of the pages.
@@ -83,7 +84,7 @@ func (t *tree) bucket(value []byte, visit func(element) error) error {
 	return fmt.Errorf("a bucket of %d bytes is malformed", len(value))
 }
 
-// descend is walk for the page with an id.
+// descend checks the header of the page id, and that it wasn't visited before. It then calls walk for that page.
 func (t *tree) descend(id uint64, first []byte, visit func(element) error) error {
 	pages := uint64(len(t.seen))
 	if id >= pages {
@@ -103,12 +104,15 @@ func (t *tree) descend(id uint64, first []byte, visit func(element) error) error
 	return t.walk(p[:(1+p.overflow())*t.pageSize], first, visit)
 }
 
-// walk calls visit with the leaf elements of p and below it. First is the key that p has in its parent, or nil.
+// walk calls visit with the leaf elements of p and its descendants. first is the key under which p's parent lists it,
+// which must be p's first key. It is nil for the root of a bucket.
 func (t *tree) walk(p page, first []byte, visit func(element) error) error {
 	isBranch := p.flags() == branchPage
 	if !isBranch && p.flags() != leafPage {
 		return fmt.Errorf("page %d has a wrong header", p.id())
 	}
+	// Only the root of an empty bucket has no elements, and the rest of that page is zero. Otherwise, a count of 0 is
+	// damage that would hide entries.
 	mayBeEmpty := !isBranch && first == nil && isZero(p[pageHeaderBytes:])
 	if p.count() == 0 && !mayBeEmpty {
 		return fmt.Errorf("page %d has a wrong count", p.id())

@@ -16,13 +16,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// checkPermissions returns an error if this process may not use the files of dir. It comes before the checks of their
-// content, which would take an unreadable file for a damaged one, and advise to replace the node.
+// checkPermissions returns an error if this process lacks permission to use the files in dir. It must run before the
+// checks of their content, which would mistake an unreadable file for a damaged one, and advise replacing the node.
 //
 // It skips files that are missing, and those that belong to people or other programs, such as rotated city logs.
 func checkPermissions(dir string) error {
 	const read, write = unix.R_OK, unix.R_OK | unix.W_OK
-	if info, err := os.Stat(dir); err == nil && !info.IsDir() { // prepare explains that
+	if info, err := os.Stat(dir); err == nil && !info.IsDir() { // prepare reports this case
 		return nil
 	}
 
@@ -42,7 +42,7 @@ func checkPermissions(dir string) error {
 		switch {
 		case err != nil: // it was deleted meanwhile, or the check of its content reports the error
 			return nil
-		case entry.Name() == "lost+found": // of a mounted disk, and only root may read it
+		case entry.Name() == "lost+found": // the root of a mounted disk has one, which only root may read
 			return fs.SkipDir
 		case entry.IsDir():
 			return checkPermission(dir, path, write)
@@ -58,7 +58,7 @@ func checkPermissions(dir string) error {
 	return nil
 }
 
-// checkPermission checks one file or directory of the data folder dir.
+// checkPermission checks that this process may access path, which is in the data directory dir, with mode.
 func checkPermission(dir, path string, mode uint32) error {
 	path = filepath.Clean(path)
 	err := unix.Faccessat(unix.AT_FDCWD, path, mode, unix.AT_EACCESS)
@@ -78,15 +78,16 @@ func checkPermission(dir, path string, mode uint32) error {
 		dir, verb, err, owner.Describe(path), quote.Shell(owner.Self()), chownArguments(dir, path))
 }
 
-// chownArguments returns the quoted paths with which chown -R reaches the data folder dir, and path in it. chown follows
-// no symbolic link, and dir or one of its folders may be a link to another disk.
+// chownArguments returns the quoted arguments for a chown -R that covers both the data directory dir and path, which is
+// inside it. chown doesn't follow symbolic links, so if dir or its subdirectory is a link to another disk, the link's
+// target has to be listed.
 func chownArguments(dir, path string) string {
 	root, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		return quote.Shell(dir)
 	}
 
-	relative, _ := filepath.Rel(dir, path) // path was joined to dir
+	relative, _ := filepath.Rel(dir, path) // cannot fail, because path is inside dir
 	name, _, _ := strings.Cut(relative, string(filepath.Separator))
 	entry := filepath.Join(root, name)
 	if target, err := filepath.EvalSymlinks(entry); err == nil && target != entry {

@@ -30,7 +30,8 @@ func encodeRemoval(removal *quorum.Removal) []byte {
 	return encodeJSON(content)
 }
 
-// decodeRemoval is the inverse of encodeRemoval. It accepts only exactly what that returns.
+// decodeRemoval is the inverse of encodeRemoval. It accepts only the exact bytes that encodeRemoval returns, and only a
+// valid proof.
 func decodeRemoval(data []byte) (*quorum.Removal, error) {
 	var content removalRecord
 	if err := json.Unmarshal(data, &content); err != nil {

@@ -14,7 +14,7 @@ import (
 	"dems/test/removed"
 )
 
-// proof returns the proof that an incarnation of n1 was removed and may return as the next.
+// proof returns the proof that the given incarnation of n1 was removed, and may return as incarnation next.
 func proof(t testing.TB, incarnation, next uint64) *quorum.Removal {
 	t.Helper()
 	removal, err := quorum.ProveRemoval("n1", incarnation, removed.Nodes(), removed.Statuses(next, "n2", "n3"))
@@ -24,7 +24,7 @@ func proof(t testing.TB, incarnation, next uint64) *quorum.Removal {
 	return removal
 }
 
-// forged returns what is no proof, or one that nobody has given.
+// forged builds a Removal without quorum.ProveRemoval, so it may be invalid, or confirmed by peers that never said so.
 func forged(id cluster.NodeID, incarnation, next uint64, peers []cluster.NodeID) *quorum.Removal {
 	removal := new(quorum.Removal)
 	removal.ID, removal.Incarnation, removal.Next, removal.Cluster, removal.Peers = id, incarnation, next, removed.Nodes(), peers

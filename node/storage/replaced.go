@@ -18,19 +18,18 @@ import (
 )
 
 const (
-	// ReplacedFolder is the folder of a data folder that holds the data of a removed incarnation. It
-	// is a data folder itself. Its modification time is the time of the removal.
+	// ReplacedFolder is the subdirectory that holds the data of a removed incarnation. It has the layout of a data
+	// directory, and its modification time is the time of the removal.
 	ReplacedFolder = "replaced"
-	// ReplacedLifetime is how long that data is kept: time for an operator to notice that the
-	// removal was a mistake.
+	// ReplacedLifetime is how long that data is kept. It gives an operator time to notice that the removal was a
+	// mistake.
 	ReplacedLifetime = 24 * time.Hour
-	// partialFolder is the name of ReplacedFolder while it is filled or deleted. It also takes the files
-	// of setAside. It never holds the only copy of anything that is to be kept.
+	// partialFolder is the name that ReplacedFolder has while it is being filled or deleted. setAside also moves files
+	// there. It never holds the only copy of anything that must be kept, so it can always be deleted.
 	partialFolder = ReplacedFolder + ".tmp"
 )
 
-// ReplacedAt returns when the data in the ReplacedFolder of a data folder was put there, and reports
-// whether there is such a folder.
+// ReplacedAt returns when data was moved to the ReplacedFolder of dir, and reports whether that subdirectory exists.
 func ReplacedAt(dir string) (at time.Time, found bool) {
 	info, err := os.Stat(filepath.Join(dir, ReplacedFolder))
 	if err != nil {
@@ -39,8 +38,8 @@ func ReplacedAt(dir string) (at time.Time, found bool) {
 	return info.ModTime(), true
 }
 
-// DeleteReplaced deletes the ReplacedFolder of a data folder, if there is one. It returns ErrInUse
-// while a recovery reads it. The caller holds the lock of the data folder.
+// DeleteReplaced deletes the ReplacedFolder of dir, if there is one. It returns ErrInUse while demsd recover is reading
+// it. The caller must hold the lock of dir.
 func DeleteReplaced(ctx context.Context, dir string) error {
 	replaced, partial := filepath.Join(dir, ReplacedFolder), filepath.Join(dir, partialFolder)
 	if err := DeleteRemains(dir); err != nil {
@@ -62,9 +61,9 @@ func DeleteReplaced(ctx context.Context, dir string) error {
 	return os.RemoveAll(partial)
 }
 
-// setAside moves the content of one of a data folder's folders to partialFolder, for DeleteRemains.
-// Deleting years of history would hold up the next incarnation. What cannot be moved, because it is on
-// another disk or this one is full, stays for the caller to delete.
+// setAside moves the content of dir's subdirectory name to partialFolder, where DeleteRemains deletes it later.
+// Deleting years of history right away would delay the start of the next incarnation. Files that cannot be moved,
+// because they are on another disk or the disk is full, stay for the caller to delete.
 func setAside(dir, name string) {
 	from, to := filepath.Join(dir, name), filepath.Join(dir, partialFolder, name)
 	entries, _ := os.ReadDir(from)
@@ -79,18 +78,18 @@ func setAside(dir, name string) {
 	}
 }
 
-// DeleteRemains deletes what Empty has set aside, and what a crash has left of it or of DeleteReplaced.
-// The caller holds the lock of the data folder.
+// DeleteRemains deletes the files that Empty has set aside, and anything that an interrupted Empty or DeleteReplaced
+// has left behind. The caller must hold the lock of dir.
 func DeleteRemains(dir string) error { return os.RemoveAll(filepath.Join(dir, partialFolder)) }
 
-// keepReplaced is the first half of moving an incarnation's data to ReplacedFolder: it gives the files
-// second names there. The second half, deleteAll, removes their first names. Renaming them one by one
-// would let a crash split the data between two folders; this way one of them is always whole.
+// keepReplaced is the first half of moving an incarnation's data to ReplacedFolder: it creates hard links to the files
+// there. The second half, deleteAll, removes the originals. If the files were renamed one by one, a crash could split
+// the data between two directories. This way, one of the two is always complete.
 func keepReplaced(ctx context.Context, config *Config) error {
 	dir := config.Dir
 	replaced, partial := filepath.Join(dir, ReplacedFolder), filepath.Join(dir, partialFolder)
 	if !exists(filepath.Join(dir, markerFile)) {
-		return nil // whose has checked that the folder has no past
+		return nil // checkOwner has made sure that such a directory has no data to keep
 	}
 
 	if note, found := ownNote(dir); found {
@@ -99,13 +98,13 @@ func keepReplaced(ctx context.Context, config *Config) error {
 
 	overwrite := mayOverwrite(ctx, dir)
 	if err := ctx.Err(); err != nil {
-		return err // the folders may not have been read to their ends
+		return err // mayOverwrite may have been interrupted, so its result is unreliable
 	}
 	if !overwrite {
 		config.Logger.Warn("deleting the node's current data without keeping a copy, because the data from an earlier "+
 			"replacement is still kept",
 			"path", replaced)
-		return durable.SyncFolder(dir) // an interrupted call may have renamed the folder without a sync
+		return durable.SyncFolder(dir) // an interrupted call may have renamed partialFolder without syncing dir
 	}
 
 	if err := DeleteReplaced(ctx, dir); err != nil {
@@ -122,9 +121,9 @@ func keepReplaced(ctx context.Context, config *Config) error {
 	return nil
 }
 
-// mayOverwrite reports whether the data of a folder may take the place of its ReplacedFolder.
+// mayOverwrite reports whether the current data in dir may take the place of what is in its ReplacedFolder.
 func mayOverwrite(ctx context.Context, dir string) bool {
-	if hasNote(filepath.Join(dir, ReplacedFolder)) {
+	if hasNote(filepath.Join(dir, ReplacedFolder)) { // it has committed entries that the cluster has lost
 		return false
 	}
 
@@ -133,14 +132,17 @@ func mayOverwrite(ctx context.Context, dir string) bool {
 		return true
 	}
 
-	isWhole := exists(filepath.Join(dir, logFile)) // deleteAll begins with this file
+	// The earlier data is worth keeping. It gives way only once it has expired, and only to data that is complete and
+	// worth keeping too. deleteAll deletes raft.db first, so without that file, the rest is the remains of an
+	// interrupted Empty.
+	isWhole := exists(filepath.Join(dir, logFile))
 	return time.Since(at) >= ReplacedLifetime && isWhole && HoldsOperations(ctx, dir)
 }
 
-// HoldsOperations reports whether a data folder that no node has open may hold an operation of a
-// client. A folder that cannot be read may.
+// HoldsOperations reports whether dir may hold an operation of a client. It returns true if in doubt, for example if
+// the directory cannot be read. No node may have dir open.
 func HoldsOperations(ctx context.Context, dir string) bool {
-	if snapshots, _, _ := election.ListSnapshots(dir); len(snapshots) > 0 { // check reports its error
+	if snapshots, _, _ := election.ListSnapshots(dir); len(snapshots) > 0 { // an error recurs in check below
 		return true
 	}
 
@@ -161,7 +163,8 @@ func HoldsOperations(ctx context.Context, dir string) bool {
 	return found || err != nil || folder.loss != nil
 }
 
-// linkData makes a durable folder with the files of a data folder's incarnation, and some more.
+// linkData creates the directory to, links the data of the incarnation in dir into it, and syncs it. more lists
+// additional files to link.
 func linkData(dir, to string, more ...string) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
 		return err
@@ -173,15 +176,16 @@ func linkData(dir, to string, more ...string) error {
 		}
 	}
 
-	// The age is judged by this process's clock, and a file server has another.
+	// The age of the directory is later measured with this machine's clock. On a network file system, the modification
+	// time would otherwise come from the file server's clock.
 	if err := os.Chtimes(to, time.Time{}, time.Now()); err != nil {
 		return err
 	}
 	return durable.SyncFolder(to)
 }
 
-// linkTree gives a file, or all files of a folder, a second name. It follows symbolic links and skips
-// what does not exist.
+// linkTree recreates the file or directory from at the path to, using hard links for the files. It follows symbolic
+// links, and does nothing if from does not exist.
 func linkTree(from, to string) error {
 	info, err := os.Stat(from)
 	switch {
@@ -191,7 +195,7 @@ func linkTree(from, to string) error {
 		return err
 	case info.Mode().IsRegular():
 		return linkFile(from, to)
-	case !info.IsDir() || info.Name() == "lost+found": // of a mounted disk, and only root may read it
+	case !info.IsDir() || info.Name() == "lost+found": // only root may read the lost+found of a mounted disk
 		return nil
 	}
 
@@ -210,8 +214,8 @@ func linkTree(from, to string) error {
 	return durable.SyncFolder(to)
 }
 
-// linkFile makes a hard link. It copies the file if it is on another disk, or the file system has no
-// hard links.
+// linkFile creates to as a hard link to from. It copies the file instead if the two are on different disks, or if the
+// file system has no hard links.
 func linkFile(from, to string) error {
 	from, err := filepath.EvalSymlinks(from)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// dataOf returns the files of a folder from usedFolder that belong to the incarnation.
+// dataOf returns the files of a directory from usedFolder that belong to the incarnation.
 func dataOf(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	files := content(t, dir)
@@ -27,7 +27,7 @@ func expectKept(t *testing.T, dir string, want map[string]string) {
 	}
 }
 
-// emptyUntil empties the folder of an incarnation, and crashes at a step unless that is "".
+// emptyUntil empties the data directory of the given incarnation, and simulates a crash at step, unless step is "".
 func emptyUntil(t *testing.T, dir string, incarnation uint64, step string) {
 	t.Helper()
 	removal := proof(t, incarnation, incarnation+1)
@@ -37,7 +37,7 @@ func emptyUntil(t *testing.T, dir string, incarnation uint64, step string) {
 	}
 }
 
-// use writes entries into an empty folder. All but the first are operations.
+// use writes entries into an empty directory. All but the first are operations.
 func use(t *testing.T, dir string, entries uint64) {
 	t.Helper()
 	folder := mustOpen(t, config(dir))
@@ -45,8 +45,8 @@ func use(t *testing.T, dir string, entries uint64) {
 	mustClose(t, folder)
 }
 
-// TestFormerDataSurvivesEveryCrash also restarts days later, when the remains of the data must not pass
-// for a newer generation.
+// TestFormerDataSurvivesEveryCrash crashes at each step of Empty. It also restarts days later, when the half-deleted
+// data must not overwrite the complete copy in replaced/.
 func TestFormerDataSurvivesEveryCrash(t *testing.T) {
 	for _, step := range append([]string{""}, Steps...) {
 		for _, downtime := range []time.Duration{0, 2 * ReplacedLifetime} {

@@ -22,40 +22,40 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A data folder that was restored from a backup has the state, its history and restored.json,
-// which names the backup. The first node that opens the folder owns it. While the folder is being
-// filled, the file is called restoring.json, so a half-filled folder is never taken for a whole
-// one.
+// A data directory that was restored from a backup has a snapshot of the state, the history, and restored.json, which
+// identifies the backup. The first node that opens the directory becomes its owner. While the directory is being
+// filled, the file is called restoring.json, so that a half-filled directory is never mistaken for a complete one.
 const (
 	restoringFile     = "restoring.json"
 	restoredFile      = "restored.json"
-	restorationFormat = 1 // of a backup of level 1
-	restoredTerm      = 1 // in which a restored log begins, as a new one does
+	restorationFormat = 1 // the lowest format, which a backup of feature level 1 has
+	restoredTerm      = 1 // the Raft term in which a restored cluster starts, like a new one
 )
 
-// restoredFolders are the folders that a restoration fills.
+// restoredFolders are the subdirectories that a restore fills.
 var restoredFolders = []string{snapshotFolder, HistoryFolder, CityLogFolder}
 
 // restoration is the content of restored.json.
 type restoration struct {
-	Format int              `json:"format"` // the level of the state; it becomes the format of node.json
+	Format int              `json:"format"` // the feature level of the state; it becomes the format of node.json
 	Backup cluster.BackupID `json:"backup"`
 	Cities string           `json:"cities"`
 	Lacks  *Lacks           `json:"lacks,omitzero"`
 }
 
-// Lacks is the history that a backup of level 2 has lacked. The first leader of the restored cluster
-// has it dropped from the state.
+// Lacks describes the history that is missing from a backup of feature level 2 or higher. The restored state still
+// refers to that history, until the first leader of the new cluster appends an entry that drops it.
 type Lacks struct {
-	KeepFrom uint64      `json:"keepFrom,omitzero"` // the number after that of the last missing segment
-	Logs     []dems.City `json:"logs,omitempty"`    // whose level-1 records are missing
+	KeepFrom uint64      `json:"keepFrom,omitzero"` // the number of the segment after the last missing one
+	Logs     []dems.City `json:"logs,omitempty"`    // the cities whose level-1 records are missing
 }
 
-// readRestoration reads restored.json, nil if there is none. A folder that was not filled to its
-// end is an error.
+// readRestoration returns the content of restored.json, or nil if there is none. It returns an error if a restore into
+// dir was interrupted.
 func readRestoration(dir string) (*restoration, error) {
 	unusable := func(path string, cause error) error {
-		if exists(filepath.Join(dir, markerFile)) { // it may have orders that the backup lacks
+		// If a node has used the directory, it may hold orders that the backup lacks, so don't advise restoring again.
+		if exists(filepath.Join(dir, markerFile)) {
 			return fmt.Errorf("%s is damaged or left over, and a node has used the directory since the restore: "+
 				"delete it, and keep all other files", path)
 		}
@@ -85,11 +85,11 @@ func readRestoration(dir string) (*restoration, error) {
 	return r, nil
 }
 
-// restoreAgain is the cure only for a restored folder that has never been part of a cluster.
+// restoreAgain is the advice for an unusable restored directory. It is safe only if no cluster has used the directory.
 const restoreAgain = "move the directory away, and restore the backup again"
 
-// CheckRestored returns an error if a folder that has only a restored state names another backup or other cities than
-// that state does. restored.json has no checksum.
+// CheckRestored detects damage to restored.json, which has no checksum. backup and cities are the values in the
+// restored state. If the directory is freshly restored, they must match those that were taken from the file.
 func (f *Folder) CheckRestored(backup cluster.BackupID, cities dems.Cities) error {
 	if !f.isFreshlyRestored() || backup == f.Marker.Backup && cities.String() == f.Marker.Cities {
 		return nil
@@ -99,21 +99,19 @@ func (f *Folder) CheckRestored(backup cluster.BackupID, cities dems.Cities) erro
 		f.config.Dir, f.Marker.Backup, f.Marker.Cities, restoredFile, backup, cities, restoreAgain)
 }
 
-// Restoration is a data folder that is being filled from a backup. It is not safe for concurrent
-// use.
+// Restoration is a data directory that is being filled from a backup. It is not safe for concurrent use.
 type Restoration struct {
 	dir    string
 	backup cluster.BackupID
-	cities string        // as dems.Cities.String
-	level  cluster.Level // of the state, once it is written
+	cities string        // in the format of dems.Cities.String
+	level  cluster.Level // the feature level of the state, once State has written it
 	lacks  *Lacks
 	store  *raft.FileSnapshotStore
 	lock   *os.File
 }
 
-// BeginRestore begins to fill a data folder from a backup. The folder must be empty or not exist,
-// or hold what an interrupted restoration has left, which is deleted. Finish or Abort ends the
-// restoration.
+// BeginRestore starts filling the data directory dir from a backup. dir must be empty or not exist, or hold only the
+// remains of an interrupted restore, which are deleted. The caller must call Finish or Abort.
 func BeginRestore(ctx context.Context, dir string, backup cluster.BackupID, cities dems.Cities) (*Restoration, error) {
 	if err := prepare(dir); err != nil {
 		return nil, err
@@ -132,7 +130,7 @@ func BeginRestore(ctx context.Context, dir string, backup cluster.BackupID, citi
 	return r, nil
 }
 
-// begin marks the folder, and deletes what an interrupted restoration has left.
+// begin writes restoring.json, and deletes the remains of an interrupted restore.
 func (r *Restoration) begin() error {
 	err := r.mark()
 	if err == nil {
@@ -147,13 +145,13 @@ func (r *Restoration) begin() error {
 	return nil
 }
 
-// mark writes restoring.json. No node has stopped, so the advice of WriteError would be wrong.
+// mark writes restoring.json. It doesn't use replaceFile, whose errors advise starting the node again.
 func (r *Restoration) mark() error {
 	data := encodeJSON(restoration{int(r.level), r.backup, r.cities, r.lacks})
 	return durable.Write(filepath.Join(r.dir, restoringFile), 0o600, data)
 }
 
-// checkEmpty makes sure that a folder holds nothing but what an interrupted restoration has left.
+// checkEmpty returns an error if dir holds anything but the remains of an interrupted restore.
 func checkEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -164,7 +162,7 @@ func checkEmpty(dir string) error {
 		switch name := entry.Name(); {
 		case name == "lost+found":
 		case name == restoringFile+".tmp", strings.HasPrefix(name, probePrefix):
-			// Left by a restoration that was interrupted before it wrote anything else.
+			// These are left by a restore that was interrupted before it wrote anything else.
 		case statErr == nil && (name == restoringFile || slices.Contains(restoredFolders, name)):
 		default:
 			return fmt.Errorf("data directory %s is not empty (it holds %s): a backup can only be restored into an "+
@@ -174,7 +172,7 @@ func checkEmpty(dir string) error {
 	return nil
 }
 
-// deleteContent deletes what a restoration fills a folder with.
+// deleteContent deletes the subdirectories that a restore fills.
 func (r *Restoration) deleteContent() (err error) {
 	for _, name := range restoredFolders {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(r.dir, name)))
@@ -182,7 +180,8 @@ func (r *Restoration) deleteContent() (err error) {
 	return err
 }
 
-// State writes the state that write returns, and marks the folder with its level.
+// State stores the state as a Raft snapshot, and records its feature level in restoring.json. write must write the
+// encoded state.
 func (r *Restoration) State(write func(io.Writer) error) error {
 	var head snapshotHead
 	sink, err := r.store.Create(raft.SnapshotVersionMax, r.backup.Index, restoredTerm, raft.Configuration{}, 0, nil)
@@ -203,7 +202,8 @@ func (r *Restoration) State(write func(io.Writer) error) error {
 	return nil
 }
 
-// Records adds the next level-1 records of a city, whole lines, to its log. The state comes first.
+// Records appends lines, which must be complete level-1 records, to the log of city. It must be called after State,
+// because the feature level determines where the log is stored.
 func (r *Restoration) Records(city dems.City, lines []byte) error {
 	file, err := os.OpenFile(r.logOf(city), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
@@ -213,7 +213,7 @@ func (r *Restoration) Records(city dems.City, lines []byte) error {
 	return errors.Join(err, file.Close())
 }
 
-// DropRecords deletes the records that a city has so far.
+// DropRecords deletes the records that Records has stored for city.
 func (r *Restoration) DropRecords(city dems.City) error { return os.RemoveAll(r.logOf(city)) }
 
 func (r *Restoration) logOf(city dems.City) string {
@@ -224,14 +224,14 @@ func (r *Restoration) logOf(city dems.City) string {
 	return filepath.Join(r.dir, folder, city.String()+".log")
 }
 
-// Lack records the history that the backup lacks.
+// Lack records in restoring.json which history is missing from the backup.
 func (r *Restoration) Lack(lacks Lacks) error {
 	r.lacks = &lacks
 	return r.mark()
 }
 
-// Finish makes the folder one that a node can be started with. After an error a node can start with
-// all of it or with nothing.
+// Finish syncs the directory, makes it available for a node to start with, and releases its lock. Even after an error,
+// a node never starts with only part of the backup.
 func (r *Restoration) Finish() error {
 	err := durable.SyncFolder(r.dir)
 	for _, name := range restoredFolders {
@@ -246,7 +246,7 @@ func (r *Restoration) Finish() error {
 	return errors.Join(durable.SyncFolder(r.dir), r.lock.Close())
 }
 
-// syncTree makes a folder and everything in it durable, if it exists.
+// syncTree makes a directory and everything in it durable, if it exists.
 func syncTree(dir string) error {
 	if !exists(dir) {
 		return nil
@@ -259,7 +259,7 @@ func syncTree(dir string) error {
 	})
 }
 
-// Abort deletes what was written. The folder itself stays.
+// Abort deletes what was written. The directory itself stays.
 func (r *Restoration) Abort() error {
 	err := r.deleteContent()
 	if err == nil {
@@ -268,7 +268,8 @@ func (r *Restoration) Abort() error {
 	return errors.Join(err, durable.SyncFolder(r.dir), r.lock.Close())
 }
 
-// adopt deletes restored.json when node.json says the same. A crash may have come between the two.
+// removeFile deletes restored.json, whose content is now in marker, the content of node.json. It first checks that the
+// two agree, because after a crash node.json may have been written by an earlier start.
 func (r *restoration) removeFile(dir string, marker *Marker) error {
 	if marker.Backup != r.Backup || marker.Incarnation != 1 {
 		return damaged("data directory %s holds %s, but %s says that it was restored from %s", dir, marker.Backup,
@@ -280,21 +281,21 @@ func (r *restoration) removeFile(dir string, marker *Marker) error {
 	return nil
 }
 
-// isSeed reports whether the folder has only what was restored from a backup: the incarnation has
-// no log yet.
+// isFreshlyRestored reports whether the directory holds only what was restored from a backup, and has no log entries
+// yet.
 func (f *Folder) isFreshlyRestored() bool {
 	return f.Marker.Backup != cluster.BackupID{} && f.Marker.IsFounder() && f.Extent.Last == 0 &&
 		f.Newest != nil && f.Newest.Index == f.Marker.Backup.Index
 }
 
-// StartFromBackup begins the log of a cluster that was restored from a backup. It follows on the
-// state with an entry that ends the old cluster, and the configuration of the new one. Nodes that
-// were restored from the same backup, and are given the same configuration, write the same.
+// StartFromBackup bootstraps the log of a freshly restored node. After the restored state, it appends an entry that
+// discards the old cluster's members and sessions, and then configuration, the Raft configuration of the new cluster.
+// Nodes that were restored from the same backup, and are given the same configuration, write identical entries.
 func (f *Folder) StartFromBackup(configuration raft.Configuration) error {
 	if !f.isFreshlyRestored() {
 		return errors.New("the data directory has not been restored from a backup, or has been used since")
 	}
-	// A crash after this one leaves a folder that is still a seed.
+	// After a crash between these two writes, the directory still counts as freshly restored, so both are repeated.
 	if err := f.Snapshots.configure(f.Newest.ID, configuration); err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 
 var testBackup = cluster.BackupID{Index: 812, Digest: cluster.Digest{1, 15: 2}}
 
-// beginRestoration begins to restore a backup into a folder and writes its state.
+// beginRestoration begins to restore a backup into a directory and writes its state.
 func beginRestoration(t *testing.T, dir string) *Restoration {
 	t.Helper()
 	r, err := BeginRestore(t.Context(), dir, testBackup, dems.DefaultCities())
@@ -40,7 +40,7 @@ func beginRestoration(t *testing.T, dir string) *Restoration {
 	return r
 }
 
-// restoredFolder returns a folder into which a backup was restored.
+// restoredFolder returns a directory into which a backup was restored.
 func restoredFolder(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "new", "n1")
@@ -58,7 +58,7 @@ func threeVoters() raft.Configuration {
 	return all
 }
 
-// expectRestored opens a folder that was restored and not used since, and returns it.
+// expectRestored opens a directory that was restored and not used since, and returns it.
 func expectRestored(t *testing.T, dir string) *Folder {
 	t.Helper()
 	folder := mustOpen(t, config(dir))
@@ -76,8 +76,7 @@ func expectRestored(t *testing.T, dir string) *Folder {
 	return folder
 }
 
-// TestRestoredFolderBelongsToFirstNode shows that a restored folder belongs to the first node that
-// opens it.
+// TestRestoredFolderBelongsToFirstNode shows that a restored directory belongs to the first node that opens it.
 func TestRestoredFolderBelongsToFirstNode(t *testing.T) {
 	dir := restoredFolder(t)
 	mustClose(t, expectRestored(t, dir))
@@ -127,7 +126,7 @@ func TestStartFromBackup(t *testing.T) {
 	}
 }
 
-// mustReopen opens a folder that is closed when the test ends.
+// mustReopen opens a directory that is closed when the test ends.
 func mustReopen(t *testing.T, dir string) *Folder {
 	t.Helper()
 	folder := mustOpen(t, config(dir))
@@ -135,8 +134,7 @@ func mustReopen(t *testing.T, dir string) *Folder {
 	return folder
 }
 
-// TestStartFromBackupNeedsRestoredFolder tries to start from a backup in an empty and in a used
-// folder.
+// TestStartFromBackupNeedsRestoredFolder tries to start from a backup in an empty and in a used directory.
 func TestStartFromBackupNeedsRestoredFolder(t *testing.T) {
 	empty := mustReopen(t, t.TempDir())
 	used := mustReopen(t, usedFolder(t, 1))
@@ -167,8 +165,8 @@ func TestCrashWhileTheLogBegins(t *testing.T) {
 	}
 }
 
-// TestCrashWhileARestoredFolderIsTakenOver leaves the files that each step leaves, without the next
-// step.
+// TestCrashWhileARestoredFolderIsTakenOver simulates a crash after each step of the first start in a restored
+// directory.
 func TestCrashWhileARestoredFolderIsTakenOver(t *testing.T) {
 	before := restoredFolder(t)
 	after := restoredFolder(t)
@@ -231,8 +229,8 @@ func TestRestorationIsWholeOrNothing(t *testing.T) {
 	mustClose(t, expectRestored(t, dir))
 }
 
-// TestRestorationInterruptedAtItsBeginning leaves the files of a restoration that was interrupted
-// while it marked the folder.
+// TestRestorationInterruptedAtItsBeginning leaves the files of a restoration that was interrupted while it marked the
+// directory.
 func TestRestorationInterruptedAtItsBeginning(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, restoringFile+".tmp"), "half")
@@ -314,7 +312,7 @@ func TestRestoringIntoAUsedFolder(t *testing.T) {
 	}
 }
 
-// TestRestoredFolderThatCannotBeUsed has a restored folder with something missing or damaged.
+// TestRestoredFolderThatCannotBeUsed has a restored directory with something missing or damaged.
 func TestRestoredFolderThatCannotBeUsed(t *testing.T) {
 	text := content(t, restoredFolder(t))[restoredFile]
 	taken := restoredFolder(t)
@@ -393,7 +391,7 @@ func TestCompactedRestoredLog(t *testing.T) {
 	}
 }
 
-// fromBackup returns removed.Statuses of a cluster that was restored from a backup.
+// fromBackup is like removed.Statuses, for a cluster that was restored from backup.
 func fromBackup(backup cluster.BackupID, next uint64, by ...cluster.NodeID) map[cluster.NodeID]cluster.NodeStatus {
 	all := removed.Statuses(next, by...)
 	for id, status := range all {
@@ -403,8 +401,8 @@ func fromBackup(backup cluster.BackupID, next uint64, by ...cluster.NodeID) map[
 	return all
 }
 
-// TestNextIncarnationBelongsToTheSameCluster empties folders with and without a past. They then
-// belong to the cluster that removed the node.
+// TestNextIncarnationBelongsToTheSameCluster empties used and unused directories. Afterwards, each belongs to the
+// cluster that removed the node.
 func TestNextIncarnationBelongsToTheSameCluster(t *testing.T) {
 	removal, err := quorum.ProveRemoval("n1", 1, removed.Nodes(), fromBackup(testBackup, 2, "n2", "n3"))
 	if err != nil {
@@ -435,8 +433,8 @@ func TestNextIncarnationBelongsToTheSameCluster(t *testing.T) {
 	}
 }
 
-// TestAnotherClusterEmptiesNothing has a cluster of the same names, which was restored from another
-// backup or from none, say that a node was removed.
+// TestAnotherClusterEmptiesNothing presents a proof of removal from another cluster with the same node IDs, which was
+// restored from a different backup or from none.
 func TestAnotherClusterEmptiesNothing(t *testing.T) {
 	other := cluster.BackupID{Index: 812, Digest: cluster.Digest{9}}
 	dirs := map[string]string{"restored, never started": restoredFolder(t), "restored": restoredFolder(t), "a member": restoredFolder(t), "never restored": usedFolder(t, 1)}

@@ -12,14 +12,15 @@ import (
 	"dems/node/internal/seal"
 )
 
-// earlierPrefix begins the name of a ReplacedFolder that has made room for data with a rollback.Note.
-// Only an operator deletes such a folder.
+// earlierPrefix, followed by a number, is the name to which an existing ReplacedFolder is renamed to make room for data
+// with a rollback.Note. Only an operator deletes such a directory.
 const earlierPrefix = ReplacedFolder + "-"
 
-// RolledBack returns the names of the folders of former data that hold committed entries which the
-// cluster has lost. ReplacedFolder comes first. The node never deletes or overwrites them.
+// RolledBack returns the names of the subdirectories of dir that hold committed entries which the cluster has lost,
+// because a majority of its nodes was rolled back. ReplacedFolder comes first. The node never deletes or overwrites
+// these directories.
 func RolledBack(dir string) (names []string) {
-	entries, _ := os.ReadDir(dir) // a node fails by itself if its folder cannot be read
+	entries, _ := os.ReadDir(dir) // if dir is unreadable, other code reports that
 	for _, entry := range entries {
 		name := entry.Name()
 		isFormer := name == ReplacedFolder || strings.HasPrefix(name, earlierPrefix)
@@ -30,25 +31,27 @@ func RolledBack(dir string) (names []string) {
 	return names
 }
 
+// hasNote reports whether dir has a rollback.Note, which says that other nodes contradict its committed entries.
 func hasNote(dir string) bool { return exists(filepath.Join(dir, rollback.NoteFile)) }
 
-// ownNote returns the note about the present data of a folder, and reports whether there is one.
+// ownNote returns the rollback.Note in dir, and reports whether there is one that concerns the current incarnation.
 func ownNote(dir string) (rollback.Note, bool) {
 	note, found := rollback.ReadNote(dir)
 	if !found {
 		return note, false
 	}
 
-	marker, _, _ := readMarker(dir) // whose has read it
+	marker, _, _ := readMarker(dir) // checkOwner has already reported any error
 	return note, note.IsOf(marker.Incarnation)
 }
 
-// keepRolledBack is keepReplaced for data with a note. It loses neither that data nor an earlier generation.
+// keepRolledBack is like keepReplaced, for data that has a rollback.Note. It never discards anything: if ReplacedFolder
+// already exists, it is renamed.
 func keepRolledBack(config *Config, note rollback.Note) error {
 	dir := config.Dir
 	replaced, partial := filepath.Join(dir, ReplacedFolder), filepath.Join(dir, partialFolder)
 
-	// Only an interrupted call has begun to delete the data, or has put it there.
+	// If raft.db is gone, or ReplacedFolder has the same note, an interrupted call has already saved the data.
 	if !exists(filepath.Join(dir, logFile)) || haveSameContent(dir, replaced, rollback.NoteFile) {
 		return durable.SyncFolder(dir)
 	}
@@ -75,7 +78,7 @@ func keepRolledBack(config *Config, note rollback.Note) error {
 	return nil
 }
 
-// isSameFile reports whether two folders have a small file with the same content.
+// haveSameContent reports whether the small file name exists in both directories, with the same content.
 func haveSameContent(one, other, name string) bool {
 	first, _ := readFile(one, name)
 	second, _ := readFile(other, name)
@@ -90,10 +93,13 @@ func freeEarlierName(dir string) string {
 	}
 }
 
-// forgetLostHistory removes what would tell the next incarnation of the entries of this one. A stored
-// topology from the lost history keeps its addresses, but gives way to the cluster's.
+// forgetLostHistory deletes the files that describe the removed incarnation's committed entries, so that the next
+// incarnation doesn't mistake them for its own.
 func forgetLostHistory(dir string) error {
 	note, isNoted := ownNote(dir)
+	// topology.json may come from entries that the cluster has lost. The next incarnation still needs its addresses.
+	// But a node accepts only a topology with a higher index, so lower the index to let the cluster's topology replace
+	// it.
 	if topology, err := StoredTopology(dir); isNoted && err == nil && topology.Index > note.Differs {
 		topology.Index = note.Differs
 		if err := replaceFile(dir, topologyFile, seal.Add(encodeJSON(&topology))); err != nil {

@@ -17,8 +17,8 @@ func writeNote(t *testing.T, dir string, incarnation uint64) {
 	write(t, filepath.Join(dir, rollback.NoteFile), fmt.Sprintf(`{"incarnation":%d,"committed":9}`, incarnation))
 }
 
-// TestLostEntriesSurviveEveryCrash empties a folder with a note beside an earlier generation, which has
-// a note, too, or has none.
+// TestLostEntriesSurviveEveryCrash empties a directory that has a rollback.Note, while replaced/ already holds earlier
+// data, with or without such a note.
 func TestLostEntriesSurviveEveryCrash(t *testing.T) {
 	for _, step := range append([]string{""}, Steps...) {
 		for _, want := range [][]string{{"replaced"}, {"replaced", "replaced-1"}} {
@@ -36,7 +36,7 @@ func TestLostEntriesSurviveEveryCrash(t *testing.T) {
 				emptyUntil(t, dir, 2, step)
 				mustClose(t, mustOpen(t, config(dir)))
 
-				// A later generation without a note displaces neither.
+				// Later data without a note overwrites neither of the two.
 				use(t, dir, 5)
 				time.Sleep(2 * ReplacedLifetime)
 				emptyUntil(t, dir, 3, "")

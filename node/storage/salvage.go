@@ -15,21 +15,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// smallestPage divides the page size of every system.
+// smallestPage is the smallest page size of any system. All others are multiples of it.
 const smallestPage = 4096
 
-// salvage is what a damaged raft.db still has. Entries and refusals carry checksums, so it looks for them in every
-// page, and needs neither the head of the file nor any pointer. Free pages often have a copy of a damaged entry.
+// salvage holds what could be rescued from a damaged raft.db. Log entries and refusals have their own checksums, so
+// they can be searched for in every page, without relying on the meta pages or on any pointer. Free pages often hold an
+// intact copy of a damaged entry.
 type salvage struct {
-	committed lineage.Lineage
-	entries   map[uint64]*raft.Log
-	last      uint64 // the highest index among them
+	committed lineage.Lineage      // the terms of the entries that are known to be committed
+	entries   map[uint64]*raft.Log // by index
+	last      uint64               // the highest index in entries
 
-	refusals    string
-	lastRefused uint64
+	refusals    string // the newest value found for keyRefusals
+	lastRefused uint64 // the index of the last refusal in that value
 }
 
-// salvageLog searches the file at path, which may be missing. It takes no entry that contradicts committed.
+// salvageLog searches the file at path, which may be missing. It ignores entries that contradict committed.
 func salvageLog(path string, committed lineage.Lineage) (*salvage, error) {
 	data, err := readDespiteErrors(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -60,7 +61,8 @@ func readDespiteErrors(path string) ([]byte, error) {
 func salvagePages(data []byte, committed lineage.Lineage) *salvage {
 	s := &salvage{committed: committed, entries: make(map[uint64]*raft.Log)}
 	for at := 0; at+pageHeaderBytes <= len(data); at += smallestPage {
-		// One of the two marks may be the damage.
+		// A leaf page is recognised by its flags. Those may be damaged, so a page is also searched if its ID matches
+		// its position.
 		if p := page(data[at:]); p.flags() == leafPage || p.id() == uint64(at/os.Getpagesize()) {
 			s.search(p, false)
 		}
@@ -68,8 +70,10 @@ func salvagePages(data []byte, committed lineage.Lineage) *salvage {
 	return s
 }
 
-// search takes what is intact in a leaf. It does not believe the count: the elements end where the first key begins.
+// search collects the intact entries and refusals in the leaf page p. isInline says that p is embedded in the value of
+// a bucket, and so contains no buckets itself.
 func (s *salvage) search(p page, isInline bool) {
+	// The count may be damaged. The elements end where the first key begins, which gives a second estimate.
 	count := p.count()
 	if first, fits := p.element(0, false); fits {
 		count = max(count, (first.begin-pageHeaderBytes)/elementBytes)
@@ -80,7 +84,7 @@ func (s *salvage) search(p page, isInline bool) {
 		case !fits:
 		case string(e.key) == keyRefusals:
 			s.takeRefusals(e)
-		case len(e.key) == binary.Size(s.last):
+		case len(e.key) == binary.Size(s.last): // the key of a log entry is its index
 			s.takeEntry(e.value)
 		case e.flags == bucketElement && !isInline && len(e.value) >= bucketHeaderBytes+pageHeaderBytes:
 			s.search(e.value[bucketHeaderBytes:], true)
@@ -88,7 +92,9 @@ func (s *salvage) search(p page, isInline bool) {
 	}
 }
 
-// takeEntry keeps an intact entry. Free pages may have entries that a later leader has overwritten.
+// takeEntry keeps the entry encoded in value, if it is intact. Free pages may hold entries that a later leader has
+// overwritten. So an entry is ignored if it contradicts s.committed, and of several with the same index, the one with
+// the highest term is kept.
 func (s *salvage) takeEntry(value []byte) {
 	entry := new(raft.Log)
 	if codec.NewDecoderBytes(value, new(codec.MsgpackHandle)).Decode(entry) != nil || verify(entry) != nil {
@@ -104,7 +110,8 @@ func (s *salvage) takeEntry(value []byte) {
 	s.entries[entry.Index], s.last = entry, max(s.last, entry.Index)
 }
 
-// takeRefusals keeps the version of the refusals that reaches furthest.
+// takeRefusals keeps the list of refusals in e, if it is intact and ends at a higher index than any found so far. Free
+// pages may hold older versions of the list.
 func (s *salvage) takeRefusals(e element) {
 	value, err := openValue(e.key, e.value)
 	if err != nil {
@@ -117,7 +124,8 @@ func (s *salvage) takeRefusals(e element) {
 	}
 }
 
-// reach returns the last index of the entries that continue index and term without a gap.
+// reach returns the index of the last entry that can be applied to a state at index and term. It stops at the first
+// missing entry, and at one whose term is lower than its predecessor's.
 func (s *salvage) reach(index, term uint64) uint64 {
 	for next := s.entries[index+1]; next != nil && next.Term >= term; next = s.entries[index+1] {
 		index, term = next.Index, next.Term
@@ -135,7 +143,7 @@ func (s *salvage) from(index uint64) (entries []*raft.Log) {
 	return entries
 }
 
-// GetLog is that of a raft.LogStore.
+// GetLog is like the method of raft.LogStore.
 func (s *salvage) GetLog(index uint64, entry *raft.Log) error {
 	if s.entries[index] == nil {
 		return raft.ErrLogNotFound

@@ -26,8 +26,8 @@ func contentOf(t testing.TB, path string) []byte {
 	return data
 }
 
-// TestEveryBitOfThePageHeads turns the bits of each page's header and first elements. The node has all entries or
-// refuses, and salvage loses at most the one entry whose element was hit.
+// TestEveryBitOfThePageHeads flips each bit of each page's header and first elements. The node must either have all
+// entries or refuse to start, and salvage may lose only the entry whose element was hit.
 func TestEveryBitOfThePageHeads(t *testing.T) {
 	const last = 30
 	dir := t.TempDir()
@@ -84,7 +84,7 @@ func FuzzPages(f *testing.F) {
 	f.Add(uint8(2), uint8(10), []byte{0xff, 0xff})
 	f.Fuzz(func(t *testing.T, number, offset uint8, patch []byte) {
 		data := bytes.Clone(whole)
-		body := data[2*os.Getpagesize():] // checkMeta guards the head
+		body := data[2*os.Getpagesize():] // checkMeta protects the two meta pages
 		copy(body[(int(number)*os.Getpagesize()+int(offset))%len(body):], patch)
 
 		_ = new(structure).read(data) // must return
@@ -113,14 +113,14 @@ func TestFullDiskAtTheFirstWrite(t *testing.T) {
 	}
 }
 
-// A turned bit is noticed, unless it hits the name of the checksum or white space, and so changes no value.
+// A flipped bit is detected, unless it hits the name of the checksum field or white space, and so changes no value.
 func TestEveryBitOfASealedFile(t *testing.T) {
 	dir := t.TempDir()
 	folder := mustOpen(t, config(dir))
 	mustClose(t, folder)
 	path := filepath.Join(dir, markerFile)
 
-	write(t, path, string(encodeJSON(folder.Marker))) // as an earlier program has
+	write(t, path, string(encodeJSON(folder.Marker))) // without a checksum, as an earlier version wrote it
 	mustClose(t, mustOpen(t, config(dir)))
 	whole := contentOf(t, path)
 
@@ -139,7 +139,7 @@ func TestEveryBitOfASealedFile(t *testing.T) {
 	}
 }
 
-// The node was always started with one peer at most, so only the folder tells how far the cluster has grown.
+// The node was always started with at most one peer, so only the data directory shows how far the cluster has grown.
 func TestAdviceFitsTheMembers(t *testing.T) {
 	for members, want := range []string{"Only if other nodes", "the only one", "is not a majority", "replace this node"} {
 		alone := config(t.TempDir())

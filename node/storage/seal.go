@@ -9,7 +9,7 @@ import (
 	"dems/node/internal/seal"
 )
 
-// isSealed reports whether a file has a checksum, right or wrong.
+// isSealed reports whether the JSON file name in dir has a checksum (see package seal). It doesn't verify the checksum.
 func isSealed(dir, name string) bool {
 	data, _ := readFile(dir, name)
 	return bytes.Contains(data, []byte(`"checksum":`))
@@ -24,7 +24,7 @@ func sealFile(dir, name string) error {
 	return replaceFile(dir, name, seal.Add(data))
 }
 
-// sealAll adds the checksums that an earlier program has not written.
+// sealAll adds checksums to the JSON files that an earlier version has written without one.
 func (f *Folder) sealAll(dir string) error {
 	err := errors.Join(sealFile(dir, markerFile), sealFile(dir, topologyFile))
 	if f.Newest == nil {

@@ -26,27 +26,29 @@ import (
 
 const (
 	snapshotFolder  = election.SnapshotFolder
-	retainSnapshots = 2 // the older one stands in if the newest is damaged
+	retainSnapshots = 2 // the older one is a fallback in case the newest is damaged
 )
 
 // Snapshots keeps the snapshots in DIR/snapshots. It implements raft.SnapshotStore.
 //
-// Raft's store trusts each meta.json. A damaged one would hide its snapshot, or make it the
-// newest for ever. So descriptions are listed from memory, and old snapshots are deleted by their names.
+// It wraps raft.FileSnapshotStore, which trusts each meta.json. A damaged one could hide its snapshot, or make it look
+// like the newest forever. So List returns the metadata from memory, and old snapshots are chosen for deletion by the
+// term and index in their directory names.
 type Snapshots struct {
 	store    *raft.FileSnapshotStore
-	dir      string // of the node
+	dir      string // the data directory
 	fail     func(error)
 	marking  *marking
 	deletion *Deletion
-	naming   chan struct{} // full while a snapshot gets its name
+	naming   chan struct{} // a lock, held while Create chooses a name
 
 	mu         sync.Mutex
-	known      []*raft.SnapshotMeta     // as they were when they were written or the folder was opened; newest first
+	known      []*raft.SnapshotMeta     // the metadata as it was when it was written or first read; newest first
 	unfinished map[string]*snapshotSink // the open sinks, by ID
 }
 
 func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshots, error) {
+	// With this retention limit, Raft's store never deletes a snapshot. commit does that instead.
 	store, err := raft.NewFileSnapshotStoreWithLogger(dir, math.MaxInt, election.NewLogger(logger))
 	if err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
@@ -55,8 +57,9 @@ func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshot
 		unfinished: map[string]*snapshotSink{}}, nil
 }
 
-// Create implements raft.SnapshotStore. A node may take and receive a snapshot of the same index at
-// once. Create waits so that they get different names.
+// Create implements raft.SnapshotStore. A snapshot's name consists of its term, its index and the time in milliseconds.
+// A node may take one snapshot and receive another for the same index simultaneously, so Create waits briefly to give
+// them different names.
 func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, transport raft.Transport,
 ) (raft.SnapshotSink, error) {
@@ -91,10 +94,10 @@ func (s *Snapshots) OlderIndex() uint64 {
 	return 0
 }
 
-// Bytes returns how much of the disk the snapshots take, unfinished ones too.
+// Bytes returns the disk space that the snapshots use, including unfinished ones.
 func (s *Snapshots) Bytes() (total uint64) {
 	dir := filepath.Join(s.dir, snapshotFolder)
-	folders, _ := os.ReadDir(dir) // what cannot be seen does not count
+	folders, _ := os.ReadDir(dir) // files that cannot be read are not counted
 	for _, folder := range folders {
 		if info, err := os.Stat(filepath.Join(dir, folder.Name(), election.SnapshotStateFile)); err == nil {
 			total += uint64(info.Size())
@@ -103,7 +106,7 @@ func (s *Snapshots) Bytes() (total uint64) {
 	return total
 }
 
-// learn reads the description of a snapshot that was just written.
+// loadMeta reads the metadata of the snapshot id, which was just written, into s.known.
 func (s *Snapshots) loadMeta(id string) error {
 	listed, err := s.store.List()
 	if err != nil {
@@ -119,7 +122,7 @@ func (s *Snapshots) loadMeta(id string) error {
 	return fmt.Errorf("snapshot %s cannot be listed", id)
 }
 
-// describe replaces what is known of a snapshot. Nil forgets it.
+// setMeta replaces the metadata of the snapshot id in s.known. If meta is nil, it removes the snapshot from the list.
 func (s *Snapshots) setMeta(id string, meta *raft.SnapshotMeta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,7 +135,8 @@ func (s *Snapshots) setMeta(id string, meta *raft.SnapshotMeta) {
 	s.known = s.known[:min(len(s.known), retainSnapshots)]
 }
 
-// keep lists a snapshot that was just written, and deletes the oldest ones.
+// commit adds a checksum to the meta.json of the snapshot id, which was just written, and adds the snapshot to the
+// list. It then deletes all but the newest retainSnapshots snapshots.
 func (s *Snapshots) commit(id string) error {
 	if err := sealFile(filepath.Join(s.dir, snapshotFolder, id), election.SnapshotMetaFile); err != nil {
 		return err
@@ -164,9 +168,11 @@ func newestFirst(a, b *raft.SnapshotMeta) int {
 	return -cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index), cmp.Compare(a.ID, b.ID))
 }
 
-// Open implements raft.SnapshotStore. Received knows the reader.
+// Open implements raft.SnapshotStore. It also verifies meta.json. Passing the reader to Received yields the snapshot's
+// metadata.
 func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	description, _ := readFile(filepath.Join(s.dir, snapshotFolder, id), election.SnapshotMetaFile) // the store reports it
+	// If the file is unreadable, s.store.Open reports that below.
+	description, _ := readFile(filepath.Join(s.dir, snapshotFolder, id), election.SnapshotMetaFile)
 	if err := seal.Check(description); err != nil {
 		return nil, nil, fmt.Errorf("its %s has a %w", election.SnapshotMetaFile, err)
 	}
@@ -184,7 +190,8 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return meta, &snapshotReader{reader, meta}, nil
 }
 
-// Remove deletes a snapshot. One that cannot be used has to go, or the next start would fail on it.
+// Remove deletes the snapshot id. Callers must remove a snapshot that turns out to be unusable, or the next start would
+// fail on it.
 func (s *Snapshots) Remove(id string) error {
 	s.setMeta(id, nil)
 	folder := filepath.Join(s.dir, snapshotFolder)
@@ -194,23 +201,24 @@ func (s *Snapshots) Remove(id string) error {
 	return durable.SyncFolder(folder)
 }
 
-// snapshotSink reports writes that fail.
+// snapshotSink wraps Raft's sink. It syncs the file as it grows, and reports failed writes to the node.
 type snapshotSink struct {
 	raft.SnapshotSink
 	snapshots *Snapshots
-	sync      func(path string) error
+	sync      func(path string) error // durable.SyncFolder, which also syncs files, unless a test replaces it
 	head      snapshotHead
-	written   int64  // bytes
-	tail      []byte // the last of them, for ReadUnfinished
-	unsynced  int    // bytes
-	isClosed  bool   // Raft closes a sink again after the state machine has
+	written   int64  // the number of bytes written
+	tail      []byte // the last of those bytes, for ReadUnfinished
+	unsynced  int    // the number of bytes written since the last sync
+	isClosed  bool   // Raft closes the sink again after the state machine has closed it
 }
 
-// syncedBytes is how much of a snapshot goes to the disk at a time. The log's writes would wait behind
-// one sync of a large snapshot.
+// syncedBytes is how much of a snapshot is written between two syncs. If a large snapshot were synced all at once,
+// writes to the Raft log would have to wait for it.
 const syncedBytes = 4 << 20
 
-// Write gives a snapshot up before it fills the disk. The node can serve without it, but not without its log.
+// Write fails before the snapshot fills the disk. The node can keep serving without a new snapshot, but not without
+// room for its log.
 func (s *snapshotSink) Write(data []byte) (int, error) {
 	if !resources.Fits(s.snapshots.dir, len(data)) {
 		return 0, fmt.Errorf("the disk of %s has no room for a snapshot: free some space", s.snapshots.dir)
@@ -227,12 +235,13 @@ func (s *snapshotSink) Write(data []byte) (int, error) {
 	return n, s.report(err)
 }
 
-// stateFile returns the file into which Raft writes, under the name that it has until Close.
+// stateFile returns the temporary path of the file that Raft writes the state to. Close renames its directory.
 func (s *snapshotSink) stateFile() string {
 	return filepath.Join(s.snapshots.dir, snapshotFolder, s.ID()+".tmp", election.SnapshotStateFile)
 }
 
-// Close marks the folder with the snapshot's level before the snapshot gets its name.
+// Close completes the snapshot. It records the snapshot's feature level in node.json before Raft gives the snapshot its
+// final name.
 func (s *snapshotSink) Close() error {
 	if s.isClosed {
 		return nil
@@ -243,7 +252,8 @@ func (s *snapshotSink) Close() error {
 	if err := s.snapshots.marking.raise(s.head.level()); err != nil {
 		return errors.Join(s.report(err), s.Cancel())
 	}
-	// Raft syncs both files and the folder above, but not the folder that has their names.
+	// Raft syncs both files and the directory snapshots/, but not the snapshot's own directory, which holds the files'
+	// names.
 	if err := s.sync(filepath.Dir(s.stateFile())); err != nil {
 		return errors.Join(s.report(err), s.Cancel())
 	}
@@ -261,8 +271,8 @@ func (s *snapshotSink) Cancel() error {
 
 func (s *snapshotSink) report(err error) error { return s.snapshots.report(err) }
 
-// report stops the node after a failed write, and returns err. Deleted files only fail the snapshot, because the rest
-// of the folder may be deleted next, and the node's memory is the last copy then.
+// report stops the node if err is a failed write, and returns err. If files were deleted, only the snapshot fails. The
+// rest of the data directory may be deleted next, and the node's memory would then be the last copy.
 func (s *Snapshots) report(err error) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !s.deletion.Check() {
 		s.fail(WriteError("snapshot", s.dir, err))
@@ -270,8 +280,9 @@ func (s *Snapshots) report(err error) error {
 	return err
 }
 
-// newest checks all snapshots against their checksums and returns the newest, nil if there is none.
-// Raft would use an older one instead, although the entries after it may be gone.
+// newest verifies the checksums of the snapshots in all, which are sorted newest first, and fills s.known. It returns
+// the newest snapshot, or nil if there is none. If that one is damaged, it returns an error. Raft would silently fall
+// back on an older snapshot, although the log may no longer have the entries after it.
 func (s *Snapshots) newest(all []election.SnapshotName, logger *slog.Logger) (*raft.SnapshotMeta, error) {
 	var newest *raft.SnapshotMeta
 	for i, snapshot := range all {
@@ -310,8 +321,8 @@ func (s *Snapshots) newest(all []election.SnapshotName, logger *slog.Logger) (*r
 	return newest, nil
 }
 
-// configure gives a snapshot a configuration. Nodes that are sent the snapshot ask these members
-// whether it is right.
+// configure writes configuration into the meta.json of the restored snapshot id, which has none yet. A node that
+// receives the snapshot needs it to know which voters can confirm the snapshot's state.
 func (s *Snapshots) configure(id string, configuration raft.Configuration) error {
 	dir := filepath.Join(s.dir, snapshotFolder, id)
 	data, err := os.ReadFile(filepath.Join(dir, election.SnapshotMetaFile))
@@ -327,13 +338,14 @@ func (s *Snapshots) configure(id string, configuration raft.Configuration) error
 	return s.loadMeta(id)
 }
 
-// snapshotReader reads a snapshot, and says which one it is.
+// snapshotReader is a reader for a snapshot that also carries its metadata, for Received.
 type snapshotReader struct {
 	io.ReadCloser
 	meta *raft.SnapshotMeta
 }
 
-// Received returns which snapshot a state machine is given to restore.
+// Received returns the metadata of the snapshot behind reader, which must be the reader that Raft has passed to the
+// state machine's Restore.
 func Received(reader io.ReadCloser) (*raft.SnapshotMeta, error) {
 	if opened, ok := election.OpenedSnapshot(reader).(*snapshotReader); ok {
 		return opened.meta, nil

@@ -45,7 +45,7 @@ func TestLargeSnapshotIsSyncedInPieces(t *testing.T) {
 	}
 }
 
-// On some file systems, the sync of a file does not keep its name.
+// On some file systems, syncing a file doesn't make its directory entry durable.
 func TestSnapshotGetsItsNameAfterThoseOfItsFilesAreSynced(t *testing.T) {
 	folder := mustOpen(t, config(t.TempDir()))
 	defer mustClose(t, folder)

@@ -22,33 +22,33 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// ErrNoData means that a folder has neither a snapshot nor a log entry.
+// ErrNoData means that a directory has neither a snapshot nor a log entry.
 var ErrNoData = errors.New("holds no data")
 
-// ErrAboveNodes means that a folder is no data folder, but holds some.
+// ErrAboveNodes means that a directory is not a data directory itself, but contains the data directories of nodes.
 var ErrAboveNodes = errors.New("specify the data directory of a single node")
 
-// Stopped is the data folder of a stopped node, open for reading only. Its errors name the file. They
-// never advise to replace the node, because the folder may be the last copy.
+// Stopped is the data directory of a stopped node, opened read-only. Its errors say which file they concern. They never
+// advise replacing the node, because the directory may be the last copy of the data.
 type Stopped struct {
-	Cities dems.Cities // with which a log without a snapshot begins
-	Notes  []string    // about damage that does no harm, and entries that are left out
+	Cities dems.Cities // the initial cities, for replaying a log without a snapshot
+	Notes  []string    // for the operator: harmless damage, and entries that are left out
 
 	dir    string
 	lock   *os.File
-	all    []election.SnapshotName // the newest first
-	base   election.SnapshotName   // to begin with; zero if there is no snapshot
+	all    []election.SnapshotName // the snapshots, newest first
+	base   election.SnapshotName   // where reading begins: normally all[0], or zero for the empty state
 	extent Extent
 
-	hasLog    bool             // a restored folder gets raft.db at its first start
-	backup    cluster.BackupID // from which the cluster was restored
-	committed lineage.Lineage
+	hasLog    bool             // false for a restored directory that no node has opened, which has no raft.db
+	backup    cluster.BackupID // the backup that the cluster was restored from, if any
+	committed lineage.Lineage  // the content of rollback.CommittedFile
 	applied   applied
-	salvaged  *salvage // has the entries, if raft.db is damaged
+	salvaged  *salvage // replaces raft.db as the source of entries if that is damaged; otherwise nil
 	loss      *Loss
 }
 
-// OpenStopped checks a data folder and locks it, so that no node starts with it. It writes nothing.
+// OpenStopped checks a data directory and locks it, so that no node starts with it. It writes nothing.
 func OpenStopped(ctx context.Context, dir string) (*Stopped, error) {
 	lock, err := Lock(ctx, dir)
 	if err != nil {
@@ -65,7 +65,7 @@ func OpenStopped(ctx context.Context, dir string) (*Stopped, error) {
 // Refusals returns what Log.SetRefusals has stored last, or "".
 func (s *Stopped) Refusals() string { return s.extent.Refusals }
 
-// Close unlocks the folder.
+// Close unlocks the directory.
 func (s *Stopped) Close() error { return s.lock.Close() }
 
 func (s *Stopped) check(ctx context.Context) (err error) {
@@ -83,17 +83,17 @@ func (s *Stopped) check(ctx context.Context) (err error) {
 	return s.examine(ctx)
 }
 
-// readCities reads the first cities from node.json, restored.json or topology.json. It reports whether a node has
-// opened the folder.
+// readCities sets s.Cities from node.json or restored.json, or from topology.json if node.json is damaged or missing.
+// It reports whether a node has ever opened the directory.
 func (s *Stopped) readCities() (marked bool, err error) {
 	marked, err = s.readOwnCities()
 	topology, unreadable := readTopology(s.dir, true)
-	if unreadable != nil || !topology.HasID() { // a backup does not need it
+	if unreadable != nil || !topology.HasID() { // recovery can do without topology.json
 		return marked, err
 	}
 
 	path := filepath.Join(s.dir, topologyFile)
-	if errors.Is(err, ErrReplace) {
+	if errors.Is(err, ErrReplace) { // node.json is damaged or missing
 		s.Notes = append(s.Notes, fmt.Sprintf("%v; the cities are taken from %s", withoutAdvice(err), path))
 		s.Cities, err = dems.ParseCities(topology.FirstCities)
 		return true, err
@@ -110,7 +110,7 @@ func (s *Stopped) readCities() (marked bool, err error) {
 	return marked, marker.checkCities(s.dir, &topology)
 }
 
-// readOwnCities is readCities without topology.json.
+// readOwnCities is like readCities, but doesn't use topology.json.
 func (s *Stopped) readOwnCities() (marked bool, err error) {
 	marker, marked, err := readMarker(s.dir)
 	if err != nil {
@@ -139,8 +139,8 @@ func (s *Stopped) readOwnCities() (marked bool, err error) {
 	return marked, nil
 }
 
-// explainUnmarked returns the error for a folder without node.json. It may be one level above the
-// folders of the nodes, as that of a development cluster is.
+// explainUnmarked returns the error for a directory without node.json. The user may have specified the parent of the
+// nodes' directories, such as the directory of a development cluster, in which case the error lists them.
 func explainUnmarked(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -169,8 +169,8 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// BeginBefore has ReadSnapshot and ReadEntries begin with the newest state before an index: a snapshot, or the empty
-// state if the log is whole. It returns the index of that state, or false if there is none.
+// BeginBefore makes ReadSnapshot and ReadEntries begin with the newest state before index. That is a snapshot, or the
+// empty state if the log still starts at entry 1. It returns the index of that state, and reports whether there is one.
 func (s *Stopped) BeginBefore(index uint64) (begin uint64, exists bool) {
 	for _, snapshot := range s.all {
 		if snapshot.Index < index {
@@ -186,7 +186,8 @@ func (s *Stopped) BeginBefore(index uint64) (begin uint64, exists bool) {
 	return 0, true
 }
 
-// Continues reports whether the log has all that follows the state that reading begins with.
+// Continues reports whether the log has every entry from the state with which reading begins up to the newest snapshot.
+// That can be false after BeginBefore has chosen an older state.
 func (s *Stopped) Continues() bool {
 	if len(s.all) == 0 || s.base == s.all[0] {
 		return true
@@ -194,8 +195,9 @@ func (s *Stopped) Continues() bool {
 	return !s.extent.stale && s.extent.First <= s.base.Index+1 && s.extent.Last >= s.all[0].Index
 }
 
-// ReadSnapshot calls restore with the state of the newest snapshot, if there is one. Restore reads the
-// state to its end, verifies it, and returns its index.
+// ReadSnapshot calls restore with the snapshot with which reading begins, if there is one. That is the newest, unless
+// BeginBefore or SkipSnapshot has chosen another. restore must read the state to its end, verify it, and return its
+// index.
 func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)) error {
 	if s.base.ID == "" {
 		return nil
@@ -227,16 +229,16 @@ func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)
 		return nil
 	case errors.Is(err, fs.ErrPermission): // the file may be intact
 		return snapshotError{fmt.Errorf("snapshot: %w", err)}
-	case index == s.base.Index: // the state has checksums of its own, and is the one that its folder names
+	// Only meta.json is damaged. The state has passed its own checksums, and its index matches the directory's name.
+	case index == s.base.Index:
 		s.Notes = append(s.Notes, fmt.Sprintf("%s is damaged (%v); the snapshot is intact without it", path, err))
 		return nil
 	}
 	return snapshotError{fmt.Errorf("%s is damaged, or %s is not its state: %w", path, state.Name(), err)}
 }
 
-// ReadEntries calls apply with each entry that continues the newest snapshot, in order. Raft does not
-// store the commit index, so the last ones may be uncommitted. Entries that the snapshot proves to be
-// uncommitted are left out.
+// ReadEntries calls apply with each entry after the snapshot of ReadSnapshot, in order. Raft does not store the commit
+// index, so the last entries may be uncommitted. Entries that the snapshot proves to be uncommitted are left out.
 func (s *Stopped) ReadEntries(ctx context.Context, apply func(*raft.Log) error) error {
 	if s.extent.Last <= s.base.Index || !s.Continues() {
 		return nil
@@ -264,8 +266,8 @@ func (s *Stopped) ReadEntries(ctx context.Context, apply func(*raft.Log) error) 
 			return withoutAdvice(corruptAt(path, index, err))
 		}
 
-		// Terms never fall within one history. This finds a stale tail whose entry at the snapshot's
-		// index has been compacted away.
+		// Terms never decrease in a valid log, so this entry and the rest were never committed. s.extent.stale misses
+		// this case if the entry at the snapshot's index has been compacted away.
 		if entry.Term < term {
 			s.noteStale(index)
 			return nil

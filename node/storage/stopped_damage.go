@@ -13,31 +13,32 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Loss describes the entries that damage has taken from the end of what a stopped node's folder can give.
+// Loss describes the entries at the end of a stopped node's log that cannot be recovered because of damage.
 type Loss struct {
-	Finding string // names the files
-	// First and Last are the indexes. Last is below First if none is known to be lost, but no file shows where the
-	// log has ended.
+	Finding string // describes the damage, and which files it concerns
+	// First and Last are the range of lost indexes. Last is less than First if no entry is known to be lost, but a loss
+	// can't be ruled out, because no file shows where the log ended.
 	First, Last uint64
-	Intact      []*raft.Log // those among them that can still be read, in order
-	// IsDamaged is false if all files are valid, and the log is merely older than the others.
+	Intact      []*raft.Log // the entries in that range that are still readable, in order
+	// IsDamaged is false if all files are valid, and raft.db is merely older than the others.
 	IsDamaged bool
 }
 
-// Loss returns what ReadEntries cannot give, or nil.
+// Loss describes the entries that ReadEntries cannot provide. It returns nil if none is lost.
 func (s *Stopped) Loss() *Loss { return s.loss }
 
 // IsLogDamaged reports whether raft.db is corrupt, or older than the other files.
 func (s *Stopped) IsLogDamaged() bool { return s.salvaged != nil || s.loss != nil }
 
-// SkipSnapshot gives up the newest snapshot if cause is the error of ReadSnapshot about its damage. Reading then begins
-// with the state before it. Otherwise, or if there is no such state, it returns an error.
+// SkipSnapshot falls back on the state before the newest snapshot, after ReadSnapshot has failed with cause. It returns
+// an error if cause is not about damage to the newest snapshot, or if there is no earlier state to begin with.
 func (s *Stopped) SkipSnapshot(ctx context.Context, cause error) error {
 	_, isDamaged := errors.AsType[snapshotError](cause)
 	if !isDamaged || errors.Is(cause, fs.ErrPermission) || s.base != s.all[0] {
 		return cause
 	}
 
+	// The snapshot's name still proves that the node has applied the log up to its index.
 	if s.base.Index > s.applied.index {
 		s.applied.index, s.applied.file = s.base.Index, filepath.Join(s.dir, snapshotFolder, s.base.ID)
 	}
@@ -58,7 +59,8 @@ type snapshotError struct{ error }
 
 func (e snapshotError) Unwrap() error { return e.error }
 
-// examine finds out how far the log continues the newest snapshot, and what is lost.
+// examine makes reading begin with the newest snapshot in s.all. It finds out how far the log continues from there, and
+// which entries are lost.
 func (s *Stopped) examine(ctx context.Context) error {
 	s.base, s.loss, s.salvaged = election.SnapshotName{}, nil, nil
 	if len(s.all) > 0 {
@@ -88,13 +90,14 @@ func (s *Stopped) examine(ctx context.Context) error {
 	return nil
 }
 
-// readExtent checks the log as a starting node does.
+// readExtent checks the log at path as a starting node does, and sets s.extent.
 func (s *Stopped) readExtent(ctx context.Context, path string) error {
 	if !s.hasLog {
 		return nil
 	}
 
-	file, err := os.Open(path) // checkLog would call a file corrupt that this user may not read
+	// Open the file first, because checkLog would report a lack of permission as corruption.
+	file, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return damaged("raft log %s is missing", path)
 	}
@@ -107,16 +110,20 @@ func (s *Stopped) readExtent(ctx context.Context, path string) error {
 	return err
 }
 
-// salvage takes the entries from the pages of raft.db. Unless the log mayContinue the snapshot, they are only listed.
+// salvage searches the pages of raft.db for intact entries, because the log is unusable for the reason in finding. It
+// then sets s.extent and s.loss. If mayContinue is false, the log is known not to continue from the snapshot, so the
+// entries are only listed in the Loss, and not applied.
 func (s *Stopped) salvage(finding error, mayContinue bool) (err error) {
 	if s.salvaged, err = salvageLog(filepath.Join(s.dir, logFile), s.committed); err != nil {
 		return err
 	}
 
-	reach := s.base.Index
+	reach := s.base.Index // the last index that can be recovered
 	if mayContinue {
 		reach = s.salvaged.reach(s.base.Index, s.base.Term)
 	}
+	// The log of a restored cluster starts after the backup. If the restored snapshot is lost, the backup can replace
+	// it.
 	if first := s.salvaged.entries[s.backup.Index+1]; reach == 0 && s.backup.Index > 0 && first != nil {
 		return fmt.Errorf("%w; the log continues the backup with the sequence %d: restore that into a spare "+
 			"directory, copy its %s/ into this one, and run recover again", finding, s.backup.Index, snapshotFolder)
@@ -134,6 +141,7 @@ func (s *Stopped) salvage(finding error, mayContinue bool) (err error) {
 	if damage, found := errors.AsType[entryError](finding); found {
 		last = max(last, damage.index)
 	}
+	// Without rollback.CommittedFile, nothing shows where the log ended, so a loss couldn't be ruled out.
 	if reach >= last && len(s.committed) > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("%v; all entries that the node is known to have applied were found", finding))
 		return nil
@@ -142,7 +150,7 @@ func (s *Stopped) salvage(finding error, mayContinue bool) (err error) {
 	return nil
 }
 
-// metaOf returns what the name of a snapshot says, or nil for the zero name.
+// metaOf returns the metadata that the name of a snapshot contains, or nil for the zero name.
 func metaOf(name election.SnapshotName) *raft.SnapshotMeta {
 	if name.ID == "" {
 		return nil

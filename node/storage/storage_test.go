@@ -180,7 +180,7 @@ func TestFolderOfAnotherNode(t *testing.T) {
 	}
 }
 
-// expect expects that a folder is refused with an error that contains a text.
+// expect checks that Open fails with an error that contains want.
 func expect(t *testing.T, config Config, want string) {
 	t.Helper()
 	folder, err := Open(t.Context(), config)
@@ -212,8 +212,8 @@ func TestFolderThatCannotBeUsed(t *testing.T) {
 	expect(t, config(folder), "is not a file")
 }
 
-// TestFolderThatCannotBeWritten takes the right to write away. Root, who needs no rights, gets a
-// read-only mount.
+// TestFolderThatCannotBeWritten removes the write permission. If the test runs as root, it uses a read-only mount
+// instead.
 func TestFolderThatCannotBeWritten(t *testing.T) {
 	dir := t.TempDir()
 	mustClose(t, mustOpen(t, config(dir)))
@@ -270,8 +270,7 @@ func TestOpenEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// TestCrashWhileTheFolderIsMade leaves the files that each step of making a folder leaves, without
-// the next step.
+// TestCrashWhileTheFolderIsMade simulates a crash after each step of creating a data directory.
 func TestCrashWhileTheFolderIsMade(t *testing.T) {
 	t.Run("raft.db without node.json", func(t *testing.T) {
 		dir := t.TempDir()
@@ -312,7 +311,7 @@ func remove(t *testing.T, path string) {
 	}
 }
 
-// TestIncompleteFolders removes parts of a folder that has a log from 1 to 20 and a snapshot at 10.
+// TestIncompleteFolders removes parts of a directory that has a log from 1 to 20 and a snapshot at 10.
 func TestIncompleteFolders(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(t *testing.T, dir string)

@@ -7,14 +7,16 @@ import (
 	"os"
 )
 
-// tailBytes is how much of the end of a snapshot its sink remembers. It exceeds the buffer of Raft's sink.
+// tailBytes is how much of the end of a snapshot its sink keeps in memory. It must exceed the write buffer of Raft's
+// sink.
 const tailBytes = 16 << 10
 
 // ReadUnfinished calls read with everything that was written to the snapshot id, whose sink must still be open. Only
 // the goroutine that writes the snapshot may call it.
 //
-// Closing the sink makes the snapshot the one that the next start loads, so a check has to come first. Until then, Raft
-// keeps the last bytes in a buffer that cannot be flushed. Those come from memory, and all others from the file.
+// This lets the caller verify a snapshot before closing the sink makes it the one that the next start loads. Until
+// then, Raft keeps the last bytes in a buffer that cannot be flushed. ReadUnfinished takes those bytes from the sink's
+// own copy, and the rest from the file.
 func (s *Snapshots) ReadUnfinished(id string, read func(io.Reader) error) error {
 	s.mu.Lock()
 	sink := s.unfinished[id]
