@@ -19,8 +19,10 @@
 // After a restart, a node serves no reads until it has caught up with the state that it had before. It stops serving
 // permanently if a disk write fails or an entry cannot be applied. The package never decides what a command does
 // (package fsm does), and never talks to clients. Only front ends do, which call the nodes through package transport
-// and compare their results.  Open starts no goroutine. Run first makes sure that the same node isn't already running
-// elsewhere. It then starts the goroutines of the archive, and those that watch the socket, the node's health and the
-// appearance of a twin. It starts Raft and the remaining goroutines once the node has joined its cluster. All of them
-// have exited when Run returns, unless one hangs; see ErrBug.
+// and compare their results.
+//
+// Open starts no goroutine. Run first makes sure that the same node isn't already running elsewhere. It then starts the
+// goroutines of the archive, and those that watch the socket, the node's health and the appearance of a twin. It starts
+// Raft and the remaining goroutines once the node has joined its cluster. All of them have exited when Run returns,
+// unless one hangs; see ErrBug.
 package node
