@@ -10,5 +10,5 @@ func backupStamp(path string) prometheus.Collector {
 		Help: "When this server last saved and copied a backup, in Unix time, or 0 if it has no backup yet. The time " +
 			"comes from the --backup-stamp file.",
 	}
-	return prometheus.NewGaugeFunc(options, func() float64 { return float64(max(touched(path).Unix(), 0)) })
+	return prometheus.NewGaugeFunc(options, func() float64 { return float64(max(modTime(path).Unix(), 0)) })
 }

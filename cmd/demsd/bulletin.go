@@ -18,8 +18,8 @@ const (
 	backupOverdueAfter = 90 * time.Minute
 	// failedSuffix makes of --backup-stamp the file that is touched after a failure.
 	failedSuffix = ".failed"
-	// endingWithin is how long before its end a certificate is a problem. Any renewal should have come earlier.
-	endingWithin = 21 * 24 * time.Hour
+	// expiryNotice is how long before its end a certificate is a problem. Any renewal should have come earlier.
+	expiryNotice = 21 * 24 * time.Hour
 )
 
 // serverWatch finds the problems that only the front end on a server can see.
@@ -36,7 +36,7 @@ type serverWatch struct {
 // bulletin implements frontend.Config.Bulletin.
 func (w *serverWatch) bulletin() cluster.Bulletin {
 	b := cluster.Bulletin{
-		Problems:    slices.Concat(w.restart.Problems(), w.backupProblems(), w.roomProblems(), w.certificateProblems()),
+		Problems:    slices.Concat(w.restart.Problems(), w.backupProblems(), w.backupSpaceProblems(), w.certificateProblems()),
 		IsPermanent: w.backupStamp != "" || w.domain != "",
 	}
 	if w.verifier != nil {
@@ -56,17 +56,17 @@ func (w *serverWatch) backupProblems() []cluster.Problem {
 		return nil
 	}
 
-	succeeded := touched(w.backupStamp)
+	succeeded := modTime(w.backupStamp)
 	since, last := succeeded, "The last successful backup was at "+succeeded.UTC().Format(time.RFC3339)
 	if succeeded.IsZero() {
 		since, last = w.started, "None has ever succeeded"
-		if tried := touched(filepath.Dir(w.backupStamp)); !tried.IsZero() && tried.Before(since) {
+		if tried := modTime(filepath.Dir(w.backupStamp)); !tried.IsZero() && tried.Before(since) {
 			since = tried // a restart of the front end must not hide it
 		}
 	}
 
 	switch {
-	case touched(w.backupStamp + failedSuffix).After(succeeded):
+	case modTime(w.backupStamp + failedSuffix).After(succeeded):
 		return []cluster.Problem{cluster.Problemf(cluster.BackupFailing,
 			"The last backup on its server failed, or could not be copied. %s; see journalctl -u dems-backup there.", last)}
 	case time.Since(since) > backupOverdueAfter:
@@ -76,7 +76,7 @@ func (w *serverWatch) backupProblems() []cluster.Problem {
 	return nil
 }
 
-func (w *serverWatch) roomProblems() []cluster.Problem {
+func (w *serverWatch) backupSpaceProblems() []cluster.Problem {
 	sentence := shortage.Read(w.backupStamp)
 	if sentence == "" {
 		return nil
@@ -85,8 +85,8 @@ func (w *serverWatch) roomProblems() []cluster.Problem {
 		"from before a restore elsewhere. demsctl event archive and demsctl history trim make backups smaller.", sentence)}
 }
 
-// touched returns when a file was last changed, or the zero time.
-func touched(path string) time.Time {
+// modTime returns when a file was last changed, or the zero time.
+func modTime(path string) time.Time {
 	info, err := os.Stat(path)
 	if err != nil {
 		return time.Time{}
@@ -106,7 +106,7 @@ func (w *serverWatch) certificateProblems() (problems []cluster.Problem) {
 		}
 
 		const advice = "Replace the files of --tls-cert and --tls-key"
-		ends, notice := each.NotAfter(), endingWithin
+		ends, notice := each.NotAfter(), expiryNotice
 		if web, ok := each.certificate.(*webCertificate); ok {
 			notice = min(notice, ends.Sub(web.current.Load().Leaf.NotBefore)/4) // some last only days
 		}
@@ -138,7 +138,7 @@ func renewalProblems(failure error, expires time.Time, lifetime time.Duration) (
 	switch left := time.Until(expires); {
 	case left <= 0:
 		add(cluster.CertificateExpired, "It has no valid certificate for clients, so they cannot connect.")
-	case left < min(endingWithin, lifetime/4):
+	case left < min(expiryNotice, lifetime/4):
 		add(cluster.CertificateEnding, "Its certificate for clients expires at %s, and should have been renewed by now.",
 			expires.UTC().Format(time.RFC3339))
 	}

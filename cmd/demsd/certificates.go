@@ -34,8 +34,8 @@ type certificate interface {
 	NotAfter() time.Time
 }
 
-// followed is a certificate that is read again when it changes.
-type followed struct {
+// watchedCertificate is a certificate that is read again when it changes.
+type watchedCertificate struct {
 	certificate
 	towards      string
 	logger       *slog.Logger
@@ -49,7 +49,7 @@ type followed struct {
 type certificates struct {
 	logger   *slog.Logger
 	registry prometheus.Registerer
-	all      []*followed
+	all      []*watchedCertificate
 	managed  *acme.Manager // renews itself; may be nil
 	hangups  chan os.Signal
 }
@@ -63,7 +63,7 @@ func newCertificates(logger *slog.Logger, registry prometheus.Registerer) *certi
 // add follows another certificate. Towards names the peers to which it is shown.
 func (c *certificates) add(towards string, one certificate) {
 	c.measure(towards, one.NotAfter)
-	c.all = append(c.all, &followed{certificate: one, towards: towards, logger: c.logger.With("towards", towards)})
+	c.all = append(c.all, &watchedCertificate{certificate: one, towards: towards, logger: c.logger.With("towards", towards)})
 }
 
 // addManaged reports on a certificate for clients that needs no reloading and no reminders.
@@ -131,7 +131,7 @@ func (c *certificates) run(ctx context.Context) {
 }
 
 // check reads the certificate again, and logs changes and problems.
-func (f *followed) check(now time.Time) {
+func (f *watchedCertificate) check(now time.Time) {
 	problem := ""
 	expires := f.NotAfter()
 	changed, err := f.Reload()
@@ -142,7 +142,7 @@ func (f *followed) check(now time.Time) {
 		f.reminded = time.Time{}
 		f.logger.Info("certificates have changed", "expires", f.NotAfter())
 	}
-	f.logEnds(now, expires, problem)
+	f.logRecovery(now, expires, problem)
 
 	due := now.Sub(f.reminded) >= reminderInterval
 	switch {
@@ -159,8 +159,8 @@ func (f *followed) check(now time.Time) {
 	f.problem = problem
 }
 
-// logEnds logs that a failure is over. expires is from before the last reload, and problem is the error of that reload.
-func (f *followed) logEnds(now, expires time.Time, problem string) {
+// logRecovery logs that a failure is over. expires is from before the last reload, and problem is the error of that reload.
+func (f *watchedCertificate) logRecovery(now, expires time.Time, problem string) {
 	switch {
 	case problem != "" && f.problem == "":
 		f.failingSince = now

@@ -45,7 +45,7 @@ func TestCertificateLog(t *testing.T) {
 		return a
 	}}))
 	certificate := &plannedCertificate{expires: start.Add(100 * day)}
-	f := &followed{certificate: certificate, logger: logger}
+	f := &watchedCertificate{certificate: certificate, logger: logger}
 	for _, step := range []struct {
 		at      time.Duration
 		changed bool

@@ -13,8 +13,8 @@ import (
 	"dems/node/storage"
 )
 
-// winterZones are names that people use for a place's time all year, and that the tz database takes literally.
-var winterZones = map[string]string{"GMT": "Europe/London", "EST": "America/New_York", "MST": "America/Denver"}
+// fixedOffsetZones are names that people use for a place's time all year, and that the tz database takes literally.
+var fixedOffsetZones = map[string]string{"GMT": "Europe/London", "EST": "America/New_York", "MST": "America/Denver"}
 
 // parseCityAndZone parses the values of --city and --zone. It returns the zone as the tz database spells it.
 func parseCityAndZone(cityText, zoneText string) (dems.NamedCity, string, error) {
@@ -31,7 +31,7 @@ func parseCityAndZone(cityText, zoneText string) (dems.NamedCity, string, error)
 		return dems.NamedCity{}, "", fmt.Errorf("--zone %q: specify a time zone from the tz database, such as Europe/London; "+
 			"timedatectl list-timezones lists them all", zoneText)
 	}
-	if meant, isFixed := winterZones[name]; isFixed {
+	if meant, isFixed := fixedOffsetZones[name]; isFixed {
 		return dems.NamedCity{}, "", fmt.Errorf("--zone %s has no summer time: specify a location, such as %s", name, meant)
 	}
 	return cities[0], name, nil

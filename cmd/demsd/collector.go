@@ -16,14 +16,14 @@ const (
 	garbagePercent = 50
 	// plainGarbagePercent is the room in percent of the rest.
 	plainGarbagePercent = 10
-	// leastGarbage is how many bytes of room are not worth saving.
-	leastGarbage = 48 << 20
+	// minGarbage is how many bytes of room are not worth saving.
+	minGarbage = 48 << 20
 )
 
 // collectorPercent returns the GOGC for some live bytes, of which the collector has to scan some.
 func collectorPercent(live, scanned uint64) int {
 	scanned = min(scanned, live)
-	room := max(leastGarbage, (scanned*garbagePercent+(live-scanned)*plainGarbagePercent)/100)
+	room := max(minGarbage, (scanned*garbagePercent+(live-scanned)*plainGarbagePercent)/100)
 	return int(min(garbagePercent, 100*room/max(1, live)))
 }
 
@@ -32,15 +32,15 @@ func nodePercent(m heapSizes) int { return collectorPercent(m.live, m.scanned) }
 // A front end collects as Go would, until a crowd's connections take most of frontEndBytes. Unlike GOMEMLIMIT, that
 // bound gives way, so a front end that needs more does not spend all its time collecting.
 const (
-	frontEndBytes        = 640 << 20
-	leastFrontEndPercent = 15
+	frontEndBytes      = 640 << 20
+	minFrontEndPercent = 15
 )
 
 // frontEndPercent returns the GOGC with which heap and stacks stay within frontEndBytes.
 func frontEndPercent(m heapSizes) int {
 	used := max(1, m.live+m.stacks)
 	room := frontEndBytes - min(used, frontEndBytes)
-	return int(min(max(100*room/used, leastFrontEndPercent), 100))
+	return int(min(max(100*room/used, minFrontEndPercent), 100))
 }
 
 // heapSizes is what a collection has left, in bytes.

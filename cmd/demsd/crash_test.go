@@ -44,12 +44,12 @@ func TestSupervisorRestartsAfterACrash(t *testing.T) {
 	d.level = "info"
 	prepare(t, d)
 	d.nodes = 1
-	p := d.nodeProcess("n1", arrange(t, d))
+	p := d.nodeProcess("n1", planLayout(t, d))
 
 	ctx, stop := context.WithCancel(processContext(t))
 	failures, ended := make(chan failure, 1), make(chan error)
 	go func() {
-		ended <- (&supervisor{executable: "demsd"}).keep(ctx, ctx, p, func(f failure) error {
+		ended <- (&supervisor{executable: "demsd"}).keepRunning(ctx, ctx, p, func(f failure) error {
 			select {
 			case failures <- f:
 			default:
@@ -78,7 +78,7 @@ func TestSupervisorRestartsAfterACrash(t *testing.T) {
 	if len(failures) == 0 {
 		t.Fatal("the crash does not count as a failure")
 	}
-	if f := <-failures; f.said != "SIGBUS: bus error" {
-		t.Errorf("the cause of the crash is %q", f.said)
+	if f := <-failures; f.reason != "SIGBUS: bus error" {
+		t.Errorf("the cause of the crash is %q", f.reason)
 	}
 }

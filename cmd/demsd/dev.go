@@ -43,7 +43,7 @@ type dev struct {
 	auth                    bool   // clients need tokens
 	citiesGiven             bool   // else the cities of an existing folder replace the default
 	level, format           string // of the logs
-	foundingLevel           int
+	initialLevel            int
 	cityLogs                cityLogFlags
 	admission               frontEndFlags // only those of addAdmissionFlags
 	stdout, stderr          io.Writer
@@ -92,7 +92,7 @@ that you have removed.`,
 			d.citiesGiven = command.Flags().Changed("cities")
 			d.cityGiven = command.Flags().Changed("city") || command.Flags().Changed("zone")
 
-			outliveReaders()
+			ignoreSIGPIPE()
 			stdout := logqueue.New(afterLog{command.OutOrStdout()}, droppedLines.Inc)
 			defer stdout.Flush()
 			d.stdout, d.stderr = stdout, command.ErrOrStderr()
@@ -116,7 +116,7 @@ that you have removed.`,
 		"create a new cluster with just this city, such as BRS=Bristol, and the same settings as demsd setup; requires --zone")
 	set.StringVar(&d.zone, "zone", "", "the time zone of --city, such as Europe/London")
 	d.admission.addAdmissionFlags(command)
-	addLevelFlag(command, &d.foundingLevel)
+	addLevelFlag(command, &d.initialLevel)
 	d.cityLogs.add(command)
 	return command
 }
@@ -147,7 +147,7 @@ func (d *dev) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l, err := d.arrange(ctx)
+	l, err := d.planLayout(ctx)
 	if err != nil {
 		return err
 	}
@@ -210,9 +210,9 @@ func (d *dev) supervise(ctx context.Context, s *supervisor, frontEnds []string, 
 	var nodes, others sync.WaitGroup
 	for _, id := range l.own {
 		nodes.Go(func() {
-			err := s.keep(nodesRunning, running, d.nodeProcess(id, l), start.nodeFailed)
+			err := s.keepRunning(nodesRunning, running, d.nodeProcess(id, l), start.nodeFailed)
 			switch {
-			case errors.Is(err, errLeft):
+			case errors.Is(err, errRemovedWhileRunning):
 				err = start.nodeLeft(id)
 			case errors.Is(err, errCopy):
 				err = start.nodeIsCopy(err)
@@ -222,11 +222,11 @@ func (d *dev) supervise(ctx context.Context, s *supervisor, frontEnds []string, 
 	}
 	for i, listen := range frontEnds {
 		p := d.frontEndProcess(i, listen, l)
-		others.Go(func() { failIf(s.keep(running, running, p, start.frontEndFailed)) })
+		others.Go(func() { failIf(s.keepRunning(running, running, p, start.frontEndFailed)) })
 	}
 	others.Go(func() {
 		fmt.Fprintf(d.stderr, "The full logs are in %s\n", filepath.Join(d.dataDir, "*", "log"))
-		failIf(start.announce(running))
+		failIf(start.awaitReady(running))
 		newNews(d, l.own).follow(running)
 	})
 	<-running.Done()
@@ -246,10 +246,10 @@ func (d *dev) check() error {
 	if d.frontEnds < 1 || d.frontEnds > 9 {
 		return fmt.Errorf("--frontends %d: use 1 to 9", d.frontEnds)
 	}
-	if err := checkLevel(d.foundingLevel); err != nil {
+	if err := checkLevel(d.initialLevel); err != nil {
 		return err
 	}
-	if err := d.cityLogs.check(d.foundingLevel); err != nil {
+	if err := d.cityLogs.check(d.initialLevel); err != nil {
 		return err
 	}
 	if err := d.admission.checkOrigins(); err != nil {
@@ -274,8 +274,8 @@ func (d *dev) check() error {
 		return fmt.Errorf("--cities: %w", err)
 	}
 	d.cities = cities.String()
-	near, err := isLoopback(d.listen)
-	if err == nil && !near {
+	isLocal, err := isLoopback(d.listen)
+	if err == nil && !isLocal {
 		err = fmt.Errorf("--listen %s can be reached from other machines, but a development cluster must be local "+
 			"to this one",
 			d.listen)
@@ -327,10 +327,10 @@ func (d *dev) checkMarker() error {
 		d.cities = have.Cities
 	}
 
-	if err := d.settleCity(marked, have.Cities); err != nil {
+	if err := d.reconcileCity(marked, have.Cities); err != nil {
 		return err
 	}
-	if err := d.settlePending(marked); err != nil {
+	if err := d.decidePending(marked); err != nil {
 		return err
 	}
 	have.City, have.Zone, have.IsPending = d.city.City, d.zone, d.isPending
@@ -492,7 +492,7 @@ func (d *dev) nodeProcess(id cluster.NodeID, l *layout) process {
 		}
 
 		listen := l.addressIn(&now, id)
-		if near, _ := isLoopback(listen); !near { // a development cluster is for this machine
+		if isLocal, _ := isLoopback(listen); !isLocal { // a development cluster is for this machine
 			listen = l.addresses[id]
 		}
 		return []string{
@@ -500,7 +500,7 @@ func (d *dev) nodeProcess(id cluster.NodeID, l *layout) process {
 			"--peers", strings.Join(peers, ","), "--pki-dir", d.pkiDir(), "--cities", d.cities,
 			"--city-log-max-size", strconv.FormatInt(int64(d.cityLogs.maxSize), 10),
 			"--no-city-logs=" + strconv.FormatBool(d.cityLogs.off),
-			"--level", strconv.Itoa(d.foundingLevel), "--log-level", d.level, "--log-format", d.format, "--enable-faults",
+			"--level", strconv.Itoa(d.initialLevel), "--log-level", d.level, "--log-format", d.format, "--enable-faults",
 			"--literal-cities", // checkMarker has checked them
 		}
 	}
@@ -526,7 +526,7 @@ func (d *dev) frontEndProcess(i int, listen string, l *layout) process {
 	}
 
 	// A crowd's polls are work for the front end alone, so one thread would leave the other processor idle.
-	p := process{name: d.frontEndID(i), dir: dir, args: args, leastThreads: min(2, runtime.GOMAXPROCS(0))}
+	p := process{name: d.frontEndID(i), dir: dir, args: args, minThreads: min(2, runtime.GOMAXPROCS(0))}
 	if d.isPending {
 		p.environment = []string{pendingMarkerVariable + "=" + d.markerFile()}
 	}

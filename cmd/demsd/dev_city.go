@@ -21,7 +21,7 @@ import (
 var errLevelLacksZones = fmt.Errorf("--city and --zone need --level %d or higher", feature.Catalogue.Level())
 
 func (d *dev) levelHasZones() bool {
-	return feature.Has(cluster.Level(d.foundingLevel), feature.Catalogue)
+	return feature.Has(cluster.Level(d.initialLevel), feature.Catalogue)
 }
 
 // checkCity parses --city and --zone, which replace the default cities of a new cluster.
@@ -42,11 +42,11 @@ func (d *dev) checkCity() (err error) {
 	return err
 }
 
-// settleCity checks --city and --zone against the data directory. marked is the content of dev.json, and cities are
+// reconcileCity checks --city and --zone against the data directory. marked is the content of dev.json, and cities are
 // those that the data has now.
 //
 // Without the flags, it takes their values from marked, so that any restart completes an interrupted first start.
-func (d *dev) settleCity(marked devMarker, cities string) error {
+func (d *dev) reconcileCity(marked devMarker, cities string) error {
 	// dev.json describes the data, unless the directory is new or a backup with other cities was restored into it.
 	isDescribed := marked.Cities == cities
 
@@ -71,8 +71,8 @@ func (d *dev) settleCity(marked devMarker, cities string) error {
 	return nil
 }
 
-// settlePending decides whether this start applies the settings of demsd setup. marked is the content of dev.json.
-func (d *dev) settlePending(marked devMarker) error {
+// decidePending decides whether this start applies the settings of demsd setup. marked is the content of dev.json.
+func (d *dev) decidePending(marked devMarker) error {
 	var dirs []string
 	topology := d.storedTopology()
 	for _, id := range topology.Nodes(cluster.Joining, cluster.Joined, cluster.Leaving) {

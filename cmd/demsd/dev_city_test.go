@@ -11,7 +11,7 @@ import (
 func startWith(t *testing.T, dataDir, city, zone string) (*dev, error) {
 	t.Helper()
 	d := newTestDev(t)
-	d.dataDir, d.foundingLevel = dataDir, 7
+	d.dataDir, d.initialLevel = dataDir, 7
 	d.cityGiven, d.cityText, d.zone = city != "", city, zone
 	if err := d.check(); err != nil {
 		t.Fatal(err)

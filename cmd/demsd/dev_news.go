@@ -21,8 +21,8 @@ import (
 const (
 	// newsInterval is how often dev looks for new lines in the logs of its nodes.
 	newsInterval = 250 * time.Millisecond
-	// echoPeriod is the time within which all nodes log the same news.
-	echoPeriod = 5 * time.Second
+	// duplicatePeriod is the time within which all nodes log the same news.
+	duplicatePeriod = 5 * time.Second
 )
 
 // newsLine matches a log line, as text or JSON, that has the key "topic". Nodes add that key to the lines about
@@ -54,12 +54,12 @@ func (n *news) path(id cluster.NodeID) string { return filepath.Join(n.dev.nodeD
 // follow shows the news until ctx ends.
 func (n *news) follow(ctx context.Context) {
 	for wait.For(ctx, newsInterval) {
-		n.look()
+		n.poll()
 	}
 }
 
-// look shows the news that have been logged since the last look.
-func (n *news) look() {
+// poll shows the news that have been logged since the last look.
+func (n *news) poll() {
 	type item struct {
 		from cluster.NodeID
 		line string
@@ -72,7 +72,7 @@ func (n *news) look() {
 	}
 
 	slices.SortStableFunc(items, func(a, b item) int { return timeOfLine(a.line).Compare(timeOfLine(b.line)) })
-	maps.DeleteFunc(n.shown, func(_ string, at time.Time) bool { return time.Since(at) >= echoPeriod })
+	maps.DeleteFunc(n.shown, func(_ string, at time.Time) bool { return time.Since(at) >= duplicatePeriod })
 	for _, item := range items {
 		n.show(item.from, item.line)
 	}
@@ -113,7 +113,7 @@ func (n *news) read(id cluster.NodeID) (found []string) {
 func (n *news) show(from cluster.NodeID, line string) {
 	groups := newsLine.FindStringSubmatch(line)
 	key := strings.Join(groups[1:], " ")
-	if isEcho := !n.shown[key].IsZero(); isEcho && groups[2] != "election" { // only its winner logs an election
+	if isDuplicate := !n.shown[key].IsZero(); isDuplicate && groups[2] != "election" { // only its winner logs an election
 		return
 	}
 	n.shown[key] = time.Now()

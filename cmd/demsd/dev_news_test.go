@@ -44,12 +44,12 @@ func TestDevShowsNews(t *testing.T) {
 				log.Warn("first", "topic", "conviction", "of", "n3.1")
 				time.Sleep(time.Millisecond)
 			}
-			n.look()
+			n.poll()
 			logs[1].Warn("second", "topic", "conviction", "of", "n3.2")
 			time.Sleep(time.Millisecond)
 			logs[0].Info("third", "topic", "election")
-			n.look()
-			n.look()
+			n.poll()
+			n.poll()
 
 			lines := strings.Split(strings.TrimSpace(terminal.String()), "\n")
 			want := [][2]string{{"first", "n1"}, {"second", "n2"}, {"third", "n1"}}

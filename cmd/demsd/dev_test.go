@@ -22,7 +22,7 @@ import (
 
 func newTestDev(t *testing.T) *dev {
 	t.Helper()
-	d := &dev{listen: "127.0.0.1:0", dataDir: t.TempDir(), nodes: 3, frontEnds: 2, foundingLevel: 2,
+	d := &dev{listen: "127.0.0.1:0", dataDir: t.TempDir(), nodes: 3, frontEnds: 2, initialLevel: 2,
 		cities: dems.DefaultCities().String(), cityLogs: cityLogFlags{maxSize: 1 << 20}}
 	if err := d.check(); err != nil {
 		t.Fatal(err)
@@ -30,9 +30,9 @@ func newTestDev(t *testing.T) *dev {
 	return d
 }
 
-func arrange(t *testing.T, d *dev) *layout {
+func planLayout(t *testing.T, d *dev) *layout {
 	t.Helper()
-	l, err := d.arrange(t.Context())
+	l, err := d.planLayout(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -183,7 +183,7 @@ func TestPortInUse(t *testing.T) {
 
 func TestFaultsAreEnabledInDevelopmentOnly(t *testing.T) {
 	d := newTestDev(t)
-	l := arrange(t, d)
+	l := planLayout(t, d)
 	for _, p := range []process{d.nodeProcess("n1", l), d.frontEndProcess(1, "127.0.0.1:2", l)} {
 		if !slices.Contains(p.args(), "--enable-faults") {
 			t.Errorf("%s is started without --enable-faults: %v", p.name, p.args())

@@ -178,7 +178,7 @@ func (f *frontEndFlags) check() error {
 	if err := f.checkHTTPS(); err != nil {
 		return err
 	}
-	near, err := isLoopback(f.listen)
+	isLocal, err := isLoopback(f.listen)
 	switch {
 	case err != nil:
 		return err
@@ -186,10 +186,10 @@ func (f *frontEndFlags) check() error {
 		return errors.New("--issuers-ca-file needs --issuers")
 	case f.noAuthentication && f.issuers != "":
 		return errors.New("--issuers and --no-authentication cannot be combined")
-	case !near && f.noAuthentication:
+	case !isLocal && f.noAuthentication:
 		return fmt.Errorf("--listen %s can be reached from other machines, where --no-authentication would let "+
 			"anyone act as any user; listen on 127.0.0.1 instead", f.listen)
-	case !near && !f.hasTLS() && !f.plainHTTP:
+	case !isLocal && !f.hasTLS() && !f.plainHTTP:
 		return fmt.Errorf("--listen %s can be reached from other machines, so tokens would be sent unencrypted: "+
 			"pass --acme-domain, or --tls-cert and --tls-key, or --plain-http if a reverse proxy handles TLS", f.listen)
 	}
@@ -208,7 +208,7 @@ func isLoopback(listen string) (bool, error) {
 
 func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	exitWithSupervisor()
-	outliveReaders()
+	ignoreSIGPIPE()
 	if err := flags.check(); err != nil {
 		return usageError{err}
 	}
@@ -271,7 +271,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		return usageError{err}
 	}
 	logger.Info("the front end is starting", "url", flags.address(listener), "nodes", config.Nodes)
-	checked := certified{core, certificates, pendingMarker(os.Getenv(pendingMarkerVariable))}
+	checked := checkedCore{core, certificates, pendingMarker(os.Getenv(pendingMarkerVariable))}
 	return flags.serveClients(ctx, checked, listener, ports.tls, append(background, core.Run, watchdog(checked.isAlive)))
 }
 
@@ -336,16 +336,16 @@ func (f *frontEndFlags) address(listener net.Listener) string {
 	return cmp.Or(input.URL(f.url), scheme+listener.Addr().String())
 }
 
-// certified is a cluster whose checks tell when the front end's certificates end, and whether demsd dev is still
+// checkedCore is a cluster whose checks tell when the front end's certificates end, and whether demsd dev is still
 // preparing it.
-type certified struct {
+type checkedCore struct {
 	*frontend.Core
 	certificates *certificates
 	pending      pendingMarker
 }
 
 // Checks implements frontend.Cluster.
-func (c certified) Checks(ctx context.Context) []frontend.Check {
+func (c checkedCore) Checks(ctx context.Context) []frontend.Check {
 	return slices.Concat(c.Core.Checks(ctx), c.certificates.checks(time.Now()), c.pending.checks())
 }
 

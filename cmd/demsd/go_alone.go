@@ -48,8 +48,8 @@ sell the same seats until you stop the old one. The cluster status reports this 
 			if restored == nil {
 				return err
 			}
-			_, unwritten := fmt.Fprint(command.OutOrStdout(), describeAlone(restored, &recovered))
-			return errors.Join(err, unwritten)
+			_, writeErr := fmt.Fprint(command.OutOrStdout(), describeAlone(restored, &recovered))
+			return errors.Join(err, writeErr)
 		},
 	}
 	command.Flags().BoolVar(&othersStopped, "others-stopped", false, othersStoppedUsage)

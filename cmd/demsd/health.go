@@ -128,11 +128,11 @@ func (f *healthFlags) report(
 	}
 	for deadline := time.Now().Add(f.wait); ; {
 		ctx, cancel := context.WithTimeout(command.Context(), healthTimeout)
-		said, err := ask(ctx, address)
+		description, err := ask(ctx, address)
 		cancel()
 		switch {
 		case err == nil:
-			_, err = fmt.Fprintln(command.OutOrStdout(), said)
+			_, err = fmt.Fprintln(command.OutOrStdout(), description)
 			return err
 		case f.wait == 0:
 			return err

@@ -31,8 +31,8 @@ const (
 // redirectLimit returns how many connections --redirect-listen keeps. It leaves most of the descriptors free that
 // HTTPS cannot take.
 func redirectLimit(descriptors int) int {
-	const fewest, ofHTTPS = 16, 16384
-	return min(max((descriptors-ofHTTPS)/4, fewest), redirectConnections)
+	const fewest, httpsConnections = 16, 16384
+	return min(max((descriptors-httpsConnections)/4, fewest), redirectConnections)
 }
 
 // acmeFlags ask an authority for the certificate that a front end shows to clients.

@@ -25,8 +25,8 @@ type layout struct {
 	own       []cluster.NodeID          // in order; people run the others
 }
 
-// founders returns the nodes that --nodes stands for.
-func (d *dev) founders() cluster.Topology {
+// initialTopology returns the nodes that --nodes stands for.
+func (d *dev) initialTopology() cluster.Topology {
 	var topology cluster.Topology
 	for i := range d.nodes {
 		topology.Sites = append(topology.Sites, cluster.Site{Node: cluster.NodeID(d.nodeID(i)), Phase: cluster.Joined})
@@ -37,7 +37,7 @@ func (d *dev) founders() cluster.Topology {
 // storedTopology returns the newest topology in the nodes' folders, or else the founders. It goes
 // by the cluster that most folders belong to, because a restore may leave folders of the former one.
 func (d *dev) storedTopology() cluster.Topology {
-	newest := map[cluster.ID]cluster.Topology{{}: d.founders()}
+	newest := map[cluster.ID]cluster.Topology{{}: d.initialTopology()}
 	folders := make(map[cluster.ID]int)
 	var most cluster.ID
 
@@ -67,8 +67,8 @@ func hasData(dir string) bool {
 	return cities != ""
 }
 
-// arrange decides which nodes dev runs, and finds a port for each.
-func (d *dev) arrange(ctx context.Context) (*layout, error) {
+// planLayout decides which nodes dev runs, and finds a port for each.
+func (d *dev) planLayout(ctx context.Context) (*layout, error) {
 	l := &layout{topology: d.storedTopology(), addresses: make(map[cluster.NodeID]string)}
 	for _, site := range l.topology.Sites {
 		if site.Phase != cluster.Removed {
@@ -81,7 +81,7 @@ func (d *dev) arrange(ctx context.Context) (*layout, error) {
 			continue
 		}
 
-		address, err := d.place(ctx, site, slices.Collect(maps.Values(l.addresses)))
+		address, err := d.chooseAddress(ctx, site, slices.Collect(maps.Values(l.addresses)))
 		if err != nil {
 			return nil, err
 		}
@@ -103,15 +103,15 @@ func (d *dev) isOwn(ctx context.Context, site cluster.Site) bool {
 	case err == nil:
 		_ = lock.Close() // nothing was written
 	case errors.Is(err, os.ErrNotExist):
-		founders := d.founders()
-		return founders.Site(site.Node).Phase != "" && site.Address == site.First
+		initial := d.initialTopology()
+		return initial.Site(site.Node).Phase != "" && site.Address == site.First
 	}
 	return !errors.Is(err, storage.ErrInUse)
 }
 
-// place returns the address for a node: the one that the cluster knows if that is free, or another.
-func (d *dev) place(ctx context.Context, site cluster.Site, taken []string) (string, error) {
-	if near, _ := isLoopback(site.Address); near {
+// chooseAddress returns the address for a node: the one that the cluster knows if that is free, or another.
+func (d *dev) chooseAddress(ctx context.Context, site cluster.Site, taken []string) (string, error) {
+	if isLocal, _ := isLoopback(site.Address); isLocal {
 		// The socket of a node that was just killed may outlast the lock of its folder.
 		err := wait.While(ctx, syscall.EADDRINUSE, 200*time.Millisecond, func() error { return tryUDP(site.Address) })
 		if err == nil {

@@ -179,12 +179,12 @@ func (f *nodeFlags) parse() (err error) {
 	return f.checkNewCities()
 }
 
-// errLeft is the error of a node that was removed while it ran. Unlike a later start, that is no failure.
-var errLeft = fmt.Errorf("%w just now", node.ErrRemoved)
+// errRemovedWhileRunning is the error of a node that was removed while it ran. Unlike a later start, that is no failure.
+var errRemovedWhileRunning = fmt.Errorf("%w just now", node.ErrRemoved)
 
-// replaceLead separates why a node has to be replaced from how. Both are on one line, because dev
+// replaceAdvicePrefix separates why a node has to be replaced from how. Both are on one line, because dev
 // reports the last line of a node.
-const replaceLead = ". To replace it while the other nodes keep running,"
+const replaceAdvicePrefix = ". To replace it while the other nodes keep running,"
 
 // runOrIdle runs a node, and decides how the process of a removed one ends.
 func runOrIdle(ctx context.Context, flags nodeFlags) error {
@@ -196,18 +196,18 @@ func runOrIdle(ctx context.Context, flags nodeFlags) error {
 		slog.Warn("the node was removed from the cluster, so this process does nothing until you stop it", "node", flags.ID, "why", err)
 		<-ctx.Done()
 		return nil
-	case errors.Is(err, errLeft):
+	case errors.Is(err, errRemovedWhileRunning):
 		return nil
 	case errors.Is(err, storage.ErrReplace) && !errors.Is(err, storage.ErrRecover):
 		return fmt.Errorf("%w%s run demsctl cluster replace %s --wait=false and start it with an empty data directory",
-			err, replaceLead, flags.ID)
+			err, replaceAdvicePrefix, flags.ID)
 	}
 	return err
 }
 
 func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	exitWithSupervisor()
-	outliveReaders()
+	ignoreSIGPIPE()
 	if err := flags.parse(); err != nil {
 		return usageError{err}
 	}
@@ -304,7 +304,7 @@ func runIncarnations(ctx context.Context, n *node.Node, config node.Config) erro
 		case errors.Is(err, node.ErrAdmitted), errors.Is(err, node.ErrStuck):
 			err = nil
 		case errors.Is(err, node.ErrRemoved) && wasRemoved(config.DataDir, config.ID):
-			return errLeft // an empty folder under a removed ID has no such record, and is refused
+			return errRemovedWhileRunning // an empty folder under a removed ID has no such record, and is refused
 		default:
 			return err
 		}

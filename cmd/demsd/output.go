@@ -84,8 +84,8 @@ func reportFailure(root *cobra.Command, stderr io.Writer, err error, advice stri
 // flushLog waits for the lines on standard error, as long as they are read. It needs setLogger.
 func flushLog() { logQueue.Load().Flush() }
 
-// outliveReaders keeps a server running when the reader of its output ends.
-func outliveReaders() { signal.Ignore(syscall.SIGPIPE) }
+// ignoreSIGPIPE keeps a server running when the reader of its output ends.
+func ignoreSIGPIPE() { signal.Ignore(syscall.SIGPIPE) }
 
 // afterLog writes behind the lines on standard error, which is often the same terminal.
 type afterLog struct{ io.Writer }

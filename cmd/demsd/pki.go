@@ -161,9 +161,9 @@ func (s *certificateStore) withDefault() certificateStore {
 	return certificateStore{authorityDir: cmp.Or(s.authorityDir, s.dir), dir: s.dir}
 }
 
-// ofMachine is withDefault for commands that need existing keys. On a server set up with demsd setup, they find its keys
+// withMachineDefault is withDefault for commands that need existing keys. On a server set up with demsd setup, they find its keys
 // without any flag.
-func (s *certificateStore) ofMachine(command *cobra.Command) certificateStore {
+func (s *certificateStore) withMachineDefault(command *cobra.Command) certificateStore {
 	authorityDir, dir, isSetUp := host.KeyDirs(os.Getenv(rootVariable))
 	isChosen := command.Flags().Changed("dir") || s.dir != defaultPKIDir || s.authorityDir != ""
 	if _, err := os.Stat(defaultPKIDir); isSetUp && !isChosen && errors.Is(err, fs.ErrNotExist) {
@@ -198,18 +198,18 @@ func (s certificateStore) servers() (all []identity, err error) {
 	return all, err
 }
 
-func (s certificateStore) lastsLong(who identity) bool {
+func (s certificateStore) isNotDue(who identity) bool {
 	expires, err := transport.Expires(s.dir, who.role, who.id)
 	return err == nil && time.Until(expires) >= transport.RenewalPeriod
 }
 
 // issue makes or renews certificates, and says so.
-func (s certificateStore) issue(said io.Writer, servers []identity) error {
+func (s certificateStore) issue(out io.Writer, servers []identity) error {
 	for _, who := range servers {
 		if err := transport.Issue(s.authorityDir, s.dir, who.role, who.id); err != nil {
 			return err
 		}
-		if _, err := fmt.Fprintf(said, "made a certificate for %s %s in %s\n", who.role, who.id, s.dir); err != nil {
+		if _, err := fmt.Fprintf(out, "made a certificate for %s %s in %s\n", who.role, who.id, s.dir); err != nil {
 			return err
 		}
 	}
@@ -220,7 +220,7 @@ func (s certificateStore) issue(said io.Writer, servers []identity) error {
 	}
 	expires, err := transport.AuthorityExpires(s.authorityDir)
 	if err == nil {
-		_, err = fmt.Fprintf(said, "warning: the certificates are valid only until %s, when the certificate authority (CA) expires. %s\n",
+		_, err = fmt.Fprintf(out, "warning: the certificates are valid only until %s, when the certificate authority (CA) expires. %s\n",
 			expires.Format(time.DateOnly), renewCAAdvice)
 	}
 	return err
@@ -228,7 +228,7 @@ func (s certificateStore) issue(said io.Writer, servers []identity) error {
 
 // complete makes what is missing for servers with different IDs, renews what ends soon, and checks
 // the rest.
-func (s certificateStore) complete(said io.Writer, wanted []identity) error {
+func (s certificateStore) complete(out io.Writer, wanted []identity) error {
 	var due []identity
 	issued := false
 	for _, who := range wanted {
@@ -251,13 +251,13 @@ func (s certificateStore) complete(said io.Writer, wanted []identity) error {
 		}
 	}
 	if len(due) == 0 {
-		_, err := fmt.Fprintf(said, "every certificate is there in %s\n", s.dir)
+		_, err := fmt.Fprintf(out, "every certificate is there in %s\n", s.dir)
 		return errors.Join(err, s.ensureTokenKey())
 	}
 	if err := s.ensureAuthority(issued); err != nil {
 		return err
 	}
-	return errors.Join(s.issue(said, due), s.ensureTokenKey())
+	return errors.Join(s.issue(out, due), s.ensureTokenKey())
 }
 
 // ensureAuthority makes the authority if it is missing. Where it has issued certificates, another

@@ -28,10 +28,10 @@ CA expires so soon that none of the certificates can be extended, the command fa
 run demsd pki renew-ca. On a server set up with demsd setup, you can omit --dir and --authority-dir.`,
 		Example: "  demsd pki renew --dir dems-pki",
 		RunE: func(command *cobra.Command, _ []string) error {
-			store := flags.ofMachine(command)
+			store := flags.withMachineDefault(command)
 			servers, err := store.servers()
 			if onlyDue && len(servers) > 0 { // a stray file must not let the servers' certificates expire
-				return errors.Join(store.renew(command.OutOrStdout(), slices.DeleteFunc(servers, store.lastsLong)), err)
+				return errors.Join(store.renew(command.OutOrStdout(), slices.DeleteFunc(servers, store.isNotDue)), err)
 			}
 			if err != nil {
 				return err
@@ -58,15 +58,15 @@ certificate.`,
 		Example: `  demsd pki renew-ca
   demsd pki renew-ca --dir dems-pki`,
 		RunE: func(command *cobra.Command, _ []string) error {
-			return flags.ofMachine(command).renewAuthority(command.OutOrStdout())
+			return flags.withMachineDefault(command).renewAuthority(command.OutOrStdout())
 		},
 	}
 }
 
 // renew is issue for existing certificates. It fails, and changes nothing, if none of them can be extended.
-func (s certificateStore) renew(said io.Writer, servers []identity) error {
+func (s certificateStore) renew(out io.Writer, servers []identity) error {
 	if len(servers) == 0 || slices.ContainsFunc(servers, s.canExtend) {
-		return s.issue(said, servers)
+		return s.issue(out, servers)
 	}
 
 	expires, err := transport.AuthorityExpires(s.authorityDir)
@@ -85,7 +85,7 @@ func (s certificateStore) canExtend(who identity) bool {
 }
 
 // renewAuthority renews the CA, and then the certificates that it has limited.
-func (s certificateStore) renewAuthority(said io.Writer) error {
+func (s certificateStore) renewAuthority(out io.Writer) error {
 	servers, stray := s.servers()
 	if errors.Is(stray, errNoCertificate) && s.dir == s.authorityDir {
 		stray = nil // the CA has a directory of its own, and pki renew takes it to the servers' directories
@@ -101,9 +101,9 @@ func (s certificateStore) renewAuthority(said io.Writer) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(said, "renewed the certificate authority in %s until %s\n", s.authorityDir, expires.Format(time.DateOnly))
+	_, err = fmt.Fprintf(out, "renewed the certificate authority in %s until %s\n", s.authorityDir, expires.Format(time.DateOnly))
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.issue(said, servers), stray)
+	return errors.Join(s.issue(out, servers), stray)
 }

@@ -13,9 +13,9 @@ func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// runTied runs a command on a thread that lives as long as the child: the kernel sends the
+// runChild runs a command on a thread that lives as long as the child: the kernel sends the
 // parent-death signal when the thread that started the child ends, not only when the process does.
-func runTied(command *exec.Cmd) error {
+func runChild(command *exec.Cmd) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	return command.Run()

@@ -11,6 +11,6 @@ import (
 // which ends everything in order. If the parent dies, exitWithSupervisor ends the child.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
-func runTied(command *exec.Cmd) error { return command.Run() }
+func runChild(command *exec.Cmd) error { return command.Run() }
 
 func relaxTimers() {}

@@ -34,9 +34,9 @@ func restoreInPlace(command *cobra.Command, from, cities string, othersStopped b
 		err = fmt.Errorf("the data is restored, but the front end cannot be reached: %w", err)
 	}
 
-	_, unwritten := fmt.Fprint(command.OutOrStdout(), describeRestored(from, restored.Dir, &contents),
+	_, writeErr := fmt.Fprint(command.OutOrStdout(), describeRestored(from, restored.Dir, &contents),
 		describeContents(&contents), describeFormer(restored), describeOthers(restored))
-	return errors.Join(err, unwritten)
+	return errors.Join(err, writeErr)
 }
 
 // describeContents returns lines by which an operator notices a wrong backup.

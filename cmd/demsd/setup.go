@@ -32,8 +32,8 @@ type setupFlags struct {
 	host.Options
 	domains, city, manager string
 	timeout                time.Duration
-	frontEnd               frontEndFlags  // the values of passedOn
-	passedOn               *pflag.FlagSet // the flags that become variables of the front end
+	frontEnd               frontEndFlags  // the values of forwarded
+	forwarded              *pflag.FlagSet // the flags that become variables of the front end
 }
 
 func newSetupCommand() *cobra.Command {
@@ -86,11 +86,11 @@ and any setting that you omit keeps its value. To add more servers, use demsd in
 	set.StringVar(&flags.NodeListen, "node-listen", "127.0.0.1:7000", "HOST:PORT that a new node listens on (UDP)")
 	set.DurationVar(&flags.timeout, "timeout", time.Minute,
 		"how long to wait for the node to start and for the certificate to be issued")
-	flags.addPassedOn(set)
+	flags.addForwarded(set)
 	return command
 }
 
-func (f *setupFlags) addPassedOn(all *pflag.FlagSet) {
+func (f *setupFlags) addForwarded(all *pflag.FlagSet) {
 	set, to := pflag.NewFlagSet("", pflag.ContinueOnError), &f.frontEnd
 	set.String("site-name", "", "name of your venue, shown in the web console")
 	set.String("how-to-buy", "", "tell visitors how to buy tickets: text, an https:// URL, or both")
@@ -107,7 +107,7 @@ func (f *setupFlags) addPassedOn(all *pflag.FlagSet) {
 		"directory URL of the ACME certificate authority")
 	set.StringVar(&to.acme.caFile, "acme-ca", "",
 		"PEM file with the root certificates to trust for a private --acme-directory")
-	f.passedOn = set
+	f.forwarded = set
 	all.AddFlagSet(set)
 }
 
@@ -136,7 +136,7 @@ func (f *setupFlags) parse() (err error) {
 	}
 
 	f.FrontEnd = map[string]string{}
-	f.passedOn.VisitAll(func(flag *pflag.Flag) {
+	f.forwarded.VisitAll(func(flag *pflag.Flag) {
 		value := flag.Value.String()
 		if !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
 			err = fmt.Errorf("--%s %q: use a single line of UTF-8 text", flag.Name, value)
@@ -168,7 +168,7 @@ func (f *setupFlags) parseVenue() (err error) {
 // checkHTTPS refuses the flags that the front end would refuse. The host asks for the terms.
 func (f *setupFlags) checkHTTPS() error {
 	trial := f.frontEnd
-	trial.proxyProtocol = strings.Split(f.passedOn.Lookup("proxy-protocol").Value.String(), ",")
+	trial.proxyProtocol = strings.Split(f.forwarded.Lookup("proxy-protocol").Value.String(), ",")
 	if _, _, err := net.SplitHostPort(trial.listen); err != nil {
 		return fmt.Errorf("--listen %q: use HOST:PORT, such as :443", trial.listen)
 	}
@@ -206,7 +206,7 @@ func confirm(ctx context.Context, command *cobra.Command, question string) bool 
 
 // newHost returns this machine. Its work goes on when the reader of the output ends.
 func newHost(command *cobra.Command, timeout time.Duration) *host.Host {
-	outliveReaders()
+	ignoreSIGPIPE()
 	return &host.Host{
 		Root: os.Getenv(rootVariable), Out: command.OutOrStdout(), Timeout: timeout, Version: programVersion(),
 		MakeKeys: func(authorityDir, pkiDir, node, frontEnd string) error {

@@ -32,9 +32,9 @@ const (
 	lateTimeout = 10 * time.Second
 	// readyInterval is how often the cluster is looked at.
 	readyInterval = 20 * time.Millisecond
-	// chances is how many failures in a row mean that a node does not start. Some failures are gone
+	// persistentFailures is how many failures in a row mean that a node does not start. Some failures are gone
 	// at the next start.
-	chances = 2
+	persistentFailures = 2
 	// crashAdvice is for nodes that have ended without an exit status.
 	crashAdvice = "If a node crashes, see docs/operating/bugs.md."
 )
@@ -93,19 +93,19 @@ func (s *startup) frontEndFailed(f failure) error {
 	if s.ready {
 		return nil
 	}
-	return fmt.Errorf("%s could not start: %s", f.process, f.said)
+	return fmt.Errorf("%s could not start: %s", f.process, f.reason)
 }
 
 // nodeFailed records why a node does not start. It returns an error, which ends the cluster, when
 // too few nodes are left for a majority. It returns errCopy for a node whose original answers.
 func (s *startup) nodeFailed(f failure) error {
 	if f.status == statusTwin {
-		return fmt.Errorf("%s %w: %s", f.process, errCopy, f.said)
+		return fmt.Errorf("%s %w: %s", f.process, errCopy, f.reason)
 	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if f.times < chances || f.status == statusBug && f.times == chances { // after two, such a node stays up
+	if f.times < persistentFailures || f.status == statusBug && f.times == persistentFailures { // after two, such a node stays up
 		delete(s.fails, f.process)
 		delete(s.advised, f.process)
 		return nil
@@ -182,8 +182,8 @@ func (s *startup) clientConfig(timeout time.Duration) client.Config {
 	return config
 }
 
-// announce waits until the cluster is ready. It returns an error if no majority is healthy in time.
-func (s *startup) announce(ctx context.Context) error {
+// awaitReady waits until the cluster is ready. It returns an error if no majority is healthy in time.
+func (s *startup) awaitReady(ctx context.Context) error {
 	api, err := client.New(s.clientConfig(healthTimeout))
 	if err != nil {
 		return err
@@ -199,43 +199,43 @@ func (s *startup) announce(ctx context.Context) error {
 }
 
 // await is announce, with a function that returns the status of the cluster and reports whether it serves.
-func (s *startup) await(ctx context.Context, look func() (cluster.Status, bool)) error {
-	var majority time.Time // since when there is one
-	isStuck := false       // a majority is, and that has been reported
-	asked := time.Now()    // whether nodes load their folders
-	isPrepared := false    // prepareCity has run
+func (s *startup) await(ctx context.Context, poll func() (cluster.Status, bool)) error {
+	var servingSince time.Time     // since when there is one
+	isStuck := false               // a majority is, and that has been reported
+	lastLoadingCheck := time.Now() // whether nodes load their folders
+	isPrepared := false            // prepareCity has run
 	loading := map[cluster.NodeID]bool{}
-	for began := time.Now(); ; {
-		status, serves := look()
+	for timeoutStart := time.Now(); ; {
+		status, serves := poll()
 		if !serves {
-			majority = time.Time{}
-		} else if majority.IsZero() {
-			majority = time.Now()
+			servingSince = time.Time{}
+		} else if servingSince.IsZero() {
+			servingSince = time.Now()
 		}
 		isStuck = !serves && (isStuck || s.reportStuck(status))
 		switch {
 		case isStuck: // the servers stay up, so that the status can be read, and slow nodes may still get through
-			began = time.Now()
-		case majority.IsZero() && slices.ContainsFunc(status.Nodes, isReplaying):
-			began = time.Now()
-		case majority.IsZero() && time.Since(asked) > loadingInterval:
+			timeoutStart = time.Now()
+		case servingSince.IsZero() && slices.ContainsFunc(status.Nodes, isReplaying):
+			timeoutStart = time.Now()
+		case servingSince.IsZero() && time.Since(lastLoadingCheck) > loadingInterval:
 			if s.reportLoading(ctx, loading) {
-				began = time.Now()
+				timeoutStart = time.Now()
 			}
-			asked = time.Now()
-		case majority.IsZero() && time.Since(began) > readyTimeout:
+			lastLoadingCheck = time.Now()
+		case servingSince.IsZero() && time.Since(timeoutStart) > readyTimeout:
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			return s.noMajorityLocked(fmt.Sprintf("no majority of the nodes is healthy after %v", readyTimeout))
-		case !majority.IsZero() && !isPrepared:
+		case !servingSince.IsZero() && !isPrepared:
 			if err := s.prepareCity(ctx); err != nil {
 				return err
 			}
 			isPrepared = true
-			began = time.Now() // the front ends need a moment to become ready now
+			timeoutStart = time.Now() // the front ends need a moment to become ready now
 			continue
-		case !majority.IsZero():
-			if ready, err := s.begin(status, time.Since(majority) > lateTimeout); ready || err != nil {
+		case !servingSince.IsZero():
+			if ready, err := s.tryPrintReady(status, time.Since(servingSince) > lateTimeout); ready || err != nil {
 				return err
 			}
 		}
@@ -329,9 +329,9 @@ func hasHealthyMajority(status cluster.Status) bool {
 	return healthy >= quorum.Majority(voters)
 }
 
-// begin prints the ready line if every node is healthy or has failed. If late, the missing nodes
+// tryPrintReady prints the ready line if every node is healthy or has failed. If late, the missing nodes
 // have failed.
-func (s *startup) begin(status cluster.Status, late bool) (ready bool, err error) {
+func (s *startup) tryPrintReady(status cluster.Status, late bool) (ready bool, err error) {
 	states := map[string]cluster.NodeState{}
 	for _, n := range status.Nodes {
 		states[string(n.ID)] = n.State
@@ -344,12 +344,12 @@ func (s *startup) begin(status cluster.Status, late bool) (ready bool, err error
 		switch {
 		case states[name] == cluster.Healthy:
 			delete(s.fails, name)
-		case s.fails[name].said != "" || s.left[id]:
+		case s.fails[name].reason != "" || s.left[id]:
 		case !late:
 			return false, nil
 		default:
-			said := fmt.Sprintf("%v after a majority was healthy, it is %s", lateTimeout, cmp.Or(states[name], "unknown"))
-			s.fails[name] = outage{failure: failure{process: name, said: said}}
+			reason := fmt.Sprintf("%v after a majority was healthy, it is %s", lateTimeout, cmp.Or(states[name], "unknown"))
+			s.fails[name] = outage{failure: failure{process: name, reason: reason}}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.fails)) {
@@ -381,7 +381,7 @@ func (s *startup) begin(status cluster.Status, late bool) (ready bool, err error
 // repeat the last advice.
 func (s *startup) adviseLocked(f failure) error {
 	if f.status == statusBug { // the other nodes may have it, too
-		_, err := fmt.Fprintf(s.dev.stderr, "%s has failed: %s\n", f.process, f.said)
+		_, err := fmt.Fprintf(s.dev.stderr, "%s has failed: %s\n", f.process, f.reason)
 		return err
 	}
 
@@ -404,7 +404,7 @@ func (s *startup) adviseLocked(f failure) error {
 // cause returns what a node has said, without the command to replace it. Only dev knows whether that can work, and with
 // which endpoint.
 func (f failure) cause() string {
-	cause, _, _ := strings.Cut(f.said, replaceLead)
+	cause, _, _ := strings.Cut(f.reason, replaceAdvicePrefix)
 	return strings.TrimSuffix(cause, ": "+storage.ErrReplace.Error())
 }
 

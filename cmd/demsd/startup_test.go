@@ -20,13 +20,13 @@ func newTestStartup(t *testing.T) (s *startup, stdout, stderr *bytes.Buffer) {
 	d := newTestDev(t)
 	stdout, stderr = &bytes.Buffer{}, &bytes.Buffer{}
 	d.stdout, d.stderr = stdout, stderr
-	return newStartup(d, arrange(t, d), []string{defaultListen}), stdout, stderr
+	return newStartup(d, planLayout(t, d), []string{defaultListen}), stdout, stderr
 }
 
 // fail reports several failures of a node in a row, and returns the last result.
-func (s *startup) fail(name, said string, times int) (err error) {
+func (s *startup) fail(name, reason string, times int) (err error) {
 	for i := range times {
-		err = s.nodeFailed(failure{name, said, statusFailed, i + 1})
+		err = s.nodeFailed(failure{name, reason, statusFailed, i + 1})
 	}
 	return err
 }
@@ -44,22 +44,22 @@ func TestReadyWaitsForTheWholeCluster(t *testing.T) {
 		failures int
 		late     bool
 		ready    bool
-		said     string
+		reason   string
 	}{
 		"all healthy":       {n3: "healthy", ready: true},
 		"one starts":        {n3: "down"},
 		"one failed once":   {n3: "down", failures: 1},
-		"one does not":      {n3: "down", failures: 2, ready: true, said: "n3 does not start: disk"},
-		"one is late":       {n3: "replacing", late: true, ready: true, said: "it is replacing"},
+		"one does not":      {n3: "down", failures: 2, ready: true, reason: "n3 does not start: disk"},
+		"one is late":       {n3: "replacing", late: true, ready: true, reason: "it is replacing"},
 		"one was unlucky":   {n3: "healthy", failures: 2, ready: true},
-		"one was forgotten": {late: true, ready: true, said: "it is unknown"},
+		"one was forgotten": {late: true, ready: true, reason: "it is unknown"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, stdout, stderr := newTestStartup(t)
 			if err := s.fail("n3", "disk", test.failures); err != nil {
 				t.Fatal(err)
 			}
-			ready, err := s.begin(states("healthy", "healthy", test.n3), test.late)
+			ready, err := s.tryPrintReady(states("healthy", "healthy", test.n3), test.late)
 			line := ""
 			if test.ready {
 				line = "ready: http://127.0.0.1:8080\n"
@@ -67,8 +67,8 @@ func TestReadyWaitsForTheWholeCluster(t *testing.T) {
 			if err != nil || ready != test.ready || stdout.String() != line {
 				t.Errorf("ready: %t, %v; it wrote %q", ready, err, stdout)
 			}
-			if !strings.Contains(stderr.String(), test.said) || test.said == "" && stderr.Len() > 0 {
-				t.Errorf("standard error says %q, want %q", stderr, test.said)
+			if !strings.Contains(stderr.String(), test.reason) || test.reason == "" && stderr.Len() > 0 {
+				t.Errorf("standard error says %q, want %q", stderr, test.reason)
 			}
 		})
 	}
@@ -82,9 +82,9 @@ func TestNoMajorityStarts(t *testing.T) {
 		t.Errorf("one of three: %v", err)
 	}
 	err := s.fail("n3", "raft.db is corrupt", 2)
-	for _, said := range []string{"n1: no space left", "n3: raft.db is corrupt"} {
-		if err == nil || !strings.Contains(err.Error(), said) {
-			t.Errorf("two of three: %v, want %s", err, said)
+	for _, reason := range []string{"n1: no space left", "n3: raft.db is corrupt"} {
+		if err == nil || !strings.Contains(err.Error(), reason) {
+			t.Errorf("two of three: %v, want %s", err, reason)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func TestAdvice(t *testing.T) {
 	folder := filepath.Join(s.dev.dataDir, "n2")
 	replace := "  demsctl --endpoint http://127.0.0.1:8080 cluster replace n2\n"
 	for i, test := range []struct {
-		said   string
+		reason string
 		status int
 		want   string
 	}{
@@ -107,28 +107,28 @@ func TestAdvice(t *testing.T) {
 		{"the data directory is empty, according to n3", statusLostData, ""},
 	} {
 		stderr.Reset()
-		if err := s.nodeFailed(failure{"n2", test.said, test.status, chances + i}); err != nil {
+		if err := s.nodeFailed(failure{"n2", test.reason, test.status, persistentFailures + i}); err != nil {
 			t.Fatal(err)
 		}
 		if got := stderr.String(); !strings.Contains(got, test.want) || test.want == "" && got != "" {
-			t.Errorf("%s: it says %q, want %q", test.said, got, test.want)
+			t.Errorf("%s: it says %q, want %q", test.reason, got, test.want)
 		}
 	}
 }
 
 // TestAdviceWithoutAMajority damages the folders of a cluster that has served, one after the other.
 func TestAdviceWithoutAMajority(t *testing.T) {
-	const said = "raft.db is corrupt: replace this node" + replaceLead + " start it with an empty data directory"
+	const reason = "raft.db is corrupt: replace this node" + replaceAdvicePrefix + " start it with an empty data directory"
 	for nodes, spare := range map[int]int{1: 0, 2: 0, 3: 1, 4: 1, 5: 2} {
 		for _, status := range []int{statusDamaged, statusLostData, statusFailed} {
 			d, stderr := newTestDev(t), &bytes.Buffer{}
 			d.nodes, d.stderr = nodes, stderr
-			s := newStartup(d, arrange(t, d), []string{defaultListen})
+			s := newStartup(d, planLayout(t, d), []string{defaultListen})
 			s.ready = true
 
 			for i := range nodes {
 				stderr.Reset()
-				if err := s.nodeFailed(failure{d.nodeID(i), said, status, chances}); err != nil {
+				if err := s.nodeFailed(failure{d.nodeID(i), reason, status, persistentFailures}); err != nil {
 					t.Fatal(err)
 				}
 
@@ -146,13 +146,13 @@ func TestAdviceWithoutAMajority(t *testing.T) {
 func TestAdviceCountsARepairedNode(t *testing.T) {
 	d, stderr := newTestDev(t), &bytes.Buffer{}
 	d.nodes, d.stderr = 3, stderr
-	s := newStartup(d, arrange(t, d), []string{defaultListen})
+	s := newStartup(d, planLayout(t, d), []string{defaultListen})
 	s.ready = true
 
 	synctest.Test(t, func(t *testing.T) {
 		for i := range 2 {
 			stderr.Reset()
-			if err := s.nodeFailed(failure{d.nodeID(i), "raft.db is corrupt", statusDamaged, chances}); err != nil {
+			if err := s.nodeFailed(failure{d.nodeID(i), "raft.db is corrupt", statusDamaged, persistentFailures}); err != nil {
 				t.Fatal(err)
 			}
 			if !strings.Contains(stderr.String(), "cluster replace "+d.nodeID(i)) {
@@ -166,13 +166,13 @@ func TestAdviceCountsARepairedNode(t *testing.T) {
 func TestAdviceDoesNotCountALateNode(t *testing.T) {
 	s, _, stderr := newTestStartup(t)
 	synctest.Test(t, func(t *testing.T) {
-		if ready, err := s.begin(states("healthy", "healthy", "down"), true); !ready || err != nil {
+		if ready, err := s.tryPrintReady(states("healthy", "healthy", "down"), true); !ready || err != nil {
 			t.Fatalf("ready: %t, %v", ready, err)
 		}
 		time.Sleep(time.Hour)
 
 		stderr.Reset()
-		if err := s.nodeFailed(failure{"n2", "raft.db is corrupt", statusDamaged, chances}); err != nil {
+		if err := s.nodeFailed(failure{"n2", "raft.db is corrupt", statusDamaged, persistentFailures}); err != nil {
 			t.Fatal(err)
 		}
 		if got := stderr.String(); !strings.Contains(got, "keep all data directories") || strings.Contains(got, "mv ") {
@@ -186,7 +186,7 @@ func TestAdviceAfterCrashesBlamesNoFolder(t *testing.T) {
 		s, _, stderr := newTestStartup(t)
 		s.ready = ready
 		for _, name := range []string{"n1", "n2"} {
-			if err := s.nodeFailed(failure{name, "fatal error: stack overflow", -1, chances}); err != nil {
+			if err := s.nodeFailed(failure{name, "fatal error: stack overflow", -1, persistentFailures}); err != nil {
 				stderr.WriteString(err.Error())
 			}
 		}
@@ -239,7 +239,7 @@ func TestCopyIsNotRestarted(t *testing.T) {
 	d := newTestDev(t)
 	stderr := &bytes.Buffer{}
 	d.stderr = stderr
-	s := newStartup(d, arrange(t, d), []string{defaultListen})
+	s := newStartup(d, planLayout(t, d), []string{defaultListen})
 
 	reason := s.nodeFailed(failure{"n2", "n2 answers elsewhere", statusTwin, 1})
 	if !errors.Is(reason, errCopy) || s.nodeIsCopy(reason) == nil {

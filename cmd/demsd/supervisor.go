@@ -46,8 +46,8 @@ type process struct {
 	dir  string          // gets its log, as a file named log
 	args func() []string // for the next start
 
-	leastThreads int      // it gets so many, even if its share is less
-	environment  []string // in addition to the supervisor's
+	minThreads  int      // it gets so many, even if its share is less
+	environment []string // in addition to the supervisor's
 }
 
 // supervisor starts processes of this program again when they die.
@@ -68,28 +68,28 @@ func threadsEach(servers, processors int) int {
 // started. A restart may not mend what it found: a damaged file, a port in use.
 type failure struct {
 	process string
-	said    string // its last line, or the cause of its crash
+	reason  string // its last line, or the cause of its crash
 	status  int    // with which it exited, -1 if it did not
 	times   int    // how often it has failed in a row
 }
 
-// keep runs a process until ctx ends, and then ends it: SIGTERM first. A process that dies is
+// keepRunning runs a process until ctx ends, and then ends it: SIGTERM first. A process that dies is
 // started again until starting ends. After a failure keep calls failed, and returns its error.
-// It returns errLeft for a node that was removed from its cluster.
-func (s *supervisor) keep(ctx, starting context.Context, p process, failed func(failure) error) error {
+// It returns errRemovedWhileRunning for a node that was removed from its cluster.
+func (s *supervisor) keepRunning(ctx, starting context.Context, p process, failed func(failure) error) error {
 	var r restarts
 	for starting.Err() == nil {
 		started := time.Now()
-		said, err := s.runOnce(ctx, p)
+		reason, err := s.runOnce(ctx, p)
 		if ctx.Err() != nil {
 			return nil
 		}
 		if exitStatus(err) == statusRemoved || wasRemoved(p.dir, cluster.NodeID(p.name)) {
-			return errLeft
+			return errRemovedWhileRunning
 		}
 
 		r.ended(time.Since(started), isFailure(err))
-		now := failure{p.name, cmp.Or(said, fmt.Sprint(err)), exitStatus(err), r.failures}
+		now := failure{p.name, cmp.Or(reason, fmt.Sprint(err)), exitStatus(err), r.failures}
 		if isFailure(err) {
 			if err := failed(now); err != nil {
 				return err
@@ -97,7 +97,7 @@ func (s *supervisor) keep(ctx, starting context.Context, p process, failed func(
 		}
 		if now.times < 2 { // the same again and again is no news
 			slog.Warn("process ended; starting it again",
-				"process", p.name, "status", fmt.Sprint(err), "said", now.said)
+				"process", p.name, "status", fmt.Sprint(err), "said", now.reason)
 		}
 		wait.For(starting, r.pause)
 	}
@@ -156,7 +156,7 @@ func (r *restarts) ended(uptime time.Duration, failed bool) {
 
 // runOnce runs a process until it ends, and returns the last line that it wrote to standard error,
 // or the cause of its crash.
-func (s *supervisor) runOnce(ctx context.Context, p process) (said string, err error) {
+func (s *supervisor) runOnce(ctx context.Context, p process) (reason string, err error) {
 	if err := os.MkdirAll(p.dir, 0o700); err != nil {
 		return "", fmt.Errorf("directory of %s: %w", p.name, err)
 	}
@@ -174,7 +174,7 @@ func (s *supervisor) runOnce(ctx context.Context, p process) (said string, err e
 		return "", err
 	}
 	command.Stdout, command.Stderr = log, log
-	err = runTied(command)
+	err = runChild(command)
 	if isCrash(err) {
 		return crashLine(log, before.Size()), err
 	}
@@ -194,7 +194,7 @@ func (s *supervisor) command(ctx context.Context, p process) (command *exec.Cmd,
 	command.Env = append(os.Environ(), lifelineVariable+"=stdin")
 	command.Env = append(command.Env, p.environment...)
 	if s.threads > 0 && os.Getenv("GOMAXPROCS") == "" {
-		command.Env = append(command.Env, "GOMAXPROCS="+strconv.Itoa(max(s.threads, p.leastThreads)))
+		command.Env = append(command.Env, "GOMAXPROCS="+strconv.Itoa(max(s.threads, p.minThreads)))
 	}
 	lifeline, err = command.StdinPipe()
 	return command, lifeline, err

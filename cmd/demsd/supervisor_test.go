@@ -38,7 +38,7 @@ func TestServersEndWithTheirSupervisor(t *testing.T) {
 	prepare(t, d)
 
 	d.nodes = 1
-	l := arrange(t, d)
+	l := planLayout(t, d)
 	s := &supervisor{executable: "demsd"}
 
 	for _, p := range []process{d.nodeProcess("n1", l), d.frontEndProcess(0, "127.0.0.1:0", l)} {

@@ -88,7 +88,7 @@ not put it on a command line.`,
 				lifetime = dems.MaxTokenLifetime
 			}
 			if key == "" {
-				key = filepath.Join(flags.ofMachine(command).authorityDir, defaultTokenKey+".key")
+				key = filepath.Join(flags.withMachineDefault(command).authorityDir, defaultTokenKey+".key")
 			}
 			signer, err := access.LoadSigner(key)
 			if err != nil {

@@ -51,7 +51,7 @@ func (f *nodeFlags) isAlive(ctx context.Context) bool {
 
 // isAlive returns unless the front end hangs: its checks need the locks that requests need. It does not use the port,
 // which may be busy with a rush or wait for a certificate.
-func (c certified) isAlive(ctx context.Context) bool {
+func (c checkedCore) isAlive(ctx context.Context) bool {
 	c.Checks(ctx)
 	return true
 }

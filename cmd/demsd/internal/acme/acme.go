@@ -52,28 +52,28 @@ type Manager struct {
 	transport *transport // of client
 	authority string     // its name in files
 	file      string     // holds key and chain, so that a crash cannot part them
-	spread    float64    // from 0 to 1; keeps front ends with the same certificate from ordering together
+	jitter    float64    // from 0 to 1; keeps front ends with the same certificate from ordering together
 
 	recountAfter time.Duration // registrationTime, except in tests
 
-	// standIn is shown until there is a certificate. Nobody trusts it, but health checks get an answer.
-	standIn *tls.Certificate
-	current atomic.Pointer[tls.Certificate]
-	account atomic.Pointer[account]
-	problem atomic.Pointer[error]
-	proofs  tlsProofs
+	// placeholder is shown until there is a certificate. Nobody trusts it, but health checks get an answer.
+	placeholder *tls.Certificate
+	current     atomic.Pointer[tls.Certificate]
+	account     atomic.Pointer[account]
+	problem     atomic.Pointer[error]
+	solver      tlsSolver
 
 	// Only Run uses these.
-	unsaved   []byte    // the current certificate, until it is in the file
-	restUntil time.Time // no regular order before then, even if a wrong clock makes a new certificate look old
-	isForced  bool      // an operator has asked for a new certificate
-	failures  int       // of challenges in a row, while other front ends share the account
-	advice    advice
+	unsaved       []byte    // the current certificate, until it is in the file
+	noOrderBefore time.Time // no regular order before then, even if a wrong clock makes a new certificate look old
+	isForced      bool      // an operator has asked for a new certificate
+	failures      int       // of challenges in a row, while other front ends share the account
+	advice        advice
 }
 
 // New loads the account's key and the stored certificate, if there is one. It does not contact the authority.
 func New(config Config) (*Manager, error) {
-	standIn, err := selfSigned(config.Domains)
+	placeholder, err := selfSigned(config.Domains)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ func New(config Config) (*Manager, error) {
 		return nil, err
 	}
 	m := &Manager{
-		config: config, authority: fileName(directory), spread: rand.Float64(), standIn: standIn,
+		config: config, authority: fileName(directory), jitter: rand.Float64(), placeholder: placeholder,
 		advice: advice{askAt: time.Now().Add(firstAdviceAfter)}, recountAfter: registrationTime,
 	}
 	m.client, m.transport = newClient(config)
@@ -125,7 +125,7 @@ func (m *Manager) TLSConfig() *tls.Config {
 		NextProtos: []string{"h2", "http/1.1", acmez.ACMETLS1Protocol},
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			if slices.Equal(hello.SupportedProtos, []string{acmez.ACMETLS1Protocol}) {
-				return m.proofs.get(hello.ServerName)
+				return m.solver.get(hello.ServerName)
 			}
 			return m.shown(), nil
 		},
@@ -156,5 +156,5 @@ func (m *Manager) shown() *tls.Certificate {
 	if current := m.current.Load(); current != nil {
 		return current
 	}
-	return m.standIn
+	return m.placeholder
 }

@@ -14,8 +14,8 @@ import (
 
 const (
 	firstAdviceAfter = 5 * time.Second // so that a front end that keeps restarting does not keep asking
-	leastAdvicePause = time.Minute
-	mostAdvicePause  = 6 * time.Hour // an authority may have to revoke within a day
+	minAdvicePause   = time.Minute
+	maxAdvicePause   = 6 * time.Hour // an authority may have to revoke within a day
 	maxAdviceBytes   = 16 << 10
 )
 
@@ -23,12 +23,14 @@ const (
 type advice struct {
 	protocol.RenewalInfo // zero if the authority has given none
 
-	askAt     time.Time
-	restUntil time.Time // it causes no order before then, even if the authority always asks for one
+	askAt         time.Time
+	noOrderBefore time.Time // it causes no order before then, even if the authority always asks for one
 }
 
 // due returns when the advice calls for an order, and false if there is none.
-func (a *advice) due() (time.Time, bool) { return later(a.SelectedTime, a.restUntil), a.HasWindow() }
+func (a *advice) due() (time.Time, bool) {
+	return later(a.SelectedTime, a.noOrderBefore), a.HasWindow()
+}
 
 // askAdvice asks the authority about the current certificate, if that is due. Without an answer, the regular
 // renewal still takes place.
@@ -47,10 +49,10 @@ func (m *Manager) askAdvice(ctx context.Context) {
 		m.config.Logger.Debug("the authority gives no advice on renewal", "error", err)
 		pause = longestPause
 	case info.HasWindow() && window.End.After(window.Start):
-		info.SelectedTime = window.Start.Add(time.Duration(m.spread * float64(window.End.Sub(window.Start))))
+		info.SelectedTime = window.Start.Add(time.Duration(m.jitter * float64(window.End.Sub(window.Start))))
 		m.advice.RenewalInfo = info
 	}
-	m.advice.askAt = time.Now().Add(m.withinLifetime(min(max(pause, leastAdvicePause), mostAdvicePause)))
+	m.advice.askAt = time.Now().Add(m.withinLifetime(min(max(pause, minAdvicePause), maxAdvicePause)))
 }
 
 // fetchAdvice also returns when to ask again. GetRenewalInfo of acmez would refuse a window of one second, which is
@@ -60,7 +62,7 @@ func (m *Manager) fetchAdvice(
 ) (info protocol.RenewalInfo, pause time.Duration, err error) {
 	directory, err := m.client.GetDirectory(ctx)
 	if err != nil || directory.RenewalInfo == "" {
-		return info, mostAdvicePause, err
+		return info, maxAdvicePause, err
 	}
 	id, err := protocol.ARIUniqueIdentifier(leaf)
 	if err != nil {
@@ -82,7 +84,7 @@ func (m *Manager) fetchAdvice(
 
 	pause, isGiven := retryAfter(response.Header)
 	if !isGiven {
-		pause = mostAdvicePause
+		pause = maxAdvicePause
 	}
 	err = json.UnmarshalRead(io.LimitReader(response.Body, maxAdviceBytes), &info)
 	return info, pause, err

@@ -40,18 +40,18 @@ func (m *Manager) Challenges(next http.Handler) http.Handler {
 	})
 }
 
-// httpProofs is the acmez.Solver for port 80, where Challenges needs no preparation.
-type httpProofs struct{}
+// httpSolver is the acmez.Solver for port 80, where Challenges needs no preparation.
+type httpSolver struct{}
 
-func (httpProofs) Present(context.Context, protocol.Challenge) error { return nil }
-func (httpProofs) CleanUp(context.Context, protocol.Challenge) error { return nil }
+func (httpSolver) Present(context.Context, protocol.Challenge) error { return nil }
+func (httpSolver) CleanUp(context.Context, protocol.Challenge) error { return nil }
 
-// tlsProofs is the acmez.Solver for port 443. A handshake has no token, so only the front end that orders can answer.
-type tlsProofs struct {
+// tlsSolver is the acmez.Solver for port 443. A handshake has no token, so only the front end that orders can answer.
+type tlsSolver struct {
 	byDomain sync.Map // of *tls.Certificate
 }
 
-func (p *tlsProofs) Present(_ context.Context, challenge protocol.Challenge) error {
+func (p *tlsSolver) Present(_ context.Context, challenge protocol.Challenge) error {
 	proof, err := acmez.TLSALPN01ChallengeCert(challenge)
 	if err == nil {
 		p.byDomain.Store(challenge.Identifier.Value, proof)
@@ -59,12 +59,12 @@ func (p *tlsProofs) Present(_ context.Context, challenge protocol.Challenge) err
 	return err
 }
 
-func (p *tlsProofs) CleanUp(_ context.Context, challenge protocol.Challenge) error {
+func (p *tlsSolver) CleanUp(_ context.Context, challenge protocol.Challenge) error {
 	p.byDomain.Delete(challenge.Identifier.Value)
 	return nil
 }
 
-func (p *tlsProofs) get(domain string) (*tls.Certificate, error) {
+func (p *tlsSolver) get(domain string) (*tls.Certificate, error) {
 	if proof, ok := p.byDomain.Load(domain); ok {
 		return proof.(*tls.Certificate), nil
 	}

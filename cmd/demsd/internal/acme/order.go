@@ -19,8 +19,8 @@ const (
 	orderTimeout = 5 * time.Minute
 	// Among several front ends, one round in tlsRound tries port 443. The others may be gone for good.
 	tlsRound = 4
-	// mostFrontEnds bounds their count, which includes such former ones.
-	mostFrontEnds = 5
+	// maxFrontEnds bounds their count, which includes such former ones.
+	maxFrontEnds = 5
 	// registrationTime is how long front ends that start together may take to appear in that count.
 	registrationTime = 5 * time.Second
 )
@@ -74,17 +74,17 @@ func (m *Manager) obtain(ctx context.Context, wanted acmez.OrderParameters) ([]p
 		return client.ObtainCertificate(ctx, wanted)
 	}
 	if !m.config.HasHTTP {
-		return try(protocol.ChallengeTypeTLSALPN01, &m.proofs)
+		return try(protocol.ChallengeTypeTLSALPN01, &m.solver)
 	}
 	if m.failures == tlsRound-1 {
 		m.failures = 0
-		return try(protocol.ChallengeTypeTLSALPN01, &m.proofs)
+		return try(protocol.ChallengeTypeTLSALPN01, &m.solver)
 	}
 
-	chains, err := try(protocol.ChallengeTypeHTTP01, httpProofs{})
+	chains, err := try(protocol.ChallengeTypeHTTP01, httpSolver{})
 	isNotOffered := err != nil && strings.Contains(err.Error(), "no solvers available") // acmez has no type for it
 	if isNotOffered {
-		return try(protocol.ChallengeTypeTLSALPN01, &m.proofs)
+		return try(protocol.ChallengeTypeTLSALPN01, &m.solver)
 	}
 	if failedDomain(err) == "" {
 		return chains, err
@@ -92,7 +92,7 @@ func (m *Manager) obtain(ctx context.Context, wanted acmez.OrderParameters) ([]p
 
 	if !m.isAlone(ctx) {
 		m.failures++
-	} else if chains, err := try(protocol.ChallengeTypeTLSALPN01, &m.proofs); err == nil {
+	} else if chains, err := try(protocol.ChallengeTypeTLSALPN01, &m.solver); err == nil {
 		return chains, nil
 	}
 	return nil, err
@@ -112,7 +112,7 @@ func (m *Manager) frontEnds(ctx context.Context) int {
 	if m.config.FrontEnds == nil {
 		return 1
 	}
-	return min(max(m.config.FrontEnds(ctx), 1), mostFrontEnds)
+	return min(max(m.config.FrontEnds(ctx), 1), maxFrontEnds)
 }
 
 // failedDomain returns the domain whose challenge has failed, or "" if err is of another kind.

@@ -18,7 +18,7 @@ import (
 
 const (
 	renewBefore = 30 * 24 * time.Hour // earlier than the alert, which fires 21 days before the end
-	roomBytes   = 32 << 10            // enough for a certificate
+	probeBytes  = 32 << 10            // enough for a certificate
 
 	// The pauses after a failure of the network or the disk.
 	firstPause   = 5 * time.Second
@@ -29,8 +29,8 @@ const (
 	longestRefusalPause = 12 * time.Hour
 
 	// renewFile is the file in Config.Dir by which an operator asks for a new certificate at once.
-	renewFile    = "renew"
-	lookInterval = time.Second // for that file
+	renewFile         = "renew"
+	renewFileInterval = time.Second // for that file
 )
 
 // Run gets the certificate and renews it, until ctx ends. After a failure the former certificate stays.
@@ -44,7 +44,7 @@ func (m *Manager) Run(ctx context.Context) {
 		case err == nil:
 			pause = 0
 			m.problem.Store(nil)
-			m.rest(ctx, min(m.untilDue(), time.Until(m.advice.askAt), longestPause)) // the clock may be set meanwhile
+			m.sleep(ctx, min(m.untilDue(), time.Until(m.advice.askAt), longestPause)) // the clock may be set meanwhile
 		case ctx.Err() == nil:
 			pause = m.backOff(ctx, pause, err)
 		}
@@ -58,19 +58,19 @@ func (m *Manager) backOff(ctx context.Context, last time.Duration, err error) ti
 	m.problem.Store(&shown)
 	m.config.Logger.Error("cannot get a certificate for HTTPS; the current one, if any, stays in use until it expires",
 		"domain", m.config.Domains[0], "error", shown, "retry", pause)
-	if isRequested := m.rest(ctx, pause); isRequested {
+	if isRequested := m.sleep(ctx, pause); isRequested {
 		return pause
 	}
 
 	// Front ends that have started meanwhile use up the same limit, so the pause grows with their number.
 	longer := max(pause, m.nextPause(ctx, last, err))
-	m.rest(ctx, longer-pause)
+	m.sleep(ctx, longer-pause)
 	return longer
 }
 
-// rest waits until pause has passed, or an operator asks for a certificate. It reports whether one has asked.
-func (m *Manager) rest(ctx context.Context, pause time.Duration) bool {
-	for end := time.Now().Add(pause); time.Now().Before(end) && wait.For(ctx, min(time.Until(end), lookInterval)); {
+// sleep waits until pause has passed, or an operator asks for a certificate. It reports whether one has asked.
+func (m *Manager) sleep(ctx context.Context, pause time.Duration) bool {
+	for end := time.Now().Add(pause); time.Now().Before(end) && wait.For(ctx, min(time.Until(end), renewFileInterval)); {
 		if os.Remove(filepath.Join(m.config.Dir, renewFile)) == nil {
 			m.isForced, m.failures = true, 0
 			return true
@@ -107,11 +107,11 @@ func (m *Manager) untilDue() time.Duration {
 	}
 
 	before := min(renewBefore, lifetime(current.Leaf)/2)
-	due := current.Leaf.NotAfter.Add(-before - time.Duration(m.spread*float64(before/2000))) // by up to 22 minutes
+	due := current.Leaf.NotAfter.Add(-before - time.Duration(m.jitter*float64(before/2000))) // by up to 22 minutes
 	if slices.ContainsFunc(m.config.Domains, func(domain string) bool { return current.Leaf.VerifyHostname(domain) != nil }) {
 		due = time.Now()
 	}
-	due = later(due, m.restUntil)
+	due = later(due, m.noOrderBefore)
 
 	if advised, ok := m.advice.due(); ok && advised.Before(due) {
 		due = advised
@@ -154,7 +154,7 @@ func (m *Manager) maintain(ctx context.Context) error {
 func (m *Manager) renew(ctx context.Context) error {
 	// Authorities issue few certificates a week, and one that is not stored is lost at a restart.
 	probe := m.file + ".room"
-	if err := m.write(probe, make([]byte, roomBytes)); err != nil {
+	if err := m.write(probe, make([]byte, probeBytes)); err != nil {
 		return err
 	}
 	_ = os.Remove(probe) // harmless if it stays
@@ -168,11 +168,11 @@ func (m *Manager) renew(ctx context.Context) error {
 	m.config.Logger.Info("got a certificate", "domain", m.config.Domains[0], "expires", next.Leaf.NotAfter)
 
 	now := time.Now()
-	m.unsaved, m.isForced, m.restUntil = encoded, false, now.Add(lifetime(next.Leaf)/4)
+	m.unsaved, m.isForced, m.noOrderBefore = encoded, false, now.Add(lifetime(next.Leaf)/4)
 	advised, hasAdvice := m.advice.due()
 	m.advice = advice{askAt: now.Add(firstAdviceAfter)}
 	if hasAdvice && advised.Before(now) {
-		m.advice.restUntil = now.Add(m.withinLifetime(longestRefusalPause))
+		m.advice.noOrderBefore = now.Add(m.withinLifetime(longestRefusalPause))
 	}
 	return nil
 }

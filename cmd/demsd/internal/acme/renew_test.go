@@ -92,14 +92,14 @@ func TestReasonsForAnEarlyRenewal(t *testing.T) {
 	}
 
 	must(t, os.WriteFile(filepath.Join(m.config.Dir, renewFile), nil, 0o600))
-	m.rest(t.Context(), time.Minute)
+	m.sleep(t.Context(), time.Minute)
 	for _, want := range []bool{true, false} {
 		if got := renews(t, m); got != want {
 			t.Errorf("on an operator's request: %v, want %v", got, want)
 		}
 	}
 
-	m.config.Domains, m.restUntil = []string{domain, "www." + domain}, time.Time{} // as after a restart
+	m.config.Domains, m.noOrderBefore = []string{domain, "www." + domain}, time.Time{} // as after a restart
 	if !renews(t, m) || len(m.shown().Leaf.DNSNames) != 2 {
 		t.Errorf("with another name: %v", m.shown().Leaf.DNSNames)
 	}

@@ -50,7 +50,7 @@ func (s *setup) retireAccount() error {
 	if err != nil {
 		return err
 	}
-	return durable.Write(nameBefore(s.Root+accountFiles), 0o600, data)
+	return durable.Write(asideName(s.Root+accountFiles), 0o600, data)
 }
 
 func (s *setup) retiredAccounts() []string {

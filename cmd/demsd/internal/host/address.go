@@ -72,16 +72,16 @@ func listenAddress(address string) string {
 	return ":" + portOf(address)
 }
 
-// checkOwnName refuses an address with a name that all servers share.
-func checkOwnName(address string, c *config) error {
+// checkNotSharedDomain refuses an address with a name that all servers share.
+func checkNotSharedDomain(address string, c *config) error {
 	if !isLoopback(address) && slices.Contains(c.domains(), strings.ToLower(hostOf(address))) {
 		return fmt.Errorf("%s will point to all servers: pass this server's IP address with --address", hostOf(address))
 	}
 	return nil
 }
 
-// plainAddress returns the machine's only IPv4 address among all or, if it has none, its only IPv6 address.
-func plainAddress(all []net.Addr) (string, error) {
+// onlyAddress returns the machine's only IPv4 address among all or, if it has none, its only IPv6 address.
+func onlyAddress(all []net.Addr) (string, error) {
 	var candidates, ipv6 []string
 	for _, address := range all {
 		switch network, isIP := address.(*net.IPNet); {

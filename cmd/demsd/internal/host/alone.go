@@ -29,18 +29,18 @@ func (h *Host) membership(c *config) memberfile.Record {
 
 // lostFolderError says what to do for one of several servers whose data is not in dir.
 func lostFolderError(record memberfile.Record, dir string) error {
-	cure := fmt.Sprintf("run demsctl cluster replace %s", record.Node)
+	advice := fmt.Sprintf("run demsctl cluster replace %s", record.Node)
 	if len(record.Others()) == 1 {
-		cure = "run demsd go-alone on the other server, and join this one again"
+		advice = "run demsd go-alone on the other server, and join this one again"
 	}
 	return fmt.Errorf("this server is one of several, but its data is not in %s: mount its disk, or move the "+
 		"directory back.\n"+
-		"If the data is lost, %s", dir, cure)
+		"If the data is lost, %s", dir, advice)
 }
 
 // checkOthersStopped returns nil if the node may become a cluster by itself. Silence does not prove that the other
-// servers are stopped, so it takes the operator's word, isSaid, as well.
-func (h *Host) checkOthersStopped(ctx context.Context, c *config, isSaid bool) error {
+// servers are stopped, so it takes the operator's word, isConfirmed, as well.
+func (h *Host) checkOthersStopped(ctx context.Context, c *config, isConfirmed bool) error {
 	if c.node == "" {
 		return errors.New("this server is not set up: run demsd setup first")
 	}
@@ -49,7 +49,7 @@ func (h *Host) checkOthersStopped(ctx context.Context, c *config, isSaid bool) e
 		return nil
 	}
 
-	if !isSaid {
+	if !isConfirmed {
 		return errors.New("this server is one of several, and two clusters would sell the same seats.\n" +
 			"First remove all other servers from DNS, including lost ones, which could come back and sell seats.\n" +
 			"On every other server that still exists, run\n  " + stopServices + "\n" +
@@ -78,10 +78,10 @@ func (h *Host) checkOthersStopped(ctx context.Context, c *config, isSaid bool) e
 	return ctx.Err()
 }
 
-// nameOnlySelf takes other nodes out of flags that were edited by hand: a restored node would wait for them. The node
+// dropOtherNodes takes other nodes out of flags that were edited by hand: a restored node would wait for them. The node
 // gets its recorded address, because it may have moved. Should the restore fail, the node and the front end find the
 // members in the record.
-func (h *Host) nameOnlySelf(c *config) error {
+func (h *Host) dropOtherNodes(c *config) error {
 	recorded := h.membership(c).Members[c.nodeID()]
 	for _, peer := range input.List(c.node.Get("DEMSD_PEERS")) {
 		if id, address, _ := strings.Cut(peer, "="); input.Trim(id) == string(c.nodeID()) {
@@ -126,7 +126,7 @@ func publishedWithOthers(ctx context.Context, c *config, others map[cluster.Node
 // GoAlone makes one of several servers a sole one, with the data that it has. rebuild makes the new data folder dir
 // from the stopped node's. The nodes that are left behind are in Restored.Others.
 func (h *Host) GoAlone(ctx context.Context, othersStopped bool, rebuild func(former, dir string) error) (*Restored, error) {
-	lock, err := h.take(ctx)
+	lock, err := h.lockMachine(ctx)
 	if err != nil {
 		return nil, err
 	}

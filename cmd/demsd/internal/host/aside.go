@@ -72,8 +72,8 @@ func mountPointError(dir string) error {
 		"/usr/share/doc/dems/docs/operating/restore.md", dir)
 }
 
-// nameBefore returns a new name for what path has held until now.
-func nameBefore(path string) string {
+// asideName returns a new name for what path has held until now.
+func asideName(path string) string {
 	first := path + ".before-" + time.Now().UTC().Format("2006-01-02T150405Z")
 	name := first
 	for number := 2; exists(name); number++ {
@@ -91,7 +91,7 @@ func keepFormer(dir, spare string) string {
 	// The front end has the node's user, and its unit hides only the node's folder.
 	_ = os.Chown(spare, os.Geteuid(), -1) // no reason to fail a restore that is done
 
-	former := nameBefore(dir)
+	former := asideName(dir)
 	if os.Rename(spare, former) != nil {
 		return spare // the data is as safe there
 	}
@@ -110,7 +110,7 @@ func (h *Host) setKeysAside(c *config) error {
 			continue
 		}
 
-		former := nameBefore(dir)
+		former := asideName(dir)
 		err = durable.MakeFolder(former)
 		for _, entry := range entries {
 			err = errors.Join(err, os.Rename(filepath.Join(dir, entry.Name()), filepath.Join(former, entry.Name())))

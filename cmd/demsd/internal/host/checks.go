@@ -22,8 +22,8 @@ import (
 	"dems/internal/stored/keyfile"
 )
 
-// leastFreeMiB is the room that a new server needs: a node refuses sales long before its disk is full.
-const leastFreeMiB = 512
+// minFreeMiB is the room that a new server needs: a node refuses sales long before its disk is full.
+const minFreeMiB = 512
 
 // check finds what would make the setup fail, before anything is changed.
 func (s *setup) check(ctx context.Context) error {
@@ -135,8 +135,8 @@ func checkDisk(dir string) error {
 	for syscall.Statfs(dir, &disk) != nil && dir != filepath.Dir(dir) {
 		dir = filepath.Dir(dir)
 	}
-	if free := disk.Bavail * uint64(disk.Bsize) >> 20; free < leastFreeMiB {
-		return fmt.Errorf("the disk of %s is too full: %d MiB are free, and %d are needed", dir, free, leastFreeMiB)
+	if free := disk.Bavail * uint64(disk.Bsize) >> 20; free < minFreeMiB {
+		return fmt.Errorf("the disk of %s is too full: %d MiB are free, and %d are needed", dir, free, minFreeMiB)
 	}
 	return nil
 }

@@ -62,8 +62,8 @@ const (
 	askInterval = 250 * time.Millisecond
 	// lookupTimeout bounds a question to DNS that only gives advice.
 	lookupTimeout = 3 * time.Second
-	// mostRestarts is how often a server may crash while it is waited for. systemd would restart it for ever.
-	mostRestarts = 3
+	// maxRestarts is how often a server may crash while it is waited for. systemd would restart it for ever.
+	maxRestarts = 3
 )
 
 var errInterrupted = errors.New("interrupted")
@@ -81,8 +81,8 @@ type Host struct {
 	AskNode func(ctx context.Context, pkiDir, id, listen string) error
 }
 
-// take checks that the package can be managed, and keeps other commands out until the result is closed.
-func (h *Host) take(ctx context.Context) (*os.File, error) {
+// lockMachine checks that the package can be managed, and keeps other commands out until the result is closed.
+func (h *Host) lockMachine(ctx context.Context) (*os.File, error) {
 	if h.Root == "" && os.Geteuid() != 0 {
 		return nil, errors.New("only root can do this: put sudo before the command")
 	}
@@ -168,7 +168,7 @@ func (h *Host) withLog(ctx context.Context, unit string, cause error) error {
 func (h *Host) await(ctx context.Context, unit string, ask func(context.Context) error) error {
 	earlier := h.restarts(ctx, unit)
 	hasFailed := func() bool {
-		return h.systemctl(ctx, "is-failed", unit) == nil || h.restarts(ctx, unit) > earlier+mostRestarts
+		return h.systemctl(ctx, "is-failed", unit) == nil || h.restarts(ctx, unit) > earlier+maxRestarts
 	}
 
 	for deadline := time.Now().Add(h.Timeout); ; {

@@ -20,7 +20,7 @@ import (
 // Invite writes an invitation for a further server. A sole server first opens its node at address, or at the
 // machine's own address if that is "".
 func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
-	lock, err := h.take(ctx)
+	lock, err := h.lockMachine(ctx)
 	if err != nil {
 		return err
 	}
@@ -49,8 +49,8 @@ func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
 	}
 	defer own.endpoint.Close()
 
-	leadsHere := func(address string) bool { return own.status(ctx, record.Node, address).err == nil }
-	if address, err = chooseAddress(address, c, record, leadsHere); err != nil {
+	reachesOwnNode := func(address string) bool { return own.status(ctx, record.Node, address).err == nil }
+	if address, err = chooseAddress(address, c, record, reachesOwnNode); err != nil {
 		return err
 	}
 	if err := h.restartOutdated(ctx, c, registry, len(record.Others()) == 0); err != nil {
@@ -68,7 +68,7 @@ func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
 	if err := h.openNode(ctx, c, own, record, address); err != nil {
 		return err
 	}
-	err = repeat(ctx, silenceTimeout, func() (err error) {
+	err = retry(ctx, silenceTimeout, func() (err error) {
 		made.Inviter, err = own.identify(ctx, localAddress(c.node.Get("DEMSD_LISTEN")))
 		return err
 	})
@@ -110,7 +110,7 @@ func (h *Host) registry(ctx context.Context, c *config) (registry *client.Regist
 }
 
 // chooseAddress returns the address at which other servers shall dial this node. given is that of the operator, or "".
-func chooseAddress(given string, c *config, record memberfile.Record, leadsHere func(string) bool) (string, error) {
+func chooseAddress(given string, c *config, record memberfile.Record, reachesOwnNode func(string) bool) (string, error) {
 	present, isSole := record.Members[record.Node], len(record.Others()) == 0
 	if present == "" {
 		return "", fmt.Errorf("%s is not a voting member of a cluster that can accept more servers: see demsctl "+
@@ -125,7 +125,7 @@ func chooseAddress(given string, c *config, record memberfile.Record, leadsHere 
 		if err != nil {
 			return "", err
 		}
-		if given, err = soleAddress(present, all, leadsHere); err != nil {
+		if given, err = soleAddress(present, all, reachesOwnNode); err != nil {
 			return "", err
 		}
 	}
@@ -135,14 +135,14 @@ func chooseAddress(given string, c *config, record memberfile.Record, leadsHere 
 		return "", fmt.Errorf("the other servers reach %s at %s: omit --address, or record a new address with demsd move",
 			record.Node, present)
 	}
-	return address, checkOwnName(address, c)
+	return address, checkNotSharedDomain(address, c)
 }
 
 // soleAddress returns the address of a sole node at present, if the operator names none. One that does not lead here may
 // have been mistyped, and gives way to the plain one among all of the machine.
-func soleAddress(present string, all []net.Addr, leadsHere func(string) bool) (string, error) {
-	plain, err := plainAddress(all)
-	if !isLoopback(present) && (err != nil || plain == hostOf(present) || leadsHere(present)) {
+func soleAddress(present string, all []net.Addr, reachesOwnNode func(string) bool) (string, error) {
+	plain, err := onlyAddress(all)
+	if !isLoopback(present) && (err != nil || plain == hostOf(present) || reachesOwnNode(present)) {
 		return present, nil
 	}
 	return plain, err
@@ -205,7 +205,7 @@ func (h *Host) openNode(ctx context.Context, c *config, own *nodes, record membe
 		return err
 	}
 	move := cluster.Change{Kind: cluster.PutNode, Node: record.Node, Address: address}
-	if err := repeat(ctx, silenceTimeout, func() error { return own.change(ctx, localAddress(listen), move) }); err != nil {
+	if err := retry(ctx, silenceTimeout, func() error { return own.change(ctx, localAddress(listen), move) }); err != nil {
 		return err
 	}
 	return h.edit(nodeConf, &c.node, "DEMSD_PEERS", peerOf(record.Node, address))

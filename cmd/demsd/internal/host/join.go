@@ -47,7 +47,7 @@ func (h *Host) Join(ctx context.Context, from io.Reader, options JoinOptions) er
 	if err != nil {
 		return unchanged(err)
 	}
-	lock, err := h.take(ctx)
+	lock, err := h.lockMachine(ctx)
 	if err != nil {
 		return err
 	}
@@ -73,9 +73,9 @@ func (h *Host) Join(ctx context.Context, from io.Reader, options JoinOptions) er
 	}
 	if err != nil {
 		return fmt.Errorf("%w\n"+
-			"%sNothing is lost. Fix the cause, and run demsd invite and demsd join again", err, j.describeSale(ctx))
+			"%sNothing is lost. Fix the cause, and run demsd invite and demsd join again", err, j.describeIndependentSales(ctx))
 	}
-	return j.welcome()
+	return j.printSummary()
 }
 
 // dial connects to the cluster under a passing name, because the ID is not chosen yet. The keys for that lie in
@@ -114,7 +114,7 @@ func (j *join) dial() error {
 // plan checks the machine and the cluster, and returns the steps that remain.
 func (j *join) plan(ctx context.Context) ([]step, error) {
 	known := j.membership(j.found) // before the look, so that it is not newer
-	if _, err := j.look(ctx); err != nil {
+	if _, err := j.refreshTopology(ctx); err != nil {
 		return nil, err
 	}
 	if err := checkInviter(known, &j.topology); err != nil {
@@ -124,7 +124,7 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 		return nil, err
 	}
 	if j.claim != confirmed { // the node of an unfinished join may get its vote while the cluster settles
-		if err := firstFailure(ctx, j.checkVacant, j.checkMembers, j.settle, j.checkClaim); err != nil {
+		if err := firstFailure(ctx, j.checkUnused, j.checkMembers, j.awaitPendingChanges, j.checkClaim); err != nil {
 			return nil, err
 		}
 	}
@@ -159,8 +159,8 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 	}, finish), nil
 }
 
-// look updates the topology, and returns the leader's address.
-func (j *join) look(ctx context.Context) (string, error) {
+// refreshTopology updates the topology, and returns the leader's address.
+func (j *join) refreshTopology(ctx context.Context) (string, error) {
 	leader, err := j.nodes.leader(ctx)
 	if err != nil {
 		return "", err
@@ -262,8 +262,8 @@ func (c *config) routingAdvice(address string) string {
 	return fmt.Sprintf("add %s to the DNS records of %s.", public, strings.Join(c.domains(), " and "))
 }
 
-// welcome says what remains to do.
-func (j *join) welcome() error {
+// printSummary says what remains to do.
+func (j *join) printSummary() error {
 	servers := len(j.nodes.addresses)
 
 	var text strings.Builder

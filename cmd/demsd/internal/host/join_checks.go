@@ -30,8 +30,8 @@ func checkClock(other string, theirs, from, until time.Time) error {
 	return nil
 }
 
-// checkVacant refuses a machine with a past, unless that is an unfinished join or may be set aside.
-func (j *join) checkVacant(ctx context.Context) error {
+// checkUnused refuses a machine with a past, unless that is an unfinished join or may be set aside.
+func (j *join) checkUnused(ctx context.Context) error {
 	dir := j.dataFolder(j.found)
 	stored, _ := storage.StoredTopology(dir) // a damaged folder is nobody's
 	hasData := holdsData(ctx, dir)
@@ -89,7 +89,7 @@ func (j *join) checkMembers(ctx context.Context) error {
 // checkMachine checks the disk and the ports. It stops the machine's former services for that, and starts them again
 // if a check fails.
 func (j *join) checkMachine(ctx context.Context) error {
-	if err := cmp.Or(checkOwnName(j.Address, j.wanted), j.wanted.checkPort80(), checkDisk(j.dataFolder(j.wanted))); err != nil {
+	if err := cmp.Or(checkNotSharedDomain(j.Address, j.wanted), j.wanted.checkPort80(), checkDisk(j.dataFolder(j.wanted))); err != nil {
 		return err
 	}
 	for _, id := range j.nodes.ids() {
@@ -121,7 +121,7 @@ func (j *join) checkCalledBack(ctx context.Context) error {
 	defer listener.Close()
 
 	for _, id := range j.nodes.ids() {
-		if err := repeat(ctx, silenceTimeout, func() error { return j.askToCallBack(ctx, id) }); err != nil {
+		if err := retry(ctx, silenceTimeout, func() error { return j.askToCallBack(ctx, id) }); err != nil {
 			return err
 		}
 	}

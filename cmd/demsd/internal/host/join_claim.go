@@ -132,8 +132,8 @@ var errUnreached = errors.New("nobody answers")
 // zero if there is none.
 func (j *join) findProcesses(ctx context.Context, site cluster.Site) (own, reached transport.Process, err error) {
 	listen := cmp.Or(j.found.node.Get("DEMSD_LISTEN"), listenAddress(site.Address))
-	err = repeat(ctx, silenceTimeout, func() error {
-		leader, err := j.look(ctx)
+	err = retry(ctx, silenceTimeout, func() error {
+		leader, err := j.refreshTopology(ctx)
 		if err != nil {
 			return err
 		}
@@ -141,8 +141,8 @@ func (j *join) findProcesses(ctx context.Context, site cluster.Site) (own, reach
 		// A stopped node is not started, because it might sell. A listener stands in for it.
 		hasPort := j.isActive(ctx, nodeUnit)
 		if !hasPort {
-			if standIn, err := j.nodes.listen(listen); err == nil {
-				defer standIn.Close()
+			if placeholder, err := j.nodes.listen(listen); err == nil {
+				defer placeholder.Close()
 				hasPort = true
 			}
 		}
@@ -196,8 +196,8 @@ func (j *join) identifyThrough(ctx context.Context, leader, address string) (pro
 // vacate removes the voter that this machine has been, or is a copy of.
 func (j *join) vacate(ctx context.Context) error {
 	site := j.topology.Site(j.nodes.vacated)
-	err := repeat(ctx, silenceTimeout, func() error {
-		leader, err := j.look(ctx)
+	err := retry(ctx, silenceTimeout, func() error {
+		leader, err := j.refreshTopology(ctx)
 		if err != nil || j.topology.Site(site.Node).Phase != cluster.Joined {
 			return err
 		}
@@ -207,16 +207,16 @@ func (j *join) vacate(ctx context.Context) error {
 		return err
 	}
 
-	return repeat(ctx, j.Timeout, func() error {
-		if _, err := j.look(ctx); err != nil || j.topology.Site(site.Node).Phase == cluster.Removed {
+	return retry(ctx, j.Timeout, func() error {
+		if _, err := j.refreshTopology(ctx); err != nil || j.topology.Site(site.Node).Phase == cluster.Removed {
 			return err
 		}
 		return leavingError(site.Node)
 	})
 }
 
-// describeSale returns lines that say whether a refused machine sells by itself, or "" if it has no past to sell.
-func (j *join) describeSale(ctx context.Context) string {
+// describeIndependentSales returns lines that say whether a refused machine sells by itself, or "" if it has no past to sell.
+func (j *join) describeIndependentSales(ctx context.Context) string {
 	if j.claim == confirmed || ctx.Err() != nil || !holdsCluster(j.dataFolder(j.found)) {
 		return ""
 	}

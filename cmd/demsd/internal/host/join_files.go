@@ -75,7 +75,7 @@ func (j *join) install(ctx context.Context) error {
 	if err := record.Write(j.Root + membersFile); err != nil {
 		return err
 	}
-	if err := cmp.Or(j.giveToServers(j.Root+membersFile), j.removeFormerIdentity()); err != nil {
+	if err := cmp.Or(j.chownToServiceUser(j.Root+membersFile), j.removeFormerIdentity()); err != nil {
 		return err
 	}
 	for name, content := range j.invitation.Files {
@@ -116,10 +116,10 @@ func (j *join) unpack(name string, content []byte) error {
 	case authorityDir:
 		return nil
 	case acmeDir:
-		return j.giveToServers(filepath.Dir(path), path)
+		return j.chownToServiceUser(filepath.Dir(path), path)
 	}
 	for ; strings.HasPrefix(name, configDir+"/"); name = filepath.Dir(name) {
-		if err := j.showToServers(j.Root + name); err != nil {
+		if err := j.allowServiceGroup(j.Root + name); err != nil {
 			return err
 		}
 	}

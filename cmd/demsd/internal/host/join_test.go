@@ -93,7 +93,7 @@ func TestAddresses(t *testing.T) {
 		for ip := range strings.FieldsSeq(all) {
 			addresses = append(addresses, &net.IPNet{IP: net.ParseIP(ip)})
 		}
-		if got, err := plainAddress(addresses); got != want || (err != nil) != (want == "") {
+		if got, err := onlyAddress(addresses); got != want || (err != nil) != (want == "") {
 			t.Errorf("%s: %q, %v", all, got, err)
 		}
 	}
@@ -121,7 +121,7 @@ func TestCallBackFindsOnlyTheCaller(t *testing.T) {
 
 	j := &join{nodes: nodes}
 	j.Address = own.Addr().String()
-	if err := repeat(t.Context(), time.Minute, func() error { return j.askToCallBack(t.Context(), "n1") }); err != nil {
+	if err := retry(t.Context(), time.Minute, func() error { return j.askToCallBack(t.Context(), "n1") }); err != nil {
 		t.Error(err)
 	}
 	j.Address = other.Addr().String()
@@ -133,7 +133,7 @@ func TestCallBackFindsOnlyTheCaller(t *testing.T) {
 func TestSoleServerCorrectsAMistypedAddress(t *testing.T) {
 	one := []net.Addr{&net.IPNet{IP: net.ParseIP("192.0.2.1")}}
 	two := append([]net.Addr{&net.IPNet{IP: net.ParseIP("192.0.2.2")}}, one...)
-	leadsHere := func(address string) bool { return address == "router.example:7000" || isLoopback(address) }
+	reachesOwnNode := func(address string) bool { return address == "router.example:7000" || isLoopback(address) }
 	for _, c := range []struct {
 		present string
 		all     []net.Addr
@@ -146,7 +146,7 @@ func TestSoleServerCorrectsAMistypedAddress(t *testing.T) {
 		{"127.0.0.1:7000", one, "192.0.2.1"},
 		{"127.0.0.1:7000", two, ""},
 	} {
-		if got, err := soleAddress(c.present, c.all, leadsHere); got != c.want || (err != nil) != (c.want == "") {
+		if got, err := soleAddress(c.present, c.all, reachesOwnNode); got != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("%+v: got %q, %v", c, got, err)
 		}
 	}

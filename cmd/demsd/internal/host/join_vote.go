@@ -14,9 +14,9 @@ import (
 // withdrawalTimeout is how long the leader may take to let a newcomer go.
 const withdrawalTimeout = 30 * time.Second
 
-// settle waits until no other change is under way. A node that was added and runs gets its vote without its command.
+// awaitPendingChanges waits until no other change is under way. A node that was added and runs gets its vote without its command.
 // One that is silent, or does not catch up, is left from a join that has failed, and is withdrawn.
-func (j *join) settle(ctx context.Context) error {
+func (j *join) awaitPendingChanges(ctx context.Context) error {
 	for _, id := range j.topology.Nodes(cluster.Joining) {
 		site := j.topology.Site(id)
 		fmt.Fprintf(j.Out, "  Waiting for %s, which is joining at %s.\n", id, site.Address)
@@ -34,8 +34,8 @@ func (j *join) settle(ctx context.Context) error {
 		}
 	}
 
-	return repeat(ctx, withdrawalTimeout, func() error {
-		_, err := j.look(ctx)
+	return retry(ctx, withdrawalTimeout, func() error {
+		_, err := j.refreshTopology(ctx)
 		if leaving := j.topology.Nodes(cluster.Leaving); err == nil && len(leaving) > 0 {
 			return leavingError(leaving[0])
 		}
@@ -69,7 +69,7 @@ func (j *join) disableNode(ctx context.Context) error {
 // add makes the node a voter, or withdraws it. The node stops only once it is out: it may get its vote at any moment.
 func (j *join) add(ctx context.Context) error {
 	own := cluster.Site{Node: j.wanted.nodeID(), Address: j.Address}
-	err := repeat(ctx, silenceTimeout, func() error { return j.propose(ctx, own) })
+	err := retry(ctx, silenceTimeout, func() error { return j.propose(ctx, own) })
 	if err == nil {
 		err = j.awaitVote(ctx, own)
 	}
@@ -98,7 +98,7 @@ func (j *join) phaseOf(site cluster.Site) cluster.Phase {
 
 // propose asks for the addition of own, unless the cluster has it already.
 func (j *join) propose(ctx context.Context, own cluster.Site) error {
-	leader, err := j.look(ctx)
+	leader, err := j.refreshTopology(ctx)
 	switch {
 	case err != nil || j.phaseOf(own) != "":
 		return err
@@ -116,7 +116,7 @@ func (j *join) awaitVote(ctx context.Context, site cluster.Site) error {
 	}
 
 	for deadline := time.Now().Add(j.Timeout); wait.For(ctx, askInterval); {
-		if _, err := j.look(ctx); err != nil {
+		if _, err := j.refreshTopology(ctx); err != nil {
 			return err
 		}
 		switch phase := j.phaseOf(site); {
@@ -138,8 +138,8 @@ func (j *join) awaitVote(ctx context.Context, site cluster.Site) error {
 
 // withdraw returns nil once the node at site is out of the cluster, or has got its vote after all.
 func (j *join) withdraw(ctx context.Context, site cluster.Site) error {
-	return repeat(ctx, withdrawalTimeout, func() error {
-		leader, err := j.look(ctx)
+	return retry(ctx, withdrawalTimeout, func() error {
+		leader, err := j.refreshTopology(ctx)
 		if err != nil || !slices.Contains([]cluster.Phase{cluster.Joining, cluster.Leaving}, j.phaseOf(site)) {
 			return err
 		}

@@ -18,14 +18,14 @@ func (h *Host) makeKeys(c *config) error {
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
 		if entry.Type().IsRegular() {
-			err = errors.Join(err, h.showToServers(filepath.Join(dir, entry.Name())))
+			err = errors.Join(err, h.allowServiceGroup(filepath.Join(dir, entry.Name())))
 		}
 	}
 	return err
 }
 
-// showToServers lets the servers' group read a file or a folder. The package has given pkiDir to that group.
-func (h *Host) showToServers(path string) error {
+// allowServiceGroup lets the servers' group read a file or a folder. The package has given pkiDir to that group.
+func (h *Host) allowServiceGroup(path string) error {
 	var model syscall.Stat_t
 	info, err := os.Stat(path)
 	if err := errors.Join(err, syscall.Stat(h.Root+pkiDir, &model)); err != nil {
@@ -39,8 +39,8 @@ func (h *Host) showToServers(path string) error {
 	return errors.Join(os.Chown(path, -1, int(model.Gid)), os.Chmod(path, mode))
 }
 
-// giveToServers gives files to the servers' user. The package has given the folder of membersFile to that user.
-func (h *Host) giveToServers(paths ...string) error {
+// chownToServiceUser gives files to the servers' user. The package has given the folder of membersFile to that user.
+func (h *Host) chownToServiceUser(paths ...string) error {
 	var model syscall.Stat_t
 	err := syscall.Stat(filepath.Dir(h.Root+membersFile), &model)
 	for _, path := range paths {

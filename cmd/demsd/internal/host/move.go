@@ -16,7 +16,7 @@ import (
 // Move records the addresses that some servers have now, or all. It needs no leader: it first tells the nodes where to
 // find each other.
 func (h *Host) Move(ctx context.Context, addresses []string) error {
-	lock, err := h.take(ctx)
+	lock, err := h.lockMachine(ctx)
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (h *Host) Move(ctx context.Context, addresses []string) error {
 	members.addresses = present
 
 	for _, move := range moves {
-		if err := repeat(ctx, h.Timeout, func() error { return members.move(ctx, move) }); err != nil {
+		if err := retry(ctx, h.Timeout, func() error { return members.move(ctx, move) }); err != nil {
 			return fmt.Errorf("%w\nNothing is lost. Fix the cause, and run demsd move again", err)
 		}
 		fmt.Fprintf(h.Out, "moved: %s is at %s.\n", move.Node, move.Address)
@@ -68,7 +68,7 @@ func (h *Host) Move(ctx context.Context, addresses []string) error {
 
 // findMoved returns the member that answers at address.
 func (n *nodes) findMoved(ctx context.Context, address string, c *config) (move transport.NodeAddress, err error) {
-	if err := checkOwnName(address, c); err != nil {
+	if err := checkNotSharedDomain(address, c); err != nil {
 		return move, err
 	}
 	if len(n.addresses) > 1 && isLoopback(address) && !slices.ContainsFunc(slices.Collect(maps.Values(n.addresses)), isLoopback) {
@@ -76,7 +76,7 @@ func (n *nodes) findMoved(ctx context.Context, address string, c *config) (move 
 	}
 
 	var found transport.Process
-	err = repeat(ctx, silenceTimeout, func() (err error) {
+	err = retry(ctx, silenceTimeout, func() (err error) {
 		found, err = n.identify(ctx, address)
 		return err
 	})

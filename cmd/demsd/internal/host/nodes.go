@@ -72,9 +72,9 @@ func (n *nodes) call(address string, do func(*transport.Replica) error) error {
 	return do(node)
 }
 
-// repeat calls try until it succeeds, for about patience. It returns the last error.
-func repeat(ctx context.Context, patience time.Duration, try func() error) error {
-	for deadline := time.Now().Add(patience); ; {
+// retry calls try until it succeeds, for about patience. It returns the last error.
+func retry(ctx context.Context, timeout time.Duration, try func() error) error {
+	for deadline := time.Now().Add(timeout); ; {
 		err := try()
 		if err == nil || time.Now().After(deadline) {
 			return err
@@ -98,9 +98,9 @@ func (n *nodes) status(ctx context.Context, id cluster.NodeID, address string) a
 }
 
 // statusWithin is like status, but repeats the question only for patience.
-func (n *nodes) statusWithin(ctx context.Context, patience time.Duration, id cluster.NodeID, address string) (got answer) {
+func (n *nodes) statusWithin(ctx context.Context, timeout time.Duration, id cluster.NodeID, address string) (got answer) {
 	got.err = n.call(address, func(node *transport.Replica) error {
-		return repeat(ctx, patience, func() (err error) {
+		return retry(ctx, timeout, func() (err error) {
 			got.asked = time.Now()
 			got.NodeStatus, err = node.Status(ctx)
 			got.answered = time.Now()
@@ -121,7 +121,7 @@ func (n *nodes) statuses(ctx context.Context) iter.Seq2[cluster.NodeID, answer] 
 
 // leader returns the leader's status. It follows changes of the members, so an old invitation stays of use.
 func (n *nodes) leader(ctx context.Context) (leader cluster.NodeStatus, err error) {
-	err = repeat(ctx, silenceTimeout, func() error {
+	err = retry(ctx, silenceTimeout, func() error {
 		var failures error
 		asked := n.addresses
 

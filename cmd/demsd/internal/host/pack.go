@@ -19,8 +19,8 @@ import (
 )
 
 var (
-	// ownVariables describe one machine, and do not travel.
-	ownVariables = []string{
+	// machineVariables describe one machine, and do not travel.
+	machineVariables = []string{
 		"DEMSD_ID", "DEMSD_PEERS", "DEMSD_NODES", "DEMSD_DATA_DIR", "DEMSD_PKI_DIR", "DEMSD_ACME_DIR", "DEMSD_PID_DIR",
 		"DEMSD_MEMBERS_FILE", "DEMSD_SOCKET", "DEMSD_BACKUP_STAMP", "DEMS_SOCKET", "DEMS_KEY", "DEMS_TOKEN", "DEMS_TOKEN_FILE",
 	}
@@ -107,7 +107,7 @@ func (h *Host) packSettings(conf string, into *invitation) error {
 		return err
 	}
 	values := file.Values()
-	for _, name := range ownVariables {
+	for _, name := range machineVariables {
 		delete(values, name)
 	}
 

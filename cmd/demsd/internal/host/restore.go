@@ -31,7 +31,7 @@ type Restored struct {
 // Restore gives the node a new data folder, which fill makes from a backup. The services run on until that folder
 // is complete. If the result is nil, the node has the data that it had. Otherwise an error is about the front end.
 func (h *Host) Restore(ctx context.Context, othersStopped bool, fill func(dir string) error) (*Restored, error) {
-	lock, err := h.take(ctx)
+	lock, err := h.lockMachine(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (h *Host) replaceFolder(ctx context.Context, c *config, fill func(dir strin
 		return nil, unchanged(err)
 	}
 	if err = fill(spare); err == nil {
-		err = h.nameOnlySelf(c)
+		err = h.dropOtherNodes(c)
 	}
 	if err != nil {
 		return nil, unchanged(errors.Join(err, os.RemoveAll(spare)))
@@ -82,17 +82,17 @@ func (h *Host) replaceFolder(ctx context.Context, c *config, fill func(dir strin
 			return restored, err
 		}
 	}
-	restored.Revived, err = h.revived(ctx, c, revoked)
+	restored.Revived, err = h.undoneRevocations(ctx, c, revoked)
 	return restored, err
 }
 
 // switchFolder restarts the node with the data of spare, which gets the former data. If that fails, it goes back.
 // The front end is stopped meanwhile, so going back loses no sale.
 func (h *Host) switchFolder(ctx context.Context, c *config, dir, spare string) error {
-	steady := context.WithoutCancel(ctx) // an interruption must not leave the services stopped
+	uninterruptible := context.WithoutCancel(ctx) // an interruption must not leave the services stopped
 	resume, err := h.pause(ctx)
 	if err == nil {
-		err = h.stopAndExchange(steady, dir, spare)
+		err = h.stopAndExchange(uninterruptible, dir, spare)
 	}
 	if err == nil {
 		if err = durable.SyncFolder(filepath.Dir(dir)); err == nil {
@@ -101,7 +101,7 @@ func (h *Host) switchFolder(ctx context.Context, c *config, dir, spare string) e
 		if err == nil {
 			return nil
 		}
-		if stuck := h.stopAndExchange(steady, dir, spare); stuck != nil {
+		if stuck := h.stopAndExchange(uninterruptible, dir, spare); stuck != nil {
 			return fmt.Errorf("%w\nThe previous data is in %s, and could not be moved back: %w", err, spare, stuck)
 		}
 	}
@@ -171,8 +171,8 @@ func (h *Host) formerRevocations(ctx context.Context, c *config) []cluster.Revoc
 	return list.Revocations
 }
 
-// revived waits for the front end, and returns the subjects of the former revocations that the cluster lacks now.
-func (h *Host) revived(ctx context.Context, c *config, former []cluster.Revocation) (subjects []string, err error) {
+// undoneRevocations waits for the front end, and returns the subjects of the former revocations that the cluster lacks now.
+func (h *Host) undoneRevocations(ctx context.Context, c *config, former []cluster.Revocation) (subjects []string, err error) {
 	api, err := h.connect(c, bySocket)
 	if err != nil {
 		return nil, err

@@ -49,7 +49,7 @@ type setup struct {
 // Setup makes this machine serve a box office, and prints a manager's link.
 func (h *Host) Setup(ctx context.Context, options Options) error {
 	if !options.DryRun {
-		lock, err := h.take(ctx)
+		lock, err := h.lockMachine(ctx)
 		if err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ func (h *Host) Setup(ctx context.Context, options Options) error {
 		return err
 	}
 	s := &setup{Host: h, Options: options, found: found, record: h.membership(found)}
-	if err := s.checkFits(); err != nil {
+	if err := s.checkExisting(); err != nil {
 		return unchanged(err)
 	}
 	s.wanted = s.wantedConfig()
@@ -75,7 +75,7 @@ func (h *Host) Setup(ctx context.Context, options Options) error {
 	if err := s.perform(ctx, s.steps()); err != nil {
 		return fmt.Errorf("%w\nNothing is lost. Fix the cause, and run demsd setup again", err)
 	}
-	return s.welcome()
+	return s.printSummary()
 }
 
 func (s *setup) steps() (steps []step) {
@@ -231,8 +231,8 @@ func (s *setup) prepareCluster(ctx context.Context) error {
 	return s.write(clientConf, 0o600, s.found.client, s.wanted.client)
 }
 
-// welcome prints the manager's link, and what to do next.
-func (s *setup) welcome() error {
+// printSummary prints the manager's link, and what to do next.
+func (s *setup) printSummary() error {
 	signer, err := access.LoadSigner(s.Root + tokenKey)
 	if err != nil {
 		return err

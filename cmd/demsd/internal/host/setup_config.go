@@ -10,8 +10,8 @@ import (
 	"dems/node/storage"
 )
 
-// checkFits refuses a machine that has another purpose, or the data of another city.
-func (s *setup) checkFits() error {
+// checkExisting refuses a machine that has another purpose, or the data of another city.
+func (s *setup) checkExisting() error {
 	stored, err := storage.StoredCities(s.dataFolder(s.found))
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func (s *setup) checkFits() error {
 	case s.isOneOfSeveral() && s.isEmpty:
 		return lostFolderError(s.record, s.dataFolder(s.found))
 	case s.isEmpty:
-		return s.checkMayFound()
+		return s.checkMayBootstrap()
 	case s.StartOver:
 		return fmt.Errorf("--start-over never deletes data: first stop the "+
 			"services, and move %s elsewhere", s.dataFolder(s.found))
@@ -65,16 +65,16 @@ func (c *config) usesOwnNode() bool {
 	return named == listen || named == localAddress(listen) || listen == ":"+portOf(named)
 }
 
-// checkMayFound refuses to open an empty box office in the place of one whose folder is missing. Other letters show
+// checkMayBootstrap refuses to open an empty box office in the place of one whose folder is missing. Other letters show
 // that the operator wants a new one.
-func (s *setup) checkMayFound() error {
+func (s *setup) checkMayBootstrap() error {
 	former, err := dems.ParseCities(s.found.node.Get("DEMSD_CITIES"))
-	hasOtherLetters := err == nil && !former.Has(s.City.City)
-	s.startsOver = s.record.Exists && (s.StartOver || hasOtherLetters)
+	hasOtherPrefix := err == nil && !former.Has(s.City.City)
+	s.startsOver = s.record.Exists && (s.StartOver || hasOtherPrefix)
 
 	// The node of a setup that was killed may be founding its cluster just now.
-	isFounding := s.record.Node != "" && len(s.record.Members) == 0
-	if !s.record.Exists || s.startsOver || isFounding {
+	isBootstrapping := s.record.Node != "" && len(s.record.Members) == 0
+	if !s.record.Exists || s.startsOver || isBootstrapping {
 		return nil
 	}
 	return fmt.Errorf("this server was set up before, but its data is not in %s: mount its disk, or move the "+
